@@ -79,24 +79,30 @@ func Root(ctx context.Context, suite string, log io.Writer) (string, error) {
 }
 
 func buildRoot(ctx context.Context, turn *os.File, root, suite, packages string) error {
-	// Only a whole one gets the final name.
-	half := root + ".half"
-	if err := os.RemoveAll(half); err != nil {
-		return err
-	}
-	script := root + ".sh"
-	if err := scriptFile(script, rootScript); err != nil {
-		return err
-	}
-	defer os.Remove(script)
 	mirror, err := Mirror(ctx)
 	if err != nil {
 		return err
 	}
-	cmd := namespaced(script, 0, half, suite, mirror, packages)
+	return build(ctx, turn, root, rootScript, suite, mirror, packages)
+}
+
+// build makes a folder of the cache with a script, which gets the folder to fill and then args.
+// The caller holds the lock turn.
+func build(ctx context.Context, turn *os.File, dir, text string, args ...string) error {
+	// Only a whole one gets the final name.
+	half := dir + ".half"
+	if err := os.RemoveAll(half); err != nil {
+		return err
+	}
+	script := dir + ".sh"
+	if err := scriptFile(script, text); err != nil {
+		return err
+	}
+	defer os.Remove(script)
+	cmd := namespaced(script, 0, append([]string{half}, args...)...)
 	// The builder keeps the lock should we die first.
 	cmd.ExtraFiles = []*os.File{turn}
-	log, err := os.Create(root + ".log")
+	log, err := os.Create(dir + ".log")
 	if err != nil {
 		return err
 	}
@@ -113,7 +119,7 @@ func buildRoot(ctx context.Context, turn *os.File, root, suite, packages string)
 	if err != nil {
 		return fmt.Errorf("%w, see %s:\n%s", err, log.Name(), lastLines(log.Name(), 15))
 	}
-	return os.Rename(half, root)
+	return os.Rename(half, dir)
 }
 
 // dropOthers removes the release's roots beside the given one that nothing on
@@ -141,7 +147,7 @@ func dropOthers(root, suite string, log io.Writer) error {
 			continue
 		}
 		fmt.Fprintf(log, "rig: removing %s, which is of another recipe\n", old)
-		if err := errors.Join(os.RemoveAll(half), os.RemoveAll(old+".log")); err != nil {
+		if err := errors.Join(os.RemoveAll(half), os.RemoveAll(old+".log"), os.RemoveAll(old+".extras")); err != nil {
 			return err
 		}
 	}
