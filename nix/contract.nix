@@ -166,7 +166,7 @@ let
     else
       plain v;
 
-  # Fields whose texts are nothing but texts, with what their steps, facts and secrets refer to.
+  # Fields whose texts are nothing but texts, with what their steps, facts, secrets and passwords refer to.
   withNeeds =
     settings:
     let
@@ -175,6 +175,7 @@ let
         after = settings.after or null;
         facts = settings.facts or null;
         secrets = settings.secrets or null;
+        elevate = settings.elevate or null;
         modules = map (module: removeAttrs module [ "config" "fields" ]) (settings.modules or [ ]);
       };
       context = getContext text;

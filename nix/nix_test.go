@@ -9,12 +9,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/schema"
 	"github.com/deploy-ssh/deploy-ssh/nix"
-	"github.com/google/go-cmp/cmp"
 )
 
 // eval evaluates an expression in which `lib` is lib.nix and `contract` is
@@ -196,7 +197,7 @@ func TestPatternsInNix(t *testing.T) {
 		"key":       {"", "~/.ssh/id", "/a b/c", "a\"b", "a\nb", "a\u007f", "/ü"},
 		"hostKey":   {"", "# c", "ssh-ed25519 AAAAC3", "ssh-ed25519\tAAAAC3= c é\r\n\n ssh-rsa AAAA+/8==\n", "web ssh-ed25519 AAAAC3", "ssh-ed25519", "ssh-ed25519 AAAAC3-", "ssh-dss AAAA", "ssh-ed25519 AAAAC3\nx", "sk-ssh-ed25519@openssh.com AAAA", "sk-ssh-ed25519@opensshxcom AAAA", "ecdsa-sha2-nistp384 AAAA", "ssh-ed25519 AAAAnr", "ssh-ed25519 AAAA\r"},
 		"unit":      {"nginx.service", "a-*", "*", "nginx", "a b.service", "a/b.mount", "[a].service", "a\\x2d.swap", "user@?.service", "a.serviceX", ""},
-		"elevate":   {"", "sudo", "doas", "su", "sudo\n", "Sudo"},
+		"elevator":  {"", "sudo", "doas", "su", "sux", "sudo\n", "Sudo"},
 		"machineId": {"", "0123456789abcdef0123456789abcdef", "0123456789abcdef0123456789abcdeg", "0123456789abcdef", "0123456789ABCDEF0123456789ABCDEF"},
 		"hostName":  {"", "web", "web.example.org", "-a", "a b", "a_b", strings.Repeat("a", 64), strings.Repeat("a", 65)},
 		"option":    {"Port=2222", "A=b=c", "-p", "Port", "Port=", "Port= 1", "A=b\nc", "A=b\rc", "A=nr", "A=ü", "A=\u007f", "A=b\\c"},

@@ -11,7 +11,7 @@
 let
   inherit (lib) mkIf mkOption types;
   inherit (import ./types.nix { inherit lib; })
-    elevate
+    elevator
     entry
     expect
     host
@@ -21,13 +21,9 @@ let
   cfg = config.deploy-ssh.target;
   root = cfg.user == "root";
 
-  # All that deploy-ssh runs as root: its scripts, which /bin/sh reads from standard
-  # input, and the receiving end of `nix copy`, where the host can't fetch from the
-  # deployer. Who may run the first may do everything.
-  commands = [
-    "/bin/sh"
-    "/run/current-system/sw/bin/nix-daemon"
-  ];
+  # All that deploy-ssh starts as root. It reads scripts from standard input, so who may
+  # run it may do everything.
+  command = "/bin/sh";
 
   # The keys open connections for deploy-ssh alone: no terminal, no agent, no X11. The
   # forward is the one that the host fetches its closure through.
@@ -37,10 +33,12 @@ let
     {
       users = [ cfg.user ];
       runAs = "root";
-      commands = map (command: {
-        inherit command;
-        options = [ "NOPASSWD" ];
-      }) commands;
+      commands = [
+        {
+          inherit command;
+          options = [ (if cfg.needsPassword then "PASSWD" else "NOPASSWD") ];
+        }
+      ];
     }
   ];
 in
@@ -70,13 +68,20 @@ in
       '';
     };
     elevate = mkOption {
-      type = elevate;
+      type = elevator;
       default = "sudo";
       description = ''
-        How the login user becomes root. The rule that it gets names the programs that
-        deploy-ssh starts, `/bin/sh` and `nix-daemon`, and needs no password. It is
-        root all the same, since that shell runs what it is sent: it keeps other users,
-        passwords and other ways out, not the holder of the key.
+        How the login user becomes root. For `sudo` and `doas` it gets a rule for the one
+        program that deploy-ssh starts, `/bin/sh`. It is root all the same, since that
+        shell runs what it is sent. `su` needs root's password, and `run0` a polkit rule of yours.
+      '';
+    };
+    needsPassword = mkOption {
+      type = types.bool;
+      default = false;
+      description = ''
+        Whether that rule asks for the user's password, so that the key alone doesn't make
+        anybody root. Set the password with `users.users.NAME.hashedPasswordFile`.
       '';
     };
     trusted = mkOption {
@@ -105,7 +110,7 @@ in
             description = "`host`.";
           };
           elevate = mkOption {
-            type = types.nullOr elevate;
+            type = types.nullOr elevator;
             description = "`elevate`, unless the login user is root.";
           };
           ssh = mkOption {
@@ -161,12 +166,14 @@ in
     security.sudo-rs = sudo;
     security.doas = mkIf (!root && cfg.elevate == "doas") {
       enable = true;
-      extraRules = map (cmd: {
-        users = [ cfg.user ];
-        runAs = "root";
-        noPass = true;
-        inherit cmd;
-      }) commands;
+      extraRules = [
+        {
+          users = [ cfg.user ];
+          runAs = "root";
+          noPass = !cfg.needsPassword;
+          cmd = command;
+        }
+      ];
     };
     nix.settings.trusted-users = mkIf (!root && cfg.trusted) [ cfg.user ];
   };

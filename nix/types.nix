@@ -238,6 +238,7 @@ texts
     nodeWith
     toplevel
     ;
+  elevate = typeOf definitions.elevate;
   entry = typeOf definitions.entry;
   expect = typeOf definitions.expect;
   shared = typeOf definitions.shared;

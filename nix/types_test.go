@@ -8,9 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/schema"
-	"github.com/google/go-cmp/cmp"
 )
 
 // nixpkgsLib is what has the module system: nixpkgs' lib in NIXPKGS_LIB, else the
@@ -35,7 +36,7 @@ func nixpkgsLib(t *testing.T) string {
 func TestTextTypesAreTheSchema(t *testing.T) {
 	store := nixtest.New(t)
 	out, err := eval(t, store, `builtins.mapAttrs (_: type: { inherit (type) description pattern; })
-	  { inherit (lib.types { lib = standIn; }) elevate host hostKey hostName key machineId name option unit user; }`)
+	  { inherit (lib.types { lib = standIn; }) elevator host hostKey hostName key machineId name option unit user; }`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,6 +74,7 @@ func TestTypesMakeNodeMaps(t *testing.T) {
 		{"a set", `{ nodes.nodes.web = { toplevel = system "w"; host = "10.0.0.1"; ssh.options = [ "Port=2222" ]; }; nodes.nodes.db.toplevel = system "d"; }`, "db web@10.0.0.1 by name"},
 		{"a list", `{ nodes.nodes = [ { name = "web"; toplevel = system "w"; } { name = "db"; toplevel = system "d"; tags = [ "eu" ]; } ]; }`, "web db"},
 		{"an order", `{ nodes.nodes = { web.toplevel = system "w"; db.toplevel = system "d"; }; nodes.order = [ "web" "db" ]; }`, "web db"},
+		{"stages", `{ nodes.nodes.web = { toplevel = system "w"; host = "h"; elevate = [ "doas" { program = "su"; password.file = "pw"; } ]; }; nodes.defaults.elevate.program = "sudo"; }`, "web@h by name"},
 		{"several modules", `{ nodes.nodes.web.toplevel = system "w"; } { nodes.nodes.web.host = "h"; nodes.defaults = { elevate = "sudo"; ssh.user = "u"; }; }`, "web@h by name"},
 		{"steps", `{ nodes.nodes.web = { toplevel = system "w"; facts.pool.run = "x"; after = [ { name = "b"; run = [ "x" ]; programs = [ (system "p") ]; } ];
 		  before = [ { name = "a"; run = "true"; when.run = "x"; check = { fact = "user"; args.name = "x"; matches.type = "object"; }; } ]; }; }`, "web by name"},

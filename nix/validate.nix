@@ -81,7 +81,7 @@ let
     else if isList v then
       "a list"
     else if isString v then
-      if elem rule [ "secret" "source" ] then "a text, which everybody could read" else check.shown v
+      if elem rule [ "password" "secret" "source" ] then "a text, which everybody could read" else check.shown v
     else
       toJSON v;
 

@@ -31,7 +31,7 @@ variable "user" {
 }
 
 variable "elevate" {
-  description = "How a login user that isn't root becomes root: sudo or doas, which must need no password."
+  description = "How a login user that isn't root becomes root: sudo, doas, su or run0. A password comes from DEPLOY_SSH_PASSWORD_COMMAND in the environment of tofu, so that no state has it."
   type        = string
   default     = null
 }

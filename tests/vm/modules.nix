@@ -81,10 +81,7 @@ let
     inherit command;
     options = [ "NOPASSWD" ];
   }) programs;
-  programs = [
-    "/bin/sh"
-    "/run/current-system/sw/bin/nix-daemon"
-  ];
+  programs = [ "/bin/sh" ];
 
   tests = {
     "a user of its own" = {
@@ -117,6 +114,27 @@ let
         }
       ];
     };
+    "rules with a password" =
+      let
+        by =
+          elevate:
+          builtins.head
+            (host {
+              enable = true;
+              needsPassword = true;
+              inherit elevate;
+            }).security.${elevate}.extraRules;
+      in
+      {
+        got = {
+          inherit (builtins.head (by "sudo").commands) options;
+          inherit (by "doas") noPass;
+        };
+        want = {
+          options = [ "PASSWD" ];
+          noPass = false;
+        };
+      };
     "sudo-rs has the same" = {
       got = deploy.security.sudo-rs;
       want = deploy.security.sudo;
