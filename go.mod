@@ -16,6 +16,7 @@ require (
 	github.com/tidwall/gjson v1.21.3
 	golang.org/x/crypto v0.59.0
 	golang.org/x/sys v0.50.0
+	golang.org/x/term v0.48.0
 	mvdan.cc/sh/v3 v3.15.0
 )
 
@@ -28,6 +29,5 @@ require (
 	github.com/tidwall/pretty v1.3.1 // indirect
 	go.uber.org/atomic v1.7.0 // indirect
 	go.uber.org/multierr v1.9.0 // indirect
-	golang.org/x/term v0.48.0 // indirect
 	golang.org/x/text v0.44.0 // indirect
 )

@@ -30,6 +30,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.mapFlags.add(flags, "print the records of the run as JSON lines instead of the table")
 	f.addStorePath(flags)
 	f.switchFlags.add(flags)
+	f.passwords.add(flags)
 	f.secrets.add(flags, "leave the secrets on the hosts as they are, as when you have no key at hand")
 	f.buildFlags.add(flags)
 	f.results.add(flags)

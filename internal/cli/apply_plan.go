@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -47,7 +48,7 @@ func refOrPlan(cmd *cobra.Command, args []string) error {
 // applyPlan deploys the systems of a plan file and evaluates none. It reads the map's settings
 // again, because it must not apply a plan whose map has changed.
 func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string) error {
-	if err := f.check(); err != nil {
+	if err := cmp.Or(f.check(), f.passwords.check(p)); err != nil {
 		return err
 	}
 	if f.goal == deploy.GoalBuild {

@@ -70,7 +70,7 @@ func (f *connectionFlags) sshSettings(n nodemap.Node, clientConfig string) ssh.S
 		Host: n.Host, User: n.SSH.User, DefaultUser: n.Origin("ssh.user") == nodemap.OriginBuiltIn, Key: n.SSH.Key,
 		HostKeys: n.SSH.HostKeys(), PinOrigin: origin(n.Origin("ssh.hostKey"), "hostKey"),
 		Options: n.SSH.Options, ClientConfig: clientConfig,
-		Remote: remote.Settings{Elevate: remote.Elevation(n.Elevate), Timeout: f.command, LoginTimeout: f.login, Patience: f.keepalive},
+		Remote: remote.Settings{Timeout: f.command, LoginTimeout: f.login, Patience: f.keepalive},
 	}
 }
 

@@ -46,6 +46,7 @@ stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
 	f.add(flags, "print each line of output and each exit status as a JSON line")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "also show the commands that exited with 0")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
+	f.passwords.add(flags)
 	flags.BoolVar(&f.root, "root", false, "run the command as root; a login user other than root needs the node's elevate setting")
 	countVar(flags, &f.parallel, "parallel", "p", 1, "run the command on `N` nodes at once")
 	limitVar(flags, &f.limit, "timeout", time.Hour, 0, "how long the command may take on a node; 0 for no limit")
@@ -74,6 +75,7 @@ func refAndCommand(cmd *cobra.Command, args []string) error {
 func (f *execFlags) run(ctx context.Context, p Process, ref string, command []string) error {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
 	out.start(ref, "")
+	f.passwords.needed = f.root
 	m, err := f.prepare(ctx, p, out, flake.Request{Ref: ref, Args: f.nixArgs, SettingsOnly: true})
 	if err != nil {
 		return err

@@ -92,11 +92,12 @@ type setting[T any] struct {
 
 // explained are the settings of a node as the explanation shows them.
 type explained struct {
-	Host     setting[string]   `json:"host"`
-	User     setting[string]   `json:"user"`
-	Key      setting[string]   `json:"key"`
-	HostKeys setting[[]string] `json:"hostKeys"`
-	Options  setting[[]string] `json:"options"`
+	Host     setting[string]            `json:"host"`
+	User     setting[string]            `json:"user"`
+	Key      setting[string]            `json:"key"`
+	HostKeys setting[[]string]          `json:"hostKeys"`
+	Options  setting[[]string]          `json:"options"`
+	Elevate  setting[nodemap.Elevation] `json:"elevate"`
 }
 
 func explain(n nodemap.Node, clientConfig string, id *ssh.Identity) explanation {
@@ -108,6 +109,7 @@ func explain(n nodemap.Node, clientConfig string, id *ssh.Identity) explanation 
 			Key:      setting[string]{n.SSH.Key, n.Origin("ssh.key")},
 			HostKeys: setting[[]string]{orEmpty(n.SSH.HostKeys()), n.Origin("ssh.hostKey")},
 			Options:  setting[[]string]{orEmpty(n.SSH.Options), n.Origin("ssh.options")},
+			Elevate:  setting[nodemap.Elevation]{append(nodemap.Elevation{}, n.Elevate...), n.Origin("elevate")},
 		},
 		ClientConfig: setting[string]{clientConfig, settings.KeyConfig},
 		Steps:        explainSteps(n), Facts: explainFacts(n), Secrets: explainSecrets(n), Modules: explainModules(n),
@@ -156,10 +158,16 @@ func (e explanation) print(w io.Writer) error {
 	for i, item := range s.Options.Value {
 		row(fmt.Sprintf("options[%d]", i), item, s.Options.Origin)
 	}
+	row("elevate", s.Elevate.Value.String(), s.Elevate.Origin)
 	if e.ClientConfig.Value != "" {
 		row("client configuration", e.ClientConfig.Value, e.ClientConfig.Origin)
 	}
 	_ = table.Flush()
+	for i, stage := range s.Elevate.Value {
+		if source, ok := stage.Password.Source(); ok {
+			fmt.Fprintf(&b, "  %s gets the password of %s from %s\n", stage.Program, s.Elevate.Value.Account(i, e.User), report.Printable(source.String()))
+		}
+	}
 	e.printSteps(&b)
 	e.printSecrets(&b)
 	fmt.Fprintf(&b, "  ssh connects to %s port %s as %s%s\n", e.Address, e.Port, e.User, e.via())

@@ -41,6 +41,7 @@ var flagGroups = []struct {
 	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"require-pins", "ssh-config"}},
+	{"Becoming root", []string{"ask-password", "password-file", "password-fd"}},
 	{"Output", []string{"json", "out", "verbose", "no-progress", "report", "no-report"}},
 	{"Limits", []string{
 		"eval-timeout", "build-timeout", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout",
@@ -59,6 +60,8 @@ type mapFlags struct {
 	evalTimeout                              time.Duration
 	evalProcesses                            int // 0 for as many as fit
 	connections                              connectionFlags
+	// passwords are added by the verbs that log in to hosts.
+	passwords passwordFlags
 
 	// retry returns the earlier runs that decide which nodes to select; nil without
 	// --retry-failed. notes are about that selection.

@@ -12,6 +12,7 @@ import (
 // references start from dir. The caller must close the output.
 func (f *switchFlags) begin(p Process, m *mapFlags, verb, ref, dir string, nixArgs []string) *output {
 	out := newOutput(p, m.json, m.noProgress, f.verbose)
+	m.passwords.needed = f.goal != deploy.GoalBuild
 	there := p
 	there.Dir = dir
 	head := history.Head{Verb: verb, Map: mapSum(there, ref, nixArgs, m.combined), Goal: string(f.goal), Reboot: f.reboot, Time: out.began}

@@ -102,6 +102,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 	if f.sshConfig != "" {
 		env.Config = f.sshConfig
 	}
+	f.passwords.command = env.PasswordCommand
 	if f.evalProcesses == 0 {
 		f.evalProcesses = env.EvalProcesses
 	}
@@ -157,7 +158,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 // prepared is a node map with all that connecting to its nodes takes.
 type prepared struct {
 	loaded
-	// identities are by node, and identify makes them.
+	// identities are by node, and identify makes them; it is nil if they are there already.
 	identities map[string]*ssh.Identity
 	identify   func(context.Context) (map[string]*ssh.Identity, error)
 	// dir is the run's private directory.
@@ -186,9 +187,21 @@ func (f *mapFlags) prepare(ctx context.Context, p Process, out *output, r flake.
 
 // prepareSettings is [mapFlags.prepare] without the systems and the connections, which [prepared.systems] adds.
 func (f *mapFlags) prepareSettings(ctx context.Context, p Process, out *output, r flake.Request) (prepared, error) {
+	if err := f.passwords.check(p); err != nil {
+		return prepared{}, err
+	}
 	l, err := f.load(ctx, p, out, r)
 	if err != nil {
 		return prepared{}, err
+	}
+	f.passwords.noteUnused(p, l.nodes)
+	if slices.ContainsFunc(l.nodes, elevates) {
+		// Passwords depend on the login users, and nobody should wait for a build to be asked for one.
+		m, err := f.prepareConnections(ctx, p, l)
+		if err != nil {
+			l.close()
+		}
+		return m, err
 	}
 	dir, err := ssh.NewRunDir(p.getenv)
 	if err != nil {
@@ -203,6 +216,9 @@ func (f *mapFlags) prepareSettings(ctx context.Context, p Process, out *output, 
 
 // systems is [loaded.systems] and prepares the connections meanwhile. A wrong setting of theirs ends the evaluation.
 func (m *prepared) systems(ctx context.Context, out *output, each func(nodemap.Node)) error {
+	if m.identify == nil {
+		return m.loaded.systems(ctx, out, each)
+	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var wrong error
@@ -223,6 +239,9 @@ func (f *mapFlags) prepareConnections(ctx context.Context, p Process, m loaded) 
 		return prepared{}, err
 	}
 	identities, err := f.connections.prepare(ctx, p, dir, m.nodes, m.clientConfig)
+	if err == nil {
+		err = f.passwords.elevate(ctx, p, m.nodes, identities)
+	}
 	if err != nil {
 		_ = dir.Close()
 		return prepared{}, err

@@ -82,7 +82,7 @@ func TestRecordsHaveNoSecret(t *testing.T) {
 	for _, asJSON := range []bool{false, true} {
 		var text bytes.Buffer
 		p := Process{Stdout: &text, Stderr: &text, hidden: &hidden{}, Dir: t.TempDir()}
-		p.hidden.add(secrets, []nodemap.Node{{Name: name}})
+		p.hidden.add(secrets.Secrets(), []nodemap.Node{{Name: name}})
 		out := newOutput(p, asJSON, false, true)
 		out.keep(p, reportFlags{dir: "reports"}, history.Head{Verb: "apply", Time: now})
 		for _, r := range records {

@@ -58,6 +58,7 @@ its host does not answer or would refuse the system, or a requirement does not h
 	flags.BoolVar(&f.noSubstitute, "no-substitute", false, "don't count on the hosts' substituters, for apply --no-substitute")
 	f.secrets.add(flags, "don't compare the secrets on the hosts, for apply --no-secrets")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
+	f.passwords.add(flags)
 	flags.StringVar(&f.out, "out", "", "write the plan to `FILE`, for apply --plan")
 	return cmd
 }

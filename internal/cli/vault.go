@@ -36,23 +36,23 @@ func (f *secretFlags) openVault(ctx context.Context, p Process, nodes []nodemap.
 			nodes[i].Before, nodes[i].After = nil, nil
 		}
 	}
-	if err := buildSources(ctx, p, nodes); err != nil {
+	if err := buildSources(ctx, p, nodes, nodemap.Node.SourceNeeds); err != nil {
 		return nil, err
 	}
 	secrets, err := vault.Open(ctx, p.local(), nodes)
 	if err != nil {
 		return nil, err
 	}
-	p.hidden.add(secrets, nodes)
+	p.hidden.add(secrets.Secrets(), nodes)
 	return secrets, nil
 }
 
 // buildSources builds what the sources of secrets refer to, such as "${pkgs.sops}/bin/sops". The secrets are read before
 // the systems are evaluated and built.
-func buildSources(ctx context.Context, p Process, nodes []nodemap.Node) error {
+func buildSources(ctx context.Context, p Process, nodes []nodemap.Node, needsOf func(nodemap.Node) []nodemap.Need) error {
 	var lacking []nodemap.Node
 	for _, n := range nodes {
-		needs := slices.DeleteFunc(n.SourceNeeds(), func(need nodemap.Need) bool {
+		needs := slices.DeleteFunc(needsOf(n), func(need nodemap.Need) bool {
 			_, err := os.Stat(need.Path.String())
 			return err == nil
 		})
@@ -83,18 +83,20 @@ func buildSources(ctx context.Context, p Process, nodes []nodemap.Node) error {
 // hidden is what no output of a run shows. Nothing is hidden by a nil one but passwords and tokens in URLs.
 type hidden struct {
 	mu    sync.RWMutex
+	all   []secret.Secret
 	known secret.Redactor
 	names map[string]bool
 }
 
-// add hides the secrets of a vault. The names of nodes stay as they are.
-func (h *hidden) add(secrets *vault.Vault, nodes []nodemap.Node) {
-	if h == nil || secrets == nil {
+// add hides more secrets. The names of nodes stay as they are.
+func (h *hidden) add(secrets []secret.Secret, nodes []nodemap.Node) {
+	if h == nil || len(secrets) == 0 {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.known, h.names = secret.NewRedactor(secrets.Secrets()...), map[string]bool{}
+	h.all = append(h.all, secrets...)
+	h.known, h.names = secret.NewRedactor(h.all...), map[string]bool{}
 	for _, node := range nodes {
 		h.names[node.Name] = true
 	}

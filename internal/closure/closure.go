@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -64,6 +65,9 @@ type Host interface {
 	Run(context.Context, remote.Script) error
 	Reopen(context.Context) error
 	MakeRoom() bool
+	Over(remote.Connection) *remote.Runner
+	Elevates() bool
+	Attach(ctx context.Context, command string, peer io.ReadWriteCloser)
 	Forward(ctx context.Context, socket string) (port int, end func(), err error)
 	NixStore(daemon string) (url string, env []string)
 	Dir() string
@@ -82,7 +86,7 @@ type Job struct {
 	Runs string
 	// Derivations is whether the host builds the needs itself.
 	Derivations bool
-	// Daemon is the command that starts nix-daemon on the host; empty means that it is on the PATH.
+	// Daemon is the path of nix-daemon on the host; empty means that it is on the PATH.
 	Daemon string
 	// Boots is whether the host will boot this system, so that /boot needs room for its kernel.
 	Boots bool

@@ -28,18 +28,26 @@ func (e Engine) options() []string {
 // connection, and what was built there has no signature.
 func (e Engine) nixCopy(ctx context.Context, h Host, job Job, trusted bool) error {
 	h.MakeRoom() // Nix opens sessions of its own
-	store, run := h.NixStore, h.Run
+	store, run, attach := h.NixStore, h.Run, h.Attach
 	if e.Compress.Level > 0 {
 		// On a shared connection the store URL's own compress parameter has no effect.
 		compressed, err := h.Compressed(ctx)
 		if err != nil {
 			return err
 		}
-		second := remote.New(compressed, remote.Settings{})
+		second := h.Over(compressed)
 		defer second.Close()
-		store, run = compressed.NixStore, second.Run
+		store, run, attach = compressed.NixStore, second.Run, second.Attach
 	}
 	url, env := store(job.Daemon)
+	var err error
+	if h.Elevates() {
+		var stop func()
+		if url, stop, err = serveDaemon(ctx, attach, h.Dir()); err != nil {
+			return err
+		}
+		defer stop()
+	}
 	args := append([]string{"--extra-experimental-features", "nix-command"}, e.options()...)
 	args = append(args, "copy", "--to", url)
 	if !e.NoSubstitute {
@@ -48,7 +56,6 @@ func (e Engine) nixCopy(ctx context.Context, h Host, job Job, trusted bool) erro
 	if trusted {
 		args = append(args, "--no-check-sigs")
 	}
-	var err error
 	for _, what := range installables(job.roots()) {
 		if err == nil {
 			_, err = e.Runner.Run(ctx, child.Command{Name: "nix", Args: slices.Concat(args, what), Env: env, Subject: "nix copy"})

@@ -112,7 +112,7 @@ func (a *access) probe(ctx context.Context) outcome {
 	defer func() { a.triedAt = time.Now() }()
 	var h host.Host
 	err := a.retry(ctx, func() (err error) {
-		h, err = a.read(ctx, a.question)
+		h, err = a.readExpected(ctx, a.question)
 		return err
 	})
 	if err != nil {
@@ -127,6 +127,16 @@ func (a *access) probe(ctx context.Context) outcome {
 		a.fleet.machines.answered(h.MachineID, a.candidate())
 	}
 	return outcome{notes: a.slowLoginNote()}
+}
+
+// readExpected is read, but a host that is not the expected one gets no password: the result then only says who it is.
+func (a *access) readExpected(ctx context.Context, script remote.Script) (host.Host, error) {
+	if a.remote.HasPassword() && a.node.Expect != (nodemap.Expect{}) {
+		if h, err := a.read(ctx, identifying); err != nil || unexpected(h, a.node.Expect) != "" {
+			return h, err
+		}
+	}
+	return a.read(ctx, script)
 }
 
 // read runs a script that describes the host. If another machine answers than the one that was

@@ -30,7 +30,7 @@ func (d *deployment) copy(ctx context.Context) outcome {
 	}
 	sent, err := d.copyClosure(ctx, closure.Job{
 		Toplevel: toplevel, Runs: runs, Needs: d.stepNeeds(), Derivations: d.buildsOnHost(),
-		Daemon: d.remote.AsRoot(d.host.Tools["nix-daemon"]),
+		Daemon: d.host.Tools["nix-daemon"],
 		Boots:  d.fleet.Goal.boots() && !d.buildsOnHost(),
 		Progress: func(text string) {
 			if !d.supply.silent.Load() {

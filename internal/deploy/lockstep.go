@@ -16,6 +16,10 @@ import (
 // lockstep deploys nodes phase by phase: no node starts a phase before all have finished the
 // previous one. A node that has ended drops out.
 func (r *run) lockstep(ctx context.Context, nodes []*deployment) {
+	// The probe of a wave reports its own nodes together.
+	if nodes[0].position == 0 && len(nodes) < len(r.nodes) {
+		r.reportRefused(ctx, nil)
+	}
 	var going []*deployment
 	for _, d := range nodes {
 		if why := r.stopReason(ctx); why != "" && !d.failed() {

@@ -70,7 +70,7 @@ func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[
 
 func newPlanned(node nodemap.Node) report.Planned {
 	return report.Planned{
-		Node: node.Name, Host: node.Host, User: node.SSH.User, Wanted: node.Toplevel.String(),
+		Node: node.Name, Host: node.Host, User: node.SSH.User, Elevate: node.Elevate.String(), Wanted: node.Toplevel.String(),
 		Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{},
 	}
 }

@@ -48,6 +48,11 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 			// Two machines can share an address: the other one answers while this one is down.
 			answered = "; another machine answered: " + err.Error()
 		}
+		if way := (*remote.Error)(nil); errors.As(err, &way) && way.Kind == remote.ElevationRefused {
+			if answered = "; the login works, but " + way.Words; way.Final {
+				return end(verdict.Unknown, "the host was asked to reboot"+answered)
+			}
+		}
 		if err != nil {
 			continue
 		}

@@ -39,6 +39,9 @@ func (r *run) independently(ctx context.Context, nodes []*deployment) {
 			}
 		}
 		defer probeAhead(ways)()
+		if nodes[0].position == 0 {
+			r.reportRefused(ctx, contacted[:min(len(contacted), probesAhead)])
+		}
 		if r.fleet.copiesAhead() {
 			defer r.copyAhead(ctx, contacted)()
 		}
@@ -92,7 +95,7 @@ func (r *run) stopReason(ctx context.Context) string {
 func (r *run) begin(d *deployment) {
 	r.fleet.emit(report.Record{Announce: &report.Announce{
 		Time: time.Now(), Node: d.node.Name, Index: d.position + 1, Total: len(r.nodes),
-		Host: d.node.Host, User: d.node.SSH.User, Toplevel: d.node.Toplevel.String(),
+		Host: d.node.Host, User: d.node.SSH.User, Elevate: d.node.Elevate.String(), Toplevel: d.node.Toplevel.String(),
 		Rollback: r.fleet.Rollback != nil, Combined: d.node.Combined,
 	}})
 	close(d.begun)

@@ -284,34 +284,21 @@ func (r *run) reportUnmet(ctx context.Context, nodes []*deployment) {
 	<-nodes[0].early.done
 	ctx, cancel := context.WithTimeout(ctx, othersWait)
 	defer cancel()
-	var reasons []string
-	by := map[string][]string{}
 	for _, d := range nodes {
 		select {
 		case <-d.early.done:
 		case <-ctx.Done():
 		}
 	}
+	ends := make([]*verdict.Decision, len(r.nodes))
 	for _, d := range nodes {
 		select {
 		case <-d.early.done:
+			ends[d.position] = d.early.asked.end
 		default:
-			continue
-		}
-		if end := d.early.asked.end; end != nil && end.Verdict == verdict.Unmet {
-			if by[end.Reason] == nil {
-				reasons = append(reasons, end.Reason)
-			}
-			by[end.Reason] = append(by[end.Reason], d.node.Name)
 		}
 	}
-	var lines []string
-	for _, reason := range reasons {
-		lines = append(lines, strings.Join(by[reason], ", ")+": "+reason)
-	}
-	if len(lines) > 0 {
-		r.fleet.emit(report.Record{Phase: &report.Phase{Time: time.Now(), Name: report.Checks, Detail: strings.Join(lines, "\n")}})
-	}
+	r.reportTogether(report.Checks, verdict.Unmet, ends)
 }
 
 // freshAnswer is how old an answer may be that ends a deploy.

@@ -18,7 +18,7 @@ type document struct {
 	Ordered  bool
 	Defaults struct {
 		SSH     nodemap.SSH
-		Elevate string
+		Elevate nodemap.Elevation
 		nodemap.Steps
 	}
 	Nodes      []nodemap.Node

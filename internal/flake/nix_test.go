@@ -11,11 +11,12 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
-	"github.com/google/go-cmp/cmp"
 )
 
 const hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAeSTrPt2ByS4ek2PVJ8VMD7Ng7VvHEDK1nqbzB7vWkZ"
@@ -187,9 +188,9 @@ func TestEvaluateCarriesTheSettings(t *testing.T) {
 	var want nodemap.Map
 	want.Ordered = true
 	want.Defaults.User, want.Defaults.Key, want.Defaults.Options = "deploy", "~/.ssh/id", []string{"Port=22"}
-	want.Elevate = "sudo"
+	want.Elevate = nodemap.Elevation{{Program: "sudo"}}
 	web := nodemap.Node{Name: "web", Host: "10.0.0.1", Tags: []string{"eu", "www"}, Selected: true, System: nixtest.Platform()}
-	web.Elevate, web.IgnoreUnits = "doas", []string{"a.service", "b-*"}
+	web.Elevate, web.IgnoreUnits = nodemap.Elevation{{Program: "doas"}}, []string{"a.service", "b-*"}
 	web.Expect = nodemap.Expect{MachineID: "0123456789abcdef0123456789abcdef", HostName: "web"}
 	web.SSH.Host, web.SSH.User, web.SSH.Key, web.SSH.HostKey = "h", "u", "/k", hostKey
 	web.SSH.Options = []string{`ProxyCommand=nc "%h" $x ''${y}`}
@@ -291,10 +292,10 @@ func TestEvaluateRefusals(t *testing.T) {
 			`nodes.b.ssh: found the string "b"; wanted an object`, `nodes.b.tags: found the string "t"; wanted a list`,
 		}},
 		{"defaults that are none", `{ nodes = { defaults = system "d" {}; nodes.a.toplevel = system "a" {}; }; }`, "", []string{"defaults: found a package (d); wanted an object"}},
-		{"identity, units and elevation that are none", `{ nodes = { defaults.elevate = "su"; nodes.a = { toplevel = system "a" {}; elevate = true;
+		{"identity, units and elevation that are none", `{ nodes = { defaults.elevate = "sux"; nodes.a = { toplevel = system "a" {}; elevate = true;
 		  expect = { machineId = "0123"; hostname = abort ""; hostName = "a b"; }; ignoreUnits = [ "nginx" 5 "a.service" ]; }; nodes.b = { toplevel = system "b" {}; expect = "b"; ignoreUnits = "x*"; }; }; }`, "", []string{
-			"defaults.elevate: \"su\": wanted the program that makes the login user root: `sudo` or `doas`",
-			"nodes.a.elevate: found the boolean true; wanted a string: the program that makes the login user root",
+			"defaults.elevate: \"sux\": wanted the program that makes the login user root: `sudo`, `doas`, `su` or `run0`",
+			"nodes.a.elevate: found the boolean true; wanted how the login user becomes root",
 			`nodes.a.expect.machineId: "0123": wanted a machine id`,
 			`nodes.a.expect.hostname: unknown field "hostname"; did you mean "hostName"?`,
 			`nodes.a.expect.hostName: "a b": wanted a host name`,

@@ -43,6 +43,9 @@ func (n Node) DeployerNeeds() []Need { return referred(n.Needs, n.texts(true)) }
 // SourceNeeds are those of [Node.Needs] that the deployer has to have before it can read the node's secrets.
 func (n Node) SourceNeeds() []Need { return referred(n.Needs, []any{n.Sources()}) }
 
+// PasswordNeeds are those of [Node.Needs] that the deployer has to have before it can read the node's passwords.
+func (n Node) PasswordNeeds() []Need { return referred(n.Needs, []any{n.Elevate}) }
+
 // referred returns the needs whose paths are in the texts, as Nix itself finds references.
 func referred(needs []Need, texts []any) []Need {
 	if len(needs) == 0 {
@@ -78,6 +81,6 @@ func (n Node) texts(deployer bool) []any {
 		add(fact.OnDeployer(), fact.Run, fact.Programs)
 	}
 	// Encrypted files and the programs that print secrets never go to a host.
-	add(true, n.Sources())
+	add(true, n.Sources(), n.Elevate)
 	return all
 }

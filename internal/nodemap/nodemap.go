@@ -24,7 +24,7 @@ type Map struct {
 	// Defaults are the SSH settings of all nodes that have none of their own.
 	Defaults SSH
 	// Elevate is how the login users of these nodes become root.
-	Elevate string
+	Elevate Elevation
 	// Steps are those of all nodes. Package settings adds them to the nodes.
 	Steps Steps
 	// Recipients are the public keys of those who can read the map's secrets; see package vault.
@@ -59,8 +59,8 @@ type Node struct {
 	// Tags are what `@TAG` selects the node by.
 	Tags []string `json:"tags,omitzero"`
 	SSH  SSH      `json:"ssh,omitzero"`
-	// Elevate is how the login user becomes root: sudo, doas, or "" for not at all.
-	Elevate string `json:"elevate,omitzero"`
+	// Elevate is how the login user becomes root.
+	Elevate Elevation `json:"elevate,omitzero"`
 	// Expect is who the host must be.
 	Expect Expect `json:"expect,omitzero"`
 	// IgnoreUnits are names and globs of units whose failure doesn't count; see [Node.Ignores].

@@ -11,7 +11,7 @@ var (
 )
 
 const (
-	noPrompt  = "deploy-ssh never asks for a password; allow the user to use sudo or doas without one"
+	askedOnce = "it asks once for each distinct password, before any host is contacted"
 	inRun     = "the file is /run/deploy-ssh-secrets/NAME; for another place, a step puts it there: put = { path = …; text.secret = \"NAME\"; }"
 	firstKeys = "deploy-ssh trusts a host's first key, or only the keys that ssh.hostKey pins"
 	onTarget  = "a flag, for all nodes"
@@ -26,7 +26,7 @@ var table = []Row{
 	{Kind: Field, Tools: colmenaKind, In: "deployment", Theirs: "tags", Ours: "tags", Shared: true},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "sshOptions", Ours: "ssh.options", Note: "bare Key=Value items, without -o"},
 	{Kind: Field, Tools: wire, In: "deployment", Theirs: "target", Ours: "host", Note: "and ssh.user; the port is an option, \"Port=…\"; a node has one host"},
-	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "privilegeEscalationCommand", Ours: "elevate", Note: "\"sudo\" or \"doas\", which must need no password"},
+	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "privilegeEscalationCommand", Ours: "elevate", Note: "\"sudo\", \"doas\", \"su\" or \"run0\""},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "buildOnTarget", Ours: "--build-on-target", Note: onTarget},
 	{Kind: Field, Tools: []Tool{Morph}, In: "deployment", Theirs: "substituteOnDestination", Ours: "--substitute-on-destination", Note: "a flag, for all nodes; it is the default"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "allowLocalDeployment", Note: "deploy-ssh reaches every node over ssh, also this machine: give it a host and an sshd"},
@@ -48,8 +48,8 @@ var table = []Row{
 	{Kind: Field, Tools: deployRS, In: "nodes.NAME", Theirs: "profilesOrder", Note: "a node has one profile, its system"},
 	{Kind: Field, Tools: deployRS, In: "nodes.NAME.profiles.system", Theirs: "path", Ours: "toplevel", Note: "the NixOS configuration itself, without activate.nixos around it"},
 	{Kind: Field, Tools: deployRS, Theirs: "user", Note: "the owner of the profile, here always root; ssh.user is the login user", Shared: true},
-	{Kind: Field, Tools: deployRS, Theirs: "sudo", Ours: "elevate", Note: "\"sudo\" or \"doas\", which must need no password"},
-	{Kind: Field, Tools: deployRS, Theirs: "interactiveSudo", Ours: "elevate", Note: noPrompt},
+	{Kind: Field, Tools: deployRS, Theirs: "sudo", Ours: "elevate", Note: "\"sudo\", \"doas\", \"su\" or \"run0\""},
+	{Kind: Field, Tools: deployRS, Theirs: "interactiveSudo", Ours: "--ask-password", Note: askedOnce},
 	{Kind: Field, Tools: deployRS, Theirs: "magicRollback", Ours: "--confirm 2m", Note: "a flag: the host goes back by itself if no new login succeeds in that time"},
 	{Kind: Field, Tools: deployRS, Theirs: "confirmTimeout", Ours: "--confirm 2m", Note: "a flag, with its time"},
 	{Kind: Field, Tools: deployRS, Theirs: "autoRollback", Note: "after a failed activation the old boot entry stays; to go back, run deploy-ssh rollback"},
@@ -77,9 +77,9 @@ var table = []Row{
 	{Kind: Flag, Tools: rebuild, Theirs: "build-host", Note: builders},
 	{Kind: Flag, Tools: rebuild, Theirs: "use-remote-sudo", Ours: `elevate = "sudo"`, Note: "it belongs in the node's entry or in defaults"},
 	{Kind: Flag, Tools: []Tool{NixosRebuild, DeployRS}, Theirs: "sudo", Ours: `elevate = "sudo"`, Note: "it belongs in the node's entry or in defaults"},
-	{Kind: Flag, Tools: rebuild, Theirs: "elevate", Ours: `elevate = "sudo"`, Note: "it belongs in the node's entry or in defaults; \"doas\" too"},
-	{Kind: Flag, Tools: rebuild, Theirs: "ask-sudo-password", Note: noPrompt},
-	{Kind: Flag, Tools: rebuild, Theirs: "ask-elevate-password", Note: noPrompt},
+	{Kind: Flag, Tools: rebuild, Theirs: "elevate", Ours: `elevate = "sudo"`, Note: "it belongs in the node's entry or in defaults; also \"doas\", \"su\" and \"run0\""},
+	{Kind: Flag, Tools: rebuild, Theirs: "ask-sudo-password", Ours: "--ask-password", Note: askedOnce},
+	{Kind: Flag, Tools: rebuild, Theirs: "ask-elevate-password", Ours: "--ask-password", Note: askedOnce},
 	{Kind: Flag, Tools: rebuild, Theirs: "use-substitutes", Ours: "--substitute-on-destination", Note: "it is the default"},
 	{Kind: Flag, Tools: rebuild, Theirs: "flake", Ours: ".#nodes", Note: "the node map is the first argument"},
 	{Kind: Flag, Tools: rebuild, Theirs: "rollback", Ours: "deploy-ssh rollback .#nodes", Note: "a verb"},
@@ -109,7 +109,7 @@ var table = []Row{
 	{Kind: Flag, Tools: deployRS, Theirs: "ssh-user", Ours: "ssh.user", Note: "it belongs in the node's entry, or DEPLOY_SSH_USER"},
 	{Kind: Flag, Tools: deployRS, Theirs: "profile-user", Note: "it is always root's system profile"},
 	{Kind: Flag, Tools: deployRS, Theirs: "ssh-opts", Ours: "ssh.options", Note: "it belongs in the node's entry, or a file of ssh_config with --ssh-config"},
-	{Kind: Flag, Tools: deployRS, Theirs: "interactive-sudo", Note: noPrompt},
+	{Kind: Flag, Tools: deployRS, Theirs: "interactive-sudo", Ours: "--ask-password", Note: askedOnce},
 	{Kind: Flag, Tools: deployRS, Theirs: "dry-activate", Ours: "--goal dry-activate"},
 	{Kind: Flag, Tools: deployRS, Theirs: "boot", Ours: "--goal boot"},
 	{Kind: Flag, Tools: deployRS, Theirs: "magic-rollback", Ours: "--confirm 2m", Note: "the host goes back by itself if no new login succeeds in that time"},
@@ -130,7 +130,7 @@ var table = []Row{
 	{Kind: Flag, Tools: morph, Theirs: "tagged", Ours: "--on @TAG"},
 	{Kind: Flag, Tools: morph, Theirs: "order-by-tags", Ours: "order", Note: "it belongs in the node map; or write the nodes as a list"},
 	{Kind: Flag, Tools: morph, Theirs: "upload-secrets", Note: "leave it out: each deploy places the secrets"},
-	{Kind: Flag, Tools: morph, Theirs: "passwd", Note: noPrompt},
+	{Kind: Flag, Tools: morph, Theirs: "passwd", Ours: "--ask-password", Note: askedOnce},
 	{Kind: Flag, Tools: morph, Theirs: "skip-health-checks", Ours: "--accept-degraded", Note: "makes the boot entry even if units have failed"},
 	{Kind: Flag, Tools: morph, Theirs: "skip-pre-deploy-checks", Ours: "--no-check"},
 

@@ -205,7 +205,7 @@ func TestChanges(t *testing.T) {
 			[]string{`node web1: host is "h", and was "10.0.0.2"`, `node web1: user is not set, and was "root"`}},
 		{"a pin less", was, Now{[]nodemap.Node{with(func(n *nodemap.Node) { n.SSH.HostKey = "" }), web2}, nil, "abc"},
 			[]string{`node web1: hostKey is not set, and was "ssh-ed25519 AAAA"`}},
-		{"elevation", was, Now{[]nodemap.Node{with(func(n *nodemap.Node) { n.Elevate = "sudo" }), web2}, nil, "abc"},
+		{"elevation", was, Now{[]nodemap.Node{with(func(n *nodemap.Node) { n.Elevate = nodemap.Elevation{{Program: "sudo"}} }), web2}, nil, "abc"},
 			[]string{`node web1: elevate is "sudo", and was not set`}},
 		{"expect, ignoreUnits, key", was, Now{[]nodemap.Node{with(func(n *nodemap.Node) {
 			n.Expect, n.IgnoreUnits, n.SSH.Key = nodemap.Expect{MachineID: "m", HostName: "n"}, []string{"u"}, "/k"

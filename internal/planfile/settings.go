@@ -60,7 +60,14 @@ func differences(was, is nodemap.Node) []string {
 	before := nodemap.Fields(settingsOf(was))
 	for i, now := range nodemap.Fields(settingsOf(is)) {
 		name := strings.TrimPrefix(now.Name, "ssh.")
-		switch now.Value.(type) {
+		switch value := now.Value.(type) {
+		case nodemap.Elevation:
+			if value.String() == was.Elevate.String() {
+				if !same(value, was.Elevate) && !alike(value, was.Elevate) {
+					all = append(all, name+" has changed")
+				}
+				continue
+			}
 		case []nodemap.Step, map[string]nodemap.Fact, map[string]nodemap.Secret, []nodemap.Module:
 			if !same(before[i].Value, now.Value) && !alike(before[i].Value, now.Value) {
 				all = append(all, name+" has changed")

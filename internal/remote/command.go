@@ -37,18 +37,14 @@ const linger = time.Second
 //
 // When ctx ends or the connection is lost, the host tells the command to end.
 func (r *Runner) Exec(ctx context.Context, cmd Command) (status int, err error) {
-	elevation := Elevation("")
-	if cmd.Root {
-		elevation = r.settings.Elevate
-	}
 	for began := time.Now(); ; {
-		marker := newMarker()
+		marker := NewMarker()
 		out, errs := newFrame(marker, cmd.Stdout), newFrame(marker, cmd.Stderr)
-		sessionStatus, err := r.runCommand(ctx, elevation.command("/bin/sh"), wrapCommand(marker, cmd.Args), out, errs)
+		sessionStatus, err := r.runCommand(ctx, cmd.Root, wrapCommand(marker, cmd.Args), out, errs)
 		if r.refused(ctx, err, began) {
 			continue
 		}
-		err = r.judge(ctx, cmd.Doing, elevation, out, errs.before(), sessionStatus, err)
+		err = r.judge(ctx, cmd.Doing, out, errs.before(), sessionStatus, err)
 		var exit *ExitError
 		if errors.As(err, &exit) {
 			return exit.Status, nil
@@ -59,7 +55,7 @@ func (r *Runner) Exec(ctx context.Context, cmd Command) (status int, err error) 
 
 // runCommand runs a framed text in a session of its own. Standard input stays open while
 // the command may run: its end tells the host that nobody waits any more.
-func (r *Runner) runCommand(ctx context.Context, shell, text string, out, errs *frame) (status int, err error) {
+func (r *Runner) runCommand(ctx context.Context, root bool, text string, out, errs *frame) (status int, err error) {
 	in, input := io.Pipe()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -74,7 +70,7 @@ func (r *Runner) runCommand(ctx context.Context, shell, text string, out, errs *
 	out.onEnd, errs.onEnd = ended, ended
 	var writer conc.WaitGroup
 	writer.Go(func() { _, _ = io.WriteString(input, text) }) // a failure shows in the answer
-	status, err = r.connection.Session(ctx, Session{Command: shell, Stdin: in, Stdout: out, Stderr: errs})
+	status, err = r.open(ctx, root, Session{Command: "exec /bin/sh", Stdin: in, Stdout: out, Stderr: errs})
 	_ = input.Close()
 	writer.Wait()
 	return status, err

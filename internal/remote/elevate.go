@@ -1,38 +1,47 @@
 package remote
 
-import "strings"
+import (
+	"context"
+	"errors"
+	"io"
 
-// Elevation is how a login user who is not root becomes root: "sudo" or "doas",
-// without a password; empty when there is no need. It wraps the remote command
-// alone, whose standard input stays usable, so scripts know nothing of it.
-type Elevation string
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+)
 
-// elevatedPath finds the setuid programs where NixOS has them; the login shell's
-// PATH may name neither.
-const elevatedPath = "PATH=/run/wrappers/bin:/run/current-system/sw/bin:/usr/bin:/bin"
-
-// prefix stands before a program and its arguments. -n asks nobody for a password.
-func (e Elevation) prefix() string {
-	if e == "" {
-		return ""
-	}
-	return "env " + elevatedPath + " " + string(e) + " -n "
+// Elevator makes a login user root.
+type Elevator interface {
+	// Session is [Connection.Session] as root. After an [*Error] of the kind [ElevationRefused] the host has run
+	// nothing of the session.
+	Session(context.Context, Connection, Session) (status int, err error)
+	// HasPassword reports whether a session may send the host a password.
+	HasPassword() bool
 }
 
-// Program is the command that runs a program as root. path is the program's, as a host has
-// reported it; empty is returned for all but an absolute one, which could be an option.
-func (e Elevation) Program(path string) string {
-	if !strings.HasPrefix(path, "/") {
-		return ""
+// Elevates reports whether the login user becomes root.
+func (r *Runner) Elevates() bool { return r.settings.Elevator != nil }
+
+// HasPassword reports whether running something as root may send the host a password.
+func (r *Runner) HasPassword() bool { return r.Elevates() && r.settings.Elevator.HasPassword() }
+
+// open runs a session as the login user or, where the settings say how, as root.
+func (r *Runner) open(ctx context.Context, root bool, s Session) (status int, err error) {
+	if root && r.Elevates() {
+		return r.settings.Elevator.Session(ctx, r.connection, s)
 	}
-	return e.prefix() + path
+	return r.connection.Session(ctx, s)
 }
 
-// command is the remote command that runs a program in the place of the login
-// shell. Every login shell reads it alike: bash, dash, fish, zsh, tcsh, mksh.
-func (e Elevation) command(program string) string {
-	if e == "" {
-		return "exec " + program
+// refusal returns the error of a refused elevation; nil for any other one.
+func refusal(err error) *Error {
+	var failed *Error
+	if errors.As(err, &failed) && failed.Kind == ElevationRefused {
+		return failed
 	}
-	return "exec /usr/bin/" + e.prefix() + program
+	return nil
+}
+
+// Attach runs a command of ours like a script, but with a peer as its input and output, and closes the peer. The
+// output has no frame, so only the peer's protocol shows how the command ended.
+func (r *Runner) Attach(ctx context.Context, command string, peer io.ReadWriteCloser) {
+	_, _ = r.open(ctx, true, Session{Command: scriptShell + shell.Argument("exec "+command), Stdin: peer, Stdout: peer, Stderr: io.Discard})
 }

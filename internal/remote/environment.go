@@ -31,8 +31,7 @@ func cleanShell() string {
 	return b.String()
 }
 
-// script is the remote command that reads one of our scripts from its standard input.
-// The environment is cleared behind the elevation, since sudo and PAM add to it.
-func (e Elevation) script() string {
-	return e.command("/bin/sh") + " -c '" + CleanShell + "' sh"
-}
+// scriptShell is the remote command that reads one of our scripts from its standard input. Every login
+// shell reads it alike: bash, dash, fish, zsh, tcsh, mksh. It runs behind the elevation, since sudo and PAM
+// add to the environment.
+var scriptShell = "exec /bin/sh -c '" + CleanShell + "' sh"

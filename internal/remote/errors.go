@@ -32,6 +32,8 @@ type Error struct {
 	Words string
 	// Cause is set when something else than ssh ended it, such as a deadline.
 	Cause error
+	// Final says that a password is used up, so that waiting for the host does not help.
+	Final bool
 }
 
 func (e *Error) Error() string {

@@ -15,7 +15,8 @@ import (
 // reported inside the frame: what a login shell's start-up files print can't
 // be taken for an answer, and an answer that was cut short can't for a whole one.
 
-func newMarker() string {
+// NewMarker returns a word that no output has by chance.
+func NewMarker() string {
 	b := make([]byte, 16)
 	_, _ = rand.Read(b) // never fails, see crypto/rand
 	return "deploy-ssh-" + hex.EncodeToString(b)

@@ -44,8 +44,8 @@ type Connection interface {
 
 // Settings are what a host needs for scripts and commands to run there.
 type Settings struct {
-	// Elevate is how the login user becomes root; empty when there is no need.
-	Elevate Elevation
+	// Elevator makes the login user root; nil when there is no need.
+	Elevator Elevator
 	// Timeout bounds each script that has no limit of its own; 0 means 2 min.
 	Timeout time.Duration
 	// LoginTimeout bounds a script with a login of its own; 0 means 150 s.
@@ -81,8 +81,8 @@ func New(c Connection, s Settings) *Runner {
 	return &Runner{connection: c, settings: s}
 }
 
-// AsRoot is the command that runs a program as root, as the settings say; see [Elevation.Program].
-func (r *Runner) AsRoot(path string) string { return r.settings.Elevate.Program(path) }
+// Over returns a runner for the same host over another connection, which that runner closes.
+func (r *Runner) Over(c Connection) *Runner { return New(c, r.settings) }
 
 // Alive reports whether the connection is open, as far as is known without asking the host.
 func (r *Runner) Alive() bool { return r.connection.Alive() }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 const (
@@ -42,7 +43,8 @@ type Script struct {
 	// AsLogin runs it as the login user, also where the settings say how to elevate.
 	AsLogin bool
 
-	// argument has the text travel in the session's command, see [asArgument].
+	// argument has the text travel in the session's command. This saves the round trip that sshd takes to
+	// ask for standard input.
 	argument bool
 }
 
@@ -76,10 +78,14 @@ func (r *Runner) RunAfterLogin(ctx context.Context, s Script) error {
 		}
 		return fmt.Errorf("%s: %w", s.Doing, err)
 	}
-	login := New(connection, r.settings)
+	login := r.Over(connection)
 	defer login.Close()
 	s.argument = true
-	return login.runAlone(ctx, s)
+	err = login.runAlone(ctx, s)
+	if refusal(err) != nil {
+		return fmt.Errorf("%s: %w", s.Doing, err)
+	}
+	return err
 }
 
 func limit(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
@@ -91,26 +97,22 @@ func limit(ctx context.Context, timeout time.Duration) (context.Context, context
 
 // runAlone runs a script in a session of its own.
 func (r *Runner) runAlone(ctx context.Context, s Script) error {
-	elevation := r.settings.Elevate
-	if s.AsLogin {
-		elevation = ""
-	}
 	for began := time.Now(); ; {
-		marker := newMarker()
+		marker := NewMarker()
 		answer, words := r.answerFrame(marker, s), &child.Tail{Limit: maxWords}
-		command, stdin := elevation.script(), text(wrap(marker, s.Text, ""))
+		command, stdin := scriptShell, text(wrap(marker, s.Text, ""))
 		if s.argument {
-			command, stdin = command+asArgument(wrap(marker, s.Text, "")), text("")
+			command, stdin = command+shell.Argument(wrap(marker, s.Text, "")), text("")
 		}
 		if s.Attended {
 			attendance := attend(wrap(marker, attendedScript(r.settings.Patience)+s.Text, "3<&0 "), s.Input, r.settings.Patience/6)
 			stdin, answer.onBegin = attendance, both(answer.onBegin, attendance.begun)
 		}
-		status, err := r.session(ctx, Session{Command: command, Stdin: stdin, Stdout: answer, Stderr: words}, answer)
+		status, err := r.session(ctx, !s.AsLogin, Session{Command: command, Stdin: stdin, Stdout: answer, Stderr: words}, answer)
 		if r.refused(ctx, err, began) {
 			continue
 		}
-		return r.judge(ctx, s.Doing, elevation, answer, string(words.Bytes()), status, err)
+		return r.judge(ctx, s.Doing, answer, string(words.Bytes()), status, err)
 	}
 }
 
@@ -118,11 +120,11 @@ func both(first, second func()) func() { return func() { first(); second() } }
 
 // session runs a session, and ends it soon after the frame has: a process that the script left behind
 // could keep it open.
-func (r *Runner) session(ctx context.Context, s Session, answer *frame) (status int, err error) {
+func (r *Runner) session(ctx context.Context, root bool, s Session, answer *frame) (status int, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answer.onEnd = func() { time.AfterFunc(linger, cancel) }
-	return r.connection.Session(ctx, s)
+	return r.open(ctx, root, s)
 }
 
 // text is standard input that is there as a whole.
@@ -141,7 +143,7 @@ func (r *Runner) answerFrame(marker string, s Script) *frame {
 
 // judge returns the error of a framed script; nil when it succeeded. The answer decides.
 // Where that is not whole, the words beside it, the session's status and its error do.
-func (r *Runner) judge(ctx context.Context, doing string, elevation Elevation, answer *frame, words string, status int, err error) error {
+func (r *Runner) judge(ctx context.Context, doing string, answer *frame, words string, status int, err error) error {
 	said := withoutBlankLines(strings.ToValidUTF8(words, "�"))
 	switch noise := answer.noisyLine(); {
 	case answer.begun && answer.failed != nil:
@@ -157,18 +159,16 @@ func (r *Runner) judge(ctx context.Context, doing string, elevation Elevation, a
 	case answer.ended:
 		// The script's own report counts, whatever happened to the session afterwards.
 		return nil
+	case refusal(err) != nil:
+		return refusal(err)
 	case context.Cause(ctx) != nil:
 		return &Error{Kind: Lost, Doing: doing, Words: said, Cause: context.Cause(ctx)}
 	case err != nil:
 		return &Error{Kind: Lost, Doing: doing, Words: said, Cause: err}
 	}
-	if elevation == "" && !answer.begun && r.Alive() && (status == 126 || status == 127) {
+	if !answer.begun && r.Alive() && (status == 126 || status == 127) {
 		// With these a shell reports that it can't run a command.
 		return &Error{Kind: Noise, Doing: doing, Words: fmt.Sprintf("the login shell can't run /bin/sh (exit status %d): %s", status, cmp.Or(said, "it says nothing"))}
-	}
-	if elevation != "" && !answer.begun && r.Alive() && status > 0 {
-		// The login works and our shell never began: what stands between them refused.
-		return &Error{Kind: ElevationRefused, Doing: doing, Words: cmp.Or(said, fmt.Sprintf("%s ended with exit status %d", elevation, status))}
 	}
 	return &Error{Kind: Lost, Doing: doing, Words: cmp.Or(said, "the connection ended before the answer was whole")}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"sync"
 	"time"
 
@@ -60,21 +59,6 @@ func numbered(marker, script string) string {
 	return fmt.Sprintf("%d\n%s", len(text), text)
 }
 
-// asArgument makes arguments for a sh of a script, which has no secret. This saves the round trip that sshd takes to
-// ask for standard input. Every login shell reads the quoted word alike, since what one of them would
-// change is written in octal.
-func asArgument(script string) string {
-	var word strings.Builder
-	for _, b := range []byte(script) {
-		if b < ' ' || b > '~' || strings.IndexByte(`'\!`, b) >= 0 {
-			fmt.Fprintf(&word, `\0%03o`, b)
-		} else {
-			word.WriteByte(b)
-		}
-	}
-	return ` -c 'eval "$(printf %b "$1")"' sh '` + word.String() + "'"
-}
-
 // newShell begins a session. It has nothing to run before the first script is sent.
 func (r *Runner) newShell() *shellSession {
 	in, out := io.Pipe()
@@ -83,7 +67,7 @@ func (r *Runner) newShell() *shellSession {
 	s := &shellSession{connection: r.connections.Load(), in: out, end: end, ended: make(chan struct{})}
 	go func() {
 		defer close(s.ended)
-		s.status, s.failure = r.connection.Session(life, Session{Command: r.settings.Elevate.script() + " -c '" + scripts + "'", Stdin: in, Stdout: &s.out, Stderr: &s.err})
+		s.status, s.failure = r.open(life, true, Session{Command: scriptShell + " -c '" + scripts + "'", Stdin: in, Stdout: &s.out, Stderr: &s.err})
 	}()
 	return s
 }
@@ -247,7 +231,7 @@ func (r *Runner) refused(ctx context.Context, err error, began time.Time) (again
 // runInShell runs a script in a shell that is open, or else in a new one.
 func (r *Runner) runInShell(ctx context.Context, s Script) error {
 	for began := time.Now(); ; {
-		marker, words := newMarker(), &child.Tail{Limit: maxWords}
+		marker, words := NewMarker(), &child.Tail{Limit: maxWords}
 		answer, errs := r.answerFrame(marker, s), newFrame(marker, words)
 		errs.begun = true
 		sh := r.takeShell()
@@ -265,7 +249,7 @@ func (r *Runner) runInShell(ctx context.Context, s Script) error {
 		// it waited. After a new connection a missing mark proves nothing.
 		ended := answer.reused && !answer.begun && !errs.ended && ctx.Err() == nil && sh.connection == r.connections.Load() && r.Alive()
 		if !ended && !r.refused(ctx, failure, began) {
-			return r.judge(ctx, s.Doing, r.settings.Elevate, answer, string(words.Bytes()), status, failure)
+			return r.judge(ctx, s.Doing, answer, string(words.Bytes()), status, failure)
 		}
 	}
 }

@@ -45,9 +45,17 @@ func wordsOf(goal string) goalWords {
 // Done describes successful nodes, such as "built" or "as wanted", to follow their number.
 func Done(goal string) string { return wordsOf(goal).done }
 
+// by says how a login user becomes root.
+func by(elevate string) string {
+	if elevate == "" {
+		return ""
+	}
+	return " by " + elevate
+}
+
 // opening says what happens in a node's turn.
 func opening(goal string, a Announce) string {
-	words, to := wordsOf(goal), login(a.User, a.Host)
+	words, to := wordsOf(goal), login(a.User, a.Host)+by(a.Elevate)
 	switch {
 	case goal == GoalSecrets:
 		return words.doing + " " + words.at + " " + to

@@ -59,7 +59,7 @@ func describedAt(url string) string {
 
 // isSecret reports whether a text where this schema wants something else may be a secret itself.
 func isSecret(url string) bool {
-	return strings.HasSuffix(url, "#/$defs/secret") || strings.HasSuffix(url, "#/$defs/source")
+	return strings.HasSuffix(url, "#/$defs/secret") || strings.HasSuffix(url, "#/$defs/source") || strings.HasSuffix(url, "#/$defs/password")
 }
 
 // isStored reports whether an entry of $defs takes packages and Nix paths, too.

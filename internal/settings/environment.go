@@ -23,7 +23,8 @@ const (
 	KeyConfig  = "DEPLOY_SSH_CONFIG"
 	KeyAge     = "DEPLOY_SSH_AGE_KEY_FILE"
 
-	KeyEvalProcesses = "DEPLOY_SSH_EVAL_PROCESSES"
+	KeyPasswordCommand = "DEPLOY_SSH_PASSWORD_COMMAND"
+	KeyEvalProcesses   = "DEPLOY_SSH_EVAL_PROCESSES"
 )
 
 const keyPrefix = "DEPLOY_SSH_"
@@ -64,6 +65,10 @@ var Keys = []Key{
 		env.AgeKeyFile = value
 		return nil
 	}),
+	key(KeyPasswordCommand, "COMMAND", func(env *Environment, value string) []Problem {
+		env.PasswordCommand = value
+		return nil
+	}),
 	key(KeyEvalProcesses, "N", func(env *Environment, value string) []Problem {
 		var err error
 		if env.EvalProcesses, err = strconv.Atoi(value); err != nil || env.EvalProcesses < 1 {
@@ -83,6 +88,8 @@ type Environment struct {
 	User, Key, Config string
 	// AgeKeyFile has private keys for secrets; "" when unset or empty.
 	AgeKeyFile string
+	// PasswordCommand prints passwords for becoming root; "" when unset or empty.
+	PasswordCommand string
 	// EvalProcesses is 0 when unset.
 	EvalProcesses int
 	// Maps are the node maps of the environment, each over the one before.

@@ -20,8 +20,7 @@ import (
 // the login user becomes root. An empty field inherits the layer below.
 type Entry struct {
 	nodemap.SSH
-	// Elevate is sudo or doas.
-	Elevate string `json:"elevate"`
+	Elevate nodemap.Elevation `json:"elevate"`
 }
 
 // Problem is one thing wrong with the settings: where, and what.
@@ -122,7 +121,7 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 		problems = append(problems, l.check()...)
 	}
 
-	node.SSH, node.Elevate = nodemap.SSH{User: "root"}, ""
+	node.SSH, node.Elevate = nodemap.SSH{User: "root"}, nil
 	node.Origins = map[string]string{"host": nodemap.OriginHost}
 	if node.Host == "" {
 		node.Host, node.Origins["host"] = node.Name, nodemap.OriginNodeName
@@ -152,7 +151,7 @@ func (l layer) over(node *nodemap.Node) {
 		to.Field(i).Set(value)
 		node.Origins["ssh."+nodemap.FieldName(to.Type().Field(i))] = l.origin(l.path)
 	}
-	if l.Elevate != "" {
+	if len(l.Elevate) > 0 {
 		node.Elevate = l.Elevate
 		node.Origins["elevate"] = l.origin(l.above + ".elevate")
 	}
@@ -197,6 +196,9 @@ func (l layer) check() []Problem {
 	add("hostKey", err)
 	for i, item := range l.Options {
 		add("options"+schema.Index(i), CheckOption(item))
+	}
+	if err := checkElevation(l.Elevate); err != nil {
+		problems = append(problems, Problem{Source: l.source, Path: l.above + ".elevate", Text: err.Error()})
 	}
 	return problems
 }

@@ -2,8 +2,6 @@ package settings
 
 import (
 	"testing"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 func TestCheckUnit(t *testing.T) {
@@ -28,31 +26,6 @@ func TestCheckMachineID(t *testing.T) {
 		err := checkMachineID(id)
 		if want == "" && err != nil || want != "" && (err == nil || err.Error() != want) {
 			t.Errorf("%q: got %v", id, err)
-		}
-	}
-}
-
-func TestElevation(t *testing.T) {
-	const flake, env = ".#nodes ", KeyNodes + " "
-	for _, test := range []struct {
-		shared, envShared, own, envOwn string
-		want, origin                   string
-	}{
-		{"", "", "", "", "", nodemap.OriginBuiltIn},
-		{"sudo", "", "", "", "sudo", flake + "defaults.elevate"},
-		{"sudo", "doas", "", "", "doas", env + "defaults.elevate"},
-		{"sudo", "sudo", "doas", "", "doas", flake + "nodes.web.elevate"},
-		{"", "", "sudo", "", "sudo", flake + "nodes.web.elevate"},
-		{"sudo", "sudo", "sudo", "doas", "doas", env + "nodes.web.elevate"},
-	} {
-		m := nodemap.Map{Ref: ".#nodes", Elevate: test.shared, Nodes: []nodemap.Node{{Name: "web", Elevate: test.own}}}
-		e := Environment{Maps: []Map{{Source: KeyNodes, Defaults: Entry{Elevate: test.envShared}, Nodes: map[string]Entry{"web": {Elevate: test.envOwn}}}}}
-		got, err := Complete(m, e)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if n := got.Nodes[0]; n.Elevate != test.want || n.Origin("elevate") != test.origin {
-			t.Errorf("%+v: got %q from %s", test, n.Elevate, n.Origin("elevate"))
 		}
 	}
 }

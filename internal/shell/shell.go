@@ -66,3 +66,20 @@ func WithoutComments(script string) string {
 	}
 	return text.String()
 }
+
+// Decode is the script that runs the word of [Argument], which it has as $1.
+const Decode = `eval "$(printf %b "$1")"`
+
+// Argument makes the arguments by which a sh runs a script, which has no secret. Every login shell reads the
+// quoted word alike, since what one of them would change is written in octal.
+func Argument(script string) string {
+	var word strings.Builder
+	for _, b := range []byte(script) {
+		if b < ' ' || b > '~' || strings.IndexByte(`'\!`, b) >= 0 {
+			fmt.Fprintf(&word, `\0%03o`, b)
+		} else {
+			word.WriteByte(b)
+		}
+	}
+	return " -c '" + Decode + "' sh '" + word.String() + "'"
+}

@@ -45,3 +45,16 @@ func TestWithoutComments(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestArgument(t *testing.T) {
+	const text = "it's \\0101 \\n %s $HOME !! `x` \"q\" \u00e4\t|\n\nend"
+	script := "cat <<'END'\n" + text + "\nEND\n"
+	for _, sh := range tooltest.Shells(t) {
+		for _, login := range tooltest.Shells(t) {
+			out, err := exec.CommandContext(t.Context(), login, "-c", "exec "+sh+Argument(script)).CombinedOutput()
+			if err != nil || string(out) != text+"\n" {
+				t.Errorf("%s behind %s: %v, %q", sh, login, err, out)
+			}
+		}
+	}
+}

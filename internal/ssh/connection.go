@@ -204,21 +204,30 @@ func (c *Connection) Alive() bool {
 func (c *Connection) Dir() string { return filepath.Dir(c.controlPath) }
 
 // NixStore returns the store URL of the node for Nix on the deployer, and the environment
-// that makes Nix use this connection. program is the command that starts nix-daemon on the
+// that makes Nix use this connection. program is the path of nix-daemon on the
 // host; empty leaves it to the PATH.
 func (c *Connection) NixStore(program string) (store string, env []string) {
 	return storeURL(program), []string{"NIX_SSHOPTS=-F " + c.rider}
 }
 
-// storeURL names the host's store. program must not become more of the URL than one value.
+// storeURL names the host's store. A host has named program, so it counts only as an absolute path: anything else
+// could be an option of ssh.
 func storeURL(program string) string {
 	store := "ssh-ng://" + riderHost
-	if program == "" {
+	if !strings.HasPrefix(program, "/") {
 		return store
 	}
-	// To Nix a plus is not a blank.
-	return store + "?remote-program=" + strings.ReplaceAll(url.QueryEscape(program), "+", "%20")
+	return store + "?remote-program=" + parameter(program)
 }
+
+// SocketStore names the store of a daemon behind a socket on the deployer. For localhost Nix starts no ssh, but a
+// nix-daemon that passes all bytes on. With unix:// alone, Nix would send the daemon the deployer's own settings.
+func SocketStore(socket string) string {
+	return "ssh-ng://localhost?remote-store=" + parameter("unix://"+socket)
+}
+
+// parameter makes a text one value in a store URL. To Nix a plus is not a blank.
+func parameter(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
 
 // Close ends the connection and tells the host so. Another one can be made from the same
 // identity, whose files stay until the run ends.

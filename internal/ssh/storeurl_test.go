@@ -7,10 +7,13 @@ import (
 
 func TestStoreURL(t *testing.T) {
 	t.Parallel()
+	if got := storeURL("-oProxyCommand=touch /tmp/x;#"); got != storeURL("") {
+		t.Errorf("an option of ssh became the program: %s", got)
+	}
 	for _, program := range []string{
 		"",
 		"/run/current-system/sw/bin/nix-daemon",
-		"env PATH=/run/wrappers/bin:/bin sudo -n /bin/nix-daemon",
+		"/opt/my nix/nix-daemon",
 		"/bin/nix-daemon&trusted=1&max-connections=9#x?y=+%20",
 	} {
 		store, err := url.Parse(storeURL(program))

@@ -2,4 +2,4 @@
 
 package vault
 
-func undumpable() {}
+func dumpable(uintptr) {}

@@ -47,13 +47,18 @@ func (e *Error) Error() string {
 		fmt.Fprintf(&all, "%d secrets can't be read", len(e.Problems))
 	}
 	for _, p := range e.Problems {
-		uses := strings.Join(p.Uses[:min(len(p.Uses), mostNamed)], ", ")
-		if more := len(p.Uses) - mostNamed; more > 0 {
-			uses += fmt.Sprintf(" and %d more", more)
-		}
-		fmt.Fprintf(&all, "\n%s: %s: %v", uses, p.Source, p.Why)
+		fmt.Fprintf(&all, "\n%s: %s: %v", few(p.Uses), p.Source, p.Why)
 	}
 	return all.String()
+}
+
+// few names the first of many.
+func few(names []string) string {
+	text := strings.Join(names[:min(len(names), mostNamed)], ", ")
+	if more := len(names) - mostNamed; more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
 }
 
 // Open reads the secrets of these nodes, each distinct one once. The deployer's programs run as local says. The error
@@ -67,26 +72,48 @@ func open(ctx context.Context, local child.Local, nodes []nodemap.Node, limit ti
 	if len(wanted) == 0 {
 		return nil, nil
 	}
-	withoutCores()
-	defer undumpable()
+	defer guard()()
+	sources := make([]nodemap.Source, len(wanted))
+	for i, p := range wanted {
+		sources[i] = p.Source
+	}
+	texts, failures := readAll(ctx, local, sources, limit)
+	if err := ctx.Err(); err != nil {
+		return nil, context.Cause(ctx)
+	}
+	found := New(map[string]secret.Secret{})
+	for i, p := range wanted {
+		if wanted[i].Why = failures[i]; failures[i] == nil {
+			found.texts[p.Source.Key()] = texts[i]
+		}
+	}
+	failed := slices.DeleteFunc(wanted, func(p Problem) bool { return p.Why == nil })
+	if len(failed) > 0 {
+		return nil, &Error{failed}
+	}
+	return found, nil
+}
+
+// readAll returns for each source its text, or why it can't be read within the limit.
+func readAll(ctx context.Context, local child.Local, sources []nodemap.Source, limit time.Duration) (texts []secret.Secret, failures []error) {
 	keys := sync.OnceValues(func() (keyring, error) { return readKeys(local) })
-	texts := make([]secret.Secret, len(wanted))
+	texts, failures = make([]secret.Secret, len(sources)), make([]error, len(sources))
 	read := func(i int) {
 		limited, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %v", limit))
 		defer cancel()
-		texts[i], wanted[i].Why = reader{local, keys}.read(limited, wanted[i].Source)
+		texts[i], failures[i] = reader{local, keys}.read(limited, sources[i])
 	}
 	// A password manager that is locked asks for each secret by itself if all are read at once. So each program has to
 	// answer once before it is asked for more.
 	first, rest := pool.New(), pool.New().WithMaxGoroutines(readers)
 	var later []int
 	programs := map[string]bool{}
-	for i, p := range wanted {
+	for i, source := range sources {
 		switch {
-		case len(p.Source.Command) == 0:
+		case len(source.Command) == 0:
 			rest.Go(func() { read(i) })
-		case !programs[p.Source.Command[0]]:
-			programs[p.Source.Command[0]] = true
+		case !programs[source.Command[0]]:
+			programs[source.Command[0]] = true
 			first.Go(func() { read(i) })
 		default:
 			later = append(later, i)
@@ -97,20 +124,7 @@ func open(ctx context.Context, local child.Local, nodes []nodemap.Node, limit ti
 		rest.Go(func() { read(i) })
 	}
 	rest.Wait()
-	if err := ctx.Err(); err != nil {
-		return nil, context.Cause(ctx)
-	}
-	found := New(map[string]secret.Secret{})
-	for i, p := range wanted {
-		if p.Why == nil {
-			found.texts[p.Source.Key()] = texts[i]
-		}
-	}
-	failed := slices.DeleteFunc(wanted, func(p Problem) bool { return p.Why == nil })
-	if len(failed) > 0 {
-		return nil, &Error{failed}
-	}
-	return found, nil
+	return texts, failures
 }
 
 // problems are all secrets of the nodes, with the places that need them. Each is a problem until it is read.

@@ -8,7 +8,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -17,6 +20,8 @@ import (
 
 // mostBytes is how long a secret may be.
 const mostBytes = 1 << 20
+
+var errEmpty = errors.New("the secret is empty")
 
 // reader reads single secrets.
 type reader struct {
@@ -42,7 +47,7 @@ func (r reader) read(ctx context.Context, source nodemap.Source) (secret.Secret,
 	case err != nil:
 		return secret.Secret{}, err
 	case len(bytes.TrimSpace(text)) == 0:
-		return secret.Secret{}, errors.New("the secret is empty")
+		return secret.Secret{}, errEmpty
 	case len(text) > mostBytes:
 		return secret.Secret{}, fmt.Errorf("the secret is longer than %d MiB", mostBytes>>20)
 	}
@@ -79,6 +84,23 @@ func (r reader) path(file string) string {
 	return filepath.Join(r.local.Dir, file)
 }
 
+// Descriptors is the folder in which the open files of this process have their numbers as names.
+const Descriptors = "/dev/fd/"
+
+// openFile opens a file. It uses a descriptor as it is: Linux would open its file anew, which fails for a socket and for
+// a file of another user.
+func openFile(path string) (*os.File, error) {
+	number, is := strings.CutPrefix(path, Descriptors)
+	fd, err := strconv.Atoi(number)
+	if !is || err != nil {
+		return os.Open(path)
+	}
+	if fd, err = unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0); err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), path), nil
+}
+
 // readFile reads a file, which may be a pipe that nobody writes to.
 func (r reader) readFile(ctx context.Context, file string) ([]byte, error) {
 	type result struct {
@@ -88,7 +110,7 @@ func (r reader) readFile(ctx context.Context, file string) ([]byte, error) {
 	done := make(chan result, 1)
 	// A pipe can't be closed while it is being opened, so this may stay behind until the program ends.
 	go func() {
-		opened, err := os.Open(r.path(file))
+		opened, err := openFile(r.path(file))
 		if err != nil {
 			done <- result{nil, err}
 			return

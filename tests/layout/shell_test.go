@@ -20,6 +20,7 @@ var shellText = regexp.MustCompile(`; (do|then)(\\n|$)|2>/dev/null|>&2\b|\$\([a-
 var withShell = map[string]string{
 	"remote/shell.go":   "it stands around each script",
 	"remote/command.go": "it stands around each command of exec",
+	"shell/shell.go":    "it decodes a script that travels as an argument",
 	"cli/completion.go": "it corrects cobra's own script",
 }
 

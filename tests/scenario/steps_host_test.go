@@ -15,7 +15,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
@@ -85,7 +84,7 @@ func TestStepsOnAHost(t *testing.T) {
 
 	t.Run("as other users", func(t *testing.T) {
 		elevated := settings
-		elevated.User, elevated.Remote = "oper", remote.Settings{Elevate: "sudo"}
+		elevated.User = "oper"
 		who := func(as string) nodemap.Step {
 			return nodemap.Step{Name: as, Place: nodemap.Place{As: as}, Stdin: nodemap.Plain("input\n"),
 				Run: nodemap.Command{Script: "echo $(id -un) $(id -Gn) $HOME $USER $(pwd) $(id -ru) $DEPLOY_NODE; cat; touch /run/it 2>&1 || :"}}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/elevate"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -20,6 +21,7 @@ import (
 
 // Order is what to do, and where.
 type Order struct {
+	// Settings may name another user than root, who then uses sudo.
 	Settings ssh.Settings
 	Node     nodemap.Node
 	// Do and Undo are taken in this order. Close ends the node's steps.
@@ -57,6 +59,9 @@ func run(ctx context.Context) error {
 	connection, err := id.Connect(ctx)
 	if err != nil {
 		return err
+	}
+	if o.Settings.User != nodemap.Root {
+		id.Settings.Remote.Elevator = elevate.New(nodemap.Elevation{{Program: nodemap.Sudo}}, o.Settings.User, nil)
 	}
 	runner := remote.New(connection, id.Settings.Remote)
 	defer runner.Close()

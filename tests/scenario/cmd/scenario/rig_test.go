@@ -80,8 +80,8 @@ func users(t *testing.T, h *rig.Host) {
   sed 's/^/restrict,port-forwarding,permitlisten="localhost:*",permitlisten="127.0.0.1:*" /' /root/.ssh/authorized_keys >/home/$user/.ssh/authorized_keys
   chown -R $user /home/$user/.ssh
 done
-echo 'sudoer ALL=(root) NOPASSWD: /bin/sh, NOPASSWD: /run/current-system/sw/bin/nix-daemon' >/etc/sudoers.d/sudoer; chmod 440 /etc/sudoers.d/sudoer
-{ echo 'permit nopass doer as root cmd /bin/sh'; echo 'permit nopass doer as root cmd /run/current-system/sw/bin/nix-daemon'; } >/etc/doas.conf; chmod 600 /etc/doas.conf`); err != nil {
+echo 'sudoer ALL=(root) NOPASSWD: /bin/sh' >/etc/sudoers.d/sudoer; chmod 440 /etc/sudoers.d/sudoer
+echo 'permit nopass doer as root cmd /bin/sh' >/etc/doas.conf; chmod 600 /etc/doas.conf`); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -1,0 +1,45 @@
+package closure
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+
+	"github.com/sourcegraph/conc"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+)
+
+// attacher is [remote.Runner.Attach].
+type attacher func(ctx context.Context, command string, peer io.ReadWriteCloser)
+
+// serveDaemon makes root's nix-daemon on the host a store for Nix on the deployer, by a socket in the private
+// directory dir. Nix's own ssh could not give sudo a password.
+func serveDaemon(ctx context.Context, attach attacher, dir string) (url string, stop func(), err error) {
+	socket := filepath.Join(dir, "nix")
+	listener, err := net.Listen("unix", socket)
+	if err != nil {
+		return "", nil, fmt.Errorf("making a socket for nix copy: %w", err)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var serving conc.WaitGroup
+	serving.Go(func() {
+		for {
+			nix, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			serving.Go(func() {
+				defer context.AfterFunc(ctx, func() { _ = nix.Close() })()
+				attach(ctx, "nix-daemon --stdio", nix)
+			})
+		}
+	})
+	return ssh.SocketStore(socket), func() {
+		_ = listener.Close()
+		cancel()
+		serving.Wait()
+	}, nil
+}
