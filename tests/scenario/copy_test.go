@@ -180,6 +180,7 @@ func TestCopySuites(t *testing.T) {
 				t.Errorf("counted %+v, want 101 paths in at most half of their bytes", c)
 			}
 			t.Logf("%+v", c)
+			t.Run("nix copy with a password", func(t *testing.T) { nixCopyWithPassword(t, w) })
 			t.Run("kept evaluations", func(t *testing.T) { keptEvaluations(t, w) })
 			t.Run("built on the host", func(t *testing.T) { buildOnTarget(t, w, suite) })
 		})

@@ -103,7 +103,7 @@ func TestFirstDeploy(t *testing.T) {
 const deployUser = `useradd --system -m -s /bin/bash deploy && mkdir -p -m 700 /home/deploy/.ssh
 sed 's/^/restrict,port-forwarding,permitlisten="localhost:*",permitlisten="127.0.0.1:*" /' /root/.ssh/authorized_keys >/home/deploy/.ssh/authorized_keys
 chown -R deploy /home/deploy
-echo 'deploy ALL=(root) NOPASSWD: /bin/sh, NOPASSWD: /run/current-system/sw/bin/nix-daemon' >/etc/sudoers.d/deploy; chmod 440 /etc/sudoers.d/deploy`
+echo 'deploy ALL=(root) NOPASSWD: /bin/sh' >/etc/sudoers.d/deploy; chmod 440 /etc/sudoers.d/deploy`
 
 // block is a command of a guide, or a file.
 type block struct {
