@@ -135,6 +135,10 @@ in
   config = mkIf cfg.enable {
     assertions = [
       {
+        assertion = !(cfg.needsPassword && cfg.trusted);
+        message = "deploy-ssh.target: a user whom the store trusts can become root without a password; remove trusted or needsPassword";
+      }
+      {
         assertion = root || cfg.elevate != "";
         message = "deploy-ssh.target: the user ${cfg.user} needs a way to become root: elevate = \"sudo\" or \"doas\"";
       }

@@ -116,6 +116,7 @@ let
       attrsOf (typeOf definition.additionalProperties)
     else if definition ? anyOf then
       foldl' (type: form: either type (typeOf form)) (typeOf (head definition.anyOf)) (tail definition.anyOf)
+      // (if definition ? title then { description = definition.title; } else { })
     else if definition ? pattern then
       texts.${ruleOf schema}
     else
