@@ -11,6 +11,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -270,6 +271,9 @@ func Confirm(ctx context.Context, login FreshLogin, r Run) (Answer, error) {
 		err := login.RunAfterLogin(ctx, script)
 		if err == nil {
 			return Answer(strings.TrimSpace(out.String())), nil
+		}
+		if way := (*remote.Error)(nil); errors.As(err, &way) && way.Final {
+			return "", err
 		}
 		if failed == nil || ctx.Err() == nil {
 			failed = err // the error of a try that our own time limit has ended says less

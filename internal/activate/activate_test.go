@@ -268,6 +268,10 @@ func TestSuperviseGetsOverHiccups(t *testing.T) {
 	if err != nil || !got.Seen {
 		t.Errorf("outcome %+v, %v", got, err)
 	}
+	spent := &conn{answers: []answered{{"unit u\n", lostConnection}, {"", &remote.Error{Kind: remote.ElevationRefused, Final: true}}}}
+	if _, err := Supervise(context.Background(), spent, Run{ID: "x", Action: Test, Window: time.Minute}, Sink{Log: &bytes.Buffer{}}); err == nil || spent.opened != 1 {
+		t.Errorf("%d new connections for a rejected password (%v)", spent.opened, err)
+	}
 	first := &conn{answers: []answered{{"", refused}}}
 	if _, err := Supervise(context.Background(), first, Run{ID: "x", Action: Test, Window: time.Minute}, Sink{Log: &bytes.Buffer{}}); err == nil || first.opened > 0 {
 		t.Errorf("an elevation that was refused from the start was tried %d times again (%v)", first.opened, err)

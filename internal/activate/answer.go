@@ -68,7 +68,7 @@ const (
 // replaces it.
 func (a *answer) resumable(err error) bool {
 	var way *remote.Error
-	return errors.As(err, &way) && (way.Kind == remote.Lost || a.begun)
+	return errors.As(err, &way) && (way.Kind == remote.Lost || a.begun && !way.Final)
 }
 
 func (a *answer) Write(p []byte) (int, error) {

@@ -116,6 +116,9 @@ func detachedValue(cmd *cobra.Command, words []string) error {
 	if i < 0 || len(words) < 2 {
 		return nil
 	}
+	if cmd.Flags().Changed("ask-password") {
+		return errAskValue
+	}
 	var err error
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if f.Value.Type() != "bool" && f.NoOptDefVal != "" && f.Value.String() == f.NoOptDefVal {

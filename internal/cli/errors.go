@@ -69,6 +69,9 @@ func (e invalidValue) Error() string {
 func flagError(cmd *cobra.Command, err error) error {
 	var invalid *pflag.InvalidValueError
 	if errors.As(err, &invalid) {
+		if invalid.GetFlag().Name == "ask-password" {
+			return errAskValue
+		}
 		return usageError{invalidValue{invalid}}
 	}
 	var unknown *pflag.NotExistError
@@ -78,6 +81,9 @@ func flagError(cmd *cobra.Command, err error) error {
 	name := unknown.GetSpecifiedName()
 	if row, theirs := peers.Find(peers.Flag, name); theirs && !strings.HasPrefix(row.Ours, "--"+name) {
 		return usageError{fmt.Errorf("%w, as in %s; %s", err, row.Names(), row.Remedy())}
+	}
+	if name == "password" && cmd.Flags().Lookup("ask-password") != nil {
+		return usageError{fmt.Errorf("%w; others could see a password in an argument, so use --ask-password or --password-file", err)}
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })

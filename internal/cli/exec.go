@@ -60,6 +60,8 @@ func refAndCommand(cmd *cobra.Command, args []string) error {
 	switch {
 	case dash < 0 || dash == len(args):
 		return usageError{errors.New("write the command to run after --, as in: deploy-ssh exec .#nodes -- uptime")}
+	case dash > 1 && cmd.Flags().Changed("ask-password"):
+		return errAskValue
 	case dash != 1:
 		return usageError{fmt.Errorf("write one flake reference before --, not %d: %q", dash, args[:dash])}
 	case args[1] == "" || strings.HasPrefix(args[1], "-"):

@@ -164,8 +164,8 @@ func (e explanation) print(w io.Writer) error {
 	}
 	_ = table.Flush()
 	for i, stage := range s.Elevate.Value {
-		if source, ok := stage.Password.Source(); ok {
-			fmt.Fprintf(&b, "  %s gets the password of %s from %s\n", stage.Program, s.Elevate.Value.Account(i, e.User), report.Printable(source.String()))
+		if source := stage.Password.String(); source != "" {
+			fmt.Fprintf(&b, "  %s gets the password of %s from %s\n", stage.Program, s.Elevate.Value.Account(i, e.User), report.Printable(source))
 		}
 	}
 	e.printSteps(&b)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/pflag"
 	"golang.org/x/sys/unix"
@@ -19,47 +20,76 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // passwordFlags say where the passwords for becoming root come from that have no source in the map.
 type passwordFlags struct {
 	// needed says that the run becomes root on hosts. Any other one reads no password.
-	needed bool
-	ask    bool
-	file   string
-	fd     string
+	needed   bool
+	ask      bool
+	file, fd string
 	// command is that of the environment.
 	command string
+
+	given func(flag string) bool
+	// from is the flag that names file; check sets it.
+	from string
 }
 
 func (f *passwordFlags) add(flags *pflag.FlagSet) {
-	f.needed = true
+	f.needed, f.given = true, flags.Changed
 	flags.BoolVar(&f.ask, "ask-password", false, "ask on the terminal for the passwords that sudo, doas, su or run0 need, before the first host is contacted")
-	flags.StringVar(&f.file, "password-file", "", "read the password for sudo, doas, su or run0 from `FILE`")
-	flags.StringVar(&f.fd, "password-fd", "", "read that password from the open file descriptor `N`; 0 is standard input")
+	flags.StringVar(&f.file, "password-file", "", "read the password for sudo, doas, su or run0 from `FILE`; - is standard input")
+	flags.StringVar(&f.fd, "password-fd", "", "read that password from the open file descriptor `N`")
 }
+
+// errAskValue doesn't repeat the value, which is probably the password. No other error about these flags does.
+var errAskValue = usageError{errors.New("--ask-password takes no value: it asks on the terminal. To select nodes, write --on NAME")}
 
 // check must run before the first child starts, which would inherit the descriptor.
 func (f *passwordFlags) check(p Process) (err error) {
-	if f.ask && f.file+f.fd != "" || f.file != "" && f.fd != "" {
+	switch file, fd := f.given("password-file"), f.given("password-fd"); {
+	case f.ask && (file || fd) || file && fd:
 		return usageError{errors.New("choose one of --ask-password, --password-file and --password-fd")}
+	case fd:
+		f.from = "--password-fd"
+		return f.useDescriptor(f.fd)
+	case !file:
+		return nil
+	case f.file == "":
+		return usageError{errors.New("--password-file: the name of the file is empty")}
 	}
-	if f.file != "" {
-		f.file, err = filepath.Abs(p.path(f.file))
+	f.from = "--password-file"
+	if f.file == "-" || f.file == "/dev/stdin" {
+		return f.useDescriptor("0")
 	}
-	if f.fd != "" {
-		fd, err := strconv.Atoi(f.fd)
-		if err != nil || fd == unix.Stdout || fd == unix.Stderr || !inherited(fd) {
-			// The value stays out of the error: it may be the password itself.
-			return usageError{errors.New("--password-fd: wanted the number of a descriptor that is open for reading, as in --password-fd 3 3<FILE")}
-		}
-		if term.IsTerminal(fd) {
-			return usageError{errors.New("--password-fd: a terminal would show the password; use --ask-password")}
-		}
-		unix.CloseOnExec(fd)
-		f.file, f.fd = vault.Descriptors+strconv.Itoa(fd), ""
+	if fd, is := strings.CutPrefix(f.file, vault.Descriptors); is {
+		return f.useDescriptor(fd)
 	}
+	f.file, err = filepath.Abs(p.path(f.file))
 	return err
+}
+
+func (f *passwordFlags) useDescriptor(number string) error {
+	fd, err := strconv.Atoi(number)
+	switch {
+	case err != nil || fd == unix.Stdout || fd == unix.Stderr || !inherited(fd):
+		return usageError{fmt.Errorf("%s: wanted a descriptor that is open for reading, as in --password-fd 3 3<FILE", f.from)}
+	case term.IsTerminal(fd):
+		return usageError{fmt.Errorf("%s: a terminal would show the password; use --ask-password", f.from)}
+	}
+	unix.CloseOnExec(fd)
+	f.file = vault.Descriptors + strconv.Itoa(fd)
+	return nil
+}
+
+// stdinReader is the flag that reads a password from standard input, without its dashes; empty if none does.
+func (f *passwordFlags) stdinReader() string {
+	if f.file != vault.Descriptors+"0" {
+		return ""
+	}
+	return strings.TrimPrefix(f.from, "--")
 }
 
 // inherited reports whether the program was started with a descriptor. Go's own ones are closed on exec.
@@ -70,6 +100,10 @@ func inherited(fd int) bool {
 
 func elevates(n nodemap.Node) bool { return len(n.Elevate) > 0 }
 
+// unmistakable is how long a password must be to be hidden in all output. Package elevate hides each one in the words of
+// the programs that get it. Elsewhere a mark in the place of "admin" or "nixos" would give the password away.
+const unmistakable = 12
+
 // elevate reads the passwords of the nodes, and adds to their identities how they become root.
 func (f *passwordFlags) elevate(ctx context.Context, p Process, nodes []nodemap.Node, identities map[string]*ssh.Identity) error {
 	if !f.needed {
@@ -77,7 +111,7 @@ func (f *passwordFlags) elevate(ctx context.Context, p Process, nodes []nodemap.
 	}
 	var logins []vault.Login
 	for _, n := range nodes {
-		if id := identities[n.Name]; id != nil && elevates(n) {
+		if id := identities[n.Name]; id != nil && elevates(n) && id.Effective.Get("user") != nodemap.Root {
 			logins = append(logins, vault.Login{Node: n.Name, User: id.Effective.Get("user"), Elevate: n.Elevate})
 		}
 	}
@@ -91,9 +125,13 @@ func (f *passwordFlags) elevate(ctx context.Context, p Process, nodes []nodemap.
 	var all []secret.Secret
 	for _, l := range logins {
 		identities[l.Node].Settings.Remote.Elevator = elevate.New(l.Elevate, l.User, passwords[l.Node])
-		all = append(all, passwords[l.Node]...)
+		for _, password := range passwords[l.Node] {
+			if len(password.Text.Reveal()) >= unmistakable {
+				all = append(all, password.Text)
+			}
+		}
 	}
-	p.hidden.add(slices.DeleteFunc(all, secret.Secret.IsZero), nodes)
+	p.hidden.add(all, nodes)
 	return nil
 }
 
@@ -109,7 +147,7 @@ func (f *passwordFlags) operator() vault.Operator {
 	case f.ask:
 		return vault.Operator{Ask: askPassword}
 	case f.file != "":
-		return vault.Operator{File: f.file}
+		return vault.Operator{File: f.file, FileFrom: f.from}
 	}
 	return vault.Operator{Command: f.command}
 }
@@ -122,25 +160,28 @@ func askPassword(ctx context.Context, question string) (secret.Secret, error) {
 	}
 	defer func() { _ = tty.Close() }()
 	fd := int(tty.Fd())
-	before, err := term.GetState(fd)
+	// In raw mode no key stops or kills the program while the echo is off.
+	before, err := term.MakeRaw(fd)
 	if err != nil {
 		return secret.Secret{}, err
 	}
+	defer func() { _ = term.Restore(fd, before) }()
 	fmt.Fprintf(tty, "deploy-ssh: %s: ", question)
-	defer fmt.Fprintln(tty)
-	var typed []byte
+	var typed string
 	done := make(chan error, 1)
-	// Nothing ends a read of a terminal, so after an interrupt this stays behind until the program ends.
+	// Nothing ends a read of a terminal, so after a signal this stays behind until the program ends.
 	go func() {
 		var err error
-		typed, err = term.ReadPassword(fd)
+		typed, err = term.NewTerminal(tty, "").ReadPassword("")
 		done <- err
 	}()
 	select {
 	case err := <-done:
-		return secret.New(string(typed)), err
+		if err == nil {
+			return secret.New(typed), nil
+		}
 	case <-ctx.Done():
-		_ = term.Restore(fd, before)
-		return secret.Secret{}, context.Cause(ctx)
 	}
+	fmt.Fprint(tty, "\r\n")
+	return secret.Secret{}, exitCode(verdict.ExitInterrupted) // Ctrl-C or Ctrl-D
 }

@@ -25,7 +25,7 @@ const (
 
 // selection converts --on and --exclude to selectors.
 func (f *mapFlags) selection(ctx context.Context, p Process, r *flake.Request) error {
-	reader := ""
+	reader := f.passwords.stdinReader()
 	for _, s := range []struct {
 		flag  string
 		texts []string

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -40,6 +41,7 @@ type access struct {
 	lifetime context.Context
 	release  context.CancelFunc
 	early    earlyProbe
+	trial    sync.Once // of its elevation, which must be over before it connects
 	pinned   []*access // nodes of the same wave whose host key is pinned
 
 	// The connection. remote runs things over it and is nil until there is one; connection is
@@ -60,6 +62,7 @@ func (a *access) identity() *ssh.Identity { return a.fleet.Identities[a.node.Nam
 // connect connects to the host, unless a requirement forbids it.
 func (a *access) connect(ctx context.Context) outcome {
 	defer func() { a.triedAt = time.Now() }()
+	a.trial.Do(func() {})
 	if a.requires != nil {
 		if err := a.requires(); err != nil {
 			return end(verdict.Refused, err.Error())

@@ -37,6 +37,8 @@ type earlyProbe struct {
 	done    chan struct{}
 	// connected and probed are the two phases. Their records come in the node's turn.
 	connected, probed performed
+	// first is how the first probe has ended the node. Unlike probed, it stays as it is.
+	first *verdict.Decision
 	// asked is what access.asks found. It decides nothing, but is known before the node's turn.
 	asked outcome
 	// changed is how many hosts the run had changed when the probe began. A host that was still
@@ -78,6 +80,7 @@ func probeAhead(nodes []*access) (wait func()) {
 func (a *access) probeOnce() {
 	if a.early.started.CompareAndSwap(false, true) {
 		a.connectAndProbe(a.lifetime)
+		a.early.first = a.early.probed.end
 		close(a.early.done)
 	}
 	<-a.early.done

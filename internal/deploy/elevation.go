@@ -1,72 +1,80 @@
 package deploy
 
 import (
-	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	"github.com/sourcegraph/conc/pool"
+	"github.com/sourcegraph/conc/iter"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// elevationWait is how long a run waits for one host to show whether its user becomes root. A slower host
+// elevationWait is how long a run waits for the next host to show whether its user becomes root. A slower host
 // shows it in its turn.
 const elevationWait = 10 * time.Second
+
+// elevation is how the node's user becomes root, as records show it; empty if it doesn't.
+func (a *access) elevation() string {
+	if id := a.identity(); id == nil || id.Settings.Remote.Elevator == nil {
+		return ""
+	}
+	return a.node.Elevate.String()
+}
 
 // reportRefused names the nodes of all waves whose users don't become root, together and before the first node is
 // deployed. Their results come in their turn, without another try of a password. probed are the nodes that are probed
 // ahead anyway. Each of the others costs a login.
-func (r *run) reportRefused(ctx context.Context, probed []*deployment) {
-	if len(r.nodes) < 2 {
+func (r *run) reportRefused(probed []*deployment) {
+	nodes := slices.DeleteFunc(slices.Clone(r.nodes), func(d *deployment) bool { return d.decided != nil || d.elevation() == "" })
+	if len(r.nodes) < 2 || len(nodes) == 0 {
 		return
 	}
+	type answer struct {
+		position int
+		end      *verdict.Decision
+	}
+	answers := make(chan answer, len(nodes))
+	var over atomic.Bool
+	defer over.Store(true)
+	// A slow try goes on beside the deploy, because cutting it short would use up its password.
+	r.closing.Go(func() {
+		iter.Iterator[*deployment]{MaxGoroutines: probesAhead}.ForEach(nodes, func(node **deployment) {
+			if d := *node; slices.Contains(probed, d) {
+				<-d.early.done
+				answers <- answer{d.position, d.early.first}
+			} else if !over.Load() {
+				d.trial.Do(func() { answers <- answer{d.position, d.tryElevation()} })
+			}
+		})
+	})
 	ends := make([]*verdict.Decision, len(r.nodes))
-	work := pool.New().WithMaxGoroutines(probesAhead)
-	for i, d := range r.nodes {
-		switch {
-		case d.decided != nil || len(d.node.Elevate) == 0:
-		case slices.Contains(probed, d):
-			work.Go(func() { ends[i] = d.earlyEnd() })
-		default:
-			work.Go(func() { ends[i] = d.tryElevation(ctx) })
+	defer r.reportTogether(report.Probe, verdict.ElevationRefused, ends)
+	for range nodes {
+		select {
+		case a := <-answers:
+			if a.end != nil {
+				first, _, _ := strings.Cut(a.end.Reason, "\n") // the results have the advice
+				ends[a.position] = &verdict.Decision{Verdict: a.end.Verdict, Reason: first}
+			}
+		case <-time.After(elevationWait):
+			return
 		}
-	}
-	work.Wait()
-	for i, end := range ends {
-		if end != nil {
-			first, _, _ := strings.Cut(end.Reason, "\n") // the results have the advice
-			ends[i] = &verdict.Decision{Verdict: end.Verdict, Reason: first}
-		}
-	}
-	r.reportTogether(report.Probe, verdict.ElevationRefused, ends)
-}
-
-// earlyEnd waits for the early probe, and returns how it ends the node.
-func (a *access) earlyEnd() *verdict.Decision {
-	select {
-	case <-a.early.done:
-		return a.early.probed.end
-	case <-time.After(elevationWait):
-		return nil
 	}
 }
 
 // tryElevation becomes root over a connection of its own, and returns how that would end the node.
-func (a *access) tryElevation(ctx context.Context) *verdict.Decision {
-	trial := &access{fleet: a.fleet, node: a.node}
+func (a *access) tryElevation() *verdict.Decision {
+	trial := &access{fleet: a.fleet, node: a.node, requires: a.requires}
 	defer trial.close()
-	connecting, cancel := context.WithTimeout(ctx, elevationWait)
-	defer cancel()
-	if end := trial.connect(connecting).end; end != nil {
+	if end := trial.connect(a.lifetime).end; end != nil {
 		return end
 	}
-	// This has the usual limit, because a try that we cut short would use up the password.
-	if _, err := trial.readExpected(ctx, remote.Script{Doing: identifying.Doing, Text: identifying.Text}); err != nil {
-		return trial.failure(ctx, err).end
+	if _, err := trial.readExpected(a.lifetime, remote.Script{Doing: identifying.Doing, Text: identifying.Text}); err != nil {
+		return trial.failure(a.lifetime, err).end
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 func (r *run) lockstep(ctx context.Context, nodes []*deployment) {
 	// The probe of a wave reports its own nodes together.
 	if nodes[0].position == 0 && len(nodes) < len(r.nodes) {
-		r.reportRefused(ctx, nil)
+		r.reportRefused(nil)
 	}
 	var going []*deployment
 	for _, d := range nodes {

@@ -70,7 +70,7 @@ func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[
 
 func newPlanned(node nodemap.Node) report.Planned {
 	return report.Planned{
-		Node: node.Name, Host: node.Host, User: node.SSH.User, Elevate: node.Elevate.String(), Wanted: node.Toplevel.String(),
+		Node: node.Name, Host: node.Host, User: node.SSH.User, Wanted: node.Toplevel.String(),
 		Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{},
 	}
 }
@@ -80,6 +80,7 @@ func (d *deployment) planned(ctx context.Context, unbuilt error, options PlanOpt
 	began := time.Now()
 	defer d.release()
 	p := newPlanned(d.node)
+	p.Elevate = d.elevation()
 	if ctx.Err() != nil {
 		foresee(&p, verdict.Decision{Verdict: verdict.NotStarted, Reason: "the run was interrupted"})
 	} else if end := d.fleet.decided(d.node, unbuilt); end != nil {

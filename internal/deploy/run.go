@@ -19,7 +19,7 @@ import (
 type run struct {
 	fleet *Fleet
 	nodes []*deployment
-	// closing waits for connections that are being closed.
+	// closing waits for connections that are being closed, and for trials of elevations.
 	closing conc.WaitGroup
 
 	mu      sync.Mutex
@@ -40,7 +40,7 @@ func (r *run) independently(ctx context.Context, nodes []*deployment) {
 		}
 		defer probeAhead(ways)()
 		if nodes[0].position == 0 {
-			r.reportRefused(ctx, contacted[:min(len(contacted), probesAhead)])
+			r.reportRefused(contacted[:min(len(contacted), probesAhead)])
 		}
 		if r.fleet.copiesAhead() {
 			defer r.copyAhead(ctx, contacted)()
@@ -95,7 +95,7 @@ func (r *run) stopReason(ctx context.Context) string {
 func (r *run) begin(d *deployment) {
 	r.fleet.emit(report.Record{Announce: &report.Announce{
 		Time: time.Now(), Node: d.node.Name, Index: d.position + 1, Total: len(r.nodes),
-		Host: d.node.Host, User: d.node.SSH.User, Elevate: d.node.Elevate.String(), Toplevel: d.node.Toplevel.String(),
+		Host: d.node.Host, User: d.node.SSH.User, Elevate: d.elevation(), Toplevel: d.node.Toplevel.String(),
 		Rollback: r.fleet.Rollback != nil, Combined: d.node.Combined,
 	}})
 	close(d.begun)

@@ -7,6 +7,7 @@ import (
 	_ "embed"
 	"io"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/sourcegraph/conc"
@@ -15,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
 //go:embed stage.sh
@@ -37,6 +39,8 @@ type Elevator struct {
 	// passwords has one for each stage, which may be empty.
 	passwords []*password
 	redactor  secret.Redactor
+	// machine is the id that the first session has shown. Two machines can share an address and a host key.
+	machine atomic.Pointer[string]
 	// Tests change these.
 	path  string
 	limit time.Duration
@@ -46,13 +50,15 @@ var _ remote.Elevator = (*Elevator)(nil)
 
 // New returns the elevator for at least one stage. passwords are those of the stages; it may be nil. None of them has a
 // control character.
-func New(stages nodemap.Elevation, login string, passwords []secret.Secret) *Elevator {
-	e := &Elevator{stages: stages, login: login, redactor: secret.NewRedactor(passwords...), path: systemPath, limit: answerLimit}
-	texts := make([]secret.Secret, len(stages))
-	copy(texts, passwords)
-	for _, text := range texts {
-		e.passwords = append(e.passwords, newPassword(text))
+func New(stages nodemap.Elevation, login string, passwords []vault.Password) *Elevator {
+	e := &Elevator{stages: stages, login: login, path: systemPath, limit: answerLimit}
+	all := make([]vault.Password, len(stages))
+	copy(all, passwords)
+	var texts []secret.Secret
+	for _, given := range all {
+		e.passwords, texts = append(e.passwords, newPassword(given)), append(texts, given.Text)
 	}
+	e.redactor = secret.NewRedactor(texts...)
 	return e
 }
 
@@ -61,7 +67,11 @@ func (e *Elevator) HasPassword() bool { return slices.ContainsFunc(e.passwords, 
 
 // command puts all stages around a command.
 func (e *Elevator) command(mark, command string) string {
-	for i := range slices.Backward(e.stages) {
+	for i, stage := range slices.Backward(e.stages) {
+		if stage.Program == nodemap.Su || stage.Program == nodemap.Doas && e.passwords[i].usable() {
+			// A command that asked something on the stage's terminal would wait for ever.
+			command = "exec setsid -w /bin/sh" + shell.Argument(command)
+		}
 		command = "exec /bin/sh" + shell.Argument(e.script(i, mark, command))
 	}
 	return command
@@ -103,9 +113,12 @@ func (e *Elevator) Session(ctx context.Context, c remote.Connection, s remote.Se
 	_ = input.Close()
 	defer time.AfterFunc(leaveLimit, cancel).Stop()
 	<-d.ended
+	if how == exited && !d.begun && err == nil && status == 1 && c.Alive() && len(d.heard.out.said) == 0 {
+		how = barred
+	}
 	if how == exited && (!d.begun || err != nil || status == remote.NoStatus || !c.Alive()) {
 		// The login or the connection has failed, not a program of the elevation.
-		d.settle(undecided, e.refusal(d.stage, cutOff, status, ""))
+		d.settle(unseen, e.refusal(d.stage, cutOff, status, ""))
 		d.heard.flush()
 		return status, err
 	}

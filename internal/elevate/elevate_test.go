@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -18,7 +19,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
 const right = ` it's "hunter2" 100%s \n $HOME 密 `
@@ -80,8 +83,9 @@ func (m *machine) Session(ctx context.Context, s remote.Session) (int, error) {
 	var copying conc.WaitGroup
 	defer copying.Wait()
 	defer s.Stdin.Close()
-	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", m.login+strings.ReplaceAll(s.Command, "/bin/sh", m.sh))
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", m.login+strings.NewReplacer("/bin/sh", m.sh, "/etc/machine-id", shell.Line(m.dir+"/machine-id")).Replace(s.Command))
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = s.Stdout, s.Stderr, 5*time.Second
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	in, _ := cmd.StdinPipe()
 	cmd.Cancel = in.Close
 	copying.Go(func() { _, _ = io.Copy(in, s.Stdin); _ = in.Close() })
@@ -93,9 +97,9 @@ func (m *machine) Session(ctx context.Context, s remote.Session) (int, error) {
 
 func (m *machine) elevator(password string, programs ...string) *Elevator {
 	var stages nodemap.Elevation
-	var passwords []secret.Secret
+	var passwords []vault.Password
 	for _, program := range programs {
-		stages, passwords = append(stages, nodemap.Stage{Program: program}), append(passwords, secret.New(password))
+		stages, passwords = append(stages, nodemap.Stage{Program: program}), append(passwords, vault.Password{Text: secret.New(password)})
 	}
 	e := New(stages, "alice", passwords)
 	e.path = m.dir + ":" + os.Getenv("PATH")
@@ -106,7 +110,7 @@ func (m *machine) elevator(password string, programs ...string) *Elevator {
 func (m *machine) run(ctx context.Context, e *Elevator) error {
 	data := strings.Repeat("\x00\x03\x04\r\n\xff", 30000)
 	var out, errs bytes.Buffer
-	status, err := e.Session(ctx, m, remote.Session{Command: `cat; echo "it's" >&2; exit 7`, Stdin: io.NopCloser(strings.NewReader(data)), Stdout: &out, Stderr: &errs})
+	status, err := e.Session(ctx, m, remote.Session{Command: `(: </dev/tty) 2>/dev/null && echo terminal; cat; echo "it's" >&2; exit 7`, Stdin: io.NopCloser(strings.NewReader(data)), Stdout: &out, Stderr: &errs})
 	if err == nil && (status != 7 || out.String() != data || errs.String() != "it's\n") {
 		m.Errorf("status %d, %d bytes that begin with %.80q, and %.200q", status, out.Len(), out.String(), errs.String())
 	}
@@ -125,15 +129,16 @@ func TestPrograms(t *testing.T) {
 	}{
 		{"no password", "sudo", `exec "$@"`, "", 0, ""},
 		{"a password that is not needed", "sudo", `[ -n "$n" ] && exec "$@"`, right, 0, ""},
-		{"a password that is not read", "sudo", `needs; exec "$@"`, right, 0, ""},
+		{"a password that is not read", "sudo", `needs; printf pw: >&2; sleep 0.3; exec "$@"`, right, 0, ""},
+		{"logs its input, and needs no password after all", "sudo", `needs; timeout 0.2 cat >>"$here/seen"; exec "$@"`, right, 0, ""},
 		{"right", "sudo", asksThrice, right, 2, ""},
 		{"no prompt", "sudo", `needs; try && exec "$@"`, right, 2, ""},
 		{"slow", "sudo", `needs; echo lecture; try pw: && sleep 1 && exec "$@"`, right, 2, ""},
-		{"echoes", "sudo", `needs; try; echo "$got"; echo "$got" >&2; exec "$@"`, right, 2, ""},
+		{"echoes", "sudo", `needs; try pw:; echo "$got"; echo "$got" >&2; exec "$@"`, right, 2, ""},
 		{"wrong", "sudo", asksThrice, "hunter3", 1, "sudo rejected the password of alice: 对不起\n"},
 		{"missing password", "sudo", asksThrice, "", 0, "a password is required\npass --ask-password, or add"},
-		{"echoes and fails", "sudo", `needs; try; printf '%s\n' "$got"; exit 1`, right, 1, secret.Mark},
-		{"denied", "sudo", `needs; try; no "not allowed to execute '/bin/sh -c $3' as root"`, right, 1, "execute '/bin/sh' as root\nadd this"},
+		{"echoes and fails", "sudo", `needs; try pw:; printf '%s\n' "$got"; exit 1`, right, 1, secret.Mark},
+		{"denied", "sudo", `needs; try pw:; no "not allowed to execute '/bin/sh -c $3' as root"`, right, 1, "execute '/bin/sh' as root\nadd this"},
 		{"requiretty", "sudo", `no 'you must have a tty'`, right, 0, "Defaults:alice !requiretty"},
 		{"runs nothing", "sudo", `exit 0`, right, 0, "exit status 0"},
 		{"missing program", "doas", `exit 127`, right, 0, "security.doas.enable"},
@@ -141,7 +146,7 @@ func TestPrograms(t *testing.T) {
 		{"doas, wrong", "doas", openDoas, "hunter3", 1, "Authentication failure"},
 		{"su", "su", shadowSu, right, 2, ""},
 		{"su trusts", "su", `exec "$@"`, right, 0, ""},
-		{"su, wrong", "su", shadowSu, "hunter3", 1, "Authentication failure\ncheck the password of root"},
+		{"su, wrong", "su", shadowSu, "hunter3", 1, "Authentication failure\ncheck the password"},
 		{"su, missing password", "su", shadowSu, "", 0, "su wants the password of root"},
 	} {
 		for _, sh := range tooltest.Shells(t) {
@@ -172,7 +177,7 @@ func TestThreeStages(t *testing.T) {
 	if err := m.run(t.Context(), e); err != nil || len(m.read("tries")) != 3 {
 		t.Errorf("%v after %d tries", err, len(m.read("tries")))
 	}
-	e.stages[0].User, e.passwords[1] = "ops", newPassword(secret.New("hunter3"))
+	e.stages[0].User, e.passwords[1] = "ops", newPassword(vault.Password{Text: secret.New("hunter3")})
 	if err := m.run(t.Context(), e); err == nil || !strings.Contains(err.Error(), "sudo rejected the password of ops") {
 		t.Errorf("got %v", err)
 	}
@@ -181,7 +186,7 @@ func TestThreeStages(t *testing.T) {
 func TestOneTry(t *testing.T) {
 	// cut loses the connection while the program checks the password.
 	cut := func(m *machine, e *Elevator) {
-		m.write("sudo", prelude+`needs; try; echo >"$here/checking"; exec sleep 60`)
+		m.write("sudo", prelude+`needs; try pw:; echo >"$here/checking"; exec sleep 60`)
 		ctx, cancel := context.WithCancel(m.Context())
 		var session conc.WaitGroup
 		session.Go(func() { _ = m.run(ctx, e) })
@@ -201,7 +206,22 @@ func TestOneTry(t *testing.T) {
 		want  string
 	}{
 		{"wrong", func(m *machine, _ *Elevator) { m.write("right", "other") }, 1, "rejected"},
-		{"changed", func(m *machine, e *Elevator) { once(m, e); m.write("right", "other"); once(m, e) }, 2, "worked earlier"},
+		{"changed", func(m *machine, e *Elevator) { once(m, e); m.write("right", "other") }, 2, "worked earlier"},
+		{"sudo fails for a moment", func(m *machine, e *Elevator) {
+			m.write("sudo", prelude+"no 'unable to open /etc/sudoers'")
+			once(m, e)
+			m.write("sudo", prelude+asksThrice)
+		}, 3, ""},
+		{"another machine", func(m *machine, e *Elevator) {
+			m.write("machine-id", "one\n")
+			once(m, e)
+			m.write("machine-id", "two\n")
+		}, 1, "another machine"},
+		{"changed, with another prompt", func(m *machine, e *Elevator) {
+			once(m, e)
+			e.limit = 2 * time.Second
+			m.write("sudo", prelude+`needs; try pw:; echo >&2; try ldap:`)
+		}, 3, "within 2s"},
 		{"cut off", cut, 1, "the connection ended"},
 		{"cut off after it was accepted", func(m *machine, e *Elevator) { once(m, e); cut(m, e) }, 5, ""},
 		{"a second question", func(m *machine, e *Elevator) {

@@ -2,26 +2,26 @@ package elevate
 
 import (
 	"io"
-	"sync"
 	"sync/atomic"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
 // password is that of one stage on one host. Hosts lock an account after a few wrong passwords, so it is sent a second
 // time only if the host has accepted it.
 type password struct {
-	text secret.Secret
-	// first is held during a try of a password that is not proven yet.
-	first  chan struct{}
-	proven atomic.Bool
+	vault.Password
+	// turn is held during a try, and guards wasLate.
+	turn    chan struct{}
+	wasLate bool
+	proven  atomic.Bool
 	// spent is why it is not sent any more.
 	spent atomic.Pointer[remote.Error]
 }
 
-func newPassword(text secret.Secret) *password {
-	return &password{text: text, first: make(chan struct{}, 1)}
+func newPassword(given vault.Password) *password {
+	return &password{Password: given, turn: make(chan struct{}, 1)}
 }
 
 // result is how a try ended.
@@ -30,16 +30,18 @@ type result int
 const (
 	accepted result = iota
 	rejected
-	// undecided is a try whose end nobody saw.
-	undecided
+	// late is a try without an end in time: the program asks something else, or the connection is frozen.
+	late
+	// unseen is a try that something else has ended.
+	unseen
 )
 
-func (p *password) usable() bool { return !p.text.IsZero() && p.spent.Load() == nil }
+func (p *password) usable() bool { return !p.Text.IsZero() && p.spent.Load() == nil }
 
 // supply is the state of the password, as stage.sh calls it.
 func (p *password) supply() string {
 	switch {
-	case p.text.IsZero():
+	case p.Text.IsZero():
 		return "none"
 	case p.usable():
 		return "usable"
@@ -51,28 +53,25 @@ func (p *password) supply() string {
 // password is not usable, or if ended was closed while it waited for another try.
 func (p *password) send(to io.Writer, ended <-chan struct{}) func(result, *remote.Error) {
 	select {
-	case p.first <- struct{}{}:
+	case p.turn <- struct{}{}:
 	case <-ended:
 		return nil
 	}
-	release := sync.OnceFunc(func() { <-p.first })
 	if !p.usable() {
-		release()
+		<-p.turn
 		return nil
 	}
-	if p.proven.Load() {
-		release()
-	}
-	_, _ = io.WriteString(to, p.text.Reveal()+"\n") // if this fails, the session ends
+	_, _ = io.WriteString(to, p.Text.Reveal()+"\n") // if this fails, the session ends
 	return func(r result, why *remote.Error) {
-		defer release()
 		switch {
 		case r == accepted:
 			p.proven.Store(true)
-		case r == rejected || !p.proven.Load():
+		case r == rejected || r == late && p.wasLate || !p.proven.Load():
 			final := *why
 			final.Final = true
 			p.spent.CompareAndSwap(nil, &final)
 		}
+		p.wasLate = r == late
+		<-p.turn
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -28,35 +29,48 @@ func (e *Elevator) refusal(stage int, how ending, status int, words string) *rem
 	words = lastLines(e.redactor.Text(words))
 
 	what := fmt.Sprintf("%s refused %s", s, caller)
-	check := fmt.Sprintf("check the password of %s, which deploy-ssh tries only once; on the host,\n"+
-		"`passwd --status %[1]s` and `faillock --user %[1]s` show a locked account", account)
+	check := fmt.Sprintf("check the password from %s; a host gets one try\n"+
+		"is the account locked? On the host: passwd -S %s; faillock --user %[2]s", password.From, account)
 	if password.proven.Load() {
-		check = fmt.Sprintf("the password of %s worked earlier in this run; if the new system has changed it,\nrun again with the new one", account)
+		check = "the password worked earlier in this run; if the deploy changes it, deploy with --confirm 0, then again with the new one"
+	}
+	give := "pass --ask-password"
+	if password.From != "" {
+		give = password.From + " gave no password; give one"
+	}
+	give += adding(", or add", rule(s, caller, false))
+	const expiry = "has the account or its password expired? On the host: chage -l "
+	mentions := func(texts ...string) bool {
+		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(words, text) })
 	}
 	var advice string
 	switch {
 	case how == cutOff:
 		what, advice = fmt.Sprintf("the connection ended while %s checked the password of %s", s.Program, account), "deploy-ssh tries a password only once, so run again"
+	case how == barred:
+		what, advice = "the host runs no command for "+caller, expiry+caller
+	case how == stranger:
+		what, words = "another machine answers than at first, so it gets no password", ""
 	case how == stalled:
 		what = fmt.Sprintf("%s did not accept the password of %s within %v", s.Program, account, e.limit)
-		advice = "deploy-ssh answers no second question, such as for a new password or a code;\ntry it on the host: " + s.String() + trial(s)
+		advice = "deploy-ssh answers no second question, such as for a new password or a code\ntry it on the host: " + s.String() + trial(s)
 	case how == askedAgain:
 		what, advice = fmt.Sprintf("%s rejected the password of %s", s.Program, account), check
 	case how == unanswered:
 		what, words = fmt.Sprintf("%s wants the password of %s", s.Program, account), ""
-		advice = "pass --ask-password" + adding(", or add", rule(s, caller, false))
+		advice = give
 	case status == notFound:
 		what, advice = "the host can't start "+s.Program, "choose another program in `elevate`"+adding(", or add", enabling[s.Program])
-	case strings.Contains(words, "must have a tty"):
+	case mentions("must have a tty"):
 		advice = adding("add", fmt.Sprintf(`security.sudo.extraConfig = "Defaults:%s !requiretty";`, caller))
-	case strings.Contains(words, "expired"):
-		advice = fmt.Sprintf("on the host, `chage --list %s` shows what has expired", account)
+	case mentions("expired"):
+		advice = expiry + account
 	case status == notAllowed && s.Program == nodemap.Sudo: // security.sudo.execWheelOnly
 		advice = adding("add", fmt.Sprintf(`users.users.%q.extraGroups = [ "wheel" ];`, caller))
-	case password.text.IsZero():
-		advice = "pass --ask-password" + adding(", or add", rule(s, caller, false))
-	case strings.Contains(words, "not in the sudoers") || strings.Contains(words, "not allowed") || strings.Contains(words, "not permitted"):
-		advice = adding("add", rule(s, caller, true))
+	case mentions("not in the sudoers", "not allowed", "not permitted", "I can't do that"):
+		advice = adding("add", rule(s, caller, !password.Text.IsZero()))
+	case password.Text.IsZero():
+		advice = give
 	default:
 		advice = check + adding("\nif no rule allows it, add", rule(s, caller, true))
 	}
@@ -107,8 +121,8 @@ func rule(s nodemap.Stage, caller string, withPassword bool) string {
 	return ""
 }
 
-// clutter matches colours, and the arguments of our own command where sudo quotes it.
-var clutter = regexp.MustCompile(`\x1b\[[0-9;]*m|(/bin/sh) -c (?s:.*)(')`)
+// clutter matches colours, sudo's usual prompt, and the arguments of our own command where sudo quotes it.
+var clutter = regexp.MustCompile(`\x1b\[[0-9;]*m|\[sudo\] password for \S+ |(/bin/sh) -c (?s:.*)(')`)
 
 // lastLines returns the end of a program's output, without questions. sudo's lecture comes before its reason.
 func lastLines(words string) string {

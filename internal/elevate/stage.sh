@@ -3,7 +3,7 @@
 # Lines with $mark go to the deployer: see transcript.go. $supply is the state of its password:
 # none, usable or spent.
 set +aeuvx
-unset line watcher
+unset line machine watcher
 unset -f printf
 if [ -n "$KSH_VERSION" ]; then
     # mksh would pass no descriptors on, and its printf is a program, whose arguments everybody sees.
@@ -42,7 +42,10 @@ is_sudo_rs() {
 
 # asking TEXT: becomes the program, which may ask for a password. Descriptor 8 is the terminal.
 asking() {
-    [ "$program" != su ] || exec su -s /bin/sh -c "exec <&3 3<&-; $1" "$user" 3<&0 <&8 8<&-
+    if [ "$program" = su ]; then
+        # su wants the terminal as its input. That of sudo-rs closes descriptor 3, but root can open the relay's pipe.
+        exec su -s /bin/sh -c "[ -p /proc/self/fd/3 ] || exec 3</proc/$!/fd/7; exec <&3 3<&-; $1" "$user" 3<&0 <&8 8<&-
+    fi
     set -- /bin/sh -c "$1"
     [ "$user" = root ] || set -- -u "$user" "$@"
     # With -k, sudo leaves no ticket that other processes of this user could use.
@@ -59,14 +62,14 @@ await_question() {
     return 1
 }
 
-# relay PID: passes the password to the keyboard, descriptor 6, and all that follows a line with $mark to its
-# output. If the input ends before, it kills the program: PAM would count the end as one more wrong password.
+# relay PID: passes the password to the keyboard, descriptor 6, and all that follows a line with $mark to
+# descriptor 7. If the input ends before, it kills the program: PAM would count the end as one more wrong password.
 relay() {
     if [ "$program" != sudo ]; then
         { await_question && echo "$mark password"; } >&4 &
         watcher=$!
     fi
-    exec 4>&- 5>&- 8<&-
+    exec <&3 >&7 4>&- 5>&- 8<&-
     while IFS= read -r line; do
         if [ "$line" = "$mark" ]; then
             [ -z "$watcher" ] || kill "$watcher"
@@ -81,15 +84,16 @@ relay() {
 # Runs the program behind the relay. Descriptors 3, 4 and 5 are the session's streams. A pipeline would
 # wait for the relay, too, so the relay gets its end of the pipe from /proc.
 converse() {
+    exec 2>/dev/null
     : | {
         exec 7>/proc/self/fd/0
         [ "$program" != sudo ] || exec 6>&7
         read -r pid _ </proc/self/stat
-        relay "$pid" <&3 >&7 7>&- &
+        relay "$pid" &
         exec >&4 2>&5 3<&- 4>&- 5>&- 6>&- 7>&-
         asking "$waiting; $passed; $skip; $next"
     }
-} 2>/dev/null
+}
 
 if [ "$2" = terminal ]; then
     exec 8<&0
@@ -97,18 +101,19 @@ if [ "$2" = terminal ]; then
     exit
 fi
 
-echo "$mark begun"
+read -r machine 2>/dev/null </etc/machine-id
+echo "$mark begun $machine"
 if [ "$program" = su ]; then
     : # it has no way to run without asking
 elif [ "$supply" != none ] && is_sudo_rs; then
-    # Older versions count -n as a wrong password. None logs its input, so an unread password does no harm.
+    # Older versions count -n as a wrong password.
     [ "$supply" = usable ] || exit 1
 elif [ "$supply" != usable ] || ! needs_password; then
     unasked "$passed; $next"
 fi
 exec 3<&0 4>&1 5>&2
 if [ "$program" = sudo ]; then
-    echo "$mark password"
+    echo "$mark listening"
     converse
 else
     : | {

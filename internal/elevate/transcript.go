@@ -14,9 +14,11 @@ import (
 type sign string
 
 const (
-	// begun: a stage's script runs. What came before the first one is the login's output.
+	// begun: a stage's script runs, on the machine whose id follows. What came before the first one is the login's output.
 	begun sign = "begun"
-	// wantsPassword: the next line of input goes to the program as a password.
+	// listening: the next line of input goes to the program, which may ask for a password.
+	listening sign = "listening"
+	// wantsPassword: the same for a program that has asked.
 	wantsPassword sign = "password"
 	// waiting: the program's shell runs, and drops its input up to a line with the mark.
 	waiting sign = "waiting"
@@ -37,7 +39,7 @@ type transcript struct {
 
 	mu     sync.Mutex
 	begun  bool
-	unread []sign
+	unread []string
 }
 
 // stream is one of the two outputs.
@@ -90,14 +92,14 @@ func (s *stream) take(p []byte) (rest []byte) {
 			return rest
 		}
 		// A login that changes line ends is reported by the reader of the rest.
-		found := sign(bytes.TrimSuffix(word, []byte("\r")))
+		found := string(bytes.TrimSuffix(word, []byte("\r")))
 		if s == &s.out {
 			s.unread = append(s.unread, found)
 			if !s.begun {
 				s.begun, rest, before = true, append(rest, before...), nil
 			}
 		}
-		if found == s.end {
+		if sign(found) == s.end {
 			s.left, before = s.left-1, nil
 		}
 		s.said = append(before, after...)
@@ -106,8 +108,8 @@ func (s *stream) take(p []byte) (rest []byte) {
 	return rest
 }
 
-// signs returns those that have come since the last call.
-func (t *transcript) signs() []sign {
+// signs returns those that have come since the last call, each with the rest of its line.
+func (t *transcript) signs() []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	signs := t.unread
@@ -130,13 +132,23 @@ func (t *transcript) flush() {
 	}
 }
 
-// betweenQuestions reports whether output ends with an unfinished line that it has had before, and returns what stands
-// between the two. A program that asks again prints this, in any language and with any prompt.
+// question returns the unfinished line at the end of a program's output. A program that asks prints one, in any
+// language and with any prompt.
+func question(words string) string {
+	line := words[strings.LastIndexByte(words, '\n')+1:]
+	if strings.TrimSpace(line) == "" {
+		return ""
+	}
+	return line
+}
+
+// betweenQuestions reports whether output ends with a question that it has had before, and returns what stands
+// between the two.
 func betweenQuestions(words string) (between string, again bool) {
-	at := strings.LastIndexByte(words, '\n') + 1
-	if strings.TrimSpace(words[at:]) == "" {
+	last := question(words)
+	if last == "" {
 		return "", false
 	}
-	_, between, again = strings.Cut(words[:at], words[at:])
+	_, between, again = strings.Cut(strings.TrimSuffix(words, last), last)
 	return between, again
 }

@@ -3,6 +3,7 @@ package nodemap
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"strings"
 )
 
@@ -17,7 +18,7 @@ const (
 // Root is the user that an elevation leads to.
 const Root = "root"
 
-// Elevation is how a login user becomes root: each stage starts the next one. It is empty for a user who stays as it is.
+// Elevation is how a login user becomes root: each stage starts the next one. It is empty if there is no need.
 type Elevation []Stage
 
 // Stage is one program of an elevation.
@@ -41,6 +42,22 @@ type Password struct {
 // Source returns the source of the password, if the map has one.
 func (p Password) Source() (_ Source, ok bool) {
 	return Source{Age: p.Age, Command: p.Command, File: p.File}, p.Age != "" || len(p.Command) > 0 || p.File != ""
+}
+
+// String says where the password comes from; empty if the map doesn't say. It leaves out the arguments of a command,
+// which may be `echo PASSWORD`.
+func (p Password) String() string {
+	source, ok := p.Source()
+	switch {
+	case len(p.Command) > 0:
+		program, _, _ := strings.Cut(p.Command[0], " ")
+		return "the command " + program
+	case ok:
+		return source.String()
+	case p.Name != "":
+		return fmt.Sprintf("you, under the name %q", p.Name)
+	}
+	return ""
 }
 
 // Target is the user that the stage leads to.

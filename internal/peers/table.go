@@ -11,7 +11,7 @@ var (
 )
 
 const (
-	askedOnce = "it asks once for each distinct password, before any host is contacted"
+	askedOnce = "it asks once for each user, before any host is contacted"
 	inRun     = "the file is /run/deploy-ssh-secrets/NAME; for another place, a step puts it there: put = { path = …; text.secret = \"NAME\"; }"
 	firstKeys = "deploy-ssh trusts a host's first key, or only the keys that ssh.hostKey pins"
 	onTarget  = "a flag, for all nodes"

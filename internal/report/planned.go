@@ -15,7 +15,7 @@ type Planned struct {
 	Node string    `json:"node"`
 	Host string    `json:"host"`
 	User string    `json:"user,omitempty"`
-	// Elevate is how the user becomes root, such as "doas -u ops sudo"; empty if the user stays as it is.
+	// Elevate is how the user becomes root, such as "doas -u ops sudo"; empty without an elevation.
 	Elevate string `json:"elevate,omitempty"`
 	// Verdict is how an apply would end if it would not change the host's system: unchanged, updated, or a
 	// failure; else empty. Meaning and Next explain the verdict, Reason says what deploy-ssh saw.

@@ -75,7 +75,7 @@ type Announce struct {
 	// Host and User are those of the connection.
 	Host string `json:"host"`
 	User string `json:"user"`
-	// Elevate is how the user becomes root, such as "doas -u ops sudo"; empty if the user stays as it is.
+	// Elevate is how the user becomes root, such as "doas -u ops sudo"; empty without an elevation.
 	Elevate  string `json:"elevate,omitempty"`
 	Toplevel string `json:"toplevel"`
 	// Rollback is set if the host returns to an earlier generation; Toplevel is then empty.

@@ -59,7 +59,19 @@ func describedAt(url string) string {
 
 // isSecret reports whether a text where this schema wants something else may be a secret itself.
 func isSecret(url string) bool {
-	return strings.HasSuffix(url, "#/$defs/secret") || strings.HasSuffix(url, "#/$defs/source") || strings.HasSuffix(url, "#/$defs/password")
+	return strings.HasSuffix(url, "#/$defs/secret") || strings.HasSuffix(url, "#/$defs/source")
+}
+
+// aboutElevate corrects the text of a problem at a path below `elevate`, where a wrong value may be a password.
+func aboutElevate(path []string, found any, wanted, text string) string {
+	value, _ := found.(string)
+	switch _, set := found.(map[string]any); {
+	case set && !isNote(found) && len(path) == 0:
+		return text + "; an `elevate` replaces that of `defaults` as a whole"
+	case !set && (slices.Contains(path, "password") || strings.Contains(value, " ")):
+		return "wanted " + wanted + "; never write a password here, because everybody could read it"
+	}
+	return text
 }
 
 // isStored reports whether an entry of $defs takes packages and Nix paths, too.

@@ -14,10 +14,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/deploy-ssh/deploy-ssh/nix"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 	"github.com/tidwall/gjson"
+
+	"github.com/deploy-ssh/deploy-ssh/nix"
 )
 
 // The documents that can be checked: entries of $defs in nix/schema.json.
@@ -416,6 +417,9 @@ func collect(e *jsonschema.ValidationError, root any, above []string, problems [
 			wanted = "another value: " + reason
 		}
 		p.Text = fmt.Sprintf("found %s; wanted %s", described(e.SchemaURL, found), wanted)
+	}
+	if inElevate := slices.Index(p.Path, "elevate"); inElevate >= 0 {
+		p.Text = aboutElevate(p.Path[inElevate+1:], found, describedAt(e.SchemaURL), p.Text)
 	}
 	return append(problems, p)
 }

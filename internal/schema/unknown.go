@@ -35,6 +35,9 @@ func meant(name string, known []string) string {
 	if name == "ssh" && slices.Contains(known, "user") {
 		return "; its fields stand here without it"
 	}
+	if strings.Contains(strings.ToLower(name), "password") && (slices.Contains(known, "elevate") || slices.Contains(known, "options")) {
+		return `; a login needs a key; for sudo pass --ask-password, or write elevate = { program = "sudo"; password.file = "…"; }`
+	}
 	kind := peers.Field
 	if slices.Contains(known, "age") {
 		kind = peers.SecretField

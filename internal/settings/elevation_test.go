@@ -50,12 +50,14 @@ func TestFormsOfElevation(t *testing.T) {
 		{`["sudo","sudo"]`, "", "each at most once"},
 		{`["run0","su"]`, "", "in the order doas, sudo, su"},
 		{`[""]`, "", "elevate[0]"},
-		{`{"user":"ops"}`, "", "program"},
+		{`{"user":"ops"}`, "", "replaces that of `defaults`"},
 		{`{"program":"su","user":"ops"}`, "", `su ops ends as the user ops, but a deploy needs root`},
 		{`[{"program":"sudo","user":"-s"},"su"]`, "", "elevate[0].user"},
 		{`{"program":"sudo","pasword":{}}`, "", `did you mean "password"`},
 		{`{"program":"sudo","password":{"file":"a","name":"b"}}`, "", "several sources"},
-		{`{"program":"sudo","password":"hunter2"}`, "", "a text, which everybody could read"},
+		{`{"program":"sudo","password":"hunter2"}`, "", "never write a password here"},
+		{`{"program":"sudo","password":{"command":"echo hunter2"}}`, "", "password.command: wanted a program"},
+		{`"echo hunter2 | sudo -S"`, "", "wanted the program"},
 	} {
 		var m nodemap.Map
 		env, err := ParseEnvironment([]string{KeyNodes + `={"defaults":{"elevate":` + test.written + `}}`})

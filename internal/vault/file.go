@@ -30,7 +30,7 @@ type File struct {
 
 // OpenFile reads an age file that is going to be written. There may be none yet.
 func OpenFile(local child.Local, path string) (*File, error) {
-	guard()()
+	guard()
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(local.Dir, path)
 	}

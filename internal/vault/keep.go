@@ -2,12 +2,10 @@ package vault
 
 import "golang.org/x/sys/unix"
 
-// guard protects the memory of this process before it reads secrets. Call the returned function when they are read:
-// until then, password managers can look at the program that has started them.
-func guard() (read func()) {
+// guard protects the memory of this process. Call it before it reads secrets.
+func guard() {
 	withoutCores()
-	dumpable(1)
-	return func() { dumpable(0) }
+	dumpable(0)
 }
 
 // withoutCores keeps core dumps of this process empty, and those of the programs that it starts from now on.

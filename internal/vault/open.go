@@ -72,7 +72,7 @@ func open(ctx context.Context, local child.Local, nodes []nodemap.Node, limit ti
 	if len(wanted) == 0 {
 		return nil, nil
 	}
-	defer guard()()
+	guard()
 	sources := make([]nodemap.Source, len(wanted))
 	for i, p := range wanted {
 		sources[i] = p.Source
@@ -96,6 +96,10 @@ func open(ctx context.Context, local child.Local, nodes []nodemap.Node, limit ti
 
 // readAll returns for each source its text, or why it can't be read within the limit.
 func readAll(ctx context.Context, local child.Local, sources []nodemap.Source, limit time.Duration) (texts []secret.Secret, failures []error) {
+	if slices.ContainsFunc(sources, func(s nodemap.Source) bool { return len(s.Command) > 0 }) {
+		dumpable(1) // password managers look at the program that has started them
+		defer dumpable(0)
+	}
 	keys := sync.OnceValues(func() (keyring, error) { return readKeys(local) })
 	texts, failures = make([]secret.Secret, len(sources)), make([]error, len(sources))
 	read := func(i int) {

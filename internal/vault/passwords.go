@@ -19,12 +19,20 @@ type Login struct {
 	Elevate    nodemap.Elevation
 }
 
-// Operator says where the passwords come from that have no source in the map. At most one field is set.
+// Password is that of a stage.
+type Password struct {
+	// Text is zero for none.
+	Text secret.Secret
+	// From names the source, also one that gave nothing; empty if there is no source.
+	From string
+}
+
+// Operator says where the passwords come from that have no source in the map. It has at most one source.
 type Operator struct {
 	// Ask asks a person. An empty answer is no password.
 	Ask func(ctx context.Context, question string) (secret.Secret, error)
-	// File has one password for all nodes.
-	File string
+	// File has one password for all nodes. Errors call it FileFrom, in case somebody has taken the password for its path.
+	File, FileFrom string
 	// Command prints the password for the node in $1 and the user in $2, or nothing for none. It is a script for sh, or
 	// the path of a program that gets these arguments.
 	Command string
@@ -32,30 +40,29 @@ type Operator struct {
 
 // wish is one distinct password, with the places that get it.
 type wish struct {
-	// source is zero for a password that a person types.
 	source nodemap.Source
-	// from names the source in errors, account and name the password in a question.
+	// from names the source in errors, account and name a password that a person types.
 	from, account, name string
 	// optional says that an empty one is none.
 	optional bool
 	nodes    []string
-	places   []*secret.Secret
+	places   []*Password
 }
 
 // Passwords reads the passwords by which login users become root, each distinct one once. It returns them by node, one for
 // each stage; a stage may have none.
-func Passwords(ctx context.Context, local child.Local, logins []Login, operator Operator) (map[string][]secret.Secret, error) {
-	found := map[string][]secret.Secret{}
+func Passwords(ctx context.Context, local child.Local, logins []Login, operator Operator) (map[string][]Password, error) {
+	found := map[string][]Password{}
 	wishes, err := operator.wishes(logins, found)
 	if err != nil || len(wishes) == 0 {
 		return nil, err
 	}
-	defer guard()()
+	guard()
 	// Nobody should type a password only to learn that another one can't be read.
 	var stored, typed []*wish
 	var sources []nodemap.Source
 	for _, w := range wishes {
-		if w.from == "" {
+		if w.account != "" {
 			typed = append(typed, w)
 		} else {
 			stored, sources = append(stored, w), append(sources, w.source)
@@ -64,10 +71,10 @@ func Passwords(ctx context.Context, local child.Local, logins []Login, operator 
 	texts, failures := readAll(ctx, local, sources, commandLimit)
 	var problems []string
 	for i, w := range stored {
-		if err = failures[i]; err == nil {
+		if err = failures[i]; err == nil || w.optional && errors.Is(err, errEmpty) {
 			err = w.grant(texts[i])
 		}
-		if err != nil && !(w.optional && errors.Is(err, errEmpty)) {
+		if err != nil {
 			problems = append(problems, fmt.Sprintf("%s: %s: %v", few(w.nodes), w.from, err))
 		}
 	}
@@ -87,11 +94,11 @@ func Passwords(ctx context.Context, local child.Local, logins []Login, operator 
 }
 
 // wishes returns the distinct passwords of the logins. Their places are in found.
-func (o Operator) wishes(logins []Login, found map[string][]secret.Secret) ([]*wish, error) {
+func (o Operator) wishes(logins []Login, found map[string][]Password) ([]*wish, error) {
 	var all []*wish
 	known := map[string]*wish{}
 	for _, l := range logins {
-		found[l.Node] = make([]secret.Secret, len(l.Elevate))
+		found[l.Node] = make([]Password, len(l.Elevate))
 		for i := range l.Elevate {
 			w, key := o.wish(l, i)
 			switch first := known[key]; {
@@ -115,13 +122,13 @@ func (o Operator) wish(l Login, stage int) (_ *wish, key string) {
 	password, account := l.Elevate[stage].Password, l.Elevate.Account(stage, l.User)
 	switch source, mapped := password.Source(); {
 	case mapped:
-		return &wish{source: source, from: source.String()}, source.Key()
+		return &wish{source: source, from: password.String()}, source.Key()
 	case l.Elevate.Caller(stage, l.User) == nodemap.Root:
 	case o.Ask != nil:
-		return &wish{account: account, name: password.Name}, "typed " + account + " " + password.Name
+		return &wish{from: "--ask-password", account: account, name: password.Name}, "typed " + account + " " + password.Name
 	case o.File != "":
 		source.File = o.File
-		return &wish{source: source, from: source.String(), name: password.Name}, "given"
+		return &wish{source: source, from: o.FileFrom, name: password.Name}, "given"
 	case o.Command != "":
 		script := o.Command
 		if !strings.ContainsFunc(script, unicode.IsSpace) {
@@ -153,12 +160,12 @@ func (w *wish) grant(text secret.Secret) error {
 	case strings.ContainsAny(line, "\r\n"):
 		return errors.New("the password has a newline, and a host would take each line for another try; give one line, as `head -n 1` does")
 	case strings.ContainsFunc(line, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }):
-		return errors.New("the password has a control character, which a terminal would not pass on")
+		return errors.New("the password has a control character, which a host would not read as part of it")
 	case len(line) > mostPassword:
 		return fmt.Errorf("the password is longer than the %d bytes that a host reads", mostPassword)
 	}
 	for _, place := range w.places {
-		*place = secret.New(line)
+		*place = Password{secret.New(line), w.from}
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func TestPasswords(t *testing.T) {
 		{Operator{Command: "echo"}, []Login{a}, "a alice|", ""},
 		{Operator{Command: "echo hunter2; exit 3"}, []Login{a}, "", "a: the password command: it ended with exit code 3"},
 		{Operator{File: "shared"}, []Login{a, lab}, "", "a and lab need different ones"},
-		{Operator{File: "lines"}, []Login{a, b}, "", "a, b: the file lines: the password has a newline"},
+		{Operator{File: "lines", FileFrom: "the flag"}, []Login{a, b}, "", "a, b: the flag: the password has a newline"},
 		{Operator{File: "control"}, []Login{a}, "", "control character"},
 		{Operator{File: "long"}, []Login{a}, "", "longer than"},
 		{Operator{File: "empty"}, []Login{a}, "", "empty"},
@@ -60,7 +60,7 @@ func TestPasswords(t *testing.T) {
 		got := ""
 		for _, l := range test.logins {
 			for _, password := range found[l.Node] {
-				got += password.Reveal() + "|"
+				got += password.Text.Reveal() + "|"
 			}
 		}
 		if got != test.want || (err != nil) != (test.problem != "") || err != nil && (asked > 0 || !strings.Contains(err.Error(), test.problem) || strings.Contains(err.Error(), "hunter2")) {

@@ -78,6 +78,9 @@ func (r reader) readPlain(ctx context.Context, file string) ([]byte, error) {
 }
 
 func (r reader) path(file string) string {
+	if rest, ok := strings.CutPrefix(file, "~/"); ok {
+		return filepath.Join(child.Getenv(r.local.Env, "HOME"), rest)
+	}
 	if filepath.IsAbs(file) {
 		return file
 	}
@@ -134,6 +137,9 @@ func (r reader) readFile(ctx context.Context, file string) ([]byte, error) {
 // run returns what a command prints. What it prints if it fails is not shown, because it may have the secret in it.
 func (r reader) run(ctx context.Context, words []string) ([]byte, error) {
 	if _, err := r.local.Find(words[0]); err != nil {
+		if strings.Contains(words[0], " ") {
+			return nil, errors.New("there is no such program; write the program and each argument as items of their own")
+		}
 		return nil, fmt.Errorf("there is no program %s in PATH", words[0])
 	}
 	result, err := r.local.Run(ctx, child.Command{
@@ -152,6 +158,8 @@ func (r reader) run(ctx context.Context, words []string) ([]byte, error) {
 	switch {
 	case asks(failed.Stderr):
 		return nil, errors.New("it wants to ask something on the terminal, which a run never does; unlock it first, by running it yourself")
+	case failed.ExitCode == 127:
+		return nil, errors.New("it calls a program that was not found (exit code 127)")
 	case failed.Cause != nil:
 		return nil, fmt.Errorf("%w%s", failed.Cause, again)
 	}

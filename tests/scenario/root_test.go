@@ -106,6 +106,10 @@ func TestBecomingRoot(t *testing.T) {
 		want(t, "files with the password on "+h.Name,
 			w.sh(t, h, "grep -rlF -D skip --exclude-dir=passwords "+canary+" /dev/shm /etc /home /nix /root /run /tmp /var/log /var/tmp; journalctl -a | grep "+canary+" || :"), "")
 	}
+	// No error repeats a password that somebody has put on the command line.
+	for _, flag := range []string{"--ask-password ", "--ask-password=", "--password ", "--password-file ", "--password-fd "} {
+		w.as(t, "alice", `"sudo"`, ".#both "+flag+canary).refused(t, "password")
+	}
 	w.sh(t, w.web1, `await '! pgrep -x "script|stty|cat|su|sudo|doas|run0"'`)
 	w.as(t, "ops", `"sudo"`, ".#one --json --settle 0s --goal boot --reboot"+byFile).read(t).want(t, "web1", verdict.Switched)
 }
@@ -116,7 +120,8 @@ func (w rootWorld) programs(t *testing.T) {
 		echoes  = `printf '#!/bin/sh\n[ "$1" = -n ] || head -n 1 | tee /dev/stderr; exit 1' >/run/wrappers/bin/sudo; chmod +x /run/wrappers/bin/sudo`
 		toOps   = `{"program":"doas","user":"ops"}`
 	)
-	shadow, rust := wrap(rig.ShadowSu, "su"), wrap("/usr/bin/sudo-rs", "sudo")
+	rustSu := wrap("/usr/lib/cargo/bin/su", "su")
+	shadow, rust := wrap(rig.ShadowSu, "su"), wrap("/usr/bin/sudo-rs", "sudo")+"rm -f /etc/sudoers.d/defaults"
 	has(t, w.sh(t, w.web1, "runuser -u alice -- "+rig.ShadowSu+" -c true 2>&1 || :"), "must be run from a terminal")
 	for _, test := range []struct {
 		name, user, elevate, flags, before string
@@ -124,7 +129,7 @@ func (w rootWorld) programs(t *testing.T) {
 		refusal  []string
 		failures int
 	}{
-		{"root", "root", `"sudo"`, byWrongFile, "", nil, 0},
+		{"root needs no sudo", "root", `"sudo"`, byWrongFile, echoes, nil, 0},
 		{"sudo without a password", "free", `"sudo"`, "", "", nil, 0},
 		{"a password that is not needed", "free", `"sudo"`, byWrongFile, "", nil, 0},
 		{"use_pty, fish", "pty", `"sudo"`, byFile, "usermod -s /usr/bin/fish pty", nil, 0},
@@ -133,11 +138,11 @@ func (w rootWorld) programs(t *testing.T) {
 		{"lecture, Chinese, wrong", "lectured", `"sudo"`, byWrongFile, "", []string{"sudo rejected the password of lectured"}, 1},
 		{"wrong", "alice", `"sudo"`, byWrongFile, "", []string{"Sorry, try again."}, 1},
 		{"missing", "alice", `"sudo"`, "", "", []string{"a password is required", "--ask-password", "NOPASSWD"}, 0},
-		{"locked", "locked", `"sudo"`, byFile, "", []string{"passwd --status locked"}, 1},
+		{"locked", "locked", `"sudo"`, byFile, "", []string{"passwd -S locked"}, 1},
 		{"denied", "denied", `"sudo"`, byFile, "", []string{"is not allowed to execute '/bin/sh' as root", "security.sudo.extraRules"}, 0},
 		{"requiretty", "ttyer", `"sudo"`, byFile, "", []string{"you must have a tty", "Defaults:ttyer !requiretty"}, 0},
 		{"a sudo that echoes", "alice", `"sudo"`, byFile, echoes, []string{"xxxxx"}, 0},
-		{"sudo-rs", "alice", `"sudo"`, byFile, rust + "rm /etc/sudoers.d/defaults", nil, 0},
+		{"sudo-rs", "alice", `"sudo"`, byFile, rust, nil, 0},
 		{"sudo-rs without a password", "free", `"sudo"`, "", rust, nil, 0},
 		{"sudo-rs, wrong", "alice", `"sudo"`, byWrongFile, rust, []string{"sudo rejected the password"}, 1},
 		{"doas", "doer", `"doas"`, byFile, "", nil, 0},
@@ -147,6 +152,10 @@ func (w rootWorld) programs(t *testing.T) {
 		{"su", "denied", `"su"`, byFile, shadow, nil, 0},
 		{"su, wrong", "denied", `"su"`, byWrongFile, shadow, []string{"Authentication failure"}, 1},
 		{"su, missing", "denied", `"su"`, "", shadow, []string{"su wants the password of root"}, 0},
+		{"su of sudo-rs", "denied", `"su"`, byFile, rustSu, nil, 0},
+		{"su of sudo-rs, wrong", "denied", `"su"`, byWrongFile, rustSu, []string{"su rejected the password of root"}, 1},
+		{"sudo, su of sudo-rs", "free", `["sudo","su"]`, "", rustSu, nil, 0},
+		{"expired", "ttyer", `"sudo"`, byFile, "chage -d 0 ttyer", []string{"password has expired", "chage -l ttyer"}, 0},
 		{"doas, sudo", "hop", `[` + toOps + `,"sudo"]`, byFile, "", nil, 0},
 		{"doas, sudo, wrong", "hop", `[` + toOps + `,"sudo"]`, byWrongFile, "", []string{"sudo rejected the password of ops"}, 1},
 		{"sudo, su", "free", `["sudo","su"]`, "", shadow, nil, 0},
@@ -185,6 +194,8 @@ func (w rootWorld) sources(t *testing.T) {
 	}
 	w.as(t, "alice", `"sudo"`, ".#both --password-file /root/passwords/lines").refused(t, "no host was contacted", "newline")
 	w.as(t, "alice", `"sudo"`, ".#both --password-fd 9").refused(t, "--password-fd")
+	w.as(t, "alice", `"sudo"`, ".#both --on - --password-fd 0 </root/passwords/right").refused(t, "standard input")
+	has(t, w.program(t, env+" DEPLOY_SSH_PASSWORD_COMMAND=true", id+"-- id -u").Stderr, "the password command gave no password")
 	has(t, w.sh(t, w.rig.Deployer, "cd "+rigworld.Flake+"; "+env+" setsid -w deploy-ssh .#both --ask-password 2>&1 || :"), "there is no terminal")
 	// These don't become root, so they read no password.
 	for _, args := range []string{"check .#one", "exec .#one -- true", ".#one --goal build"} {
