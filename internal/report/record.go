@@ -180,6 +180,8 @@ type Result struct {
 	HostChanged verdict.Changed `json:"hostChanged"`
 	Meaning     string          `json:"meaning"`
 	Next        string          `json:"next,omitempty"`
+	// Commands are what to run next, in order.
+	Commands []Command `json:"commands,omitempty"`
 	// Reason says what deploy-ssh saw.
 	Reason string   `json:"reason,omitempty"`
 	Notes  []string `json:"notes,omitempty"`
@@ -194,6 +196,14 @@ type Result struct {
 	Steps []steps.Taken `json:"steps,omitempty"`
 	// Seconds is how long its phases took together, including those before its turn.
 	Seconds float64 `json:"seconds"`
+}
+
+// Command is a command line that helps after a result.
+type Command struct {
+	// Purpose says in a word or two what it is for, such as "look" or "go back".
+	Purpose string `json:"purpose"`
+	// Line can be pasted into a shell on the deployer.
+	Line string `json:"line"`
 }
 
 // Status compares a host with the wanted system.
