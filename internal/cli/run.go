@@ -42,7 +42,10 @@ func newOutput(p Process, asJSON, noProgress, verbose bool) *output {
 	if asJSON {
 		out.handler = report.NewJSON(p.Stdout, noProgress)
 	} else {
-		out.handler = &report.Text{Out: p.Stdout, Err: p.Stderr, Verbose: verbose, NoProgress: noProgress, Width: widthOf(p.Stdout)}
+		out.handler = &report.Text{
+			Out: p.Stdout, Err: p.Stderr, Verbose: verbose, NoProgress: noProgress, Width: widthOf(p.Stdout),
+			OutColours: p.colours(p.Stdout), ErrColours: p.colours(p.Stderr),
+		}
 	}
 	return out
 }

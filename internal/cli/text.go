@@ -65,3 +65,8 @@ func widthOf(w io.Writer) int {
 	}
 	return max(int(size.Col), minWidth)
 }
+
+// colours decides whether w shows colours: only a terminal does, and see https://no-color.org.
+func (p Process) colours(w io.Writer) report.Colours {
+	return widthOf(w) > 0 && p.getenv("NO_COLOR") == "" && p.getenv("TERM") != "dumb"
+}

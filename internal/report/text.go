@@ -36,6 +36,8 @@ type Text struct {
 
 	// Width is the width of the terminal; 0 if Out is not a terminal.
 	Width int
+	// OutColours and ErrColours are the colours of the two streams.
+	OutColours, ErrColours Colours
 
 	// goal is that of [Run].
 	goal     string
