@@ -195,6 +195,9 @@ func (s *Session) eval(ctx context.Context, c child.Command, args ...string) (ch
 			// The operator has seen what Nix printed before its error.
 			failed.Stderr = fromError(failed.Stderr)
 		}
+		if advice := s.untracked(ctx, failed.Stderr); advice != "" {
+			failed.Stderr = advice
+		}
 	}
 	return result, err
 }

@@ -68,7 +68,7 @@ type MapError struct {
 // Error names the reference, then lists the problems or quotes Nix.
 func (e *MapError) Error() string {
 	if e.Cause != nil {
-		return "evaluating " + e.Ref + ": " + e.Cause.Error() + untracked(e.Cause.Error())
+		return "evaluating " + e.Ref + ": " + e.Cause.Error()
 	}
 	if len(e.Problems) == 1 {
 		return e.Problems[0].String()
@@ -79,16 +79,6 @@ func (e *MapError) Error() string {
 		lines = append(lines, "  "+p.String())
 	}
 	return strings.Join(lines, "\n")
-}
-
-// untracked says what helps if Nix misses a file of the flake: it copies only files that git knows. New versions say so
-// themselves.
-func untracked(text string) string {
-	missing := strings.Contains(text, "No such file or directory") || strings.Contains(text, "does not exist")
-	if !missing || !strings.Contains(text, "-source/") || strings.Contains(text, "git add") {
-		return ""
-	}
-	return "\nIf the file is new in a git repository, run git add first."
 }
 
 // Unwrap gives the cause.
