@@ -19,6 +19,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // loaded is a node map with the settings of its nodes.
@@ -302,15 +303,17 @@ func unevaluated(nodes []nodemap.Node) []string {
 		if n.EvalError == "" {
 			continue
 		}
-		if failed[n.EvalError] == nil {
+		cause := report.Causes(verdict.EvalFailed, n.EvalError)[0]
+		if failed[cause] == nil {
 			reasons = append(reasons, n.EvalError)
 		}
-		failed[n.EvalError] = append(failed[n.EvalError], n.Name)
+		failed[cause] = append(failed[cause], n.Name)
 	}
 	for _, reason := range reasons {
-		who := "node " + failed[reason][0] + " does"
-		if len(failed[reason]) > 1 {
-			who = "nodes " + some(failed[reason]) + " do"
+		names := failed[report.Causes(verdict.EvalFailed, reason)[0]]
+		who := "node " + names[0] + " does"
+		if len(names) > 1 {
+			who = "nodes " + some(names) + " do"
 		}
 		problems = append(problems, fmt.Sprintf("%s not evaluate: %s", who, reason))
 	}

@@ -60,7 +60,7 @@ start time in UTC. deploy-ssh contacts no host for this. It keeps reports of the
 			case len(loaded) == 0:
 				return fmt.Errorf("another run has just removed the report %s", runs[0].Name)
 			}
-			return showRun(p.Stdout, loaded[0], asJSON)
+			return showRun(p.Stdout, p.colours(p.Stdout), loaded[0], asJSON)
 		},
 	}
 	cmd.Flags().StringVar(&dir, "report", "", "read the reports in `DIR`"+defaultReportDir)
@@ -116,15 +116,15 @@ func outcome(run history.Run) string {
 	return text
 }
 
-// showRun prints a run's results as the run itself did.
-func showRun(w io.Writer, run history.Run, asJSON bool) error {
+// showRun prints a run's results in the long form.
+func showRun(w io.Writer, colours report.Colours, run history.Run, asJSON bool) error {
 	var handler report.Handler = report.NewJSON(w, false)
 	records := run.Records
 	if !asJSON {
 		if _, err := fmt.Fprintf(w, "%s %s, goal %s, started %s (run %s)\n\n", run.Verb, report.Printable(run.Source), run.Goal, when(run.Time), run.Name); err != nil {
 			return err
 		}
-		handler, records = &report.Text{Out: w, Err: io.Discard}, run.Ending()
+		handler, records = &report.Text{Out: w, Err: io.Discard, Verbose: true, Width: widthOf(w), OutColours: colours}, run.Ending()
 	}
 	for _, r := range records {
 		if err := handler.Handle(r); err != nil {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestWidthOf(t *testing.T) {
+func TestWidthAndColours(t *testing.T) {
 	if got := widthOf(&bytes.Buffer{}); got != 0 {
 		t.Errorf("a buffer is %d wide", got)
 	}
@@ -31,6 +31,14 @@ func TestWidthOf(t *testing.T) {
 		}
 		if got := widthOf(terminal); got != want {
 			t.Errorf("a terminal of %d columns is %d wide, want %d", columns, got, want)
+		}
+	}
+	if err := unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}); err != nil {
+		t.Fatal(err)
+	}
+	for env, want := range map[string]bool{"TERM=xterm": true, "NO_COLOR=": true, "NO_COLOR=1": false, "TERM=dumb": false} {
+		if p := (Process{Env: []string{env}}); bool(p.colours(terminal)) != want || p.colours(null) {
+			t.Errorf("with %s, colours on a terminal: %v, in a file: %v", env, p.colours(terminal), p.colours(null))
 		}
 	}
 }

@@ -81,7 +81,7 @@ func factsText(all []Facts, s Summary, width int) string {
 			fmt.Fprintf(&b, "%s: note: %s\n", f.Node, Printable(note))
 		}
 		if f.Verdict != "" {
-			fmt.Fprintf(&b, "%s: %s: %s\n\n", f.Node, f.Verdict, Printable(f.Reason))
+			b.WriteString(flow(f.Node+": ", string(f.Verdict)+": "+f.Reason, "  ", width) + "\n")
 		}
 	}
 	fmt.Fprintf(&b, "%s\n", ending(len(all), good, "answered in full", s))

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,99 +32,144 @@ func GroupByVerdict(results []Result) []Group {
 	return groups
 }
 
-// together are the verdicts whose nodes are explained in one paragraph, because the same thing
-// happened to all of them before anything was written.
-var together = []verdict.Verdict{
-	verdict.EvalFailed, verdict.Unpinned, verdict.Unreachable, verdict.HostKeyRefused, verdict.LoginRefused,
-	verdict.ElevationRefused, verdict.Unusable, verdict.Stale, verdict.Unmet, verdict.NotStarted,
+// badness is higher for worse news: a host that was changed and is not as wanted needs somebody
+// now, and a host that may be an impostor matters more than one that is down.
+func badness(r Result) int {
+	switch {
+	case r.Verdict == verdict.NoLogin:
+		return 5
+	case r.HostChanged == verdict.Yes || r.Verdict == verdict.Unknown:
+		return 4
+	case r.HostChanged == verdict.Maybe:
+		return 3
+	case r.Verdict == verdict.HostKeyRefused || r.Verdict == verdict.WrongHost:
+		return 2
+	case r.Verdict != verdict.NotStarted:
+		return 1
+	}
+	return 0
 }
 
-// failures explains for each node that is not as wanted what happened, what it means and what
-// to do. It also shows the notes about the other nodes. Only our own sentences are wrapped to the width of a terminal:
-// reasons and notes have commands and paths to copy.
-func failures(results []Result, width int) string {
-	var b strings.Builder
-	groups := GroupByVerdict(results)
+// byAdvice groups the results that mean the same and need the same, the worst last.
+func byAdvice(results []Result) (groups [][]Result) {
 	for _, r := range results {
-		if r.Verdict.Good() {
-			if len(r.Notes) > 0 {
-				fmt.Fprintf(&b, "\n%s: %s\n", r.Node, r.Verdict)
-			}
-			for _, note := range r.Notes {
-				fmt.Fprintf(&b, "  note: %s\n", indented(note, "    "))
-			}
-			continue
+		i := slices.IndexFunc(groups, func(g []Result) bool {
+			return g[0].Verdict == r.Verdict && g[0].HostChanged == r.HostChanged && g[0].Meaning == r.Meaning && g[0].Next == r.Next
+		})
+		if i < 0 {
+			i, groups = len(groups), append(groups, nil)
 		}
-		of := groups[slices.IndexFunc(groups, func(g Group) bool { return g.Verdict == r.Verdict })]
-		switch {
-		case len(of.Nodes) == 1 || !slices.Contains(together, r.Verdict):
-			b.WriteString(failure(r, width))
-		case of.Nodes[0] == r.Node:
-			b.WriteString(sameFailure(of, results, width))
-		}
+		groups[i] = append(groups[i], r)
 	}
-	return b.String()
+	slices.SortStableFunc(groups, func(a, b []Result) int { return cmp.Compare(badness(a[0]), badness(b[0])) })
+	return groups
 }
 
-func failure(r Result, width int) string {
+// under indents what belongs to a node. Long names must not take the room of commands.
+func (s screen) under() string { return strings.Repeat(" ", min(s.names, 6)+2) }
+
+// failure explains a group of [byAdvice]: what happened, what that means and what to do. below are
+// the results that follow it.
+func (s screen) failure(group, below []Result) string {
+	r, under, commands := group[0], s.under(), jointCommands(group)
+	text := s.reasons(group)
+	general := s.brevity < terse || len(commands) == 0
+	if r.Meaning != "" && (s.brevity == long || general && r.HostChanged != verdict.No) {
+		text += flow(under, r.Meaning, under, s.width)
+	}
+	text += s.notes(under, group)
+	labels := len("go back")
+	for _, same := range commands {
+		labels = max(labels, columns(same[0].Purpose))
+	}
+	label := func(word string) string { return under + padded(Printable(word), labels+2) }
+	// One command only runs again; several are the verdict's advice, filled in.
+	if r.Next != "" && (s.brevity == long || general && len(commands) < 2 || r.Next != r.Verdict.Row().Next) {
+		text += flow(label("next"), r.Next, label(""), s.width)
+	}
+	for _, same := range commands {
+		for i, c := range same {
+			if s.brevity == sampled && i == fewCommands {
+				text += fmt.Sprintf("%s… and %d more\n", label(""), len(same)-i)
+				break
+			}
+			if s.brevity < terse || !slices.ContainsFunc(below, func(r Result) bool { return slices.Contains(r.Commands, c) }) {
+				text += label(c.Purpose) + Printable(c.Line) + "\n"
+			}
+		}
+	}
+	return text
+}
+
+// fewCommands is how many commands of one purpose the shortest summary has.
+const fewCommands = 3
+
+var changeWords = map[verdict.Changed]string{verdict.No: "host not changed", verdict.Yes: "host changed", verdict.Maybe: "host may have changed"}
+
+// reasons shows each cause in a group once, after the nodes that have it and their verdict.
+func (s screen) reasons(group []Result) string {
+	v := group[0].Verdict
+	var causes []shared
+	reasons := map[string]string{}
+	for _, r := range group {
+		reasons[r.Node] = r.Reason
+		for _, cause := range Causes(v, r.Reason) {
+			key := cause // the first line of an error of Nix says too little
+			if v != verdict.EvalFailed && v != verdict.BuildFailed {
+				key = s.key(r.Node, cause)
+			}
+			causes = share(causes, r.Node, key, cause)
+		}
+	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "\n%s: %s\n  %s\n", r.Node, r.Verdict, wrapped(r.Meaning, width))
-	if r.Reason != "" {
-		fmt.Fprintf(&b, "  %s\n", indented(r.Reason, "  "))
-	}
-	for _, note := range r.Notes {
-		fmt.Fprintf(&b, "  note: %s\n", indented(note, "    "))
-	}
-	if r.Next != "" {
-		fmt.Fprintf(&b, "  %s\n", wrapped("next: "+r.Next, width))
+	for _, c := range causes {
+		text, nodes := c.text, c.nodes
+		if c.varies {
+			text, nodes = text+"\nsimilar: "+s.list(nodes[1:]), nodes[:1]
+		}
+		if v == verdict.EvalFailed {
+			text += s.trace(nodes, reasons[nodes[0]])
+		}
+		word := s.verdict(v)
+		if change := changeWords[group[0].HostChanged]; change != "" {
+			word += " (" + change + ")"
+		}
+		names := strings.TrimSuffix(flow("", s.list(nodes), "", s.width), "\n")
+		last := strings.LastIndex(names, "\n") + 1
+		above, head := names[:last], padded(names[last:], s.names)+"  "+word
+		if s.width > 0 && columns(head) > s.width {
+			above, head = names+"\n", s.under()+word
+		}
+		b.WriteString(above + flow(head+"  ", text, s.under(), s.width))
 	}
 	return b.String()
 }
 
-// sameFailure explains a group of nodes in one paragraph, and each reason once.
-func sameFailure(g Group, results []Result, width int) string {
-	var b, notes strings.Builder
-	var reasons []string
-	byReason := map[string][]string{}
-	meaning, next := "", ""
+// trace shows how Nix reached an error for the first of the nodes. A short summary has only the
+// innermost frame, which names the file if the error does not.
+func (s screen) trace(nodes []string, reason string) string {
+	_, frames := splitTrace(reason)
+	if len(frames) == 0 {
+		return ""
+	}
+	if s.brevity > long {
+		frames = frames[len(frames)-1:]
+	}
+	if len(nodes) > 1 {
+		frames[0] = "for " + nodes[0] + ": " + frames[0]
+	}
+	return "\n" + strings.Join(frames, "\n")
+}
+
+// failures explains the nodes that a verb without a deploy could not ask, with an empty line after
+// each group.
+func (s screen) failures(results []Result) string {
 	for _, r := range results {
-		if r.Verdict != g.Verdict {
-			continue
-		}
-		meaning, next = r.Meaning, r.Next
-		if byReason[r.Reason] == nil {
-			reasons = append(reasons, r.Reason)
-		}
-		byReason[r.Reason] = append(byReason[r.Reason], r.Node)
-		for _, note := range r.Notes {
-			fmt.Fprintf(&notes, "  %s: note: %s\n", r.Node, indented(note, "    "))
-		}
+		s.names = max(s.names, columns(r.Node))
 	}
-	fmt.Fprintf(&b, "\n%s: %s\n  %s\n", g.Verdict, strings.Join(g.Nodes, ", "), wrapped(meaning, width))
-	for _, reason := range reasons {
-		who := strings.Join(byReason[reason], ", ") + ": "
-		if len(reasons) == 1 {
-			who = ""
-		}
-		if reason != "" {
-			fmt.Fprintf(&b, "  %s%s\n", who, indented(reason, "    "))
-		}
-	}
-	b.WriteString(notes.String())
-	if next != "" {
-		fmt.Fprintf(&b, "  %s\n", wrapped("next: "+next, width))
+	var b strings.Builder
+	for _, group := range byAdvice(results) {
+		b.WriteString(s.failure(group, nil) + "\n")
 	}
 	return b.String()
-}
-
-// wrapped breaks an indented sentence into lines up to width, unless that is 0.
-func wrapped(text string, width int) string {
-	if width == 0 {
-		return text
-	}
-	return wrap(text, width-2, "  ")
-}
-
-func indented(text, by string) string {
-	return strings.ReplaceAll(Printable(text), "\n", "\n"+by)
 }

@@ -47,7 +47,7 @@ func TestOneErrorOfManyNodes(t *testing.T) {
 	if n := strings.Count(errs.String(), "shared.nix"); n != 1 || !strings.Contains(errs.String(), "\nc: eval-failed: as a\n") {
 		t.Errorf("said %d times:\n%s", n, errs.String())
 	}
-	if n := strings.Count(out.String(), "shared.nix"); n != 1 || !strings.Contains(out.String(), "eval-failed: a, b, c\n") {
+	if n := strings.Count(out.String(), "shared.nix"); n != 1 || !strings.Contains(out.String(), "\na, b, c  eval-failed ") {
 		t.Errorf("explained %d times:\n%s", n, out.String())
 	}
 }

@@ -1,10 +1,10 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"unicode/utf8"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
@@ -20,12 +20,12 @@ const defaultWidth = 80
 // mostNamed is how many packages of each kind the text names.
 const mostNamed = 40
 
-// plannedText shows what would change on each node, then a table of all. Only single words may
-// be longer than width.
-func plannedText(all []Planned, s Summary, width int) string {
-	if width == 0 {
-		width = defaultWidth
-	}
+// plannedText shows what would change on each node, then a table of all. Only single words and
+// lines to paste may be longer than width.
+func plannedText(all []Planned, s Summary, on screen) string {
+	width := cmp.Or(on.width, defaultWidth)
+	on.width = width
+	var failed []Result
 	p := &page{width: width}
 	change, good := 0, 0
 	for _, n := range all {
@@ -39,16 +39,21 @@ func plannedText(all []Planned, s Summary, width int) string {
 		case n.Verdict == verdict.Unchanged:
 			good++
 			p.remarks(n)
+		case n.Now == nil && len(n.Steps) == 0:
+			failed = append(failed, Result{Node: n.Node, Verdict: n.Verdict, Meaning: n.Meaning, Reason: n.Reason, Notes: n.Warnings, Next: n.Next})
 		default:
 			p.refused(n)
 		}
 	}
-	table := tabwriter.NewWriter(&p.b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "NODE\tPLAN\tGENERATION\tPACKAGES\tSIZE\tSEND")
+	rows := [][]string{{"NODE", "PLAN", "GENERATION", "PACKAGES", "SIZE", "SEND"}}
 	for _, n := range all {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", n.Node, planWord(n), plannedGenerations(n), packageCounts(n.Packages), sizeChange(n.Size), toSend(n.Copy))
+		word := planWord(n)
+		if n.Verdict != "" {
+			word = on.colours.Of(n.Verdict, word)
+		}
+		rows = append(rows, []string{n.Node, word, plannedGenerations(n), packageCounts(n.Packages), sizeChange(n.Size), toSend(n.Copy)})
 	}
-	_ = table.Flush()
+	p.b.WriteString(Table(rows, unlimited))
 	nodes := "nodes"
 	if len(all) == 1 {
 		nodes = "node"
@@ -60,7 +65,7 @@ func plannedText(all []Planned, s Summary, width int) string {
 	if s.Interrupted {
 		end = "interrupted: " + end
 	}
-	p.b.WriteString("\n" + wrap(end, width, "") + "\n")
+	p.b.WriteString("\n" + on.failures(failed) + flow("", end, "", width))
 	return p.b.String()
 }
 
@@ -78,7 +83,7 @@ var indent = strings.Repeat(" ", 2+labelWidth)
 
 // line writes a labelled text.
 func (p *page) line(label, format string, args ...any) {
-	p.labelled(label, wrap(Printable(fmt.Sprintf(format, args...)), p.width-len(indent), indent))
+	p.b.WriteString(flow("  "+padded(label, labelWidth), fmt.Sprintf(format, args...), indent, p.width))
 }
 
 // items writes a labelled list. It breaks lines only between items.
@@ -97,7 +102,7 @@ func (p *page) labelled(label, text string) {
 }
 
 func (p *page) title(n Planned, what string) {
-	p.b.WriteString(wrap(Printable(fmt.Sprintf("%s (%s): %s", n.Node, login(n.User, n.Host)+by(n.Elevate), what)), p.width-2, "  ") + "\n")
+	p.b.WriteString(flow("", fmt.Sprintf("%s (%s): %s", n.Node, login(n.User, n.Host)+by(n.Elevate), what), "  ", p.width))
 }
 
 // changing shows a node that an apply would change.
@@ -453,16 +458,6 @@ func spaceWords(s Space) string {
 		words = append(words, fmt.Sprintf("/boot has %s free and needs %s", bytesize.Text(s.BootFree), bytesize.Text(s.BootNeeds)))
 	}
 	return or(strings.Join(words, "; "), "the host does not report its free space")
-}
-
-// wrap breaks a text at blanks into lines up to width. Later lines begin with indent, which
-// doesn't count.
-func wrap(text string, width int, indent string) string {
-	var paragraphs []string
-	for paragraph := range strings.SplitSeq(text, "\n") {
-		paragraphs = append(paragraphs, fill(strings.Fields(paragraph), width, indent))
-	}
-	return strings.Join(paragraphs, "\n"+indent)
 }
 
 // fill joins words to lines. A word that is longer than a line stays whole, because a broken

@@ -81,7 +81,7 @@ c     update     -           -         -     -
 
 2 of 3 nodes would change, 1 as wanted, in 0.0s
 `
-	if diff := cmp.Diff(want, plannedText([]Planned{node("a", verdict.Updated, steps.Runs), node("b", verdict.Unchanged, steps.Holds), secrets}, Summary{}, 0)); diff != "" {
+	if diff := cmp.Diff(want, plannedText([]Planned{node("a", verdict.Updated, steps.Runs), node("b", verdict.Unchanged, steps.Holds), secrets}, Summary{}, screen{width: 0})); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
 }

@@ -112,7 +112,7 @@ func TestPlanFits(t *testing.T) {
 	}
 	lines := map[int]int{}
 	for _, width := range []int{60, 80, 132} {
-		for line := range strings.Lines(plannedText(all, Summary{}, width)) {
+		for line := range strings.Lines(plannedText(all, Summary{}, screen{width: width})) {
 			lines[width]++
 			line = strings.TrimSuffix(line, "\n")
 			if word := strings.TrimSpace(line); len([]rune(line)) > width && strings.Contains(word, " ") {
@@ -127,7 +127,7 @@ func TestPlanFits(t *testing.T) {
 	for i := range 2 * mostNamed {
 		many.Packages.Added = append(many.Packages.Added, packages.Change{Name: fmt.Sprintf("p%d", i), After: []string{"1"}})
 	}
-	if text := plannedText([]Planned{many}, Summary{}, 0); !strings.Contains(strings.Join(strings.Fields(text), " "), "p39 1, and 40 more") || strings.Contains(text, "p40") {
+	if text := plannedText([]Planned{many}, Summary{}, screen{width: 0}); !strings.Contains(strings.Join(strings.Fields(text), " "), "p39 1, and 40 more") || strings.Contains(text, "p40") {
 		t.Errorf("a long list of packages:\n%s", text)
 	}
 }
@@ -233,7 +233,7 @@ func TestStatusTable(t *testing.T) {
 	} {
 		st := Status{Node: "n", Wanted: tt.wanted}
 		st.Running, st.BootEntry = tt.running, tt.entry
-		text := statusTable([]Status{st}, Summary{}, false)
+		text := statusTable([]Status{st}, Summary{}, false, screen{})
 		if !strings.Contains(strings.Join(strings.Fields(text), " "), tt.row) || !strings.Contains(text, tt.end) {
 			t.Errorf("%+v: %s", tt, text)
 		}

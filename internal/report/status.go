@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 )
 
 // statusTable shows a line for each host and, below, details of those that need them.
-func statusTable(all []Status, s Summary, verbose bool) string {
+func statusTable(all []Status, s Summary, verbose bool, on screen) string {
 	var b strings.Builder
-	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "NODE\tSTATE\tGENERATION\tRUNS\tBOOTS")
+	rows := [][]string{{"NODE", "STATE", "GENERATION", "RUNS", "BOOTS"}}
 	good, what := 0, "seen"
 	for _, st := range all {
 		word := "as wanted"
@@ -21,28 +19,33 @@ func statusTable(all []Status, s Summary, verbose bool) string {
 		}
 		switch {
 		case st.Verdict != "":
-			word = string(st.Verdict)
+			word = on.verdict(st.Verdict)
 		case len(st.Drift) > 0:
-			word = "drift"
+			word = on.colours.Bad("drift")
 		case st.Wanted == "":
 			word = "seen"
 		}
 		if st.Verdict == "" && len(st.Drift) == 0 {
 			good++
+			word = on.colours.Good(word)
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", st.Node, word, or(number(st.Generation), "-"),
-			or(Printable(systemName(st.Running)), "-"), boots(st))
+		rows = append(rows, []string{st.Node, word, or(number(st.Generation), "-"), or(Printable(systemName(st.Running)), "-"), boots(st)})
 	}
-	_ = table.Flush()
+	b.WriteString(Table(rows, cmp.Or(on.width, unlimited)))
 	// The worst news come last.
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b Status) int { return cmp.Compare(severity(a), severity(b)) })
+	var failed []Result
 	for _, st := range all {
+		if st.Verdict != "" {
+			failed = append(failed, Result{Node: st.Node, Verdict: st.Verdict, Reason: st.Reason})
+			st.Reason = ""
+		}
 		if lines := statusLines(st, verbose); len(lines) > 0 {
-			fmt.Fprintf(&b, "\n%s:\n  %s\n", st.Node, strings.ReplaceAll(Printable(strings.Join(lines, "\n")), "\n", "\n  "))
+			fmt.Fprintf(&b, "\n%s:\n%s", st.Node, flow("  ", strings.Join(lines, "\n"), "  ", on.width))
 		}
 	}
-	fmt.Fprintf(&b, "\n%s\n", ending(len(all), good, what, s))
+	b.WriteString("\n" + on.failures(failed) + flow("", ending(len(all), good, what, s), "", on.width))
 	return b.String()
 }
 

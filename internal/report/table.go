@@ -1,9 +1,12 @@
 package report
 
 import (
+	"math"
 	"strings"
-	"unicode/utf8"
 )
+
+// unlimited is a width that every row fits.
+const unlimited = math.MaxInt
 
 // Table formats rows as columns that are two blanks apart, in lines up to width; 0 means 80.
 // Cells that don't fit go to the next line. They stay whole, because a cut name is useless.
@@ -18,15 +21,15 @@ func Table(rows [][]string, width int) string {
 			if i == len(widths) {
 				widths = append(widths, 0)
 			}
-			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
+			widths[i] = max(widths[i], columns(cell))
 		}
 	}
 	var b strings.Builder
 	for _, row := range rows {
-		line, pad := row[0], widths[0]-utf8.RuneCountInString(row[0])
+		line, pad := row[0], widths[0]-columns(row[0])
 		for i, cell := range row[1:] {
-			n, beside := utf8.RuneCountInString(cell), line+strings.Repeat(" ", pad)+gap
-			if utf8.RuneCountInString(beside)+n > width {
+			n, beside := columns(cell), line+strings.Repeat(" ", pad)+gap
+			if columns(beside)+n > width {
 				b.WriteString(strings.TrimRight(line, " ") + "\n")
 				beside = under
 			}

@@ -17,7 +17,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 	"unicode"
 
@@ -159,7 +158,7 @@ func (t *Text) result(r Result) error {
 // summary shows the table and, below, the explanations.
 func (t *Text) summary(s Summary) error {
 	if len(t.statuses) > 0 {
-		_, err := io.WriteString(t.Out, statusTable(t.statuses, s, t.Verbose))
+		_, err := io.WriteString(t.Out, statusTable(t.statuses, s, t.Verbose, t.screen()))
 		return err
 	}
 	if len(t.facts) > 0 {
@@ -170,23 +169,10 @@ func (t *Text) summary(s Summary) error {
 		return t.execEnding(s)
 	}
 	if len(t.planned) > 0 {
-		_, err := io.WriteString(t.Out, plannedText(t.planned, s, t.Width))
+		_, err := io.WriteString(t.Out, plannedText(t.planned, s, t.screen()))
 		return err
 	}
-	var b strings.Builder
-	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "NODE\tVERDICT\tGENERATION\tTIME")
-	good := 0
-	for _, r := range t.results {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", r.Node, r.Verdict, generations(r), duration(r.Seconds))
-		if r.Verdict.Good() {
-			good++
-		}
-	}
-	_ = table.Flush()
-	b.WriteString(failures(t.results, t.Width))
-	fmt.Fprintf(&b, "\n%s\n", ending(len(t.results), good, Done(t.goal), s))
-	_, err := io.WriteString(t.Out, b.String())
+	_, err := io.WriteString(t.Out, t.resultsText(s))
 	return err
 }
 

@@ -140,7 +140,7 @@ func (w rolloutWorld) theRest(t *testing.T) {
 	}
 	// And for people: one paragraph names all that could not be reached.
 	out, err := w.Deployer.Run(ctx, rig.Cmd{Args: []string{"deploy-ssh", "report"}, Dir: rigworld.Flake})
-	if err != nil || !strings.Contains(out.Stdout, "\nunreachable: c1, silent, c2, c3, c4\n") || !strings.Contains(out.Stdout, "8 of 14 nodes as wanted") {
+	if err != nil || strings.Count(out.Stdout, verdict.Unreachable.Row().Meaning) != 1 || !strings.Contains(out.Stdout, "\nsilent  unreachable (host not changed)") || !strings.Contains(out.Stdout, "8 of 14 nodes as wanted") {
 		t.Errorf("%v\n%s\n%s", err, out.Stdout, out.Stderr)
 	}
 }
@@ -278,7 +278,7 @@ kill -INT $!; wait $!; code=$?; cat /root/paused; exit $code`}, Dir: rigworld.Fl
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out.Code != verdict.ExitInterrupted || !strings.Contains(out.Stdout, "(--pause)") || !strings.Contains(out.Stdout, "\nnot-started: h2, h3\n") {
+	if out.Code != verdict.ExitInterrupted || !strings.Contains(out.Stdout, "(--pause)") || !strings.Contains(out.Stdout, "\nh2, h3  not-started ") {
 		t.Errorf("exit code %d\n%s", out.Code, out.Stdout)
 	}
 }

@@ -1,0 +1,156 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// brevity says how much a summary leaves out. Each one includes those before it.
+type brevity int
+
+const (
+	// long has a table of all nodes, and everything about each.
+	long brevity = iota
+	// short has no table and no traces of Nix, and explains a verdict only if the host may have changed.
+	short
+	// folded names the good nodes of one verdict together.
+	folded
+	// terse leaves out empty lines, commands that come again below, and the general sentences about
+	// a verdict that has commands.
+	terse
+	// sampled shows one of several similar texts, and the beginning of a long list of nodes.
+	sampled
+)
+
+// screenRows is the height of a small terminal, without the row of the prompt.
+const screenRows = 23
+
+// screen lays out what a run prints last.
+type screen struct {
+	// width is 0 for lines of any length.
+	width   int
+	colours Colours
+	brevity brevity
+	// names is the width of the column of nodes.
+	names int
+}
+
+func (t *Text) screen() screen { return screen{width: t.Width, colours: t.OutColours} }
+
+// resultsText is the summary of a deploy. A terminal gets the fullest short form that fits a small
+// screen. A log gets the long form, because the run's report may be gone when somebody reads it.
+func (t *Text) resultsText(sum Summary) string {
+	s := t.screen()
+	if t.Width == 0 || t.Verbose {
+		return s.summary(t.results, Done(t.goal), sum)
+	}
+	for s.brevity = short; ; s.brevity++ {
+		if text := s.summary(t.results, Done(t.goal), sum); s.brevity == sampled || height(text, s.width) <= screenRows {
+			return "\n" + text
+		}
+	}
+}
+
+func (s screen) summary(results []Result, done string, sum Summary) string {
+	var good, bad []Result
+	for _, r := range results {
+		s.names = max(s.names, columns(r.Node))
+		if r.Verdict.Good() {
+			good = append(good, r)
+		} else {
+			bad = append(bad, r)
+		}
+	}
+	var parts []string
+	if s.brevity == long {
+		parts = append(parts, s.table(results), s.notes("", good))
+	} else {
+		parts = append(parts, s.successes(good)+s.notes("", good))
+		sum.Failed = []string{someNodes(sum.Failed)}
+	}
+	groups := byAdvice(bad)
+	for i, group := range groups {
+		parts = append(parts, s.failure(group, slices.Concat(groups[i+1:]...)))
+	}
+	end, between := ending(len(results), len(good), done, sum), "\n"
+	if s.brevity >= terse {
+		end, between = end+"\nthe long form: deploy-ssh report", ""
+	}
+	parts = append(parts, flow("", end, "", s.width))
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), between)
+}
+
+// table has a row for each node, in list order.
+func (s screen) table(results []Result) string {
+	rows := [][]string{{"NODE", "VERDICT", "GENERATION", "TIME"}}
+	for _, r := range results {
+		rows = append(rows, []string{r.Node, s.verdict(r.Verdict), generations(r), duration(r.Seconds)})
+	}
+	return Table(rows, unlimited)
+}
+
+// successes names the good nodes.
+func (s screen) successes(good []Result) string {
+	var rows [][]string
+	var verdicts []shared
+	for _, r := range good {
+		took := duration(r.Seconds)
+		if g := generations(r); g != "-" {
+			took = "generation " + g + ", " + took
+		}
+		rows = append(rows, []string{padded(r.Node, s.names), s.verdict(r.Verdict), took})
+		verdicts = share(verdicts, r.Node, string(r.Verdict), "")
+	}
+	if s.brevity < folded {
+		return Table(rows, s.width)
+	}
+	var b strings.Builder
+	for _, v := range verdicts {
+		head := fmt.Sprintf("%d %s: ", len(v.nodes), s.verdict(verdict.Verdict(v.key)))
+		b.WriteString(flow(head, someNodes(v.nodes), "  ", s.width))
+	}
+	return b.String()
+}
+
+// notes shows each note once. Below a failure, which under indents, it names the nodes only if some
+// don't have the note.
+func (s screen) notes(under string, results []Result) string {
+	var notes []shared
+	for _, r := range results {
+		for _, note := range r.Notes {
+			notes = share(notes, r.Node, s.key(r.Node, note), note)
+		}
+	}
+	var b strings.Builder
+	for _, n := range notes {
+		text := "note: " + n.text
+		switch {
+		case n.varies:
+			text = n.nodes[0] + ": " + text + "\nsimilar: " + s.list(n.nodes[1:])
+		case under == "" || len(n.nodes) < len(results):
+			text = s.list(n.nodes) + ": " + text
+		}
+		b.WriteString(flow(under, text, under+"  ", s.width))
+	}
+	return b.String()
+}
+
+// key is equal for the texts that are shown as one.
+func (s screen) key(node, text string) string {
+	if s.brevity == sampled {
+		return gist(node, text)
+	}
+	return text
+}
+
+func (s screen) list(nodes []string) string {
+	if s.brevity == sampled {
+		return someNodes(nodes)
+	}
+	return strings.Join(nodes, ", ")
+}
+
+func (s screen) verdict(v verdict.Verdict) string { return s.colours.Of(v, string(v)) }

@@ -1,0 +1,110 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// alike makes n results. NODE in a text stands for the node's name.
+func alike(prefix string, n int, v verdict.Verdict, reason string, commands ...Command) (results []Result) {
+	for i := range n {
+		row, node := v.Row(), fmt.Sprint(prefix, i+1)
+		own := strings.NewReplacer("NODE", node, "ADDRESS", fmt.Sprint("10.0.0.", i+1)).Replace
+		r := Result{Node: node, Verdict: v, HostChanged: row.HostChanged, Meaning: row.Meaning, Next: row.Next, Reason: own(reason), Seconds: 12}
+		for _, c := range commands {
+			r.Commands = append(r.Commands, Command{c.Purpose, own(c.Line)})
+		}
+		results = append(results, r)
+	}
+	return results
+}
+
+func summaryOf(text Text, results []Result) string {
+	text.results = results
+	return text.resultsText(*Summarize(results, false, time.Minute))
+}
+
+func TestSummaryFitsAScreen(t *testing.T) {
+	again := Command{"again", "deploy-ssh apply --retry-failed"}
+	degraded := func(n int) []Result {
+		return alike("db", n, verdict.Degraded, "billing.service failed: could not connect to server: Connection refused (port 5432)",
+			Command{"look", "deploy-ssh exec --on NODE --root -- journalctl -u billing"}, Command{"go back", "deploy-ssh rollback --on NODE"}, again)
+	}
+	down := func(n int) []Result {
+		return alike("edge", n, verdict.Unreachable, "connecting to NODE: ssh: connect to host ADDRESS port 22: No route to host", again)
+	}
+	good := func(n int) []Result {
+		results := alike("web", n, verdict.Switched, "")
+		for i := range 2 {
+			results[i].Notes = []string{"reboot advised for the new kernel"}
+		}
+		return results
+	}
+	key := alike("mail", 1, verdict.HostKeyRefused, `connecting to NODE: the host shows another key than the saved one
+  expected: ssh-ed25519 SHA256:0Jv5b1m6mXkq2cW0m9n3o7p1r5t9v3x7z1B5D9F3H7J (/home/alice/.ssh/known_hosts:7)
+  shown:    ssh-ed25519 SHA256:9Kw4c2n7nYlr3dX1n0o4p8q2s6u0w4y8a2C6E0G4I8K
+if it was reinstalled, remove the old key and run again:
+  ssh-keygen -f /home/alice/.ssh/known_hosts -R NODE
+Host key verification failed.`, again)
+	for name, results := range map[string][]Result{
+		"three":       slices.Concat(degraded(1), good(2)),
+		"twelve":      slices.Concat(degraded(1), key, down(1), good(9)),
+		"hundred":     slices.Concat(degraded(3), down(30), good(47), alike("app", 20, verdict.NotStarted, "too many nodes have failed", again)),
+		"shared-file": alike("web", 12, verdict.EvalFailed, traced),
+		"derivation":  alike("web", 12, verdict.BuildFailed, unbuilt),
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := summaryOf(Text{Width: 80}, results)
+			golden(t, "testdata/summary-"+name+".txt", []byte(got))
+			if rows := height(strings.TrimSpace(got), 80); rows > 23 {
+				t.Errorf("%d rows:\n%s", rows, got)
+			}
+			coloured := summaryOf(Text{Width: 80, OutColours: true}, results)
+			if !strings.Contains(coloured, "\x1b[31m"+string(results[0].Verdict)+"\x1b[0m") || colourCode.ReplaceAllString(coloured, "") != got {
+				t.Errorf("with colours:\n%q", coloured)
+			}
+			words := func(s string) string { return strings.Join(strings.Fields(s), " ") }
+			for _, text := range []Text{{}, {Width: 80, Verbose: true}} {
+				whole := words(summaryOf(text, results))
+				for _, r := range results {
+					for _, want := range slices.Concat(Causes(r.Verdict, r.Reason), r.Notes, []string{r.Node + " " + string(r.Verdict), r.Next}) {
+						if !strings.Contains(whole, words(want)) {
+							t.Errorf("the long form lacks %q", want)
+						}
+					}
+				}
+			}
+		})
+	}
+}
+
+// However short a summary must be, a node never gets the cause, advice or state of another one.
+func TestSummaryKeepsDifferences(t *testing.T) {
+	results := alike("web", 60, verdict.Unreachable, "NODE: no route")
+	results[20].Reason, results[30].Next, results[40].HostChanged = "unknown name", "Start the jump host.", verdict.Maybe
+	got := summaryOf(Text{Width: 80}, results)
+	for _, want := range []string{"web21  unreachable (host not changed)  unknown name", "web31: no route\n       next     Start the jump host.", "web41  unreachable (host may have changed)"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q is not in:\n%s", want, got)
+		}
+	}
+}
+
+func TestSelecting(t *testing.T) {
+	for line, want := range map[string]string{
+		"deploy-ssh rollback --on a":           "deploy-ssh rollback --on a,b",
+		"deploy-ssh exec --on a -- x --on a y": "deploy-ssh exec --on a,b -- x --on a y",
+		"deploy-ssh rollback --on ab":          "",
+		"deploy-ssh exec -- x --on a":          "",
+		"other --on a":                         "",
+	} {
+		if got := selecting(line, "a", "a,b"); got != or(want, line) {
+			t.Errorf("%q became %q", line, got)
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package report
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// shared is a text that several nodes have.
+type shared struct {
+	key string
+	// text is that of the first node; varies is set if another node's is only similar.
+	text   string
+	varies bool
+	nodes  []string
+}
+
+// share adds a node's text to those with the same key, or as a new one.
+func share(all []shared, node, key, text string) []shared {
+	i := slices.IndexFunc(all, func(s shared) bool { return s.key == key })
+	if i < 0 || slices.Contains(all[i].nodes, node) && all[i].text != text {
+		return append(all, shared{key: key, text: text, nodes: []string{node}})
+	}
+	all[i].varies = all[i].varies || all[i].text != text
+	if !slices.Contains(all[i].nodes, node) {
+		all[i].nodes = append(all[i].nodes, node)
+	}
+	return all
+}
+
+// particular matches addresses, fingerprints, hashes and numbers.
+var particular = regexp.MustCompile(`SHA256:\S+|\b[0-9a-z]{32}\b|\b[0-9a-f]*:[0-9a-f]*:[0-9a-f:]+|\b\d[\w.-]*`)
+
+// gist is the first line of a node's text, without what differs from host to host anyway.
+func gist(node, text string) string {
+	first, _, _ := strings.Cut(text, "\n")
+	name := regexp.MustCompile(`\b` + regexp.QuoteMeta(Printable(node)) + `\b`)
+	return particular.ReplaceAllString(name.ReplaceAllString(first, ""), "")
+}
+
+// mostNodes is how many nodes a short list names.
+const mostNodes = 12
+
+// someNodes names nodes, however many there are.
+func someNodes(nodes []string) string {
+	if len(nodes) > mostNodes {
+		return fmt.Sprintf("%s and %d more", strings.Join(nodes[:mostNodes/2], ", "), len(nodes)-mostNodes/2)
+	}
+	return strings.Join(nodes, ", ")
+}
+
+// jointCommands returns the commands of several nodes, each once, by purpose. Calls of deploy-ssh
+// that differ only in the node after --on become one call for all these nodes.
+func jointCommands(results []Result) [][]Command {
+	var purposes []string
+	lines := map[string][]shared{}
+	for _, r := range results {
+		for _, c := range r.Commands {
+			if lines[c.Purpose] == nil {
+				purposes = append(purposes, c.Purpose)
+			}
+			lines[c.Purpose] = share(lines[c.Purpose], r.Node, selecting(c.Line, r.Node, ""), c.Line)
+		}
+	}
+	all := make([][]Command, len(purposes))
+	for i, purpose := range purposes {
+		for _, s := range lines[purpose] {
+			all[i] = append(all[i], Command{purpose, selecting(s.text, s.nodes[0], strings.Join(s.nodes, ","))})
+		}
+	}
+	return all
+}
+
+// selecting changes a call of deploy-ssh that selects one node so that it selects others.
+func selecting(line, node, others string) string {
+	before, after, found := strings.Cut(line+" ", " --on "+node+" ")
+	if !found || !strings.HasPrefix(line, "deploy-ssh ") || strings.Contains(before+" ", " -- ") {
+		return line
+	}
+	return strings.TrimSuffix(before+" --on "+others+" "+after, " ")
+}

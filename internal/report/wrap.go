@@ -1,0 +1,73 @@
+package report
+
+import (
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+// programs are those whose command lines our sentences contain.
+const programs = `(?:deploy-ssh|git|ssh|ssh-[a-z]+|nix|nix-[a-z-]+|systemctl|journalctl|passwd|chage|df|du)`
+
+var (
+	// unbroken matches what stays on one line, with the blanks before it: a quotation in backticks,
+	// a command in brackets, or a word.
+	unbroken = regexp.MustCompile("\\s*(?:\\(?`[^`']+`\\S*|\\(" + programs + ` [^)]+\)\S*|\S+)`)
+	// lastCommand matches a sentence that ends with a colon and a command.
+	lastCommand = regexp.MustCompile(`^(.*?(?:[Oo]n the host|git|[Rr]un|with|after):)( (?:` + programs + `|sudo|doas|su|run0) .*)$`)
+	// verbatim matches indented lines, and field those of them that have a label, such as "  shown: ".
+	verbatim = regexp.MustCompile(`^\s`)
+	field    = regexp.MustCompile(`^  [a-z]+( [a-z]+)?: `)
+)
+
+// flow lays a text out after head, with under before its later lines, and ends the last line. It
+// breaks lines at blanks to fit width, unless that is 0. An indented line is a command, a line of
+// configuration or a quotation. It stays whole, because people can paste a line that the terminal has
+// broken, but not one that we have.
+func flow(head, text, under string, width int) string {
+	var b strings.Builder
+	for line := range strings.SplitSeq(strings.TrimRight(Printable(text), "\n"), "\n") {
+		hang := under
+		if verbatim.MatchString(line) {
+			hang += "    "
+		}
+		for i, piece := range breakable(line) {
+			if width > 0 && columns(head+piece) > width && (i > 0 || columns(head) > len(hang)) {
+				b.WriteString(strings.TrimRight(head, " ") + "\n")
+				head, piece = hang, strings.TrimLeft(piece, " \t")
+			}
+			head += piece
+		}
+		b.WriteString(strings.TrimRight(head, " ") + "\n")
+		head = under
+	}
+	return b.String()
+}
+
+// breakable splits a line where it may be broken.
+func breakable(line string) []string {
+	if verbatim.MatchString(line) && !field.MatchString(line) {
+		return []string{line}
+	}
+	if m := lastCommand.FindStringSubmatch(line); m != nil {
+		return append(unbroken.FindAllString(m[1], -1), m[2])
+	}
+	return unbroken.FindAllString(line, -1)
+}
+
+var colourCode = regexp.MustCompile("\x1b\\[[0-9]+m")
+
+// columns is the width of a line, which may have [Colours].
+func columns(line string) int { return utf8.RuneCountInString(colourCode.ReplaceAllString(line, "")) }
+
+// height is how many rows a text takes on a terminal.
+func height(text string, width int) (rows int) {
+	for line := range strings.Lines(text) {
+		rows += 1 + max(columns(strings.TrimSuffix(line, "\n"))-1, 0)/width
+	}
+	return rows
+}
+
+func padded(text string, width int) string {
+	return text + strings.Repeat(" ", max(width-columns(text), 0))
+}

@@ -1,0 +1,34 @@
+package report
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestFlow(t *testing.T) {
+	for _, tt := range []struct{ name, text, want string }{
+		{"words", "one two three four five six", "a: one two three\n  four five six\n"},
+		{"a long word", "see /a/very/long/path/of/a/file now", "a: see\n  /a/very/long/path/of/a/file\n  now\n"},
+		{"a line to paste", "add:\n  rules = [ \"a  b\" ]; # and so on", "a: add:\n    rules = [ \"a  b\" ]; # and so on\n"},
+		{"a field", "keys\n  shown:  abcdef (in a file)", "a: keys\n    shown:  abcdef\n      (in a file)\n"},
+		{"a last command", "On the host: passwd -S alice; faillock", "a: On the host:\n  passwd -S alice; faillock\n"},
+		{"backticks", "then try `git add new` now", "a: then try\n  `git add new` now\n"},
+		{"brackets", "look (systemctl list-jobs), fix", "a: look\n  (systemctl list-jobs),\n  fix\n"},
+		{"a host's colour", "\x1b[32mgood", "a: \\x1b[32mgood\n"},
+	} {
+		if got := flow("a: ", tt.text, "  ", 20); got != tt.want {
+			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+// Wrapping changes nothing but blanks.
+func FuzzFlow(f *testing.F) {
+	f.Add("a `b c` (git d) run: git e\n  f: g\n\th", 5)
+	f.Fuzz(func(t *testing.T, text string, width int) {
+		letters := func(s string) string { return strings.Join(strings.Fields(s), "") }
+		if got := flow("", text, " ", width); letters(got) != letters(Printable(text)) {
+			t.Errorf("%q became %q", text, got)
+		}
+	})
+}
