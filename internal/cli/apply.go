@@ -46,8 +46,8 @@ func (f *applyFlags) check() error {
 func newApply(p Process) *cobra.Command {
 	f := &applyFlags{}
 	cmd := &cobra.Command{
-		Use:   "apply FLAKE#NODES [flags] [-- NIX ARGS]",
-		Short: "Deploy the nodes of a map (the default verb)",
+		Use:   "apply [FLAKE] [flags] [-- NIX ARGS]",
+		Short: "Deploy the nodes of a map",
 		Long: `Evaluates the node map and builds each system. For each node, in list order, it then
 copies the closure to the host, places its secrets, activates the system there, checks
 the host, and makes the boot entry. The node's steps come before and after the
@@ -70,8 +70,8 @@ Run the same command again to follow it, or to read its result.`,
 			if cmd.Flags().Changed("plan") {
 				return f.applyPlan(cmd.Context(), p, args)
 			}
-			ref, nixArgs := source(args)
-			return f.run(cmd.Context(), p, ref, nixArgs)
+			a := argumentsOf(cmd, args)
+			return f.run(cmd.Context(), p, a.ref, a.nix)
 		},
 	}
 	f.add(cmd.Flags())
@@ -83,6 +83,7 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 	if err := f.check(); err != nil {
 		return err
 	}
+	f.changesHosts = f.goal != deploy.GoalBuild
 	out := f.begin(p, &f.mapFlags, "apply", ref, p.Dir, nixArgs)
 	defer out.close()
 

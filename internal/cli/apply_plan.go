@@ -23,18 +23,14 @@ import (
 )
 
 // decidedByPlan are the flags of apply that make no sense with --plan.
-var decidedByPlan = []string{"on", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target"}
+var decidedByPlan = []string{"on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target"}
 
-// refOrPlan accepts one flake reference or, with --plan, none.
+// refOrPlan is [refAndNixArgs], but accepts no reference beside --plan.
 func refOrPlan(cmd *cobra.Command, args []string) error {
 	if !cmd.Flags().Changed("plan") {
 		return refAndNixArgs(cmd, args)
 	}
-	own := args
-	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-		own = args[:dash]
-	}
-	if len(own) > 0 {
+	if own, _ := atDash(cmd, args); len(own) > 0 {
 		return usageError{fmt.Errorf("%q with --plan: the plan names its map", own[0])}
 	}
 	for _, name := range decidedByPlan {

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -10,66 +12,116 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/peers"
 )
 
-// source splits a verb's arguments into the flake reference, which is empty if the nodes come
-// from the environment, and the arguments for Nix.
-func source(args []string) (ref string, nixArgs []string) {
-	if len(args) == 0 {
-		return "", nil
-	}
-	return args[0], args[1:]
+// arguments are the words of a command line that are neither its verb nor flags.
+type arguments struct {
+	// ref leads to the node map; it is empty if the nodes come from the environment.
+	ref string
+	// named is false if the command line has no reference.
+	named bool
+	// words are the others before `--`, such as nodes or facts.
+	words []string
+	// nix are the arguments for Nix.
+	nix []string
 }
 
-// withoutFlake reports whether the command line can do without a flake reference.
-func withoutFlake(cmd *cobra.Command) bool {
-	flag := cmd.Flags().Lookup("store-path")
-	return flag != nil && flag.Changed
-}
-
-var errNoRef = usageError{errors.New("the flake reference is missing; name the node map, such as .#nodes")}
-
-// refAndNixArgs accepts one flake reference and, after `--`, arguments for Nix.
-func refAndNixArgs(cmd *cobra.Command, args []string) error {
-	own, nixArgs := args, []string(nil)
+// atDash splits arguments at `--`.
+func atDash(cmd *cobra.Command, args []string) (before, after []string) {
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-		own, nixArgs = args[:dash], args[dash:]
+		return args[:dash], args[dash:]
 	}
-	if len(own) == 0 && withoutFlake(cmd) {
-		if len(nixArgs) > 0 {
-			return usageError{fmt.Errorf("%q: arguments for Nix need a flake reference, because deploy-ssh evaluates nothing without one", nixArgs)}
-		}
-		return nil
-	}
-	if len(own) == 0 {
-		return errNoRef
-	}
-	if err := detachedValue(cmd, own); err != nil {
-		return err
-	}
-	if err := checkRef(cmd, own[0], nixArgs); err != nil || len(own) == 1 {
-		return err
-	}
-	if !strings.Contains(own[1], "#") {
-		return usageError{fmt.Errorf("unexpected %q after the flake reference: write --on %s to select nodes, and put arguments for Nix after --", own[1], strings.Join(own[1:], ","))}
-	}
-	return usageError{fmt.Errorf("write one flake reference, not %d: %q (arguments for Nix go after --)", len(own), own)}
+	return args, nil
 }
 
-// refAndNodes accepts a flake reference, any number of nodes and, after `--`, arguments for Nix.
+// argumentsOf sorts the arguments of a verb that reads a node map.
+func argumentsOf(cmd *cobra.Command, args []string) arguments {
+	own, nix := atDash(cmd, args)
+	if given, err := cmd.Flags().GetStringArray("nix-arg"); err == nil {
+		nix = given // a command follows --
+	}
+	return sortArguments(own, nix, cmd.Flags().Changed("store-path"))
+}
+
+func sortArguments(own, nix []string, systemsGiven bool) arguments {
+	// With these arguments Nix takes the reference as an attribute of a file or an expression.
+	noFlake := slices.ContainsFunc(nix, func(arg string) bool { return arg == "-f" || arg == "--file" || arg == "--expr" })
+	a := arguments{ref: nodemap.DefaultFlake, words: own, nix: nix}
+	switch {
+	case len(own) > 0 && (noFlake || isRef(own[0])):
+		a.ref, a.named, a.words = own[0], true, own[1:]
+	case systemsGiven:
+		a.ref = ""
+	case noFlake:
+		a.ref = nodemap.Attribute
+	}
+	return a
+}
+
+func isRef(word string) bool { return strings.Contains(word, "#") || nodemap.IsFlake(word) }
+
+// refAndNodes accepts a flake reference or none, any number of nodes and, after `--`, arguments for Nix.
 func refAndNodes(cmd *cobra.Command, args []string) error {
-	dash := cmd.ArgsLenAtDash()
-	if len(args) == 0 && withoutFlake(cmd) {
-		return nil
+	if a := argumentsOf(cmd, args); a.ref == "" && len(a.nix) > 0 {
+		return usageError{fmt.Errorf("%q: arguments for Nix need a flake reference, because with --store-path alone deploy-ssh evaluates nothing", a.nix)}
 	}
-	if len(args) == 0 || dash == 0 {
-		return errNoRef
+	return nil
+}
+
+// refAndNixArgs is [refAndNodes] without nodes.
+func refAndNixArgs(cmd *cobra.Command, args []string) error {
+	a := argumentsOf(cmd, args)
+	if err := cmp.Or(refAndNodes(cmd, args), detachedValue(cmd, a)); err != nil || len(a.words) == 0 {
+		return err
 	}
-	if dash < 0 {
-		dash = len(args)
+	return usageError{unexpected(cmd, a)}
+}
+
+// unexpected says what to write in place of words that a verb doesn't take.
+func unexpected(cmd *cobra.Command, a arguments) error {
+	word := a.words[0]
+	if row, theirs := peers.Find(peers.Verb, word); theirs {
+		return fmt.Errorf("%q is a verb of %s; %s", word, row.Names(), row.Remedy())
 	}
-	return checkRef(cmd, args[0], args[dash:])
+	var verbs []string
+	for _, verb := range cmd.Commands() {
+		verbs = append(verbs, verb.Name())
+	}
+	on, _ := cmd.Flags().GetStringArray("on")
+	exclude, _ := cmd.Flags().GetStringArray("exclude")
+	nodes := slices.DeleteFunc(slices.Clone(a.words), isRef)
+	list := strings.Join(slices.Concat(on, exclude, nodes), ",")
+	switch verb := nearest.Word(word, verbs); {
+	case word == "":
+		return errors.New("an argument is empty; write a flake reference, or leave the argument out")
+	case len(nodes) == 0:
+		return fmt.Errorf("write one flake reference, not %d: %q (arguments for Nix go after --)", 1+len(a.words), append([]string{a.ref}, a.words...))
+	case verb != "" && !a.named:
+		return fmt.Errorf("%q is not a command; did you mean %q?", word, verb)
+	case len(on) > 0 && len(exclude) > 0:
+		return fmt.Errorf("unexpected %q: separate the nodes of --on and --exclude with commas", word)
+	case len(exclude) > 0:
+		return fmt.Errorf("unexpected %q: to leave out several nodes, write --exclude %s", word, list)
+	case len(on) > 0 || a.named:
+		return fmt.Errorf("unexpected %q: write --on %s to select nodes", word, list)
+	case word == nodemap.Attribute:
+		return fmt.Errorf("%q is not a flake reference; did you mean %q?", word, ".#"+word)
+	}
+	text := fmt.Sprintf("%q is neither a command nor a flake reference\n  to select nodes:  %s --on %s", word, verbPath(cmd), list)
+	if len(a.words) == 1 && !strings.ContainsAny(word, "@,*") {
+		text += fmt.Sprintf("\n  to name a flake:  %s ./%s", verbPath(cmd), word)
+	}
+	return errors.New(text)
+}
+
+// verbPath is the program's name with the verb, which is apply if there is none.
+func verbPath(cmd *cobra.Command) string {
+	if !cmd.HasParent() {
+		return cmd.CommandPath() + " apply"
+	}
+	return cmd.CommandPath()
 }
 
 func noArgs(cmd *cobra.Command, args []string) error {
@@ -79,53 +131,53 @@ func noArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// checkRef refuses a flake reference without an attribute: Nix would use the flake's default
-// package as the node map.
-func checkRef(cmd *cobra.Command, ref string, nixArgs []string) error {
-	// With these arguments Nix takes the word as an attribute of a file or an expression.
-	for _, other := range []string{"-f", "--file", "--expr"} {
-		if slices.Contains(nixArgs, other) {
-			return nil
-		}
+// detachedValue refuses a word that may be meant as the value of a flag. If the value is
+// optional, it must follow the flag after =.
+func detachedValue(cmd *cobra.Command, a arguments) error {
+	words := a.words
+	if nodemap.IsFlake(a.ref) && a.ref != nodemap.DefaultFlake {
+		words = append(slices.Clone(words), a.ref)
 	}
-	if strings.Contains(ref, "#") {
-		return nil
-	}
-	if row, theirs := peers.Find(peers.Verb, ref); theirs {
-		return usageError{fmt.Errorf("%q is a verb of %s; %s", ref, row.Names(), row.Remedy())}
-	}
-	var verbs []string
-	for _, verb := range cmd.Root().Commands() {
-		verbs = append(verbs, verb.Name())
-	}
-	meant := nearest.Word(ref, verbs)
-	switch {
-	case meant != "" && meant != cmd.Name():
-	case strings.ContainsAny(ref, "./:?~"):
-		meant = ref + "#nodes"
-	default:
-		meant = ".#" + ref
-	}
-	return usageError{fmt.Errorf("%q is neither a command nor a flake reference with the attribute of a node map; did you mean %q?", ref, meant)}
-}
-
-// detachedValue refuses a word that was probably meant as the value of a flag. If the value
-// is optional, it must follow the flag after =.
-func detachedValue(cmd *cobra.Command, words []string) error {
 	i := slices.IndexFunc(words, func(word string) bool { return !strings.Contains(word, "#") })
-	if i < 0 || len(words) < 2 {
+	if i < 0 {
 		return nil
-	}
-	if cmd.Flags().Changed("ask-password") {
-		return errAskValue
 	}
 	var err error
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if f.Value.Type() != "bool" && f.NoOptDefVal != "" && f.Value.String() == f.NoOptDefVal {
-			err = usageError{fmt.Errorf("%q is not a flake reference; if it is the value of --%s, write --%[2]s=%s", words[i], f.Name, words[i])}
+			err = usageError{fmt.Errorf("if %q is the value of --%s, write --%[2]s=%[1]s; if it is a flake, write %[1]s#nodes", words[i], f.Name)}
 		}
 	})
 	return err
+}
+
+// strayPassword refuses the word after --ask-password unless it is surely no password: a flag, the
+// verb, or a flake on this machine. It must run before anything that could print the word.
+func strayPassword(cmd *cobra.Command, p Process) error {
+	for i, word := range p.Args {
+		if word == "--" || strings.HasPrefix(p.Args[0], cobra.ShellCompRequestCmd) {
+			break
+		}
+		if i == 0 || p.Args[i-1] != "--ask-password" || word == cmd.Name() || isFlag(cmd, word) {
+			continue
+		}
+		dir, _, _ := strings.Cut(strings.TrimPrefix(word, "path:"), "#")
+		if _, err := os.Stat(p.path(dir)); err != nil || dir == "" || !isRef(word) {
+			return errAskValue
+		}
+	}
+	return nil
+}
+
+// isFlag reports whether a word is one flag of the command, such as --on=web, -v or -p4.
+func isFlag(cmd *cobra.Command, word string) bool {
+	cmd.InitDefaultHelpFlag()
+	if long, ok := strings.CutPrefix(word, "--"); ok {
+		name, _, _ := strings.Cut(long, "=")
+		return cmd.Flags().Lookup(name) != nil
+	}
+	short, ok := strings.CutPrefix(strings.TrimRight(word, "0123456789"), "-")
+	return ok && len(short) == 1 && cmd.Flags().ShorthandLookup(short) != nil
 }
 
 // cut splits NAME=VALUE.

@@ -13,7 +13,7 @@ import (
 func newCheck(p Process) *cobra.Command {
 	f := &mapFlags{}
 	cmd := &cobra.Command{
-		Use:   "check FLAKE#NODES [NODE...] [flags] [-- NIX ARGS]",
+		Use:   "check [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Check the map, the settings and the key files; contact no host",
 		Long: `Evaluates each node's system, combines its layers of settings, and has OpenSSH check
 the options, key files and jump hosts. It shows all problems of all nodes at once.

@@ -62,7 +62,11 @@ func Run(ctx context.Context, p Process) int {
 	root.SetArgs(joinOptions(p.Args))
 	root.SetOut(p.Stdout)
 	root.SetErr(p.Stderr)
-	cmd, err := root.ExecuteContextC(ctx)
+	cmd, _, _ := root.Find(joinOptions(p.Args)) // executing it reports the same error
+	err := strayPassword(cmd, p)
+	if err == nil {
+		cmd, err = root.ExecuteContextC(ctx)
+	}
 	var coded exitCode
 	switch {
 	case err == nil:
@@ -82,7 +86,7 @@ func Run(ctx context.Context, p Process) int {
 
 // joinOptions makes one argument of Nix's --option NAME VALUE, which people are used to.
 func joinOptions(args []string) []string {
-	var out []string
+	out := []string{} // for nil, cobra would read os.Args
 	for i := 0; i < len(args); i++ {
 		if args[i] == "--" {
 			return append(out, args[i:]...)
@@ -109,16 +113,27 @@ func (e exitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 func newRoot(p Process) *cobra.Command {
 	apply := newApply(p)
 	root := &cobra.Command{
-		Use:   "deploy-ssh FLAKE#NODES [flags] [-- NIX ARGS]",
+		Use:   "deploy-ssh [FLAKE [flags] [-- NIX ARGS]]",
 		Short: "Update NixOS hosts over SSH",
 		Long: `deploy-ssh evaluates a flake's node map, builds each node's system, copies its
 closure over SSH, switches the host to it, makes the boot entry, and reports the
-result that it reads on the host. It deploys one node at a time, in list order.`,
-		Example: `  deploy-ssh .#nodes                        deploy all nodes, in list order
-  deploy-ssh .#nodes --on web,@eu           only these
-  deploy-ssh .#nodes --goal dry-activate    what a switch would do`,
-		Args:          apply.Args,
-		RunE:          apply.RunE,
+result that it reads on the host. It deploys one node at a time, in list order.
+
+FLAKE is a path or URL; without one, commands take the flake in this folder. The node map
+is the flake's attribute nodes, unless you write FLAKE#NODES. In a flake without a map,
+the nodes are its nixosConfigurations, and each name is a host.`,
+		Example: `  deploy-ssh                        list the nodes; contact no host
+  deploy-ssh plan                   show what would change
+  deploy-ssh apply                  deploy all nodes, in list order
+  deploy-ssh apply --on web,@eu     only these
+  deploy-ssh apply --goal boot      only make the boot entries`,
+		Args: withoutVerb,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if bare(cmd, args) {
+				return overview(cmd.Context(), p)
+			}
+			return apply.RunE(cmd, args)
+		},
 		Version:       Version,
 		SilenceErrors: true,
 		SilenceUsage:  true,

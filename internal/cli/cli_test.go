@@ -33,7 +33,7 @@ func TestUsage(t *testing.T) {
 		{args: []string{"--version"}, out: []string{"deploy-ssh " + Version}},
 		{args: []string{"--help"}, out: []string{"FLAKE#NODES", settings.KeyNodes, "130", "--goal"}},
 		{args: []string{"apply", "--help"}, out: []string{"--lock-attempts", "--confirm", "-p, --parallel", "--max-failures N|P%"}},
-		{args: nil, code: 2, err: []string{".#nodes"}},
+		{args: nil, out: []string{"no flake in this folder", "nix flake init"}},
 		{args: []string{".#nodes", ".#others"}, code: 2, err: []string{"after --"}},
 		{args: []string{".#nodes", "--goal", "fly"}, code: 2, err: []string{"fly", "dry-activate"}},
 		{args: []string{".#nodes", "--reboot", "--goal", "test"}, code: 2, err: []string{"--reboot with --goal test"}},
@@ -67,7 +67,7 @@ func TestUsage(t *testing.T) {
 		{args: []string{"exec", ".#nodes"}, code: 2, err: []string{"write the command to run after --"}},
 		{args: []string{"exec", ".#nodes", "--"}, code: 2, err: []string{"write the command to run after --"}},
 		{args: []string{"exec", ".#nodes", "uptime"}, code: 2, err: []string{"write the command to run after --"}},
-		{args: []string{"exec", "--", "uptime"}, code: 2, err: []string{"one flake reference"}},
+		{args: []string{"exec", ".", "..", "--", "uptime"}, code: 2, err: []string{"one flake reference"}},
 		{args: []string{"exec", "nodes", "--", "uptime"}, code: 2, err: []string{".#nodes"}},
 		{args: []string{"exec", ".#nodes", "--", "--uptime"}, code: 2, err: []string{`"--uptime" is not a program`}},
 		{args: []string{"exec", ".#nodes", "-p", "0", "--", "uptime"}, code: 2, err: []string{"--parallel 0"}},
@@ -177,7 +177,7 @@ func TestParse(t *testing.T) {
 	want := map[string]bool{}
 	for line, good := range map[string]bool{
 		".#nodes": true, "apply .#nodes --option cores 4 -- --refresh": true, "status --help": true,
-		"apply": false, ".#nodes --gaol boot": false, "aply .#nodes": false, ".#nodes --goal fly": false, "rollback .#nodes --to x": false,
+		"apply": true, "-v": false, ".#nodes --gaol boot": false, "aply .#nodes": false, ".#nodes --goal fly": false, "rollback .#nodes --to x": false,
 	} {
 		want[line] = good
 		got[line] = Parse(strings.Fields(line)) == nil

@@ -31,7 +31,7 @@ const nothing = cobra.ShellCompDirectiveNoFileComp
 func addCompletions(root *cobra.Command, p Process) {
 	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
 		c := completer{p: p}
-		if cmd.ValidArgsFunction == nil && strings.Contains(cmd.Use, "FLAKE#NODES") {
+		if cmd.ValidArgsFunction == nil && strings.Contains(cmd.Use, "[FLAKE") {
 			cmd.ValidArgsFunction = c.words(strings.Contains(cmd.Use, "[NODE"))
 		} else if cmd.ValidArgsFunction == nil && cmd.ValidArgs == nil {
 			cmd.ValidArgsFunction = cobra.NoFileCompletions
@@ -87,14 +87,14 @@ func fixed(words ...string) cobra.CompletionFunc {
 	}
 }
 
-// words completes the flake reference and, if the verb takes nodes, the nodes after it.
+// words completes the flake reference and, if the verb takes nodes, the nodes.
 func (c completer) words(nodes bool) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		// Cobra appends a -- to what it parses, so the flag set can't say where ours is.
 		if given := c.p.Args; slices.Contains(given[:max(0, len(given)-1)], "--") {
 			return nil, cobra.ShellCompDirectiveDefault // arguments for Nix
 		}
-		if len(args) == 0 {
+		if len(args) == 0 && (!nodes || isRef(word) || word == "~") {
 			return c.references(cmd.Context(), word)
 		}
 		if !nodes {
@@ -102,7 +102,7 @@ func (c completer) words(nodes bool) cobra.CompletionFunc {
 		}
 		var names []string
 		for _, n := range c.nodes(cmd, args) {
-			if !slices.Contains(args[1:], n.Name) {
+			if !slices.Contains(args, n.Name) {
 				names = append(names, n.Name+"\t"+or(n.Host, n.Name))
 			}
 		}
@@ -152,9 +152,7 @@ func (c completer) assignments(cmd *cobra.Command, args []string, word string) (
 // nodes evaluates the map on the command line without its systems. It returns no nodes if
 // that takes too long.
 func (c completer) nodes(cmd *cobra.Command, args []string) []nodemap.Node {
-	// The flag may come before the map, which nearly everybody calls .#nodes.
-	args = append(slices.Clone(args), ".#nodes")
-	r := flake.Request{Ref: args[0], SettingsOnly: true}
+	r := flake.Request{Ref: sortArguments(args, nil, false).ref, SettingsOnly: true}
 	r.Impure, _ = cmd.Flags().GetBool("impure")
 	items, _ := cmd.Flags().GetStringArray("option")
 	for _, item := range items {

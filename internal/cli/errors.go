@@ -30,8 +30,10 @@ func hints(cmd *cobra.Command, err error) []string {
 	switch {
 	case errors.As(err, &usage):
 		return []string{helpOf(cmd, err) + " explains the command"}
+	case errors.Is(err, flake.ErrNoNodes):
+		return []string{"if another attribute has the node map, name it, as in .#fleet"}
 	case errors.As(err, &unusable) && strings.Contains(err.Error(), "does not provide attribute"):
-		return []string{"write the attribute that has the node map, such as .#nodes, and select single nodes with --on NAME"}
+		return []string{"the word after # names a node map, such as .#nodes, and you can leave it out; select single nodes with --on NAME"}
 	case errors.As(err, &unread) && cmd.Flags().Lookup("no-secrets") != nil:
 		return []string{"--no-secrets leaves the secrets on the hosts as they are"}
 	case errors.Is(err, exec.ErrNotFound):

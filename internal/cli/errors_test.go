@@ -24,17 +24,28 @@ func run(t *testing.T, args ...string) (code int, stdout, stderr string) {
 func TestMistakes(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{"nodes", `did you mean ".#nodes"?`},
-		{"fleet", `did you mean ".#fleet"?`},
-		{".", `did you mean ".#nodes"?`},
-		{"./fleet", `did you mean "./fleet#nodes"?`},
-		{"github:acme/fleet", `did you mean "github:acme/fleet#nodes"?`},
+		{"fleet", "deploy-ssh apply ./fleet"},
+		{"web", "deploy-ssh apply --on web\n"},
+		{"@eu", "deploy-ssh apply --on @eu\n"},
+		{"rollback db web.example.org", "deploy-ssh rollback --on db,web.example.org\n"},
+		{"apply --on db web", "write --on db,web "},
+		{"apply --on db web .#nodes", "write --on db,web "},
+		{"exec --on db web -- uptime", "write --on db,web "},
+		{"apply --exclude db web", "write --exclude db,web\n"},
+		{"apply --on @eu --exclude db web", "with commas"},
+		{"apply --on db --all", "--all with a selection"},
+		{"apply --keep-result ./roots", "write --keep-result=./roots"},
+		{"-v", "the command is missing"},
+		{"--all", "the command is missing"},
+		{"--on web", "the command is missing"},
+		{"-- --refresh", "the command is missing"},
+		{"-- -f fleet.nix", "the command is missing"},
+		{"secrets edti", `did you mean "edit"?`},
+		{"aply --on web", `did you mean "apply"?`},
 		{"chek", `did you mean "check"?`},
 		{"chek .#nodes", `did you mean "check"?`},
 		{"aply .#nodes", `did you mean "apply"?`},
 		{"status nodes", `did you mean ".#nodes"?`},
-		{"apply aply", `did you mean ".#aply"?`},
-		{"check nodes web1", `did you mean ".#nodes"?`},
-		{"explain .", `did you mean ".#nodes"?`},
 		{".#nodes --confrim 1m", `unknown flag: --confrim; did you mean "--confirm"?`},
 		{"status .#nodes --no-evl", `did you mean "--no-eval"?`},
 		{"status .#nodes --reboot", "unknown flag: --reboot\n"},
@@ -48,7 +59,7 @@ func TestMistakes(t *testing.T) {
 		}
 	}
 	// Only Nix can judge these.
-	for _, args := range []string{".#nodes", ".#", "nodes -- --file fleet.nix", "check nodes web1 -- -f fleet.nix"} {
+	for _, args := range []string{"apply", ".", "./fleet", "github:acme/fleet", "explain . web", "check web", "facts disk path=/var", "exec -- uptime", "rollback", "apply --keep-result", ".#nodes", ".#", "nodes -- --file fleet.nix", "check nodes web1 -- -f fleet.nix"} {
 		if _, _, stderr := run(t, strings.Fields(args)...); !strings.Contains(stderr, "install nix and ssh on this machine") {
 			t.Errorf("deploy-ssh %s: Nix was not called:\n%s", args, stderr)
 		}

@@ -26,7 +26,7 @@ type execFlags struct {
 func newExec(p Process) *cobra.Command {
 	f := &execFlags{}
 	cmd := &cobra.Command{
-		Use:   "exec FLAKE#NODES [flags] -- COMMAND [ARG...]",
+		Use:   "exec [FLAKE] [flags] -- COMMAND [ARG...]",
 		Short: "Run a command on nodes",
 		Long: `Runs a command on each node's host as the login user. It prints each line of the
 output with the node's name in front, and keeps standard output and standard error
@@ -39,7 +39,8 @@ stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
 		Example: "  deploy-ssh exec .#nodes -- uptime\n  deploy-ssh exec .#nodes --on @eu -p 20 --root -- systemctl restart nginx",
 		Args:    refAndCommand,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.run(cmd.Context(), p, args[0], args[1:])
+			_, command := atDash(cmd, args)
+			return f.run(cmd.Context(), p, argumentsOf(cmd, args).ref, command)
 		},
 	}
 	flags := cmd.Flags()
@@ -54,30 +55,22 @@ stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
 	return cmd
 }
 
-// refAndCommand accepts one flake reference and, after `--`, a command.
+// refAndCommand accepts a flake reference or none and, after `--`, a command.
 func refAndCommand(cmd *cobra.Command, args []string) error {
-	dash := cmd.ArgsLenAtDash()
-	switch {
-	case dash < 0 || dash == len(args):
-		return usageError{errors.New("write the command to run after --, as in: deploy-ssh exec .#nodes -- uptime")}
-	case dash > 1 && cmd.Flags().Changed("ask-password"):
-		return errAskValue
-	case dash != 1:
-		return usageError{fmt.Errorf("write one flake reference before --, not %d: %q", dash, args[:dash])}
-	case args[1] == "" || strings.HasPrefix(args[1], "-"):
-		return usageError{fmt.Errorf("%q is not a program; write the command to run after --, as in: deploy-ssh exec .#nodes -- uptime", args[1])}
+	const how = "write the command to run after --, as in: deploy-ssh exec --on web -- uptime"
+	switch _, command := atDash(cmd, args); {
+	case len(command) == 0:
+		return usageError{errors.New(how)}
+	case command[0] == "" || strings.HasPrefix(command[0], "-"):
+		return usageError{fmt.Errorf("%q is not a program; %s", command[0], how)}
 	}
-	nixArgs, err := cmd.Flags().GetStringArray("nix-arg")
-	if err != nil {
-		return err
-	}
-	return checkRef(cmd, args[0], nixArgs)
+	return refAndNixArgs(cmd, args)
 }
 
 func (f *execFlags) run(ctx context.Context, p Process, ref string, command []string) error {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
 	out.start(ref, "")
-	f.passwords.needed = f.root
+	f.passwords.needed, f.changesHosts = f.root, true
 	m, err := f.prepare(ctx, p, out, flake.Request{Ref: ref, Args: f.nixArgs, SettingsOnly: true})
 	if err != nil {
 		return err

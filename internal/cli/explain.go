@@ -18,7 +18,7 @@ import (
 func newExplain(p Process) *cobra.Command {
 	f := &mapFlags{}
 	cmd := &cobra.Command{
-		Use:   "explain FLAKE#NODES [NODE...] [flags] [-- NIX ARGS]",
+		Use:   "explain [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show where each setting comes from; contact no host",
 		Long: `Shows where each setting of a node comes from (a built-in value, the map's
 defaults, the node's entry, the environment), where ssh will connect to, which host

@@ -23,7 +23,7 @@ type factsFlags struct {
 func newFacts(p Process) *cobra.Command {
 	f := &factsFlags{}
 	cmd := &cobra.Command{
-		Use:   "facts FLAKE#NODES [FACT [ARG=VALUE...]]... [flags] [-- NIX ARGS]",
+		Use:   "facts [FLAKE] [FACT [ARG=VALUE...]]... [flags] [-- NIX ARGS]",
 		Short: "Show facts about hosts, side by side; change nothing",
 		Long: `Reads facts from each host: built-in ones, and those that the node map defines. The
 arguments of a fact follow its name. Without a fact it reads all that need no
@@ -39,15 +39,12 @@ The exit code is 0 if all facts were read, and else 1.`,
   deploy-ssh facts .#nodes memory --on @eu --json`,
 		Args: refAndFacts,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			own, nixArgs := args, []string(nil)
-			if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-				own, nixArgs = args[:dash], args[dash:]
-			}
-			wanted, err := parseFacts(own[1:])
+			a := argumentsOf(cmd, args)
+			wanted, err := parseFacts(a.words)
 			if err != nil {
 				return usageError{err}
 			}
-			return f.run(cmd.Context(), p, flake.Request{Ref: own[0], Args: nixArgs, SettingsOnly: true}, wanted)
+			return f.run(cmd.Context(), p, flake.Request{Ref: a.ref, Args: a.nix, SettingsOnly: true}, wanted)
 		},
 	}
 	f.add(cmd.Flags(), "print the facts of each node as a JSON line")
@@ -74,14 +71,7 @@ func factList() string {
 }
 
 func refAndFacts(cmd *cobra.Command, args []string) error {
-	if err := refAndNodes(cmd, args); err != nil {
-		return err
-	}
-	own := args
-	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-		own = args[:dash]
-	}
-	if _, err := parseFacts(own[1:]); err != nil {
+	if _, err := parseFacts(argumentsOf(cmd, args).words); err != nil {
 		return usageError{err}
 	}
 	return nil

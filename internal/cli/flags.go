@@ -28,7 +28,7 @@ var flagGroups = []struct {
 	title string
 	names []string
 }{
-	{"Selection", []string{"on", "exclude", "retry-failed", "combined"}},
+	{"Selection", []string{"on", "all", "exclude", "retry-failed", "combined"}},
 	{"Command", []string{"root", "timeout"}},
 	{"Evaluation and build", []string{
 		"plan", "store-path", "no-eval", "no-build", "build-on-target", "keep-result", "print-build-logs",
@@ -63,6 +63,9 @@ type mapFlags struct {
 	// passwords are added by the verbs that log in to hosts.
 	passwords passwordFlags
 
+	// changesHosts is set by verbs that need --on or all where a flake has no node map.
+	changesHosts, all bool
+
 	// retry returns the earlier runs that decide which nodes to select; nil without
 	// --retry-failed. notes are about that selection.
 	retry func() ([]history.Run, error)
@@ -73,6 +76,7 @@ type mapFlags struct {
 func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
 	flags.BoolVar(&f.json, "json", false, jsonMeaning)
 	flags.StringArrayVar(&f.on, "on", nil, "only the nodes that match `NAME,GLOB,@TAG`: @a&@b selects nodes that have both tags, and - reads names from standard input; may be repeated. The nodes keep the map's order")
+	flags.BoolVar(&f.all, "all", false, "all nodes; a flake without a node map needs this or --on to change hosts")
 	flags.StringArrayVar(&f.exclude, "exclude", nil, "leave out the nodes that match `NAME,GLOB,@TAG`, as for --on")
 	flags.BoolVar(&f.combined, "combined", false, "use the map's combined system, on the host of the first node, instead of the nodes' own systems")
 	flags.BoolVar(&f.noProgress, "no-progress", false, "hide the output of Nix and the hosts")

@@ -78,7 +78,7 @@ func flagUsages(cmd *cobra.Command, width int) string {
 			}
 		}
 		return "Flags:\n" + own.FlagUsagesWrapped(width) +
-			"\nWithout a command, apply runs: \"" + cmd.Name() + " apply --help\" lists its flags."
+			"\n\"deploy-ssh FLAKE\" is short for \"deploy-ssh apply FLAKE\"."
 	}
 	var b strings.Builder
 	for _, g := range FlagGroups(cmd.LocalFlags()) {

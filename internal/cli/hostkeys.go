@@ -18,7 +18,7 @@ import (
 func newHostKeys(p Process) *cobra.Command {
 	f := &mapFlags{}
 	cmd := &cobra.Command{
-		Use:   "hostkeys FLAKE#NODES [NODE...] [flags] [-- NIX ARGS]",
+		Use:   "hostkeys [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Print the nodes' host keys, without logging in",
 		Long: `Prints the hosts' keys, ready to paste as ssh.hostKey. An attacker in the network can
 present other keys, so compare the fingerprints with those on the hosts.`,

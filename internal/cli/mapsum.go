@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 )
 
@@ -41,7 +42,7 @@ func mapName(p Process, ref string, nixArgs []string) []string {
 			return []string{"expr", dir, nixArgs[i+1], ref}
 		}
 	}
-	flake, attribute, _ := strings.Cut(ref, "#")
+	flake, attribute, _ := strings.Cut(nodemap.WithAttribute(ref), "#")
 	path := flake
 	for _, scheme := range []string{"git+file://", "git+file:", "path:"} {
 		path = strings.TrimPrefix(path, scheme)

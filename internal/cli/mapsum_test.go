@@ -27,6 +27,7 @@ func TestMapSum(t *testing.T) {
 	}
 	fleet := sum("fleet", ".#nodes")
 	for _, same := range []string{
+		sum("fleet", "."), sum("fleet/hosts", ".."), sum("other", "../fleet"), sum("other", "path:"+base+"/fleet"),
 		sum("fleet", "./#nodes"), sum("fleet/hosts", ".#nodes"), sum("fleet/hosts/db", "../..#nodes"), sum("link", ".#nodes"), sum("other", "../fleet#nodes"),
 		sum("other", base+"/fleet#nodes"), sum("other", "path:"+base+"/link#nodes"), sum("other", "git+file://"+base+"/fleet#nodes"), sum("fleet", ".#nodes", "--refresh"), sum("fleet", "#nodes"),
 	} {

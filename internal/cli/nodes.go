@@ -142,7 +142,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 		if m.mapping, err = f.open(ctx, p, out, r); err == nil {
 			nodeMap = m.mapping.Map
 			nodeMap.Nodes = slices.Clone(nodeMap.Nodes)
-			err = useGivenSystems(nodeMap, systems)
+			err = cmp.Or(f.checkChosen(nodeMap, r), useGivenSystems(nodeMap, systems))
 		}
 	}
 	if err != nil {
@@ -254,17 +254,11 @@ func (f *mapFlags) prepareConnections(ctx context.Context, p Process, m loaded) 
 // all nodes, and calls do. It contacts no host. The error has all problems of all nodes.
 func (f *mapFlags) withConnections(cmd *cobra.Command, p Process, args []string, settingsOnly bool, do func(prepared) error) error {
 	ctx := cmd.Context()
-	own, nixArgs := args, []string(nil)
-	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-		own, nixArgs = args[:dash], args[dash:]
-	}
-	if len(own) == 0 {
-		own = []string{""} // the environment's nodes
-	}
-	r := flake.Request{Ref: own[0], Args: nixArgs, SettingsOnly: settingsOnly}
-	if len(own) > 1 {
+	a := argumentsOf(cmd, args)
+	r := flake.Request{Ref: a.ref, Args: a.nix, SettingsOnly: settingsOnly}
+	if len(a.words) > 0 {
 		var err error
-		if r.Include, err = nodemap.ParseSelectors(strings.Join(own[1:], ",")); err != nil {
+		if r.Include, err = nodemap.ParseSelectors(strings.Join(a.words, ",")); err != nil {
 			return usageError{err}
 		}
 	}

@@ -45,7 +45,7 @@ func (f *passwordFlags) add(flags *pflag.FlagSet) {
 }
 
 // errAskValue doesn't repeat the value, which is probably the password. No other error about these flags does.
-var errAskValue = usageError{errors.New("--ask-password takes no value: it asks on the terminal. To select nodes, write --on NAME")}
+var errAskValue = usageError{errors.New("--ask-password takes no value: it asks on the terminal. Write other words before it; to select nodes, write --on NAME")}
 
 // check must run before the first child starts, which would inherit the descriptor.
 func (f *passwordFlags) check(p Process) (err error) {

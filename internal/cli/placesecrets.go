@@ -11,9 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
 )
 
-// defaultMap is the node map of a verb whose reference may be left out.
-const defaultMap = ".#nodes"
-
 type placeFlags struct {
 	mapFlags
 	verbose, requirePins, force bool
@@ -24,9 +21,9 @@ type placeFlags struct {
 func newPlaceSecrets(p Process) *cobra.Command {
 	f := &placeFlags{}
 	cmd := &cobra.Command{
-		Use:   "secrets [FLAKE#NODES] [flags] [-- NIX ARGS]",
+		Use:   "secrets [FLAKE] [flags] [-- NIX ARGS]",
 		Short: "Place the nodes' secrets without a deploy, or edit them",
-		Long: `Brings the secrets of the node map, which is .#nodes unless you name another one, to the
+		Long: `Brings the secrets of the node map to the
 hosts, and restarts the units that use changed ones. It evaluates no system and changes none.
 A host forgets its secrets when it reboots, so run this afterwards. apply places them, too.
 
@@ -34,17 +31,10 @@ deploy-ssh reads all secrets before it contacts a host.`,
 		Example: `  deploy-ssh secrets
   deploy-ssh secrets .#nodes --on db1
   deploy-ssh secrets edit secrets/db.age`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if own := cmd.ArgsLenAtDash(); own == 0 || len(args) == 0 {
-				return nil
-			}
-			return refAndNixArgs(cmd, args)
-		},
+		Args: refAndNixArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.ArgsLenAtDash() == 0 || len(args) == 0 {
-				args = append([]string{defaultMap}, args...)
-			}
-			return f.run(cmd.Context(), p, flake.Request{Ref: args[0], Args: args[1:], SettingsOnly: true})
+			a := argumentsOf(cmd, args)
+			return f.run(cmd.Context(), p, flake.Request{Ref: a.ref, Args: a.nix, SettingsOnly: true})
 		},
 	}
 	flags := cmd.Flags()
@@ -61,6 +51,7 @@ deploy-ssh reads all secrets before it contacts a host.`,
 func (f *placeFlags) run(ctx context.Context, p Process, r flake.Request) error {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
 	out.start(r.Ref, string(deploy.GoalSecrets))
+	f.changesHosts = true
 	m, err := f.prepare(ctx, p, out, r)
 	if err != nil {
 		return err

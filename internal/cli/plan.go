@@ -29,7 +29,7 @@ type planFlags struct {
 func newPlan(p Process) *cobra.Command {
 	f := &planFlags{}
 	cmd := &cobra.Command{
-		Use:   "plan FLAKE#NODES [flags] [-- NIX ARGS]",
+		Use:   "plan [FLAKE] [flags] [-- NIX ARGS]",
 		Short: "Show what apply would change on each host; change nothing",
 		Long: `Evaluates the map and builds its systems, as apply does, then asks all hosts in
 parallel what they run. It shows which packages change, how much apply would send and
@@ -45,8 +45,8 @@ its host does not answer or would refuse the system, or a requirement does not h
 		Example: "  deploy-ssh plan .#nodes --out fleet.plan\n  deploy-ssh apply --plan fleet.plan",
 		Args:    refAndNixArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ref, nixArgs := source(args)
-			return f.run(cmd.Context(), p, ref, nixArgs)
+			a := argumentsOf(cmd, args)
+			return f.run(cmd.Context(), p, a.ref, a.nix)
 		},
 	}
 	flags := cmd.Flags()
@@ -74,6 +74,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	if err := f.check(); err != nil {
 		return err
 	}
+	f.changesHosts = f.dryActivate || f.out != "" // apply --plan has no selection of its own
 	file, err := f.createFile(p, ref)
 	if err != nil {
 		return err

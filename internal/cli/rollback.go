@@ -23,7 +23,7 @@ type rollbackFlags struct {
 func newRollback(p Process) *cobra.Command {
 	f := &rollbackFlags{}
 	cmd := &cobra.Command{
-		Use:   "rollback FLAKE#NODES [flags] [-- NIX ARGS]",
+		Use:   "rollback [FLAKE] [flags] [-- NIX ARGS]",
 		Short: "Return hosts to an earlier generation",
 		Long: `Switches each host back to an earlier generation of its own system profile: the
 newest one whose system isn't running, or the one that --to names. After a failed
@@ -34,7 +34,8 @@ the nodes' steps need.`,
   deploy-ssh rollback .#nodes --on web --to 41`,
 		Args: refAndNixArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.run(cmd.Context(), p, args[0], args[1:])
+			a := argumentsOf(cmd, args)
+			return f.run(cmd.Context(), p, a.ref, a.nix)
 		},
 	}
 	f.mapFlags.add(cmd.Flags(), "print the records of the run as JSON lines instead of the table")
@@ -52,6 +53,7 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 	if f.goal == deploy.GoalBuild || f.goal == deploy.GoalPush {
 		return usageError{fmt.Errorf("--goal %s: an earlier generation is on the host already", f.goal)}
 	}
+	f.changesHosts = true
 	out := f.begin(p, &f.mapFlags, "rollback", ref, p.Dir, nixArgs)
 	defer out.close()
 	m, err := f.prepare(ctx, p, out, flake.Request{Ref: ref, Args: nixArgs, SettingsOnly: true})

@@ -25,6 +25,9 @@ const (
 
 // selection converts --on and --exclude to selectors.
 func (f *mapFlags) selection(ctx context.Context, p Process, r *flake.Request) error {
+	if f.all && (len(f.on) > 0 || r.Include != nil) {
+		return usageError{errors.New("--all with a selection of nodes: choose one of them")}
+	}
 	reader := f.passwords.stdinReader()
 	for _, s := range []struct {
 		flag  string
@@ -63,6 +66,15 @@ func (f *mapFlags) selection(ctx context.Context, p Process, r *flake.Request) e
 		}
 	}
 	return nil
+}
+
+// checkChosen refuses to change hosts that neither a map nor the operator has chosen.
+func (f *mapFlags) checkChosen(m nodemap.Map, r flake.Request) error {
+	if !m.Implied || !f.changesHosts || f.all || r.Include != nil {
+		return nil
+	}
+	nodes, _ := m.Chosen()
+	return fmt.Errorf("the flake has no node map, so choose hosts with --on NAME or --all\n  %s may include installers and test machines\n  --all means: %s", m.Ref, some(names(nodes)))
 }
 
 // namesFromStdin reads names that are separated by white space.

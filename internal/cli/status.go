@@ -18,7 +18,7 @@ type statusFlags struct {
 func newStatus(p Process) *cobra.Command {
 	f := &statusFlags{}
 	cmd := &cobra.Command{
-		Use:   "status FLAKE#NODES [flags] [-- NIX ARGS]",
+		Use:   "status [FLAKE] [flags] [-- NIX ARGS]",
 		Short: "Show what hosts run and boot, and how it differs; change nothing",
 		Long: `Asks each host which system it runs and boots, whether a switch is unfinished or a
 reboot is pending, which units have failed, which steps are open or no longer hold, who
@@ -31,8 +31,8 @@ answer.`,
   deploy-ssh status .#nodes --no-eval --json`,
 		Args: refAndNixArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ref, nixArgs := source(args)
-			return f.run(cmd.Context(), p, ref, nixArgs)
+			a := argumentsOf(cmd, args)
+			return f.run(cmd.Context(), p, a.ref, a.nix)
 		},
 	}
 	f.add(cmd.Flags(), "print each status as a JSON line")

@@ -170,7 +170,6 @@ func TestWithoutFlake(t *testing.T) {
 		{args: "status --store-path wbe=" + pathA, nodes: nodes, err: []string{`--store-path wbe: DEPLOY_SSH_NODES has no such node; did you mean "web"?`}},
 		{args: "check --store-path web=" + pathA, err: []string{"DEPLOY_SSH_NODES has no such node"}},
 		{args: "--store-path web=" + pathA + " -- --impure", nodes: nodes, err: []string{"arguments for Nix need a flake reference"}},
-		{args: "apply", nodes: nodes, err: []string{"flake reference"}},
 		{args: "--store-path web=" + pathA, nodes: `DEPLOY_SSH_NODES={"nodes":{"web":{"hots":"a"}}}`, err: []string{"hots", "host"}},
 	} {
 		var out, errs bytes.Buffer

@@ -207,12 +207,11 @@ func manPage(cmd *cobra.Command) string {
 func overview(root *cobra.Command) string {
 	m := heading(Name, root.Short)
 	m.section("SYNOPSIS")
-	m.WriteString(bold(Name) + " [" + italic("VERB") + "] " + italic("FLAKE#NODES") + " [" + italic("flags") + "] [" + bold("--") + " " + italic("NIX ARGS") + "]\n")
+	m.WriteString(bold(Name) + " [" + italic("VERB") + "] [" + italic("FLAKE") + "] [" + italic("flags") + "] [" + bold("--") + " " + italic("NIX ARGS") + "]\n")
 	m.section("DESCRIPTION")
 	m.paragraphs(root.Long)
 	m.macro("PP")
-	m.line("`FLAKE#NODES` is an attribute of a flake that holds the node map, such as `.#nodes`.")
-	m.line("Without a verb, deploy-ssh runs `apply`, whose page lists the flags.")
+	m.line("With a flake and no verb, deploy-ssh runs `apply`, whose page lists the flags. With neither, it lists the nodes.")
 	m.line("Arguments after `--` are for Nix. Results go to standard output, everything else to standard error.")
 	m.section("VERBS")
 	for _, cmd := range verbs(root) {

@@ -65,8 +65,9 @@ type Answers struct {
 	// content is our own hash of the files of local Git trees, and written changes when somebody writes
 	// to one of the files that Nix reads.
 	content, written [sha256.Size]byte
-	// parts are all that an answer depends on except the expression.
-	parts [][]byte
+	// parts are all that an answer depends on except the attribute and the expression.
+	parts     [][]byte
+	attribute string
 	// before is the state of the source's files when the run began, and checked the last one of which it
 	// is known that they have the same content.
 	before, checked [sha256.Size]byte
@@ -93,7 +94,7 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 	if flake == "" {
 		flake = "."
 	}
-	a := &Answers{run: run, fresh: map[evalcache.Key]Answer{}, freshSystems: map[evalcache.Key][]Part{}}
+	a := &Answers{run: run, attribute: attribute, fresh: map[evalcache.Key]Answer{}, freshSystems: map[evalcache.Key][]Part{}}
 	a.metadata = child.Command{
 		Name: "nix", Subject: "nix flake metadata",
 		Args: slices.Concat([]string{"flake", "metadata", "--json"}, Features, q.Flags, []string{flake}, q.Args),
@@ -118,7 +119,7 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 	if a.content, a.written, err = a.files(ctx); err != nil {
 		return nil, err
 	}
-	a.parts = append(a.parts, metadata, a.content[:], []byte(attribute), nix.Schema)
+	a.parts = append(a.parts, metadata, a.content[:], nix.Schema)
 	for _, path := range a.source.flakes {
 		if a.off != nil {
 			break
@@ -178,6 +179,9 @@ func (c Cache) settle(ctx context.Context, a *Answers, q Question) error {
 	return checkSettings(settings)
 }
 
+// About turns to another attribute of the same flake. The answers so far are still saved.
+func (a *Answers) About(attribute string) { a.attribute = attribute }
+
 // Off is why no answer is reused or saved; nil if they are.
 func (a *Answers) Off() error { return a.off }
 
@@ -219,7 +223,7 @@ func identity(program string) ([]byte, error) {
 }
 
 func (a *Answers) key(expression string) evalcache.Key {
-	return evalcache.KeyOf(append(slices.Clone(a.parts), []byte(expression))...)
+	return evalcache.KeyOf(append(slices.Clone(a.parts), []byte(a.attribute), []byte(expression))...)
 }
 
 func (a *Answers) get(key evalcache.Key) ([]byte, error) {

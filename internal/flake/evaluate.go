@@ -67,10 +67,12 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 		return nil, &MapError{Ref: r.Ref, Cause: fmt.Errorf("%q is not a flake reference; wanted one such as .#nodes", r.Ref)}
 	}
 	s := &Session{Evaluator: e, request: r}
+	s.request.Ref = nodemap.WithAttribute(r.Ref)
 	ctx, cancel := s.begin(ctx)
 	defer cancel()
 	s.openCache(ctx)
-	doc, err := s.readMap(ctx)
+	doc, err := s.findMap(ctx, r.Ref)
+	r = s.request // with the attribute that was taken
 	if err != nil {
 		s.Close()
 		return nil, s.explain(ctx, r, err)

@@ -25,7 +25,8 @@ const linkLimit = 5 * time.Minute
 
 // Request says what to evaluate.
 type Request struct {
-	// Ref is the flake reference with the attribute, such as .#nodes.
+	// Ref is the flake reference, such as .#nodes. Without an attribute it means the flake's nodes,
+	// or else its nixosConfigurations.
 	Ref string
 	// Include and Exclude select nodes; Include nil selects all.
 	Include, Exclude []nodemap.Selector

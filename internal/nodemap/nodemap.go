@@ -18,6 +18,8 @@ import (
 type Map struct {
 	// Ref is the flake reference that it was read from, or the environment variable.
 	Ref string
+	// Implied says that the flake has no map, so that its [Configurations] are the nodes.
+	Implied bool
 	// Ordered is false when the nodes came from an attribute set without
 	// `order`; they are sorted by name then.
 	Ordered bool
@@ -181,6 +183,8 @@ func (m Map) Notes() []string {
 		return nil
 	case m.Combined:
 		return []string{m.combination(nodes[0].Name)}
+	case m.Implied:
+		return []string{"the flake has no node map; taking " + m.Ref + ", with each name as its host"}
 	case !m.Ordered && len(nodes) > 1:
 		return []string{m.Ref + " is an attribute set without `order`: the nodes go by name"}
 	}

@@ -21,6 +21,7 @@ import (
 	"unicode"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 )
 
@@ -58,7 +59,7 @@ func (t *Text) Handle(r Record) error {
 	case r.Run != nil && r.Run.Source == settings.KeyNodes:
 		return t.say("", "taking the nodes from %s, without an evaluation", r.Run.Source)
 	case r.Run != nil:
-		return t.say("", "evaluating %s", r.Run.Source)
+		return t.say("", "evaluating %s", nodemap.WithAttribute(r.Run.Source))
 	case r.Plan != nil:
 		for _, note := range r.Plan.Notes {
 			if err := t.say("", "%s", note); err != nil {

@@ -1,0 +1,64 @@
+package flake
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// ErrNoNodes says that a flake has nothing to deploy.
+var ErrNoNodes = fmt.Errorf("the flake has neither `%s` nor `%s`", nodemap.Attribute, nodemap.Configurations)
+
+// absent is the question under which the cache remembers that a flake lacks an attribute.
+const absent = "is the attribute absent?"
+
+// findMap reads the map that a reference leads to. If that names only a flake, and the flake has no
+// map, the session continues with its configurations. A map that fails to evaluate is an error: its
+// names may lead to other hosts than the same names do without it.
+func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
+	if !nodemap.IsFlake(ref) {
+		return s.readMap(ctx)
+	}
+	if !s.knownAbsent() {
+		if doc, err := s.readMap(ctx); !lacks(err, nodemap.Attribute) {
+			return doc, err
+		}
+		if s.answers != nil {
+			s.answers.Add(absent, child.Result{Stdout: []byte("true")})
+		}
+	}
+	s.request.Ref, s.Map.Implied = ref+"#"+nodemap.Configurations, true
+	if s.answers != nil {
+		s.answers.About(nodemap.Configurations)
+	}
+	doc, err := s.readMap(ctx)
+	if lacks(err, nodemap.Configurations) {
+		err = &MapError{Ref: nodemap.WithAttribute(ref), Cause: ErrNoNodes}
+	}
+	return doc, err
+}
+
+func (s *Session) knownAbsent() bool {
+	if s.answers == nil {
+		return false
+	}
+	answer, err := s.answers.Saved(absent)
+	return err == nil && answer != nil
+}
+
+// notProvided is how Nix's error begins when a flake has no output of a name.
+var notProvided = regexp.MustCompile(`^error: flake '.*' does not provide attribute 'packages\..*' or '(\w+)'`)
+
+// lacks reports whether Nix failed because the flake has no such attribute.
+func lacks(err error, attribute string) bool {
+	var failed *child.Error
+	if !errors.As(err, &failed) || failed.Cause != nil {
+		return false
+	}
+	found := notProvided.FindStringSubmatch(fromError(failed.Stderr))
+	return found != nil && found[1] == attribute
+}
