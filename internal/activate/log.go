@@ -15,6 +15,8 @@ import (
 // and of the pre-switch checks and inhibitors.
 type logScanner struct {
 	messages verdict.Messages
+	last     []string // see [verdict.Switch.LastLines]
+	previous string   // the line before this one, if it is among them
 	line     []byte
 	skip     bool // the rest of an overlong line
 
@@ -50,9 +52,26 @@ func (s *logScanner) Write(p []byte) {
 // flush takes a last line that lacks its newline.
 func (s *logScanner) flush() {
 	if len(s.line) > 0 {
-		s.take(strings.TrimRight(strings.ToValidUTF8(string(s.line), "�"), "\r"))
+		line := strings.TrimRight(strings.ToValidUTF8(string(s.line), "�"), "\r")
+		s.take(line)
+		s.remember(strings.TrimSpace(line))
 	}
 	s.line, s.skip = s.line[:0], false
+}
+
+// A reason quotes at most maxQuotes lines of at most maxQuote bytes.
+const maxQuotes, maxQuote = 3, 500
+
+const loaderFailed = "Failed to install bootloader"
+
+// remember keeps a line that may explain a failure which the log reports later.
+func (s *logScanner) remember(line string) {
+	s.previous = ""
+	if line == "" || len(line) > maxQuote || strings.HasSuffix(line, "...") ||
+		hasAnyPrefix(line, loaderFailed, "deploy-ssh: ", "Not checking switch inhibitors", "Checking switch inhibitors") {
+		return
+	}
+	s.previous, s.last = line, append(s.last[max(0, len(s.last)-maxQuotes+1):], line)
 }
 
 // again is how run.sh announces another try. What the log said before no longer matters.
@@ -88,9 +107,16 @@ func (s *logScanner) take(line string) {
 		}
 	case hasAnyPrefix(line, "Failed to start ", "Failed to restart ", "Failed to reload ", "Failed to stop ") && strings.Contains(line, "."):
 		w.RefusedJobs = add(w.RefusedJobs, line)
-	case strings.HasPrefix(line, "Failed to run activate script"),
-		strings.HasPrefix(line, "Activation script snippet '") && strings.Contains(line, "' failed ("):
+	case strings.HasPrefix(line, "Failed to run activate script"):
 		w.ActivateFailed, w.LastError = true, line
+	case strings.HasPrefix(line, "Activation script snippet '") && strings.Contains(line, "' failed ("):
+		if len(w.Snippets) == 0 {
+			w.BeforeSnippet = s.previous
+		}
+		name, _, _ := strings.Cut(strings.TrimPrefix(line, "Activation script snippet '"), "' failed (")
+		w.ActivateFailed, w.LastError, w.Snippets = true, line, add(w.Snippets, name)
+	case strings.HasPrefix(line, loaderFailed):
+		w.LoaderFailed, w.LastError = true, line
 	case strings.HasPrefix(line, "warning: user activation for ") && strings.HasSuffix(line, " failed"):
 		name := strings.TrimSuffix(strings.TrimPrefix(line, "warning: user activation for "), " failed")
 		w.UserActivation = add(w.UserActivation, name)

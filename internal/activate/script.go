@@ -144,6 +144,9 @@ func sessionVariables(r Run, name string, offset int64) string {
 
 func (r Run) dir() string { return "/run/deploy-ssh/" + r.ID }
 
+// Log is the file on the host with the output of the run.
+func (r Run) Log() string { return r.dir() + "/" + string(r.Action) + ".log" }
+
 // seconds is a duration as sleep(1) of coreutils takes it.
 func seconds(d time.Duration) string { return fmt.Sprintf("%g", d.Seconds()) }
 

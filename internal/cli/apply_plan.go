@@ -70,6 +70,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	}
 	out := f.begin(p, &f.mapFlags, "apply", plan.Source.Ref, plan.Source.Dir, nixArgs)
 	defer out.close()
+	out.call.Reaches = out.call.Reaches && !plan.Source.Combined && plan.Source.Impure == f.impure
 	again, err := f.replan(ctx, p, out, plan, nixArgs)
 	if err != nil {
 		return err

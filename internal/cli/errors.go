@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/peers"
@@ -27,6 +29,7 @@ func hints(cmd *cobra.Command, err error) []string {
 	var usage usageError
 	var unusable *flake.MapError
 	var unread *vault.Error
+	var program *child.Error
 	switch {
 	case errors.As(err, &usage):
 		return []string{helpOf(cmd, err) + " explains the command"}
@@ -36,6 +39,8 @@ func hints(cmd *cobra.Command, err error) []string {
 		return []string{"the word after # names a node map, such as .#nodes, and you can leave it out; select single nodes with --on NAME"}
 	case errors.As(err, &unread) && cmd.Flags().Lookup("no-secrets") != nil:
 		return []string{"--no-secrets leaves the secrets on the hosts as they are"}
+	case errors.As(err, &program) && program.Killed():
+		return []string{"this machine has probably run out of memory. " + advice.FreeMemory}
 	case errors.Is(err, exec.ErrNotFound):
 		return []string{"install nix and ssh on this machine, or add them to the PATH"}
 	}

@@ -60,6 +60,8 @@ type mapFlags struct {
 	evalTimeout                              time.Duration
 	evalProcesses                            int // 0 for as many as fit
 	connections                              connectionFlags
+	// set has all flags of the verb.
+	set *pflag.FlagSet
 	// passwords are added by the verbs that log in to hosts.
 	passwords passwordFlags
 
@@ -74,6 +76,7 @@ type mapFlags struct {
 
 // add adds the flags; jsonMeaning describes --json.
 func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
+	f.set = flags
 	flags.BoolVar(&f.json, "json", false, jsonMeaning)
 	flags.StringArrayVar(&f.on, "on", nil, "only the nodes that match `NAME,GLOB,@TAG`: @a&@b selects nodes that have both tags, and - reads names from standard input; may be repeated. The nodes keep the map's order")
 	flags.BoolVar(&f.all, "all", false, "all nodes; a flake without a node map needs this or --on to change hosts")

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"path/filepath"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
@@ -13,6 +14,10 @@ import (
 func (f *switchFlags) begin(p Process, m *mapFlags, verb, ref, dir string, nixArgs []string) *output {
 	out := newOutput(p, m.json, m.noProgress, f.verbose)
 	m.passwords.needed = f.goal != deploy.GoalBuild
+	// The reference of a plan from another folder may mean another flake here.
+	if here, _ := filepath.Abs(p.path(".")); dir == p.Dir || dir == here {
+		out.call = callOf(p, m.set, verb, ref, nixArgs)
+	}
 	there := p
 	there.Dir = dir
 	head := history.Head{Verb: verb, Map: mapSum(there, ref, nixArgs, m.combined), Goal: string(f.goal), Reboot: f.reboot, Time: out.began}
@@ -39,6 +44,7 @@ func (f *switchFlags) fleet(identities map[string]*ssh.Identity, command time.Du
 		AcceptDegraded: f.acceptDegraded,
 		NoSteps:        f.noSteps,
 		Rollout:        f.rollout,
+		Call:           out.call,
 		Emit:           out.emit,
 	}
 }

@@ -65,7 +65,7 @@ func (f *placeFlags) run(ctx context.Context, p Process, r flake.Request) error 
 	limits.Settle, limits.Silence = f.settle, f.connections.command+10*time.Second
 	fleet := deploy.Fleet{
 		Identities: m.identities, RequirePins: f.requirePins, Limits: limits, Goal: deploy.GoalSecrets, Vault: secrets, Force: f.force,
-		Local: p.local(), Rollout: rollout.Policy{Parallel: f.parallel}, Emit: out.emit,
+		Local: p.local(), Rollout: rollout.Policy{Parallel: f.parallel}, Emit: out.emit, Call: callOf(p, f.set, "secrets", r.Ref, r.Args),
 	}
 	return out.exit(summarize(ctx, out, fleet.Run(ctx, m.nodes, nil)))
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
@@ -22,6 +23,8 @@ type output struct {
 	began  time.Time
 	stderr io.Writer
 	hidden *hidden
+	// call is for the commands that results suggest.
+	call advice.Call
 	// answers is set for verbs that change nothing: what they print is all that they are
 	// for, so a run whose output is lost has failed.
 	answers bool

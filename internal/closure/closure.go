@@ -230,8 +230,8 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 	if host.readOnly != "" {
 		return sent, errors.New(readOnlyStore(host.readOnly))
 	}
-	if why := host.tooSmall(sent.MissingBytes, files); why != "" && !e.NoCheck {
-		return sent, errors.New(why)
+	if err := host.tooSmall(sent.MissingBytes, files); err != nil && !e.NoCheck {
+		return sent, err
 	}
 	if sent.Missing == 0 {
 		return sent, nil

@@ -9,7 +9,7 @@ private_cache
 keep $roots $missing
 printf '%s\n' "$sent" | base64 -d | $unpack >"$scratch/sent" || exit
 # The store checks each path's hash, so damaged input can't pass. At the end it names those of $roots that it has.
-nix-store --serve --write <"$scratch/sent" 2>&1 >"$scratch/answers"
+nix-store --serve --write <"$scratch/sent" 2>&1 >"$scratch/answers" || killed $?
 for root in $roots; do
     grep -qaF "$root" "$scratch/answers" || exit 1
 done

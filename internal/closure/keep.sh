@@ -13,6 +13,9 @@ keep() {
     find $links -mindepth 1 -maxdepth 1 -type d -mtime +7 -exec rm -rf {} +
 }
 
+# killed STATUS: reports a Nix that was killed, because it can't do so itself.
+killed() { [ "$1" != 137 ] || echo 'error: nix-store was killed by signal 9'; }
+
 # arrived: ends a copy. Only the store's own answer proves that $roots are there. $toplevel is the system
 # among them, if there is one.
 arrived() {

@@ -15,6 +15,7 @@ import (
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
@@ -196,16 +197,16 @@ func bootFiles(toplevel string) []bootFile {
 	return files
 }
 
-// tooSmall says what there is no room for on a host. It returns nothing when there is room, or when
+// tooSmall says what there is no room for on a host. It returns nil when there is room, or when
 // the host's answer has no sizes. size is the unpacked size of the missing paths.
-func (p preflight) tooSmall(size int64, files []bootFile) string {
+func (p preflight) tooSmall(size int64, files []bootFile) error {
 	if p.storeFree >= 0 && size > p.storeFree {
-		return fmt.Sprintf("the host's store has %s free, but the missing paths need %s", bytesize.Text(p.storeFree), bytesize.Text(size))
+		return cause.Cause{Kind: cause.StoreFull}.Mark(fmt.Errorf("the host's store has %s free, but the missing paths need %s", bytesize.Text(p.storeFree), bytesize.Text(size)))
 	}
 	if needed := p.bootNeeds(files); p.bootFree >= 0 && needed > p.bootFree {
-		return fmt.Sprintf("the host's /boot has %s free, but the kernel and initrd of this system need %s", bytesize.Text(p.bootFree), bytesize.Text(needed))
+		return cause.Cause{Kind: cause.BootFull}.Mark(fmt.Errorf("the host's /boot has %s free, but the kernel and initrd of this system need %s", bytesize.Text(p.bootFree), bytesize.Text(needed)))
 	}
-	return ""
+	return nil
 }
 
 // bootNeeds is the size of the files that /boot lacks.

@@ -110,7 +110,10 @@ func TestTooSmall(t *testing.T) {
 		{"boot has the kernel", preflight{storeFree: 100, bootFree: 20, bootHas: []string{"kkkk"}}, 100, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got := tt.host.tooSmall(tt.size, files)
+			got := ""
+			if err := tt.host.tooSmall(tt.size, files); err != nil {
+				got = err.Error()
+			}
 			if got != tt.want && (tt.want == "" || !strings.Contains(got, tt.want)) {
 				t.Errorf("%q, want %q", got, tt.want)
 			}

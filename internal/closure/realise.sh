@@ -11,7 +11,7 @@ keep $roots $missing
 # Only Nix's messages are of interest, not the paths it prints.
 fetch() {
     # shellcheck disable=SC2069
-    [ $# = 0 ] || attended nix-store --realise "$@" 2>&1 >/dev/null
+    [ $# = 0 ] || attended nix-store --realise "$@" 2>&1 >/dev/null || killed $?
 }
 # shellcheck disable=SC2046,SC2086 # a list of paths
 fetch $(printf '%s\n' $roots $missing | grep -v '[.]drv$')

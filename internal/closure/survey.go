@@ -251,8 +251,11 @@ func (p preflight) refuses(paths []narinfo.NarInfo, size int64, files []bootFile
 	if p.readOnly != "" {
 		return readOnlyStore(p.readOnly)
 	}
-	if why := p.tooSmall(size, files); why != "" || p.untrusted == "" {
-		return why
+	if err := p.tooSmall(size, files); err != nil {
+		return err.Error()
+	}
+	if p.untrusted == "" {
+		return ""
 	}
 	missing := map[string]bool{}
 	for _, path := range p.missing {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -192,29 +193,37 @@ func (a *access) failure(ctx context.Context, err error) outcome {
 	if ctx.Err() != nil {
 		return end(verdict.NotStarted, "interrupted before the host was changed")
 	}
+	why := cause.Of(err)
+	if limit := (*remote.LimitError)(nil); errors.As(err, &limit) && limit.Late {
+		why.Kind = cause.LoginHangs
+	}
+	return end(verdictOf(err), err.Error()).because(why)
+}
+
+func verdictOf(err error) verdict.Verdict {
 	var other *otherMachineError
 	if errors.As(err, &other) {
-		return end(verdict.WrongHost, err.Error())
+		return verdict.WrongHost
 	}
 	var way *remote.Error
 	if errors.As(err, &way) {
 		switch way.Kind {
 		case remote.HostKeyRefused:
-			return end(verdict.HostKeyRefused, err.Error())
+			return verdict.HostKeyRefused
 		case remote.LoginRefused:
-			return end(verdict.LoginRefused, err.Error())
+			return verdict.LoginRefused
 		case remote.ElevationRefused:
-			return end(verdict.ElevationRefused, err.Error())
+			return verdict.ElevationRefused
 		case remote.Noise:
-			return end(verdict.Unusable, err.Error())
+			return verdict.Unusable
 		}
 	}
 	var exit *remote.ExitError
 	var limit *remote.LimitError
 	if errors.As(err, &exit) || way == nil && errors.As(err, &limit) {
-		return end(verdict.Unusable, err.Error())
+		return verdict.Unusable
 	}
-	return end(verdict.Unreachable, err.Error())
+	return verdict.Unreachable
 }
 
 // close ends the connection.

@@ -56,8 +56,8 @@ func (d *deployment) buildOnHost(ctx context.Context) outcome {
 		return end(verdict.Refused, err.Error())
 	}
 	d.wanted = system
-	if why := d.incompatible(); why != "" {
-		return end(verdict.Refused, why)
+	if s := d.incompatible(); s.end != nil {
+		return s
 	}
 	return outcome{detail: detail}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -46,7 +48,10 @@ func (d *deployment) copy(ctx context.Context) outcome {
 	case errors.As(err, &other):
 		s.end = &verdict.Decision{Verdict: verdict.WrongHost, Reason: err.Error()}
 	case err != nil:
-		s.end = &verdict.Decision{Verdict: verdict.CopyFailed, Reason: err.Error()}
+		s.end = &verdict.Decision{Verdict: verdict.CopyFailed, Reason: err.Error(), Cause: cause.Of(err)}
+		if local := (*child.Error)(nil); errors.As(err, &local) && local.Killed() {
+			s.end.Cause.Kind = cause.DeployerMemory
+		}
 	default:
 		s.detail = fmt.Sprintf("%v in %.1fs", sent, time.Since(began).Seconds())
 	}

@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -47,6 +48,8 @@ type deployment struct {
 	notes   []string
 	detail  string
 	seconds float64
+	// journal is what the host's journal says about failed units.
+	journal []string
 	// printed counts the bytes of progress, see progressLimit.
 	printed atomic.Int64
 }
@@ -119,19 +122,20 @@ func (d *deployment) before() *host.Host {
 
 func (d *deployment) result(decision verdict.Decision) report.Result {
 	row := decision.Verdict.Row()
-	if row.Verdict == verdict.Unfinalized && d.host.Container != "" {
-		row.Next = "This host is a container (" + d.host.Container + "), whose boot its manager decides. " +
-			"Deploy a container of Incus with tf-incus; in others, fix what the reason names, then run again."
+	advised := d.advise(decision)
+	if row.Verdict == verdict.Refused {
+		decision.Notes = append(decision.Notes, verdict.RefusedNotes(d.host, d.node.Toplevel.String())...)
 	}
-	if row.Verdict == verdict.Degraded && d.keptSecrets() && d.work() == steps.Nothing {
-		row.Next = "Look at these units on the host (systemctl status UNIT), fix them or their secrets, then run again."
-	}
-	return report.Result{
+	result := report.Result{
 		Time: time.Now(), Node: d.node.Name, Verdict: row.Verdict, Class: row.Class,
-		HostChanged: row.HostChanged, Meaning: row.Meaning, Next: row.Next,
-		Reason: decision.Reason, Notes: decision.Notes, Toplevel: d.node.Toplevel.String(), Combined: d.node.Combined,
+		HostChanged: row.HostChanged, Meaning: row.Meaning, Next: advised.Next, Commands: advised.Commands,
+		Reason: advised.Reason, Notes: decision.Notes, Toplevel: d.node.Toplevel.String(), Combined: d.node.Combined,
 		From: state(d.before()), To: state(d.after), Steps: d.stepping.taken, Seconds: d.seconds,
 	}
+	if len(d.journal) > 0 {
+		result.Reason, result.KeptReason = strings.Join(d.journal, "\n")+"\n"+advised.Reason, advised.Reason
+	}
+	return result
 }
 
 func state(h *host.Host) *host.Systems {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -70,6 +71,8 @@ type Fleet struct {
 	Outdated map[string]string
 	// Rollout says how many nodes go at once, and when no more start.
 	Rollout rollout.Policy
+	// Call is how the program was called, for the commands that results suggest.
+	Call advice.Call
 	// Emit receives the records, one at a time and in order.
 	Emit func(report.Record)
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -65,8 +66,7 @@ func (d *deployment) judgeHost() outcome {
 		return d.judgeSecrets()
 	}
 	notes := d.wentBackNote()
-	if why := d.incompatible(); why != "" {
-		s := end(verdict.Refused, why)
+	if s := d.incompatible(); s.end != nil {
 		s.notes = notes
 		return s
 	}
@@ -106,17 +106,21 @@ func (d *deployment) wentBackNote() []string {
 	return nil
 }
 
-// incompatible says why the host can't take the wanted system; empty if nothing is known against it.
-func (d *deployment) incompatible() string {
+// incompatible ends the deploy if we know that the host can't take the wanted system.
+func (d *deployment) incompatible() outcome {
 	host := d.host
 	if !host.CanRun(d.wanted.Platform) {
-		return fmt.Sprintf("the system is for %s, the host is %s", d.wanted.Platform, host.Machine)
+		return end(verdict.Refused, fmt.Sprintf("the system is for %s, the host is %s", d.wanted.Platform, host.Machine))
 	}
 	if !d.fleet.Goal.activates() || host.Running == d.node.Toplevel.String() {
-		return ""
+		return outcome{}
 	}
-	return verdict.Refusal(verdict.Compatibility{Interface: host.Interface, Inhibitors: host.Inhibitors},
+	why := verdict.Refusal(verdict.Compatibility{Interface: host.Interface, Inhibitors: host.Inhibitors},
 		verdict.Compatibility{Interface: d.wanted.Interface, Inhibitors: d.wanted.Inhibitors}, d.fleet.NoCheck)
+	if why == "" {
+		return outcome{}
+	}
+	return end(verdict.Refused, why).because(cause.Cause{Kind: cause.NeedsReboot})
 }
 
 // differences are the ways in which the host differs from what is wanted.

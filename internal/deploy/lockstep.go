@@ -131,7 +131,7 @@ func (r *run) finishAll(ctx context.Context, nodes []*deployment, end func(*depl
 	}
 	settling := pool.New().WithMaxGoroutines(probesAhead)
 	for i, d := range ended {
-		settling.Go(func() { decisions[i] = d.settle(ctx, decisions[i]) })
+		settling.Go(func() { decisions[i] = d.diagnose(ctx, d.settle(ctx, decisions[i])) })
 	}
 	settling.Wait()
 	for i, d := range ended {

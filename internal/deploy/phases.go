@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -148,6 +149,12 @@ type outcome struct {
 
 func end(v verdict.Verdict, reason string) outcome {
 	return outcome{end: &verdict.Decision{Verdict: v, Reason: reason}}
+}
+
+// because names the cause of an outcome that ends the deploy.
+func (o outcome) because(c cause.Cause) outcome {
+	o.end.Cause = c
+	return o
 }
 
 // performed is a phase that has ended, and when.

@@ -13,6 +13,7 @@ import (
 	"github.com/sourcegraph/conc/pool"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -95,7 +96,8 @@ func (d *deployment) planned(ctx context.Context, unbuilt error, options PlanOpt
 // foresee sets how an apply would end.
 func foresee(p *report.Planned, decision verdict.Decision) {
 	row := decision.Verdict.Row()
-	p.Verdict, p.Meaning, p.Next, p.Reason = row.Verdict, row.Meaning, row.Next, decision.Reason
+	advised := advice.For(advice.Case{Decision: decision})
+	p.Verdict, p.Meaning, p.Next, p.Reason = row.Verdict, row.Meaning, advised.Next, advised.Reason
 }
 
 // plan probes the host and lists what the phases that write would do.

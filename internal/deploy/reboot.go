@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -36,6 +37,9 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 	for {
 		select {
 		case <-waiting.Done():
+			if ctx.Err() != nil {
+				return end(verdict.Unknown, "deploy-ssh did not wait for the host to come back"+answered).because(cause.Cause{Kind: cause.RebootInterrupted})
+			}
 			return end(verdict.Unknown, "rebooting the host: "+context.Cause(waiting).Error()+answered)
 		case <-time.After(time.Second):
 		}

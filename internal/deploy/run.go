@@ -67,7 +67,7 @@ func (r *run) independently(ctx context.Context, nodes []*deployment) {
 				r.finish(d, *d.decided)
 				return
 			}
-			r.finish(d, d.settle(ctx, d.deploy(ctx)))
+			r.finish(d, d.diagnose(ctx, d.settle(ctx, d.deploy(ctx))))
 		})
 	}
 }

@@ -101,6 +101,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		decision = d.confirm(ctx, r, o, before, decision, login)
 	}
 	if decision.Verdict != verdict.Switched {
+		decision.Log = logOf(r, o)
 		if where := verdict.RebootNote(before, d.node.Toplevel.String()); where != "" {
 			decision.Notes = append(decision.Notes, where)
 		}
@@ -114,6 +115,14 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 	d.beforeSwitch = &before
 	notes = append(append(notes, decision.Notes...), d.rebootNote(o.Host)...)
 	return outcome{detail: "activated", notes: notes}
+}
+
+// logOf is the log of a run that has ended; empty if the host has none, as after a reboot.
+func logOf(r activate.Run, o activate.Outcome) string {
+	if !o.Switch.Ended || o.Host.BootID != r.BootID {
+		return ""
+	}
+	return r.Log()
 }
 
 // lacks reports whether a run did not start because the host has lost the closure, for the first time.
@@ -230,13 +239,14 @@ func (d *deployment) finalize(ctx context.Context) outcome {
 	explainUnknown(ctx, &decision, err)
 	notes := append(reconnectsDuring(o), decision.Notes...)
 	if decision.Verdict != verdict.Switched {
+		decision.Log = logOf(r, o)
 		return outcome{notes: notes, end: &decision}
 	}
 	detail := fmt.Sprintf("boots generation %d", o.Host.Generation)
 	if late := verdict.Late(before, o.Host, d.node.Ignores); len(late) > 0 {
 		why := "failed after the activation: " + strings.Join(late, ", ")
 		if d.beforeSwitch != nil && !d.fleet.AcceptDegraded {
-			return outcome{detail: detail, notes: notes, end: d.degradedLate(ctx, r, why)}
+			return outcome{detail: detail, notes: notes, end: d.degradedLate(ctx, r, why, late)}
 		}
 		notes = append(notes, why)
 	}
@@ -257,9 +267,9 @@ func (d *deployment) lockedOut(ctx context.Context) string {
 
 // degradedLate is the decision about a system whose units failed while its boot entry was made. The next
 // deploy must not take them for old failures.
-func (d *deployment) degradedLate(ctx context.Context, r activate.Run, why string) *verdict.Decision {
+func (d *deployment) degradedLate(ctx context.Context, r activate.Run, why string, units []string) *verdict.Decision {
 	r.Old = d.beforeSwitch.Running
-	decision := verdict.Decision{Verdict: verdict.Degraded, Reason: why + "; the boot entry was made before that"}
+	decision := verdict.Decision{Verdict: verdict.Degraded, Reason: why + "; the boot entry was made before that", Units: units}
 	if err := activate.Doubt(ctx, d.remote, r, d.beforeSwitch.FailedUnits); err != nil {
 		decision.Notes = []string{"the next deploy takes these for old failures, because the host did not take note of them: " + err.Error()}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
@@ -44,6 +45,7 @@ func (e *Elevator) refusal(stage int, how ending, status int, words string) *rem
 		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(words, text) })
 	}
 	var advice string
+	var known cause.Cause
 	switch {
 	case how == cutOff:
 		what, advice = fmt.Sprintf("the connection ended while %s checked the password of %s", s.Program, account), "deploy-ssh tries a password only once, so run again"
@@ -56,9 +58,10 @@ func (e *Elevator) refusal(stage int, how ending, status int, words string) *rem
 		advice = "deploy-ssh answers no second question, such as for a new password or a code\ntry it on the host: " + s.String() + trial(s)
 	case how == askedAgain:
 		what, advice = fmt.Sprintf("%s rejected the password of %s", s.Program, account), check
+		known.Kind = cause.PasswordRejected
 	case how == unanswered:
 		what, words = fmt.Sprintf("%s wants the password of %s", s.Program, account), ""
-		advice = give
+		advice, known.Kind = give, cause.PasswordWanted
 	case status == notFound:
 		what, advice = "the host can't start "+s.Program, "choose another program in `elevate`"+adding(", or add", enabling[s.Program])
 	case mentions("must have a tty"):
@@ -70,8 +73,9 @@ func (e *Elevator) refusal(stage int, how ending, status int, words string) *rem
 	case mentions("not in the sudoers", "not allowed", "not permitted", "I can't do that"):
 		advice = adding("add", rule(s, caller, !password.Text.IsZero()))
 	case password.Text.IsZero():
-		advice = give
+		advice, known.Kind = give, cause.PasswordWanted
 	default:
+		known.Kind = cause.PasswordRejected
 		advice = check + adding("\nif no rule allows it, add", rule(s, caller, true))
 	}
 	if how == exited {
@@ -80,7 +84,7 @@ func (e *Elevator) refusal(stage int, how ending, status int, words string) *rem
 	if words != "" {
 		what += ": " + words
 	}
-	return &remote.Error{Kind: remote.ElevationRefused, Doing: "becoming root", Words: strings.TrimSpace(what + "\n" + advice)}
+	return &remote.Error{Kind: remote.ElevationRefused, Doing: "becoming root", Words: strings.TrimSpace(what + "\n" + advice), Known: known}
 }
 
 func trial(s nodemap.Stage) string {

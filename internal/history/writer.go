@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -121,7 +122,7 @@ func (w *Writer) Close() {
 func shortened(r report.Record) report.Record {
 	if r.Result != nil {
 		result := *r.Result
-		result.Reason = short(result.Reason)
+		result.Reason = short(cmp.Or(result.KeptReason, result.Reason))
 		r.Result = &result
 	}
 	if r.Phase != nil {

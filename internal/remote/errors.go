@@ -3,6 +3,8 @@ package remote
 import (
 	"errors"
 	"fmt"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 )
 
 // Kind is what went wrong between the deployer and an answer.
@@ -34,7 +36,12 @@ type Error struct {
 	Cause error
 	// Final says that a password is used up, so that waiting for the host does not help.
 	Final bool
+	// Known is set if the failure has advice of its own.
+	Known cause.Cause
 }
+
+// Why is for [cause.Of].
+func (e *Error) Why() cause.Cause { return e.Known }
 
 func (e *Error) Error() string {
 	switch {
@@ -49,7 +56,11 @@ func (e *Error) Error() string {
 func (e *Error) Unwrap() error { return e.Cause }
 
 // LimitError says that a host took too long or sent too much. Trying again would not help.
-type LimitError struct{ Text string }
+type LimitError struct {
+	Text string
+	// Late says that it took too long.
+	Late bool
+}
 
 func (e *LimitError) Error() string { return e.Text }
 

@@ -132,7 +132,7 @@ func (f *frame) pass(b []byte) {
 
 // tooMuch is the error of a host that sends more than it may.
 func tooMuch(most int64) error {
-	return &LimitError{"the host sends more than " + bytesize.Text(most)}
+	return &LimitError{Text: "the host sends more than " + bytesize.Text(most)}
 }
 
 func (f *frame) addNoise(b []byte) {

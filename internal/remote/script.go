@@ -92,7 +92,7 @@ func limit(ctx context.Context, timeout time.Duration) (context.Context, context
 	if timeout < 0 {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeoutCause(ctx, timeout, &LimitError{fmt.Sprintf("no answer within %v", timeout)})
+	return context.WithTimeoutCause(ctx, timeout, &LimitError{Late: true, Text: fmt.Sprintf("no answer within %v", timeout)})
 }
 
 // runAlone runs a script in a session of its own.

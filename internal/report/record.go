@@ -185,6 +185,8 @@ type Result struct {
 	// Reason says what deploy-ssh saw.
 	Reason string   `json:"reason,omitempty"`
 	Notes  []string `json:"notes,omitempty"`
+	// KeptReason replaces a Reason that quotes the host's journal in the report on disk.
+	KeptReason string `json:"-"`
 	// Toplevel is the wanted system; empty if it did not evaluate.
 	Toplevel string `json:"toplevel,omitempty"`
 	// Combined is set if Toplevel is the combined system of all nodes.

@@ -18,6 +18,10 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 	m := readMessages(words)
 	e := &remote.Error{Kind: m.kind, Doing: doing, Words: cmp.Or(m.String(), "ssh ended without a message")}
 	switch e.Kind {
+	case remote.Unreachable:
+		if len(c.identity.shown()) == 0 {
+			e.Known = c.identity.whyUnreachable(m)
+		}
 	case remote.HostKeyRefused:
 		shown := c.identity.shown()
 		if len(shown) == 0 {
@@ -41,6 +45,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 			e.Kind, e.Words = remote.Unreachable, quotation(strings.Split(words, "\n"))
 			break
 		}
+		e.Known = c.client.lockedKey(ctx, c.identity.Effective)
 		if c.client.nothingToShow(ctx, c.identity.Effective) {
 			e.Words += "\nthere was nothing to log in with: no key file is set (key, or DEPLOY_SSH_KEY), no agent has a key, and none of ssh's default key files is there"
 		}

@@ -1,10 +1,12 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
@@ -68,9 +70,9 @@ func Activation(a Activated) Decision {
 	newly := minus(filter(after.FailedUnits, func(u string) bool { return !a.ignores(u) }), before.FailedUnits)
 	switch {
 	case exited && code == 100 && before.Running == after.Running:
-		return Decision{Verdict: Refused, Reason: "the new system's init interface differs from the running one's: it needs a reboot"}
+		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: "the new system's init interface differs from the running one's: it needs a reboot"}
 	case exited && code == 1 && s.Messages.Inhibited && before.Running == after.Running:
-		return Decision{Verdict: Refused, Reason: "critical components change, which needs a reboot: " + s.Messages.LastError}
+		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: "critical components change, which needs a reboot: " + s.Messages.LastError}
 	case exited && code == 1 && s.Messages.Check != "" && before.Running == after.Running:
 		return Decision{Verdict: Refused, Reason: "pre-switch check failed: " + s.Messages.Check}
 	case !moved && a.TakenBack:
@@ -81,9 +83,9 @@ func Activation(a Activated) Decision {
 		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("%s, and the host runs %s, which is neither the wanted system nor the one before", s.ending(), after.Running)}
 	case !moved:
 		return Decision{Verdict: ActivationFailed,
-			Reason: fmt.Sprintf("%s, and the host runs %s", s.ending(), show(after.Running))}
+			Reason: cmp.Or(s.snippets(), "the host did not switch to the new system\n") + fmt.Sprintf("%s, and the host runs %s", s.ending(), show(after.Running))}
 	case exited && (code == 2 || s.Messages.ActivateFailed):
-		return Decision{Verdict: ActivationFailed, Reason: s.ending() + named("; failed units: ", newly)}
+		return Decision{Verdict: ActivationFailed, Reason: s.snippets() + s.ending() + named("; failed units: ", newly)}
 	case exited && s.Unloaded:
 		return Decision{Verdict: Partial, Reason: "systemd has not loaded the new system's units, so the old ones run on: " + s.ending() + left(after.Lists)}
 	case exited && code == 4:
@@ -134,7 +136,8 @@ func (a Activated) units(newly []string) Decision {
 		}
 	}
 	if len(reasons) > 0 {
-		return Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; ") + left(after.Lists), Notes: notes}
+		units := slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, damage.Ended, damage.Deaf)
+		return Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; ") + left(after.Lists), Notes: notes, Units: units}
 	}
 	if len(after.Lists) > 0 {
 		return Decision{Verdict: Partial, Reason: s.ending() + left(after.Lists), Notes: notes}
@@ -176,6 +179,26 @@ func Reboot(a Activated) Decision {
 	return d
 }
 
+// LastGood is the system that a host ran before this deploy and before the failed ones that led up to it. If an
+// earlier deploy has activated the wanted system well, it is the profile's.
+func LastGood(h host.Host, wanted string) string {
+	switch {
+	case Unproven(h) && h.Unproven.Before != "":
+		return h.Unproven.Before
+	case h.Running == wanted:
+		return h.Profile
+	}
+	return h.Running
+}
+
+// RefusedNotes warn if a host's profile leads to a system that it has refused to switch to.
+func RefusedNotes(h host.Host, wanted string) []string {
+	if wanted == "" || h.Profile != wanted || h.Running == wanted {
+		return nil
+	}
+	return []string{fmt.Sprintf("the system profile already points at the refused system (generation %d)", h.Generation)}
+}
+
 // RebootNote says which system a reboot starts, for a deploy that ended before its boot entry.
 // Empty when that is the one that ran before, as people expect, or when nobody knows. An earlier
 // deploy may have made the entry of another one.
@@ -190,8 +213,12 @@ func RebootNote(h host.Host, wanted string) string {
 	case wanted:
 		return "a reboot starts the wanted system, not the one that ran before: an earlier deploy made its boot entry"
 	}
-	if h.Running == wanted {
-		return "a reboot starts " + leads + ", not the wanted system, which has no boot entry yet"
+	name := leads
+	if leads == h.Profile && h.Generation > 0 {
+		name = fmt.Sprintf("generation %d", h.Generation)
 	}
-	return "a reboot starts " + leads + ", not the system that ran before: an earlier deploy made its boot entry"
+	if leads == LastGood(h, wanted) {
+		return "a reboot goes back to " + name
+	}
+	return "a reboot starts " + name + ", not the system that ran before: an earlier deploy made its boot entry"
 }

@@ -3,6 +3,8 @@ package verdict
 import (
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 )
 
 // Decision is a verdict with the sentence that explains it in this case.
@@ -12,6 +14,11 @@ type Decision struct {
 	Reason string
 	// Notes are facts that don't change the verdict.
 	Notes []string
+	// Cause, Units and Log are for the advice: why it happened, which units don't work, and the file on the host
+	// with the output of the run that failed. Each may be empty.
+	Cause cause.Cause
+	Units []string
+	Log   string
 }
 
 // DryRun judges the run of `switch-to-configuration dry-activate`, which changes nothing.

@@ -35,7 +35,7 @@ func Finalization(wanted string, before host.Host, profileError string, s Switch
 		return Decision{Verdict: Unfinalized, Reason: lockReason(s)}
 	}
 	if code, exited := s.code(); !exited || code != 0 {
-		return Decision{Verdict: Unfinalized, Reason: s.ending()}
+		return Decision{Verdict: Unfinalized, Reason: s.loader() + s.ending()}
 	}
 	notes := since(s)
 	switch {
@@ -44,7 +44,7 @@ func Finalization(wanted string, before host.Host, profileError string, s Switch
 		return Decision{Verdict: Superseded, Reason: "another deploy has meanwhile set the system profile to " + show(after.Profile)}
 	case !boots:
 		return Decision{Verdict: Unfinalized,
-			Reason: fmt.Sprintf("switch-to-configuration ended with exit code 0, but the default entry of %s boots %s", after.Loader, show(after.BootEntry)) + spent(after.SpentEntry)}
+			Reason: fmt.Sprintf("the boot loader still starts another system%s\nswitch-to-configuration ended with exit code 0, but the default entry of %s boots %s", quoted(s.LastLines), after.Loader, show(after.BootEntry)) + spent(after.SpentEntry)}
 	case !proven:
 		notes = append(notes, "deploy-ssh can't read the boot entry on this host (unknown boot loader, or a default that is chosen at boot), so it isn't proven; the profile is set")
 	}

@@ -66,7 +66,7 @@ func Renewal(r Renewed) Decision {
 		return Decision{Verdict: Unknown, Reason: "units have restarted with new secrets, but they could not be listed: " + after.UnitsUnread}
 	}
 	var reasons, notes, down, ignored []string
-	var restarted []string
+	var restarted, broken []string
 	for _, u := range r.Restarted {
 		restarted = append(restarted, u.Name)
 		switch {
@@ -75,6 +75,7 @@ func Renewal(r Renewed) Decision {
 			ignored = append(ignored, u.Name)
 		default:
 			down = append(down, fmt.Sprintf("%s (%s)", u.Name, u.After))
+			broken = append(broken, u.Name)
 		}
 	}
 	add := func(text string, names []string) {
@@ -83,7 +84,8 @@ func Renewal(r Renewed) Decision {
 		}
 	}
 	add("does not run with its new secrets: ", down)
-	add("failed when units restarted with new secrets: ", minus(Late(before, after, r.Ignore), restarted))
+	others := minus(Late(before, after, r.Ignore), restarted)
+	add("failed when units restarted with new secrets: ", others)
 	add("the host does not have the owner or group of these secrets, so they belong to root: ", secretsIn(after.Secrets, host.SecretLate))
 	add("somebody has removed or changed secrets again: ", append(secretsIn(after.Secrets, host.SecretMissing), secretsIn(after.Secrets, host.SecretChanged)...))
 	if len(r.Absent) > 0 {
@@ -93,7 +95,7 @@ func Renewal(r Renewed) Decision {
 		notes = append(notes, "does not run with its new secrets, but ignored: "+strings.Join(ignored, ", "))
 	}
 	if len(reasons) > 0 {
-		return Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; "), Notes: notes}
+		return Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; "), Notes: notes, Units: append(broken, others...)}
 	}
 	return Decision{Verdict: Switched, Notes: notes}
 }

@@ -47,6 +47,8 @@ type Switch struct {
 	Tries int
 	// Messages are what the switch itself said about its failure.
 	Messages Messages
+	// LastLines are the last few lines of the log that don't only report progress.
+	LastLines []string
 }
 
 // Messages are the lines of a switch's log that carry meaning.
@@ -57,6 +59,11 @@ type Messages struct {
 	// ActivateFailed says that `activate` failed. The exit code can hide it: a failed unit turns
 	// the 2 into a 4, even if it had failed before.
 	ActivateFailed bool
+	// Snippets are the activation snippets that failed. BeforeSnippet is the line before the first of these failures.
+	Snippets      []string
+	BeforeSnippet string
+	// LoaderFailed says that the boot loader's installer failed.
+	LoaderFailed bool
 	// RefusedJobs are the lines "Failed to start|restart|reload|stop UNIT".
 	RefusedJobs []string
 	// UserActivation are the users of "warning: user activation for NAME failed". NoManager are
@@ -96,6 +103,33 @@ func (s Switch) ending() string {
 		text += ": " + s.Messages.LastError
 	}
 	return text
+}
+
+// snippets are the first lines of a reason, if activation snippets have failed.
+func (s Switch) snippets() string {
+	m := s.Messages
+	if len(m.Snippets) == 0 {
+		return ""
+	}
+	text := "activation snippet '" + m.Snippets[0] + "' failed"
+	if m.BeforeSnippet != "" {
+		text += " after: " + m.BeforeSnippet
+	}
+	return text + named("\nother failed snippets: ", m.Snippets[1:]) + "\n"
+}
+
+// loader is the first lines of a reason, if the boot loader's installer has failed with a message.
+func (s Switch) loader() string {
+	last := len(s.LastLines) - 1
+	if !s.Messages.LoaderFailed || last < 0 {
+		return ""
+	}
+	return "the boot loader failed: " + s.LastLines[last] + quoted(s.LastLines[:last]) + "\n"
+}
+
+// quoted marks lines as the host's, each on a new line.
+func quoted(lines []string) string {
+	return strings.Join(append([]string{""}, lines...), "\n  | ")
 }
 
 func lockReason(s Switch) string {

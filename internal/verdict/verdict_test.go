@@ -292,6 +292,11 @@ func TestRefusal(t *testing.T) {
 }
 
 func TestRebootNote(t *testing.T) {
+	failedTry := func(boots string) host.Host {
+		h := systems("broken", boots, "grub", boots)
+		h.Generation, h.Unproven = 2, &host.Activation{Before: "old", Systems: []string{"broken"}}
+		return h
+	}
 	for _, tt := range []struct {
 		name string
 		host host.Host
@@ -300,7 +305,9 @@ func TestRebootNote(t *testing.T) {
 		{"boots what runs", systems("old", "old", "grub", "old"), ""},
 		{"boots the wanted system", systems("old", "new", "grub", "new"), "starts the wanted system"},
 		{"boots a third", systems("old", "third", "grub", "third"), "starts third,"},
-		{"runs the wanted system, which was never made to boot", systems("new", "old", "grub", "old"), "starts old, not the wanted system"},
+		{"runs the wanted system, which was never made to boot", systems("new", "old", "grub", "old"), "goes back to old"},
+		{"after a failed try of another system", failedTry("old"), "a reboot goes back to generation 2"},
+		{"after a failed try, with a generation that never ran", failedTry("third"), "a reboot starts generation 2, not"},
 		{"the entry was not made", systems("old", "new", "grub", "old"), ""},
 		{"a loader that can't be read", systems("old", "new", "", ""), ""},
 		{"a container", container("old", "new"), "starts the wanted system"},

@@ -1,0 +1,158 @@
+// Package advice says what to do after a node has failed: one sentence, and commands to paste. It is pure.
+package advice
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Case is how a node has ended.
+type Case struct {
+	verdict.Decision
+	Node string
+	Call Call
+	// Root says that the login leads to root on the host.
+	Root bool
+	// Left says that the host no longer runs its last good system. Back is the generation of that system; 0 if unknown.
+	Left bool
+	Back int
+	// Rebooted says that the host has booted the new system.
+	Rebooted bool
+	// Chosen is the generation that a rollback went to.
+	Chosen int
+}
+
+// Advice is what a result says.
+type Advice struct {
+	// Reason is that of the decision, below a line that names the cause.
+	Reason   string
+	Next     string
+	Commands []report.Command
+}
+
+// row is the advice for a cause or a verdict. SUBJECT in a text stands for the subject of the cause.
+type row struct {
+	// headline is empty if the reason begins with the cause already.
+	headline string
+	// next must help without the commands, because some calls get none.
+	next     string
+	commands []command
+}
+
+// FreeMemory is the advice for a Nix that was killed on the deployer.
+const FreeMemory = "Free memory or add swap. A build needs less with --option max-jobs 1."
+
+const collect = "Collect the host's garbage, then run again. If that is not enough, delete old generations: nix-collect-garbage --delete-older-than 30d."
+
+var makeRoom = onHost("make room", "nix-collect-garbage")
+
+var byCause = map[cause.Kind]row{
+	cause.UnknownName: {"the name SUBJECT does not resolve",
+		"Check the spelling of the node's host, and your DNS or VPN.",
+		[]command{explain, again}},
+	cause.PortClosed: {"SUBJECT refuses the connection",
+		"Check that sshd runs on the host and that the port is right.",
+		[]command{again}},
+	cause.NoAnswer: {"SUBJECT does not answer",
+		"Check that the host is up and that no firewall blocks the port.",
+		[]command{again}},
+	cause.JumpDown: {"the jump host SUBJECT can't be reached",
+		"Check the jump host and its address. The node itself may be fine.",
+		[]command{explain, again}},
+	cause.LockedKey: {"the key SUBJECT is locked, and the host accepted no other",
+		`Add the key to your ssh agent. If none runs, start one: eval "$(ssh-agent)".`,
+		[]command{unlock, again}},
+	cause.LoginHangs: {"the login worked, but then the host did not answer",
+		"Check the host's load, its mounts and the shell's start-up files. If it is only slow, raise --command-timeout.",
+		[]command{again}},
+	cause.PasswordWanted: {"",
+		"Give the password, or let the user become root without one.",
+		[]command{againAsking}},
+	cause.PasswordRejected: {"",
+		"Check the password. If this host has its own, set password.name in its elevate.",
+		[]command{again}},
+	cause.StoreFull: {"the host's store is full", collect, []command{makeRoom, again}},
+	cause.NoInodes:  {"the host's store has run out of inodes", collect, []command{onHost("look", "df", "-i", "/nix/store"), makeRoom, again}},
+	cause.RunFull: {"the host's /run is full",
+		"Delete what fills /run, or enlarge it: mount -o remount,size=50% /run.",
+		[]command{onHost("look", "du", "-ahx", "-t", "1M", "/run"), again}},
+	cause.BootFull: {"the host's /boot is full",
+		"Delete old generations on the host. Then /run/current-system/bin/switch-to-configuration boot removes their kernels.",
+		[]command{generations, again}},
+	cause.DeployerMemory: {"Nix or a builder was killed, probably for lack of memory",
+		FreeMemory,
+		[]command{again}},
+	cause.HostMemory: {"Nix was killed on the host, probably for lack of memory",
+		"Free memory or add swap on the host, then run again.",
+		[]command{onHost("look", "journalctl", "-k", "-n", "50"), again}},
+	cause.NeedsReboot: {"",
+		"Run again with --goal boot --reboot.",
+		[]command{reboot}},
+	cause.RebootInterrupted: {"interrupted during the reboot; the boot entry is made",
+		"Wait until the host is back. Then run again to finish its secrets and steps.",
+		[]command{status, again}},
+	cause.ContainerBoot: {"",
+		"This host is a container (SUBJECT), whose boot its manager decides. Deploy a container of Incus with tf-incus; in others, fix what the reason names, then run again.",
+		[]command{log, again}},
+	cause.NewSecrets: {"",
+		"Fix these units or their secrets, then run again.",
+		[]command{journal, again}},
+}
+
+// byVerdict has the commands for failures without a known cause. Other verdicts get only [again].
+var byVerdict = map[verdict.Verdict][]command{
+	verdict.WrongHost:        {explain},
+	verdict.Stale:            {},
+	verdict.Refused:          {log, again},
+	verdict.TimedOut:         {onHost("look", "systemctl", "list-jobs"), again},
+	verdict.ActivationFailed: {log, goBack, again},
+	verdict.Partial:          {log, goBack, again},
+	verdict.Superseded:       {status},
+	verdict.Degraded:         {journal, goBack, again},
+	verdict.NoLogin:          {},
+	verdict.AfterFailed:      {goBack, again},
+	verdict.Unfinalized:      {log, again},
+	verdict.NotRebooted:      {onHost("reboot", "systemctl", "reboot")},
+	verdict.Unknown:          {status, again},
+}
+
+// For returns the advice for a case.
+func For(c Case) Advice {
+	if c.Verdict.Good() {
+		return Advice{Reason: c.Reason}
+	}
+	r, known := byCause[c.Cause.Kind]
+	if !known {
+		if r.commands, known = byVerdict[c.Verdict]; !known {
+			r.commands = []command{again}
+		}
+	}
+	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject).Replace
+	a := Advice{Reason: c.Reason, Next: cmp.Or(fill(r.next), c.Verdict.Row().Next)}
+	if r.headline != "" {
+		a.Reason = fill(r.headline) + "\n" + a.Reason
+	}
+	if c.Log != "" && c.Verdict != verdict.Degraded { // there the units' journals say more
+		a.Reason += "\nlog on the host: " + c.Log
+	}
+	for _, command := range r.commands {
+		if made := command(c); made.Line != "" {
+			a.Commands = append(a.Commands, made)
+		}
+	}
+	if len(a.Commands) > 0 && len(c.Call.Variables) > 0 {
+		a.Next += " The commands need the same " + strings.Join(c.Call.Variables, ", ") + "."
+	}
+	return a
+}
+
+// A host names units and runs. Only names of these forms go into a command.
+var (
+	unitName = regexp.MustCompile(`^\w[\w:.@\\-]{0,254}$`)
+	logName  = regexp.MustCompile(`^/run/deploy-ssh/[\w-]+/[a-z-]+\.log$`)
+)

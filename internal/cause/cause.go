@@ -1,0 +1,56 @@
+// Package cause names the failures that have advice of their own. The code that sees one names it, and package advice
+// says what helps. No verdict depends on a cause.
+package cause
+
+import "errors"
+
+// Kind is a kind of failure. The zero value means that we know only the verdict.
+type Kind int
+
+// The comments name the subject, if a kind has one.
+const (
+	UnknownName Kind = iota + 1 // the host name
+	PortClosed                  // the host and its port
+	NoAnswer                    // the host and its port
+	JumpDown                    // the jump host
+	LockedKey                   // the key file
+	LoginHangs
+	PasswordWanted
+	PasswordRejected
+	StoreFull
+	NoInodes
+	RunFull
+	BootFull
+	DeployerMemory
+	HostMemory
+	NeedsReboot
+	RebootInterrupted
+	ContainerBoot // the container's manager
+	NewSecrets
+)
+
+// Cause is why a node failed.
+type Cause struct {
+	Kind    Kind
+	Subject string
+}
+
+// Mark returns an error that reads like err and has the cause.
+func (c Cause) Mark(err error) error { return marked{err, c} }
+
+type marked struct {
+	error
+	cause Cause
+}
+
+func (m marked) Unwrap() error { return m.error }
+func (m marked) Why() Cause    { return m.cause }
+
+// Of returns the cause of the first error in the chain that has a method Why.
+func Of(err error) Cause {
+	var known interface{ Why() Cause }
+	if errors.As(err, &known) {
+		return known.Why()
+	}
+	return Cause{}
+}

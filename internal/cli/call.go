@@ -1,0 +1,70 @@
+package cli
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+)
+
+// bareFlag is an argument for Nix that can't contain a secret, such as --refresh.
+var bareFlag = regexp.MustCompile(`^--?[a-zA-Z-]+$`)
+
+// callOf describes a call for the commands that its results suggest. These go into logs and reports, so they repeat no
+// value that may be a secret. A command that would need one is left out.
+func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string) advice.Call {
+	private := func(text string) bool { return secret.Redactor{}.Text(text) != text }
+	if private(ref) || slices.ContainsFunc(nixArgs, func(arg string) bool { return !bareFlag.MatchString(arg) }) {
+		return advice.Call{}
+	}
+	c := advice.Call{Verb: verb, NixArgs: nixArgs, Reaches: ref != "", Repeats: true, Retries: flags.Lookup("retry-failed") != nil}
+	if ref != nodemap.DefaultFlake && ref != nodemap.DefaultFlake+"#"+nodemap.Attribute || flags.Changed("store-path") {
+		c.Ref = ref
+	}
+	add := func(name string, words ...string) { c.Flags = append(c.Flags, advice.Flag{Name: name, Words: words}) }
+	flags.VisitAll(func(f *pflag.Flag) {
+		for _, value := range givenValues(f) {
+			once := value == "-" || strings.HasPrefix(value, "/dev/fd/") || strings.HasPrefix(value, "/proc/") || value == "/dev/stdin"
+			switch name := f.Name; {
+			case name == "plan" || name == "option" || name == "via-cache-push" || private(value):
+				c.Repeats = false
+			case name == "password-fd" || name == "password-file" && once:
+				add("ask-password", "--ask-password")
+			case (name == "on" || name == "exclude") && slices.Contains(strings.Split(value, ","), "-"):
+				c.Retries = false
+			case f.NoOptDefVal == "":
+				add(name, "--"+name, value)
+			case f.NoOptDefVal == value:
+				add(name, "--"+name)
+			default:
+				add(name, "--"+name+"="+value)
+			}
+		}
+	})
+	c.Retries = c.Retries && !flags.Changed("no-report")
+	c.Reaches = c.Reaches && !flags.Changed("combined") // its node is not in the map
+	// These can lead a node to another host, and may have been set for this one call.
+	for _, name := range []string{settings.KeyNodes, settings.KeyOverlay, settings.KeyConfig} {
+		if p.getenv(name) != "" {
+			c.Variables = append(c.Variables, name)
+		}
+	}
+	return c
+}
+
+// givenValues are the values that the command line gave a flag.
+func givenValues(f *pflag.Flag) []string {
+	if !f.Changed {
+		return nil
+	}
+	if list, ok := f.Value.(pflag.SliceValue); ok {
+		return list.GetSlice()
+	}
+	return []string{f.Value.String()}
+}

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// suggested returns the commands that follow a call, without the program's name. The program must accept each.
+func suggested(t *testing.T, call string, c advice.Case) (lines []string) {
+	t.Helper()
+	cmd, rest, err := Root().Find(strings.Fields(call))
+	if err == nil {
+		err = cmd.ParseFlags(rest)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	args := cmd.Flags().Args()
+	c.Node, c.Root, c.Call = "db", true, callOf(Process{}, cmd.Flags(), cmd.Name(), args[0], args[1:])
+	for _, command := range advice.For(c).Commands {
+		line, ours := strings.CutPrefix(strings.ReplaceAll(command.Line, "'", ""), "deploy-ssh ")
+		if err := Parse(strings.Fields(line)); ours && err != nil {
+			t.Errorf("%s: %v", command.Line, err)
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+func TestSuggestedCommands(t *testing.T) {
+	degraded := advice.Case{Decision: verdict.Decision{Verdict: verdict.Degraded, Units: []string{"billing.service", "$(reboot)", "--flush"}}, Left: true, Back: 2}
+	because := func(kind cause.Kind) advice.Case {
+		return advice.Case{Decision: verdict.Decision{Verdict: verdict.Refused, Cause: cause.Cause{Kind: kind}}}
+	}
+	plain, after := because(0), verdict.Decision{Verdict: verdict.AfterFailed}
+	const look = "--on db --root -- journalctl -u billing -n 50"
+	for _, tt := range []struct {
+		call string
+		of   advice.Case
+		want []string
+	}{
+		{"apply .#nodes", degraded, []string{"exec " + look, "rollback --on db --to 2", "apply --retry-failed"}},
+		{"apply .#eu -F cfg --goal test --on @a -- --refresh", degraded, []string{
+			"exec .#eu --ssh-config cfg --nix-arg=--refresh " + look, "rollback .#eu --ssh-config cfg --on db --to 2 -- --refresh",
+			"apply .#eu --goal test --on @a --ssh-config cfg --retry-failed -- --refresh"}},
+		{"apply .#eu --option access-tokens=secret", degraded, []string{"exec .#eu " + look, "rollback .#eu --on db --to 2"}},
+		{"apply .#eu -- --argstr token secret", degraded, nil},
+		{"apply git+https://me:secret@example.org/x#eu", degraded, nil},
+		{"apply .#eu --via-cache https://me:secret@example.org", plain, nil},
+		{"apply .#eu --combined", degraded, []string{"apply .#eu --combined"}},
+		{"apply .#eu --retry-failed --max-failures 5% --keep-result=d", plain, []string{"apply .#eu --keep-result=d --max-failures 5% --retry-failed"}},
+		{"apply .#eu --no-report --on @a", plain, []string{"apply .#eu --no-report --on db"}},
+		{"apply .#eu --on - --password-fd 3", plain, []string{"apply .#eu --ask-password --on db"}},
+		{"secrets .#eu", plain, []string{"secrets .#eu --on db"}},
+		{"rollback .#eu", advice.Case{Decision: after, Chosen: 4}, []string{"rollback .#eu --on db --to 4"}},
+		{"apply .#eu --reboot", advice.Case{Decision: after, Left: true, Back: 2, Rebooted: true}, []string{
+			"rollback .#eu --on db --to 2 --goal boot --reboot", "apply .#eu --reboot --retry-failed"}},
+		{"apply .#eu", advice.Case{Decision: after, Left: true}, []string{
+			"exec .#eu --on db --root -- nix-env -p /nix/var/nix/profiles/system --list-generations", "apply .#eu --retry-failed"}},
+		{"apply .#eu --confirm 1m", because(cause.NeedsReboot), []string{"apply .#eu --on db --goal boot --reboot"}},
+		{"apply .#eu --password-file empty", because(cause.PasswordWanted), []string{"apply .#eu --retry-failed --ask-password"}},
+	} {
+		if diff := cmp.Diff(tt.want, suggested(t, tt.call, tt.of)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.call, diff)
+		}
+	}
+
+	const many = "apply .#eu -F cfg --impure --require-pins --ask-password --connect-timeout 3s --no-steps --no-secrets --store-path db=/x"
+	for kind := cause.UnknownName; kind <= cause.NewSecrets; kind++ {
+		if suggested(t, many, because(kind)) == nil || advice.For(because(kind)).Next == advice.For(plain).Next {
+			t.Errorf("cause %d has no advice of its own", kind)
+		}
+	}
+	for _, row := range verdict.Table() {
+		degraded.Verdict = row.Verdict
+		if got := suggested(t, many, degraded); row.Class == verdict.Good && got != nil {
+			t.Errorf("%s has the commands %q", row.Verdict, got)
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package deploy
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/diagnosis"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// diagnosisLimit is short, because the node's result and the stop rules wait for the answer.
+const diagnosisLimit = 10 * time.Second
+
+// diagnose asks the host why the node has failed. It changes no verdict, and makes no new connection.
+func (d *deployment) diagnose(ctx context.Context, decision verdict.Decision) verdict.Decision {
+	if decision.Verdict.Row().Class != verdict.Failed || decision.Verdict == verdict.WrongHost || !d.answered || d.remote == nil || !d.remote.Alive() {
+		return decision
+	}
+	ask := func(script string) string {
+		var answer bytes.Buffer
+		// Part of an answer still helps, and without one the reason stays as it is.
+		_ = d.remote.Run(ctx, remote.Script{Doing: "asking the host for the cause", Text: script, Output: &answer, Timeout: diagnosisLimit})
+		return answer.String()
+	}
+	failed := slices.DeleteFunc(slices.Clone(decision.Units), func(unit string) bool {
+		return d.after == nil || !slices.Contains(d.after.FailedUnits, unit)
+	})
+	switch {
+	case len(failed) > 0:
+		d.journal = diagnosis.Journal(failed, ask(diagnosis.JournalScript(failed)))
+	case decision.Cause.Kind == 0 && diagnosis.MayLackRoom(decision):
+		decision.Cause.Kind = diagnosis.Room(decision, ask(diagnosis.RoomScript))
+	}
+	return decision
+}
+
+// advise says what to do after a decision.
+func (d *deployment) advise(decision verdict.Decision) advice.Advice {
+	decision.Cause = d.causeOf(decision)
+	c := advice.Case{Decision: decision, Node: d.node.Name, Call: d.fleet.Call, Root: d.host.UID == 0, Chosen: d.host.ChosenGeneration}
+	if d.after != nil && d.fleet.Goal != GoalSecrets {
+		good := verdict.LastGood(d.host, d.node.Toplevel.String())
+		c.Left, c.Rebooted = d.after.Running != good, d.after.BootID != d.host.BootID
+		if good == d.host.Profile {
+			c.Back = d.host.Generation
+		}
+	}
+	return advice.For(c)
+}
+
+// causeOf adds the causes that follow from the whole deploy.
+func (d *deployment) causeOf(decision verdict.Decision) cause.Cause {
+	v := decision.Verdict
+	killed := (v == verdict.EvalFailed || v == verdict.BuildFailed || v == verdict.CopyFailed) && diagnosis.Killed(decision.Reason)
+	switch {
+	case decision.Cause.Kind != 0:
+	case killed && d.answered:
+		return cause.Cause{Kind: cause.HostMemory}
+	case killed:
+		return cause.Cause{Kind: cause.DeployerMemory}
+	case v == verdict.Unfinalized && d.host.Container != "":
+		return cause.Cause{Kind: cause.ContainerBoot, Subject: d.host.Container}
+	case v == verdict.Degraded && d.keptSecrets() && d.work() == steps.Nothing:
+		return cause.Cause{Kind: cause.NewSecrets}
+	}
+	return decision.Cause
+}

@@ -1,0 +1,9 @@
+# Prints for each of $units a line "unit NAME" and the end of its journal.
+set -f
+# The last lines of a unit may still be on their way into the journal.
+timeout 2 journalctl --sync
+for unit in $units; do
+    printf 'unit %s\n' "$unit"
+    SYSTEMD_COLORS=0 timeout 4 journalctl --quiet --no-pager --boot --unit="$unit" --lines=60 --output=json \
+        --output-fields=MESSAGE,PRIORITY,UNIT_RESULT,INVOCATION_ID,_SYSTEMD_INVOCATION_ID,_PID
+done
