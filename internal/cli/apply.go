@@ -58,13 +58,13 @@ still gets secrets that have changed, and each step after the activation whose c
 longer holds.
 If the connection is lost or the deployer dies, the switch continues on the host.
 Run the same command again to follow it, or to read its result.`,
-		Example: `  deploy-ssh apply .#nodes
-  deploy-ssh apply .#nodes --on 'web-*' --exclude web-3
-  deploy-ssh apply .#nodes --confirm 2m
-  deploy-ssh apply .#nodes --goal boot --reboot
-  deploy-ssh apply .#nodes --json
+		Example: `  deploy-ssh apply
+  deploy-ssh apply --on 'web-*' --exclude web-3
+  deploy-ssh apply --confirm 2m
+  deploy-ssh apply --goal boot --reboot
+  deploy-ssh apply ../fleet#staging --json
   deploy-ssh apply --plan fleet.plan
-  deploy-ssh apply .#nodes --option cores 4 -- --refresh`,
+  deploy-ssh apply --option cores 4 -- --refresh`,
 		Args: refOrPlan,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("plan") {

@@ -18,8 +18,8 @@ func newCheck(p Process) *cobra.Command {
 		Long: `Evaluates each node's system, combines its layers of settings, and has OpenSSH check
 the options, key files and jump hosts. It shows all problems of all nodes at once.
 It builds nothing and contacts no host, so run it before a commit and in CI.`,
-		Example: `  deploy-ssh check .#nodes
-  deploy-ssh check .#nodes web --json`,
+		Example: `  deploy-ssh check
+  deploy-ssh check web --json`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.withConnections(cmd, p, args, false, func(m prepared) error {

@@ -71,6 +71,19 @@ func (e invalidValue) Error() string {
 	return fmt.Sprintf("--%s %s: %v", e.GetFlag().Name, value, e.InvalidValueError.Unwrap())
 }
 
+const (
+	neverAsks = "leave it out: deploy-ssh never asks for confirmation"
+	byTag     = "write --on @TAG"
+)
+
+// guessedFlags answers flags that people try because many programs have them.
+var guessedFlags = map[string]string{
+	"yes": neverAsks, "y": neverAsks, "tag": byTag, "tags": byTag,
+	"ask": "deploy-ssh never asks for confirmation\n" +
+		"  to look first:   deploy-ssh plan --out FILE, then apply --plan FILE\n" +
+		"  for a password:  --ask-password",
+}
+
 // flagError explains an error about flags. For an unknown flag it names the nearest one, or
 // ours for one of another tool.
 func flagError(cmd *cobra.Command, err error) error {
@@ -82,10 +95,19 @@ func flagError(cmd *cobra.Command, err error) error {
 		return usageError{invalidValue{invalid}}
 	}
 	var unknown *pflag.NotExistError
-	if !errors.As(err, &unknown) || unknown.GetSpecifiedShortnames() != "" {
+	if !errors.As(err, &unknown) {
 		return usageError{err}
 	}
 	name := unknown.GetSpecifiedName()
+	if answer, ok := guessedFlags[name]; ok {
+		return usageError{fmt.Errorf("%w; %s", err, answer)}
+	}
+	if unknown.GetSpecifiedShortnames() != "" {
+		for _, row := range peers.Short(name) {
+			err = fmt.Errorf("%w\n  for --%s of %s: %s", err, row.Theirs, row.Names(), row.Remedy())
+		}
+		return usageError{err}
+	}
 	if row, theirs := peers.Find(peers.Flag, name); theirs && !strings.HasPrefix(row.Ours, "--"+name) {
 		return usageError{fmt.Errorf("%w, as in %s; %s", err, row.Names(), row.Remedy())}
 	}

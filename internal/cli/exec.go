@@ -36,7 +36,7 @@ Write the command after --: a program and its arguments. No shell interprets the
 you need one, write -- sh -c 'uptime | cut -c1-9'. The command's standard input is
 empty. If the run is interrupted, takes too long or loses its connection, the host
 stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
-		Example: "  deploy-ssh exec .#nodes -- uptime\n  deploy-ssh exec .#nodes --on @eu -p 20 --root -- systemctl restart nginx",
+		Example: "  deploy-ssh exec -- uptime\n  deploy-ssh exec --on @eu -p 20 --root -- systemctl restart nginx",
 		Args:    refAndCommand,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			_, command := atDash(cmd, args)

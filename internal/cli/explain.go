@@ -23,8 +23,8 @@ func newExplain(p Process) *cobra.Command {
 		Long: `Shows where each setting of a node comes from (a built-in value, the map's
 defaults, the node's entry, the environment), where ssh will connect to, which host
 key it will accept, and the ssh_config that every connection uses.`,
-		Example: `  deploy-ssh explain .#nodes web
-  deploy-ssh explain .#nodes --json`,
+		Example: `  deploy-ssh explain web
+  deploy-ssh explain --json`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.withConnections(cmd, p, args, true, func(m prepared) error {

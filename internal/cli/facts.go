@@ -34,9 +34,9 @@ The built-in facts are:
 ` + factList() + `
 
 The exit code is 0 if all facts were read, and else 1.`,
-		Example: `  deploy-ssh facts .#nodes
-  deploy-ssh facts .#nodes os disk path=/var user name=alice
-  deploy-ssh facts .#nodes memory --on @eu --json`,
+		Example: `  deploy-ssh facts
+  deploy-ssh facts os disk path=/var user name=alice
+  deploy-ssh facts memory --on @eu --json`,
 		Args: refAndFacts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a := argumentsOf(cmd, args)

@@ -30,19 +30,14 @@ type FlagGroup struct {
 // FlagGroups divides the flags of a command by [flagGroups]. A command with few flags has one
 // group.
 func FlagGroups(flags *pflag.FlagSet) []FlagGroup {
-	if flags.Lookup("connect-timeout") == nil {
+	if !many(flags) {
 		return []FlagGroup{{"Flags", flags}}
 	}
 	var groups []FlagGroup
 	grouped := map[string]bool{}
 	for _, g := range flagGroups {
-		set := unsorted()
-		for _, name := range g.names {
-			if f := flags.Lookup(name); f != nil {
-				set.AddFlag(f)
-				grouped[name] = true
-			}
-		}
+		set := pick(flags, g.names)
+		set.VisitAll(func(f *pflag.Flag) { grouped[f.Name] = true })
 		if set.HasFlags() {
 			groups = append(groups, FlagGroup{g.title, set})
 		}
@@ -56,6 +51,26 @@ func FlagGroups(flags *pflag.FlagSet) []FlagGroup {
 	return append(groups, FlagGroup{"Other", rest})
 }
 
+// many reports whether these are the flags of a verb that reads a node map.
+func many(flags *pflag.FlagSet) bool { return flags.Lookup("connect-timeout") != nil }
+
+// wantsAll reports whether the command line says --help all.
+func wantsAll(cmd *cobra.Command) bool { return slices.Contains(cmd.Flags().Args(), "all") }
+
+// brief reports whether help shows only the [commonFlags].
+func brief(cmd *cobra.Command) bool { return cmd.HasParent() && many(cmd.Flags()) && !wantsAll(cmd) }
+
+// pick returns those of the named flags that exist, in the order of the names.
+func pick(flags *pflag.FlagSet, names []string) *pflag.FlagSet {
+	set := unsorted()
+	for _, name := range names {
+		if f := flags.Lookup(name); f != nil {
+			set.AddFlag(f)
+		}
+	}
+	return set
+}
+
 func unsorted() *pflag.FlagSet {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	set.SortFlags = false
@@ -63,22 +78,21 @@ func unsorted() *pflag.FlagSet {
 }
 
 // usageTemplate is cobra's template with the flags in groups. The root has the flags of apply,
-// but leaves them to that verb's help.
+// but leaves them to that verb's help and to --help all.
 func usageTemplate(template string, width int) string {
 	cobra.AddTemplateFunc("deploySSHFlags", func(cmd *cobra.Command) string { return flagUsages(cmd, width) })
 	return strings.Replace(template, "Flags:\n{{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}", "{{deploySSHFlags . | trimTrailingWhitespaces}}", 1)
 }
 
 func flagUsages(cmd *cobra.Command, width int) string {
-	if !cmd.HasParent() {
-		own := unsorted()
-		for _, name := range []string{"help", "version"} {
-			if f := cmd.Flags().Lookup(name); f != nil {
-				own.AddFlag(f)
-			}
-		}
+	if !cmd.HasParent() && !wantsAll(cmd) {
+		own := pick(cmd.Flags(), []string{"help", "version"})
 		return "Flags:\n" + own.FlagUsagesWrapped(width) +
 			"\n\"deploy-ssh FLAKE\" is short for \"deploy-ssh apply FLAKE\"."
+	}
+	if brief(cmd) {
+		return "Common flags:\n" + pick(cmd.Flags(), commonFlags).FlagUsagesWrapped(width) +
+			"\n\"" + cmd.CommandPath() + " --help all\" lists all flags and time limits."
 	}
 	var b strings.Builder
 	for _, g := range FlagGroups(cmd.LocalFlags()) {
@@ -95,12 +109,12 @@ func widthOfHelp(w io.Writer) int {
 	return helpWidth
 }
 
-// help prints the help of a command. If the command contacts hosts, the help includes the
+// help prints the help of a command. If the command contacts hosts, the full help includes the
 // environment variables and the exit codes.
 func help(cmd *cobra.Command, _ []string) {
 	width := widthOfHelp(cmd.OutOrStdout())
 	text := paragraphs(or(cmd.Long, cmd.Short), width) + "\n" + cmd.UsageString()
-	if ContactsHosts(cmd) {
+	if ContactsHosts(cmd) && !brief(cmd) {
 		text += helpTail(width)
 	}
 	fmt.Fprint(cmd.OutOrStdout(), text)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,10 +17,13 @@ func TestHelp(t *testing.T) {
 		groups []string
 	}{
 		{"--help", true, []string{"Flags"}},
-		{"apply --help", true, []string{"Selection", "Evaluation and build", "Copy", "Switch", "Rollout", "Connection", "Output", "Limits", "Other"}},
-		{"rollback --help", true, []string{"Selection", "Evaluation and build", "Switch", "Rollout", "Connection", "Output", "Limits", "Other"}},
-		{"exec --help", true, []string{"Selection", "Command", "Evaluation and build", "Rollout", "Connection", "Output", "Limits", "Other"}},
-		{"check --help", false, []string{"Selection", "Evaluation and build", "Connection", "Output", "Limits", "Other"}},
+		{"apply --help all", true, []string{"Selection", "Evaluation and build", "Copy", "Switch", "Rollout", "Connection", "Output", "Limits", "Other"}},
+		{"rollback --help all", true, []string{"Selection", "Evaluation and build", "Switch", "Rollout", "Connection", "Output", "Limits", "Other"}},
+		{"exec --help all", true, []string{"Selection", "Command", "Evaluation and build", "Rollout", "Connection", "Output", "Limits", "Other"}},
+		{"check --help all", false, []string{"Selection", "Evaluation and build", "Connection", "Output", "Limits", "Other"}},
+		{"--help all", true, []string{"Selection", "Limits"}},
+		{"apply --help", false, []string{"Common flags"}},
+		{"help plan", false, []string{"Common flags"}},
 		{"schema --help", false, []string{"Flags"}},
 		{"version --help", false, []string{"Flags"}},
 	} {
@@ -62,7 +66,11 @@ func TestHelpOfEveryVerb(t *testing.T) {
 			t.Errorf("%s: the groups have %d flags, the command %d", cmd.Name(), seen, all)
 		}
 		_, text, _ := run(t, cmd.Name(), "--help")
-		for line := range strings.Lines(text) {
+		if n := len(regexp.MustCompile(`(?m)^  (-\w,|   ) --`).FindAllString(text, -1)); n == 0 || n > 16 || n < all && !strings.Contains(text, "--help all") {
+			t.Errorf("%s: help shows %d of %d flags:\n%s", cmd.Name(), n, all, text)
+		}
+		_, full, _ := run(t, cmd.Name(), "--help", "all")
+		for line := range strings.Lines(text + full) {
 			if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > helpWidth {
 				t.Errorf("%s: longer than %d: %s", cmd.Name(), helpWidth, line)
 			}

@@ -22,8 +22,8 @@ func newHostKeys(p Process) *cobra.Command {
 		Short: "Print the nodes' host keys, without logging in",
 		Long: `Prints the hosts' keys, ready to paste as ssh.hostKey. An attacker in the network can
 present other keys, so compare the fingerprints with those on the hosts.`,
-		Example: `  deploy-ssh hostkeys .#nodes
-  deploy-ssh hostkeys .#nodes web --json`,
+		Example: `  deploy-ssh hostkeys
+  deploy-ssh hostkeys web --json`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.withConnections(cmd, p, args, true, func(m prepared) error {

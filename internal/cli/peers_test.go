@@ -22,7 +22,13 @@ func TestFlagsOfOthers(t *testing.T) {
 		{".#nodes --no-substitutes", "write --no-substitute"},
 		{".#nodes --magic-rollback false", "write --confirm 2m"},
 		{"status .#nodes --magic-rollback", "write --confirm 2m"},
-		{"switch", `"switch" is a verb of nixos-rebuild, colmena, wire and morph; write deploy-ssh apply .#nodes`},
+		{"switch", `"switch" is a verb of nixos-rebuild, colmena, wire and morph; write deploy-ssh apply` + "\n"},
+		{"repl", "write nix repl"},
+		{"apply --ask", "deploy-ssh plan --out FILE"},
+		{"apply --yes", "never asks"},
+		{"-y", "never asks"},
+		{"apply --tag eu", "write --on @TAG"},
+		{"-s .#web", "for --skip-checks of deploy-rs: leave it out"},
 		{"apply boot .#nodes", "--goal boot"},
 	} {
 		code, stdout, stderr := run(t, strings.Fields(tt.args)...)
@@ -47,7 +53,7 @@ func TestOursExists(t *testing.T) {
 	}
 	for _, r := range peers.Table() {
 		words := strings.Fields(r.Ours)
-		if len(words) > 1 && words[0] == "deploy-ssh" && words[2] != "--" && !slices.Contains(verbs, words[1]) {
+		if len(words) > 1 && words[0] == "deploy-ssh" && !slices.Contains(words, "--") && !slices.Contains(verbs, words[1]) {
 			t.Errorf("%s %s: %s: no such verb", r.Kind, r.Theirs, r.Ours)
 		}
 		for i, word := range words {

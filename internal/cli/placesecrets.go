@@ -29,7 +29,7 @@ A host forgets its secrets when it reboots, so run this afterwards. apply places
 
 deploy-ssh reads all secrets before it contacts a host.`,
 		Example: `  deploy-ssh secrets
-  deploy-ssh secrets .#nodes --on db1
+  deploy-ssh secrets --on db1
   deploy-ssh secrets edit secrets/db.age`,
 		Args: refAndNixArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {

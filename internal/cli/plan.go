@@ -42,7 +42,7 @@ file, and only to hosts that have not changed since.
 
 The exit code is 0 if apply would deploy every node, and 1 if it would fail on one:
 its host does not answer or would refuse the system, or a requirement does not hold.`,
-		Example: "  deploy-ssh plan .#nodes --out fleet.plan\n  deploy-ssh apply --plan fleet.plan",
+		Example: "  deploy-ssh plan --out fleet.plan\n  deploy-ssh apply --plan fleet.plan",
 		Args:    refAndNixArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a := argumentsOf(cmd, args)

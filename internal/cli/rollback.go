@@ -30,8 +30,8 @@ newest one whose system isn't running, or the one that --to names. After a faile
 switch, a host may run another system than its current generation; it then returns to
 that generation. rollback evaluates, builds and copies no system, only programs that
 the nodes' steps need.`,
-		Example: `  deploy-ssh rollback .#nodes --on web
-  deploy-ssh rollback .#nodes --on web --to 41`,
+		Example: `  deploy-ssh rollback --on web
+  deploy-ssh rollback --on web --to 41`,
 		Args: refAndNixArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a := argumentsOf(cmd, args)

@@ -27,8 +27,8 @@ reads everything from the host, so a host that can't be reached has no status.
 
 The exit code is 0 if every host is as wanted, 5 if one is not, and 1 if one does not
 answer.`,
-		Example: `  deploy-ssh status .#nodes
-  deploy-ssh status .#nodes --no-eval --json`,
+		Example: `  deploy-ssh status
+  deploy-ssh status --no-eval --json`,
 		Args: refAndNixArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a := argumentsOf(cmd, args)

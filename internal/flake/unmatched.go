@@ -9,7 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
-// unmatched says that a selector matches no node, with the nearest name or tag if a hint is wanted.
+// unmatched says that a selector matches no node, and what does if a hint is wanted.
 func unmatched(selector string, hint bool, nodes []nodemap.Node) string {
 	if strings.Contains(selector, "&") {
 		return fmt.Sprintf("%q selects no node: none matches all of its terms", selector)
@@ -30,5 +30,26 @@ func unmatched(selector string, hint bool, nodes []nodemap.Node) string {
 			}
 		}
 	}
-	return text + nearest.Hint(selector, known)
+	if hint := nearest.Hint(selector, known); hint != "" {
+		return text + hint
+	}
+	name, isTag := strings.CutPrefix(selector, "@")
+	for _, n := range nodes {
+		switch {
+		case isTag && n.Name == name:
+			return text + "; for the node of that name, leave out the @"
+		case !isTag && slices.Contains(n.Tags, name):
+			return text + "; for the tag, write @" + name
+		}
+	}
+	const most = 12
+	switch {
+	case len(nodes) == 0:
+		return text
+	case len(known) == 0:
+		return text + "; no node has tags"
+	case len(known) > most:
+		known = append(known[:most], "…")
+	}
+	return text + "; the map has " + strings.Join(known, ", ")
 }

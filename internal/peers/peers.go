@@ -43,6 +43,8 @@ type Row struct {
 	Tools []Tool
 	// Theirs is the name; for a field only its last part, which is unique among fields.
 	Theirs string
+	// Short is the letter of a flag, if people use it.
+	Short string
 	// In is the place of a field in the other map, such as deployment; may be empty.
 	In string
 	// Ours is what to write instead: a field of a node such as ssh.user, a line of the map,
@@ -94,6 +96,11 @@ func Find(kind Kind, name string) (Row, bool) {
 		}
 	}
 	return Row{}, false
+}
+
+// Short returns the flags that other tools abbreviate with a letter.
+func Short(letter string) []Row {
+	return slices.DeleteFunc(Table(), func(r Row) bool { return r.Short != letter })
 }
 
 // Of returns a tool's rows of the given kinds, in the order of the guides.

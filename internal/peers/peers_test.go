@@ -36,7 +36,7 @@ func TestFind(t *testing.T) {
 		{Flag, "build-host", builders},
 		{Flag, "targethost", ""},
 		{Field, "tags", ""},
-		{Verb, "switch", "write deploy-ssh apply .#nodes"},
+		{Verb, "switch", "write deploy-ssh apply"},
 	} {
 		row, found := Find(tt.kind, tt.name)
 		if found != (tt.remedy != "") || found && row.Remedy() != tt.remedy {
