@@ -291,6 +291,14 @@ func TestRefusal(t *testing.T) {
 	}
 }
 
+func TestRefusedNotes(t *testing.T) {
+	for profile, want := range map[string]int{"old": 0, "new": 1} {
+		if got := RefusedNotes(systems("old", profile, "grub", "old"), "new"); len(got) != want {
+			t.Errorf("with the %s profile the notes are %q", profile, got)
+		}
+	}
+}
+
 func TestRebootNote(t *testing.T) {
 	failedTry := func(boots string) host.Host {
 		h := systems("broken", boots, "grub", boots)

@@ -215,13 +215,26 @@ sed -i '1s/sh/bash/' /usr/bin/nix-store; chmod +x /usr/bin/nix-store`)
 		w.sh(t, w.web1, "mkdir /root/kept && mount --bind /nix/store /root/kept && mount -t tmpfs -o size=300k tmpfs /nix/store")
 		o := push(t, 21, "")
 		w.sh(t, w.web1, "umount /nix/store /root/kept")
-		o.want(t, "web1", verdict.CopyFailed, "kB free", "the missing paths need")
+		o.want(t, "web1", verdict.CopyFailed, "store is full", "kB free", "the missing paths need")
+	})
+	t.Run("a store without inodes", func(t *testing.T) {
+		w.sh(t, w.web1, "mount -t tmpfs -o nr_inodes=2 tmpfs /nix/store")
+		o := push(t, 21, "")
+		w.sh(t, w.web1, "umount /nix/store")
+		o.want(t, "web1", verdict.CopyFailed, "has run out of inodes")
+	})
+	t.Run("a Nix that is killed", func(t *testing.T) {
+		w.sh(t, w.web1, `cd /usr/bin && mv nix-store nix-store.kept &&
+			printf '%s\n' '#!/bin/bash' 'case $1 in --realise | --serve) kill -KILL $$ ;; esac' 'exec -a nix-store nix-store.kept "$@"' >nix-store && chmod +x nix-store`)
+		o := push(t, 21, "")
+		w.sh(t, w.web1, "mv /usr/bin/nix-store.kept /usr/bin/nix-store")
+		o.want(t, "web1", verdict.CopyFailed, "Nix was killed on the host")
 	})
 	t.Run("a /boot without room", func(t *testing.T) {
 		w.sh(t, w.web1, "cp -a /boot /boot.kept; mount -t tmpfs -o size=100k tmpfs /boot; cp -a /boot.kept/. /boot/; head -c 1000000 /dev/zero >/boot/fill 2>/dev/null; true")
 		o := w.deploy(t, "newkernel", "", "--goal boot")
 		w.sh(t, w.web1, "umount /boot; rm -rf /boot.kept")
-		o.want(t, "web1", verdict.CopyFailed, "/boot has 0 B free", "kernel and initrd")
+		o.want(t, "web1", verdict.CopyFailed, "/boot is full", "/boot has 0 B free", "kernel and initrd")
 		if c := o.copied(); c != nil {
 			t.Errorf("counted %+v, want nothing sent", c)
 		}

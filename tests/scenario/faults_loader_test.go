@@ -60,7 +60,7 @@ func TestBootLoaders(t *testing.T) {
 		}, want: verdict.Unfinalized, code: 1, reason: "+0-3.conf, whose boots all failed", check: leads("counting2", "counting")},
 
 		// Neither the profile nor what was written of an entry is ever taken back.
-		{fault: "loader fails", attribute: "loader-fails", flags: boot, want: verdict.Unfinalized, code: 1, reason: "Failed to install bootloader", check: leads("loader-fails", "counting")},
+		{fault: "loader fails", attribute: "loader-fails", flags: boot, want: verdict.Unfinalized, code: 1, reason: "the boot loader failed: install-boot-loader: cannot write to the boot partition", check: leads("loader-fails", "counting")},
 		{fault: "loader writes nothing", attribute: "loader-no-entry", want: verdict.Unfinalized, code: 1, reason: "boots /nix/store/", check: leads("loader-no-entry", "counting")},
 
 		// Where the files can't be read, the host remembers how the loader's run ended.

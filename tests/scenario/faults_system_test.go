@@ -2,6 +2,7 @@ package scenario_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 
@@ -49,10 +50,22 @@ func TestFaultsThatHide(t *testing.T) {
 		{fault: "a repair that repairs nothing", attribute: "broken2", want: verdict.Degraded, code: 4, reason: "fault.service"},
 		{fault: "the failure wiped by hand", attribute: "broken2", before: sh("systemctl reset-failed"), want: verdict.Degraded, code: 4, reason: "fault.service"},
 		{fault: "repaired at last", attribute: "good", want: verdict.Switched},
+		{fault: "a unit says why it fails", attribute: "billing", want: verdict.Degraded, code: 4, reason: "billing.service failed: no database on port 5432\n",
+			stays: true, check: func(ctx context.Context, got scenario.Result) error {
+				return errors.Join(
+					on(r.Deployer, "cd ~/.local/state/deploy-ssh && grep -q billing.service run-* && ! grep 'no database' run-*")(ctx),
+					paste(ctx, w, got, "look", 0, "no database on port 5432"),
+					paste(ctx, w, got, "again", 4, "billing.service"),
+					paste(ctx, w, got, "go back", 0, "switched"),
+					paste(ctx, w, got, "go back", 0, "unchanged"))
+			}},
 		{fault: "a failure, accepted", attribute: "old", flags: "--accept-degraded", want: verdict.Switched, note: "accepted: failed units: old.service"},
 		{fault: "looked at again", attribute: "old", want: verdict.Unchanged, note: "old.service", stays: true},
 		{fault: "a failure two seconds after the start, behind an old one", attribute: "oldDies", flags: "--settle " + deploy.DefaultLimits().Settle.String(), want: verdict.Degraded, code: 4, reason: "late.service"},
-		{fault: "a failed activation behind an old failure", attribute: "oldActivate", want: verdict.ActivationFailed, code: 1, reason: "Failed to run activate script"},
+		{fault: "a failed activation behind an old failure", attribute: "oldActivate", want: verdict.ActivationFailed, code: 1, reason: "activation snippet 'fault' failed",
+			check: func(ctx context.Context, got scenario.Result) error {
+				return paste(ctx, w, got, "look", 0, "Failed to run activate script")
+			}},
 		// A system that is booted already, after others whose activation failed, is no repair either.
 		{fault: "boot entry first", attribute: "broken2", flags: "--goal boot", want: verdict.Staged},
 		{fault: "then an activation that fails", attribute: "broken2", want: verdict.Degraded, code: 4, reason: "fault.service", note: "a reboot starts the wanted system"},

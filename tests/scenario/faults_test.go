@@ -94,6 +94,7 @@ const faultsFlake = `{
       old = node (toplevels.mkToplevel { name = "old"; units = failing; });
       oldDies = node (toplevels.mkToplevel { name = "old-dies"; units = failing // dying 2; });
       oldActivate = node (toplevels.mkToplevel { name = "old-activate"; units = failing; faults.activate = "fails"; });
+      billing = node (toplevels.mkToplevel { name = "billing"; units."billing.service" = service "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo no database on port 5432; sleep 1; exit 1'\n"; });
       broken2 = node (toplevels.mkToplevel { name = "broken2"; faults.unit = "fails"; });
       blind = node (toplevels.mkToplevel { name = "blind"; units = dying 2 // { "blinds.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nExecStart=/bin/sh -c '(sleep 1; chmod -x /usr/bin/systemctl) &'\nKillMode=none\n"; }; }; });
       hangs = node (toplevels.mkToplevel { name = "hangs"; faults.activateSeconds = 100000; });

@@ -55,7 +55,7 @@ func TestFaultsOfUnits(t *testing.T) {
 			return runs(web1, "app.service", "sleep 10002")(ctx, got)
 		}},
 		{fault: "an old failure alone", attribute: "related.lone", before: sh(breaks), want: verdict.Switched, note: "failed before and still: flaky.service"},
-		{fault: "new units refused, an old failure", attribute: "related.fresh", before: sh(fills), after: sh(frees), want: verdict.Partial, code: 1, reason: "has not loaded"},
+		{fault: "new units refused, an old failure", attribute: "related.fresh", before: sh(fills), after: sh(frees), want: verdict.Partial, code: 1, reason: "/run is full\nsystemd has not loaded"},
 		{fault: "new units refused", attribute: "related.fresh", before: sh("rm /run/break; systemctl restart flaky; " + fills), after: sh(frees), want: verdict.Partial, code: 1, reason: "exit code 3"},
 		{fault: "new units loaded", attribute: "related.fresh", want: verdict.Switched, check: func(ctx context.Context, got scenario.Result) error {
 			if err := hears(ctx, "7001"); err != nil {

@@ -211,7 +211,7 @@ func waits(t *testing.T, w *identities) {
 	})
 	t.Run("a command that never answers", func(t *testing.T) {
 		o := w.deploy(t, "both", both(asleep), "--command-timeout 10s")
-		o.want(t, "web1", verdict.Unreachable, "reading the host's state: no answer within 10s")
+		o.want(t, "web1", verdict.Unreachable, "the login worked, but", "reading the host's state: no answer within 10s")
 		o.want(t, "web2", verdict.Unchanged)
 	})
 	t.Run("a login that is slow", func(t *testing.T) {

@@ -1,0 +1,42 @@
+package ssh
+
+import (
+	"os"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
+)
+
+func TestWhyUnreachable(t *testing.T) {
+	const refused = "ssh: connect to host x port 1: Connection refused"
+	jump := []Hop{{Host: "gate"}}
+	for _, tt := range []struct {
+		words, proxy string
+		hops         []Hop
+		want         cause.Cause
+	}{
+		{words: "ssh: Could not resolve hostname x: Name or service not known", want: cause.Cause{Kind: cause.UnknownName, Subject: "db"}},
+		{words: refused, want: cause.Cause{Kind: cause.PortClosed, Subject: "db port 22"}},
+		{words: "ssh: connect to host x port 1: No route to host", want: cause.Cause{Kind: cause.NoAnswer, Subject: "db port 22"}},
+		{words: refused, hops: jump, want: cause.Cause{Kind: cause.JumpDown, Subject: "gate"}},
+		{words: "channel 0: open failed: connect failed: Connection refused", hops: jump},
+		{words: refused, proxy: "ssh -W %h:%p x"},
+		{words: "hello"},
+	} {
+		id := Identity{Hops: tt.hops, Effective: Effective{"hostname": {"db"}, "port": {"22"}, "proxycommand": {tt.proxy}}}
+		if got := id.whyUnreachable(readMessages(tt.words)); got != tt.want {
+			t.Errorf("%+v: got %v", tt, got)
+		}
+	}
+}
+
+func TestLockedKey(t *testing.T) {
+	open, locked := privateKey(t, ""), privateKey(t, "secret")
+	c := Client{Local: child.Local{Env: os.Environ()}}
+	for socket, want := range map[string]string{"none": locked, agent(t, locked): ""} {
+		if got := c.lockedKey(t.Context(), Effective{"identityfile": {"/missing", open, locked}, "identityagent": {socket}}); got.Subject != want {
+			t.Errorf("with the agent %s the locked key is %q, want %q", socket, got.Subject, want)
+		}
+	}
+}
