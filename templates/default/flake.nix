@@ -23,7 +23,7 @@
         ];
       };
 
-      # What `deploy-ssh .#nodes` deploys: every configuration, with these settings.
+      # What `deploy-ssh apply` deploys: every configuration, with these settings.
       nodes = deploy-ssh.lib.mkNodes {
         inherit (self) nixosConfigurations;
         nodes = import ./nodes.nix;

@@ -24,12 +24,12 @@
         ];
       };
 
-      # What `deploy-ssh .#nodes` deploys; checked by `nix flake check`.
+      # What `deploy-ssh apply` deploys; checked by `nix flake check`.
       deploy-ssh.nodes.web = {
         host = "web.example.org";
         # ssh.options = [ "Port=2222" ];
 
-        # The key that `deploy-ssh hostkeys .#nodes` prints: no other host gets a login.
+        # The key that `deploy-ssh hostkeys` prints: no other host gets a login.
         # ssh.hostKey = "ssh-ed25519 AAAA…";
 
         # Once the host has been deployed to: the user that hosts/web.nix makes.

@@ -98,4 +98,28 @@ func TestDocuments(t *testing.T) {
 	if ran < 20 {
 		t.Errorf("only %d commands were run", ran)
 	}
+	t.Run("newcomer", func(t *testing.T) { newcomer(t, r.Deployer, r.Host("db")) })
+}
+
+// A newcomer starts from the template, edits one line and deploys, without any flag or variable.
+func newcomer(t *testing.T, deployer, host *rig.Host) {
+	sh := func(h *rig.Host, script string) string {
+		t.Helper()
+		out, err := h.Sh(t.Context(), script)
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", script, err, out)
+		}
+		return out
+	}
+	const systems = "readlink -f /run/current-system /nix/var/nix/profiles/system"
+	before := sh(host, systems)
+	screen := sh(deployer, `mkdir /root/newcomer && cd /root/newcomer &&
+nix flake init -t github:deploy-ssh/deploy-ssh &&
+sed -i s/web.example.org/`+host.Addr+`/ nodes.nix &&
+deploy-ssh apply`)
+	has(t, screen, "switched")
+	wanted := sh(deployer, "nix eval --raw /root/newcomer#nixosConfigurations.web.config.system.build.toplevel")
+	if after := sh(host, systems); after == before || strings.Count(after, wanted) != 2 {
+		t.Errorf("the host had\n%sand has\n%swant %s", before, after, wanted)
+	}
 }

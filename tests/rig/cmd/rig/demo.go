@@ -66,13 +66,13 @@ The hosts go on running. These commands run from the project's folder. Look at a
 Change something and deploy it; %[3]s is a copy of %[4]s, and nano is there:
   %[1]s shell deployer --rig %[2]s
       cd %[3]s
-      sed -i s/Hello/Bye/ flake.nix && deploy-ssh plan .#nodes
-      deploy-ssh .#nodes
+      sed -i s/Hello/Bye/ flake.nix && deploy-ssh plan
+      deploy-ssh apply
       %[5]s
-      deploy-ssh status .#nodes
+      deploy-ssh status
   Check a port where nobody answers, and see web1 go back:
       sed -i 's/Bye/Oops/; s/30s/3s/; s/localhost/localhost:444/' flake.nix
-      deploy-ssh .#nodes --max-failures 0
+      deploy-ssh apply --max-failures 0
       exit
 Take them down:
   %[1]s down %[2]s
@@ -117,9 +117,9 @@ func deployDemo(ctx context.Context, c *cobra.Command, r *rig.Rig, program []byt
 		return err
 	}
 	for _, command := range []string{
-		"deploy-ssh plan .#nodes",
-		"deploy-ssh .#nodes",
-		"deploy-ssh .#nodes    # once more: nothing to do",
+		"deploy-ssh plan",
+		"deploy-ssh apply",
+		"deploy-ssh apply    # once more: nothing to do",
 		curl("web1"),
 	} {
 		fmt.Fprintf(out, "\ndeployer$ %s\n", command)
