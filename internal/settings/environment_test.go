@@ -88,7 +88,7 @@ func TestParseEnvironmentReportsEverything(t *testing.T) {
 	}
 }
 
-// The README, the schema and the program name the same variables in the same words.
+// The guide, the schema and the program name the same variables in the same words.
 func TestDeclaredVariables(t *testing.T) {
 	var document struct {
 		Defs struct {
@@ -114,18 +114,18 @@ func TestDeclaredVariables(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-schema.json +Keys\n%s", diff)
 	}
-	readme, err := os.ReadFile("../../README.md")
+	guide, err := os.ReadFile("../../docs/settings.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, found := strings.Cut(string(readme), "\n## Settings\n")
+	_, section, found := strings.Cut(string(guide), "\n## Settings\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	if !found || !strings.Contains(section, "\n"+markdown()+"\n") {
-		t.Errorf("the section Settings of README.md lacks the table as it is:\n%s", markdown())
+		t.Errorf("the section Settings of docs/settings.md lacks the table as it is:\n%s", markdown())
 	}
-	for _, word := range regexp.MustCompile("DEPLOY_SSH_[A-Z_]+").FindAllString(string(readme), -1) {
+	for _, word := range regexp.MustCompile("DEPLOY_SSH_[A-Z_]+").FindAllString(string(guide), -1) {
 		if _, declared := got[word]; !declared {
-			t.Errorf("README.md names %s, which the program doesn't read", word)
+			t.Errorf("docs/settings.md names %s, which the program doesn't read", word)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func FuzzParseEnvironment(f *testing.F) {
 	})
 }
 
-// markdown is the table of the declared variables for the README.
+// markdown is the table of the declared variables for the guide.
 func markdown() string {
 	var b strings.Builder
 	b.WriteString("| variable | |\n|---|---|\n")
