@@ -9,7 +9,7 @@ RELEASE = $(GO) run ./internal/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick vet test demo faults boots bench bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs fmt lint fuzz
+.PHONY: build quick vet test demo faults boots bench bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs errors fmt lint fuzz
 
 build: ## compiles the program into bin/
 	$(PLAIN) build -trimpath -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
@@ -77,6 +77,9 @@ notes: ## writes what CHANGELOG.md says about VERSION to dist/notes.md
 
 docs: ## writes the man pages, the reference and the tables of the guides from the program
 	$(GO) run ./internal/docs/cmd/docs
+
+errors: ## writes docs/errors.md from failures on a real host
+	RIG=required $(GO) test ./tests/scenario -run TestErrorsDocument -update-errors
 
 fmt:
 	gofmt -w .

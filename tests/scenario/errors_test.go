@@ -1,0 +1,202 @@
+package scenario_test
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+var updateErrors = flag.Bool("update-errors", false, "rewrite docs/errors.md")
+
+const errorsHead = `# Errors
+
+These are the likeliest failures, as ` + "`deploy-ssh apply`" + ` shows them at its end on a terminal of 80 columns.
+With ` + "`-v`, in a pipe and in `deploy-ssh report`" + ` you get the long form. Commands and lines of configuration stay on
+one line, so that you can paste them.
+
+A test causes each failure on a real host and compares this page with the result. It replaces only what differs from run
+to run, such as hashes and times. ` + "`make errors`" + ` writes the page.
+`
+
+const errorsFlake = `{
+  outputs = _:
+    let
+      toplevels = import ./toplevels { };
+      system = name: more: toplevels.mkToplevel ({ inherit name; inhibitors.dbus-implementation = "dbus"; } // more);
+      node = name: { inherit name; host = name; toplevel = system name (import ./shared.nix); } // import ./node.nix;
+    in {
+      first = system "web1" { };
+      nodes = map node (import ./names.nix);
+    };
+}`
+
+// mishap is a section of docs/errors.md.
+type mishap struct {
+	// chapter begins with this section, if it is set.
+	chapter, title string
+	// node and system are attributes of the node and of its system. others names more nodes beside web1.
+	node, system, others, flags string
+	// here runs on the deployer first. there runs on the host first, and undo afterwards.
+	here, there, undo string
+	// want is empty if the run must end before any node has a result.
+	want verdict.Verdict
+}
+
+const (
+	edited  = `etc.motd = "new";`
+	byAlice = `ssh.user = "alice"; elevate = "sudo";`
+)
+
+var mishaps = []mishap{
+	{chapter: "In the flake", title: "A field of a node is misspelt", node: `ssh.usr = "alice";`},
+	{title: "No node has that name", flags: "--on wbe1"},
+	{title: "git does not track a new file", system: "etc = import ./new.nix;", here: "echo {} >new.nix", want: verdict.EvalFailed},
+	{title: "A file that all nodes share has an error", system: "etc.motd = greeting;", others: `"web2" "db1"`, want: verdict.EvalFailed},
+	{title: "A package does not build", others: `"web2" "db1"`, want: verdict.BuildFailed,
+		system: `etc.app.source = derivation { name = "billing-1.4"; inherit ((import ./toplevels { }).mkToplevel { name = "any"; }) system;
+			builder = "/bin/sh"; args = [ "-c" "echo 'main.c:3: libpq-fe.h: No such file or directory'; exit 1" ]; };`},
+	{title: "A secret can't be read", node: `secrets.token.command = [ "cat" "token.txt" ];`},
+
+	{chapter: "On the way to the host", title: "The name does not resolve", node: `host = "web1.invalid";`, want: verdict.Unreachable},
+	{title: "Nothing listens on the port", node: `ssh.options = [ "Port=2222" ];`, want: verdict.Unreachable},
+	{title: "The jump host is down", node: `ssh.options = [ "ProxyJump=localhost:2222" ];`, want: verdict.Unreachable},
+	{title: "The host's key has changed", here: "echo web1 " + otherKey + " >" + stateKeys, want: verdict.HostKeyRefused},
+	{title: "The host's key is not the pinned one", node: `ssh.hostKey = "` + otherKey + `";`, want: verdict.HostKeyRefused},
+	{title: "The host refuses the login", node: `ssh.user = "bob";`, want: verdict.LoginRefused},
+	{title: "Another host answers", node: `expect.hostName = "db1";`, want: verdict.WrongHost},
+
+	{chapter: "Becoming root", title: "The user is not root", node: `ssh.user = "alice";`, system: edited, want: verdict.Unusable},
+	{title: "sudo wants a password", node: byAlice, want: verdict.ElevationRefused},
+	{title: "The password is wrong", node: byAlice, flags: "--password-file /root/password", here: "umask 77; echo tr0ub4dor >/root/password", want: verdict.ElevationRefused},
+
+	{chapter: "Before the switch", title: "The system is for another processor", system: `faults.system = "riscv64-linux";`, want: verdict.Refused},
+	{title: "The change needs a reboot", system: `inhibitors.dbus-implementation = "broker";`, want: verdict.Refused},
+	{title: "The host's store is full", system: "payload.compressible = 4194304;", want: verdict.CopyFailed,
+		there: "mkdir /root/small && mount -t tmpfs -o size=3m tmpfs /root/small && cp -a /nix/store/. /root/small && mount --bind /root/small /nix/store",
+		undo:  "umount -l /nix/store /root/small"},
+	{title: "The host's /run is full", system: edited, want: verdict.Unscheduled,
+		there: "mkdir -p /run/deploy-ssh && mount -t tmpfs -o size=4k,mode=0700 tmpfs /run/deploy-ssh && echo >/run/deploy-ssh/fill", undo: "umount /run/deploy-ssh"},
+	{title: "A requirement does not hold", system: edited, node: `before = [ { name = "backup"; check.run = "ls /srv/backup"; } ];`, want: verdict.Unmet},
+	{title: "A step before the switch fails", system: edited, node: `before = [ { name = "drain"; run = "echo 'the balancer does not answer'; exit 1"; } ];`, want: verdict.BeforeFailed},
+	{title: "A pre-switch check fails", system: `preSwitchChecks.database = "echo 'the data directory is of PostgreSQL 15'; false";`, want: verdict.Refused},
+	{title: "Another switch holds the lock", system: edited, flags: "--lock-attempts 1", there: fmt.Sprintf(hold, 605), undo: "kill $(pgrep -f '^sleep 605')", want: verdict.Locked},
+
+	{chapter: "During and after the switch", title: "A unit fails", want: verdict.Degraded,
+		system: `units."billing.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo could not connect to server: Connection refused; journalctl --sync; exit 1'\n"; };`},
+	{title: "The activation script fails", system: `faults.activate = "fails";`, want: verdict.ActivationFailed},
+	{title: "A health check fails", system: edited, node: `after = [ { name = "healthy"; check.run = "echo '502 Bad Gateway'; false"; } ];`, want: verdict.AfterFailed},
+	{title: "The boot loader can't be installed", system: `faults.loader = "fails";`, want: verdict.Unfinalized},
+	{title: "The new system locks you out, and the host goes back", system: locksOut, flags: "--confirm 3s", want: verdict.RolledBack},
+	{title: "The new system locks you out, with --confirm 0", system: locksOut, flags: "--confirm 0", undo: "systemctl stop keys", want: verdict.NoLogin},
+}
+
+const locksOut = `units."keys.service" = { wantedBy = [ "multi-user.target" ];
+	text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/mv /root/.ssh /root/away\nExecStop=/bin/mv /root/away /root/.ssh\n"; };`
+
+// varying is what differs from run to run, with what the page has instead.
+var varying = [][2]string{
+	{`/nix/store/[0-9a-z]{32}`, "/nix/store/…"},
+	{`SHA256:[\w+/]{43}`, "SHA256:…"},
+	{`\d{8}T\d{6}-[0-9a-f]+`, "20260131T120000-1a2b3c4d"},
+	{`pid \d+`, "pid 1234"},
+	{`[\d.]+ \w+ free`, "2.0 MiB free"},
+	{`aarch64`, "x86_64"},
+	{`Temporary failure in name resolution`, "Name or service not known"},
+}
+
+func steady(text string) string {
+	for _, v := range varying {
+		text = regexp.MustCompile(v[0]).ReplaceAllString(text, v[1])
+	}
+	return text
+}
+
+// docs/errors.md shows what the program really says.
+func TestErrorsDocument(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, errorsFlake)
+	w := &identities{rig: r, web1: r.Host("web1")}
+	w.write(t, w.web1, "/root/password", rightPassword, 0o600)
+	w.sh(t, w.web1, usersScript)
+	w.sh(t, r.Deployer, "cd "+rigworld.Flake+" && touch node.nix shared.nix names.nix && git init -q && git add . && git -c user.name=x -c user.email=x commit -qm x")
+	repair := func() {
+		if o := (mishap{}).apply(t, w); o.Code != 0 {
+			t.Fatalf("back to the first system: %s%s", o.Stdout, o.Stderr)
+		}
+	}
+	repair()
+	keys := w.sh(t, r.Deployer, "cat "+stateKeys)
+
+	page := errorsHead
+	for _, m := range mishaps {
+		o := m.apply(t, w)
+		t.Logf("%s\n%s", m.title, o.lastScreen(t))
+		result := o.results["web1"]
+		if o.Code == 0 || result.Verdict != m.want {
+			t.Errorf("%s: exit code %d and %q, want %q\n%s%s", m.title, o.Code, result.Verdict, m.want, result.Reason, o.Stderr)
+		}
+		if m.chapter != "" {
+			page += "\n## " + m.chapter + "\n"
+		}
+		page += fmt.Sprintf("\n### %s\n\n```text\n%s\n```\n\nThe exit code is %d.\n", m.title, strings.TrimSpace(o.lastScreen(t)), o.Code)
+		w.write(t, r.Deployer, stateKeys, keys, 0o600)
+		if result.HostChanged == verdict.Yes || result.HostChanged == verdict.Maybe {
+			repair()
+		}
+	}
+
+	const path = "../../docs/errors.md"
+	if *updateErrors {
+		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(path)
+	if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(page, "\n")); diff != "" || err != nil {
+		t.Errorf("docs/errors.md (-page +program; make errors accepts): %v\n%s", err, diff)
+	}
+}
+
+// apply causes the mishap and deploys.
+func (m mishap) apply(t *testing.T, w *identities) outcome {
+	t.Helper()
+	for name, text := range map[string]string{"node": "{ " + m.node + " }", "shared": "{ " + m.system + " }", "names": `[ "web1" ` + m.others + " ]"} {
+		if err := w.rig.Deployer.WriteFile(t.Context(), rigworld.Flake+"/"+name+".nix", []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.sh(t, w.rig.Deployer, "cd "+rigworld.Flake+"\n"+m.here)
+	w.sh(t, w.web1, m.there)
+	defer w.sh(t, w.web1, m.undo)
+	o := w.program(t, "", "apply .#nodes --json "+m.flags)
+	o.Stdout, o.Stderr = steady(strings.ReplaceAll(o.Stdout, " --json", "")), steady(o.Stderr)
+	return o.read(t)
+}
+
+// lastScreen is what a terminal shows at the end of the run. It comes from the records, because
+// [steady] must see the texts before they are wrapped.
+func (o outcome) lastScreen(t *testing.T) string {
+	t.Helper()
+	var screen strings.Builder
+	text := &report.Text{Out: &screen, Err: io.Discard, Width: 80}
+	for _, r := range o.records {
+		if r.Summary != nil {
+			r.Summary.Seconds = 2
+		}
+		if err := text.Handle(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return screen.String() + o.Stderr
+}
