@@ -47,7 +47,7 @@ func newOutput(p Process, asJSON, noProgress, verbose bool) *output {
 	} else {
 		out.handler = &report.Text{
 			Out: p.Stdout, Err: p.Stderr, Verbose: verbose, NoProgress: noProgress, Width: widthOf(p.Stdout),
-			OutColours: p.colours(p.Stdout), ErrColours: p.colours(p.Stderr),
+			OutColours: p.colours(p.Stdout), ErrColours: p.colours(p.Stderr), ErrWidth: widthOf(p.Stderr),
 		}
 	}
 	return out

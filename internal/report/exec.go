@@ -98,19 +98,27 @@ func (t *Text) exec(e Exec) error {
 	if e.Good() && !t.Verbose {
 		return nil
 	}
+	if t.ErrWidth > 0 {
+		e.Reason = "" // it comes at the end, where the output of other nodes can't push it away
+	}
 	return t.say(e.Node, "%s (%s)", e.Ending(), duration(e.Seconds))
 }
 
-// execEnding shows the last line about commands. It goes to standard error, because standard
+// execEnding shows the last lines about commands. It goes to standard error, because standard
 // output is for what the commands print.
 func (t *Text) execEnding(s Summary) error {
 	good := 0
+	var failed []Result
 	for _, e := range t.commands {
 		if e.Good() {
 			good++
+		} else if e.Verdict != "" && t.ErrWidth > 0 {
+			failed = append(failed, Result{Node: e.Node, Verdict: e.Verdict, Reason: e.Reason})
 		}
 	}
-	return t.say("", "%s", ending(len(t.commands), good, "exited with 0", s))
+	on := screen{width: t.ErrWidth, colours: t.ErrColours}
+	_, err := io.WriteString(t.Err, on.failures(failed)+flow("deploy-ssh: ", ending(len(t.commands), good, "exited with 0", s), "  ", on.width))
+	return err
 }
 
 // maxLine is the length at which [Pieces] and [Lines] break a line.

@@ -108,3 +108,30 @@ func TestSelecting(t *testing.T) {
 		}
 	}
 }
+
+// Each verb wraps the sentences of a refusal, and shows its line of configuration whole and once.
+func TestRefusalInEveryVerb(t *testing.T) {
+	const (
+		v      = verdict.ElevationRefused
+		rule   = `security.sudo.extraRules = [ { users = [ "alice" ]; runAs = "root"; commands = [ "/bin/sh" ]; } ]; # or security.sudo-rs`
+		reason = "becoming root: sudo refused alice: alice is not in the sudoers file, and this incident has been reported\nadd this:\n  " + rule
+	)
+	for verb, of := range map[string]func(string) Record{
+		"apply":  func(node string) Record { return Record{Result: &Result{Node: node, Verdict: v, Reason: reason}} },
+		"plan":   func(node string) Record { return Record{Planned: &Planned{Node: node, Verdict: v, Reason: reason}} },
+		"status": func(node string) Record { return Record{Status: &Status{Node: node, Verdict: v, Reason: reason}} },
+		"exec":   func(node string) Record { return Record{Exec: &Exec{Node: node, Verdict: v, Reason: reason}} },
+	} {
+		var out, errs strings.Builder
+		text := Text{Out: &out, Err: &errs, Width: 80, ErrWidth: 80}
+		for _, r := range []Record{of("a"), of("b"), {Summary: &Summary{}}} {
+			if err := text.Handle(r); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got := or(out.String(), errs.String())
+		if rest := strings.Replace(got, rule, "", 1); rest == got || height(rest, 80) != strings.Count(rest, "\n") {
+			t.Errorf("%s:\n%s", verb, got)
+		}
+	}
+}

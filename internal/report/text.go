@@ -34,8 +34,8 @@ type Text struct {
 	// NoProgress drops progress records.
 	NoProgress bool
 
-	// Width is the width of the terminal; 0 if Out is not a terminal.
-	Width int
+	// Width and ErrWidth are the widths of Out and Err; 0 for a stream that is not a terminal.
+	Width, ErrWidth int
 	// OutColours and ErrColours are the colours of the two streams.
 	OutColours, ErrColours Colours
 

@@ -7,14 +7,14 @@ import (
 )
 
 // programs are those whose command lines our sentences contain.
-const programs = `(?:deploy-ssh|git|ssh|ssh-[a-z]+|nix|nix-[a-z-]+|systemctl|journalctl|passwd|chage|df|du)`
+const programs = `(?:deploy-ssh|git|ssh|ssh-[a-z]+|nix|nix-[a-z-]+|systemctl|journalctl|passwd|chage|mount|eval)`
 
 var (
 	// unbroken matches what stays on one line, with the blanks before it: a quotation in backticks,
 	// a command in brackets, or a word.
 	unbroken = regexp.MustCompile("\\s*(?:\\(?`[^`']+`\\S*|\\(" + programs + ` [^)]+\)\S*|\S+)`)
 	// lastCommand matches a sentence that ends with a colon and a command.
-	lastCommand = regexp.MustCompile(`^(.*?(?:[Oo]n the host|git|[Rr]un|with|after):)( (?:` + programs + `|sudo|doas|su|run0) .*)$`)
+	lastCommand = regexp.MustCompile(`^(.*?(?:[Oo]n the host|git|[Rr]un|with|after|generations|it|one):)( (?:` + programs + `|sudo|doas|su|run0) .*)$`)
 	// verbatim matches indented lines, and field those of them that have a label, such as "  shown: ".
 	verbatim = regexp.MustCompile(`^\s`)
 	field    = regexp.MustCompile(`^  [a-z]+( [a-z]+)?: `)
