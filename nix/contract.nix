@@ -481,6 +481,7 @@ in
           { };
       nodes = map (entry: settings entry // { inherit (entry) name; }) sound;
       recipients = fields definitions.contract.properties.recipients (if hasNodes then value.recipients or null else null);
+      rollout = fields definitions.rollout (if hasNodes then value.rollout or null else null);
       # Whether there is one, which may throw.
       combined = if hasCombined then { } else null;
       problems =

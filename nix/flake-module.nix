@@ -23,6 +23,7 @@ let
       order
       combined
       recipients
+      rollout
       ;
   };
 in
@@ -47,6 +48,11 @@ in
       type = ours.mapDefaults;
       default = { };
       description = "Settings of all nodes that say nothing else.";
+    };
+    rollout = mkOption {
+      type = ours.rollout;
+      default = { };
+      description = "How `apply` and `rollback` go through the nodes; flags win.";
     };
     order = mkOption {
       type = types.nullOr (types.listOf ours.name);

@@ -77,6 +77,7 @@ let
     "order"
     "combined"
     "recipients"
+    "rollout"
   ];
 in
 {
@@ -136,7 +137,8 @@ in
   #   nixosConfigurations   the systems by name, as in the flake's output
   #   nodes                 nodes by name, or a list of nodes in deploy order, each with its
   #                         `name`; docs/reference/node-map.md has their fields
-  #   defaults              shared settings: { ssh = { user, key, options }; elevate }
+  #   defaults              shared settings: { ssh = { user, key, options }; elevate; deploy }
+  #   rollout               how to go through the nodes: { parallel = 4; maxFailures = "5%"; }
   #   order                 the node names in deploy order, when `nodes` is no list
   #   combined              one system of all nodes, for --combined: a configuration, a
   #                         derivation, a store path, or the name of a configuration,
@@ -229,6 +231,7 @@ in
         if isAttrs v && (v.type or null) != "derivation" then withChecked "defaults" v else v;
     }
     // (if given ? order then { inherit (given) order; } else { })
+    // (if given ? rollout then { inherit (given) rollout; } else { })
     // (if given ? recipients then { inherit (given) recipients; } else { })
     // (
       if given ? combined then

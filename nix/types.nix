@@ -90,11 +90,14 @@ let
       inherit check;
       merge = lib.mergeEqualOption;
     };
+  inRange = rule: n: isInt n && n >= definitions.${rule}.minimum && n <= definitions.${rule}.maximum;
   others = {
     value = other "value" (_: true);
     module = other "module" isAttrs;
     content = other "content" (content: isString content || isList content || isAttrs content);
-    port = other "port" (port: isInt port && port >= definitions.port.minimum && port <= definitions.port.maximum);
+    port = other "port" (inRange "port");
+    count = other "count" (inRange "count");
+    share = other "share" (share: inRange "share" share || texts.share.check share);
   };
 
   ruleOf = schema: replaceStrings [ "#/$defs/" ] [ "" ] (schema."$ref" or "");
@@ -214,6 +217,7 @@ let
         default = null;
         description = "One system of all nodes, which `--combined` deploys to the host of the first.";
       };
+      rollout = optionOf definitions.contract.properties.rollout;
       recipients = optionOf definitions.contract.properties.recipients;
     };
   };
@@ -239,8 +243,10 @@ texts
     nodeWith
     toplevel
     ;
+  deploy = typeOf definitions.deploy;
   elevate = typeOf definitions.elevate;
   entry = typeOf definitions.entry;
   expect = typeOf definitions.expect;
+  rollout = typeOf definitions.rollout;
   shared = typeOf definitions.shared;
 }

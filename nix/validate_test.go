@@ -74,6 +74,12 @@ func TestValidateIsTheSchema(t *testing.T) {
 		`{ nodes.web.toplevel = 1; defaults.secrets.a.file = "/a"; recipients = [ "age1qqqq" "ssh-ed25519 AAAAC3 ann@home\n" ]; }`:                                                               true,
 		`{ nodes.web.toplevel = 1; defaults.secrets = null; recipients = null; }`:                                                                                                                true,
 		`{ nodes.web.toplevel = 1; recipients = [ "AGE-SECRET-KEY-1" ]; }`:                                                                                                                       false,
+		`{ nodes.web.toplevel = 1; rollout = { parallel = 4; maxFailures = "5%"; }; defaults.deploy.confirm = "0"; }`:                                                                            true,
+		`{ nodes.web.toplevel = 1; rollout.maxFailures = 0; nodes.web.deploy.settle = "500ms"; }`:                                                                                                true,
+		`{ nodes.web.toplevel = 1; rollout.maxFailures = "101%"; }`:                                                                                                                              false,
+		`{ nodes.web.toplevel = 1; rollout.parallel = 0; }`:                                                                                                                                      false,
+		`{ nodes.web.toplevel = 1; rollout = 4; }`:                                                                                                                                               false,
+		`{ nodes.web.toplevel = 1; nodes.web.deploy.confirm = "2"; }`:                                                                                                                            false,
 		`{ nodes.web.toplevel = 1; recipients = "age1qqqq"; }`:                                                                                                                                   false,
 		`{ nodes.web = { toplevel = 1; secrets.a = "hunter2"; }; }`:                                                                                                                              false,
 		`{ nodes.web = { toplevel = 1; secrets = { a = null; b = { file = "/a"; }; }; facts.x = null; }; }`:                                                                                      true,
@@ -198,7 +204,7 @@ func TestChecksSayWhatIsWrong(t *testing.T) {
 	_, err := eval(t, store, `lib.checks { nodes.web = { toplevel = abort "forced"; hots = abort "forced"; ssh.options = [ "-p 22" ]; }; }`)
 	for _, want := range []string{
 		"deploy-ssh.lib.checks: the node map is refused:",
-		`nodes.web.hots: unknown field; did you mean "host"? (known: after, before, elevate, expect, facts, host, ignoreUnits, modules, name, secrets, ssh, tags, toplevel)`,
+		`nodes.web.hots: unknown field; did you mean "host"? (known: after, before, deploy, elevate, expect, facts, host, ignoreUnits, modules, name, secrets, ssh, tags, toplevel)`,
 		`nodes.web.ssh.options[0]: found "-p 22"; wanted a bare Key=Value option`,
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -70,8 +70,8 @@ type Run struct {
 	// Generation is the generation of the system profile that leads to Toplevel; 0 has Boot
 	// make one.
 	Generation int
-	// Confirm is how long after a Test run the host waits for [Confirm] before it goes back to
-	// Old by itself; 0 means that it never does.
+	// Confirm is how long after a Test run and its Settle the host waits for [Confirm] before it goes
+	// back to Old by itself; 0 means that it never does.
 	Confirm time.Duration
 	// Old is the system that ran before. Only Confirm needs it.
 	Old string
@@ -151,7 +151,7 @@ func Supervise(ctx context.Context, conn Conn, r Run, sink Sink) (Outcome, error
 // Return follows the host on its way back to the old system, after a switch that no fresh login
 // confirmed.
 func Return(ctx context.Context, conn Conn, r Run, sink Sink) (Outcome, error) {
-	r.Deadline, r.Settle = r.Confirm+backPatience, 0
+	r.Deadline, r.Settle = r.Confirm+r.Settle+backPatience, 0
 	return follow(ctx, conn, r, r.backUnit(), sink, func(offset int64, _, _ bool) string { return backScript(r, offset) })
 }
 

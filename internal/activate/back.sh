@@ -3,22 +3,22 @@
 # because what undoes the switch must not depend on it. Of the variables in run.sh it uses
 # test_unit, the unit of the switch, and confirm, how many seconds to wait after the activation.
 wait_for_confirmation() {
-    # A switch whose unit is gone three times in a row without a result has ended, too.
-    absent=0
-    while [ ! -e "$dir/test.result" ] && [ $absent -lt 3 ]; do
-        [ -L "$dir/decided" ] && exit 0
-        case $(timeout 10 systemctl -P ActiveState show "$test_unit" 2>/dev/null) in
-        inactive | failed) absent=$((absent + 1)) ;;
-        *) absent=0 ;;
-        esac
-        nap 2 "$dir/$name.wake"
-    done
-    clock
-    deadline=$((now + confirm))
-    while [ "$now" -lt $deadline ]; do
-        [ -L "$dir/decided" ] && exit 0
-        nap 0.5 "$dir/$name.wake"
+    busy=yes
+    while :; do
+        nap 1 "$dir/$name.wake"
+        if [ -L "$dir/decided" ] || [ ! -d "$dir" ]; then exit 0; fi
         clock
+        [ $busy = no ] || ended=$now
+        # A switch whose unit is gone has ended, even without a result.
+        busy=no
+        [ -e "$dir/test.result" ] || case $(timeout 10 systemctl -P ActiveState show "$test_unit" 2>/dev/null) in
+        inactive | failed) ;;
+        *) busy=yes ;;
+        esac
+        if [ $busy = no ] && [ "$now" -ge $((ended + confirm)) ]; then
+            due=$(readlink /run/deploy-ssh/login-due) # see login_due
+            [ "$now" -lt $((${due:-0} + confirm)) ] || break
+        fi
     done
     # A link appears together with its content, so whoever makes this one decides.
     ln -s back "$dir/decided" 2>/dev/null

@@ -12,6 +12,11 @@ for run in /run/deploy-ssh/*/; do
     [ -e "${run}back.sh" ] || continue
     # An earlier deploy's way back that is over shows in what the host runs.
     [ "$run" != "$own" ] && [ -e "${run}back.result" ] && continue
+    # This login proves nothing about another deploy's activation that has not ended yet.
+    if [ "$run" != "$own" ] && [ ! -e "${run}test.result" ]; then
+        other=${run%/}
+        timeout 10 systemctl -q is-active "deploy-ssh-${other##*/}-test.service" && continue
+    fi
     ln -s confirmed "${run}decided" 2>/dev/null
     [ ! -p "${run}back.wake" ] || : <>"${run}back.wake"
     [ "$(readlink "${run}decided")" = back ] || continue

@@ -138,7 +138,7 @@ func sessionVariables(r Run, name string, offset int64) string {
 	return shell.Assign(shell.Vars{
 		"id": r.ID, "dir": r.dir(), "name": name, "unit": unit, "action": r.Action, "toplevel": r.Toplevel,
 		"offset": offset, "deadline": wholeSeconds(r.Deadline), "settle": r.Settle.Milliseconds(),
-		"patience": wholeSeconds(patience), "attached": r.Attach, "hurry": r.Confirm == 0,
+		"patience": wholeSeconds(patience), "attached": r.Attach, "hurry": r.Confirm == 0 && !r.Attach,
 	})
 }
 

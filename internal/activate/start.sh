@@ -79,9 +79,11 @@ elif ! words=$(prepare 2>&1); then
     else
         refuse not-scheduled "$words"
     fi
+    rm -f "$dir/$name.sh" "$dir/back.sh"
+elif [ -n "$back_unit" ] && ! words=$(start back "$back_unit" 0); then
+    # Without its way back the switch must not start.
+    printf '%s\n' "$words" | tee "$dir/$name.refused" 2>/dev/null
     rm -f "$dir/$name.sh"
-elif [ -n "$back_unit" ] && ! (start back "$back_unit" 0); then
-    : # Without its way back the switch must not start. start has said why.
 elif start "$name" "$unit" "$limit"; then
     follow_run
 else

@@ -143,6 +143,13 @@ wait_for_others() {
     done
 }
 
+# login_due SECONDS: notes that the fresh login begins in that time at the latest. A way back counts from then,
+# so that our own wait for services never takes a host back. A link needs no room on a full /run.
+login_due() {
+    clock
+    ln -sfn $((now + $1)) $base/login-due
+}
+
 # invite: lets the fresh login begin after a good activation.
 invite() { ! leads_to /run/current-system "$toplevel" || say steady yes; }
 
@@ -176,7 +183,11 @@ follow_run() {
         # The kernel takes its time to say who holds which lock.
         switching >/dev/null &
         asked=$! rested=0
-        [ $good = yes ] && [ "$settle" -gt 0 ] && await_steady "$settle"
+        if [ $good = yes ] && [ "$settle" -gt 0 ]; then
+            login_due "$(steady_limit "$settle")"
+            await_steady "$settle"
+            login_due 0
+        fi
         if [ $rested != 0 ] || wait $asked; then wait_for_others "$patience"; fi
         case $good$hurry$rested in no* | yes10) ;; *) invite ;; esac
         # The boot entry's run looks at these again.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -57,10 +58,11 @@ A host that already runs and boots its system costs one connection and one comma
 still gets secrets that have changed, and each step after the activation whose check no
 longer holds.
 If the connection is lost or the deployer dies, the switch continues on the host.
-Run the same command again to follow it, or to read its result.`,
+Run the same command again to follow it: without that new login, the host goes back
+to its old system two minutes after the switch (--confirm).`,
 		Example: `  deploy-ssh apply
   deploy-ssh apply --on 'web-*' --exclude web-3
-  deploy-ssh apply --confirm 2m
+  deploy-ssh apply --confirm 0
   deploy-ssh apply --goal boot --reboot
   deploy-ssh apply ../fleet#staging --json
   deploy-ssh apply --plan fleet.plan
@@ -96,24 +98,26 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 		return err
 	}
 	defer m.close()
+	if err := f.inherit(m.rollout); err != nil {
+		return err
+	}
 	secrets, err := f.openVault(ctx, p, m.nodes)
 	if err != nil {
 		return err
 	}
 	buildErrors, err := f.build(ctx, p, out, m, func(ctx context.Context, build func(nodemap.Node)) error {
-		return m.systems(ctx, out, f.here(build))
+		return m.systems(ctx, out, here(f.overrides(), f.noSteps, build))
 	})
 	if err != nil {
 		return err
 	}
-	if err := f.results.link(ctx, p, m.evaluated(), buildErrors); err != nil {
+	built := slices.DeleteFunc(m.evaluated(), func(n nodemap.Node) bool { return n.BuildsOnHost(f.overrides()) })
+	if err := f.results.link(ctx, p, built, buildErrors); err != nil {
 		return err
 	}
 
 	fleet := f.copyingFleet(p, out, m, secrets)
-	if f.results.onTarget {
-		fleet.BuildThere = &closure.Build{Limit: f.buildTimeout, Logs: f.logs}
-	}
+	fleet.Deploy, fleet.BuildThere = f.overrides(), &closure.Build{Limit: f.buildTimeout, Logs: f.logs}
 	return out.exit(summarize(ctx, out, fleet.Run(ctx, m.nodes, buildErrors)))
 }
 

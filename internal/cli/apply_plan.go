@@ -75,6 +75,9 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	if err != nil {
 		return err
 	}
+	if err := f.inherit(again.rollout); err != nil {
+		return err
+	}
 	// Relative paths of key files start where the plan was made.
 	there := p
 	there.Dir = plan.Source.Dir
@@ -97,7 +100,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	built := slices.DeleteFunc(m.evaluated(), func(n nodemap.Node) bool { return failed[n.Name] != nil })
 	buildErrors, err := f.build(ctx, p, out, m, func(_ context.Context, build func(nodemap.Node)) error {
 		for _, n := range built {
-			f.here(build)(n)
+			here(f.overrides(), f.noSteps, build)(n)
 		}
 		return nil
 	})

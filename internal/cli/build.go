@@ -64,12 +64,12 @@ func (f *buildFlags) build(ctx context.Context, p Process, out *output, m prepar
 
 // here limits a build to what the deployer builds. A host that builds its system also builds what its
 // steps need there.
-func (f *applyFlags) here(build func(nodemap.Node)) func(nodemap.Node) {
+func here(overrides nodemap.Deploy, noSteps bool, build func(nodemap.Node)) func(nodemap.Node) {
 	return func(n nodemap.Node) {
-		if f.results.onTarget && !n.DrvPath.IsZero() {
+		if n.BuildsOnHost(overrides) {
 			n.Toplevel, n.DrvPath, n.Needs = storepath.Path{}, storepath.Path{}, n.DeployerNeeds()
 		}
-		if f.noSteps {
+		if noSteps {
 			n.Needs = nil
 		}
 		if !n.Toplevel.IsZero() || len(n.Needs) > 0 {

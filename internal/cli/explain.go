@@ -54,6 +54,9 @@ type explanation struct {
 	Node string `json:"node"`
 	// Settings are the node's values, each with its origin.
 	Settings explained `json:"settings"`
+	// Deploy says how to deploy the node, and Rollout how to go through all nodes, unless flags say otherwise.
+	Deploy  namedSettings `json:"deploy"`
+	Rollout namedSettings `json:"rollout"`
 	// ClientConfig is the operator's client configuration and its origin.
 	ClientConfig setting[string] `json:"clientConfig"`
 	// Steps and Facts are the node's, with those of the map's defaults and of its modules.
@@ -127,7 +130,9 @@ func explain(n nodemap.Node, clientConfig string, id *ssh.Identity) explanation 
 func explanations(m prepared) []explanation {
 	all := []explanation{}
 	for _, n := range m.nodes {
-		all = append(all, explain(n, m.clientConfig, m.identities[n.Name]))
+		e := explain(n, m.clientConfig, m.identities[n.Name])
+		e.Deploy, e.Rollout = explainDeploy(n), explainRollout(m.rollout, m.source)
+		all = append(all, e)
 	}
 	return all
 }
@@ -159,6 +164,8 @@ func (e explanation) print(w io.Writer) error {
 		row(fmt.Sprintf("options[%d]", i), item, s.Options.Origin)
 	}
 	row("elevate", s.Elevate.Value.String(), s.Elevate.Origin)
+	e.Deploy.rows("deploy.", row)
+	e.Rollout.rows("rollout.", row)
 	if e.ClientConfig.Value != "" {
 		row("client configuration", e.ClientConfig.Value, e.ClientConfig.Origin)
 	}

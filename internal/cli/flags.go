@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 )
@@ -233,16 +234,18 @@ type switchFlags struct {
 	goal                            deploy.Goal
 	reboot, noCheck, acceptDegraded bool
 	noSteps                         bool
-	confirm                         time.Duration
+	confirm, settle                 time.Duration
 	rollout                         rollout.Policy
+	// given reports whether the operator wrote a flag. Only then it wins over the map.
+	given func(flag string) bool
 }
 
 func (f *switchFlags) add(flags *pflag.FlagSet) {
-	f.goal = deploy.GoalSwitch
+	f.goal, f.given = deploy.GoalSwitch, flags.Changed
 	f.reports.add(flags)
 	flags.Var(&f.goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
 	flags.BoolVar(&f.reboot, "reboot", false, "reboot each host after its boot entry is made, and wait until it is back")
-	limitVar(flags, &f.confirm, "confirm", 0, 0, "the host returns to its old system by itself if no new login succeeds within this time after the activation (longer than --settle; default: never)")
+	limitVar(flags, &f.confirm, "confirm", nodemap.DefaultConfirm, 0, "the host returns to its old system by itself if no new login succeeds within this time after the activation; 0 turns that off")
 	flags.BoolVar(&f.noCheck, "no-check", false, "skip the hosts' pre-switch checks and inhibitors, and the check of free space")
 	flags.BoolVar(&f.acceptDegraded, "accept-degraded", false, "make the boot entry even if units have failed")
 	flags.BoolVar(&f.noSteps, "no-steps", false, "take none of the nodes' steps: no check, no requirement and no action around the activation")
@@ -253,18 +256,18 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	*l = deploy.DefaultLimits()
 	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how often to try to take the host's switch lock while another switch holds it")
 	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between these tries")
-	limitVar(flags, &l.Settle, "settle", l.Settle, 0, "how long a service that the switch has started must run before it counts as working, if it doesn't tell systemd when it is ready (Type=simple, exec or idle)")
+	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that the switch has started must run before it counts as working, if it doesn't tell systemd when it is ready (Type=simple, exec or idle)")
 	limitVar(flags, &l.Switch, "switch-timeout", 0, 0, "how long the activation may run (default: no limit; in a container "+deploy.ContainerSwitchLimit.String()+")")
 	limitVar(flags, &l.Finalize, "boot-timeout", l.Finalize, positive, "how long making the boot entry may take")
 	limitVar(flags, &l.Reboot, "reboot-timeout", l.Reboot, positive, "how long a host may take to answer again after a reboot")
 	limitVar(flags, &l.ProbeAge, "probe-age", l.ProbeAge, positive, "how old the facts about a host may be when the first write begins; older ones are read again")
-	limitVar(flags, &l.Reconnect, "reconnect-timeout", l.Reconnect, positive, "how long to try to reconnect after a connection is lost during a switch; before a switch 30s at most")
+	limitVar(flags, &l.Reconnect, "reconnect-timeout", l.Reconnect, positive, "how long to try to reconnect after a connection is lost during a switch, on top of --confirm; before a switch 30s at most")
 
 	p := &f.rollout
 	countVar(flags, &p.Parallel, "parallel", "p", 1, "deploy `N` nodes at once")
-	countVar(flags, &p.Canary, "canary", "", 0, "deploy the first `N` nodes, and the rest only if all of these succeed")
-	countVar(flags, &p.Batch, "batch", "", 0, "deploy `N` nodes, wait until all of them have ended, then deploy the next N")
-	limitVar(flags, &p.Pause, "pause", 0, positive, "how long to wait after the canaries and between batches; without either, between nodes")
+	flags.Var(count{&p.Canary, 0}, "canary", "deploy the first `N` nodes, and the rest only if all of these succeed")
+	flags.Var(count{&p.Batch, 0}, "batch", "deploy `N` nodes, wait until all of them have ended, then deploy the next N")
+	limitVar(flags, &p.Pause, "pause", 0, 0, "how long to wait after the canaries and between batches; without either, between nodes")
 	flags.Var(&p.MaxFailures, "max-failures", "how many nodes may fail, as a number or a percentage; after more failures no further node starts (default: all)")
 	flags.Var(&p.Strategy, "strategy", "serial, parallel, or lockstep: every node finishes a phase before any starts the next (default serial; with --parallel, parallel)")
 }
@@ -276,7 +279,7 @@ func (f *switchFlags) check() error {
 	switch {
 	case f.reboot && f.goal != deploy.GoalBoot && f.goal != deploy.GoalSwitch:
 		return usageError{fmt.Errorf("--reboot with --goal %s: only boot and switch make the boot entry that a reboot would start", f.goal)}
-	case f.confirm > 0 && f.goal != deploy.GoalTest && f.goal != deploy.GoalSwitch:
+	case f.given("confirm") && f.confirm > 0 && f.goal != deploy.GoalTest && f.goal != deploy.GoalSwitch:
 		return usageError{fmt.Errorf("--confirm with --goal %s: only test and switch activate anything", f.goal)}
 	}
 	if f.goal == deploy.GoalBuild {
@@ -290,7 +293,7 @@ func (f *switchFlags) check() error {
 			}
 		}
 	}
-	if err := f.rollout.Check(); err != nil {
+	if err := f.rollout.Contradiction(); err != nil {
 		return usageError{err}
 	}
 	return nil
@@ -357,12 +360,15 @@ func (l limit) String() string {
 
 func (limit) Type() string { return "duration" }
 
-// count is a flag's number, at least 1.
-type count struct{ value *int }
+// count is a flag's number with a minimum.
+type count struct {
+	value *int
+	least int
+}
 
 func countVar(flags *pflag.FlagSet, value *int, name, short string, byDefault int, usage string) {
 	*value = byDefault
-	flags.VarP(count{value}, name, short, usage)
+	flags.VarP(count{value, 1}, name, short, usage)
 }
 
 func (c count) Set(text string) error {
@@ -370,8 +376,8 @@ func (c count) Set(text string) error {
 	switch {
 	case err != nil:
 		return errors.New("write a whole number")
-	case value < 1:
-		return errors.New("write at least 1")
+	case value < c.least:
+		return fmt.Errorf("write at least %d", c.least)
 	}
 	*c.value = value
 	return nil

@@ -25,6 +25,7 @@ func (f *switchFlags) begin(p Process, m *mapFlags, verb, ref, dir string, nixAr
 	if f.reports.retry {
 		m.retry = func() ([]history.Run, error) { return f.reports.earlierRuns(p, head) }
 	}
+	out.recall(p, f.reports.dir, head.Map)
 	out.start(ref, string(f.goal))
 	return out
 }
@@ -39,7 +40,7 @@ func (f *switchFlags) fleet(identities map[string]*ssh.Identity, command time.Du
 		Limits:         f.limits,
 		Goal:           f.goal,
 		Reboot:         f.reboot,
-		Confirm:        f.confirm,
+		Deploy:         f.overrides(),
 		NoCheck:        f.noCheck,
 		AcceptDegraded: f.acceptDegraded,
 		NoSteps:        f.noSteps,

@@ -27,6 +27,9 @@ type loaded struct {
 	// nodes are the selected nodes, in deploy order, and leftOut the names of the others.
 	nodes   []nodemap.Node
 	leftOut []string
+	// rollout is that of the map, and source the name of the map.
+	rollout nodemap.Rollout
+	source  string
 	// clientConfig is the path of the operator's ssh client configuration; empty for none.
 	clientConfig string
 	// options are the Nix settings of --option.
@@ -152,6 +155,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 		return m, err
 	}
 	m.nodes, m.leftOut = nodeMap.Chosen()
+	m.rollout, m.source = nodeMap.Rollout, nodeMap.Ref
 	m.plan = report.Plan{Nodes: names(m.nodes), Notes: slices.Concat(f.notes, unusedSystems(nodeMap, systems), nodeMap.Notes())}
 	return m, nil
 }

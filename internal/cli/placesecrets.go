@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
 )
 
@@ -16,6 +17,7 @@ type placeFlags struct {
 	verbose, requirePins, force bool
 	settle                      time.Duration
 	parallel                    int
+	given                       func(flag string) bool
 }
 
 func newPlaceSecrets(p Process) *cobra.Command {
@@ -38,18 +40,20 @@ deploy-ssh reads all secrets before it contacts a host.`,
 		},
 	}
 	flags := cmd.Flags()
+	f.given = flags.Changed
 	f.add(flags, "print the records of the run as JSON lines instead of the table")
 	flags.BoolVar(&f.force, "force", false, "write secrets even where they are as wanted already")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "show how long each phase took")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	f.passwords.add(flags)
-	limitVar(flags, &f.settle, "settle", deploy.DefaultLimits().Settle, 0, "how long a service that was restarted must run before it counts as working, if it doesn't tell systemd when it is ready")
+	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that was restarted must run before it counts as working, if it doesn't tell systemd when it is ready")
 	countVar(flags, &f.parallel, "parallel", "p", 1, "work on `N` nodes at once")
 	return cmd
 }
 
 func (f *placeFlags) run(ctx context.Context, p Process, r flake.Request) error {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
+	out.recall(p, "", mapSum(p, r.Ref, r.Args, f.combined))
 	out.start(r.Ref, string(deploy.GoalSecrets))
 	f.changesHosts = true
 	m, err := f.prepare(ctx, p, out, r)
@@ -62,10 +66,11 @@ func (f *placeFlags) run(ctx context.Context, p Process, r flake.Request) error 
 		return err
 	}
 	limits := deploy.DefaultLimits()
-	limits.Settle, limits.Silence = f.settle, f.connections.command+10*time.Second
+	limits.Silence = f.connections.command + 10*time.Second
 	fleet := deploy.Fleet{
 		Identities: m.identities, RequirePins: f.requirePins, Limits: limits, Goal: deploy.GoalSecrets, Vault: secrets, Force: f.force,
 		Local: p.local(), Rollout: rollout.Policy{Parallel: f.parallel}, Emit: out.emit, Call: callOf(p, f.set, "secrets", r.Ref, r.Args),
+		Deploy: nodemap.Deploy{Settle: ifGiven(f.given("settle"), nodemap.Duration(f.settle))},
 	}
 	return out.exit(summarize(ctx, out, fleet.Run(ctx, m.nodes, nil)))
 }

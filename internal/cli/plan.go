@@ -82,6 +82,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	defer file.discard()
 	out := newOutput(p, f.json, f.noProgress, false)
 	out.answers = true
+	out.recall(p, "", mapSum(p, ref, nixArgs, f.combined))
 	out.start(ref, "")
 	m, err := f.prepareSettings(ctx, p, out, flake.Request{Ref: ref, Args: nixArgs})
 	if err != nil {
@@ -92,12 +93,14 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	if err != nil {
 		return err
 	}
+	// A plan file needs systems that are built, also those that hosts would build themselves.
+	overrides := nodemap.Deploy{BuildOnTarget: ifGiven(f.out != "", false)}
 	var buildErrors map[string]error
 	if f.noBuild {
 		err = m.systems(ctx, out, nil)
 	} else {
 		buildErrors, err = f.build(ctx, p, out, m, func(ctx context.Context, build func(nodemap.Node)) error {
-			return m.systems(ctx, out, build)
+			return m.systems(ctx, out, here(overrides, false, build))
 		})
 	}
 	if err != nil {
@@ -105,6 +108,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	}
 	fleet := deploy.Fleet{Identities: m.identities, RequirePins: f.requirePins, Limits: deploy.DefaultLimits(), Vault: secrets, NoSecrets: f.secrets.none, Local: p.local(), Emit: out.emit}
 	fleet.Copier.Runner, fleet.Copier.Options, fleet.Copier.NoSubstitute = p.local(), m.options, f.noSubstitute
+	fleet.Deploy = overrides
 	all := fleet.Plan(ctx, m.nodes, buildErrors, deploy.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild})
 	code := summarize(ctx, out, all)
 	if file != nil && ctx.Err() == nil {

@@ -65,6 +65,9 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 		return err
 	}
 	defer m.close()
+	if err := f.inherit(m.rollout); err != nil {
+		return err
+	}
 	secrets, err := (&secretFlags{none: true}).openVault(ctx, p, m.nodes, !f.noSteps)
 	if err != nil {
 		return err

@@ -38,6 +38,8 @@ type output struct {
 	// that ends it.
 	kept *history.Writer
 	lost func(error)
+	// lockouts returns the earlier results that explain why a host lets nobody in, by node; may be nil.
+	lockouts func() map[string]report.Result
 }
 
 func newOutput(p Process, asJSON, noProgress, verbose bool) *output {
@@ -61,6 +63,7 @@ func (o *output) start(ref, goal string) {
 func (o *output) emit(r report.Record) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.explainLockout(r)
 	if r.Output == nil { // exec shows what a command printed as it is
 		r = secret.In(o.hidden.redactor(), r, o.hidden.public())
 	}

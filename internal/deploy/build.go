@@ -12,10 +12,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// buildsOnHost reports whether the host builds its system itself. A node that names a bare store
-// path has nothing to build.
+// buildsOnHost reports whether the host builds its system itself.
 func (d *deployment) buildsOnHost() bool {
-	return d.fleet.BuildThere != nil && d.fleet.Rollback == nil && !d.node.DrvPath.IsZero()
+	return d.fleet.BuildThere != nil && d.fleet.Rollback == nil && d.node.BuildsOnHost(d.fleet.Deploy)
 }
 
 // sent is the path whose closure is copied.

@@ -280,7 +280,7 @@ func TestDerivationAhead(t *testing.T) {
 		s := &site{}
 		s.add("a").switches = time.Hour
 		s.add("b")
-		f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, BuildThere: &closure.Build{}, Emit: func(report.Record) {}}
+		f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, BuildThere: &closure.Build{}, Deploy: onTarget(), Emit: func(report.Record) {}}
 		var nodes []nodemap.Node
 		for _, name := range []string{"a", "b"} {
 			nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(newSystem), DrvPath: storepath.MustParse(newSystem + ".drv")})

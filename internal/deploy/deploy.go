@@ -13,9 +13,6 @@ type Limits struct {
 	// which another switch may hold.
 	LockAttempts int
 	LockInterval time.Duration
-	// Settle is how long a service must run that the switch has started, if it doesn't say itself that it is
-	// ready. The switch itself watches units for a quarter of a second only.
-	Settle time.Duration
 	// Switch limits the activation. 0 means no limit on a machine, where a person can look, and
 	// [ContainerSwitchLimit] in a container.
 	Switch time.Duration
@@ -49,7 +46,6 @@ func DefaultLimits() Limits {
 	return Limits{
 		LockAttempts: 60,
 		LockInterval: time.Second,
-		Settle:       3 * time.Second,
 		Finalize:     5 * time.Minute,
 		Reconnect:    5 * time.Minute,
 		Reboot:       10 * time.Minute,

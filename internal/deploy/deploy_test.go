@@ -301,7 +301,7 @@ func TestDeployment(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			var records []report.Record
 			f := &Fleet{
-				Limits: DefaultLimits(), Emit: func(r report.Record) { records = append(records, r) },
+				Limits: DefaultLimits(), Deploy: noWayBack, Emit: func(r report.Record) { records = append(records, r) },
 				Open: func(context.Context, nodemap.Node) (remote.Connection, error) { return tt.machine.connection(), nil }, copy: tt.machine.copy,
 			}
 			if tt.change != nil {
@@ -327,7 +327,7 @@ func TestFleetOrder(t *testing.T) {
 	var order []string
 	good := &machine{runs: "/old", profile: "/old", boots: "/old", valid: map[string]bool{}}
 	ctx, cancel := context.WithCancel(t.Context())
-	f := &Fleet{Limits: DefaultLimits(), Emit: func(r report.Record) {
+	f := &Fleet{Limits: DefaultLimits(), Deploy: noWayBack, Emit: func(r report.Record) {
 		if r.Announce != nil {
 			order = append(order, fmt.Sprintf("%d/%d %s", r.Announce.Index, r.Announce.Total, r.Announce.Node))
 		}

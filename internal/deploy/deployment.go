@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -53,6 +54,9 @@ type deployment struct {
 	// printed counts the bytes of progress, see progressLimit.
 	printed atomic.Int64
 }
+
+// settings say how to deploy this node.
+func (d *deployment) settings() nodemap.Deploy { return d.fleet.Deploy.Over(d.node.Deploy) }
 
 // deploy enters the host and runs the phases. The activation comes first and the boot entry last, so
 // a reboot returns a host to its old system if the activation fails.

@@ -36,17 +36,16 @@ type Fleet struct {
 	RequirePins bool
 	// Copier copies closures to the hosts.
 	Copier closure.Engine
-	// BuildThere makes each host build its own system from a derivation, if the node has one; nil
-	// means that all systems are built.
+	// BuildThere is how hosts build their own systems, see [nodemap.Node.BuildsOnHost]; nil means
+	// that no host builds.
 	BuildThere *closure.Build
 	Limits     Limits
 	// Goal is how far to go; empty means [GoalSwitch].
 	Goal Goal
 	// Reboot reboots each host after its boot entry is made, and waits for it.
 	Reboot bool
-	// Confirm, unless 0, makes a host return to its old system by itself if no fresh login succeeds
-	// within this time after the activation.
-	Confirm time.Duration
+	// Deploy has the values of the flags, which win over those of each node.
+	Deploy nodemap.Deploy
 	// NoCheck skips the hosts' pre-switch checks and inhibitors.
 	NoCheck bool
 	// AcceptDegraded makes the boot entry even if units have failed.

@@ -91,17 +91,16 @@ func (d *deployment) judgeHost() outcome {
 }
 
 // wentBackNote reports that the host returned to its old system because nobody confirmed a new one.
-// The deployer of that run may have been gone by then.
+// The deployer of that run may have been gone by then. After a later activation it is no news.
 func (d *deployment) wentBackNote() []string {
-	for _, back := range slices.Backward(d.host.Runs) {
-		if !back.GoesBack() || back.State != "ended" || back.System != d.host.Running {
+	for _, r := range slices.Backward(d.host.Runs) {
+		if r.Name != string(activate.Test) {
 			continue
 		}
-		for _, r := range d.host.Runs {
-			if r.ID == back.ID && r.Name == string(activate.Test) && r.System != d.host.Running {
-				return []string{"an earlier deploy (run " + r.ID + ") had switched to " + r.System + ", but no fresh login confirmed it in time, so the host went back by itself"}
-			}
+		if back := d.host.WayBack(r.ID); back.GoesBack() && back.State == "ended" && back.System == d.host.Running && r.System != d.host.Running {
+			return []string{"an earlier deploy (run " + r.ID + ") had switched to " + r.System + ", but no fresh login confirmed it in time, so the host went back by itself"}
 		}
+		break
 	}
 	return nil
 }

@@ -98,7 +98,7 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 					}
 					var got fleetRun
 					f := &Fleet{
-						Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Goal: tt.goal, Reboot: tt.reboot, BuildThere: &closure.Build{},
+						Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Goal: tt.goal, Reboot: tt.reboot, BuildThere: &closure.Build{}, Deploy: onTarget(),
 						Rollout: rollout.Policy{Strategy: rollout.Lockstep}, Emit: func(r report.Record) { got.records = append(got.records, r) },
 					}
 					got.results = f.Run(t.Context(), nodes, nil)
@@ -149,7 +149,7 @@ func TestLockstepGoesBack(t *testing.T) {
 		done.runs, done.profile, done.boots = earlier, earlier, earlier
 		s.add("c").loaderFails = true
 		f := &Fleet{
-			Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Rollback: &Rollback{}, BuildThere: &closure.Build{},
+			Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Rollback: &Rollback{}, BuildThere: &closure.Build{}, Deploy: onTarget(),
 			Rollout: rollout.Policy{Strategy: rollout.Lockstep}, Emit: func(report.Record) {},
 		}
 		got := fleetRun{results: f.Run(t.Context(), []nodemap.Node{{Name: "a", DrvPath: storepath.MustParse(newSystem + ".drv")}, {Name: "b"}, {Name: "c"}}, nil)}
@@ -171,7 +171,7 @@ func TestLockstepStopsWhoHasMoreToDo(t *testing.T) {
 		s.add("builds")
 		s.add("closed").refuses = func() error { return refused }
 		f := &Fleet{
-			Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Goal: GoalPush, BuildThere: &closure.Build{}, Emit: func(report.Record) {},
+			Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Goal: GoalPush, BuildThere: &closure.Build{}, Deploy: onTarget(), Emit: func(report.Record) {},
 			Rollout: rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("1")},
 		}
 		s.nodes["builds"].copyFails = true

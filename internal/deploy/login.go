@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/sourcegraph/conc"
 
@@ -60,14 +61,32 @@ func (l *freshLogin) begin() {
 	})
 }
 
-// wait returns how the host answered the last login, which begins now at the latest.
-func (l *freshLogin) wait() (activate.Answer, error) {
+// current is the last login, which begins now at the latest.
+func (l *freshLogin) current() *loginTry {
 	if l.latest() == nil {
 		l.begin()
 	}
-	t := l.latest()
+	return l.latest()
+}
+
+// wait returns how the host answered the last login.
+func (l *freshLogin) wait() (activate.Answer, error) {
+	t := l.current()
 	<-t.done
 	return t.answer, t.err
+}
+
+// usualLogin is how long a login may take before the operator reads that we wait for it.
+const usualLogin = 5 * time.Second
+
+// endsWithin reports whether the last login ends in this time.
+func (l *freshLogin) endsWithin(limit time.Duration) bool {
+	select {
+	case <-l.current().done:
+		return true
+	case <-time.After(limit):
+		return false
+	}
 }
 
 func (l *freshLogin) latest() *loginTry {

@@ -106,7 +106,7 @@ func (d *deployment) plan(ctx context.Context, p *report.Planned, options PlanOp
 	p.Built = built(d.node.Toplevel.String())
 	if p.Built {
 		p.WantedLabel = labelOf(d.node.Toplevel.String())
-	} else if options.NotBuilt {
+	} else if options.NotBuilt || d.node.BuildsOnHost(d.fleet.Deploy) {
 		d.requires = nil
 	}
 	d.connectAndProbe(ctx)

@@ -81,7 +81,7 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 // booted reads the host when it has finished booting and its services are steady. It reads a host that
 // is still booting after two minutes as it is.
 func (d *deployment) booted(ctx context.Context) (host.Host, error) {
-	settle := d.fleet.Limits.Settle
+	settle := d.settings().SettleTime()
 	return d.read(ctx, remote.Script{
 		Doing:   "waiting for the end of the boot",
 		Text:    facts.ObserveBooted(d.node.Toplevel.String(), settle),

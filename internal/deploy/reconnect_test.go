@@ -33,7 +33,7 @@ func TestLostBeforeAChange(t *testing.T) {
 				m := s.add("a")
 				m.loses, m.other = tt.loses, tt.other
 				var notes string
-				f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, BuildThere: &closure.Build{}, Emit: func(r report.Record) {
+				f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, BuildThere: &closure.Build{}, Deploy: onTarget(), Emit: func(r report.Record) {
 					if r.Phase != nil && r.Phase.Name == tt.phase {
 						notes += strings.Join(r.Phase.Notes, "\n")
 					}

@@ -231,7 +231,7 @@ func (d *deployment) renew(ctx context.Context) outcome {
 // settledSecrets sets late owners and restarts units. It may be repeated after a lost connection.
 func (d *deployment) settledSecrets(ctx context.Context) (settled placement.Settled, err error) {
 	err = d.onHost(ctx, func() (err error) {
-		settled, err = d.placing.set.Settle(ctx, d.remote, d.node.Toplevel.String(), d.fleet.Limits.Settle)
+		settled, err = d.placing.set.Settle(ctx, d.remote, d.node.Toplevel.String(), d.settings().SettleTime())
 		return err
 	})
 	return settled, err
@@ -301,7 +301,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	err := d.onHost(ctx, func() error { return set.Restore(ctx, d.remote, "") })
 	if err == nil {
 		err = d.onHost(ctx, func() (err error) {
-			settled, err = set.Settle(ctx, d.remote, running, d.fleet.Limits.Settle)
+			settled, err = set.Settle(ctx, d.remote, running, d.settings().SettleTime())
 			return err
 		})
 	}

@@ -177,7 +177,7 @@ type fleetRun struct {
 func (s *site) run(t *testing.T, ctx context.Context, toplevel string, names string, change func(*Fleet)) fleetRun {
 	t.Helper()
 	var out fleetRun
-	f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Emit: func(r report.Record) { out.records = append(out.records, r) }}
+	f := &Fleet{Limits: DefaultLimits(), Deploy: noWayBack, Open: s.connect, copy: s.copy, Emit: func(r report.Record) { out.records = append(out.records, r) }}
 	if change != nil {
 		change(f)
 	}
@@ -242,3 +242,12 @@ func limit(text string) (l rollout.Limit) {
 	_ = l.Set(text)
 	return l
 }
+
+// onTarget is what --build-on-target sets.
+func onTarget() nodemap.Deploy {
+	yes := true
+	return nodemap.Deploy{BuildOnTarget: &yes}
+}
+
+// noWayBack is what --confirm 0 sets. The machines of these tests can't go back by themselves.
+var noWayBack = nodemap.Deploy{Confirm: new(nodemap.Duration)}

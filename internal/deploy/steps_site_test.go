@@ -227,7 +227,7 @@ func (s *site) runSteps(ctx context.Context, toplevel, names, before, after stri
 // fleet is one whose steps are taken in memory.
 func (s *site) fleet(emit func(report.Record)) *Fleet {
 	return &Fleet{
-		Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Emit: emit,
+		Limits: DefaultLimits(), Deploy: noWayBack, Open: s.connect, copy: s.copy, Emit: emit,
 		ask: func(a question.Asker) asker { return hand{s.nodes[a.Node.Name], a.Node} },
 		act: func(a action.Actor) actor { return hand{s.nodes[a.Node.Name], a.Node} },
 	}

@@ -46,10 +46,10 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 	}
 	r := d.runOf(activate.Test)
 	r.FreshBaseline = !unproven
-	r.Settle = d.fleet.Limits.Settle
+	r.Settle = d.settings().SettleTime()
 	r.Limit = d.switchLimit()
-	if before.Running != d.node.Toplevel.String() {
-		r.Confirm, r.Old = d.fleet.Confirm, before.Running
+	if before.Running != "" && before.Running != d.node.Toplevel.String() {
+		r.Confirm, r.Old = d.settings().ConfirmTime(), before.Running
 		if d.keptSecrets() {
 			r.Restore = d.placing.set.RestoreScript(d.remote, before.Running)
 		}
@@ -70,6 +70,9 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		r.ID, r.Attach, r.Confirm = other.ID, true, 0
 		notes = append(notes, "another deploy of this system was under way (run "+other.ID+"), so this one followed it")
 	}
+	if r.Confirm > 0 { // A deployer that is killed can't say this later.
+		d.progress(report.Switch, fmt.Sprintf("without a new login the host goes back %v after the switch", r.Confirm), false)
+	}
 	login := d.newLogin(ctx, r)
 	defer login.close()
 	o, err := d.supervise(ctx, report.Switch, r, login.begin)
@@ -77,7 +80,8 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 	if d.lacks(o) {
 		return outcome{notes: notes, lacks: true}
 	}
-	if o.Seen && r.Confirm > 0 && o.Host.WayBack(r.ID).GoesBack() {
+	// A way back that looks cut off may not have decided anything; the fresh login finds that out.
+	if back := o.Host.WayBack(r.ID); o.Seen && r.Confirm > 0 && back.GoesBack() && back.State != "cut" {
 		decision := d.goesBack(ctx, r, before, fmt.Sprintf("no fresh login reached the host within %v of the activation", r.Confirm))
 		return outcome{notes: notes, end: &decision}
 	}
@@ -90,8 +94,8 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		TakenBack: d.takenBack(o.Host),
 	})
 	explainUnknown(ctx, &decision, err)
-	if decision.Verdict == verdict.Unknown && r.Confirm > 0 && !login.confirmed() {
-		decision.Reason += fmt.Sprintf("; nobody confirms the new system, so the host goes back to its old one %v after the activation", r.Confirm)
+	if decision.Verdict == verdict.Unknown && !o.Seen && unconfirmed(r, d.host) != "" && !login.confirmed() {
+		decision.Reason += unconfirmed(r, d.host)
 	}
 	if decision.Verdict == verdict.Degraded && d.fleet.AcceptDegraded {
 		notes = append(notes, "accepted: "+decision.Reason)
@@ -136,9 +140,12 @@ func (d *deployment) lacks(o activate.Outcome) bool {
 // waits for that.
 func (d *deployment) confirm(ctx context.Context, r activate.Run, o activate.Outcome, before host.Host, decision verdict.Decision, login *freshLogin) verdict.Decision {
 	// A host that has rebooted let this connection in since, and its fresh login would prove
-	// nothing about the activation.
-	if rebooted := o.Host.BootID != r.BootID; r.Confirm == 0 && (rebooted || o.Host.Running != d.node.Toplevel.String()) {
+	// nothing about the activation. Its way back is gone, too.
+	if rebooted := o.Host.BootID != r.BootID; rebooted || r.Confirm == 0 && o.Host.Running != d.node.Toplevel.String() && pendingReturn(o.Host) == "" {
 		return decision
+	}
+	if r.Confirm > 0 && !login.endsWithin(usualLogin) {
+		d.progress(report.Switch, fmt.Sprintf("no new login yet; trying for up to %v, then the host goes back", r.Confirm), false)
 	}
 	answer, err := login.wait()
 	// A failed login doesn't hide how the switch itself ended.
@@ -153,8 +160,8 @@ func (d *deployment) confirm(ctx context.Context, r activate.Run, o activate.Out
 		err = fmt.Errorf("a fresh login reached the host only after the %v that it waits for one", r.Confirm)
 	case err == nil:
 		return decision
-	case r.Confirm == 0 && ctx.Err() != nil:
-		return verdict.Decision{Verdict: verdict.Unknown, Reason: "interrupted before a fresh login succeeded; the host runs the wanted system" + judged}
+	case ctx.Err() != nil:
+		return verdict.Decision{Verdict: verdict.Unknown, Reason: "interrupted before a fresh login succeeded" + judged + unconfirmed(r, o.Host)}
 	case r.Confirm == 0:
 		var exit *remote.ExitError
 		if errors.As(err, &exit) { // somebody answered, but on another boot
@@ -166,7 +173,11 @@ func (d *deployment) confirm(ctx context.Context, r activate.Run, o activate.Out
 	}
 	returned := d.goesBack(ctx, r, before, err.Error()+judged)
 	if returned.Verdict == verdict.Switched {
-		return decision // the login that confirmed it had lost its answer
+		// A login has confirmed the system, but its answer was lost, or it was somebody else's.
+		if why := d.loginFails(ctx); why != "" {
+			return verdict.Decision{Verdict: verdict.NoLogin, Reason: why + judged, Notes: decision.Notes}
+		}
+		return decision
 	}
 	returned.Notes = append(decision.Notes, returned.Notes...)
 	return returned
@@ -180,7 +191,7 @@ func (d *deployment) goesBack(ctx context.Context, r activate.Run, before host.H
 	o, err := d.checkOutcome(activate.Return(ctx, d.remote, r, sink))
 	flush()
 	if o.Seen {
-		if back := o.Host.WayBack(r.ID); back != nil && !back.GoesBack() && o.Host.Running == d.node.Toplevel.String() {
+		if back := o.Host.WayBack(r.ID); back != nil && back.State == "confirmed" && o.Host.Running == d.node.Toplevel.String() {
 			return verdict.Decision{Verdict: verdict.Switched}
 		}
 	}
@@ -202,11 +213,19 @@ func (d *deployment) takenBack(h host.Host) bool {
 	return false
 }
 
+// unconfirmed says what a host does when this deploy leaves it without a fresh login.
+func unconfirmed(r activate.Run, h host.Host) string {
+	if r.Confirm == 0 {
+		return pendingReturn(h)
+	}
+	return fmt.Sprintf("; without a new login the host goes back to its old system %v after the switch: to keep the new one, run the same command again", r.Confirm)
+}
+
 // pendingReturn says that the host may still return to an old system for an earlier deploy.
 func pendingReturn(h host.Host) string {
 	for _, r := range h.Runs {
 		if r.State == "waiting" {
-			return "; an earlier deploy (run " + r.ID + ") takes the host back to " + r.System + " when nobody can log in"
+			return "; an earlier deploy (run " + r.ID + ") takes the host back to " + r.System + " unless a deploy confirms the new system in time"
 		}
 	}
 	return ""

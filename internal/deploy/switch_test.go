@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -22,7 +23,7 @@ func TestFollowedSwitchGoesBack(t *testing.T) {
 		_, err := io.WriteString(output, "back\n")
 		return 0, err
 	}}
-	d := &deployment{access: access{fleet: &Fleet{}, node: nodemap.Node{Toplevel: storepath.MustParse(newSystem)}}}
+	d := &deployment{access: access{fleet: &Fleet{Emit: func(report.Record) {}}, node: nodemap.Node{Toplevel: storepath.MustParse(newSystem)}}}
 	d.remote = remote.New(&remotetest.Host{OnLogin: func(context.Context) (remote.Connection, error) { return fresh, nil }}, remote.Settings{})
 	o := activate.Outcome{Seen: true, Host: host.New()}
 	o.Host.Running = newSystem
@@ -42,7 +43,7 @@ func TestLoginBesideTheReport(t *testing.T) {
 		_, err := io.WriteString(output, "confirmed\n")
 		return 0, err
 	}}
-	d := &deployment{access: access{fleet: &Fleet{}, node: nodemap.Node{Toplevel: storepath.MustParse(newSystem)}, host: host.New()}}
+	d := &deployment{access: access{fleet: &Fleet{Emit: func(report.Record) {}}, node: nodemap.Node{Toplevel: storepath.MustParse(newSystem)}, host: host.New()}}
 	d.host.Running = "/old"
 	d.remote = remote.New(&remotetest.Host{
 		OnScript: func(_ context.Context, text string, output io.Writer) (int, error) {
@@ -64,5 +65,18 @@ func TestLoginBesideTheReport(t *testing.T) {
 	}, remote.Settings{})
 	if got := d.activate(t.Context()); got.end != nil {
 		t.Errorf("the activation ended with %+v", got.end)
+	}
+}
+
+func TestWentBackIsNewsUntilTheNextActivation(t *testing.T) {
+	d := &deployment{}
+	d.host.Running = "/old"
+	d.host.Runs = []host.Run{{ID: "1", Name: "test", State: "ended", System: "/new"}, {ID: "1", Name: "back", State: "ended", System: "/old"}}
+	if notes := d.wentBackNote(); len(notes) != 1 {
+		t.Errorf("right after the host went back: %q", notes)
+	}
+	d.host.Runs = append(d.host.Runs, host.Run{ID: "2", Name: "test", State: "ended", System: "/old"})
+	if notes := d.wentBackNote(); notes != nil {
+		t.Errorf("after a later deploy: %q", notes)
 	}
 }

@@ -248,7 +248,7 @@ func (d *deployment) sendBack(ctx context.Context, now host.Host, why string) ou
 	notes := d.secretsGoBack(ctx, old)
 	r := d.runOf(activate.Test)
 	r.ID, r.Toplevel, r.Running, r.BootID = activate.NewID(time.Now()), old, wanted, now.BootID
-	r.Settle, r.Limit, r.NoCheck = d.fleet.Limits.Settle, d.switchLimit(), true
+	r.Settle, r.Limit, r.NoCheck = d.settings().SettleTime(), d.switchLimit(), true
 	r.FreshBaseline = !verdict.Unproven(now)
 	o, err := d.supervise(ctx, report.After, r, nil)
 	before := now

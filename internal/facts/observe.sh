@@ -146,6 +146,7 @@ deploys() {
             case $name,$state,$decided in
             back,*,confirmed) state=confirmed status=- ;;
             back,running,) state=waiting ;;
+            back,ended,) state='cut' status=- ;;
             esac
             of=
             [ -r "$run$name.toplevel" ] && IFS= read -r of <"$run$name.toplevel"

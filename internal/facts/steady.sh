@@ -103,6 +103,9 @@ rest() {
     done
 }
 
+# steady_limit SETTLE: how many seconds await_steady waits at most.
+steady_limit() { echo $(($1 / 1000 + 20)); }
+
 # await_steady SETTLE: waits until all services of $toplevel are steady. One that systemd restarts again and again
 # never is, so this ends after 20 s more than others need. It doesn't wait for those that did so before the
 # activation.
@@ -112,7 +115,7 @@ await_steady() {
         return 0
     fi
     clock
-    last=$((now + $1 / 1000 + 20))
+    last=$((now + $(steady_limit "$1")))
     while [ "$now" -lt $last ] && look changed; do
         left=$(unsteady_services "$1" /run/deploy-ssh/failed-before)
         [ -n "$left" ] || return 0

@@ -19,8 +19,10 @@ type document struct {
 	Defaults struct {
 		SSH     nodemap.SSH
 		Elevate nodemap.Elevation
+		Deploy  nodemap.Deploy
 		nodemap.Steps
 	}
+	Rollout    nodemap.Rollout
 	Nodes      []nodemap.Node
 	Recipients []string
 	// Combined is nil where the map has none.

@@ -79,7 +79,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	}
 	s.Map.Ref, s.Map.Ordered, s.Map.Defaults, s.Map.Elevate = r.Ref, doc.Ordered, doc.Defaults.SSH, doc.Defaults.Elevate
 	s.Map.Steps, s.Map.Nodes, s.Map.Combined = doc.Defaults.Steps, doc.Nodes, r.Combined
-	s.Map.Recipients = doc.Recipients
+	s.Map.Recipients, s.Map.Deploy, s.Map.Rollout = doc.Recipients, doc.Defaults.Deploy, doc.Rollout
 	return s, nil
 }
 

@@ -27,6 +27,10 @@ type Map struct {
 	Defaults SSH
 	// Elevate is how the login users of these nodes become root.
 	Elevate Elevation
+	// Deploy is how to deploy nodes that say nothing else.
+	Deploy Deploy
+	// Rollout is how to go through the nodes, unless flags say otherwise.
+	Rollout Rollout
 	// Steps are those of all nodes. Package settings adds them to the nodes.
 	Steps Steps
 	// Recipients are the public keys of those who can read the map's secrets; see package vault.
@@ -63,6 +67,8 @@ type Node struct {
 	SSH  SSH      `json:"ssh,omitzero"`
 	// Elevate is how the login user becomes root.
 	Elevate Elevation `json:"elevate,omitzero"`
+	// Deploy is how to deploy the node, unless flags say otherwise.
+	Deploy Deploy `json:"deploy,omitzero"`
 	// Expect is who the host must be.
 	Expect Expect `json:"expect,omitzero"`
 	// IgnoreUnits are names and globs of units whose failure doesn't count; see [Node.Ignores].

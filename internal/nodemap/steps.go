@@ -168,8 +168,10 @@ func (d Duration) Or(other time.Duration) time.Duration {
 	return time.Duration(d)
 }
 
+func (d Duration) String() string { return time.Duration(d).String() }
+
 // MarshalText writes it as Go does.
-func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
+func (d Duration) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
 // UnmarshalText reads a duration such as 30s, 5m or 1h30m. An empty text is none.
 func (d *Duration) UnmarshalText(text []byte) error {

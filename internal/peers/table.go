@@ -14,7 +14,7 @@ const (
 	askedOnce = "it asks once for each user, before any host is contacted"
 	inRun     = "the file is /run/deploy-ssh-secrets/NAME; for another place, a step puts it there: put = { path = …; text.secret = \"NAME\"; }"
 	firstKeys = "deploy-ssh trusts a host's first key, or only the keys that ssh.hostKey pins"
-	onTarget  = "a flag, for all nodes"
+	onTarget  = "in a node or in defaults"
 	builders  = "Nix builds on this machine or on those in its builders setting; with --build-on-target each host builds its own system"
 )
 
@@ -27,13 +27,13 @@ var table = []Row{
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "sshOptions", Ours: "ssh.options", Note: "bare Key=Value items, without -o"},
 	{Kind: Field, Tools: wire, In: "deployment", Theirs: "target", Ours: "host", Note: "and ssh.user; the port is an option, \"Port=…\"; a node has one host"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "privilegeEscalationCommand", Ours: "elevate", Note: "\"sudo\", \"doas\", \"su\" or \"run0\""},
-	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "buildOnTarget", Ours: "--build-on-target", Note: onTarget},
+	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "buildOnTarget", Ours: "deploy.buildOnTarget", Note: onTarget},
 	{Kind: Field, Tools: []Tool{Morph}, In: "deployment", Theirs: "substituteOnDestination", Ours: "--substitute-on-destination", Note: "a flag, for all nodes; it is the default"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "allowLocalDeployment", Note: "deploy-ssh reaches every node over ssh, also this machine: give it a host and an sshd"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "replaceUnknownProfiles", Note: "the last deploy wins; expect.machineId makes sure that it is the right host"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "keys", Ours: "secrets", Note: "the fields have other names"},
 	{Kind: Field, Tools: morph, In: "deployment", Theirs: "secrets", Ours: "secrets", Note: "the fields have other names", Shared: true},
-	{Kind: Field, Tools: morph, In: "deployment", Theirs: "healthChecks", Note: "deploy-ssh always checks the units and tries a new login; with --confirm the host goes back if that fails"},
+	{Kind: Field, Tools: morph, In: "deployment", Theirs: "healthChecks", Note: "deploy-ssh always checks the units and tries a new login; the host goes back if the login fails"},
 	{Kind: Field, Tools: morph, In: "deployment", Theirs: "preDeployChecks", Note: "deploy-ssh always runs the host's checks before a switch"},
 	{Kind: Field, Tools: morph, In: "deployment", Theirs: "buildOnly", Ours: "--goal build", Note: "a flag; --exclude leaves the node out"},
 	{Kind: Field, Tools: morph, In: "network", Theirs: "ordering", Ours: "order", Note: "beside `nodes`; a list has its own order", Shared: true},
@@ -50,12 +50,12 @@ var table = []Row{
 	{Kind: Field, Tools: deployRS, Theirs: "user", Note: "the owner of the profile, here always root; ssh.user is the login user", Shared: true},
 	{Kind: Field, Tools: deployRS, Theirs: "sudo", Ours: "elevate", Note: "\"sudo\", \"doas\", \"su\" or \"run0\""},
 	{Kind: Field, Tools: deployRS, Theirs: "interactiveSudo", Ours: "--ask-password", Note: askedOnce},
-	{Kind: Field, Tools: deployRS, Theirs: "magicRollback", Ours: "--confirm 2m", Note: "a flag: the host goes back by itself if no new login succeeds in that time"},
-	{Kind: Field, Tools: deployRS, Theirs: "confirmTimeout", Ours: "--confirm 2m", Note: "a flag, with its time"},
+	{Kind: Field, Tools: deployRS, Theirs: "magicRollback", Ours: "deploy.confirm", Note: `on by default; "0" turns it off`},
+	{Kind: Field, Tools: deployRS, Theirs: "confirmTimeout", Ours: "deploy.confirm", Note: `a time such as "30s"`},
 	{Kind: Field, Tools: deployRS, Theirs: "autoRollback", Note: "after a failed activation the old boot entry stays; to go back, run deploy-ssh rollback"},
 	{Kind: Field, Tools: deployRS, Theirs: "activationTimeout", Ours: "--switch-timeout", Note: "a flag; without it a switch has no limit, except in a container"},
-	{Kind: Field, Tools: deployRS, Theirs: "fastConnection", Ours: "--no-substitute", Note: "a flag, for all nodes"},
-	{Kind: Field, Tools: deployRS, Theirs: "remoteBuild", Ours: "--build-on-target", Note: onTarget},
+	{Kind: Field, Tools: deployRS, Theirs: "fastConnection", Ours: "--no-substitute", Note: "in a node or in defaults"},
+	{Kind: Field, Tools: deployRS, Theirs: "remoteBuild", Ours: "deploy.buildOnTarget", Note: onTarget},
 	{Kind: Field, Tools: deployRS, Theirs: "tempPath", Note: "a run's files are in /run/deploy-ssh on the host"},
 
 	{Kind: SecretField, Tools: colmena, In: "keys.NAME", Theirs: "keyFile", Ours: "file", Note: "a path on this machine as a string, because a Nix path would be copied to the store, where all users can read it; better age, for an encrypted file"},
@@ -102,7 +102,7 @@ var table = []Row{
 	{Kind: Flag, Tools: colmena, Theirs: "evaluator", Note: "leave it out: deploy-ssh evaluates in several processes by itself"},
 	{Kind: Flag, Tools: colmena, Theirs: "force-replace-unknown-profiles", Note: "leave it out: the last deploy wins; expect.machineId makes sure that it is the right host"},
 	{Kind: Flag, Tools: colmenaWire, Theirs: "no-keys", Ours: "--no-secrets"},
-	{Kind: Flag, Tools: colmena, Theirs: "no-build-on-target", Note: "leave it out: hosts build nothing without --build-on-target"},
+	{Kind: Flag, Tools: colmena, Theirs: "no-build-on-target", Ours: "--build-on-target=false"},
 
 	{Kind: Flag, Tools: deployRS, Theirs: "targets", Ours: "--on NAME,GLOB,@TAG"},
 	{Kind: Flag, Tools: deployRS, Theirs: "hostname", Ours: "host", Note: "it belongs in the node's entry"},
@@ -112,7 +112,7 @@ var table = []Row{
 	{Kind: Flag, Tools: deployRS, Theirs: "interactive-sudo", Ours: "--ask-password", Note: askedOnce},
 	{Kind: Flag, Tools: deployRS, Theirs: "dry-activate", Ours: "--goal dry-activate"},
 	{Kind: Flag, Tools: deployRS, Theirs: "boot", Ours: "--goal boot"},
-	{Kind: Flag, Tools: deployRS, Theirs: "magic-rollback", Ours: "--confirm 2m", Note: "the host goes back by itself if no new login succeeds in that time"},
+	{Kind: Flag, Tools: deployRS, Theirs: "magic-rollback", Ours: "--confirm 2m", Note: "that is the default; --confirm 0 turns it off"},
 	{Kind: Flag, Tools: deployRS, Theirs: "confirm-timeout", Ours: "--confirm 2m"},
 	{Kind: Flag, Tools: deployRS, Theirs: "auto-rollback", Note: "after a failed activation the old boot entry stays; to go back, run deploy-ssh rollback"},
 	{Kind: Flag, Tools: deployRS, Theirs: "rollback-succeeded", Note: "a failure affects one node only; to take the others back, run deploy-ssh rollback"},
@@ -138,7 +138,7 @@ var table = []Row{
 	{Kind: Flag, Tools: wire, Theirs: "handle-unreachable", Note: "leave it out: if a node can't be reached, deploy-ssh still deploys the others"},
 	{Kind: Flag, Tools: wire, Theirs: "ssh-accept-host", Note: "leave it out: " + firstKeys},
 	{Kind: Flag, Tools: wire, Theirs: "non-interactive", Note: "leave it out: deploy-ssh never asks"},
-	{Kind: Flag, Tools: wire, Theirs: "always-build-local", Note: "leave it out: hosts build nothing without --build-on-target"},
+	{Kind: Flag, Tools: wire, Theirs: "always-build-local", Ours: "--build-on-target=false"},
 
 	{Kind: Verb, Tools: []Tool{NixosRebuild, Colmena, Wire, Morph}, Theirs: "switch", Ours: "deploy-ssh apply"},
 	{Kind: Verb, Tools: []Tool{NixosRebuild, Colmena, Wire, Morph}, Theirs: "boot", Ours: "deploy-ssh apply --goal boot"},

@@ -267,6 +267,8 @@ func TestEverySettingIsCompared(t *testing.T) {
 				v.SetMapIndex(reflect.ValueOf("x"), reflect.Zero(v.Type().Elem()))
 			case reflect.String:
 				v.SetString("x")
+			case reflect.Pointer: // false and 0 differ from no value
+				v.Set(reflect.New(v.Type().Elem()))
 			case reflect.Bool:
 				v.SetBool(true)
 			default:

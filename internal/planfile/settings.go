@@ -104,6 +104,12 @@ func settingsOf(n nodemap.Node) nodemap.Node {
 }
 
 func shown(value any) string {
+	if v := reflect.ValueOf(value); v.Kind() == reflect.Pointer {
+		if v.IsNil() {
+			return shown("")
+		}
+		value = v.Elem().Interface()
+	}
 	text := fmt.Sprint(value)
 	if list, ok := value.([]string); ok {
 		text = strings.Join(list, ", ")

@@ -41,6 +41,14 @@ func (l *Limit) Set(text string) error {
 	return nil
 }
 
+// UnmarshalJSON reads a number, or a text as [Limit.Set] does.
+func (l *Limit) UnmarshalJSON(value []byte) error {
+	if string(value) == "null" {
+		return nil
+	}
+	return l.Set(strings.Trim(string(value), `"`))
+}
+
 // String implements pflag.Value.
 func (l *Limit) String() string {
 	switch {

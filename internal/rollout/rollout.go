@@ -74,9 +74,9 @@ func (p Policy) Chosen() Strategy {
 	return Serial
 }
 
-// Check refuses values that contradict each other. Its errors name the flags.
-func (p Policy) Check() error {
-	switch many := p.AtOnce() > 1; {
+// Contradiction refuses values that no further value can reconcile. Its errors name the flags.
+func (p Policy) Contradiction() error {
+	switch {
 	case p.Parallel < 0:
 		return fmt.Errorf("--parallel %d: write at least 1", p.Parallel)
 	case p.Canary < 0:
@@ -85,16 +85,60 @@ func (p Policy) Check() error {
 		return fmt.Errorf("--batch %d: write at least 1", p.Batch)
 	case p.Pause < 0:
 		return fmt.Errorf("--pause %v: write a duration above zero, such as 30s", p.Pause)
-	case p.Strategy == Serial && many:
+	case p.Strategy == Serial && p.AtOnce() > 1:
 		return fmt.Errorf("--strategy serial with --parallel %d: serial means one node at a time", p.Parallel)
-	case p.Strategy == Parallel && !many:
-		return errors.New("--strategy parallel: write with --parallel how many nodes to deploy at once, 2 or more")
 	case p.Batch > 0 && p.Batch < p.AtOnce():
 		return fmt.Errorf("--batch %d with --parallel %d: a batch of %[1]d has fewer nodes than that", p.Batch, p.Parallel)
-	case p.Pause > 0 && p.Chosen() != Serial && p.Batch == 0 && p.Canary == 0:
-		return fmt.Errorf("--pause %v: all nodes are in one batch; add --batch or --canary", p.Pause)
 	}
 	return nil
+}
+
+// Check refuses a contradiction, and a value that needs another one. Its errors name the flags.
+func (p Policy) Check() error {
+	switch {
+	case p.Strategy == Parallel && p.AtOnce() == 1:
+		return errors.New("--strategy parallel: write with --parallel how many nodes to deploy at once, 2 or more")
+	case p.pausesNowhere():
+		return fmt.Errorf("--pause %v: all nodes are in one batch; add --batch or --canary", p.Pause)
+	}
+	return p.Contradiction()
+}
+
+func (p Policy) pausesNowhere() bool {
+	return p.Pause > 0 && p.Chosen() != Serial && p.Batch == 0 && p.Canary == 0
+}
+
+// Over completes the policy of the flags with that of a map. given reports whether the operator wrote a
+// flag. A value of the map yields to a flag that it contradicts, so a map never makes good flags fail.
+func (p Policy) Over(m Policy, given func(flag string) bool) Policy {
+	flags := p
+	if !given("max-failures") {
+		p.MaxFailures = m.MaxFailures
+	}
+	if !given("canary") {
+		p.Canary = m.Canary
+	}
+	if !given("parallel") && p.Strategy != Serial {
+		p.Parallel = m.Parallel
+		if p.Batch > 0 {
+			p.Parallel = min(p.Parallel, p.Batch)
+		}
+	}
+	if !given("batch") && m.Batch > 0 {
+		p.Batch = max(m.Batch, p.AtOnce())
+	}
+	if !given("strategy") && m.Strategy == Lockstep { // the others follow from Parallel
+		p.Strategy = Lockstep
+	}
+	if !given("pause") {
+		if p.Pause = m.Pause; p.pausesNowhere() {
+			p.Pause = 0
+		}
+	}
+	if p.pausesNowhere() { // --pause alone means a pause between nodes
+		p.Parallel, p.Strategy = flags.Parallel, flags.Strategy
+	}
+	return p
 }
 
 // Wave has the nodes from From up to, but not including, To, by their place in the list.

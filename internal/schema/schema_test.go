@@ -5,8 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/nix"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/nix"
 )
 
 const head = `"version":1,"ordered":true,"problems":[]`
@@ -25,10 +26,10 @@ func TestCheckContract(t *testing.T) {
 			document: `{` + head + `,"noeds":null,"defaults":{"user":null,"ssh":{"hostKey":null}},"nodes":[{"name":"web","hots":null,"ssh":{"option":null}}]}`,
 			want: []string{
 				`defaults.ssh.hostKey: unknown field "hostKey" (known: key, options, user)`,
-				`defaults.user: unknown field "user"; write ssh.user (known: after, before, elevate, facts, modules, secrets, ssh)`,
+				`defaults.user: unknown field "user"; write ssh.user (known: after, before, deploy, elevate, facts, modules, secrets, ssh)`,
 				`nodes[0].hots: unknown field "hots"; did you mean "host"? (known: ` + strings.Join(properties("node", "#/$defs/node"), ", ") + `)`,
 				`nodes[0].ssh.option: unknown field "option"; did you mean "options"? (known: host, hostKey, key, options, user)`,
-				`noeds: unknown field "noeds"; did you mean "nodes"? (known: combined, defaults, nodes, order, recipients)`,
+				`noeds: unknown field "noeds"; did you mean "nodes"? (known: combined, defaults, nodes, order, recipients, rollout)`,
 			},
 		},
 		{
@@ -79,7 +80,7 @@ func TestUnknownFieldsSayWhatWasMeant(t *testing.T) {
 		{`{"nodes":{"web":{"sshOpts":1}}}`, `, as in deploy-rs; write options; bare Key=Value`},
 		{`{"nodes":{"web":{"targetPort":1}}}`, `, as in colmena, morph and wire; write options = [ "Port=…" ]; the port`},
 		{`{"nodes":{"web":{"profiles":1}}}`, `unknown field "profiles" (known:`},
-		{`{"nodes":{"web":{"magicRollback":1}}}`, `, as in deploy-rs; write --confirm 2m; a flag`},
+		{`{"nodes":{"web":{"magicRollback":1}}}`, `, as in deploy-rs; write deploy.confirm in the flake's map; on by default`},
 		{`{"nodes":{"web":{"hostname":1}}}`, `; write host`},
 		{`{"nodes":{"web":{"ssh":1}}}`, `; its fields stand here without it`},
 		{`{"nodes":{"web":{"zzz":1}}}`, `unknown field "zzz" (known: elevate, host, hostKey, key, options, user)`},
@@ -96,7 +97,7 @@ func TestUnknownFieldsSayWhatWasMeant(t *testing.T) {
 		`"targetPort"`: `; write ssh.options = [ "Port=…" ]`, `"configuration"`: "; write toplevel",
 		`"targetHost"`: ", as in colmena, morph and wire; write host (known", `"sshOpts"`: "; write ssh.options; bare", `"profiles"`: ", as in deploy-rs; write toplevel; a node has one profile",
 		`"deployment"`: "; write its fields in the node itself", `"allowLocalDeployment"`: "; deploy-ssh reaches every node over ssh", `"autoRollback"`: "; after a failed activation",
-		`"remoteBuild"`: "; write --build-on-target", `"buildOnTarget"`: "; write --build-on-target", `"targetUser"`: "; write ssh.user (known", `"sudo"`: "; write elevate",
+		`"remoteBuild"`: "; write deploy.buildOnTarget", `"buildOnTarget"`: "; write deploy.buildOnTarget", `"targetUser"`: "; write ssh.user (known", `"sudo"`: "; write elevate",
 	} {
 		problems, err := Check(Contract, []byte(strings.Replace(node, "%s", field, 1)))
 		if err != nil || len(problems) != 1 || !strings.Contains(problems[0].Text, want) {
@@ -114,7 +115,7 @@ func TestFieldsOfOthersElsewhere(t *testing.T) {
 		`{` + head + `,"defaults":{"targetHost":null},"nodes":[]}`:    `defaults.targetHost: unknown field "targetHost" (known`,
 		`{` + head + `,"defaults":{"ssh":{"sudo":null}},"nodes":[]}`:  `defaults.ssh.sudo: unknown field "sudo" (known`,
 		`{` + head + `,"defaults":{"ssh":{"port":null}},"nodes":[]}`:  `defaults.ssh.port: unknown field "port"; write options = [ "Port=…" ] (known`,
-		`{` + head + `,"defaults":{"magicRollback":null},"nodes":[]}`: `write --confirm 2m`,
+		`{` + head + `,"defaults":{"magicRollback":null},"nodes":[]}`: `write deploy.confirm`,
 	} {
 		problems, err := Check(Contract, []byte(document))
 		if err != nil || len(problems) != 1 || !strings.Contains(Location(problems[0].Path)+": "+problems[0].Text, want) {

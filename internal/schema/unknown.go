@@ -25,6 +25,7 @@ var synonyms = map[string]string{
 	"identityfile": "ssh.key", "sshkey": "ssh.key", "keyfile": "ssh.key", "privatekey": "ssh.key", "key": "ssh.key",
 	"opts": "ssh.options", "options": "ssh.options", "port": portOption, "sshport": portOption,
 	"hostpublickey": "ssh.hostKey", "publickey": "ssh.hostKey", "publichostkey": "ssh.hostKey", "hostkey": "ssh.hostKey",
+	"confirm": "deploy.confirm", "settle": "deploy.settle",
 	"system": "toplevel", "configuration": "toplevel", "config": "toplevel",
 }
 
@@ -66,13 +67,16 @@ func meant(name string, known []string) string {
 func placed(row peers.Row, known []string) peers.Row {
 	has := func(name string) bool { return slices.Contains(known, name) }
 	field, _, _ := strings.Cut(row.Ours, " ")
-	top, inSSH := strings.CutPrefix(field, "ssh.")
+	group, inner, _ := strings.Cut(field, ".")
+	layered := group == "ssh" || group == "deploy"
 	switch {
 	case row.Ours == "" || strings.HasPrefix(row.Ours, "-"):
-	case inSSH && has("ssh"), has(field):
-	case inSSH && has(top): // in ssh itself, or in the environment's map
-		row.Ours = strings.TrimPrefix(row.Ours, "ssh.")
-	case has("order") && (inSSH || field == "elevate"): // beside the nodes
+	case layered && has(group), has(field):
+	case layered && has(inner): // in the group itself, or in the environment's map
+		row.Ours = strings.TrimPrefix(row.Ours, group+".")
+	case group == "deploy" && has("user"): // among SSH settings
+		row.Ours += " in the flake's map"
+	case has("order") && (layered || field == "elevate"): // beside the nodes
 		row.Ours = "defaults." + row.Ours
 	default:
 		return peers.Row{}

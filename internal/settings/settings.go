@@ -1,4 +1,4 @@
-// Package settings combines the layers of a node's SSH settings and remembers where each value
+// Package settings combines the layers of a node's settings and remembers where each value
 // came from. It is pure: it reads no file and asks nobody.
 //
 // Each layer overrides the one before, field by field: built-in values, DEPLOY_SSH_USER and
@@ -78,13 +78,16 @@ func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
 	shared := []layer{
 		{source: KeyUser, Entry: Entry{SSH: nodemap.SSH{User: env.User}}},
 		{source: KeyKey, Entry: Entry{SSH: nodemap.SSH{Key: env.Key}}},
-		{source: m.Ref, path: "defaults.ssh", above: "defaults", Entry: Entry{SSH: m.Defaults, Elevate: m.Elevate}},
+		{source: m.Ref, path: "defaults.ssh", above: "defaults", Entry: Entry{SSH: m.Defaults, Elevate: m.Elevate}, deploy: m.Deploy},
 	}
 	for _, e := range env.Maps {
 		shared = append(shared, layer{source: e.Source, path: "defaults", above: "defaults", Entry: e.Defaults})
 	}
 	for _, l := range shared {
 		problems = append(problems, l.check()...)
+	}
+	if err := m.Rollout.Policy().Check(); err != nil {
+		problems = append(problems, Problem{Source: m.Ref, Path: "rollout", Text: "its values don't work together. As flags they mean " + err.Error()})
 	}
 	steps := newStepChecks(m.Ref)
 	nodes := make([]nodemap.Node, len(m.Nodes))
@@ -104,15 +107,17 @@ func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
 type layer struct {
 	// source is the flake attribute or the environment variable.
 	source string
-	// path is the place of the SSH settings in it, above that of elevate.
+	// path is the place of the SSH settings in it, above that of elevate and deploy.
 	path, above string
 	Entry
+	// deploy is empty in the layers of the environment.
+	deploy nodemap.Deploy
 }
 
 // complete combines all layers of one node. The shared ones are already checked.
 func complete(source string, node nodemap.Node, env Environment, shared []layer) (nodemap.Node, []Problem) {
 	place := schema.Location([]string{"nodes", node.Name})
-	own := []layer{{source: source, path: place + ".ssh", above: place, Entry: Entry{SSH: node.SSH, Elevate: node.Elevate}}}
+	own := []layer{{source: source, path: place + ".ssh", above: place, Entry: Entry{SSH: node.SSH, Elevate: node.Elevate}, deploy: node.Deploy}}
 	for _, m := range env.Maps {
 		own = append(own, layer{source: m.Source, path: place, above: place, Entry: m.Nodes[node.Name]})
 	}
@@ -142,18 +147,24 @@ func (l layer) over(node *nodemap.Node) {
 	if keys, err := ParseHostKeys(l.HostKey); err == nil {
 		l.HostKey = strings.Join(keys, "\n")
 	}
-	from, to := reflect.ValueOf(l.SSH), reflect.ValueOf(&node.SSH).Elem()
+	override(&node.SSH, l.SSH, func(field string) { node.Origins["ssh."+field] = l.origin(l.path) })
+	override(&node.Deploy, l.deploy, func(field string) { node.Origins["deploy."+field] = l.origin(l.above + ".deploy") })
+	if len(l.Elevate) > 0 {
+		node.Elevate = l.Elevate
+		node.Origins["elevate"] = l.origin(l.above + ".elevate")
+	}
+}
+
+// override copies the fields of a struct that are not empty, and calls copied with the name of each.
+func override[T any](below *T, above T, copied func(field string)) {
+	from, to := reflect.ValueOf(above), reflect.ValueOf(below).Elem()
 	for i := range to.NumField() {
 		value := from.Field(i)
 		if value.IsZero() || value.Kind() == reflect.Slice && value.Len() == 0 {
 			continue
 		}
 		to.Field(i).Set(value)
-		node.Origins["ssh."+nodemap.FieldName(to.Type().Field(i))] = l.origin(l.path)
-	}
-	if len(l.Elevate) > 0 {
-		node.Elevate = l.Elevate
-		node.Origins["elevate"] = l.origin(l.above + ".elevate")
+		copied(nodemap.FieldName(to.Type().Field(i)))
 	}
 }
 

@@ -178,7 +178,7 @@ var table = []Row{
 		"Fix what keeps you from logging in; if you can't reach the host, reboot it (unless a note says that this starts the same system)."},
 	{RolledBack, Failed, Maybe,
 		"No new login reached the host in time after the activation, so it went back to its old system by itself.",
-		"Find out what in the new system prevents the login, then run again."},
+		"Find out what in the new system prevents the login, then run again. If you changed the address, port, key or password on purpose, deploy with --confirm 0, then again with the new settings."},
 	{AfterFailed, Failed, Yes,
 		"The host runs the wanted system, but a step after the activation failed. The boot entry was not touched: a reboot starts the system that the host booted by default before.",
 		"Fix what the reason names, then run again: it takes the steps after the activation again. Or go back with deploy-ssh rollback."},

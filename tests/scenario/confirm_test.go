@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -17,7 +18,16 @@ func TestConfirm(t *testing.T) {
 	t.Run("without a deployer", func(t *testing.T) { confirmWithoutDeployer(t, w, r) })
 	t.Run("by a later deploy", func(t *testing.T) { confirmedByALaterDeploy(t, w, r) })
 	t.Run("behind a firewall", func(t *testing.T) { confirmBehindAFirewall(t, w, r) })
+	t.Run("settings in the map", func(t *testing.T) { settingsInTheMap(t, w) })
+	t.Run("only for a lost login", func(t *testing.T) {
+		play(t, w, r.Host("web1"), []row{
+			{fault: "services settle for longer than the host waits", attribute: "other", flags: "--confirm 12s --settle 16s", want: verdict.Switched},
+		})
+	})
 }
+
+// noWayBack is a script that fails if the host still waits for a login.
+const noWayBack = `for run in /run/deploy-ssh/*-*; do [ ! -e $run/back.sh ] || [ -L $run/decided ] || exit 1; done`
 
 // The new system's firewall drops logins: they hang and are not refused, and the open
 // connection may survive or freeze. The host goes back by itself, and the verdict says so
@@ -31,8 +41,8 @@ func confirmBehindAFirewall(t *testing.T, w scenario.World, r *rig.Rig) {
 			during: sh(`await 'ls /run/deploy-ssh/*-*/back.result'
 rm /run/firewall-stays; for f in -4 -6; do for p in 76 77; do while ip $f rule del pref $p 2>/dev/null; do :; done; done; done`),
 			want: verdict.RolledBack, code: 1, reason: "fresh login", stays: true},
-		{fault: "logins hang and the look comes late", attribute: "dropsNew", flags: "--confirm 2s --settle 6s", want: verdict.RolledBack, code: 1, reason: "no fresh login reached the host within 2s", stays: true},
-		{fault: "the open connection freezes, too", attribute: "dropsAll", flags: "--confirm 5s --keepalive-timeout 6s --connect-timeout 10s --reconnect-timeout 30s",
+		{fault: "logins hang and the look comes late", attribute: "dropsNew", flags: "--confirm 2s --settle 6s", want: verdict.RolledBack, code: 1, reason: "within 2s of the activation", stays: true},
+		{fault: "the open connection freezes, too", attribute: "dropsAll", flags: "--keepalive-timeout 6s --connect-timeout 10s --reconnect-timeout 30s",
 			want: verdict.RolledBack, code: 1, reason: "no fresh login reached the host within 5s", note: "made again", stays: true},
 		{fault: "fragile", attribute: "fragile", want: verdict.Switched, note: "went back by itself"},
 		{fault: "the old system comes back with a failed unit", attribute: "dropsNew", flags: "--confirm 10s", at: up, during: sh("touch /run/broken"),
@@ -40,7 +50,7 @@ rm /run/firewall-stays; for f in -4 -6; do for p in 76 77; do while ip $f rule d
 	})
 }
 
-// With --confirm a host goes back by itself, also when the deployer is gone. A later
+// A host goes back by itself, also when the deployer is gone. A later
 // status says so.
 func confirmWithoutDeployer(t *testing.T, w scenario.World, r *rig.Rig) {
 	web1 := r.Host("web1")
@@ -77,7 +87,7 @@ func confirmedByALaterDeploy(t *testing.T, w scenario.World, r *rig.Rig) {
 		if _, err := web1.Sh(ctx, "rm -rf /run/deploy-ssh/*-*"); err != nil {
 			t.Fatal(err)
 		}
-		pid, err := start(ctx, r, first+" --confirm 60s")
+		pid, err := start(ctx, r, first)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -86,6 +96,10 @@ func confirmedByALaterDeploy(t *testing.T, w scenario.World, r *rig.Rig) {
 		}
 		if _, err := r.Deployer.Sh(ctx, "kill -KILL "+pid); err != nil {
 			t.Fatal(err)
+		}
+		// No flag has asked for this way back.
+		if _, err := web1.Sh(ctx, `systemctl is-active 'deploy-ssh-*-back.service' && grep -x "confirm='120'" /run/deploy-ssh/*-*/back.sh`); err != nil {
+			t.Fatalf("the host does not wait two minutes for a login: %v", err)
 		}
 		got, err := w.Result(ctx, later, "", "web1", "--settle 0s")
 		if err != nil || got.Verdict != verdict.Switched {
@@ -97,6 +111,33 @@ func confirmedByALaterDeploy(t *testing.T, w scenario.World, r *rig.Rig) {
 		}
 		if after := running(t, ctx, web1); after != fmt.Sprintf("runs %s, boots %[1]s, lists []", got.Toplevel) {
 			t.Errorf("after the time of the earlier deploy the host %s, want %s", after, got.Toplevel)
+		}
+	}
+}
+
+// Each node follows its own `deploy`, and the run follows the map's `rollout`.
+func settingsInTheMap(t *testing.T, w scenario.World) {
+	for _, tt := range []struct {
+		call  string
+		code  int
+		has   []string
+		lacks string
+	}{
+		{"deploy-ssh explain .#layered", 0, []string{`confirm +7m0s +.#layered defaults.deploy`, `confirm +0s +.#layered nodes.own.deploy`,
+			`buildOnTarget +false +.#layered nodes.own.deploy`, `settle +3s +built-in`, `maxFailures +0 +.#layered rollout`}, "rollout.batch"},
+		{"deploy-ssh plan .#layered --on web1 --json", 0, []string{`"built":false`}, `"verdict"`},
+		{"deploy-ssh .#layered --on web1 --settle 0 --json", 0, []string{"built on the host", "goes back 7m0s"}, "goes back 2m0s"},
+		{"deploy-ssh plan .#layered --on own --out /root/plan && deploy-ssh apply --plan /root/plan --settle 0 --json", 0, []string{`"switched"`}, "goes back"},
+		{"DEPLOY_SSH_USER=nobody deploy-ssh rollback .#layered --json", 1, []string{`"not-started".*max-failures 0`}, `"switched"`},
+	} {
+		out, err := w.Deployer.Run(t.Context(), "cd "+w.Flake+" && "+tt.call)
+		if err != nil || out.Code != tt.code || strings.Contains(out.Stdout, tt.lacks) {
+			t.Errorf("%s: exit code %d, %v; want %d and no %q\n%s%s", tt.call, out.Code, err, tt.code, tt.lacks, out.Stdout, out.Stderr)
+		}
+		for _, pattern := range tt.has {
+			if !regexp.MustCompile(pattern).MatchString(out.Stdout) {
+				t.Errorf("%s: no %q in\n%s", tt.call, pattern, out.Stdout)
+			}
 		}
 	}
 }

@@ -33,7 +33,7 @@ func cutDuringSwitch(t *testing.T, w scenario.World, r *rig.Rig) {
 		code int
 	}{
 		{name: "comes back", attribute: "slow", away: 4 * time.Second, want: verdict.Switched},
-		{name: "stays away", attribute: "activate-slow", flags: "--reconnect-timeout 2s", want: verdict.Unknown, code: 3},
+		{name: "stays away", attribute: "activate-slow", flags: "--reconnect-timeout 2s --confirm 0", want: verdict.Unknown, code: 3},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			ctx := t.Context()

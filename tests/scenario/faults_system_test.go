@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
 )
@@ -61,7 +61,7 @@ func TestFaultsThatHide(t *testing.T) {
 			}},
 		{fault: "a failure, accepted", attribute: "old", flags: "--accept-degraded", want: verdict.Switched, note: "accepted: failed units: old.service"},
 		{fault: "looked at again", attribute: "old", want: verdict.Unchanged, note: "old.service", stays: true},
-		{fault: "a failure two seconds after the start, behind an old one", attribute: "oldDies", flags: "--settle " + deploy.DefaultLimits().Settle.String(), want: verdict.Degraded, code: 4, reason: "late.service"},
+		{fault: "a failure two seconds after the start, behind an old one", attribute: "oldDies", flags: "--settle " + nodemap.DefaultSettle.String(), want: verdict.Degraded, code: 4, reason: "late.service"},
 		{fault: "a failed activation behind an old failure", attribute: "oldActivate", want: verdict.ActivationFailed, code: 1, reason: "activation snippet 'fault' failed",
 			check: func(ctx context.Context, got scenario.Result) error {
 				return paste(ctx, w, got, "look", 0, "Failed to run activate script")

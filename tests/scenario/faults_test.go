@@ -72,6 +72,13 @@ const faultsFlake = `{
       };
       ends = node (toplevels.mkToplevel { name = "ends"; units = active { seconds = "1"; port = "7002"; }; });
       ignored = [ (builtins.head (node (toplevels.mkToplevel { name = "ignored"; faults.unit = "fails"; })) // { ignoreUnits = [ "fault.*" ]; }) ];
+      # Two nodes for one host: web1 inherits, and own overrides.
+      layered = {
+        rollout.maxFailures = 0;
+        defaults.deploy = { confirm = "7m"; buildOnTarget = true; };
+        nodes = node (toplevels.mkToplevel { name = "layered"; })
+          ++ map (n: n // { name = "own"; deploy = { confirm = "0"; buildOnTarget = false; }; }) (node (toplevels.mkToplevel { name = "own"; }));
+      };
       elevated.sudo = { defaults.elevate = "sudo"; nodes = node (toplevels.mkToplevel { name = "sudo"; }); };
       # A unit that dies some seconds after its start.
       dies6 = node (toplevels.mkToplevel { name = "dies6"; units = dying 6; });
@@ -118,7 +125,7 @@ const faultsFlake = `{
       slow = node (toplevels.mkToplevel { name = "slow"; faults.activateSeconds = 8; units = watched "slow"; });
       slowPage = node (toplevels.mkToplevel { name = "slow-page"; web.page = "slow\n"; faults.activateSeconds = 8; });
       dropsNew = node (toplevels.mkToplevel { name = "drops-new"; units = drops true // watched "drops-new"; });
-      dropsAll = node (toplevels.mkToplevel { name = "drops-all"; units = drops false; });
+      dropsAll = { defaults.deploy.confirm = "5s"; nodes = node (toplevels.mkToplevel { name = "drops-all"; units = drops false; }); };
       # Its unit starts as long as /run/broken is missing.
       fragile = node (toplevels.mkToplevel { name = "fragile"; units."fragile.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c '! test -e /run/broken'\n"; }; });
       big = node (toplevels.mkToplevel { name = "big"; payload.compressible = 20971520; });
@@ -245,6 +252,10 @@ func play(t *testing.T, w scenario.World, web1 *rig.Host, rows []row) {
 				if err := tt.check(ctx, got); err != nil {
 					t.Error(err)
 				}
+			}
+			// Whatever else has failed, a host that lets us in must not go back later.
+			if _, err := web1.Sh(ctx, noWayBack); err != nil {
+				t.Errorf("the host still waits for a login: %v", err)
 			}
 			after := running(t, ctx, web1)
 			if tt.stays && after != before {

@@ -249,7 +249,7 @@ func (w rootWorld) refusals(t *testing.T) {
 	w.as(t, "alice", `"sudo"`, ".#stranger --json"+byWrongFile).read(t).want(t, "web1", verdict.WrongHost)
 	want(t, "passwords that the wrong host got", w.failures(t, w.web1), "0")
 
-	w.as(t, "alice", `"sudo"`, ".#changes --json --settle 0s"+byFile).read(t).want(t, "web1", verdict.NoLogin, "worked earlier in this run")
+	w.as(t, "alice", `"sudo"`, ".#changes --confirm 0 --json --settle 0s"+byFile).read(t).want(t, "web1", verdict.NoLogin, "worked earlier in this run")
 	want(t, "tries of the old password", w.failures(t, w.web1), "1")
 }
 

@@ -71,7 +71,7 @@ func TestFaultsOfSystemd(t *testing.T) {
 		{fault: "activation hangs, limited", attribute: "hangs", flags: "--switch-timeout 4s", want: verdict.TimedOut, code: 1, reason: "run time limit"},
 		{fault: "after the killed ones, confirmed, with a stale reload-list", attribute: "good", flags: "--confirm 5m", before: sh("mkdir -p /run/nixos; echo gone.service >/run/nixos/reload-list"),
 			want: verdict.Switched, check: func(ctx context.Context, _ scenario.Result) error {
-				return on(web1, "! systemctl is-active 'deploy-ssh-*-back.service'")(ctx)
+				return on(web1, `await "! systemctl is-active 'deploy-ssh-*-back.service'"`)(ctx)
 			}},
 		{fault: "lock taken after the activation", attribute: "other", flags: budget + " --settle 3s", at: "^activating the configuration", during: sh("sleep 1.5;" + fmt.Sprintf(hold, 602)), after: sh("kill $(pgrep -f '^sleep 602')"),
 			want: verdict.Unfinalized, code: 1, reason: "sleep 602"},
@@ -80,8 +80,12 @@ func TestFaultsOfSystemd(t *testing.T) {
 			want: verdict.Unfinalized, code: 1},
 		{fault: "host crashed during the switch", attribute: "slow", at: going, flags: "--connect-timeout 10s",
 			during: func(ctx context.Context) error { return errors.Join(web1.Kill(ctx), web1.Boot(ctx)) }, want: verdict.Rebooted, code: 1},
-		{fault: "sshd gone during the switch", attribute: "slow", at: going, during: sh("systemctl mask --runtime --now ssh.service"), after: sh("systemctl unmask --runtime ssh.service; systemctl start ssh.service"),
-			want: verdict.NoLogin, code: 1, reason: "Connection refused"},
+		{fault: "sshd gone during the switch", attribute: "slow", flags: "--confirm 0", at: going, during: sh("systemctl mask --runtime --now ssh.service"),
+			want: verdict.NoLogin, code: 1, reason: "Connection refused", check: func(ctx context.Context, _ scenario.Result) error {
+				return on(r.Deployer, "cd "+w.Flake+" && for verb in status plan; do deploy-ssh $verb .#slow 2>&1 | grep no-login: || exit; done")(ctx)
+			}},
+		{fault: "sshd still gone", attribute: "slow", after: sh("systemctl unmask --runtime ssh.service; systemctl start ssh.service"),
+			want: verdict.Unreachable, code: 1, note: "logins stopped working with the deploy of", stays: true},
 		{fault: "bus restarted while a unit starts", attribute: "starting", at: "^restarting sysinit-reactivation", during: sh("sleep 2; systemctl restart dbus.service"), after: sh("systemctl restart systemd-logind"),
 			want: verdict.Partial, code: 1, reason: "Failed to process dbus messages while waiting for jobs"},
 		{fault: "boot entry with a dead bus", attribute: "good", flags: "--goal boot", before: sh(busDies), after: sh(busBack), want: verdict.Staged},

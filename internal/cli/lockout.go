@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// recall lets the run consult the kept reports of a map; given is the value of --report. It reads them
+// only when a host lets nobody in. They only add a note, so it skips those that it can't read.
+func (o *output) recall(p Process, given, mapSum string) {
+	o.lockouts = sync.OnceValue(func() map[string]report.Result {
+		dir, err := reportDir(p, given)
+		if err != nil {
+			return nil
+		}
+		heads, _ := history.Heads(dir)
+		var runs []history.Run
+		for _, head := range heads {
+			if head.Map == mapSum {
+				run, _ := history.Load(dir, head)
+				runs = append(runs, run...)
+			}
+		}
+		return history.Lockouts(runs)
+	})
+}
+
+// explainLockout adds a note to a node's last record if an earlier deploy has locked us out of its host.
+func (o *output) explainLockout(r report.Record) {
+	note := func(node string, v verdict.Verdict, notes *[]string) {
+		if o.lockouts == nil || !slices.Contains([]verdict.Verdict{verdict.Unreachable, verdict.LoginRefused, verdict.HostKeyRefused, verdict.ElevationRefused}, v) {
+			return
+		}
+		if last, ok := o.lockouts()[node]; ok {
+			why, _, _ := strings.Cut(last.Reason, "\n")
+			*notes = append(slices.Clip(*notes), fmt.Sprintf("logins stopped working with the deploy of %s (no-login: %s). "+
+				"If it changed the address, port, key or password on purpose, update the node's settings; otherwise use the host's console", when(last.Time), why))
+		}
+	}
+	switch {
+	case r.Result != nil:
+		note(r.Result.Node, r.Result.Verdict, &r.Result.Notes)
+	case r.Status != nil:
+		note(r.Status.Node, r.Status.Verdict, &r.Status.Notes)
+	case r.Planned != nil:
+		note(r.Planned.Node, r.Planned.Verdict, &r.Planned.Warnings)
+	}
+}

@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// This file puts the flags over the map's `deploy` and `rollout`. A value of the map that doesn't fit
+// the run is left out; only flags can contradict each other.
+
+// ifGiven is a flag's value; nil if the operator did not write the flag.
+func ifGiven[T any](given bool, value T) *T {
+	if !given {
+		return nil
+	}
+	return &value
+}
+
+// overrides are the values that win over those of each node.
+func (f *switchFlags) overrides() nodemap.Deploy {
+	return nodemap.Deploy{
+		Confirm: ifGiven(f.given("confirm"), nodemap.Duration(f.confirm)),
+		Settle:  ifGiven(f.given("settle"), nodemap.Duration(f.settle)),
+	}
+}
+
+// overrides also say where to build. The goal build contacts no host, so it builds all systems here.
+func (f *applyFlags) overrides() nodemap.Deploy {
+	values := f.switchFlags.overrides()
+	values.BuildOnTarget = ifGiven(f.given("build-on-target") || f.goal == deploy.GoalBuild, f.results.onTarget)
+	return values
+}
+
+// inherit completes the flags of the rollout with the map's values.
+func (f *switchFlags) inherit(m nodemap.Rollout) error {
+	switch f.goal {
+	case deploy.GoalBuild:
+		return nil
+	case deploy.GoalPush, deploy.GoalDryActivate:
+		m.Pause = 0 // nothing changes that somebody could watch meanwhile
+	}
+	f.rollout = f.rollout.Over(m.Policy(), f.given)
+	if err := f.rollout.Check(); err != nil {
+		return usageError{err}
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package nodemap
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
+)
+
+// The values of a [Deploy] that no layer sets.
+const (
+	DefaultConfirm = 2 * time.Minute
+	DefaultSettle  = 3 * time.Second
+)
+
+// Deploy says how to deploy a node. Only nil inherits the layer below: false and 0 are values.
+type Deploy struct {
+	Confirm       *Duration `json:"confirm,omitzero"`
+	Settle        *Duration `json:"settle,omitzero"`
+	BuildOnTarget *bool     `json:"buildOnTarget,omitzero"`
+}
+
+// Over returns d with the values of below where it has none.
+func (d Deploy) Over(below Deploy) Deploy {
+	return Deploy{cmp.Or(d.Confirm, below.Confirm), cmp.Or(d.Settle, below.Settle), cmp.Or(d.BuildOnTarget, below.BuildOnTarget)}
+}
+
+// ConfirmTime is how long the host waits for a fresh login before it goes back to its old system;
+// 0 means that it never goes back.
+func (d Deploy) ConfirmTime() time.Duration { return timeOr(d.Confirm, DefaultConfirm) }
+
+// SettleTime is how long a started service must run if it doesn't say itself that it is ready. The
+// switch watches units for a quarter of a second only.
+func (d Deploy) SettleTime() time.Duration { return timeOr(d.Settle, DefaultSettle) }
+
+// OnTarget reports whether the host should build its own system.
+func (d Deploy) OnTarget() bool { return d.BuildOnTarget != nil && *d.BuildOnTarget }
+
+func timeOr(d *Duration, builtIn time.Duration) time.Duration {
+	if d == nil {
+		return builtIn
+	}
+	return time.Duration(*d)
+}
+
+// BuildsOnHost reports whether the node's host builds the system, given the values of the flags. A
+// node that names a bare store path has nothing to build.
+func (n Node) BuildsOnHost(flags Deploy) bool {
+	return flags.Over(n.Deploy).OnTarget() && !n.DrvPath.IsZero()
+}
+
+// Rollout is a [rollout.Policy] as a map writes it.
+type Rollout struct {
+	Parallel    int              `json:"parallel"`
+	MaxFailures rollout.Limit    `json:"maxFailures"`
+	Canary      int              `json:"canary"`
+	Batch       int              `json:"batch"`
+	Pause       Duration         `json:"pause"`
+	Strategy    rollout.Strategy `json:"strategy"`
+}
+
+// Policy is the policy of a run without flags.
+func (r Rollout) Policy() rollout.Policy {
+	return rollout.Policy{
+		Parallel: r.Parallel, MaxFailures: r.MaxFailures, Canary: r.Canary, Batch: r.Batch, Pause: time.Duration(r.Pause), Strategy: r.Strategy,
+	}
+}
