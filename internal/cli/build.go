@@ -26,6 +26,9 @@ func (f *buildFlags) build(ctx context.Context, p Process, out *output, m prepar
 	}
 	progress := out.lines(report.Build)
 	builder := flake.Builder{Runner: p.local(), Roots: roots, Limit: f.buildTimeout, Options: m.options, Logs: f.logs, Stderr: progress}
+	builder.Meter = func(text string) {
+		out.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: report.Build, Text: text, Meter: true}})
+	}
 	// Whoever fails first stops the other.
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -43,6 +46,7 @@ func (f *buildFlags) build(ctx context.Context, p Process, out *output, m prepar
 	err := find(ctx, func(n nodemap.Node) {
 		if began.IsZero() {
 			began = time.Now()
+			out.emit(report.Record{Progress: &report.Progress{Time: began, Phase: report.Build, Begins: true}})
 		}
 		found <- n
 	})

@@ -38,8 +38,9 @@ type Process struct {
 	// Stdout is for results, Stderr for everything else.
 	Stdout, Stderr io.Writer
 
-	// hidden is set by [Run].
-	hidden *hidden
+	// hidden and display are set by [Run].
+	display display
+	hidden  *hidden
 }
 
 func (p Process) getenv(name string) string { return child.Getenv(p.Env, name) }
@@ -58,6 +59,7 @@ func (p Process) path(name string) string {
 // remote commands stop, but a switch that has begun continues.
 func Run(ctx context.Context, p Process) int {
 	p.hidden = &hidden{}
+	p = p.withDisplay(ctx)
 	root := newRoot(p)
 	root.SetArgs(joinOptions(p.Args))
 	root.SetOut(p.Stdout)
@@ -67,6 +69,7 @@ func Run(ctx context.Context, p Process) int {
 	if err == nil {
 		cmd, err = root.ExecuteContextC(ctx)
 	}
+	p.display.end()
 	var coded exitCode
 	switch {
 	case err == nil:
@@ -78,6 +81,7 @@ func Run(ctx context.Context, p Process) int {
 		return verdict.ExitInterrupted
 	}
 	say(p.Stderr, "%s", p.hidden.redactor().Text(err.Error()))
+	p.display.ci.Annotate("deploy-ssh", p.hidden.redactor().Text(err.Error()))
 	for _, hint := range hints(cmd, err) {
 		say(p.Stderr, "hint: %s", hint)
 	}
@@ -101,9 +105,12 @@ func joinOptions(args []string) []string {
 	return out
 }
 
-// Abandon removes the private files of this process's runs. Call it before the program exits
+// Abandon removes the private files and the live view of this process's runs. Call it before the program exits
 // without waiting for [Run].
-func Abandon() { ssh.Abandon() }
+func Abandon() {
+	ssh.Abandon()
+	abandonScreen()
+}
 
 // exitCode is an error that ends the program without a message.
 type exitCode int
@@ -146,7 +153,7 @@ the nodes are its nixosConfigurations, and each name is a host.`,
 	root.AddCommand(
 		apply, newPlan(p), newRollback(p), newStatus(p), newFacts(p), newExec(p), newReport(p),
 		newCheck(p), newExplain(p), newHostKeys(p), newSecrets(p),
-		newSchema(p), newVersion(p), newCompletion(p),
+		newSchema(p), newVersion(p), newCompletion(p.direct()),
 	)
 	addCompletions(root, p)
 	return root

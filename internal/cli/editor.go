@@ -86,7 +86,7 @@ func runEditor(ctx context.Context, p Process, editor, path string) error {
 	// begin with variables of its own.
 	cmd := exec.CommandContext(ctx, "sh", append([]string{"-c", `exec env ` + editor + ` "$@"`, editor}, append(discreet(p, editor), path)...)...)
 	cmd.Env, cmd.Dir = p.Env, p.Dir
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.Stdin, p.Stdout, p.Stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.Stdin, p.direct().Stdout, p.direct().Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = child.Grace
 	err := cmd.Run()

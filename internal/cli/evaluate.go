@@ -55,8 +55,8 @@ func (m *mapping) Close() {
 	m.close()
 }
 
-// progressInterval keeps the lines about the progress of an evaluation few.
-const progressInterval = 5 * time.Second
+// progressInterval keeps the records about the progress of an evaluation few.
+const progressInterval = time.Second
 
 // progress returns a function that reports how many systems are evaluated.
 func (m *mapping) progress() func(done, total int) {
@@ -65,7 +65,7 @@ func (m *mapping) progress() func(done, total int) {
 		if now := time.Now(); done < total && now.Sub(last) >= progressInterval {
 			last = now
 			m.out.emit(report.Record{Progress: &report.Progress{
-				Time: now, Phase: report.Evaluate, Done: done, Total: total, Text: fmt.Sprintf("evaluated %d of %s", done, counted(total, "system")),
+				Time: now, Phase: report.Evaluate, Meter: true, Done: done, Total: total, Text: fmt.Sprintf("evaluated %d of %s", done, counted(total, "system")),
 			}})
 		}
 	}

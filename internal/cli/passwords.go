@@ -118,6 +118,7 @@ func (f *passwordFlags) elevate(ctx context.Context, p Process, nodes []nodemap.
 	if err := buildSources(ctx, p, nodes, nodemap.Node.PasswordNeeds); err != nil {
 		return err
 	}
+	defer p.display.pause()()
 	passwords, err := vault.Passwords(ctx, p.local(), logins, f.operator())
 	if err != nil {
 		return err

@@ -20,9 +20,10 @@ import (
 // output passes the records of a run, one at a time, to what shows them and to what keeps
 // them for later runs. [output.start] emits the first record, [summarize] the last.
 type output struct {
-	began  time.Time
-	stderr io.Writer
-	hidden *hidden
+	began   time.Time
+	stderr  io.Writer
+	hidden  *hidden
+	display display
 	// call is for the commands that results suggest.
 	call advice.Call
 	// answers is set for verbs that change nothing: what they print is all that they are
@@ -43,7 +44,7 @@ type output struct {
 }
 
 func newOutput(p Process, asJSON, noProgress, verbose bool) *output {
-	out := &output{began: time.Now(), stderr: p.Stderr, hidden: p.hidden}
+	out := &output{began: time.Now(), stderr: p.Stderr, hidden: p.hidden, display: p.display}
 	if asJSON {
 		out.handler = report.NewJSON(p.Stdout, noProgress)
 	} else {
@@ -66,6 +67,11 @@ func (o *output) emit(r report.Record) {
 	o.explainLockout(r)
 	if r.Output == nil { // exec shows what a command printed as it is
 		r = secret.In(o.hidden.redactor(), r, o.hidden.public())
+	}
+	if text, ok := o.handler.(*report.Text); ok && r.Run != nil {
+		o.display.begin(text)
+	} else if r.Output != nil || r.Summary != nil {
+		o.display.end()
 	}
 	if err := o.handler.Handle(r); err != nil && o.failed == nil {
 		o.failed = err

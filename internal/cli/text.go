@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -55,7 +54,7 @@ const minWidth = 40
 
 // widthOf is the width of the terminal that w writes to; 0 when w is not a terminal.
 func widthOf(w io.Writer) int {
-	file, ok := w.(*os.File)
+	file, ok := w.(interface{ Fd() uintptr })
 	if !ok {
 		return 0
 	}

@@ -39,6 +39,7 @@ func (f *secretFlags) openVault(ctx context.Context, p Process, nodes []nodemap.
 	if err := buildSources(ctx, p, nodes, nodemap.Node.SourceNeeds); err != nil {
 		return nil, err
 	}
+	defer p.display.pause()()
 	secrets, err := vault.Open(ctx, p.local(), nodes)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
@@ -36,11 +37,11 @@ type Builds interface {
 }
 
 // Run builds a system whose derivation a host has, unless its path is zero, and what steps need beside it.
-// It protects the results from the garbage collector. Nix's messages go to output. A lost connection
-// ends the build. Run then starts it again, up to [attempts]
+// It protects the results from the garbage collector. Nix's messages go to output, and how far it is to meter.
+// A lost connection ends the build. Run then starts it again, up to [attempts]
 // times; what was built by then stays. The error is an [*remote.Error] when the connection was lost for
 // good, and otherwise in Nix's words.
-func (b Build) Run(ctx context.Context, h Builds, system nodemap.Need, needs []nodemap.Need, output io.Writer) error {
+func (b Build) Run(ctx context.Context, h Builds, system nodemap.Need, needs []nodemap.Need, output io.Writer, meter func(string)) error {
 	if b.Limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, b.Limit, fmt.Errorf("building took longer than %v", b.Limit))
@@ -49,9 +50,10 @@ func (b Build) Run(ctx context.Context, h Builds, system nodemap.Need, needs []n
 	text := b.text(system, needs)
 	for try := 1; ; try++ {
 		said := child.Tail{Limit: keptWords}
-		err := h.Run(ctx, remote.Script{
-			Doing: "building on the host", Text: text, Output: io.MultiWriter(&said, output), Most: -1, Timeout: -1, Attended: true,
-		})
+		var err error
+		fmt.Fprint(&said, nixlog.Watcher{Messages: output, Logs: b.Logs, Meter: meter}.Watch(func(log io.Writer) {
+			err = h.Run(ctx, remote.Script{Doing: "building on the host", Text: text, Output: log, Most: -1, Timeout: -1, Attended: true})
+		}))
 		var failed *remote.ExitError
 		switch {
 		case errors.As(err, &failed):

@@ -92,6 +92,8 @@ type Job struct {
 	Boots bool
 	// Progress receives one line at a time about the copy. It must not be nil.
 	Progress func(string)
+	// Meter receives how far the copy is, about each second. It must not be nil.
+	Meter func(string)
 }
 
 // roots are the paths that lead to all others of the job.
@@ -306,7 +308,7 @@ func signedBy(p narinfo.NarInfo, keys []string) bool {
 func (e Engine) serve(ctx context.Context, h Host, job Job, c *binarycache.Cache, t *tunnel, host preflight, sent *Sent) (fallback string, err error) {
 	output := &nixOutput{redactor: secret.NewRedactor(c.Token()), waits: job.Progress}
 	asking, done := context.WithCancel(ctx)
-	meter := newMeter(func() counts { return count(c, output) }, *sent, func() string { return lockHolder(asking, h) }, job.Progress)
+	meter := newMeter(func() counts { return count(c, output) }, *sent, func() string { return lockHolder(asking, h) }, job)
 	defer meter.stop()
 	defer done()
 	for sent.Tries = 1; ; sent.Tries++ {

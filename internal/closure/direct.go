@@ -91,7 +91,7 @@ func (e Engine) direct(ctx context.Context, h Host, job Job, t *tunnel, missing 
 	// Progress can only show what the store waits for: the paths are not counted on their way.
 	asking, asked := context.WithCancel(ctx)
 	still := counts{here: -1}
-	meter := newMeter(func() counts { return still }, *sent, func() string { return lockHolder(asking, h) }, job.Progress)
+	meter := newMeter(func() counts { return still }, *sent, func() string { return lockHolder(asking, h) }, job)
 	defer meter.stop()
 	defer asked()
 	for sent.Tries = 1; ; sent.Tries++ {

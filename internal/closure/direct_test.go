@@ -297,7 +297,7 @@ func TestDirect(t *testing.T) {
 			h, sent, way := &fetcher{answers: tt.answers}, Sent{Missing: 1, MissingBytes: int64(tt.missing.NarSize)}, &tunnel{}
 			e := New(binarycache.DefaultCompression)
 			e.root = root
-			done, err := e.direct(t.Context(), h, Job{Toplevel: tt.missing.StorePath, Progress: func(string) {}}, way, []narinfo.NarInfo{tt.missing}, &sent)
+			done, err := e.direct(t.Context(), h, Job{Toplevel: tt.missing.StorePath, Progress: func(string) {}, Meter: func(string) {}}, way, []narinfo.NarInfo{tt.missing}, &sent)
 			if done != tt.done || (err != nil) != (tt.err != "") || err != nil && !strings.Contains(err.Error(), tt.err) {
 				t.Errorf("done %t, error %v", done, err)
 			}

@@ -30,7 +30,7 @@ type meter struct {
 	done sync.WaitGroup
 }
 
-func newMeter(count func() counts, sent Sent, lockHolder func() string, progress func(string)) *meter {
+func newMeter(count func() counts, sent Sent, lockHolder func() string, job Job) *meter {
 	m := &meter{end: make(chan struct{})}
 	began := time.Now()
 	m.done.Go(func() {
@@ -44,11 +44,11 @@ func newMeter(count func() counts, sent Sent, lockHolder func() string, progress
 			case <-tick.C:
 			}
 			if now := count(); now != last {
-				progress(progressText(now, sent, time.Since(began)))
+				job.Meter(progressText(now, sent, time.Since(began)))
 				last, asked = now, time.Now()
 			} else if time.Since(asked) >= quiet {
 				if why := lockHolder(); why != "" {
-					progress(why)
+					job.Progress(why)
 				}
 				asked = time.Now()
 			}
@@ -87,19 +87,20 @@ func count(c *binarycache.Cache, o *nixOutput) counts {
 }
 
 // progressText is one line of progress. The deployer doesn't know the size of paths from the host's
-// own caches, so the time left assumes that they are like the others.
+// own caches, so the time left assumes that they are like the others. A narrow terminal cuts off the end, so
+// the details come last.
 func progressText(c counts, s Sent, took time.Duration) string {
-	text := fmt.Sprintf("%d of %d paths, %s of %s sent as %s, %s/s", min(c.here+c.caches, int64(s.Missing)), s.Missing,
-		bytesize.Text(c.nars), bytesize.Text(s.MissingBytes), bytesize.Text(c.wire), bytesize.Text(int64(float64(c.wire)/took.Seconds())))
-	if c.caches > 0 {
-		text += fmt.Sprintf(", %d paths from the host's own caches", c.caches)
-	}
+	text := fmt.Sprintf("%s of %s, %s/s", bytesize.Text(c.nars), bytesize.Text(s.MissingBytes), bytesize.Text(int64(float64(c.nars)/took.Seconds())))
 	done := float64(c.nars) / float64(s.MissingBytes)
 	if c.caches > 0 {
 		done = max(done, float64(c.here+c.caches)/float64(s.Missing))
 	}
 	if 0 < done && done < 1 {
 		text += fmt.Sprintf(", %v left", time.Duration(float64(took)*(1-done)/done).Round(time.Second))
+	}
+	text += fmt.Sprintf(", %d of %d paths, sent as %s", min(c.here+c.caches, int64(s.Missing)), s.Missing, bytesize.Text(c.wire))
+	if c.caches > 0 {
+		text += fmt.Sprintf(", %d paths from the host's own caches", c.caches)
 	}
 	return text
 }

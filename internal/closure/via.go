@@ -112,7 +112,7 @@ func (e Engine) push(ctx context.Context, job Job) error {
 	defer func() { <-v.turn }()
 	for _, path := range job.roots() {
 		if v.failed == nil && !v.pushed[path] {
-			if err := e.pushPath(ctx, path, job.Progress); err != nil {
+			if err := e.pushPath(ctx, path, job.Meter); err != nil {
 				return err
 			}
 		}

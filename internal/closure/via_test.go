@@ -137,7 +137,7 @@ func TestPushOnce(t *testing.T) {
 	var all sync.WaitGroup
 	for _, toplevel := range []string{nartest.Small, nartest.Large, nartest.Small, nartest.Small} {
 		all.Go(func() {
-			err := e.push(t.Context(), Job{Toplevel: toplevel, Progress: func(text string) {
+			err := e.push(t.Context(), Job{Toplevel: toplevel, Meter: func(text string) {
 				mu.Lock()
 				defer mu.Unlock()
 				told = append(told, text)
@@ -171,7 +171,7 @@ func TestPushOnce(t *testing.T) {
 func TestPushFails(t *testing.T) {
 	run := &pusher{err: &child.Error{Subject: "pushing to https://c/x", ExitCode: 1, Stderr: "warning: x\nerror: 'https://u:hunter2@c/x/nix-cache-info': HTTP error 401"}}
 	e := Engine{Runner: run, Via: via(t, "https://u:hunter2@c/x")}
-	job := Job{Toplevel: nartest.Small, Progress: func(string) {}}
+	job := Job{Toplevel: nartest.Small, Progress: func(string) {}, Meter: func(string) {}}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := e.push(ctx, job); !errors.Is(err, context.Canceled) {
@@ -193,7 +193,7 @@ func TestPushByCommand(t *testing.T) {
 	run := &pusher{}
 	e := Engine{Runner: run, Via: via(t, "https://c")}
 	e.Via.Push = []string{"attic", "push", "prod"}
-	if err := e.push(t.Context(), Job{Toplevel: nartest.Small, Progress: func(string) {}}); err != nil {
+	if err := e.push(t.Context(), Job{Toplevel: nartest.Small, Progress: func(string) {}, Meter: func(string) {}}); err != nil {
 		t.Fatal(err)
 	}
 	c := run.calls[0]
@@ -241,7 +241,7 @@ func TestVia(t *testing.T) {
 			e.Via.Keys = []string{"k-1:AAAA"}
 			h, sent, way := &fetcher{answers: tt.answers}, Sent{Missing: 2}, &tunnel{}
 			host := preflight{missing: []string{nartest.Small, nartest.Large}, caches: []string{"https://own"}}
-			done, err := e.via(t.Context(), h, Job{Toplevel: nartest.Large, Progress: func(text string) {
+			done, err := e.via(t.Context(), h, Job{Toplevel: nartest.Large, Meter: func(string) {}, Progress: func(text string) {
 				if strings.Contains(text, "hunter2") {
 					t.Errorf("told %q", text)
 				}

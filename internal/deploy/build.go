@@ -37,7 +37,7 @@ func (d *deployment) buildOnHost(ctx context.Context) outcome {
 		if !d.host.Valid {
 			system = d.node.SystemNeed()
 		}
-		if err := d.fleet.BuildThere.Run(ctx, sameHost{&d.access}, system, d.stepNeeds(), lines); err != nil {
+		if err := d.fleet.BuildThere.Run(ctx, sameHost{&d.access}, system, d.stepNeeds(), lines, func(text string) { d.meter(report.Build, text) }); err != nil {
 			return d.buildFailure(ctx, err)
 		}
 		detail = "built on the host in " + time.Since(began).Round(time.Second/10).String()

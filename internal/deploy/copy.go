@@ -34,6 +34,11 @@ func (d *deployment) copy(ctx context.Context) outcome {
 		Toplevel: toplevel, Runs: runs, Needs: d.stepNeeds(), Derivations: d.buildsOnHost(),
 		Daemon: d.host.Tools["nix-daemon"],
 		Boots:  d.fleet.Goal.boots() && !d.buildsOnHost(),
+		Meter: func(text string) {
+			if !d.supply.silent.Load() {
+				d.meter(report.Copy, text)
+			}
+		},
 		Progress: func(text string) {
 			if !d.supply.silent.Load() {
 				d.progress(report.Copy, text, false)

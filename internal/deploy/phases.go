@@ -184,6 +184,7 @@ func (d *deployment) runPhase(ctx context.Context, p phase) (conclude func() *ve
 	if d.idle(p) {
 		return func() *verdict.Decision { return nil }
 	}
+	d.begins(p.name, p.step)
 	if p.writes != nothing {
 		end := d.runWriting(ctx, p)
 		return func() *verdict.Decision { return end }
@@ -215,6 +216,7 @@ func (d *deployment) runWriting(ctx context.Context, p phase) (end *verdict.Deci
 		if d.idle(p) {
 			return nil
 		}
+		d.begins(p.name, p.step) // again, after the probe
 	}
 	// A copy takes its time, in which a host can move away from a plan.
 	if p.writes == toSystem || !d.host.Valid && d.fleet.Planned == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -31,6 +32,7 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 		return end(verdict.NotRebooted, err.Error())
 	}
 	limit := d.fleet.Limits.Reboot
+	d.meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", limit))
 	waiting, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("not back within %v", limit))
 	defer cancel()
 	answered := ""

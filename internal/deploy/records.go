@@ -69,6 +69,16 @@ func (d *deployment) progress(phase report.PhaseName, text string, fromHost bool
 	d.say(report.Progress{Phase: phase, Text: text, FromHost: fromHost})
 }
 
+// meter says how far a phase is, or what it still waits for.
+func (d *deployment) meter(phase report.PhaseName, text string) {
+	d.say(report.Progress{Phase: phase, Text: text, Meter: true})
+}
+
+// begins says that a phase begins; step is empty unless the phase takes one.
+func (d *deployment) begins(phase report.PhaseName, step string) {
+	d.fleet.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Node: d.node.Name, Phase: phase, Text: step, Begins: true}})
+}
+
 func (d *deployment) say(p report.Progress) {
 	const record = 200 // what a line takes beside its text
 	now := d.printed.Add(int64(len(p.Text)) + record)

@@ -96,7 +96,7 @@ func (r *run) begin(d *deployment) {
 	r.fleet.emit(report.Record{Announce: &report.Announce{
 		Time: time.Now(), Node: d.node.Name, Index: d.position + 1, Total: len(r.nodes),
 		Host: d.node.Host, User: d.node.SSH.User, Elevate: d.elevation(), Toplevel: d.node.Toplevel.String(),
-		Rollback: r.fleet.Rollback != nil, Combined: d.node.Combined,
+		Rollback: r.fleet.Rollback != nil, Combined: d.node.Combined, Failed: d.failed(),
 	}})
 	close(d.begun)
 }
@@ -128,6 +128,9 @@ func (r *run) finish(d *deployment, decision verdict.Decision) {
 		Node: d.node.Name, Place: d.position, Verdict: string(result.Verdict),
 		Failed: !result.Verdict.Good() && result.Verdict != verdict.NotStarted,
 	})
+	if d.position > r.shown {
+		r.fleet.emit(report.Record{Progress: &report.Progress{Time: result.Time, Node: result.Node, Verdict: result.Verdict, Text: result.Reason}})
+	}
 	for ; r.shown < len(r.results) && r.results[r.shown] != nil; r.shown++ {
 		r.nodes[r.shown].emit(report.Record{Result: r.results[r.shown]})
 	}

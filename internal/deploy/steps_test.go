@@ -27,7 +27,7 @@ func TestWaiting(t *testing.T) {
 		node := nodemap.Node{Name: "n", Toplevel: storepath.MustParse(toplevel), After: after}
 		var said []string
 		for _, r := range s.runNodes(t.Context(), []nodemap.Node{node}, nil).records {
-			if r.Progress != nil && r.Progress.Phase == report.After {
+			if r.Progress != nil && r.Progress.Phase == report.After && !r.Progress.Begins {
 				said = append(said, r.Progress.Text)
 			}
 		}

@@ -343,7 +343,7 @@ func (d *deployment) sink(phase report.PhaseName) (sink activate.Sink, flush fun
 		if len(jobs) > 0 {
 			what = "systemd is still busy with: " + strings.Join(jobs, ", ")
 		}
-		d.progress(phase, fmt.Sprintf("%s (%v)", what, since), false)
+		d.meter(phase, fmt.Sprintf("%s (%v)", what, since))
 	}}, log.Flush
 }
 

@@ -169,6 +169,7 @@ func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open [
 func (d *deployment) undoStep(ctx context.Context, step nodemap.Step) error {
 	began := time.Now()
 	d.fleet.acted.Add(1)
+	d.begins(report.Undo, step.Name)
 	output := d.stepOutput(report.Undo, step)
 	err := d.onHost(ctx, func() error { return d.actor().Undo(ctx, step, output) })
 	output.Flush()

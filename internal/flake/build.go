@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -29,8 +30,10 @@ type Builder struct {
 	// Logs says that builders' output goes to Stderr as it comes. Without it,
 	// the last lines of a failed builder's output are part of its error.
 	Logs bool
-	// Stderr receives what Nix prints, as it comes; nil means nobody.
+	// Stderr receives Nix's messages as they come, except for the errors that Build returns; nil means nobody.
 	Stderr io.Writer
+	// Meter receives how far a build is, each second; nil means nobody.
+	Meter func(string)
 }
 
 // Build builds the systems that aren't in the store, and what the nodes' steps need, all together. The
@@ -88,7 +91,7 @@ func (b Builder) build(ctx context.Context, wanted []nodemap.Need) (map[nodemap.
 		for _, n := range group {
 			targets = append(targets, n.Target())
 		}
-		out, joint := b.realise(ctx, links, targets, b.Stderr)
+		out, joint := b.realise(ctx, links, targets, nixlog.Watcher{Messages: b.Stderr, Logs: b.Logs, Meter: b.Meter})
 		if stopped(joint) {
 			return nil, joint
 		}
@@ -143,17 +146,24 @@ var platform = cmp.Or(map[string]string{"amd64": "x86_64", "arm64": "aarch64", "
 
 // realise builds or fetches and returns the paths that are there now.
 // Each call needs a name of its own for its links.
-func (b Builder) realise(ctx context.Context, name string, targets []string, stderr io.Writer) ([]string, error) {
-	args := []string{"--realise", "--keep-going", "--add-root", filepath.Join(b.Roots, name), "--indirect"}
+func (b Builder) realise(ctx context.Context, name string, targets []string, watcher nixlog.Watcher) ([]string, error) {
+	args := []string{"--realise", "--keep-going", "--add-root", filepath.Join(b.Roots, name), "--indirect", "--log-format", "internal-json"}
 	if !b.Logs {
 		args = append(args, "--no-build-output")
 	}
 	for _, o := range b.Options {
 		args = append(args, "--option", o[0], o[1])
 	}
-	result, err := b.Runner.Run(ctx, child.Command{
-		Name: "nix-store", Args: append(args, targets...), Stderr: stderr, Subject: "nix-store --realise",
+	var result child.Result
+	var err error
+	said := watcher.Watch(func(log io.Writer) {
+		result, err = b.Runner.Run(ctx, child.Command{
+			Name: "nix-store", Args: append(args, targets...), Stderr: log, Subject: "nix-store --realise",
+		})
 	})
+	if failed, ok := errors.AsType[*child.Error](err); ok {
+		failed.Stderr = said
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +202,7 @@ func (b Builder) blame(ctx context.Context, links string, wanted []nodemap.Need,
 	said := paragraphs(words(joint))
 	for i, n := range wanted {
 		// This also creates the link, since the failed build created none.
-		_, missing := b.realise(ctx, fmt.Sprintf("%s-alone-%d", links, i), []string{n.Path.String()}, nil)
+		_, missing := b.realise(ctx, fmt.Sprintf("%s-alone-%d", links, i), []string{n.Path.String()}, nixlog.Watcher{})
 		if stopped(missing) {
 			return nil, missing
 		}

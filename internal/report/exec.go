@@ -90,6 +90,10 @@ func (t *Text) output(o Output) error {
 
 func (t *Text) exec(e Exec) error {
 	t.commands = append(t.commands, e)
+	t.CI.Unfold(e.Time)
+	if !e.Good() {
+		t.CI.Annotate(e.Node, e.Ending())
+	}
 	for _, note := range e.Notes {
 		if err := t.say(e.Node, "note: %s", note); err != nil {
 			return err

@@ -82,6 +82,8 @@ type Announce struct {
 	Rollback bool `json:"rollback,omitempty"`
 	// Combined is set if Toplevel is the combined system of all nodes.
 	Combined bool `json:"combined,omitempty"`
+	// Failed is set if the node has failed already, as in its build. Its host is not contacted.
+	Failed bool `json:"failed,omitempty"`
 }
 
 // PhaseName names a step of the deploy.
@@ -165,6 +167,13 @@ type Progress struct {
 	FromHost bool `json:"fromHost,omitempty"`
 	// FromStep is set for lines that the command of a step printed on the deployer.
 	FromStep bool `json:"fromStep,omitempty"`
+	// Begins is set when a phase begins. Text is then the name of its step, or empty.
+	Begins bool `json:"begins,omitempty"`
+	// Meter is set if Text says how far the phase is, so that the next such text replaces it.
+	Meter bool `json:"meter,omitempty"`
+	// Verdict is set when a node has ended whose result waits for those of earlier nodes. Text is then
+	// its reason, and Phase is empty.
+	Verdict verdict.Verdict `json:"verdict,omitempty"`
 	// Done and Total count the systems of an evaluation that takes a while.
 	Done  int `json:"done,omitempty"`
 	Total int `json:"total,omitempty"`

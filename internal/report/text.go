@@ -15,7 +15,6 @@ package report
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -33,6 +32,10 @@ type Text struct {
 	Verbose bool
 	// NoProgress drops progress records.
 	NoProgress bool
+	// Board, if not nil, is shown as a live view. Err then gets only the lines that should stay.
+	Board *Board
+	// CI, if not nil, folds what Err gets.
+	CI *CI
 
 	// Width and ErrWidth are the widths of Out and Err; 0 for a stream that is not a terminal.
 	Width, ErrWidth int
@@ -45,6 +48,7 @@ type Text struct {
 	statuses []Status
 	// active are the nodes between their turn and their result.
 	active   map[string]bool
+	shown    map[string]*shown
 	commands []Exec
 	planned  []Planned
 	facts    []Facts
@@ -52,7 +56,11 @@ type Text struct {
 
 // Handle implements [Handler].
 func (t *Text) Handle(r Record) error {
+	if t.Board != nil {
+		t.Board.update(r)
+	}
 	if r.Run != nil {
+		t.CI.fold(r.Run.Time, "preparing "+r.Run.Source)
 		t.goal = r.Run.Goal
 	}
 	switch {
@@ -68,23 +76,9 @@ func (t *Text) Handle(r Record) error {
 		}
 		return nil
 	case r.Announce != nil:
-		a := r.Announce
-		if t.active == nil {
-			t.active = map[string]bool{}
-		}
-		t.active[a.Node] = true
-		return t.say("", "[%d/%d] %s: %s", a.Index, a.Total, a.Node, opening(t.goal, *a))
+		return t.announce(*r.Announce)
 	case r.Progress != nil:
-		if t.NoProgress {
-			return nil
-		}
-		if r.Progress.FromHost || r.Progress.FromStep {
-			return t.line("%s | %s", r.Progress.Node, Printable(r.Progress.Text))
-		}
-		if r.Progress.Node == "" && r.Progress.Phase != Pause && r.Progress.Total == 0 {
-			return t.line("nix | %s", Printable(r.Progress.Text))
-		}
-		return t.say(r.Progress.Node, "%s", r.Progress.Text)
+		return t.progress(*r.Progress)
 	case r.Phase != nil:
 		return t.phase(*r.Phase)
 	case r.Result != nil:
@@ -111,14 +105,11 @@ func (t *Text) Handle(r Record) error {
 func (t *Text) phase(p Phase) error {
 	switch {
 	case !p.OK:
-		// The result repeats the reason. If several nodes are active it may come much later.
-		switch reason, _, _ := strings.Cut(p.Detail, "\n"); {
-		case p.Node != "" && t.several():
-			return t.say(p.Node, "%s failed: %s", p.Name, reason)
-		case p.Node != "":
-			return nil
+		if p.Node != "" {
+			return nil // the node's verdict follows, with the reason
 		}
 		return t.say("", "%s: %s", p.Name, p.Detail)
+	case t.brief() && t.active[p.Node] && p.Step == "":
 	case p.Detail != "":
 		if err := t.say(p.Node, "%s", p.Detail); err != nil {
 			return err
@@ -141,19 +132,8 @@ func (t *Text) phase(p Phase) error {
 }
 
 func (t *Text) result(r Result) error {
-	defer func() {
-		t.results = append(t.results, r)
-		delete(t.active, r.Node)
-	}()
-	text := string(r.Verdict)
-	same := slices.IndexFunc(t.results, func(other Result) bool { return other.Verdict == r.Verdict && other.Reason == r.Reason })
-	switch {
-	case same >= 0 && strings.Contains(r.Reason, "\n"):
-		text += ": as " + t.results[same].Node // Nix's errors are long
-	case r.Reason != "":
-		text += ": " + r.Reason
-	}
-	return t.say(r.Node, "%s", text)
+	t.results = append(t.results, r)
+	return t.finished(r.Time, r.Node, r.Verdict, r.Reason)
 }
 
 // summary shows the table and, below, the explanations.

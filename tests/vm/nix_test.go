@@ -47,13 +47,17 @@ func everyNix(t *testing.T, test func(t *testing.T, n nixOf)) {
 
 // run runs a program of Nix and returns what it prints, trimmed.
 func (n nixOf) run(name string, args ...string) (string, error) {
-	command := child.Command{Name: name, Args: args, Subject: name}
-	if n.usr != "" {
-		command.Name = "unshare"
-		command.Args = append([]string{"--mount", "--", "/bin/sh", "-c", `mount --bind "$0" /usr && exec "$@"`, n.usr, name}, args...)
-	}
-	result, err := n.store.Runner.Run(context.Background(), command)
+	result, err := n.Run(context.Background(), child.Command{Name: name, Args: args, Subject: name})
 	return strings.TrimSpace(string(result.Stdout)), err
+}
+
+// Run implements [child.Runner].
+func (n nixOf) Run(ctx context.Context, command child.Command) (child.Result, error) {
+	if n.usr != "" {
+		command.Args = append([]string{"--mount", "--", "/bin/sh", "-c", `mount --bind "$0" /usr && exec "$@"`, n.usr, command.Name}, command.Args...)
+		command.Name = "unshare"
+	}
+	return n.store.Runner.Run(ctx, command)
 }
 
 // source copies what flake.nix reads, without git's and other data, to where

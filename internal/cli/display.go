@@ -1,0 +1,91 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/live"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// display is where somebody watches a run: a terminal with a live view, the log of a CI service or, as the zero
+// value, plain lines.
+type display struct {
+	screen *live.Screen
+	ci     *report.CI
+	// stdout and stderr are the streams as the process got them.
+	stdout, stderr io.Writer
+	interrupted    func() bool
+	now            func() time.Time
+}
+
+// shownScreen is the screen that [Abandon] clears.
+var shownScreen atomic.Pointer[live.Screen]
+
+// withDisplay chooses the display, and leads the streams through it.
+func (p Process) withDisplay(ctx context.Context) Process {
+	d := display{
+		ci: report.NewCI(p.getenv, p.Stderr), stdout: p.Stdout, stderr: p.Stderr,
+		interrupted: func() bool { return ctx.Err() != nil }, now: time.Now,
+	}
+	p.Stdout, p.Stderr = d.ci.Guard(p.Stdout), d.ci.Guard(p.Stderr)
+	// Some CI services give a job a terminal, and keep every frame.
+	if file, ok := p.Stderr.(*os.File); ok && d.ci == nil && p.getenv("CI") == "" && or(p.getenv("TERM"), "dumb") != "dumb" {
+		if d.screen = live.New(file); d.screen != nil {
+			p.Stderr = d.screen
+		}
+	}
+	p.display = d
+	return p
+}
+
+// direct returns the process with its own streams, for an editor and for output that is a program.
+func (p Process) direct() Process {
+	if p.display.stdout != nil {
+		p.Stdout, p.Stderr = p.display.stdout, p.display.stderr
+	}
+	return p
+}
+
+// begin lets a run's text use the display.
+func (d display) begin(text *report.Text) {
+	text.CI = d.ci
+	if d.screen == nil || text.NoProgress {
+		return
+	}
+	board := &report.Board{Width: d.screen.Width, Colours: text.ErrColours}
+	text.Board = board
+	shownScreen.Store(d.screen)
+	d.screen.Show(func(most int) []string { return board.Lines(d.now(), most, d.interrupted()) })
+}
+
+// pause leaves the terminal to whoever asks for a password: we, or an agent that a command of the operator calls.
+func (d display) pause() (resume func()) {
+	if d.screen == nil {
+		return func() {}
+	}
+	view := d.screen.Hide()
+	return func() { d.screen.Show(view) }
+}
+
+// end removes the view and ends the open group. Call it before anything goes to standard output.
+func (d display) end() {
+	d.pause()
+	d.ci.Unfold(time.Now())
+}
+
+// abandonScreen removes the view, unless the terminal takes no output. The program's exit ends the attempt.
+func abandonScreen() {
+	cleared := make(chan struct{})
+	go func() {
+		display{screen: shownScreen.Load()}.end()
+		close(cleared)
+	}()
+	select {
+	case <-cleared:
+	case <-time.After(time.Second):
+	}
+}

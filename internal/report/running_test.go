@@ -1,0 +1,96 @@
+package report
+
+import (
+	"encoding/json"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func TestWhileItRuns(t *testing.T) {
+	at := time.Unix(7, 0)
+	turn := func(node string, failed bool) Record {
+		return Record{Announce: &Announce{Time: at, Node: node, Index: 1, Total: 2, Host: "h", Toplevel: "s", Failed: failed}}
+	}
+	end := func(node string, v verdict.Verdict, reason string) Record {
+		return Record{Result: &Result{Time: at, Node: node, Verdict: v, Reason: reason}}
+	}
+	printed := func(phase PhaseName) Record {
+		return Record{Progress: &Progress{Node: "a", Phase: phase, Text: string(phase), FromHost: true}}
+	}
+	const a, b = "deploy-ssh: [1/2] a: deploying s to h\n", "deploy-ssh: [1/2] b: deploying s to h\n"
+	for _, tt := range []struct {
+		name, ci      string
+		live, verbose bool
+		records       []Record
+		want          string
+	}{
+		{name: "failed before contact", records: []Record{turn("a", true), end("a", verdict.BuildFailed, "why\nlog")}, want: "a: build-failed: why\n"},
+		{
+			name:    "ended before its result",
+			records: []Record{{Progress: &Progress{Node: "b", Verdict: verdict.Switched}}, end("a", verdict.Switched, ""), end("b", verdict.Switched, "")},
+			want:    "b: switched\na: switched\n",
+		},
+		{name: "output that was asked for stays", live: true, records: []Record{printed(DryActivate), printed(Switch), printed(After)}, want: "a | dry-activate\na | after\n"},
+		{name: "verbose", live: true, verbose: true, records: []Record{turn("a", false), printed(Switch)}, want: a + "a | switch\n"},
+		{
+			name: "GitHub", ci: "GITHUB_ACTIONS", records: []Record{turn("a", false), end("a", verdict.Degraded, "1%0A\nlog")},
+			want: "::group::[1/2] a: deploying s to h\n" + a + "::endgroup::\na: degraded: 1%0A\n::error title=a%3A degraded::1%250A\n",
+		},
+		{
+			name: "several at once", ci: "GITHUB_ACTIONS", records: []Record{turn("a", false), turn("b", false), end("a", verdict.Switched, ""), end("b", verdict.Switched, "")},
+			want: "::group::[1/2] a: deploying s to h\n" + a + "::endgroup::\n::group::several nodes at once\n" + b + "a: switched\n::endgroup::\nb: switched\n",
+		},
+		{
+			name: "GitLab", ci: "GITLAB_CI", records: []Record{turn("a", false), end("a", verdict.Degraded, "")},
+			want: "\x1b[0Ksection_start:7:deploy_ssh_1[collapsed=true]\r\x1b[0K[1/2] a: deploying s to h\n" + a + "\x1b[0Ksection_end:7:deploy_ssh_1\r\x1b[0K\na: degraded\n",
+		},
+	} {
+		var log strings.Builder
+		getenv := func(name string) string { return map[string]string{tt.ci: "true"}[name] }
+		text := &Text{Out: io.Discard, Err: &log, Verbose: tt.verbose, CI: NewCI(getenv, &log)}
+		if tt.live {
+			text.Board = &Board{}
+		}
+		for _, r := range tt.records {
+			if err := text.Handle(r); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if diff := cmp.Diff(tt.want, log.String()); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
+		}
+	}
+}
+
+func FuzzGuard(f *testing.F) {
+	for _, seed := range []string{"::a::", "x\n \u00a0:::a::", "x\r::a::", "x ###[a]"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		guarded := func(text []byte) string {
+			var out strings.Builder
+			g := &guard{w: &out}
+			for _, c := range text {
+				_, _ = g.Write([]byte{c})
+			}
+			return out.String()
+		}
+		for line := range strings.Lines(strings.ReplaceAll(guarded([]byte(text)), "\r", "\n")) {
+			if strings.HasPrefix(strings.TrimSpace(line), "::") || strings.Contains(line, "##[") {
+				t.Errorf("a command: %q", line)
+			}
+		}
+		text = strings.ToValidUTF8(text, "")
+		encoded, _ := json.Marshal(text)
+		var decoded string
+		if err := json.Unmarshal([]byte(guarded(encoded)), &decoded); err != nil || decoded != text {
+			t.Errorf("JSON of %q became %q: %v", text, decoded, err)
+		}
+	})
+}
