@@ -27,7 +27,6 @@ func TestBuildLog(t *testing.T) {
 		drv, out, _ := strings.Cut(paths, " ")
 		var messages strings.Builder
 		builder := flake.Builder{Runner: n, Roots: t.TempDir(), Limit: 2 * time.Minute, Stderr: &messages, Meter: func(text string) {
-			t.Log(text)
 			if strings.HasPrefix(text, "building 2 of 3: bad-1.0, ") {
 				_ = os.WriteFile(seen, nil, 0o644)
 			}
