@@ -114,7 +114,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	if file != nil && ctx.Err() == nil {
 		plan, err := f.planFile(out.began, p, ref, nixArgs, m, secrets, all)
 		if err == nil {
-			err = file.write(plan)
+			err = writePlan(file, plan)
 		}
 		if err != nil {
 			say(p.Stderr, "writing the plan to %s: %v", f.out, err)

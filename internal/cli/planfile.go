@@ -22,13 +22,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
-// newFile is a file that appears complete or not at all. A nil newFile writes nothing.
-type newFile struct {
-	path string
-	file *os.File
-	done bool
-}
-
 // createFile makes sure, before deploy-ssh contacts a host, that it can write the plan.
 func (f *planFlags) createFile(p Process, ref string) (*newFile, error) {
 	if f.out == "" {
@@ -37,46 +30,19 @@ func (f *planFlags) createFile(p Process, ref string) (*newFile, error) {
 	if secret.InURL(ref) {
 		return nil, usageError{fmt.Errorf("--out %s: the flake reference contains a password or token, which a plan file must not contain; give it to Nix with access-tokens or a netrc file", f.out)}
 	}
-	path := p.path(f.out)
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, usageError{fmt.Errorf("--out %s: it is not a regular file", f.out)}
-	}
-	// CreateTemp sets the mode to 0600.
-	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
+	file, err := createFile(p.path(f.out))
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--out %s: %w", f.out, err)}
 	}
-	return &newFile{path: path, file: file}, nil
+	return file, nil
 }
 
-// write writes the plan and gives the file its name.
-func (f *newFile) write(plan planfile.Plan) error {
+func writePlan(file *newFile, plan planfile.Plan) error {
 	text, err := planfile.Encode(plan)
 	if err != nil {
 		return err
 	}
-	if _, err := f.file.Write(text); err != nil {
-		return err
-	}
-	if err := f.file.Sync(); err != nil {
-		return err
-	}
-	if err := f.file.Close(); err != nil {
-		return err
-	}
-	if err := os.Rename(f.file.Name(), f.path); err != nil {
-		return err
-	}
-	f.done = true
-	return nil
-}
-
-// discard removes a file that was not written completely.
-func (f *newFile) discard() {
-	if f != nil && !f.done {
-		_ = f.file.Close()
-		_ = os.Remove(f.file.Name())
-	}
+	return file.write(text)
 }
 
 // sealer makes the seals of plan files. Its key never leaves this machine.

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -12,7 +14,7 @@ import (
 )
 
 func newReport(p Process) *cobra.Command {
-	var dir string
+	var dir, html string
 	var list, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "report [RUN] [flags]",
@@ -20,12 +22,17 @@ func newReport(p Process) *cobra.Command {
 		Long: fmt.Sprintf(`Shows the results of an earlier run again. If the run was cut off, it shows what was
 known by then. Without RUN it shows the last run. The name of a run starts with its
 start time in UTC. deploy-ssh contacts no host for this. It keeps reports of the last
-%d runs of apply and rollback, without the output of Nix and the hosts.`, history.MaxRuns),
-		Example: "  deploy-ssh report\n  deploy-ssh report --list\n  deploy-ssh report 20260131T120000.000Z-1234 --json",
+%d runs of apply and rollback, with the end of what the hosts printed.
+
+--html writes one page with a timeline of each node, copy rates and the logs of the
+hosts. Only you can read the file, because logs can contain secrets.`, history.MaxRuns),
+		Example: "  deploy-ssh report\n  deploy-ssh report --list\n  deploy-ssh report --html run.html\n  deploy-ssh report 20260131T120000.000Z-1234 --json",
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 1:
 				return usageError{fmt.Errorf("name one run, not %d: %q", len(args), args)}
+			case html != "" && (list || asJSON):
+				return usageError{errors.New("--html writes the page of one run; leave out --list and --json")}
 			case list && len(args) > 0:
 				return usageError{fmt.Errorf("%q with --list: --list shows all runs", args[0])}
 			}
@@ -59,6 +66,8 @@ start time in UTC. deploy-ssh contacts no host for this. It keeps reports of the
 				return listRuns(p.Stdout, loaded, asJSON)
 			case len(loaded) == 0:
 				return fmt.Errorf("another run has just removed the report %s", runs[0].Name)
+			case html != "":
+				return writePage(p, loaded[0], html)
 			}
 			return showRun(p.Stdout, p.colours(p.Stdout), loaded[0], asJSON)
 		},
@@ -66,6 +75,7 @@ start time in UTC. deploy-ssh contacts no host for this. It keeps reports of the
 	cmd.Flags().StringVar(&dir, "report", "", "read the reports in `DIR`"+defaultReportDir)
 	cmd.Flags().BoolVar(&list, "list", false, "list the runs, the newest first")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the run's records as JSON lines, or the list as JSON")
+	cmd.Flags().StringVar(&html, "html", "", "write the run as one HTML page to `FILE`; - is standard output")
 	return cmd
 }
 
@@ -130,6 +140,30 @@ func showRun(w io.Writer, colours report.Colours, run history.Run, asJSON bool) 
 		if err := handler.Handle(r); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// writePage writes a run as HTML.
+func writePage(p Process, run history.Run, name string) error {
+	page := report.Page{
+		Name: run.Name, Verb: run.Verb, Source: run.Source, Goal: run.Goal, Outcome: outcome(run), Began: run.Time,
+		Phases: run.Phases, Results: run.EveryResult(), Summary: run.Summary,
+	}
+	if name == "-" {
+		return page.Write(p.Stdout)
+	}
+	var text bytes.Buffer
+	if err := page.Write(&text); err != nil {
+		return err
+	}
+	file, err := createFile(p.path(name))
+	if err == nil {
+		defer file.discard()
+		err = file.write(text.Bytes())
+	}
+	if err != nil {
+		return fmt.Errorf("--html %s: %w", name, err)
 	}
 	return nil
 }

@@ -74,4 +74,11 @@ func TestListOfRuns(t *testing.T) {
 	if !strings.Contains(out, "apply .#nodes, goal boot, started 2026-01-31") || !strings.HasSuffix(out, "\n1 node as asked, in 0.0s\n") {
 		t.Errorf("a run is shown as\n%s", out)
 	}
+
+	file := filepath.Join(dir, "run.html")
+	_, _, errs = call(t, nil, "report", "--report", dir, "--html", file)
+	page, _ := os.ReadFile(file)
+	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 || !strings.Contains(string(page), "<h1>1 of 1 as asked, cut off") {
+		t.Errorf("the page: %v, %v, %s\n%s", info, err, errs, page)
+	}
 }

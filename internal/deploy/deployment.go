@@ -130,16 +130,12 @@ func (d *deployment) result(decision verdict.Decision) report.Result {
 	if row.Verdict == verdict.Refused {
 		decision.Notes = append(decision.Notes, verdict.RefusedNotes(d.host, d.node.Toplevel.String())...)
 	}
-	result := report.Result{
+	return report.Result{
 		Time: time.Now(), Node: d.node.Name, Verdict: row.Verdict, Class: row.Class,
 		HostChanged: row.HostChanged, Meaning: row.Meaning, Next: advised.Next, Commands: advised.Commands,
-		Reason: advised.Reason, Notes: decision.Notes, Toplevel: d.node.Toplevel.String(), Combined: d.node.Combined,
+		Reason: strings.Join(append(d.journal, advised.Reason), "\n"), Notes: decision.Notes, Toplevel: d.node.Toplevel.String(), Combined: d.node.Combined,
 		From: state(d.before()), To: state(d.after), Steps: d.stepping.taken, Seconds: d.seconds,
 	}
-	if len(d.journal) > 0 {
-		result.Reason, result.KeptReason = strings.Join(d.journal, "\n")+"\n"+advised.Reason, advised.Reason
-	}
-	return result
 }
 
 func state(h *host.Host) *host.Systems {

@@ -1,9 +1,8 @@
 // Package history keeps reports, the records of earlier runs, in a directory. It reads them
 // back, for "deploy-ssh report", and finds the nodes that "--retry-failed" deploys again.
 //
-// A report is a file of JSON lines: a [Head], then the run's records without what Nix
-// and the hosts printed, which can contain anything; only a step's record has the end of what its
-// command printed. It is written during the run, under a
+// A report is a file of JSON lines: a [Head], then the run's records without progress. The record
+// of a phase has the end of what the host or the step printed. It is written during the run, under a
 // name that ends in ".part", and gets its final name once it contains the run's summary.
 // So a deployer that is killed leaves what it knew.
 package history

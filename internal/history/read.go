@@ -29,6 +29,8 @@ type Run struct {
 	Nodes []string
 	// Begun has the nodes whose turn had come.
 	Begun map[string]bool
+	// Phases are the recorded phases, in their order.
+	Phases []report.Phase
 	// Results are the recorded results, in their order.
 	Results []report.Result
 	// Summary is nil for a run that was cut off or is still running.
@@ -158,6 +160,8 @@ func (r *Run) add(record report.Record) {
 		r.Nodes = record.Plan.Nodes
 	case record.Announce != nil:
 		r.Begun[record.Announce.Node] = true
+	case record.Phase != nil:
+		r.Phases = append(r.Phases, *record.Phase)
 	case record.Result != nil:
 		// A later version may have verdicts that this one must not take for good ones.
 		if !exists(record.Result.Verdict) {
@@ -175,21 +179,27 @@ func exists(v verdict.Verdict) bool {
 	return slices.ContainsFunc(verdict.Table(), func(row verdict.Row) bool { return row.Verdict == v })
 }
 
-// Ending returns the records that show the run's results as its end did. A run that was
-// cut off gets a result for each node, and a summary.
-func (r Run) Ending() []report.Record {
+// EveryResult has a result for each node in list order, also if the run was cut off.
+func (r Run) EveryResult() (results []report.Result) {
 	recorded := map[string]report.Result{}
 	for _, result := range r.Results {
 		recorded[result.Node] = result
 	}
-	var results []report.Result
-	records := []report.Record{{Run: &report.Run{Source: r.Source, Goal: r.Goal}}}
 	for _, node := range r.Nodes {
 		result, ok := recorded[node]
 		if !ok {
 			result = r.missing(node)
 		}
 		results = append(results, result)
+	}
+	return results
+}
+
+// Ending returns the records that show the run's results as its end did, also if it was cut off.
+func (r Run) Ending() []report.Record {
+	results := r.EveryResult()
+	records := []report.Record{{Run: &report.Run{Source: r.Source, Goal: r.Goal}}}
+	for _, result := range results {
 		records = append(records, report.Record{Result: &result})
 	}
 	summary := r.Summary

@@ -2,7 +2,6 @@ package history
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,6 +21,7 @@ type Writer struct {
 	head    Head
 	pending []byte   // the records before the first node's turn
 	file    *os.File // nil before that turn, and after the end
+	logs    logs
 }
 
 // NewWriter returns the writer of a run's report. It writes nothing yet.
@@ -38,8 +38,14 @@ var redactor secret.Redactor
 
 // Handle implements [report.Handler]. After an error it must not be called again.
 func (w *Writer) Handle(r report.Record) error {
-	if r.Progress != nil || r.Output != nil {
+	switch {
+	case r.Progress != nil:
+		w.logs.add(*r.Progress)
 		return nil
+	case r.Output != nil:
+		return nil
+	case r.Phase != nil:
+		r.Phase = w.logs.attach(*r.Phase)
 	}
 	text, err := line(shortened(r))
 	if err != nil {
@@ -122,7 +128,7 @@ func (w *Writer) Close() {
 func shortened(r report.Record) report.Record {
 	if r.Result != nil {
 		result := *r.Result
-		result.Reason = short(cmp.Or(result.KeptReason, result.Reason))
+		result.Reason = short(result.Reason)
 		r.Result = &result
 	}
 	if r.Phase != nil {

@@ -106,29 +106,32 @@ const fewCommands = 3
 
 var changeWords = map[verdict.Changed]string{verdict.No: "host not changed", verdict.Yes: "host changed", verdict.Maybe: "host may have changed"}
 
-// reasons shows each cause in a group once, after the nodes that have it and their verdict.
-func (s screen) reasons(group []Result) string {
-	v := group[0].Verdict
-	var causes []shared
-	reasons := map[string]string{}
+// causes has each cause in a group once.
+func (s screen) causes(group []Result) (causes []shared) {
 	for _, r := range group {
-		reasons[r.Node] = r.Reason
-		for _, cause := range Causes(v, r.Reason) {
+		for _, cause := range Causes(r.Verdict, r.Reason) {
 			key := cause // the first line of an error of Nix says too little
-			if v != verdict.EvalFailed && v != verdict.BuildFailed {
+			if r.Verdict != verdict.EvalFailed && r.Verdict != verdict.BuildFailed {
 				key = s.key(r.Node, cause)
 			}
 			causes = share(causes, r.Node, key, cause)
 		}
 	}
+	return causes
+}
+
+// reasons shows each cause in a group once, after the nodes that have it and their verdict.
+func (s screen) reasons(group []Result) string {
+	v := group[0].Verdict
 	var b strings.Builder
-	for _, c := range causes {
+	for _, c := range s.causes(group) {
 		text, nodes := c.text, c.nodes
 		if c.varies {
 			text, nodes = text+"\nsimilar: "+s.list(nodes[1:]), nodes[:1]
 		}
 		if v == verdict.EvalFailed {
-			text += s.trace(nodes, reasons[nodes[0]])
+			first := slices.IndexFunc(group, func(r Result) bool { return r.Node == nodes[0] })
+			text += s.trace(nodes, group[first].Reason)
 		}
 		word := s.verdict(v)
 		if change := changeWords[group[0].HostChanged]; change != "" {

@@ -124,7 +124,8 @@ type Phase struct {
 	Seconds float64 `json:"seconds"`
 	// Detail is its result, or why it failed.
 	Detail string `json:"detail,omitempty"`
-	// Output is the end of what the command of a step printed.
+	// Output is the end of what the command of a step printed. In a kept report, other phases have the end of what the
+	// host printed.
 	Output string `json:"output,omitempty"`
 	// Notes are remarks that did not change the result.
 	Notes []string `json:"notes,omitempty"`
@@ -194,8 +195,6 @@ type Result struct {
 	// Reason says what deploy-ssh saw.
 	Reason string   `json:"reason,omitempty"`
 	Notes  []string `json:"notes,omitempty"`
-	// KeptReason replaces a Reason that quotes the host's journal in the report on disk.
-	KeptReason string `json:"-"`
 	// Toplevel is the wanted system; empty if it did not evaluate.
 	Toplevel string `json:"toplevel,omitempty"`
 	// Combined is set if Toplevel is the combined system of all nodes.

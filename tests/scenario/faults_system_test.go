@@ -53,7 +53,7 @@ func TestFaultsThatHide(t *testing.T) {
 		{fault: "a unit says why it fails", attribute: "billing", want: verdict.Degraded, code: 4, reason: "billing.service failed: no database on port 5432\n",
 			stays: true, check: func(ctx context.Context, got scenario.Result) error {
 				return errors.Join(
-					on(r.Deployer, "cd ~/.local/state/deploy-ssh && grep -q billing.service run-* && ! grep 'no database' run-*")(ctx),
+					on(r.Deployer, "deploy-ssh report --html /tmp/run.html && grep -q 'failed: no database' /tmp/run.html && grep -q 'activating the configuration' /tmp/run.html")(ctx),
 					paste(ctx, w, got, "look", 0, "no database on port 5432"),
 					paste(ctx, w, got, "again", 4, "billing.service"),
 					paste(ctx, w, got, "go back", 0, "switched"),

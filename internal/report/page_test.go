@@ -1,0 +1,62 @@
+package report
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func written(t *testing.T, p Page) string {
+	t.Helper()
+	var b strings.Builder
+	if err := p.Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
+}
+
+func TestPage(t *testing.T) {
+	at := func(second int64) time.Time { return time.Unix(second, 0) }
+	rest := written(t, Page{
+		Outcome: "1 of 4 as wanted", Began: at(0), Summary: &Summary{Seconds: 20, ExitCode: 1},
+		Phases: []Phase{
+			{Name: Evaluate, OK: true, Time: at(2), Seconds: 2},
+			{Node: "db", Name: Switch, Time: at(20), Seconds: 10, Output: "starting billing.service"},
+			{Node: "web", Name: Copy, OK: true, Time: at(9), Seconds: 4, Copied: &Copied{WireBytes: 400}},
+		},
+		Results: []Result{
+			{Node: "web", Verdict: verdict.Switched},
+			{Node: "edge1", Verdict: verdict.Unreachable, Reason: "the jump host is down"},
+			{Node: "edge2", Verdict: verdict.Unreachable, Reason: "the jump host is down"},
+			{Node: "db", Verdict: verdict.Degraded, HostChanged: verdict.Yes, Commands: []Command{{"go back", "deploy-ssh rollback --on db"}}},
+		},
+	})
+	for _, want := range []string{
+		"<h1>1 of 4 as wanted", "exit code 1", "degraded", "deploy-ssh rollback --on db", "edge1</a>, <a", "the jump host is down", "Timeline",
+		`"evaluate" style="left:0.00%;width:10.00%"`,
+		"<b>web", `good">switched`, `"copy" style="left:25.00%;width:20.00%"`, "400 B sent, 100 B/s",
+		"<b>db", `failed">degraded`, `"broke" style="left:50.00%;width:50.00%"`, "starting billing.service",
+	} {
+		_, after, found := strings.Cut(rest, want)
+		if !found {
+			t.Fatalf("%q does not follow in:\n%s", want, rest)
+		}
+		rest = after
+	}
+}
+
+func TestNoTextBecomesPartOfAPage(t *testing.T) {
+	const x = "\"'></pre><script>\x1b\u202e"
+	page := written(t, Page{
+		Source:  x,
+		Phases:  []Phase{{Node: "web", Name: Switch, OK: true, Step: x, Detail: x, Output: x}},
+		Results: []Result{{Node: "web", Verdict: verdict.Unknown, Reason: x, Next: x, Toplevel: x, Notes: []string{x}, Commands: []Command{{x, x}}}},
+	})
+	for _, bad := range []string{"<script", "\x1b", "\u202e", "NaN", "ZgotmplZ", "://"} {
+		if strings.Contains(page, bad) {
+			t.Errorf("the page contains %q", bad)
+		}
+	}
+}
