@@ -111,7 +111,7 @@ func (s *logScanner) take(line string) {
 		w.ActivateFailed, w.LastError = true, line
 	case strings.HasPrefix(line, "Activation script snippet '") && strings.Contains(line, "' failed ("):
 		if len(w.Snippets) == 0 {
-			w.BeforeSnippet = s.previous
+			w.BeforeFailure = s.previous
 		}
 		name, _, _ := strings.Cut(strings.TrimPrefix(line, "Activation script snippet '"), "' failed (")
 		w.ActivateFailed, w.LastError, w.Snippets = true, line, add(w.Snippets, name)
@@ -121,6 +121,7 @@ func (s *logScanner) take(line string) {
 		name := strings.TrimSuffix(strings.TrimPrefix(line, "warning: user activation for "), " failed")
 		w.UserActivation = add(w.UserActivation, name)
 	case strings.HasPrefix(line, "Pre-switch check '") && strings.HasSuffix(line, "' failed"):
+		w.BeforeFailure = s.previous
 		w.Check = strings.TrimSuffix(strings.TrimPrefix(line, "Pre-switch check '"), "' failed")
 	case strings.HasPrefix(line, "Pre-switch checks failed"):
 		if w.Check == "" {

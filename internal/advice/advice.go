@@ -47,7 +47,7 @@ type row struct {
 // FreeMemory is the advice for a Nix that was killed on the deployer.
 const FreeMemory = "Free memory or add swap. A build needs less with --option max-jobs 1."
 
-const collect = "Collect the host's garbage, then run again. If that is not enough, delete old generations: nix-collect-garbage --delete-older-than 30d."
+const collect = "Collect the host's garbage, then run again. If that is not enough, delete old generations: nix-collect-garbage --delete-older-than 30d"
 
 var makeRoom = onHost("make room", "nix-collect-garbage")
 
@@ -65,7 +65,7 @@ var byCause = map[cause.Kind]row{
 		"Check the jump host and its address. The node itself may be fine.",
 		[]command{explain, again}},
 	cause.LockedKey: {"the key SUBJECT is locked, and the host accepted no other",
-		`Add the key to your ssh agent. If none runs, start one: eval "$(ssh-agent)".`,
+		"Add the key to your ssh agent; start ssh-agent first if none runs.",
 		[]command{unlock, again}},
 	cause.LoginHangs: {"the login worked, but then the host did not answer",
 		"Check the host's load, its mounts and the shell's start-up files. If it is only slow, raise --command-timeout.",

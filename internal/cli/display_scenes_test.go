@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -34,7 +35,7 @@ var scenes = map[string]scene{
 			p.result("web2", verdict.Degraded, "billing.service failed: could not connect to server: Connection refused (port 5432)")
 			p.result("web3", verdict.Unreachable, noRoute)
 			p.result("web4", verdict.Switched, "")
-			p.result("web5", verdict.HostKeyRefused, "the host key of web5 has changed\nthe saved one is in /home/ada/.ssh/known_hosts:7")
+			p.result("web5", verdict.HostKeyRefused, changedKey)
 			for _, node := range p.nodes[5:] {
 				p.result(node, verdict.Switched, "")
 			}
@@ -77,6 +78,13 @@ var scenes = map[string]scene{
 		}
 	}}}},
 }
+
+const changedKey = `connecting to web5: the host shows another key than the saved one
+  expected: ED25519 SHA256:0Jv5b1m6mXkq2cW0m9n3o7p1r5t9v3x7z1B5D9F3H7J (/home/ada/.ssh/known_hosts line 7)
+  shown:    ED25519 SHA256:9Kw4c2n7nYlr3dX1n0o4p8q2s6u0w4y8a2C6E0G4I8K
+if it was reinstalled, remove the old key and run again:
+  ssh-keygen -f '/home/ada/.ssh/known_hosts' -R 'web5'
+Host key verification failed.`
 
 const noRoute = "connecting to web3: ssh: connect to host web3 port 22: No route to host"
 
@@ -139,6 +147,10 @@ func (p *player) copying(node string, seconds int) {
 func (p *player) result(node string, v verdict.Verdict, reason string) {
 	row := v.Row()
 	r := report.Result{Node: node, Verdict: v, Class: row.Class, HostChanged: row.HostChanged, Meaning: row.Meaning, Next: row.Next, Reason: reason, Seconds: 2}
+	r.Commands = advice.For(advice.Case{
+		Decision: verdict.Decision{Verdict: v, Units: []string{"billing.service"}}, Node: node, Root: true, Left: true, Back: 17,
+		Call: advice.Call{Verb: "apply", Reaches: true, Repeats: true, Retries: true},
+	}).Commands
 	if v.Good() {
 		r.From, r.To = &host.Systems{Generation: 17}, &host.Systems{Generation: 18}
 	}

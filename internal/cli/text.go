@@ -14,7 +14,7 @@ import (
 
 // say writes a message, without the passwords and tokens of URLs: errors quote Nix.
 func say(w io.Writer, format string, args ...any) {
-	_, _ = io.WriteString(w, secret.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format+"\n", args...)))
+	_, _ = io.WriteString(w, report.Wrap(secret.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format+"\n", args...)), widthOf(w)))
 }
 
 func printJSON(w io.Writer, v any) error {

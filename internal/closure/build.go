@@ -79,7 +79,7 @@ func (b Build) text(system nodemap.Need, needs []nodemap.Need) string {
 		targets, results = append(targets, need.Target()), append(results, need.Path.String())
 	}
 	return shell.Assign(shell.Vars{
-		"system": system.Path.String(), "targets": strings.Join(targets, "\n"), "results": strings.Join(results, "\n"), "logs": b.Logs,
+		"system": system.Path.String(), "targets": strings.Join(targets, "\n"), "results": strings.Join(results, "\n"),
 	}) + shell.WithoutComments(buildScript)
 }
 

@@ -1,8 +1,6 @@
 # Builds $targets, whose derivations this host has, so that it has $results. $system is the system among
-# them, if there is one. With $logs 1 it prints what the builders print.
+# them, if there is one.
 set -f
-quiet=--no-build-output
-[ "$logs" = 1 ] && quiet=
 links=/nix/var/nix/gcroots/deploy-ssh-copy kept=
 if [ -w /nix/var/nix/gcroots ]; then
     # The copy has protected the derivations by a folder with the name of the first one.
@@ -16,7 +14,7 @@ if [ -w /nix/var/nix/gcroots ]; then
     [ -z "$system" ] || ln -sfn "$system" "$links/last" || exit
 fi
 # shellcheck disable=SC2069,SC2086 # only messages are wanted; a list of targets
-attended nix-store --realise --keep-going --log-format internal-json $quiet $targets 2>&1 >/dev/null
+attended nix-store --realise --keep-going --log-format internal-json $targets 2>&1 >/dev/null
 [ $? != 137 ] || echo 'error: nix-store was killed by signal 9'
 # Only the store's own answer proves that all is there.
 # shellcheck disable=SC2086 # a list of paths

@@ -70,8 +70,8 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		r.ID, r.Attach, r.Confirm = other.ID, true, 0
 		notes = append(notes, "another deploy of this system was under way (run "+other.ID+"), so this one followed it")
 	}
-	if r.Confirm > 0 { // A deployer that is killed can't say this later.
-		d.progress(report.Switch, fmt.Sprintf("without a new login the host goes back %v after the switch", r.Confirm), false)
+	if r.Confirm > 0 { // A deployer that is killed can't say this later, and a log keeps the first text of a meter.
+		d.meter(report.Switch, fmt.Sprintf("without a new login the host goes back %v after the switch", r.Confirm))
 	}
 	login := d.newLogin(ctx, r)
 	defer login.close()

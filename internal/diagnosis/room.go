@@ -27,9 +27,10 @@ var (
 // Killed reports whether Nix or a builder ended as programs do when memory runs out.
 func Killed(words string) bool { return killed.MatchString(words) }
 
-// MayLackRoom reports whether a full file system could explain a failure.
+// MayLackRoom reports whether a full file system could explain a failure. A copy fails with a full /run
+// and doesn't say so.
 func MayLackRoom(d verdict.Decision) bool {
-	return d.Verdict == verdict.Partial || noRoom.MatchString(d.Reason)
+	return d.Verdict == verdict.Partial || d.Verdict == verdict.CopyFailed || noRoom.MatchString(d.Reason)
 }
 
 // reloadNeeds is how many free bytes of /run systemd demands for a daemon-reload; see its dbus-manager.c.
@@ -37,7 +38,7 @@ const reloadNeeds = 16 << 20
 
 // Room reads the answer of [RoomScript] and says what the host lacks, if anything.
 func Room(d verdict.Decision, answer string) cause.Kind {
-	stores := d.Verdict == verdict.CopyFailed || d.Verdict == verdict.BuildFailed
+	stores := (d.Verdict == verdict.CopyFailed || d.Verdict == verdict.BuildFailed) && noRoom.MatchString(d.Reason)
 	for line := range strings.Lines(answer) {
 		var path string
 		var size, blocks, freeBlocks, inodes, freeInodes float64

@@ -206,6 +206,8 @@ the node of that name. Its form is the [environment map](node-map.md#environment
 ` + "`DEPLOY_SSH_OVERLAY`" + ` overrides that in the same way. It is for programs that call deploy-ssh, such as
 the [OpenTofu module](../opentofu.md): the operator's own map, with its pinned host keys, still applies.
 ` + "`deploy-ssh explain`" + ` shows where each setting comes from.
+
+` + "`NO_COLOR`, `TERM`, `CI`, `GITHUB_ACTIONS` and `GITLAB_CI`" + ` decide [what you see](../deploying.md#what-you-see).
 `
 }
 

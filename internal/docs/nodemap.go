@@ -143,6 +143,8 @@ func nodeMap() string {
 	section("ssh of defaults", "shared", "Each node has its own host key, so `defaults` can't have one.")
 	section("A stage", "stage", "One program of `elevate`. [Becoming root](../becoming-root.md) explains them.")
 	section("A password", "password", "It has one of these fields.")
+	section("deploy", "deploy", "A node's values win over those of `defaults`, and flags win over both.")
+	section("rollout", "rollout", "These hold for the whole fleet. The flags of the same names win.")
 	section("expect", "expect", "If the host is another one, deploy-ssh writes nothing to it, and the verdict is `wrong-host`.")
 	section("A step", "step", "An action (`run`, `put` or `get`), a `check`, or both. [Steps](../steps.md) explains them.")
 	section("A check", "check", "It asks one thing: `run`, `unit`, `port`, `url` or `fact`.")
@@ -200,7 +202,7 @@ Steps, facts and secrets with a configuration. ` + "`deploy-ssh.lib.mkModule { â
 
 // places has the sections of the entries that are objects.
 var places = map[string]string{
-	"entry": "ssh-of-a-node", "shared": "ssh-of-defaults", "expect": "expect", "node": "a-node", "environment": "environment-map",
+	"entry": "ssh-of-a-node", "shared": "ssh-of-defaults", "expect": "expect", "deploy": "deploy", "rollout": "rollout", "node": "a-node", "environment": "environment-map",
 	"environmentDefaults": "environment-defaults", "environmentEntry": "environment-entry",
 	"step": "a-step", "check": "a-check", "put": "put", "get": "get", "fact": "a-fact", "password": "a-password",
 	"secret": "a-secret", "source": "a-secret-in-a-text", "module": "a-module",

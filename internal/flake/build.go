@@ -147,10 +147,8 @@ var platform = cmp.Or(map[string]string{"amd64": "x86_64", "arm64": "aarch64", "
 // realise builds or fetches and returns the paths that are there now.
 // Each call needs a name of its own for its links.
 func (b Builder) realise(ctx context.Context, name string, targets []string, watcher nixlog.Watcher) ([]string, error) {
+	// No --no-build-output: it would switch the format back to plain text.
 	args := []string{"--realise", "--keep-going", "--add-root", filepath.Join(b.Roots, name), "--indirect", "--log-format", "internal-json"}
-	if !b.Logs {
-		args = append(args, "--no-build-output")
-	}
 	for _, o := range b.Options {
 		args = append(args, "--option", o[0], o[1])
 	}

@@ -112,6 +112,9 @@ func (s *Screen) draw() {
 	}
 	s.pending = s.pending[len(text):]
 	s.mu.Unlock()
+	if view == nil && len(text)+len(s.drawn) == 0 {
+		return // a frame that was planned before Hide
+	}
 
 	var lines []string
 	switch width, height := s.size(); {

@@ -228,6 +228,8 @@ func (a *activity) lastLines() string {
 
 // status says how far Nix is; empty if it does nothing worth a word. Of several builds it names the oldest.
 func (l *log) status(now time.Time) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	var parts []string
 	if i := slices.IndexFunc(l.running, func(a *activity) bool { return a.kind == actBuild }); i >= 0 {
 		a := l.running[i]

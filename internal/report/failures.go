@@ -143,7 +143,12 @@ func (s screen) reasons(group []Result) string {
 		if s.width > 0 && columns(head) > s.width {
 			above, head = names+"\n", s.under()+word
 		}
-		b.WriteString(above + flow(head+"  ", text, s.under(), s.width))
+		// A cause that doesn't fit beside its verdict reads better below it, if that takes no more rows.
+		beside, below := flow(head+"  ", text, s.under(), s.width), head+"\n"+flow(s.under(), text, s.under(), s.width)
+		if strings.Count(below, "\n") <= strings.Count(beside, "\n") {
+			beside = below
+		}
+		b.WriteString(above + beside)
 	}
 	return b.String()
 }

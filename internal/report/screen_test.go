@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/charmbracelet/x/ansi"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -65,7 +67,7 @@ Host key verification failed.`, again)
 				t.Errorf("%d rows:\n%s", rows, got)
 			}
 			coloured := summaryOf(Text{Width: 80, OutColours: true}, results)
-			if !strings.Contains(coloured, "\x1b[31m"+string(results[0].Verdict)+"\x1b[0m") || colourCode.ReplaceAllString(coloured, "") != got {
+			if !strings.Contains(coloured, "\x1b[31m"+string(results[0].Verdict)+"\x1b[0m") || ansi.Strip(coloured) != got {
 				t.Errorf("with colours:\n%q", coloured)
 			}
 			words := func(s string) string { return strings.Join(strings.Fields(s), " ") }

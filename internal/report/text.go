@@ -10,7 +10,7 @@ package report
 //     verdict table, of Nix, of ssh and of hosts.
 //   - Control characters in output of a host or a program are made visible, so that no host
 //     can move the cursor or change colours.
-//   - There are no cursor movements and no colours.
+//   - Only verdicts and their counts have colours. Only package live moves the cursor.
 
 import (
 	"fmt"
@@ -199,7 +199,8 @@ func (t *Text) say(node, format string, args ...any) error {
 	if t.several() {
 		under = "\n" + node + ":   "
 	}
-	return t.line("%s", strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", under))
+	_, err := io.WriteString(t.Err, Wrap(strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", under)+"\n", t.ErrWidth))
+	return err
 }
 
 // several reports whether more than one node is active.

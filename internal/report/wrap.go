@@ -3,11 +3,12 @@ package report
 import (
 	"regexp"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/charmbracelet/x/ansi"
 )
 
 // programs are those whose command lines our sentences contain.
-const programs = `(?:deploy-ssh|git|ssh|ssh-[a-z]+|nix|nix-[a-z-]+|systemctl|journalctl|passwd|chage|mount|eval)`
+const programs = `(?:deploy-ssh|git|ssh|ssh-[a-z]+|nix|nix-[a-z-]+|systemctl|journalctl|passwd|chage|mount)`
 
 var (
 	// unbroken matches what stays on one line, with the blanks before it: a quotation in backticks,
@@ -44,6 +45,18 @@ func flow(head, text, under string, width int) string {
 	return b.String()
 }
 
+// Wrap breaks a message at blanks for a terminal of this width; 0 leaves it as it is.
+func Wrap(text string, width int) string {
+	if width == 0 {
+		return text
+	}
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		b.WriteString(flow("", line, "  ", width))
+	}
+	return b.String()
+}
+
 // breakable splits a line where it may be broken.
 func breakable(line string) []string {
 	if verbatim.MatchString(line) && !field.MatchString(line) {
@@ -55,10 +68,8 @@ func breakable(line string) []string {
 	return unbroken.FindAllString(line, -1)
 }
 
-var colourCode = regexp.MustCompile("\x1b\\[[0-9]+m")
-
 // columns is the width of a line, which may have [Colours].
-func columns(line string) int { return utf8.RuneCountInString(colourCode.ReplaceAllString(line, "")) }
+func columns(line string) int { return ansi.StringWidth(line) }
 
 // height is how many rows a text takes on a terminal.
 func height(text string, width int) (rows int) {

@@ -74,7 +74,7 @@ func Activation(a Activated) Decision {
 	case exited && code == 1 && s.Messages.Inhibited && before.Running == after.Running:
 		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: "critical components change, which needs a reboot: " + s.Messages.LastError}
 	case exited && code == 1 && s.Messages.Check != "" && before.Running == after.Running:
-		return Decision{Verdict: Refused, Reason: "pre-switch check failed: " + s.Messages.Check}
+		return Decision{Verdict: Refused, Reason: "pre-switch check failed: " + s.Messages.Check + s.Messages.lastWords()}
 	case !moved && a.TakenBack:
 		return Decision{Verdict: Superseded, Reason: "an earlier deploy that nobody confirmed has taken the host back to " + after.Running}
 	case !moved && s.Reached == wanted:

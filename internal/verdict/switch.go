@@ -59,9 +59,10 @@ type Messages struct {
 	// ActivateFailed says that `activate` failed. The exit code can hide it: a failed unit turns
 	// the 2 into a 4, even if it had failed before.
 	ActivateFailed bool
-	// Snippets are the activation snippets that failed. BeforeSnippet is the line before the first of these failures.
+	// Snippets are the activation snippets that failed. BeforeFailure is the line before the first of these
+	// failures, or before that of a pre-switch check.
 	Snippets      []string
-	BeforeSnippet string
+	BeforeFailure string
 	// LoaderFailed says that the boot loader's installer failed.
 	LoaderFailed bool
 	// RefusedJobs are the lines "Failed to start|restart|reload|stop UNIT".
@@ -111,11 +112,15 @@ func (s Switch) snippets() string {
 	if len(m.Snippets) == 0 {
 		return ""
 	}
-	text := "activation snippet '" + m.Snippets[0] + "' failed"
-	if m.BeforeSnippet != "" {
-		text += " after: " + m.BeforeSnippet
+	return "activation snippet '" + m.Snippets[0] + "' failed" + m.lastWords() + named("\nother failed snippets: ", m.Snippets[1:]) + "\n"
+}
+
+// lastWords quotes the line before a failure, which is often its cause.
+func (m Messages) lastWords() string {
+	if m.BeforeFailure == "" {
+		return ""
 	}
-	return text + named("\nother failed snippets: ", m.Snippets[1:]) + "\n"
+	return quoted([]string{m.BeforeFailure})
 }
 
 // loader is the first lines of a reason, if the boot loader's installer has failed with a message.
@@ -136,6 +141,9 @@ func lockReason(s Switch) string {
 	reason := "the lock of switch-to-configuration was held"
 	if s.Holder != "" {
 		reason += " by " + s.Holder
+	}
+	if s.Tries == 1 {
+		return reason
 	}
 	return fmt.Sprintf("%s through %d tries", reason, s.Tries)
 }

@@ -85,8 +85,8 @@ var mishaps = []mishap{
 	{title: "The host's store is full", system: "payload.compressible = 4194304;", want: verdict.CopyFailed,
 		there: "mkdir /root/small && mount -t tmpfs -o size=3m tmpfs /root/small && cp -a /nix/store/. /root/small && mount --bind /root/small /nix/store",
 		undo:  "umount -l /nix/store /root/small"},
-	{title: "The host's /run is full", system: edited, want: verdict.Unscheduled,
-		there: "mkdir -p /run/deploy-ssh && mount -t tmpfs -o size=4k,mode=0700 tmpfs /run/deploy-ssh && echo >/run/deploy-ssh/fill", undo: "umount /run/deploy-ssh"},
+	{title: "The host's /run is full", system: edited, want: verdict.CopyFailed,
+		there: "mount -o remount,size=64m /run && ! cat /dev/zero >/run/fill", undo: "rm /run/fill"},
 	{title: "A requirement does not hold", system: edited, node: `before = [ { name = "backup"; check.run = "ls /srv/backup"; } ];`, want: verdict.Unmet},
 	{title: "A step before the switch fails", system: edited, node: `before = [ { name = "drain"; run = "echo 'the balancer does not answer'; exit 1"; } ];`, want: verdict.BeforeFailed},
 	{title: "A pre-switch check fails", system: `preSwitchChecks.database = "echo 'the data directory is of PostgreSQL 15'; false";`, want: verdict.Refused},
@@ -109,8 +109,9 @@ var varying = [][2]string{
 	{`/nix/store/[0-9a-z]{32}`, "/nix/store/…"},
 	{`SHA256:[\w+/]{43}`, "SHA256:…"},
 	{`\d{8}T\d{6}-[0-9a-f]+`, "20260131T120000-1a2b3c4d"},
+	{`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`, "2026-01-31 12:00:00"},
 	{`pid \d+`, "pid 1234"},
-	{`[\d.]+ \w+ free`, "2.0 MiB free"},
+	{`[\d.]+ \w+ free`, "2.0 MB free"},
 	{`aarch64`, "x86_64"},
 	{`Temporary failure in name resolution`, "Name or service not known"},
 }
@@ -141,7 +142,6 @@ func TestErrorsDocument(t *testing.T) {
 	page := errorsHead
 	for _, m := range mishaps {
 		o := m.apply(t, w)
-		t.Logf("%s\n%s", m.title, o.lastScreen(t))
 		result := o.results["web1"]
 		if o.Code == 0 || result.Verdict != m.want {
 			t.Errorf("%s: exit code %d and %q, want %q\n%s%s", m.title, o.Code, result.Verdict, m.want, result.Reason, o.Stderr)
@@ -198,5 +198,5 @@ func (o outcome) lastScreen(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	return screen.String() + o.Stderr
+	return screen.String() + report.Wrap(o.Stderr, 80)
 }

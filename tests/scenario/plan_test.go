@@ -206,7 +206,7 @@ func (w *planner) describes(t *testing.T) {
 	}
 	text := w.call(t, "plan .#all --out all.plan", verdict.ExitFailed)
 	has(t, text.Stdout, "web1 (root@web1): copy, activate, make the boot entry", "generation  1 → 2", "tool 1.0 → 1.1",
-		"closed (root@web1): unreachable", "1 of 3 nodes would change, 1 as wanted")
+		"closed  unreachable  web1 port 1 refuses", "1 of 3 nodes would change, 1 as wanted")
 	for line := range strings.Lines(text.Stdout) {
 		if len([]rune(line)) > 81 && strings.Contains(strings.TrimSpace(line), " ") {
 			t.Errorf("longer than 80 columns: %q", line)

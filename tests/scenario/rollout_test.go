@@ -138,9 +138,9 @@ func (w rolloutWorld) theRest(t *testing.T) {
 	if last == nil || len(last.FailedBy) != 2 || fmt.Sprint(last.FailedBy[0]) != "{unreachable [c1 silent c2 c3 c4]}" {
 		t.Errorf("the summary is %+v", last)
 	}
-	// And for people: one paragraph names all that could not be reached.
+	// And for people: one paragraph names all whose port is closed, and one the silent host.
 	out, err := w.Deployer.Run(ctx, rig.Cmd{Args: []string{"deploy-ssh", "report"}, Dir: rigworld.Flake})
-	if err != nil || strings.Count(out.Stdout, verdict.Unreachable.Row().Meaning) != 1 || !strings.Contains(out.Stdout, "\nsilent  unreachable (host not changed)") || !strings.Contains(out.Stdout, "8 of 14 nodes as wanted") {
+	if err != nil || strings.Count(out.Stdout, verdict.Unreachable.Row().Meaning) != 2 || !strings.Contains(out.Stdout, "\nsilent  unreachable (host not changed)") || !strings.Contains(out.Stdout, "8 of 14 nodes as wanted") {
 		t.Errorf("%v\n%s\n%s", err, out.Stdout, out.Stderr)
 	}
 }

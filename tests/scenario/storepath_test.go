@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -121,7 +122,8 @@ func TestStorePath(t *testing.T) {
 		o = w.apply(t, w.new[0], "n2 n1", "--on n1,n2 --goal push")
 		o.want(t, "n1", verdict.Staged)
 		o.want(t, "n2", verdict.Staged)
-		if planned := o.records[1].Plan; planned == nil || fmt.Sprint(planned.Nodes) != "[n2 n1]" {
+		i := slices.IndexFunc(o.records, func(r report.Record) bool { return r.Plan != nil })
+		if planned := o.records[max(i, 0)].Plan; planned == nil || fmt.Sprint(planned.Nodes) != "[n2 n1]" {
 			t.Errorf("planned %+v, want the order of the flags", planned)
 		}
 		o = w.apply(t, w.new[0], "n1")

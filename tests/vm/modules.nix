@@ -216,7 +216,7 @@ let
         enable = true;
         elevate = "";
       }).assertions;
-      want = [ false ];
+      want = [ true false ];
     };
     "nothing where it is off" = {
       got = (host { }).users.users;
