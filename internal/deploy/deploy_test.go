@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/diagnosis"
 	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -192,6 +193,8 @@ func (m *machine) script(_ context.Context, text string, output io.Writer) (int,
 		m.calls = append(m.calls, "survey")
 		answer = "preflight complete\nsurveyed\n"
 	case strings.HasPrefix(text, "dir='") && strings.Contains(text, "boot.early"): // no unit waits here
+	case strings.Contains(text, diagnosis.RoomScript):
+		m.calls = append(m.calls, "room")
 	default:
 		panic("the host in memory does not know this script:\n" + text)
 	}

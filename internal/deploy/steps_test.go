@@ -179,7 +179,7 @@ func TestSteps(t *testing.T) {
 		{"a requirement fails, and steps are gone", "disk?", "", "", func(_ *Fleet, m *member) { m.open = []string{"drain"} },
 			"unmet: disk: does not hold: no", "n ask disk", "drain"},
 		{"a copy fails after an earlier deploy", "drain!/", "", "", func(_ *Fleet, m *member) { m.open, m.copyFails = []string{"drain"}, true },
-			"copy-failed: no room", "n copy", "drain"},
+			"copy-failed: no room", "n copy, n room", "drain"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -59,9 +59,12 @@ func TestRoom(t *testing.T) {
 		{verdict.CopyFailed, "/nix/store 4096 100 60 100 50", 0},
 		{verdict.CopyFailed, "/run 4096 0 0 0 0\n/nix/store 4096", 0},
 	} {
-		if got := Room(verdict.Decision{Verdict: tt.verdict}, tt.answer); got != tt.want {
+		if got := Room(verdict.Decision{Verdict: tt.verdict, Reason: "No space left on device"}, tt.answer); got != tt.want {
 			t.Errorf("%s, %q: cause %d, want %d", tt.verdict, tt.answer, got, tt.want)
 		}
+	}
+	if got := Room(verdict.Decision{Verdict: verdict.CopyFailed, Reason: "hash mismatch"}, "/nix/store 4096 100 5 100 50"); got != 0 {
+		t.Errorf("a nearly full store explains another error: cause %d", got)
 	}
 }
 
