@@ -106,6 +106,8 @@ type Sink struct {
 	Waiting func(jobs []string, since time.Duration)
 	// Progress, if not nil, receives what else the run waits for.
 	Progress func(text string)
+	// Settling, if not nil, is called when the wait for services begins.
+	Settling func()
 	// Steady, if not nil, is called after a good end, before the host is probed. It is called again when
 	// services were not steady yet by then, and after a lost connection. The last call counts. It must not
 	// block.

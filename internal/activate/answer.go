@@ -142,6 +142,10 @@ func (a *answer) take(line string) error {
 		a.begun = true
 	case "alive":
 		a.news++
+	case "settling":
+		if a.sink.Settling != nil {
+			a.sink.Settling()
+		}
 	case "steady":
 		a.news++
 		if a.sink.Steady != nil {

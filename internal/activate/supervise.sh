@@ -184,6 +184,7 @@ follow_run() {
         switching >/dev/null &
         asked=$! rested=0
         if [ $good = yes ] && [ "$settle" -gt 0 ]; then
+            say settling yes
             login_due "$(steady_limit "$settle")"
             await_steady "$settle"
             login_due 0

@@ -59,6 +59,7 @@ func (s scene) perform() {
 	p.display.now = p.now
 	p.out = newOutput(p.Process, false, false, false)
 	p.out.began = p.now()
+	p.out.setLongForm("deploy-ssh report")
 	p.out.start(".#nodes", report.GoalSwitch)
 	for _, shot := range s.shots {
 		p.second.Store(int64(shot.second))

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -80,6 +81,7 @@ func (o *output) emit(r report.Record) {
 		if err := o.kept.Handle(r); err != nil {
 			o.kept.Close()
 			o.kept = nil
+			o.setLongForm("")
 			o.lost(err)
 		}
 	}
@@ -140,6 +142,17 @@ func (o *output) keep(p Process, f reportFlags, head history.Head) {
 		return
 	}
 	o.kept = history.NewWriter(dir, head)
+	if f.dir == "" {
+		o.setLongForm("deploy-ssh report")
+	} else {
+		o.setLongForm(shell.Line("deploy-ssh", "report", "--report", f.dir))
+	}
+}
+
+func (o *output) setLongForm(command string) {
+	if text, ok := o.handler.(*report.Text); ok {
+		text.LongForm = command
+	}
 }
 
 // reportDir is the directory of the runs' reports; given is the value of --report.

@@ -71,7 +71,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		notes = append(notes, "another deploy of this system was under way (run "+other.ID+"), so this one followed it")
 	}
 	if r.Confirm > 0 { // A deployer that is killed can't say this later, and a log keeps the first text of a meter.
-		d.meter(report.Switch, fmt.Sprintf("without a new login the host goes back %v after the switch", r.Confirm))
+		d.meter(report.Switch, fmt.Sprintf("activating; without a new login it goes back in %v", r.Confirm))
 	}
 	login := d.newLogin(ctx, r)
 	defer login.close()
@@ -144,6 +144,7 @@ func (d *deployment) confirm(ctx context.Context, r activate.Run, o activate.Out
 	if rebooted := o.Host.BootID != r.BootID; rebooted || r.Confirm == 0 && o.Host.Running != d.node.Toplevel.String() && pendingReturn(o.Host) == "" {
 		return decision
 	}
+	d.meter(report.Switch, "trying a new login")
 	if r.Confirm > 0 && !login.endsWithin(usualLogin) {
 		d.progress(report.Switch, fmt.Sprintf("no new login yet; trying for up to %v, then the host goes back", r.Confirm), false)
 	}
@@ -316,6 +317,7 @@ func (d *deployment) runOf(action activate.Action) activate.Run {
 func (d *deployment) supervise(ctx context.Context, phase report.PhaseName, r activate.Run, steady func()) (activate.Outcome, error) {
 	sink, flush := d.sink(phase)
 	sink.Steady = steady
+	sink.Settling = func() { d.meter(phase, "waiting until the services are steady") }
 	o, err := d.checkOutcome(activate.Supervise(ctx, d.remote, r, sink))
 	flush()
 	return o, err

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -84,12 +85,12 @@ func (s screen) failure(group, below []Result) string {
 	}
 	label := func(word string) string { return under + padded(Printable(word), labels+2) }
 	// One command only runs again; several are the verdict's advice, filled in.
-	if r.Next != "" && (s.brevity == long || general && len(commands) < 2 || r.Next != r.Verdict.Row().Next) {
+	if r.Next != "" && !s.clips(r) && (s.brevity == long || general && len(commands) < 2 || r.Next != r.Verdict.Row().Next) {
 		text += flow(label("next"), r.Next, label(""), s.width)
 	}
 	for _, same := range commands {
 		for i, c := range same {
-			if s.brevity == sampled && i == fewCommands {
+			if s.brevity >= sampled && i == fewCommands {
 				text += fmt.Sprintf("%s… and %d more\n", label(""), len(same)-i)
 				break
 			}
@@ -111,7 +112,7 @@ func (s screen) causes(group []Result) (causes []shared) {
 	for _, r := range group {
 		for _, cause := range Causes(r.Verdict, r.Reason) {
 			key := cause // the first line of an error of Nix says too little
-			if r.Verdict != verdict.EvalFailed && r.Verdict != verdict.BuildFailed {
+			if !byNix(r) {
 				key = s.key(r.Node, cause)
 			}
 			causes = share(causes, r.Node, key, cause)
@@ -120,12 +121,31 @@ func (s screen) causes(group []Result) (causes []shared) {
 	return causes
 }
 
+func byNix(r Result) bool { return r.Verdict == verdict.EvalFailed || r.Verdict == verdict.BuildFailed }
+
+func (s screen) clips(r Result) bool {
+	return s.brevity == clipped && r.HostChanged == verdict.No && !byNix(r)
+}
+
+var logLine = regexp.MustCompile(`\n  \| .*`)
+
+// shorten leaves out the lines of a cause that the summary has no room for.
+func (s screen) shorten(r Result, cause string) string {
+	switch {
+	case s.clips(r):
+		return headline(cause)
+	case s.brevity >= sampled && !byNix(r):
+		return logLine.ReplaceAllString(cause, "")
+	}
+	return cause
+}
+
 // reasons shows each cause in a group once, after the nodes that have it and their verdict.
 func (s screen) reasons(group []Result) string {
 	v := group[0].Verdict
 	var b strings.Builder
 	for _, c := range s.causes(group) {
-		text, nodes := c.text, c.nodes
+		text, nodes := s.shorten(group[0], c.text), c.nodes
 		if c.varies {
 			text, nodes = text+"\nsimilar: "+s.list(nodes[1:]), nodes[:1]
 		}

@@ -21,8 +21,11 @@ const (
 	// terse leaves out empty lines, commands that come again below, and the general sentences about
 	// a verdict that has commands.
 	terse
-	// sampled shows one of several similar texts, and the beginning of a long list of nodes.
+	// sampled shows one of several similar texts, and the beginning of a long list of nodes. It leaves
+	// out quoted log lines.
 	sampled
+	// clipped has only the first line of the reason for a host that was not changed. Errors of Nix stay whole.
+	clipped
 )
 
 // screenRows is the height of a small terminal, without the row of the prompt.
@@ -36,9 +39,13 @@ type screen struct {
 	brevity brevity
 	// names is the width of the column of nodes.
 	names int
+	// longForm is that of [Text].
+	longForm string
 }
 
-func (t *Text) screen() screen { return screen{width: t.Width, colours: t.OutColours} }
+func (t *Text) screen() screen {
+	return screen{width: t.Width, colours: t.OutColours, longForm: t.LongForm}
+}
 
 // resultsText is the summary of a deploy. A terminal gets the fullest short form that fits a small
 // screen. A log gets the long form, because the run's report may be gone when somebody reads it.
@@ -47,8 +54,12 @@ func (t *Text) resultsText(sum Summary) string {
 	if t.Width == 0 || t.Verbose {
 		return s.summary(t.results, Done(t.goal), sum)
 	}
+	briefest := clipped
+	if t.LongForm == "" {
+		briefest = folded
+	}
 	for s.brevity = short; ; s.brevity++ {
-		if text := s.summary(t.results, Done(t.goal), sum); s.brevity == sampled || height(text, s.width) <= screenRows {
+		if text := s.summary(t.results, Done(t.goal), sum); s.brevity == briefest || height(text, s.width) <= screenRows {
 			return "\n" + text
 		}
 	}
@@ -77,7 +88,7 @@ func (s screen) summary(results []Result, done string, sum Summary) string {
 	}
 	end, between := ending(len(results), len(good), done, sum), "\n"
 	if s.brevity >= terse {
-		end, between = end+"\nthe long form: deploy-ssh report", ""
+		end, between = end+"\nthe long form: "+s.longForm, ""
 	}
 	parts = append(parts, flow("", end, "", s.width))
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), between)
@@ -140,14 +151,14 @@ func (s screen) notes(under string, results []Result) string {
 
 // key is equal for the texts that are shown as one.
 func (s screen) key(node, text string) string {
-	if s.brevity == sampled {
+	if s.brevity >= sampled {
 		return gist(node, text)
 	}
 	return text
 }
 
 func (s screen) list(nodes []string) string {
-	if s.brevity == sampled {
+	if s.brevity >= sampled {
 		return someNodes(nodes)
 	}
 	return strings.Join(nodes, ", ")

@@ -56,21 +56,28 @@ Host key verification failed.`, again)
 	for name, results := range map[string][]Result{
 		"three":       slices.Concat(degraded(1), good(2)),
 		"twelve":      slices.Concat(degraded(1), key, down(1), good(9)),
+		"night":       slices.Concat(degraded(1), key, down(3), good(6), alike("app", 1, verdict.Unknown, "the connection was lost", Command{"look", "deploy-ssh status --on NODE"}, again)),
 		"hundred":     slices.Concat(degraded(3), down(30), good(47), alike("app", 20, verdict.NotStarted, "too many nodes have failed", again)),
 		"shared-file": alike("web", 12, verdict.EvalFailed, traced),
 		"derivation":  alike("web", 12, verdict.BuildFailed, unbuilt),
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := summaryOf(Text{Width: 80}, results)
+			got := summaryOf(Text{Width: 80, LongForm: "deploy-ssh report"}, results)
 			golden(t, "testdata/summary-"+name+".txt", []byte(got))
 			if rows := height(strings.TrimSpace(got), 80); rows > 23 {
 				t.Errorf("%d rows:\n%s", rows, got)
 			}
-			coloured := summaryOf(Text{Width: 80, OutColours: true}, results)
+			coloured := summaryOf(Text{Width: 80, LongForm: "deploy-ssh report", OutColours: true}, results)
 			if !strings.Contains(coloured, "\x1b[31m"+string(results[0].Verdict)+"\x1b[0m") || ansi.Strip(coloured) != got {
 				t.Errorf("with colours:\n%q", coloured)
 			}
 			words := func(s string) string { return strings.Join(strings.Fields(s), " ") }
+			unkept := words(summaryOf(Text{Width: 80}, results))
+			for _, r := range results {
+				if cause := words(Causes(r.Verdict, r.Reason)[0]); !strings.Contains(unkept, cause) {
+					t.Errorf("a run without a report loses %q", cause)
+				}
+			}
 			for _, text := range []Text{{}, {Width: 80, Verbose: true}} {
 				whole := words(summaryOf(text, results))
 				for _, r := range results {

@@ -37,6 +37,9 @@ type Text struct {
 	// CI, if not nil, folds what Err gets.
 	CI *CI
 
+	// LongForm is the command that shows the whole summary later. Without one, the summary leaves out no facts.
+	LongForm string
+
 	// Width and ErrWidth are the widths of Out and Err; 0 for a stream that is not a terminal.
 	Width, ErrWidth int
 	// OutColours and ErrColours are the colours of the two streams.
