@@ -16,7 +16,7 @@ wait_for_confirmation() {
         *) busy=yes ;;
         esac
         if [ $busy = no ] && [ "$now" -ge $((ended + confirm)) ]; then
-            due=$(readlink /run/deploy-ssh/login-due) # see login_due
+            due=$(readlink "$dir/login-due") # see login_due
             [ "$now" -lt $((${due:-0} + confirm)) ] || break
         fi
     done

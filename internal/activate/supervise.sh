@@ -143,11 +143,14 @@ wait_for_others() {
     done
 }
 
-# login_due SECONDS: notes that the fresh login begins in that time at the latest. A way back counts from then,
-# so that our own wait for services never takes a host back. A link needs no room on a full /run.
+# login_due SECONDS: notes that the fresh login begins in that time at the latest. Each way back that waits
+# now counts from then, so that our own wait for services never takes a host back.
+# A link needs no room on a full /run.
 login_due() {
     clock
-    ln -sfn $((now + $1)) $base/login-due
+    for due_of in "$base"/*/back.sh; do
+        [ ! -e "$due_of" ] || [ -L "${due_of%/*}/decided" ] || ln -sfn $((now + $1)) "${due_of%/*}/login-due"
+    done
 }
 
 # invite: lets the fresh login begin after a good activation.

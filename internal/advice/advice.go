@@ -84,8 +84,8 @@ var byCause = map[cause.Kind]row{
 	cause.BootFull: {"the host's /boot is full",
 		"Delete old generations on the host. Then /run/current-system/bin/switch-to-configuration boot removes their kernels.",
 		[]command{generations, again}},
-	cause.DeployerMemory: {"Nix or a builder was killed, probably for lack of memory",
-		FreeMemory,
+	cause.DeployerMemory: {"", // a headline would keep the nodes from sharing Nix's error
+		"Nix or a builder was killed, probably for lack of memory. " + FreeMemory,
 		[]command{again}},
 	cause.HostMemory: {"Nix was killed on the host, probably for lack of memory",
 		"Free memory or add swap on the host, then run again.",

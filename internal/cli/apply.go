@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
@@ -118,7 +119,7 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 
 	fleet := f.copyingFleet(p, out, m, secrets)
 	fleet.Deploy, fleet.BuildThere = f.overrides(), &closure.Build{Limit: f.buildTimeout, Logs: f.logs}
-	return out.exit(summarize(ctx, out, fleet.Run(ctx, m.nodes, buildErrors)))
+	return out.deploy(ctx, func() []report.Result { return fleet.Run(ctx, m.nodes, buildErrors) })
 }
 
 // copyingFleet returns a fleet that copies closures to its hosts.

@@ -117,9 +117,12 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 		fleet.Planned[n.Name] = n.Planned
 	}
 	maps.Copy(failed, buildErrors)
-	results := fleet.Run(ctx, m.nodes, failed)
-	defer sayStale(p, results)
-	return out.exit(summarize(ctx, out, results))
+	var results []report.Result
+	defer func() { sayStale(p, results) }()
+	return out.deploy(ctx, func() []report.Result {
+		results = fleet.Run(ctx, m.nodes, failed)
+		return results
+	})
 }
 
 // sayStale names the hosts that changed since the plan was made. One new plan helps them all.

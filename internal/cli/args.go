@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -151,14 +152,16 @@ func detachedValue(cmd *cobra.Command, a arguments) error {
 	return err
 }
 
+var flakeURL = regexp.MustCompile(`^((github|gitlab|sourcehut):[\w.~-]+/|([a-z]+\+)?(https?|ssh|file)://)`)
+
 // strayPassword refuses the word after --ask-password unless it is surely no password: a flag, the
-// verb, or a flake on this machine. It must run before anything that could print the word.
+// verb, the URL of a flake, or a flake on this machine. It must run before anything that could print the word.
 func strayPassword(cmd *cobra.Command, p Process) error {
 	for i, word := range p.Args {
 		if word == "--" || strings.HasPrefix(p.Args[0], cobra.ShellCompRequestCmd) {
 			break
 		}
-		if i == 0 || p.Args[i-1] != "--ask-password" || word == cmd.Name() || isFlag(cmd, word) {
+		if i == 0 || p.Args[i-1] != "--ask-password" || word == cmd.Name() || isFlag(cmd, word) || flakeURL.MatchString(word) {
 			continue
 		}
 		dir, _, _ := strings.Cut(strings.TrimPrefix(word, "path:"), "#")

@@ -16,6 +16,9 @@ import (
 // bareFlag is an argument for Nix that can't contain a secret, such as --refresh.
 var bareFlag = regexp.MustCompile(`^--?[a-zA-Z-]+$`)
 
+// plainOption is a setting of Nix that can't be a secret either.
+var plainOption = regexp.MustCompile(`^[a-z-]+=(\d{1,4}|true|false)$`)
+
 // callOf describes a call for the commands that its results suggest. These go into logs and reports, so they repeat no
 // value that may be a secret. A command that would need one is left out.
 func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string) advice.Call {
@@ -23,7 +26,8 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 	if private(ref) || slices.ContainsFunc(nixArgs, func(arg string) bool { return !bareFlag.MatchString(arg) }) {
 		return advice.Call{}
 	}
-	c := advice.Call{Verb: verb, NixArgs: nixArgs, Reaches: ref != "", Repeats: true, Retries: flags.Lookup("retry-failed") != nil}
+	// A second rollback of all failed nodes could return one to the system that it has just left.
+	c := advice.Call{Verb: verb, NixArgs: nixArgs, Reaches: ref != "", Repeats: true, Retries: verb == "apply"}
 	if ref != nodemap.DefaultFlake && ref != nodemap.DefaultFlake+"#"+nodemap.Attribute || flags.Changed("store-path") {
 		c.Ref = ref
 	}
@@ -32,7 +36,7 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 		for _, value := range givenValues(f) {
 			once := value == "-" || strings.HasPrefix(value, "/dev/fd/") || strings.HasPrefix(value, "/proc/") || value == "/dev/stdin"
 			switch name := f.Name; {
-			case name == "plan" || name == "option" || name == "via-cache-push" || private(value):
+			case name == "plan" || name == "option" && !plainOption.MatchString(value) || name == "via-cache-push" || private(value):
 				c.Repeats = false
 			case name == "password-fd" || name == "password-file" && once:
 				add("ask-password", "--ask-password")
@@ -49,8 +53,8 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 	})
 	c.Retries = c.Retries && !flags.Changed("no-report")
 	c.Reaches = c.Reaches && !flags.Changed("combined") // its node is not in the map
-	// These can lead a node to another host, and may have been set for this one call.
-	for _, name := range []string{settings.KeyNodes, settings.KeyOverlay, settings.KeyConfig} {
+	// These can lead a node to another host or login, and may have been set for this one call.
+	for _, name := range []string{settings.KeyNodes, settings.KeyOverlay, settings.KeyConfig, settings.KeyUser, settings.KeyKey} {
 		if p.getenv(name) != "" {
 			c.Variables = append(c.Variables, name)
 		}

@@ -57,6 +57,8 @@ func TestSuggestedCommands(t *testing.T) {
 		{"apply .#eu --retry-failed --max-failures 5% --keep-result=d", plain, []string{"apply .#eu --keep-result=d --max-failures 5% --retry-failed"}},
 		{"apply .#eu --no-report --on @a", plain, []string{"apply .#eu --no-report --on db"}},
 		{"apply .#eu --on - --password-fd 3", plain, []string{"apply .#eu --ask-password --on db"}},
+		{"rollback .#eu", plain, []string{"rollback .#eu --on db"}},
+		{"apply .#eu --option max-jobs=1", plain, []string{"apply .#eu --option max-jobs=1 --retry-failed"}},
 		{"secrets .#eu", plain, []string{"secrets .#eu --on db"}},
 		{"rollback .#eu", advice.Case{Decision: after, Chosen: 4}, []string{"rollback .#eu --on db --to 4"}},
 		{"apply .#eu --reboot", advice.Case{Decision: after, Left: true, Back: 2, Rebooted: true}, []string{

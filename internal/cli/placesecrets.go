@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
 )
 
@@ -72,5 +73,5 @@ func (f *placeFlags) run(ctx context.Context, p Process, r flake.Request) error 
 		Local: p.local(), Rollout: rollout.Policy{Parallel: f.parallel}, Emit: out.emit, Call: callOf(p, f.set, "secrets", r.Ref, r.Args),
 		Deploy: nodemap.Deploy{Settle: ifGiven(f.given("settle"), nodemap.Duration(f.settle))},
 	}
-	return out.exit(summarize(ctx, out, fleet.Run(ctx, m.nodes, nil)))
+	return out.deploy(ctx, func() []report.Result { return fleet.Run(ctx, m.nodes, nil) })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 type rollbackFlags struct {
@@ -81,7 +82,7 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 	fleet.Copier.Runner, fleet.Copier.Options = p.local(), m.options
 	fleet.Vault = secrets
 	fleet.Rollback = &deploy.Rollback{To: f.to}
-	return out.exit(summarize(ctx, out, fleet.Run(ctx, m.nodes, buildErrors)))
+	return out.deploy(ctx, func() []report.Result { return fleet.Run(ctx, m.nodes, buildErrors) })
 }
 
 // buildNeeds builds what the steps of the nodes need; mostly that is nothing.

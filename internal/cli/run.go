@@ -33,13 +33,12 @@ type output struct {
 
 	mu      sync.Mutex
 	handler report.Handler
+	backlog backlog
 	// failed is the handler's first error, such as a closed standard output. It does not stop
 	// the run: a deploy must not end half-way because nobody reads its output.
 	failed error
-	// kept writes the run's report; nil when there is none. lost is called with the error
-	// that ends it.
+	// kept writes the run's report; nil when there is none.
 	kept *history.Writer
-	lost func(error)
 	// lockouts returns the earlier results that explain why a host lets nobody in, by node; may be nil.
 	lockouts func() map[string]report.Result
 }
@@ -69,6 +68,20 @@ func (o *output) emit(r report.Record) {
 	if r.Output == nil { // exec shows what a command printed as it is
 		r = secret.In(o.hidden.redactor(), r, o.hidden.public())
 	}
+	if o.kept != nil {
+		if err := o.kept.Handle(r); err != nil {
+			o.kept.Close()
+			o.kept = nil
+			o.backlog.add(func() { o.lost(err) })
+		}
+	}
+	o.backlog.add(func() { o.show(r) })
+	if r.Summary != nil {
+		o.backlog.drain()
+	}
+}
+
+func (o *output) show(r report.Record) {
 	if text, ok := o.handler.(*report.Text); ok && r.Run != nil {
 		o.display.begin(text)
 	} else if r.Output != nil || r.Summary != nil {
@@ -77,14 +90,18 @@ func (o *output) emit(r report.Record) {
 	if err := o.handler.Handle(r); err != nil && o.failed == nil {
 		o.failed = err
 	}
-	if o.kept != nil {
-		if err := o.kept.Handle(r); err != nil {
-			o.kept.Close()
-			o.kept = nil
-			o.setLongForm("")
-			o.lost(err)
-		}
-	}
+}
+
+// lost warns that the run has no report.
+func (o *output) lost(err error) {
+	o.setLongForm("")
+	say(o.stderr, "warning: this run leaves no report: %v", err)
+}
+
+// deploy calls run, which changes hosts, and ends the verb. The hosts don't wait for whoever reads the output.
+func (o *output) deploy(ctx context.Context, run func() []report.Result) error {
+	o.backlog.start()
+	return o.exit(summarize(ctx, o, run()))
 }
 
 // lines returns a writer that emits each line of a local program as progress.
@@ -135,7 +152,6 @@ func (o *output) keep(p Process, f reportFlags, head history.Head) {
 	if f.none {
 		return
 	}
-	o.lost = func(err error) { say(p.Stderr, "warning: this run leaves no report: %v", err) }
 	dir, err := reportDir(p, f.dir)
 	if err != nil {
 		o.lost(err)

@@ -144,7 +144,7 @@ func TestProbesAgainAfterALoss(t *testing.T) {
 		s.add("a").copies = time.Hour
 		s.add("b").loses = observes
 		b := s.run(t, t.Context(), toplevel, "a b", nil).results[1]
-		for _, want := range []string{"the connection was lost and made again (1)", "probed again"} {
+		for _, want := range []string{"the connection was lost and made again", "probed again"} {
 			if b.Verdict != verdict.Switched || !strings.Contains(strings.Join(b.Notes, "\n"), want) {
 				t.Errorf("%s (%s) with notes %q, want %q", b.Verdict, b.Reason, b.Notes, want)
 			}

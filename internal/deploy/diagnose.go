@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/advice"
@@ -65,7 +66,8 @@ func (d *deployment) causeOf(decision verdict.Decision) cause.Cause {
 	case killed:
 		return cause.Cause{Kind: cause.DeployerMemory}
 	case v == verdict.Unfinalized && d.host.Container != "":
-		return cause.Cause{Kind: cause.ContainerBoot, Subject: d.host.Container}
+		manager, _, _ := strings.Cut(d.host.Container, " ") // the host must not write our advice
+		return cause.Cause{Kind: cause.ContainerBoot, Subject: manager}
 	case v == verdict.Degraded && d.keptSecrets() && d.work() == steps.Nothing:
 		return cause.Cause{Kind: cause.NewSecrets}
 	}

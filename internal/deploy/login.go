@@ -11,7 +11,7 @@ import (
 )
 
 // freshLogin proves that people can still log in to a host after its activation. It takes ten round trips, so
-// it begins when the activation has ended, and the host is read meanwhile.
+// the host is read meanwhile. It begins when the services are steady; with --confirm 0 already before.
 type freshLogin struct {
 	ctx context.Context
 	end context.CancelFunc

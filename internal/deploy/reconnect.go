@@ -82,7 +82,15 @@ func (a *access) reconnectsNote() []string {
 	if a.reconnects = 0; n == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("the connection was lost and made again (%d)", n)}
+	return []string{"the connection was lost and made again" + times(n)}
+}
+
+// times ends a sentence about something that happened n times.
+func times(n int) string {
+	if n == 1 {
+		return ""
+	}
+	return fmt.Sprintf(", %d times", n)
 }
 
 // sameHost is the host for work that can start again over a new connection, which leads to the same

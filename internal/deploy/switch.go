@@ -365,5 +365,5 @@ func reconnectsDuring(o activate.Outcome) []string {
 	if o.Reconnects == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("the connection was lost during the switch and made again (%d)", o.Reconnects)}
+	return []string{"the connection was lost during the switch and made again" + times(o.Reconnects)}
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/charmbracelet/x/ansi"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
@@ -51,12 +53,11 @@ func (m *message) UnmarshalJSON(data []byte) error {
 	}
 	var raw []byte
 	err := json.Unmarshal(data, &raw)
-	*m = message(colour.ReplaceAll(raw, nil))
+	*m = message(ansi.Strip(string(raw)))
 	return err
 }
 
 var (
-	colour    = regexp.MustCompile(`\x1b\[[0-9;]*m`)
 	complaint = regexp.MustCompile(`(?i)error|fatal|panic|emerg|exception|fail|refused|denied|invalid|cannot|can't|could not|unable|no such|not found`)
 )
 

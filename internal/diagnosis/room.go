@@ -21,11 +21,12 @@ var (
 	// noRoom matches a failed write, in the words of libc, SQLite and dash.
 	noRoom = regexp.MustCompile(`No space left on device|disk is full|I/O error`)
 	// killed matches a SIGKILL or a failed allocation, in the words of Nix, Go and our scripts.
-	killed = regexp.MustCompile(`signal 9\b|signal: killed|exit (code|status) 137\b|error: out of memory|std::bad_alloc`)
+	killed      = regexp.MustCompile(`signal 9\b|signal: killed|exit (code|status) 137\b|error: out of memory|std::bad_alloc`)
+	builderLine = regexp.MustCompile(`(?m)^ *> .*`)
 )
 
 // Killed reports whether Nix or a builder ended as programs do when memory runs out.
-func Killed(words string) bool { return killed.MatchString(words) }
+func Killed(words string) bool { return killed.MatchString(builderLine.ReplaceAllString(words, "")) }
 
 // MayLackRoom reports whether a full file system could explain a failure. A copy fails with a full /run
 // and doesn't say so.

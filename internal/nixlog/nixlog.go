@@ -243,7 +243,7 @@ func (l *log) status(now time.Time) string {
 		parts = append(parts, text)
 	}
 	if i := slices.IndexFunc(l.running, func(a *activity) bool { return a.text != "" }); i >= 0 && parts == nil {
-		return l.running[i].text // such as a wait for a lock or for a remote builder
+		return "| " + strings.ReplaceAll(l.running[i].text, "\n", " ") // such as a wait for a lock or for a remote builder
 	}
 	return strings.Join(parts, "; ")
 }

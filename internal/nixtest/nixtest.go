@@ -46,7 +46,7 @@ func New(t testing.TB) Store {
 	})
 	var env []string
 	for _, entry := range os.Environ() {
-		if !strings.HasPrefix(entry, "NIX_") {
+		if name, _, _ := strings.Cut(entry, "="); !strings.HasPrefix(name, "NIX_") && name != "GITHUB_ACTIONS" && name != "GITLAB_CI" {
 			env = append(env, entry)
 		}
 	}

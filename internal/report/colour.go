@@ -16,6 +16,9 @@ func (c Colours) Bad(text string) string { return c.paint("31", text) }
 // Unknown is yellow.
 func (c Colours) Unknown(text string) string { return c.paint("33", text) }
 
+// Bold marks our own commands, which no host can imitate.
+func (c Colours) Bold(text string) string { return c.paint("1", text) }
+
 // Of is the colour of a verdict. A node that was not started has none.
 func (c Colours) Of(v verdict.Verdict, text string) string {
 	switch v.Row().Class {

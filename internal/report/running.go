@@ -3,6 +3,7 @@ package report
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -91,6 +92,8 @@ func (t *Text) progress(p Progress) error {
 	return t.say(p.Node, "%s", p.Text)
 }
 
+var storeHash = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-`)
+
 // finished shows once how a node ended. The summary has the rest of the reason.
 func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason string) error {
 	s := t.shownOf(node)
@@ -98,6 +101,9 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 		return nil
 	}
 	held := s.held
+	if byNix(Result{Verdict: v}) {
+		reason = storeHash.ReplaceAllString(Causes(v, reason)[0], "")
+	}
 	*s = shown{ended: true}
 	delete(t.active, node)
 	if len(t.active) == 0 {

@@ -10,7 +10,7 @@ package report
 //     verdict table, of Nix, of ssh and of hosts.
 //   - Control characters in output of a host or a program are made visible, so that no host
 //     can move the cursor or change colours.
-//   - Only verdicts and their counts have colours. Only package live moves the cursor.
+//   - Only verdicts and their counts have colours, and only our commands are bold. Only package live moves the cursor.
 
 import (
 	"fmt"
@@ -113,6 +113,7 @@ func (t *Text) phase(p Phase) error {
 		}
 		return t.say("", "%s: %s", p.Name, p.Detail)
 	case t.brief() && t.active[p.Node] && p.Step == "":
+		return nil // the summary has the notes
 	case p.Detail != "":
 		if err := t.say(p.Node, "%s", p.Detail); err != nil {
 			return err

