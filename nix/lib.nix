@@ -187,7 +187,12 @@ in
         else
           refuse where "no `toplevel` and no configuration of this name (there are: ${names (attrNames configurations)})"
             "one of the two"
-            "Add `toplevel`, or correct the name";
+            (
+              if builtins.elem name arguments then
+                "`${name}` belongs beside `nodes`, not among them: write mkNodes { ${name} = …; nodes = …; }"
+              else
+                "Add `toplevel`, or correct the name"
+            );
 
       nodes =
         let

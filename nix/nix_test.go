@@ -153,6 +153,7 @@ func TestMkNodesErrors(t *testing.T) {
 		`{ nodes = [ { toplevel = 1; } ]; }`: "mkNodes: nodes[0]: found a node without `name`; wanted a node with a name. Write { name",
 		`{ nodes = [ 5 ]; }`:                 "mkNodes: nodes[0]: found a number; wanted a node with a name",
 		`{ nodes.web = system "x"; }`:        "mkNodes: nodes.web: found a package; wanted the settings of a node",
+		`{ nodes.rollout.parallel = 2; }`:    "`rollout` belongs beside `nodes`",
 		`{ nodes.web = { }; }`:               "mkNodes: nodes.web: found no `toplevel` and no configuration of this name (there are: none)",
 		`{ nodes.web = { toplevel = 1; ssh.options = [ "Port=1" "-p 22" ]; }; }`:               "mkNodes: nodes.web.ssh.options[1]: found \"-p 22\"; wanted a bare Key=Value option of ssh_config, such as Port=2222: ",
 		`{ nodes = [ { name = "w.1"; toplevel = 1; ssh.options = [ "logLevel=QUIET" ]; } ]; }`: "mkNodes: nodes.\"w.1\".ssh.options[0]: found \"logLevel=QUIET\"; wanted an option that the program doesn't set itself. Remove it: the program reads from ssh",

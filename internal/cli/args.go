@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/peers"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 // arguments are the words of a command line that are neither its verb nor flags.
@@ -83,15 +84,19 @@ func refAndNixArgs(cmd *cobra.Command, args []string) error {
 // unexpected says what to write in place of words that a verb doesn't take.
 func unexpected(cmd *cobra.Command, a arguments) error {
 	word := a.words[0]
+	on, _ := cmd.Flags().GetStringArray("on")
+	exclude, _ := cmd.Flags().GetStringArray("exclude")
 	if row, theirs := peers.Find(peers.Verb, word); theirs {
+		// Pasted without the rest of the line, the command would reach all nodes.
+		if more := a.named || len(a.words) > 1 || cmd.Flags().NFlag() > 0; more && strings.HasPrefix(row.Ours, "deploy-ssh ") && !strings.Contains(row.Ours, "--on") {
+			row.Ours += " --on " + shell.Line(or(strings.Join(on, ","), "NODES")) + " …"
+		}
 		return fmt.Errorf("%q is a verb of %s; %s", word, row.Names(), row.Remedy())
 	}
 	var verbs []string
 	for _, verb := range cmd.Commands() {
 		verbs = append(verbs, verb.Name())
 	}
-	on, _ := cmd.Flags().GetStringArray("on")
-	exclude, _ := cmd.Flags().GetStringArray("exclude")
 	nodes := slices.DeleteFunc(slices.Clone(a.words), isRef)
 	list := strings.Join(slices.Concat(on, exclude, nodes), ",")
 	switch verb := nearest.Word(word, verbs); {
@@ -99,6 +104,8 @@ func unexpected(cmd *cobra.Command, a arguments) error {
 		return errors.New("an argument is empty; write a flake reference, or leave the argument out")
 	case len(nodes) == 0:
 		return fmt.Errorf("write one flake reference, not %d: %q (arguments for Nix go after --)", 1+len(a.words), append([]string{a.ref}, a.words...))
+	case guessedVerbs[word] != "" && !cmd.HasParent() && !a.named && len(on)+len(exclude) == 0:
+		return fmt.Errorf("%q is not a command; %s", word, guessedVerbs[word])
 	case verb != "" && !a.named:
 		return fmt.Errorf("%q is not a command; did you mean %q?", word, verb)
 	case len(on) > 0 && len(exclude) > 0:

@@ -71,6 +71,10 @@ func TestWithoutReference(t *testing.T) {
 		{unmapped, "apply .#nodes --all", 2, "does not provide attribute"},
 		{with(`nodes = throw "does not provide attribute 'nodes'";`), "apply --all", 2, "evaluating .#nodes: "},
 		{with(`nodes = { }.nodes;`), "apply --all", 2, "attribute 'nodes' missing"},
+		{with(`deploy.nodes.web.hostname = "10.0.0.9";`), "exec --on web -- true", 2, "from-deploy-rs.md"},
+		{with(`colmenaHive = throw "broken";`), "", 2, "from-colmena.md"},
+		{with(`packages = { x86_64-linux.colmena = system "colmena" { }; aarch64-linux.colmena = system "colmena" { }; };`), "", 0, "has 2 nodes"},
+		{mapped, ".#web", 2, "deploy-ssh apply --on web"},
 		{with(`nodes = null;`), "apply --all", 2, "found null"},
 		{store.Flake(t, "{ }"), "apply", 2, "neither `nodes` nor `nixosConfigurations`"},
 	} {

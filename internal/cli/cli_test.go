@@ -31,7 +31,7 @@ func TestUsage(t *testing.T) {
 	}{
 		{args: []string{"version"}, out: []string{"deploy-ssh " + Version}},
 		{args: []string{"--version"}, out: []string{"deploy-ssh " + Version}},
-		{args: []string{"--help"}, out: []string{"FLAKE#NODES", settings.KeyNodes, "130", "--goal"}},
+		{args: []string{"--help", "all"}, out: []string{"FLAKE#NODES", settings.KeyNodes, "130", "--goal"}},
 		{args: []string{"apply", "--help", "all"}, out: []string{"--lock-attempts", "--confirm", "-p, --parallel", "--max-failures N|P%"}},
 		{args: nil, out: []string{"no flake in this folder", "nix flake init"}},
 		{args: []string{".#nodes", ".#others"}, code: 2, err: []string{"after --"}},

@@ -13,7 +13,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/peers"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
@@ -36,7 +38,15 @@ func hints(cmd *cobra.Command, err error) []string {
 	case errors.Is(err, flake.ErrNoNodes):
 		return []string{"if another attribute has the node map, name it, as in .#fleet"}
 	case errors.As(err, &unusable) && strings.Contains(err.Error(), "does not provide attribute"):
-		return []string{"the word after # names a node map, such as .#nodes, and you can leave it out; select single nodes with --on NAME"}
+		flake, name, _ := strings.Cut(unusable.Ref, "#")
+		if name == nodemap.Attribute {
+			return []string{"leave out #" + name + " to take the flake's " + nodemap.Configurations}
+		}
+		words := []string{flake, "--on", name}
+		if or(flake, nodemap.DefaultFlake) == nodemap.DefaultFlake {
+			words = words[1:]
+		}
+		return []string{"the word after # names a node map; to select a node, write\n  " + verbPath(cmd) + " " + shell.Line(words...)}
 	case errors.As(err, &unread) && cmd.Flags().Lookup("no-secrets") != nil:
 		return []string{"--no-secrets leaves the secrets on the hosts as they are"}
 	case errors.As(err, &program) && program.Killed():
@@ -72,8 +82,9 @@ func (e invalidValue) Error() string {
 }
 
 const (
-	neverAsks = "leave it out: deploy-ssh never asks for confirmation"
-	byTag     = "write --on @TAG"
+	neverAsks  = "leave it out: deploy-ssh never asks for confirmation"
+	listsNodes = "deploy-ssh without arguments lists the nodes"
+	byTag      = "write --on @TAG"
 )
 
 // guessedFlags answers flags that people try because many programs have them.
@@ -82,6 +93,13 @@ var guessedFlags = map[string]string{
 	"ask": "deploy-ssh never asks for confirmation\n" +
 		"  to look first:   deploy-ssh plan --out FILE, then apply --plan FILE\n" +
 		"  for a password:  --ask-password",
+}
+
+// guessedVerbs does the same for commands.
+var guessedVerbs = map[string]string{
+	"nodes": listsNodes, "list": listsNodes, "ls": listsNodes,
+	"diff": "write deploy-ssh plan", "log": "write deploy-ssh report", "logs": "write deploy-ssh report", "keys": "write deploy-ssh secrets",
+	"init": "write nix flake init -t github:deploy-ssh/deploy-ssh", "ssh": "write deploy-ssh exec --on NODE -- COMMAND",
 }
 
 // flagError explains an error about flags. For an unknown flag it names the nearest one, or
@@ -98,13 +116,16 @@ func flagError(cmd *cobra.Command, err error) error {
 	if !errors.As(err, &unknown) {
 		return usageError{err}
 	}
+	if row, theirs := peers.Find(peers.Verb, cmd.Flags().Arg(0)); theirs && !strings.HasPrefix(row.Ours, "deploy-ssh") {
+		return usageError{unexpected(cmd, arguments{words: cmd.Flags().Args()})}
+	}
 	name := unknown.GetSpecifiedName()
 	if answer, ok := guessedFlags[name]; ok {
 		return usageError{fmt.Errorf("%w; %s", err, answer)}
 	}
 	if unknown.GetSpecifiedShortnames() != "" {
 		for _, row := range peers.Short(name) {
-			err = fmt.Errorf("%w\n  for --%s of %s: %s", err, row.Theirs, row.Names(), row.Remedy())
+			err = fmt.Errorf("%w\nfor --%s of %s: %s", err, row.Theirs, row.Names(), row.Remedy())
 		}
 		return usageError{err}
 	}

@@ -54,7 +54,7 @@ var flagGroups = []struct {
 // commonFlags are those that --help shows without "all".
 var commonFlags = []string{
 	"on", "all", "exclude", "retry-failed", "root", "timeout", "to", "goal", "reboot", "confirm", "dry-activate", "plan", "out",
-	"parallel", "canary", "max-failures", "no-eval", "no-build", "build-on-target", "print-build-logs", "ask-password", "json",
+	"parallel", "canary", "max-failures", "no-eval", "no-build", "build-on-target", "print-build-logs", "ask-password", "verbose", "json",
 }
 
 // mapFlags are the flags of every verb that reads a node map.

@@ -88,7 +88,8 @@ func flagUsages(cmd *cobra.Command, width int) string {
 	if !cmd.HasParent() && !wantsAll(cmd) {
 		own := pick(cmd.Flags(), []string{"help", "version"})
 		return "Flags:\n" + own.FlagUsagesWrapped(width) +
-			"\n\"deploy-ssh FLAKE\" is short for \"deploy-ssh apply FLAKE\"."
+			"\n\"deploy-ssh FLAKE\" is short for \"deploy-ssh apply FLAKE\".\n" +
+			"\"deploy-ssh --help all\" adds all flags, variables and exit codes."
 	}
 	if brief(cmd) {
 		return "Common flags:\n" + pick(cmd.Flags(), commonFlags).FlagUsagesWrapped(width) +
@@ -114,7 +115,7 @@ func widthOfHelp(w io.Writer) int {
 func help(cmd *cobra.Command, _ []string) {
 	width := widthOfHelp(cmd.OutOrStdout())
 	text := paragraphs(or(cmd.Long, cmd.Short), width) + "\n" + cmd.UsageString()
-	if ContactsHosts(cmd) && !brief(cmd) {
+	if ContactsHosts(cmd) && wantsAll(cmd) {
 		text += helpTail(width)
 	}
 	fmt.Fprint(cmd.OutOrStdout(), text)

@@ -16,7 +16,7 @@ func TestHelp(t *testing.T) {
 		tail   bool
 		groups []string
 	}{
-		{"--help", true, []string{"Flags"}},
+		{"--help", false, []string{"Flags"}},
 		{"apply --help all", true, []string{"Selection", "Evaluation and build", "Copy", "Switch", "Rollout", "Connection", "Output", "Limits", "Other"}},
 		{"rollback --help all", true, []string{"Selection", "Evaluation and build", "Switch", "Rollout", "Connection", "Output", "Limits", "Other"}},
 		{"exec --help all", true, []string{"Selection", "Command", "Evaluation and build", "Rollout", "Connection", "Output", "Limits", "Other"}},

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/peers"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -47,7 +48,11 @@ func overview(ctx context.Context, p Process) error {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(flakeRoot(real(dir)), "flake.nix")); err != nil {
-		_, err := io.WriteString(p.Stdout, firstSteps)
+		text := firstSteps
+		if _, err := os.Stat(p.path("hive.nix")); err == nil {
+			text += "\nTo move hive.nix from colmena, see\n  " + peers.Colmena.Guide() + "\n"
+		}
+		_, err := io.WriteString(p.Stdout, text)
 		return err
 	}
 	f := &mapFlags{}

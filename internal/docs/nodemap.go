@@ -91,7 +91,7 @@ const nodeMapIntro = notice + `# The node map
 
 - a list of nodes, deployed in its order;
 - an attribute set of nodes by name, deployed by name;
-- or a set with ` + "`nodes`" + ` (either of the two) and, beside it, ` + "`defaults` and `order`" + `.
+- or a set with ` + "`nodes`" + ` (either of the two) and, beside it, ` + "`defaults`, `rollout` and `order`" + `.
 
 ` + "```nix" + `
 {

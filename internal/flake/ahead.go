@@ -7,9 +7,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -17,8 +20,8 @@ import (
 const pause = 100 * time.Millisecond
 
 // BuildComing builds systems while others are still being evaluated. Each build has the systems that
-// came during the one before. After a failure it waits for all the others: Nix would try again what
-// failed, in each build that needs it. The results are those of [Builder.Build].
+// came during the one before. After a failure it waits for all the others, and leaves out those that
+// need what failed: Nix would try it again. The results are those of [Builder.Build].
 func (b Builder) BuildComing(ctx context.Context, coming <-chan nodemap.Node) (map[string]error, error) {
 	limit := cmp.Or(b.Limit, BuildLimit)
 	left := limit // the time for builds, without the waits between them
@@ -35,6 +38,13 @@ func (b Builder) BuildComing(ctx context.Context, coming <-chan nodemap.Node) (m
 		}
 		began := time.Now()
 		limited, cancel := context.WithTimeoutCause(ctx, left, fmt.Errorf("building took longer than %v", limit))
+		said := failures(all)
+		nodes = slices.DeleteFunc(nodes, func(n nodemap.Node) bool {
+			if err := b.doomed(limited, n, said); err != nil {
+				all[n.Name] = err
+			}
+			return all[n.Name] != nil
+		})
 		failed, err := b.Build(limited, nodes)
 		cancel()
 		left -= time.Since(began)
@@ -43,6 +53,35 @@ func (b Builder) BuildComing(ctx context.Context, coming <-chan nodemap.Node) (m
 		}
 		maps.Copy(all, failed)
 	}
+}
+
+// failures are Nix's errors about the nodes that did not build, each once.
+func failures(nodes map[string]error) (said []string) {
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		for _, p := range paragraphs(words(nodes[name])) {
+			if !slices.Contains(said, p) {
+				said = append(said, p)
+			}
+		}
+	}
+	return said
+}
+
+// doomed returns those of Nix's errors that a build of the node's system would repeat; nil if there are none, or if Nix
+// doesn't say what it would build.
+func (b Builder) doomed(ctx context.Context, n nodemap.Node, said []string) error {
+	if len(said) == 0 || n.DrvPath.IsZero() {
+		return nil
+	}
+	target := n.SystemNeed().Target()
+	var plan strings.Builder
+	_, _ = b.Runner.Run(ctx, child.Command{
+		Name: "nix-store", Args: append(b.withOptions("--dry-run", "--realise"), target), Stderr: &plan, Subject: "nix-store --realise --dry-run",
+	})
+	if own := about(strings.Fields(plan.String()), said); own != "" {
+		return &child.Error{Subject: "building " + target, ExitCode: 1, Stderr: own}
+	}
+	return nil
 }
 
 // gather returns the nodes that have come, or every one that will come; none at the end.

@@ -31,7 +31,7 @@ func (b *building) Run(ctx context.Context, c child.Command) (child.Result, erro
 			names = append(names, strings.TrimSuffix(name, ".drv!out"))
 		}
 	}
-	if len(names) > 0 {
+	if len(names) > 0 && !slices.Contains(c.Args, "--dry-run") {
 		b.mu.Lock()
 		b.builds = append(b.builds, strings.Join(names, " "))
 		n := len(b.builds)
@@ -45,7 +45,7 @@ func (b *building) Run(ctx context.Context, c child.Command) (child.Result, erro
 // before everything has come.
 func TestBuildComing(t *testing.T) {
 	store := nixtest.New(t)
-	m, err := evaluate(t, store, `{ nodes = builtins.genList (i: { name = "n${toString i}"; toplevel = system "a-system-${toString i}" (if i == 1 then { args = [ "-c" "exit 3" ]; } else { }); }) 5; }`, "nodes", nil)
+	m, err := evaluate(t, store, `{ nodes = builtins.genList (i: { name = "n${toString i}"; toplevel = system "a-system-${toString i}" (if i == 1 || i == 5 then { package = system "shared" { args = [ "-c" "exit 3" ]; }; } else { }); }) 6; }`, "nodes", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,13 +60,14 @@ func TestBuildComing(t *testing.T) {
 			go func() {
 				coming <- m.Nodes[3]
 				coming <- m.Nodes[4]
+				coming <- m.Nodes[5] // needs what has failed
 				close(coming)
 			}()
 		}
 	}
 	coming <- m.Nodes[0]
 	failed, err := Builder{Runner: run, Roots: t.TempDir()}.BuildComing(t.Context(), coming)
-	if err != nil || len(failed) != 1 || failed["n1"] == nil {
+	if err != nil || len(failed) != 2 || failed["n1"] == nil || !strings.Contains(fmt.Sprint(failed["n5"]), "shared.drv") {
 		t.Errorf("failed: %v, %v", failed, err)
 	}
 	if want := []string{"0", "1 2", "3 4"}; !slices.Equal(run.builds, want) {

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -148,10 +149,7 @@ var platform = cmp.Or(map[string]string{"amd64": "x86_64", "arm64": "aarch64", "
 // Each call needs a name of its own for its links.
 func (b Builder) realise(ctx context.Context, name string, targets []string, watcher nixlog.Watcher) ([]string, error) {
 	// No --no-build-output: it would switch the format back to plain text.
-	args := []string{"--realise", "--keep-going", "--add-root", filepath.Join(b.Roots, name), "--indirect", "--log-format", "internal-json"}
-	for _, o := range b.Options {
-		args = append(args, "--option", o[0], o[1])
-	}
+	args := b.withOptions("--realise", "--keep-going", "--add-root", filepath.Join(b.Roots, name), "--indirect", "--log-format", "internal-json")
 	var result child.Result
 	var err error
 	said := watcher.Watch(func(log io.Writer) {
@@ -166,6 +164,13 @@ func (b Builder) realise(ctx context.Context, name string, targets []string, wat
 		return nil, err
 	}
 	return strings.Fields(string(result.Stdout)), nil
+}
+
+func (b Builder) withOptions(args ...string) []string {
+	for _, o := range b.Options {
+		args = append(args, "--option", o[0], o[1])
+	}
+	return args
 }
 
 // stopped reports whether an error says nothing about the systems.
@@ -233,17 +238,16 @@ func (b Builder) wordsAbout(ctx context.Context, n nodemap.Need, said []string) 
 	if stopped(err) {
 		return "", err
 	}
-	about := map[string]bool{n.Path.String(): true}
-	for _, path := range strings.Fields(string(result.Stdout)) {
-		about[path] = true
+	return about(append(strings.Fields(string(result.Stdout)), n.Path.String()), said), nil
+}
+
+// about joins those of Nix's errors that name one of the paths.
+func about(paths, said []string) string {
+	set := map[string]bool{}
+	for _, path := range paths {
+		set[path] = true
 	}
-	var own []string
-	for _, p := range said {
-		if names(p, about) {
-			own = append(own, p)
-		}
-	}
-	return strings.Join(own, "\n"), nil
+	return strings.Join(slices.DeleteFunc(slices.Clone(said), func(p string) bool { return !names(p, set) }), "\n")
 }
 
 // paragraphs splits Nix's standard error into its errors: each begins with

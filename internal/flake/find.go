@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/peers"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 // ErrNoNodes says that a flake has nothing to deploy.
@@ -27,6 +30,9 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 		if doc, err := s.readMap(ctx); !lacks(err, nodemap.Attribute) {
 			return doc, err
 		}
+		if err := s.refuseOtherMaps(ctx, ref); err != nil {
+			return document{}, err
+		}
 		if s.answers != nil {
 			s.answers.Add(absent, child.Result{Stdout: []byte("true")})
 		}
@@ -42,6 +48,26 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 	return doc, err
 }
 
+// refuseOtherMaps keeps us from taking names as hosts if the flake gives them addresses for another tool.
+func (s *Session) refuseOtherMaps(ctx context.Context, ref string) error {
+	for _, other := range peers.Outputs {
+		asking := Session{Evaluator: s.Evaluator, request: s.request}
+		asking.request.Ref, asking.request.Stderr = ref+"#"+other.Attribute, nil
+		// Nix also finds a package of that name.
+		answer, err := asking.eval(ctx, child.Command{}, "--apply", "found: found ? drvPath")
+		switch {
+		case stopped(err):
+			return &MapError{Ref: asking.request.Ref, Cause: err}
+		case lacks(err, other.Attribute), strings.TrimSpace(string(answer.Stdout)) == "true":
+			continue
+		}
+		return fmt.Errorf("the flake has no node map, and deploy-ssh can't read the addresses and users in %s's `%s`\n"+
+			"To write a map, see\n  %s\nIf each configuration's name is its host, choose them yourself:\n  %s",
+			other.Tool, other.Attribute, other.Tool.Guide(), shell.Line("deploy-ssh", "plan", ref+"#"+nodemap.Configurations, "--on", "NAME"))
+	}
+	return nil
+}
+
 func (s *Session) knownAbsent() bool {
 	if s.answers == nil {
 		return false
@@ -51,7 +77,7 @@ func (s *Session) knownAbsent() bool {
 }
 
 // notProvided is how Nix's error begins when a flake has no output of a name.
-var notProvided = regexp.MustCompile(`^error: flake '.*' does not provide attribute 'packages\..*' or '(\w+)'`)
+var notProvided = regexp.MustCompile(`^error: flake '.*' does not provide attribute 'packages\..*' or '([\w.]+)'`)
 
 // lacks reports whether Nix failed because the flake has no such attribute.
 func lacks(err error, attribute string) bool {

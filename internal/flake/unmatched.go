@@ -30,9 +30,6 @@ func unmatched(selector string, hint bool, nodes []nodemap.Node) string {
 			}
 		}
 	}
-	if hint := nearest.Hint(selector, known); hint != "" {
-		return text + hint
-	}
 	name, isTag := strings.CutPrefix(selector, "@")
 	for _, n := range nodes {
 		switch {
@@ -41,6 +38,9 @@ func unmatched(selector string, hint bool, nodes []nodemap.Node) string {
 		case !isTag && slices.Contains(n.Tags, name):
 			return text + "; for the tag, write @" + name
 		}
+	}
+	if hint := nearest.Hint(selector, known); hint != "" {
+		return text + hint
 	}
 	const most = 12
 	switch {

@@ -223,7 +223,8 @@ func (a *activity) lastLines() string {
 	}
 	lines := strings.Split(output, "\n")
 	lines = lines[max(0, len(lines)-tailLines):]
-	return fmt.Sprintf("%slast %d log lines:", indent, len(lines)) + indent + "> " + strings.Join(lines, indent+"> ")
+	return fmt.Sprintf("%slast %d log lines:", indent, len(lines)) + indent + "> " + strings.Join(lines, indent+"> ") +
+		indent + "For full logs, run:" + indent + "  nix log " + a.derivation
 }
 
 // status says how far Nix is; empty if it does nothing worth a word. Of several builds it names the oldest.

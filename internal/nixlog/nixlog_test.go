@@ -39,7 +39,7 @@ func TestWatch(t *testing.T) {
 		{name: "build", log: building, meter: "building 1 of 2: linux-6.12, 25s"},
 		{name: "download", log: fetching, meter: "fetching 2 of 4: 2.0 kB of 9.0 kB"},
 		{name: "lock", log: `@nix {"action":"start","id":1,"level":1,"text":"waiting for lock","type":111}` + "\n", meter: "| waiting for lock"},
-		{name: "failure", log: failing + `"}`, messages: failed, words: failure + "\n       last 1 log lines:\n       > why"},
+		{name: "failure", log: failing + `"}`, messages: failed, words: failure + "\n       last 1 log lines:\n       > why\n       For full logs, run:\n         nix log /nix/store/a-linux-6.12.drv"},
 		{name: "a daemon's failure", log: failing + `\n Last 1 log lines:\n > why"}`, messages: failed, words: failure + "\n Last 1 log lines:\n > why"},
 		{name: "with logs", log: failing + `"}`, logs: true, messages: "linux-6.12> why\n" + failed, words: failure},
 		{name: "other text", log: "Killed", messages: "Killed\n", words: "Killed"},

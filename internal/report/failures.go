@@ -127,14 +127,23 @@ func (s screen) clips(r Result) bool {
 	return s.brevity == clipped && r.HostChanged == verdict.No && !byNix(r)
 }
 
-var logLine = regexp.MustCompile(`\n  \| .*`)
+var (
+	logLine = regexp.MustCompile(`\n  \| .*`)
+	// longBuildLog has the last eight lines of a longer log of a builder as its group.
+	longBuildLog = regexp.MustCompile(`[Ll]ast \d+ log lines:(?:\n *>.*)+((?:\n *>.*){8})`)
+	flakeCopy    = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-source/`)
+)
 
 // shorten leaves out the lines of a cause that the summary has no room for.
 func (s screen) shorten(r Result, cause string) string {
 	switch {
 	case s.clips(r):
 		return headline(cause)
-	case s.brevity >= sampled && !byNix(r):
+	case r.Verdict == verdict.EvalFailed && s.brevity > long:
+		return flakeCopy.ReplaceAllString(cause, "")
+	case r.Verdict == verdict.BuildFailed && s.brevity >= sampled:
+		return longBuildLog.ReplaceAllString(cause, "last 8 log lines:$1")
+	case s.brevity >= sampled:
 		return logLine.ReplaceAllString(cause, "")
 	}
 	return cause
@@ -151,7 +160,7 @@ func (s screen) reasons(group []Result) string {
 		}
 		if v == verdict.EvalFailed {
 			first := slices.IndexFunc(group, func(r Result) bool { return r.Node == nodes[0] })
-			text += s.trace(nodes, group[first].Reason)
+			text += s.shorten(group[0], s.trace(nodes, group[first].Reason))
 		}
 		word := s.verdict(v)
 		if change := changeWords[group[0].HostChanged]; change != "" {
@@ -174,10 +183,10 @@ func (s screen) reasons(group []Result) string {
 }
 
 // trace shows how Nix reached an error for the first of the nodes. A short summary has only the
-// innermost frame, which names the file if the error does not.
+// innermost frame, and only if the error names no file. That of an assertion is always in nixpkgs.
 func (s screen) trace(nodes []string, reason string) string {
-	_, frames := splitTrace(reason)
-	if len(frames) == 0 {
+	cause, frames := splitTrace(reason)
+	if len(frames) == 0 || s.brevity > long && (strings.Contains(cause, ".nix") || strings.Contains(cause, "Failed assertions")) {
 		return ""
 	}
 	if s.brevity > long {

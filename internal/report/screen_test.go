@@ -59,6 +59,7 @@ Host key verification failed.`, again)
 		"night":       slices.Concat(degraded(1), key, down(3), good(6), alike("app", 1, verdict.Unknown, "the connection was lost", Command{"look", "deploy-ssh status --on NODE"}, again)),
 		"hundred":     slices.Concat(degraded(3), down(30), good(47), alike("app", 20, verdict.NotStarted, "too many nodes have failed", again)),
 		"shared-file": alike("web", 12, verdict.EvalFailed, traced),
+		"long-log":    alike("web", 12, verdict.BuildFailed, "error: builder for '/s/app.drv' failed;\nlast 25 log lines:"+strings.Repeat("\n> CC main.o", 24)+"\n> no compiler"),
 		"derivation":  alike("web", 12, verdict.BuildFailed, unbuilt),
 	} {
 		t.Run(name, func(t *testing.T) {

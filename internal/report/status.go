@@ -29,7 +29,7 @@ func statusTable(all []Status, s Summary, verbose bool, on screen) string {
 			good++
 			word = on.colours.Good(word)
 		}
-		rows = append(rows, []string{st.Node, word, or(number(st.Generation), "-"), or(Printable(systemName(st.Running)), "-"), boots(st)})
+		rows = append(rows, []string{st.Node, word, or(number(st.Generation), "-"), on.system(st.Node, or(Printable(systemName(st.Running)), "-")), on.system(st.Node, boots(st))})
 	}
 	b.WriteString(Table(rows, cmp.Or(on.width, unlimited)))
 	// The worst news come last.
@@ -47,6 +47,14 @@ func statusTable(all []Status, s Summary, verbose bool, on screen) string {
 	}
 	b.WriteString("\n" + on.failures(failed) + flow("", ending(len(all), good, what, s), "", on.width))
 	return b.String()
+}
+
+// system leaves out on a terminal the part of a system's name that only repeats its node.
+func (s screen) system(node, name string) string {
+	if s.width == 0 {
+		return name
+	}
+	return strings.TrimPrefix(name, "nixos-system-"+node+"-")
 }
 
 // severity is higher for a host with worse news.

@@ -27,6 +27,8 @@
       nodes = deploy-ssh.lib.mkNodes {
         inherit (self) nixosConfigurations;
         nodes = import ./nodes.nix;
+        # rollout = { canary = 1; parallel = 4; };
+        # defaults.deploy.confirm = "5m";
       };
 
       # `nix flake check` refuses a node map that deploy-ssh would refuse.

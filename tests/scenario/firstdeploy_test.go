@@ -75,7 +75,7 @@ func TestFirstDeploy(t *testing.T) {
 			if !strings.Contains(before, first) {
 				t.Errorf("%s changed the host: it %s", block.text, before)
 			}
-		case strings.HasPrefix(block.text, "deploy-ssh .#nodes"):
+		case strings.HasPrefix(block.text, "deploy-ssh apply"):
 			// The first deploy switches the host, the later ones find it as it should be.
 			want := "unchanged"
 			if deploys == 0 {
