@@ -22,7 +22,8 @@ for run in /run/deploy-ssh/*/; do
     [ "$(readlink "${run}decided")" = back ] || continue
     if [ "$run" = "$own" ]; then
         answer=back
-    elif [ $answer = confirmed ]; then
+    elif [ $answer = confirmed ] && grep -qxF -- "$(readlink -f /run/current-system)" "${run}test.toplevel" "${run}back.toplevel"; then
+        # It leaves a host alone that runs a third system by now; see run.sh.
         answer=taken-back
     fi
 done

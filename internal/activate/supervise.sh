@@ -186,7 +186,8 @@ follow_run() {
         # The kernel takes its time to say who holds which lock.
         switching >/dev/null &
         asked=$! rested=0
-        if [ $good = yes ] && [ "$settle" -gt 0 ]; then
+        # With 2 a snippet has failed, but units have started all the same, and one may yet lock us out.
+        if [ "$settle" -gt 0 ] && { [ $good = yes ] || [ "$status" = 2 ]; }; then
             say settling yes
             login_due "$(steady_limit "$settle")"
             await_steady "$settle"

@@ -14,7 +14,7 @@ if [ -w /nix/var/nix/gcroots ]; then
     [ -z "$system" ] || ln -sfn "$system" "$links/last" || exit
 fi
 # shellcheck disable=SC2069,SC2086 # only messages are wanted; a list of targets
-attended nix-store --realise --keep-going --log-format internal-json $targets 2>&1 >/dev/null
+attended nix-store --realise --keep-going --no-gc-warning --log-format internal-json $targets 2>&1 >/dev/null
 [ $? != 137 ] || echo 'error: nix-store was killed by signal 9'
 # Only the store's own answer proves that all is there.
 # shellcheck disable=SC2086 # a list of paths

@@ -48,7 +48,7 @@ func (d *deployment) advise(decision verdict.Decision) advice.Advice {
 	if d.after != nil && d.fleet.Goal != GoalSecrets {
 		good := verdict.LastGood(d.host, d.node.Toplevel.String())
 		c.Left, c.Rebooted = d.after.Running != good, d.after.BootID != d.host.BootID
-		if good == d.host.Profile {
+		if good == d.host.Profile && good != d.host.UnmadeEntry {
 			c.Back = d.host.Generation
 		}
 	}

@@ -66,6 +66,9 @@ func (d *deployment) judgeHost() outcome {
 		return d.judgeSecrets()
 	}
 	notes := d.wentBackNote()
+	if pending := pendingReturn(host); pending != "" && !d.activates() { // only an activation confirms
+		notes = append(notes, strings.TrimPrefix(pending, "; "))
+	}
 	if s := d.incompatible(); s.end != nil {
 		s.notes = notes
 		return s
@@ -98,7 +101,7 @@ func (d *deployment) wentBackNote() []string {
 			continue
 		}
 		if back := d.host.WayBack(r.ID); back.GoesBack() && back.State == "ended" && back.System == d.host.Running && r.System != d.host.Running {
-			return []string{"an earlier deploy (run " + r.ID + ") had switched to " + r.System + ", but no fresh login confirmed it in time, so the host went back by itself"}
+			return []string{"no login confirmed an earlier deploy (run " + r.ID + "), so the host went back by itself"}
 		}
 		break
 	}

@@ -48,10 +48,10 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 	r.FreshBaseline = !unproven
 	r.Settle = d.settings().SettleTime()
 	r.Limit = d.switchLimit()
-	if before.Running != "" && before.Running != d.node.Toplevel.String() {
-		r.Confirm, r.Old = d.settings().ConfirmTime(), before.Running
+	if r.Old = verdict.Refuge(d.host, d.node.Toplevel.String()); r.Old != "" {
+		r.Confirm = d.settings().ConfirmTime()
 		if d.keptSecrets() {
-			r.Restore = d.placing.set.RestoreScript(d.remote, before.Running)
+			r.Restore = d.placing.set.RestoreScript(d.remote, r.Old)
 		}
 		r.Window += r.Confirm // nobody may reach the host until it is on its way back
 	}
@@ -196,6 +196,7 @@ func (d *deployment) goesBack(ctx context.Context, r activate.Run, before host.H
 			return verdict.Decision{Verdict: verdict.Switched}
 		}
 	}
+	before.Running = r.Old
 	decision := verdict.Return(verdict.Returned{
 		Wanted: d.node.Toplevel.String(), Before: before, Why: why, Switch: o.Switch, After: o.Host, Seen: o.Seen,
 	})
@@ -219,7 +220,7 @@ func unconfirmed(r activate.Run, h host.Host) string {
 	if r.Confirm == 0 {
 		return pendingReturn(h)
 	}
-	return fmt.Sprintf("; without a new login the host goes back to its old system %v after the switch: to keep the new one, run the same command again", r.Confirm)
+	return fmt.Sprintf("; without a new login the host goes back to its old system %v after the activation has ended: to keep the new one, run the same command again", r.Confirm)
 }
 
 // pendingReturn says that the host may still return to an old system for an earlier deploy.

@@ -96,6 +96,7 @@ func lastFailure(entries []entry) []entry {
 func explain(unit string, entries []entry) []string {
 	var own []string
 	var why, result string
+	beforeExit := 0
 	for _, e := range entries {
 		for text := range strings.Lines(strings.ToValidUTF8(string(e.Message), "�")) {
 			switch text = strings.TrimSpace(strings.TrimPrefix(text, unit+": ")); {
@@ -103,13 +104,19 @@ func explain(unit string, entries []entry) []string {
 			case !e.bySystemd():
 				own = append(own, text)
 			case e.Priority <= "5": // a notice or worse
+				if why == "" {
+					beforeExit = len(own)
+				}
 				why, result = cmp.Or(why, text), cmp.Or(result, e.Result)
 			}
 		}
 	}
 	// A program that was killed or took too long has not said why.
 	if result == "exit-code" && len(own) > 0 {
-		why = lastComplaint(own)
+		// What comes after the exit is mostly from ExecStopPost. But the journal can be late with a program's last lines.
+		if why = lastComplaint(own[:cmp.Or(beforeExit, len(own))]); !complaint.MatchString(why) {
+			why = lastComplaint(own)
+		}
 	}
 	if why == "" {
 		return nil

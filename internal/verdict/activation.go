@@ -74,7 +74,7 @@ func Activation(a Activated) Decision {
 	case exited && code == 1 && s.Messages.Inhibited && before.Running == after.Running:
 		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: "critical components change, which needs a reboot: " + s.Messages.LastError}
 	case exited && code == 1 && s.Messages.Check != "" && before.Running == after.Running:
-		return Decision{Verdict: Refused, Reason: "pre-switch check failed: " + s.Messages.Check + s.Messages.lastWords()}
+		return Decision{Verdict: Refused, Reason: s.Messages.failedCheck()}
 	case !moved && a.TakenBack:
 		return Decision{Verdict: Superseded, Reason: "an earlier deploy that nobody confirmed has taken the host back to " + after.Running}
 	case !moved && s.Reached == wanted:
@@ -189,6 +189,24 @@ func LastGood(h host.Host, wanted string) string {
 		return h.Profile
 	}
 	return h.Running
+}
+
+// Refuge is the system that a host goes back to if nobody can log in after an activation; empty if there is none.
+func Refuge(h host.Host, wanted string) string {
+	for _, r := range h.Runs {
+		// No login has confirmed what the host runs, and our activation disarms that deploy's way back.
+		if r.State == "waiting" && r.System != wanted && r.System != "" {
+			return r.System
+		}
+	}
+	switch {
+	case h.Running != wanted:
+		return h.Running
+	case Unproven(h) && h.Unproven.Before != wanted:
+		// A firewall that failed at the first try may start at this one.
+		return h.Unproven.Before
+	}
+	return ""
 }
 
 // RefusedNotes warn if a host's profile leads to a system that it has refused to switch to.

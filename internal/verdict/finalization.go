@@ -33,6 +33,8 @@ func Finalization(wanted string, before host.Host, profileError string, s Switch
 		return Decision{Verdict: Unfinalized, Reason: "the boot loader's installation left no result; its unit was " + s.Unit}
 	case s.LockHeld:
 		return Decision{Verdict: Unfinalized, Reason: lockReason(s)}
+	case s.Messages.Check != "" && s.ExitStatus != "0":
+		return Decision{Verdict: Unfinalized, Reason: s.Messages.failedCheck()}
 	}
 	if code, exited := s.code(); !exited || code != 0 {
 		return Decision{Verdict: Unfinalized, Reason: s.loader() + s.ending()}

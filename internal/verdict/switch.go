@@ -115,6 +115,8 @@ func (s Switch) snippets() string {
 	return "activation snippet '" + m.Snippets[0] + "' failed" + m.lastWords() + named("\nother failed snippets: ", m.Snippets[1:]) + "\n"
 }
 
+func (m Messages) failedCheck() string { return "pre-switch check failed: " + m.Check + m.lastWords() }
+
 // lastWords quotes the line before a failure, which is often its cause.
 func (m Messages) lastWords() string {
 	if m.BeforeFailure == "" {

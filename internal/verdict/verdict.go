@@ -178,7 +178,7 @@ var table = []Row{
 		"Fix what keeps you from logging in; if you can't reach the host, reboot it (unless a note says that this starts the same system)."},
 	{RolledBack, Failed, Maybe,
 		"No new login reached the host in time after the activation, so it went back to its old system by itself.",
-		"Find out what in the new system prevents the login, then run again. If you changed the address, port, key or password on purpose, deploy with --confirm 0, then again with the new settings."},
+		"Find out what prevented the login, then run again. If you changed the address, port, key or password on purpose, deploy with --confirm 0, then again with the new settings."},
 	{AfterFailed, Failed, Yes,
 		"The host runs the wanted system, but a step after the activation failed. The boot entry was not touched: a reboot starts the system that the host booted by default before.",
 		"Fix what the reason names, then run again: it takes the steps after the activation again. Or go back with deploy-ssh rollback."},
@@ -195,7 +195,7 @@ var table = []Row{
 		"The node was not deployed: its host runs and boots what it did before.",
 		"Run again."},
 	{Unknown, Open, Maybe,
-		"The result of the switch is not known: it may still be running, and may have succeeded or failed.",
+		"The result is not known: the switch or reboot may still be running, and may have succeeded or failed.",
 		"Run deploy-ssh status once the host can be reached again, or run the same command again: it asks the host first."},
 }
 

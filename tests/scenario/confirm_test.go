@@ -24,6 +24,13 @@ func TestConfirm(t *testing.T) {
 			{fault: "services settle for longer than the host waits", attribute: "other", flags: "--confirm 12s --settle 16s", want: verdict.Switched},
 		})
 	})
+	t.Run("at a second try", func(t *testing.T) {
+		web1 := r.Host("web1")
+		play(t, w, web1, []row{
+			{fault: "the unit that locks us out fails", attribute: "locksLater", want: verdict.Degraded, code: 4},
+			{fault: "and then starts", attribute: "locksLater", flags: "--confirm 3s", before: on(web1, "touch /run/lock-out"), want: verdict.RolledBack, code: 1},
+		})
+	})
 }
 
 // noWayBack is a script that fails if the host still waits for a login.
@@ -126,7 +133,7 @@ func settingsInTheMap(t *testing.T, w scenario.World) {
 		{"deploy-ssh explain .#layered", 0, []string{`confirm +7m0s +.#layered defaults.deploy`, `confirm +0s +.#layered nodes.own.deploy`,
 			`buildOnTarget +false +.#layered nodes.own.deploy`, `settle +3s +built-in`, `maxFailures +0 +.#layered rollout`}, "rollout.batch"},
 		{"deploy-ssh plan .#layered --on web1 --json", 0, []string{`"built":false`}, `"verdict"`},
-		{"deploy-ssh .#layered --on web1 --settle 0 --json", 0, []string{"built on the host", "goes back 7m0s"}, "goes back 2m0s"},
+		{"deploy-ssh .#layered --on web1 --settle 0 --json", 0, []string{"built on the host", "goes back in 7m0s"}, "goes back in 2m0s"},
 		{"deploy-ssh plan .#layered --on own --out /root/plan && deploy-ssh apply --plan /root/plan --settle 0 --json", 0, []string{`"switched"`}, "goes back"},
 		{"DEPLOY_SSH_USER=nobody deploy-ssh rollback .#layered --json", 1, []string{`"not-started".*max-failures 0`}, `"switched"`},
 	} {

@@ -125,6 +125,8 @@ const faultsFlake = `{
       slow = node (toplevels.mkToplevel { name = "slow"; faults.activateSeconds = 8; units = watched "slow"; });
       slowPage = node (toplevels.mkToplevel { name = "slow-page"; web.page = "slow\n"; faults.activateSeconds = 8; });
       dropsNew = node (toplevels.mkToplevel { name = "drops-new"; units = drops true // watched "drops-new"; });
+      locksLater = node (toplevels.mkToplevel { name = "locks-later"; units."keys.service" = service
+        "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/rm /run/lock-out\nExecStart=/bin/mv /root/.ssh /root/away\nExecStop=/bin/mv /root/away /root/.ssh\n"; });
       dropsAll = { defaults.deploy.confirm = "5s"; nodes = node (toplevels.mkToplevel { name = "drops-all"; units = drops false; }); };
       # Its unit starts as long as /run/broken is missing.
       fragile = node (toplevels.mkToplevel { name = "fragile"; units."fragile.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c '! test -e /run/broken'\n"; }; });
