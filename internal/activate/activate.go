@@ -192,6 +192,7 @@ func follow(ctx context.Context, conn Conn, r Run, unit string, sink Sink, text 
 		if err := reopen(ctx, conn, left); err != nil {
 			return answer.outcome(reconnects), err
 		}
+		watch.report("connected again")
 		reconnects++
 		answer.restart()
 		script.Text = text(answer.logged, true, answer.begun)

@@ -71,7 +71,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		notes = append(notes, "another deploy of this system was under way (run "+other.ID+"), so this one followed it")
 	}
 	if r.Confirm > 0 { // A deployer that is killed can't say this later, and a log keeps the first text of a meter.
-		d.meter(report.Switch, fmt.Sprintf("activating; without a new login it goes back in %v", r.Confirm))
+		d.meter(report.Switch, fmt.Sprintf("activating; then it goes back in %v unless we log in", r.Confirm))
 	}
 	login := d.newLogin(ctx, r)
 	defer login.close()

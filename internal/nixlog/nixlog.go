@@ -40,6 +40,7 @@ const (
 	maxStart      = 8 << 10 // bytes of the line that starts an activity
 	maxActivities = 1024
 	tailBytes     = 4 << 10
+	maxShown      = 500 // bytes of a builder's line in the meter; half of a longer one could show half a secret
 	tailLines     = 25
 )
 
@@ -86,6 +87,7 @@ type activity struct {
 
 	derivation string     // of a build
 	output     child.Tail // of a build
+	lastLine   string     // of a build
 	bytes      int64      // of a download
 }
 
@@ -175,6 +177,9 @@ func (l *log) result(a *activity, kind int64, first gjson.Result, second int64) 
 	case kind == resHookLine && l.Logs:
 		fmt.Fprintf(l.Messages, "post-build-hook> %s\n", plain(first.Str))
 	case kind == resLogLine && a.kind == actBuild:
+		if line := strings.Join(strings.Fields(plain(first.Str)), " "); line != "" && len(line) <= maxShown {
+			a.lastLine = " | " + line
+		}
 		// In pieces, so that a long line leaves no large buffer behind.
 		for piece := range slices.Chunk([]byte(plain(first.Str)+"\n"), tailBytes) {
 			_, _ = a.output.Write(piece)
@@ -232,8 +237,10 @@ func (l *log) status(now time.Time) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var parts []string
+	lastLine := ""
 	if i := slices.IndexFunc(l.running, func(a *activity) bool { return a.kind == actBuild }); i >= 0 {
 		a := l.running[i]
+		lastLine = a.lastLine
 		parts = append(parts, fmt.Sprintf("building %d of %d: %s, %v", l.started, max(l.started, l.toBuild), name(a.derivation), now.Sub(a.began).Round(time.Second)))
 	}
 	if l.fetched < l.toFetch {
@@ -246,7 +253,7 @@ func (l *log) status(now time.Time) string {
 	if i := slices.IndexFunc(l.running, func(a *activity) bool { return a.text != "" }); i >= 0 && parts == nil {
 		return "| " + strings.ReplaceAll(l.running[i].text, "\n", " ") // such as a wait for a lock or for a remote builder
 	}
-	return strings.Join(parts, "; ")
+	return strings.Join(parts, "; ") + lastLine
 }
 
 // plain removes the colours, which Nix always has in this format.

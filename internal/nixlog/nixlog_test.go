@@ -36,7 +36,7 @@ func TestWatch(t *testing.T) {
 		logs                   bool
 		meter, messages, words string
 	}{
-		{name: "build", log: building, meter: "building 1 of 2: linux-6.12, 25s"},
+		{name: "build", log: building, meter: "building 1 of 2: linux-6.12, 25s | why"},
 		{name: "download", log: fetching, meter: "fetching 2 of 4: 2.0 kB of 9.0 kB"},
 		{name: "lock", log: `@nix {"action":"start","id":1,"level":1,"text":"waiting for lock","type":111}` + "\n", meter: "| waiting for lock"},
 		{name: "failure", log: failing + `"}`, messages: failed, words: failure + "\n       last 1 log lines:\n       > why\n       For full logs, run:\n         nix log /nix/store/a-linux-6.12.drv"},

@@ -107,6 +107,13 @@ const fewCommands = 3
 
 var changeWords = map[verdict.Changed]string{verdict.No: "host not changed", verdict.Yes: "host changed", verdict.Maybe: "host may have changed"}
 
+func changeOf(r Result) string {
+	if r.Verdict == verdict.RolledBack || r.Verdict == verdict.WentBack {
+		return "old system again"
+	}
+	return changeWords[r.HostChanged]
+}
+
 // causes has each cause in a group once.
 func (s screen) causes(group []Result) (causes []shared) {
 	for _, r := range group {
@@ -163,7 +170,7 @@ func (s screen) reasons(group []Result) string {
 			text += s.shorten(group[0], s.trace(nodes, group[first].Reason))
 		}
 		word := s.verdict(v)
-		if change := changeWords[group[0].HostChanged]; change != "" {
+		if change := changeOf(group[0]); change != "" {
 			word += " (" + change + ")"
 		}
 		names := strings.TrimSuffix(flow("", s.list(nodes), "", s.width), "\n")

@@ -97,7 +97,7 @@ func (p Page) lanes() (lanes []lane) {
 func (p Page) problems() (problems []problem) {
 	bad := slices.DeleteFunc(slices.Clone(p.Results), func(r Result) bool { return r.Verdict.Good() })
 	for _, group := range slices.Backward(byAdvice(bad)) {
-		one := problem{Result: group[0], Change: changeWords[group[0].HostChanged], Commands: slices.Concat(jointCommands(group)...)}
+		one := problem{Result: group[0], Change: changeOf(group[0]), Commands: slices.Concat(jointCommands(group)...)}
 		for _, cause := range (screen{}).causes(group) {
 			one.Texts = append(one.Texts, nodesText{cause.nodes, strings.TrimSpace(cause.text)})
 		}

@@ -109,6 +109,9 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 	if len(t.active) == 0 {
 		t.CI.Unfold(at)
 	}
+	if v == verdict.Degraded || v == verdict.RolledBack {
+		held = nil // the activation itself went well, and the summary has the cause
+	}
 	var err error
 	if !v.Good() {
 		for _, line := range held {
@@ -122,6 +125,8 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 	switch {
 	case v == verdict.NotStarted && t.brief():
 		return err // they would push the failure that stopped the run off the screen
+	case t.brief() && t.Board.total == 1 && t.Width > 0:
+		return err // the summary follows at once
 	case t.Board != nil:
 		return errors.Join(err, t.line("%s", t.Board.verdictLine(node, v, reason)))
 	case reason != "":

@@ -16,8 +16,8 @@ var (
 	unbroken = regexp.MustCompile("\\s*(?:\\(?`[^`']+`\\S*|\\(" + programs + ` [^)]+\)\S*|\S+)`)
 	// lastCommand matches a sentence that ends with a colon and a command.
 	lastCommand = regexp.MustCompile(`^(.*?(?:[Oo]n the host|git|[Rr]un|with|after|generations|it|one):)( (?:` + programs + `|sudo|doas|su|run0) .*)$`)
-	// verbatim matches indented lines, and field those of them that have a label, such as "  shown: ".
-	verbatim = regexp.MustCompile(`^\s`)
+	// verbatim matches indented lines and those of a builder's log, and field those of them that have a label, such as "  shown: ".
+	verbatim = regexp.MustCompile(`^[\s>]`)
 	field    = regexp.MustCompile(`^  [a-z]+( [a-z]+)?: `)
 	anyWord  = regexp.MustCompile(` ?[^ ]+`)
 	// blanks become one, so that no text of a host can line up with our commands.
