@@ -69,8 +69,9 @@ func (e *Elevator) HasPassword() bool { return slices.ContainsFunc(e.passwords, 
 func (e *Elevator) command(mark, command string) string {
 	for i, stage := range slices.Backward(e.stages) {
 		if stage.Program == nodemap.Su || stage.Program == nodemap.Doas && e.passwords[i].usable() {
-			// A command that asked something on the stage's terminal would wait for ever.
-			command = "exec setsid -w /bin/sh" + shell.Argument(command)
+			// A command that asked something on the stage's terminal would wait for ever. The program's PATH may be one
+			// with folders that are empty on NixOS.
+			command = "PATH=" + shell.Quote(e.path) + ":$PATH; exec setsid -w /bin/sh" + shell.Argument(command)
 		}
 		command = "exec /bin/sh" + shell.Argument(e.script(i, mark, command))
 	}

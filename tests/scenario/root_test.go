@@ -146,6 +146,7 @@ func (w rootWorld) programs(t *testing.T) {
 		{"sudo-rs without a password", "free", `"sudo"`, "", rust, nil, 0},
 		{"sudo-rs, wrong", "alice", `"sudo"`, byWrongFile, rust, []string{"sudo rejected the password"}, 1},
 		{"doas", "doer", `"doas"`, byFile, "", nil, 0},
+		{"doas with a useless PATH", "doer", `"doas"`, byFile, "echo 'permit setenv { PATH=/nowhere } doer' >>/etc/doas.conf", nil, 0},
 		{"doas, wrong", "doer", `"doas"`, byWrongFile, "", []string{"Authentication failed"}, 1},
 		{"doas, denied", "denied", `"doas"`, byFile, "", []string{"not permitted", "security.doas.extraRules"}, 0},
 		{"su of util-linux", "denied", `"su"`, byFile, "", nil, 0},
