@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/advice"
@@ -65,7 +66,10 @@ var scenes = map[string]scene{
 	}}}},
 	"hundred": {shots: []shot{{play: crowd(100)}}},
 	"resize": {shots: []shot{
-		{play: crowd(3)}, {second: 1, tmux: "resize-window -x 30 -y 16"}, {second: 2, tmux: "resize-window -x 100 -y 30"},
+		{play: func(p *player) {
+			fmt.Fprint(p.Stderr, strings.Repeat("earlier output\n", 10))
+			crowd(3)(p)
+		}}, {second: 1, tmux: "resize-window -x 40 -y 22"}, {second: 2, tmux: "resize-window -x 100 -y 30"},
 	}},
 	"password": {shots: []shot{{}, {play: func(p *player) {
 		defer p.display.pause()()

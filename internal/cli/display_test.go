@@ -127,16 +127,14 @@ func (s scene) watch(t *testing.T, name, size string) {
 		}
 		for began := time.Now(); ; time.Sleep(30 * time.Millisecond) {
 			got := seen + tmux("capture-pane", "-p", "-S", "-") + end
-			if *updateScreens || strings.HasPrefix(string(want), got) {
+			modes := tmux("display-message", "-p", "#{cursor_flag} #{wrap_flag} #{alternate_on}")
+			if modes == "1 1 0" && (*updateScreens || strings.HasPrefix(string(want), got)) {
 				seen = got
 				break
 			}
 			if time.Since(began) > 30*time.Second {
-				t.Fatalf("screen %d of %s (-want +got; -update accepts):\n%s", i+1, file, cmp.Diff(string(want), got))
+				t.Fatalf("screen %d of %s; cursor, wrapping and alternate screen are %s (-want +got; -update accepts):\n%s", i+1, file, modes, cmp.Diff(string(want), got))
 			}
-		}
-		if modes := tmux("display-message", "-p", "#{cursor_flag} #{wrap_flag} #{alternate_on}"); modes != "1 1 0" {
-			t.Errorf("screen %d: cursor, wrapping and alternate screen are %s", i+1, modes)
 		}
 	}
 	if *updateScreens {

@@ -1,6 +1,6 @@
 // Package live keeps a few changing lines at the end of a terminal, below the text that scrolls.
 //
-// It only writes. It reads no input, asks the terminal nothing and sets no mode, so there is nothing to restore
+// It only writes. It reads no input, asks the terminal nothing and leaves no mode set, so there is nothing to restore
 // if the program dies.
 package live
 
@@ -142,11 +142,12 @@ func frame(drawn bool, text string, lines []string) string {
 	}
 	b.WriteString(text)
 	if len(lines) > 0 {
-		b.WriteString("\r" + ansi.EraseLineRight)
+		// The window may be narrower already than the terminal says. A line that wrapped would move the cursor's place.
+		b.WriteString(ansi.ResetModeAutoWrap + "\r" + ansi.EraseLineRight)
 		for _, line := range lines {
 			b.WriteString("\r\n" + ansi.EraseLineRight + line)
 		}
-		b.WriteString(ansi.EraseScreenBelow + ansi.CursorUp(len(lines)) + "\r")
+		b.WriteString(ansi.EraseScreenBelow + ansi.CursorUp(len(lines)) + "\r" + ansi.SetModeAutoWrap)
 	}
 	return b.String()
 }

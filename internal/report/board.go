@@ -129,7 +129,7 @@ func (b *Board) Lines(now time.Time, most int, interrupted bool) []string {
 	}
 	switch {
 	case interrupted:
-		return append(lines, b.Colours.Unknown("stopping")+": a switch that has begun continues; Ctrl-C again quits at once")
+		return append(lines, b.Colours.Unknown("stopping")+": a running switch continues and may go back; Ctrl-C again quits now")
 	case b.total == 0:
 		return lines
 	}
