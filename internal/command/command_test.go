@@ -22,12 +22,12 @@ for name in timeout setpriv id; do
     printf '#!/bin/sh\necho "$0 ran"\n' >"$bin/$name"
     chmod +x "$bin/$name"
 done
-getent() { echo "alice:x:1000:1000::$PWD:/bin/sh"; }
+getent() { echo "alice:x:65534:65534::$PWD:/bin/sh"; } # setpriv wants a uid that exists: that of nobody
 (become 5 alice '' sh -c 'grep ^Uid: /proc/self/status')
 `)
 	cmd.Dir = t.TempDir()
 	out, err := cmd.CombinedOutput()
-	if got := strings.Join(strings.Fields(string(out)), " "); err != nil || got != "Uid: 1000 1000 1000 1000" {
+	if got := strings.Join(strings.Fields(string(out)), " "); err != nil || got != "Uid: 65534 65534 65534 65534" {
 		t.Errorf("%v, printed %s", err, out)
 	}
 }

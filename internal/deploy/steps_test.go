@@ -178,7 +178,8 @@ func TestSteps(t *testing.T) {
 		}, "switched", "n finalize, n close", ""},
 		{"a requirement fails, and steps are gone", "disk?", "", "", func(_ *Fleet, m *member) { m.open = []string{"drain"} },
 			"unmet: disk: does not hold: no", "n ask disk", "drain"},
-		{"a copy fails after an earlier deploy", "drain!/", "", "", func(_ *Fleet, m *member) { m.open, m.copyFails = []string{"drain"}, true },
+		// The copy takes time: one that had failed before the turn would be tried again.
+		{"a copy fails after an earlier deploy", "drain!/", "", "", func(_ *Fleet, m *member) { m.open, m.copyFails, m.copies = []string{"drain"}, true, time.Second },
 			"copy-failed: no room", "n copy, n room", "drain"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
