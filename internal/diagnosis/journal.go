@@ -11,6 +11,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 //go:embed journal.sh
@@ -124,7 +125,7 @@ func explain(unit string, entries []entry) []string {
 	lines := []string{unit + " failed: " + why}
 	for _, text := range own[max(0, len(own)-mostLines):] {
 		if text != why {
-			lines = append(lines, "  | "+text)
+			lines = append(lines, verdict.QuoteMark+text)
 		}
 	}
 	return lines

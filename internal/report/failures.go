@@ -119,7 +119,7 @@ func (s screen) causes(group []Result) (causes []shared) {
 	for _, r := range group {
 		for _, cause := range Causes(r.Verdict, r.Reason) {
 			key := cause // the first line of an error of Nix says too little
-			if !byNix(r) {
+			if !byNix(r.Verdict) {
 				key = s.key(r.Node, cause)
 			}
 			causes = share(causes, r.Node, key, cause)
@@ -128,14 +128,14 @@ func (s screen) causes(group []Result) (causes []shared) {
 	return causes
 }
 
-func byNix(r Result) bool { return r.Verdict == verdict.EvalFailed || r.Verdict == verdict.BuildFailed }
+func byNix(v verdict.Verdict) bool { return v == verdict.EvalFailed || v == verdict.BuildFailed }
 
 func (s screen) clips(r Result) bool {
-	return s.brevity == clipped && r.HostChanged == verdict.No && !byNix(r)
+	return s.brevity == clipped && r.HostChanged == verdict.No && !byNix(r.Verdict)
 }
 
 var (
-	logLine = regexp.MustCompile(`\n  \| .*`)
+	logLine = regexp.MustCompile(`\n` + regexp.QuoteMeta(verdict.QuoteMark) + `.*`)
 	// longBuildLog has the last eight lines of a longer log of a builder as its group.
 	longBuildLog = regexp.MustCompile(`[Ll]ast \d+ log lines:(?:\n *>.*)+((?:\n *>.*){8})`)
 	flakeCopy    = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-source/`)

@@ -101,7 +101,7 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 		return nil
 	}
 	held := s.held
-	if byNix(Result{Verdict: v}) {
+	if byNix(v) {
 		reason = storeHash.ReplaceAllString(Causes(v, reason)[0], "")
 	}
 	*s = shown{ended: true}

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/charmbracelet/x/ansi"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // programs are those whose command lines our sentences contain.
@@ -24,9 +26,6 @@ var (
 	blanks = regexp.MustCompile(`[\s\p{Z}\x{2800}\x{3164}]+`)
 )
 
-// quoteMark begins a line from a host's log, and each row of it.
-const quoteMark = "  | "
-
 // flow lays a text out after head, with under before its later lines, and ends the last line. It
 // breaks lines at blanks to fit width, unless that is 0. An indented line is a command or a line of
 // configuration. It stays whole, because people can paste a line that the terminal has
@@ -35,11 +34,11 @@ func flow(head, text, under string, width int) string {
 	var b strings.Builder
 	for line := range strings.SplitSeq(strings.TrimRight(Printable(text), "\n"), "\n") {
 		hang, pieces := under, []string{line}
-		quote, quoted := strings.CutPrefix(line, quoteMark)
+		quote, quoted := strings.CutPrefix(line, verdict.QuoteMark)
 		switch {
 		case width == 0:
 		case quoted:
-			head, hang, pieces = head+quoteMark, under+quoteMark, anyWord.FindAllString(blanks.ReplaceAllString(quote, " "), -1)
+			head, hang, pieces = head+verdict.QuoteMark, under+verdict.QuoteMark, anyWord.FindAllString(blanks.ReplaceAllString(quote, " "), -1)
 		case field.MatchString(line):
 			hang, pieces = under+"    ", breakable(line)
 		case verbatim.MatchString(line):

@@ -3,6 +3,8 @@ package report
 import (
 	"strings"
 	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestFlow(t *testing.T) {
@@ -39,8 +41,8 @@ func TestNoLogLineImitatesACommand(t *testing.T) {
 		if got := flow("web  ", line, "     ", 80); strings.Contains(got, "go back  ") {
 			t.Fatalf("a cause:\n%s", got)
 		}
-		for row := range strings.Lines(flow("", quoteMark+line, "", 80)) {
-			if !strings.HasPrefix(row, quoteMark) || columns(row) > 80 {
+		for row := range strings.Lines(flow("", verdict.QuoteMark+line, "", 80)) {
+			if !strings.HasPrefix(row, verdict.QuoteMark) || columns(row) > 80 {
 				t.Fatalf("a row of a quotation: %q", row)
 			}
 		}

@@ -134,9 +134,12 @@ func (s Switch) loader() string {
 	return "the boot loader failed: " + s.LastLines[last] + quoted(s.LastLines[:last]) + "\n"
 }
 
+// QuoteMark begins a line of a reason that comes from a host's log.
+const QuoteMark = "  | "
+
 // quoted marks lines as the host's, each on a new line.
 func quoted(lines []string) string {
-	return strings.Join(append([]string{""}, lines...), "\n  | ")
+	return strings.Join(append([]string{""}, lines...), "\n"+QuoteMark)
 }
 
 func lockReason(s Switch) string {
