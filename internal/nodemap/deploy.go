@@ -1,7 +1,7 @@
 package nodemap
 
 import (
-	"cmp"
+	"reflect"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
@@ -22,7 +22,13 @@ type Deploy struct {
 
 // Over returns d with the values of below where it has none.
 func (d Deploy) Over(below Deploy) Deploy {
-	return Deploy{cmp.Or(d.Confirm, below.Confirm), cmp.Or(d.Settle, below.Settle), cmp.Or(d.BuildOnTarget, below.BuildOnTarget)}
+	own := reflect.ValueOf(&d).Elem()
+	for i := range own.NumField() {
+		if own.Field(i).IsNil() {
+			own.Field(i).Set(reflect.ValueOf(below).Field(i))
+		}
+	}
+	return d
 }
 
 // ConfirmTime is how long the host waits for a fresh login before it goes back to its old system;
