@@ -106,6 +106,7 @@ var byCause = map[cause.Kind]row{
 
 // byVerdict has the commands for failures without a known cause. Other verdicts get only [again].
 var byVerdict = map[verdict.Verdict][]command{
+	verdict.Skipped:          {later},
 	verdict.WrongHost:        {explain},
 	verdict.Stale:            {},
 	verdict.Refused:          {log, again},

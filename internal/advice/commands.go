@@ -93,6 +93,8 @@ func (c Case) repeat(purpose string, more ...string) report.Command {
 
 func again(c Case) report.Command { return c.repeat("again") }
 
+func later(c Case) report.Command { return c.repeat("later") }
+
 func againAsking(c Case) report.Command {
 	c.Call = c.Call.without(passwordFlags...)
 	return c.repeat("again", "--ask-password")

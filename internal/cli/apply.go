@@ -32,7 +32,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.mapFlags.add(flags, "print the records of the run as JSON lines instead of the table")
 	f.addStorePath(flags)
 	f.switchFlags.add(flags)
-	f.passwords.add(flags)
+	f.addLogin(flags)
 	f.secrets.add(flags, "leave the secrets on the hosts as they are, as when you have no key at hand")
 	f.buildFlags.add(flags)
 	f.results.add(flags)
@@ -48,12 +48,14 @@ func (f *applyFlags) check() error {
 func newApply(p Process) *cobra.Command {
 	f := &applyFlags{}
 	cmd := &cobra.Command{
-		Use:   "apply [FLAKE] [flags] [-- NIX ARGS]",
+		Use:   "apply [GOAL] [FLAKE] [flags] [-- NIX ARGS]",
 		Short: "Deploy the nodes of a map",
 		Long: `Evaluates the node map and builds each system. For each node, in list order, it then
 copies the closure to the host, places its secrets, activates the system there, checks
 the host, and makes the boot entry. The node's steps come before and after the
 activation. When a node fails, deploy-ssh still deploys the next ones.
+
+GOAL is a value of --goal: apply boot means apply --goal boot.
 
 A host that already runs and boots its system costs one connection and one command. It
 still gets secrets that have changed, and each step after the activation whose check no
@@ -70,10 +72,13 @@ to its old system two minutes after the switch (--confirm).`,
   deploy-ssh apply --option cores 4 -- --refresh`,
 		Args: refOrPlan,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.Flags().Changed("plan") {
-				return f.applyPlan(cmd.Context(), p, args)
-			}
 			a := argumentsOf(cmd, args)
+			if err := f.takeGoal(p, a); err != nil {
+				return err
+			}
+			if cmd.Flags().Changed("plan") {
+				return f.applyPlan(cmd.Context(), p, a.nix)
+			}
 			return f.run(cmd.Context(), p, a.ref, a.nix)
 		},
 	}
@@ -106,20 +111,29 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 	if err != nil {
 		return err
 	}
-	buildErrors, err := f.build(ctx, p, out, m, func(ctx context.Context, build func(nodemap.Node)) error {
-		return m.systems(ctx, out, here(f.overrides(), f.noSteps, build))
+	builds, err := f.startBuilds(ctx, p, out, m, func(ctx context.Context, build func(nodemap.Node)) error {
+		err := m.onlineSystems(ctx, out, f.goal, f.requirePins, here(f.overrides(), f.noSteps, build))
+		m.plan.Notes = append(out.forecast(f.goal, m.online()), m.plan.Notes...)
+		return m.announce(out, err)
 	})
 	if err != nil {
 		return err
 	}
-	built := slices.DeleteFunc(m.evaluated(), func(n nodemap.Node) bool { return n.BuildsOnHost(f.overrides()) })
-	if err := f.results.link(ctx, p, built, buildErrors); err != nil {
-		return err
-	}
-
 	fleet := f.copyingFleet(p, out, m, secrets)
 	fleet.Deploy, fleet.BuildThere = f.overrides(), &closure.Build{Limit: f.buildTimeout, Logs: f.logs}
-	return out.deploy(ctx, func() []report.Result { return fleet.Run(ctx, m.nodes, buildErrors) })
+	fleet.Offline = m.offline
+	run := fleet.Start(ctx, m.nodes)
+	built := slices.DeleteFunc(m.online(), func(n nodemap.Node) bool { return n.BuildsOnHost(f.overrides()) })
+	watchBuilds(builds.running, p, built, run.Supply)
+	buildErrors, err := builds.wait()
+	if err == nil {
+		err = f.results.link(ctx, p, built, buildErrors)
+	}
+	if err != nil {
+		run.Abandon()
+		return err
+	}
+	return out.deploy(ctx, func() []report.Result { return run.Deploy(ctx, buildErrors) })
 }
 
 // copyingFleet returns a fleet that copies closures to its hosts.

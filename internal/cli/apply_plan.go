@@ -30,7 +30,8 @@ func refOrPlan(cmd *cobra.Command, args []string) error {
 	if !cmd.Flags().Changed("plan") {
 		return refAndNixArgs(cmd, args)
 	}
-	if own, _ := atDash(cmd, args); len(own) > 0 {
+	own, _ := atDash(cmd, args)
+	if _, own = cutGoal(cmd, own, nil); len(own) > 0 {
 		return usageError{fmt.Errorf("%q with --plan: the plan names its map", own[0])}
 	}
 	for _, name := range decidedByPlan {
@@ -97,7 +98,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	}
 	// The systems are built; this protects them from the garbage collector.
 	failed := unbuilt(plan)
-	built := slices.DeleteFunc(m.evaluated(), func(n nodemap.Node) bool { return failed[n.Name] != nil })
+	built := slices.DeleteFunc(m.evaluated(), func(n nodemap.Node) bool { return failed[n.Name] != nil || n.Toplevel.IsZero() })
 	buildErrors, err := f.build(ctx, p, out, m, func(_ context.Context, build func(nodemap.Node)) error {
 		for _, n := range built {
 			here(f.overrides(), f.noSteps, build)(n)
@@ -167,7 +168,7 @@ func (f *applyFlags) replan(ctx context.Context, p Process, out *output, plan pl
 	m, err := again.load(ctx, p, out, flake.Request{Ref: plan.Source.Ref, Args: nixArgs, SettingsOnly: true})
 	if err == nil {
 		defer m.close()
-		err = m.systems(ctx, out, nil)
+		err = m.systems(ctx, out)
 	}
 	if err != nil {
 		return m, fmt.Errorf("reading the map of the plan %s again: %w", f.planFile, err)
@@ -189,7 +190,10 @@ func (f *applyFlags) replan(ctx context.Context, p Process, out *output, plan pl
 		return m, fmt.Errorf("the map or the settings have changed since the plan %s was made; plan again:\n  %s", f.planFile, strings.Join(changes, "\n  "))
 	}
 	for i, n := range plan.Nodes {
-		m.nodes[i].Toplevel = n.Toplevel
+		m.nodes[i].MaySkip = f.skipOffline // a host that the plan has seen is expected
+		if n.Planned.Verdict != verdict.Skipped {
+			m.nodes[i].Toplevel = n.Toplevel
+		}
 		if n.Planned.Verdict == verdict.EvalFailed {
 			m.nodes[i].EvalError = or(n.Planned.Reason, "it did not evaluate")
 		}

@@ -24,6 +24,8 @@ type arguments struct {
 	ref string
 	// named is false if the command line has no reference.
 	named bool
+	// goal is that of apply, if it is a word.
+	goal string
 	// words are the others before `--`, such as nodes or facts.
 	words []string
 	// nix are the arguments for Nix.
@@ -44,19 +46,25 @@ func argumentsOf(cmd *cobra.Command, args []string) arguments {
 	if given, err := cmd.Flags().GetStringArray("nix-arg"); err == nil {
 		nix = given // a command follows --
 	}
-	return sortArguments(own, nix, cmd.Flags().Changed("store-path"))
+	goal, own := cutGoal(cmd, own, nix)
+	a := sortArguments(own, nix, cmd.Flags().Changed("store-path"))
+	a.goal = goal
+	return a
+}
+
+// noFlake reports whether Nix takes the reference as an attribute of a file or an expression.
+func noFlake(nix []string) bool {
+	return slices.ContainsFunc(nix, func(arg string) bool { return arg == "-f" || arg == "--file" || arg == "--expr" })
 }
 
 func sortArguments(own, nix []string, systemsGiven bool) arguments {
-	// With these arguments Nix takes the reference as an attribute of a file or an expression.
-	noFlake := slices.ContainsFunc(nix, func(arg string) bool { return arg == "-f" || arg == "--file" || arg == "--expr" })
 	a := arguments{ref: nodemap.DefaultFlake, words: own, nix: nix}
 	switch {
-	case len(own) > 0 && (noFlake || isRef(own[0])):
+	case len(own) > 0 && (noFlake(nix) || isRef(own[0])):
 		a.ref, a.named, a.words = own[0], true, own[1:]
 	case systemsGiven:
 		a.ref = ""
-	case noFlake:
+	case noFlake(nix):
 		a.ref = nodemap.Attribute
 	}
 	return a

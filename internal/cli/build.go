@@ -20,6 +20,23 @@ import (
 // what it has found is built meanwhile. Links in the run's directory protect the systems from the
 // garbage collector until the run ends.
 func (f *buildFlags) build(ctx context.Context, p Process, out *output, m prepared, find func(context.Context, func(nodemap.Node)) error) (map[string]error, error) {
+	b, err := f.startBuilds(ctx, p, out, m, find)
+	if err != nil {
+		return nil, err
+	}
+	return b.wait()
+}
+
+// builds are under way.
+type builds struct {
+	// running ends with them.
+	running context.Context
+	// wait returns what [buildFlags.build] does. It must be called once.
+	wait func() (map[string]error, error)
+}
+
+// startBuilds is [buildFlags.build], but returns when find has.
+func (f *buildFlags) startBuilds(ctx context.Context, p Process, out *output, m prepared, find func(context.Context, func(nodemap.Node)) error) (*builds, error) {
 	roots := filepath.Join(m.dir.Path, "roots")
 	if err := os.Mkdir(roots, 0o700); err != nil {
 		return nil, fmt.Errorf("making a directory for gc roots: %w", err)
@@ -31,12 +48,13 @@ func (f *buildFlags) build(ctx context.Context, p Process, out *output, m prepar
 	}
 	// Whoever fails first stops the other.
 	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
+	running, ended := context.WithCancel(ctx)
 	var began time.Time
 	found := make(chan nodemap.Node, len(m.nodes)) // has room for all, so that nobody waits for a build
 	var failed map[string]error
 	var building conc.WaitGroup
 	building.Go(func() {
+		defer ended()
 		defer progress.Flush()
 		var err error
 		if failed, err = builder.BuildComing(ctx, found); err != nil {
@@ -52,18 +70,24 @@ func (f *buildFlags) build(ctx context.Context, p Process, out *output, m prepar
 	})
 	if err != nil {
 		stop(err)
+		close(found)
+		building.Wait()
+		return nil, context.Cause(ctx)
 	}
 	close(found)
-	building.Wait()
-	if err := context.Cause(ctx); err != nil {
-		return nil, err
-	}
-	phase := &report.Phase{Time: time.Now(), Name: report.Build, OK: true}
-	if !began.IsZero() {
-		phase.Seconds = time.Since(began).Seconds()
-	}
-	out.emit(report.Record{Phase: phase})
-	return failed, nil
+	return &builds{running, func() (map[string]error, error) {
+		defer stop(nil)
+		building.Wait()
+		if err := context.Cause(ctx); err != nil {
+			return nil, err
+		}
+		phase := &report.Phase{Time: time.Now(), Name: report.Build, OK: true}
+		if !began.IsZero() {
+			phase.Seconds = time.Since(began).Seconds()
+		}
+		out.emit(report.Record{Phase: phase})
+		return failed, nil
+	}}, nil
 }
 
 // here limits a build to what the deployer builds. A host that builds its system also builds what its

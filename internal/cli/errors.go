@@ -46,7 +46,11 @@ func hints(cmd *cobra.Command, err error) []string {
 		if or(flake, nodemap.DefaultFlake) == nodemap.DefaultFlake {
 			words = words[1:]
 		}
-		return []string{"the word after # names a node map; to select a node, write\n  " + verbPath(cmd) + " " + shell.Line(words...)}
+		line := verbPath(cmd) + " " + shell.Line(words...)
+		if cmd.Flags().NFlag() > 0 { // without them, such as --goal build, the command would do more
+			line += " …"
+		}
+		return []string{"the word after # names a node map; to select a node, write\n  " + line}
 	case errors.As(err, &unread) && cmd.Flags().Lookup("no-secrets") != nil:
 		return []string{"--no-secrets leaves the secrets on the hosts as they are"}
 	case errors.As(err, &program) && program.Killed():

@@ -24,7 +24,8 @@ func run(t *testing.T, args ...string) (code int, stdout, stderr string) {
 func TestMistakes(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{"nodes", "without arguments lists the nodes"},
-		{"apply switch --on web1", "write deploy-ssh apply --on web1 …"},
+		{"switch --on web1", "write deploy-ssh apply --on web1 …"},
+		{"apply boot --goal test", "write one goal"},
 		{"eval -E x", "write nix eval"},
 		{"fleet", "deploy-ssh apply ./fleet"},
 		{"web", "deploy-ssh apply --on web\n"},

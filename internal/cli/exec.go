@@ -47,9 +47,9 @@ stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
 	f.add(flags, "print each line of output and each exit status as a JSON line")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "also show the commands that exited with 0")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
-	f.passwords.add(flags)
+	f.addLogin(flags)
 	flags.BoolVar(&f.root, "root", false, "run the command as root; a login user other than root needs the node's elevate setting")
-	countVar(flags, &f.parallel, "parallel", "p", 1, "run the command on `N` nodes at once")
+	parallelVar(flags, &f.parallel, "run the command on")
 	limitVar(flags, &f.limit, "timeout", time.Hour, 0, "how long the command may take on a node; 0 for no limit")
 	flags.StringArrayVar(&f.nixArgs, "nix-arg", nil, "pass `ARGUMENT` to Nix, because the command follows -- here; may be repeated")
 	return cmd

@@ -31,6 +31,7 @@ func explainRollout(r nodemap.Rollout, source string) namedSettings {
 	all := namedSettings{}
 	for name, value := range map[string]any{
 		"parallel": r.Parallel, "maxFailures": r.MaxFailures.String(), "canary": r.Canary, "batch": r.Batch, "pause": r.Pause, "strategy": r.Strategy,
+		"selection": r.Selection,
 	} {
 		if !reflect.ValueOf(value).IsZero() {
 			all[name] = setting[any]{value, source + " rollout"}

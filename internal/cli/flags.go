@@ -29,7 +29,7 @@ var flagGroups = []struct {
 	title string
 	names []string
 }{
-	{"Selection", []string{"on", "all", "exclude", "retry-failed", "combined"}},
+	{"Selection", []string{"on", "all", "exclude", "retry-failed", "skip-offline", "combined"}},
 	{"Command", []string{"root", "timeout"}},
 	{"Evaluation and build", []string{
 		"plan", "store-path", "no-eval", "no-build", "build-on-target", "keep-result", "print-build-logs",
@@ -70,10 +70,13 @@ type mapFlags struct {
 	// set has all flags of the verb.
 	set *pflag.FlagSet
 	// passwords are added by the verbs that log in to hosts.
-	passwords passwordFlags
+	passwords   passwordFlags
+	skipOffline bool
 
-	// changesHosts is set by verbs that need --on or all where a flake has no node map.
+	// changesHosts is set by verbs that need --on or all where a flake has no node map, or where its map says so.
 	changesHosts, all bool
+	// goalWord is the goal of apply if it was written without --goal.
+	goalWord string
 
 	// retry returns the earlier runs that decide which nodes to select; nil without
 	// --retry-failed. notes are about that selection.
@@ -86,7 +89,7 @@ func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
 	f.set = flags
 	flags.BoolVar(&f.json, "json", false, jsonMeaning)
 	flags.StringArrayVar(&f.on, "on", nil, "only the nodes that match `NAME,GLOB,@TAG`: @a&@b selects nodes that have both tags, and - reads names from standard input; may be repeated. The nodes keep the map's order")
-	flags.BoolVar(&f.all, "all", false, "all nodes; a flake without a node map needs this or --on to change hosts")
+	flags.BoolVar(&f.all, "all", false, "all nodes; to change hosts, you need this or --on if the flake has no node map or its rollout.selection is explicit")
 	flags.StringArrayVar(&f.exclude, "exclude", nil, "leave out the nodes that match `NAME,GLOB,@TAG`, as for --on")
 	flags.BoolVar(&f.combined, "combined", false, "use the map's combined system, on the host of the first node, instead of the nodes' own systems")
 	flags.BoolVar(&f.noProgress, "no-progress", false, "hide the output of Nix and the hosts")
@@ -264,7 +267,7 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	limitVar(flags, &l.Reconnect, "reconnect-timeout", l.Reconnect, positive, "how long to try to reconnect after a connection is lost during a switch, on top of --confirm; before a switch 30s at most")
 
 	p := &f.rollout
-	countVar(flags, &p.Parallel, "parallel", "p", 1, "deploy `N` nodes at once")
+	parallelVar(flags, &p.Parallel, "deploy")
 	flags.Var(count{&p.Canary, 0}, "canary", "deploy the first `N` nodes, and the rest only if all of these succeed")
 	flags.Var(count{&p.Batch, 0}, "batch", "deploy `N` nodes, wait until all of them have ended, then deploy the next N")
 	limitVar(flags, &p.Pause, "pause", 0, 0, "how long to wait after the canaries and between batches; without either, between nodes")
@@ -310,7 +313,7 @@ const defaultReportDir = " (default: deploy-ssh in $XDG_STATE_HOME or ~/.local/s
 func (f *reportFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.dir, "report", "", "keep the report of this run in `DIR`"+defaultReportDir)
 	flags.BoolVar(&f.none, "no-report", false, "keep no report of this run")
-	flags.BoolVar(&f.retry, "retry-failed", false, "only the nodes whose last recorded run of this command failed or was cut off")
+	flags.BoolVar(&f.retry, "retry-failed", false, "only the nodes whose last recorded run of this command failed, was skipped or was cut off")
 }
 
 func (f *reportFlags) check() error {
@@ -369,6 +372,12 @@ type count struct {
 func countVar(flags *pflag.FlagSet, value *int, name, short string, byDefault int, usage string) {
 	*value = byDefault
 	flags.VarP(count{value, 1}, name, short, usage)
+}
+
+// parallelVar adds --parallel; do is what happens to the nodes.
+func parallelVar(flags *pflag.FlagSet, value *int, do string) {
+	*value = 1
+	flags.VarP((*rollout.Width)(value), "parallel", "p", do+" `N` nodes at once; 0 for all")
 }
 
 func (c count) Set(text string) error {

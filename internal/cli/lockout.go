@@ -12,29 +12,30 @@ import (
 )
 
 // recall lets the run consult the kept reports of a map; given is the value of --report. It reads them
-// only when a host lets nobody in. They only add a note, so it skips those that it can't read.
+// only when it needs them. They only add notes, so it skips those that it can't read.
 func (o *output) recall(p Process, given, mapSum string) {
-	o.lockouts = sync.OnceValue(func() map[string]report.Result {
+	o.earlier = func(yield func(history.Run) bool) {
 		dir, err := reportDir(p, given)
 		if err != nil {
-			return nil
+			return
 		}
 		heads, _ := history.Heads(dir)
-		var runs []history.Run
 		for _, head := range heads {
-			if head.Map == mapSum {
-				run, _ := history.Load(dir, head)
-				runs = append(runs, run...)
+			if head.Map != mapSum {
+				continue
+			}
+			if runs, _ := history.Load(dir, head); len(runs) > 0 && !yield(runs[0]) {
+				return
 			}
 		}
-		return history.Lockouts(runs)
-	})
+	}
+	o.lockouts = sync.OnceValue(func() map[string]report.Result { return history.Lockouts(slices.Collect(o.earlier)) })
 }
 
 // explainLockout adds a note to a node's last record if an earlier deploy has locked us out of its host.
 func (o *output) explainLockout(r report.Record) {
 	note := func(node string, v verdict.Verdict, notes *[]string) {
-		if o.lockouts == nil || !slices.Contains([]verdict.Verdict{verdict.Unreachable, verdict.LoginRefused, verdict.HostKeyRefused, verdict.ElevationRefused}, v) {
+		if o.lockouts == nil || !slices.Contains([]verdict.Verdict{verdict.Skipped, verdict.Unreachable, verdict.LoginRefused, verdict.HostKeyRefused, verdict.ElevationRefused}, v) {
 			return
 		}
 		if last, ok := o.lockouts()[node]; ok {

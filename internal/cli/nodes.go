@@ -14,6 +14,7 @@ import (
 	"github.com/sourcegraph/conc"
 	"github.com/spf13/cobra"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -52,9 +53,22 @@ func (m loaded) close() {
 	}
 }
 
-// systems evaluates the systems of the nodes. It calls each with every node that has a system, one
+// systems evaluates the systems of the nodes and reports the nodes.
+func (m loaded) systems(ctx context.Context, out *output) error {
+	return m.announce(out, m.evaluate(ctx, nil))
+}
+
+// announce reports the nodes, unless their evaluation has failed with err, which it returns.
+func (m loaded) announce(out *output, err error) error {
+	if err == nil {
+		out.emit(report.Record{Plan: &m.plan})
+	}
+	return err
+}
+
+// evaluate evaluates the systems of the nodes. It calls each with every node that has a system, one
 // at a time; each may be nil.
-func (m loaded) systems(ctx context.Context, out *output, each func(nodemap.Node)) error {
+func (m loaded) evaluate(ctx context.Context, each func(nodemap.Node)) error {
 	if each == nil {
 		each = func(nodemap.Node) {}
 	}
@@ -81,7 +95,6 @@ func (m loaded) systems(ctx context.Context, out *output, each func(nodemap.Node
 			}
 		}
 	}
-	out.emit(report.Record{Plan: &m.plan})
 	return nil
 }
 
@@ -99,6 +112,8 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 	if err := f.selection(ctx, p, &r); err != nil {
 		return m, err
 	}
+	asked := r.Include
+	r.ForChange = r.ForChange || f.changesHosts
 	env, err := settings.ParseEnvironment(p.Env)
 	if err != nil {
 		return m, err
@@ -145,7 +160,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 		if m.mapping, err = f.open(ctx, p, out, r); err == nil {
 			nodeMap = m.mapping.Map
 			nodeMap.Nodes = slices.Clone(nodeMap.Nodes)
-			err = cmp.Or(f.checkChosen(nodeMap, r), useGivenSystems(nodeMap, systems))
+			err = cmp.Or(f.checkGoalWord(nodeMap), f.checkChosen(nodeMap, r), useGivenSystems(nodeMap, systems))
 		}
 	}
 	if err != nil {
@@ -155,8 +170,11 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 		return m, err
 	}
 	m.nodes, m.leftOut = nodeMap.Chosen()
+	for i, n := range m.nodes {
+		m.nodes[i].MaySkip = f.maySkip(n, asked)
+	}
 	m.rollout, m.source = nodeMap.Rollout, nodeMap.Ref
-	m.plan = report.Plan{Nodes: names(m.nodes), Notes: slices.Concat(f.notes, unusedSystems(nodeMap, systems), nodeMap.Notes())}
+	m.plan = report.Plan{Nodes: names(m.nodes), Notes: slices.Concat(f.notes, unusedSystems(nodeMap, systems), nodeMap.Notes(), nodemap.WithheldNote(nodeMap.Nodes))}
 	return m, nil
 }
 
@@ -168,6 +186,8 @@ type prepared struct {
 	identify   func(context.Context) (map[string]*ssh.Identity, error)
 	// dir is the run's private directory.
 	dir *ssh.RunDir
+	// offline is nil until [prepared.onlineSystems] has looked.
+	offline deploy.Offline
 }
 
 // close ends the evaluation and removes the directory.
@@ -183,7 +203,7 @@ func (f *mapFlags) prepare(ctx context.Context, p Process, out *output, r flake.
 	if err != nil {
 		return m, err
 	}
-	if err := m.systems(ctx, out, nil); err != nil {
+	if err := m.systems(ctx, out); err != nil {
 		m.close()
 		return m, err
 	}
@@ -200,8 +220,9 @@ func (f *mapFlags) prepareSettings(ctx context.Context, p Process, out *output, 
 		return prepared{}, err
 	}
 	f.passwords.noteUnused(p, l.nodes)
-	if slices.ContainsFunc(l.nodes, elevates) {
+	if slices.ContainsFunc(l.nodes, elevates) || slices.ContainsFunc(l.nodes, skippable) {
 		// Passwords depend on the login users, and nobody should wait for a build to be asked for one.
+		// Offline hosts are looked for during the evaluation.
 		m, err := f.prepareConnections(ctx, p, l)
 		if err != nil {
 			l.close()
@@ -219,10 +240,15 @@ func (f *mapFlags) prepareSettings(ctx context.Context, p Process, out *output, 
 	}}, nil
 }
 
-// systems is [loaded.systems] and prepares the connections meanwhile. A wrong setting of theirs ends the evaluation.
-func (m *prepared) systems(ctx context.Context, out *output, each func(nodemap.Node)) error {
+// systems is [loaded.systems] with [prepared.evaluate].
+func (m *prepared) systems(ctx context.Context, out *output) error {
+	return m.announce(out, m.evaluate(ctx, nil))
+}
+
+// evaluate is [loaded.evaluate] and prepares the connections meanwhile. A wrong setting of theirs ends the evaluation.
+func (m *prepared) evaluate(ctx context.Context, each func(nodemap.Node)) error {
 	if m.identify == nil {
-		return m.loaded.systems(ctx, out, each)
+		return m.loaded.evaluate(ctx, each)
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -233,7 +259,7 @@ func (m *prepared) systems(ctx context.Context, out *output, each func(nodemap.N
 			stop()
 		}
 	})
-	err := m.loaded.systems(ctx, out, each)
+	err := m.loaded.evaluate(ctx, each)
 	identifying.Wait()
 	return cmp.Or(wrong, err)
 }
@@ -279,7 +305,7 @@ func (f *mapFlags) withConnections(cmd *cobra.Command, p Process, args []string,
 	if err == nil {
 		defer func() { _ = m.dir.Close() }()
 	}
-	if err := loaded.systems(ctx, out, nil); err != nil {
+	if err := loaded.systems(ctx, out); err != nil {
 		return err
 	}
 	problems := unevaluated(loaded.nodes)

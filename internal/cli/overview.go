@@ -78,11 +78,13 @@ func showOverview(w io.Writer, m nodemap.Map, nodes []nodemap.Node) error {
 	fmt.Fprintf(table, "%s has %s:\n\n", m.Ref, counted(len(nodes), "node"))
 	for _, n := range nodes {
 		about := append([]string{n.SSH.User + "@" + n.Host}, n.Tags...)
-		fmt.Fprintf(table, "  %s\t%s\n", n.Name, report.Printable(strings.Join(about, "  @")))
+		fmt.Fprintf(table, "  %s\t%s\n", n.Name, report.Printable(strings.Join(append([]string{strings.Join(about, "  @")}, traits(n)...), "  ")))
 	}
 	on := ""
-	if m.Implied {
+	if m.Implied || m.Rollout.Explicit() {
 		on = " --on NAME"
+	}
+	if m.Implied {
 		fmt.Fprint(table, "\nThe flake has no node map, so each configuration's name is its host.\n")
 	}
 	fmt.Fprintf(table, `
@@ -93,4 +95,18 @@ No host was contacted. Next:
   deploy-ssh status%[1]s	show what the hosts run
 `, on)
 	return table.Flush()
+}
+
+// traits say when a run takes the node.
+func traits(n nodemap.Node) (words []string) {
+	if n.Optional {
+		words = append(words, "optional")
+	}
+	if n.Manual {
+		words = append(words, "manual")
+	}
+	if len(n.DependsOn) > 0 {
+		words = append(words, "after "+strings.Join(n.DependsOn, ", "))
+	}
+	return words
 }

@@ -29,7 +29,7 @@ func TestFlagsOfOthers(t *testing.T) {
 		{"-y", "never asks"},
 		{"apply --tag eu", "write --on @TAG"},
 		{"-s .#web", "for --skip-checks of deploy-rs: leave it out"},
-		{"apply boot .#nodes", "--goal boot"},
+		{"boot .#nodes", "--goal boot"},
 	} {
 		code, stdout, stderr := run(t, strings.Fields(tt.args)...)
 		if code != verdict.ExitUsage || stdout != "" || !strings.Contains(stderr, tt.want) {

@@ -46,9 +46,9 @@ deploy-ssh reads all secrets before it contacts a host.`,
 	flags.BoolVar(&f.force, "force", false, "write secrets even where they are as wanted already")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "show how long each phase took")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
-	f.passwords.add(flags)
+	f.addLogin(flags)
 	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that was restarted must run before it counts as working, if it doesn't tell systemd when it is ready")
-	countVar(flags, &f.parallel, "parallel", "p", 1, "work on `N` nodes at once")
+	parallelVar(flags, &f.parallel, "work on")
 	return cmd
 }
 

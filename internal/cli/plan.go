@@ -58,7 +58,7 @@ its host does not answer or would refuse the system, or a requirement does not h
 	flags.BoolVar(&f.noSubstitute, "no-substitute", false, "don't count on the hosts' substituters, for apply --no-substitute")
 	f.secrets.add(flags, "don't compare the secrets on the hosts, for apply --no-secrets")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
-	f.passwords.add(flags)
+	f.addLogin(flags)
 	flags.StringVar(&f.out, "out", "", "write the plan to `FILE`, for apply --plan")
 	return cmd
 }
@@ -84,7 +84,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	out.answers = true
 	out.recall(p, "", mapSum(p, ref, nixArgs, f.combined))
 	out.start(ref, "")
-	m, err := f.prepareSettings(ctx, p, out, flake.Request{Ref: ref, Args: nixArgs})
+	m, err := f.prepareSettings(ctx, p, out, flake.Request{Ref: ref, Args: nixArgs, ForChange: true})
 	if err != nil {
 		return err
 	}
@@ -97,10 +97,10 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	overrides := nodemap.Deploy{BuildOnTarget: ifGiven(f.out != "", false)}
 	var buildErrors map[string]error
 	if f.noBuild {
-		err = m.systems(ctx, out, nil)
+		err = m.systems(ctx, out)
 	} else {
 		buildErrors, err = f.build(ctx, p, out, m, func(ctx context.Context, build func(nodemap.Node)) error {
-			return m.systems(ctx, out, here(overrides, false, build))
+			return m.announce(out, m.onlineSystems(ctx, out, deploy.GoalSwitch, f.requirePins, here(overrides, false, build)))
 		})
 	}
 	if err != nil {
@@ -109,6 +109,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	fleet := deploy.Fleet{Identities: m.identities, RequirePins: f.requirePins, Limits: deploy.DefaultLimits(), Vault: secrets, NoSecrets: f.secrets.none, Local: p.local(), Emit: out.emit}
 	fleet.Copier.Runner, fleet.Copier.Options, fleet.Copier.NoSubstitute = p.local(), m.options, f.noSubstitute
 	fleet.Deploy = overrides
+	fleet.Offline = m.offline
 	all := fleet.Plan(ctx, m.nodes, buildErrors, deploy.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild})
 	code := summarize(ctx, out, all)
 	if file != nil && ctx.Err() == nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // createFile makes sure, before deploy-ssh contacts a host, that it can write the plan.
@@ -169,7 +170,7 @@ func readPlan(p Process, name string, now time.Time) (planfile.Plan, error) {
 func checkSystems(ctx context.Context, p Process, name string, plan planfile.Plan) error {
 	var paths []string
 	for _, n := range plan.Nodes {
-		if !n.Toplevel.IsZero() && !n.Planned.Unbuildable() {
+		if !n.Toplevel.IsZero() && !n.Planned.Unbuildable() && n.Planned.Verdict != verdict.Skipped {
 			paths = append(paths, n.Toplevel.String())
 		}
 	}

@@ -41,7 +41,7 @@ func (f *reportFlags) earlierRuns(p Process, next history.Head) ([]history.Run, 
 		return nil, fmt.Errorf("--retry-failed: %w", err)
 	}
 	same := slices.DeleteFunc(slices.Clone(heads), func(r history.Run) bool {
-		return r.Verb != next.Verb || r.Map != next.Map || effect(r.Goal) != effect(next.Goal)
+		return r.Verb != next.Verb || r.Map != next.Map || effect(r.Goal) != effect(next.Goal) && effect(r.Goal) != changes
 	})
 	if i := slices.IndexFunc(same, func(r history.Run) bool { return r.Running }); i >= 0 {
 		return nil, usageError{fmt.Errorf("--retry-failed: a run of this map is still running (report %s, started %s); wait until it has ended", same[i].Name, when(same[i].Time))}
@@ -70,6 +70,9 @@ func covers(run, next history.Head) bool {
 	return deploy.Goal(run.Goal).Covers(deploy.Goal(next.Goal)) && (run.Reboot || !next.Reboot)
 }
 
+// changes is the effect of the goals that change hosts. Such a run has built and pushed, too.
+const changes = "change"
+
 // effect groups goals. A run that changed nothing on the hosts can't show whether they are
 // as wanted, so its goal is a group of its own.
 func effect(goal string) string {
@@ -77,7 +80,7 @@ func effect(goal string) string {
 	case deploy.GoalBuild, deploy.GoalPush, deploy.GoalDryActivate:
 		return string(goal)
 	}
-	return "change"
+	return changes
 }
 
 // selectFailed narrows the selection to the nodes that failed in their last recorded run. To
@@ -105,6 +108,7 @@ func (f *mapFlags) selectFailed(ctx context.Context, p Process, out *output, env
 		return err
 	}
 	failed, notes := lastFailed(history.Lasts(runs), m.Nodes)
+	notes = append(notes, nodemap.WithheldNote(m.Nodes)...)
 	if len(failed) == 0 {
 		return nothingToRetry{append(notes, fmt.Sprintf("nothing to retry: no selected node of %s failed in its last recorded run (newest report: %s, started %s)",
 			m.Ref, runs[0].Name, when(runs[0].Time)))}

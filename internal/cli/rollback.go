@@ -41,7 +41,7 @@ the nodes' steps need.`,
 	}
 	f.mapFlags.add(cmd.Flags(), "print the records of the run as JSON lines instead of the table")
 	f.switchFlags.add(cmd.Flags())
-	f.passwords.add(cmd.Flags())
+	f.addLogin(cmd.Flags())
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
 	countVar(cmd.Flags(), &f.to, "to", "", 0, "return to the `GENERATION` of this number (default: the one before)")
 	return cmd

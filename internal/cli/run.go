@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -39,6 +40,8 @@ type output struct {
 	failed error
 	// kept writes the run's report; nil when there is none.
 	kept *history.Writer
+	// earlier are the kept runs of the map, the newest first.
+	earlier iter.Seq[history.Run]
 	// lockouts returns the earlier results that explain why a host lets nobody in, by node; may be nil.
 	lockouts func() map[string]report.Result
 }

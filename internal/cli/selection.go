@@ -70,10 +70,13 @@ func (f *mapFlags) selection(ctx context.Context, p Process, r *flake.Request) e
 
 // checkChosen refuses to change hosts that neither a map nor the operator has chosen.
 func (f *mapFlags) checkChosen(m nodemap.Map, r flake.Request) error {
-	if !m.Implied || !f.changesHosts || f.all || r.Include != nil {
+	if !m.Implied && !m.Rollout.Explicit() || !f.changesHosts || f.all || r.Include != nil {
 		return nil
 	}
 	nodes, _ := m.Chosen()
+	if !m.Implied {
+		return fmt.Errorf("choose hosts with --on NAME or --all\n  %s has rollout.selection = \"explicit\"\n  --all means: %s", m.Ref, some(names(nodes)))
+	}
 	return fmt.Errorf("the flake has no node map, so choose hosts with --on NAME or --all\n  %s may include installers and test machines\n  --all means: %s", m.Ref, some(names(nodes)))
 }
 

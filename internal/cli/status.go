@@ -41,7 +41,7 @@ answer.`,
 	cmd.Flags().BoolVar(&f.noEval, "no-eval", false, "evaluate no system, and show only what hosts run")
 	f.secrets.add(cmd.Flags(), "don't compare the secrets on the hosts, as when you have no key at hand")
 	cmd.Flags().BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
-	f.passwords.add(cmd.Flags())
+	f.addLogin(cmd.Flags())
 	return cmd
 }
 

@@ -56,6 +56,8 @@ type access struct {
 	answered bool
 	triedAt  time.Time // when the last try to connect or to probe ended
 	lost     bool      // the connection was lost since the last probe, as when the host reboots
+	// overtaken says that a host which this one depends on has changed since the early probe began. Only the turn uses it.
+	overtaken bool
 }
 
 func (a *access) identity() *ssh.Identity { return a.fleet.Identities[a.node.Name] }
@@ -83,7 +85,7 @@ func (a *access) open(ctx context.Context) outcome {
 	if a.fleet.Open != nil {
 		connection, err := a.fleet.Open(ctx, a.node)
 		if err != nil {
-			return a.failure(ctx, err)
+			return a.unconnected(ctx, err)
 		}
 		a.remote = remote.New(connection, remote.Settings{})
 		return outcome{detail: "connected"}
@@ -91,7 +93,7 @@ func (a *access) open(ctx context.Context) outcome {
 	id := a.identity()
 	conn, err := id.Connect(ctx)
 	if err != nil {
-		return a.failure(ctx, err)
+		return a.unconnected(ctx, err)
 	}
 	a.connection, a.remote = conn, remote.New(conn, id.Settings.Remote)
 	return outcome{detail: "connected, host key " + id.Trust(), notes: conn.Notes}

@@ -114,6 +114,7 @@ func (a *access) enter(ctx context.Context) []performed {
 	all := []performed{a.early.connected}
 	if a.worthRetrying() {
 		a.close()
+		a.overtaken = false
 		a.connectAndProbe(ctx)
 		all = append(all, a.early.connected)
 	}
@@ -179,7 +180,7 @@ func (a *access) outdated() bool {
 	return !a.remote.Alive() || a.lost || a.tooOld()
 }
 
-func (a *access) tooOld() bool { return time.Since(a.triedAt) > a.probeAge() }
+func (a *access) tooOld() bool { return a.overtaken || time.Since(a.triedAt) > a.probeAge() }
 
 // probeAge is how old a probe may be when the host is worked on.
 func (a *access) probeAge() time.Duration {
@@ -197,6 +198,9 @@ func (a *access) probeAge() time.Duration {
 func (a *access) probeAgain(ctx context.Context) performed {
 	age := time.Since(a.triedAt)
 	p := a.compare(a.measure(ctx, report.Probe, a.probe))
-	p.notes = append(p.notes, fmt.Sprintf("probed again: the first probe was %.0f s old", age.Seconds()))
+	if !a.overtaken {
+		p.notes = append(p.notes, fmt.Sprintf("probed again: the first probe was %.0f s old", age.Seconds()))
+	}
+	a.overtaken = false
 	return p
 }

@@ -2,12 +2,14 @@ package deploy
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/sourcegraph/conc"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
 )
 
 // copiesAhead is how many nodes may have their closure before their turn, or be getting it, unless
@@ -48,7 +50,7 @@ func (f *Fleet) copiesAhead() bool {
 // returned function waits until all copies have ended.
 //
 // A node that copies in its own turn has the uplink for itself: others wait until it has its closure.
-func (r *run) copyAhead(ctx context.Context, nodes []*deployment) (wait func()) {
+func (r *Run) copyAhead(ctx context.Context, nodes []*deployment) (wait func()) {
 	var copying conc.WaitGroup
 	places := make(chan struct{}, max(copiesAhead, r.fleet.Rollout.AtOnce()))
 	copying.Go(func() {
@@ -59,8 +61,7 @@ func (r *run) copyAhead(ctx context.Context, nodes []*deployment) (wait func()) 
 			places <- struct{}{}
 			if r.stopReason(ctx) == "" && d.beginsCopyAhead() {
 				copying.Go(func() {
-					d.supply.early.copied = d.measure(d.lifetime, report.Copy, d.copy)
-					close(d.supply.early.done)
+					d.copyEarly()
 					<-d.begun
 					<-places
 				})
@@ -71,6 +72,34 @@ func (r *run) copyAhead(ctx context.Context, nodes []*deployment) (wait func()) 
 		}
 	})
 	return copying.Wait
+}
+
+// Supply says that a node's system is built while others still build. If the node is among the first ones, its host
+// gets the closure now. Call it before [Run.Deploy].
+func (r *Run) Supply(name string) {
+	f := r.fleet
+	i := slices.IndexFunc(r.counted, func(d *deployment) bool { return d.node.Name == name })
+	if i < 0 || i >= min(probesAhead, f.Rollout.Waves(len(r.counted))[0].To) || !f.copiesAhead() || f.Rollout.Chosen() == rollout.Lockstep {
+		return
+	}
+	d := r.counted[i]
+	if id := d.identity(); d.decided != nil || id != nil && id.SameAddressAs != "" {
+		return
+	}
+	r.closing.Go(func() {
+		d.probeOnce()
+		r.supplying <- struct{}{}
+		defer func() { <-r.supplying }()
+		if r.stopReason(d.lifetime) == "" && d.beginsCopyAhead() {
+			d.copyEarly()
+		}
+	})
+}
+
+// copyEarly makes the copy that [deployment.beginsCopyAhead] has announced.
+func (d *deployment) copyEarly() {
+	d.supply.early.copied = d.measure(d.lifetime, report.Copy, d.copy)
+	close(d.supply.early.done)
 }
 
 // beginsCopyAhead reports whether the node gets its closure now, before its turn.
@@ -88,7 +117,7 @@ func (d *deployment) beginsCopyAhead() bool {
 		return false
 	}
 	s.letPass()
-	if !d.lacksClosure() {
+	if s.early != nil || !d.lacksClosure() {
 		return false
 	}
 	s.early = &earlyCopy{done: make(chan struct{})}

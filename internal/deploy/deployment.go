@@ -25,6 +25,9 @@ type deployment struct {
 	at     int // how many of them are over; only lockstep counts
 	// decided, if not nil, is how the node ends without being contacted.
 	decided *verdict.Decision
+	// place is that among the nodes that the rollout counts, from 0; awaits are the nodes that must end first.
+	place  int
+	awaits []*deployment
 
 	// wanted is what the wanted system says about itself; empty until the system is built.
 	wanted closure.System

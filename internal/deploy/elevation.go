@@ -28,7 +28,7 @@ func (a *access) elevation() string {
 // reportRefused names the nodes of all waves whose users don't become root, together and before the first node is
 // deployed. Their results come in their turn, without another try of a password. probed are the nodes that are probed
 // ahead anyway. Each of the others costs a login.
-func (r *run) reportRefused(probed []*deployment) {
+func (r *Run) reportRefused(probed []*deployment) {
 	nodes := slices.DeleteFunc(slices.Clone(r.nodes), func(d *deployment) bool { return d.decided != nil || d.elevation() == "" })
 	if len(r.nodes) < 2 || len(nodes) == 0 {
 		return
@@ -80,7 +80,7 @@ func (a *access) tryElevation() *verdict.Decision {
 }
 
 // reportTogether names the nodes that will end with a verdict, and each reason once. ends are by place in the list.
-func (r *run) reportTogether(phase report.PhaseName, v verdict.Verdict, ends []*verdict.Decision) {
+func (r *Run) reportTogether(phase report.PhaseName, v verdict.Verdict, ends []*verdict.Decision) {
 	var reasons []string
 	by := map[string][]string{}
 	for i, end := range ends {

@@ -68,6 +68,8 @@ type Fleet struct {
 	Planned map[string]report.Planned
 	// Outdated says why the plan no longer counts for a node, by its name. Its host is not contacted.
 	Outdated map[string]string
+	// Offline is what [Fleet.FindOffline] has found; nil if nobody has looked yet.
+	Offline Offline
 	// Rollout says how many nodes go at once, and when no more start.
 	Rollout rollout.Policy
 	// Call is how the program was called, for the commands that results suggest.
@@ -94,33 +96,7 @@ type Fleet struct {
 // no further node starts. buildErrors has the nodes that did not build. There is one result for each
 // node, in order.
 func (f *Fleet) Run(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error) []report.Result {
-	if f.Goal == "" {
-		f.Goal = GoalSwitch
-	}
-	r := &run{fleet: f, results: make([]*report.Result, len(nodes))}
-	contacted := map[string]string{}
-	f.register(nodes)
-	for i, node := range nodes {
-		d := f.deployment(ctx, i, node)
-		if d.decided = f.decided(node, buildErrors[node.Name]); d.decided == nil {
-			d.decided = f.takenAddress(node, contacted)
-		}
-		r.nodes = append(r.nodes, d)
-	}
-	for _, wave := range f.Rollout.Waves(len(nodes)) {
-		r.pause(ctx, wave)
-		if of := r.nodes[wave.From:wave.To]; f.Rollout.Chosen() == rollout.Lockstep {
-			r.lockstep(ctx, of)
-		} else {
-			r.independently(ctx, of)
-		}
-	}
-	r.closing.Wait()
-	results := make([]report.Result, len(nodes))
-	for i, result := range r.results {
-		results[i] = *result
-	}
-	return results
+	return f.Start(ctx, nodes).Deploy(ctx, buildErrors)
 }
 
 // deployment prepares the deploy of the node at this position of the list.
@@ -158,6 +134,10 @@ func (f *Fleet) decided(node nodemap.Node, unbuilt error) *verdict.Decision {
 		return &verdict.Decision{Verdict: verdict.EvalFailed, Reason: node.EvalError}
 	case unbuilt != nil:
 		return &verdict.Decision{Verdict: verdict.BuildFailed, Reason: unbuilt.Error()}
+	case f.Offline[node.Name] != "":
+		return &verdict.Decision{Verdict: verdict.Skipped, Reason: f.Offline[node.Name]}
+	case f.Planned[node.Name].Verdict == verdict.Skipped:
+		return &verdict.Decision{Verdict: verdict.Skipped, Reason: "the host was offline when the plan was made; make a new plan for it"}
 	case f.Outdated[node.Name] != "":
 		return &verdict.Decision{Verdict: verdict.Stale, Reason: f.Outdated[node.Name]}
 	case f.Goal == GoalBuild:

@@ -13,16 +13,32 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
+// lockstepInOrder takes the nodes that are ready through all phases, then those that have waited for them.
+func (r *Run) lockstepInOrder(ctx context.Context, nodes []*deployment) {
+	for len(nodes) > 0 {
+		var ready, waiting []*deployment
+		for _, d := range nodes {
+			if r.ready(d) {
+				ready = append(ready, d)
+			} else {
+				waiting = append(waiting, d)
+			}
+		}
+		r.lockstep(ctx, ready)
+		nodes = waiting
+	}
+}
+
 // lockstep deploys nodes phase by phase: no node starts a phase before all have finished the
 // previous one. A node that has ended drops out.
-func (r *run) lockstep(ctx context.Context, nodes []*deployment) {
+func (r *Run) lockstep(ctx context.Context, nodes []*deployment) {
 	// The probe of a wave reports its own nodes together.
-	if nodes[0].position == 0 && len(nodes) < len(r.nodes) {
+	if nodes[0].place == 0 && len(nodes) < len(r.counted) {
 		r.reportRefused(nil)
 	}
 	var going []*deployment
 	for _, d := range nodes {
-		if why := r.stopReason(ctx); why != "" && !d.failed() {
+		if why := r.heldBack(ctx, d); why != "" {
 			r.skip(d, why)
 			continue
 		}
@@ -90,7 +106,7 @@ func (d *deployment) next(barrier phase) (phase, bool) {
 
 // takePhase runs one phase on all nodes that are still going, side by side, and returns those that
 // go on. A node without this phase waits for the others.
-func (r *run) takePhase(ctx context.Context, going []*deployment, p phase, atOnce int) []*deployment {
+func (r *Run) takePhase(ctx context.Context, going []*deployment, p phase, atOnce int) []*deployment {
 	why := r.brokenRule()
 	if ctx.Err() != nil {
 		why = ""
@@ -119,7 +135,7 @@ func (r *run) takePhase(ctx context.Context, going []*deployment, p phase, atOnc
 
 // finishAll ends the nodes that have an end, and returns the others. What is to be undone takes its time, so
 // it is done side by side.
-func (r *run) finishAll(ctx context.Context, nodes []*deployment, end func(*deployment) *verdict.Decision) (on []*deployment) {
+func (r *Run) finishAll(ctx context.Context, nodes []*deployment, end func(*deployment) *verdict.Decision) (on []*deployment) {
 	var ended []*deployment
 	var decisions []verdict.Decision
 	for _, d := range nodes {
@@ -152,7 +168,7 @@ func (d *deployment) haltedBefore(p phase, why string) verdict.Decision {
 
 // reportFailed names the nodes that ended by a phase which writes nothing at once: their results may have to
 // wait for those of earlier nodes.
-func (r *run) reportFailed(name report.PhaseName, nodes []*deployment) {
+func (r *Run) reportFailed(name report.PhaseName, nodes []*deployment) {
 	r.mu.Lock()
 	var results []report.Result
 	for _, d := range nodes {

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,16 +11,21 @@ import (
 	"github.com/sourcegraph/conc"
 	"github.com/sourcegraph/conc/pool"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// run is a deploy of all nodes, under way.
-type run struct {
+// Run is a deploy of all nodes. It ends with [Run.Deploy] or [Run.Abandon].
+type Run struct {
 	fleet *Fleet
 	nodes []*deployment
-	// closing waits for connections that are being closed, and for trials of elevations.
+	// counted are the nodes that are not left out. Only they have a place in the rollout.
+	counted []*deployment
+	// supplying has a token for each copy of [Run.Supply], and oneEnded one after the end of a node.
+	supplying, oneEnded chan struct{}
+	// closing waits for connections that are being closed, for trials of elevations, and for [Run.Supply].
 	closing conc.WaitGroup
 
 	mu      sync.Mutex
@@ -28,8 +34,77 @@ type run struct {
 	ended   []rollout.Ended
 }
 
+// Start prepares [Fleet.Run] for nodes whose systems may still be building.
+func (f *Fleet) Start(ctx context.Context, nodes []nodemap.Node) *Run {
+	if f.Goal == "" {
+		f.Goal = GoalSwitch
+	}
+	if f.Offline == nil {
+		f.Offline = f.FindOffline(ctx, nodes)
+	}
+	r := &Run{fleet: f, results: make([]*report.Result, len(nodes)), supplying: make(chan struct{}, copiesAhead), oneEnded: make(chan struct{}, 1)}
+	f.register(nodes)
+	for i, node := range nodes {
+		r.nodes = append(r.nodes, f.deployment(ctx, i, node))
+	}
+	r.link()
+	for _, d := range r.nodes {
+		if d.decided = cmp.Or(f.decided(d.node, nil), r.behindSkipped(d)); !d.leftOut() {
+			d.place, r.counted = len(r.counted), append(r.counted, d)
+		}
+	}
+	return r
+}
+
+// Deploy is the rest of [Fleet.Run], for when the builds have ended.
+func (r *Run) Deploy(ctx context.Context, buildErrors map[string]error) []report.Result {
+	f, contacted := r.fleet, map[string]string{}
+	for _, d := range r.nodes {
+		if d.leftOut() {
+			r.finish(d, *d.decided)
+			continue
+		}
+		if d.decided = f.decided(d.node, buildErrors[d.node.Name]); d.decided == nil {
+			d.decided = f.takenAddress(d.node, contacted)
+		}
+		if d.decided != nil {
+			d.abandon()
+		}
+	}
+	for _, wave := range f.Rollout.Waves(len(r.counted)) {
+		r.pause(ctx, wave)
+		if of := r.counted[wave.From:wave.To]; f.Rollout.Chosen() == rollout.Lockstep {
+			r.lockstepInOrder(ctx, of)
+		} else {
+			r.independently(ctx, of)
+		}
+	}
+	r.closing.Wait()
+	results := make([]report.Result, len(r.results))
+	for i, result := range r.results {
+		results[i] = *result
+	}
+	return results
+}
+
+// Abandon ends a run that deploys nothing.
+func (r *Run) Abandon() {
+	for _, d := range r.nodes {
+		d.release()
+	}
+	r.closing.Wait()
+	for _, d := range r.nodes {
+		d.close()
+	}
+}
+
+// leftOut reports whether the node is skipped, or waits for one that is. As a canary it would prove nothing.
+func (d *deployment) leftOut() bool {
+	return d.decided != nil && d.decided.Verdict.Row().Class == verdict.Neither
+}
+
 // independently deploys nodes at their own pace, as many at once as the rollout allows.
-func (r *run) independently(ctx context.Context, nodes []*deployment) {
+func (r *Run) independently(ctx context.Context, nodes []*deployment) {
 	if r.stopReason(ctx) == "" {
 		var contacted []*deployment
 		var ways []*access
@@ -39,7 +114,7 @@ func (r *run) independently(ctx context.Context, nodes []*deployment) {
 			}
 		}
 		defer probeAhead(ways)()
-		if nodes[0].position == 0 {
+		if nodes[0].place == 0 {
 			r.reportRefused(contacted[:min(len(contacted), probesAhead)])
 		}
 		if r.fleet.copiesAhead() {
@@ -50,16 +125,21 @@ func (r *run) independently(ctx context.Context, nodes []*deployment) {
 	free := make(chan struct{}, r.fleet.Rollout.AtOnce())
 	work := pool.New()
 	defer work.Wait()
-	for i, d := range nodes {
+	for len(nodes) > 0 {
 		free <- struct{}{}
-		if why := r.stopReason(ctx); why != "" && !d.failed() {
-			for _, later := range nodes[i:] {
+		var d *deployment
+		d, nodes = r.takeReady(nodes)
+		if r.stopReason(ctx) != "" {
+			for _, later := range nodes {
 				later.release() // so that their copies end now, and not one after the other
 			}
+		}
+		if why := r.heldBack(ctx, d); why != "" {
 			r.skip(d, why)
 			<-free
 			continue
 		}
+		d.overtaken = r.awaitedChange(d)
 		r.begin(d)
 		work.Go(func() {
 			defer func() { <-free }()
@@ -77,14 +157,14 @@ func (r *run) independently(ctx context.Context, nodes []*deployment) {
 func (d *deployment) failed() bool { return d.decided != nil && !d.decided.Verdict.Good() }
 
 // brokenRule names the rule that keeps more nodes from starting; empty if none does.
-func (r *run) brokenRule() string {
+func (r *Run) brokenRule() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.fleet.Rollout.Stop(len(r.nodes), r.ended)
+	return r.fleet.Rollout.Stop(len(r.counted), r.ended)
 }
 
 // stopReason says why no more nodes start; empty if they do.
-func (r *run) stopReason(ctx context.Context) string {
+func (r *Run) stopReason(ctx context.Context) string {
 	if ctx.Err() != nil {
 		return "the run was interrupted"
 	}
@@ -92,7 +172,7 @@ func (r *run) stopReason(ctx context.Context) string {
 }
 
 // begin starts a node's turn.
-func (r *run) begin(d *deployment) {
+func (r *Run) begin(d *deployment) {
 	r.fleet.emit(report.Record{Announce: &report.Announce{
 		Time: time.Now(), Node: d.node.Name, Index: d.position + 1, Total: len(r.nodes),
 		Host: d.node.Host, User: d.node.SSH.User, Elevate: d.elevation(), Toplevel: d.node.Toplevel.String(),
@@ -102,7 +182,7 @@ func (r *run) begin(d *deployment) {
 }
 
 // skip ends a node that never gets its turn.
-func (r *run) skip(d *deployment, why string) {
+func (r *Run) skip(d *deployment, why string) {
 	d.abandon()
 	close(d.begun)
 	notes := d.endCopyAhead()
@@ -112,7 +192,7 @@ func (r *run) skip(d *deployment, why string) {
 
 // finish ends a node. Results come out in list order. Only the end of the run waits until the
 // connection is closed.
-func (r *run) finish(d *deployment, decision verdict.Decision) {
+func (r *Run) finish(d *deployment, decision verdict.Decision) {
 	decision.Notes = slices.Concat(decision.Notes, d.endCopyAhead())
 	defer d.supply.letPass() // when the stop rules know the result
 	result := d.result(decision)
@@ -125,9 +205,13 @@ func (r *run) finish(d *deployment, decision verdict.Decision) {
 	defer r.mu.Unlock()
 	r.results[d.position] = &result
 	r.ended = append(r.ended, rollout.Ended{
-		Node: d.node.Name, Place: d.position, Verdict: string(result.Verdict),
-		Failed: !result.Verdict.Good() && result.Verdict != verdict.NotStarted,
+		Node: d.node.Name, Place: d.place, Verdict: string(result.Verdict),
+		Failed: !result.Verdict.Good() && result.Class != verdict.Neither,
 	})
+	select {
+	case r.oneEnded <- struct{}{}:
+	default:
+	}
 	if d.position > r.shown {
 		r.fleet.emit(report.Record{Progress: &report.Progress{Time: result.Time, Node: result.Node, Verdict: result.Verdict, Text: result.Reason}})
 	}
@@ -137,14 +221,14 @@ func (r *run) finish(d *deployment, decision verdict.Decision) {
 }
 
 // pause waits before a wave if the rollout says so and the run goes on.
-func (r *run) pause(ctx context.Context, w rollout.Wave) {
+func (r *Run) pause(ctx context.Context, w rollout.Wave) {
 	if !w.Paused || r.stopReason(ctx) != "" {
 		return
 	}
 	limit, began := r.fleet.Rollout.Pause, time.Now()
 	r.fleet.emit(report.Record{Progress: &report.Progress{
 		Time: began, Phase: report.Pause,
-		Text: fmt.Sprintf("waiting %v before %s, the next of %d (--pause)", limit, r.nodes[w.From].node.Name, len(r.nodes)),
+		Text: fmt.Sprintf("waiting %v before %s, the next of %d (--pause)", limit, r.counted[w.From].node.Name, len(r.nodes)),
 	}})
 	timer := time.NewTimer(limit)
 	defer timer.Stop()

@@ -271,7 +271,7 @@ const othersWait = 3 * time.Second
 
 // reportUnmet names the nodes whose requirements don't hold together, before any of them is deployed. Their
 // results may come much later.
-func (r *run) reportUnmet(ctx context.Context, nodes []*deployment) {
+func (r *Run) reportUnmet(ctx context.Context, nodes []*deployment) {
 	asks := func(d *deployment) bool {
 		return d.hasSteps() && slices.ContainsFunc(d.node.Before, func(s nodemap.Step) bool {
 			return s.Check != nil || s.When != nil || s.Put != nil || len(programsOf(s)) > 0

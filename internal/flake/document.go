@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/tidwall/gjson"
 
@@ -65,7 +66,10 @@ func decode(r Request, answer []byte) (document, error) {
 	}
 	for i, selector := range nodemap.Select(doc.Nodes, r.Include, r.Exclude) {
 		// Each hint compares with every name, and nobody reads more of them.
-		problems = append(problems, settings.Problem{Source: ref, Text: unmatched(selector, i < 20, doc.Nodes)})
+		problems = append(problems, settings.Problem{Source: ref, Text: nodemap.Unmatched(selector, i < 20, doc.Nodes)})
+	}
+	if r.ForChange && !r.Combined {
+		nodemap.Withhold(doc.Nodes, r.Include)
 	}
 	if r.Combined && len(problems) == 0 {
 		if doc.Combined == nil {
@@ -77,7 +81,8 @@ func decode(r Request, answer []byte) (document, error) {
 		doc.Nodes[0].Combined = true
 	}
 	if len(problems) == 0 && !slices.ContainsFunc(doc.Nodes, func(n nodemap.Node) bool { return n.Selected }) {
-		problems = append(problems, settings.Problem{Source: ref, Text: "the selection leaves no node"})
+		why := append([]string{"the selection leaves no node"}, nodemap.WithheldNote(doc.Nodes)...)
+		problems = append(problems, settings.Problem{Source: ref, Text: strings.Join(why, "; ")})
 	}
 	if len(problems) > 0 {
 		return document{}, &MapError{Ref: ref, Problems: problems}

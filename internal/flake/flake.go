@@ -30,6 +30,8 @@ type Request struct {
 	Ref string
 	// Include and Exclude select nodes; Include nil selects all.
 	Include, Exclude []nodemap.Selector
+	// ForChange leaves out the manual nodes that Include doesn't name.
+	ForChange bool
 	// Given are names of nodes whose systems are not evaluated, because the caller
 	// has them from elsewhere.
 	Given []string

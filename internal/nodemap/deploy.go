@@ -57,17 +57,22 @@ func (n Node) BuildsOnHost(flags Deploy) bool {
 
 // Rollout is a [rollout.Policy] as a map writes it.
 type Rollout struct {
-	Parallel    int              `json:"parallel"`
+	Parallel    rollout.Width    `json:"parallel"`
 	MaxFailures rollout.Limit    `json:"maxFailures"`
 	Canary      int              `json:"canary"`
 	Batch       int              `json:"batch"`
 	Pause       Duration         `json:"pause"`
 	Strategy    rollout.Strategy `json:"strategy"`
+	// Selection is no part of the policy, see [Rollout.Explicit].
+	Selection string `json:"selection"`
 }
+
+// Explicit reports whether the operator must say which hosts to change.
+func (r Rollout) Explicit() bool { return r.Selection == "explicit" }
 
 // Policy is the policy of a run without flags.
 func (r Rollout) Policy() rollout.Policy {
 	return rollout.Policy{
-		Parallel: r.Parallel, MaxFailures: r.MaxFailures, Canary: r.Canary, Batch: r.Batch, Pause: time.Duration(r.Pause), Strategy: r.Strategy,
+		Parallel: int(r.Parallel), MaxFailures: r.MaxFailures, Canary: r.Canary, Batch: r.Batch, Pause: time.Duration(r.Pause), Strategy: r.Strategy,
 	}
 }

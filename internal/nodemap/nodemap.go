@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
@@ -64,7 +65,12 @@ type Node struct {
 	Host string `json:"host,omitzero"`
 	// Tags are what `@TAG` selects the node by.
 	Tags []string `json:"tags,omitzero"`
-	SSH  SSH      `json:"ssh,omitzero"`
+	// Optional says that the host may be offline, and Manual that only its name selects it for a change.
+	Optional bool `json:"optional,omitzero"`
+	Manual   bool `json:"manual,omitzero"`
+	// DependsOn selects the nodes that come first.
+	DependsOn []string `json:"dependsOn,omitzero"`
+	SSH       SSH      `json:"ssh,omitzero"`
 	// Elevate is how the login user becomes root.
 	Elevate Elevation `json:"elevate,omitzero"`
 	// Deploy is how to deploy the node, unless flags say otherwise.
@@ -85,6 +91,12 @@ type Node struct {
 
 	// Selected is false when the node was left out. It has no system then.
 	Selected bool `json:"selected,omitzero"`
+	// Withheld says that it was left out only because it is Manual.
+	Withheld bool `json:"-"`
+	// MaySkip says that this run skips the node if its host is offline.
+	MaySkip bool `json:"-"`
+	// Awaits names the nodes that it depends on, also through others, once the settings are complete.
+	Awaits []string `json:"-"`
 	// Toplevel is the system; there is none when it didn't evaluate.
 	Toplevel storepath.Path `json:"toplevel,omitzero"`
 	// DrvPath is its derivation, which is in the store; there is none when the map names
@@ -191,7 +203,7 @@ func (m Map) Notes() []string {
 		return []string{m.combination(nodes[0].Name)}
 	case m.Implied:
 		return []string{"the flake has no node map; taking " + m.Ref + ", with each name as its host"}
-	case !m.Ordered && len(nodes) > 1:
+	case !m.Ordered && len(nodes) > 1 && !slices.ContainsFunc(m.Nodes, func(n Node) bool { return len(n.DependsOn) > 0 }):
 		return []string{m.Ref + " is an attribute set without `order`: the nodes go by name"}
 	}
 	return nil

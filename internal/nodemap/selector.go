@@ -60,17 +60,45 @@ func (t Term) matcher() func(name string, tags []string) bool {
 // Select marks the nodes that an inclusion selects, or all if include is nil, and that no exclusion
 // selects. It returns the selectors and terms that match no node, which are probably misspelt.
 func Select(nodes []Node, include, exclude []Selector) (unmatched []string) {
-	included, unmatched := matching(nodes, include, true)
-	excluded, more := matching(nodes, exclude, false)
+	included, unmatched := Matching(nodes, include, true)
+	excluded, more := Matching(nodes, exclude, false)
 	for i := range nodes {
 		nodes[i].Selected = (include == nil || included[i]) && !excluded[i]
 	}
 	return append(unmatched, more...)
 }
 
-// matching says which nodes any of the selectors selects. If each must select a node, one whose terms
+// Names reports whether one of the selectors is just this name.
+func Names(selectors []Selector, name string) bool {
+	return slices.ContainsFunc(selectors, func(s Selector) bool { return s.IsName() && s.Terms[0].Value == name })
+}
+
+// Withhold leaves out the manual nodes that no inclusion names.
+func Withhold(nodes []Node, include []Selector) {
+	for i, n := range nodes {
+		if n.Selected && n.Manual && !Names(include, n.Name) {
+			nodes[i].Selected, nodes[i].Withheld = false, true
+		}
+	}
+}
+
+// WithheldNote names the nodes that [Withhold] has left out; nil if there are none.
+func WithheldNote(nodes []Node) []string {
+	var names []string
+	for _, n := range nodes {
+		if n.Withheld {
+			names = append(names, n.Name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return []string{"leaving out manual nodes, which need --on NAME: " + strings.Join(names, ", ")}
+}
+
+// Matching says which nodes any of the selectors selects. If each must select a node, one whose terms
 // match only different nodes is unmatched, too.
-func matching(nodes []Node, selectors []Selector, each bool) (matched map[int]bool, unmatched []string) {
+func Matching(nodes []Node, selectors []Selector, each bool) (matched map[int]bool, unmatched []string) {
 	matched = map[int]bool{}
 	byName := map[string]int{}
 	for i, n := range nodes {

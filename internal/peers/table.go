@@ -35,7 +35,7 @@ var table = []Row{
 	{Kind: Field, Tools: morph, In: "deployment", Theirs: "secrets", Ours: "secrets", Note: "the fields have other names", Shared: true},
 	{Kind: Field, Tools: morph, In: "deployment", Theirs: "healthChecks", Note: "deploy-ssh always checks the units and tries a new login; the host goes back if the login fails"},
 	{Kind: Field, Tools: morph, In: "deployment", Theirs: "preDeployChecks", Note: "deploy-ssh always runs the host's checks before a switch"},
-	{Kind: Field, Tools: morph, In: "deployment", Theirs: "buildOnly", Ours: "--goal build", Note: "a flag; --exclude leaves the node out"},
+	{Kind: Field, Tools: morph, In: "deployment", Theirs: "buildOnly", Ours: "manual", Note: "deploy-ssh apply build still builds it"},
 	{Kind: Field, Tools: morph, In: "network", Theirs: "ordering", Ours: "order", Note: "beside `nodes`; a list has its own order", Shared: true},
 	{Kind: Field, Tools: colmenaKind, Theirs: "deployment", Note: "write its fields in the node itself: host, tags, ssh, elevate, secrets"},
 	{Kind: Field, Tools: colmenaWire, Theirs: "meta", Note: "make each system with nixpkgs.lib.nixosSystem, with its own nixpkgs and specialArgs"},
@@ -135,7 +135,7 @@ var table = []Row{
 	{Kind: Flag, Tools: morph, Theirs: "skip-pre-deploy-checks", Ours: "--no-check"},
 
 	{Kind: Flag, Tools: wire, Theirs: "path", Ours: "deploy-ssh apply -- --file FILE", Note: "arguments after -- are for Nix"},
-	{Kind: Flag, Tools: wire, Theirs: "handle-unreachable", Note: "leave it out: if a node can't be reached, deploy-ssh still deploys the others"},
+	{Kind: Flag, Tools: wire, Theirs: "handle-unreachable", Ours: "--skip-offline", Note: "or optional = true in a node"},
 	{Kind: Flag, Tools: wire, Theirs: "ssh-accept-host", Note: "leave it out: " + firstKeys},
 	{Kind: Flag, Tools: wire, Theirs: "non-interactive", Note: "leave it out: deploy-ssh never asks"},
 	{Kind: Flag, Tools: wire, Theirs: "always-build-local", Ours: "--build-on-target=false"},

@@ -91,7 +91,7 @@ func (t *Text) output(o Output) error {
 func (t *Text) exec(e Exec) error {
 	t.commands = append(t.commands, e)
 	t.CI.Unfold(e.Time)
-	if !e.Good() {
+	if !e.Good() && !e.skipped() {
 		t.CI.Annotate(e.Node, e.Ending())
 	}
 	for _, note := range e.Notes {

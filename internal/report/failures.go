@@ -20,7 +20,7 @@ type Group struct {
 func GroupByVerdict(results []Result) []Group {
 	var groups []Group
 	for _, r := range results {
-		if r.Verdict.Good() {
+		if r.Verdict.ExitCode() == verdict.ExitGood {
 			continue
 		}
 		i := slices.IndexFunc(groups, func(g Group) bool { return g.Verdict == r.Verdict })
@@ -45,6 +45,8 @@ func badness(r Result) int {
 		return 3
 	case r.Verdict == verdict.HostKeyRefused || r.Verdict == verdict.WrongHost:
 		return 2
+	case r.Verdict == verdict.Skipped:
+		return -1
 	case r.Verdict != verdict.NotStarted:
 		return 1
 	}
@@ -108,6 +110,9 @@ const fewCommands = 3
 var changeWords = map[verdict.Changed]string{verdict.No: "host not changed", verdict.Yes: "host changed", verdict.Maybe: "host may have changed"}
 
 func changeOf(r Result) string {
+	if r.Verdict == verdict.Skipped {
+		return "offline"
+	}
 	if r.Verdict == verdict.RolledBack || r.Verdict == verdict.WentBack {
 		return "old system again"
 	}

@@ -59,9 +59,7 @@ func plannedText(all []Planned, s Summary, on screen) string {
 		nodes = "node"
 	}
 	end := fmt.Sprintf("%d of %d %s would change, %d as wanted, in %s", change, len(all), nodes, good, duration(s.Seconds))
-	if len(s.Failed) > 0 {
-		end += "; apply would fail on " + strings.Join(s.Failed, ", ")
-	}
+	end += clause("skipped:", someNodes(s.Skipped)) + clause("apply would fail on", strings.Join(s.Failed, ", "))
 	if s.Interrupted {
 		end = "interrupted: " + end
 	}

@@ -249,7 +249,9 @@ type Summary struct {
 	Failed []string `json:"failed"`
 	// FailedBy has the same nodes by verdict, if they have one.
 	FailedBy []Group `json:"failedBy,omitempty"`
-	Seconds  float64 `json:"seconds"`
+	// Skipped names the nodes whose hosts are offline and may be so. They are not among the failed ones.
+	Skipped []string `json:"skipped,omitempty"`
+	Seconds float64  `json:"seconds"`
 }
 
 // Handler receives the records of a run, one at a time and in order.

@@ -117,13 +117,13 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 		for _, line := range held {
 			err = t.line("%s | %s", node, Printable(line))
 		}
-		if v != verdict.NotStarted {
+		if v.Row().Class != verdict.Neither {
 			defer t.CI.Annotate(node+": "+string(v), reason)
 		}
 	}
 	reason = headline(reason)
 	switch {
-	case v == verdict.NotStarted && t.brief():
+	case v.Row().Class == verdict.Neither && t.brief():
 		return err // they would push the failure that stopped the run off the screen
 	case t.brief() && t.Board.total == 1 && t.Width > 0:
 		return err // the summary follows at once

@@ -10,6 +10,7 @@ import (
 type Outcome interface {
 	// outcome names the node and the exit code of a run in which it is alone.
 	outcome() (node string, exitCode int)
+	skipped() bool
 }
 
 // Summarize makes the summary of a run from the last records of its nodes, in list order.
@@ -18,6 +19,10 @@ func Summarize[T Outcome](nodes []T, interrupted bool, took time.Duration) *Summ
 	var codes []int
 	for _, n := range nodes {
 		node, code := n.outcome()
+		if n.skipped() {
+			s.Skipped = append(s.Skipped, node)
+			continue
+		}
 		if code != verdict.ExitGood {
 			s.Failed = append(s.Failed, node)
 		}
@@ -29,6 +34,12 @@ func Summarize[T Outcome](nodes []T, interrupted bool, took time.Duration) *Summ
 	s.ExitCode = verdict.ExitCode(codes, interrupted)
 	return s
 }
+
+func (r Result) skipped() bool  { return r.Verdict == verdict.Skipped }
+func (p Planned) skipped() bool { return p.Verdict == verdict.Skipped }
+func (s Status) skipped() bool  { return s.Verdict == verdict.Skipped }
+func (f Facts) skipped() bool   { return f.Verdict == verdict.Skipped }
+func (e Exec) skipped() bool    { return e.Verdict == verdict.Skipped }
 
 func (r Result) outcome() (string, int) { return r.Node, r.Verdict.ExitCode() }
 

@@ -173,7 +173,15 @@ func ending(total, good int, what string, s Summary) string {
 	case good == total:
 		return fmt.Sprintf("%d %s %s, in %s", total, nodes, what, duration(s.Seconds))
 	}
-	return fmt.Sprintf("%d of %d %s %s, in %s; not: %s", good, total, nodes, what, duration(s.Seconds), strings.Join(s.Failed, ", "))
+	return fmt.Sprintf("%d of %d %s %s, in %s", good, total, nodes, what, duration(s.Seconds)) + clause("skipped:", someNodes(s.Skipped)) + clause("not:", strings.Join(s.Failed, ", "))
+}
+
+// clause adds nodes to a last line; it is empty without nodes.
+func clause(words, nodes string) string {
+	if nodes == "" {
+		return ""
+	}
+	return "; " + words + " " + nodes
 }
 
 func generations(r Result) string {

@@ -86,8 +86,8 @@ func (p Policy) Contradiction() error {
 	case p.Pause < 0:
 		return fmt.Errorf("--pause %v: write a duration above zero, such as 30s", p.Pause)
 	case p.Strategy == Serial && p.AtOnce() > 1:
-		return fmt.Errorf("--strategy serial with --parallel %d: serial means one node at a time", p.Parallel)
-	case p.Batch > 0 && p.Batch < p.AtOnce():
+		return fmt.Errorf("--strategy serial with --parallel %v: serial means one node at a time", Width(p.Parallel))
+	case p.Batch > 0 && p.Batch < p.AtOnce() && p.Parallel != All:
 		return fmt.Errorf("--batch %d with --parallel %d: a batch of %[1]d has fewer nodes than that", p.Batch, p.Parallel)
 	}
 	return nil
@@ -125,7 +125,9 @@ func (p Policy) Over(m Policy, given func(flag string) bool) Policy {
 		}
 	}
 	if !given("batch") && m.Batch > 0 {
-		p.Batch = max(m.Batch, p.AtOnce())
+		if p.Batch = m.Batch; p.Parallel != All {
+			p.Batch = max(m.Batch, p.AtOnce())
+		}
 	}
 	if !given("strategy") && m.Strategy == Lockstep { // the others follow from Parallel
 		p.Strategy = Lockstep

@@ -99,7 +99,8 @@ func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
 		steps.resolve(&nodes[i])
 		steps.node(nodes[i])
 	}
-	m.Nodes, problems = nodes, append(problems, steps.problems...)
+	nodes, unordered := ordered(m.Ref, nodes)
+	m.Nodes, problems = nodes, slices.Concat(problems, steps.problems, unordered)
 	return m, Err(problems)
 }
 

@@ -10,9 +10,9 @@ type Exit struct {
 // reference are printed from it. The caller owns the slice.
 func Exits() []Exit {
 	return []Exit{
-		{ExitGood, "every node is as wanted, or reached the goal that was asked for"},
+		{ExitGood, "every node is as wanted, reached the goal that was asked for, or was skipped as offline"},
 		{ExitFailed, "a node failed"},
-		{ExitUsage, "usage, map or settings error; no host was contacted"},
+		{ExitUsage, "usage, map or settings error; no host was changed"},
 		{ExitUnknown, "no node failed, but the result of one is unknown"},
 		{ExitDegraded, "no node failed, but units failed on one"},
 		{ExitDrift, "only from status: a host is not as wanted"},

@@ -53,6 +53,7 @@ const (
 
 // Neither good nor failed.
 const (
+	Skipped    Verdict = "skipped"
 	NotStarted Verdict = "not-started"
 	Unknown    Verdict = "unknown"
 )
@@ -191,6 +192,9 @@ var table = []Row{
 	{NotRebooted, Failed, Yes,
 		"The boot entry leads to the wanted system, but the reboot that was asked for did not begin.",
 		"Reboot the host yourself; running again reboots it only if it still runs another system."},
+	{Skipped, Neither, No,
+		"The host is offline, which is no failure for an optional node or with --skip-offline.",
+		"Run again when the host is back."},
 	{NotStarted, Neither, No,
 		"The node was not deployed: its host runs and boots what it did before.",
 		"Run again."},
@@ -220,7 +224,7 @@ func (v Verdict) Good() bool { return v.Row().Class == Good }
 const (
 	ExitGood        = 0
 	ExitFailed      = 1
-	ExitUsage       = 2 // usage, map or settings error; no host was contacted
+	ExitUsage       = 2 // usage, map or settings error; no host was changed
 	ExitUnknown     = 3
 	ExitDegraded    = 4
 	ExitDrift       = 5 // only from status: a host is not as wanted
@@ -233,7 +237,7 @@ func (v Verdict) ExitCode() int {
 	switch {
 	case v == Degraded:
 		return ExitDegraded
-	case class == Good:
+	case class == Good || v == Skipped:
 		return ExitGood
 	case class == Open:
 		return ExitUnknown

@@ -261,7 +261,7 @@ func TestTable(t *testing.T) {
 			t.Errorf("%s is open, but knows whether the host changed", row.Verdict)
 		}
 		code := row.Verdict.ExitCode()
-		if (code == 0) != row.Verdict.Good() {
+		if (code == 0) != (row.Verdict.Good() || row.Verdict == Skipped) {
 			t.Errorf("%s alone gives exit code %d", row.Verdict, code)
 		}
 	}

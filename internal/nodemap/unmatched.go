@@ -1,4 +1,4 @@
-package flake
+package nodemap
 
 import (
 	"fmt"
@@ -6,11 +6,10 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
-// unmatched says that a selector matches no node, and what does if a hint is wanted.
-func unmatched(selector string, hint bool, nodes []nodemap.Node) string {
+// Unmatched says that a selector matches no node, and what does if a hint is wanted.
+func Unmatched(selector string, hint bool, nodes []Node) string {
 	if strings.Contains(selector, "&") {
 		return fmt.Sprintf("%q selects no node: none matches all of its terms", selector)
 	}

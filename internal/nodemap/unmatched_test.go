@@ -1,17 +1,15 @@
-package flake
+package nodemap
 
 import (
 	"strings"
 	"testing"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 func TestUnmatchedNamesWhatExists(t *testing.T) {
-	nodes := []nodemap.Node{{Name: "mail"}, {Name: "db", Tags: []string{"data", "eu"}}, {Name: "web", Tags: []string{"eu"}}}
+	nodes := []Node{{Name: "mail"}, {Name: "db", Tags: []string{"data", "eu"}}, {Name: "web", Tags: []string{"eu"}}}
 	for _, tt := range []struct {
 		selector string
-		nodes    []nodemap.Node
+		nodes    []Node
 		end      string
 	}{
 		{"@nope", nodes, "; the map has @data, @eu"},
@@ -20,9 +18,9 @@ func TestUnmatchedNamesWhatExists(t *testing.T) {
 		{"@mail", nodes, "leave out the @"},
 		{"data", nodes, "write @data"},
 		{"nope", nil, "selects no node"},
-		{"nope", make([]nodemap.Node, 100), ", …"},
+		{"nope", make([]Node, 100), ", …"},
 	} {
-		if got := unmatched(tt.selector, true, tt.nodes); !strings.HasSuffix(got, tt.end) {
+		if got := Unmatched(tt.selector, true, tt.nodes); !strings.HasSuffix(got, tt.end) {
 			t.Errorf("%s: got %q, want %q at its end", tt.selector, got, tt.end)
 		}
 	}

@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// addLogin adds the flags of the verbs that log in to hosts.
+func (f *mapFlags) addLogin(flags *pflag.FlagSet) {
+	f.passwords.add(flags)
+	flags.BoolVar(&f.skipOffline, "skip-offline", false, "skip hosts that can't be reached, as if all nodes were optional; with =false, skip none")
+}
+
+// maySkip reports whether an offline host is no failure. Whoever asks for a node by its name expects it to be there.
+func (f *mapFlags) maySkip(n nodemap.Node, asked []nodemap.Selector) bool {
+	if f.set.Changed("skip-offline") {
+		return f.skipOffline
+	}
+	return n.Optional && !n.Combined && !nodemap.Names(asked, n.Name)
+}
+
+func skippable(n nodemap.Node) bool { return n.MaySkip }
+
+// onlineSystems is [prepared.evaluate], but finds the offline hosts meanwhile, and doesn't call each with their nodes.
+func (m *prepared) onlineSystems(ctx context.Context, out *output, goal deploy.Goal, requirePins bool, each func(nodemap.Node)) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	fleet := deploy.Fleet{Identities: m.identities, Goal: goal, RequirePins: requirePins, Emit: out.emit}
+	found := make(chan deploy.Offline, 1)
+	go func(nodes []nodemap.Node) { found <- fleet.FindOffline(ctx, nodes) }(slices.Clone(m.nodes))
+	var held []nodemap.Node
+	err := m.evaluate(ctx, func(n nodemap.Node) {
+		if n.MaySkip {
+			held = append(held, n)
+		} else {
+			each(n)
+		}
+	})
+	if err != nil {
+		stop()
+		held = nil
+	}
+	m.offline = <-found
+	for _, n := range held {
+		if m.offline[n.Name] == "" {
+			each(n)
+		}
+	}
+	return err
+}
+
+// online returns the nodes whose systems evaluate and whose hosts are not skipped.
+func (m prepared) online() []nodemap.Node {
+	return slices.DeleteFunc(m.evaluated(), func(n nodemap.Node) bool { return m.offline[n.Name] != "" })
+}
