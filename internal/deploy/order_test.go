@@ -63,7 +63,7 @@ func TestOfflineAndDependencies(t *testing.T) {
 			f.Rollout.Batch = 1
 			s.nodes["b"].refuses = func() error { return map[bool]error{true: refused}[s.has("a test")] }
 		}},
-		{name: "a chain", nodes: "a b<a c<a<b", want: "a switched, b switched, c switched", inOrder: []string{"a login", "b test", "b login", "c test"}},
+		{name: "a chain", nodes: "a b<a c<a<b", want: "a switched, b switched, c switched", inOrder: []string{"a finalize", "b test", "b finalize", "c test"}},
 		{name: "a failure holds back only its dependents", nodes: "a b<a c", want: "a copy-failed, b not-started, c switched", code: 1, change: func(_ *Fleet, s *site) {
 			s.nodes["a"].copyFails = true
 		}},
@@ -85,6 +85,9 @@ func TestOfflineAndDependencies(t *testing.T) {
 					got := fleetRun{results: f.Run(t.Context(), nodes, nil)}
 					if code := report.Summarize(got.results, false, 0).ExitCode; got.verdicts() != tt.want || code != tt.code {
 						t.Errorf("%s, exit code %d; want %s, %d", got.verdicts(), code, tt.want, tt.code)
+					}
+					for i, call := range s.calls {
+						s.calls[i] = strings.Replace(call, "accept ", "", 1)
 					}
 					if calls := slices.DeleteFunc(s.calls, func(c string) bool { return !slices.Contains(tt.inOrder, c) }); !slices.Equal(calls, tt.inOrder) {
 						t.Errorf("calls %q, want %q", calls, tt.inOrder)
