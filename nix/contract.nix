@@ -172,6 +172,7 @@ let
     let
       text = toJSON {
         before = settings.before or null;
+        duringReboot = settings.duringReboot or null;
         after = settings.after or null;
         facts = settings.facts or null;
         secrets = settings.secrets or null;

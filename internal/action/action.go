@@ -69,6 +69,19 @@ func (a *Actor) Do(ctx context.Context, step nodemap.Step, output io.Writer) err
 	return a.runHere(ctx, step, step.Run, stdin.Reveal(), output)
 }
 
+// tryTimeout bounds a try that has no limit of its own. One that hangs must leave time for the next.
+const tryTimeout = time.Minute
+
+// Try runs the command of a step on the deployer, and doesn't contact the host, which may be down.
+func (a *Actor) Try(ctx context.Context, step nodemap.Step, output io.Writer) error {
+	stdin, err := a.Vault.Fill(step.Stdin)
+	if err != nil {
+		return err
+	}
+	step.Timeout = nodemap.Duration(step.Timeout.Or(tryTimeout))
+	return a.runHere(ctx, step, step.Run, stdin.Reveal(), output)
+}
+
 // Undo reverts the action of a step that was begun, and has the host forget the step. It first waits until
 // the host has ended a command that nobody waits for any more. So it has a time limit of its own, which is
 // longer than that of the step. To undo twice does no harm, if the command of the undo can run twice.

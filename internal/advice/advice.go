@@ -91,7 +91,7 @@ var byCause = map[cause.Kind]row{
 		"Free memory or add swap on the host, then run again.",
 		[]command{onHost("look", "journalctl", "-k", "-n", "50"), again}},
 	cause.NeedsReboot: {"",
-		"Run again with --goal boot --reboot.",
+		"Run again with --reboot.",
 		[]command{reboot}},
 	cause.RebootInterrupted: {"interrupted during the reboot; the boot entry is made",
 		"Wait until the host is back. Then run again to finish its secrets and steps.",
@@ -118,7 +118,6 @@ var byVerdict = map[verdict.Verdict][]command{
 	verdict.NoLogin:          {},
 	verdict.AfterFailed:      {goBack, again},
 	verdict.Unfinalized:      {log, again},
-	verdict.NotRebooted:      {onHost("reboot", "systemctl", "reboot")},
 	verdict.Unknown:          {status, again},
 }
 

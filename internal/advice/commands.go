@@ -103,7 +103,7 @@ func againAsking(c Case) report.Command {
 func reboot(c Case) report.Command {
 	c.Call = c.Call.without("goal", "reboot", "confirm")
 	c.Call.Retries = false // that would reboot the other failed nodes, too
-	return c.repeat("reboot", "--goal", "boot", "--reboot")
+	return c.repeat("reboot", "--reboot")
 }
 
 func explain(c Case) report.Command { return c.other("look", "explain", mapFlags) }
@@ -126,9 +126,11 @@ func goBack(c Case) report.Command {
 	}
 	more := []string{"--to", strconv.Itoa(c.Back)}
 	if c.Rebooted {
-		more = append(more, "--goal", "boot", "--reboot")
+		more = append(more, "--reboot")
+	} else if slices.ContainsFunc(c.Call.Flags, func(f Flag) bool { return slices.Contains(f.Words, "--reboot=never") }) {
+		more = append(more, "--reboot=never") // the map may say otherwise
 	}
-	return c.other("go back", "rollback", slices.Concat(loginFlags, []string{"no-steps"}), more...)
+	return c.other("go back", "rollback", slices.Concat(loginFlags, []string{"no-steps", "no-secrets"}), more...)
 }
 
 func unlock(c Case) report.Command {

@@ -37,7 +37,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.buildFlags.add(flags)
 	f.results.add(flags)
 	f.copy.add(flags)
-	flags.BoolVar(&f.force, "force", false, "take steps and write secrets even where they are as wanted already")
+	flags.BoolVar(&f.force, "force", false, "take steps and write secrets even where they are as wanted already; with --reboot, also reboot hosts that have booted their system")
 	flags.StringVar(&f.planFile, "plan", "", "deploy the systems of the plan in `FILE`, which plan --out wrote, to the hosts that have not changed since")
 }
 
@@ -66,7 +66,7 @@ to its old system two minutes after the switch (--confirm).`,
 		Example: `  deploy-ssh apply
   deploy-ssh apply --on 'web-*' --exclude web-3
   deploy-ssh apply --confirm 0
-  deploy-ssh apply --goal boot --reboot
+  deploy-ssh apply --reboot=needed
   deploy-ssh apply ../fleet#staging --json
   deploy-ssh apply --plan fleet.plan
   deploy-ssh apply --option cores 4 -- --refresh`,
@@ -147,7 +147,8 @@ func (f *applyFlags) copyingFleet(p Process, out *output, m prepared, secrets *v
 
 // openVault reads the secrets that the run needs. A run that activates nothing needs none.
 func (f *applyFlags) openVault(ctx context.Context, p Process, nodes []nodemap.Node) (*vault.Vault, error) {
-	if !f.reboot && f.goal != deploy.GoalSwitch && f.goal != deploy.GoalTest {
+	f.secrets.reboots = mayReboot(f.goal, f.overrides())
+	if f.reboot != nodemap.RebootAlways && f.goal != deploy.GoalSwitch && f.goal != deploy.GoalTest {
 		return nil, nil
 	}
 	return f.secrets.openVault(ctx, p, nodes, !f.noSteps)

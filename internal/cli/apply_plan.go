@@ -66,6 +66,12 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 		return usageError{fmt.Errorf("--impure: the plan %s was made without it", f.planFile)}
 	}
 	f.combined = plan.Source.Combined
+	if f.reboot == "" && f.goal == deploy.GoalSwitch {
+		f.reboot = plan.Reboot
+	}
+	if err := f.checkReboot(); err != nil {
+		return err
+	}
 	if err := checkSystems(ctx, p, f.planFile, plan); err != nil {
 		return err
 	}

@@ -160,6 +160,9 @@ func detachedValue(cmd *cobra.Command, a arguments) error {
 	}
 	var err error
 	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if f.Name == "reboot" && new(nodemap.Reboot).Set(words[i]) != nil {
+			return // it has three values, and this is none of them
+		}
 		if f.Value.Type() != "bool" && f.NoOptDefVal != "" && f.Value.String() == f.NoOptDefVal {
 			err = usageError{fmt.Errorf("if %q is the value of --%s, write --%[2]s=%[1]s; if it is a flake, write %[1]s#nodes", words[i], f.Name)}
 		}

@@ -61,11 +61,13 @@ func TestSuggestedCommands(t *testing.T) {
 		{"apply .#eu --option max-jobs=1", plain, []string{"apply .#eu --option max-jobs=1 --retry-failed"}},
 		{"secrets .#eu", plain, []string{"secrets .#eu --on db"}},
 		{"rollback .#eu", advice.Case{Decision: after, Chosen: 4}, []string{"rollback .#eu --on db --to 4"}},
+		{"apply .#eu --reboot=never", advice.Case{Decision: after, Left: true, Back: 2}, []string{
+			"rollback .#eu --on db --to 2 --reboot=never", "apply .#eu --reboot=never --retry-failed"}},
 		{"apply .#eu --reboot", advice.Case{Decision: after, Left: true, Back: 2, Rebooted: true}, []string{
-			"rollback .#eu --on db --to 2 --goal boot --reboot", "apply .#eu --reboot --retry-failed"}},
+			"rollback .#eu --on db --to 2 --reboot", "apply .#eu --reboot --retry-failed"}},
 		{"apply .#eu", advice.Case{Decision: after, Left: true}, []string{
 			"exec .#eu --on db --root -- nix-env -p /nix/var/nix/profiles/system --list-generations", "apply .#eu --retry-failed"}},
-		{"apply .#eu --confirm 1m", because(cause.NeedsReboot), []string{"apply .#eu --on db --goal boot --reboot"}},
+		{"apply .#eu --confirm 1m", because(cause.NeedsReboot), []string{"apply .#eu --on db --reboot"}},
 		{"apply .#eu --password-file empty", because(cause.PasswordWanted), []string{"apply .#eu --retry-failed --ask-password"}},
 	} {
 		if diff := cmp.Diff(tt.want, suggested(t, tt.call, tt.of)); diff != "" {

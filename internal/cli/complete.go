@@ -54,6 +54,8 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 	switch {
 	case f.Name == "goal":
 		return fixed(goalWords()...)
+	case f.Name == "reboot":
+		return fixed("always\tboot each new system", "needed\tonly for what a switch can't bring", "never\twhatever the map says")
 	case f.Name == "compress":
 		return fixed("zstd", "none")
 	case f.Name == "strategy":

@@ -35,7 +35,7 @@ type explainedFact struct {
 
 func explainSteps(n nodemap.Node) []explainedStep {
 	all := []explainedStep{}
-	for _, part := range steps.Parts {
+	for _, part := range []steps.Part{steps.Before, steps.DuringReboot, steps.After} {
 		for i, step := range part.Of(n) {
 			e := explainedStep{Part: part, Name: step.Name, Why: step.Why, Origin: n.Origin(string(part) + schema.Index(i))}
 			if step.When != nil {
@@ -64,7 +64,11 @@ func explainFacts(n nodemap.Node) []explainedFact {
 // printSteps shows the steps and facts of a node, each with its origin.
 func (e explanation) printSteps(w io.Writer) {
 	for _, s := range e.Steps {
-		fmt.Fprintf(w, "  step %s the activation: %s\n", s.Part, report.Printable(s.Name))
+		when := string(s.Part) + " the activation"
+		if s.Part == steps.DuringReboot {
+			when = "during a reboot"
+		}
+		fmt.Fprintf(w, "  step %s: %s\n", when, report.Printable(s.Name))
 		explainedLines(w, []explainedLine{{"why", s.Why}, {"when", s.When}, {"check", s.Check}, {"does", s.Command}, {"from", s.Origin}})
 	}
 	for _, f := range e.Facts {

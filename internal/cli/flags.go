@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -231,14 +232,15 @@ func (f *viaFlags) check() error {
 
 // switchFlags are the flags of the verbs that switch hosts.
 type switchFlags struct {
-	reports                         reportFlags
-	verbose, requirePins            bool
-	limits                          deploy.Limits
-	goal                            deploy.Goal
-	reboot, noCheck, acceptDegraded bool
-	noSteps                         bool
-	confirm, settle                 time.Duration
-	rollout                         rollout.Policy
+	reports                 reportFlags
+	verbose, requirePins    bool
+	limits                  deploy.Limits
+	goal                    deploy.Goal
+	reboot                  nodemap.Reboot
+	noCheck, acceptDegraded bool
+	noSteps                 bool
+	confirm, settle         time.Duration
+	rollout                 rollout.Policy
 	// given reports whether the operator wrote a flag. Only then it wins over the map.
 	given func(flag string) bool
 }
@@ -247,7 +249,7 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	f.goal, f.given = deploy.GoalSwitch, flags.Changed
 	f.reports.add(flags)
 	flags.Var(&f.goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
-	flags.BoolVar(&f.reboot, "reboot", false, "reboot each host after its boot entry is made, and wait until it is back")
+	rebootVar(flags, &f.reboot, "boot the new system instead of switching to it, and wait for the host; `WHEN` is always, needed (only for what a switch can't bring, such as a kernel) or never")
 	limitVar(flags, &f.confirm, "confirm", nodemap.DefaultConfirm, 0, "the host returns to its old system by itself if no new login succeeds within this time after the activation; 0 turns that off")
 	flags.BoolVar(&f.noCheck, "no-check", false, "skip the hosts' pre-switch checks and inhibitors, and the check of free space")
 	flags.BoolVar(&f.acceptDegraded, "accept-degraded", false, "make the boot entry even if units have failed")
@@ -276,12 +278,10 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 }
 
 func (f *switchFlags) check() error {
-	if err := f.reports.check(); err != nil {
+	if err := cmp.Or(f.reports.check(), f.checkReboot()); err != nil {
 		return err
 	}
 	switch {
-	case f.reboot && f.goal != deploy.GoalBoot && f.goal != deploy.GoalSwitch:
-		return usageError{fmt.Errorf("--reboot with --goal %s: only boot and switch make the boot entry that a reboot would start", f.goal)}
 	case f.given("confirm") && f.confirm > 0 && f.goal != deploy.GoalTest && f.goal != deploy.GoalSwitch:
 		return usageError{fmt.Errorf("--confirm with --goal %s: only test and switch activate anything", f.goal)}
 	}

@@ -20,7 +20,7 @@ func (f *switchFlags) begin(p Process, m *mapFlags, verb, ref, dir string, nixAr
 	}
 	there := p
 	there.Dir = dir
-	head := history.Head{Verb: verb, Map: mapSum(there, ref, nixArgs, m.combined), Goal: string(f.goal), Reboot: f.reboot, Time: out.began}
+	head := history.Head{Verb: verb, Map: mapSum(there, ref, nixArgs, m.combined), Goal: string(f.goal), Reboot: string(f.reboot), Time: out.began}
 	out.keep(p, f.reports, head)
 	if f.reports.retry {
 		m.retry = func() ([]history.Run, error) { return f.reports.earlierRuns(p, head) }
@@ -39,7 +39,7 @@ func (f *switchFlags) fleet(identities map[string]*ssh.Identity, command time.Du
 		RequirePins:    f.requirePins,
 		Limits:         f.limits,
 		Goal:           f.goal,
-		Reboot:         f.reboot,
+		ActivateFirst:  f.given("goal"),
 		Deploy:         f.overrides(),
 		NoCheck:        f.noCheck,
 		AcceptDegraded: f.acceptDegraded,

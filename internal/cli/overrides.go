@@ -20,6 +20,7 @@ func ifGiven[T any](given bool, value T) *T {
 func (f *switchFlags) overrides() nodemap.Deploy {
 	return nodemap.Deploy{
 		Confirm: ifGiven(f.given("confirm"), nodemap.Duration(f.confirm)),
+		Reboot:  ifGiven(f.reboot != "", f.reboot),
 		Settle:  ifGiven(f.given("settle"), nodemap.Duration(f.settle)),
 	}
 }

@@ -21,6 +21,7 @@ import (
 type planFlags struct {
 	mapFlags
 	buildFlags
+	reboot                                          nodemap.Reboot
 	secrets                                         secretFlags
 	noBuild, dryActivate, noSubstitute, requirePins bool
 	out                                             string
@@ -56,6 +57,7 @@ its host does not answer or would refuse the system, or a requirement does not h
 	flags.BoolVar(&f.noBuild, "no-build", false, "build nothing; the plan shows only the path of a system that is not built")
 	flags.BoolVar(&f.dryActivate, "dry-activate", false, "ask hosts that already have the new system which units a switch would stop, restart and start (this briefly takes the host's switch lock)")
 	flags.BoolVar(&f.noSubstitute, "no-substitute", false, "don't count on the hosts' substituters, for apply --no-substitute")
+	rebootVar(flags, &f.reboot, "show which hosts apply --reboot would reboot, and why; `WHEN` is always, needed or never")
 	f.secrets.add(flags, "don't compare the secrets on the hosts, for apply --no-secrets")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	f.addLogin(flags)
@@ -89,12 +91,15 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 		return err
 	}
 	defer m.close()
+	reboot := ifGiven(f.reboot != "", f.reboot)
+	f.secrets.reboots = mayReboot(deploy.GoalSwitch, nodemap.Deploy{Reboot: reboot})
 	secrets, err := f.secrets.openVault(ctx, p, m.nodes, true)
 	if err != nil {
 		return err
 	}
 	// A plan file needs systems that are built, also those that hosts would build themselves.
 	overrides := nodemap.Deploy{BuildOnTarget: ifGiven(f.out != "", false)}
+	overrides.Reboot = reboot
 	var buildErrors map[string]error
 	if f.noBuild {
 		err = m.systems(ctx, out)
@@ -140,7 +145,7 @@ func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []s
 		Program: Version, Created: began.UTC().Round(time.Second), ClientConfig: config,
 		Source: planfile.Source{Ref: ref, Dir: dir, Whole: len(m.leftOut) == 0, NixArgs: len(nixArgs) > 0, Impure: f.impure, Combined: f.combined},
 	}
-	plan.NoSecrets = f.secrets.none
+	plan.NoSecrets, plan.Reboot = f.secrets.none, f.reboot
 	var seals planfile.Sealer
 	if secrets != nil {
 		if seals, err = sealer(p); err != nil {

@@ -67,7 +67,12 @@ func (f *reportFlags) earlierRuns(p Process, next history.Head) ([]history.Run, 
 
 // covers reports whether a successful run did all that the next one would do.
 func covers(run, next history.Head) bool {
-	return deploy.Goal(run.Goal).Covers(deploy.Goal(next.Goal)) && (run.Reboot || !next.Reboot)
+	if run.Reboot == string(nodemap.RebootAlways) {
+		return true // its hosts run and boot their systems, and have booted them
+	}
+	// Without the flag the map may ask for any reboot, but only of a switch.
+	none := next.Reboot == string(nodemap.RebootNever) || next.Reboot == "" && !deploy.Goal(next.Goal).Covers(deploy.GoalSwitch)
+	return deploy.Goal(run.Goal).Covers(deploy.Goal(next.Goal)) && (none || run.Reboot == next.Reboot)
 }
 
 // changes is the effect of the goals that change hosts. Such a run has built and pushed, too.

@@ -54,7 +54,7 @@ func TestEffect(t *testing.T) {
 
 func TestCovers(t *testing.T) {
 	head := func(text string) history.Head {
-		goal, reboot := strings.CutSuffix(text, "+reboot")
+		goal, reboot, _ := strings.Cut(text, "+")
 		return history.Head{Goal: goal, Reboot: reboot}
 	}
 	for _, tt := range []struct {
@@ -64,7 +64,9 @@ func TestCovers(t *testing.T) {
 		{"switch", "switch", true}, {"switch", "test", true}, {"switch", "boot", true}, {"", "switch", true}, {"switch", "", true},
 		{"test", "switch", false}, {"boot", "switch", false}, {"test", "boot", false}, {"boot", "test", false}, {"test", "", false}, {"test", "test", true},
 		{"build", "build", true}, {"push", "push", true}, {"dry-activate", "dry-activate", true},
-		{"boot+reboot", "boot", true}, {"boot", "boot+reboot", false}, {"switch+reboot", "boot+reboot", true},
+		{"boot+always", "boot", true}, {"boot", "boot+always", false}, {"switch+always", "boot+always", true}, {"boot+always", "switch+needed", true},
+		{"switch+needed", "switch+needed", true}, {"switch+needed", "switch+always", false}, {"switch", "switch+needed", false},
+		{"switch+never", "switch", false}, {"switch", "switch+never", true}, {"switch+never", "test", true},
 	} {
 		if got := covers(head(tt.run), head(tt.other)); got != tt.want {
 			t.Errorf("%q covers %q: %v, want %v", tt.run, tt.other, got, tt.want)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -13,12 +14,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
 type rollbackFlags struct {
 	mapFlags
 	switchFlags
-	to int
+	secrets secretFlags
+	to      int
 }
 
 func newRollback(p Process) *cobra.Command {
@@ -42,6 +45,7 @@ the nodes' steps need.`,
 	f.mapFlags.add(cmd.Flags(), "print the records of the run as JSON lines instead of the table")
 	f.switchFlags.add(cmd.Flags())
 	f.addLogin(cmd.Flags())
+	f.secrets.add(cmd.Flags(), "don't place the secrets that a host loses by a reboot, as when you have no key at hand")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
 	countVar(cmd.Flags(), &f.to, "to", "", 0, "return to the `GENERATION` of this number (default: the one before)")
 	return cmd
@@ -69,7 +73,7 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 	if err := f.inherit(m.rollout); err != nil {
 		return err
 	}
-	secrets, err := (&secretFlags{none: true}).openVault(ctx, p, m.nodes, !f.noSteps)
+	secrets, err := f.openVault(ctx, p, m.nodes)
 	if err != nil {
 		return err
 	}
@@ -80,9 +84,21 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 	fleet := f.fleet(m.identities, f.connections.command, out)
 	fleet.Local, fleet.Copier = p.local(), closure.New(binarycache.DefaultCompression)
 	fleet.Copier.Runner, fleet.Copier.Options = p.local(), m.options
-	fleet.Vault = secrets
+	fleet.Vault, fleet.NoSecrets = secrets, f.secrets.none
 	fleet.Rollback = &deploy.Rollback{To: f.to}
 	return out.deploy(ctx, func() []report.Result { return fleet.Run(ctx, m.nodes, buildErrors) })
+}
+
+// openVault reads the secrets of steps, and those that hosts may lose by a reboot.
+func (f *rollbackFlags) openVault(ctx context.Context, p Process, nodes []nodemap.Node) (*vault.Vault, error) {
+	f.secrets.reboots = mayReboot(f.goal, f.overrides())
+	nodes = slices.Clone(nodes)
+	for i, n := range nodes {
+		if !f.secrets.reboots(n) {
+			nodes[i].Secrets = nil
+		}
+	}
+	return f.secrets.openVault(ctx, p, nodes, !f.noSteps)
 }
 
 // buildNeeds builds what the steps of the nodes need; mostly that is nothing.

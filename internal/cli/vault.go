@@ -18,7 +18,11 @@ import (
 )
 
 // secretFlags say whether a verb deals with the secrets of nodes.
-type secretFlags struct{ none bool }
+type secretFlags struct {
+	none bool
+	// reboots reports whether the run may reboot a node's host; nil means none. Only then it needs a disk's passphrase.
+	reboots func(nodemap.Node) bool
+}
 
 func (f *secretFlags) add(flags *pflag.FlagSet, usage string) {
 	flags.BoolVar(&f.none, "no-secrets", false, usage)
@@ -31,6 +35,9 @@ func (f *secretFlags) openVault(ctx context.Context, p Process, nodes []nodemap.
 	for i := range nodes {
 		if f.none {
 			nodes[i].Secrets = nil
+		}
+		if !steps || f.reboots == nil || !f.reboots(nodes[i]) {
+			nodes[i].DuringReboot = nil
 		}
 		if !steps {
 			nodes[i].Before, nodes[i].After = nil, nil

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -57,8 +56,6 @@ type Survey struct {
 	BootNeeds           int64
 	// Refusal is why a copy would fail; empty when nothing is known against it.
 	Refusal string
-	// NeedsReboot are the parts of the closure that would run only after a reboot.
-	NeedsReboot []string
 	// Notes are things that the operator should know about a copy.
 	Notes []string
 }
@@ -87,7 +84,6 @@ func (e Engine) Survey(ctx context.Context, h Surveyor, toplevel string) (Survey
 	s := compare(paths, lacks, said)
 	s.BootNeeds = lacks.bootNeeds(files)
 	s.Refusal = lacks.refuses(paths, s.MissingBytes, files)
-	s.NeedsReboot = changedParts(said.booted, bootParts(toplevel))
 	return s, nil
 }
 
@@ -99,7 +95,6 @@ type surveyed struct {
 	label                string
 	newest               int
 	newestSystem         string
-	booted               map[string]string // part → its path, or the kernel's parameters
 	cachesAsked, tooSlow bool
 	inCache              []string
 }
@@ -118,7 +113,7 @@ func parseSurvey(output []byte) (preflight, surveyed, error) {
 	if err != nil {
 		return preflight{}, surveyed{}, err
 	}
-	s := surveyed{booted: map[string]string{}}
+	var s surveyed
 	complete := false
 	lines := bufio.NewScanner(bytes.NewReader(output[at+len(end):]))
 	lines.Buffer(nil, 1<<20)
@@ -151,8 +146,6 @@ func parseSurvey(output []byte) (preflight, surveyed, error) {
 				return bad("the newest generation %q", value)
 			}
 			s.newest, s.newestSystem = n, path
-		case "booted-kernel", "booted-initrd", "booted-kernel-modules", "booted-kernel-params":
-			s.booted[strings.TrimPrefix(name, "booted-")] = strings.TrimSpace(value)
 		case "caches-asked":
 			s.cachesAsked = true
 		case "caches-slow":
@@ -214,35 +207,6 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 		s.Notes = append(s.Notes, "the host's substituters did not answer within 20 s which paths they have")
 	}
 	return s
-}
-
-// bootParts are the parts of a system that need a reboot: their paths, and the kernel's parameters.
-func bootParts(toplevel string) map[string]string {
-	parts := map[string]string{}
-	for _, name := range []string{"kernel", "initrd", "kernel-modules"} {
-		if path, err := filepath.EvalSymlinks(filepath.Join(toplevel, name)); err == nil {
-			parts[name] = path
-		}
-	}
-	if text, err := os.ReadFile(filepath.Join(toplevel, "kernel-params")); err == nil {
-		parts["kernel-params"] = strings.TrimSpace(string(text))
-	}
-	return parts
-}
-
-// changedParts are those that differ from what booted. A system without a kernel, as in a container,
-// has none.
-func changedParts(booted, wanted map[string]string) []string {
-	var changed []string
-	if booted["kernel"] == "" || wanted["kernel"] == "" {
-		return nil
-	}
-	for _, name := range []string{"kernel", "initrd", "kernel-modules", "kernel-params"} {
-		if booted[name] != wanted[name] {
-			changed = append(changed, name)
-		}
-	}
-	return changed
 }
 
 // refuses says why a copy of the missing paths, size bytes unpacked, would fail. It returns nothing

@@ -21,14 +21,6 @@ fi
 [ -r "$running/nixos-version" ] && IFS= read -r label <"$running/nixos-version"
 [ -n "$label" ] && say label "$label"
 
-# Prints what booted, of the parts that only a reboot changes.
-if [ -e /run/booted-system/kernel ]; then
-    for part in kernel initrd kernel-modules; do
-        [ -e /run/booted-system/$part ] && say "booted-$part" "$(readlink -f /run/booted-system/$part)"
-    done
-    say booted-kernel-params "$(tr '\n\r' '  ' </run/booted-system/kernel-params 2>/dev/null)"
-fi
-
 # Prints the newest generation. The next one gets the number after it.
 set +f
 newest=0

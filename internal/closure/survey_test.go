@@ -22,11 +22,11 @@ func TestParseSurvey(t *testing.T) {
 		err        string
 	}{
 		{name: "all", text: "missing " + b + "\n" + lacks + "running-read yes\ngone " + a + "\ncame " + b + "\ngone-size 12\nlabel 26.05\n" +
-			"booted-kernel /k\nbooted-kernel-params  quiet x \nnewest 17 /s\ncaches-asked yes\nin-cache " + b + "\nsurveyed yes\n",
+			"newest 17 /s\ncaches-asked yes\nin-cache " + b + "\nsurveyed yes\n",
 			want: surveyed{runningRead: true, gone: []string{a}, came: []string{b}, goneSizes: []int64{12}, label: "26.05", newest: 17, newestSystem: "/s",
-				booted: map[string]string{"kernel": "/k", "kernel-params": "quiet x"}, cachesAsked: true, inCache: []string{b}}},
-		{name: "nothing to say", text: lacks + "surveyed yes\n", want: surveyed{booted: map[string]string{}}},
-		{name: "slow caches", text: lacks + "caches-slow yes\nsurveyed yes\n", want: surveyed{booted: map[string]string{}, tooSlow: true}},
+				cachesAsked: true, inCache: []string{b}}},
+		{name: "nothing to say", text: lacks + "surveyed yes\n", want: surveyed{}},
+		{name: "slow caches", text: lacks + "caches-slow yes\nsurveyed yes\n", want: surveyed{tooSlow: true}},
 		{name: "cut after the first half", text: lacks, err: "ends early"},
 		{name: "cut in the first half", text: "store-free 100\n", err: "ends early"},
 		{name: "the word in a line", text: "label preflight complete\nsurveyed yes\n", err: "ends early"},
@@ -82,33 +82,6 @@ func TestCompare(t *testing.T) {
 	want = Survey{After: want.After, AfterBytes: 123, Missing: 2, MissingBytes: 23, StoreFree: 5000, BootFree: -1}
 	if diff := cmp.Diff(want, compare(closure, lacks, surveyed{})); diff != "" {
 		t.Errorf("of a host that doesn't know what it runs (-want +got):\n%s", diff)
-	}
-}
-
-func TestChangedParts(t *testing.T) {
-	booted := map[string]string{"kernel": "/k1", "initrd": "/i1", "kernel-modules": "/m1", "kernel-params": "quiet"}
-	with := func(name, value string) map[string]string {
-		other := map[string]string{}
-		for k, v := range booted {
-			other[k] = v
-		}
-		other[name] = value
-		return other
-	}
-	for _, tt := range []struct {
-		name           string
-		booted, wanted map[string]string
-		want           []string
-	}{
-		{"the same", booted, booted, nil},
-		{"another kernel", booted, with("kernel", "/k2"), []string{"kernel"}},
-		{"other parameters", booted, with("kernel-params", "quiet nosmt"), []string{"kernel-params"}},
-		{"a container", map[string]string{}, booted, nil},
-		{"a system without a kernel", booted, map[string]string{}, nil},
-	} {
-		if diff := cmp.Diff(tt.want, changedParts(tt.booted, tt.wanted)); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
-		}
 	}
 }
 

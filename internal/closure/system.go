@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
@@ -22,6 +23,8 @@ type System struct {
 	Interface string
 	// Inhibitors is its switch-inhibitors, a JSON object; empty when it has none.
 	Inhibitors string
+	// Boot is what only a boot brings.
+	Boot host.BootParts
 }
 
 // Inspect reads a toplevel in the deployer's store. The error says that it is not a NixOS system, or
@@ -36,8 +39,14 @@ func Inspect(toplevel string) (System, error) {
 		text, _ := os.ReadFile(filepath.Join(toplevel, name)) // not every system has it
 		return strings.TrimSpace(string(text))
 	}
+	target := func(name string) string {
+		path, _ := filepath.EvalSymlinks(filepath.Join(toplevel, name))
+		return path
+	}
+	params, _, _ := strings.Cut(read("kernel-params"), "\n") // as a probe reads them
 	return System{
 		Platform: read("system"), Interface: read("init-interface-version"), Inhibitors: read("switch-inhibitors"),
+		Boot: host.BootParts{Kernel: target("kernel"), Initrd: target("initrd"), Modules: target("kernel-modules"), Params: params},
 	}, nil
 }
 
@@ -62,7 +71,10 @@ func InspectThere(ctx context.Context, h Surveyor, toplevel string) (System, err
 		}
 		said[name] = value
 	}
-	return System{Platform: said["system"], Interface: said["init-interface-version"], Inhibitors: said["switch-inhibitors"]}, nil
+	return System{
+		Platform: said["system"], Interface: said["init-interface-version"], Inhibitors: said["switch-inhibitors"],
+		Boot: host.BootParts{Kernel: said["kernel"], Initrd: said["initrd"], Modules: said["kernel-modules"], Params: said["kernel-params"]},
+	}, nil
 }
 
 //go:embed system.sh

@@ -6,4 +6,8 @@ done
 for file in system init-interface-version switch-inhibitors; do
     [ -e $file ] && echo "$file $(tr '\n' ' ' <$file)"
 done
+for link in kernel initrd kernel-modules; do
+    [ -e $link ] && echo "$link $(readlink -f $link)"
+done
+[ -e kernel-params ] && printf 'kernel-params %s\n' "$(head -n 1 kernel-params)"
 exit 0

@@ -296,7 +296,8 @@ func (f *flight) apply(ctx context.Context, number uint64) {
 		kept = append(kept, writer)
 	}
 	fleet, end := f.fleet("apply", kept...)
-	fleet.Force, fleet.Reboot = f.random.IntN(4) == 0, f.random.IntN(8) == 0
+	fleet.Force = f.random.IntN(4) == 0
+	fleet.rebootWith(fleet.Goal, f.random.IntN(8) == 0)
 	end(report.Summarize(fleet.Run(ctx, f.nodes, nil), false, 0))
 }
 
@@ -447,4 +448,8 @@ func (d parrotDrawer) Place(ctx context.Context, h placement.Host, due []string)
 
 func (d parrotDrawer) Restore(ctx context.Context, h placement.Host, next string) error {
 	return errors.Join(d.parrot.fails(20), d.drawer.Restore(ctx, h, next))
+}
+
+func (p parrot) Try(ctx context.Context, step nodemap.Step, output io.Writer) error {
+	return p.Do(ctx, step, output)
 }

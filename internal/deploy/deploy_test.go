@@ -35,6 +35,8 @@ type machine struct {
 	loaderFails          bool
 	loginFails           bool
 	reboots              int
+	// booted is the system that it has booted, says are more lines of its probe, and built those about a system that it has built.
+	booted, says, built string
 	// crashes is whether the machine reboots during the activation, into the new system.
 	crashes bool
 	// crashesLater is whether it reboots before the login that follows, into what it boots.
@@ -77,6 +79,12 @@ func (m *machine) observation(toplevel string, asks bool) string {
 		"tool-nix-store /x", "tool-nix-env /x", "tool-systemd-run /x"}
 	if m.valid[toplevel] {
 		lines = append(lines, "valid yes")
+	}
+	if m.booted != "" {
+		lines = append(lines, "booted "+m.booted)
+	}
+	if m.says != "" {
+		lines = append(lines, m.says)
 	}
 	if m.busy > 0 {
 		lines = append(lines, "run run-1 test running - "+m.busyWith)
@@ -145,7 +153,7 @@ func (m *machine) script(_ context.Context, text string, output io.Writer) (int,
 		m.calls = append(m.calls, "build")
 	case strings.HasPrefix(text, "systemctl reboot"):
 		m.calls = append(m.calls, "reboot")
-		m.runs = m.boots
+		m.runs, m.booted = m.boots, m.boots
 		m.reboots++
 		m.losesSecrets()
 	case strings.Contains(text, "action='test'"):
@@ -186,6 +194,7 @@ func (m *machine) script(_ context.Context, text string, output io.Writer) (int,
 		answer = m.observation(toplevel, strings.Contains(text, "salt='"))
 	case strings.Contains(text, "for file in nixos-version"):
 		m.calls = append(m.calls, "inspect")
+		answer = m.built
 	case strings.Contains(text, "\nquestions='"):
 		m.calls = append(m.calls, "ask")
 		answer = strings.Repeat("none 0 0\n", strings.Count(text, `question '\''`))

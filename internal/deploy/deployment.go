@@ -104,8 +104,11 @@ func (d *deployment) accomplished() verdict.Decision {
 	if last == nil {
 		last = d.before()
 	}
-	aim := verdict.Aim{System: d.node.Toplevel.String(), Runs: d.activates() || d.reboots(), Boots: d.boots()}
+	aim := verdict.Aim{System: d.node.Toplevel.String(), Runs: d.makesRun(), Boots: d.boots()}
 	decision := verdict.Accomplished(aim, last)
+	if decision.Verdict.Good() && d.reboots() && last.BootID == d.host.BootID {
+		decision = verdict.Decision{Verdict: verdict.NotRebooted, Reason: "no phase failed, but the host has not rebooted"}
+	}
 	if decision.Reason == "" && decision.Verdict == verdict.Staged {
 		decision.Reason = d.detail
 	}

@@ -19,7 +19,7 @@ func TestInterruptedDuringAReboot(t *testing.T) {
 		m.loses, m.gone = "systemctl reboot", true
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer time.AfterFunc(20*time.Second, interrupt).Stop()
-		got := s.run(t, ctx, toplevel, "a", func(f *Fleet) { f.Reboot = true }).results[0]
+		got := s.run(t, ctx, toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) }).results[0]
 		if got.Verdict != verdict.Unknown || !strings.HasPrefix(got.Reason, "interrupted during the reboot") || !strings.HasPrefix(got.Next, "Wait until") {
 			t.Errorf("%s (%s), next: %s", got.Verdict, got.Reason, got.Next)
 		}

@@ -42,8 +42,8 @@ type Fleet struct {
 	Limits     Limits
 	// Goal is how far to go; empty means [GoalSwitch].
 	Goal Goal
-	// Reboot reboots each host after its boot entry is made, and waits for it.
-	Reboot bool
+	// ActivateFirst activates the system even on hosts that get every system by a reboot.
+	ActivateFirst bool
 	// Deploy has the values of the flags, which win over those of each node.
 	Deploy nodemap.Deploy
 	// NoCheck skips the hosts' pre-switch checks and inhibitors.
@@ -103,7 +103,11 @@ func (f *Fleet) Run(ctx context.Context, nodes []nodemap.Node, buildErrors map[s
 func (f *Fleet) deployment(ctx context.Context, position int, node nodemap.Node) *deployment {
 	d := &deployment{runID: activate.NewID(time.Now()), supply: newSupply()}
 	secrets, unknown := f.secretsOf(node)
-	d.prepare(ctx, f, position, node, reading(secrets.Ask()+f.question(node.Toplevel.String())))
+	ask := secrets.Ask()
+	if f.Rollback != nil {
+		ask = "" // it places secrets only after a reboot
+	}
+	d.prepare(ctx, f, position, node, reading(ask+f.question(node.Toplevel.String())))
 	d.takeSecrets(secrets)
 	d.requires = func() (err error) {
 		if unknown == nil && f.Rollback == nil && f.Goal != GoalSecrets && !d.buildsOnHost() {

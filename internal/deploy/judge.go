@@ -114,12 +114,8 @@ func (d *deployment) incompatible() outcome {
 	if !host.CanRun(d.wanted.Platform) {
 		return end(verdict.Refused, fmt.Sprintf("the system is for %s, the host is %s", d.wanted.Platform, host.Machine))
 	}
-	if !d.fleet.Goal.activates() || host.Running == d.node.Toplevel.String() {
-		return outcome{}
-	}
-	why := verdict.Refusal(verdict.Compatibility{Interface: host.Interface, Inhibitors: host.Inhibitors},
-		verdict.Compatibility{Interface: d.wanted.Interface, Inhibitors: d.wanted.Inhibitors}, d.fleet.NoCheck)
-	if why == "" {
+	why := d.refusal()
+	if why == "" || !d.activates() {
 		return outcome{}
 	}
 	return end(verdict.Refused, why).because(cause.Cause{Kind: cause.NeedsReboot})
@@ -140,11 +136,11 @@ func (d *deployment) upToDate() string {
 	switch {
 	case d.fleet.Goal == GoalSecrets:
 		return "keeps its system"
-	case d.needs(verdict.ActCopy) || d.needs(verdict.ActSteps) || verdict.UnderWay(d.host):
+	case d.needs(verdict.ActCopy) || d.needs(verdict.ActSteps) || verdict.UnderWay(d.host) || d.reboots():
 		return ""
 	case d.fleet.Goal == GoalTest && runs:
 		return "already runs the wanted system"
-	case d.fleet.Goal == GoalBoot && boots && (runs || !d.fleet.Reboot):
+	case d.fleet.Goal == GoalBoot && boots:
 		return fmt.Sprintf("generation %d already boots", d.host.Generation)
 	case d.fleet.Goal == GoalSwitch && runs && boots:
 		return fmt.Sprintf("generation %d already runs and boots", d.host.Generation)
@@ -155,6 +151,9 @@ func (d *deployment) upToDate() string {
 // describeDifference says how the host differs from what is wanted.
 func (d *deployment) describeDifference() string {
 	differences := d.differences()
+	if len(differences) == 0 && d.reboots() {
+		return "already runs the wanted system, but waits for a reboot"
+	}
 	if len(differences) == 0 {
 		return "already runs and boots the wanted system"
 	}
@@ -173,8 +172,8 @@ func (d *deployment) describeDifference() string {
 }
 
 func (d *deployment) rebootNote(h host.Host) []string {
-	if len(h.NeedsReboot) == 0 {
+	if len(h.NeedsReboot) == 0 || d.reboots() {
 		return nil
 	}
-	return []string{"reboot advised: the new " + strings.Join(h.NeedsReboot, ", ") + " will run only then"}
+	return []string{"reboot advised: the new " + strings.Join(h.NeedsReboot, ", ") + " will run only then (--reboot=needed)"}
 }

@@ -80,7 +80,7 @@ func barriers(row phase, going []*deployment) []phase {
 	for _, d := range going {
 		var names []string
 		for _, p := range d.phases {
-			if p.name == row.name {
+			if p.name == row.name && p.rebooted == row.rebooted {
 				names = append(names, p.step)
 			}
 		}

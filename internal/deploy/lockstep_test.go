@@ -93,14 +93,16 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 							node.DrvPath = storepath.MustParse(newSystem + ".drv")
 						case "done":
 							m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true
+							m.booted = toplevel
 						}
 						nodes = append(nodes, node)
 					}
 					var got fleetRun
 					f := &Fleet{
-						Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Goal: tt.goal, Reboot: tt.reboot, BuildThere: &closure.Build{}, Deploy: onTarget(),
+						Limits: DefaultLimits(), Open: s.connect, copy: s.copy, BuildThere: &closure.Build{}, Deploy: onTarget(),
 						Rollout: rollout.Policy{Strategy: rollout.Lockstep}, Emit: func(r report.Record) { got.records = append(got.records, r) },
 					}
+					f.rebootWith(tt.goal, tt.reboot)
 					got.results = f.Run(t.Context(), nodes, nil)
 					for _, r := range got.results {
 						m := s.nodes[r.Node]
@@ -211,7 +213,8 @@ func TestLockstepStopsBetweenPhases(t *testing.T) {
 func TestHaltedBefore(t *testing.T) {
 	for _, goal := range Goals() {
 		for _, reboot := range []bool{false, true} {
-			d := &deployment{access: access{fleet: &Fleet{Goal: goal, Reboot: reboot}}}
+			d := &deployment{access: access{fleet: &Fleet{}}}
+			d.fleet.rebootWith(goal, reboot)
 			for _, p := range phasesOf(d) {
 				halted := d.haltedBefore(p, "a rule")
 				unchanged := halted.Verdict.Row().HostChanged == verdict.No
@@ -233,7 +236,7 @@ func TestNotRebooted(t *testing.T) {
 			s.add("a")
 			s.add("b").loaderFails = true
 			got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
-				f.Goal, f.Reboot = goal, true
+				f.rebootWith(goal, true)
 				f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("0")}
 			})
 			if want := "a not-rebooted, b unfinalized"; got.verdicts() != want {

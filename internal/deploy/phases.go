@@ -25,6 +25,11 @@ type phase struct {
 	writes writes
 	// taken reports whether the node takes the phase; nil means that every node does.
 	taken func(*deployment) bool
+	// applies reports whether the phase is on the way that the host turns out to need, with or without a reboot; nil
+	// means that it is on both.
+	applies func(*deployment) bool
+	// rebooted tells the steps after a reboot from the same ones without it.
+	rebooted bool
 	// due reports whether there is something to do in the phase; nil means that the work on the host decides.
 	due func(*deployment) bool
 	// action is what the phase does about a host that is not as wanted; plans name it.
@@ -54,13 +59,13 @@ var phases = []phase{
 	{name: report.DryActivate, writes: toSystem, taken: (*deployment).dryActivates, run: (*deployment).dryActivate},
 	{name: report.Secrets, writes: toStore, taken: (*deployment).placesSecrets, due: (*deployment).secretsDueNow, action: verdict.ActSecrets, run: (*deployment).placeSecrets},
 	{name: report.Before, writes: toStore, part: steps.Before},
-	{name: report.Switch, writes: toSystem, taken: (*deployment).activates, action: verdict.ActActivate, run: (*deployment).activate},
+	{name: report.Switch, writes: toSystem, taken: (*deployment).mayActivate, applies: (*deployment).activates, action: verdict.ActActivate, run: (*deployment).activate},
 	{
 		name: report.Restart, writes: toSystem, taken: (*deployment).placesSecrets, due: (*deployment).secretsDueNow, run: (*deployment).renew,
 		without: verdict.Decision{Verdict: verdict.Unfinalized, Reason: "units that use changed secrets were not restarted, and the boot entry was not made"},
 	},
 	{
-		name: report.After, writes: toSystem, taken: (*deployment).staysUp, part: steps.After, action: verdict.ActSteps,
+		name: report.After, writes: toSystem, applies: (*deployment).staysUp, part: steps.After, action: verdict.ActSteps,
 		without: verdict.Decision{Verdict: verdict.Unfinalized, Reason: "the steps after the activation were not taken, and the boot entry was not made"},
 	},
 	{
@@ -68,24 +73,17 @@ var phases = []phase{
 		without: verdict.Decision{Verdict: verdict.Unfinalized, Reason: "the boot entry was not made"},
 	},
 	{
-		name: report.Reboot, writes: toSystem, taken: (*deployment).reboots, run: (*deployment).reboot,
+		name: report.Reboot, writes: toSystem, taken: (*deployment).mayReboot, applies: (*deployment).reboots, action: verdict.ActReboot, run: (*deployment).reboot,
 		without: verdict.Decision{Verdict: verdict.NotRebooted, Reason: "the host was not rebooted"},
 	},
 	{
-		name: report.After, writes: toSystem, taken: (*deployment).reboots, part: steps.After,
+		name: report.After, writes: toSystem, taken: (*deployment).mayReboot, applies: (*deployment).reboots, rebooted: true, part: steps.After,
 		without: verdict.Decision{Verdict: verdict.Degraded, Reason: "the steps after the reboot were not taken"},
 	},
 }
 
 func (d *deployment) dryActivates() bool { return d.fleet.Goal == GoalDryActivate }
-func (d *deployment) activates() bool    { return d.fleet.Goal.activates() }
 func (d *deployment) boots() bool        { return d.fleet.Goal.boots() }
-
-// reboots reports whether the deploy ends with a reboot, which only one that makes a boot entry does.
-func (d *deployment) reboots() bool { return d.fleet.Reboot && d.boots() }
-
-// staysUp reports whether the deploy ends without a reboot.
-func (d *deployment) staysUp() bool { return !d.reboots() }
 
 // phasesOf are the phases that a node takes, in their order.
 func phasesOf(d *deployment) []phase {
@@ -122,6 +120,8 @@ func (p phase) of(step nodemap.Step) phase {
 // or the host is as wanted and only steps are left, and perhaps the copy of their programs.
 func (d *deployment) idle(p phase) bool {
 	switch {
+	case p.applies != nil && !p.applies(d):
+		return true
 	case p.due != nil:
 		return d.answered && !d.probesFirst() && !p.due(d)
 	case p.step != "":

@@ -121,6 +121,7 @@ func (d *deployment) plan(ctx context.Context, p *report.Planned, options PlanOp
 		return
 	}
 	describePlanned(p, d.host)
+	p.NeedsReboot = append(p.NeedsReboot, d.unbooted()...)
 	p.Warnings = append(p.Warnings, d.hostWarnings()...)
 	if p.Verdict == "" {
 		p.Steps = d.foreseen()
@@ -147,7 +148,10 @@ func (d *deployment) plan(ctx context.Context, p *report.Planned, options PlanOp
 	if p.Built && (p.Verdict == "" || p.Verdict == verdict.Refused) {
 		d.survey(ctx, p)
 	}
-	if options.DryActivate && p.Verdict == "" {
+	if p.Verdict == "" {
+		d.planReboot(p)
+	}
+	if options.DryActivate && p.Verdict == "" && d.activates() {
 		d.preview(ctx, p)
 	}
 }
@@ -156,8 +160,11 @@ func (d *deployment) plan(ctx context.Context, p *report.Planned, options PlanOp
 func (d *deployment) actions() []verdict.Action {
 	all := []verdict.Action{}
 	for _, phase := range d.phases {
+		if phase.applies != nil && !phase.applies(d) {
+			continue
+		}
 		// A deploy that has anything to do makes the boot entry, too.
-		if phase.action == verdict.ActBootEntry || phase.action != "" && d.needs(phase.action) && !slices.Contains(all, phase.action) {
+		if phase.action == verdict.ActBootEntry || phase.action == verdict.ActReboot || phase.action != "" && d.needs(phase.action) && !slices.Contains(all, phase.action) {
 			all = append(all, phase.action)
 		}
 	}
@@ -225,9 +232,6 @@ func (d *deployment) survey(ctx context.Context, p *report.Planned) {
 		CachesAsked: s.CachesAsked, InCaches: s.InCaches, InCachesBytes: s.InCachesBytes,
 	}
 	p.Space = &report.Space{StoreFree: s.StoreFree, StoreNeeds: s.MissingBytes, BootFree: s.BootFree, BootNeeds: s.BootNeeds}
-	if d.host.Container == "" {
-		p.NeedsReboot = append([]string{}, s.NeedsReboot...)
-	}
 	p.NextGeneration = nextGeneration(d.host, s, d.node.Toplevel.String())
 	p.Warnings = append(p.Warnings, s.Notes...)
 	if s.Refusal != "" && s.Missing > 0 && p.Verdict == "" {
@@ -270,7 +274,6 @@ func (d *deployment) preview(ctx context.Context, p *report.Planned) {
 // describePlanned adds the host as probed.
 func describePlanned(p *report.Planned, h host.Host) {
 	p.Now = &report.PlannedHost{State: h.State, Identity: h.Identity}
-	p.NeedsReboot = append(p.NeedsReboot, h.NeedsReboot...)
 }
 
 // built reports whether a toplevel is in the deployer's store.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cause"
@@ -23,14 +24,34 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 	if err != nil {
 		return end(verdict.Unknown, "the boot entry is made, but the host was not rebooted, because reading its state failed: "+err.Error())
 	}
-	// Stopping units may take its time, so the request has no limit on the host. The answer comes
-	// before the connection goes, if at all.
-	request := remote.Script{Doing: "rebooting the host", Text: "systemctl reboot\n", Timeout: time.Minute}
-	err = d.remote.Run(ctx, request)
+	d.progress(report.Reboot, "rebooting: "+d.rebootReason(), false)
+	err = d.remote.Run(ctx, rebootRequest)
 	var refused *remote.ExitError
 	if errors.As(err, &refused) {
 		return end(verdict.NotRebooted, err.Error())
 	}
+	down := &downtime{d: d}
+	missed, unplaced := d.awaitBoot(ctx, old.BootID, down)
+	unfinished := down.conclude(missed == nil)
+	if missed != nil {
+		missed.Reason = strings.Join(append([]string{missed.Reason}, unfinished...), "\n")
+		return outcome{end: missed}
+	}
+	s := d.afterReboot(ctx, old, unplaced)
+	s.notes = append(s.notes, unfinished...)
+	if !d.placesSecrets() && len(d.node.Secrets) > 0 {
+		s.notes = append(s.notes, lostByReboot)
+	}
+	return s
+}
+
+// rebootRequest has no limit on the host, because stopping units may take its time. The answer comes before the
+// connection goes, if at all.
+var rebootRequest = remote.Script{Doing: "rebooting the host", Text: "systemctl reboot\n", Timeout: time.Minute}
+
+// awaitBoot waits until the host has finished another boot than the old one. missed is how the deploy ends if we don't
+// see that, and unplaced why a host that is back has not got its secrets.
+func (d *deployment) awaitBoot(ctx context.Context, oldBoot string, down *downtime) (missed *verdict.Decision, unplaced error) {
 	limit := d.fleet.Limits.Reboot
 	d.meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", limit))
 	waiting, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("not back within %v", limit))
@@ -40,44 +61,64 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 		select {
 		case <-waiting.Done():
 			if ctx.Err() != nil {
-				return end(verdict.Unknown, "deploy-ssh did not wait for the host to come back"+answered).because(cause.Cause{Kind: cause.RebootInterrupted})
+				return end(verdict.Unknown, "deploy-ssh did not wait for the host to come back"+prefixed("; ", answered)).because(cause.Cause{Kind: cause.RebootInterrupted}).end, nil
 			}
-			return end(verdict.Unknown, "rebooting the host: "+context.Cause(waiting).Error()+answered)
+			return end(verdict.Unknown, "rebooting the host: "+context.Cause(waiting).Error()+prefixed("; ", answered)).end, nil
 		case <-time.After(time.Second):
 		}
-		if d.remote.Reopen(waiting) != nil {
-			continue
+		var now host.Host
+		err := d.remote.Reopen(waiting)
+		if err == nil {
+			now, err = d.read(waiting, reading(d.placing.ask+facts.Observe(d.node.Toplevel.String())))
 		}
-		host, err := d.read(waiting, reading(d.placing.ask+facts.Observe(d.node.Toplevel.String())))
-		var other *otherMachineError
-		if errors.As(err, &other) {
-			// Two machines can share an address: the other one answers while this one is down.
-			answered = "; another machine answered: " + err.Error()
-		}
-		if way := (*remote.Error)(nil); errors.As(err, &way) && way.Kind == remote.ElevationRefused {
-			if answered = "; the login works, but " + way.Words; way.Final {
-				return end(verdict.Unknown, "the host was asked to reboot"+answered)
-			}
-		}
-		if err != nil {
-			continue
-		}
-		if host.BootID == old.BootID {
+		switch {
+		case err == nil && now.BootID == oldBoot:
+			down.stop() // they were too early, and begin anew
 			// The request may have been lost with the connection. Repeating it does no harm on a
 			// host that is shutting down.
-			_ = d.remote.Run(waiting, request)
+			_ = d.remote.Run(waiting, rebootRequest)
+			continue
+		case err != nil || now.Running == "":
+			who, final := whoAnswered(err)
+			if final {
+				return end(verdict.Unknown, "the host was asked to reboot; "+who).end, nil
+			}
+			if who != "" && who != answered {
+				answered = who
+				d.progress(report.Reboot, "waiting: "+who, false)
+			}
+			down.begin(waiting)
 			continue
 		}
-		unplaced := d.placeAgain(waiting, host)
-		if remote.IsLost(unplaced) {
+		down.stop()
+		if unplaced = d.placeAgain(waiting, now); remote.IsLost(unplaced) {
 			continue
 		}
-		if host, err = d.booted(waiting); err != nil {
-			continue
+		if now, err = d.booted(waiting); err == nil {
+			d.after = &now
+			return nil, unplaced
 		}
-		d.after = &host
-		return d.afterReboot(ctx, old, unplaced)
 	}
+}
+
+// whoAnswered describes what answered in place of the booted host, by the error of reading it; empty if nothing did.
+// final says that waiting is of no use.
+func whoAnswered(err error) (who string, final bool) {
+	var other *otherMachineError
+	var way *remote.Error
+	switch {
+	case err == nil:
+		return "the login works, but no system runs, as in an initrd", false
+	case errors.As(err, &other):
+		// Two machines can share an address: the other one answers while this one is down.
+		return "another machine answered: " + err.Error(), false
+	case !errors.As(err, &way):
+	case way.Kind == remote.HostKeyRefused:
+		return "an sshd with another host key answered, as in an initrd", false
+	case way.Kind == remote.ElevationRefused:
+		return "the login works, but " + way.Words, way.Final
+	}
+	return "", false
 }
 
 // booted reads the host when it has finished booting and its services are steady. It reads a host that

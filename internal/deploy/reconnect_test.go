@@ -60,7 +60,7 @@ func TestLostRequestToReboot(t *testing.T) {
 		s := &site{}
 		m := s.add("a")
 		m.loses = "systemctl reboot"
-		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.Reboot = true })
+		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) })
 		if got.results[0].Verdict != verdict.Switched || m.reboots != 1 {
 			t.Errorf("%s (%s) after %d reboots", got.results[0].Verdict, got.results[0].Reason, m.reboots)
 		}
@@ -92,7 +92,7 @@ func TestAnotherMachineAfterAReboot(t *testing.T) {
 		s := &site{}
 		m := s.add("a")
 		m.loses, m.other = "systemctl reboot", "id-other"
-		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.Reboot = true }).results[0]
+		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) }).results[0]
 		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "another machine answered") || m.reboots != 0 {
 			t.Errorf("%s (%s) after %d reboots", got.Verdict, got.Reason, m.reboots)
 		}

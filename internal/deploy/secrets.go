@@ -43,7 +43,8 @@ type placing struct {
 
 // secretsOf are the secrets that a deploy brings to the node's host; nil if it leaves them alone.
 func (f *Fleet) secretsOf(node nodemap.Node) (*placement.Set, error) {
-	if f.NoSecrets || f.Rollback != nil || !f.Goal.activates() && f.Goal != GoalSecrets && !f.Reboot {
+	places := f.Rollback == nil && (f.Goal.activates() || f.Goal == GoalSecrets)
+	if f.NoSecrets || !places && f.rebootMode(node) == nodemap.RebootNever {
 		return nil, nil
 	}
 	set, err := placement.New(node, f.Vault)
@@ -74,7 +75,7 @@ func (d *deployment) secretsDue() bool {
 
 // secretsDueNow is secretsDue where no reboot comes first, which would empty the folder.
 func (d *deployment) secretsDueNow() bool {
-	return d.secretsDue() && (!d.reboots() || d.activates() || d.work() == steps.Nothing)
+	return d.secretsDue() && (d.staysUp() || d.activates())
 }
 
 // judgeSecrets is the judgement of a host that gets nothing but its secrets. Its system is as wanted, whichever it is.
@@ -180,6 +181,8 @@ func (d *deployment) secretsGoBack(ctx context.Context, old string) []string {
 	}
 	return nil
 }
+
+const lostByReboot = "the host has rebooted and lost its secrets; deploy-ssh secrets places them again"
 
 // lostSecretsNote says what helps a host that has none of its secrets, as after a reboot.
 func lostSecretsNote(h host.Host) []string {
@@ -314,7 +317,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	}
 	switch {
 	case settled.Host.BootID != d.host.BootID:
-		decision.Notes = append(decision.Notes, "the host has rebooted and lost its secrets; deploy-ssh secrets places them again")
+		decision.Notes = append(decision.Notes, lostByReboot)
 		return decision
 	case !d.host.SecretsOpen && !hasAgain(settled.Host.Secrets, d.host.Secrets):
 		decision.Reason = strings.TrimSuffix("NOT RESTORED: the host has other secrets than before the deploy\n"+decision.Reason, "\n")

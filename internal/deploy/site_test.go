@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -49,6 +50,9 @@ type member struct {
 	// machine that answers from then on, empty for the same.
 	loses, other string
 	gone         bool // no connection can be made again
+	// locked is whether a boot waits in the initrd, and sharesKey whether that has the host's key.
+	locked    atomic.Bool
+	sharesKey bool
 	// holds says which checks hold, by their word; see steps_test.go.
 	holds map[string]bool
 }
@@ -118,6 +122,10 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (int
 	if m.dead {
 		return 0, errors.New("gone")
 	}
+	if m.locked.Load() && m.reboots > 0 {
+		_, err := io.WriteString(output, "boot-id "+m.bootID()+"\n"+m.identity())
+		return 0, err
+	}
 	m.mu.Lock()
 	before := len(m.calls)
 	m.mu.Unlock()
@@ -136,6 +144,9 @@ func (m *member) reopen(context.Context) error {
 	m.site.saw(m.name, "reopen")
 	if m.gone {
 		return refused
+	}
+	if m.locked.Load() && !m.sharesKey {
+		return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting"}
 	}
 	m.dead = false
 	return nil

@@ -30,6 +30,7 @@ type asker interface {
 // actor does what steps say; see [action.Actor].
 type actor interface {
 	Do(context.Context, nodemap.Step, io.Writer) error
+	Try(context.Context, nodemap.Step, io.Writer) error
 	Undo(context.Context, nodemap.Step, io.Writer) error
 	Close(context.Context) error
 	Contents(context.Context, []nodemap.Put) ([]action.Content, error)
@@ -62,7 +63,7 @@ func (d *deployment) reading() moment { return moment{time.Now(), d.fleet.acted.
 // hasSteps reports whether the deploy deals with steps: it has to change what the host runs, and the
 // map has some.
 func (d *deployment) hasSteps() bool {
-	return !d.fleet.NoSteps && (d.activates() || d.reboots()) && len(d.node.Before)+len(d.node.After) > 0
+	return !d.fleet.NoSteps && d.makesRun() && len(d.node.Before)+len(d.node.After) > 0
 }
 
 // work is what the deploy has to do on the host, as far as its steps depend on it.

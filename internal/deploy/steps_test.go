@@ -125,9 +125,9 @@ func TestSteps(t *testing.T) {
 		{"only a boot entry", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalBoot }, "staged", "n copy, n finalize", ""},
 		{"only a copy", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalPush }, "staged", "n copy", ""},
 		{"a test", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalTest }, "staged", "n copy, n do drain, n test, n do enable, n close", ""},
-		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.Goal, f.Reboot = GoalBoot, true }, "switched",
+		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) }, "switched",
 			"n copy, n do drain, n finalize, n reboot, n booted, n do enable, n close", ""},
-		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *member) { f.Goal, f.Reboot = GoalBoot, true },
+		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) },
 			`degraded: the step "answers": does not hold: no; the host had rebooted into the wanted system, which it boots`,
 			"n copy, n do drain, n finalize, n reboot, n booted, n ask answers", "drain"},
 		{"none are wanted", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.NoSteps = true }, "switched", "n copy, n test, n finalize", ""},
@@ -164,7 +164,8 @@ func TestSteps(t *testing.T) {
 		}, "switched", "n test, n ask answers, n do enable, n finalize, n close", ""},
 		{"an earlier deploy ended while the host rebooted", "drain!/ dump!", "enable!", "", func(f *Fleet, m *member) {
 			asWanted(f, m)
-			f.Goal, f.Reboot, m.open = GoalBoot, true, []string{"run-1 before " + toplevel + " drain"}
+			f.rebootWith(GoalBoot, true)
+			m.open = []string{"run-1 before " + toplevel + " drain"}
 		}, "switched", "n finalize, n reboot, n booted, n do enable, n close", ""},
 		{"a step that is always taken fails on an unhealthy host", "drain!/ renew-*", "answers? enable!", "", func(f *Fleet, m *member) {
 			asWanted(f, m)

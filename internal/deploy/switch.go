@@ -239,7 +239,7 @@ func (d *deployment) finalize(ctx context.Context) outcome {
 		before = *d.after
 	}
 	if ctx.Err() != nil {
-		if d.fleet.Goal == GoalBoot {
+		if !d.activates() {
 			return end(verdict.NotStarted, "interrupted before the boot entry was made; the host was not changed")
 		}
 		return end(verdict.Unfinalized, "interrupted before the boot entry was made")

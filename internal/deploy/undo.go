@@ -58,8 +58,8 @@ func (d *deployment) open() []string {
 		open = append(open, step.Name)
 	}
 	for _, t := range d.stepping.taken {
-		// Nothing is left of a step that only gets a file.
-		if step, _ := d.stepNamed(t.Name); t.Changed && step.Get == nil && !slices.Contains(open, t.Name) {
+		// Nothing is left of a step that only gets a file, or of one during a reboot.
+		if step, _ := d.stepNamed(t.Name); t.Changed && step.Get == nil && t.Part != steps.DuringReboot && !slices.Contains(open, t.Name) {
 			open = append(open, t.Name)
 		}
 	}
@@ -68,7 +68,7 @@ func (d *deployment) open() []string {
 
 // complete reports whether nothing is left to do about the node's steps.
 func (d *deployment) complete(decision verdict.Decision, last string) bool {
-	if d.fleet.NoSteps || !d.activates() && !d.reboots() || decision.Verdict.Row().Class == verdict.Open {
+	if d.fleet.NoSteps || !d.makesRun() || decision.Verdict.Row().Class == verdict.Open {
 		return false
 	}
 	if cmp.Or(last, d.host.Running) != d.node.Toplevel.String() {

@@ -142,6 +142,7 @@ func nodeMap() string {
 	section("ssh of a node", "entry", "")
 	section("ssh of defaults", "shared", "Each node has its own host key, so `defaults` can't have one.")
 	section("A stage", "stage", "One program of `elevate`. [Becoming root](../becoming-root.md) explains them.")
+	section("A step during a reboot", "rebootStep", "The deployer repeats it until it succeeds or the host is back. See [reboots](../reboots.md).")
 	section("A password", "password", "It has one of these fields.")
 	section("deploy", "deploy", "A node's values win over those of `defaults`, and flags win over both.")
 	section("rollout", "rollout", "These hold for the whole fleet. The flags of the same names win.")
@@ -204,7 +205,7 @@ Steps, facts and secrets with a configuration. ` + "`deploy-ssh.lib.mkModule { â
 var places = map[string]string{
 	"entry": "ssh-of-a-node", "shared": "ssh-of-defaults", "expect": "expect", "deploy": "deploy", "rollout": "rollout", "node": "a-node", "environment": "environment-map",
 	"environmentDefaults": "environment-defaults", "environmentEntry": "environment-entry",
-	"step": "a-step", "check": "a-check", "put": "put", "get": "get", "fact": "a-fact", "password": "a-password",
+	"step": "a-step", "rebootStep": "a-step-during-a-reboot", "check": "a-check", "put": "put", "get": "get", "fact": "a-fact", "password": "a-password",
 	"secret": "a-secret", "source": "a-secret-in-a-text", "module": "a-module",
 }
 

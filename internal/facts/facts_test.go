@@ -113,7 +113,16 @@ func TestLinks(t *testing.T) {
 			place(filepath.Join(root, "run/current-system"), filepath.Join(store, "gone"))
 			place(filepath.Join(root, "nix/var/nix/profiles/system-7-link"), filepath.Join(store, "booted"))
 			place(filepath.Join(root, "nix/var/nix/profiles/system"), filepath.Join(root, "nix/var/nix/profiles/system-7-link"))
-			want := "booted " + store + "/booted\nprofile " + store + "/booted\n" + tt.want
+			want := "booted " + store + "/booted\nprofile " + store + "/booted\n"
+			if params := tt.booted["kernel-params"]; params != "" {
+				want = "booted-kernel-params " + params + "\n" + want
+			}
+			for _, part := range []string{"kernel", "initrd", "kernel-modules"} {
+				if target := tt.booted[part]; target != "" {
+					want += "booted-" + part + " " + store + target + "\n"
+				}
+			}
+			want += tt.want
 			for _, sh := range tooltest.Shells(t) {
 				cmd := exec.Command(sh, "-c", Functions+"\nlinks '"+filepath.Join(store, "wanted")+"'")
 				cmd.Env = append(os.Environ(), "root="+root)

@@ -16,5 +16,6 @@ choose_generation() {
             best=$n
         fi
     done
-    [ "$best" -gt 0 ] && chosen=$(readlink -f "$profile-$best-link") && say chosen "$best $chosen"
+    [ "$best" -gt 0 ] && chosen=$(readlink -f "$profile-$best-link") && say chosen "$best $chosen" &&
+        compatibility "$chosen" chosen-
 }

@@ -32,9 +32,11 @@ links() {
     add_link booted "$root/run/booted-system"
     add_link profile "$root/nix/var/nix/profiles/system"
     parts=
-    if [ -e "$root/run/booted-system/kernel" ] && [ -e "$1/kernel" ]; then
+    if [ -e "$root/run/booted-system/kernel" ]; then
+        first_line "$root/run/booted-system/kernel-params" booted-kernel-params
         for part in kernel initrd kernel-modules; do
             add_link booted-$part "$root/run/booted-system/$part"
+            [ -e "$1/kernel" ] || continue
             add_link wanted-$part "$1/$part"
             { [ -e "$root/run/booted-system/$part" ] || [ -e "$1/$part" ]; } && parts="$parts $part"
         done
@@ -52,7 +54,7 @@ links() {
     same='' was=''
     while IFS= read -r target; do
         case $1 in
-        booted-*) was="$target $1" ;;
+        booted-*) was="$target $1" && say "$1" "$target" ;;
         wanted-*) [ "$was" = "$target booted-${1#wanted-}" ] && same="$same ${1#wanted-} " ;;
         *)
             [ "$1" = running ] && current=$target
@@ -190,6 +192,16 @@ observe() {
     printf '%s\nobserved yes\n' "$rest_of_host"
 }
 
+# compatibility TOPLEVEL PREFIX: prints what can keep a host from switching from or to a system.
+compatibility() {
+    first_line "$1/init-interface-version" "${2}interface"
+    if [ -r "$1/switch-inhibitors" ]; then
+        all=
+        while IFS= read -r line || [ -n "$line" ]; do all=$all$line; done <"$1/switch-inhibitors"
+        say "${2}inhibitors" "$all"
+    fi
+}
+
 observe_rest() {
     while read -r key _ effective _; do
         [ "$key" = Uid: ] && say uid "$effective" && break
@@ -206,13 +218,7 @@ observe_rest() {
     for path in $(for tool in nix-store nix-daemon nix-env systemd-run flock; do command -v $tool; done); do
         say "tool-${path##*/}" "$path"
     done
-    # These can keep the host from switching from the running system to this one.
-    first_line /run/current-system/init-interface-version interface
-    if [ -r /run/current-system/switch-inhibitors ]; then
-        all=
-        while IFS= read -r line || [ -n "$line" ]; do all=$all$line; done </run/current-system/switch-inhibitors
-        say inhibitors "$all"
-    fi
+    compatibility /run/current-system ''
     deploys
     # Units that had failed before an activation that has not ended well.
     if [ -r /run/deploy-ssh/failed-before ]; then

@@ -49,9 +49,9 @@ type Head struct {
 	Verb string `json:"verb"`
 	// Map is a checksum that identifies the node map.
 	Map string `json:"map"`
-	// Goal is how far the run was to go, and Reboot whether it was to reboot the hosts.
+	// Goal is how far the run was to go, and Reboot the value of --reboot; empty where the map decided.
 	Goal   string    `json:"goal"`
-	Reboot bool      `json:"reboot,omitempty"`
+	Reboot string    `json:"rebootWhen,omitempty"`
 	Time   time.Time `json:"time"`
 }
 

@@ -94,6 +94,12 @@ var table = []fact{
 	}), nil},
 	{"boot-spent", text(func(h *Host) *string { return &h.SpentEntry }), nil},
 	{"unmade-entry", path(func(h *Host) *string { return &h.UnmadeEntry }), nil},
+	{"chosen-interface", text(func(h *Host) *string { return &h.ChosenInterface }), nil},
+	{"chosen-inhibitors", text(func(h *Host) *string { return &h.ChosenInhibitors }), nil},
+	{"booted-kernel", text(func(h *Host) *string { return &h.BootedParts.Kernel }), nil},
+	{"booted-initrd", text(func(h *Host) *string { return &h.BootedParts.Initrd }), nil},
+	{"booted-kernel-modules", text(func(h *Host) *string { return &h.BootedParts.Modules }), nil},
+	{"booted-kernel-params", text(func(h *Host) *string { return &h.BootedParts.Params }), nil},
 	{"needs-reboot", list(func(h *Host) *[]string { return &h.NeedsReboot }), nil},
 	{"reboot-pending", list(func(h *Host) *[]string { return &h.RebootPending }), func(h Host) string {
 		return named("reboot advised for the new ", h.RebootPending)

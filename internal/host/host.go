@@ -93,6 +93,8 @@ type Host struct {
 	// Interface and Inhibitors are the running system's init-interface-version and
 	// switch-inhibitors (a JSON object); empty when it has none.
 	Interface, Inhibitors string `json:"-"`
+	// BootedParts are those of the booted system.
+	BootedParts BootParts `json:"-"`
 	// NeedsReboot are the parts of the wanted system that run only after a reboot, such as
 	// "kernel"; empty while the host doesn't have the system.
 	NeedsReboot []string `json:"-"`
@@ -124,6 +126,8 @@ type Host struct {
 	// number; empty when there is none or the host was not asked.
 	Chosen           string `json:"-"`
 	ChosenGeneration int    `json:"-"`
+	// ChosenInterface and ChosenInhibitors are to Chosen what Interface and Inhibitors are to the running system.
+	ChosenInterface, ChosenInhibitors string `json:"-"`
 
 	// Unproven is the first activation that has not ended well, since the host booted or since the
 	// last one that did; nil when there is none.

@@ -16,6 +16,7 @@ const (
 // Deploy says how to deploy a node. Only nil inherits the layer below: false and 0 are values.
 type Deploy struct {
 	Confirm       *Duration `json:"confirm,omitzero"`
+	Reboot        *Reboot   `json:"reboot,omitzero"`
 	Settle        *Duration `json:"settle,omitzero"`
 	BuildOnTarget *bool     `json:"buildOnTarget,omitzero"`
 }

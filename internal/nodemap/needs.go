@@ -65,7 +65,7 @@ func (n Node) texts(deployer bool) []any {
 			all = append(all, texts...)
 		}
 	}
-	for _, step := range slices.Concat(n.Before, n.After) {
+	for _, step := range slices.Concat(n.Before, n.DuringReboot, n.After) {
 		add(step.OnDeployer(), step.Run, step.Undo, step.Stdin.plain(), step.Programs)
 		if step.Put != nil {
 			add(false, step.Put.Text.plain())

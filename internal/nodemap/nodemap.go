@@ -82,6 +82,8 @@ type Node struct {
 	// Before and After are the steps around the activation, with those of the map's defaults.
 	Before []Step `json:"before,omitzero"`
 	After  []Step `json:"after,omitzero"`
+	// DuringReboot are the steps that the deployer takes while the host is down for a reboot.
+	DuringReboot []Step `json:"duringReboot,omitzero"`
 	// Facts are those that the map defines, by name.
 	Facts map[string]Fact `json:"facts,omitzero"`
 	// Secrets are the files with secrets that the host has, by name.

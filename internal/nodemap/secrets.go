@@ -163,7 +163,7 @@ func (n Node) SecretPlaces() iter.Seq2[string, Source] {
 				return
 			}
 		}
-		for _, step := range slices.Concat(n.Before, n.After) {
+		for _, step := range slices.Concat(n.Before, n.DuringReboot, n.After) {
 			all := step.Stdin.Secrets()
 			if step.Put != nil {
 				all = append(all, step.Put.Text.Secrets()...)

@@ -9,9 +9,10 @@ import (
 
 // Steps are the steps and facts of a node, or of all nodes of a map.
 type Steps struct {
-	Before []Step          `json:"before"`
-	After  []Step          `json:"after"`
-	Facts  map[string]Fact `json:"facts"`
+	Before       []Step          `json:"before"`
+	After        []Step          `json:"after"`
+	DuringReboot []Step          `json:"duringReboot"`
+	Facts        map[string]Fact `json:"facts"`
 	// Secrets are the files with secrets on the hosts, by name.
 	Secrets map[string]Secret `json:"secrets"`
 	Needs   []Need            `json:"needs"`

@@ -46,6 +46,8 @@ type Plan struct {
 	ClientConfig string `json:"clientConfig"`
 	// SealedBy names the key of the seals; see [Sealer].
 	SealedBy string `json:"sealedBy,omitzero"`
+	// Reboot is the value of --reboot; empty where the map decides.
+	Reboot nodemap.Reboot `json:"reboot,omitzero"`
 	// NoSecrets says that the plan leaves the secrets on hosts alone.
 	NoSecrets bool   `json:"noSecrets,omitzero"`
 	Nodes     []Node `json:"nodes"`

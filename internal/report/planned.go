@@ -23,7 +23,7 @@ type Planned struct {
 	Meaning string          `json:"meaning,omitempty"`
 	Next    string          `json:"next,omitempty"`
 	Reason  string          `json:"reason,omitempty"`
-	// Actions are the changes of the apply, in order: "copy", "secrets", "activate", "steps", "boot-entry". "steps" is
+	// Actions are the changes of the apply, in order: "copy", "secrets", "activate", "steps", "boot-entry", "reboot". "steps" is
 	// what an earlier deploy has left of them.
 	Actions []verdict.Action `json:"actions"`
 
@@ -52,6 +52,9 @@ type Planned struct {
 	// says why there is none.
 	Units   *Units `json:"units,omitempty"`
 	NoUnits string `json:"noUnits,omitempty"`
+	// Reboot says why the apply would reboot the host; empty if it would not. DuringReboot are the steps meanwhile.
+	Reboot       string          `json:"reboot,omitempty"`
+	DuringReboot []steps.Planned `json:"duringReboot,omitempty"`
 	// NeedsReboot are the parts of the wanted system that run only after a reboot.
 	NeedsReboot []string `json:"needsReboot"`
 	Warnings    []string `json:"warnings"`

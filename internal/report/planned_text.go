@@ -134,9 +134,7 @@ func (p *page) changing(n Planned) {
 	p.units(n)
 	p.secrets(n)
 	p.steps(n)
-	if len(n.NeedsReboot) > 0 {
-		p.line("reboot", "advised for the new %s", strings.Join(n.NeedsReboot, ", "))
-	}
+	p.reboot(n)
 	p.state(n)
 	p.b.WriteByte('\n')
 }
@@ -153,11 +151,22 @@ func (p *page) remarks(n Planned) {
 	p.title(n, what)
 	p.secrets(n)
 	p.steps(n)
-	if len(n.NeedsReboot) > 0 {
-		p.line("reboot", "advised for the new %s", strings.Join(n.NeedsReboot, ", "))
-	}
+	p.reboot(n)
 	p.state(n)
 	p.b.WriteByte('\n')
+}
+
+// reboot shows why the host would reboot, or why it should.
+func (p *page) reboot(n Planned) {
+	switch {
+	case n.Reboot != "":
+		p.line("reboot", "yes: %s", n.Reboot)
+	case len(n.NeedsReboot) > 0:
+		p.line("reboot", "advised for the new %s", strings.Join(n.NeedsReboot, ", "))
+	}
+	for _, s := range n.DuringReboot {
+		p.line("meanwhile", "%s: %s", s.Title(), s.Command)
+	}
 }
 
 // refused shows a node on which an apply would fail.
@@ -283,6 +292,8 @@ func planWord(n Planned) string {
 		return string(n.Verdict)
 	case len(n.Actions) == 0:
 		return "change"
+	case has(n.Actions, verdict.ActReboot):
+		return "reboot"
 	case n.Actions[len(n.Actions)-1] == verdict.ActActivate:
 		return "activate"
 	case has(n.Actions, verdict.ActSteps) && !has(n.Actions, verdict.ActActivate):
@@ -319,7 +330,7 @@ func has(actions []verdict.Action, a verdict.Action) bool {
 }
 
 func actionWords(actions []verdict.Action) string {
-	words := map[verdict.Action]string{verdict.ActCopy: "copy", verdict.ActSecrets: "place secrets", verdict.ActActivate: "activate", verdict.ActSteps: "finish the steps of an earlier deploy", verdict.ActBootEntry: "make the boot entry"}
+	words := map[verdict.Action]string{verdict.ActCopy: "copy", verdict.ActSecrets: "place secrets", verdict.ActActivate: "activate", verdict.ActSteps: "finish the steps of an earlier deploy", verdict.ActBootEntry: "make the boot entry", verdict.ActReboot: "reboot"}
 	var all []string
 	for _, a := range actions {
 		all = append(all, words[a])

@@ -26,7 +26,7 @@ func TestCheckContract(t *testing.T) {
 			document: `{` + head + `,"noeds":null,"defaults":{"user":null,"ssh":{"hostKey":null}},"nodes":[{"name":"web","hots":null,"ssh":{"option":null}}]}`,
 			want: []string{
 				`defaults.ssh.hostKey: unknown field "hostKey" (known: key, options, user)`,
-				`defaults.user: unknown field "user"; write ssh.user (known: after, before, deploy, elevate, facts, modules, secrets, ssh)`,
+				`defaults.user: unknown field "user"; write ssh.user (known: after, before, deploy, duringReboot, elevate, facts, modules, secrets, ssh)`,
 				`nodes[0].hots: unknown field "hots"; did you mean "host"? (known: ` + strings.Join(properties("node", "#/$defs/node"), ", ") + `)`,
 				`nodes[0].ssh.option: unknown field "option"; did you mean "options"? (known: host, hostKey, key, options, user)`,
 				`noeds: unknown field "noeds"; did you mean "nodes"? (known: combined, defaults, nodes, order, recipients, rollout)`,

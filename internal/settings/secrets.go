@@ -31,7 +31,7 @@ func (c *stepChecks) resolve(n *nodemap.Node) {
 	for _, part := range []struct {
 		name  string
 		steps []nodemap.Step
-	}{{"before", n.Before}, {"after", n.After}} {
+	}{{"before", n.Before}, {"duringReboot", n.DuringReboot}, {"after", n.After}} {
 		for i := range part.steps {
 			step, at := &part.steps[i], c.path(*n, part.name+schema.Index(i))
 			step.Stdin = c.text(n.Secrets, at+".stdin", step.Stdin)

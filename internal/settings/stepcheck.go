@@ -55,7 +55,7 @@ func (c *stepChecks) node(n nodemap.Node) {
 	for _, part := range []struct {
 		name  string
 		steps []nodemap.Step
-	}{{"before", n.Before}, {"after", n.After}} {
+	}{{"before", n.Before}, {"duringReboot", n.DuringReboot}, {"after", n.After}} {
 		for i, step := range part.steps {
 			at := path(part.name + schema.Index(i))
 			if other := taken[step.Name]; other != "" {

@@ -49,6 +49,11 @@ func (c *stepChecks) combine(shared nodemap.Steps, node *nodemap.Node) {
 	after[1], after[3] = replace(placedIn(defaults+".after", shared.After), placedIn(own+".after", node.After))
 	node.Before = steps(node, "before", slices.Concat(before[0], before[1], before[2], before[3]))
 	node.After = steps(node, "after", slices.Concat(after[3], after[2], after[1], after[0]))
+	common, rest := replace(placedIn(defaults+".duringReboot", shared.DuringReboot), placedIn(own+".duringReboot", node.DuringReboot))
+	node.DuringReboot = steps(node, "duringReboot", slices.Concat(common, rest))
+	for i := range node.DuringReboot {
+		node.DuringReboot[i].On = "deployer"
+	}
 
 	// A step that the node replaces may need what doesn't build for it.
 	node.Needs = slices.Concat(shared.Needs, node.Needs)

@@ -22,6 +22,8 @@ const (
 	Before Part = "before"
 	// After is between the activation and the boot entry; with a reboot, after the restart.
 	After Part = "after"
+	// DuringReboot is while the host is down. These steps have no checks, and the host keeps no note of them.
+	DuringReboot Part = "duringReboot"
 )
 
 // Taken is what a deploy did about a step.
@@ -38,13 +40,16 @@ type Taken struct {
 	Saw string `json:"saw,omitempty"`
 }
 
-// Parts are both, in their order.
+// Parts are those around the activation, in their order.
 var Parts = []Part{Before, After}
 
 // Of returns the steps of a node in this part.
 func (p Part) Of(node nodemap.Node) []nodemap.Step {
-	if p == Before {
+	switch p {
+	case Before:
 		return node.Before
+	case DuringReboot:
+		return node.DuringReboot
 	}
 	return node.After
 }

@@ -16,6 +16,7 @@ const (
 	ActActivate  Action = "activate"
 	ActSteps     Action = "steps"
 	ActBootEntry Action = "boot-entry"
+	ActReboot    Action = "reboot"
 )
 
 // Kind names a way in which a host can differ from what is wanted.

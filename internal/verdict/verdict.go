@@ -191,7 +191,7 @@ var table = []Row{
 		"Fix what the reason names, then run again; if the host already runs the wanted system, only the boot entry is made."},
 	{NotRebooted, Failed, Yes,
 		"The boot entry leads to the wanted system, but the reboot that was asked for did not begin.",
-		"Reboot the host yourself; running again reboots it only if it still runs another system."},
+		"Fix what kept the host from rebooting, then run again."},
 	{Skipped, Neither, No,
 		"The host is offline, which is no failure for an optional node or with --skip-offline.",
 		"Run again when the host is back."},

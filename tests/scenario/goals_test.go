@@ -43,9 +43,9 @@ func TestGoals(t *testing.T) {
 		{fault: "a reboot that is refused", attribute: "good", flags: "--goal boot --reboot", before: on(web1, "systemctl mask --runtime reboot.target"), after: on(web1, "systemctl unmask --runtime reboot.target"),
 			want: verdict.NotRebooted, code: 1, reason: "rebooting the host: ", check: runsBoots("test-other", "test-good")},
 		{fault: "goal boot and reboot", attribute: "good", flags: "--goal boot --reboot", want: verdict.Switched, check: runsBoots("test-good", "test-good")},
-		{fault: "switch and reboot, pre-switch check skipped", attribute: "check-fails", flags: "--reboot --no-check", want: verdict.Switched, check: runsBoots("check-fails", "check-fails")},
+		{fault: "switch and reboot, pre-switch check skipped", attribute: "check-fails", flags: "--goal switch --reboot --no-check", want: verdict.Switched, check: runsBoots("check-fails", "check-fails")},
 		{fault: "init interface changed", attribute: "interface-changed", want: verdict.Refused, code: 1, reason: "init interface", stays: true},
-		{fault: "init interface changed, by reboot", attribute: "interface-changed", flags: "--goal boot --reboot", want: verdict.Switched, check: runsBoots("interface-changed", "interface-changed")},
+		{fault: "init interface changed, by reboot", attribute: "interface-changed", flags: "--reboot=needed", want: verdict.Switched, check: runsBoots("interface-changed", "interface-changed")},
 	})
 }
 

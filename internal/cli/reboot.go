@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// rebootVar adds --reboot. The value stays empty without the flag.
+func rebootVar(flags *pflag.FlagSet, value *nodemap.Reboot, usage string) {
+	flags.VarPF(value, "reboot", "", usage).NoOptDefVal = string(nodemap.RebootAlways)
+}
+
+// checkReboot refuses flags that contradict --reboot.
+func (f *switchFlags) checkReboot() error {
+	always := f.reboot == nodemap.RebootAlways
+	switch {
+	case always && f.goal != deploy.GoalBoot && f.goal != deploy.GoalSwitch:
+		return usageError{fmt.Errorf("--reboot with --goal %s: only boot and switch make the boot entry that a reboot would start", f.goal)}
+	case f.reboot == nodemap.RebootNeeded && f.goal != deploy.GoalSwitch:
+		return usageError{fmt.Errorf("--reboot=needed with --goal %s: it switches the hosts that need no reboot, so leave the goal out", f.goal)}
+	case always && !f.given("goal") && f.given("confirm") && f.confirm > 0:
+		return usageError{errors.New("--confirm with --reboot: a host can't go back from a reboot; add --goal switch to activate the system first")}
+	}
+	return nil
+}
+
+// mayReboot returns a function that reports whether a run may reboot the host of a node.
+func mayReboot(goal deploy.Goal, flags nodemap.Deploy) func(nodemap.Node) bool {
+	return func(n nodemap.Node) bool { return deploy.RebootMode(goal, flags, n) != nodemap.RebootNever }
+}

@@ -1,0 +1,66 @@
+package scenario_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+const rebootFlake = `{
+  outputs = { self }:
+    let toplevels = import ./toplevels { }; in {
+      first = toplevels.mkToplevel { name = "first"; };
+      nodes = [ {
+        name = "w1"; host = "w1"; toplevel = toplevels.mkToplevel { name = "second"; kernel = "6.13.2"; };
+        deploy.reboot = "needed";
+        duringReboot = [ {
+          name = "unlock"; stdin = [ { file = "/root/passphrase"; } ];
+          # It waits until the deploy has met the other key.
+          run = ''grep -q 'another host key' /root/output
+            ssh -T -o BatchMode=yes -o StrictHostKeyChecking=yes -o UserKnownHostsFile=/root/initrd_hosts "$DEPLOY_HOST"'';
+        } ];
+      } ];
+    };
+}
+`
+
+// lockDisk makes the host's boot wait for a passphrase, which another sshd takes on the same port. Its key has another
+// type than the host's, and the script prints it.
+const lockDisk = `ssh-keygen -q -t ecdsa -N '' -f /root/initrd_key
+cat >/root/initrd <<'END'
+mkdir -p /run/sshd
+/usr/sbin/sshd -D -f /dev/null -h /root/initrd_key -o 'ForceCommand echo login >>/root/logins; cat >/run/typed' &
+until grep -qsx 'open sesame' /run/typed; do sleep 0.1; done
+kill $!
+wait
+END
+cd /usr/lib/systemd/system
+printf '%s\n' '[Unit]' DefaultDependencies=no Before=sysinit.target '[Service]' Type=oneshot RemainAfterExit=yes 'ExecStart=/bin/sh /root/initrd' >locked.service
+ln -s ../locked.service sysinit.target.wants/
+cut -d ' ' -f 2 /root/initrd_key.pub`
+
+// A host that only waits for its new kernel is rebooted, once, and its boot goes on when the deployer has unlocked it.
+func TestRebootWithALockedDisk(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, rebootFlake)
+	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
+	got, _ := w.apply(t, ".#nodes --reboot=never", 0) // it needs no passphrase
+	want(t, "without a reboot", got, "w1 switched")
+
+	// The run with the reboot meets the host for the first time, when ssh is most willing to take a key.
+	key := w.sh(t, w1, lockDisk)
+	w.sh(t, r.Deployer, "umask 077; echo open sesame >/root/passphrase; echo w1 ecdsa-sha2-nistp256 "+key+" >/root/initrd_hosts")
+	plan := w.plans(t, ".#nodes", 0)["w1"]
+	want(t, "the plan", fmt.Sprint(plan.Actions, " ", plan.Reboot), "[boot-entry reboot] new kernel, initrd, kernel-modules")
+	w.sh(t, r.Deployer, "rm ~/.local/state/deploy-ssh/known_hosts")
+	out := w.call(t, ".#nodes --settle 0s --reboot-timeout 2m 2>&1 | tee /root/output", 0, "set -o pipefail;").Stdout
+	has(t, out, "unlock: done", "switched")
+	want(t, "booted", w.sh(t, w1, "readlink -f /run/booted-system"), plan.Wanted)
+	want(t, "logins to the other sshd", w.sh(t, w1, "cat /root/logins"), "login")
+	want(t, "files with its key or the passphrase", w.sh(t, r.Deployer, "grep -rlF -e "+key+" -e sesame ~/.local/state ~/.ssh /root/output || :"), "")
+
+	got, _ = w.apply(t, ".#nodes --reboot", 0)
+	want(t, "again", got, "w1 unchanged")
+}
