@@ -77,6 +77,9 @@ type Run struct {
 	Old string
 	// Restore is a script that the host runs before it goes back by itself; empty for none.
 	Restore string
+	// Stamp is the line that the host keeps about this deploy; empty for none. Rollback says that it is about a rollback.
+	Stamp    string
+	Rollback bool
 	// Attach says that another deploy has started the run and this one only follows it.
 	Attach bool
 	// Window is how long to try new connections after one was lost.

@@ -4,6 +4,7 @@
 #   action, toplevel   what switch-to-configuration is asked to do, and of which system
 #   running            what ran when the deployer decided on this run
 #   generation         the generation of the system profile that leads to $toplevel, or 0
+#   stamp, rollback    what the host remembers of this deploy; 1 if it is a rollback
 #   attempts interval  how often to try the lock, and how many seconds apart
 #   no_check, fresh    1 to skip the system's pre-switch checks; 1 when the last deploy ended well
 #   confirm, test_unit, undone, restore   for the way back: see wait_for_confirmation; the new system; a script that
@@ -124,6 +125,9 @@ while :; do
             [ -z "$restore" ] || (eval "$restore") # which may end its shell
             ;;
         boot) set_profile || exit 76 ;;
+        esac
+        case $name in
+        test | boot) leave_stamp 9>&- 2>/dev/null || echo "deploy-ssh: could not note in $origins who deploys this system" ;;
         esac
         before=0
         [ -s "$log" ] && before=$(stat -c %s "$log")

@@ -28,6 +28,8 @@ var (
 	endText string
 	//go:embed back.sh
 	backFunction string
+	//go:embed stamp.sh
+	stampFunction string
 	//go:embed confirm.sh
 	confirmText string
 	//go:embed accept.sh
@@ -52,7 +54,7 @@ const back = "back"
 var (
 	hostFunctions    = facts.Functions + facts.UnitFunctions
 	sessionFunctions = shell.WithoutComments(superviseFunctions)
-	runScript        = shell.WithoutComments(noteFunctions + backFunction + runText)
+	runScript        = shell.WithoutComments(noteFunctions + backFunction + stampFunction + runText)
 	endScript        = shell.WithoutComments(endText)
 )
 
@@ -119,6 +121,7 @@ func (r Run) wayBack() Run {
 // runVariables are those of run.sh.
 func runVariables(r Run, name string) string {
 	return shell.Assign(shell.Vars{
+		"stamp": r.Stamp, "rollback": r.Rollback,
 		"id": r.ID, "dir": r.dir(), "name": name, "action": r.Action, "toplevel": r.Toplevel, "running": r.Running,
 		"generation": r.Generation, "attempts": r.Attempts, "interval": seconds(r.Interval), "no_check": r.NoCheck, "fresh": r.FreshBaseline,
 		"confirm": wholeSeconds(r.Confirm), "test_unit": r.unit(), "undone": r.Old,

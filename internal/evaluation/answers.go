@@ -49,6 +49,8 @@ type Question struct {
 	Options []string
 	// Stderr receives what Nix prints; nil means nobody.
 	Stderr io.Writer
+	// Revision, if not nil, receives the flake's revision, also where no answer can be saved.
+	Revision *Revision
 }
 
 // Answers returns saved answers to one question, and collects new ones to save.
@@ -105,6 +107,9 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 	asked.Go(func() { metadata, err = a.ask(ctx, a.metadata, q.Stderr) })
 	a.off = c.settle(ctx, a, q)
 	asked.Wait()
+	if err == nil && q.Revision != nil {
+		*q.Revision = readRevision(metadata)
+	}
 	if err == nil {
 		a.source, err = readSource(metadata)
 	}

@@ -16,6 +16,8 @@ var (
 	lockFunctions string
 	//go:embed observe.sh
 	observeFunctions string
+	//go:embed origin.sh
+	originFunctions string
 	//go:embed secrets.sh
 	secretFunctions string
 	//go:embed bootentry.sh
@@ -41,7 +43,7 @@ var (
 // Functions is shell text that defines observe, clock and what they need. UnitFunctions needs it,
 // and defines unit_states, unit_changes and await_steady.
 var (
-	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + secretFunctions + bootEntryFunctions)
+	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + originFunctions + secretFunctions + bootEntryFunctions)
 	UnitFunctions = shell.WithoutComments(unitFunctions + steadyFunctions)
 	// SecretFunctions is the part of Functions that compares secrets.
 	SecretFunctions = shell.WithoutComments(secretFunctions)

@@ -56,6 +56,7 @@ links() {
         wanted-*) [ "$was" = "$target booted-${1#wanted-}" ] && same="$same ${1#wanted-} " ;;
         *)
             [ "$1" = running ] && current=$target
+            [ "$1" = profile ] && in_profile=$target
             say "$1" "$target"
             ;;
         esac
@@ -151,6 +152,7 @@ deploys() {
             of=
             [ -r "$run$name.toplevel" ] && IFS= read -r of <"$run$name.toplevel"
             say run "$id $name $state ${status:--} $of"
+            case $name,$state in test,running | boot,running) origin_of "$of" ;; esac
         done
     done
 }
@@ -174,7 +176,7 @@ params() {
 
 # observe TOPLEVEL: prints all facts of this host on its way to a system, each as "NAME VALUE".
 observe() {
-    root='' current=''
+    root='' current='' in_profile=''
     links "$1"
     # Nix, systemd and /proc/locks take longer than all the rest, which waits in a variable so that no line is torn.
     # An interrupted copy leaves a path, too. Only the store's database knows whether it is whole.
@@ -213,6 +215,8 @@ observe_rest() {
         while IFS= read -r line || [ -n "$line" ]; do all=$all$line; done </run/current-system/switch-inhibitors
         say inhibitors "$all"
     fi
+    [ "$current" = "$in_profile" ] || origin_of "$current" /run/current-system
+    origin_of "$in_profile" /nix/var/nix/profiles/system
     deploys
     # Units that had failed before an activation that has not ended well.
     if [ -r /run/deploy-ssh/failed-before ]; then

@@ -33,6 +33,8 @@ type Session struct {
 	Evaluator
 	// Map has the settings of all nodes, and says which ones are selected.
 	Map nodemap.Map
+	// Revision is that of the flake; zero without [Evaluator.Cache].
+	Revision evaluation.Revision
 	// Progress is called when one of the systems is evaluated; nil means that nobody asks.
 	Progress func(done, total int)
 
@@ -102,7 +104,7 @@ func (s *Session) openCache(ctx context.Context) {
 		return
 	}
 	r := s.request
-	q := evaluation.Question{Ref: r.Ref, Flags: r.flags(), Args: r.Args, Options: r.options(), Stderr: r.stderr()}
+	q := evaluation.Question{Ref: r.Ref, Flags: r.flags(), Args: r.Args, Options: r.options(), Stderr: r.stderr(), Revision: &s.Revision}
 	var err error
 	if s.answers, err = s.Cache.Open(ctx, s.Runner, q); err == nil {
 		err = s.answers.Off()

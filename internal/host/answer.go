@@ -69,6 +69,7 @@ var table = []fact{
 		return prefixed("the lock of switch-to-configuration is held by ", h.LockHolder)
 	}},
 	{"run", many(parseRun), nil},
+	{"origin", many(parseOrigin), nil},
 	{"open-step", many(parseOpenStep), func(h Host) string {
 		var steps []string
 		for _, s := range h.OpenSteps {

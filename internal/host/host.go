@@ -39,6 +39,9 @@ type State struct {
 	LockHolder string `json:"lockHolder,omitempty"`
 	// OpenSteps are the steps of deploys that were begun and are neither done nor undone.
 	OpenSteps []OpenStep `json:"openSteps,omitempty"`
+	// Origins say where the running system, that of the profile and that of a switch under way came from, as far as
+	// the host remembers.
+	Origins []Origin `json:"origins,omitempty"`
 }
 
 // OpenStep is a step that a deploy has begun and neither done nor undone. Only its name is certain.

@@ -1,0 +1,171 @@
+package host
+
+import (
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// Origin is what a host remembers about one of its systems.
+type Origin struct {
+	// System is the toplevel.
+	System string `json:"system"`
+	// Deployed is the deploy that brought it; nil if deploy-ssh did not.
+	Deployed *Stamp `json:"deployed,omitempty"`
+	// RolledBack is the rollback that returned the host to it; nil without one.
+	RolledBack *Stamp `json:"rolledBack,omitempty"`
+	// Foreign is when another tool installed it, if that was after the first deploy of deploy-ssh.
+	Foreign *time.Time `json:"foreign,omitempty"`
+}
+
+// Stamp is what a deploy or a rollback says about itself. It has no flake URL, which can contain a password.
+type Stamp struct {
+	Deployer
+	// Time is when it switched the host, by the deployer's clock.
+	Time time.Time `json:"time"`
+	// Revision is that of the flake; nil without git, for a store path and for a rollback.
+	Revision *Revision `json:"revision,omitempty"`
+	// Left are the systems that a rollback took the host away from.
+	Left []string `json:"left,omitempty"`
+}
+
+// Deployer says who deploys, and from where.
+type Deployer struct {
+	// User is the login name on the deployer, and Machine the deployer's host name.
+	User    string `json:"user"`
+	Machine string `json:"machine"`
+	// Author is git's user.name there; empty without one.
+	Author string `json:"author,omitempty"`
+}
+
+// Revision is a state of a flake in git.
+type Revision struct {
+	// Commit is the whole hash, and Committed its date.
+	Commit    string    `json:"commit"`
+	Committed time.Time `json:"committed"`
+	// Dirty is set if files differed from the commit.
+	Dirty bool `json:"dirty,omitempty"`
+}
+
+var commitHash = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
+
+// Valid reports whether the revision names a commit by its hash, which git can't take for anything else.
+func (r *Revision) Valid() bool { return r != nil && commitHash.MatchString(r.Commit) }
+
+func (r Revision) String() string {
+	text := r.Commit[:min(len(r.Commit), 8)] + " of " + minute(r.Committed)
+	if r.Dirty {
+		text += " with uncommitted changes"
+	}
+	return text
+}
+
+func (d Deployer) String() string {
+	if d.Author == "" {
+		return d.User + "@" + d.Machine
+	}
+	return d.Author + " (" + d.User + "@" + d.Machine + ")"
+}
+
+// String continues "the system was".
+func (o Origin) String() string {
+	var parts []string
+	if s := o.Deployed; s != nil {
+		text := "deployed by " + s.Deployer.String() + " on " + minute(s.Time)
+		if s.Revision != nil {
+			text += ", from revision " + s.Revision.String()
+		}
+		parts = append(parts, text)
+	}
+	if o.Foreign != nil {
+		parts = append(parts, "installed by another tool on "+minute(*o.Foreign))
+	}
+	if s := o.RolledBack; s != nil {
+		parts = append(parts, "restored in a rollback by "+s.Deployer.String()+" on "+minute(s.Time))
+	}
+	return strings.Join(parts, ", and ")
+}
+
+// minute names the zone, because colleagues work in several.
+func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }
+
+// Story says in a sentence where one of the host's systems came from.
+func (s State) Story(o Origin) string {
+	switch o.System {
+	case s.Running:
+		return "the running system was " + o.String()
+	case s.Profile:
+		return "the system for the next boot was " + o.String()
+	}
+	return "a switch is under way to a system " + o.String()
+}
+
+// Line is the stamp as a host keeps it.
+func (s Stamp) Line() string {
+	text, _ := json.Marshal(s) // fails only for a year beyond 9999; the host then keeps nothing
+	return string(text)
+}
+
+// PlainName makes a name short, and replaces what could continue our sentences or control a terminal.
+func PlainName(name string) string {
+	letters := []rune(strings.Map(func(r rune) rune {
+		if unicode.In(r, unicode.Letter, unicode.Mark, unicode.Digit) || strings.ContainsRune(" ._-'[]", r) {
+			return r
+		}
+		return '_'
+	}, strings.Join(strings.Fields(name), " ")))
+	return strings.TrimSpace(string(letters[:min(len(letters), 64)]))
+}
+
+// mostOrigins bounds how often a host can make us ask git.
+const mostOrigins = 8
+
+// parseOrigin reads "TOPLEVEL deployed STAMP", "TOPLEVEL rolled-back STAMP" and "TOPLEVEL foreign SECONDS". It skips
+// what it can't read: a damaged note must not keep everybody from the host.
+func parseOrigin(h *Host, value string) error {
+	part := strings.SplitN(value, " ", 3)
+	if len(part) != 3 || !plain.MatchString(part[0]) {
+		return nil
+	}
+	o := Origin{System: part[0]}
+	i := slices.IndexFunc(h.Origins, func(known Origin) bool { return known.System == o.System })
+	if i >= 0 {
+		o = h.Origins[i]
+	}
+	stamp := parseStamp(part[2])
+	switch seconds, err := strconv.ParseUint(part[2], 10, 36); {
+	case part[1] == "deployed" && stamp != nil:
+		o.Deployed = stamp
+	case part[1] == "rolled-back" && stamp != nil:
+		o.RolledBack = stamp
+	case part[1] == "foreign" && err == nil:
+		at := time.Unix(int64(seconds), 0).UTC()
+		o.Foreign = &at
+	default:
+		return nil
+	}
+	if i >= 0 {
+		h.Origins[i] = o
+	} else if len(h.Origins) < mostOrigins {
+		h.Origins = append(h.Origins, o)
+	}
+	return nil
+}
+
+func parseStamp(text string) *Stamp {
+	var s Stamp
+	// Go reads some times that it refuses to write, which would cost us the record.
+	if json.Unmarshal([]byte(text), &s) != nil || s.Time.IsZero() || s.Line() == "" {
+		return nil
+	}
+	s.Deployer = Deployer{PlainName(s.User), PlainName(s.Machine), PlainName(s.Author)}
+	s.Left = slices.DeleteFunc(s.Left, func(system string) bool { return !plain.MatchString(system) })
+	if !s.Revision.Valid() {
+		s.Revision = nil
+	}
+	return &s
+}

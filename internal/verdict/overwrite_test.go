@@ -1,0 +1,71 @@
+package verdict
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+)
+
+func TestUndoes(t *testing.T) {
+	at := func(hour int) time.Time { return time.Date(2026, 1, 31, hour, 0, 0, 0, time.UTC) }
+	commit := func(name string, hour int) *host.Revision { return &host.Revision{Commit: name, Committed: at(hour)} }
+	me, bob := host.Deployer{User: "ann", Machine: "desk", Author: "Ann"}, host.Deployer{User: "bob", Machine: "lap", Author: "Bob"}
+	// Whatever happened to the host happened at ten.
+	ten := at(10)
+	a, b, early, late := commit("a", 7), commit("b", 8), commit("c", 9), commit("d", 11)
+	dirty := &host.Revision{Commit: "b", Committed: at(8), Dirty: true}
+	by := func(who host.Deployer, r *host.Revision) host.Origin {
+		return host.Origin{Deployed: &host.Stamp{Deployer: who, Time: ten, Revision: r}}
+	}
+	back := func(who host.Deployer, left string, to host.Origin) host.Origin {
+		to.RolledBack = &host.Stamp{Deployer: who, Time: ten, Left: []string{left}}
+		return to
+	}
+	const goes, notes, refuses = "goes", "notes", "refuses"
+	for _, c := range []struct {
+		name     string
+		theirs   host.Origin
+		ours     *host.Revision
+		ancestry Ancestry
+		want     string
+	}{
+		{"a fresh host", host.Origin{}, a, Untold, goes},
+		{"not pulled, though committed later", by(bob, b), late, Lacks, refuses},
+		{"pulled", by(bob, b), early, Contains, goes},
+		{"pulled, with a clock that is behind", by(bob, b), a, Contains, goes},
+		{"the same system", host.Origin{System: wanted, Deployed: by(bob, b).Deployed}, a, Lacks, goes},
+		{"my amended commit", by(me, b), late, Lacks, goes},
+		{"my dirty tree, and now an old commit", by(me, dirty), a, Lacks, goes},
+		{"my commit on another machine", by(host.Deployer{User: "ann", Machine: "lap", Author: "Ann"}, b), late, Lacks, refuses},
+		{"my dirty tree on another machine", by(host.Deployer{User: "ann", Machine: "lap", Author: "Ann"}, dirty), b, Contains, notes},
+		{"a shared account", by(host.Deployer{User: "ann", Machine: "desk", Author: "Bob"}, b), late, Lacks, refuses},
+		{"shallow, committed during the last pipeline", by(bob, b), early, Untold, goes},
+		{"shallow, an old pipeline", by(bob, b), a, Untold, refuses},
+		{"shallow, the same second", by(bob, b), commit("e", 8), Untold, refuses},
+		{"remote flake, the same commit", by(bob, b), b, Untold, goes},
+		{"their dirty tree", by(bob, dirty), late, Contains, refuses},
+		{"their dirty tree, committed since", by(bob, dirty), late, Continues, notes},
+		{"their dirty tree, shallow and earlier", by(bob, dirty), early, Untold, refuses},
+		{"their dirty tree, shallow and later", by(bob, dirty), late, Untold, notes},
+		{"a pipeline's dirty tree", by(host.Deployer{User: "runner"}, dirty), late, Contains, notes},
+		{"we have no git", by(bob, b), nil, Untold, notes},
+		{"they had no git", by(bob, nil), a, Untold, notes},
+		{"another tool after my commit", host.Origin{Foreign: &ten}, early, Untold, refuses},
+		{"another tool before my commit", host.Origin{Foreign: &ten}, late, Untold, notes},
+		{"another tool, built here", host.Origin{Foreign: &ten}, early, Untold, goes},
+		{"another tool, and we have no git", host.Origin{Foreign: &ten}, nil, Untold, notes},
+		{"their rollback", back(bob, oldSystem, by(me, a)), early, Contains, refuses},
+		{"their rollback, and a fix", back(bob, oldSystem, by(me, a)), late, Contains, notes},
+		{"their rollback, and a commit for another host", back(bob, wanted, by(me, a)), late, Contains, refuses},
+		{"their rollback, and we have no git", back(bob, wanted, host.Origin{}), nil, Untold, notes},
+		{"my rollback", back(me, wanted, by(bob, a)), b, Contains, goes},
+		{"my rollback to what I never pulled", back(me, oldSystem, by(bob, b)), late, Lacks, refuses},
+	} {
+		refuse, why := Undoes(Replacement{Theirs: c.theirs, InStore: strings.HasSuffix(c.name, "built here"), We: me, Wanted: wanted, Revision: c.ours, Ancestry: c.ancestry})
+		if refuse != (c.want == refuses) || (why == "") != (c.want == goes) {
+			t.Errorf("%s: refuse is %v (%q), want that it %s", c.name, refuse, why, c.want)
+		}
+	}
+}
