@@ -131,6 +131,19 @@ func goBack(c Case) report.Command {
 	return c.other("go back", "rollback", slices.Concat(loginFlags, []string{"no-steps"}), more...)
 }
 
+func pull(c Case) report.Command {
+	if c.Cause.Subject == "" {
+		return report.Command{}
+	}
+	return report.Command{Purpose: "pull", Line: shell.Line("git", "-C", c.Cause.Subject, "pull")}
+}
+
+func overwrite(c Case) report.Command {
+	c.Call = c.Call.without("overwrite")
+	c.Call.Retries = false // nobody has seen what the other failed nodes run
+	return c.repeat("replace", "--overwrite")
+}
+
 func unlock(c Case) report.Command {
 	return report.Command{Purpose: "unlock", Line: shell.Line("ssh-add", c.Cause.Subject)}
 }

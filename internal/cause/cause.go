@@ -23,6 +23,7 @@ const (
 	BootFull
 	DeployerMemory
 	HostMemory
+	OthersWork // the flake's repository on the deployer, if there is one
 	NeedsReboot
 	RebootInterrupted
 	ContainerBoot // the container's manager

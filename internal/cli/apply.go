@@ -26,6 +26,8 @@ type applyFlags struct {
 	copy     copyFlags
 	force    bool
 	planFile string
+
+	overwrite bool
 }
 
 func (f *applyFlags) add(flags *pflag.FlagSet) {
@@ -38,6 +40,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.results.add(flags)
 	f.copy.add(flags)
 	flags.BoolVar(&f.force, "force", false, "take steps and write secrets even where they are as wanted already")
+	flags.BoolVar(&f.overwrite, "overwrite", false, "deploy even if that undoes somebody else's deploy or rollback")
 	flags.StringVar(&f.planFile, "plan", "", "deploy the systems of the plan in `FILE`, which plan --out wrote, to the hosts that have not changed since")
 }
 
@@ -104,6 +107,7 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 		return err
 	}
 	defer m.close()
+	source := m.origin(ctx, p)
 	if err := f.inherit(m.rollout); err != nil {
 		return err
 	}
@@ -120,6 +124,7 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 		return err
 	}
 	fleet := f.copyingFleet(p, out, m, secrets)
+	fleet.Source = source
 	fleet.Deploy, fleet.BuildThere = f.overrides(), &closure.Build{Limit: f.buildTimeout, Logs: f.logs}
 	fleet.Offline = m.offline
 	run := fleet.Start(ctx, m.nodes)

@@ -26,7 +26,7 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 	if private(ref) || slices.ContainsFunc(nixArgs, func(arg string) bool { return !bareFlag.MatchString(arg) }) {
 		return advice.Call{}
 	}
-	// A second rollback of all failed nodes could return one to the system that it has just left.
+	// A suggested rollback names its node and generation, so that the reader sees where it leads.
 	c := advice.Call{Verb: verb, NixArgs: nixArgs, Reaches: ref != "", Repeats: true, Retries: verb == "apply"}
 	if ref != nodemap.DefaultFlake && ref != nodemap.DefaultFlake+"#"+nodemap.Attribute || flags.Changed("store-path") {
 		c.Ref = ref

@@ -20,6 +20,7 @@ func (s namedSettings) rows(prefix string, row func(name, value, origin string))
 
 func explainDeploy(n nodemap.Node) namedSettings {
 	return namedSettings{
+		"overwrite":     {n.Deploy.Overwrites(), n.Origin("deploy.overwrite")},
 		"confirm":       {n.Deploy.ConfirmTime().String(), n.Origin("deploy.confirm")},
 		"settle":        {n.Deploy.SettleTime().String(), n.Origin("deploy.settle")},
 		"buildOnTarget": {n.Deploy.OnTarget(), n.Origin("deploy.buildOnTarget")},

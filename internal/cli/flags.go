@@ -39,7 +39,7 @@ var flagGroups = []struct {
 		"no-substitute", "substitute-on-destination", "compress",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force"}},
+	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"require-pins", "ssh-config"}},
 	{"Becoming root", []string{"ask-password", "password-file", "password-fd"}},
@@ -82,6 +82,8 @@ type mapFlags struct {
 	// --retry-failed. notes are about that selection.
 	retry func() ([]history.Run, error)
 	notes []string
+	// retried are the runs that retry has returned.
+	retried []history.Run
 }
 
 // add adds the flags; jsonMeaning describes --json.
@@ -239,6 +241,8 @@ type switchFlags struct {
 	noSteps                         bool
 	confirm, settle                 time.Duration
 	rollout                         rollout.Policy
+	// to is the generation of rollback --to.
+	to int
 	// given reports whether the operator wrote a flag. Only then it wins over the map.
 	given func(flag string) bool
 }

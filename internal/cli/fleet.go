@@ -21,6 +21,7 @@ func (f *switchFlags) begin(p Process, m *mapFlags, verb, ref, dir string, nixAr
 	there := p
 	there.Dir = dir
 	head := history.Head{Verb: verb, Map: mapSum(there, ref, nixArgs, m.combined), Goal: string(f.goal), Reboot: f.reboot, Time: out.began}
+	head.To, head.Retry = f.to, f.reports.retry
 	out.keep(p, f.reports, head)
 	if f.reports.retry {
 		m.retry = func() ([]history.Run, error) { return f.reports.earlierRuns(p, head) }

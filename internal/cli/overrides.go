@@ -27,6 +27,7 @@ func (f *switchFlags) overrides() nodemap.Deploy {
 // overrides also say where to build. The goal build contacts no host, so it builds all systems here.
 func (f *applyFlags) overrides() nodemap.Deploy {
 	values := f.switchFlags.overrides()
+	values.Overwrite = ifGiven(f.given("overwrite"), f.overwrite)
 	values.BuildOnTarget = ifGiven(f.given("build-on-target") || f.goal == deploy.GoalBuild, f.results.onTarget)
 	return values
 }

@@ -24,6 +24,7 @@ type planFlags struct {
 	secrets                                         secretFlags
 	noBuild, dryActivate, noSubstitute, requirePins bool
 	out                                             string
+	overwrite                                       bool
 }
 
 func newPlan(p Process) *cobra.Command {
@@ -59,6 +60,7 @@ its host does not answer or would refuse the system, or a requirement does not h
 	f.secrets.add(flags, "don't compare the secrets on the hosts, for apply --no-secrets")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	f.addLogin(flags)
+	flags.BoolVar(&f.overwrite, "overwrite", false, "plan to deploy even if that undoes somebody else's deploy or rollback")
 	flags.StringVar(&f.out, "out", "", "write the plan to `FILE`, for apply --plan")
 	return cmd
 }
@@ -89,6 +91,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 		return err
 	}
 	defer m.close()
+	source := m.origin(ctx, p)
 	secrets, err := f.secrets.openVault(ctx, p, m.nodes, true)
 	if err != nil {
 		return err
@@ -110,10 +113,11 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	fleet.Copier.Runner, fleet.Copier.Options, fleet.Copier.NoSubstitute = p.local(), m.options, f.noSubstitute
 	fleet.Deploy = overrides
 	fleet.Offline = m.offline
+	fleet.Source, fleet.Deploy.Overwrite = source, ifGiven(f.set.Changed("overwrite"), f.overwrite)
 	all := fleet.Plan(ctx, m.nodes, buildErrors, deploy.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild})
 	code := summarize(ctx, out, all)
 	if file != nil && ctx.Err() == nil {
-		plan, err := f.planFile(out.began, p, ref, nixArgs, m, secrets, all)
+		plan, err := f.planFile(out.began, p, ref, nixArgs, m, source, secrets, all)
 		if err == nil {
 			err = writePlan(file, plan)
 		}
@@ -127,7 +131,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 }
 
 // planFile is the content of the plan file.
-func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []string, m prepared, secrets *vault.Vault, all []report.Planned) (planfile.Plan, error) {
+func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []string, m prepared, source *deploy.Source, secrets *vault.Vault, all []report.Planned) (planfile.Plan, error) {
 	dir, err := filepath.Abs(or(p.Dir, "."))
 	if err != nil {
 		return planfile.Plan{}, err
@@ -152,7 +156,7 @@ func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []s
 		// Nix's errors name URLs.
 		planned := secret.In(p.hidden.redactor(), all[i], p.hidden.public())
 		planned.Now = all[i].Now // apply compares this
-		plan.Nodes = append(plan.Nodes, planfile.Node{Node: n, Planned: planned, Seals: seals.Seals(n, secrets.Get)})
+		plan.Nodes = append(plan.Nodes, planfile.Node{Node: n, Planned: planned, Revision: source.Revisions[n.Name], Seals: seals.Seals(n, secrets.Get)})
 	}
 	return plan, nil
 }

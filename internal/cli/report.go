@@ -22,7 +22,7 @@ func newReport(p Process) *cobra.Command {
 		Long: fmt.Sprintf(`Shows the results of an earlier run again. If the run was cut off, it shows what was
 known by then. Without RUN it shows the last run. The name of a run starts with its
 start time in UTC. deploy-ssh contacts no host for this. It keeps reports of the last
-%d runs of apply and rollback, with the end of what the hosts printed.
+%d runs of apply and rollback, and beside each a folder with what the hosts printed.
 
 --html writes one page with a timeline of each node, copy rates and the logs of the
 hosts. Only you can read the file, because logs can contain secrets.`, history.MaxRuns),
@@ -69,7 +69,7 @@ hosts. Only you can read the file, because logs can contain secrets.`, history.M
 			case html != "":
 				return writePage(p, loaded[0], html)
 			}
-			return showRun(p.Stdout, p.colours(p.Stdout), loaded[0], asJSON)
+			return showRun(p.Stdout, p.colours(p.Stdout), loaded[0], history.Logs(where, loaded[0]), asJSON)
 		},
 	}
 	cmd.Flags().StringVar(&dir, "report", "", "read the reports in `DIR`"+defaultReportDir)
@@ -126,12 +126,15 @@ func outcome(run history.Run) string {
 	return text
 }
 
-// showRun prints a run's results in the long form.
-func showRun(w io.Writer, colours report.Colours, run history.Run, asJSON bool) error {
+// showRun prints a run's results in the long form. logs is the folder with the hosts' output, or empty.
+func showRun(w io.Writer, colours report.Colours, run history.Run, logs string, asJSON bool) error {
 	var handler report.Handler = report.NewJSON(w, false)
 	records := run.Records
 	if !asJSON {
-		if _, err := fmt.Fprintf(w, "%s %s, goal %s, started %s (run %s)\n\n", run.Verb, report.Printable(run.Source), run.Goal, when(run.Time), run.Name); err != nil {
+		if logs != "" {
+			logs = "output of the hosts: " + logs + "/\n"
+		}
+		if _, err := fmt.Fprintf(w, "%s %s, goal %s, started %s (run %s)\n%s\n", run.Verb, report.Printable(run.Source), run.Goal, when(run.Time), run.Name, logs); err != nil {
 			return err
 		}
 		handler, records = &report.Text{Out: w, Err: io.Discard, Verbose: true, Width: widthOf(w), OutColours: colours}, run.Ending()

@@ -118,6 +118,7 @@ func (f *mapFlags) selectFailed(ctx context.Context, p Process, out *output, env
 		return err
 	}
 	r.Include, r.Exclude, f.notes = selectors, nil, notes
+	f.retried = runs
 	return nil
 }
 

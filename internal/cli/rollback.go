@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
@@ -18,7 +19,6 @@ import (
 type rollbackFlags struct {
 	mapFlags
 	switchFlags
-	to int
 }
 
 func newRollback(p Process) *cobra.Command {
@@ -30,7 +30,9 @@ func newRollback(p Process) *cobra.Command {
 newest one whose system isn't running, or the one that --to names. After a failed
 switch, a host may run another system than its current generation; it then returns to
 that generation. rollback evaluates, builds and copies no system, only programs that
-the nodes' steps need.`,
+the nodes' steps need.
+
+With --retry-failed, each host goes to the generation that its failed rollback chose.`,
 		Example: `  deploy-ssh rollback --on web
   deploy-ssh rollback --on web --to 41`,
 		Args: refAndNixArgs,
@@ -81,7 +83,11 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 	fleet.Local, fleet.Copier = p.local(), closure.New(binarycache.DefaultCompression)
 	fleet.Copier.Runner, fleet.Copier.Options = p.local(), m.options
 	fleet.Vault = secrets
-	fleet.Rollback = &deploy.Rollback{To: f.to}
+	fleet.Source = m.origin(ctx, p)
+	fleet.Rollback = &deploy.Rollback{To: f.to, Retried: map[string]int{}}
+	for _, n := range m.nodes {
+		fleet.Rollback.Retried[n.Name] = history.Target(f.retried, n.Name)
+	}
 	return out.deploy(ctx, func() []report.Result { return fleet.Run(ctx, m.nodes, buildErrors) })
 }
 

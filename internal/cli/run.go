@@ -68,6 +68,9 @@ func (o *output) emit(r report.Record) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.explainLockout(r)
+	if r.Result != nil && o.kept != nil {
+		r.Result.Log = o.kept.EndLog(r.Result.Node)
+	}
 	if r.Output == nil { // exec shows what a command printed as it is
 		r = secret.In(o.hidden.redactor(), r, o.hidden.public())
 	}

@@ -5,7 +5,10 @@
 // decides, and reports what happened as records.
 package deploy
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Limits bound the waits of a deploy.
 type Limits struct {
@@ -35,7 +38,12 @@ const DefaultProbeAge = time.Minute
 type Rollback struct {
 	// To is its number; 0 means the previous one.
 	To int
+	// Retried has, by node, the generation that a failed rollback was to reach. "The previous one" may by now be the
+	// system that it has left. To wins.
+	Retried map[string]int
 }
+
+func (r *Rollback) target(node string) int { return cmp.Or(r.To, r.Retried[node]) }
 
 // ContainerSwitchLimit limits an activation in a container, whose manager might stop it half-way
 // otherwise.

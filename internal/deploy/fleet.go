@@ -63,6 +63,8 @@ type Fleet struct {
 	// Rollback, if not nil, takes hosts to an earlier generation of their own instead of to their
 	// node's toplevel.
 	Rollback *Rollback
+	// Source is what hosts remember of this run, and what the guard compares; nil for neither.
+	Source *Source
 	// Planned, if not nil, is the applied plan, by node. A host that has changed since it was made
 	// is left alone.
 	Planned map[string]report.Planned
@@ -103,7 +105,7 @@ func (f *Fleet) Run(ctx context.Context, nodes []nodemap.Node, buildErrors map[s
 func (f *Fleet) deployment(ctx context.Context, position int, node nodemap.Node) *deployment {
 	d := &deployment{runID: activate.NewID(time.Now()), supply: newSupply()}
 	secrets, unknown := f.secretsOf(node)
-	d.prepare(ctx, f, position, node, reading(secrets.Ask()+f.question(node.Toplevel.String())))
+	d.prepare(ctx, f, position, node, reading(secrets.Ask()+f.question(node.Name, node.Toplevel.String())))
 	d.takeSecrets(secrets)
 	d.requires = func() (err error) {
 		if unknown == nil && f.Rollback == nil && f.Goal != GoalSecrets && !d.buildsOnHost() {

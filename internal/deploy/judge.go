@@ -16,9 +16,9 @@ import (
 
 // question is the script that probes a host for a deploy. In a rollback the host itself finds the
 // generation.
-func (f *Fleet) question(wanted string) string {
+func (f *Fleet) question(node, wanted string) string {
 	if f.Rollback != nil {
-		return facts.ObserveEarlier(f.Rollback.To)
+		return facts.ObserveEarlier(f.Rollback.target(node))
 	}
 	return facts.Observe(wanted)
 }
@@ -48,9 +48,9 @@ func (d *deployment) judgeHost() outcome {
 		return end(verdict.Unusable, why)
 	}
 	if d.fleet.Rollback != nil {
-		switch {
-		case host.Chosen == "" && d.fleet.Rollback.To > 0:
-			return end(verdict.Refused, fmt.Sprintf("the host has no generation %d (deploy-ssh status --verbose lists its generations)", d.fleet.Rollback.To))
+		switch to := d.fleet.Rollback.target(d.node.Name); {
+		case host.Chosen == "" && to > 0:
+			return end(verdict.Refused, fmt.Sprintf("the host has no generation %d (deploy-ssh status --verbose lists its generations)", to))
 		case host.Chosen == "":
 			return end(verdict.Refused, "the host has no earlier generation to go back to")
 		case !host.Valid:
@@ -68,6 +68,10 @@ func (d *deployment) judgeHost() outcome {
 	notes := d.wentBackNote()
 	if pending := pendingReturn(host); pending != "" && !d.activates() { // only an activation confirms
 		notes = append(notes, strings.TrimPrefix(pending, "; "))
+	}
+	guarded := d.guard()
+	if notes = append(notes, guarded.notes...); guarded.end != nil {
+		return outcome{notes: notes, end: guarded.end}
 	}
 	if s := d.incompatible(); s.end != nil {
 		s.notes = notes

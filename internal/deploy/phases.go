@@ -269,6 +269,9 @@ func (d *deployment) conclude(p performed) *verdict.Decision {
 			record.Detail = p.end.Reason
 		}
 	}
+	if p.name == report.Probe && record.OK {
+		record.Generation = d.host.ChosenGeneration
+	}
 	if p.step != "" {
 		record.Output = d.takePrinted()
 	}

@@ -308,6 +308,7 @@ func (d *deployment) switchLimit() time.Duration {
 
 func (d *deployment) runOf(action activate.Action) activate.Run {
 	return activate.Run{
+		Stamp: d.stamp(), Rollback: d.fleet.Rollback != nil,
 		ID: d.runID, Action: action, Toplevel: d.node.Toplevel.String(), BootID: d.host.BootID, Running: d.host.Running,
 		Attempts: d.fleet.Limits.LockAttempts, Interval: d.fleet.Limits.LockInterval,
 		Silence: d.fleet.Limits.Silence, Window: d.fleet.Limits.Reconnect, NoCheck: d.fleet.NoCheck,

@@ -47,6 +47,9 @@ type Head struct {
 	Version int `json:"report"`
 	// Verb is apply or rollback.
 	Verb string `json:"verb"`
+	// To is the generation of rollback --to, and Retry is set for --retry-failed.
+	To    int  `json:"to,omitempty"`
+	Retry bool `json:"retry,omitempty"`
 	// Map is a checksum that identifies the node map.
 	Map string `json:"map"`
 	// Goal is how far the run was to go, and Reboot whether it was to reboot the hosts.
@@ -103,7 +106,7 @@ func prune(dir string, runs int, size int64) error {
 	if err != nil {
 		return err
 	}
-	kept, sum := 0, int64(0)
+	kept, sum, logs := 0, int64(0), int64(0)
 	for _, name := range names {
 		path := filepath.Join(dir, name)
 		info, err := os.Lstat(path)
@@ -111,7 +114,13 @@ func prune(dir string, runs int, size int64) error {
 			continue
 		}
 		kept, sum = kept+1, sum+info.Size()
-		if kept < runs && sum <= size || beingWritten(path) {
+		logs += sizeOf(logsOf(path))
+		stays := kept < runs && sum <= size
+		if stays && logs <= maxAllLogs || beingWritten(path) {
+			continue
+		}
+		_ = os.RemoveAll(logsOf(path)) // a folder that stays must not cost this run its report
+		if stays {
 			continue
 		}
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {

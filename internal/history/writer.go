@@ -22,6 +22,7 @@ type Writer struct {
 	pending []byte   // the records before the first node's turn
 	file    *os.File // nil before that turn, and after the end
 	logs    logs
+	hosts   hostLogs
 }
 
 // NewWriter returns the writer of a run's report. It writes nothing yet.
@@ -41,6 +42,7 @@ func (w *Writer) Handle(r report.Record) error {
 	switch {
 	case r.Progress != nil:
 		w.logs.add(*r.Progress)
+		w.hosts.add(*r.Progress)
 		return nil
 	case r.Output != nil:
 		return nil
@@ -85,7 +87,7 @@ func (w *Writer) create() error {
 	if err != nil {
 		return fmt.Errorf("writing the report: %w", err)
 	}
-	w.file = file
+	w.file, w.hosts.dir = file, logsOf(file.Name())
 	// The lock shows that the run has not ended; the kernel releases it however the program
 	// ends. On a file system without locks a running run looks like one that was cut off.
 	// Readers take the lock for a moment, hence the tries.
@@ -118,6 +120,9 @@ func (w *Writer) finish() error {
 
 // Close closes the file. A report without a summary remains that of a run that was cut off.
 func (w *Writer) Close() {
+	for _, log := range w.hosts.nodes {
+		log.close()
+	}
 	if w.file != nil {
 		_ = w.file.Close()
 		w.file = nil

@@ -15,6 +15,7 @@ const (
 
 // Deploy says how to deploy a node. Only nil inherits the layer below: false and 0 are values.
 type Deploy struct {
+	Overwrite     *bool     `json:"overwrite,omitzero"`
 	Confirm       *Duration `json:"confirm,omitzero"`
 	Settle        *Duration `json:"settle,omitzero"`
 	BuildOnTarget *bool     `json:"buildOnTarget,omitzero"`
@@ -34,6 +35,9 @@ func (d Deploy) Over(below Deploy) Deploy {
 // ConfirmTime is how long the host waits for a fresh login before it goes back to its old system;
 // 0 means that it never goes back.
 func (d Deploy) ConfirmTime() time.Duration { return timeOr(d.Confirm, DefaultConfirm) }
+
+// Overwrites reports whether the deploy may undo somebody else's.
+func (d Deploy) Overwrites() bool { return d.Overwrite != nil && *d.Overwrite }
 
 // SettleTime is how long a started service must run if it doesn't say itself that it is ready. The
 // switch watches units for a quarter of a second only.

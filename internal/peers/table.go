@@ -30,7 +30,7 @@ var table = []Row{
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "buildOnTarget", Ours: "deploy.buildOnTarget", Note: onTarget},
 	{Kind: Field, Tools: []Tool{Morph}, In: "deployment", Theirs: "substituteOnDestination", Ours: "--substitute-on-destination", Note: "a flag, for all nodes; it is the default"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "allowLocalDeployment", Note: "deploy-ssh reaches every node over ssh, also this machine: give it a host and an sshd"},
-	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "replaceUnknownProfiles", Note: "the last deploy wins; expect.machineId makes sure that it is the right host"},
+	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "replaceUnknownProfiles", Ours: "deploy.overwrite", Note: "false by default; git decides, not what your store has"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "keys", Ours: "secrets", Note: "the fields have other names"},
 	{Kind: Field, Tools: morph, In: "deployment", Theirs: "secrets", Ours: "secrets", Note: "the fields have other names", Shared: true},
 	{Kind: Field, Tools: morph, In: "deployment", Theirs: "healthChecks", Note: "deploy-ssh always checks the units and tries a new login; the host goes back if the login fails"},
@@ -100,7 +100,7 @@ var table = []Row{
 	{Kind: Flag, Tools: colmena, Theirs: "config", Short: "f", Ours: "deploy-ssh apply -- --file FILE", Note: "the file must have a node map as its attribute nodes; a hive does not work"},
 	{Kind: Flag, Tools: colmena, Theirs: "eval-node-limit", Ours: "--eval-processes N", Note: "deploy-ssh finds out how many systems fit into the memory"},
 	{Kind: Flag, Tools: colmena, Theirs: "evaluator", Note: "leave it out: deploy-ssh evaluates in several processes by itself"},
-	{Kind: Flag, Tools: colmena, Theirs: "force-replace-unknown-profiles", Note: "leave it out: the last deploy wins; expect.machineId makes sure that it is the right host"},
+	{Kind: Flag, Tools: colmena, Theirs: "force-replace-unknown-profiles", Ours: "--overwrite"},
 	{Kind: Flag, Tools: colmenaWire, Theirs: "no-keys", Ours: "--no-secrets"},
 	{Kind: Flag, Tools: colmena, Theirs: "no-build-on-target", Ours: "--build-on-target=false"},
 

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
@@ -71,6 +72,8 @@ type Node struct {
 	nodemap.Node
 	// Planned is what the plan foresees, with the host as it was seen.
 	Planned report.Planned `json:"planned"`
+	// Revision is that of the flake that the system was made from; nil without one.
+	Revision *host.Revision `json:"revision,omitzero"`
 	// Seals are those of the node's secrets, by the places that need them.
 	Seals map[string]string `json:"seals,omitzero"`
 }

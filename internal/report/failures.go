@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -86,6 +87,9 @@ func (s screen) failure(group, below []Result) string {
 		labels = max(labels, columns(same[0].Purpose))
 	}
 	label := func(word string) string { return under + padded(Printable(word), labels+2) }
+	if log := logOf(group); log != "" && s.brevity < terse {
+		text += label("output") + Printable(log) + "\n"
+	}
 	// One command only runs again; several are the verdict's advice, filled in.
 	if r.Next != "" && !s.clips(r) && (s.brevity == long || general && len(commands) < 2 || r.Next != r.Verdict.Row().Next) {
 		text += flow(label("next"), r.Next, label(""), s.width)
@@ -102,6 +106,17 @@ func (s screen) failure(group, below []Result) string {
 		}
 	}
 	return text
+}
+
+// logOf is the file with the output of a group's host, or the folder if there are several; empty without one.
+func logOf(group []Result) (log string) {
+	for _, r := range group {
+		if log != "" && r.Log != "" {
+			return path.Dir(log) + "/"
+		}
+		log = cmp.Or(log, r.Log)
+	}
+	return log
 }
 
 // fewCommands is how many commands of one purpose the shortest summary has.

@@ -107,6 +107,7 @@ func (p *page) title(n Planned, what string) {
 func (p *page) changing(n Planned) {
 	p.title(n, actionWords(n.Actions))
 	p.line("system", "%s", systems(n))
+	p.origins(n)
 	if generations := plannedGenerations(n); generations != "-" {
 		p.line("generation", "%s", generations)
 	}

@@ -132,6 +132,8 @@ type Phase struct {
 	// Cache says how an evaluation used the cache: "hit" if it was cached, "miss" if not, or
 	// "off: " and the reason.
 	Cache string `json:"cache,omitempty"`
+	// Generation is the one that a rollback goes to, in the record of its probe.
+	Generation int `json:"generation,omitempty"`
 	// Copied counts what a copy phase sent, if it sent anything.
 	Copied *Copied `json:"copied,omitempty"`
 }
@@ -202,6 +204,8 @@ type Result struct {
 	// From and To are the systems of the host before and after; nil if unknown.
 	From *host.Systems `json:"from,omitempty"`
 	To   *host.Systems `json:"to,omitempty"`
+	// Log is the file on the deployer with all that the host and the steps printed; empty without one.
+	Log string `json:"log,omitempty"`
 	// Steps are the steps of the node map that the run has dealt with, in order.
 	Steps []steps.Taken `json:"steps,omitempty"`
 	// Seconds is how long its phases took together, including those before its turn.

@@ -32,6 +32,7 @@ func statusTable(all []Status, s Summary, verbose bool, on screen) string {
 		rows = append(rows, []string{st.Node, word, or(number(st.Generation), "-"), on.system(st.Node, or(Printable(systemName(st.Running)), "-")), on.system(st.Node, boots(st))})
 	}
 	b.WriteString(Table(rows, cmp.Or(on.width, unlimited)))
+	b.WriteString(originTable(all, cmp.Or(on.width, unlimited)))
 	// The worst news come last.
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b Status) int { return cmp.Compare(severity(a), severity(b)) })
@@ -89,6 +90,11 @@ func statusLines(st Status, verbose bool) []string {
 		}
 		if st.BootEntry == "" && st.Container == "" {
 			say("boot entry: unreadable")
+		}
+	}
+	for _, o := range st.Origins {
+		if verbose || o.System != st.Running { // the table has that one
+			say("%s", st.Story(o))
 		}
 	}
 	for _, note := range st.Notes {
