@@ -90,12 +90,13 @@ func TestRecordsHaveNoSecret(t *testing.T) {
 			out.emit(r)
 		}
 		out.close()
-		files, _ := filepath.Glob(filepath.Join(p.Dir, "reports", "*"))
+		files, _ := filepath.Glob(filepath.Join(p.Dir, "reports", "*.jsonl"))
 		kept, err := os.ReadFile(strings.Join(files, ""))
 		if err != nil {
 			t.Fatal(err)
 		}
-		for where, text := range map[string]string{"output": text.String(), "report": string(kept)} {
+		log, _ := os.ReadFile(strings.TrimSuffix(files[0], ".jsonl") + ".logs/web.log")
+		for where, text := range map[string]string{"output": text.String(), "report": string(kept), "log": name + ": " + string(log)} {
 			if strings.Contains(text, "hunter2") || strings.Contains(text, "b3Blbn") || !strings.Contains(text, "xxxxx") || !strings.Contains(text, name) {
 				t.Errorf("JSON %t, %s:\n%s", asJSON, where, text)
 			}

@@ -111,6 +111,7 @@ var varying = [][2]string{
 	{`\d{8}T\d{6}-[0-9a-f]+`, "20260131T120000-1a2b3c4d"},
 	{`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`, "2026-01-31 12:00:00"},
 	{`pid \d+`, "pid 1234"},
+	{`run-[\dT.]+Z-\d+`, "run-…"},
 	{`[\d.]+ \w+ free`, "2.0 MB free"},
 	{`aarch64`, "x86_64"},
 	{`Temporary failure in name resolution`, "Name or service not known"},
