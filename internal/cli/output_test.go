@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -43,7 +44,7 @@ func TestOutputHasNoPassword(t *testing.T) {
 // A plan file keeps why a node did not evaluate.
 func TestPlanFileHasNoPassword(t *testing.T) {
 	m := prepared{loaded: loaded{nodes: []nodemap.Node{{Name: "web"}}}}
-	plan, err := (&planFlags{}).planFile(time.Now(), Process{}, ".#nodes", nil, m, nil, []report.Planned{{Reason: "error: unable to download 'https://me:t0ps@git.example'"}})
+	plan, err := (&planFlags{}).planFile(time.Now(), Process{}, ".#nodes", nil, m, &deploy.Source{}, nil, []report.Planned{{Reason: "error: unable to download 'https://me:t0ps@git.example'"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,12 +90,13 @@ func TestRecordsHaveNoSecret(t *testing.T) {
 			out.emit(r)
 		}
 		out.close()
-		files, _ := filepath.Glob(filepath.Join(p.Dir, "reports", "*"))
+		files, _ := filepath.Glob(filepath.Join(p.Dir, "reports", "*.jsonl"))
 		kept, err := os.ReadFile(strings.Join(files, ""))
 		if err != nil {
 			t.Fatal(err)
 		}
-		for where, text := range map[string]string{"output": text.String(), "report": string(kept)} {
+		log, _ := os.ReadFile(strings.TrimSuffix(files[0], ".jsonl") + ".logs/web.log")
+		for where, text := range map[string]string{"output": text.String(), "report": string(kept), "log": name + ": " + string(log)} {
 			if strings.Contains(text, "hunter2") || strings.Contains(text, "b3Blbn") || !strings.Contains(text, "xxxxx") || !strings.Contains(text, name) {
 				t.Errorf("JSON %t, %s:\n%s", asJSON, where, text)
 			}

@@ -63,6 +63,8 @@ type Fleet struct {
 	// Rollback, if not nil, takes hosts to an earlier generation of their own instead of to their
 	// node's toplevel.
 	Rollback *Rollback
+	// Source is what hosts remember of this run, and what the guard compares; nil for neither.
+	Source *Source
 	// Planned, if not nil, is the applied plan, by node. A host that has changed since it was made
 	// is left alone.
 	Planned map[string]report.Planned
@@ -107,7 +109,7 @@ func (f *Fleet) deployment(ctx context.Context, position int, node nodemap.Node)
 	if f.Rollback != nil {
 		ask = "" // it places secrets only after a reboot
 	}
-	d.prepare(ctx, f, position, node, reading(ask+f.question(node.Toplevel.String())))
+	d.prepare(ctx, f, position, node, reading(ask+f.question(node.Name, node.Toplevel.String())))
 	d.takeSecrets(secrets)
 	d.requires = func() (err error) {
 		if unknown == nil && f.Rollback == nil && f.Goal != GoalSecrets && !d.buildsOnHost() {
