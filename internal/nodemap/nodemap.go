@@ -62,6 +62,10 @@ type Node struct {
 	Name string `json:"name"`
 	// Host is the address, name or ssh alias to connect to.
 	Host string `json:"host,omitzero"`
+	// FallbackHosts are further addresses of the same machine, in the order in which they are tried.
+	FallbackHosts []string `json:"fallbackHosts,omitzero"`
+	// Local says that the host needs no SSH if it is the machine that deploy-ssh runs on; see package local.
+	Local bool `json:"local,omitzero"`
 	// Tags are what `@TAG` selects the node by.
 	Tags []string `json:"tags,omitzero"`
 	SSH  SSH      `json:"ssh,omitzero"`

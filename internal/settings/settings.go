@@ -139,7 +139,22 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 		node.SSH.Host = ""
 	}
 	node.Host = unbracket(node.Host)
+	node.FallbackHosts = fallbacks(node)
+	// A host from the environment may be another machine, such as a copy for tests.
+	if slices.ContainsFunc(env.Maps, func(m Map) bool { return strings.HasPrefix(node.Origins["host"], m.Source) }) {
+		node.FallbackHosts, node.Local = nil, false
+	}
 	return node, problems
+}
+
+// fallbacks are the node's further addresses, each once. Empty ones are left out, like every empty setting.
+func fallbacks(node nodemap.Node) (all []string) {
+	for _, host := range node.FallbackHosts {
+		if host = unbracket(host); host != "" && host != node.Host && !slices.Contains(all, host) {
+			all = append(all, host)
+		}
+	}
+	return all
 }
 
 // over applies a layer to the settings of a node: each field that is not empty replaces the node's.
@@ -186,6 +201,9 @@ func check(source string, n nodemap.Node) []Problem {
 		}
 	}
 	add(CheckHost(n.Host), "host")
+	for i, host := range n.FallbackHosts {
+		add(CheckHost(host), "fallbackHosts", schema.Index(i))
+	}
 	for i, glob := range n.IgnoreUnits {
 		add(CheckUnit(glob), "ignoreUnits", schema.Index(i))
 	}
