@@ -1,0 +1,66 @@
+package local
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// Machine is who a machine is. What can't be read is empty.
+type Machine struct {
+	ID, HostName string
+	// HostKeys are the public keys of its sshd, each as "type base64".
+	HostKeys []string
+}
+
+// This reads who this machine is.
+func This() Machine {
+	id, _ := os.ReadFile("/etc/machine-id")
+	m := Machine{ID: strings.TrimSpace(string(id))}
+	m.HostName, _ = os.Hostname()
+	files, _ := filepath.Glob("/etc/ssh/ssh_host_*_key.pub")
+	for _, file := range files {
+		text, _ := os.ReadFile(file)
+		if words := strings.Fields(string(text)); len(words) >= 2 {
+			m.HostKeys = append(m.HostKeys, words[0]+" "+words[1])
+		}
+	}
+	return m
+}
+
+// User is the name of the user who runs deploy-ssh.
+func User() string {
+	if u, err := user.Current(); err == nil {
+		return u.Username
+	}
+	return strconv.Itoa(os.Getuid())
+}
+
+// Differs says why the machine is not the node's host; empty if it is.
+func (m Machine) Differs(n nodemap.Node) string {
+	id, name, pins := n.Expect.MachineID, n.Expect.HostName, n.SSH.HostKeys()
+	if id == "" {
+		name = cmp.Or(name, n.Name)
+	}
+	pinned := slices.ContainsFunc(pins, func(key string) bool { return slices.Contains(m.HostKeys, key) })
+	switch {
+	case name != "" && name != m.HostName:
+		return fmt.Sprintf("its host name is %s, not %s", m.HostName, name)
+	case id != "" && id != m.ID:
+		return "its machine id is not that of expect.machineId"
+	case id != "" || pinned:
+		return ""
+	case len(pins) > 0:
+		return "its /etc/ssh lacks the pinned host key, and the node has no expect.machineId"
+	case name == "nixos" || name == "localhost":
+		return "many machines are called " + name + ", and the node has no expect.machineId"
+	}
+	return ""
+}
