@@ -52,6 +52,8 @@ type Settings struct {
 	LoginTimeout time.Duration
 	// Patience is how long an attended command goes on without a sign from the deployer; 0 means 30 s.
 	Patience time.Duration
+	// Trace, if not nil, gets the scripts and the log of the connection, from several goroutines.
+	Trace func(source, text string)
 }
 
 const (

@@ -57,6 +57,7 @@ func (r *Runner) Run(ctx context.Context, s Script) error {
 	}
 	ctx, cancel := limit(ctx, cmp.Or(s.Timeout, r.settings.Timeout))
 	defer cancel()
+	r.trace(s.Doing, s.Text)
 	if s.Attended || s.AsLogin {
 		return r.runAlone(ctx, s)
 	}
@@ -81,6 +82,7 @@ func (r *Runner) RunAfterLogin(ctx context.Context, s Script) error {
 	login := r.Over(connection)
 	defer login.Close()
 	s.argument = true
+	r.trace(s.Doing, s.Text)
 	err = login.runAlone(ctx, s)
 	if refusal(err) != nil {
 		return fmt.Errorf("%s: %w", s.Doing, err)

@@ -14,6 +14,10 @@ type Settings struct {
 	// Host is the destination: a name, an alias of the client configuration,
 	// or an address, IPv6 without brackets.
 	Host string
+	// Fallbacks are further destinations of the same machine, in order.
+	Fallbacks []string
+	// Check is the operator's rule for unknown host keys.
+	Check HostKeyCheck
 	// User is the login user.
 	User string
 	// DefaultUser is whether nobody has set it, so that it is the program's own choice.
@@ -111,6 +115,9 @@ func config(s Settings, f files, t trusted, l limits) string {
 	var b strings.Builder
 	b.WriteString("# Written by deploy-ssh for one run. The first value of a keyword wins.\n")
 	b.WriteString(forced)
+	if s.Check == Strict {
+		b.WriteString("    StrictHostKeyChecking yes\n")
+	}
 
 	fmt.Fprintf(&b, "Host %s\n", s.Host)
 	fmt.Fprintf(&b, "    ControlPath %s\n", f.controlPath)

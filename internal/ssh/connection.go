@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -22,7 +23,6 @@ type Connection struct {
 	client *Client
 	// destination is what ssh is told to connect to.
 	destination string
-	config      string
 	rider       string
 	controlPath string
 	identity    *Identity
@@ -34,6 +34,10 @@ type Connection struct {
 	LoginTime time.Duration
 	// Notes tell an operator how the connection was made.
 	Notes []string
+
+	// Only with several addresses: the one that answered last, and what a login at one of them must be shown.
+	answered atomic.Pointer[Identity]
+	key      savedKeys
 
 	// master is the present or latest one; nil before the first. Another goroutine's
 	// session may use it while a new one is made.
@@ -63,7 +67,7 @@ func (id *Identity) Connect(ctx context.Context) (*Connection, error) {
 	}
 	c := &Connection{
 		client: id.client, identity: id, destination: id.Settings.Host,
-		config: id.file("config"), rider: id.file("rider"), controlPath: id.files.controlPath,
+		rider: id.file("rider"), controlPath: id.files.controlPath,
 	}
 	if err := c.open(ctx, false); err != nil {
 		return nil, err
@@ -71,13 +75,22 @@ func (id *Identity) Connect(ctx context.Context) (*Connection, error) {
 	if unprepared != "" {
 		c.Notes = append(c.Notes, unprepared)
 	}
-	c.Notes = append(c.Notes, id.notSaved(ctx)...)
+	if len(id.Fallbacks) == 0 {
+		c.Notes = append(c.Notes, id.notSaved(ctx)...)
+	}
 	return c, nil
 }
 
-// open connects. A login that fails among others that begin at the same sshd is tried again
-// alone. One that is urgent doesn't wait for the others.
 func (c *Connection) open(ctx context.Context, urgent bool) error {
+	if len(c.identity.Fallbacks) > 0 {
+		return c.openAny(ctx, urgent)
+	}
+	return c.openOne(ctx, urgent)
+}
+
+// openOne connects to one address. A login that fails among others that begin at the same sshd is tried again
+// alone. One that is urgent doesn't wait for the others.
+func (c *Connection) openOne(ctx context.Context, urgent bool) error {
 	g := c.client.gate(c.identity)
 	visit, err := g.enter(ctx, urgent)
 	if err != nil {
@@ -111,10 +124,11 @@ func (c *Connection) dial(ctx context.Context) error {
 	// The master lives as long as the connection, not as long as this call.
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	words := &child.Tail{Limit: 64 << 10} // read only after done is closed
+	args, stderr, flush := c.identity.logging(words)
 	cmd, err := c.client.Local.Start(life, child.Command{
 		Name:   "ssh",
-		Args:   append(append([]string{"-F", c.config, "-o", "ControlMaster=yes"}, c.options...), "-N", "--", c.destination),
-		Stderr: words,
+		Args:   slices.Concat(args, []string{"-o", "ControlMaster=yes"}, c.options, []string{"-N", "--", c.destination}),
+		Stderr: stderr,
 	})
 	if err != nil {
 		end()
@@ -123,6 +137,7 @@ func (c *Connection) dial(ctx context.Context) error {
 	done := make(chan struct{})
 	go func() {
 		_ = cmd.Wait()
+		flush()
 		close(done)
 	}()
 	c.master.Store(&master{end: end, done: done, words: words})
@@ -169,24 +184,28 @@ func (c *Connection) Compressed(ctx context.Context) (*Connection, error) {
 }
 
 func (c *Connection) another(ctx context.Context, urgent bool, option string) (*Connection, error) {
-	dir, err := os.MkdirTemp(c.client.Dir.Path, "c")
+	second, err := c.identity.apart("-o", option)
 	if err != nil {
-		return nil, fmt.Errorf("preparing another connection: %w", err)
+		return nil, err
 	}
-	second := &Connection{
-		client: c.client, identity: c.identity, destination: c.destination, config: c.config, dir: dir,
-		rider: filepath.Join(dir, "rider"), controlPath: filepath.Join(dir, "ctl"),
-	}
-	second.options = []string{"-o", "ControlPath=" + second.controlPath, "-o", option}
-	_, err = (&RunDir{Path: dir}).Write("rider", riderConfig(second.controlPath))
-	if err == nil {
-		err = second.open(ctx, urgent)
-	}
-	if err != nil {
-		_ = os.RemoveAll(dir)
+	second.answered.Store(c.answered.Load())
+	if err := second.open(ctx, urgent); err != nil {
+		_ = os.RemoveAll(second.dir)
 		return nil, err
 	}
 	return second, nil
+}
+
+// apart prepares a connection with a directory and a socket of its own.
+func (id *Identity) apart(options ...string) (*Connection, error) {
+	dir, err := os.MkdirTemp(id.client.Dir.Path, "c")
+	if err != nil {
+		return nil, fmt.Errorf("preparing another connection: %w", err)
+	}
+	c := &Connection{client: id.client, identity: id, destination: id.Settings.Host, dir: dir, controlPath: filepath.Join(dir, "ctl")}
+	c.options = append([]string{"-o", "ControlPath=" + c.controlPath}, options...)
+	c.rider, err = (&RunDir{Path: dir}).Write("rider", riderConfig(c.controlPath))
+	return c, err
 }
 
 // Alive reports whether the master's process still runs. A connection can be

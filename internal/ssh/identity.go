@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
 // Identity is who a node is and how to connect to it: the configuration of every connection
@@ -40,6 +41,12 @@ type Identity struct {
 	// SameAddressAs names an earlier node with the same address; empty if none is known. Only the
 	// answer of the host shows whether both lead to one machine.
 	SameAddressAs string
+	// Fallbacks are the same node at its further addresses.
+	Fallbacks []*Identity
+	// Here takes the place of ssh if the host is this machine, see [Client.Here]. NotHere says why the host of a
+	// local node is another one.
+	Here    remote.Connection
+	NotHere string
 
 	client *Client
 	dir    string
@@ -77,6 +84,16 @@ func (e *SettingsError) Error() string {
 
 // Trust says what the node's host key is checked against, after "host key".
 func (id *Identity) Trust() string {
+	if id.Here != nil {
+		return "not needed on this machine"
+	}
+	if len(id.Fallbacks) > 0 && !id.Pinned {
+		for _, at := range id.addresses() {
+			if known := at.checked[0].known; known != nil {
+				return "as saved in " + known.File
+			}
+		}
+	}
 	file := "no file"
 	if len(id.KnownHosts) > 0 {
 		file = id.KnownHosts[0]
@@ -163,6 +180,9 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	if id.Effective.Get("serveraliveinterval") == "0" {
 		id.Notes = append(id.Notes, fmt.Sprintf("the keepalive is off (ServerAliveInterval 0, %s): a connection that is cut off looks open for ever", setterOf(s, "ServerAliveInterval")))
 	}
+	if err := id.prepareFallbacks(ctx); err != nil {
+		return nil, err
+	}
 	return id, nil
 }
 
@@ -182,6 +202,9 @@ func (id *Identity) otherUser(ctx context.Context) (string, error) {
 
 // setterOf is [setter] for a keyword that the implicit files may have set, too.
 func setterOf(s Settings, keyword string) string {
+	if keyword == "StrictHostKeyChecking" && s.Check == Strict {
+		return "--host-key-check strict"
+	}
 	if !hasOption(s, keyword) && s.ClientConfig == "" {
 		return "client configuration ~/.ssh/config or /etc/ssh/ssh_config"
 	}

@@ -30,6 +30,12 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 		last := shown[len(shown)-1]
 		host := c.identity.hostOf(last)
 		entries, _ := c.client.lookUp(ctx, host.files, last.Host)
+		if last.Node && c.key != nil {
+			if entries = c.key.entries(); c.identity.compare(last, entries) == keyUnknown {
+				e.Words = c.key.explain(ctx, c.client, last)
+				break
+			}
+		}
 		if c.identity.compare(last, entries) == keyTrusted {
 			if file := c.identity.Effective.Get("revokedhostkeys"); file != "" && file != "none" && strings.Contains(e.Words, " revoked by file ") {
 				break // the known_hosts files don't know that, and no host may cause advice about them

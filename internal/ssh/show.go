@@ -29,10 +29,14 @@ func (id *Identity) ShowHostKeys(ctx context.Context) ([]string, error) {
 	if _, err := id.prepareSaving(); err != nil {
 		return nil, err
 	}
+	at, err := id.answering(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var keys []string
 	var last error
 	for _, types := range keyTypes {
-		key, err := id.showHostKey(ctx, types)
+		key, err := at.showHostKey(ctx, types)
 		if err != nil {
 			last = err
 			var way *remote.Error
@@ -56,7 +60,8 @@ func (id *Identity) showHostKey(ctx context.Context, types string) (string, erro
 	limit := cmp.Or(id.client.LoginTimeout, defaultLoginTimeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %v", limit))
 	defer cancel()
-	args := []string{"-F", id.file("config")}
+	words := &child.Tail{Limit: 64 << 10}
+	args, stderr, flush := id.logging(words)
 	for _, s := range id.substitutes {
 		args = append(args, "-o", s[0]+"="+s[1])
 	}
@@ -76,11 +81,12 @@ func (id *Identity) showHostKey(ctx context.Context, types string) (string, erro
 		args = append(args, "-o", option)
 	}
 	_ = os.Remove(hostkeys.Record(id.files.witness))
-	result, err := id.client.Local.Run(ctx, child.Command{Name: "ssh", Args: append(args, "-N", "--", id.Settings.Host)})
+	_, err := id.client.Local.Run(ctx, child.Command{Name: "ssh", Args: append(args, "-N", "--", id.Settings.Host), Stderr: stderr})
+	flush()
 	if shown := id.shown(); len(shown) > 0 && shown[len(shown)-1].Node {
 		return shown[len(shown)-1].Key, nil
 	}
-	m := readMessages(string(result.Stderr))
+	m := readMessages(words.Text())
 	var failed *child.Error
 	if errors.As(err, &failed) && failed.Cause != nil {
 		return "", &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: m.String(), Cause: failed.Cause}

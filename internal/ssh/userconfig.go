@@ -76,6 +76,10 @@ func (id *Identity) readUserConfig(ctx context.Context, host, user string) (user
 	if host != id.Settings.Host || !hasOption(id.Settings, "StrictHostKeyChecking") {
 		o.strict = strictness(e)
 	}
+	// What a KnownHostsCommand knows is not new, and only a strict ssh asks it.
+	if id.Settings.Check == AcceptNew && e.Get("knownhostscommand") == "" {
+		o.strict = ""
+	}
 	if o.strict != "" {
 		o.command = e.Get("knownhostscommand")
 		return o, nil

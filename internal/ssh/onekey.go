@@ -1,0 +1,154 @@
+package ssh
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sourcegraph/conc"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+)
+
+// savedKey is an entry of a known_hosts file for one of a node's addresses.
+type savedKey struct {
+	hostkeys.Entry
+	under *checked
+}
+
+// savedKeys hold for all addresses of a node.
+type savedKeys []savedKey
+
+// oneKey finds what a node with several addresses must show at each of them; nothing if it is pinned or no key is known.
+// It reads the files anew, because an earlier login of this run may have saved the key.
+func (id *Identity) oneKey(ctx context.Context) (savedKeys, error) {
+	if id.Pinned {
+		return nil, nil
+	}
+	var all savedKeys
+	for _, at := range id.addresses() {
+		h := at.checked[0]
+		entries, err := id.client.lookUp(ctx, h.files, h.name)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range entries {
+			all = append(all, savedKey{e, h})
+		}
+	}
+	if !slices.ContainsFunc(all, savedKey.Trusts) {
+		return nil, nil
+	}
+	if common := all.common(); slices.ContainsFunc(common, savedKey.Trusts) {
+		return common, nil
+	}
+	return nil, &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host,
+		Words: "the node's addresses have different saved keys" + all.list() + "\npin the right one in the node's hostKey, or remove only the wrong one:" + all.forget(ctx, id.client)}
+}
+
+// common are the keys that every address with keys has, and all revoked ones. A private address can have the keys of
+// other networks' machines, too.
+func (all savedKeys) common() savedKeys {
+	return slices.DeleteFunc(slices.Clone(all), func(k savedKey) bool {
+		return k.Trusts() && slices.ContainsFunc(all, func(other savedKey) bool { return other.Trusts() && !all.has(other.under, k.Entry) })
+	})
+}
+
+func (all savedKeys) has(under *checked, e hostkeys.Entry) bool {
+	return slices.ContainsFunc(all, func(k savedKey) bool { return k.under == under && k.Key == e.Key && k.Marker == e.Marker })
+}
+
+// countsFor reports whether the keys decide at an address. Where the user's ssh is strict, one that we have trusted on
+// first use doesn't.
+func (all savedKeys) countsFor(at *Identity) bool {
+	return slices.ContainsFunc(all, func(k savedKey) bool {
+		return k.Trusts() && (at.checked[0].config.strict == "" || k.under.config.strict != "")
+	})
+}
+
+// file is a known_hosts file with the keys, for any name.
+func (all savedKeys) file() (text string) {
+	for _, k := range all {
+		if k.Marker != "" {
+			text += "@" + k.Marker + " "
+		}
+		text += "* " + k.Key + "\n"
+	}
+	return text
+}
+
+func (all savedKeys) entries() (entries []hostkeys.Entry) {
+	for _, k := range all {
+		entries = append(entries, k.Entry)
+	}
+	return entries
+}
+
+func (all savedKeys) list() (lines string) {
+	for _, k := range all {
+		if k.Trusts() {
+			lines += fmt.Sprintf("\n  %s: %s", k.under.name, k.Entry)
+		}
+	}
+	return lines
+}
+
+// forget says how to remove the keys, each under the name that it was saved for.
+func (all savedKeys) forget(ctx context.Context, c *Client) string {
+	var ways []string
+	for _, k := range all {
+		same := slices.DeleteFunc(slices.Clone(all), func(o savedKey) bool { return o.under != k.under || !o.Trusts() })
+		ways = union(ways, c.forget(ctx, same.entries(), k.under.name))
+	}
+	return "\n  " + strings.Join(ways, "\n  ")
+}
+
+// explain is [Identity.explain] for a key that is not among these.
+func (all savedKeys) explain(ctx context.Context, c *Client, shown hostkeys.Shown) string {
+	return "the host shows another key than the saved one" + all.list() + "\n  shown: " + hostkeys.Fingerprint(shown.Key) +
+		"\nif it was reinstalled, remove the old key and run again:" + all.forget(ctx, c)
+}
+
+// takesFirstKey reports whether ssh would log in at this address without knowing the key.
+func (id *Identity) takesFirstKey() bool { return !id.Pinned && strictness(id.Effective) == "" }
+
+// firstContact asks all addresses for their keys, without a login, and returns the first that answers. If two differ,
+// nothing says which is the node.
+func firstContact(ctx context.Context, all []*attempt) (*attempt, error) {
+	keys := make([]string, len(all))
+	var work conc.WaitGroup
+	for i, a := range all {
+		work.Go(func() { keys[i], a.err = a.at.showHostKey(ctx, strings.Join(keyTypes, ",")) })
+	}
+	work.Wait()
+	first := slices.IndexFunc(all, func(a *attempt) bool { return a.err == nil })
+	if first < 0 {
+		return nil, noAddress(all)
+	}
+	for i, a := range all {
+		if a.err == nil && keys[i] != keys[first] {
+			return nil, &remote.Error{Kind: remote.HostKeyRefused, Doing: "asking for the host key", Words: fmt.Sprintf(
+				"different machines answer at the node's addresses\n  %s: %s\n  %s: %s\npin the key from the host's /etc/ssh in the node's hostKey",
+				all[first].at.Settings.Host, hostkeys.Fingerprint(keys[first]), a.at.Settings.Host, hostkeys.Fingerprint(keys[i]))}
+		}
+	}
+	return all[first], nil
+}
+
+// answering is the node at the first address that shows a key.
+func (id *Identity) answering(ctx context.Context) (*Identity, error) {
+	if len(id.Fallbacks) == 0 {
+		return id, nil
+	}
+	var all []*attempt
+	for _, at := range id.addresses() {
+		all = append(all, &attempt{at: at})
+	}
+	first, err := firstContact(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+	return first.at, nil
+}
