@@ -42,7 +42,7 @@ func showChecked(p Process, all []explanation) error {
 	fmt.Fprintln(table, "NODE\tLOGIN\tPORT\tVIA\tHOST KEY")
 	notes := 0
 	for _, e := range all {
-		fmt.Fprintf(table, "%s\t%s@%s\t%s\t%s\t%s\n", e.Node, e.User, e.Address, e.Port, or(strings.Join(e.Jumps, ", "), "-"), e.HostKey)
+		fmt.Fprintf(table, "%s\t%s@%s\t%s\t%s\t%s\n", e.Node, e.User, e.Address, or(e.Port, "-"), or(strings.Join(e.Jumps, ", "), "-"), e.HostKey)
 		for _, note := range e.Notes {
 			say(p.Stderr, "%s: note: %s", e.Node, report.Printable(note))
 			notes++

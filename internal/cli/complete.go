@@ -56,6 +56,8 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 		return fixed(goalWords()...)
 	case f.Name == "compress":
 		return fixed("zstd", "none")
+	case f.Name == "host-key-check":
+		return fixed("strict\trefuse unknown hosts", "accept-new\tsave their keys")
 	case f.Name == "strategy":
 		return fixed("serial\tone node after the other", "parallel\tseveral nodes at once", "lockstep\tphase by phase")
 	case f.Name == "option", f.Name == "max-failures", f.Value.Type() == "duration", f.Value.Type() == "int":

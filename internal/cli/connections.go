@@ -30,7 +30,7 @@ const parallelChecks = 8
 // the jump hosts, without contacting anybody. The error has the problems of all nodes, in
 // their order.
 func (f *connectionFlags) prepare(ctx context.Context, p Process, dir *ssh.RunDir, nodes []nodemap.Node, clientConfig string) (map[string]*ssh.Identity, error) {
-	client := f.client(p, dir)
+	client, trace := f.client(p, dir), &tracer{p: p}
 	identities := make([]*ssh.Identity, len(nodes))
 	failures := make([]error, len(nodes))
 	work := pool.New().WithMaxGoroutines(parallelChecks)
@@ -38,7 +38,11 @@ func (f *connectionFlags) prepare(ctx context.Context, p Process, dir *ssh.RunDi
 		if n.EvalError != "" {
 			continue
 		}
-		work.Go(func() { identities[i], failures[i] = client.Prepare(ctx, n.Name, f.sshSettings(n, clientConfig)) })
+		s := f.sshSettings(n, clientConfig)
+		if traces(f.set) {
+			s.Remote.Trace = trace.of(n.Name)
+		}
+		work.Go(func() { identities[i], failures[i] = identify(ctx, client, n, s) })
 	}
 	work.Wait()
 	var problems []settings.Problem
@@ -69,7 +73,7 @@ func (f *connectionFlags) sshSettings(n nodemap.Node, clientConfig string) ssh.S
 	return ssh.Settings{
 		Host: n.Host, User: n.SSH.User, DefaultUser: n.Origin("ssh.user") == nodemap.OriginBuiltIn, Key: n.SSH.Key,
 		HostKeys: n.SSH.HostKeys(), PinOrigin: origin(n.Origin("ssh.hostKey"), "hostKey"),
-		Options: n.SSH.Options, ClientConfig: clientConfig,
+		Options: n.SSH.Options, ClientConfig: clientConfig, Fallbacks: n.FallbackHosts, Check: f.hostKeys,
 		Remote: remote.Settings{Timeout: f.command, LoginTimeout: f.login, Patience: f.keepalive},
 	}
 }
@@ -106,7 +110,8 @@ func noteSameAddress(nodes []nodemap.Node, identities map[string]*ssh.Identity) 
 	first := map[string]string{}
 	for _, n := range nodes {
 		id := identities[n.Name]
-		if id == nil {
+		// Nodes in different networks can share a private address, and have a fallback each.
+		if id == nil || id.Here != nil || len(id.Fallbacks) > 0 {
 			continue
 		}
 		address, port := strings.ToLower(id.Effective.Get("hostname")), id.Effective.Get("port")

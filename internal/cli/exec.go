@@ -45,7 +45,7 @@ stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
 	}
 	flags := cmd.Flags()
 	f.add(flags, "print each line of output and each exit status as a JSON line")
-	flags.BoolVarP(&f.verbose, "verbose", "v", false, "also show the commands that exited with 0")
+	verboseVar(flags, &f.verbose, "also show the commands that exited with 0")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	f.passwords.add(flags)
 	flags.BoolVar(&f.root, "root", false, "run the command as root; a login user other than root needs the node's elevate setting")

@@ -69,6 +69,10 @@ type explanation struct {
 	Address string `json:"address"`
 	Port    string `json:"port"`
 	User    string `json:"user"`
+	// Here says that the host is this machine, so that ssh connects nowhere.
+	Here bool `json:"here,omitempty"`
+	// Fallbacks say where ssh connects to next.
+	Fallbacks []string `json:"fallbacks,omitempty"`
 	// Jumps are the jump hosts, nearest first; ProxyCommand is the command that replaces
 	// them, if there is one.
 	Jumps        []string `json:"jumps"`
@@ -124,6 +128,15 @@ func explain(n nodemap.Node, clientConfig string, id *ssh.Identity) explanation 
 	for _, h := range id.Hops {
 		e.Jumps = append(e.Jumps, h.String())
 	}
+	for _, at := range id.Fallbacks {
+		e.Fallbacks = append(e.Fallbacks, explain(n, clientConfig, at).destination())
+	}
+	if id.NotHere != "" {
+		e.Notes = append(e.Notes, id.NotHere)
+	}
+	if e.Here = id.Here != nil; e.Here {
+		e.Address = "localhost"
+	}
 	return e
 }
 
@@ -132,6 +145,9 @@ func explanations(m prepared) []explanation {
 	for _, n := range m.nodes {
 		e := explain(n, m.clientConfig, m.identities[n.Name])
 		e.Deploy, e.Rollout = explainDeploy(n), explainRollout(m.rollout, m.source)
+		if e.Here {
+			e.Deploy["confirm"] = setting[any]{"0s", "this machine never goes back"}
+		}
 		all = append(all, e)
 	}
 	return all
@@ -177,7 +193,14 @@ func (e explanation) print(w io.Writer) error {
 	}
 	e.printSteps(&b)
 	e.printSecrets(&b)
-	fmt.Fprintf(&b, "  ssh connects to %s port %s as %s%s\n", e.Address, e.Port, e.User, e.via())
+	if e.Here {
+		_, err := fmt.Fprintf(w, "%s  the host is this machine: commands run as %s, without ssh\n", &b, e.User)
+		return err
+	}
+	fmt.Fprintf(&b, "  ssh connects to %s\n", e.destination())
+	for _, next := range e.Fallbacks {
+		fmt.Fprintf(&b, "  or else, with the same host key, to %s\n", next)
+	}
 	fmt.Fprintf(&b, "  host key: %s\n", e.HostKey)
 	if len(e.KnownHosts) > 0 {
 		fmt.Fprintf(&b, "  known hosts: %s\n", strings.Join(e.KnownHosts, ", "))
@@ -191,6 +214,10 @@ func (e explanation) print(w io.Writer) error {
 	fmt.Fprintf(&b, "\n  %s\n", strings.ReplaceAll(strings.TrimRight(e.Config, "\n"), "\n", "\n  "))
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func (e explanation) destination() string {
+	return fmt.Sprintf("%s port %s as %s%s", e.Address, e.Port, e.User, e.via())
 }
 
 func (e explanation) via() string {

@@ -50,6 +50,7 @@ The exit code is 0 if all facts were read, and else 1.`,
 	f.add(cmd.Flags(), "print the facts of each node as a JSON line")
 	cmd.Flags().BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	f.passwords.add(cmd.Flags())
+	traceVar(cmd.Flags(), traceMeaning)
 	return cmd
 }
 

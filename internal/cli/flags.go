@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
 // This file has the flags that several verbs share; a flag of one verb is in the verb's file.
@@ -41,7 +42,7 @@ var flagGroups = []struct {
 	}},
 	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
-	{"Connection", []string{"require-pins", "ssh-config"}},
+	{"Connection", []string{"require-pins", "host-key-check", "ssh-config"}},
 	{"Becoming root", []string{"ask-password", "password-file", "password-fd"}},
 	{"Output", []string{"json", "out", "verbose", "no-progress", "report", "no-report"}},
 	{"Limits", []string{
@@ -108,12 +109,17 @@ func (f *mapFlags) addStorePath(flags *pflag.FlagSet) {
 
 const requirePinsMeaning = "refuse nodes whose host key is not pinned, or whose pin a setting weakens, without contacting them"
 
-// connectionFlags limit the waits of every connection. ssh counts in whole seconds.
+// connectionFlags are those of every connection. ssh counts in whole seconds.
 type connectionFlags struct {
 	connect, login, keepalive, command time.Duration
+	hostKeys                           ssh.HostKeyCheck
+	// set has all flags of the verb.
+	set *pflag.FlagSet
 }
 
 func (f *connectionFlags) add(flags *pflag.FlagSet) {
+	f.set = flags
+	flags.Var(&f.hostKeys, "host-key-check", "the `RULE` for a host whose key is neither pinned nor saved: strict refuses it, accept-new saves its key (default: accept-new, unless your own ssh is strict)")
 	limitVar(flags, &f.connect, "connect-timeout", 15*time.Second, time.Second, "how long each try to connect may take")
 	limitVar(flags, &f.login, "login-timeout", 150*time.Second, time.Second, "how long connecting and logging in may take together")
 	limitVar(flags, &f.keepalive, "keepalive-timeout", 30*time.Second, 4*time.Second, "how long a connection may be silent before it counts as lost, on jump hosts too; at least 4s")
@@ -249,7 +255,7 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.noCheck, "no-check", false, "skip the hosts' pre-switch checks and inhibitors, and the check of free space")
 	flags.BoolVar(&f.acceptDegraded, "accept-degraded", false, "make the boot entry even if units have failed")
 	flags.BoolVar(&f.noSteps, "no-steps", false, "take none of the nodes' steps: no check, no requirement and no action around the activation")
-	flags.BoolVarP(&f.verbose, "verbose", "v", false, "show how long each phase took")
+	verboseVar(flags, &f.verbose, "show how long each phase took")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 
 	l := &f.limits

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
@@ -32,6 +33,7 @@ present other keys, so compare the fingerprints with those on the hosts.`,
 		},
 	}
 	f.add(cmd.Flags(), "print the keys in the form of "+settings.KeyNodes)
+	traceVar(cmd.Flags(), "ssh's debug log")
 	return cmd
 }
 
@@ -47,7 +49,14 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error
 	failed := false
 	for _, n := range m.nodes {
 		id := m.identities[n.Name]
-		keys, err := id.ShowHostKeys(ctx)
+		var keys []string
+		var err error
+		if id.Here == nil {
+			keys, err = id.ShowHostKeys(ctx)
+		} else if keys = local.This().HostKeys; len(keys) == 0 {
+			say(p.Stderr, "%s: this machine has no host key in /etc/ssh, and needs none", n.Name)
+			continue
+		}
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -79,7 +88,11 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error
 // pinEntry formats a node's keys for its entry in the node map.
 func pinEntry(n nodemap.Node, id *ssh.Identity, keys []string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s, known to ssh as %s. Compare with the keys in /etc/ssh on the host:\n", n.Name, id.Effective.KnownAs())
+	if id.Here != nil {
+		fmt.Fprintf(&b, "# %s is this machine. Its keys in /etc/ssh:\n", n.Name)
+	} else {
+		fmt.Fprintf(&b, "# %s, known to ssh as %s. Compare with the keys in /etc/ssh on the host:\n", n.Name, id.Effective.KnownAs())
+	}
 	for _, key := range keys {
 		pinned := ""
 		if id.Pinned {

@@ -60,6 +60,7 @@ its host does not answer or would refuse the system, or a requirement does not h
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	f.passwords.add(flags)
 	flags.StringVar(&f.out, "out", "", "write the plan to `FILE`, for apply --plan")
+	traceVar(cmd.Flags(), traceMeaning)
 	return cmd
 }
 

@@ -37,7 +37,7 @@ answer.`,
 	}
 	f.add(cmd.Flags(), "print each status as a JSON line")
 	f.addStorePath(cmd.Flags())
-	cmd.Flags().BoolVarP(&f.verbose, "verbose", "v", false, "show the systems and generations of every node, not only of those that differ")
+	verboseVar(cmd.Flags(), &f.verbose, "show the systems and generations of every node, not only of those that differ")
 	cmd.Flags().BoolVar(&f.noEval, "no-eval", false, "evaluate no system, and show only what hosts run")
 	f.secrets.add(cmd.Flags(), "don't compare the secrets on the hosts, as when you have no key at hand")
 	cmd.Flags().BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)

@@ -2,12 +2,14 @@ package deploy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cause"
@@ -49,7 +51,8 @@ type access struct {
 	// nil where it doesn't lead over SSH.
 	remote     *remote.Runner
 	connection *ssh.Connection
-	reconnects int // that replaced a lost connection since a record said so
+	latest     atomic.Pointer[ssh.Connection] // stays when it is closed
+	reconnects int                            // that replaced a lost connection since a record said so
 
 	// The host as last probed, if it ever answered.
 	host     host.Host
@@ -75,6 +78,9 @@ func (a *access) connect(ctx context.Context) outcome {
 	}
 	if id := a.identity(); id != nil {
 		s.notes = slices.Concat(id.Notes, s.notes) // where the connection fails they may say why
+		if s.end != nil && id.NotHere != "" {
+			s.notes = append(s.notes, id.NotHere)
+		}
 	}
 	return s
 }
@@ -89,19 +95,24 @@ func (a *access) open(ctx context.Context) outcome {
 		return outcome{detail: "connected"}
 	}
 	id := a.identity()
+	if a.isHere() {
+		a.remote = remote.New(id.Here, id.Settings.Remote)
+		return outcome{detail: "this machine, without ssh"}
+	}
 	conn, err := id.Connect(ctx)
 	if err != nil {
 		return a.failure(ctx, err)
 	}
 	a.connection, a.remote = conn, remote.New(conn, id.Settings.Remote)
-	return outcome{detail: "connected, host key " + id.Trust(), notes: conn.Notes}
+	a.latest.Store(conn)
+	return outcome{detail: "connected" + prefixed(" to ", conn.Address()) + ", host key " + id.Trust(), notes: conn.Notes}
 }
 
 // requirePin ends a node whose host key is not pinned where pins are required.
 func (a *access) requirePin() outcome {
 	id := a.identity()
 	switch {
-	case !a.fleet.RequirePins || id != nil && id.Pinned && len(id.Weakened) == 0:
+	case !a.fleet.RequirePins || a.isHere() || id != nil && id.Pinned && len(id.Weakened) == 0:
 		return outcome{}
 	case id == nil:
 		return end(verdict.Unpinned, "the host key is not pinned")
@@ -123,7 +134,7 @@ func (a *access) probe(ctx context.Context) outcome {
 		return a.failure(ctx, err)
 	}
 	a.host, a.answered, a.lost = h, true, false
-	if why := unexpected(h, a.node.Expect); why != "" {
+	if why := cmp.Or(unexpected(h, a.node.Expect), a.ledBack(h)); why != "" {
 		// Its machine id stays out of account: it belongs to another node, whose fault this is not.
 		return end(verdict.WrongHost, why)
 	}

@@ -161,7 +161,7 @@ func together(answers []question.Answer) question.Answer {
 }
 
 func (a *access) asker() asker {
-	from := question.Asker{Node: a.node, Host: a.remote, Local: a.fleet.Local, OldSystem: a.host.Running}
+	from := question.Asker{Node: a.reached(), Host: a.remote, Local: a.fleet.Local, OldSystem: a.host.Running}
 	if a.fleet.ask != nil {
 		return a.fleet.ask(from)
 	}

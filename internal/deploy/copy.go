@@ -81,6 +81,10 @@ func (d *deployment) copyClosure(ctx context.Context, job closure.Job) (closure.
 	if d.fleet.copy != nil {
 		return d.fleet.copy(ctx, d.node.Name, target, job)
 	}
+	if d.isHere() {
+		job.Runs = "" // so that nothing is sent unasked
+		return d.fleet.Copier.Copy(ctx, hereTarget{target, d.identity().Dir()}, job)
+	}
 	return d.fleet.Copier.Copy(ctx, target, job)
 }
 

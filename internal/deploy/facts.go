@@ -48,7 +48,7 @@ func (a *access) facts(ctx context.Context, wanted []question.Wanted) report.Fac
 			Reason: fmt.Sprintf("facts are read as root, but the login user has uid %d, and the node has no elevate setting that says how to become root", a.host.UID)}
 	}
 	if end == nil {
-		asker := question.Asker{Node: a.node, Host: a.remote, Local: a.fleet.Local, OldSystem: a.host.Running}
+		asker := question.Asker{Node: a.reached(), Host: a.remote, Local: a.fleet.Local, OldSystem: a.host.Running}
 		var values []question.Value
 		err := a.retry(ctx, func() (err error) {
 			values, err = asker.Facts(ctx, wanted)

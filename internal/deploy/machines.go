@@ -19,11 +19,13 @@ type candidate struct {
 	pins []string
 	// expects is the machine id that the node's entry names.
 	expects string
+	// here says that its host is the machine that we run on, which no other host can pretend.
+	here bool
 }
 
 // candidateOf describes a node; id may be nil.
 func candidateOf(node nodemap.Node, position int, id *ssh.Identity) candidate {
-	c := candidate{node: node.Name, position: position, expects: node.Expect.MachineID}
+	c := candidate{node: node.Name, position: position, expects: node.Expect.MachineID, here: id != nil && id.Here != nil}
 	if id != nil && id.Pinned && len(id.Weakened) == 0 {
 		c.pins = id.Settings.HostKeys
 	}
@@ -35,7 +37,7 @@ func candidateOf(node nodemap.Node, position int, id *ssh.Identity) candidate {
 // machine id, but it can't show another one's key.
 func (c candidate) proof(id string) int {
 	proof := 0
-	if len(c.pins) > 0 {
+	if len(c.pins) > 0 || c.here {
 		proof++
 	}
 	if c.expects == id {

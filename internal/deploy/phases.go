@@ -261,7 +261,7 @@ func (d *deployment) conclude(p performed) *verdict.Decision {
 	p = d.judge(p)
 	record := &report.Phase{
 		Time: p.at, Node: d.node.Name, Name: p.name, Step: p.step, OK: true,
-		Seconds: p.seconds, Detail: p.detail, Notes: p.notes, Copied: p.copied,
+		Seconds: p.seconds, Detail: p.detail, Notes: p.notes, Copied: p.copied, Address: d.address(),
 	}
 	if p.end != nil {
 		record.OK = p.end.Verdict.Good()

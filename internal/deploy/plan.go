@@ -82,6 +82,7 @@ func (d *deployment) planned(ctx context.Context, unbuilt error, options PlanOpt
 	defer d.release()
 	p := newPlanned(d.node)
 	p.Elevate = d.elevation()
+	p.User, p.Host = d.login()
 	if ctx.Err() != nil {
 		foresee(&p, verdict.Decision{Verdict: verdict.NotStarted, Reason: "the run was interrupted"})
 	} else if end := d.fleet.decided(d.node, unbuilt); end != nil {
@@ -110,6 +111,9 @@ func (d *deployment) plan(ctx context.Context, p *report.Planned, options PlanOp
 		d.requires = nil
 	}
 	d.connectAndProbe(ctx)
+	if address := d.address(); address != "" {
+		p.Host = address
+	}
 	for _, entered := range []performed{d.early.connected, d.judge(d.early.probed)} {
 		p.Warnings = append(p.Warnings, entered.notes...)
 		if entered.end != nil {

@@ -19,6 +19,9 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 	if ctx.Err() != nil {
 		return end(verdict.NotRebooted, "interrupted before the reboot")
 	}
+	if d.isHere() {
+		return end(verdict.NotRebooted, "deploy-ssh never reboots the machine that it runs on")
+	}
 	old, err := d.read(ctx, reading(facts.ObserveUnits(d.node.Toplevel.String())))
 	if err != nil {
 		return end(verdict.Unknown, "the boot entry is made, but the host was not rebooted, because reading its state failed: "+err.Error())

@@ -93,9 +93,10 @@ func (r *run) stopReason(ctx context.Context) string {
 
 // begin starts a node's turn.
 func (r *run) begin(d *deployment) {
+	user, host := d.login()
 	r.fleet.emit(report.Record{Announce: &report.Announce{
 		Time: time.Now(), Node: d.node.Name, Index: d.position + 1, Total: len(r.nodes),
-		Host: d.node.Host, User: d.node.SSH.User, Elevate: d.elevation(), Toplevel: d.node.Toplevel.String(),
+		Host: host, User: user, Elevate: d.elevation(), Toplevel: d.node.Toplevel.String(),
 		Rollback: r.fleet.Rollback != nil, Combined: d.node.Combined, Failed: d.failed(),
 	}})
 	close(d.begun)

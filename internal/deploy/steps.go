@@ -172,7 +172,7 @@ func (d *deployment) actor() actor {
 
 // actor adds to what a deploy knows of itself.
 func (a *access) actor(from action.Actor) actor {
-	from.Node, from.Host, from.Local, from.OldSystem, from.Vault = a.node, a.remote, a.fleet.Local, a.host.Running, a.fleet.Vault
+	from.Node, from.Host, from.Local, from.OldSystem, from.Vault = a.reached(), a.remote, a.fleet.Local, a.host.Running, a.fleet.Vault
 	if a.fleet.act != nil {
 		return a.fleet.act(from)
 	}

@@ -48,7 +48,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 	r.FreshBaseline = !unproven
 	r.Settle = d.settings().SettleTime()
 	r.Limit = d.switchLimit()
-	if r.Old = verdict.Refuge(d.host, d.node.Toplevel.String()); r.Old != "" {
+	if r.Old = verdict.Refuge(d.host, d.node.Toplevel.String()); r.Old != "" && !d.isHere() {
 		r.Confirm = d.settings().ConfirmTime()
 		if d.keptSecrets() {
 			r.Restore = d.placing.set.RestoreScript(d.remote, r.Old)
@@ -73,6 +73,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 	if r.Confirm > 0 { // A deployer that is killed can't say this later, and a log keeps the first text of a meter.
 		d.meter(report.Switch, fmt.Sprintf("activating; then it goes back in %v unless we log in", r.Confirm))
 	}
+	d.beforeSwitchHere()
 	login := d.newLogin(ctx, r)
 	defer login.close()
 	o, err := d.supervise(ctx, report.Switch, r, login.begin)

@@ -122,6 +122,8 @@ type Phase struct {
 	OK   bool   `json:"ok"`
 	// Seconds is how long it took.
 	Seconds float64 `json:"seconds"`
+	// Address is the one that answered last, if the node has several.
+	Address string `json:"address,omitempty"`
 	// Detail is its result, or why it failed.
 	Detail string `json:"detail,omitempty"`
 	// Output is the end of what the command of a step printed. In a kept report, other phases have the end of what the

@@ -19,6 +19,7 @@ func TestPinnedKeys(t *testing.T) {
 		{"PinHolds", pinHolds},
 		{"FlakeOverSSH", flakeOverSSH},
 		{"StrictUser", strictUser},
+		{"OtherWays", otherWays},
 		{"ManInTheMiddle", manInTheMiddle},
 		{"RequirePins", requirePins},
 		{"WrongHost", wrongHosts},

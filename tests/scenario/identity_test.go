@@ -36,6 +36,7 @@ const identityFlake = `{
       big = [ (node "web2" (toplevels.mkToplevel { name = "big"; payload.incompressible = 4000000; })) ];
       kills-sessions = [ (node "web1" (toplevels.mkToplevel { name = "kills"; faults.killSessions = true; })) ];
       slow = [ (node "web1" (toplevels.mkToplevel { name = "slow"; faults.activateSeconds = 8; })) ];
+      roaming = [ (node "web1" (fresh 20) // { local = true; host = "web2"; fallbackHosts = [ "web1" ]; }) ];
       some = genList (n: node "k${toString n}" first) 8;
       many = genList (n: node "k${toString n}" first) 40;
       expected = [ (node "web1" first // { expect.hostName = "web1"; }) ];
