@@ -64,6 +64,7 @@ its host does not answer or would refuse the system, or a requirement does not h
 	f.addLogin(flags)
 	flags.BoolVar(&f.overwrite, "overwrite", false, "plan to deploy even if that undoes somebody else's deploy or rollback")
 	flags.StringVar(&f.out, "out", "", "write the plan to `FILE`, for apply --plan")
+	traceVar(cmd.Flags(), traceMeaning)
 	return cmd
 }
 

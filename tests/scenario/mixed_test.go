@@ -113,7 +113,7 @@ func TestMixedFleet(t *testing.T) {
 	says("apply boot --on web,db,router --store-path web="+first+" --store-path db="+first+" .", 0, "expect 2 hosts to change; your last deploy changed 1")
 
 	// The router gets its closure while another system still builds.
-	sh(r.Deployer, "exec >/root/slow 2>&1; cd "+rigworld.Flake+"; deploy-ssh apply boot .#slow || touch /root/ended &")
+	sh(r.Deployer, "exec >/root/slow 2>&1; cd "+rigworld.Flake+"; deploy-ssh apply build .#slow --on early; deploy-ssh apply boot .#slow || touch /root/ended &")
 	sh(r.Host("router"), "await 'ls -d /nix/store/*nixos-system-early*'")
 	sh(r.Deployer, "touch /run/go-on; await '[ -e /root/ended ]'; grep 'early: staged' /root/slow || { cat /root/slow >&2; false; }")
 }
