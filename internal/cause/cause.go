@@ -23,7 +23,10 @@ const (
 	BootFull
 	DeployerMemory
 	HostMemory
-	OthersWork // the flake's repository on the deployer, if there is one
+	OthersWork      // the flake's repository on the deployer, if there is one
+	BuildHostMemory // the build host
+	BuildHostFails  // the build host
+	NoBuilder       // the platform
 	NeedsReboot
 	RebootInterrupted
 	ContainerBoot // the container's manager

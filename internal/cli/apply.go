@@ -39,13 +39,14 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.buildFlags.add(flags)
 	f.results.add(flags)
 	f.copy.add(flags)
+	f.buildHost.addRelay(flags)
 	flags.BoolVar(&f.force, "force", false, "take steps and write secrets even where they are as wanted already; with --reboot, also reboot hosts that have booted their system")
 	flags.BoolVar(&f.overwrite, "overwrite", false, "deploy even if that undoes somebody else's deploy or rollback")
 	flags.StringVar(&f.planFile, "plan", "", "deploy the systems of the plan in `FILE`, which plan --out wrote, to the hosts that have not changed since")
 }
 
 func (f *applyFlags) check() error {
-	return cmp.Or(f.results.check(f.goal), f.copy.check(), f.switchFlags.check())
+	return cmp.Or(f.results.check(f.goal), f.copy.check(), f.checkBuildHost(), f.switchFlags.check())
 }
 
 func newApply(p Process) *cobra.Command {
@@ -115,7 +116,9 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 	if err != nil {
 		return err
 	}
-	builds, err := f.startBuilds(ctx, p, out, m, func(ctx context.Context, build func(nodemap.Node)) error {
+	building, stop := context.WithCancel(ctx)
+	defer stop()
+	builds, err := f.startBuilds(building, p, out, m, func(ctx context.Context, build func(nodemap.Node)) error {
 		err := m.onlineSystems(ctx, out, f.goal, f.requirePins, here(f.overrides(), f.noSteps, build))
 		m.plan.Notes = append(out.forecast(f.goal, m.online()), m.plan.Notes...)
 		return m.announce(out, err)
@@ -125,10 +128,17 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 	}
 	fleet := f.copyingFleet(p, out, m, secrets)
 	fleet.Source = source
-	fleet.Deploy, fleet.BuildThere = f.overrides(), &closure.Build{Limit: f.buildTimeout, Logs: f.logs}
+	fleet.BuildThere = &closure.Build{Limit: f.buildTimeout, Logs: f.logs}
 	fleet.Offline = m.offline
+	release, err := f.buildElsewhere(ctx, p, &f.connections, m, fleet, buildHostOf(f.overrides()))
+	if err != nil {
+		stop()
+		_, _ = builds.wait() // it only says that it was stopped
+		return err
+	}
+	defer release()
 	run := fleet.Start(ctx, m.nodes)
-	built := slices.DeleteFunc(m.online(), func(n nodemap.Node) bool { return n.BuildsOnHost(f.overrides()) })
+	built := slices.DeleteFunc(m.online(), func(n nodemap.Node) bool { return n.BuildsElsewhere(f.overrides()) })
 	watchBuilds(builds.running, p, built, run.Supply)
 	buildErrors, err := builds.wait()
 	if err == nil {
@@ -146,6 +156,7 @@ func (f *applyFlags) copyingFleet(p Process, out *output, m prepared, secrets *v
 	fleet := f.fleet(m.identities, f.connections.command, out)
 	fleet.Copier, fleet.Local, fleet.Force = f.copy.engine(p), p.local(), f.force
 	fleet.Vault, fleet.NoSecrets = secrets, f.secrets.none
+	fleet.Deploy = f.overrides()
 	fleet.Copier.Runner, fleet.Copier.Options, fleet.Copier.NoCheck = p.local(), m.options, f.noCheck
 	return fleet
 }
@@ -162,7 +173,7 @@ func (f *applyFlags) openVault(ctx context.Context, p Process, nodes []nodemap.N
 // engine returns what copies closures; the caller says how it runs Nix.
 func (f *copyFlags) engine(p Process) closure.Engine {
 	e := closure.New(f.compression)
-	e.Timeout, e.NoSubstitute, e.Via = f.timeout, f.noSubstitute || !f.substitute, f.via.cache(p)
+	e.Timeout, e.Via = f.timeout, f.via.cache(p)
 	return e
 }
 

@@ -19,11 +19,12 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // decidedByPlan are the flags of apply that make no sense with --plan.
-var decidedByPlan = []string{"on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target"}
+var decidedByPlan = []string{"on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target", "build-host"}
 
 // refOrPlan is [refAndNixArgs], but accepts no reference beside --plan.
 func refOrPlan(cmd *cobra.Command, args []string) error {
@@ -105,6 +106,17 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	// The systems are built; this protects them from the garbage collector.
 	failed := unbuilt(plan)
 	built := slices.DeleteFunc(m.evaluated(), func(n nodemap.Node) bool { return failed[n.Name] != nil || n.Toplevel.IsZero() })
+	buildHosts := map[string]string{}
+	for _, n := range plan.Nodes {
+		if failed[n.Name] == nil && n.Planned.Verdict != verdict.Skipped {
+			buildHosts[n.Name] = n.Planned.BuildHost
+		}
+	}
+	for i, n := range built {
+		if buildHosts[n.Name] != "" {
+			built[i].Toplevel, built[i].Needs = storepath.Path{}, n.DeployerNeeds()
+		}
+	}
 	buildErrors, err := f.build(ctx, p, out, m, func(_ context.Context, build func(nodemap.Node)) error {
 		for _, n := range built {
 			here(f.overrides(), f.noSteps, build)(n)
@@ -127,6 +139,11 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 		fleet.Source.Revisions[n.Name] = n.Revision // the checkout may have moved on
 	}
 	maps.Copy(failed, buildErrors)
+	release, err := f.buildElsewhere(ctx, there, &f.connections, m, fleet, func(n nodemap.Node) string { return buildHosts[n.Name] })
+	if err != nil {
+		return err
+	}
+	defer release()
 	var results []report.Result
 	defer func() { sayStale(p, results) }()
 	return out.deploy(ctx, func() []report.Result {

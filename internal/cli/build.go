@@ -90,11 +90,11 @@ func (f *buildFlags) startBuilds(ctx context.Context, p Process, out *output, m 
 	}}, nil
 }
 
-// here limits a build to what the deployer builds. A host that builds its system also builds what its
-// steps need there.
+// here limits a build to what the deployer builds. Whoever builds a system also builds what its
+// steps need on the host.
 func here(overrides nodemap.Deploy, noSteps bool, build func(nodemap.Node)) func(nodemap.Node) {
 	return func(n nodemap.Node) {
-		if n.BuildsOnHost(overrides) {
+		if n.BuildsElsewhere(overrides) {
 			n.Toplevel, n.DrvPath, n.Needs = storepath.Path{}, storepath.Path{}, n.DeployerNeeds()
 		}
 		if noSteps {

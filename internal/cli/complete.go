@@ -56,6 +56,14 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 		return fixed(goalWords()...)
 	case f.Name == "reboot":
 		return fixed("always\tboot each new system", "needed\tonly for what a switch can't bring", "never\twhatever the map says")
+	case f.Name == "build-host":
+		return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
+			var all []string
+			for _, n := range c.nodes(cmd, args) {
+				all = append(all, word[:strings.Index(word, "@")+1]+n.Name)
+			}
+			return beginning(all, word), nothing
+		}
 	case f.Name == "compress":
 		return fixed("zstd", "none")
 	case f.Name == "strategy":

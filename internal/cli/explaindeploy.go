@@ -14,7 +14,7 @@ type namedSettings map[string]setting[any]
 
 func (s namedSettings) rows(prefix string, row func(name, value, origin string)) {
 	for _, name := range slices.Sorted(maps.Keys(s)) {
-		row(prefix+name, fmt.Sprint(s[name].Value), s[name].Origin)
+		row(prefix+name, or(fmt.Sprint(s[name].Value), "none"), s[name].Origin)
 	}
 }
 
@@ -25,6 +25,8 @@ func explainDeploy(n nodemap.Node) namedSettings {
 		"reboot":        {n.Deploy.RebootWhen(), n.Origin("deploy.reboot")},
 		"settle":        {n.Deploy.SettleTime().String(), n.Origin("deploy.settle")},
 		"buildOnTarget": {n.Deploy.OnTarget(), n.Origin("deploy.buildOnTarget")},
+		"buildHost":     {n.Deploy.Builder(), n.Origin("deploy.buildHost")},
+		"substitute":    {n.Deploy.Substitutes(), n.Origin("deploy.substitute")},
 	}
 }
 

@@ -33,11 +33,11 @@ var flagGroups = []struct {
 	{"Selection", []string{"on", "all", "exclude", "retry-failed", "skip-offline", "combined"}},
 	{"Command", []string{"root", "timeout"}},
 	{"Evaluation and build", []string{
-		"plan", "store-path", "no-eval", "no-build", "build-on-target", "keep-result", "print-build-logs",
+		"plan", "store-path", "no-eval", "no-build", "build-host", "build-on-target", "keep-result", "print-build-logs",
 		"option", "nix-arg", "impure", "show-trace", "no-eval-cache", "eval-processes",
 	}},
 	{"Copy", []string{
-		"no-substitute", "substitute-on-destination", "compress",
+		"no-substitute", "substitute-on-destination", "compress", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
 	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite"}},
@@ -130,9 +130,11 @@ func (f *connectionFlags) add(flags *pflag.FlagSet) {
 type buildFlags struct {
 	logs         bool
 	buildTimeout time.Duration
+	buildHost    buildHostFlags
 }
 
 func (f *buildFlags) add(flags *pflag.FlagSet) {
+	f.buildHost.add(flags)
 	flags.BoolVarP(&f.logs, "print-build-logs", "L", false, "show the builders' output (as nix)")
 	limitVar(flags, &f.buildTimeout, "build-timeout", flake.BuildLimit, positive, "how long the build of all systems may take")
 }

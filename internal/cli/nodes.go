@@ -37,6 +37,8 @@ type loaded struct {
 	options [][2]string
 	// mapping evaluates the systems of the nodes; nil without a flake.
 	mapping *mapping
+	// buildHost returns the way to a build host, which may be a node that is not selected.
+	buildHost func(name string) (nodemap.Node, error)
 	// plan is the record of the nodes.
 	plan report.Plan
 }
@@ -173,6 +175,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 	for i, n := range m.nodes {
 		m.nodes[i].MaySkip = f.maySkip(n, asked)
 	}
+	m.buildHost = func(name string) (nodemap.Node, error) { return settings.BuildHost(nodeMap, env, name) }
 	m.rollout, m.source = nodeMap.Rollout, nodeMap.Ref
 	m.plan = report.Plan{Nodes: names(m.nodes), Notes: slices.Concat(f.notes, unusedSystems(nodeMap, systems), nodeMap.Notes(), nodemap.WithheldNote(nodeMap.Nodes))}
 	return m, nil

@@ -25,11 +25,13 @@ func (f *switchFlags) overrides() nodemap.Deploy {
 	}
 }
 
-// overrides also say where to build. The goal build contacts no host, so it builds all systems here.
+// overrides also say where to build. The goal build contacts no node, so none builds its own system.
 func (f *applyFlags) overrides() nodemap.Deploy {
 	values := f.switchFlags.overrides()
 	values.Overwrite = ifGiven(f.given("overwrite"), f.overwrite)
 	values.BuildOnTarget = ifGiven(f.given("build-on-target") || f.goal == deploy.GoalBuild, f.results.onTarget)
+	values.BuildHost = f.buildHost.name
+	values.Substitute = ifGiven(f.given("no-substitute") || f.given("substitute-on-destination"), f.copy.substitute && !f.copy.noSubstitute)
 	return values
 }
 

@@ -18,7 +18,6 @@ func TestFlagsOfOthers(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{".#nodes --target-host root@web", "unknown flag: --target-host, as in nixos-rebuild; write host; it belongs in the node's entry"},
 		{".#nodes --use-remote-sudo", `write elevate = "sudo"; it belongs in the node's entry`},
-		{".#nodes --build-host b", "; Nix builds on this machine"},
 		{".#nodes --no-substitutes", "write --no-substitute"},
 		{".#nodes --magic-rollback false", "write --confirm 2m"},
 		{"status .#nodes --magic-rollback", "write --confirm 2m"},

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -101,7 +103,8 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 		return err
 	}
 	// A plan file needs systems that are built, also those that hosts would build themselves.
-	overrides := nodemap.Deploy{BuildOnTarget: ifGiven(f.out != "", false)}
+	overrides := nodemap.Deploy{BuildOnTarget: ifGiven(f.out != "", false), BuildHost: f.buildHost.name}
+	overrides.Substitute = ifGiven(f.set.Changed("no-substitute"), !f.noSubstitute)
 	overrides.Reboot = reboot
 	var buildErrors map[string]error
 	if f.noBuild {
@@ -115,10 +118,18 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 		return err
 	}
 	fleet := deploy.Fleet{Identities: m.identities, RequirePins: f.requirePins, Limits: deploy.DefaultLimits(), Vault: secrets, NoSecrets: f.secrets.none, Local: p.local(), Emit: out.emit}
-	fleet.Copier.Runner, fleet.Copier.Options, fleet.Copier.NoSubstitute = p.local(), m.options, f.noSubstitute
+	fleet.Copier = closure.New(binarycache.DefaultCompression)
+	fleet.Copier.Runner, fleet.Copier.Options = p.local(), m.options
 	fleet.Deploy = overrides
 	fleet.Offline = m.offline
 	fleet.Source, fleet.Deploy.Overwrite = source, ifGiven(f.set.Changed("overwrite"), f.overwrite)
+	if !f.noBuild {
+		release, err := f.buildElsewhere(ctx, p, &f.connections, m, &fleet, buildHostOf(overrides))
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
 	all := fleet.Plan(ctx, m.nodes, buildErrors, deploy.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild})
 	code := summarize(ctx, out, all)
 	if file != nil && ctx.Err() == nil {

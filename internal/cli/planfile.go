@@ -170,7 +170,7 @@ func readPlan(p Process, name string, now time.Time) (planfile.Plan, error) {
 func checkSystems(ctx context.Context, p Process, name string, plan planfile.Plan) error {
 	var paths []string
 	for _, n := range plan.Nodes {
-		if !n.Toplevel.IsZero() && !n.Planned.Unbuildable() && n.Planned.Verdict != verdict.Skipped {
+		if !n.Toplevel.IsZero() && !n.Planned.Unbuildable() && n.Planned.Verdict != verdict.Skipped && n.Planned.BuildHost == "" {
 			paths = append(paths, n.Toplevel.String())
 		}
 	}

@@ -94,11 +94,15 @@ type Job struct {
 	Progress func(string)
 	// Meter receives how far the copy is, about each second. It must not be nil.
 	Meter func(string)
+	// From is the build host that has the closure; nil means the deployer.
+	From *BuildHost
+
+	inputs []string // more roots: what a build host builds from
 }
 
 // roots are the paths that lead to all others of the job.
 func (j Job) roots() []string {
-	var roots []string
+	roots := slices.Clone(j.inputs)
 	if j.Toplevel != "" {
 		roots = append(roots, j.Toplevel)
 	}
@@ -123,10 +127,14 @@ func (j Job) lacking() string {
 // Sent is the result of a copy.
 type Sent struct {
 	// By is how the paths travelled: "cache", "direct" (in one command), "via cache" (the
-	// operator's) or "nix copy"; empty when none was missing.
+	// operator's) or "nix copy"; empty when none was missing. With a build host it is the last way that
+	// was taken: "host's caches", "build host" or "relay".
 	By string
-	// Why is the reason for nix copy; else empty.
+	// Why is the reason for nix copy or a relay; else empty.
 	Why string
+	// BuildHost names the build host, if there is one. FromBuildHost paths came straight from there.
+	BuildHost     string
+	FromBuildHost int
 	// Paths is the number of paths in the closure, Missing how many of them the host lacked.
 	// FromHere came from the deployer, FromCaches from caches; both are unknown with nix copy.
 	Paths, Missing, FromHere, FromCaches int
@@ -141,10 +149,7 @@ type Sent struct {
 
 // lacks counts what the host lacks.
 func (s *Sent) lacks(paths []narinfo.NarInfo) {
-	s.Missing, s.MissingBytes = len(paths), 0
-	for _, p := range paths {
-		s.MissingBytes += int64(p.NarSize)
-	}
+	s.Missing, s.MissingBytes = len(paths), narBytes(paths)
 }
 
 // String describes the copy in one line.
@@ -152,6 +157,8 @@ func (s Sent) String() string {
 	switch {
 	case s.Missing == 0:
 		return "no path was missing"
+	case s.BuildHost != "":
+		return s.ways()
 	case s.By == byVia:
 		return fmt.Sprintf("%d paths, %s unpacked, fetched by the host from caches", s.FromCaches, bytesize.Text(s.MissingBytes))
 	case s.By == byNix:
@@ -179,6 +186,9 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done within %v", timeout))
 	defer cancel()
 
+	if job.From != nil {
+		return e.copyFrom(ctx, h, job)
+	}
 	paths, others, err := e.closures(ctx, job)
 	if err != nil {
 		return Sent{}, err
@@ -226,13 +236,7 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 		}
 	}
 	sent.lacks(missing)
-	for _, cache := range host.dead {
-		sent.Notes = append(sent.Notes, "the host did not use a substituter that does not answer: "+cache)
-	}
-	if host.readOnly != "" {
-		return sent, errors.New(readOnlyStore(host.readOnly))
-	}
-	if err := host.tooSmall(sent.MissingBytes, files); err != nil && !e.NoCheck {
+	if err := e.admit(host, files, &sent); err != nil {
 		return sent, err
 	}
 	if sent.Missing == 0 {
@@ -273,6 +277,20 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 			return sent, err
 		}
 	}
+}
+
+// admit says why a host can't take what it lacks, and notes its dead substituters.
+func (e Engine) admit(host preflight, files []bootFile, sent *Sent) error {
+	for _, cache := range host.dead {
+		sent.Notes = append(sent.Notes, "the host did not use a substituter that does not answer: "+cache)
+	}
+	if host.readOnly != "" {
+		return errors.New(readOnlyStore(host.readOnly))
+	}
+	if err := host.tooSmall(sent.MissingBytes, files); err != nil && !e.NoCheck {
+		return err
+	}
+	return nil
 }
 
 // again prepares another try after a lost connection: it connects again and, unless the tunnel is

@@ -163,6 +163,7 @@ const (
 	serveMagic      = 0x390c9deb
 	serveVersion    = 2<<8 | 5
 	queryValidPaths = 1
+	dumpStorePath   = 3
 	addToStoreNar   = 9
 )
 
@@ -173,22 +174,7 @@ const (
 func addToStore(w *bytes.Buffer, root string, paths []narinfo.NarInfo) error {
 	numbers(w, serveMagic, serveVersion)
 	for _, p := range paths {
-		deriver := ""
-		if p.Deriver != "" {
-			deriver = storepath.Dir + "/" + p.Deriver
-		}
-		numbers(w, addToStoreNar)
-		words(w, p.StorePath, deriver, hex.EncodeToString(p.NarHash.Digest()))
-		numbers(w, uint64(len(p.References)))
-		for _, reference := range p.References {
-			words(w, storepath.Dir+"/"+reference)
-		}
-		const now, ultimate = 0, 0 // registered on arrival, and not built there
-		numbers(w, now, p.NarSize, ultimate, uint64(len(p.Signatures)))
-		for _, s := range p.Signatures {
-			words(w, s.String())
-		}
-		words(w, p.CA)
+		announce(w, p)
 		before := w.Len()
 		if err := nar.Write(w, root+p.StorePath); err != nil {
 			return err
@@ -199,6 +185,26 @@ func addToStore(w *bytes.Buffer, root string, paths []narinfo.NarInfo) error {
 		}
 	}
 	return nil
+}
+
+// announce writes what comes before the archive of a path.
+func announce(w *bytes.Buffer, p narinfo.NarInfo) {
+	deriver := ""
+	if p.Deriver != "" {
+		deriver = storepath.Dir + "/" + p.Deriver
+	}
+	numbers(w, addToStoreNar)
+	words(w, p.StorePath, deriver, hex.EncodeToString(p.NarHash.Digest()))
+	numbers(w, uint64(len(p.References)))
+	for _, reference := range p.References {
+		words(w, storepath.Dir+"/"+reference)
+	}
+	const now, ultimate = 0, 0 // registered on arrival, and not built there
+	numbers(w, now, p.NarSize, ultimate, uint64(len(p.Signatures)))
+	for _, s := range p.Signatures {
+		words(w, s.String())
+	}
+	words(w, p.CA)
 }
 
 // askFor has the store name those of the paths that are valid, behind its other answers.

@@ -51,6 +51,7 @@ type preflight struct {
 	untrusted   string
 	trustedKeys []string
 	noNix       bool // the host has no nix command
+	zstd        bool // it has zstd
 	// caches are the host's substituters that answer, dead the others with the reason.
 	caches, dead []string
 	// cachesAsked is whether the caches answered which missing paths they have: inCaches. They are
@@ -148,6 +149,8 @@ func parsePreflight(output []byte) (preflight, error) {
 			p.untrusted = value
 		case "trusted-key":
 			p.trustedKeys = append(p.trustedKeys, value)
+		case "zstd":
+			p.zstd = true
 		case "no-nix":
 			p.noNix = true
 		case "cache":

@@ -61,6 +61,7 @@ preflight() (
     # what matters.
     wait
     command -v nix >/dev/null || say no-nix yes
+    ! command -v zstd >/dev/null || say zstd yes
     settings() {
         [ -n "$settings" ] || settings=$(cat "$scratch/settings" 2>/dev/null || nix config show 2>/dev/null || nix show-config 2>/dev/null)
         printf '%s\n' "$settings" | sed -n "s/^$1 = //p"

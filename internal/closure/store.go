@@ -127,7 +127,7 @@ func parsePathInfo(r io.Reader) ([]narinfo.NarInfo, error) {
 			return nil, err
 		}
 		if p == nil || p.NarHash == "" {
-			return nil, fmt.Errorf("path %s is not valid in the deployer's store", key)
+			return nil, fmt.Errorf("path %s is not valid in the store", key)
 		}
 		if key != "" {
 			p.Path = key

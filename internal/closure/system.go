@@ -25,6 +25,8 @@ type System struct {
 	Inhibitors string
 	// Boot is what only a boot brings.
 	Boot host.BootParts
+	// Label is its nixos-version.
+	Label string
 }
 
 // Inspect reads a toplevel in the deployer's store. The error says that it is not a NixOS system, or
@@ -45,7 +47,7 @@ func Inspect(toplevel string) (System, error) {
 	}
 	params, _, _ := strings.Cut(read("kernel-params"), "\n") // as a probe reads them
 	return System{
-		Platform: read("system"), Interface: read("init-interface-version"), Inhibitors: read("switch-inhibitors"),
+		Platform: read("system"), Interface: read("init-interface-version"), Inhibitors: read("switch-inhibitors"), Label: read("nixos-version"),
 		Boot: host.BootParts{Kernel: target("kernel"), Initrd: target("initrd"), Modules: target("kernel-modules"), Params: params},
 	}, nil
 }
@@ -72,7 +74,7 @@ func InspectThere(ctx context.Context, h Surveyor, toplevel string) (System, err
 		said[name] = value
 	}
 	return System{
-		Platform: said["system"], Interface: said["init-interface-version"], Inhibitors: said["switch-inhibitors"],
+		Platform: said["system"], Interface: said["init-interface-version"], Inhibitors: said["switch-inhibitors"], Label: said["nixos-version"],
 		Boot: host.BootParts{Kernel: said["kernel"], Initrd: said["initrd"], Modules: said["kernel-modules"], Params: said["kernel-params"]},
 	}, nil
 }

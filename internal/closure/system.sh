@@ -3,7 +3,7 @@ cd "$toplevel" || exit
 for file in nixos-version bin/switch-to-configuration; do
     [ -e $file ] || echo "lacks $file"
 done
-for file in system init-interface-version switch-inhibitors; do
+for file in system init-interface-version switch-inhibitors nixos-version; do
     [ -e $file ] && echo "$file $(tr '\n' ' ' <$file)"
 done
 for link in kernel initrd kernel-modules; do

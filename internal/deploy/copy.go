@@ -31,7 +31,7 @@ func (d *deployment) copy(ctx context.Context) outcome {
 		runs = d.host.Running
 	}
 	sent, err := d.copyClosure(ctx, closure.Job{
-		Toplevel: toplevel, Runs: runs, Needs: d.stepNeeds(), Derivations: d.buildsOnHost(),
+		Toplevel: toplevel, Runs: runs, Needs: d.stepNeeds(), Derivations: d.buildsOnHost(), From: d.buildHost(),
 		Daemon: d.host.Tools["nix-daemon"],
 		Boots:  d.fleet.Goal.boots() && !d.buildsOnHost(),
 		Meter: func(text string) {
@@ -81,7 +81,14 @@ func (d *deployment) copyClosure(ctx context.Context, job closure.Job) (closure.
 	if d.fleet.copy != nil {
 		return d.fleet.copy(ctx, d.node.Name, target, job)
 	}
-	return d.fleet.Copier.Copy(ctx, target, job)
+	return d.copier().Copy(ctx, target, job)
+}
+
+// copier is the fleet's, with the node's settings.
+func (d *deployment) copier() closure.Engine {
+	e := d.fleet.Copier
+	e.NoSubstitute = !d.settings().Substitutes()
+	return e
 }
 
 // copyTarget is the host as a copy sees it. A copy can start again over a new connection, which
@@ -102,5 +109,6 @@ func copied(s closure.Sent) *report.Copied {
 	return &report.Copied{
 		By: s.By, Why: s.Why, Paths: s.Paths, Missing: s.Missing, FromHere: s.FromHere, FromCaches: s.FromCaches,
 		MissingBytes: s.MissingBytes, NarBytes: s.NarBytes, WireBytes: s.WireBytes, Tries: s.Tries,
+		BuildHost: s.BuildHost, FromBuildHost: s.FromBuildHost,
 	}
 }

@@ -63,8 +63,12 @@ func (d *deployment) causeOf(decision verdict.Decision) cause.Cause {
 	case decision.Cause.Kind != 0:
 	case killed && d.answered:
 		return cause.Cause{Kind: cause.HostMemory}
+	case killed && d.buildHost() != nil:
+		return cause.Cause{Kind: cause.BuildHostMemory, Subject: d.buildHost().Name}
 	case killed:
 		return cause.Cause{Kind: cause.DeployerMemory}
+	case v == verdict.BuildFailed && !d.buildsOnHost() && diagnosis.ForeignPlatform(decision.Reason) != "":
+		return cause.Cause{Kind: cause.NoBuilder, Subject: diagnosis.ForeignPlatform(decision.Reason)}
 	case v == verdict.Unfinalized && d.host.Container != "":
 		manager, _, _ := strings.Cut(d.host.Container, " ") // the host must not write our advice
 		return cause.Cause{Kind: cause.ContainerBoot, Subject: manager}

@@ -37,7 +37,7 @@ func TestKilledForMemory(t *testing.T) {
 		{"error: builder for 'a.drv' failed with exit code 1;\n       > ok: handles signal 9", false, 0},
 	} {
 		d := &deployment{}
-		d.answered = tt.onHost
+		d.fleet, d.answered = &Fleet{}, tt.onHost
 		if got := d.causeOf(verdict.Decision{Verdict: verdict.BuildFailed, Reason: tt.reason}); got.Kind != tt.want {
 			t.Errorf("%q: cause %d, want %d", tt.reason, got.Kind, tt.want)
 		}

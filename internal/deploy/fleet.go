@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -79,6 +80,9 @@ type Fleet struct {
 	// Emit receives the records, one at a time and in order.
 	Emit func(report.Record)
 
+	// elsewhere has the systems of build hosts, by node; see [Fleet.BuildOn].
+	elsewhere map[string]*builtElsewhere
+
 	// copy, if not nil, copies a closure to a node's host in place of Copier. Tests set it.
 	copy func(ctx context.Context, node string, h closure.Host, job closure.Job) (closure.Sent, error)
 	// ask, act and place, if not nil, take the place of packages question, action and placement. Tests set them.
@@ -113,7 +117,7 @@ func (f *Fleet) deployment(ctx context.Context, position int, node nodemap.Node)
 	d.takeSecrets(secrets)
 	d.requires = func() (err error) {
 		if unknown == nil && f.Rollback == nil && f.Goal != GoalSecrets && !d.buildsOnHost() {
-			d.wanted, err = closure.Inspect(node.Toplevel.String())
+			d.wanted, err = d.inspect()
 		}
 		return cmp.Or(unknown, err)
 	}
@@ -135,7 +139,7 @@ func (f *Fleet) register(nodes []nodemap.Node) {
 
 // decided is how a node ends without being contacted; nil if it has to be.
 func (f *Fleet) decided(node nodemap.Node, unbuilt error) *verdict.Decision {
-	switch {
+	switch e := f.elsewhere[node.Name]; {
 	case node.EvalError != "":
 		return &verdict.Decision{Verdict: verdict.EvalFailed, Reason: node.EvalError}
 	case unbuilt != nil:
@@ -144,6 +148,10 @@ func (f *Fleet) decided(node nodemap.Node, unbuilt error) *verdict.Decision {
 		return &verdict.Decision{Verdict: verdict.Skipped, Reason: f.Offline[node.Name]}
 	case f.Planned[node.Name].Verdict == verdict.Skipped:
 		return &verdict.Decision{Verdict: verdict.Skipped, Reason: "the host was offline when the plan was made; make a new plan for it"}
+	case e != nil && e.err != nil:
+		return &verdict.Decision{Verdict: verdict.BuildFailed, Reason: e.err.Error(), Cause: cause.Of(e.err), Notes: []string{"its build host is " + e.on.Name}}
+	case e != nil && f.Goal == GoalBuild:
+		return &verdict.Decision{Verdict: verdict.Staged, Reason: "built on " + e.on.Name}
 	case f.Outdated[node.Name] != "":
 		return &verdict.Decision{Verdict: verdict.Stale, Reason: f.Outdated[node.Name]}
 	case f.Goal == GoalBuild:

@@ -60,6 +60,7 @@ func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[
 				seen := *p
 				*p = newPlanned(d.node)
 				p.Built, p.WantedLabel, p.Time, p.Seconds = seen.Built, seen.WantedLabel, seen.Time, seen.Seconds
+				p.BuildHost = seen.BuildHost
 				foresee(p, verdict.Decision{Verdict: verdict.WrongHost, Reason: why})
 			}
 			p.Warnings = warnings
@@ -82,9 +83,13 @@ func (d *deployment) planned(ctx context.Context, unbuilt error, options PlanOpt
 	defer d.release()
 	p := newPlanned(d.node)
 	p.Elevate = d.elevation()
+	if b := d.buildHost(); b != nil {
+		p.BuildHost = b.Name
+	}
 	if ctx.Err() != nil {
 		foresee(&p, verdict.Decision{Verdict: verdict.NotStarted, Reason: "the run was interrupted"})
 	} else if end := d.fleet.decided(d.node, unbuilt); end != nil {
+		end.Cause = d.causeOf(*end)
 		foresee(&p, *end)
 	} else {
 		d.plan(ctx, &p, options)
@@ -104,7 +109,9 @@ func foresee(p *report.Planned, decision verdict.Decision) {
 func (d *deployment) plan(ctx context.Context, p *report.Planned, options PlanOptions) {
 	defer d.close()
 	p.Built = built(d.node.Toplevel.String())
-	if p.Built {
+	if e := d.fleet.elsewhere[d.node.Name]; e != nil {
+		p.Built, p.WantedLabel = true, e.system.Label
+	} else if p.Built {
 		p.WantedLabel = labelOf(d.node.Toplevel.String())
 	} else if options.NotBuilt || d.node.BuildsOnHost(d.fleet.Deploy) {
 		d.requires = nil
@@ -203,7 +210,11 @@ func (d *deployment) hostWarnings() []string {
 func (d *deployment) survey(ctx context.Context, p *report.Planned) {
 	var s closure.Survey
 	err := d.retry(ctx, func() (err error) {
-		s, err = d.fleet.Copier.Survey(ctx, d.remote, d.node.Toplevel.String())
+		if b := d.buildHost(); b != nil {
+			s, err = d.copier().SurveyFrom(ctx, b, d.remote, d.node.Toplevel.String())
+		} else {
+			s, err = d.copier().Survey(ctx, d.remote, d.node.Toplevel.String())
+		}
 		return err
 	})
 	p.Warnings = append(p.Warnings, d.reconnectsNote()...)

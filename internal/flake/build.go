@@ -21,6 +21,8 @@ import (
 // Builder builds the systems of nodes.
 type Builder struct {
 	Runner child.Runner
+	// Elsewhere says that the runner leads to another machine, which has Roots and the store.
+	Elsewhere bool
 	// Roots is an existing, empty directory with an absolute path. Links in it protect the systems
 	// from the garbage collector.
 	Roots string
@@ -97,7 +99,7 @@ func (b Builder) build(ctx context.Context, wanted []nodemap.Need) (map[nodemap.
 			return nil, joint
 		}
 		if joint == nil {
-			maps.Copy(failed, b.compare(group, out))
+			maps.Copy(failed, b.compare(ctx, group, out))
 			continue
 		}
 		cut, err := b.blame(ctx, links, group, joint, failed)
@@ -180,14 +182,14 @@ func stopped(err error) bool {
 }
 
 // compare checks that the built paths are those of the map.
-func (b Builder) compare(wanted []nodemap.Need, links []string) map[nodemap.Need]error {
+func (b Builder) compare(ctx context.Context, wanted []nodemap.Need, links []string) map[nodemap.Need]error {
 	failed := map[nodemap.Need]error{}
 	for i, n := range wanted {
 		if i >= len(links) {
 			failed[n] = fmt.Errorf("building %s: nix-store named no result", n.Target())
 			continue
 		}
-		path, err := filepath.EvalSymlinks(links[i])
+		path, err := b.resolve(ctx, links[i])
 		if err == nil && path != n.Path.String() {
 			err = fmt.Errorf("the result is %s, not %s", path, n.Path)
 		}
@@ -196,6 +198,15 @@ func (b Builder) compare(wanted []nodemap.Need, links []string) map[nodemap.Need
 		}
 	}
 	return failed
+}
+
+// resolve returns the store path that a link leads to.
+func (b Builder) resolve(ctx context.Context, link string) (string, error) {
+	if !b.Elsewhere {
+		return filepath.EvalSymlinks(link)
+	}
+	result, err := b.Runner.Run(ctx, child.Command{Name: "readlink", Args: []string{link}, Subject: "readlink"})
+	return strings.TrimSpace(string(result.Stdout)), err
 }
 
 // blame finds out which paths are missing after a joint build failed, and adds to failed what Nix

@@ -20,10 +20,13 @@ type Deploy struct {
 	Reboot        *Reboot   `json:"reboot,omitzero"`
 	Settle        *Duration `json:"settle,omitzero"`
 	BuildOnTarget *bool     `json:"buildOnTarget,omitzero"`
+	BuildHost     *string   `json:"buildHost,omitzero"`
+	Substitute    *bool     `json:"substitute,omitzero"`
 }
 
 // Over returns d with the values of below where it has none.
 func (d Deploy) Over(below Deploy) Deploy {
+	d = d.Explicit()
 	own := reflect.ValueOf(&d).Elem()
 	for i := range own.NumField() {
 		if own.Field(i).IsNil() {
@@ -47,6 +50,25 @@ func (d Deploy) SettleTime() time.Duration { return timeOr(d.Settle, DefaultSett
 // OnTarget reports whether the host should build its own system.
 func (d Deploy) OnTarget() bool { return d.BuildOnTarget != nil && *d.BuildOnTarget }
 
+// Explicit returns a layer with what it implies: its build host also wins over buildOnTarget of the layers below.
+func (d Deploy) Explicit() Deploy {
+	if d.BuildOnTarget == nil && d.Builder() != "" {
+		d.BuildOnTarget = new(false)
+	}
+	return d
+}
+
+// Builder is the build host; empty if there is none, or if the host builds its own system.
+func (d Deploy) Builder() string {
+	if d.BuildHost == nil || d.OnTarget() {
+		return ""
+	}
+	return *d.BuildHost
+}
+
+// Substitutes reports whether the host should fetch what its own substituters have.
+func (d Deploy) Substitutes() bool { return d.Substitute == nil || *d.Substitute }
+
 func timeOr(d *Duration, builtIn time.Duration) time.Duration {
 	if d == nil {
 		return builtIn
@@ -58,6 +80,19 @@ func timeOr(d *Duration, builtIn time.Duration) time.Duration {
 // node that names a bare store path has nothing to build.
 func (n Node) BuildsOnHost(flags Deploy) bool {
 	return flags.Over(n.Deploy).OnTarget() && !n.DrvPath.IsZero()
+}
+
+// BuildHost names the machine that builds the node's system, given the values of the flags; empty for none.
+func (n Node) BuildHost(flags Deploy) string {
+	if n.DrvPath.IsZero() {
+		return ""
+	}
+	return flags.Over(n.Deploy).Builder()
+}
+
+// BuildsElsewhere reports whether the deployer never gets the node's system, given the values of the flags.
+func (n Node) BuildsElsewhere(flags Deploy) bool {
+	return n.BuildsOnHost(flags) || n.BuildHost(flags) != ""
 }
 
 // Rollout is a [rollout.Policy] as a map writes it.

@@ -15,7 +15,6 @@ const (
 	inRun     = "the file is /run/deploy-ssh-secrets/NAME; for another place, a step puts it there: put = { path = …; text.secret = \"NAME\"; }"
 	firstKeys = "deploy-ssh trusts a host's first key, or only the keys that ssh.hostKey pins"
 	onTarget  = "in a node or in defaults"
-	builders  = "Nix builds on this machine or on those in its builders setting; with --build-on-target each host builds its own system"
 )
 
 // In each kind, the most used names come first.
@@ -28,7 +27,7 @@ var table = []Row{
 	{Kind: Field, Tools: wire, In: "deployment", Theirs: "target", Ours: "host", Note: "and ssh.user; the port is an option, \"Port=…\"; a node has one host"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "privilegeEscalationCommand", Ours: "elevate", Note: "\"sudo\", \"doas\", \"su\" or \"run0\""},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "buildOnTarget", Ours: "deploy.buildOnTarget", Note: onTarget},
-	{Kind: Field, Tools: []Tool{Morph}, In: "deployment", Theirs: "substituteOnDestination", Ours: "--substitute-on-destination", Note: "a flag, for all nodes; it is the default"},
+	{Kind: Field, Tools: []Tool{Morph}, In: "deployment", Theirs: "substituteOnDestination", Ours: "deploy.substitute", Note: "it is the default"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "allowLocalDeployment", Note: "deploy-ssh reaches every node over ssh, also this machine: give it a host and an sshd"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "replaceUnknownProfiles", Ours: "deploy.overwrite", Note: "false by default; git decides, not what your store has"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "keys", Ours: "secrets", Note: "the fields have other names"},
@@ -54,7 +53,7 @@ var table = []Row{
 	{Kind: Field, Tools: deployRS, Theirs: "confirmTimeout", Ours: "deploy.confirm", Note: `a time such as "30s"`},
 	{Kind: Field, Tools: deployRS, Theirs: "autoRollback", Note: "after a failed activation the old boot entry stays; to go back, run deploy-ssh rollback"},
 	{Kind: Field, Tools: deployRS, Theirs: "activationTimeout", Ours: "--switch-timeout", Note: "a flag; without it a switch has no limit, except in a container"},
-	{Kind: Field, Tools: deployRS, Theirs: "fastConnection", Ours: "--no-substitute", Note: "a flag, for all nodes of a run"},
+	{Kind: Field, Tools: deployRS, Theirs: "fastConnection", Ours: "deploy.substitute", Note: "the opposite: write false for true"},
 	{Kind: Field, Tools: deployRS, Theirs: "remoteBuild", Ours: "deploy.buildOnTarget", Note: onTarget},
 	{Kind: Field, Tools: deployRS, Theirs: "tempPath", Note: "a run's files are in /run/deploy-ssh on the host"},
 
@@ -74,7 +73,6 @@ var table = []Row{
 	{Kind: SecretField, Tools: morph, In: "secrets.NAME", Theirs: "mkDirs", Note: "leave it out: the folder is there"},
 
 	{Kind: Flag, Tools: rebuild, Theirs: "target-host", Ours: "host", Note: "it belongs in the node's entry, with ssh.user"},
-	{Kind: Flag, Tools: rebuild, Theirs: "build-host", Note: builders},
 	{Kind: Flag, Tools: rebuild, Theirs: "use-remote-sudo", Ours: `elevate = "sudo"`, Note: "it belongs in the node's entry or in defaults"},
 	{Kind: Flag, Tools: []Tool{NixosRebuild, DeployRS}, Theirs: "sudo", Ours: `elevate = "sudo"`, Note: "it belongs in the node's entry or in defaults"},
 	{Kind: Flag, Tools: rebuild, Theirs: "elevate", Ours: `elevate = "sudo"`, Note: "it belongs in the node's entry or in defaults; also \"doas\", \"su\" and \"run0\""},

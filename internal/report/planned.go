@@ -33,6 +33,8 @@ type Planned struct {
 	Wanted      string `json:"wanted,omitempty"`
 	WantedLabel string `json:"wantedLabel,omitempty"`
 	Built       bool   `json:"built"`
+	// BuildHost names the machine whose store has the closure in place of the deployer's; else empty.
+	BuildHost string `json:"buildHost,omitempty"`
 	// Now describes the host; nil if it did not answer.
 	Now *PlannedHost `json:"now,omitempty"`
 	// NextGeneration is the number that the wanted system's generation would have; 0 if unknown.

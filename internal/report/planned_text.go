@@ -111,6 +111,9 @@ func (p *page) changing(n Planned) {
 	if generations := plannedGenerations(n); generations != "-" {
 		p.line("generation", "%s", generations)
 	}
+	if n.BuildHost != "" {
+		p.line("built on", "%s", n.BuildHost)
+	}
 	if !n.Built {
 		p.line("packages", "unknown: the system is not built")
 	}

@@ -142,8 +142,10 @@ type Phase struct {
 type Copied struct {
 	// By is how the paths got to the host: "cache" for the deployer's own binary cache,
 	// "via cache" for the operator's, "direct" for one command with a few paths, or "nix copy".
+	// With a build host it is the last way that was needed: "host's caches", "build host" (straight
+	// from there) or "relay" (through the deployer).
 	By string `json:"by"`
-	// Why is the reason for using nix copy; else empty.
+	// Why is the reason for using nix copy or a relay; else empty.
 	Why string `json:"why,omitempty"`
 	// Paths is the number of paths in the closure, Missing how many of them the host lacked.
 	// FromHere and FromCaches say how many of those came from where; nix copy doesn't report it.
@@ -156,6 +158,10 @@ type Copied struct {
 	MissingBytes int64 `json:"missingBytes"`
 	NarBytes     int64 `json:"narBytes"`
 	WireBytes    int64 `json:"wireBytes"`
+	// BuildHost names the build host, if there is one. FromBuildHost paths came straight from there;
+	// relayed ones count as FromHere.
+	BuildHost     string `json:"buildHost,omitempty"`
+	FromBuildHost int    `json:"fromBuildHost,omitempty"`
 	// Tries is how often the copy was started.
 	Tries int `json:"tries"`
 }

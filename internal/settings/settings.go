@@ -75,14 +75,7 @@ func Err(problems []Problem) error {
 // checks the nodes that are not selected. The error is an [*Error] with all problems at once.
 func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
 	problems := unknownNodes(m, env)
-	shared := []layer{
-		{source: KeyUser, Entry: Entry{SSH: nodemap.SSH{User: env.User}}},
-		{source: KeyKey, Entry: Entry{SSH: nodemap.SSH{Key: env.Key}}},
-		{source: m.Ref, path: "defaults.ssh", above: "defaults", Entry: Entry{SSH: m.Defaults, Elevate: m.Elevate}, deploy: m.Deploy},
-	}
-	for _, e := range env.Maps {
-		shared = append(shared, layer{source: e.Source, path: "defaults", above: "defaults", Entry: e.Defaults})
-	}
+	shared := sharedLayers(m, env)
 	for _, l := range shared {
 		problems = append(problems, l.check()...)
 	}
@@ -102,6 +95,19 @@ func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
 	nodes, unordered := ordered(m.Ref, nodes)
 	m.Nodes, problems = nodes, slices.Concat(problems, steps.problems, unordered)
 	return m, Err(problems)
+}
+
+// sharedLayers are the layers of all nodes.
+func sharedLayers(m nodemap.Map, env Environment) []layer {
+	shared := []layer{
+		{source: KeyUser, Entry: Entry{SSH: nodemap.SSH{User: env.User}}},
+		{source: KeyKey, Entry: Entry{SSH: nodemap.SSH{Key: env.Key}}},
+		{source: m.Ref, path: "defaults.ssh", above: "defaults", Entry: Entry{SSH: m.Defaults, Elevate: m.Elevate}, deploy: m.Deploy},
+	}
+	for _, e := range env.Maps {
+		shared = append(shared, layer{source: e.Source, path: "defaults", above: "defaults", Entry: e.Defaults})
+	}
+	return shared
 }
 
 // layer is one set of settings and its place.
@@ -149,7 +155,7 @@ func (l layer) over(node *nodemap.Node) {
 		l.HostKey = strings.Join(keys, "\n")
 	}
 	override(&node.SSH, l.SSH, func(field string) { node.Origins["ssh."+field] = l.origin(l.path) })
-	override(&node.Deploy, l.deploy, func(field string) { node.Origins["deploy."+field] = l.origin(l.above + ".deploy") })
+	override(&node.Deploy, l.deploy.Explicit(), func(field string) { node.Origins["deploy."+field] = l.origin(l.above + ".deploy") })
 	if len(l.Elevate) > 0 {
 		node.Elevate = l.Elevate
 		node.Origins["elevate"] = l.origin(l.above + ".elevate")
@@ -208,6 +214,11 @@ func (l layer) check() []Problem {
 	add("hostKey", err)
 	for i, item := range l.Options {
 		add("options"+schema.Index(i), CheckOption(item))
+	}
+	if name := l.deploy.BuildHost; name != nil && *name != "" {
+		if _, _, err := ParseBuildHost(*name); err != nil {
+			problems = append(problems, Problem{Source: l.source, Path: l.above + ".deploy.buildHost", Text: err.Error()})
+		}
 	}
 	if err := checkElevation(l.Elevate); err != nil {
 		problems = append(problems, Problem{Source: l.source, Path: l.above + ".elevate", Text: err.Error()})

@@ -15,6 +15,7 @@ var wallClock = regexp.MustCompile(`\bdate\b|\bSECONDS\b|-[acm]?newer\b|-[acm](m
 // byTheClock are the exceptions. They compare times over a reboot, which only the time of day outlasts, or only
 // choose which units systemd describes in more detail.
 var byTheClock = map[string]string{
+	"closure/buildhost.sh":  "# an expiry", // sshd lets keys expire by the time of day
 	"closure/keep.sh":       "-mtime +7",
 	"closure/needs.sh":      "-mtime +7",
 	"activate/supervise.sh": "find $copied/last -prune -mtime +0",

@@ -1,0 +1,277 @@
+package closure
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/nix-community/go-nix/pkg/narinfo"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
+)
+
+//go:embed buildhost.sh
+var buildHostFunctions string
+
+const (
+	// buildHostSessions is how many scripts run on a build host at once; sshd's MaxSessions is 10.
+	buildHostSessions = 8
+	// mostPathInfo bounds a build host's description of all closures, in bytes.
+	mostPathInfo = 256 << 20
+	// cleanupLimit bounds the removal of what a run has made on a build host.
+	cleanupLimit = 15 * time.Second
+)
+
+// BuildHost is a machine that builds systems for other hosts and sends them their closures. The caller sets the
+// exported fields and calls Begin. After Built, several goroutines may use it.
+type BuildHost struct {
+	Name string
+	// Host is the connection. Its Reopen does nothing if another goroutine has just made a new one.
+	Host Builds
+	// Address, Port and User are where the hosts log in. HostKeys are its pins; without any, Begin reads its keys.
+	Address, Port, User string
+	HostKeys            []string
+	// Inner, unless zero, is where its sshd has received our login. Hosts try that next: the name may be
+	// known only to the deployer, or lead to a router.
+	Inner netip.AddrPort
+	// Relay, if not empty, is why no host may log in there.
+	Relay string
+
+	id, folder, daemon string
+	zstd               bool
+	sessions           chan struct{}
+	copies             []string // the names of the gc roots that Supply has made
+
+	describing sync.Mutex
+	roots      []string
+	paths      []narinfo.NarInfo // their closure, once a host lacks something
+}
+
+// Begin prepares the build host for a run.
+func (b *BuildHost) Begin(ctx context.Context) error {
+	b.id, b.sessions = rand.Text(), make(chan struct{}, buildHostSessions)
+	said, err := b.ask(ctx, "preparing the build", "begin")
+	if err != nil {
+		return err
+	}
+	b.folder, b.daemon, b.zstd = said["folder"], said["nix-daemon"], said["zstd"] != ""
+	if len(b.HostKeys) == 0 && said["host-key"] != "" {
+		b.HostKeys = strings.Split(said["host-key"], "\n")
+	}
+	return nil
+}
+
+// Roots is a folder on the build host for gc roots. End removes it.
+func (b *BuildHost) Roots() string { return b.folder }
+
+// End removes the run's gc roots and keys, also when ctx has ended.
+func (b *BuildHost) End(ctx context.Context) error {
+	return b.cleanUp(ctx, append([]string{"end"}, b.copies...)...)
+}
+
+func (b *BuildHost) cleanUp(ctx context.Context, call ...string) error {
+	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), cleanupLimit, fmt.Errorf("no answer within %v", cleanupLimit))
+	defer cancel()
+	_, err := b.ask(ctx, "cleaning up", call...)
+	return err
+}
+
+// text is a script that calls a function of buildhost.sh.
+func (b *BuildHost) text(call ...string) string {
+	return shell.Assign(shell.Vars{"name": b.id}) + shell.WithoutComments(buildHostFunctions) + shell.Words(call...) + "\n"
+}
+
+// inSession calls do when a session is free.
+func (b *BuildHost) inSession(ctx context.Context, do func() error) error {
+	select {
+	case b.sessions <- struct{}{}:
+		defer func() { <-b.sessions }()
+		return do()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// retry calls do again over a new connection if the old one is lost, as when the run deploys the build host too.
+func (b *BuildHost) retry(ctx context.Context, do func() error) error {
+	for try := 1; ; try++ {
+		err := b.inSession(ctx, do)
+		if !remote.IsLost(err) || ctx.Err() != nil || try == attempts {
+			return err
+		}
+		if again := b.Host.Reopen(ctx); again != nil {
+			return fmt.Errorf("%w; connecting again: %w", err, again)
+		}
+	}
+}
+
+// ask calls a function that prints lines NAME VALUE. Several values of one name are joined as lines.
+func (b *BuildHost) ask(ctx context.Context, doing string, call ...string) (map[string]string, error) {
+	var answer bytes.Buffer
+	err := b.retry(ctx, func() error {
+		answer.Reset()
+		return b.Host.Run(ctx, remote.Script{Doing: doing, Text: b.text(call...), Output: &answer})
+	})
+	said := map[string]string{}
+	for line := range strings.Lines(answer.String()) {
+		name, value, _ := strings.Cut(line, " ")
+		said[name] = strings.TrimSpace(said[name] + "\n" + strings.TrimSpace(value))
+	}
+	return said, err
+}
+
+// Run implements [child.Runner] for Nix on the build host. It uses only a command's name, arguments, subject
+// and outputs, and starts it again after a lost connection.
+func (b *BuildHost) Run(ctx context.Context, c child.Command) (child.Result, error) {
+	function := "answer"
+	if c.Stderr != nil {
+		function = "work"
+	}
+	var out *parted
+	err := b.retry(ctx, func() error {
+		out = &parted{messages: c.Stderr}
+		text := b.text(append([]string{function, c.Name}, c.Args...)...)
+		return b.Host.Run(ctx, remote.Script{Doing: "running Nix", Text: text, Output: out, Most: -1, Timeout: -1, Attended: true})
+	})
+	if failed, ok := errors.AsType[*remote.ExitError](err); ok {
+		return child.Result{}, &child.Error{Subject: c.Subject, ExitCode: failed.Status, Stderr: failed.Words}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return child.Result{}, context.Cause(ctx)
+	case err != nil || c.Stderr != nil:
+		return child.Result{Stdout: out.rest.Bytes()}, err
+	}
+	var plain bytes.Buffer
+	if c.Stdout == nil {
+		c.Stdout = &plain
+	}
+	unzipped, err := gzip.NewReader(&out.rest)
+	if err == nil {
+		_, err = io.Copy(c.Stdout, io.LimitReader(unzipped, mostPathInfo))
+	}
+	return child.Result{Stdout: plain.Bytes()}, err
+}
+
+// parted passes on what comes before the first NUL, unless messages is nil, and keeps the rest.
+type parted struct {
+	messages io.Writer
+	rest     bytes.Buffer
+}
+
+func (p *parted) Write(all []byte) (int, error) {
+	rest := all
+	if p.messages != nil {
+		before, after, found := bytes.Cut(all, []byte{0})
+		_, _ = p.messages.Write(before) // the build goes on without a reader
+		if rest = after; found {
+			p.messages = nil
+		}
+	}
+	if p.rest.Len() < mostPathInfo {
+		p.rest.Write(rest)
+	}
+	return len(all), nil
+}
+
+// Supply copies derivations and sources to a build host, which h leads to. job only has the functions for progress.
+func (e Engine) Supply(ctx context.Context, b *BuildHost, h Host, needs []nodemap.Need, job Job) (Sent, error) {
+	if len(needs) == 0 {
+		return Sent{}, nil
+	}
+	e.Via, e.NoSubstitute = nil, false // these are about the way to the nodes
+	job.Daemon, job.inputs = b.daemon, Job{Needs: needs, Derivations: true}.roots()
+	slices.Sort(job.inputs)
+	job.inputs = slices.Compact(job.inputs)
+	b.copies = append(b.copies, path.Base(job.inputs[0]))
+	return e.Copy(ctx, h, job)
+}
+
+// Built names paths that hosts may need. Systems share most of their closures, so one question covers them all.
+func (b *BuildHost) Built(needs []nodemap.Need) {
+	b.roots = append(b.roots, Job{Needs: needs}.roots()...)
+}
+
+// Inspect is [Inspect] for a system on the build host.
+func (b *BuildHost) Inspect(ctx context.Context, toplevel string) (s System, err error) {
+	err = b.retry(ctx, func() (err error) {
+		s, err = InspectThere(ctx, b.Host, toplevel)
+		return err
+	})
+	return s, err
+}
+
+// contents is what a copy and a survey need to know of a closure.
+type contents struct {
+	paths []narinfo.NarInfo
+	files []bootFile
+}
+
+// contents describes the closure of a job.
+func (b *BuildHost) contents(ctx context.Context, job Job) (c contents, err error) {
+	all, err := b.closure(ctx)
+	if err != nil {
+		return c, b.failure(err)
+	}
+	wanted := leadTo(all, job.roots())
+	c.paths = slices.DeleteFunc(slices.Clone(all), func(p narinfo.NarInfo) bool { return !wanted[p.StorePath] })
+	if len(c.paths) != len(wanted) {
+		return c, b.failure(errors.New("its store describes only a part of the closure"))
+	}
+	if !job.Boots || job.Toplevel == "" {
+		return c, nil
+	}
+	parts, err := b.ask(ctx, "reading the system", "describe", job.Toplevel)
+	if err != nil {
+		return c, b.failure(err)
+	}
+	for _, name := range []string{"kernel", "initrd"} {
+		rest, inStore := strings.CutPrefix(parts[name], storepath.Dir+"/")
+		if size, err := strconv.ParseInt(parts[name+"-size"], 10, 64); err == nil && inStore {
+			hash, _, _ := strings.Cut(rest, "-")
+			c.files = append(c.files, bootFile{hash, size})
+		}
+	}
+	return c, nil
+}
+
+func (b *BuildHost) closure(ctx context.Context) (_ []narinfo.NarInfo, err error) {
+	b.describing.Lock()
+	defer b.describing.Unlock()
+	if b.paths == nil {
+		ctx, cancel := context.WithTimeoutCause(ctx, validityTimeout, fmt.Errorf("nix path-info: no answer within %v", validityTimeout))
+		defer cancel()
+		b.paths, err = Engine{Runner: b}.query(ctx, b.roots...)
+	}
+	return b.paths, err
+}
+
+// failure keeps only the words of an error, so that nobody takes it for one of a node's own host.
+func (b *BuildHost) failure(err error) error {
+	return errors.New("build host " + b.Name + ": " + err.Error())
+}
+
+// SurveyFrom is [Engine.Survey] for a system on a build host.
+func (e Engine) SurveyFrom(ctx context.Context, b *BuildHost, h Surveyor, toplevel string) (Survey, error) {
+	c, err := b.contents(ctx, Job{Toplevel: toplevel, Boots: true})
+	if err != nil {
+		return Survey{}, err
+	}
+	return e.survey(ctx, h, c)
+}

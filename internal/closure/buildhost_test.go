@@ -1,0 +1,79 @@
+package closure
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+)
+
+func TestBuildHostScripts(t *testing.T) {
+	b := &BuildHost{id: "RUN"}
+	tooltest.CheckScript(t, "build host", b.text("begin"))
+	tooltest.CheckScript(t, "receive", (&transfer{job: Job{From: b}}).text("big", 1))
+}
+
+// An offer works once, and the user's own keys outlive it.
+func TestOffer(t *testing.T) {
+	tooltest.Need(t, "nix-store")
+	tooltest.Need(t, "flock")
+	home, b := t.TempDir(), &BuildHost{id: "RUN"}
+	sh := func(script string) (string, error) {
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", script)
+		cmd.Dir, cmd.Env = home, append(os.Environ(), "HOME="+home, "NIX_REMOTE=dummy://")
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	keysAfter := func(script string) string {
+		t.Helper()
+		if out, err := sh(script); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		text, _ := os.ReadFile(filepath.Join(home, ".ssh/authorized_keys"))
+		return string(text)
+	}
+	const stay = "restrict,x K deploy-ssh-offer:99999999999:OTHER:C\nssh-ed25519 OWN no newline"
+	keysAfter("mkdir .ssh; printf 'restrict,x K deploy-ssh-offer:1:KILLED:D\n" + stay + "' >.ssh/authorized_keys")
+	keysAfter(b.text("begin"))
+	keysAfter(b.text("offer", "A", "FIRST", requests(nil), "cat"))
+	keys := keysAfter(b.text("offer", "B", "SECOND", requests(nil), "cat"))
+	forced := regexp.MustCompile(`\nrestrict,expiry-time="\d{14}",command="(.*)" FIRST `).FindStringSubmatch(keys)
+	if forced == nil {
+		t.Fatalf("no restricted key in\n%s", keys)
+	}
+	if out, err := sh(forced[1]); err != nil || len(out) != 16 {
+		t.Errorf("the first login got %q, %v; want the store's greeting", out, err)
+	}
+	if _, err := sh(forced[1]); err == nil {
+		t.Error("the offer works twice")
+	}
+	if keys := keysAfter(b.text("withdraw", "A")); strings.Contains(keys, "FIRST") || !strings.Contains(keys, "SECOND") {
+		t.Errorf("after the first copy:\n%s", keys)
+	}
+	if keys := keysAfter(b.text("end")); keys != stay+"\n" {
+		t.Errorf("after the run:\n%s", keys)
+	}
+	keysAfter("mv .ssh/authorized_keys managed; ln -s ../managed .ssh/authorized_keys;" + b.text("begin"))
+	if out, err := sh(b.text("offer", "A", "FIRST", "", "cat")); err == nil || !strings.Contains(out, "is a link") {
+		t.Errorf("with a link: %q, %v", out, err)
+	}
+}
+
+func FuzzParted(f *testing.F) {
+	f.Add("mess", "ages\x00out\x00put")
+	f.Add("messages\x00", "\x00")
+	f.Fuzz(func(t *testing.T, first, second string) {
+		var messages bytes.Buffer
+		p := parted{messages: &messages}
+		_, _ = p.Write([]byte(first))
+		_, _ = p.Write([]byte(second))
+		if before, after, _ := strings.Cut(first+second, "\x00"); messages.String() != before || p.rest.String() != after {
+			t.Errorf("got %q and %q", &messages, &p.rest)
+		}
+	})
+}

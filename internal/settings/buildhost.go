@@ -1,0 +1,47 @@
+package settings
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/schema"
+)
+
+// ParseBuildHost reads [USER@]HOST.
+func ParseBuildHost(text string) (user, host string, err error) {
+	user, host, both := strings.Cut(text, "@")
+	if !both {
+		user, host = "", text
+	}
+	if host == "" || both && user == "" || strings.Contains(host, "/") || !schema.Matches("user", user) || !schema.Matches("host", host) ||
+		cmp.Or(CheckUser(user), CheckHost(host)) != nil {
+		// The text may be a URL with a password, so the error doesn't repeat it.
+		return "", "", errors.New("write a node's name or a host, with or without USER@; a port belongs in the node's ssh.options or in your ssh_config")
+	}
+	return user, host, nil
+}
+
+// BuildHost returns the way to a build host, as a node with that name. The name of a node of the complete map m
+// means that node's host, ssh settings and expect. Another host has the settings that all nodes share.
+func BuildHost(m nodemap.Map, env Environment, name string) (nodemap.Node, error) {
+	user, host, err := ParseBuildHost(name)
+	if err != nil {
+		return nodemap.Node{}, err
+	}
+	var n nodemap.Node
+	if i := slices.IndexFunc(m.Nodes, func(n nodemap.Node) bool { return n.Name == host }); i >= 0 {
+		n = m.Nodes[i]
+	} else {
+		n, _ = complete(m.Ref, nodemap.Node{Name: host, SSH: nodemap.SSH{Host: host}}, env, sharedLayers(m, env)) // all is checked
+	}
+	n.Name, n.Elevate = name, nil
+	if user != "" {
+		n.Origins = maps.Clone(n.Origins)
+		n.SSH.User, n.Origins["ssh.user"] = user, "buildHost"
+	}
+	return n, nil
+}
