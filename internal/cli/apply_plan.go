@@ -132,7 +132,6 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	fleet := f.copyingFleet(p, out, m, secrets)
 	fleet.Outdated = outdated
 	fleet.Source = m.origin(ctx, p)
-	fleet.Deploy.Overwrite = f.overrides().Overwrite
 	fleet.Planned = map[string]report.Planned{}
 	for _, n := range plan.Nodes {
 		fleet.Planned[n.Name] = n.Planned
