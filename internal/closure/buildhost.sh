@@ -80,10 +80,8 @@ offer() {
     nix-store --serve <"$0.requests" | $pack
 END
     mkdir -p "${keys%/*}" && lock || exit
-    {
-        [ -z "$(tail -c 1 "$keys" 2>/dev/null)" ] || echo
-        echo "restrict,expiry-time=\"$expiry\",command=\"/bin/sh $folder/$1\" $2 deploy-ssh-offer:$until:$name:$1"
-    } >>"$keys"
+    [ -z "$(tail -c 1 "$keys" 2>/dev/null)" ] || echo >>"$keys" || exit
+    echo "restrict,expiry-time=\"$expiry\",command=\"/bin/sh $folder/$1\" $2 deploy-ssh-offer:$until:$name:$1" >>"$keys"
 }
 
 # withdraw ID: removes the key of an offer, or all keys of a run, and those that have expired. The file is

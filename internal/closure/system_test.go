@@ -35,7 +35,7 @@ func TestInspect(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(System{Platform: "aarch64-linux", Interface: "systemd 2"}, got); diff != "" {
+	if diff := cmp.Diff(System{Platform: "aarch64-linux", Interface: "systemd 2", Label: "26.05"}, got); diff != "" {
 		t.Errorf("Inspect (-want +got):\n%s", diff)
 	}
 }

@@ -33,7 +33,7 @@ func TestFind(t *testing.T) {
 		{Field, "targetHost", "write host"},
 		{Field, "TARGETHOST", "write host"},
 		{Field, "targetPort", `write ssh.options = [ "Port=…" ]; the port is an option`},
-		{Flag, "build-host", builders},
+		{Flag, "no-reexec", "leave it out: deploy-ssh builds only the systems"},
 		{Flag, "targethost", ""},
 		{Field, "tags", ""},
 		{Verb, "switch", "write deploy-ssh apply"},
