@@ -41,6 +41,12 @@ type Run struct {
 	Action Action
 	// Toplevel is the wanted system's store path.
 	Toplevel string
+	// Base is the system that the host should boot; empty means Toplevel. They differ for a specialisation.
+	Base string
+	// InstallBootloader has a Boot run install the loader itself anew.
+	InstallBootloader bool
+	// Surplus are generations that a Boot run removes. It then sets no profile.
+	Surplus []int
 	// BootID and Running are the host's boot id and running system when the deployer decided
 	// on the run. Nothing starts on another boot; for Running see start.sh and run.sh.
 	BootID, Running string

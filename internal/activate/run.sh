@@ -5,6 +5,7 @@
 #   running            what ran when the deployer decided on this run
 #   generation         the generation of the system profile that leads to $toplevel, or 0
 #   stamp, rollback    what the host remembers of this deploy; 1 if it is a rollback
+#   install, surplus   1 to install the boot loader itself anew; generations to remove, see generations.sh
 #   attempts interval  how often to try the lock, and how many seconds apart
 #   no_check, fresh    1 to skip the system's pre-switch checks; 1 when the last deploy ended well
 #   confirm, test_unit, undone, restore   for the way back: see wait_for_confirmation; the new system; a script that
@@ -27,7 +28,7 @@ wait_to_begin() {
 [ "$name" = back ] && wait_for_confirmation
 [ -e "$dir/$name.sh" ] || wait_to_begin
 
-NIXOS_INSTALL_BOOTLOADER=0
+NIXOS_INSTALL_BOOTLOADER=$install
 export NIXOS_INSTALL_BOOTLOADER
 [ "$no_check" = 1 ] && NIXOS_NO_CHECK=1 && export NIXOS_NO_CHECK
 base=/run/deploy-ssh
@@ -47,6 +48,7 @@ take_turn() {
 # host since the deployer decided on this run. This happens under the lock, so that each of two
 # deploys sets the profile and makes its boot entry in one go.
 profile_set=no
+[ -z "$surplus" ] || profile_set=yes # by the run before
 set_profile() {
     profile=/nix/var/nix/profiles/system
     target=$(readlink -f $profile)
@@ -124,7 +126,10 @@ while :; do
             esac
             [ -z "$restore" ] || (eval "$restore") # which may end its shell
             ;;
-        boot) set_profile || exit 76 ;;
+        boot)
+            set_profile || exit 76
+            hide_generations || { restore_generations; exit 1; }
+            ;;
         esac
         case $name in
         test | boot) leave_stamp 9>&- 2>/dev/null || echo "deploy-ssh: could not note in $origins who deploys this system" ;;
@@ -149,9 +154,10 @@ while :; do
             fi
         fi
         if [ $status = 0 ]; then
-            [ "$name" = boot ] && rm -f $base/unmade-entry
+            [ "$name" = boot ] && rm -f $base/unmade-entry $profiles/deploy-ssh-removed-*
             exit 0
         fi
+        [ -z "$surplus" ] || restore_generations
         # An interrupted switch can leave a unit to reload that this system doesn't have. Every
         # switch fails on it until the list is gone.
         if [ $list_moved = no ] && [ -s /run/nixos/reload-list ] && logged_since "$before" 'Error: Failed to get unit '; then

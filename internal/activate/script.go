@@ -1,6 +1,7 @@
 package activate
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"strings"
@@ -30,6 +31,8 @@ var (
 	backFunction string
 	//go:embed stamp.sh
 	stampFunction string
+	//go:embed generations.sh
+	generationFunctions string
 	//go:embed confirm.sh
 	confirmText string
 	//go:embed accept.sh
@@ -54,7 +57,7 @@ const back = "back"
 var (
 	hostFunctions    = facts.Functions + facts.UnitFunctions
 	sessionFunctions = shell.WithoutComments(superviseFunctions)
-	runScript        = shell.WithoutComments(noteFunctions + backFunction + stampFunction + runText)
+	runScript        = shell.WithoutComments(noteFunctions + backFunction + stampFunction + generationFunctions + runText)
 	endScript        = shell.WithoutComments(endText)
 )
 
@@ -71,7 +74,7 @@ func startScript(r Run, again bool) string {
 	}
 	if r.Entry {
 		next := r
-		next.Action, next.Running = Boot, r.Toplevel
+		next.Action, next.Running, next.Toplevel = Boot, r.Toplevel, r.base()
 		vars["early_unit"], vars["early_variables"] = next.unit(), runVariables(next, string(Boot))
 	}
 	if r.goesBack() {
@@ -125,6 +128,7 @@ func runVariables(r Run, name string) string {
 		"id": r.ID, "dir": r.dir(), "name": name, "action": r.Action, "toplevel": r.Toplevel, "running": r.Running,
 		"generation": r.Generation, "attempts": r.Attempts, "interval": seconds(r.Interval), "no_check": r.NoCheck, "fresh": r.FreshBaseline,
 		"confirm": wholeSeconds(r.Confirm), "test_unit": r.unit(), "undone": r.Old,
+		"install": r.InstallBootloader && r.Action == Boot, "surplus": strings.Trim(fmt.Sprint(r.Surplus), "[]"),
 	})
 }
 
@@ -140,10 +144,12 @@ func sessionVariables(r Run, name string, offset int64) string {
 	}
 	return shell.Assign(shell.Vars{
 		"id": r.ID, "dir": r.dir(), "name": name, "unit": unit, "action": r.Action, "toplevel": r.Toplevel,
-		"offset": offset, "deadline": wholeSeconds(r.Deadline), "settle": r.Settle.Milliseconds(),
+		"to_boot": r.base(), "offset": offset, "deadline": wholeSeconds(r.Deadline), "settle": r.Settle.Milliseconds(),
 		"patience": wholeSeconds(patience), "attached": r.Attach, "hurry": r.Confirm == 0 && !r.Attach,
 	})
 }
+
+func (r Run) base() string { return cmp.Or(r.Base, r.Toplevel) }
 
 func (r Run) dir() string { return "/run/deploy-ssh/" + r.ID }
 

@@ -3,6 +3,7 @@
 # only one session can make decides which of them starts the run.
 # Its variables are those of every run (see run.sh) and of follow_run, and
 #   boot_id          the host's boot when the deployer decided on this run
+#   to_boot          $toplevel or, if that is a specialisation, its base
 #   run_script       run.sh, functions that it needs as this script does, and run_variables for it
 #   end_script, clean_shell   the other files that a run needs
 #   accepts          1 when the activation of this deploy went well, which nobody has told the host
@@ -23,7 +24,7 @@ start_early() (
     [ -n "$early_unit" ] || exit 0
     exec >/dev/null 2>&1
     write boot.early "$early_variables$functions$run_script" && write boot.end "$end_script" &&
-        write boot.toplevel "$toplevel$newline" && start boot "$early_unit" 0 boot.early && exit 0
+        write boot.toplevel "$to_boot$newline" && start boot "$early_unit" 0 boot.early && exit 0
     rm -f "$dir/boot.early" "$dir/boot.refused"
 )
 
@@ -37,10 +38,10 @@ prepare() {
     [ "$action" = dry-activate ] && return 0
     if [ ! -L "$(root_of "$id")" ]; then
         sweep_roots
-        mkdir -p /nix/var/nix/gcroots && ln -sfn "$toplevel" "$(root_of "$id")" || return 1
+        mkdir -p /nix/var/nix/gcroots && ln -sfn "$to_boot" "$(root_of "$id")" || return 1
     fi
     # Until now nothing may have kept a system that the probe has seen.
-    [ -e "$toplevel/bin/switch-to-configuration" ] && return 0
+    [ -e "$to_boot" ] && [ -e "$toplevel/bin/switch-to-configuration" ] && return 0
     echo collected
     return 1
 }

@@ -226,7 +226,7 @@ report_host() {
         say observation follows
         # After an activation its units are compared with those before.
         [ "$name" = test ] && unit_changes
-        observe "$toplevel"
+        observe "$to_boot"
         ;;
     esac
 }

@@ -23,6 +23,8 @@ type Case struct {
 	Back int
 	// Rebooted says that the host has booted the new system.
 	Rebooted bool
+	// BackTo is the specialisation of that generation, "" for its base; nil if the deploy has to do with none.
+	BackTo *string
 	// Chosen is the generation that a rollback went to.
 	Chosen int
 }

@@ -109,7 +109,7 @@ func reboot(c Case) report.Command {
 func explain(c Case) report.Command { return c.other("look", "explain", mapFlags) }
 
 func status(c Case) report.Command {
-	return c.other("look", "status", slices.Concat(loginFlags, []string{"store-path", "no-secrets"}))
+	return c.other("look", "status", slices.Concat(loginFlags, []string{"store-path", "no-secrets", "specialisation", "no-specialisation"}))
 }
 
 func generations(c Case) report.Command {
@@ -125,6 +125,13 @@ func goBack(c Case) report.Command {
 		return generations(c)
 	}
 	more := []string{"--to", strconv.Itoa(c.Back)}
+	switch {
+	case c.BackTo == nil:
+	case *c.BackTo == "":
+		more = append(more, "--no-specialisation")
+	case unitName.MatchString(*c.BackTo): // the host must not write our advice
+		more = append(more, "--specialisation="+*c.BackTo)
+	}
 	if c.Rebooted {
 		more = append(more, "--reboot")
 	} else if slices.ContainsFunc(c.Call.Flags, func(f Flag) bool { return slices.Contains(f.Words, "--reboot=never") }) {

@@ -37,6 +37,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.addLogin(flags)
 	f.secrets.add(flags, "leave the secrets on the hosts as they are, as when you have no key at hand")
 	f.buildFlags.add(flags)
+	f.generations.addKeep(flags)
 	f.results.add(flags)
 	f.copy.add(flags)
 	flags.BoolVar(&f.force, "force", false, "take steps and write secrets even where they are as wanted already; with --reboot, also reboot hosts that have booted their system")

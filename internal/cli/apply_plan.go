@@ -23,7 +23,8 @@ import (
 )
 
 // decidedByPlan are the flags of apply that make no sense with --plan.
-var decidedByPlan = []string{"on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target"}
+var decidedByPlan = []string{"on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target",
+	"specialisation", "no-specialisation", "keep", "keep-days"}
 
 // refOrPlan is [refAndNixArgs], but accepts no reference beside --plan.
 func refOrPlan(cmd *cobra.Command, args []string) error {
@@ -65,7 +66,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	case f.impure && !plan.Source.Impure:
 		return usageError{fmt.Errorf("--impure: the plan %s was made without it", f.planFile)}
 	}
-	f.combined = plan.Source.Combined
+	f.combined, f.generations.planned = plan.Source.Combined, plan.Generations
 	if f.reboot == "" && f.goal == deploy.GoalSwitch {
 		f.reboot = plan.Reboot
 	}

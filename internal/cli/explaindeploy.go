@@ -19,13 +19,13 @@ func (s namedSettings) rows(prefix string, row func(name, value, origin string))
 }
 
 func explainDeploy(n nodemap.Node) namedSettings {
-	return namedSettings{
+	return withGenerations(n, namedSettings{
 		"overwrite":     {n.Deploy.Overwrites(), n.Origin("deploy.overwrite")},
 		"confirm":       {n.Deploy.ConfirmTime().String(), n.Origin("deploy.confirm")},
 		"reboot":        {n.Deploy.RebootWhen(), n.Origin("deploy.reboot")},
 		"settle":        {n.Deploy.SettleTime().String(), n.Origin("deploy.settle")},
 		"buildOnTarget": {n.Deploy.OnTarget(), n.Origin("deploy.buildOnTarget")},
-	}
+	})
 }
 
 // explainRollout has only the values that the map sets.

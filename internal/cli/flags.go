@@ -41,6 +41,7 @@ var flagGroups = []struct {
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
 	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite"}},
+	{"Generations", []string{"specialisation", "no-specialisation", "keep", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"require-pins", "ssh-config"}},
 	{"Becoming root", []string{"ask-password", "password-file", "password-fd"}},
@@ -243,6 +244,8 @@ type switchFlags struct {
 	noSteps                 bool
 	confirm, settle         time.Duration
 	rollout                 rollout.Policy
+	generations             generationFlags
+	installBootloader       bool
 	// to is the generation of rollback --to.
 	to int
 	// given reports whether the operator wrote a flag. Only then it wins over the map.
@@ -260,6 +263,8 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.noSteps, "no-steps", false, "take none of the nodes' steps: no check, no requirement and no action around the activation")
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "show how long each phase took")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
+	flags.BoolVar(&f.installBootloader, "install-bootloader", false, "install the boot loader itself anew, also on hosts that are as wanted")
+	f.generations.add(flags)
 
 	l := &f.limits
 	*l = deploy.DefaultLimits()
@@ -288,6 +293,12 @@ func (f *switchFlags) check() error {
 	switch {
 	case f.given("confirm") && f.confirm > 0 && f.goal != deploy.GoalTest && f.goal != deploy.GoalSwitch:
 		return usageError{fmt.Errorf("--confirm with --goal %s: only test and switch activate anything", f.goal)}
+	}
+	if f.installBootloader && !f.goal.Covers(deploy.GoalBoot) {
+		return usageError{fmt.Errorf("--install-bootloader with --goal %s: only boot and switch run the boot loader's installer", f.goal)}
+	}
+	if err := f.generations.check(f.goal); err != nil {
+		return err
 	}
 	if f.goal == deploy.GoalBuild {
 		p := f.rollout

@@ -48,5 +48,7 @@ func (f *switchFlags) fleet(identities map[string]*ssh.Identity, command time.Du
 		Rollout:        f.rollout,
 		Call:           out.call,
 		Emit:           out.emit,
+
+		InstallBootloader: f.installBootloader,
 	}
 }

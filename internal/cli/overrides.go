@@ -18,11 +18,11 @@ func ifGiven[T any](given bool, value T) *T {
 
 // overrides are the values that win over those of each node.
 func (f *switchFlags) overrides() nodemap.Deploy {
-	return nodemap.Deploy{
+	return f.generations.over(nodemap.Deploy{
 		Confirm: ifGiven(f.given("confirm"), nodemap.Duration(f.confirm)),
 		Reboot:  ifGiven(f.reboot != "", f.reboot),
 		Settle:  ifGiven(f.given("settle"), nodemap.Duration(f.settle)),
-	}
+	})
 }
 
 // overrides also say where to build. The goal build contacts no host, so it builds all systems here.

@@ -22,6 +22,7 @@ type planFlags struct {
 	mapFlags
 	buildFlags
 	reboot                                          nodemap.Reboot
+	generations                                     generationFlags
 	secrets                                         secretFlags
 	noBuild, dryActivate, noSubstitute, requirePins bool
 	out                                             string
@@ -63,6 +64,8 @@ its host does not answer or would refuse the system, or a requirement does not h
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	f.addLogin(flags)
 	flags.BoolVar(&f.overwrite, "overwrite", false, "plan to deploy even if that undoes somebody else's deploy or rollback")
+	f.generations.add(flags)
+	f.generations.addKeep(flags)
 	flags.StringVar(&f.out, "out", "", "write the plan to `FILE`, for apply --plan")
 	return cmd
 }
@@ -71,7 +74,7 @@ func (f *planFlags) check() error {
 	if f.noBuild && f.out != "" {
 		return usageError{errors.New("--out with --no-build: apply --plan needs systems that are built")}
 	}
-	return nil
+	return f.generations.check(deploy.GoalSwitch)
 }
 
 func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []string) error {
@@ -116,7 +119,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	}
 	fleet := deploy.Fleet{Identities: m.identities, RequirePins: f.requirePins, Limits: deploy.DefaultLimits(), Vault: secrets, NoSecrets: f.secrets.none, Local: p.local(), Emit: out.emit}
 	fleet.Copier.Runner, fleet.Copier.Options, fleet.Copier.NoSubstitute = p.local(), m.options, f.noSubstitute
-	fleet.Deploy = overrides
+	fleet.Deploy = f.generations.over(overrides)
 	fleet.Offline = m.offline
 	fleet.Source, fleet.Deploy.Overwrite = source, ifGiven(f.set.Changed("overwrite"), f.overwrite)
 	all := fleet.Plan(ctx, m.nodes, buildErrors, deploy.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild})
@@ -150,6 +153,7 @@ func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []s
 		Source: planfile.Source{Ref: ref, Dir: dir, Whole: len(m.leftOut) == 0, NixArgs: len(nixArgs) > 0, Impure: f.impure, Combined: f.combined},
 	}
 	plan.NoSecrets, plan.Reboot = f.secrets.none, f.reboot
+	plan.Generations = f.generations.over(nodemap.Deploy{})
 	var seals planfile.Sealer
 	if secrets != nil {
 		if seals, err = sealer(p); err != nil {

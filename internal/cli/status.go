@@ -10,7 +10,8 @@ import (
 )
 
 type statusFlags struct {
-	secrets secretFlags
+	secrets     secretFlags
+	generations generationFlags
 	mapFlags
 	noEval, verbose, requirePins bool
 }
@@ -42,10 +43,14 @@ answer.`,
 	f.secrets.add(cmd.Flags(), "don't compare the secrets on the hosts, as when you have no key at hand")
 	cmd.Flags().BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	f.addLogin(cmd.Flags())
+	f.generations.add(cmd.Flags())
 	return cmd
 }
 
 func (f *statusFlags) run(ctx context.Context, p Process, ref string, nixArgs []string) error {
+	if err := f.generations.check(deploy.GoalSwitch); err != nil {
+		return err
+	}
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
 	out.answers = true
 	out.recall(p, "", mapSum(p, ref, nixArgs, f.combined))
@@ -60,5 +65,6 @@ func (f *statusFlags) run(ctx context.Context, p Process, ref string, nixArgs []
 		return err
 	}
 	fleet := deploy.Fleet{Identities: m.identities, RequirePins: f.requirePins, Vault: secrets, NoSecrets: f.secrets.none, Local: p.local(), Emit: out.emit}
+	fleet.Deploy = f.generations.over(fleet.Deploy)
 	return out.exit(summarize(ctx, out, fleet.Status(ctx, m.nodes)))
 }

@@ -25,6 +25,21 @@ type System struct {
 	Inhibitors string
 	// Boot is what only a boot brings.
 	Boot host.BootParts
+	// Specialisations are its specialisations by name. Only these have a Toplevel.
+	Specialisations map[string]System
+	Toplevel        string
+}
+
+// Offered has the toplevels of the specialisations by name; nil for a system that was not inspected.
+func (s System) Offered() map[string]string {
+	if s.Specialisations == nil {
+		return nil
+	}
+	all := map[string]string{}
+	for name, special := range s.Specialisations {
+		all[name] = special.Toplevel
+	}
+	return all
 }
 
 // Inspect reads a toplevel in the deployer's store. The error says that it is not a NixOS system, or
@@ -35,19 +50,38 @@ func Inspect(toplevel string) (System, error) {
 			return System{}, lacks(toplevel, file)
 		}
 	}
-	read := func(name string) string {
-		text, _ := os.ReadFile(filepath.Join(toplevel, name)) // not every system has it
-		return strings.TrimSpace(string(text))
+	system := describe(filesIn(toplevel))
+	system.Specialisations = map[string]System{}
+	links, _ := os.ReadDir(filepath.Join(toplevel, "specialisation")) // not every system has it
+	for _, link := range links {
+		path, err := filepath.EvalSymlinks(filepath.Join(toplevel, "specialisation", link.Name()))
+		if err == nil {
+			_, err = os.Stat(filepath.Join(path, "bin/switch-to-configuration"))
+		}
+		if err == nil {
+			special := describe(filesIn(path))
+			special.Toplevel = path
+			system.Specialisations[link.Name()] = special
+		}
 	}
 	target := func(name string) string {
 		path, _ := filepath.EvalSymlinks(filepath.Join(toplevel, name))
 		return path
 	}
-	params, _, _ := strings.Cut(read("kernel-params"), "\n") // as a probe reads them
-	return System{
-		Platform: read("system"), Interface: read("init-interface-version"), Inhibitors: read("switch-inhibitors"),
-		Boot: host.BootParts{Kernel: target("kernel"), Initrd: target("initrd"), Modules: target("kernel-modules"), Params: params},
-	}, nil
+	params, _, _ := strings.Cut(filesIn(toplevel)("kernel-params"), "\n") // as a probe reads them
+	system.Boot = host.BootParts{Kernel: target("kernel"), Initrd: target("initrd"), Modules: target("kernel-modules"), Params: params}
+	return system, nil
+}
+
+func filesIn(toplevel string) func(file string) string {
+	return func(file string) string {
+		text, _ := os.ReadFile(filepath.Join(toplevel, file)) // not every system has it
+		return strings.TrimSpace(string(text))
+	}
+}
+
+func describe(read func(file string) string) System {
+	return System{Platform: read("system"), Interface: read("init-interface-version"), Inhibitors: read("switch-inhibitors")}
 }
 
 // lacks is the error of a path that is not a system.
@@ -63,18 +97,31 @@ func InspectThere(ctx context.Context, h Surveyor, toplevel string) (System, err
 	if err != nil {
 		return System{}, err
 	}
-	said := map[string]string{}
-	for line := range strings.Lines(answer.String()) {
-		name, value, _ := strings.Cut(line, " ")
-		if value = strings.TrimSpace(value); name == "lacks" {
-			return System{}, lacks(toplevel, value)
-		}
-		said[name] = value
+	parts := strings.Split("\n"+answer.String(), "\nspecialisation ")
+	said := valuesIn(parts[0])
+	if file := said("lacks"); file != "" {
+		return System{}, lacks(toplevel, file)
 	}
-	return System{
-		Platform: said["system"], Interface: said["init-interface-version"], Inhibitors: said["switch-inhibitors"],
-		Boot: host.BootParts{Kernel: said["kernel"], Initrd: said["initrd"], Modules: said["kernel-modules"], Params: said["kernel-params"]},
-	}, nil
+	system := describe(said)
+	system.Boot = host.BootParts{Kernel: said("kernel"), Initrd: said("initrd"), Modules: said("kernel-modules"), Params: said("kernel-params")}
+	system.Specialisations = map[string]System{}
+	for _, part := range parts[1:] {
+		head, _, _ := strings.Cut(part, "\n")
+		path, name, _ := strings.Cut(head, " ")
+		special := describe(valuesIn(part))
+		special.Toplevel = path
+		system.Specialisations[name] = special
+	}
+	return system, nil
+}
+
+// valuesIn looks up lines "NAME VALUE" that follow the first line of a text.
+func valuesIn(text string) func(name string) string {
+	return func(name string) string {
+		_, rest, _ := strings.Cut(text, "\n"+name+" ")
+		value, _, _ := strings.Cut(rest, "\n")
+		return strings.TrimSpace(value)
+	}
 }
 
 //go:embed system.sh

@@ -1,16 +1,20 @@
 package closure
 
 import (
+	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
 func TestInspect(t *testing.T) {
-	toplevel := t.TempDir()
+	toplevel, _ := filepath.EvalSymlinks(t.TempDir())
 	lay := func(name, text string) {
 		t.Helper()
 		path := filepath.Join(toplevel, name)
@@ -31,11 +35,33 @@ func TestInspect(t *testing.T) {
 	lay("bin/switch-to-configuration", "")
 	lay("system", "aarch64-linux\n")
 	lay("init-interface-version", "systemd 2")
+	const hostile = `-a '$(b)' *`
+	lay("child/bin/switch-to-configuration", "")
+	lay("child/init-interface-version", "systemd 3")
+	lay("specialisation/no system/system", "")
+	special := map[string]System{hostile: {Interface: "systemd 3", Toplevel: toplevel + "/child"}}
+	if err := os.Symlink("../child", toplevel+"/specialisation/"+hostile); err != nil {
+		t.Fatal(err)
+	}
 	got, err := Inspect(toplevel)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(System{Platform: "aarch64-linux", Interface: "systemd 2"}, got); diff != "" {
+	if diff := cmp.Diff(System{Platform: "aarch64-linux", Interface: "systemd 2", Specialisations: special}, got); diff != "" {
 		t.Errorf("Inspect (-want +got):\n%s", diff)
 	}
+	lay("kernel-params", "quiet")
+	got.Boot.Params = "quiet"
+	there, err := InspectThere(t.Context(), localShell{}, toplevel)
+	if diff := cmp.Diff(got, there); err != nil || diff != "" {
+		t.Errorf("InspectThere: %v (-here +there):\n%s", err, diff)
+	}
+}
+
+type localShell struct{ Surveyor }
+
+func (localShell) Run(ctx context.Context, s remote.Script) error {
+	cmd := exec.CommandContext(ctx, "sh", "-c", s.Text)
+	cmd.Stdout = s.Output
+	return cmd.Run()
 }

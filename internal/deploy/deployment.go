@@ -48,6 +48,12 @@ type deployment struct {
 	// suppliedAgain says that the host has lost the closure once and gets it again.
 	suppliedAgain bool
 
+	// resumed is the specialisation whose activation has begun after the reboot; else nil.
+	resumed *verdict.Variant
+	// maintained says that the boot loader was installed anew or generations were removed, and removed which.
+	maintained bool
+	removed    []int
+
 	// For the result: the notes of all phases, the detail of the last one, and how long they took.
 	notes   []string
 	detail  string
@@ -104,7 +110,7 @@ func (d *deployment) accomplished() verdict.Decision {
 	if last == nil {
 		last = d.before()
 	}
-	aim := verdict.Aim{System: d.node.Toplevel.String(), Runs: d.makesRun(), Boots: d.boots()}
+	aim := verdict.Aim{System: d.node.Toplevel.String(), Variant: d.toRun(), Runs: d.makesRun(), Boots: d.boots()}
 	decision := verdict.Accomplished(aim, last)
 	if decision.Verdict.Good() && d.reboots() && last.BootID == d.host.BootID {
 		decision = verdict.Decision{Verdict: verdict.NotRebooted, Reason: "no phase failed, but the host has not rebooted"}
@@ -114,7 +120,7 @@ func (d *deployment) accomplished() verdict.Decision {
 	}
 	if decision.Verdict.Good() && d.work() == steps.Nothing {
 		decision = verdict.Decision{Verdict: verdict.Unchanged}
-		if d.worked() || d.placing.proven {
+		if d.worked() || d.placing.proven || d.maintained {
 			decision.Verdict = verdict.Updated
 		}
 	}
@@ -140,7 +146,7 @@ func (d *deployment) result(decision verdict.Decision) report.Result {
 		Time: time.Now(), Node: d.node.Name, Verdict: row.Verdict, Class: row.Class,
 		HostChanged: row.HostChanged, Meaning: row.Meaning, Next: advised.Next, Commands: advised.Commands,
 		Reason: strings.Join(append(d.journal, advised.Reason), "\n"), Notes: decision.Notes, Toplevel: d.node.Toplevel.String(), Combined: d.node.Combined,
-		From: state(d.before()), To: state(d.after), Steps: d.stepping.taken, Seconds: d.seconds,
+		From: state(d.before()), To: state(d.after), Steps: d.stepping.taken, RemovedGenerations: d.removed, Seconds: d.seconds,
 	}
 }
 

@@ -46,10 +46,13 @@ func (d *deployment) advise(decision verdict.Decision) advice.Advice {
 	decision.Cause = d.causeOf(decision)
 	c := advice.Case{Decision: decision, Node: d.node.Name, Call: d.fleet.Call, Root: d.host.UID == 0, Chosen: d.host.ChosenGeneration}
 	if d.after != nil && d.fleet.Goal != GoalSecrets {
-		good := verdict.LastGood(d.host, d.node.Toplevel.String())
+		good := verdict.LastGood(d.host, d.toRun())
 		c.Left, c.Rebooted = d.after.Running != good, d.after.BootID != d.host.BootID
-		if good == d.host.Profile && good != d.host.UnmadeEntry {
+		if base := d.host.BaseOf(good); base == d.host.Profile && base != d.host.UnmadeEntry {
 			c.Back = d.host.Generation
+			if name := d.host.AsSpecialisation(good).Name; name != d.variant().Name || name != "" {
+				c.BackTo = &name
+			}
 		}
 	}
 	return advice.For(c)

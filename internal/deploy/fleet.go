@@ -46,6 +46,8 @@ type Fleet struct {
 	ActivateFirst bool
 	// Deploy has the values of the flags, which win over those of each node.
 	Deploy nodemap.Deploy
+	// InstallBootloader installs the boot loader itself anew, also on a host that is as wanted.
+	InstallBootloader bool
 	// NoCheck skips the hosts' pre-switch checks and inhibitors.
 	NoCheck bool
 	// AcceptDegraded makes the boot entry even if units have failed.
@@ -109,7 +111,7 @@ func (f *Fleet) deployment(ctx context.Context, position int, node nodemap.Node)
 	if f.Rollback != nil {
 		ask = "" // it places secrets only after a reboot
 	}
-	d.prepare(ctx, f, position, node, reading(ask+f.question(node.Name, node.Toplevel.String())))
+	d.prepare(ctx, f, position, node, reading(ask+f.question(node)))
 	d.takeSecrets(secrets)
 	d.requires = func() (err error) {
 		if unknown == nil && f.Rollback == nil && f.Goal != GoalSecrets && !d.buildsOnHost() {

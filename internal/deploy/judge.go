@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -16,11 +17,14 @@ import (
 
 // question is the script that probes a host for a deploy. In a rollback the host itself finds the
 // generation.
-func (f *Fleet) question(node, wanted string) string {
+func (f *Fleet) question(node nodemap.Node) string {
 	if f.Rollback != nil {
-		return facts.ObserveEarlier(f.Rollback.target(node))
+		return facts.ObserveEarlier(f.Rollback.target(node.Name))
 	}
-	return facts.Observe(wanted)
+	if f.Deploy.Over(node.Deploy).KeptNewest() > 0 {
+		return facts.ObserveAll(node.Toplevel.String())
+	}
+	return facts.Observe(node.Toplevel.String())
 }
 
 // judge decides by the probe whether the host needs the deploy and accepts it. Results of other
@@ -77,6 +81,7 @@ func (d *deployment) judgeHost() outcome {
 		s.notes = notes
 		return s
 	}
+	notes = append(notes, d.variantNotes()...)
 	detail := d.upToDate()
 	if detail == "" {
 		return outcome{detail: d.describeDifference(), notes: notes}
@@ -89,7 +94,7 @@ func (d *deployment) judgeHost() outcome {
 	if d.secretsDue() {
 		return outcome{detail: detail + ", but " + d.secretsDetail(), notes: notes}
 	}
-	if !d.idleSteps() {
+	if !d.idleSteps() || d.fleet.InstallBootloader || d.tidyDue() {
 		return outcome{detail: detail, notes: notes}
 	}
 	s := end(verdict.Unchanged, "")
@@ -115,8 +120,14 @@ func (d *deployment) wentBackNote() []string {
 // incompatible ends the deploy if we know that the host can't take the wanted system.
 func (d *deployment) incompatible() outcome {
 	host := d.host
+	if why := d.variant().Refusal; why != "" {
+		return end(verdict.Refused, why)
+	}
 	if !host.CanRun(d.wanted.Platform) {
 		return end(verdict.Refused, fmt.Sprintf("the system is for %s, the host is %s", d.wanted.Platform, host.Machine))
+	}
+	if why := d.unresumable(); why != "" {
+		return end(verdict.Refused, why)
 	}
 	why := d.refusal()
 	if why == "" || !d.activates() {
@@ -127,7 +138,7 @@ func (d *deployment) incompatible() outcome {
 
 // differences are the ways in which the host differs from what is wanted.
 func (d *deployment) differences() []verdict.Difference {
-	return verdict.Differences(d.node.Toplevel.String(), d.host)
+	return verdict.Differences(d.toRun(), d.node.Toplevel.String(), d.host)
 }
 
 // needs reports whether the host needs this action to become as wanted.
@@ -146,6 +157,8 @@ func (d *deployment) upToDate() string {
 		return "already runs the wanted system"
 	case d.fleet.Goal == GoalBoot && boots:
 		return fmt.Sprintf("generation %d already boots", d.host.Generation)
+	case d.fleet.Goal == GoalSwitch && runs && boots && d.variant().Name != "":
+		return fmt.Sprintf("generation %d already boots, and its specialisation %q runs", d.host.Generation, d.variant().Name)
 	case d.fleet.Goal == GoalSwitch && runs && boots:
 		return fmt.Sprintf("generation %d already runs and boots", d.host.Generation)
 	}
@@ -165,6 +178,9 @@ func (d *deployment) describeDifference() string {
 	case verdict.RunsNone:
 		return first.String()
 	case verdict.RunsAnother:
+		if d.host.Specialisation != "" && d.host.Base == d.host.Profile {
+			return fmt.Sprintf("runs the specialisation %q of generation %d", d.host.Specialisation, d.host.Generation)
+		}
 		// An activation that failed leaves a host running a system of no generation.
 		if d.host.Running != d.host.Profile {
 			return fmt.Sprintf("runs %s, and generation %d is another system", d.host.Running, d.host.Generation)

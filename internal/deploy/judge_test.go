@@ -58,7 +58,7 @@ func TestStatusOfALoaderThatFailed(t *testing.T) {
 		var h host.Host
 		h.Running, h.Profile, h.Loader, h.BootEntry, h.UnmadeEntry = newSystem, newSystem, tt.loader, tt.entry, tt.unmade
 		s := report.Status{Wanted: newSystem}
-		describe(&s, h)
+		describe(&s, h, nil)
 		if got := strings.Join(s.Drift, "; "); got != tt.want {
 			t.Errorf("%+v: drift %q, want %q", tt, got, tt.want)
 		}

@@ -158,6 +158,10 @@ func (r *Run) finishAll(ctx context.Context, nodes []*deployment, end func(*depl
 
 // haltedBefore is how a node ends if a stop rule keeps it from this phase.
 func (d *deployment) haltedBefore(p phase, why string) verdict.Decision {
+	if p.name == report.Tidy {
+		d.notes = append(d.notes, untidied(why)...)
+		return d.accomplished()
+	}
 	decision := verdict.Decision{Verdict: verdict.NotStarted, Reason: "the host was not changed"}
 	if d.written == toSystem {
 		decision = p.without

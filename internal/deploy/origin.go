@@ -20,7 +20,7 @@ type Source struct {
 // stamp is what the host remembers of this deploy.
 func (d *deployment) stamp() string {
 	source := d.fleet.Source
-	if source == nil {
+	if source == nil || d.upToDate() != "" { // --keep and --install-bootloader alone bring no system
 		return ""
 	}
 	s := host.Stamp{Deployer: source.Deployer, Time: time.Now().UTC().Truncate(time.Second)}
@@ -44,6 +44,9 @@ func (d *deployment) guard() (o outcome) {
 	ours := source.Revisions[d.node.Name]
 	for _, theirs := range d.host.Origins {
 		if !d.boots() && theirs.System == d.host.Profile && theirs.System != d.host.Running {
+			continue
+		}
+		if d.host.BaseOf(theirs.System) == d.node.Toplevel.String() { // a specialisation of the same work
 			continue
 		}
 		refuse, why := verdict.Undoes(verdict.Replacement{

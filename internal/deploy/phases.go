@@ -77,9 +77,14 @@ var phases = []phase{
 		without: verdict.Decision{Verdict: verdict.NotRebooted, Reason: "the host was not rebooted"},
 	},
 	{
+		name: report.Specialise, writes: toSystem, taken: (*deployment).mayReboot, applies: (*deployment).resumes, run: (*deployment).resume,
+		without: verdict.Decision{Verdict: verdict.Degraded, Reason: "the host runs the base system: the specialisation was not activated after the reboot"},
+	},
+	{
 		name: report.After, writes: toSystem, taken: (*deployment).mayReboot, applies: (*deployment).reboots, rebooted: true, part: steps.After,
 		without: verdict.Decision{Verdict: verdict.Degraded, Reason: "the steps after the reboot were not taken"},
 	},
+	{name: report.Tidy, writes: toSystem, taken: (*deployment).tidies, due: (*deployment).tidyDue, run: (*deployment).tidy},
 }
 
 func (d *deployment) dryActivates() bool { return d.fleet.Goal == GoalDryActivate }
@@ -122,6 +127,8 @@ func (d *deployment) idle(p phase) bool {
 	switch {
 	case p.applies != nil && !p.applies(d):
 		return true
+	case p.name == report.Finalize && d.fleet.InstallBootloader:
+		return false
 	case p.due != nil:
 		return d.answered && !d.probesFirst() && !p.due(d)
 	case p.step != "":

@@ -1,9 +1,11 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -122,6 +124,7 @@ func (d *deployment) plan(ctx context.Context, p *report.Planned, options PlanOp
 	}
 	describePlanned(p, d.host)
 	p.NeedsReboot = append(p.NeedsReboot, d.unbooted()...)
+	p.WantedSpecialisation = d.variant().Name
 	p.Warnings = append(p.Warnings, d.hostWarnings()...)
 	if p.Verdict == "" {
 		p.Steps = d.foreseen()
@@ -129,7 +132,8 @@ func (d *deployment) plan(ctx context.Context, p *report.Planned, options PlanOp
 			foresee(p, *refused)
 		} else if d.upToDate() != "" { // only steps or secrets are due
 			foresee(p, verdict.Decision{Verdict: verdict.Unchanged})
-			if d.secretsDue() || slices.ContainsFunc(p.Steps, func(s steps.Planned) bool { return s.State == steps.Runs }) {
+			p.RemovedGenerations = d.surplus(d.host.Generation)
+			if d.secretsDue() || d.tidyDue() || slices.ContainsFunc(p.Steps, func(s steps.Planned) bool { return s.State == steps.Runs }) {
 				foresee(p, verdict.Decision{Verdict: verdict.Updated})
 			}
 		}
@@ -147,6 +151,9 @@ func (d *deployment) plan(ctx context.Context, p *report.Planned, options PlanOp
 	}
 	if p.Built && (p.Verdict == "" || p.Verdict == verdict.Refused) {
 		d.survey(ctx, p)
+	}
+	if p.Verdict == "" { // a system that is not built gets a new generation
+		p.RemovedGenerations = d.surplus(cmp.Or(p.NextGeneration, math.MaxInt))
 	}
 	if p.Verdict == "" {
 		d.planReboot(p)
@@ -184,7 +191,7 @@ func (d *deployment) hostWarnings() []string {
 			all = append(all, fmt.Sprintf("run %s: %s", r.ID, runState(r)))
 		}
 	}
-	for _, difference := range verdict.Drift(verdict.Differences(h.Running, h)) {
+	for _, difference := range verdict.Drift(verdict.Differences(h.Running, h.BaseOf(h.Running), h)) {
 		switch difference.Kind {
 		case verdict.RunsNone, verdict.SwitchUnderWay, verdict.SecretsDiffer: // the plan has its own line for these
 		case verdict.BootsAnother:
@@ -259,7 +266,7 @@ func (d *deployment) preview(ctx context.Context, p *report.Planned) {
 		p.NoUnits = "the system is not on the host yet, and a plan copies nothing; --goal push brings it there"
 		return
 	}
-	u, err := activate.PreviewOf(ctx, d.remote, d.node.Toplevel.String())
+	u, err := activate.PreviewOf(ctx, d.remote, d.toRun())
 	if err != nil {
 		p.NoUnits = err.Error()
 		return

@@ -40,11 +40,11 @@ func (d *deployment) staysUp() bool { return !d.reboots() }
 
 // rebootReason says why the deploy reboots the host; empty if it doesn't.
 func (d *deployment) rebootReason() string {
-	mode, wanted := d.fleet.rebootMode(d.node), d.node.Toplevel.String()
+	mode := d.fleet.rebootMode(d.node)
 	switch {
 	case mode == nodemap.RebootNever:
 		return ""
-	case d.host.Booted == wanted && d.host.Running == wanted:
+	case d.startedByBoot():
 		// The map alone must not turn a --force for secrets into a reboot.
 		if d.fleet.Force && d.fleet.Deploy.RebootWhen() == nodemap.RebootAlways {
 			return "--force was given"
@@ -74,10 +74,10 @@ func (d *deployment) activates() bool {
 
 // refusal says why the running host can't switch to the wanted system; empty if it can, as far as we know.
 func (d *deployment) refusal() string {
-	if d.host.Running == d.node.Toplevel.String() {
+	if d.host.Running == d.toRun() {
 		return ""
 	}
-	wanted := verdict.Compatibility{Interface: d.wanted.Interface, Inhibitors: d.wanted.Inhibitors}
+	wanted := verdict.Compatibility{Interface: d.toActivate().Interface, Inhibitors: d.toActivate().Inhibitors}
 	if d.fleet.Rollback != nil {
 		wanted = verdict.Compatibility{Interface: d.host.ChosenInterface, Inhibitors: d.host.ChosenInhibitors}
 	}
@@ -98,7 +98,7 @@ func (d *deployment) planReboot(p *report.Planned) {
 	switch p.Reboot = d.rebootReason(); {
 	case p.Reboot != "":
 		p.DuringReboot = d.foreseenDuringReboot()
-	case d.mayReboot() && !p.Built && d.host.Running != p.Wanted:
+	case d.mayReboot() && !p.Built && d.host.Running != d.toRun():
 		p.Warnings = append(p.Warnings, "the host may reboot: only the built system shows whether it must")
 	}
 }

@@ -247,7 +247,7 @@ func (d *deployment) judgeRenewal(before host.Host, settled placement.Settled) v
 		restarted = append(restarted, verdict.Restarted(u))
 	}
 	return verdict.Renewal(verdict.Renewed{
-		Wanted: d.node.Toplevel.String(), Before: before, After: settled.Host, Restarted: restarted, Absent: settled.Absent, Ignore: d.node.Ignores,
+		Wanted: d.toRunNow(), Before: before, After: settled.Host, Restarted: restarted, Absent: settled.Absent, Ignore: d.node.Ignores,
 	})
 }
 
@@ -289,7 +289,7 @@ func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decis
 		if err := d.onHost(ctx, func() error { return d.placing.set.Tidy(ctx, d.remote) }); err != nil {
 			decision.Notes = append(decision.Notes, "the host still has old secrets, which the next deploy removes: "+err.Error())
 		}
-	case (d.placing.begun || wentBack) && steps.Reverts(decision.Verdict, d.node.Toplevel.String(), d.host.Running, last, d.host.SecretsOpen):
+	case (d.placing.begun || wentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, d.host.SecretsOpen):
 		return d.restoreSecrets(ctx, decision, last)
 	case d.placing.begun && decision.Verdict.Row().Class == verdict.Open:
 		decision.Notes = append(decision.Notes, "the host may have new secrets; it keeps the old ones until a deploy ends well")

@@ -86,7 +86,7 @@ func (a *access) status(ctx context.Context) report.Status {
 		if end := cmp.Or(a.early.connected.end, a.early.probed.end); end != nil {
 			s.Verdict, s.Reason = end.Verdict, end.Reason
 		} else {
-			describe(&s, a.host)
+			describe(&s, a.host, a.fleet.Deploy.Over(a.node.Deploy).Specialisation)
 			s.Notes = append(s.Notes, lostSecretsNote(a.host)...)
 			s.Beside = a.beside(ctx)
 			for _, item := range drift.Differing(s.Beside) {
@@ -114,7 +114,7 @@ func runState(r host.Run) string {
 }
 
 // describe fills in the host as probed, and how it differs from what is wanted.
-func describe(s *report.Status, h host.Host) {
+func describe(s *report.Status, h host.Host, specialisation *string) {
 	s.Host = h
 	for _, r := range h.Runs {
 		if r.State == "confirmed" {
@@ -124,11 +124,8 @@ func describe(s *report.Status, h host.Host) {
 		// Their names begin with the time, so the last one of the list is the last run.
 		s.LastRun = &r
 	}
-	wanted := s.Wanted
-	if wanted == "" {
-		wanted = h.Running
-	}
-	for _, difference := range verdict.Drift(verdict.Differences(wanted, h)) {
+	runs, boots := wantedOf(s, specialisation)
+	for _, difference := range verdict.Drift(verdict.Differences(runs, boots, h)) {
 		if difference.Kind != verdict.SecretsDiffer { // each of them is named
 			s.Drift = append(s.Drift, difference.String())
 		}

@@ -71,7 +71,7 @@ func (d *deployment) work() steps.Work {
 	switch {
 	case d.upToDate() != "":
 		return steps.Nothing
-	case d.reboots() && !d.interrupted(), d.activates() && d.host.Running != d.node.Toplevel.String():
+	case d.reboots() && !d.interrupted(), d.activates() && d.host.Running != d.toRun():
 		return steps.Change
 	case d.reboots(), d.activates() && d.needs(verdict.ActActivate):
 		return steps.Repeat
@@ -83,7 +83,7 @@ func (d *deployment) work() steps.Work {
 // steps. Those before the activation must not run again: a dump would replace that of the old database.
 func (d *deployment) interrupted() bool {
 	wanted := d.node.Toplevel.String()
-	return d.host.Running == wanted && slices.ContainsFunc(d.host.OpenSteps, func(s host.OpenStep) bool { return s.System == wanted })
+	return d.host.Running == d.toRun() && slices.ContainsFunc(d.host.OpenSteps, func(s host.OpenStep) bool { return s.System == wanted })
 }
 
 // due are the steps that the deploy takes if their guards hold.

@@ -48,7 +48,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 	r.FreshBaseline = !unproven
 	r.Settle = d.settings().SettleTime()
 	r.Limit = d.switchLimit()
-	if r.Old = verdict.Refuge(d.host, d.node.Toplevel.String()); r.Old != "" {
+	if r.Old = verdict.Refuge(d.host, d.toRun()); r.Old != "" {
 		r.Confirm = d.settings().ConfirmTime()
 		if d.keptSecrets() {
 			r.Restore = d.placing.set.RestoreScript(d.remote, r.Old)
@@ -56,7 +56,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		r.Window += r.Confirm // nobody may reach the host until it is on its way back
 	}
 	// A step or, in lockstep, a stop rule may keep the node from its boot entry.
-	d.accepts = d.takes(report.Finalize) && !d.takes(report.After) && d.fleet.Rollout.Chosen() != rollout.Lockstep
+	d.accepts = d.resumed == nil && d.takes(report.Finalize) && !d.takes(report.After) && d.fleet.Rollout.Chosen() != rollout.Lockstep
 	if r.Entry, r.Generation = d.accepts && !d.secretsDue(), d.host.ChosenGeneration; r.Entry {
 		defer func() {
 			if ended.end != nil && d.remote.Alive() {
@@ -65,7 +65,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		}()
 	}
 	var notes []string
-	if other := d.host.ActiveRun(string(activate.Test), d.node.Toplevel.String()); other != nil {
+	if other := d.host.ActiveRun(string(activate.Test), d.toRun()); other != nil {
 		// Somebody else's deploy of the same system: its result is as good as ours.
 		r.ID, r.Attach, r.Confirm = other.ID, true, 0
 		notes = append(notes, "another deploy of this system was under way (run "+other.ID+"), so this one followed it")
@@ -90,7 +90,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		before.FailedUnits = o.Host.Unproven.FailedBefore
 	}
 	decision := verdict.Activation(verdict.Activated{
-		Wanted: d.node.Toplevel.String(), Before: before, Switch: o.Switch, After: o.Host, Seen: o.Seen, Ignore: d.node.Ignores, Damage: verdict.DamageOf(o.Host),
+		Wanted: d.toRun(), Before: before, Switch: o.Switch, After: o.Host, Seen: o.Seen, Ignore: d.node.Ignores, Damage: verdict.DamageOf(o.Host),
 		TakenBack: d.takenBack(o.Host),
 	})
 	explainUnknown(ctx, &decision, err)
@@ -106,7 +106,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 	}
 	if decision.Verdict != verdict.Switched {
 		decision.Log = logOf(r, o)
-		if where := verdict.RebootNote(before, d.node.Toplevel.String()); where != "" {
+		if where := verdict.RebootNote(before, d.toRun()); where != "" {
 			decision.Notes = append(decision.Notes, where)
 		}
 		return outcome{notes: notes, end: &decision}
@@ -118,7 +118,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 	}
 	d.beforeSwitch = &before
 	notes = append(append(notes, decision.Notes...), d.rebootNote(o.Host)...)
-	return outcome{detail: "activated", notes: notes}
+	return outcome{detail: d.activated(), notes: notes}
 }
 
 // logOf is the log of a run that has ended; empty if the host has none, as after a reboot.
@@ -141,7 +141,7 @@ func (d *deployment) lacks(o activate.Outcome) bool {
 func (d *deployment) confirm(ctx context.Context, r activate.Run, o activate.Outcome, before host.Host, decision verdict.Decision, login *freshLogin) verdict.Decision {
 	// A host that has rebooted let this connection in since, and its fresh login would prove
 	// nothing about the activation. Its way back is gone, too.
-	if rebooted := o.Host.BootID != r.BootID; rebooted || r.Confirm == 0 && o.Host.Running != d.node.Toplevel.String() && pendingReturn(o.Host) == "" {
+	if rebooted := o.Host.BootID != r.BootID; rebooted || r.Confirm == 0 && o.Host.Running != d.toRun() && pendingReturn(o.Host) == "" {
 		return decision
 	}
 	d.meter(report.Switch, "trying a new login")
@@ -192,13 +192,13 @@ func (d *deployment) goesBack(ctx context.Context, r activate.Run, before host.H
 	o, err := d.checkOutcome(activate.Return(ctx, d.remote, r, sink))
 	flush()
 	if o.Seen {
-		if back := o.Host.WayBack(r.ID); back != nil && back.State == "confirmed" && o.Host.Running == d.node.Toplevel.String() {
+		if back := o.Host.WayBack(r.ID); back != nil && back.State == "confirmed" && o.Host.Running == d.toRun() {
 			return verdict.Decision{Verdict: verdict.Switched}
 		}
 	}
 	before.Running = r.Old
 	decision := verdict.Return(verdict.Returned{
-		Wanted: d.node.Toplevel.String(), Before: before, Why: why, Switch: o.Switch, After: o.Host, Seen: o.Seen,
+		Wanted: d.toRun(), Before: before, Why: why, Switch: o.Switch, After: o.Host, Seen: o.Seen,
 	})
 	explainUnknown(ctx, &decision, err)
 	return decision
@@ -264,6 +264,9 @@ func (d *deployment) finalize(ctx context.Context) outcome {
 		return outcome{notes: notes, end: &decision}
 	}
 	detail := fmt.Sprintf("boots generation %d", o.Host.Generation)
+	if r.InstallBootloader {
+		detail, d.maintained = "installed the boot loader; "+detail, true
+	}
 	if late := verdict.Late(before, o.Host, d.node.Ignores); len(late) > 0 {
 		why := "failed after the activation: " + strings.Join(late, ", ")
 		if d.beforeSwitch != nil && !d.fleet.AcceptDegraded {
@@ -289,7 +292,7 @@ func (d *deployment) lockedOut(ctx context.Context) string {
 // degradedLate is the decision about a system whose units failed while its boot entry was made. The next
 // deploy must not take them for old failures.
 func (d *deployment) degradedLate(ctx context.Context, r activate.Run, why string, units []string) *verdict.Decision {
-	r.Old = d.beforeSwitch.Running
+	r.Toplevel, r.Old = d.toRun(), d.beforeSwitch.Running
 	decision := verdict.Decision{Verdict: verdict.Degraded, Reason: why + "; the boot entry was made before that", Units: units}
 	if err := activate.Doubt(ctx, d.remote, r, d.beforeSwitch.FailedUnits); err != nil {
 		decision.Notes = []string{"the next deploy takes these for old failures, because the host did not take note of them: " + err.Error()}
@@ -307,9 +310,14 @@ func (d *deployment) switchLimit() time.Duration {
 }
 
 func (d *deployment) runOf(action activate.Action) activate.Run {
+	toplevel := d.toRun()
+	if action == activate.Boot {
+		toplevel = d.node.Toplevel.String()
+	}
 	return activate.Run{
 		Stamp: d.stamp(), Rollback: d.fleet.Rollback != nil,
-		ID: d.runID, Action: action, Toplevel: d.node.Toplevel.String(), BootID: d.host.BootID, Running: d.host.Running,
+		Base: d.node.Toplevel.String(), InstallBootloader: d.fleet.InstallBootloader,
+		ID: d.runID, Action: action, Toplevel: toplevel, BootID: d.host.BootID, Running: d.host.Running,
 		Attempts: d.fleet.Limits.LockAttempts, Interval: d.fleet.Limits.LockInterval,
 		Silence: d.fleet.Limits.Silence, Window: d.fleet.Limits.Reconnect, NoCheck: d.fleet.NoCheck,
 	}

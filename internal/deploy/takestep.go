@@ -196,7 +196,7 @@ func (d *deployment) stepFailed(ctx context.Context, part steps.Part, step nodem
 // lookAfter reads the host after a step that followed the activation. The host may have rebooted meanwhile, into
 // its old system: then, or if it doesn't answer, the deploy ends.
 func (d *deployment) lookAfter(ctx context.Context, why string) (now host.Host, end *verdict.Decision) {
-	return d.lookFor(ctx, d.node.Toplevel.String(), "the wanted system", why)
+	return d.lookFor(ctx, d.toRunNow(), "the wanted system", why)
 }
 
 // lookFor reads a host that should run this system, which name describes. Otherwise the deploy ends.
@@ -226,11 +226,11 @@ func (d *deployment) lookFor(ctx context.Context, system, name, why string) (now
 // oldSystem is what the host returns to if a step fails: the system that ran before this run or, if an
 // earlier run has activated the wanted one, what the host still boots. It is empty if there is none.
 func (d *deployment) oldSystem() string {
-	wanted := d.node.Toplevel.String()
+	wanted := d.toRun()
 	if d.host.Running != wanted {
 		return d.host.Running
 	}
-	if d.host.Profile != wanted {
+	if d.host.Profile != d.node.Toplevel.String() {
 		return d.host.Profile
 	}
 	return ""
@@ -238,7 +238,7 @@ func (d *deployment) oldSystem() string {
 
 // sendBack activates the old system again, because a step has failed on the new one. now is the host after that.
 func (d *deployment) sendBack(ctx context.Context, now host.Host, why string) outcome {
-	wanted, old := d.node.Toplevel.String(), d.oldSystem()
+	wanted, old := d.toRun(), d.oldSystem()
 	if old == "" {
 		return end(verdict.AfterFailed, why+"; there is no old system to go back to")
 	}

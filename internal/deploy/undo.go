@@ -34,7 +34,7 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 	case d.complete(decision, last):
 		return d.forget(ctx, decision, open)
 	case d.stepping.ceded: // an undo would bring a host back that the other deploy has taken out
-	case (d.worked() || decision.Verdict == verdict.WentBack) && steps.Reverts(decision.Verdict, d.node.Toplevel.String(), d.host.Running, last, len(d.host.OpenSteps) > 0):
+	case (d.worked() || decision.Verdict == verdict.WentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, len(d.host.OpenSteps) > 0):
 		return d.undo(ctx, decision, open)
 	}
 	known := slices.DeleteFunc(slices.Clone(open), func(name string) bool { return !d.inMap(name) })
@@ -71,7 +71,7 @@ func (d *deployment) complete(decision verdict.Decision, last string) bool {
 	if d.fleet.NoSteps || !d.makesRun() || decision.Verdict.Row().Class == verdict.Open {
 		return false
 	}
-	if cmp.Or(last, d.host.Running) != d.node.Toplevel.String() {
+	if cmp.Or(last, d.host.Running) != d.toRun() {
 		return false
 	}
 	return d.untaken() == ""

@@ -22,6 +22,8 @@ var (
 	secretFunctions string
 	//go:embed bootentry.sh
 	bootEntryFunctions string
+	//go:embed specialisations.sh
+	specialisationFunctions string
 	//go:embed generation.sh
 	generationFunction string
 	//go:embed history.sh
@@ -43,7 +45,7 @@ var (
 // Functions is shell text that defines observe, clock and what they need. UnitFunctions needs it,
 // and defines unit_states, unit_changes and await_steady.
 var (
-	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + originFunctions + secretFunctions + bootEntryFunctions)
+	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + originFunctions + secretFunctions + bootEntryFunctions + specialisationFunctions)
 	UnitFunctions = shell.WithoutComments(unitFunctions + steadyFunctions)
 	// SecretFunctions is the part of Functions that compares secrets.
 	SecretFunctions = shell.WithoutComments(secretFunctions)

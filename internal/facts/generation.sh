@@ -1,10 +1,18 @@
 # choose_generation N: sets $chosen to the system of a generation of the system profile, and prints
 # the generation and the system. For 0 that is the newest generation, up to the present one, whose
 # system doesn't run now. When the running system is not the profile's, as after a switch that was
-# not finished, that is the profile's own.
+# not finished, that is the profile's own. A specialisation counts as its base, unless the activation that led
+# to it from the same generation has failed.
 choose_generation() {
     profile=/nix/var/nix/profiles/system
     running=$(readlink -f /run/current-system)
+    if specialises "$running" $profile; then
+        left=$running
+        [ ! -r /run/deploy-ssh/failed-before ] || read -r left _ </run/deploy-ssh/failed-before
+        if [ "$left" = "$running" ] || ! { leads_to $profile "$left" || specialises "$left" $profile; }; then
+            running=$(readlink -f $profile)
+        fi
+    fi
     present=$(readlink $profile) present=${present##*system-} present=${present%-link}
     best=0
     for link in "$profile"-*-link; do

@@ -32,7 +32,8 @@ links() {
     add_link booted "$root/run/booted-system"
     add_link profile "$root/nix/var/nix/profiles/system"
     parts=
-    if [ -e "$root/run/booted-system/kernel" ]; then
+    # Who has booted a specialisation of the wanted system has chosen its kernel.
+    if [ -e "$root/run/booted-system/kernel" ] && ! specialises "$root/run/booted-system" "$1"; then
         first_line "$root/run/booted-system/kernel-params" booted-kernel-params
         for part in kernel initrd kernel-modules; do
             add_link booted-$part "$root/run/booted-system/$part"
@@ -189,7 +190,7 @@ observe() {
     fi
     failures &
     switches &
-    rest_of_host=$(observe_rest)
+    rest_of_host=$(specialisations "$1"; observe_rest)
     wait
     printf '%s\nobserved yes\n' "$rest_of_host"
 }

@@ -50,6 +50,12 @@ var table = []fact{
 	{"interface", text(func(h *Host) *string { return &h.Interface }), nil},
 	{"inhibitors", text(func(h *Host) *string { return &h.Inhibitors }), nil},
 	{"past", many(parseGeneration), nil},
+	{"specialisation", many(parseSpecialisation), func(h Host) string {
+		if h.Specialisation == "" {
+			return ""
+		}
+		return fmt.Sprintf("runs the specialisation %q", h.Specialisation)
+	}},
 	{"chosen", once(parseChosen), nil},
 
 	{"failed", list(func(h *Host) *[]string { return &h.FailedUnits }), func(h Host) string {
@@ -155,6 +161,7 @@ func Parse(answer []byte) (Host, error) {
 	if h.Container != "" { // it runs on the kernel of another system
 		h.NeedsReboot, h.RebootPending = nil, []string{}
 	}
+	h.nameRunning()
 	slices.Sort(h.FailedUnits)
 	h.FailedUnits = slices.Compact(h.FailedUnits)
 	return h, nil

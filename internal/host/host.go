@@ -21,6 +21,9 @@ type Systems struct {
 	// BootEntry is the toplevel that the boot loader starts by default;
 	// empty when it could not be read.
 	BootEntry string `json:"bootEntry,omitempty"`
+	// Specialisation is the name of the running system if it is a specialisation, and Base the toplevel that has it.
+	Specialisation string `json:"specialisation,omitempty"`
+	Base           string `json:"base,omitempty"`
 }
 
 // State is what people want to know about a host.
@@ -123,8 +126,11 @@ type Host struct {
 
 	// Runs are the host's records of deploys since it booted.
 	Runs []Run `json:"-"`
-	// Generations are those of the system profile, the oldest first; only a status asks for them.
+	// Generations are those of the system profile, the oldest first; only a status and `keep` ask for them.
 	Generations []Generation `json:"generations"`
+	// Specialisations are those of the profile's system, then those of the wanted one and of the bases of the running
+	// and the booted one.
+	Specialisations []Specialisation `json:"-"`
 	// Chosen is the toplevel of the generation that a rollback goes to, ChosenGeneration its
 	// number; empty when there is none or the host was not asked.
 	Chosen           string `json:"-"`

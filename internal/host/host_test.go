@@ -83,6 +83,7 @@ func TestOddBootEntry(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	f.Add([]byte("uid 0\nobserved yes\n"))
+	f.Add([]byte("running /b\nspecialisation /a /b on tour\nobserved yes\n"))
 	f.Fuzz(func(t *testing.T, answer []byte) {
 		h, err := Parse(answer)
 		if err == nil && !strings.Contains(string(answer), "observed ") {

@@ -1,6 +1,7 @@
 package nodemap
 
 import (
+	"cmp"
 	"reflect"
 	"time"
 
@@ -20,6 +21,11 @@ type Deploy struct {
 	Reboot        *Reboot   `json:"reboot,omitzero"`
 	Settle        *Duration `json:"settle,omitzero"`
 	BuildOnTarget *bool     `json:"buildOnTarget,omitzero"`
+
+	// Specialisation is "" for the base system. Without any value a host keeps the one that it runs.
+	Specialisation *string `json:"specialisation,omitzero"`
+	Keep           *int    `json:"keep,omitzero"`
+	KeepDays       *int    `json:"keepDays,omitzero"`
 }
 
 // Over returns d with the values of below where it has none.
@@ -53,6 +59,12 @@ func timeOr(d *Duration, builtIn time.Duration) time.Duration {
 	}
 	return time.Duration(*d)
 }
+
+// KeptNewest is how many generations a host keeps; 0 means all.
+func (d Deploy) KeptNewest() int { return *cmp.Or(d.Keep, new(int)) }
+
+// KeptDays is for how many days it keeps further ones.
+func (d Deploy) KeptDays() int { return *cmp.Or(d.KeepDays, new(int)) }
 
 // BuildsOnHost reports whether the node's host builds the system, given the values of the flags. A
 // node that names a bare store path has nothing to build.

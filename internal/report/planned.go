@@ -33,6 +33,10 @@ type Planned struct {
 	Wanted      string `json:"wanted,omitempty"`
 	WantedLabel string `json:"wantedLabel,omitempty"`
 	Built       bool   `json:"built"`
+	// WantedSpecialisation is the specialisation that would run; empty for the base system.
+	WantedSpecialisation string `json:"wantedSpecialisation,omitempty"`
+	// RemovedGenerations are the numbers of the old generations that a good apply would remove.
+	RemovedGenerations []int `json:"removedGenerations,omitempty"`
 	// Now describes the host; nil if it did not answer.
 	Now *PlannedHost `json:"now,omitempty"`
 	// NextGeneration is the number that the wanted system's generation would have; 0 if unknown.

@@ -111,6 +111,10 @@ func (p *page) changing(n Planned) {
 	if generations := plannedGenerations(n); generations != "-" {
 		p.line("generation", "%s", generations)
 	}
+	if n.WantedSpecialisation != "" {
+		p.line("run", "the specialisation %q; a reboot starts the base system", n.WantedSpecialisation)
+	}
+	p.removals(n)
 	if !n.Built {
 		p.line("packages", "unknown: the system is not built")
 	}
@@ -150,6 +154,7 @@ func (p *page) remarks(n Planned) {
 		what = beside(n) + "; the system is as wanted"
 	}
 	p.title(n, what)
+	p.removals(n)
 	p.secrets(n)
 	p.steps(n)
 	p.reboot(n)
@@ -313,6 +318,8 @@ func acts(n Planned) bool {
 // beside says what an apply would do beside a system that is as wanted.
 func beside(n Planned) string {
 	switch {
+	case !acts(n) && len(n.Secrets) == 0 && len(n.RemovedGenerations) > 0:
+		return "remove old generations"
 	case !acts(n):
 		return "place secrets"
 	case !has(n.Actions, verdict.ActSecrets):
@@ -345,6 +352,8 @@ func systems(n Planned) string {
 		now = named(n.Now.Running, n.Now.Label)
 	}
 	switch {
+	case n.Now != nil && n.Wanted != "" && (n.Now.Base == n.Wanted || n.Now.Running == n.Wanted && n.WantedSpecialisation != ""):
+		return named(n.Wanted, n.WantedLabel) + ", the same base"
 	case n.Now != nil && n.Now.Running == n.Wanted:
 		return now + ", as wanted"
 	case n.Wanted == "":

@@ -107,6 +107,9 @@ const (
 	Switch   PhaseName = "switch"
 	Finalize PhaseName = "finalize"
 	Reboot   PhaseName = "reboot"
+	// Specialise activates a specialisation after a reboot, and Tidy removes old generations.
+	Specialise PhaseName = "specialise"
+	Tidy       PhaseName = "tidy"
 	// Pause is a phase of the whole run, between nodes.
 	Pause PhaseName = "pause"
 )
@@ -208,6 +211,8 @@ type Result struct {
 	Log string `json:"log,omitempty"`
 	// Steps are the steps of the node map that the run has dealt with, in order.
 	Steps []steps.Taken `json:"steps,omitempty"`
+	// RemovedGenerations are the numbers of the old generations that the run has removed.
+	RemovedGenerations []int `json:"removedGenerations,omitempty"`
 	// Seconds is how long its phases took together, including those before its turn.
 	Seconds float64 `json:"seconds"`
 }
@@ -229,6 +234,8 @@ type Status struct {
 	Reason  string          `json:"reason,omitempty"`
 	// Wanted is the node's toplevel; empty if it was not evaluated.
 	Wanted string `json:"wanted,omitempty"`
+	// WantedSpecialisation is the specialisation of it that should run; empty for the base system.
+	WantedSpecialisation string `json:"wantedSpecialisation,omitempty"`
 	// Drift lists how the host differs from what is wanted: first its system, then what belongs beside it.
 	Drift []string `json:"drift"`
 	// Beside compares what belongs beside the system: the checks and files of steps, and secrets.

@@ -104,6 +104,13 @@ func statusLines(st Status, verbose bool) []string {
 		say("run %s", r)
 	}
 	lines = append(lines, st.Remarks()...)
+	switch {
+	case st.Wanted == "" || st.WantedSpecialisation == st.Specialisation || !details:
+	case st.WantedSpecialisation == "":
+		say("should run the base system")
+	default:
+		say("should run the specialisation %q", st.WantedSpecialisation)
+	}
 	lines = append(lines, besideLines(st, verbose)...)
 	for _, drift := range systemDrift(st) {
 		say("drift: %s", drift)
@@ -121,6 +128,8 @@ func boots(st Status) string {
 	switch {
 	case st.BootEntry != "" && st.BootEntry == st.Running:
 		return "the same system"
+	case st.BootEntry != "" && st.BootEntry == st.Base:
+		return "its base system"
 	case booting != "" && booting == running:
 		return "another system"
 	}
@@ -159,7 +168,7 @@ func generationLines(st Status, all bool) []string {
 			break
 		}
 		var marks []string
-		for _, mark := range []struct{ word, system string }{{"wanted", st.Wanted}, {"runs", st.Running}, {"boots", st.BootEntry}} {
+		for _, mark := range []struct{ word, system string }{{"wanted", st.Wanted}, {"runs", or(st.Base, st.Running)}, {"boots", st.BootEntry}} {
 			if g.System == mark.system {
 				marks = append(marks, mark.word)
 			}

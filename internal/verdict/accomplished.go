@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -10,6 +11,8 @@ import (
 type Aim struct {
 	// System is the wanted toplevel.
 	System string
+	// Variant, if not empty, is the toplevel that should run in its place: that of a specialisation.
+	Variant string
 	// Runs and Boots say whether the host should run it, and boot it.
 	Runs, Boots bool
 }
@@ -23,7 +26,10 @@ func Accomplished(aim Aim, last *host.Host) Decision {
 	if last == nil {
 		return Decision{Verdict: Unknown, Reason: "no phase failed, but deploy-ssh has not read what the host runs and boots"}
 	}
-	if aim.Runs && last.Running != aim.System {
+	if aim.Runs && last.Running == aim.System && cmp.Or(aim.Variant, aim.System) != aim.System {
+		return Decision{Verdict: Superseded, Reason: "no phase failed, but the host last ran the base system, as after a reboot, and not the specialisation"}
+	}
+	if aim.Runs && last.Running != cmp.Or(aim.Variant, aim.System) {
 		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("no phase failed, but the host last ran %s", show(last.Running))}
 	}
 	if boots, _ := last.Boots(aim.System); aim.Boots && !boots {

@@ -211,7 +211,7 @@ func Refuge(h host.Host, wanted string) string {
 
 // RefusedNotes warn if a host's profile leads to a system that it has refused to switch to.
 func RefusedNotes(h host.Host, wanted string) []string {
-	if wanted == "" || h.Profile != wanted || h.Running == wanted {
+	if wanted == "" || h.Profile != wanted || h.BaseOf(h.Running) == wanted {
 		return nil
 	}
 	return []string{fmt.Sprintf("the system profile already points at the refused system (generation %d)", h.Generation)}
@@ -228,6 +228,8 @@ func RebootNote(h host.Host, wanted string) string {
 	switch leads {
 	case "", h.Running:
 		return ""
+	case h.Base:
+		return fmt.Sprintf("a reboot starts the base of the system that ran before, not its specialisation %q", h.Specialisation)
 	case wanted:
 		return "a reboot starts the wanted system, not the one that ran before: an earlier deploy made its boot entry"
 	}

@@ -77,9 +77,10 @@ func (d Difference) String() string {
 	return kinds[d.Kind].text + " (" + d.Detail + ")"
 }
 
-// Differences compares a host with one that runs and boots a system. It is the only place that
-// does: a plan, a deploy and a status must not disagree about a host.
-func Differences(wanted string, h host.Host) []Difference {
+// Differences compares a host with one that boots the wanted system and runs toRun, which is that system or
+// one of its specialisations. It is the only place that does:
+// a plan, a deploy and a status must not disagree about a host.
+func Differences(toRun, wanted string, h host.Host) []Difference {
 	var all []Difference
 	add := func(differs bool, kind Kind, detail string) {
 		if differs {
@@ -87,7 +88,7 @@ func Differences(wanted string, h host.Host) []Difference {
 		}
 	}
 	add(h.Running == "", RunsNone, "")
-	add(h.Running != "" && h.Running != wanted, RunsAnother, "")
+	add(h.Running != "" && h.Running != toRun, RunsAnother, "")
 	add(len(h.Lists) > 0, SwitchUnfinished, strings.Join(h.Lists, ", "))
 	if Unproven(h) {
 		detail := ""
@@ -147,7 +148,7 @@ func Unproven(h host.Host) bool {
 	if h.Unproven == nil {
 		return false
 	}
-	boots, proven := h.Boots(h.Running)
+	boots, proven := h.Boots(h.BaseOf(h.Running))
 	third := !slices.Contains(h.Unproven.Systems, h.Running) && h.Running != h.Unproven.Before
 	return !(third && boots && proven)
 }

@@ -56,7 +56,7 @@ func TestDifferences(t *testing.T) {
 		{"one that failed before a switch that doesn't boot", asWanted(unproven("/old", "/x"), func(h *host.Host) { h.BootEntry = "/old" }),
 			"[the last activation did not end well, or nobody saw its end (/x) boots another system]", 2},
 	} {
-		got := Differences("/new", tt.host)
+		got := Differences("/new", "/new", tt.host)
 		if fmt.Sprint(got) != tt.all || len(Drift(got)) != tt.drift {
 			t.Errorf("%s: %v, of which %d are drift; want %s and %d", tt.name, got, len(Drift(got)), tt.all, tt.drift)
 		}

@@ -20,6 +20,8 @@ no-entry) exit 0 ;;
 slow) sleep "$LOADER_SECONDS" ;;
 esac
 
+[ "${NIXOS_INSTALL_BOOTLOADER:-}" != 1 ] || echo "installing the loader itself" >&2
+
 generations() { # numbers, oldest first
   local link
   for link in "$profile"-*-link; do

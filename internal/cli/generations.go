@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/pflag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// generationFlags say which specialisation hosts run, and which generations they keep.
+type generationFlags struct {
+	name           string
+	base           bool
+	keep, keepDays int
+	set            *pflag.FlagSet
+	// planned are the values that the applied plan was made with.
+	planned nodemap.Deploy
+}
+
+func (f *generationFlags) add(flags *pflag.FlagSet) {
+	f.set = flags
+	flags.StringVar(&f.name, "specialisation", "", "hosts should run the specialisation `NAME`, and still boot the base system (default: the one that each runs now)")
+	flags.BoolVar(&f.base, "no-specialisation", false, "hosts should run the base system, also those that run a specialisation now")
+}
+
+// addKeep adds the flags of the verbs that make generations.
+func (f *generationFlags) addKeep(flags *pflag.FlagSet) {
+	flags.Var(count{&f.keep, 0}, "keep", "after a good deploy, remove all but the newest `N` generations, and collect no garbage; 0 keeps all")
+	flags.Var(count{&f.keepDays, 0}, "keep-days", "let --keep spare the generations of the last `N` days, too")
+}
+
+func (f *generationFlags) given(flag string) bool { return f.set != nil && f.set.Changed(flag) }
+
+func (f *generationFlags) check(goal deploy.Goal) error {
+	switch named := f.given("specialisation"); {
+	case named && f.base:
+		return usageError{errors.New("--specialisation with --no-specialisation: choose one of them")}
+	case named && f.name == "":
+		return usageError{errors.New("--specialisation without a name: for the base system write --no-specialisation")}
+	case strings.ContainsFunc(f.name, func(r rune) bool { return r == '/' || unicode.IsControl(r) }):
+		return usageError{fmt.Errorf("--specialisation %q: write the NAME of specialisation.NAME, which has no slash and no control character", f.name)}
+	case f.keep > 0 && !goal.Covers(deploy.GoalBoot):
+		return usageError{fmt.Errorf("--keep with --goal %s: only boot and switch make a generation", goal)}
+	}
+	return nil
+}
+
+// over returns the values of these flags, with those of other flags.
+func (f *generationFlags) over(others nodemap.Deploy) nodemap.Deploy {
+	return nodemap.Deploy{
+		Specialisation: ifGiven(f.given("specialisation") || f.base, f.name),
+		Keep:           ifGiven(f.given("keep"), f.keep),
+		KeepDays:       ifGiven(f.given("keep-days"), f.keepDays),
+	}.Over(f.planned).Over(others)
+}
+
+// withGenerations adds the node's own settings of this kind for explain.
+func withGenerations(n nodemap.Node, all namedSettings) namedSettings {
+	if name := n.Deploy.Specialisation; name != nil {
+		all["specialisation"] = setting[any]{*name, n.Origin("deploy.specialisation")}
+	}
+	for field, value := range map[string]*int{"keep": n.Deploy.Keep, "keepDays": n.Deploy.KeepDays} {
+		if value != nil {
+			all[field] = setting[any]{*value, n.Origin("deploy." + field)}
+		}
+	}
+	return all
+}

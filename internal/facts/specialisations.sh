@@ -1,0 +1,32 @@
+# A system has a link to each of its specialisations, and they have none back. See
+# nixos/modules/system/activation/specialisation.nix in nixpkgs.
+
+# specialises SYSTEM BASE: whether a system is a specialisation of another one.
+specialises() {
+    for special in "$2"/specialisation/* "$2"/specialisation/.[!.]*; do
+        leads_to "$special" "$1" && return 0
+    done
+    return 1
+}
+
+# specialisations_of BASE: prints each as "BASE SYSTEM NAME".
+specialisations_of() {
+    for special in "$1"/specialisation/* "$1"/specialisation/.[!.]*; do
+        [ ! -d "$special" ] || say specialisation "$(readlink -f "$1") $(readlink -f "$special") ${special##*/}"
+    done
+}
+
+# specialisations TOPLEVEL: prints those of the profile's system, of the wanted one, and of the bases of what runs
+# and what was booted. After --goal test only our own root leads to the base.
+specialisations() {
+    specialisations_of /nix/var/nix/profiles/system
+    [ -z "$1" ] || leads_to /nix/var/nix/profiles/system "$1" || specialisations_of "$1"
+    for used in /run/current-system /run/booted-system; do
+        leads_to $used /nix/var/nix/profiles/system || specialises $used /nix/var/nix/profiles/system && continue
+        for parent in /nix/var/nix/profiles/system-*-link /nix/var/nix/gcroots/deploy-ssh-*; do
+            specialises $used "$parent" || continue
+            specialisations_of "$parent"
+            break
+        done
+    done
+}
