@@ -37,6 +37,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.addLogin(flags)
 	f.secrets.add(flags, "leave the secrets on the hosts as they are, as when you have no key at hand")
 	f.buildFlags.add(flags)
+	f.generations.addKeep(flags)
 	f.results.add(flags)
 	f.copy.add(flags)
 	f.buildHost.addRelay(flags)
@@ -108,6 +109,7 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 		return err
 	}
 	defer m.close()
+	f.buildHost.name = m.unlessHere(f.buildHost.name)
 	source := m.origin(ctx, p)
 	if err := f.inherit(m.rollout); err != nil {
 		return err

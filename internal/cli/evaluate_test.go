@@ -139,7 +139,8 @@ func TestMistakesBeforeSystems(t *testing.T) {
 		var out, errs bytes.Buffer
 		args := append([]string{ref, "--goal", "build"}, test.args...)
 		code := Run(t.Context(), Process{Args: args, Env: append(store.Runner.Env, test.env), Dir: store.Runner.Dir, Stdout: &out, Stderr: &errs})
-		if code == 0 || !strings.Contains(errs.String(), test.want) || strings.Contains(errs.String(), "EVALUATED") {
+		beside := strings.HasPrefix(test.env, "DEPLOY_SSH_KEY") // ssh checks keys during the evaluation, so either can be first
+		if code == 0 || !strings.Contains(errs.String(), test.want) || !beside && strings.Contains(errs.String(), "EVALUATED") {
 			t.Errorf("%q %s: exit code %d, want %s\n%s%s", test.args, test.env, code, test.want, out.String(), errs.String())
 		}
 	}

@@ -19,7 +19,7 @@ func (s namedSettings) rows(prefix string, row func(name, value, origin string))
 }
 
 func explainDeploy(n nodemap.Node) namedSettings {
-	return namedSettings{
+	return withGenerations(n, namedSettings{
 		"overwrite":     {n.Deploy.Overwrites(), n.Origin("deploy.overwrite")},
 		"confirm":       {n.Deploy.ConfirmTime().String(), n.Origin("deploy.confirm")},
 		"reboot":        {n.Deploy.RebootWhen(), n.Origin("deploy.reboot")},
@@ -27,7 +27,7 @@ func explainDeploy(n nodemap.Node) namedSettings {
 		"buildOnTarget": {n.Deploy.OnTarget(), n.Origin("deploy.buildOnTarget")},
 		"buildHost":     {n.Deploy.Builder(), n.Origin("deploy.buildHost")},
 		"substitute":    {n.Deploy.Substitutes(), n.Origin("deploy.substitute")},
-	}
+	})
 }
 
 // explainRollout has only the values that the map sets.

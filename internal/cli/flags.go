@@ -42,6 +42,7 @@ var flagGroups = []struct {
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
 	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite"}},
+	{"Generations", []string{"specialisation", "no-specialisation", "keep", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"require-pins", "host-key-check", "ssh-config"}},
 	{"Becoming root", []string{"ask-password", "password-file", "password-fd"}},
@@ -251,6 +252,8 @@ type switchFlags struct {
 	noSteps                 bool
 	confirm, settle         time.Duration
 	rollout                 rollout.Policy
+	generations             generationFlags
+	installBootloader       bool
 	// to is the generation of rollback --to.
 	to int
 	// given reports whether the operator wrote a flag. Only then it wins over the map.
@@ -268,6 +271,8 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.noSteps, "no-steps", false, "take none of the nodes' steps: no check, no requirement and no action around the activation")
 	verboseVar(flags, &f.verbose, "show how long each phase took")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
+	flags.BoolVar(&f.installBootloader, "install-bootloader", false, "install the boot loader itself anew, also on hosts that are as wanted")
+	f.generations.add(flags)
 
 	l := &f.limits
 	*l = deploy.DefaultLimits()
@@ -296,6 +301,12 @@ func (f *switchFlags) check() error {
 	switch {
 	case f.given("confirm") && f.confirm > 0 && f.goal != deploy.GoalTest && f.goal != deploy.GoalSwitch:
 		return usageError{fmt.Errorf("--confirm with --goal %s: only test and switch activate anything", f.goal)}
+	}
+	if f.installBootloader && !f.goal.Covers(deploy.GoalBoot) {
+		return usageError{fmt.Errorf("--install-bootloader with --goal %s: only boot and switch run the boot loader's installer", f.goal)}
+	}
+	if err := f.generations.check(f.goal); err != nil {
+		return err
 	}
 	if f.goal == deploy.GoalBuild {
 		p := f.rollout

@@ -23,3 +23,13 @@ func identify(ctx context.Context, client *ssh.Client, n nodemap.Node, s ssh.Set
 	}
 	return id, err
 }
+
+// unlessHere is the name of a build host, or "" for none if that is a local node on this machine.
+func (m loaded) unlessHere(name *string) *string {
+	if name != nil && *name != "" {
+		if n, err := m.buildHost(*name); err == nil && n.Local && local.This().Differs(n) == "" {
+			return new(string)
+		}
+	}
+	return name
+}

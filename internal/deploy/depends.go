@@ -52,7 +52,7 @@ func (r *Run) heldBack(ctx context.Context, d *deployment) string {
 		return why
 	}
 	for _, other := range d.awaits {
-		if v := r.results[other.position].Verdict; !v.Good() {
+		if v := r.results[other.position].Verdict; !v.Good() && v != verdict.Skipped {
 			return dependsOn(other, v)
 		}
 	}
@@ -63,9 +63,12 @@ func dependsOn(other *deployment, v verdict.Verdict) string {
 	return fmt.Sprintf("it depends on %s, which is %s", other.node.Name, v)
 }
 
-// behindSkipped ends a node that depends on an offline host; nil for any other.
+// behindSkipped ends a node that depends on an offline host by its name, or on such a node; nil for any other.
+// Whoever writes "*" or a tag means those that are there.
 func (r *Run) behindSkipped(d *deployment) *verdict.Decision {
-	i := slices.IndexFunc(d.awaits, (*deployment).leftOut)
+	i := slices.IndexFunc(d.awaits, func(other *deployment) bool {
+		return other.leftOut() && (other.decided.Verdict != verdict.Skipped || slices.Contains(d.node.DependsOn, other.node.Name))
+	})
 	if i < 0 || r.fleet.Rollback != nil {
 		return nil
 	}

@@ -2,12 +2,14 @@ package deploy
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/sourcegraph/conc/iter"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -45,7 +47,7 @@ func (f *Fleet) FindOffline(ctx context.Context, nodes []nodemap.Node) Offline {
 // and is gone later, this run may have cut it off.
 func (a *access) unconnected(ctx context.Context, err error) outcome {
 	o := a.failure(ctx, err)
-	if o.end.Verdict == verdict.Unreachable && a.node.MaySkip && a.fleet.Offline == nil {
+	if way, ok := errors.AsType[*remote.Error](err); ok && way.Kind == remote.Unreachable && !way.Awake && ctx.Err() == nil && a.node.MaySkip && a.fleet.Offline == nil {
 		return end(verdict.Skipped, o.end.Reason)
 	}
 	return o

@@ -23,7 +23,7 @@ func siteOf(t *testing.T, toplevel, words string) (*site, *Fleet, []nodemap.Node
 		parts := strings.Split(word, "<")
 		name, optional := strings.CutSuffix(parts[0], "?")
 		s.add(name).switches = time.Second
-		nodes = append(nodes, nodemap.Node{Name: name, MaySkip: optional, Awaits: parts[1:], Toplevel: storepath.MustParse(toplevel)})
+		nodes = append(nodes, nodemap.Node{Name: name, MaySkip: optional, Awaits: parts[1:], DependsOn: parts[1:], Toplevel: storepath.MustParse(toplevel)})
 	}
 	t.Cleanup(func() {
 		if s.open != 0 {

@@ -11,7 +11,7 @@ import (
 // This file decides whether a deploy reboots its host, from the probe and the wanted system alone. Neither changes
 // once the deploy has begun to change the host's system, so the answer holds from then on.
 
-// RebootMode says when a run with this goal and these flags reboots the node's host. Nothing else decides that.
+// RebootMode says when a run with this goal and these flags reboots the node's host.
 //
 // The map's value counts for a whole deploy only: whoever asks for just a boot entry expects no reboot.
 func RebootMode(goal Goal, flags nodemap.Deploy, node nodemap.Node) nodemap.Reboot {
@@ -25,6 +25,9 @@ func RebootMode(goal Goal, flags nodemap.Deploy, node nodemap.Node) nodemap.Rebo
 }
 
 func (f *Fleet) rebootMode(node nodemap.Node) nodemap.Reboot {
+	if id := f.Identities[node.Name]; id != nil && id.Here != nil {
+		node.Deploy.Reboot = nil // we never reboot this machine, so the map's wish would fail each deploy
+	}
 	return RebootMode(f.Goal, f.Deploy, node)
 }
 
@@ -40,11 +43,11 @@ func (d *deployment) staysUp() bool { return !d.reboots() }
 
 // rebootReason says why the deploy reboots the host; empty if it doesn't.
 func (d *deployment) rebootReason() string {
-	mode, wanted := d.fleet.rebootMode(d.node), d.node.Toplevel.String()
+	mode := d.fleet.rebootMode(d.node)
 	switch {
 	case mode == nodemap.RebootNever:
 		return ""
-	case d.host.Booted == wanted && d.host.Running == wanted:
+	case d.startedByBoot():
 		// The map alone must not turn a --force for secrets into a reboot.
 		if d.fleet.Force && d.fleet.Deploy.RebootWhen() == nodemap.RebootAlways {
 			return "--force was given"
@@ -74,10 +77,10 @@ func (d *deployment) activates() bool {
 
 // refusal says why the running host can't switch to the wanted system; empty if it can, as far as we know.
 func (d *deployment) refusal() string {
-	if d.host.Running == d.node.Toplevel.String() {
+	if d.host.Running == d.toRun() {
 		return ""
 	}
-	wanted := verdict.Compatibility{Interface: d.wanted.Interface, Inhibitors: d.wanted.Inhibitors}
+	wanted := verdict.Compatibility{Interface: d.toActivate().Interface, Inhibitors: d.toActivate().Inhibitors}
 	if d.fleet.Rollback != nil {
 		wanted = verdict.Compatibility{Interface: d.host.ChosenInterface, Inhibitors: d.host.ChosenInhibitors}
 	}
@@ -98,7 +101,7 @@ func (d *deployment) planReboot(p *report.Planned) {
 	switch p.Reboot = d.rebootReason(); {
 	case p.Reboot != "":
 		p.DuringReboot = d.foreseenDuringReboot()
-	case d.mayReboot() && !p.Built && d.host.Running != p.Wanted:
+	case d.mayReboot() && !p.Built && d.host.Running != d.toRun():
 		p.Warnings = append(p.Warnings, "the host may reboot: only the built system shows whether it must")
 	}
 }

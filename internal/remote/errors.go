@@ -36,6 +36,8 @@ type Error struct {
 	Cause error
 	// Final says that a password is used up, so that waiting for the host does not help.
 	Final bool
+	// Awake says that an sshd answered before the connection failed, so the host is not just offline.
+	Awake bool
 	// Known is set if the failure has advice of its own.
 	Known cause.Cause
 }

@@ -163,8 +163,11 @@ func race(ctx context.Context, all []*attempt, login func(context.Context, *Iden
 	return nil
 }
 
-func (a *attempt) sawKey() bool {
-	return slices.ContainsFunc(a.at.shown(), func(s hostkeys.Shown) bool { return s.Node })
+func (a *attempt) sawKey() bool { return a.at.sawKey() }
+
+// sawKey reports whether the node's host has shown a key since ssh last began to connect.
+func (id *Identity) sawKey() bool {
+	return slices.ContainsFunc(id.shown(), func(s hostkeys.Shown) bool { return s.Node })
 }
 
 // failure is how the attempt failed.
@@ -198,6 +201,7 @@ func passedOver(all []*attempt, won *attempt) []string {
 func noAddress(all []*attempt) error {
 	e := &remote.Error{Kind: remote.HostKeyRefused, Doing: fmt.Sprintf("trying %d addresses", len(all)), Words: "none let us in"}
 	for _, a := range all {
+		e.Awake = e.Awake || a.failure().Awake
 		switch failed := a.failure(); {
 		case failed.Kind == remote.LoginRefused:
 			e.Kind, e.Known = failed.Kind, failed.Known

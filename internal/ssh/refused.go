@@ -19,6 +19,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 	e := &remote.Error{Kind: m.kind, Doing: doing, Words: cmp.Or(m.String(), "ssh ended without a message")}
 	switch e.Kind {
 	case remote.Unreachable:
+		e.Awake = c.identity.sawKey() || strings.HasPrefix(e.Words, "Unable to negotiate ")
 		if len(c.identity.shown()) == 0 {
 			e.Known = c.identity.whyUnreachable(m)
 		}
