@@ -154,7 +154,7 @@ func (c *Connection) dial(ctx context.Context) error {
 		case <-ctx.Done():
 			end()
 			<-done
-			return &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: readMessages(words.Text()).String(), Cause: context.Cause(ctx)}
+			return &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: readMessages(words.Text()).String(), Cause: context.Cause(ctx), Awake: c.identity.sawKey()}
 		case <-tick.C:
 			if _, err := os.Stat(c.controlPath); err == nil {
 				c.LoginTime = time.Since(began)

@@ -1,6 +1,7 @@
 package scenario_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
 )
 
 const mixedFlake = `{
@@ -29,6 +31,11 @@ const mixedFlake = `{
         nodes = [
           (node "laptop" // { optional = true; ssh.options = [ "ConnectTimeout=5" ]; })
           (behind "web") (behind "db") (node "router")
+          (node "deployer" // { local = true; dependsOn = [ "*" ]; deploy.reboot = "always"; })
+          (behind "board" // {
+            toplevel = (import ./toplevels { system = "aarch64-linux"; }).mkToplevel { name = "board"; };
+            deploy = { buildOnTarget = true; substitute = false; };
+          })
           (node "vault" // { manual = true; tags = [ "test" ]; host = "router"; ssh.options = [ "Port=1" ]; })
         ];
       };
@@ -42,7 +49,7 @@ const mixedFlake = `{
 func TestMixedFleet(t *testing.T) {
 	t.Parallel()
 	var targets []rig.Target
-	for _, name := range strings.Fields("router web db laptop") {
+	for _, name := range strings.Fields("router web db board laptop") {
 		targets = append(targets, rigworld.Target(name, 22))
 	}
 	r, first := rigworld.Start(t, rig.Config{Targets: targets}, mixedFlake)
@@ -75,21 +82,28 @@ func TestMixedFleet(t *testing.T) {
 			sh(r.Deployer, fmt.Sprintf("ip route %s unreachable %v", verb, r.Host(name).Addr))
 		}
 	}
-	route("add", "web", "db")
-	if err := r.Host("laptop").PowerOff(t.Context()); err != nil {
+	route("add", "web", "db", "board")
+	var err error
+	for path, f := range targets[0].Files {
+		err = errors.Join(err, r.Deployer.WriteFile(t.Context(), path, []byte(f.Content), f.Mode))
+	}
+	sh(r.Deployer, toplevels.InstallFirst+" "+first+" && { systemctl stop ssh.socket ssh.service; ! ss -Hltn | grep ':22 '; }")
+	if err := errors.Join(err, r.Host("board").PoseAsARM(t.Context()), r.Host("laptop").PowerOff(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 
-	by := deploy("apply", "laptop skipped, router switched, web switched, db switched", 0)
+	by := deploy("apply", "laptop skipped, router switched, web switched, db switched, board switched, deployer switched", 0)
 	routerDone := sh(r.Host("router"), "stat -c %.9Y /nix/var/nix/profiles/system")
-	for _, name := range strings.Fields("web db") {
-		if runs := sh(r.Host(name), "readlink /run/current-system"); runs != by[name].Toplevel {
+	for name, h := range map[string]*rig.Host{"web": r.Host("web"), "db": r.Host("db"), "board": r.Host("board"), "deployer": r.Deployer} {
+		if runs := sh(h, "readlink /run/current-system"); runs != by[name].Toplevel {
 			t.Errorf("%s runs %s", name, runs)
 		}
-		if at := sh(r.Host(name), "stat -c %.9Y /run/current-system"); at <= routerDone {
+		if at := sh(h, "stat -c %.9Y /run/current-system"); at <= routerDone {
 			t.Errorf("%s switched at %s, and the router was done at %s", name, at, routerDone)
 		}
 	}
+
+	deploy("apply --on deployer --reboot --force", "deployer not-rebooted", 1)
 
 	route("add", "laptop") // saves the wait for its answer
 	for _, verb := range []string{"status", "plan --out /root/plan", "facts os", "secrets"} {
