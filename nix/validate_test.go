@@ -77,7 +77,7 @@ func TestValidateIsTheSchema(t *testing.T) {
 		`{ nodes.web.toplevel = 1; rollout = { parallel = 4; maxFailures = "5%"; }; defaults.deploy.confirm = "0"; }`:                                                                            true,
 		`{ nodes.web.toplevel = 1; rollout.maxFailures = 0; nodes.web.deploy.settle = "500ms"; }`:                                                                                                true,
 		`{ nodes.web.toplevel = 1; rollout.maxFailures = "101%"; }`:                                                                                                                              false,
-		`{ nodes.web.toplevel = 1; rollout.parallel = 0; }`:                                                                                                                                      false,
+		`{ nodes.web.toplevel = 1; rollout.parallel = -1; }`:                                                                                                                                     false,
 		`{ nodes.web.toplevel = 1; rollout = 4; }`:                                                                                                                                               false,
 		`{ nodes.web.toplevel = 1; nodes.web.deploy.confirm = "2"; }`:                                                                                                                            false,
 		`{ nodes.web.toplevel = 1; recipients = "age1qqqq"; }`:                                                                                                                                   false,

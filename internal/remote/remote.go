@@ -53,7 +53,7 @@ type Settings struct {
 	// Patience is how long an attended command goes on without a sign from the deployer; 0 means 30 s.
 	Patience time.Duration
 	// Trace, if not nil, gets the scripts and the log of the connection, from several goroutines.
-	Trace func(source, text string)
+	Trace func(source, text string) `json:"-"`
 }
 
 const (

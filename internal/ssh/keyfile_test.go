@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,7 +40,8 @@ func agent(t *testing.T, keys ...string) string {
 	}
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 	for range 200 {
-		if _, err := os.Stat(socket); err == nil {
+		if c, err := net.Dial("unix", socket); err == nil { // the file is there before the agent listens
+			_ = c.Close()
 			break
 		}
 		time.Sleep(50 * time.Millisecond)
