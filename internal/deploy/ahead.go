@@ -134,11 +134,17 @@ func (a *access) enter(ctx context.Context) []performed {
 // proofWait bounds how long a node without proof waits for pinned ones.
 const proofWait = 15 * time.Second
 
+// unproven reports whether the map has nothing that proves which machine the node means.
+func (a *access) unproven() bool {
+	c := a.candidate()
+	return len(c.pins) == 0 && c.expects == ""
+}
+
 // awaitProof waits for the early probes of pinned nodes if nothing proves that this node means its
 // machine. One of them may mean the same machine, and who answers first must not decide. Nodes
 // further on are probed only after this one has ended.
 func (a *access) awaitProof(ctx context.Context) {
-	if c := a.candidate(); len(c.pins) > 0 || c.expects != "" {
+	if !a.unproven() {
 		return
 	}
 	limit := time.NewTimer(proofWait)

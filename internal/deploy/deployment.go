@@ -92,6 +92,7 @@ func (d *deployment) deploy(ctx context.Context) verdict.Decision {
 // counts, however old it is; it is repeated after the copy.
 func (d *deployment) enterInTurn(ctx context.Context) []performed {
 	if d.earlyCopy().underWay() {
+		d.awaitProof(ctx) // a copy of [Run.Supply] has not waited for that
 		return []performed{d.early.connected, d.compare(d.early.probed)}
 	}
 	return d.enter(ctx)

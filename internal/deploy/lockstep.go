@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 
 // lockstepInOrder takes the nodes that are ready through all phases, then those that have waited for them.
 func (r *Run) lockstepInOrder(ctx context.Context, nodes []*deployment) {
-	for len(nodes) > 0 {
+	for first := true; len(nodes) > 0; first = false {
 		var ready, waiting []*deployment
 		for _, d := range nodes {
 			if r.ready(d) {
@@ -24,9 +25,33 @@ func (r *Run) lockstepInOrder(ctx context.Context, nodes []*deployment) {
 				waiting = append(waiting, d)
 			}
 		}
+		if first && r.stopReason(ctx) == "" && slices.ContainsFunc(nodes, (*deployment).unproven) {
+			identifyPinned(ctx, waiting)
+		}
 		r.lockstep(ctx, ready)
 		nodes = waiting
 	}
+}
+
+// identifyPinned asks the hosts of pinned nodes who they are, so that no node without proof gets one of these
+// machines while they wait. A failure shows in the node's turn.
+func identifyPinned(ctx context.Context, nodes []*deployment) {
+	ctx, cancel := context.WithTimeout(ctx, proofWait)
+	defer cancel()
+	work := pool.New().WithMaxGoroutines(probesAhead)
+	for _, d := range nodes {
+		if d.decided != nil || len(d.candidate().pins) == 0 {
+			continue
+		}
+		work.Go(func() {
+			a := &access{fleet: d.fleet, node: d.node, position: d.position, question: identifying}
+			defer a.close()
+			if a.connect(ctx).end == nil {
+				a.probe(ctx)
+			}
+		})
+	}
+	work.Wait()
 }
 
 // lockstep deploys nodes phase by phase: no node starts a phase before all have finished the
