@@ -143,3 +143,18 @@ func TestCopiesDuringBuilds(t *testing.T) {
 		}
 	})
 }
+
+func TestPlanBehindASkippedNode(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s, f, nodes := siteOf(t, toplevel, "a? b<a c<b")
+		s.nodes["a"].refuses, s.nodes["b"].refuses, s.nodes["c"].refuses = off, off, off
+		var got []string
+		for _, p := range f.Plan(t.Context(), nodes, nil, PlanOptions{}) {
+			got = append(got, string(p.Verdict))
+		}
+		if want := []string{"skipped", "not-started", "not-started"}; !slices.Equal(got, want) {
+			t.Errorf("the plan says %q, and an apply %q", got, want)
+		}
+	})
+}

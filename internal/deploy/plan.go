@@ -53,23 +53,35 @@ func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[
 		work.Go(func() { all[i] = deployments[i].planned(ctx, buildErrors[node.Name], options) })
 	}
 	work.Wait()
+	order := &Run{fleet: f, nodes: deployments}
+	order.link()
 	for i, d := range deployments {
-		if p := &all[i]; d.answered && p.Verdict != verdict.WrongHost {
+		if p := &all[i]; p.Verdict == verdict.Skipped {
+			d.decided = &verdict.Decision{Verdict: verdict.Skipped}
+		} else if held := order.behindSkipped(d); held != nil && p.Verdict != verdict.EvalFailed && p.Verdict != verdict.BuildFailed {
+			d.decided = held
+			d.overrule(p, *held)
+		} else if d.answered && p.Verdict != verdict.WrongHost {
 			// Which node has a machine is known when all hosts have answered.
 			why, notes := d.assignMachine()
 			warnings := append(p.Warnings, notes...)
 			if why != "" {
-				seen := *p
-				*p = newPlanned(d.node)
-				p.Built, p.WantedLabel, p.Time, p.Seconds = seen.Built, seen.WantedLabel, seen.Time, seen.Seconds
-				p.BuildHost = seen.BuildHost
-				foresee(p, verdict.Decision{Verdict: verdict.WrongHost, Reason: why})
+				d.overrule(p, verdict.Decision{Verdict: verdict.WrongHost, Reason: why})
 			}
 			p.Warnings = warnings
 		}
 		f.emit(report.Record{Planned: &all[i]})
 	}
 	return all
+}
+
+// overrule replaces the plan of a node that an apply would leave alone because of another node.
+func (d *deployment) overrule(p *report.Planned, decision verdict.Decision) {
+	seen := *p
+	*p = newPlanned(d.node)
+	p.Built, p.WantedLabel, p.Time, p.Seconds = seen.Built, seen.WantedLabel, seen.Time, seen.Seconds
+	p.BuildHost = seen.BuildHost
+	foresee(p, decision)
 }
 
 func newPlanned(node nodemap.Node) report.Planned {
