@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -17,7 +18,11 @@ func (f *mapFlags) addLogin(flags *pflag.FlagSet) {
 }
 
 // maySkip reports whether an offline host is no failure. Whoever asks for a node by its name expects it to be there.
+// A retry must not succeed because the deploy that it repeats has cut the host off.
 func (f *mapFlags) maySkip(n nodemap.Node, asked []nodemap.Selector) bool {
+	if history.Unsettled(f.retried, n.Name) {
+		return false
+	}
 	if f.set.Changed("skip-offline") {
 		return f.skipOffline
 	}

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -121,4 +123,27 @@ func TestRetryable(t *testing.T) {
 	run("", map[string]verdict.Verdict{"db": verdict.Unchanged, "web": verdict.Switched})
 	left("switch", "")
 	left("test", "")
+}
+
+func TestRetrySkipsNoHostThatADeployMayHaveCutOff(t *testing.T) {
+	run := func(v verdict.Verdict, from *host.Systems) history.Run {
+		return history.Run{Results: []report.Result{{Node: "a", Verdict: v, Class: v.Row().Class, HostChanged: v.Row().HostChanged, From: from}}}
+	}
+	seen := &host.Systems{}
+	for name, tt := range map[string]struct {
+		runs []history.Run
+		skip bool
+	}{
+		"asleep":            {[]history.Run{run(verdict.Skipped, nil)}, true},
+		"left as it was":    {[]history.Run{run(verdict.CopyFailed, seen)}, true},
+		"repaired since":    {[]history.Run{run(verdict.Skipped, nil), run(verdict.Switched, seen), run(verdict.Unknown, seen)}, true},
+		"never came back":   {[]history.Run{run(verdict.Unknown, seen)}, false},
+		"the second retry":  {[]history.Run{run(verdict.Unreachable, nil), run(verdict.NoLogin, seen)}, false},
+		"the deployer died": {[]history.Run{{Begun: map[string]bool{"a": true}}}, false},
+	} {
+		f := mapFlags{set: &pflag.FlagSet{}, retried: tt.runs}
+		if got := f.maySkip(nodemap.Node{Name: "a", Optional: true}, nil); got != tt.skip {
+			t.Errorf("%s: may skip is %v", name, got)
+		}
+	}
 }
