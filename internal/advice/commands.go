@@ -134,8 +134,8 @@ func goBack(c Case) report.Command {
 	}
 	if c.Rebooted {
 		more = append(more, "--reboot")
-	} else if slices.ContainsFunc(c.Call.Flags, func(f Flag) bool { return slices.Contains(f.Words, "--reboot=never") }) {
-		more = append(more, "--reboot=never") // the map may say otherwise
+	} else if given := c.Call.only("reboot").Flags; len(given) > 0 && given[0].Words[0] != "--reboot" {
+		more = append(more, given[0].Words...) // never or needed; the map may say always
 	}
 	return c.other("go back", "rollback", slices.Concat(loginFlags, []string{"no-steps", "no-secrets"}), more...)
 }

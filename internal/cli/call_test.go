@@ -63,6 +63,8 @@ func TestSuggestedCommands(t *testing.T) {
 		{"rollback .#eu", advice.Case{Decision: after, Chosen: 4}, []string{"rollback .#eu --on db --to 4"}},
 		{"apply .#eu --reboot=never", advice.Case{Decision: after, Left: true, Back: 2}, []string{
 			"rollback .#eu --on db --to 2 --reboot=never", "apply .#eu --reboot=never --retry-failed"}},
+		{"apply .#eu --reboot=needed", advice.Case{Decision: after, Left: true, Back: 2}, []string{
+			"rollback .#eu --on db --to 2 --reboot=needed", "apply .#eu --reboot=needed --retry-failed"}},
 		{"apply .#eu --reboot", advice.Case{Decision: after, Left: true, Back: 2, Rebooted: true}, []string{
 			"rollback .#eu --on db --to 2 --reboot", "apply .#eu --reboot --retry-failed"}},
 		{"apply .#eu", advice.Case{Decision: after, Left: true}, []string{
