@@ -42,6 +42,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 				break // the known_hosts files don't know that, and no host may cause advice about them
 			}
 			// ssh accepted that key, so the sentence came from a host.
+			e.Awake = last.Node
 			e.Kind, e.Words = remote.Unreachable, quotation(strings.Split(words, "\n"))
 			break
 		}
