@@ -153,10 +153,12 @@ func (b *builder) login(ctx context.Context) (notes []string, err error) {
 		}
 	}
 	way := b.Identity.Effective
-	b.store.Address, b.store.Port, b.store.User = way.Get("hostname"), way.Get("port"), way.Get("user")
-	if at := b.address(); at != "" && at != b.node.Host {
-		b.store.Address = at
+	for _, other := range b.Identity.Fallbacks {
+		if other.Settings.Host == b.address() {
+			way = other.Effective
+		}
 	}
+	b.store.Address, b.store.Port, b.store.User = way.Get("hostname"), way.Get("port"), way.Get("user")
 	b.store.HostKeys = b.Identity.Settings.HostKeys
 	if b.Relay {
 		b.store.Relay = "--build-host-relay"
