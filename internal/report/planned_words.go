@@ -1,0 +1,225 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// planWord sums a node's plan up in one or two words.
+func planWord(n Planned) string {
+	switch {
+	case n.Verdict == verdict.Updated:
+		return "update"
+	case n.Verdict != "":
+		return string(n.Verdict)
+	case len(n.Actions) == 0:
+		return "change"
+	case has(n.Actions, verdict.ActReboot):
+		return "reboot"
+	case n.Actions[len(n.Actions)-1] == verdict.ActActivate:
+		return "activate"
+	case has(n.Actions, verdict.ActSteps) && !has(n.Actions, verdict.ActActivate):
+		return "steps"
+	case !has(n.Actions, verdict.ActActivate):
+		return "boot entry"
+	}
+	return "switch"
+}
+
+// acts reports whether a step would do something, maybe on a node whose system is as wanted.
+func acts(n Planned) bool {
+	return slices.ContainsFunc(n.Steps, func(s steps.Planned) bool { return s.State == steps.Runs })
+}
+
+// beside says what an apply would do beside a system that is as wanted.
+func beside(n Planned) string {
+	switch {
+	case !acts(n) && len(n.Secrets) == 0 && len(n.RemovedGenerations) > 0:
+		return "remove old generations"
+	case !acts(n):
+		return "place secrets"
+	case !has(n.Actions, verdict.ActSecrets):
+		return "take steps"
+	}
+	return "place secrets, take steps"
+}
+
+func has(actions []verdict.Action, a verdict.Action) bool {
+	for _, one := range actions {
+		if one == a {
+			return true
+		}
+	}
+	return false
+}
+
+func actionWords(actions []verdict.Action) string {
+	words := map[verdict.Action]string{verdict.ActCopy: "copy", verdict.ActSecrets: "place secrets", verdict.ActActivate: "activate", verdict.ActSteps: "finish the steps of an earlier deploy", verdict.ActBootEntry: "make the boot entry", verdict.ActReboot: "reboot"}
+	var all []string
+	for _, a := range actions {
+		all = append(all, words[a])
+	}
+	return strings.Join(all, ", ")
+}
+
+func systems(n Planned) string {
+	now := "no NixOS system"
+	if n.Now != nil && n.Now.Running != "" {
+		now = named(n.Now.Running, n.Now.Label)
+	}
+	switch {
+	case n.Now != nil && n.Wanted != "" && (n.Now.Base == n.Wanted || n.Now.Running == n.Wanted && n.WantedSpecialisation != ""):
+		return named(n.Wanted, n.WantedLabel) + ", the same base"
+	case n.Now != nil && n.Now.Running == n.Wanted:
+		return now + ", as wanted"
+	case n.Wanted == "":
+		return now
+	}
+	wanted := named(n.Wanted, n.WantedLabel)
+	if now != wanted {
+		return now + " → " + wanted
+	}
+	was, is := hashes(n.Now.Running, n.Wanted)
+	return fmt.Sprintf("%s, %s → %s", now, was, is)
+}
+
+// hashes shows the difference between two systems of the same name: the first characters of
+// their hashes or, if these are equal, the whole hashes.
+func hashes(a, b string) (string, string) {
+	if shortHash(a) != shortHash(b) {
+		return shortHash(a), shortHash(b)
+	}
+	return systemHash(a), systemHash(b)
+}
+
+// named is a system's name, followed by its label unless the name ends with it.
+func named(toplevel, label string) string {
+	name := systemName(toplevel)
+	if label == "" || strings.HasSuffix(name, label) {
+		return name
+	}
+	return name + " (" + label + ")"
+}
+
+func plannedGenerations(n Planned) string {
+	if n.Now == nil {
+		return "-"
+	}
+	now := or(number(n.Now.Generation), "?")
+	switch {
+	case n.NextGeneration == 0 && n.Verdict == "" && n.Now.Profile != n.Wanted:
+		return now + " → ?"
+	case n.NextGeneration == 0 || n.NextGeneration == n.Now.Generation:
+		return now
+	}
+	return fmt.Sprintf("%s → %d", now, n.NextGeneration)
+}
+
+func packageWords(c packages.Change) string {
+	was, is := strings.Join(c.Before, ", "), strings.Join(c.After, ", ")
+	if was == "" || is == "" {
+		return c.Name + " " + was + is
+	}
+	return fmt.Sprintf("%s %s → %s", c.Name, was, is)
+}
+
+func packageCounts(c *packages.Changes) string {
+	if c == nil {
+		return "-"
+	}
+	var words []string
+	for _, k := range []struct {
+		sign string
+		n    int
+	}{{"~", len(c.Changed)}, {"+", len(c.Added)}, {"-", len(c.Removed)}} {
+		if k.n > 0 {
+			words = append(words, fmt.Sprint(k.sign, k.n))
+		}
+	}
+	return or(strings.Join(words, " "), "same")
+}
+
+func sizeChange(s *SizeChange) string {
+	switch {
+	case s == nil:
+		return "-"
+	case s.After == s.Before:
+		return "same"
+	case s.After < s.Before:
+		return "-" + bytesize.Text(s.Before-s.After)
+	}
+	return "+" + bytesize.Text(s.After-s.Before)
+}
+
+func sizeWords(s SizeChange) string {
+	if s.Before == s.After {
+		return bytesize.Text(s.After) + ", the same"
+	}
+	return fmt.Sprintf("%s → %s (%s)", bytesize.Text(s.Before), bytesize.Text(s.After), sizeChange(&s))
+}
+
+func toSend(c *ToCopy) string {
+	switch {
+	case c == nil:
+		return "-"
+	case c.Missing == 0:
+		return "nothing"
+	}
+	return bytesize.Text(c.NarBytes - c.InCachesBytes)
+}
+
+func copyWords(c ToCopy) string {
+	if c.Missing == 0 {
+		return fmt.Sprintf("nothing: the host has all %d paths", c.Paths)
+	}
+	text := fmt.Sprintf("%d of %d paths, %s unpacked", c.Missing, c.Paths, bytesize.Text(c.NarBytes))
+	switch {
+	case !c.CachesAsked:
+		return text
+	case c.InCaches == c.Missing:
+		return text + "; the host's caches have all of it"
+	case c.InCaches == 0:
+		return text + "; the host's caches have nothing of it"
+	}
+	return text + fmt.Sprintf("; the host's caches have %d of these, %s", c.InCaches, bytesize.Text(c.InCachesBytes))
+}
+
+func spaceWords(s Space) string {
+	var words []string
+	if s.StoreFree >= 0 {
+		words = append(words, fmt.Sprintf("the store has %s free and needs %s", bytesize.Text(s.StoreFree), bytesize.Text(s.StoreNeeds)))
+	}
+	if s.BootFree >= 0 {
+		words = append(words, fmt.Sprintf("/boot has %s free and needs %s", bytesize.Text(s.BootFree), bytesize.Text(s.BootNeeds)))
+	}
+	return or(strings.Join(words, "; "), "the host does not report its free space")
+}
+
+// fill joins words to lines. A word that is longer than a line stays whole, because a broken
+// path is useless.
+func fill(words []string, width int, indent string) string {
+	var b strings.Builder
+	used := 0
+	for _, word := range words {
+		n := utf8.RuneCountInString(word)
+		switch {
+		case used == 0:
+		case used+1+n > width:
+			b.WriteString("\n" + indent)
+			used = 0
+		default:
+			b.WriteByte(' ')
+			used++
+		}
+		b.WriteString(word)
+		used += n
+	}
+	return b.String()
+}
