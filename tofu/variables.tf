@@ -70,6 +70,11 @@ variable "flags" {
   description = "Further flags of deploy-ssh apply, such as [\"--confirm\", \"5m\"]. Their change alone makes no call."
   type        = list(string)
   default     = []
+
+  validation {
+    condition     = !can(regex(" --(skip-offline|retry-failed)(=[1tT]| )", " ${join(" ", var.flags)} "))
+    error_message = "With --skip-offline or --retry-failed a call can succeed without a deploy, and OpenTofu would never try again."
+  }
 }
 
 variable "program" {
