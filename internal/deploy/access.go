@@ -59,7 +59,8 @@ type access struct {
 	answered bool
 	triedAt  time.Time // when the last try to connect or to probe ended
 	lost     bool      // the connection was lost since the last probe, as when the host reboots
-	// overtaken says that a host which this one depends on has changed since the early probe began. Only the turn uses it.
+	// overtaken says that the probe no longer counts, whatever its age: a host which this one depends on has
+	// changed, or the copy took long. Only the turn uses it.
 	overtaken bool
 }
 

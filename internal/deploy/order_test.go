@@ -158,3 +158,23 @@ func TestPlanBehindASkippedNode(t *testing.T) {
 		}
 	})
 }
+
+// What somebody else does during a long copy must reach the guard.
+func TestProbeAfterALongCopy(t *testing.T) {
+	toplevel := system(t, "new")
+	for copies, want := range map[time.Duration]string{time.Second: "/old", 20 * time.Second: "/theirs"} {
+		synctest.Test(t, func(t *testing.T) {
+			s, f, nodes := siteOf(t, toplevel, "a")
+			m := s.nodes["a"]
+			m.copies, f.Source = copies, &Source{}
+			time.AfterFunc(copies/2, func() {
+				m.mu.Lock()
+				defer m.mu.Unlock()
+				m.runs = "/theirs"
+			})
+			if got := f.Run(t.Context(), nodes, nil)[0]; got.From.Running != want {
+				t.Errorf("after a copy of %v the host was judged by %s, want %s", copies, got.From.Running, want)
+			}
+		})
+	}
+}

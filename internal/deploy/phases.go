@@ -141,7 +141,7 @@ func (d *deployment) idle(p phase) bool {
 
 // probesFirst reports whether the host has to be probed again before a phase writes.
 func (d *deployment) probesFirst() bool {
-	return d.written == nothing && d.outdated() || d.written == toStore && d.lost
+	return d.written == nothing && d.outdated() || d.written == toStore && (d.lost || d.overtaken)
 }
 
 // outcome is the result of a phase. end is nil when the deploy goes on.
@@ -200,6 +200,9 @@ func (d *deployment) runPhase(ctx context.Context, p phase) (conclude func() *ve
 	return func() *verdict.Decision { return d.conclude(d.compare(done)) }
 }
 
+// longSupply is the time of a copy beside which one more probe doesn't matter.
+const longSupply = 10 * time.Second
+
 // runWriting runs a phase that may write. Before the first one that does, an outdated probe is
 // repeated, and so it is when the connection was lost during the copy: a switch belongs to one boot.
 func (d *deployment) runWriting(ctx context.Context, p phase) (end *verdict.Decision) {
@@ -240,6 +243,10 @@ func (d *deployment) runWriting(ctx context.Context, p phase) (end *verdict.Deci
 		done.notes = append([]string{"the host had collected the system as garbage since its probe, and got it again"}, done.notes...)
 	}
 	done.step = p.step
+	// The guard judges the probe, and a colleague can deploy during a long copy or build.
+	if supplied := p.name == report.Build || p.name == report.Copy && !d.buildsOnHost(); supplied && d.fleet.Source != nil {
+		d.overtaken = done.seconds > longSupply.Seconds()
+	}
 	return d.conclude(done)
 }
 

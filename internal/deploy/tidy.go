@@ -44,7 +44,8 @@ func (d *deployment) lastSeen() host.Host {
 
 func (d *deployment) tidyDue() bool { return len(d.surplus(d.lastSeen().Generation)) > 0 }
 
-// tidy removes old generations and their boot entries. It ends a deploy only if the boot entry has suffered.
+// tidy removes old generations and their boot entries. It ends a deploy only if the boot entry has suffered, or
+// if nobody saw the end of the boot loader's run.
 func (d *deployment) tidy(ctx context.Context) outcome {
 	before, wanted := d.lastSeen(), d.node.Toplevel.String()
 	surplus := d.surplus(before.Generation)
@@ -62,14 +63,11 @@ func (d *deployment) tidy(ctx context.Context) outcome {
 	o, err := d.supervise(ctx, report.Tidy, r, nil)
 	decision := verdict.Finalization(wanted, before, o.ProfileError, o.Switch, o.Host, o.Seen)
 	explainUnknown(ctx, &decision, err)
-	if boots, _ := o.Host.Boots(wanted); o.Seen && !boots && decision.Verdict == verdict.Unfinalized && !o.Switch.LockHeld {
+	if boots, _ := o.Host.Boots(wanted); !o.Seen || !boots && decision.Verdict == verdict.Unfinalized && !o.Switch.LockHeld {
 		decision.Log = logOf(r, o)
 		return outcome{notes: []string{"the deploy had gone well until the boot loader ran again to remove old generations"}, end: &decision}
 	}
 	d.after = &before // the deploy stands, whatever others have done since
-	if !o.Seen {
-		return outcome{notes: []string{"old generations may be left: " + decision.Reason}}
-	}
 	now, err := d.read(ctx, reading(facts.ObserveAll(wanted)))
 	if err != nil {
 		d.maintained = d.maintained || decision.Verdict == verdict.Switched
