@@ -115,6 +115,7 @@ func TestFieldsOfOthersElsewhere(t *testing.T) {
 		`{` + head + `,"defaults":{"targetHost":null},"nodes":[]}`:    `defaults.targetHost: unknown field "targetHost" (known`,
 		`{` + head + `,"defaults":{"ssh":{"sudo":null}},"nodes":[]}`:  `defaults.ssh.sudo: unknown field "sudo" (known`,
 		`{` + head + `,"defaults":{"ssh":{"port":null}},"nodes":[]}`:  `defaults.ssh.port: unknown field "port"; write options = [ "Port=…" ] (known`,
+		`{` + head + `,"defaults":{"buildHost":null},"nodes":[]}`:     `write deploy.buildHost`,
 		`{` + head + `,"defaults":{"magicRollback":null},"nodes":[]}`: `write deploy.confirm`,
 	} {
 		problems, err := Check(Contract, []byte(document))

@@ -25,8 +25,10 @@ var synonyms = map[string]string{
 	"identityfile": "ssh.key", "sshkey": "ssh.key", "keyfile": "ssh.key", "privatekey": "ssh.key", "key": "ssh.key",
 	"opts": "ssh.options", "options": "ssh.options", "port": portOption, "sshport": portOption,
 	"hostpublickey": "ssh.hostKey", "publickey": "ssh.hostKey", "publichostkey": "ssh.hostKey", "hostkey": "ssh.hostKey",
-	"confirm": "deploy.confirm", "settle": "deploy.settle",
-	"system": "toplevel", "configuration": "toplevel", "config": "toplevel",
+	"confirm": "deploy.confirm", "settle": "deploy.settle", "buildhost": "deploy.buildHost", "reboot": "deploy.reboot",
+	"keep": "deploy.keep", "keepdays": "deploy.keepDays", "overwrite": "deploy.overwrite", "substitute": "deploy.substitute",
+	"specialisation": "deploy.specialisation",
+	"system":         "toplevel", "configuration": "toplevel", "config": "toplevel",
 }
 
 const portOption = `ssh.options = [ "Port=…" ]`
