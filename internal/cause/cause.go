@@ -29,6 +29,7 @@ const (
 	NoBuilder       // the platform
 	NeedsReboot
 	RebootInterrupted
+	LocalReboot
 	ContainerBoot // the container's manager
 	NewSecrets
 )

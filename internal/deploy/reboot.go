@@ -21,7 +21,7 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 		return end(verdict.NotRebooted, "interrupted before the reboot")
 	}
 	if d.isHere() {
-		return end(verdict.NotRebooted, "deploy-ssh never reboots the machine that it runs on")
+		return end(verdict.NotRebooted, "deploy-ssh never reboots the machine that it runs on").because(cause.Cause{Kind: cause.LocalReboot})
 	}
 	old, err := d.read(ctx, reading(facts.ObserveUnits(d.node.Toplevel.String())))
 	if err != nil {
