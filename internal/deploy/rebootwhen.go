@@ -58,7 +58,7 @@ func (d *deployment) rebootReason() string {
 	case len(d.unbooted()) > 0:
 		return "new " + strings.Join(d.unbooted(), ", ")
 	case mode == nodemap.RebootAlways:
-		return "this system should start by a boot"
+		return "the host has not booted this system yet"
 	}
 	return ""
 }

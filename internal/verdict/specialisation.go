@@ -58,7 +58,7 @@ func Choose(w Wish, h host.Host) Variant {
 	case h.Specialisation != "" && h.Specialisation != name && h.Running != v.System:
 		v.Note = fmt.Sprintf("the host ran the specialisation %q, which is no longer wanted", h.Specialisation)
 	case w.Asked == nil && name != "":
-		v.Note = fmt.Sprintf("the host keeps its specialisation %q; --no-specialisation leaves it", name)
+		v.Note = fmt.Sprintf("the host keeps its specialisation %q; --no-specialisation returns to the base", name)
 	}
 	return v
 }
