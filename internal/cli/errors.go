@@ -94,6 +94,7 @@ const (
 // guessedFlags answers flags that people try because many programs have them.
 var guessedFlags = map[string]string{
 	"yes": neverAsks, "y": neverAsks, "tag": byTag, "tags": byTag,
+	"local": "write local = true in the node", "skip-unreachable": "write --skip-offline",
 	"ask": "deploy-ssh never asks for confirmation\n" +
 		"  to look first:   deploy-ssh plan --out FILE, then apply --plan FILE\n" +
 		"  for a password:  --ask-password",
@@ -103,6 +104,7 @@ var guessedFlags = map[string]string{
 var guessedVerbs = map[string]string{
 	"nodes": listsNodes, "list": listsNodes, "ls": listsNodes,
 	"diff": "write deploy-ssh plan", "log": "write deploy-ssh report", "logs": "write deploy-ssh report", "keys": "write deploy-ssh secrets",
+	"reboot": "write deploy-ssh apply --on NODE --reboot --force, which also deploys", "gc": "write deploy-ssh exec --on NODE --root -- nix-store --gc",
 	"init": "write nix flake init -t github:deploy-ssh/deploy-ssh", "ssh": "write deploy-ssh exec --on NODE -- COMMAND",
 }
 

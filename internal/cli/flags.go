@@ -269,7 +269,7 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.noCheck, "no-check", false, "skip the hosts' pre-switch checks and inhibitors, and the check of free space")
 	flags.BoolVar(&f.acceptDegraded, "accept-degraded", false, "make the boot entry even if units have failed")
 	flags.BoolVar(&f.noSteps, "no-steps", false, "take none of the nodes' steps: no check, no requirement and no action around the activation")
-	verboseVar(flags, &f.verbose, "show how long each phase took")
+	verboseVar(flags, &f.verbose, "show each phase and all that hosts print")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	flags.BoolVar(&f.installBootloader, "install-bootloader", false, "install the boot loader itself anew, also on hosts that are as wanted")
 	f.generations.add(flags)

@@ -97,8 +97,11 @@ No host was contacted. Next:
 	return table.Flush()
 }
 
-// traits say when a run takes the node.
+// traits say when and how a run takes the node.
 func traits(n nodemap.Node) (words []string) {
+	if n.Local {
+		words = append(words, "local")
+	}
 	if n.Optional {
 		words = append(words, "optional")
 	}

@@ -44,7 +44,7 @@ deploy-ssh reads all secrets before it contacts a host.`,
 	f.given = flags.Changed
 	f.add(flags, "print the records of the run as JSON lines instead of the table")
 	flags.BoolVar(&f.force, "force", false, "write secrets even where they are as wanted already")
-	verboseVar(flags, &f.verbose, "show how long each phase took")
+	verboseVar(flags, &f.verbose, "show each phase and all that hosts print")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	f.addLogin(flags)
 	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that was restarted must run before it counts as working, if it doesn't tell systemd when it is ready")

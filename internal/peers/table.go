@@ -121,7 +121,7 @@ var table = []Row{
 	{Kind: Flag, Tools: deployRS, Theirs: "skip-checks", Short: "s", Note: "leave it out: deploy-ssh does not run nix flake check"},
 	{Kind: Flag, Tools: deployRS, Theirs: "interactive", Short: "i", Ours: "deploy-ssh plan", Note: "deploy-ssh never asks; read the plan, then apply it"},
 	{Kind: Flag, Tools: deployRS, Theirs: "temp-path", Note: "a run's files are in /run/deploy-ssh on the host"},
-	{Kind: Flag, Tools: deployRS, Theirs: "log-dir", Ours: "--report DIR", Note: "deploy-ssh keeps a report of each run anyway; --json prints every line of the hosts"},
+	{Kind: Flag, Tools: deployRS, Theirs: "log-dir", Ours: "--report DIR", Note: "deploy-ssh keeps a report of each run anyway, with a log for each host"},
 	{Kind: Flag, Tools: deployRS, Theirs: "debug-logs", Ours: "--verbose", Note: "-vv adds ssh's debug log and the scripts"},
 	{Kind: Flag, Tools: deployRS, Theirs: "result-path", Ours: "--keep-result=DIR"},
 
