@@ -116,6 +116,7 @@ var byCause = map[cause.Kind]row{
 	cause.ContainerBoot: {"",
 		"This host is a container (SUBJECT), whose boot its manager decides. Deploy a container of Incus with tf-incus; in others, fix what the reason names, then run again.",
 		[]command{log, again}},
+	cause.NoSpecialisation: {"", "Choose one with --specialisation NAME, or the base system with --no-specialisation.", nil},
 	cause.NewSecrets: {"",
 		"Fix these units or their secrets, then run again.",
 		[]command{journal, again}},

@@ -32,6 +32,7 @@ const (
 	LocalReboot
 	ContainerBoot // the container's manager
 	NewSecrets
+	NoSpecialisation
 )
 
 // Cause is why a node failed.

@@ -23,6 +23,11 @@ It builds nothing and contacts no host, so run it before a commit and in CI.`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.withConnections(cmd, p, args, false, func(m prepared) error {
+				if m.mapping != nil {
+					for _, note := range m.mapping.Misplaced(cmd.Context()) {
+						say(p.Stderr, "warning: %s", note)
+					}
+				}
 				all := explanations(m)
 				if f.json {
 					return printJSON(p.Stdout, all)

@@ -57,6 +57,8 @@ type explanation struct {
 	// Deploy says how to deploy the node, and Rollout how to go through all nodes, unless flags say otherwise.
 	Deploy  namedSettings `json:"deploy"`
 	Rollout namedSettings `json:"rollout"`
+	// Turn says when a run takes the node; it has only the fields that the node sets.
+	Turn namedSettings `json:"turn,omitempty"`
 	// ClientConfig is the operator's client configuration and its origin.
 	ClientConfig setting[string] `json:"clientConfig"`
 	// Steps and Facts are the node's, with those of the map's defaults and of its modules.
@@ -145,6 +147,7 @@ func explanations(m prepared) []explanation {
 	for _, n := range m.nodes {
 		e := explain(n, m.clientConfig, m.identities[n.Name])
 		e.Deploy, e.Rollout = explainDeploy(n), explainRollout(m.rollout, m.source)
+		e.Turn = explainTurn(n, m.source)
 		if e.Here {
 			e.Deploy["confirm"] = setting[any]{"0s", "this machine never goes back"}
 		}
@@ -180,6 +183,7 @@ func (e explanation) print(w io.Writer) error {
 		row(fmt.Sprintf("options[%d]", i), item, s.Options.Origin)
 	}
 	row("elevate", s.Elevate.Value.String(), s.Elevate.Origin)
+	e.Turn.rows("", row)
 	e.Deploy.rows("deploy.", row)
 	e.Rollout.rows("rollout.", row)
 	if e.ClientConfig.Value != "" {

@@ -30,15 +30,24 @@ func explainDeploy(n nodemap.Node) namedSettings {
 	})
 }
 
-// explainRollout has only the values that the map sets.
 func explainRollout(r nodemap.Rollout, source string) namedSettings {
-	all := namedSettings{}
-	for name, value := range map[string]any{
+	return onlySet(source+" rollout", map[string]any{
 		"parallel": r.Parallel, "maxFailures": r.MaxFailures.String(), "canary": r.Canary, "batch": r.Batch, "pause": r.Pause, "strategy": r.Strategy,
 		"selection": r.Selection,
-	} {
+	})
+}
+
+// explainTurn shows dependsOn as the names of all nodes that come first.
+func explainTurn(n nodemap.Node, source string) namedSettings {
+	return onlySet(source+" nodes."+n.Name, map[string]any{"optional": n.Optional, "manual": n.Manual, "dependsOn": n.Awaits})
+}
+
+// onlySet leaves out the values that the map doesn't set.
+func onlySet(origin string, values map[string]any) namedSettings {
+	all := namedSettings{}
+	for name, value := range values {
 		if !reflect.ValueOf(value).IsZero() {
-			all[name] = setting[any]{value, source + " rollout"}
+			all[name] = setting[any]{value, origin}
 		}
 	}
 	return all

@@ -121,7 +121,7 @@ func (d *deployment) wentBackNote() []string {
 func (d *deployment) incompatible() outcome {
 	host := d.host
 	if why := d.variant().Refusal; why != "" {
-		return end(verdict.Refused, why)
+		return end(verdict.Refused, why).because(cause.Cause{Kind: cause.NoSpecialisation})
 	}
 	if !host.CanRun(d.wanted.Platform) {
 		return end(verdict.Refused, fmt.Sprintf("the system is for %s, the host is %s", d.wanted.Platform, host.Machine))

@@ -68,6 +68,25 @@ func (s *Session) refuseOtherMaps(ctx context.Context, ref string) error {
 	return nil
 }
 
+// Misplaced describes fields of a map that the flake has as outputs, where nothing reads them. Each question costs a
+// run of Nix, so a deploy doesn't ask.
+func (s *Session) Misplaced(ctx context.Context) (notes []string) {
+	ctx, cancel := s.limited(ctx)
+	defer cancel()
+	flake, attribute, isFlake := strings.Cut(s.request.Ref, "#")
+	if !isFlake || attribute != nodemap.Attribute {
+		return nil
+	}
+	for _, field := range []string{"defaults", "rollout"} {
+		asking := Session{Evaluator: s.Evaluator, request: s.request}
+		asking.request.Ref, asking.request.Stderr = flake+"#"+field, nil
+		if answer, _ := asking.eval(ctx, child.Command{}, "--apply", "found: found ? drvPath"); strings.TrimSpace(string(answer.Stdout)) == "false" {
+			notes = append(notes, fmt.Sprintf("deploy-ssh doesn't read the flake's output `%s`; in the map it is nodes = { %[1]s = …; nodes = …; }", field))
+		}
+	}
+	return notes
+}
+
 func (s *Session) knownAbsent() bool {
 	if s.answers == nil {
 		return false

@@ -219,6 +219,8 @@ type Result struct {
 	Log string `json:"log,omitempty"`
 	// Steps are the steps of the node map that the run has dealt with, in order.
 	Steps []steps.Taken `json:"steps,omitempty"`
+	// Rebooted says that the host was seen in another boot at the end than at its probe.
+	Rebooted bool `json:"rebooted,omitempty"`
 	// RemovedGenerations are the numbers of the old generations that the run has removed.
 	RemovedGenerations []int `json:"removedGenerations,omitempty"`
 	// Seconds is how long its phases took together, including those before its turn.

@@ -109,6 +109,12 @@ func (s screen) successes(good []Result) string {
 	var verdicts []shared
 	for _, r := range good {
 		took := duration(r.Seconds)
+		if r.Rebooted {
+			took = "rebooted, " + took
+		}
+		if r.To != nil && r.To.Specialisation != "" {
+			took = fmt.Sprintf("specialisation %q, %s", r.To.Specialisation, took)
+		}
 		if g := generations(r); g != "-" {
 			took = "generation " + g + ", " + took
 		}

@@ -41,6 +41,9 @@ func meant(name string, known []string) string {
 	if strings.Contains(strings.ToLower(name), "password") && (slices.Contains(known, "elevate") || slices.Contains(known, "options")) {
 		return `; a login needs a key; for sudo pass --ask-password, or write elevate = { program = "sudo"; password.file = "…"; }`
 	}
+	if slices.Contains(known, "buildOnTarget") && slices.Contains([]string{"optional", "manual", "dependsOn", "local"}, name) {
+		return "; write it in the node itself, beside deploy"
+	}
 	kind := peers.Field
 	if slices.Contains(known, "age") {
 		kind = peers.SecretField

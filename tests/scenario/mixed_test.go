@@ -39,6 +39,7 @@ const mixedFlake = `{
           (node "vault" // { manual = true; tags = [ "test" ]; host = "router"; ssh.options = [ "Port=1" ]; })
         ];
       };
+      rollout.canary = 1;
       guarded = self.nodes // { rollout.selection = "explicit"; };
       slow = [ { name = "laptop"; toplevel = waiting; } (node "early" // { host = "router"; }) ];
     };
@@ -112,6 +113,7 @@ func TestMixedFleet(t *testing.T) {
 	deploy("apply --on laptop,vault --max-failures 2", "laptop unreachable, vault unreachable", 1)
 	deploy("apply --on laptop,vault --skip-offline", "laptop skipped, vault skipped", 0)
 	says("apply --on @test", 2, "manual nodes, which need --on NAME: vault")
+	says("check web", 0, "doesn't read the flake's output `rollout`")
 	says("apply test", 2, `"test" is a goal and a tag`)
 	says("apply .#guarded --exclude web", 2, "choose hosts with --on NAME or --all")
 
