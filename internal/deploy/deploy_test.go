@@ -171,7 +171,11 @@ func (m *machine) script(_ context.Context, text string, output io.Writer) (int,
 			break
 		}
 		answer = strings.Replace(ended("0"), "observation", "steady yes\nobservation", 1) + m.observation(toplevel, strings.Contains(text, "salt='"))
+	case strings.Contains(text, `"$failed" >$note`):
+		m.calls = append(m.calls, "doubt")
+		m.unproven = toplevel
 	case strings.HasSuffix(text, "\naccept\n"):
+		m.unproven = ""
 		m.calls = append(m.calls, "accept")
 	case strings.Contains(text, "action='boot'"):
 		call := "finalize"
@@ -202,6 +206,8 @@ func (m *machine) script(_ context.Context, text string, output io.Writer) (int,
 		m.calls = append(m.calls, "survey")
 		answer = "preflight complete\nsurveyed\n"
 	case strings.HasPrefix(text, "dir='") && strings.Contains(text, "boot.early"): // no unit waits here
+	case strings.Contains(text, "journalctl --sync"):
+		m.calls = append(m.calls, "journal")
 	case strings.Contains(text, diagnosis.RoomScript):
 		m.calls = append(m.calls, "room")
 	default:

@@ -43,6 +43,8 @@ type deployment struct {
 	// beforeSwitch is the host before this run activated the system, with the units that had failed before
 	// the first try; nil if the run has activated nothing.
 	beforeSwitch *host.Host
+	// beforeReboot is the host before our reboot; nil until it is back.
+	beforeReboot *host.Host
 	// accepts says that the host learns with its boot entry that the activation went well.
 	accepts bool
 	// suppliedAgain says that the host has lost the closure once and gets it again.

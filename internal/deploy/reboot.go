@@ -27,6 +27,9 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 	if err != nil {
 		return end(verdict.Unknown, "the boot entry is made, but the host was not rebooted, because reading its state failed: "+err.Error())
 	}
+	if verdict.Unproven(old) { // what a failed deploy has broken is no old failure
+		old.FailedUnits = old.Unproven.FailedBefore
+	}
 	d.progress(report.Reboot, "rebooting: "+d.rebootReason(), false)
 	err = d.remote.Run(ctx, rebootRequest)
 	var refused *remote.ExitError
@@ -40,6 +43,7 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 		missed.Reason = strings.Join(append([]string{missed.Reason}, unfinished...), "\n")
 		return outcome{end: missed}
 	}
+	d.beforeReboot = &old
 	s := d.afterReboot(ctx, old, unplaced)
 	s.notes = append(s.notes, unfinished...)
 	if !d.placesSecrets() && len(d.node.Secrets) > 0 {

@@ -191,3 +191,39 @@ func TestStepsDuringAReboot(t *testing.T) {
 		})
 	}
 }
+
+// No missing boot entry tells of these failures, and yet the same command must not succeed the next time.
+func TestAFailureOutlastsItsRun(t *testing.T) {
+	node := bootable(t)
+	toplevel := node.Toplevel.String()
+	for name, tt := range map[string]struct {
+		goal   Goal
+		reboot nodemap.Reboot
+		after  string
+		change func(*member)
+	}{
+		"a check after a reboot":       {GoalSwitch, "always", "well?", func(*member) {}},
+		"the same with the goal boot":  {GoalBoot, "always", "well?", func(*member) {}},
+		"a check with the goal test":   {GoalTest, "", "well?", func(*member) {}},
+		"a check, with the entry made": {GoalSwitch, "", "well?", func(m *member) { m.profile, m.boots = toplevel, toplevel }},
+		"a reboot after a bad switch": {GoalSwitch, "always", "", func(m *member) {
+			m.runs, m.unproven, m.says = toplevel, toplevel, "failed a.service"
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, node := &site{}, node
+				m := s.add("n")
+				m.holds, m.valid[toplevel] = map[string]bool{}, true
+				node.Before, node.After = nil, stepsOf(tt.after)
+				tt.change(m)
+				for run := range 3 {
+					got := s.runNodes(t.Context(), []nodemap.Node{node}, func(f *Fleet) { f.Goal, f.Deploy.Reboot = tt.goal, when(tt.reboot) })
+					if v := got.verdicts(); v != "n degraded" && v != "n after-failed" {
+						t.Errorf("run %d: %s: %s", run, got.verdicts(), got.reason("n"))
+					}
+				}
+			})
+		})
+	}
+}

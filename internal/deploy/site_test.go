@@ -131,6 +131,10 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (int
 	m.mu.Unlock()
 	status, err := m.machine.script(ctx, text, output)
 	m.mu.Lock()
+	if len(m.calls) == before { // not worth a note
+		m.mu.Unlock()
+		return status, err
+	}
 	call := m.calls[before]
 	m.mu.Unlock()
 	m.site.saw(m.name, call)

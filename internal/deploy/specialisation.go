@@ -93,7 +93,7 @@ func (d *deployment) unresumable() string {
 func (d *deployment) startedByBoot() bool {
 	h, wanted := d.host, d.node.Toplevel.String()
 	is := func(system string) bool { return system == wanted || h.BaseOf(system) == wanted }
-	return is(h.Booted) && is(h.Running) && (h.Running == d.toRun() || d.mayActivate() && d.refusal() == "")
+	return is(h.Booted) && is(h.Running) && (h.Running == d.toRun() && !verdict.Unproven(h) || d.mayActivate() && d.refusal() == "")
 }
 
 // resume activates the specialisation after a reboot, which has started the base. It is an activation like any

@@ -71,7 +71,7 @@ func (d *deployment) work() steps.Work {
 	switch {
 	case d.upToDate() != "":
 		return steps.Nothing
-	case d.reboots() && !d.interrupted(), d.activates() && d.host.Running != d.toRun():
+	case (d.reboots() || d.activates() && d.host.Running != d.toRun()) && !d.interrupted():
 		return steps.Change
 	case d.reboots(), d.activates() && d.needs(verdict.ActActivate):
 		return steps.Repeat
@@ -83,7 +83,9 @@ func (d *deployment) work() steps.Work {
 // steps. Those before the activation must not run again: a dump would replace that of the old database.
 func (d *deployment) interrupted() bool {
 	wanted := d.node.Toplevel.String()
-	return d.host.Running == d.toRun() && slices.ContainsFunc(d.host.OpenSteps, func(s host.OpenStep) bool { return s.System == wanted })
+	// After a reboot it may have ended before the specialisation; see [deployment.doubt].
+	arrived := d.host.Running == d.toRun() || d.host.Running == wanted && verdict.Unproven(d.host) && d.host.Unproven.Before == d.toRun()
+	return arrived && slices.ContainsFunc(d.host.OpenSteps, func(s host.OpenStep) bool { return s.System == wanted })
 }
 
 // due are the steps that the deploy takes if their guards hold.

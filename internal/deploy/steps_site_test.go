@@ -249,7 +249,7 @@ func (s *site) did() string {
 	defer s.mu.Unlock()
 	calls := slices.DeleteFunc(slices.Clone(s.calls), func(call string) bool {
 		_, what, _ := strings.Cut(call, " ")
-		return slices.Contains([]string{"connect", "probe", "accept", "login", "reopen"}, what)
+		return slices.Contains([]string{"connect", "probe", "accept", "doubt", "login", "reopen"}, what)
 	})
 	return strings.ReplaceAll(strings.Join(calls, ", "), "accept finalize", "finalize")
 }

@@ -22,6 +22,7 @@ import (
 func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verdict.Decision {
 	ctx = context.WithoutCancel(ctx)
 	decision = d.concludeSecrets(ctx, decision) // a host that returns to its pool needs those of its system
+	decision = d.doubt(ctx, decision)
 	open := d.open()
 	if len(open) == 0 || !d.answered {
 		return decision
