@@ -7,7 +7,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // addLogin adds the flags of the verbs that log in to hosts.
@@ -21,7 +23,14 @@ func (f *mapFlags) maySkip(n nodemap.Node, asked []nodemap.Selector) bool {
 	if f.set.Changed("skip-offline") {
 		return f.skipOffline
 	}
-	return n.Optional && !n.Combined && !nodemap.Names(asked, n.Name)
+	return n.Optional && !n.Combined && !nodemap.Names(asked, n.Name) && !mayBeCutOff(history.Lasts(f.retried), n.Name)
+}
+
+// mayBeCutOff reports whether the run that is retried may be why a host doesn't answer.
+func mayBeCutOff(lasts []history.Last, node string) bool {
+	return slices.ContainsFunc(lasts, func(l history.Last) bool {
+		return l.Node == node && (l.Verdict == "" || l.Verdict == verdict.Unreachable || l.Verdict.Row().HostChanged != verdict.No)
+	})
 }
 
 func skippable(n nodemap.Node) bool { return n.MaySkip }
