@@ -103,8 +103,6 @@ func TestMixedFleet(t *testing.T) {
 		}
 	}
 
-	deploy("apply --on deployer --reboot --force", "deployer not-rebooted", 1)
-
 	route("add", "laptop") // saves the wait for its answer
 	for _, verb := range []string{"status", "plan --out /root/plan", "facts os", "secrets"} {
 		says(verb+" --on 'lap*'", 0, "; skipped: laptop")
@@ -125,6 +123,7 @@ func TestMixedFleet(t *testing.T) {
 	deploy("apply push --retry-failed", "laptop staged", 0)
 	deploy("apply --retry-failed", "laptop switched", 0)
 	says("apply boot --on web,db,router --store-path web="+first+" --store-path db="+first+" .", 0, "expect 2 hosts to change; your last deploy changed 1")
+	deploy("apply --on deployer --reboot --force", "deployer not-rebooted", 1)
 
 	// The router gets its closure while another system still builds.
 	sh(r.Deployer, "exec >/root/slow 2>&1; cd "+rigworld.Flake+"; deploy-ssh apply build .#slow --on early; deploy-ssh apply boot .#slow || touch /root/ended &")
