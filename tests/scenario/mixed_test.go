@@ -125,6 +125,7 @@ func TestMixedFleet(t *testing.T) {
 	deploy("apply push --retry-failed", "laptop staged", 0)
 	deploy("apply --retry-failed", "laptop switched", 0)
 	says("apply boot --on web,db,router --store-path web="+first+" --store-path db="+first+" .", 0, "expect 2 hosts to change; your last deploy changed 1")
+	deploy("apply --on deployer --reboot --force", "deployer not-rebooted", 1)
 
 	deploy("apply --on deployer --reboot --force", "deployer not-rebooted", 1)
 
