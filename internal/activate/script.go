@@ -107,8 +107,10 @@ func dismissScript(r Run) string {
 	return shell.Assign(shell.Vars{"dir": r.dir()}) + dismissText
 }
 
-func doubtScript(r Run, failedBefore []string) string {
-	return shell.Assign(shell.Vars{"toplevel": r.Toplevel, "old": r.Old, "failed": strings.Join(failedBefore, "\n")}) + doubtText
+func doubtScript(r Run, failedBefore []string) string { return noteValues(r, failedBefore) + doubtText }
+
+func noteValues(r Run, failedBefore []string) string {
+	return shell.Assign(shell.Vars{"toplevel": r.Toplevel, "old": r.Old, "failed": strings.Join(failedBefore, "\n")})
 }
 
 func previewScript(toplevel string) string {

@@ -12,6 +12,10 @@ baseline() {
     printf '%s\n' "$id" >/run/deploy-ssh/activated
     old=$(readlink -f /run/current-system)
     [ "$old" = "$running" ] || fresh=0
+    if [ -e /nix/var/deploy-ssh-reboot ]; then
+        [ -e $note ] || ! unseen_boot || cp /nix/var/deploy-ssh-reboot $note || return 1
+        rm -f /nix/var/deploy-ssh-reboot
+    fi
     if [ "$fresh" != 1 ] && [ -e $note ]; then
         look all
         read -r systems <$note

@@ -27,14 +27,8 @@ func (f *mapFlags) maySkip(n nodemap.Node, asked []nodemap.Selector) bool {
 	if f.set.Changed("skip-offline") {
 		return f.skipOffline
 	}
-	return n.Optional && !n.Combined && !nodemap.Names(asked, n.Name) && !mayBeCutOff(history.Lasts(f.retried), n.Name)
-}
-
-// mayBeCutOff reports whether the run that is retried may be why a host doesn't answer.
-func mayBeCutOff(lasts []history.Last, node string) bool {
-	return slices.ContainsFunc(lasts, func(l history.Last) bool {
-		return l.Node == node && (l.Verdict == "" || l.Verdict == verdict.Unreachable || l.Verdict.Row().HostChanged != verdict.No)
-	})
+	lost := slices.Contains(history.Lasts(f.retried), history.Last{Node: n.Name, Verdict: verdict.Unreachable})
+	return n.Optional && !n.Combined && !nodemap.Names(asked, n.Name) && !lost
 }
 
 func skippable(n nodemap.Node) bool { return n.MaySkip }

@@ -151,7 +151,8 @@ func (m *machine) script(_ context.Context, text string, output io.Writer) (int,
 		answer = ended("0") + m.observation(toplevel, strings.Contains(text, "salt='"))
 	case strings.Contains(text, "results='"):
 		m.calls = append(m.calls, "build")
-	case strings.HasPrefix(text, "systemctl reboot"):
+	case strings.HasSuffix(text, "\nrm -f /nix/var/deploy-ssh-reboot\n"):
+	case strings.HasSuffix(text, "\nsystemctl reboot\n"):
 		m.calls = append(m.calls, "reboot")
 		m.runs, m.booted = m.boots, m.boots
 		m.reboots++

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -31,13 +32,14 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 		old.FailedUnits = old.Unproven.FailedBefore
 	}
 	d.progress(report.Reboot, "rebooting: "+d.rebootReason(), false)
-	err = d.remote.Run(ctx, rebootRequest)
+	request := activate.RebootRequest(activate.Run{Toplevel: d.node.Toplevel.String(), Old: d.toRun()}, old.FailedUnits)
+	err = d.remote.Run(ctx, request)
 	var refused *remote.ExitError
 	if errors.As(err, &refused) {
 		return end(verdict.NotRebooted, err.Error())
 	}
 	down := &downtime{d: d}
-	missed, unplaced := d.awaitBoot(ctx, old.BootID, down)
+	missed, unplaced := d.awaitBoot(ctx, request, old.BootID, down)
 	unfinished := down.conclude(missed == nil)
 	if missed != nil {
 		missed.Reason = strings.Join(append([]string{missed.Reason}, unfinished...), "\n")
@@ -52,13 +54,9 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 	return s
 }
 
-// rebootRequest has no limit on the host, because stopping units may take its time. The answer comes before the
-// connection goes, if at all.
-var rebootRequest = remote.Script{Doing: "rebooting the host", Text: "systemctl reboot\n", Timeout: time.Minute}
-
 // awaitBoot waits until the host has finished another boot than the old one. missed is how the deploy ends if we don't
 // see that, and unplaced why a host that is back has not got its secrets.
-func (d *deployment) awaitBoot(ctx context.Context, oldBoot string, down *downtime) (missed *verdict.Decision, unplaced error) {
+func (d *deployment) awaitBoot(ctx context.Context, request remote.Script, oldBoot string, down *downtime) (missed *verdict.Decision, unplaced error) {
 	limit := d.fleet.Limits.Reboot
 	d.meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", limit))
 	waiting, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("not back within %v", limit))
@@ -83,7 +81,7 @@ func (d *deployment) awaitBoot(ctx context.Context, oldBoot string, down *downti
 			down.stop() // they were too early, and begin anew
 			// The request may have been lost with the connection. Repeating it does no harm on a
 			// host that is shutting down.
-			_ = d.remote.Run(waiting, rebootRequest)
+			_ = d.remote.Run(waiting, request)
 			continue
 		case err != nil || now.Running == "":
 			who, final := whoAnswered(err)
@@ -102,7 +100,10 @@ func (d *deployment) awaitBoot(ctx context.Context, oldBoot string, down *downti
 			continue
 		}
 		if now, err = d.booted(waiting); err == nil {
-			d.after = &now
+			if remote.IsLost(activate.Rebooted(waiting, d.remote)) { // after another error, the next deploy only checks again
+				continue
+			}
+			d.after, now.Unproven = &now, nil
 			return nil, unplaced
 		}
 	}

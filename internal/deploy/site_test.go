@@ -135,8 +135,11 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (int
 		m.mu.Unlock()
 		return status, err
 	}
-	call := m.calls[before]
+	call := strings.Join(m.calls[before:min(before+1, len(m.calls))], "")
 	m.mu.Unlock()
+	if call == "" {
+		return status, err
+	}
 	m.site.saw(m.name, call)
 	if call == "test" {
 		time.Sleep(m.switches)

@@ -23,6 +23,12 @@ first_line() {
 # shellcheck disable=SC3013 # every sh knows -ef
 leads_to() { [ "$1" -ef "$2" ]; }
 
+# unseen_boot: succeeds if a deploy has rebooted the host into the running system, and none has seen how that ended.
+unseen_boot() {
+    [ -r /nix/var/deploy-ssh-reboot ] && read -r _ rebooted_into </nix/var/deploy-ssh-reboot &&
+        leads_to /run/booted-system "$rebooted_into" && leads_to /run/current-system "$rebooted_into"
+}
+
 # links TOPLEVEL: prints where the links to the host's systems lead, and which parts of the wanted
 # system need a reboot. One readlink resolves all of them.
 links() {
@@ -226,13 +232,15 @@ observe_rest() {
     origin_of "$in_profile" /nix/var/nix/profiles/system
     deploys
     # Units that had failed before an activation that has not ended well.
-    if [ -r /run/deploy-ssh/failed-before ]; then
+    unproven=/run/deploy-ssh/failed-before
+    [ -r $unproven ] || ! unseen_boot || unproven=/nix/var/deploy-ssh-reboot
+    if [ -r $unproven ]; then
         {
             read -r systems
             say baseline "$systems"
             # The rest of the note is for unit_changes.
             while read -r unit state && [ -z "$state" ]; do [ -n "$unit" ] && say baseline-failed "$unit"; done
-        } </run/deploy-ssh/failed-before
+        } <$unproven
     fi
     # Steps of a deploy that are neither done nor undone. A reboot doesn't change that.
     # Package action writes them. Whatever the file contains, the answer stays short and in one piece.

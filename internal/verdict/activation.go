@@ -225,6 +225,9 @@ func RebootNote(h host.Host, wanted string) string {
 	if h.Container != "" {
 		leads = h.Profile
 	}
+	if leads != "" && leads == wanted && h.Booted == wanted && h.Running == wanted {
+		return "the host has booted this system already, and a reboot starts the same system"
+	}
 	switch leads {
 	case "", h.Running:
 		return ""

@@ -111,6 +111,7 @@ func TestMixedFleet(t *testing.T) {
 	says("exec --on 'lap*' -- true", 0, "; skipped: laptop")
 	sh(r.Deployer, "test ! -e "+by["laptop"].Toplevel)
 	deploy("apply --on laptop,vault --max-failures 2", "laptop unreachable, vault unreachable", 1)
+	deploy("apply --retry-failed", "laptop unreachable", 1)
 	deploy("apply --on laptop,vault --skip-offline", "laptop skipped, vault skipped", 0)
 	says("apply --on @test", 2, "manual nodes, which need --on NAME: vault")
 	says("check web", 0, "doesn't read the flake's output `rollout`")
@@ -125,8 +126,6 @@ func TestMixedFleet(t *testing.T) {
 	deploy("apply push --retry-failed", "laptop staged", 0)
 	deploy("apply --retry-failed", "laptop switched", 0)
 	says("apply boot --on web,db,router --store-path web="+first+" --store-path db="+first+" .", 0, "expect 2 hosts to change; your last deploy changed 1")
-	deploy("apply --on deployer --reboot --force", "deployer not-rebooted", 1)
-
 	deploy("apply --on deployer --reboot --force", "deployer not-rebooted", 1)
 
 	// The router gets its closure while another system still builds.

@@ -13,7 +13,10 @@ const rebootFlake = `{
     let toplevels = import ./toplevels { }; in {
       first = toplevels.mkToplevel { name = "first"; };
       nodes = [ {
-        name = "w1"; host = "w1"; toplevel = toplevels.mkToplevel { name = "second"; kernel = "6.13.2"; };
+        name = "w1"; host = "w1"; toplevel = toplevels.mkToplevel {
+          name = "second"; kernel = "6.13.2";
+          units."app.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/test ! -e /root/broken\n"; };
+        };
         deploy.reboot = "needed";
         duringReboot = [ {
           name = "unlock"; stdin = [ { file = "/root/passphrase"; } ];
@@ -63,4 +66,12 @@ func TestRebootWithALockedDisk(t *testing.T) {
 
 	got, _ = w.apply(t, ".#nodes --reboot", 0)
 	want(t, "again", got, "w1 unchanged")
+
+	// A unit fails in a boot that the run doesn't see.
+	w.sh(t, w1, `echo 'sleep 1' >/root/initrd; touch /root/broken`)
+	got, _ = w.apply(t, ".#nodes --reboot --force --no-steps --reboot-timeout 1s", 3)
+	want(t, "an unseen boot", got, "w1 unknown")
+	w.sh(t, r.Deployer, `await 'ssh -o ConnectTimeout=2 -o UserKnownHostsFile=~/.local/state/deploy-ssh/known_hosts w1 systemctl is-failed app'`)
+	got, _ = w.apply(t, ".#nodes", 4)
+	want(t, "the run after it", got, "w1 degraded")
 }
