@@ -115,7 +115,7 @@ type Rollout struct {
 	Batch       int              `json:"batch"`
 	Pause       Duration         `json:"pause"`
 	Strategy    rollout.Strategy `json:"strategy"`
-	// Selection is no part of the policy, see [Rollout.Explicit].
+	// Selection is "all", "explicit" or empty; see [Rollout.Explicit].
 	Selection string `json:"selection"`
 }
 
