@@ -27,8 +27,10 @@ func (f *mapFlags) maySkip(n nodemap.Node, asked []nodemap.Selector) bool {
 	if f.set.Changed("skip-offline") {
 		return f.skipOffline
 	}
-	lost := slices.Contains(history.Lasts(f.retried), history.Last{Node: n.Name, Verdict: verdict.Unreachable})
-	return n.Optional && !n.Combined && !nodemap.Names(asked, n.Name) && !lost
+	if !n.Optional || n.Combined || nodemap.Names(asked, n.Name) {
+		return false
+	}
+	return !slices.Contains(history.Lasts(f.retried), history.Last{Node: n.Name, Verdict: verdict.Unreachable})
 }
 
 func skippable(n nodemap.Node) bool { return n.MaySkip }

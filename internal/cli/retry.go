@@ -81,9 +81,8 @@ const changes = "change"
 // effect groups goals. A run that changed nothing on the hosts can't show whether they are
 // as wanted, so its goal is a group of its own.
 func effect(goal string) string {
-	switch goal := deploy.Goal(goal); goal {
-	case deploy.GoalBuild, deploy.GoalPush, deploy.GoalDryActivate:
-		return string(goal)
+	if !deploy.Goal(goal).ChangesHosts() {
+		return goal
 	}
 	return changes
 }

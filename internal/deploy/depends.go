@@ -10,7 +10,7 @@ import (
 
 // link gives each node the earlier nodes of the run that it waits for. A goal that changes no host has no order.
 func (r *Run) link() {
-	if g := r.fleet.Goal; g == GoalBuild || g == GoalPush || g == GoalDryActivate {
+	if !r.fleet.Goal.ChangesHosts() {
 		return
 	}
 	earlier := map[string]*deployment{}

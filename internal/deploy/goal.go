@@ -61,6 +61,9 @@ func (*Goal) list() string {
 func (g Goal) activates() bool { return g == GoalTest || g == GoalSwitch }
 func (g Goal) boots() bool     { return g == GoalBoot || g == GoalSwitch }
 
+// ChangesHosts reports whether a run with this goal can change more of a host than its store.
+func (g Goal) ChangesHosts() bool { return g != GoalBuild && g != GoalPush && g != GoalDryActivate }
+
 // Covers reports whether a successful run with this goal does all that one with the other goal
 // would.
 func (g Goal) Covers(other Goal) bool {
