@@ -9,7 +9,7 @@ RELEASE = $(GO) run ./internal/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick vet test demo faults boots bench bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs errors fmt lint fuzz
+.PHONY: build quick vet test demo faults soak boots bench bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs errors fmt lint fuzz
 
 build: ## compiles the program into bin/
 	$(PLAIN) build -trimpath -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
@@ -33,6 +33,9 @@ demo: deps ## makes three real hosts, updates them one after the other and leave
 
 faults: deps ## prints the fault matrix: what goes wrong × the verdict, with the time until it is known
 	@RIG=required $(GO) test -timeout 40m -count=1 -v -run 'TestFaults|TestBootLoaders|TestGoals|TestContainer|TestRollbackAndStatus' ./tests/scenario | grep -v -e '^=== ' -e '^ *rig '
+
+soak: deps ## 1,000 deploys over 20 hosts with faults at random moments: is every verdict true, does anything leak? needs an idle machine
+	$(GO) run ./tests/soak $(SOAK)
 
 # In its folder, because only there does go test print output at once.
 boots: ## starts machines in qemu with real boot loaders: does the system start that the program named? takes a few minutes

@@ -247,6 +247,14 @@ sweep_roots() {
     return 0
 }
 
+# sweep_scratch: removes the folders of copies and checks that were killed. Each has the id of its shell in its name.
+sweep_scratch() {
+    for left in /run/deploy-ssh-copy.*.* /run/deploy-ssh-question.*.*; do
+        shell=${left#*.}
+        [ ! -d "$left" ] || [ -d "/proc/${shell%.*}" ] || rm -rf "$left"
+    done
+}
+
 # finished DIR NAME: whether a run has ended and nobody will ask for its result: its deployer has
 # it, or an hour has passed.
 finished() {
@@ -288,4 +296,5 @@ remove_old_runs() {
         rm -f "$(root_of "${other##*/}")"
     done
     sweep_roots
+    sweep_scratch
 }

@@ -1,8 +1,9 @@
 # private_cache: has Nix keep what it learns from caches in a folder of this script's own, which
 # goes when the script ends. Sets $scratch.
 private_cache() {
-    scratch=$(mktemp -d /run/deploy-ssh-copy.XXXXXXXX 2>/dev/null || mktemp -d) || exit
+    scratch=$(mktemp -d /run/deploy-ssh-copy.$$.XXXXXXXX 2>/dev/null || mktemp -d) || exit
     trap 'rm -rf "$scratch"' EXIT
+    trap 'exit 1' HUP PIPE TERM # not every shell runs that trap after a signal
     XDG_CACHE_HOME=$scratch
     export XDG_CACHE_HOME
 }

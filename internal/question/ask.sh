@@ -34,7 +34,7 @@ ask() {
     } 3>&1 | timeout "$((limit + 7))" tail -c "$words" >"$file.words"
 }
 
-folder=$(mktemp -d "$scratch/deploy-ssh-question.XXXXXX") || exit
+folder=$(mktemp -d "$scratch/deploy-ssh-question.$$.XXXXXX") || exit
 trap 'rm -rf "$folder"' EXIT
 set -f # a store path can have a ?
 asked=0

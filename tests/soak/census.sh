@@ -1,0 +1,27 @@
+#!/bin/bash
+# census.sh: prints "KIND NAME" for each thing on this machine that could leak. Standard input has the patterns of secrets.
+patterns=$(cat)
+
+files() { find / /run /tmp /dev/shm /run/deploy-ssh-secrets -xdev -path /usr -prune -o "$@" -print 2>/dev/null | sort -u; }
+
+# Nix, systemd, the boot loader and the stand-in for switch-to-configuration look after their own files.
+others=(-false)
+for path in /nix/store /nix/var/log /nix/var/nix/temproots /nix/var/nix/gcroots/auto '/nix/var/nix/profiles/system-*' /root/.cache/nix '*/booted-system' /boot \
+	/run/log /run/systemd /run/user '*/tmp/systemd-private-*' '/run/switch-to-configuration.*'; do
+	others+=(-o -path "$path")
+done
+files \( "${others[@]}" \) -prune -o | sed 's/^/files /'
+
+ps -e -o sid=,comm= | awk '$1 != 0 { print "processes", $2 }'
+ss -Hatux exclude time-wait | awk '{ print "sockets", $1, $2 }'
+systemctl list-units --all --plain --no-legend --state=active,activating,deactivating,failed | awk '{ print "units", $1 }'
+awk '{ print "mounts", $2 }' /proc/mounts
+{
+	grep -hs '^RssAnon' /proc/[0-9]*/status | tr -dc '0-9\n'
+	du -sk --exclude=/run/log --exclude=/run/host /run /tmp /dev/shm
+} | awk '{ sum += $1 } END { print "memory", sum }'
+
+{
+	{ files -type f -cnewer /root/soak/began; printf '%s\n' /proc/[0-9]*/{cmdline,environ}; } | tr '\n' '\0' | xargs -0 grep -lsaF -f /dev/fd/3 3<<<"$patterns"
+	journalctl -q --all -o export | grep -laF --label=journal -f <(printf '%s\n' "$patterns")
+} | sed 's/^/secrets /'

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"time"
+)
+
+// fault is something that goes wrong in a deploy.
+type fault struct {
+	name string
+	// A fault has one of these: strike happens to the host at a random moment, and signal to the program.
+	// set is a script that breaks the host before the deploy, until the script repair runs.
+	strike      func(context.Context, *target) error
+	signal, set string
+	// blinds says that the program may not learn how the deploy ended; fails, that no deploy can end well.
+	blinds, fails bool
+}
+
+const repair = "rm -rf /run/soak; while umount -l /boot 2>/dev/null; do :; done"
+
+var faults = []fault{
+	{name: "connection reset", strike: func(_ context.Context, t *target) error { t.relay.Cut(false); return nil }},
+	{name: "connection frozen", strike: func(_ context.Context, t *target) error { t.relay.Freeze(); return nil }},
+	{name: "network down briefly", strike: outage(3 * time.Second)},
+	{name: "network down past --confirm", strike: outage(confirm + 8*time.Second), blinds: true},
+	{name: "sshd's sessions killed", strike: script("pkill -KILL -x sshd-session")},
+	{name: "power cut", strike: powerCut, blinds: true},
+	{name: "switch killed", strike: script("systemctl kill -s KILL 'deploy-ssh-*-test.service' 'deploy-ssh-*-boot.service'")},
+	{name: "lock held", strike: script("mkdir -p /run/nixos; flock -w 10 /run/nixos/switch-to-configuration.lock sleep 4")},
+	{name: "garbage collection", strike: script("nix-store --gc")},
+	{name: "deployer killed", signal: "KILL", blinds: true},
+	{name: "Ctrl-C", signal: "INT", blinds: true},
+	{name: "step fails", set: "mkdir -p /run/soak; touch /run/soak/step", fails: true},
+	{name: "service fails", set: "mkdir -p /run/soak; touch /run/soak/service", fails: true},
+	{name: "health check fails", set: "mkdir -p /run/soak; touch /run/soak/check", fails: true},
+	{name: "/boot is read-only", set: "mount --bind -o ro /boot /boot", fails: true},
+}
+
+func outage(d time.Duration) func(context.Context, *target) error {
+	return func(ctx context.Context, t *target) error {
+		t.relay.Cut(true)
+		pause(ctx, d)
+		return t.relay.Restore(ctx)
+	}
+}
+
+// script runs on the host. It may find nothing to hit, but it must find its programs.
+func script(text string) func(context.Context, *target) error {
+	return func(ctx context.Context, t *target) error {
+		_, err := t.Sh(ctx, text+"; [ $? != 127 ]")
+		return err
+	}
+}
+
+func powerCut(ctx context.Context, t *target) error {
+	if err := t.Kill(ctx); err != nil {
+		return err
+	}
+	return t.Boot(ctx)
+}

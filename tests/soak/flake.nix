@@ -1,0 +1,44 @@
+# The fleet of the soak. `.#round-N` brings every host to a system that none has seen before. A file in /run/soak on a
+# host makes a step or the service fail there.
+{
+  outputs = { self }:
+    let
+      inherit (builtins) genList listToAttrs toString;
+      toplevels = import ./toplevels { };
+      system = n: toplevels.mkToplevel {
+        name = "round-${toString n}";
+        # Too large to travel inside a command, so the host fetches it from the run's cache.
+        payload = if n / 5 * 5 == n then { incompressible = 1000000 + n; } else { };
+        units."shop.service" = {
+          wantedBy = [ "multi-user.target" ];
+          text = ''
+            [Unit]
+            ConditionPathExists=/run/deploy-ssh-secrets/password
+            [Service]
+            Type=oneshot
+            RemainAfterExit=yes
+            Environment=ROUND=${toString n}
+            ExecStart=/bin/sh -ec '[ ! -e /run/soak/service ]; read -r serial _ </run/deploy-ssh-secrets/password; echo "$ROUND $serial" >>/var/lib/shop'
+          '';
+        };
+      };
+      pool = state: "echo ${state} >>/root/soak/pool-$DEPLOY_NODE";
+      round = n: {
+        defaults.before = [
+          { name = "out of the pool"; on = "deployer"; run = pool "out"; undo = pool "in"; }
+          { name = "dump"; run = "[ ! -e /run/soak/step ]; echo $DEPLOY_SYSTEM >>/var/lib/dumps"; }
+        ];
+        defaults.after = [
+          { name = "answers"; check.run = "[ ! -e /run/soak/check ]"; goBack = true; }
+          { name = "back in the pool"; on = "deployer"; run = pool "in"; }
+        ];
+        nodes = let toplevel = system n; in genList (i: rec {
+          inherit toplevel;
+          name = "h${toString i}";
+          host = name;
+          secrets.password = { file = "/root/soak/password-${name}"; restart = [ "shop.service" ]; };
+        }) HOSTS;
+      };
+    in
+    { first = system 0; } // listToAttrs (genList (n: { name = "round-${toString n}"; value = round n; }) ROUNDS);
+}

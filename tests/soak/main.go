@@ -1,0 +1,157 @@
+// Soak deploys to real hosts again and again, with faults at random moments. An oracle reads each host
+// without the program and compares it with the verdict. A census before and after finds what has leaked.
+// docs/reliability.md has the figures.
+package main
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/sourcegraph/conc/pool"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/bench/stage"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+//go:embed flake.nix
+var flake string
+
+// groupSize is how many hosts one run of the program deploys. The groups don't wait for each other, so runs
+// share the deployer's known hosts, reports and caches.
+const groupSize = 4
+
+// soak is one call of this program.
+type soak struct {
+	hosts, deploys int
+	// percent of the deploys get one of the faults.
+	percent int
+	faults  []fault
+	seed    uint64
+	// log gets each finding at once, and the progress.
+	log io.Writer
+
+	rig   *rig.Rig
+	begun atomic.Int64
+	tally tally
+}
+
+func main() {
+	s := &soak{log: os.Stderr}
+	flag.IntVar(&s.hosts, "hosts", 20, "how many hosts")
+	flag.IntVar(&s.deploys, "deploys", 1000, "how many deploys; a deploy is one node of one run")
+	flag.IntVar(&s.percent, "percent", 30, "how many of a hundred deploys get a fault")
+	flag.Uint64Var(&s.seed, "seed", uint64(time.Now().Unix()), "chooses the faults; the machine's timing still differs from call to call")
+	only := flag.String("only", "", "only the faults whose names contain this")
+	flag.Parse()
+	s.faults = slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return !strings.Contains(f.name, *only) })
+	stage.Main("soak", func(ctx context.Context) error {
+		if s.hosts < 1 || s.deploys < 1 || len(s.faults) == 0 || flag.NArg() > 0 {
+			return errors.New("-hosts and -deploys are at least 1, -only is part of a fault's name, and there are no other arguments")
+		}
+		return s.stage().Use(ctx, func(r *rig.Rig) error { return s.run(ctx, r, os.Stdout) })
+	})
+}
+
+func (s *soak) stage() stage.Stage {
+	on := stage.Stage{First: "first", Flake: strings.NewReplacer("HOSTS", strconv.Itoa(s.hosts), "ROUNDS", strconv.Itoa(s.deploys+5)).Replace(flake)}
+	for i := range s.hosts {
+		target := rigworld.Target(fmt.Sprintf("h%d", i), 22)
+		// Without ClientAliveInterval, sshd keeps the session of a frozen connection until TCP gives up.
+		target.SSHConfig = "LogLevel INFO\nClientAliveInterval 10\nLoginGraceTime 30\n"
+		on.Targets = append(on.Targets, target)
+	}
+	return on
+}
+
+// run soaks the rig and prints the figures. Any finding is an error.
+func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
+	s.rig = r
+	for _, h := range r.Hosts() {
+		if _, err := h.Sh(ctx, "mkdir /root/soak && touch /root/soak/began"); err != nil {
+			return err
+		}
+	}
+	var targets []*target
+	for _, h := range r.Targets {
+		relay, err := r.Relay(ctx, h, 22, rig.LinkSpec{})
+		if err != nil {
+			return err
+		}
+		defer relay.Close()
+		targets = append(targets, &target{Host: h, relay: relay})
+	}
+	var groups []*group
+	for some := range slices.Chunk(targets, groupSize) {
+		groups = append(groups, &group{soak: s, targets: some, random: rand.New(rand.NewPCG(s.seed, uint64(len(groups))))})
+	}
+
+	// Both censuses follow a deploy without faults, so that they compare like with like.
+	if err := each(ctx, groups, (*group).calm); err != nil {
+		return err
+	}
+	first, err := takeCensus(ctx, r)
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	if err := each(ctx, groups, (*group).storm); err != nil {
+		return err
+	}
+	took := time.Since(began)
+	if err := each(ctx, groups, (*group).calm); err != nil {
+		return err
+	}
+	last, err := settledCensus(ctx, r, first)
+	if err != nil {
+		return err
+	}
+	for _, leak := range last.leaks(first) {
+		s.found(leak)
+	}
+
+	fmt.Fprintf(out, "Seed %d, %d hosts, %v: ", s.seed, s.hosts, took.Round(time.Second))
+	s.tally.print(out)
+	last.print(out, first)
+	if n := s.tally.findings.Load(); n > 0 {
+		return fmt.Errorf("%d findings; see above", n)
+	}
+	fmt.Fprintln(out, "\nEvery verdict was true, and nothing has leaked.")
+	return nil
+}
+
+// found reports something that must not happen.
+func (s *soak) found(text string) {
+	s.tally.findings.Add(1)
+	fmt.Fprintln(s.log, "FOUND", text)
+}
+
+// each works on all items at once, until the first error.
+func each[T any](ctx context.Context, items []T, do func(T, context.Context) error) error {
+	p := pool.New().WithContext(ctx).WithCancelOnError().WithFirstError()
+	for _, item := range items {
+		p.Go(func(ctx context.Context) error { return do(item, ctx) })
+	}
+	return p.Wait()
+}
+
+// pause reports whether the time has passed before ctx ended.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

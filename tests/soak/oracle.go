@@ -1,0 +1,133 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// state is a host as state.sh reads it.
+type state struct {
+	// Boot is another text after each boot.
+	Boot string
+	// Runs, Boots and Profile are systems. Boots is empty if the default entry starts none.
+	Runs, Boots, Profile string
+	// Secret is the serial number in the secret's file. Started is the round of the service's unit at its last
+	// start, and the number that it read then. Dumped is the system for which the step on the host last ran.
+	Secret, Started, Dumped string
+	// Active is about the service, Open about steps and old secrets that the host keeps, Busy about a switch
+	// or a way back. InPool is what the steps on the deployer have left.
+	Active, Open, Busy, InPool bool
+}
+
+// deploy is one node of one run.
+type deploy struct {
+	target *target
+	round  int
+	serial string
+	retry  bool
+
+	fault  fault
+	moment time.Duration
+	// struck is zero if the run ended before the fault.
+	struck time.Time
+
+	before, after state
+	result        *report.Result
+}
+
+func (d *deploy) good() bool     { return d.result != nil && d.result.Verdict.Good() }
+func (d *deploy) definite() bool { return d.result != nil && d.result.Verdict != verdict.Unknown }
+
+// hit reports whether the fault came before the result.
+func (d *deploy) hit() bool {
+	return !d.struck.IsZero() && (d.result == nil || d.struck.Before(d.result.Time))
+}
+
+func (d *deploy) wanted(system string) bool {
+	return strings.HasSuffix(system, fmt.Sprintf("-round-%d", d.round))
+}
+
+func (d *deploy) String() string {
+	return fmt.Sprintf("  round %d, retry %t, fault %q at %s\n  before: %+v\n  after:  %+v\n  result: %s",
+		d.round, d.retry, d.fault.name, d.struck.Format(time.StampMilli), d.before, d.after, d.said())
+}
+
+// said is all that a person reads about the result.
+func (d *deploy) said() string {
+	if d.result == nil {
+		return "none"
+	}
+	return strings.Join(append([]string{string(d.result.Verdict), d.result.Reason}, d.result.Notes...), "; ")
+}
+
+// judge returns the promises that the deploy has broken.
+func (d *deploy) judge() (broken []string) {
+	must := func(holds bool, otherwise string) {
+		if !holds {
+			broken = append(broken, otherwise)
+		}
+	}
+	before, after := d.before, d.after
+	// A power cut can follow the program's last look, and an earlier deploy can end during this one. Both change
+	// a host by themselves.
+	rebooted := after.Boot != before.Boot
+	alone := !rebooted && !before.Busy
+	started := after.Started == fmt.Sprintf("%d %s", d.round, d.serial)
+
+	must(after.Boots != "" || after.Busy, "the default boot entry starts no system")
+	must(!d.wanted(after.Boots) || started, "the host boots a system whose service has never started")
+	must(!d.wanted(after.Runs) || d.wanted(after.Dumped), "the system runs without the step before it")
+	must(d.good() || d.hit(), "the deploy failed without a fault")
+	if d.result == nil {
+		must(d.fault.signal == "KILL" || d.fault.signal != "" && (!alone || after == before), "the result is lost")
+		return broken
+	}
+
+	v := d.result.Verdict
+	if v.Good() {
+		must(!d.fault.fails, "a deploy that must fail ended well")
+		must(d.wanted(after.Runs) && d.wanted(after.Boots) && d.wanted(after.Profile), "the host doesn't run and boot the wanted system")
+		must(rebooted || after.Secret == d.serial && after.Active, "the service doesn't run with its secret")
+		must(after.InPool, "the host is out of the pool")
+		must(!after.Open || d.admits(), "the host keeps open steps or old secrets, and the result doesn't say so")
+	}
+	if v.Row().HostChanged == verdict.No && alone {
+		must(after.Runs == before.Runs && after.Boots == before.Boots && after.Profile == before.Profile, "the host was changed")
+	}
+	back := v == verdict.WentBack || v == verdict.RolledBack
+	if (back || v.Row().HostChanged == verdict.No) && alone && !before.Open && !d.admits() {
+		must(after.InPool == before.InPool, "the steps are not undone, and the result doesn't say so")
+		must(before.Secret == "" || after.Secret == before.Secret && after.Started == before.Started, "the old secret is not in use, and the result doesn't say so")
+	}
+	switch v {
+	case verdict.Unknown:
+		must(d.fault.blinds, "the result is unknown, although the host could be asked")
+	case verdict.WentBack, verdict.RolledBack, verdict.Rebooted, verdict.Superseded:
+		must(!d.wanted(after.Runs), "the host runs the wanted system")
+	case verdict.Degraded, verdict.Partial, verdict.AfterFailed, verdict.NoLogin:
+		must(d.wanted(after.Runs) || rebooted, "the host doesn't run the wanted system")
+	case verdict.Unfinalized:
+		must(!d.wanted(after.Boots), "the host boots the wanted system")
+	}
+	switch v {
+	case verdict.ActivationFailed, verdict.Partial, verdict.AfterFailed, verdict.NoLogin, verdict.WentBack, verdict.RolledBack:
+		must(after.Boots == before.Boots || before.Busy, "the boot entry was touched")
+	case verdict.Rebooted:
+		must(rebooted, "the host has not rebooted")
+	}
+	return broken
+}
+
+// admits reports whether the result says that steps or secrets are left half done.
+func (d *deploy) admits() bool {
+	for _, words := range []string{"NOT UNDONE", "NOT RESTORED", "neither finished nor undone", "the host still has"} {
+		if strings.Contains(d.said(), words) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,25 @@
+#!/bin/sh
+# Prints the state of a host as JSON, without any of the program's code. A unit that waits for a deployer to release
+# the boot entry changes nothing, so it counts as busy only while it holds the lock.
+last() {
+	line=
+	[ ! -e "$1" ] || while read -r next; do line=$next; done <"$1"
+}
+busy=false active=false open=false serial='' boots=''
+for unit in /run/systemd/units/invocation:deploy-ssh-*-test.service /run/systemd/units/invocation:deploy-ssh-*-back.service; do
+	[ ! -L "$unit" ] || busy=true
+done
+if [ -e /run/deploy-ssh/lock ] && ! flock -n /run/deploy-ssh/lock true; then busy=true; fi
+[ ! -L /run/systemd/units/invocation:shop.service ] || active=true
+if [ -e /nix/var/deploy-ssh/steps ] || [ -e /run/deploy-ssh-secrets/.old ]; then open=true; fi
+[ ! -e /run/deploy-ssh-secrets/password ] || read -r serial _ </run/deploy-ssh-secrets/password
+while read -r key value; do [ "$key" != default ] || entry=$value; done </boot/loader/loader.conf
+while read -r key init _; do [ "$key" != options ] || boots=${init#init=}; done <"/boot/loader/entries/$entry"
+[ -x "$boots" ] || boots=
+cd -P /run/current-system && runs=$PWD
+cd -P /nix/var/nix/profiles/system && profile=$PWD
+read -r boot </proc/sys/kernel/random/boot_id
+last /var/lib/shop && started=$line
+last /var/lib/dumps && dumped=$line
+printf '%s\n' "{\"Boot\": \"$boot\", \"Runs\": \"$runs\", \"Boots\": \"${boots%/init}\", \"Profile\": \"$profile\",
+\"Secret\": \"$serial\", \"Started\": \"$started\", \"Dumped\": \"$dumped\", \"Active\": $active, \"Open\": $open, \"Busy\": $busy}"
