@@ -11,10 +11,7 @@ wait_for_confirmation() {
         [ $busy = no ] || ended=$now
         # A switch whose unit is gone has ended, even without a result.
         busy=no
-        [ -e "$dir/test.result" ] || case $(timeout 10 systemctl -P ActiveState show "$test_unit" 2>/dev/null) in
-        inactive | failed) ;;
-        *) busy=yes ;;
-        esac
+        [ -e "$dir/test.result" ] || has_ended "$test_unit" || busy=yes
         if [ $busy = no ] && [ "$now" -ge $((ended + confirm)) ]; then
             due=$(readlink "$dir/login-due") # see login_due
             [ "$now" -lt $((${due:-0} + confirm)) ] || break

@@ -108,11 +108,7 @@ follow_log() {
             # The deployer notices a dead connection by its silence.
             alive=$now
             say alive yes
-            state=$(timeout 10 systemctl -P ActiveState show "$unit" 2>/dev/null)
-            case $state in
-            inactive | failed) absent=$((absent + 1)) ;;
-            *) absent=0 ;;
-            esac
+            if has_ended "$unit"; then absent=$((absent + 1)); else absent=0; fi
             # Three times, because ExecStopPost may be about to write the result.
             if [ $absent -ge 3 ]; then
                 say gone "$(timeout 10 journalctl -q -t nixos -n 1 -o cat 2>/dev/null)"

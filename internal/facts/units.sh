@@ -158,3 +158,10 @@ unit_changes() {
     deaf_sockets
     say units-compared yes
 }
+
+# has_ended UNIT: whether systemd says that the unit doesn't run. Waits ask again and again, so this first looks for the
+# link that systemd keeps while a unit runs, which costs no process.
+has_ended() {
+    [ ! -L "/run/systemd/units/invocation:$1" ] || return 1
+    case $(timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in inactive | failed) ;; *) return 1 ;; esac
+}
