@@ -55,15 +55,22 @@ func TestDeployerKilled(t *testing.T) {
 	wanted := []string{"other", "good"}
 	// The moments are spread over a deploy, in any order.
 	n := kills(t)
+	timed := time.Now()
+	if got, err := w.Result(ctx, "good", "", "web1", "--settle 0s"); err != nil || !got.Verdict.Good() {
+		t.Fatalf("without a kill: %v, %+v", err, got)
+	}
+	usual, seen := time.Since(timed), map[string]int{}
+	defer func() { t.Logf("%d kills within %v: %v", n, usual.Round(100*time.Millisecond), seen) }()
 	for i, part := range random.Perm(n) {
 		attribute := wanted[i%2]
 		pid, err := start(ctx, r, attribute)
 		if err != nil {
 			t.Fatal(err)
 		}
-		moment := time.Duration((float64(part) + random.Float64()) / float64(n) * float64(4500*time.Millisecond))
+		moment := time.Duration((float64(part) + random.Float64()) / float64(n) * float64(usual))
 		time.Sleep(moment)
-		if _, err := r.Deployer.Sh(ctx, "kill -KILL "+pid+" 2>/dev/null; true"); err != nil {
+		hit, err := r.Deployer.Sh(ctx, "if kill -KILL "+pid+"; then printf killed; else printf 'had ended'; fi")
+		if err != nil {
 			t.Fatal(err)
 		}
 		if out, err := web1.Sh(ctx, `boots=$(`+scenario.BootEntry+`) && [ -x "$boots/init" ] && [ -e "$boots/nixos-version" ]`); err != nil {
@@ -73,6 +80,7 @@ func TestDeployerKilled(t *testing.T) {
 		if err != nil {
 			t.Fatalf("killed after %v: %v", moment, err)
 		}
+		seen[hit+", then "+string(got.Verdict)]++
 		after := running(t, ctx, web1)
 		if !got.Verdict.Good() || after != fmt.Sprintf("runs %s, boots %[1]s, lists []", got.Toplevel) {
 			t.Errorf("killed after %v: the next run is %s (%s), and the host %s\n%s", moment, got.Verdict, got.Reason, after, got.Stderr)

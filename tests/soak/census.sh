@@ -12,7 +12,8 @@ for path in /nix/store /nix/var/log /nix/var/nix/temproots /nix/var/nix/gcroots/
 done
 files \( "${others[@]}" \) -prune -o | sed 's/^/files /'
 
-ps -e -o sid=,comm= | awk '$1 != 0 { print "processes", $2 }'
+processes=$(ps -e -o comm=)
+echo "processes ${processes//$'\n'/$'\n'processes }"
 ss -Hatux exclude time-wait | awk '{ print "sockets", $1, $2 }'
 systemctl list-units --all --plain --no-legend --state=active,activating,deactivating,failed | awk '{ print "units", $1 }'
 awk '{ print "mounts", $2 }' /proc/mounts

@@ -47,7 +47,7 @@ func outage(d time.Duration) func(context.Context, *target) error {
 // script runs on the host. It may find nothing to hit, but it must find its programs.
 func script(text string) func(context.Context, *target) error {
 	return func(ctx context.Context, t *target) error {
-		_, err := t.Sh(ctx, text+"; [ $? != 127 ]")
+		_, err := t.Sh(ctx, text+"\n[ $? != 127 ]")
 		return err
 	}
 }

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+)
+
+// The oracle accepts true verdicts, and names each kind of false one.
+func TestOracle(t *testing.T) {
+	const old, next = "system-round-1", "system-round-2"
+	before := state{Boot: "a", Runs: old, Boots: old, Profile: old, Secret: "s1", Started: "1 s1", Dumped: old, Active: true, InPool: true}
+	done := state{Boot: "a", Runs: next, Boots: next, Profile: next, Secret: "s2", Started: "2 s2", Dumped: next, Active: true, InPool: true}
+	for _, tt := range []struct {
+		verdict verdict.Verdict
+		after   state
+		but     func(*deploy)
+		want    string
+	}{
+		{verdict.Switched, done, nil, ""},
+		{verdict.Switched, done, func(d *deploy) { d.after.Boot, d.after.Secret, d.after.Active = "b", "", false }, ""},
+		{verdict.Switched, done, func(d *deploy) { d.after.Boots = old }, "doesn't run and boot"},
+		{verdict.Switched, done, func(d *deploy) { d.after.Started = "2 s1" }, "never started"},
+		{verdict.Switched, done, func(d *deploy) { d.after.Active = false }, "doesn't run with its secret"},
+		{verdict.Switched, done, func(d *deploy) { d.after.Dumped = old }, "without the step"},
+		{verdict.Switched, done, func(d *deploy) { d.after.InPool = false }, "out of the pool"},
+		{verdict.Switched, done, func(d *deploy) { d.after.Open = true }, "keeps open steps"},
+		{verdict.Switched, done, func(d *deploy) { d.fault.fails = true }, "must fail"},
+		{verdict.Unchanged, done, nil, "was changed"},
+		{verdict.Unreachable, before, nil, ""},
+		{verdict.Unreachable, before, func(d *deploy) { d.struck = time.Time{} }, "without a fault"},
+		{verdict.Unreachable, before, func(d *deploy) { d.after.Boots = "" }, "starts no system"},
+		{verdict.BeforeFailed, before, func(d *deploy) { d.after.InPool = false }, "not undone"},
+		{verdict.BeforeFailed, before, func(d *deploy) { d.after.InPool, d.result.Reason = false, "NOT UNDONE" }, ""},
+		{verdict.WentBack, before, func(d *deploy) { d.after.Started = "1 s2" }, "old secret"},
+		{verdict.RolledBack, done, nil, "runs the wanted"},
+		{verdict.Degraded, before, nil, "doesn't run the wanted"},
+		{verdict.AfterFailed, done, nil, "entry was touched"},
+		{verdict.Unfinalized, done, nil, "boots the wanted"},
+		{verdict.Rebooted, before, nil, "has not rebooted"},
+		{verdict.Unknown, done, nil, "could be asked"},
+		{verdict.Unknown, done, func(d *deploy) { d.fault.blinds = true }, ""},
+		{"", done, func(d *deploy) { d.result, d.fault.signal = nil, "KILL" }, ""},
+		{"", done, func(d *deploy) { d.result, d.fault.signal = nil, "INT" }, "result is lost"},
+	} {
+		d := &deploy{round: 2, serial: "s2", before: before, after: tt.after, struck: time.Unix(1, 0), result: &report.Result{Verdict: tt.verdict, Time: time.Unix(2, 0)}}
+		if tt.but != nil {
+			tt.but(d)
+		}
+		if got := strings.Join(d.judge(), "; "); !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+			t.Errorf("the oracle says %q, want %q:\n%v", got, tt.want, d)
+		}
+	}
+}
+
+// The soak plays on one real host, and its census finds a leak of each kind.
+func TestCensus(t *testing.T) {
+	rig.Require(t)
+	ctx := t.Context()
+	s := &soak{hosts: 1, log: t.Output()}
+	err := s.stage().Use(ctx, func(r *rig.Rig) error {
+		// What a killed copy leaves.
+		if _, err := r.Targets[0].Sh(ctx, "mkdir /run/deploy-ssh-copy.$$.killed /run/deploy-ssh-copy.1.running"); err != nil {
+			return err
+		}
+		if err := s.run(ctx, r, io.Discard); err != nil {
+			return err
+		}
+		first, err := takeCensus(ctx, r)
+		if err != nil {
+			return err
+		}
+		if _, err := r.Targets[0].Sh(ctx, `set -e; [ "$(echo /run/deploy-ssh-copy.*)" = /run/deploy-ssh-copy.1.running ]
+systemd-run -u leak --service-type=exec sleep 600; mount -t tmpfs leak /mnt; head -c 20M /dev/zero >/run/leak
+base64 -w 0 /run/deploy-ssh-secrets/password >/var/leak; logger -f /run/deploy-ssh-secrets/password; journalctl --sync
+systemd-run -u port --socket-property=ListenStream=999 true`); err != nil {
+			return err
+		}
+		last, err := takeCensus(ctx, r)
+		leaks := strings.Join(last.leaks(first), "\n")
+		for _, want := range []string{"processes: sleep", "sockets: tcp LISTEN", "units: leak.service", "mounts: /mnt", "files: /run/leak", "secrets: /var/leak", "secrets: journal", "memory: "} {
+			if !strings.Contains(leaks, want) {
+				t.Errorf("the census misses %q:\n%s", want, leaks)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
