@@ -1,9 +1,17 @@
-# Prints the file $path.
-if [ -f "$path" ]; then
-    exec timeout "$limit" cat <"$path"
-elif [ -e "$path" ]; then
-    echo "it is a $(stat -Lc %F "$path")" >&2
+# Prints the file $folder/$name.
+enter || exit
+while [ -L "./$name" ]; do
+    follow "$name" || exit
+    case $target in /*) ;; *) target=${PWD%/}/$target ;; esac
+    folder=${target%/*}/ name=${target##*/}
+    enter || exit
+done
+if [ -f "./$name" ]; then
+    content "$limit"
+elif [ -e "./$name" ]; then
+    echo "it is a $(stat -c %F "./$name")" >&2
+    exit 1
 else
     echo "it is not there" >&2
+    exit 1
 fi
-exit 1

@@ -2,8 +2,18 @@
 # one on the way to it, and exchange what is in there at any moment. So the scripts stay in folders that they
 # have entered, and nobody else can enter the one where they make a file.
 
-# enter: goes to $folder. It follows a link only where nobody but root can have made it: another one could
-# lead root astray.
+# follow LINK: sets target to where a link in the present folder leads. It fails unless only root or Nix can have made
+# the link: another one could lead root astray.
+links=0
+follow() {
+    if { [ "$PWD" != /nix/store ] && [ -z "$(find . -maxdepth 0 -user 0 ! -perm /022)" ]; } || [ "$((links += 1))" -gt 40 ]; then
+        echo "${PWD%/}/$1 is a link that another user can change; name the path that it leads to" >&2
+        return 1
+    fi
+    target=$(readlink "./$1")
+}
+
+# enter: goes to $folder.
 enter() {
     if [ ! -d "$folder" ]; then
         echo "there is no folder $folder" >&2
@@ -11,7 +21,7 @@ enter() {
     fi
     cd -P "$folder" || return
     [ "$PWD" != "$folder" ] || return 0
-    cd / && rest=$folder/ links=0
+    cd / && rest=$folder/
     while [ -n "$rest" ]; do
         next=${rest%%/*} rest=${rest#*/} here=${PWD%/}
         case $next in
@@ -19,11 +29,8 @@ enter() {
         ..) cd -P .. || return ;;
         *)
             if [ -L "./$next" ]; then
-                if [ -z "$(find . -maxdepth 0 -user 0 ! -perm /022)" ] || [ "$((links += 1))" -gt 40 ]; then
-                    echo "$here/$next is a link that another user can change; name the folder that it leads to" >&2
-                    return 1
-                fi
-                target=$(readlink "./$next") && rest=$target/$rest
+                follow "$next" || return
+                rest=$target/$rest
                 case $target in /*) cd / ;; esac
             elif ! cd -P "./$next"; then
                 return 1
@@ -44,12 +51,15 @@ replaceable() {
     }
 }
 
-# digest: prints the digest of $name, where it leads if it is a link, and "none" if it isn't there.
+# content SECONDS: prints the file $name, which may have become a link, a FIFO or endless since anybody has looked.
+content() { timeout "$1" dd if="./$name" iflag=nofollow,nonblock bs=128K status=none; }
+
+# digest SECONDS: prints the digest of $name, where it leads if it is a link, and "none" if it isn't there.
 digest() {
     if [ -L "./$name" ]; then
         echo "link $(readlink "./$name")"
     elif [ -f "./$name" ]; then
-        sha256sum <"./$name" | cut -d ' ' -f 1
+        content "$1" | sha256sum | cut -d ' ' -f 1
     else
         echo none
     fi
@@ -60,8 +70,8 @@ digest() {
 workshop() {
     work=.deploy-ssh-$key here=${PWD%/}
     rm -rf "./$work" && mkdir -m 700 "./$work" && cd -P "./$work" || return
-    # The folder's owner could have put another one in its place, or a link to one of root's.
-    if [ "$PWD" != "$here/$work" ] || [ "$(stat -c %u .)" != "$(id -u)" ]; then
+    # The folder's owner could have put another one in its place, also one of root's, or a link.
+    if [ "$PWD" != "$here/$work" ] || [ -z "$(find . -maxdepth 0 -user "$(id -u)" ! -perm /022 -empty)" ]; then
         echo "$here/$work was exchanged just now" >&2
         return 1
     fi

@@ -3,7 +3,7 @@
 enter && replaceable || exit
 if [ "$digest" = none ]; then
     [ -e "./$name" ] || [ -L "./$name" ] || exit 0
-elif [ -z "$force" ] && [ "$(digest)" = "$digest" ]; then
+elif [ -z "$force" ] && [ "$(digest "$limit")" = "$digest" ]; then
     # The owner and the group are names or numbers.
     case $(stat -c ',%U,%u,:,%G,%g,:%a' "./$name") in *",$owner,"*:*",$group,"*":$mode") exit 0 ;; esac
 fi
@@ -12,7 +12,7 @@ one_at_a_time && note "$line" || exit
 # tried: whether $name is what an earlier try has put here. No digest is an argument, which every user could see: the
 # content can have a password in it.
 tried() {
-    found=$(digest)
+    found=$(digest "$limit")
     while IFS= read -r put; do [ "$put" != "$found" ] || return 0; done <"$old/put"
     return 1
 }
@@ -23,6 +23,12 @@ if [ ! -d "$old" ] || ! tried; then
     rm -rf "$old" "$old.new" && mkdir -p "$old.new" || exit
     if [ -e "./$name" ] || [ -L "./$name" ]; then
         cp -a --reflink=auto "./$name" "$old.new/file" || exit
+        # In a folder, cp can be led to other files, which an undo would hand out.
+        if [ ! -f "$old.new/file" ] && [ ! -L "$old.new/file" ]; then
+            rm -rf "$old.new"
+            echo "$folder/$name was exchanged just now" >&2
+            exit 1
+        fi
         [ -L "$old.new/file" ] || sync "$old.new/file" || exit
     fi
     : >"$old.new/put" && sync "$old.new" && mv "$old.new" "$old" && sync "$state/old" || exit
@@ -34,7 +40,8 @@ if [ "$digest" = none ]; then
     exit
 fi
 workshop || exit
-(umask 077 && timeout "$limit" head -c "$size" <&3 >new) || exit
+# install drops the ACL that a new file inherits, by which the folder's owner could read it.
+install -m 600 /dev/null new && timeout "$limit" head -c "$size" <&3 >new || exit
 if [ "$(sha256sum <new)" != "$digest  -" ]; then
     echo "only $(stat -c %s new) of $size bytes have arrived, or others than were announced" >&2
     exit 1

@@ -245,6 +245,7 @@ func TestExchangedWorkshop(t *testing.T) {
 	for _, tt := range []struct{ name, made string }{
 		{"a link to root's folder", `ln -s ../etc/sub "./$work"`},
 		{"a folder of their own", `command mkdir "./$work" && chown 1000 "./$work"`},
+		{"one of root's that they can write to", `command mkdir -m 777 "./$work"`},
 	} {
 		folder := t.TempDir()
 		shellHere(t, folder, "mkdir -p home etc/sub; cd home\nkey=k\n"+placeFunctions+"mkdir() { "+tt.made+"; }\n! workshop 2>said\ngrep -q 'exchanged just now' \"$here/said\"")
