@@ -46,6 +46,8 @@ while [ "$answered" -lt "$asked" ]; do
     answered=$((answered + 1))
     file=$folder/$answered status=none end=none
     [ -s "$file.status" ] && read -r status <"$file.status"
+    # The question's user has had that file open, and must not add lengths.
+    case $status in absent) ;; '' | *[!0-9]*) status=none ;; esac
     [ -s "$file.end" ] && read -r end <"$file.end"
     case $status,$end in none,124 | none,137) status=late ;; esac
     printf '%s %s %s\n' "$status" "$(wc -c <"$file.output")" "$(wc -c <"$file.words")"
