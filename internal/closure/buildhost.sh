@@ -97,4 +97,4 @@ withdraw() {
 }
 
 # lock: keeps other copies and runs from the keys until this script ends.
-lock() { exec 9>>"$base/keys.lock" && flock -w 10 9; }
+lock() { umask 077 && exec 9>>"$base/keys.lock" && flock -w 10 9; }

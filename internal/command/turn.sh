@@ -2,7 +2,8 @@
 # that has lost the connection may be back before the host has ended a command, which takes up to $orphaned seconds. It
 # fails with status 75 if another deploy's command takes longer.
 one_at_a_time() {
-    mkdir -p "$root/run/deploy-ssh" && exec 9>"$root/run/deploy-ssh/acting" && flock -w "$orphaned" 9 9>&9 && return
+    # Whoever can read a lock can hold it.
+    (umask 077 && mkdir -p "$root/run/deploy-ssh") && exec 9>"$root/run/deploy-ssh/acting" && flock -w "$orphaned" 9 9>&9 && return
     echo "another step has acted on this host for $orphaned s" >&2
     return 75
 }

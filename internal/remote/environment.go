@@ -16,13 +16,14 @@ var kept = []string{
 // CleanShell is a text for /bin/sh that becomes a /bin/sh with the same arguments and
 // standard input, in an environment that we set. What the host's login, PAM, sudo or systemd
 // export (POSIXLY_CORRECT, SYSTEMD_COLORS, shell functions, SHELLOPTS …) would change what
-// tools answer. PATH finds the tools of a NixOS host whatever the login has.
+// tools answer. PATH finds the tools of a NixOS host whatever the login has. With the login's umask, other
+// users could perhaps write to what root makes.
 // The text has no single quote and no newline.
 var CleanShell = cleanShell()
 
 func cleanShell() string {
 	var b strings.Builder
-	b.WriteString("PATH=/run/current-system/sw/bin:/nix/var/nix/profiles/default/bin:/run/wrappers/bin:${PATH:-/usr/bin:/bin}; export PATH; " +
+	b.WriteString("umask 022; PATH=/run/current-system/sw/bin:/nix/var/nix/profiles/default/bin:/run/wrappers/bin:${PATH:-/usr/bin:/bin}; export PATH; " +
 		`exec env -i PATH="$PATH" LC_ALL=C`)
 	for _, name := range kept {
 		b.WriteString(" ${" + name + `+"` + name + "=$" + name + `"}`)
