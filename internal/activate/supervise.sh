@@ -111,7 +111,7 @@ follow_log() {
             if has_ended "$unit"; then absent=$((absent + 1)); else absent=0; fi
             # Three times, because ExecStopPost may be about to write the result.
             if [ $absent -ge 3 ]; then
-                say gone "$(timeout 10 journalctl -q -t nixos -n 1 -o cat 2>/dev/null)"
+                say gone "$(timeout 10 journalctl -q -t nixos -n 1 -o cat _UID=0 2>/dev/null)"
                 return 0
             fi
         fi

@@ -1,11 +1,12 @@
 # Compares the secrets of this host with the wanted ones, if a deployer has set these variables:
 #   salt             stands in front of each text whose digest is made
-#   secrets          a line "NAME OWNER GROUP MODE DIGEST ..." for each
+#   secrets          a line "NAME OWNER GROUP MODE DIGEST LENGTH ..." for each
 #   secrets_folder   where they are
 # No digest is printed or stands in an argument, because anybody could try weak passwords with it.
 
-# salted_digest: prints the digest of the salt and the standard input.
-salted_digest() { { printf %s "$salt" && cat; } | sha256sum; }
+# salted_digest LENGTH: prints the digest of the salt and the standard input, of which it reads one byte more at most:
+# the owner of a secret can make it endless.
+salted_digest() { { printf %s "$salt" && head -c "$(($1 + 1))"; } | sha256sum; }
 
 # as_wanted FILE: whether it has $owner, $group and $mode. The first two are names or numbers.
 as_wanted() { case $(stat -c ',%U,%u,:,%G,%g,:%a' "$1") in *",$owner,"*:*",$group,"*":$mode") ;; *) return 1 ;; esac; }
@@ -15,7 +16,7 @@ as_wanted() { case $(stat -c ',%U,%u,:,%G,%g,:%a' "$1") in *",$owner,"*:*",$grou
 secret_state() {
     if [ ! -f "$1" ] || [ -L "$1" ]; then
         echo missing
-    elif [ "$(salted_digest <"$1")" != "$digest  -" ]; then
+    elif [ "$(salted_digest "$length" <"$1")" != "$digest  -" ]; then
         echo changed
     elif as_wanted "$1"; then
         echo same
@@ -30,7 +31,7 @@ secret_state() {
 secret_states() {
     [ -n "${salt:-}" ] || return 0
     known=' '
-    while read -r name owner group mode digest _; do
+    while read -r name owner group mode digest length _; do
         [ -n "$name" ] || continue
         known="$known$name "
         say secret "$(secret_state "$secrets_folder/$name") $name"

@@ -62,7 +62,7 @@ reloaded() {
     read -r machine </etc/machine-id || return 0
     for journal in /run/log/journal /var/log/journal; do
         [ ! -e "$journal/$machine/system.journal" ] || timeout 10 journalctl -q --file="$journal/$machine/system.journal" --since=-1min \
-            -o cat --output-fields=UNIT MESSAGE_ID=7b05ebc668384222baa8881179cfda54 2>/dev/null | sed 's/^/reloaded /'
+            -o cat --output-fields=UNIT _PID=1 MESSAGE_ID=7b05ebc668384222baa8881179cfda54 2>/dev/null | sed 's/^/reloaded /'
     done
 }
 

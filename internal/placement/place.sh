@@ -19,7 +19,7 @@ trap 'rm -rf "$secrets_folder/.new"' EXIT
 umask 077
 rm -rf ./.new && mkdir ./.new || exit
 timeout "$limit" head -c "$size" <&3 >./.new/.all
-if [ "$(salted_digest <./.new/.all)" != "$total  -" ]; then
+if [ "$(salted_digest "$size" <./.new/.all)" != "$total  -" ]; then
     echo "only $(stat -c %s ./.new/.all) of $size bytes have arrived, or others than were announced" >&2
     exit 1
 fi
@@ -40,7 +40,7 @@ while read -r name owner group mode digest length units; do
         ;;
     *)
         if [ ! -f "./$name" ] || as_wanted "./$name"; then continue; fi
-        cat "./$name" >"./.new/$name" || exit
+        head -c "$((length + 1))" "./$name" >"./.new/$name" || exit
         ;;
     esac
     own "./.new/$name" || exit

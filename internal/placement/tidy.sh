@@ -3,7 +3,7 @@
 [ -e "$secrets_folder" ] || exit 0
 enter there && one_at_a_time || exit
 known=' '
-while read -r name owner group mode digest _; do
+while read -r name owner group mode digest length _; do
     known="$known$name "
     # Another deploy has placed others since, and needs what it has kept.
     [ -z "$name" ] || [ -e ./.old/again ] || case $(secret_state "./$name") in changed | missing) exit 0 ;; esac
