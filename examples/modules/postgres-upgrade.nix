@@ -40,12 +40,12 @@ mkModule {
             old=$(readlink "/proc/$(systemctl show --value --property=MainPID postgresql.service)/exe")
             systemctl stop postgresql.service
             rm -rf ${new}.part
-            install -d -m 0700 -o postgres -g postgres ${new}.part
+            runuser -u postgres -- mkdir -m 0700 ${new}.part # root would follow a link of that user
             cd /var/lib/postgresql # for the logs of pg_upgrade
             runuser -u postgres -- ${config.package}/bin/initdb --pgdata=${new}.part
             runuser -u postgres -- ${config.package}/bin/pg_upgrade --old-bindir="''${old%/*}" --new-bindir=${config.package}/bin \
               --old-datadir=${data config.from} --new-datadir=${new}.part
-            mv ${new}.part ${new}
+            mv -T ${new}.part ${new}
           '';
           undo = ''
             rm -rf ${new}.part ${new}

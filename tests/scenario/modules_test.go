@@ -30,7 +30,7 @@ func TestModules(t *testing.T) {
 		ssh-keygen -q -t ed25519 -N "" -f ~/.ssh/id_alice -C alice && cp ~/.ssh/id_alice.pub alice.pub
 		git init -q && git add .`)
 	web1 := r.Host("web1")
-	w.sh(t, web1, `useradd postgres && install -d /var/lib/postgresql/16 && echo 16 >/var/lib/postgresql/16/PG_VERSION && echo orders >/var/lib/postgresql/16/shop
+	w.sh(t, web1, `useradd postgres && install -d -o postgres /var/lib/postgresql /var/lib/postgresql/16 && echo 16 >/var/lib/postgresql/16/PG_VERSION && echo orders >/var/lib/postgresql/16/shop
 		printf '[Service]\nExecStart=sleep infinity\n' >/usr/lib/systemd/system/postgresql.service && systemctl daemon-reload && systemctl start postgresql`)
 	in := "cd /root/guide && export EDITOR=/root/editor DEPLOY_SSH_AGE_KEY_FILE=/root/.ssh/id_alice && "
 	w.sh(t, r.Deployer, in+"deploy-ssh secrets edit secrets/pool-token.age && git add secrets")
