@@ -157,7 +157,7 @@ func config(s Settings, f files, t trusted, l limits) string {
 	b.WriteString(l.String())
 
 	if f.clientConfig == "" {
-		b.WriteString(implicitFiles)
+		b.WriteString(closed(s) + implicitFiles)
 	}
 	return b.String()
 }

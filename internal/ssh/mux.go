@@ -80,8 +80,8 @@ func (m muxClient) greet() error {
 // output and error; the master has them open for itself from then on. What they carry
 // goes to the host without waiting for an answer to this.
 func (m muxClient) session(line string, files [3]*os.File) error {
-	// No terminal, X11, agent or subsystem.
-	if err := m.send(muxNewSession, requestID, "", 0, 0, 0, 0, noEscape, "", line); err != nil {
+	// No terminal, X11 or subsystem. The master offers the agent only with ForwardAgent; see [closed].
+	if err := m.send(muxNewSession, requestID, "", 0, 0, 1, 0, noEscape, "", line); err != nil {
 		return err
 	}
 	for _, f := range files {
