@@ -131,8 +131,9 @@ func logOf(r activate.Run, o activate.Outcome) string {
 }
 
 // lacks reports whether a run did not start because the host has lost the closure, for the first time.
+// In a rollback the host has named the system, so a copy would give it whatever it likes of the deployer's store.
 func (d *deployment) lacks(o activate.Outcome) bool {
-	first := o.Switch.Collected && !d.suppliedAgain
+	first := o.Switch.Collected && !d.suppliedAgain && d.fleet.Rollback == nil
 	d.suppliedAgain = d.suppliedAgain || first
 	return first
 }
