@@ -116,7 +116,7 @@ func (s *Cache) Serve(ctx context.Context, listener net.Listener) (stop func()) 
 	s.server.BaseContext = func(net.Listener) context.Context { return ctx }
 	var serving sync.WaitGroup
 	places := make(chan struct{}, mostConnections)
-	serving.Go(func() { _ = s.server.Serve(counted{listener, &s.wire, places, ctx.Done()}) }) // ends at Close
+	serving.Go(func() { _ = s.server.Serve(counted{listener, &s.wire, places}) }) // ends at Close
 	return func() {
 		cancel()
 		_ = s.server.Close()
@@ -242,21 +242,23 @@ type counted struct {
 	net.Listener
 	sent   *atomic.Int64
 	places chan struct{}
-	done   <-chan struct{}
 }
 
+// Accept closes a connection for which there is no place. While one waited, ssh would keep up to 2 MB of what the host
+// sends over it.
 func (l counted) Accept() (net.Conn, error) {
-	select {
-	case l.places <- struct{}{}:
-	case <-l.done:
-		return nil, net.ErrClosed
+	for {
+		c, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		select {
+		case l.places <- struct{}{}:
+			return &countedConn{Conn: c, listener: l}, nil
+		default:
+			_ = c.Close()
+		}
 	}
-	c, err := l.Listener.Accept()
-	if err != nil {
-		<-l.places
-		return nil, err
-	}
-	return &countedConn{Conn: c, listener: l}, nil
 }
 
 type countedConn struct {

@@ -16,9 +16,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/nix-community/go-nix/pkg/narinfo"
@@ -186,39 +186,46 @@ func TestCacheStops(t *testing.T) {
 	}
 }
 
-// handsOut is a listener that always has a new connection.
-type handsOut struct{ net.Listener }
+// handsOut is a listener for the connections that a test gives it.
+type handsOut chan net.Conn
 
-func (handsOut) Accept() (net.Conn, error) {
-	c, _ := net.Pipe()
-	return c, nil
+func (h handsOut) Addr() net.Addr { return nil }
+func (h handsOut) Close() error   { close(h); return nil }
+
+func (h handsOut) Accept() (net.Conn, error) {
+	if c, ok := <-h; ok {
+		return c, nil
+	}
+	return nil, net.ErrClosed
 }
 
-// A host that opens connections without end gets a limited number of them, and another one for each
-// that has ended.
+// A host that opens connections without end gets a limited number of them. With one byte a minute it keeps none.
 func TestCacheTakesSoManyConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var sent atomic.Int64
-		l := counted{handsOut{}, &sent, make(chan struct{}, 2), t.Context().Done()}
-		accepted := make(chan net.Conn, 10)
-		go func() {
-			for range 4 {
-				if c, err := l.Accept(); err == nil {
-					accepted <- c
-				}
-			}
-		}()
-		synctest.Wait()
-		if len(accepted) != 2 {
-			t.Fatalf("%d connections were taken, want 2", len(accepted))
+		s, err := New(nil, Compression{}, nil)
+		if err != nil {
+			t.Fatal(err)
 		}
-		for range 4 {
-			c := <-accepted
-			_ = c.Close()
-			_ = c.Close() // which gives back one place
-			synctest.Wait()
-			if len(accepted) > 2 {
-				t.Fatalf("%d connections are open, want 2", len(accepted))
+		listener := make(handsOut)
+		defer s.Serve(t.Context(), listener)()
+		for range 2 {
+			var all []net.Conn
+			for range 3000 {
+				ours, theirs := net.Pipe()
+				listener <- theirs
+				all = append(all, ours)
+				go func() { _, _ = io.Copy(io.Discard, ours) }()
+			}
+			for minute, want := range []int{mostConnections, mostConnections, 0} {
+				open := 0
+				for _, c := range all {
+					n, _ := c.Write([]byte("G"))
+					open += n
+				}
+				if open != want {
+					t.Errorf("in minute %d, %d connections are open, want %d", minute, open, want)
+				}
+				time.Sleep(59 * time.Second)
 			}
 		}
 	})
