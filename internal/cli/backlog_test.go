@@ -29,3 +29,21 @@ func TestNoDeployWaitsForItsReader(t *testing.T) {
 		}
 	})
 }
+
+func TestFullBacklogKeepsResults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var b backlog
+		b.start()
+		reads, lines, results := make(chan struct{}), 0, 0
+		b.add(0, func() { <-reads })
+		line := report.Record{Progress: &report.Progress{Text: strings.Repeat("x", 1<<20)}}
+		for range 1000 {
+			b.add(dispensable(line), func() { lines++ })
+			b.add(dispensable(report.Record{Result: &report.Result{}}), func() { results++ })
+		}
+		close(reads)
+		if b.drain(); results != 1000 || lines != maxBacklog>>20-1 || b.dropped != 1000-lines {
+			t.Errorf("%d results and %d lines were shown, %d dropped", results, lines, b.dropped)
+		}
+	})
+}

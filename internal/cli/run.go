@@ -73,17 +73,21 @@ func (o *output) emit(r report.Record) {
 	}
 	if r.Output == nil { // exec shows what a command printed as it is
 		r = secret.In(o.hidden.redactor(), r, o.hidden.public())
+		report.Shorten(r) // which is a copy by now
 	}
 	if o.kept != nil {
 		if err := o.kept.Handle(r); err != nil {
 			o.kept.Close()
 			o.kept = nil
-			o.backlog.add(func() { o.lost(err) })
+			o.backlog.add(0, func() { o.lost(err) })
 		}
 	}
-	o.backlog.add(func() { o.show(r) })
+	o.backlog.add(dispensable(r), func() { o.show(r) })
 	if r.Summary != nil {
 		o.backlog.drain()
+		if n := o.backlog.dropped; n > 0 {
+			say(o.stderr, "warning: hosts printed faster than the output was read, so it lacks %s of progress", counted(n, "line"))
+		}
 	}
 }
 

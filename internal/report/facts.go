@@ -180,7 +180,12 @@ func (f Fact) fields() (names []string, texts map[string]string) {
 			}
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(object)) {
+	const most = 500 // each can become a column for all nodes
+	for i, key := range slices.Sorted(maps.Keys(object)) {
+		if i == most {
+			names, texts["…"] = append(names, "…"), fmt.Sprintf("%d more with --json", len(object)-i)
+			break
+		}
 		name := cell(key) // the host chooses it
 		if _, done := texts[name]; !done {
 			names, texts[name] = append(names, name), cell(object[key])

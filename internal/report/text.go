@@ -284,7 +284,7 @@ func shortHash(toplevel string) string {
 	if strings.Contains(hash, "/") {
 		return hash
 	}
-	return hash[:8]
+	return hash[:min(len(hash), 8)]
 }
 
 func login(user, host string) string {

@@ -71,12 +71,19 @@ func Wrap(text string, width int) string {
 	return b.String()
 }
 
+const mostBrackets = 20
+
 // breakable splits a line where it may be broken.
 func breakable(line string) []string {
-	if m := lastCommand.FindStringSubmatch(line); m != nil {
-		return append(unbroken.FindAllString(m[1], -1), m[2])
+	// Each bracket that never closes costs a search to the end of the line.
+	pieces := unbroken
+	if strings.Count(line, "(") > mostBrackets {
+		pieces = anyWord
 	}
-	return unbroken.FindAllString(line, -1)
+	if m := lastCommand.FindStringSubmatch(line); m != nil {
+		return append(pieces.FindAllString(m[1], -1), m[2])
+	}
+	return pieces.FindAllString(line, -1)
 }
 
 // columns is the width of a line, which may have [Colours].

@@ -1,0 +1,32 @@
+package report
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+)
+
+func TestLongTextsOfAHost(t *testing.T) {
+	long := "first " + strings.Repeat("(git x ", 150_000) + "last"
+	r := Result{Reason: long, Notes: append(slices.Repeat([]string{long}, 150), "ours"), From: &host.Systems{Running: long}}
+	Shorten(Record{Result: &r})
+	text, err := json.Marshal(r)
+	if err != nil || len(text) > 1<<20 || !strings.HasPrefix(r.Reason, "first") || !strings.HasSuffix(r.Reason, "last") || r.Notes[len(r.Notes)-1] != "ours" {
+		t.Errorf("a record of %d bytes (%v)", len(text), err)
+	}
+	// A search for the end of each bracket takes longer than any test may.
+	if !strings.HasSuffix(Wrap(long, 80), "last\n") {
+		t.Error("the text has lost its end")
+	}
+	object := map[string]any{}
+	for i := range 10_000 {
+		object[fmt.Sprint(i)] = i
+	}
+	if names, _ := (Fact{Value: object}).fields(); len(names) > 1000 {
+		t.Errorf("a fact shows %d fields", len(names))
+	}
+}
