@@ -32,8 +32,10 @@ type answer struct {
 	waiting int
 	// listed counts these lists.
 	listed int
-	jobs   []string
-	seen   bytes.Buffer
+	// invited counts the fresh logins that this session has asked for.
+	invited int
+	jobs    []string
+	seen    bytes.Buffer
 
 	sw           verdict.Switch
 	profileError string
@@ -50,6 +52,7 @@ func newAnswer(unit string, sink Sink) *answer {
 func (a *answer) restart() {
 	a.raw, a.line, a.observe, a.waiting, a.sw.Since = 0, nil, false, -1, nil
 	a.seen.Reset()
+	a.invited = 0
 	// The next session knows better whether the run has started.
 	a.sw.NotScheduled, a.sw.Collected, a.profileError = "", false, ""
 }
@@ -62,6 +65,9 @@ const (
 	maxJobs = 100
 	maxJob  = 1 << 10
 )
+
+// maxInvited is how often follow_run in supervise.sh can ask for a fresh login. Each costs the deployer a process.
+const maxInvited = 2
 
 // resumable reports whether another session can go on after an error: the connection was lost, or
 // the run has started and something failed for a moment, such as sudo while the activation
@@ -148,7 +154,7 @@ func (a *answer) take(line string) error {
 		}
 	case "steady":
 		a.news++
-		if a.sink.Steady != nil {
+		if a.invited++; a.sink.Steady != nil && a.invited <= maxInvited {
 			a.sink.Steady()
 		}
 	case "reached":

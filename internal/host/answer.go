@@ -144,7 +144,7 @@ func New() Host {
 // would mean "absent". It also refuses lines that the table doesn't know and lines that occur twice:
 // somebody else may have printed them.
 func Parse(answer []byte) (Host, error) {
-	h, seen := New(), map[string]bool{}
+	h, seen := New(), map[string]int{}
 	lines := bufio.NewScanner(bytes.NewReader(answer))
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
@@ -155,7 +155,7 @@ func Parse(answer []byte) (Host, error) {
 	if err := lines.Err(); err != nil {
 		return Host{}, fmt.Errorf("reading the host's answer: %w", err)
 	}
-	if !seen[end] {
+	if seen[end] == 0 {
 		return Host{}, fmt.Errorf("reading the host's answer: it ends early, after %d bytes", len(answer))
 	}
 	if h.Container != "" { // it runs on the kernel of another system
@@ -167,8 +167,11 @@ func Parse(answer []byte) (Host, error) {
 	return h, nil
 }
 
-// parse reads one line; seen has the names of earlier ones.
-func (h *Host) parse(line string, seen map[string]bool) error {
+// mostLines bounds the lines of one fact, because decisions compare such lists with each other.
+const mostLines = 20_000
+
+// parse reads one line; seen counts earlier ones by name.
+func (h *Host) parse(line string, seen map[string]int) error {
 	name, value, ok := strings.Cut(line, " ")
 	if !ok {
 		return fmt.Errorf("line %q has no value", line)
@@ -177,10 +180,12 @@ func (h *Host) parse(line string, seen map[string]bool) error {
 	if i < 0 && !slices.Contains(ends, name) {
 		return fmt.Errorf("unexpected line %q", line)
 	}
-	if seen[name] && (i < 0 || !table[i].parse.many) {
+	if seen[name] > 0 && (i < 0 || !table[i].parse.many) {
 		return fmt.Errorf("%q is said twice", name)
 	}
-	seen[name] = true
+	if seen[name]++; seen[name] > mostLines {
+		return fmt.Errorf("%q is said more than %d times", name, mostLines)
+	}
 	if i < 0 {
 		return nil
 	}
@@ -300,6 +305,7 @@ func parseGeneration(h *Host, value string) error {
 	if err != nil || err2 != nil || n < 0 {
 		return errors.New("is not a generation")
 	}
+	seconds = min(max(seconds, 0), 1<<36) // JSON has no year beyond 9999, and a wrong date must not cost the record
 	h.Generations = append(h.Generations, Generation{Number: n, Time: time.Unix(seconds, 0).UTC(), System: part[2], Label: part[3]})
 	return nil
 }

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -32,13 +31,15 @@ type Unit struct {
 // Units are those of a host that don't run or whose reload failed; all others run.
 type Units []Unit
 
-// Find returns the unit of that name, and whether it is among them.
-func (us Units) Find(name string) (Unit, bool) {
-	i := slices.IndexFunc(us, func(u Unit) bool { return u.Name == name })
-	if i < 0 {
-		return Unit{}, false
+// ByName has the first unit of each name.
+func (us Units) ByName() map[string]Unit {
+	all := make(map[string]Unit, len(us))
+	for _, u := range us {
+		if _, known := all[u.Name]; !known {
+			all[u.Name] = u
+		}
 	}
-	return us[i], true
+	return all
 }
 
 // parseUnit reads a line of unit_states: a name and properties of systemd's, see

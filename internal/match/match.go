@@ -144,6 +144,9 @@ func Join(all []Difference) string {
 
 // Differs says what of a value is not as wanted, sorted by place; nothing when all is.
 func (p *Pattern) Differs(value json.RawMessage) ([]Difference, error) {
+	if err := Modest(value); err != nil {
+		return nil, err
+	}
 	found, err := parse(value)
 	if err != nil {
 		return nil, err

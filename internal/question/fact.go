@@ -153,10 +153,13 @@ func (a *Asker) fact(w Wanted, place nodemap.Place, timeout nodemap.Duration) (f
 // readOwn reads what a fact of the map's prints. With a schema it is JSON. Without one only an object or a
 // list is: the version 1.10 is a text.
 func readOwn(output []byte, schema *match.Pattern) (json.RawMessage, error) {
-	text := bytes.TrimSpace(output)
+	text := bytes.ToValidUTF8(bytes.TrimSpace(output), []byte("�"))
 	isJSON := json.Valid(text)
 	if schema == nil {
 		if isJSON && (text[0] == '{' || text[0] == '[') {
+			if err := match.Modest(text); err != nil {
+				return nil, err
+			}
 			return text, nil
 		}
 		return json.Marshal(strings.ToValidUTF8(strings.TrimRight(string(output), "\n"), "�"))

@@ -169,7 +169,7 @@ func parse(text []byte, probes []probe) ([]said, error) {
 		var status string
 		var output, words int
 		if n, err := fmt.Sscanf(string(line), "%s %d %d", &status, &output, &words); n != 3 || err != nil || !whole ||
-			output < 0 || words < 0 || output+words > len(rest) {
+			output < 0 || words < 0 || words > len(rest)-output {
 			return nil, fmt.Errorf("answer %d of %d is not whole: %q", i+1, len(probes), short(string(line)))
 		}
 		s := said{output: rest[:output], words: string(rest[output : output+words])}

@@ -148,15 +148,14 @@ func (a Activated) units(newly []string) Decision {
 // said has the failures that the switch reported and that the host no longer shows.
 func (a Activated) said(seen []string) (reasons []string) {
 	words := a.Switch.Messages
-	known := func(unit string) bool {
-		return a.ignores(unit) || slices.Contains(a.Before.FailedUnits, unit) || slices.Contains(a.Damage.Before, unit)
-	}
-	if named := minus(filter(words.FailedUnits, func(u string) bool { return !known(u) }), seen); len(named) > 0 {
+	noNews := setOf(slices.Concat(a.Before.FailedUnits, a.Damage.Before, seen))
+	known := func(unit string) bool { return a.ignores(unit) || noNews[unit] }
+	if named := filter(words.FailedUnits, func(u string) bool { return !known(u) }); len(named) > 0 {
 		reasons = append(reasons, "failed during the switch: "+strings.Join(named, ", "))
 	}
 	for _, line := range words.RefusedJobs {
 		// "Failed to start UNIT" adds nothing for a unit that is named already or had failed before.
-		if !slices.ContainsFunc(strings.Fields(line), func(w string) bool { return known(w) || slices.Contains(seen, w) }) {
+		if !slices.ContainsFunc(strings.Fields(line), known) {
 			reasons = append(reasons, line)
 		}
 	}

@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cause"
@@ -58,12 +57,23 @@ func show(path string) string {
 	return path
 }
 
+// setOf is for lists whose length a host chooses.
+func setOf(names []string) map[string]bool {
+	in := make(map[string]bool, len(names))
+	for _, name := range names {
+		in[name] = true
+	}
+	return in
+}
+
 func minus(a, b []string) []string {
-	return filter(a, func(s string) bool { return !slices.Contains(b, s) })
+	in := setOf(b)
+	return filter(a, func(s string) bool { return !in[s] })
 }
 
 func intersect(a, b []string) []string {
-	return filter(a, func(s string) bool { return slices.Contains(b, s) })
+	in := setOf(b)
+	return filter(a, func(s string) bool { return in[s] })
 }
 
 func filter(a []string, keep func(string) bool) []string {

@@ -22,9 +22,10 @@ func idle(u host.Unit) bool {
 // units count for which counts is true.
 func missing(us host.Units, counts func(wantedBy string) bool) []string {
 	var names []string
+	all := us.ByName()
 	for _, u := range us {
 		if idle(u) && slices.ContainsFunc(u.WantedBy, func(by string) bool {
-			other, listed := us.Find(by)
+			other, listed := all[by]
 			return counts(by) && (!listed || running(other))
 		}) {
 			names = append(names, u.Name)
@@ -67,27 +68,28 @@ type Damage struct {
 // Compare finds what happened to units between two probes of a host.
 func Compare(before, after host.Units) Damage {
 	var d Damage
-	old, started := missing(before, notDevice), missing(after, isTarget)
+	earlier, stale := before.ByName(), setOf(unreloaded(before))
+	old, started := setOf(missing(before, notDevice)), setOf(missing(after, isTarget))
 	for _, name := range missing(after, notDevice) {
-		was, known := before.Find(name)
+		was, known := earlier[name]
 		switch {
-		case slices.Contains(old, name):
+		case old[name]:
 			d.Before = append(d.Before, name)
 		case known && running(was):
 			d.Stopped = append(d.Stopped, name)
-		case slices.Contains(started, name):
+		case started[name]:
 			d.Unstarted = append(d.Unstarted, name)
 		}
 	}
 	for _, name := range unreloaded(after) {
-		if slices.Contains(unreloaded(before), name) {
+		if stale[name] {
 			d.Before = append(d.Before, name)
 		} else {
 			d.Unreloaded = append(d.Unreloaded, name)
 		}
 	}
 	for _, u := range after {
-		was, _ := before.Find(u.Name)
+		was := earlier[u.Name]
 		if u.Active == "inactive" && u.Done && !u.Queued && !u.Triggered && was.Busy && was.Run != u.Run {
 			d.Ended = append(d.Ended, u.Name)
 		}

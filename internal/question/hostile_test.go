@@ -1,0 +1,27 @@
+package question
+
+import (
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/match"
+)
+
+func TestFactsThatWouldCostTooMuch(t *testing.T) {
+	positive, err := match.Schema([]byte(`{"minimum": 1}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for number, taken := range map[string]bool{"1e+308": true, "1e99999999999": false, "1E999999": false, strings.Repeat("9", 1000): false} {
+		if _, err := readOwn([]byte(number), positive); (err == nil) != taken {
+			t.Errorf("%.20s: %v", number, err)
+		}
+	}
+	if _, err := readOwn([]byte(strings.Repeat("[", 9999)+strings.Repeat("]", 9999)), nil); err == nil {
+		t.Error("a value is taken in which no reader finds the end of the record")
+	}
+	if value, err := readOwn([]byte("[\"\x9b2J\"]"), nil); err != nil || !utf8.Valid(value) {
+		t.Errorf("%q, %v", value, err)
+	}
+}
