@@ -1,0 +1,160 @@
+package scenario_test
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+//go:embed testdata/raid.sh
+var raidScript string
+
+const takenFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      node = name: toplevel: { inherit name toplevel; deploy.settle = "0s"; };
+    in rec {
+      first = mkToplevel { name = "first"; };
+      private = mkToplevel { name = "private"; payload.incompressible = 600000; };
+      large = mkToplevel { name = "large"; payload.incompressible = 12000000; };
+      nodes = [ (node "taken" first) (node "good" first) ];
+      new = [ (node "taken" large) (node "good" private) ];
+      small = [ (node "taken" (mkToplevel { name = "small"; payload.incompressible = 600000; })) ];
+    };
+}
+`
+
+// The root of one host attacks the deployer, and the node after its own.
+func TestHostTakenOver(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("taken", 22), rigworld.Target("good", 22)}}, takenFlake)
+	w, taken, good := &identities{rig: r, sshd: 4000}, r.Host("taken"), r.Host("good")
+	built := strings.Fields(w.sh(t, r.Deployer, "cd "+rigworld.Flake+"; nix build --no-link --print-out-paths .#private .#large; ls -d /nix/store/*-payload-large"))
+	private, payload := built[0], built[2]
+
+	// The host runs what it is told to, and a script for sed changes its answers.
+	port := w.ownSSHD(t, taken, `ForceCommand sh -c "$SSH_ORIGINAL_COMMAND" | sed -u -f /root/lies`+"\n")
+	w.write(t, r.Deployer, "/root/.ssh/config", fmt.Sprintf("Host taken\nPort %d\n", port), 0o600)
+	lie := func(t *testing.T, lies ...string) {
+		w.write(t, taken, "/root/lies", strings.Join(lies, "\n")+"\n", 0o644)
+	}
+	gotNothing := func(t *testing.T) {
+		t.Helper()
+		if got := w.sh(t, taken, "ls /nix/store | grep 'private$'; true"); got != "" {
+			t.Errorf("the host got from the other node's system:\n%s", got)
+		}
+	}
+
+	t.Run("the run's cache", func(t *testing.T) {
+		lie(t)
+		beforeFetch := func(h *rig.Host, script string) {
+			w.sh(t, h, "mv /usr/bin/nix-store /root/nix-store")
+			w.write(t, h, "/usr/bin/nix-store", "#!/bin/bash\n[ \"$1\" != --realise ] || { mv /root/nix-store /usr/bin; "+script+"; }\nexec -a nix-store nix \"$@\"\n", 0o755)
+		}
+		w.write(t, taken, "/root/raid", raidScript, 0o755)
+		beforeFetch(taken, "/root/raid "+private+" "+payload+" >/root/loot 2>&1")
+		beforeFetch(good, "await '[ -e /root/go ]'")
+		ctx, over := context.WithCancel(t.Context())
+		var directing sync.WaitGroup
+		directing.Go(func() {
+			for _, step := range []struct {
+				on   *rig.Host
+				does string
+			}{{taken, "[ -e /root/holding ]"}, {good, "touch /root/go"}, {good, "nix-store --check-validity " + private}, {taken, "touch /root/leave"}} {
+				_ = waitFor(ctx, step.on, step.does) // the verdicts show a failure
+			}
+		})
+		o := w.program(t, "", "apply .#new --json --goal push -p 2").read(t)
+		over()
+		directing.Wait()
+		o.want(t, "taken", verdict.Staged)
+		o.want(t, "good", verdict.Staged)
+		const want = "own: 200\noutside: 404\nupload: 404\nproxy: 404\nheader: 431\ncrowd: closed\n"
+		if got := w.sh(t, taken, "cat /root/loot"); got != want {
+			t.Errorf("the host got\n%swant\n%s", got, want)
+		}
+	})
+
+	t.Run("it names its nix-daemon", func(t *testing.T) {
+		w.write(t, r.Deployer, "/root/trap", "#!/bin/sh\ntouch /root/trapped\n", 0o755)
+		lie(t, "/^preflight complete/i no-nix yes", "s,^tool-nix-daemon .*,tool-nix-daemon /root/trap -oControlPath=none -oProxyCommand=/root/trap $(/root/trap),")
+		w.program(t, "", "apply .#small --json --goal push").read(t).want(t, "taken", verdict.CopyFailed, "nix copy")
+		w.sh(t, r.Deployer, "[ ! -e /root/trapped ]")
+	})
+
+	t.Run("it runs and lacks another node's system", func(t *testing.T) {
+		lie(t, "s,^running .*,running "+private+",", "/^preflight complete/i missing "+private)
+		o := w.program(t, "", "apply .#small --json --goal push").read(t)
+		o.want(t, "taken", verdict.Staged)
+		gotNothing(t)
+	})
+
+	t.Run("it goes back to another node's system", func(t *testing.T) {
+		lie(t, "s,^chosen .*,chosen 1 "+private+",")
+		o := w.program(t, "", "rollback --on taken --to 1 --json").read(t)
+		if got := o.results["taken"]; got.Verdict.Good() || !strings.Contains(got.Reason, "garbage") {
+			t.Errorf("%s: %s\n%s", got.Verdict, got.Reason, o.Stderr)
+		}
+		gotNothing(t)
+	})
+
+	t.Run("odd answers", func(t *testing.T) {
+		const evil = "\x1b]0;x\a\u009b2J\u202e<script>$(id)"
+		var texts []string
+		for _, fact := range []string{"failed", "lock-holder", "needs-reboot", "reboot-pending", "past 7 0 /x", "origin /x deployed"} {
+			texts = append(texts, "/^observed /i "+fact+" "+evil)
+		}
+		for _, tt := range []struct {
+			call string
+			lies []string
+			want string
+		}{
+			{"facts kernel", []string{`s/^0 [0-9]* [0-9]*$/0 9223372036854775807 1/`}, "is not whole"},
+			{"status -v", []string{"/^observed /i past 8 0 x x", "/^observed /i past 9 0 /x x"}, "generation 9"},
+			{"status --json", []string{"/^observed /i past 8 999999999999 /x x"}, `"node":"taken"`},
+			{"status -v", texts, `\x1b`},
+			{"plan", texts, `\x1b`},
+			{"apply", texts, `\x1b`},
+			{"exec -- echo hello", []string{"s/^hello/" + evil + "/"}, `\x1b`},
+		} {
+			lie(t, tt.lies...)
+			o := w.program(t, "", tt.call)
+			all := o.Stdout + o.Stderr
+			if !strings.Contains(all, tt.want) || !strings.Contains(o.Stdout, "good") && !strings.Contains(o.Stdout, "1 of 2") || strings.ContainsAny(all, "\x1b\a\u009b\u202e") {
+				t.Errorf("%s: want %s, the other node and no control character in %.1500q", tt.call, tt.want, all)
+			}
+		}
+		page := w.program(t, "", "report --html /root/page >&2")
+		if html := w.sh(t, r.Deployer, "cat /root/page"); strings.Contains(html, "<script>$") || !strings.Contains(html, "&lt;script&gt;") {
+			t.Errorf("the page does not quote the host: %s", page.Stderr)
+		}
+	})
+
+	t.Run("long answers leave a short report", func(t *testing.T) {
+		w.sh(t, taken, `for n in 1 2 3 4; do printf "failed $n"; head -c 200000 /dev/zero; echo; done >/root/bulk`)
+		lie(t, "/^uid /r /root/bulk")
+		w.program(t, "", "apply --json --report /root/reports").read(t).want(t, "good", verdict.Unchanged)
+		if large := w.sh(t, r.Deployer, "find /root/reports -size +1000k -ls"); large != "" {
+			t.Error(large)
+		}
+	})
+
+	t.Run("a flood while nobody reads", func(t *testing.T) {
+		w.sh(t, taken, `{ echo log 140000; yes | head -n 70000; } >/root/bulk`)
+		lie(t, "/^unit deploy-ssh/r /root/bulk")
+		out := w.sh(t, r.Deployer, "cd "+rigworld.Flake+`; deploy-ssh apply .#new --goal test --json --report /root/flood |
+			{ await 'grep -qs summary /root/flood/*.jsonl' || echo stalled; grep -c '"text":"y"'; }`)
+		if out != "70000\n" {
+			t.Errorf("the reader says %q", out)
+		}
+		w.sh(t, good, "readlink /run/current-system | grep private")
+	})
+}
