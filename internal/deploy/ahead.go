@@ -102,7 +102,7 @@ func (a *access) connectAndProbe(ctx context.Context) {
 		a.early.probed = a.measure(ctx, report.Probe, a.probe)
 	}
 	if a.asks != nil && a.answered && a.early.probed.end == nil {
-		a.early.asked = a.asks(ctx)
+		a.early.asked = contained(ctx, a.asks)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sourcegraph/conc/panics"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -175,10 +177,18 @@ type performed struct {
 	reconnects int
 }
 
+// contained keeps a panic with its node. A host's answer may cause one, and other nodes may be in the middle of a switch.
+func contained(ctx context.Context, run func(context.Context) outcome) (o outcome) {
+	if caught := panics.Try(func() { o = run(ctx) }); caught != nil {
+		return end(verdict.Unknown, "deploy-ssh has a bug; please report it: "+caught.String())
+	}
+	return o
+}
+
 // measure runs a phase.
 func (a *access) measure(ctx context.Context, name report.PhaseName, run func(context.Context) outcome) performed {
 	began := time.Now()
-	p := performed{outcome: run(ctx), name: name}
+	p := performed{outcome: contained(ctx, run), name: name}
 	p.at, p.reconnects = time.Now(), a.reconnects
 	p.seconds = p.at.Sub(began).Seconds()
 	p.notes = slices.Concat(p.notes, a.reconnectsNote())

@@ -23,7 +23,7 @@ var CleanShell = cleanShell()
 
 func cleanShell() string {
 	var b strings.Builder
-	b.WriteString("umask 022; PATH=/run/current-system/sw/bin:/nix/var/nix/profiles/default/bin:/run/wrappers/bin:${PATH:-/usr/bin:/bin}; export PATH; " +
+	b.WriteString("umask go-w; PATH=/run/current-system/sw/bin:/nix/var/nix/profiles/default/bin:/run/wrappers/bin:${PATH:-/usr/bin:/bin}; export PATH; " +
 		`exec env -i PATH="$PATH" LC_ALL=C`)
 	for _, name := range kept {
 		b.WriteString(" ${" + name + `+"` + name + "=$" + name + `"}`)

@@ -80,7 +80,7 @@ func TestOneUser(t *testing.T) {
 		module + "internal/activate": {"internal/deploy"},
 		module + "internal/facts":    {"internal/deploy", "internal/activate", "internal/placement"},
 		module + "internal/deploy":   {"internal/cli"},
-		module + "internal/history":  {"internal/cli"},
+		module + "internal/history":  {"internal/cli", "tests/soak"},
 		"os/exec":                    {"internal/child", "internal/ssh", "internal/cli", "internal/release", "internal/release/cmd/release"},
 		"github.com/spf13/cobra":     {"internal/cli", "internal/docs", "tests/rig/cmd/rig"},
 	} {
