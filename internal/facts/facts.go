@@ -40,6 +40,10 @@ var (
 	//
 	//go:embed identify.sh
 	Identify string
+	// HostKeys, in front of a script that reads a host, adds its public keys.
+	//
+	//go:embed hostkeys.sh
+	HostKeys string
 )
 
 // Functions is shell text that defines observe, clock and what they need. UnitFunctions needs it,

@@ -29,6 +29,7 @@ var table = []fact{
 	{"machine", text(func(h *Host) *string { return &h.Machine }), nil},
 	{"boot-id", text(func(h *Host) *string { return &h.BootID }), nil},
 	{"machine-id", text(func(h *Host) *string { return &h.MachineID }), nil},
+	{"host-key", list(func(h *Host) *[]string { return &h.HostKeys }), nil},
 	{"container", text(func(h *Host) *string { return &h.Container }), nil},
 	{"nixos", yes(func(h *Host) *bool { return &h.NixOS }), nil},
 	{"systemd", yes(func(h *Host) *bool { return &h.Systemd }), nil},

@@ -29,6 +29,7 @@ type Shown struct {
 // shows, and names no known host. So we learn the key from ssh itself, not from its messages, in
 // which a host can write anything.
 const Witness = `[ "$3" = NONE ] || printf '%s %s %s %s\n' "$@" >>"$0.keys"
+[ "$1" != node ] || [ ! -e "$0.revoked" ] || cat "$0.revoked"
 exit 0
 `
 
@@ -41,6 +42,9 @@ func Command(witness string, node bool) string {
 	}
 	return fmt.Sprintf("/bin/sh %s %s %%H %%t %%K", witness, who)
 }
+
+// Revoked is the file whose @revoked lines the witness at a path gives to ssh for the node, if it is there.
+func Revoked(witness string) string { return witness + ".revoked" }
 
 // Record is the file in which the witness at a path writes.
 func Record(witness string) string { return witness + ".keys" }

@@ -60,6 +60,8 @@ func (c *Connection) Address() string {
 // attempt is a login at one address.
 type attempt struct {
 	at *Identity
+	// key is what the host showed at a first contact.
+	key string
 	// Both are nil until it has ended.
 	connection *Connection
 	err        error
@@ -85,7 +87,7 @@ func (c *Connection) openAny(ctx context.Context, urgent bool) error {
 		won = race(ctx, all, login)
 	} else if won, err = firstContact(ctx, all); err != nil {
 		return err
-	} else if won.connection, err = login(ctx, won.at); err != nil {
+	} else if won.connection, err = c.firstLogin(ctx, won, urgent); err != nil {
 		return err
 	} else {
 		c.Notes = append(c.Notes, won.at.notSaved(ctx)...)
@@ -197,11 +199,12 @@ func passedOver(all []*attempt, won *attempt) []string {
 }
 
 // noAddress is the error when all attempts have failed. A wrong key beside a silent address is what a node that is
-// off looks like from a foreign network, so that counts as unreachable.
+// off looks like from a foreign network, so that counts as unreachable. A node whose key has changed looks the same,
+// so it does not count as offline.
 func noAddress(all []*attempt) error {
 	e := &remote.Error{Kind: remote.HostKeyRefused, Doing: fmt.Sprintf("trying %d addresses", len(all)), Words: "none let us in"}
 	for _, a := range all {
-		e.Awake = e.Awake || a.failure().Awake
+		e.Awake = e.Awake || a.failure().Awake || a.failure().Kind == remote.HostKeyRefused
 		switch failed := a.failure(); {
 		case failed.Kind == remote.LoginRefused:
 			e.Kind, e.Known = failed.Kind, failed.Known

@@ -26,6 +26,8 @@ type Settings struct {
 	Key string
 	// HostKeys are the pinned public keys; empty means trust on first use.
 	HostKeys []string
+	// Taken are keys with which a host gets no login, and the other nodes that pin them.
+	Taken map[string]string
 	// PinOrigin says where the pin was written, for errors; may be empty.
 	PinOrigin string
 	// Options are bare Key=Value items, each written into the file as it is.
@@ -51,6 +53,8 @@ type trusted struct {
 	node saved // for a node without a pin
 	hops []saved
 	rest saved // for hosts that no Host line can name
+	// jumps is whether there is a jump host, among hops or the rest.
+	jumps bool
 	// substitutes are those that the ssh at hand knows.
 	substitutes [][2]string
 }
@@ -130,6 +134,11 @@ func config(s Settings, f files, t trusted, l limits) string {
 	}
 	if f.key != "" {
 		fmt.Fprintf(&b, "    IdentityFile %s\n    IdentitiesOnly yes\n", f.key)
+	}
+
+	if t.jumps {
+		// ssh lets a jump host open these channels although no session has offered them.
+		fmt.Fprintf(&b, "Host * !%s\n    ForwardAgent no\n    ForwardX11 no\n", s.Host)
 	}
 
 	if f.clientConfig != "" {

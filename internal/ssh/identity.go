@@ -247,6 +247,9 @@ func (id *Identity) write(ctx context.Context) error {
 	if f.witness, err = sub.Write("witness", hostkeys.Witness); err != nil {
 		return err
 	}
+	if err := id.revokeTaken(); err != nil {
+		return err
+	}
 	id.places = c.places(key)
 	id.files, id.Saved = f, id.places.Write
 	if id.substitutes, err = c.substitutes(ctx); err != nil {

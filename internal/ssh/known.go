@@ -104,7 +104,7 @@ func (id *Identity) trusted() (trusted, error) {
 		return trusted{node: nothing, rest: nothing, substitutes: id.substitutes}, nil
 	}
 	rest, err := id.plain(id.together(nil, nil))
-	t := trusted{rest: saved{files: rest}, substitutes: id.substitutes}
+	t := trusted{rest: saved{files: rest}, jumps: len(id.Hops) > 0, substitutes: id.substitutes}
 	for i, h := range id.checked {
 		files, plainErr := id.plain(h.files)
 		err = errors.Join(err, plainErr)

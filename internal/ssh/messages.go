@@ -92,6 +92,9 @@ func readMessages(words string) messages {
 	return m
 }
 
+// disagree reports whether an sshd has answered that shares no algorithm with ssh.
+func (m messages) disagree() bool { return strings.HasPrefix(m.String(), "Unable to negotiate ") }
+
 // noise reports whether a line has nothing to do with a failure.
 func noise(line string) bool {
 	return strings.TrimSpace(line) == "" || strings.HasPrefix(line, "Warning: Permanently added") || strings.HasPrefix(line, "@@@")

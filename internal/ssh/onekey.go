@@ -27,6 +27,19 @@ func (id *Identity) oneKey(ctx context.Context) (savedKeys, error) {
 	if id.Pinned {
 		return nil, nil
 	}
+	all, err := id.savedKeys(ctx)
+	if err != nil || !slices.ContainsFunc(all, savedKey.Trusts) {
+		return nil, err
+	}
+	if common := all.common(); slices.ContainsFunc(common, savedKey.Trusts) {
+		return common, nil
+	}
+	return nil, &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host,
+		Words: "the node's addresses have different saved keys" + all.list() + "\npin the right one in the node's hostKey, or remove only the wrong one:" + all.forget(ctx, id.client)}
+}
+
+// savedKeys are the entries under all addresses.
+func (id *Identity) savedKeys(ctx context.Context) (savedKeys, error) {
 	var all savedKeys
 	for _, at := range id.addresses() {
 		h := at.checked[0]
@@ -38,14 +51,7 @@ func (id *Identity) oneKey(ctx context.Context) (savedKeys, error) {
 			all = append(all, savedKey{e, h})
 		}
 	}
-	if !slices.ContainsFunc(all, savedKey.Trusts) {
-		return nil, nil
-	}
-	if common := all.common(); slices.ContainsFunc(common, savedKey.Trusts) {
-		return common, nil
-	}
-	return nil, &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host,
-		Words: "the node's addresses have different saved keys" + all.list() + "\npin the right one in the node's hostKey, or remove only the wrong one:" + all.forget(ctx, id.client)}
+	return all, nil
 }
 
 // common are the keys that every address with keys has, and all revoked ones. A private address can have the keys of
@@ -117,21 +123,20 @@ func (id *Identity) takesFirstKey() bool { return !id.Pinned && strictness(id.Ef
 // firstContact asks all addresses for their keys, without a login, and returns the first that answers. If two differ,
 // nothing says which is the node.
 func firstContact(ctx context.Context, all []*attempt) (*attempt, error) {
-	keys := make([]string, len(all))
 	var work conc.WaitGroup
-	for i, a := range all {
-		work.Go(func() { keys[i], a.err = a.at.showHostKey(ctx, strings.Join(keyTypes, ",")) })
+	for _, a := range all {
+		work.Go(func() { a.key, a.err = a.at.showHostKey(ctx, a.at.Effective.Get("hostkeyalgorithms")) })
 	}
 	work.Wait()
 	first := slices.IndexFunc(all, func(a *attempt) bool { return a.err == nil })
 	if first < 0 {
 		return nil, noAddress(all)
 	}
-	for i, a := range all {
-		if a.err == nil && keys[i] != keys[first] {
+	for _, a := range all {
+		if a.err == nil && a.key != all[first].key {
 			return nil, &remote.Error{Kind: remote.HostKeyRefused, Doing: "asking for the host key", Words: fmt.Sprintf(
-				"different machines answer at the node's addresses\n  %s: %s\n  %s: %s\npin the key from the host's /etc/ssh in the node's hostKey",
-				all[first].at.Settings.Host, hostkeys.Fingerprint(keys[first]), a.at.Settings.Host, hostkeys.Fingerprint(keys[i]))}
+				"different machines answer at the node's addresses\n  %s: %s\n  %s: %s\n"+pinItsKey,
+				all[first].at.Settings.Host, hostkeys.Fingerprint(all[first].key), a.at.Settings.Host, hostkeys.Fingerprint(a.key))}
 		}
 	}
 	return all[first], nil

@@ -15,11 +15,18 @@ import (
 
 // refused is the error of a connection that ssh ended with this message.
 func (c *Connection) refused(ctx context.Context, doing, words string) *remote.Error {
+	if taken := c.identity.showedTaken(); taken != nil {
+		return &remote.Error{Kind: remote.HostKeyRefused, Doing: doing, Cause: taken}
+	}
 	m := readMessages(words)
+	// A jump host's banner can make ssh's refusal look like a quotation.
+	if m.kind != remote.HostKeyRefused && slices.Contains(m.known, "Host key verification failed.") && c.sawOtherKey(ctx) {
+		m.kind = remote.HostKeyRefused
+	}
 	e := &remote.Error{Kind: m.kind, Doing: doing, Words: cmp.Or(m.String(), "ssh ended without a message")}
 	switch e.Kind {
 	case remote.Unreachable:
-		e.Awake = c.identity.sawKey() || strings.HasPrefix(e.Words, "Unable to negotiate ")
+		e.Awake = c.identity.sawKey() || m.disagree()
 		if len(c.identity.shown()) == 0 {
 			e.Known = c.identity.whyUnreachable(m)
 		}
@@ -59,6 +66,19 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 		}
 	}
 	return e
+}
+
+// sawOtherKey reports whether the last host on the way has a known key and showed another one.
+func (c *Connection) sawOtherKey(ctx context.Context) bool {
+	shown := c.identity.shown()
+	if len(shown) == 0 {
+		return false
+	}
+	last, entries := shown[len(shown)-1], c.key.entries()
+	if !last.Node || c.key == nil {
+		entries, _ = c.client.lookUp(ctx, c.identity.hostOf(last).files, last.Host)
+	}
+	return len(entries) > 0 && c.identity.compare(last, entries) != keyTrusted
 }
 
 // seesKeys reports whether ssh records each key before it logs in.

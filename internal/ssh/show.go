@@ -91,5 +91,5 @@ func (id *Identity) showHostKey(ctx context.Context, types string) (string, erro
 	if errors.As(err, &failed) && failed.Cause != nil {
 		return "", &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: m.String(), Cause: failed.Cause}
 	}
-	return "", &remote.Error{Kind: m.kind, Doing: doing, Words: cmp.Or(m.String(), "it showed no key")}
+	return "", &remote.Error{Kind: m.kind, Doing: doing, Words: cmp.Or(m.String(), "it showed no key"), Awake: m.disagree()}
 }
