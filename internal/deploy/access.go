@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -45,6 +46,7 @@ type access struct {
 	release  context.CancelFunc
 	early    earlyProbe
 	trial    sync.Once // of its elevation, which must be over before it connects
+	scouting once      // of [access.identify] for another node's copy; likewise
 	pinned   []*access // nodes of the same wave whose host key is pinned
 
 	// The connection. remote runs things over it and is nil until there is one; connection is
@@ -70,6 +72,7 @@ func (a *access) identity() *ssh.Identity { return a.fleet.Identities[a.node.Nam
 func (a *access) connect(ctx context.Context) outcome {
 	defer func() { a.triedAt = time.Now() }()
 	a.trial.Do(func() {})
+	a.scouting.Do(func() {})
 	if a.requires != nil {
 		if err := a.requires(); err != nil {
 			return end(verdict.Refused, err.Error())
@@ -137,7 +140,7 @@ func (a *access) probe(ctx context.Context) outcome {
 		return a.failure(ctx, err)
 	}
 	a.host, a.answered, a.lost = h, true, false
-	if why := cmp.Or(unexpected(h, a.node.Expect), a.ledBack(h)); why != "" {
+	if why := cmp.Or(a.notMeant(h), a.ledBack(h)); why != "" {
 		// Its machine id stays out of account: it belongs to another node, whose fault this is not.
 		return end(verdict.WrongHost, why)
 	}
@@ -149,8 +152,8 @@ func (a *access) probe(ctx context.Context) outcome {
 
 // readExpected is read, but a host that is not the expected one gets no password: the result then only says who it is.
 func (a *access) readExpected(ctx context.Context, script remote.Script) (host.Host, error) {
-	if a.remote.HasPassword() && a.node.Expect != (nodemap.Expect{}) {
-		if h, err := a.read(ctx, identifying); err != nil || unexpected(h, a.node.Expect) != "" {
+	if a.remote.HasPassword() && (a.node.Expect != (nodemap.Expect{}) || !a.node.Taken.Empty()) {
+		if h, err := a.read(ctx, identifying); err != nil || a.notMeant(h) != "" {
 			return h, err
 		}
 	}
@@ -162,6 +165,9 @@ func (a *access) readExpected(ctx context.Context, script remote.Script) (host.H
 func (a *access) read(ctx context.Context, script remote.Script) (host.Host, error) {
 	var out bytes.Buffer
 	script.Output = &out
+	if len(a.node.Taken.Keys) > 0 {
+		script.Text = facts.HostKeys + script.Text
+	}
 	if err := a.remote.Run(ctx, script); err != nil {
 		return host.Host{}, err
 	}
@@ -206,6 +212,9 @@ func (a *access) candidate() candidate { return candidateOf(a.node, a.position, 
 func (a *access) failure(ctx context.Context, err error) outcome {
 	if ctx.Err() != nil {
 		return end(verdict.NotStarted, "interrupted before the host was changed")
+	}
+	if taken, ok := errors.AsType[*ssh.TakenError](err); ok {
+		return end(verdict.WrongHost, a.node.Taken.Refusal("", taken.Key))
 	}
 	why := cause.Of(err)
 	if limit := (*remote.LimitError)(nil); errors.As(err, &limit) && limit.Late {
@@ -255,6 +264,11 @@ func (a *access) slowLoginNote() []string {
 		}
 	}
 	return nil
+}
+
+// notMeant says why the map rules this host out for the node; empty if it doesn't.
+func (a *access) notMeant(h host.Host) string {
+	return cmp.Or(unexpected(h, a.node.Expect), a.node.Taken.Refusal(h.MachineID, h.HostKeys...))
 }
 
 // unexpected says how a host differs from what its node expects; empty when it doesn't.

@@ -79,21 +79,29 @@ func (r *Run) copyAhead(ctx context.Context, nodes []*deployment) (wait func()) 
 func (r *Run) Supply(name string) {
 	f := r.fleet
 	i := slices.IndexFunc(r.counted, func(d *deployment) bool { return d.node.Name == name })
-	if i < 0 || i >= min(probesAhead, f.Rollout.Waves(len(r.counted))[0].To) || !f.copiesAhead() || f.Rollout.Chosen() == rollout.Lockstep {
+	if i < 0 || i >= len(r.firstNodes()) || !f.copiesAhead() || f.Rollout.Chosen() == rollout.Lockstep {
 		return
 	}
 	d := r.counted[i]
 	if id := d.identity(); d.decided != nil || id != nil && id.SameAddressAs != "" {
 		return
 	}
+	others := slices.DeleteFunc(slices.Clone(r.firstNodes()), func(o *deployment) bool { return o.decided != nil })
 	r.closing.Go(func() {
-		d.probeOnce()
+		if d.probeOnce(); !d.rivalsAnswered(others) {
+			return
+		}
 		r.supplying <- struct{}{}
 		defer func() { <-r.supplying }()
 		if r.stopReason(d.lifetime) == "" && d.beginsCopyAhead() {
 			d.copyEarly()
 		}
 	})
+}
+
+// firstNodes are those whose hosts may be contacted during the builds.
+func (r *Run) firstNodes() []*deployment {
+	return r.counted[:min(probesAhead, r.fleet.Rollout.Waves(len(r.counted))[0].To)]
 }
 
 // copyEarly makes the copy that [deployment.beginsCopyAhead] has announced.

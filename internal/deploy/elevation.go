@@ -68,6 +68,7 @@ func (r *Run) reportRefused(probed []*deployment) {
 
 // tryElevation becomes root over a connection of its own, and returns how that would end the node.
 func (a *access) tryElevation() *verdict.Decision {
+	a.scouting.Do(func() {})
 	trial := &access{fleet: a.fleet, node: a.node, requires: a.requires}
 	defer trial.close()
 	if end := trial.connect(a.lifetime).end; end != nil {

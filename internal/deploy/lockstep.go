@@ -43,13 +43,7 @@ func identifyPinned(ctx context.Context, nodes []*deployment) {
 		if d.decided != nil || len(d.candidate().pins) == 0 {
 			continue
 		}
-		work.Go(func() {
-			a := &access{fleet: d.fleet, node: d.node, position: d.position, question: identifying}
-			defer a.close()
-			if a.connect(ctx).end == nil {
-				a.probe(ctx)
-			}
-		})
+		work.Go(func() { d.identify(ctx) })
 	}
 	work.Wait()
 }

@@ -122,7 +122,7 @@ func TestCopiesDuringBuilds(t *testing.T) {
 				run.Supply(n.Name)
 			}
 			time.Sleep(builds)
-			if builds > 0 && !s.has("quick copy") || s.has("quick test") || s.has("slow connect") || s.has("later connect") {
+			if builds > 0 && !s.has("quick copy") || s.has("quick test") || s.has("slow copy") || s.has("later connect") {
 				t.Errorf("during builds of %v: %q", builds, s.calls)
 			}
 			got := fleetRun{results: run.Deploy(t.Context(), map[string]error{"broken": errors.New("no")})}

@@ -15,7 +15,7 @@ func TestProofBeatsAHeadStart(t *testing.T) {
 		name, nodes string
 		strategy    rollout.Strategy
 	}{
-		{"its copy began during the builds", "stray router pinned", rollout.Serial},
+		{"its system is built first", "stray router pinned", rollout.Serial},
 		{"the pinned node waits for another", "stray router pinned<router", rollout.Lockstep},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -28,10 +28,28 @@ func TestProofBeatsAHeadStart(t *testing.T) {
 				run.Supply("stray")
 				synctest.Wait()
 				got := fleetRun{results: run.Deploy(t.Context(), nil)}
-				if want := "stray wrong-host, router switched, pinned switched"; got.verdicts() != want || s.has("stray test") {
+				if want := "stray wrong-host, router switched, pinned switched"; got.verdicts() != want || s.has("stray copy") || s.has("stray test") {
 					t.Errorf("%s, want %s; calls %q", got.verdicts(), want, s.calls)
 				}
 			})
+		})
+	}
+}
+
+// A system that is built first doesn't reach the store of an earlier node's machine.
+func TestNoCopyToAnotherNodesMachine(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, connects := range []time.Duration{time.Second, 2 * proofWait} {
+		synctest.Test(t, func(t *testing.T) {
+			s, f, nodes := siteOf(t, toplevel, "building stray")
+			s.nodes["building"].id, s.nodes["building"].connects, s.nodes["stray"].id = "same", connects, "same"
+			run := f.Start(t.Context(), nodes)
+			run.Supply("stray")
+			time.Sleep(time.Hour)
+			got := fleetRun{results: run.Deploy(t.Context(), nil)}
+			if want := "building switched, stray wrong-host"; got.verdicts() != want || s.has("stray copy") {
+				t.Errorf("%s, want %s; calls %q", got.verdicts(), want, s.calls)
+			}
 		})
 	}
 }
