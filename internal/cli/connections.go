@@ -72,7 +72,7 @@ func (f *connectionFlags) prepare(ctx context.Context, p Process, dir *ssh.RunDi
 func (f *connectionFlags) sshSettings(n nodemap.Node, clientConfig string) ssh.Settings {
 	return ssh.Settings{
 		Host: n.Host, User: n.SSH.User, DefaultUser: n.Origin("ssh.user") == nodemap.OriginBuiltIn, Key: n.SSH.Key,
-		HostKeys: n.SSH.HostKeys(), PinOrigin: origin(n.Origin("ssh.hostKey"), "hostKey"),
+		HostKeys: n.SSH.HostKeys(), PinOrigin: origin(n.Origin("ssh.hostKey"), "hostKey"), Taken: n.Taken.Keys,
 		Options: n.SSH.Options, ClientConfig: clientConfig, Fallbacks: n.FallbackHosts, Check: f.hostKeys,
 		Remote: remote.Settings{Timeout: f.command, LoginTimeout: f.login, Patience: f.keepalive},
 	}

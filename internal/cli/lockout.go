@@ -12,7 +12,7 @@ import (
 )
 
 // recall lets the run consult the kept reports of a map; given is the value of --report. It reads them
-// only when it needs them. They only add notes, so it skips those that it can't read.
+// only when it needs them. A run works without them, so it skips those that it can't read.
 func (o *output) recall(p Process, given, mapSum string) {
 	o.earlier = func(yield func(history.Run) bool) {
 		dir, err := reportDir(p, given)
@@ -32,13 +32,21 @@ func (o *output) recall(p Process, given, mapSum string) {
 	o.lockouts = sync.OnceValue(func() map[string]report.Result { return history.Lockouts(slices.Collect(o.earlier)) })
 }
 
+// cutOff reports whether an earlier deploy may be why the node's host is silent.
+func (o *output) cutOff(node string) bool {
+	return o.lockouts != nil && o.lockouts()[node].Verdict != ""
+}
+
 // explainLockout adds a note to a node's last record if an earlier deploy has locked us out of its host.
 func (o *output) explainLockout(r report.Record) {
 	note := func(node string, v verdict.Verdict, notes *[]string) {
 		if o.lockouts == nil || !slices.Contains([]verdict.Verdict{verdict.Skipped, verdict.Unreachable, verdict.LoginRefused, verdict.HostKeyRefused, verdict.ElevationRefused}, v) {
 			return
 		}
-		if last, ok := o.lockouts()[node]; ok {
+		if last, ok := o.lockouts()[node]; last.Verdict == verdict.Unknown {
+			*notes = append(slices.Clip(*notes), fmt.Sprintf("the deploy of %s ended as unknown and may have cut the host off: no deploy has reached it since. "+
+				"If it is only offline, --skip-offline skips it", when(last.Time)))
+		} else if ok {
 			why, _, _ := strings.Cut(last.Reason, "\n")
 			*notes = append(slices.Clip(*notes), fmt.Sprintf("logins stopped working with the deploy of %s (no-login: %s). "+
 				"If it changed the address, port, key or password on purpose, update the node's settings; otherwise use the host's console", when(last.Time), why))

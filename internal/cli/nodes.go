@@ -173,8 +173,10 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 	}
 	m.nodes, m.leftOut = nodeMap.Chosen()
 	m.buildHost = func(name string) (nodemap.Node, error) { return settings.BuildHost(nodeMap, env, name) }
+	taken := nodeMap.Taken()
 	for i, n := range m.nodes {
-		m.nodes[i].MaySkip, m.nodes[i].Deploy.BuildHost = f.maySkip(n, asked), m.unlessHere(n.Deploy.BuildHost)
+		m.nodes[i].Taken = taken.From(n)
+		m.nodes[i].MaySkip, m.nodes[i].Deploy.BuildHost = f.maySkip(n, asked) && (f.skipOffline || !out.cutOff(n.Name)), m.unlessHere(n.Deploy.BuildHost)
 	}
 	m.rollout, m.source = nodeMap.Rollout, nodeMap.Ref
 	m.plan = report.Plan{Nodes: names(m.nodes), Notes: slices.Concat(f.notes, unusedSystems(nodeMap, systems), nodeMap.Notes(), nodemap.WithheldNote(nodeMap.Nodes))}

@@ -7,7 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// Lockouts returns, by node, each result "no-login" after which no run has reached the host.
+// Lockouts returns, by node, each result "no-login" or "unknown" after which no run has reached the host.
 func Lockouts(runs []Run) map[string]report.Result {
 	last := map[string]report.Result{}
 	for _, run := range runs {
@@ -17,6 +17,8 @@ func Lockouts(runs []Run) map[string]report.Result {
 			}
 		}
 	}
-	maps.DeleteFunc(last, func(_ string, r report.Result) bool { return r.Verdict != verdict.NoLogin })
+	maps.DeleteFunc(last, func(_ string, r report.Result) bool {
+		return r.Verdict != verdict.NoLogin && r.Verdict != verdict.Unknown
+	})
 	return last
 }
