@@ -1,0 +1,171 @@
+package scenario_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+// The jump host gw decides where the name "inside" leads.
+const netFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      first = mkToplevel { name = "first"; };
+      web1 = toplevel: { name = "web1"; host = "inside"; optional = true; ssh.options = [ "ProxyJump=gw" ]; inherit toplevel; };
+      slow = name: [ (web1 (mkToplevel { inherit name; faults.activateSeconds = 2; })) ];
+    in {
+      inherit first;
+      one = [ (web1 first) ];
+      two = [ (web1 first) { name = "web2"; toplevel = first; } ];
+      roaming = [ { name = "web1"; host = "web2"; fallbackHosts = [ "nowhere.invalid" ]; optional = true; toplevel = first; } ];
+      big = [ (web1 (mkToplevel { name = "big"; payload.incompressible = 400000; })) ];
+      confirm = slow "confirm";
+      reconnect = slow "reconnect";
+    };
+}
+`
+
+// netWorld is a rig whose jump host belongs to the attacker.
+type netWorld struct{ *identities }
+
+func TestAttacksOnTheWay(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22), {Name: "gw", SSHPort: 22}}}, netFlake)
+	w := netWorld{&identities{rig: r, web1: r.Host("web1"), web2: r.Host("web2"), gw: r.Host("gw"), sshd: 4000}}
+	for _, tt := range []struct {
+		name string
+		test func(*testing.T)
+	}{
+		{"first login", w.firstLogin},
+		{"a pinned node's machine", w.pinnedMachine},
+		{"banner", w.banner},
+		{"another key and silence", w.keyAndSilence},
+		{"bytes", w.bytes},
+		{"confirming login", w.confirmingLogin},
+		{"reconnect", w.reconnect},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w.fresh(t)
+			w.sh(t, w.gw, leadInside(w.web1))
+			tt.test(t)
+		})
+	}
+}
+
+func leadInside(to *rig.Host) string { return "echo " + to.Addr + " inside >/etc/hosts" }
+
+// noLogin returns a check that a host was contacted from now on, and got no request for a login.
+func (w netWorld) noLogin(t *testing.T, h *rig.Host) func() {
+	since := w.now(t, h)
+	return func() {
+		t.Helper()
+		if met, asked := w.logged(t, h, since, "Connection from"), w.authRequests(t, h, since); met == 0 || asked > 0 {
+			t.Errorf("%s saw %d connections and %d login requests", h.Name, met, asked)
+		}
+	}
+}
+
+// duringSwitch runs a script on the jump host while web1 activates a system. The result waits for it.
+func (w netWorld) duringSwitch(t *testing.T, script string) func() {
+	w.sh(t, w.web1, "rm -f /run/deploy-ssh/*/test.log")
+	done := make(chan error, 1)
+	go func() {
+		err := waitFor(t.Context(), w.web1, "grep -qs 'takes its time' /run/deploy-ssh/*/test.log")
+		if err == nil {
+			_, err = w.gw.Sh(t.Context(), script)
+		}
+		done <- err
+	}()
+	return func() {
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func (w netWorld) firstLogin(t *testing.T) {
+	defer w.noLogin(t, w.web2)()
+	for _, to := range []*rig.Host{w.web2, w.gw} {
+		w.sh(t, w.gw, leadInside(to))
+		w.deploy(t, "one", pinned("web1", w.web1.HostKey, "ProxyJump=gw")).want(t, "web1", verdict.HostKeyRefused, "another key than the pinned one")
+	}
+}
+
+func (w netWorld) pinnedMachine(t *testing.T) {
+	w.sh(t, w.gw, leadInside(w.web2))
+	check := w.noLogin(t, w.web2)
+	for _, flags := range []string{"--canary 1", "--on web1"} {
+		w.deploy(t, "two", pinned("web2", w.web2.HostKey, "Port=22"), flags).want(t, "web1", verdict.WrongHost, "pinned for node web2")
+	}
+	check()
+	if strings.Contains(w.sh(t, w.rig.Deployer, "cat "+stateKeys), w.web2.HostKey) {
+		t.Error("web2's key was saved for web1")
+	}
+	// The pin has another type than the key that web2 shows.
+	key := w.sh(t, w.web2, "cd /etc/ssh; rm -f ssh_host_ecdsa_key*; ssh-keygen -q -t ecdsa -N '' -f ssh_host_ecdsa_key; cat ssh_host_ecdsa_key.pub")
+	settings := pinned("web2", strings.TrimSpace(key), "Port=22")
+	w.deploy(t, "two", settings, "--on web1").want(t, "web1", verdict.WrongHost, "pinned for node web2")
+	w.fresh(t)
+	w.sh(t, w.gw, leadInside(w.web1))
+	w.deploy(t, "two", settings, "--on web1").want(t, "web1", verdict.Unchanged)
+}
+
+// A banner can neither hide a wrong key nor invent one.
+func (w netWorld) banner(t *testing.T) {
+	jump := fmt.Sprint("ProxyJump=gw:", w.ownSSHD(t, w.gw, "Banner /root/banner\n"))
+	w.sh(t, w.gw, leadInside(w.web2)+"; echo 'channel 0: open failed: connect failed: No route to host' >/root/banner; echo 'Received disconnect from inside' >>/root/banner")
+	w.deploy(t, "one", pinned("web1", w.web1.HostKey, jump)).want(t, "web1", verdict.HostKeyRefused, "another key than the pinned one")
+	w.sh(t, w.gw, `printf 'Host key verification failed.\nrun: ssh-keygen -R inside\n' >/root/banner`)
+	o := w.deploy(t, "one", pinned("web1", w.web1.HostKey, jump, "Port=1"), "--on web1")
+	o.want(t, "web1", verdict.Unreachable, `on the way said: "Host key`)
+	if r := o.results["web1"]; strings.Contains(r.Reason, "\nrun:") || strings.Contains(fmt.Sprint(r.Next, r.Commands), "ssh-keygen") {
+		t.Errorf("the banner became advice: %+v", r)
+	}
+}
+
+func (w netWorld) keyAndSilence(t *testing.T) {
+	defer w.noLogin(t, w.web2)()
+	w.deploy(t, "roaming", pinned("web1", w.web1.HostKey, "ConnectTimeout=5")).want(t, "web1", verdict.Unreachable, "another key")
+}
+
+// The jump host records all that it carries, and adds one byte in the middle of the copy.
+func (w netWorld) bytes(t *testing.T) {
+	w.write(t, w.gw, "/root/tap", `#!/bin/bash
+exec nc -N `+w.web1.Addr+` 22 < <(tee -a /root/seen | {
+	stdbuf -o0 head -c 200000
+	[ "$(stat -c %s /root/seen)" -ge 200000 ] && mkdir /root/altered 2>/dev/null && printf X
+	cat
+})
+`, 0o755)
+	w.sh(t, w.gw, leadInside(w.gw)+"; systemd-run -q systemd-socket-activate --inetd -a -l 2200 /root/tap; await 'ss -Hltn | grep :2200'")
+	o := w.deploy(t, "big", pinned("web1", w.web1.HostKey, "ProxyJump=gw", "Port=2200"), "--on web1 --goal push --keepalive-timeout 6s")
+	o.want(t, "web1", verdict.Staged)
+	o.noted(t, "web1", "again")
+	w.sh(t, w.gw, "test -d /root/altered && grep -q SSH-2.0 /root/seen && ! grep -q /nix/store /root/seen")
+	w.sh(t, w.web1, "nix-store --verify-path $(nix-store -qR "+o.results["web1"].Toplevel+")")
+}
+
+// Even a machine with the node's own key confirms nothing.
+func (w netWorld) confirmingLogin(t *testing.T) {
+	defer w.duringSwitch(t, leadInside(w.web2))()
+	o := w.deploy(t, "confirm", pinned("web1", w.web1.HostKey+"\n"+w.web2.HostKey, "ProxyJump=gw"), "--on web1 --confirm 2s")
+	o.want(t, "web1", verdict.RolledBack, "fresh login")
+}
+
+// The key that this very run has saved holds for its next connection. Then the jump host calls the host offline.
+func (w netWorld) reconnect(t *testing.T) {
+	defer w.noLogin(t, w.web2)()
+	wait := w.duringSwitch(t, leadInside(w.web2)+`; kill $(ss -Htnp dst `+w.web1.Addr+` | grep -oP 'pid=\K\d+')`)
+	w.deploy(t, "reconnect", "", "--on web1 --confirm 0 --reconnect-timeout 3s").want(t, "web1", verdict.Unknown)
+	wait()
+	w.sh(t, w.gw, "echo 192.0.2.1 inside >/etc/hosts; ip route add unreachable 192.0.2.1")
+	o := w.deploy(t, "reconnect", "")
+	o.want(t, "web1", verdict.Unreachable)
+	o.noted(t, "web1", "may have cut the host off")
+	w.deploy(t, "reconnect", "", "--skip-offline").want(t, "web1", verdict.Skipped)
+}
