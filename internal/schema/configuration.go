@@ -31,6 +31,7 @@ func CompileConfiguration(fields []byte) (*Configuration, error) {
 	}
 	const url = "module.json"
 	c := jsonschema.NewCompiler()
+	c.UseLoader(jsonschema.SchemeURLLoader{}) // the default one reads any file that a $ref names
 	err = c.AddResource(url, map[string]any{
 		"$schema": "https://json-schema.org/draft/2020-12/schema",
 		"type":    "object", "additionalProperties": false, "properties": properties, "required": names, "$defs": definitions(),
