@@ -66,11 +66,8 @@ func runDirIn(base string, state bool) (*RunDir, error) {
 			return nil, err
 		}
 	}
-	if info, err := os.Stat(base); err != nil {
+	if err := checkBase(base); err != nil {
 		return nil, err
-	} else if info.Mode().Perm()&0o002 != 0 && info.Mode()&os.ModeSticky == 0 {
-		// Who put another directory in the place of ours would write ssh's configuration.
-		return nil, errors.New("others can rename what is in it; it lacks the sticky bit")
 	}
 	sweep(base)
 	return makeRunDir(base)
