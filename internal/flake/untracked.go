@@ -26,7 +26,8 @@ func (s *Session) untracked(ctx context.Context, words string) string {
 	dir = cmp.Or(dir, ".")
 	// git fails unless the reference is a directory of a repository. It names the file as seen from there.
 	ask := func(flags ...string) string {
-		args := append([]string{"-C", dir, "ls-files", "-z", "--others"}, flags...)
+		// A branch can make a folder look like a repository, whose config names a command.
+		args := append([]string{"-c", "core.fsmonitor=", "-C", dir, "ls-files", "-z", "--others"}, flags...)
 		result, _ := s.Runner.Run(ctx, child.Command{Name: "git", Args: append(args, "--", ":(top,literal)"+missing[1]), Subject: "git ls-files"})
 		file, _, _ := strings.Cut(string(result.Stdout), "\x00")
 		if i := strings.LastIndex("/"+file, "/"+path.Base(missing[1])+"/"); i >= 0 && path.Base(file) != path.Base(missing[1]) {
