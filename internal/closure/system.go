@@ -76,10 +76,19 @@ func Inspect(toplevel string) (System, error) {
 }
 
 func filesIn(toplevel string) func(file string) string {
-	return func(file string) string {
-		text, _ := os.ReadFile(filepath.Join(toplevel, file)) // not every system has it
-		return strings.TrimSpace(string(text))
+	return func(file string) string { return FileOf(toplevel, file) }
+}
+
+// FileOf is the text of a toplevel's file; empty if it has none. It follows no link out of the store: a builder can
+// make one to any file of the deployer, and the text goes to the host and into records.
+func FileOf(toplevel, file string) string {
+	store, _ := filepath.EvalSymlinks(filepath.Dir(toplevel))
+	path, err := filepath.EvalSymlinks(filepath.Join(toplevel, file))
+	if err != nil || !strings.HasPrefix(path, store+"/") {
+		return ""
 	}
+	text, _ := os.ReadFile(path)
+	return strings.TrimSpace(string(text))
 }
 
 func describe(read func(file string) string) System {
