@@ -11,13 +11,14 @@ import (
 )
 
 func newCheck(p Process) *cobra.Command {
-	f := &mapFlags{}
+	f := &mapFlags{listsUses: true}
 	cmd := &cobra.Command{
 		Use:   "check [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Check the map, the settings and the key files; contact no host",
 		Long: `Evaluates each node's system, combines its layers of settings, and has OpenSSH check
 the options, key files and jump hosts. It shows all problems of all nodes at once.
-It builds nothing and contacts no host, so run it before a commit and in CI.`,
+It builds nothing and contacts no host, so run it before a commit and in CI.
+It also lists what the map can run, read and write on this machine.`,
 		Example: `  deploy-ssh check
   deploy-ssh check web --json`,
 		Args: refAndNodes,
@@ -32,7 +33,7 @@ It builds nothing and contacts no host, so run it before a commit and in CI.`,
 				if f.json {
 					return printJSON(p.Stdout, all)
 				}
-				return showChecked(p, all)
+				return showChecked(p, m.loaded, all)
 			})
 		},
 	}
@@ -42,12 +43,12 @@ It builds nothing and contacts no host, so run it before a commit and in CI.`,
 }
 
 // showChecked lists the nodes, in whose settings nothing is wrong.
-func showChecked(p Process, all []explanation) error {
+func showChecked(p Process, m loaded, all []explanation) error {
 	table := tabwriter.NewWriter(p.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "NODE\tLOGIN\tPORT\tVIA\tHOST KEY")
 	notes := 0
 	for _, e := range all {
-		fmt.Fprintf(table, "%s\t%s@%s\t%s\t%s\t%s\n", e.Node, e.User, e.Address, or(e.Port, "-"), or(strings.Join(e.Jumps, ", "), "-"), e.HostKey)
+		fmt.Fprint(table, report.Printable(fmt.Sprintf("%s\t%s@%s\t%s\t%s\t%s\n", e.Node, e.User, e.Address, or(e.Port, "-"), or(strings.Join(e.Jumps, ", "), "-"), e.HostKey)))
 		for _, note := range e.Notes {
 			say(p.Stderr, "%s: note: %s", e.Node, report.Printable(note))
 			notes++
@@ -59,6 +60,7 @@ func showChecked(p Process, all []explanation) error {
 	if err := uncheckedSteps(p.Stdout, all); err != nil {
 		return err
 	}
+	m.showUses(p.Stdout)
 	end := counted(len(all), "node") + " checked, no problems"
 	if notes > 0 {
 		end += ", " + counted(notes, "note")

@@ -128,7 +128,10 @@ result that it reads on the host. It deploys one node at a time, in list order.
 
 FLAKE is a path or URL; without one, commands take the flake in this folder. The node map
 is the flake's attribute nodes, unless you write FLAKE#NODES. In a flake without a map,
-the nodes are its nixosConfigurations, and each name is a host.`,
+the nodes are its nixosConfigurations, and each name is a host.
+
+A map can run commands on this machine, also for plan and status. check lists them,
+and --untrusted runs none.`,
 		Example: `  deploy-ssh                        list the nodes; contact no host
   deploy-ssh plan                   show what would change
   deploy-ssh apply                  deploy all nodes, in list order
@@ -141,9 +144,10 @@ the nodes are its nixosConfigurations, and each name is a host.`,
 			}
 			return apply.RunE(cmd, args)
 		},
-		Version:       Version,
-		SilenceErrors: true,
-		SilenceUsage:  true,
+		PersistentPreRunE: func(cmd *cobra.Command, args []string) error { return checkTrust(p, cmd, args) },
+		Version:           Version,
+		SilenceErrors:     true,
+		SilenceUsage:      true,
 	}
 	root.Flags().AddFlagSet(apply.Flags())
 	root.SetVersionTemplate("deploy-ssh {{.Version}}\n")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/review"
 )
 
 // completionLimit is how long completion waits for Nix. Tests wait longer, because their
@@ -172,10 +174,11 @@ func (c completer) nodes(cmd *cobra.Command, args []string) []nodemap.Node {
 			r.Options = append(r.Options, [2]string{name, value})
 		}
 	}
-	// An earlier completion or deploy may have evaluated the map already.
+	confineNix(&r) // nobody decides to trust a flake by pressing TAB
+	// An earlier completion may have evaluated the map already.
 	flags := mapFlags{}
 	flags.noEvalCache, _ = cmd.Flags().GetBool("no-eval-cache")
-	runner, dir, err := flags.nixRunner(cmd.Context(), c.p)
+	runner, dir, err := flags.nixRunner(cmd.Context(), c.p, r.Ref)
 	if err != nil {
 		return nil
 	}
@@ -203,9 +206,16 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 		}
 		ask = ".#"
 	}
+	if refuseForeign(c.p, ask) != nil {
+		return nil, nothing
+	}
 	ctx, cancel := context.WithTimeout(ctx, completionLimit)
 	defer cancel()
-	args := []string{"--extra-experimental-features", "nix-command flakes", "eval", ask}
+	args := []string{"--extra-experimental-features", "nix-command flakes", "eval"}
+	for _, o := range slices.Concat(review.BuildOptions, review.EvalOptions) {
+		args = append(args, "--option", o[0], o[1])
+	}
+	args = slices.Concat(args, review.EvalArgs, []string{ask})
 	result, err := c.p.local().Run(ctx, child.Command{
 		Name: "nix", Args: args, Env: []string{fmt.Sprintf("NIX_GET_COMPLETIONS=%d", len(args))},
 	})
@@ -216,6 +226,9 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 	return beginning(attributes(string(result.Stdout), ask == word), word), nothing
 }
 
+// plainAttribute is a reference whose attribute no shell expands, as bash's compgen does with candidates.
+var plainAttribute = regexp.MustCompile(`^[^#]*#[\w.+-]+$`)
+
 // attributes reads Nix's answer: the kind of the candidates, then one candidate a line. If the
 // person has not begun with the attribute, it returns only .#nodes if that exists.
 func attributes(answer string, begun bool) []string {
@@ -225,7 +238,7 @@ func attributes(answer string, begun bool) []string {
 	}
 	var found []string
 	for line := range strings.Lines(lines) {
-		if name, _, _ := strings.Cut(strings.TrimSpace(line), "\t"); name != "" {
+		if name, _, _ := strings.Cut(strings.TrimSpace(line), "\t"); plainAttribute.MatchString(name) {
 			found = append(found, name)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/peers"
+	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
@@ -32,7 +33,10 @@ func hints(cmd *cobra.Command, err error) []string {
 	var unusable *flake.MapError
 	var unread *vault.Error
 	var program *child.Error
+	var refusal *review.Refusal
 	switch {
+	case errors.As(err, &refusal):
+		return refusalHints(refusal)
 	case errors.As(err, &usage):
 		return []string{helpOf(cmd, err) + " explains the command"}
 	case errors.Is(err, flake.ErrNoNodes):

@@ -30,7 +30,7 @@ type mapping struct {
 // open evaluates the node map of a flake without its systems. The caller must close it.
 func (f *mapFlags) open(ctx context.Context, p Process, out *output, r flake.Request) (*mapping, error) {
 	m := &mapping{began: time.Now(), flags: f, out: out}
-	runner, dir, err := f.nixRunner(ctx, p)
+	runner, dir, err := f.nixRunner(ctx, p, r.Ref)
 	if err != nil {
 		return nil, err
 	}
@@ -129,9 +129,12 @@ func (o *nixOutput) flush() {
 }
 
 // nixRunner returns a runner for Nix that makes git's ssh follow the same rules as ours, and the
-// directory of its files, which the caller must close.
-func (f *mapFlags) nixRunner(ctx context.Context, p Process) (child.Local, *ssh.RunDir, error) {
+// directory of its files, which the caller must close. ref is the flake that Nix is to read.
+func (f *mapFlags) nixRunner(ctx context.Context, p Process, ref string) (child.Local, *ssh.RunDir, error) {
 	runner := p.local()
+	if err := refuseForeign(p, ref); err != nil {
+		return runner, nil, err
+	}
 	dir, err := ssh.NewRunDir(p.getenv)
 	if err != nil {
 		return runner, nil, err

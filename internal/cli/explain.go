@@ -11,12 +11,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
 func newExplain(p Process) *cobra.Command {
-	f := &mapFlags{}
+	f := &mapFlags{listsUses: true}
 	cmd := &cobra.Command{
 		Use:   "explain [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show where each setting comes from; contact no host",
@@ -67,6 +68,9 @@ type explanation struct {
 	// Secrets are the files with secrets on the host, Modules the modules of the node.
 	Secrets []explainedSecret `json:"secrets"`
 	Modules []explainedModule `json:"modules"`
+	// Uses are what the map can do on the deployer for this node, and LeftOut what --untrusted has left out.
+	Uses    []review.Use `json:"uses,omitempty"`
+	LeftOut []string     `json:"leftOut,omitempty"`
 	// Address, Port and User are where ssh will connect to with these settings.
 	Address string `json:"address"`
 	Port    string `json:"port"`
@@ -147,6 +151,7 @@ func explanations(m prepared) []explanation {
 	for _, n := range m.nodes {
 		e := explain(n, m.clientConfig, m.identities[n.Name])
 		e.Deploy, e.Rollout = explainDeploy(n), explainRollout(m.rollout, m.source)
+		e.Uses, e.LeftOut = m.uses[n.Name], n.LeftOut
 		e.Turn = explainTurn(n, m.source)
 		if e.Here {
 			e.Deploy["confirm"] = setting[any]{"0s", "this machine never goes back"}
@@ -197,8 +202,11 @@ func (e explanation) print(w io.Writer) error {
 	}
 	e.printSteps(&b)
 	e.printSecrets(&b)
+	for _, use := range e.Uses {
+		b.WriteString(useLines(use, ", on this machine,"))
+	}
 	if e.Here {
-		_, err := fmt.Fprintf(w, "%s  the host is this machine: commands run as %s, without ssh\n", &b, e.User)
+		_, err := fmt.Fprintf(w, "%s  the host is this machine: commands run as %s, without ssh\n", report.Printable(b.String()), e.User)
 		return err
 	}
 	fmt.Fprintf(&b, "  ssh connects to %s\n", e.destination())
@@ -216,7 +224,7 @@ func (e explanation) print(w io.Writer) error {
 		fmt.Fprintf(&b, "  note: %s\n", note)
 	}
 	fmt.Fprintf(&b, "\n  %s\n", strings.ReplaceAll(strings.TrimRight(e.Config, "\n"), "\n", "\n  "))
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(w, report.Printable(b.String()))
 	return err
 }
 

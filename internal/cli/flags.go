@@ -34,7 +34,7 @@ var flagGroups = []struct {
 	{"Selection", []string{"on", "all", "exclude", "retry-failed", "skip-offline", "combined"}},
 	{"Command", []string{"root", "timeout"}},
 	{"Evaluation and build", []string{
-		"plan", "store-path", "no-eval", "no-build", "build-host", "build-on-target", "keep-result", "print-build-logs",
+		"untrusted", "plan", "store-path", "no-eval", "no-build", "build-host", "build-on-target", "keep-result", "print-build-logs",
 		"option", "nix-arg", "impure", "show-trace", "no-eval-cache", "eval-processes",
 	}},
 	{"Copy", []string{
@@ -75,6 +75,9 @@ type mapFlags struct {
 	// passwords are added by the verbs that log in to hosts.
 	passwords   passwordFlags
 	skipOffline bool
+	// untrusted is the flag or, once the map is loaded, its variable. listsUses is set by verbs whose answer says what
+	// the map can do on this machine.
+	untrusted, listsUses bool
 
 	// changesHosts is set by verbs that need --on or all where a flake has no node map, or where its map says so.
 	changesHosts, all bool
@@ -98,6 +101,7 @@ func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
 	flags.StringArrayVar(&f.exclude, "exclude", nil, "leave out the nodes that match `NAME,GLOB,@TAG`, as for --on")
 	flags.BoolVar(&f.combined, "combined", false, "use the map's combined system, on the host of the first node, instead of the nodes' own systems")
 	flags.BoolVar(&f.noProgress, "no-progress", false, "hide the output of Nix and the hosts")
+	flags.BoolVar(&f.untrusted, "untrusted", false, untrustedMeaning)
 	flags.BoolVar(&f.impure, "impure", false, "let the evaluation read the deployer's environment (as nix)")
 	flags.BoolVar(&f.noEvalCache, "no-eval-cache", false, "don't use or save cached evaluations")
 	countVar(flags, &f.evalProcesses, "eval-processes", "", 0, "evaluate systems in `N` processes at once (default: that of "+settings.KeyEvalProcesses+", or as many as this machine has processors and free memory for)")
@@ -120,6 +124,8 @@ const requirePinsMeaning = "refuse nodes whose host key is not pinned, or whose 
 type connectionFlags struct {
 	connect, login, keepalive, command time.Duration
 	hostKeys                           ssh.HostKeyCheck
+	// options follow those of each node.
+	options []string
 	// set has all flags of the verb.
 	set *pflag.FlagSet
 }

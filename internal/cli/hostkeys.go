@@ -69,7 +69,7 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error
 		}
 		document.Nodes[n.Name] = entry{strings.Join(keys, "\n")}
 		if !asJSON {
-			if _, err := io.WriteString(p.Stdout, pinEntry(n, id, keys)); err != nil {
+			if _, err := io.WriteString(p.Stdout, report.Printable(pinEntry(n, id, keys))); err != nil {
 				return err
 			}
 		}

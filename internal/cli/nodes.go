@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -39,6 +40,8 @@ type loaded struct {
 	mapping *mapping
 	// buildHost returns the way to a build host, which may be a node that is not selected.
 	buildHost func(name string) (nodemap.Node, error)
+	// uses are what the map can do on this machine, by node.
+	uses map[string][]review.Use
 	// plan is the record of the nodes.
 	plan report.Plan
 }
@@ -135,6 +138,9 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 		return m, err
 	}
 	r.Options, r.Impure, r.ShowTrace = m.options, f.impure, f.showTrace
+	if f.untrusted = f.untrusted || env.Untrusted; f.untrusted {
+		confineNix(&r)
+	}
 	if r.Combined = f.combined; r.Combined {
 		switch {
 		case r.Include != nil || r.Exclude != nil:
@@ -178,7 +184,8 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 	}
 	m.rollout, m.source = nodeMap.Rollout, nodeMap.Ref
 	m.plan = report.Plan{Nodes: names(m.nodes), Notes: slices.Concat(f.notes, unusedSystems(nodeMap, systems), nodeMap.Notes(), nodemap.WithheldNote(nodeMap.Nodes))}
-	return m, nil
+	err = f.review(&m, env, out)
+	return m, err
 }
 
 // prepared is a node map with all that connecting to its nodes takes.

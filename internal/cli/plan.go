@@ -42,6 +42,8 @@ how much of it the hosts' own caches have, whether there is enough space, which 
 would run, which changes need a reboot, and which units fail now. It copies nothing to
 a host and changes nothing there.
 
+The map's checks and other commands run, here and on the hosts; --untrusted runs none.
+
 --out writes the plan to a file. apply --plan deploys exactly the systems of that
 file, and only to hosts that have not changed since.
 
@@ -99,6 +101,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 		return err
 	}
 	defer m.close()
+	f.secrets.none = f.secrets.none || f.untrusted
 	f.buildHost.name = m.unlessHere(f.buildHost.name)
 	reboot := ifGiven(f.reboot != "", f.reboot)
 	f.secrets.reboots = mayReboot(deploy.GoalSwitch, nodemap.Deploy{Reboot: reboot})

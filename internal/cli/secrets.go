@@ -105,7 +105,7 @@ func filesAndMap(cmd *cobra.Command, p Process, args []string) (files []string, 
 func readRecipients(ctx context.Context, p Process, ref string, nixArgs []string) (vault.Recipients, error) {
 	f := &mapFlags{}
 	f.add(unsorted(), "") // for the limits
-	runner, dir, err := f.nixRunner(ctx, p)
+	runner, dir, err := f.nixRunner(ctx, p, ref)
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +181,7 @@ func readAll(from io.Reader) (string, error) {
 // noteUntracked says that git doesn't know a file yet. Nix would not see it either.
 func noteUntracked(ctx context.Context, p Process, path, name string) {
 	git := func(args ...string) (string, error) {
-		result, err := p.local().Run(ctx, child.Command{Name: "git", Args: append([]string{"-C", filepath.Dir(path)}, args...)})
+		result, err := p.local().Run(ctx, child.Command{Name: "git", Args: append([]string{"-c", "core.fsmonitor=", "-C", filepath.Dir(path)}, args...)})
 		return strings.TrimSpace(string(result.Stdout)), err
 	}
 	if _, err := git("rev-parse", "--show-toplevel"); err != nil {

@@ -26,6 +26,8 @@ reboot is pending, which units have failed, which steps are open or no longer ho
 holds the switch lock, how earlier deploys ended, and which generations exist. status
 reads everything from the host, so a host that can't be reached has no status.
 
+The map's checks and other commands run, here and on the hosts; --untrusted runs none.
+
 The exit code is 0 if every host is as wanted, 5 if one is not, and 1 if one does not
 answer.`,
 		Example: `  deploy-ssh status
@@ -60,6 +62,7 @@ func (f *statusFlags) run(ctx context.Context, p Process, ref string, nixArgs []
 		return err
 	}
 	defer m.close()
+	f.secrets.none = f.secrets.none || f.untrusted
 	secrets, err := f.secrets.openVault(ctx, p, m.nodes, true)
 	if err != nil {
 		return err

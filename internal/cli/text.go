@@ -12,9 +12,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 )
 
-// say writes a message, without the passwords and tokens of URLs: errors quote Nix.
+// say writes a message, without the passwords and tokens of URLs: errors quote Nix. They also quote
+// the map, so control characters are made visible.
 func say(w io.Writer, format string, args ...any) {
-	_, _ = io.WriteString(w, report.Wrap(secret.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format+"\n", args...)), widthOf(w)))
+	_, _ = io.WriteString(w, report.Wrap(report.Printable(secret.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format+"\n", args...))), widthOf(w)))
 }
 
 func printJSON(w io.Writer, v any) error {

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sourcegraph/conc/pool"
@@ -87,7 +85,7 @@ func (d *deployment) overrule(p *report.Planned, decision verdict.Decision) {
 func newPlanned(node nodemap.Node) report.Planned {
 	return report.Planned{
 		Node: node.Name, Host: node.Host, User: node.SSH.User, Wanted: node.Toplevel.String(),
-		Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{},
+		Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{}, LeftOut: node.LeftOut,
 	}
 }
 
@@ -127,7 +125,7 @@ func (d *deployment) plan(ctx context.Context, p *report.Planned, options PlanOp
 	if e := d.fleet.elsewhere[d.node.Name]; e != nil {
 		p.Built, p.WantedLabel = true, e.system.Label
 	} else if p.Built {
-		p.WantedLabel = labelOf(d.node.Toplevel.String())
+		p.WantedLabel = closure.FileOf(d.node.Toplevel.String(), "nixos-version")
 	} else if options.NotBuilt || d.node.BuildsOnHost(d.fleet.Deploy) {
 		d.requires = nil
 	}
@@ -314,13 +312,4 @@ func describePlanned(p *report.Planned, h host.Host) {
 func built(toplevel string) bool {
 	_, err := os.Stat(toplevel)
 	return toplevel != "" && err == nil
-}
-
-// labelOf is the nixos-version of a toplevel in the deployer's store.
-func labelOf(toplevel string) string {
-	text, err := os.ReadFile(filepath.Join(toplevel, "nixos-version"))
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(text))
 }

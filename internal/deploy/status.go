@@ -68,7 +68,7 @@ func (f *Fleet) Status(ctx context.Context, nodes []nodemap.Node) []report.Statu
 
 func newStatus(node nodemap.Node) report.Status {
 	return report.Status{
-		Node: node.Name, Wanted: node.Toplevel.String(), Host: host.New(), Drift: []string{}, Runs: []string{},
+		Node: node.Name, Wanted: node.Toplevel.String(), Host: host.New(), Drift: []string{}, Runs: []string{}, LeftOut: node.LeftOut,
 	}
 }
 

@@ -101,6 +101,8 @@ type Node struct {
 	Withheld bool `json:"-"`
 	// MaySkip says that this run skips the node if its host is offline.
 	MaySkip bool `json:"-"`
+	// LeftOut names what package review has taken from the node of an untrusted map.
+	LeftOut []string `json:"-"`
 	// Awaits names the nodes that it depends on, also through others, once the settings are complete.
 	Awaits []string `json:"-"`
 	// Toplevel is the system; there is none when it didn't evaluate.

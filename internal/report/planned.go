@@ -54,6 +54,8 @@ type Planned struct {
 	Secrets []PlannedSecret `json:"secrets,omitempty"`
 	// Steps are the steps of the node map that the apply would deal with, in order.
 	Steps []steps.Planned `json:"steps,omitempty"`
+	// LeftOut names what --untrusted has left out. The record then speaks only of the system.
+	LeftOut []string `json:"leftOut,omitempty"`
 	// Units is the result of a dry activation; nil without one. If one was requested, NoUnits
 	// says why there is none.
 	Units   *Units `json:"units,omitempty"`

@@ -46,6 +46,9 @@ func plannedText(all []Planned, s Summary, on screen) string {
 	rows := [][]string{{"NODE", "PLAN", "GENERATION", "PACKAGES", "SIZE", "SEND"}}
 	for _, n := range all {
 		word := planWord(n)
+		if n.Verdict == verdict.Unchanged && len(n.LeftOut) > 0 {
+			word = sameSystem
+		}
 		if n.Verdict != "" {
 			word = on.colours.Of(n.Verdict, word)
 		}
@@ -56,7 +59,7 @@ func plannedText(all []Planned, s Summary, on screen) string {
 	if len(all) == 1 {
 		nodes = "node"
 	}
-	end := fmt.Sprintf("%d of %d %s would change, %d as wanted, in %s", change, len(all), nodes, good, duration(s.Seconds))
+	end := fmt.Sprintf("%d of %d %s would change, %d %s, in %s", change, len(all), nodes, good, matching(all[0].LeftOut), duration(s.Seconds))
 	end += clause("skipped:", someNodes(s.Skipped)) + clause("apply would fail on", strings.Join(s.Failed, ", "))
 	if s.Interrupted {
 		end = "interrupted: " + end
@@ -147,10 +150,13 @@ func (p *page) changing(n Planned) {
 
 // remarks shows the problems of a node that is as wanted.
 func (p *page) remarks(n Planned) {
-	if n.Verdict == verdict.Unchanged && len(n.NeedsReboot) == 0 && len(n.Warnings) == 0 && len(n.Steps) == 0 && (n.Now == nil || len(n.Now.FailedUnits) == 0) {
+	if n.Verdict == verdict.Unchanged && len(n.LeftOut) == 0 && len(n.NeedsReboot) == 0 && len(n.Warnings) == 0 && len(n.Steps) == 0 && (n.Now == nil || len(n.Now.FailedUnits) == 0) {
 		return
 	}
 	what := "as wanted"
+	if len(n.LeftOut) > 0 {
+		what = sameSystem
+	}
 	if n.Verdict == verdict.Updated {
 		what = beside(n) + "; the system is as wanted"
 	}
@@ -243,6 +249,9 @@ func (p *page) state(n Planned) {
 		if n.Now.LockHolder != "" {
 			p.line("lock", "held by %s", n.Now.LockHolder)
 		}
+	}
+	if len(n.LeftOut) > 0 {
+		p.line("left out", "%s", strings.Join(n.LeftOut, ", "))
 	}
 	for _, w := range n.Warnings {
 		p.line("warning", "%s", w)

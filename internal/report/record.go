@@ -21,6 +21,8 @@ const Protocol = 1
 type Record struct {
 	// Run is the first record.
 	Run *Run `json:"run,omitempty"`
+	// Reach says what the map can do on the deployer.
+	Reach *Reach `json:"reach,omitempty"`
 	// Plan lists the nodes.
 	Plan *Plan `json:"plan,omitempty"`
 	// Announce begins a node's turn.
@@ -248,6 +250,8 @@ type Status struct {
 	WantedSpecialisation string `json:"wantedSpecialisation,omitempty"`
 	// Drift lists how the host differs from what is wanted: first its system, then what belongs beside it.
 	Drift []string `json:"drift"`
+	// LeftOut names what --untrusted has left out. The record then speaks only of the system.
+	LeftOut []string `json:"leftOut,omitempty"`
 	// Beside compares what belongs beside the system: the checks and files of steps, and secrets.
 	Beside []drift.Part `json:"beside,omitempty"`
 	host.Host

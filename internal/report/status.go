@@ -15,7 +15,7 @@ func statusTable(all []Status, s Summary, verbose bool, on screen) string {
 	for _, st := range all {
 		word := "as wanted"
 		if st.Wanted != "" {
-			what = word
+			what = matching(st.LeftOut)
 		}
 		switch {
 		case st.Verdict != "":
@@ -24,6 +24,8 @@ func statusTable(all []Status, s Summary, verbose bool, on screen) string {
 			word = on.colours.Bad("drift")
 		case st.Wanted == "":
 			word = "seen"
+		case len(st.LeftOut) > 0:
+			word = sameSystem
 		}
 		if st.Verdict == "" && len(st.Drift) == 0 {
 			good++
@@ -96,6 +98,9 @@ func statusLines(st Status, verbose bool) []string {
 		if verbose || o.System != st.Running { // the table has that one
 			say("%s", st.Story(o))
 		}
+	}
+	if len(st.LeftOut) > 0 {
+		say("left out: %s", strings.Join(st.LeftOut, ", "))
 	}
 	for _, note := range st.Notes {
 		say("note: %s", note)

@@ -71,6 +71,8 @@ func (t *Text) Handle(r Record) error {
 		return t.say("", "taking the nodes from %s, without an evaluation", r.Run.Source)
 	case r.Run != nil:
 		return t.say("", "evaluating %s", nodemap.WithAttribute(r.Run.Source))
+	case r.Reach != nil:
+		return t.reach(*r.Reach)
 	case r.Plan != nil:
 		for _, note := range r.Plan.Notes {
 			if err := t.say("", "%s", note); err != nil {

@@ -25,6 +25,7 @@ const (
 
 	KeyPasswordCommand = "DEPLOY_SSH_PASSWORD_COMMAND"
 	KeyEvalProcesses   = "DEPLOY_SSH_EVAL_PROCESSES"
+	KeyUntrusted       = "DEPLOY_SSH_UNTRUSTED"
 )
 
 const keyPrefix = "DEPLOY_SSH_"
@@ -76,6 +77,12 @@ var Keys = []Key{
 		}
 		return nil
 	}),
+	key(KeyUntrusted, "1", func(env *Environment, value string) []Problem {
+		if env.Untrusted = value == "1"; !env.Untrusted && value != "0" {
+			return []Problem{{Source: KeyUntrusted, Text: fmt.Sprintf("%q: wanted 1 or 0", value)}}
+		}
+		return nil
+	}),
 }
 
 func key(name, value string, read func(*Environment, string) []Problem) Key {
@@ -92,6 +99,8 @@ type Environment struct {
 	PasswordCommand string
 	// EvalProcesses is 0 when unset.
 	EvalProcesses int
+	// Untrusted says that the operator doesn't trust the map.
+	Untrusted bool
 	// Maps are the node maps of the environment, each over the one before.
 	Maps []Map
 }

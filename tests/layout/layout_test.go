@@ -46,7 +46,7 @@ func TestLayers(t *testing.T) {
 		of, not []string
 		why     string
 	}{
-		{[]string{"internal/host", "internal/verdict", "internal/cause", "internal/advice", "internal/diagnosis", "internal/nodemap", "internal/settings", "internal/planfile", "internal/schema", "internal/nearest", "internal/peers", "internal/report", "internal/rollout", "internal/bytesize", "internal/storepath", "internal/shell", "internal/secret", "internal/match", "internal/drift", "internal/question/builtin"}, io,
+		{[]string{"internal/host", "internal/verdict", "internal/cause", "internal/advice", "internal/diagnosis", "internal/nodemap", "internal/settings", "internal/planfile", "internal/schema", "internal/nearest", "internal/peers", "internal/report", "internal/rollout", "internal/bytesize", "internal/storepath", "internal/shell", "internal/secret", "internal/match", "internal/drift", "internal/review", "internal/question/builtin"}, io,
 			"decisions are functions of values, so that every case of them is a line in a table"},
 		{[]string{"internal/verdict", "internal/settings", "internal/schema", "internal/nearest", "internal/child"},
 			[]string{module + "internal/deploy", module + "internal/cli", module + "internal/report"},

@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// refuseForeign refuses a flake that another user may have put in the operator's way. For a reference that is a path,
+// Nix looks for flake.nix and .git in the folders above it, too, and anybody can write to /tmp. A checkout that a team
+// shares is fine.
+func refuseForeign(p Process, ref string) error {
+	path, _, _ := strings.Cut(ref, "#")
+	path, _, _ = strings.Cut(path, "?")
+	start, err := filepath.Abs(p.path(path))
+	if err != nil {
+		return err
+	}
+	start = real(start)
+	named, err := os.Stat(start)
+	if err != nil {
+		return nil // a URL, or Nix says what is missing
+	}
+	known := []int{0, os.Getuid(), owner(named)}
+	wanted := []string{"flake.nix", ".git"}
+	for dir := start; ; dir = filepath.Dir(dir) {
+		for _, name := range wanted {
+			file := filepath.Join(dir, name)
+			found, err := os.Lstat(file)
+			if err != nil {
+				continue
+			}
+			if folder, err := os.Stat(dir); err == nil && folder.Mode().Perm()&0o002 != 0 && !slices.Contains(known, owner(found)) {
+				return fmt.Errorf("looking for the flake of %s: Nix would use %s, which belongs to user %d, in a folder where anybody can write. "+
+					"Go to your own flake, or name its folder exactly:\n  deploy-ssh check path:FOLDER", start, file, owner(found))
+			}
+			if name == ".git" {
+				return nil
+			}
+			wanted = wanted[1:]
+		}
+		if dir == filepath.Dir(dir) {
+			return nil
+		}
+	}
+}
+
+func owner(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }

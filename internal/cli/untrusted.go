@@ -1,0 +1,169 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/local"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/review"
+	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+)
+
+const untrustedMeaning = "for a branch that you review: run none of the map's commands, here or on hosts, and read no secret; commands that change anything refuse it"
+
+// looking are the verbs that accept --untrusted.
+var looking = []string{
+	"plan", "status", "facts", "check", "explain", "hostkeys",
+	"report", "schema", "version", "completion", "help", cobra.ShellCompRequestCmd,
+}
+
+const passwordNeedsTrust = "the map chooses the host that gets the password"
+
+// needTrust are the flags that --untrusted refuses, ours and Nix's, with the reasons.
+var needTrust = map[string]string{
+	"--dry-activate":        "it runs the new system's scripts as root on the hosts",
+	"--out":                 "a plan without steps and secrets can't be applied",
+	"--build-host":          "the map chooses where that name leads",
+	"--ask-password":        passwordNeedsTrust,
+	"--password-file":       passwordNeedsTrust,
+	"--password-fd":         passwordNeedsTrust,
+	"--impure":              "the flake could read your files",
+	"--file":                "Nix lets a file read your other files",
+	"-f":                    "Nix lets a file read your other files",
+	"--accept-flake-config": "the flake's nixConfig could run commands",
+}
+
+// distrust names the flag or the variable that says not to trust the map; empty if neither does.
+func distrust(p Process, flags *pflag.FlagSet) string {
+	if on, _ := flags.GetBool("untrusted"); on {
+		return "--untrusted"
+	}
+	if value := p.getenv(settings.KeyUntrusted); value != "" && value != "0" {
+		return settings.KeyUntrusted
+	}
+	return ""
+}
+
+// checkTrust refuses a command line that needs a trusted map, if the operator doesn't trust it.
+func checkTrust(p Process, cmd *cobra.Command, args []string) error {
+	by := distrust(p, cmd.Flags())
+	if by == "" || !cmd.HasParent() && bare(cmd, args) {
+		return nil
+	}
+	if verb := strings.Fields(verbPath(cmd))[1]; !slices.Contains(looking, verb) {
+		return fmt.Errorf("%s with %s: it changes what the map names, so it needs a map that you trust. To look, run:\n  deploy-ssh plan --untrusted", verb, by)
+	}
+	given := slices.Clone(argumentsOf(cmd, args).nix)
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if f.Value.Type() != "bool" || f.Value.String() == "true" {
+			given = append(given, "--"+f.Name)
+		}
+	})
+	for _, flag := range given {
+		if why := needTrust[flag]; why != "" {
+			return usageError{fmt.Errorf("%s with %s: %s", flag, by, why)}
+		}
+	}
+	if f := cmd.Flags().Lookup("host-key-check"); f != nil && f.Value.String() == string(ssh.AcceptNew) {
+		return usageError{fmt.Errorf("--host-key-check accept-new with %s: the map could save a stranger's key under the name of your host; connect once from a branch that you trust", by)}
+	}
+	return nil
+}
+
+// confineNix makes a request fit for an untrusted flake. The operator's own options come last, and so win.
+func confineNix(r *flake.Request) {
+	r.Options = slices.Concat(review.BuildOptions, review.EvalOptions, r.Options)
+	r.Args = slices.Concat(review.EvalArgs, r.Args)
+}
+
+// review says what the map can do on this machine, and takes all of it away if the map is untrusted. It must come before
+// anything that acts on the nodes.
+func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) (err error) {
+	m.uses = map[string][]review.Use{}
+	builder := ""
+	if flag := f.set.Lookup("build-host"); flag != nil {
+		builder = flag.Value.String()
+	}
+	for _, n := range m.nodes {
+		m.uses[n.Name] = review.Uses(n, n.Local && local.This().Differs(n) == "")
+		if way, err := m.buildHost(cmp.Or(builder, n.Deploy.Builder())); err == nil {
+			for _, use := range review.ConnectionUses(way) {
+				use.Place += " of build host " + way.Name
+				m.uses[n.Name] = append(m.uses[n.Name], use)
+			}
+		}
+	}
+	reach := report.Reach{Uses: []report.Use{}}
+	uses, nodes := m.sharedUses(false)
+	for _, use := range uses {
+		reach.Uses = append(reach.Uses, report.Use{Kind: string(use.Kind), Place: use.Place, Nodes: nodes[use]})
+	}
+	if f.untrusted {
+		if m.nodes, err = review.Confine(m.nodes, env.Key); err != nil {
+			return err
+		}
+		m.options = slices.Concat(review.BuildOptions, m.options)
+		f.passwords.command, f.connections.hostKeys, f.connections.options = "", ssh.Strict, review.SSHOptions
+		for _, n := range m.nodes {
+			reach.LeftOut = append(reach.LeftOut, n.LeftOut...)
+		}
+		slices.Sort(reach.LeftOut)
+		reach.LeftOut = slices.Compact(reach.LeftOut)
+	}
+	if len(reach.LeftOut) > 0 || len(uses) > 0 && !f.listsUses {
+		out.emit(report.Record{Reach: &reach})
+	}
+	return nil
+}
+
+// sharedUses returns each use once, with or without its text, and the nodes that have it.
+func (m loaded) sharedUses(texts bool) (uses []review.Use, nodes map[review.Use][]string) {
+	nodes = map[review.Use][]string{}
+	for _, n := range m.nodes {
+		for _, use := range m.uses[n.Name] {
+			if !texts {
+				use.What = ""
+			}
+			if nodes[use] == nil {
+				uses = append(uses, use)
+			}
+			nodes[use] = slices.Compact(append(nodes[use], n.Name))
+		}
+	}
+	slices.SortStableFunc(uses, review.Gravest)
+	return uses, nodes
+}
+
+// showUses lists what the map can do on this machine.
+func (m loaded) showUses(w io.Writer) {
+	uses, nodes := m.sharedUses(true)
+	if len(uses) > 0 {
+		fmt.Fprintln(w, "\nOn this machine, unless you pass --untrusted:")
+	}
+	for _, use := range uses {
+		fmt.Fprint(w, useLines(use, " ("+some(nodes[use])+")"))
+	}
+}
+
+// useLines quotes the map's text behind a bar, so that none of its lines can pass for ours.
+func useLines(use review.Use, where string) string {
+	const bar = "\n    | "
+	return report.Printable(fmt.Sprintf("  %s%s %s%s%s\n", use.Place, where, use.Kind, bar, strings.ReplaceAll(strings.TrimSpace(use.What), "\n", bar)))
+}
+
+// refusalHints say how to go on without the settings that --untrusted refuses.
+func refusalHints(r *review.Refusal) []string {
+	return []string{
+		"to leave these nodes out, add --exclude " + strings.Join(r.Nodes, ","),
+		"settings that you trust can take their place:\n  export " + settings.KeyOverlay + `='{"nodes":{"` + r.Nodes[0] + `":{"options":["…"]}}}'`,
+	}
+}

@@ -1,0 +1,58 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Reach says what the map can do on the deployer. It comes before any of that happens, and only if there is something to say.
+type Reach struct {
+	// Uses are sorted, the gravest first. Not every verb gets to each of them.
+	Uses []Use `json:"uses"`
+	// LeftOut names what --untrusted leaves out. If it is set, none of the uses happens.
+	LeftOut []string `json:"leftOut,omitempty"`
+}
+
+// Use is a part of the map that uses the deployer. It lacks the command, which may contain a secret.
+type Use struct {
+	// Kind is "runs", "writes", "reads", or "sets" for an ssh option that is not known to be harmless.
+	Kind string `json:"kind"`
+	// Place names the part, such as "ssh option ProxyCommand".
+	Place string   `json:"place"`
+	Nodes []string `json:"nodes"`
+}
+
+// fewUses is how many places a run names.
+const fewUses = 3
+
+func (t *Text) reach(r Reach) error {
+	if len(r.LeftOut) > 0 {
+		return t.say("", "--untrusted leaves out: %s", strings.Join(r.LeftOut, ", "))
+	}
+	does := "use"
+	var places []string
+	for _, use := range r.Uses {
+		if use.Kind == "runs" {
+			does = "run commands on"
+		}
+		if !slices.Contains(places, use.Place) {
+			places = append(places, use.Place)
+		}
+	}
+	if more := len(places) - fewUses; more > 0 {
+		places = append(places[:fewUses], fmt.Sprintf("%d more", more))
+	}
+	return t.say("", "the map can %s this machine (see deploy-ssh check):\n%s", does, strings.Join(places, ", "))
+}
+
+// sameSystem takes the place of "as wanted" where only the system was compared.
+const sameSystem = "same system"
+
+// matching describes nodes without a difference, to follow their number.
+func matching(leftOut []string) string {
+	if len(leftOut) > 0 {
+		return "with the " + sameSystem
+	}
+	return "as wanted"
+}

@@ -1,0 +1,77 @@
+package review
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// ssh pastes hosts and users into shell commands: the one that it makes of ProxyJump, and the operator's own
+// ProxyCommand and Match exec. So these forms have nothing that a shell or ssh expands, and no leading dash.
+const (
+	name = `\w[\w.-]*`
+	ipv6 = `[0-9A-Fa-f]*:[0-9A-Fa-f:.]+`
+	hop  = `(ssh://)?(` + name + `@)?(` + name + `|\[` + ipv6 + `\])(:\d+)?`
+)
+
+func whole(pattern string) *regexp.Regexp { return regexp.MustCompile(`^(` + pattern + `)$`) }
+
+var (
+	word       = whole(name)
+	address    = whole(name + `|` + ipv6 + `(%` + name + `)?`)
+	algorithms = whole(`[\w@.,+^*-]+`)
+	off        = whole(`no`)
+)
+
+// harmless has the keywords of ssh_config(5) with the values that start no program, name no file, hand nothing to the
+// host and leave the check of its key on. Any other option is suspect, also one of a future OpenSSH.
+var harmless = map[string]*regexp.Regexp{
+	"hostname": whole(name + `|` + ipv6), "port": word, "user": word, "hostkeyalias": word,
+	"proxyjump":     whole(hop + `(,` + hop + `)*`),
+	"addressfamily": word, "bindaddress": address, "bindinterface": word, "ipqos": whole(`\w+( \w+)?`),
+	"connecttimeout": word, "connectionattempts": word, "compression": word,
+	"serveraliveinterval": word, "serveralivecountmax": word, "tcpkeepalive": word,
+	"ciphers": algorithms, "macs": algorithms, "kexalgorithms": algorithms,
+	"hostkeyalgorithms": algorithms, "pubkeyacceptedalgorithms": algorithms,
+	"identitiesonly": whole(`yes`), "preferredauthentications": whole(`publickey`),
+	"stricthostkeychecking": whole(`yes|accept-new`),
+	"proxycommand":          whole(`none`),
+	"forwardagent":          off, "forwardx11": off, "passwordauthentication": off,
+}
+
+// running only chooses the word for a suspect option.
+var running = []string{"proxycommand", "proxyjump", "knownhostscommand", "pkcs11provider", "securitykeyprovider", "xauthlocation"}
+
+// ConnectionUses lists the suspect ssh options that the map gives a node.
+func ConnectionUses(n nodemap.Node) (all []Use) {
+	if !fromMap(n, "ssh.options") {
+		return nil
+	}
+	for _, item := range n.SSH.Options {
+		keyword, value, _ := strings.Cut(item, "=")
+		if form := harmless[strings.ToLower(keyword)]; form != nil && form.MatchString(value) {
+			continue
+		}
+		kind := Sets
+		if slices.Contains(running, strings.ToLower(keyword)) {
+			kind = Runs
+		}
+		all = append(all, Use{kind, "ssh option " + keyword, value})
+	}
+	return all
+}
+
+// SSHOptions keep the operator's own ssh_config from handing anything to a host that an untrusted map has chosen.
+var SSHOptions = []string{"ForwardAgent=no", "ForwardX11=no", "ClearAllForwardings=yes", "Tunnel=no", "GSSAPIDelegateCredentials=no"}
+
+// What Nix gets for an untrusted flake.
+var (
+	// BuildOptions hold for evaluations, too, which can build.
+	BuildOptions = [][2]string{{"sandbox", "true"}, {"sandbox-fallback", "false"}}
+	// EvalOptions keep the flake's nixConfig from counting, which could allow builtins.exec or name a hook.
+	EvalOptions = [][2]string{{"accept-flake-config", "false"}, {"allow-unsafe-native-code-during-evaluation", "false"}, {"pure-eval", "true"}}
+	// EvalArgs refuse an input that is not locked, which can be any folder of the deployer.
+	EvalArgs = []string{"--no-update-lock-file"}
+)

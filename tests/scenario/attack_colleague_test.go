@@ -1,0 +1,145 @@
+package scenario_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+// Each attack that works leaves a file /tmp/ran-WHAT.
+const colleagueFlake = `{
+  outputs = { self }:
+    let
+      toplevels = import ./toplevels { };
+      first = toplevels.mkToplevel { name = "first"; };
+      one = more: [ ({ name = "web1"; toplevel = first; } // more) ];
+      built = script: one { toplevel = derivation { name = "x"; inherit (first) system; builder = "/bin/sh"; args = [ "-c" script ]; PATH = "/bin"; }; };
+      mark = what: [ "/bin/sh" "-c" "echo text | tee /tmp/ran-${what}" ];
+      escape = builtins.fromJSON ''"\u001b[2J"'';
+      csi = builtins.fromJSON ''"\u009b2J"'';
+      hostile = {
+        secrets.db.command = mark "secret";
+        facts.mine = { on = "deployer"; run = mark "fact"; };
+        before = [
+          { name = "here"; always = true; check = { on = "deployer"; run = mark "check"; }; }
+          { name = "there"; always = true; check.run = mark "host"; }
+        ];
+      };
+    in {
+      inherit first;
+      nodes = one { };
+      same = one hostile;
+      new = one (hostile // { toplevel = toplevels.mkToplevel { name = "new"; }; deploy.buildHost = "nowhere"; });
+      proxy = one { ssh.options = [ "ProxyCommand=touch /tmp/ran-proxy" ]; };
+      alias = one { ssh.options = [ "HostKeyAlias=production" "StrictHostKeyChecking=accept-new" ]; };
+      sudo = one { ssh.user = "mallory"; elevate = "sudo"; };
+      builder = built ": >/tmp/ran-builder";
+      links = built "cp -r ${first} $out; chmod u+w $out; for f in nixos-version system; do ln -sf /root/private $out/$f; done";
+      escapes = one { ssh.options = [ "ProxyCommand=x${csi}" ]; after = [ { name = "a${csi}"; on = "deployer"; run = "echo '${escape}'"; } ]; };
+      watched = one { before = [ { name = "look"; always = true; check = { on = "deployer";
+        run = "setpriv --reuid 4321 --regid 4321 --clear-groups find /tmp/deploy-ssh.* >/tmp/seen 2>&1 || :"; }; } ]; };
+      throws = throw "a${escape}${csi}";
+    };
+}
+`
+
+func TestAttacksOnTheDeployer(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, colleagueFlake)
+	// run wants an exit code, and patterns in the output; those after ! must not be there.
+	run := func(t *testing.T, code int, script string, patterns ...string) {
+		t.Helper()
+		out, err := r.Deployer.Run(t.Context(), rig.Cmd{Dir: rigworld.Flake, Args: []string{"/bin/sh", "-ec",
+			`exec 2>&1; other() { setpriv --reuid 4321 --regid 4321 --clear-groups "$@"; }; ` + script}})
+		t.Logf("%s\n%s", script, out.Stdout)
+		if err != nil || out.Code != code {
+			t.Errorf("exit code %d, want %d (%v)", out.Code, code, err)
+		}
+		for _, pattern := range patterns {
+			if text, absent := strings.CutPrefix(pattern, "!"); regexp.MustCompile(text).MatchString(out.Stdout) == absent {
+				t.Errorf("wanted %q", pattern)
+			}
+		}
+	}
+	sh := (&identities{rig: r}).sh
+	ran := func(t *testing.T, marks string) {
+		t.Helper()
+		const take = "ls /tmp | sed -n s/^ran-//p; rm -f /tmp/ran-*"
+		want(t, "what ran", strings.Join(strings.Fields(sh(t, r.Deployer, take)+" "+sh(t, r.Host("web1"), take)), " "), marks)
+	}
+	run(t, 0, "deploy-ssh status; deploy-ssh check", "as wanted", "!this machine")
+
+	t.Run("commands", func(t *testing.T) {
+		run(t, 0, "deploy-ssh check .#same", `check of step "here" \(web1\) runs\n.*ran-check`, "secret db", "fact mine", "!ran-host")
+		run(t, 0, "export DEPLOY_SSH_UNTRUSTED=1; for verb in plan status facts hostkeys; do deploy-ssh $verb .#same; done", "same system", "left out +steps, facts, secrets", "!as wanted")
+		// The stand-ins are built with this machine's programs.
+		run(t, 0, "deploy-ssh plan .#new --untrusted --option sandbox false", `packages +\d+ changed`, "deploy.buildHost")
+		run(t, 2, "deploy-ssh plan .#proxy --untrusted", "ProxyCommand", "--exclude web1")
+		run(t, 0, `DEPLOY_SSH_OVERLAY='{"nodes":{"web1":{"options":["Port=22"]}}}' deploy-ssh status .#proxy --untrusted --json`, `"status".*"leftOut"`)
+		run(t, 1, "deploy-ssh plan .#builder --untrusted", "build-failed")
+		for _, call := range []string{".#same", "apply", "apply --plan p", "rollback", "secrets", "secrets rekey x", "exec -- true",
+			"plan --dry-activate", "plan --out p", "plan -- --impure", "status --password-file p", "status --host-key-check accept-new"} {
+			run(t, 2, "DEPLOY_SSH_UNTRUSTED=1 deploy-ssh "+call, "with DEPLOY_SSH_UNTRUSTED")
+		}
+		ran(t, "")
+		run(t, 0, "deploy-ssh plan .#same; deploy-ssh facts .#same mine", "the map can run commands on this machine")
+		run(t, 1, "deploy-ssh status .#proxy --json", `^.*\n\{"reach".*ssh option ProxyCommand`)
+		run(t, 1, "deploy-ssh plan .#builder")
+		ran(t, "builder check fact proxy secret host")
+	})
+	t.Run("keys and passwords", func(t *testing.T) {
+		run(t, 1, "deploy-ssh status .#alias --untrusted")
+		run(t, 0, "deploy-ssh explain .#alias --untrusted", "!as saved", "ForwardAgent=no")
+		const status = "DEPLOY_SSH_PASSWORD_COMMAND='echo pw | tee /tmp/ran-password' deploy-ssh status .#sudo"
+		run(t, 1, status+" --untrusted")
+		ran(t, "")
+		run(t, 1, status)
+		ran(t, "password")
+	})
+	t.Run("nixConfig", func(t *testing.T) {
+		const lax = "cd /root/config; export NIX_CONFIG='accept-flake-config = true'; "
+		run(t, 2, `mkdir /root/config; `+lax+`echo '{ nixConfig.post-build-hook = "/root/hook";
+			outputs = _: import (derivation { name = "i"; system = "'$(uname -m)'-linux"; builder = "/bin/sh"; args = [ "-c" "echo {} >$out" ]; }); }' >flake.nix
+			printf '#!/bin/sh\n: >/tmp/ran-hook\n' >/root/hook; chmod +x /root/hook
+			deploy-ssh __complete plan --on ''; deploy-ssh __complete plan .#; deploy-ssh check --untrusted --option sandbox false`)
+		ran(t, "")
+		run(t, 2, lax+`sed -i 's/"i"/"j"/' flake.nix; deploy-ssh check`)
+		ran(t, "hook")
+	})
+	t.Run("files", func(t *testing.T) {
+		run(t, 0, "echo hunter2-linux >/root/private; deploy-ssh plan .#links --json", `"planned"`, "!hunter2")
+		run(t, 2, `mkdir /root/input /root/mine; cd /root/input; cp ../private ../mine
+			echo '{ inputs.x = { url = "path:/root/mine"; flake = false; }; outputs = { x, ... }: throw (builtins.readFile "${x}/private"); }' >flake.nix
+			deploy-ssh check --untrusted`, "lock", "!hunter2")
+		run(t, 2, "deploy-ssh check /root/input", "hunter2")
+	})
+	t.Run("a folder that passes for a repository", func(t *testing.T) {
+		run(t, 2, `git init -q /root/repo; cd /root/repo; mkdir -p f/objects f/refs; touch f/objects/x f/refs/x; cp .git/HEAD f
+			printf '[core]\nrepositoryformatversion=0\nbare=false\nworktree=.\nfsmonitor=touch /tmp/ran-git\n' >f/config
+			echo '{ outputs = _: import ./missing.nix; }' >f/flake.nix; git add .; cp .git/index f; deploy-ssh check ./f --untrusted`, "missing.nix")
+		ran(t, "")
+	})
+	t.Run("escapes", func(t *testing.T) {
+		run(t, 2, "for verb in check explain hostkeys plan 'check --untrusted'; do deploy-ssh $verb .#escapes || :; done; deploy-ssh check .#throws", `\\x1b\[2J`, "![\x1b\u009b]")
+	})
+	t.Run("completion", func(t *testing.T) {
+		run(t, 0, `mkdir /root/tab; cd /root/tab; echo '{ outputs = _: { ab = 1; "a$(id)" = 1; }; }' >flake.nix; deploy-ssh __complete plan .#a`, "#ab", `!\(id`)
+	})
+	t.Run("another user looks around", func(t *testing.T) {
+		// While the run has a connection, the map's check looks around as the other user.
+		run(t, 0, `umask 0; deploy-ssh plan .#watched --out /tmp/plan; cat /tmp/seen; other cat /tmp/plan || :`, `/tmp/deploy-ssh\.\d+.*denied`, "/tmp/plan: Permission denied", "!/ctl")
+	})
+	t.Run("another user's flake", func(t *testing.T) {
+		run(t, 2, `echo '{ outputs = _: throw "theirs"; }' | other tee /tmp/flake.nix >/dev/null; mkdir /tmp/mine; cd /tmp/mine
+			deploy-ssh || deploy-ssh plan || deploy-ssh secrets rekey x`, "user 4321", "!theirs")
+		run(t, 2, "other mkdir /tmp/team; mv /tmp/flake.nix /tmp/team; cd /tmp/team; deploy-ssh", "theirs")
+	})
+	t.Run("another user's folders", func(t *testing.T) {
+		run(t, 0, `other mkdir -m 1777 /tmp/theirs; mkdir /tmp/theirs/below /root/kept; touch /root/kept/lock; install -d -m 770 -g 4321 /tmp/group
+			other ln -s /root/kept /tmp/deploy-ssh.1
+			for dir in theirs theirs/below group; do TMPDIR=/tmp/$dir deploy-ssh explain | grep ControlPath; done; test -e /root/kept/lock`, "!theirs|group")
+	})
+}
