@@ -103,6 +103,8 @@ type Node struct {
 	MaySkip bool `json:"-"`
 	// Taken are the machines of other nodes, which this run must not take for this one.
 	Taken Taken `json:"-"`
+	// LeftOut names what package review has taken from the node of an untrusted map.
+	LeftOut []string `json:"-"`
 	// Awaits names the nodes that it depends on, also through others, once the settings are complete.
 	Awaits []string `json:"-"`
 	// Toplevel is the system; there is none when it didn't evaluate.
