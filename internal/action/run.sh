@@ -16,7 +16,7 @@ fi
 exec 5>&-
 
 # The shell gives a background job an empty input, which the first redirection replaces.
-# shellcheck disable=SC2317 # attended calls it
+# shellcheck disable=SC2317,SC2329 # attended calls it
 given() {
     exec <&4 4<&- 9<&- 2>&1
     become "$@"

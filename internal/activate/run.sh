@@ -154,7 +154,7 @@ while :; do
             fi
         fi
         if [ $status = 0 ]; then
-            [ "$name" = boot ] && rm -f $base/unmade-entry $profiles/deploy-ssh-removed-*
+            [ "$name" = boot ] && rm -f $base/unmade-entry "$profiles"/deploy-ssh-removed-*
             exit 0
         fi
         [ -z "$surplus" ] || restore_generations

@@ -28,6 +28,6 @@ arrived() {
 release() {
     case $roots in *.drv*) exit 0 ;; esac # They stay protected until they are built.
     [ -n "$arriving" ] || return 0
-    [ -z "$toplevel" ] || ln -sfn "$toplevel" $links/last
+    [ -z "$toplevel" ] || ln -sfn "$toplevel" "$links/last"
     rm -rf "$arriving"
 }

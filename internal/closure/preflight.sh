@@ -106,7 +106,7 @@ preflight() (
         )
         [ -n "$answers" ] && printf '%s\n' "$answers"
         live=$(printf '%s\n' "$answers" | sed -n 's/^cache //p' | tr '\n' ' ')
-        [ $few -ge 0 ] && [ -n "$live" ] && in_caches 5 "$missing" "$live"
+        [ "$few" -ge 0 ] && [ -n "$live" ] && in_caches 5 "$missing" "$live"
     fi
     say preflight complete
 )

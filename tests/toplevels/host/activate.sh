@@ -19,6 +19,7 @@ snippet() {
   failed=0
 }
 
+# shellcheck disable=SC1091 # each test brings its own
 . "$systemConfig/activation/before"
 
 echo "setting up /etc..."
@@ -45,6 +46,7 @@ done < <(find /etc -xdev -type l -lname '/etc/static/*')
 
 snippet etc
 
+# shellcheck disable=SC1091 # each test brings its own
 . "$systemConfig/activation/after"
 
 mkdir -p /nix/var/nix/gcroots

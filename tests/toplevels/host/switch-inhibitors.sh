@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # The pre-switch check that every toplevel has: $1 toplevel, $2 action. Keys that
 # both systems have must have the same value. The files are one-line JSON
 # objects of plain strings, made by mkToplevel.

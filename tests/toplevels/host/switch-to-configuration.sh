@@ -220,6 +220,7 @@ settle() {
   done
 }
 
+# shellcheck disable=SC2034 # tell and sorted read the arrays by name
 report_units() {
   local unit status
   local -A failed=() fresh=()
@@ -238,8 +239,10 @@ report_units() {
     say "warning: the following units failed: $shown"
     # the real one gives this to stdout (Rust) or stderr (Perl)
     if [ "$GENERATION" = rust ]; then
+      # shellcheck disable=SC2086 # a list of units
       "$SYSTEMD/bin/systemctl" status --no-pager --full ${shown//,/}
     else
+      # shellcheck disable=SC2086 # a list of units
       "$SYSTEMD/bin/systemctl" status --no-pager --full ${shown//,/} >&2
     fi
     exit_code=4
@@ -267,6 +270,7 @@ if [ ! -f /etc/NIXOS ] && ! grep -qE "^ID=\"?$DISTRO_ID\"?$" /etc/os-release; th
   say "This is not a NixOS installation!"
   quit 2
 fi
+# shellcheck disable=SC2015 # either may fail
 mkdir -p "$LISTS" && chmod 0755 "$LISTS" || fail "Failed to create /run/nixos directory"
 take_lock
 
@@ -295,6 +299,7 @@ fi
 
 connect_bus
 work=$(mktemp -d /run/switch-to-configuration.XXXXXX) || fail "Failed to create a work directory"
+# shellcheck disable=SC2015 # either may fail
 mkfifo "$work/idle" && exec {idle}<>"$work/idle" || fail "Failed to create a work directory"
 declare -A after
 read_units state

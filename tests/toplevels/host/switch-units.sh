@@ -1,6 +1,8 @@
 #!/bin/bash
 # The part of switch-to-configuration.sh that reads units and plans what to do with
 # them. It uses that file's variables.
+# shellcheck disable=SC2034,SC2153,SC2154 # see above
+# shellcheck disable=SC2004,SC2178 # it takes references to associative arrays for something else
 
 # --- unit files -------------------------------------------------------------------
 
