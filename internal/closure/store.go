@@ -101,6 +101,9 @@ type pathInfo struct {
 	CA         string   `json:"ca"`
 }
 
+// largestClosure is more than any store holds, and keeps sums of sizes far from an overflow.
+const largestClosure = 1 << 50
+
 // parsePathInfo reads the answer of `nix path-info --json`: a list of objects up to
 // Nix 2.18, later an object whose keys are the paths (format 1).
 func parsePathInfo(r io.Reader) ([]narinfo.NarInfo, error) {
@@ -113,6 +116,7 @@ func parsePathInfo(r io.Reader) ([]narinfo.NarInfo, error) {
 		return nil, fmt.Errorf("it begins with %v", start)
 	}
 	paths := []narinfo.NarInfo{}
+	room := uint64(largestClosure)
 	for d.More() {
 		key := ""
 		if start == json.Delim('{') {
@@ -136,6 +140,10 @@ func parsePathInfo(r io.Reader) ([]narinfo.NarInfo, error) {
 		if err != nil {
 			return nil, fmt.Errorf("path %q: %w", p.Path, err)
 		}
+		if p.NarSize > room {
+			return nil, fmt.Errorf("path %q: with its %d bytes, the closure has more than 1 PiB", p.Path, p.NarSize)
+		}
+		room -= p.NarSize
 		paths = append(paths, info)
 	}
 	_, err = d.Token()
