@@ -87,9 +87,31 @@ errors: ## writes docs/errors.md from failures on a real host
 fmt:
 	gofmt -w .
 
-lint: ## runs the linters that need the network, and so are not in the test run
-	$(GO) run honnef.co/go/tools/cmd/staticcheck@latest ./...
-	$(GO) run golang.org/x/vuln/cmd/govulncheck@latest ./...
+# tests/lint/README.md explains these. With a version, `go run` leaves go.mod alone.
+STATICCHECK = v0.8.2
+GOVULNCHECK = v1.11.0
+GOSEC = v2.30.0
+SHELLCHECK = 0.9.0
+LINTER = GOFLAGS="$$($(GO) env GOFLAGS) -trimpath" $(PLAIN) run
+.PHONY: shellcheck staticcheck gosec govulncheck
+
+lint: ## runs four linters, each a target of its own; they need the network, and so are not in the test run
+	@$(MAKE) --keep-going --no-print-directory shellcheck staticcheck gosec govulncheck
+
+shellcheck:
+	tests/lint/scripts.sh $(SHELLCHECK)
+
+staticcheck:
+	$(LINTER) honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK) ./...
+
+# Reads the packages that we ship. G304 reports every file whose name is a variable, and users name our files.
+gosec:
+	shipped=$$($(GO) list -deps -f '{{if and .Module .Module.Main}}{{.Dir}}{{end}}' ./cmd/deploy-ssh) && \
+	  $(LINTER) github.com/securego/gosec/v2/cmd/gosec@$(GOSEC) -terse -exclude G304 -nosec-require-rules -nosec-require-justification $$shipped
+
+# VULNDB=file:///FOLDER names a copy of the database.
+govulncheck:
+	$(LINTER) golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) $(if $(VULNDB),-db '$(VULNDB)') ./...
 
 fuzz: ## runs each fuzz test for half a minute
 	@for p in $$($(GO) list ./...); do \

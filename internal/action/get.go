@@ -49,6 +49,7 @@ func (a *Actor) get(ctx context.Context, step nodemap.Step) error {
 
 // openFolder opens the folder of a node, and makes it if it isn't there. Nothing leads out of it.
 func openFolder(to, node string) (*os.Root, error) {
+	// #nosec G301 -- the user's folder, so the umask decides; fetched files get 0600
 	if err := os.MkdirAll(to, 0o777); err != nil {
 		return nil, err
 	}

@@ -174,6 +174,7 @@ func (s *Cache) nar(storePath string, size uint64) http.HandlerFunc {
 			s.read.Add(-read)
 			panic(http.ErrAbortHandler)
 		}
+		// #nosec G115 -- the size of what we have just sent
 		s.nars.Add(int64(size))
 		if before.Swap(true) {
 			s.read.Add(-read)

@@ -140,6 +140,7 @@ func (l Local) Start(ctx context.Context, c Command) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, &Error{Subject: c.subject(), ExitCode: -1, Cause: err}
 	}
+	// #nosec G204 -- starting programs is this package's job; no shell is added
 	cmd := exec.CommandContext(ctx, program, c.Args...)
 	cmd.Env = append(append(append([]string{}, l.Env...), never...), c.Env...)
 	cmd.Dir = c.Dir

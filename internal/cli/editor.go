@@ -84,6 +84,7 @@ func runEditor(ctx context.Context, p Process, editor, path string) error {
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	// As with git, the variable may have arguments and quotes. exec has signals go to the editor itself, and env lets it
 	// begin with variables of its own.
+	// #nosec G204 -- the user's own editor is shell text; the path is an argument
 	cmd := exec.CommandContext(ctx, "sh", append([]string{"-c", `exec env ` + editor + ` "$@"`, editor}, append(discreet(p, editor), path)...)...)
 	cmd.Env, cmd.Dir = p.Env, p.Dir
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.Stdin, p.direct().Stdout, p.direct().Stderr

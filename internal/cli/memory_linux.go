@@ -12,6 +12,7 @@ func memoryDirs(getenv func(string) string) []string {
 	var found []string
 	for _, dir := range []string{getenv("XDG_RUNTIME_DIR"), fmt.Sprintf("/run/user/%d", os.Getuid()), "/dev/shm"} {
 		var fs unix.Statfs_t
+		// #nosec G115 -- magic numbers have 32 bits, in a field whose type depends on the CPU
 		if dir != "" && unix.Statfs(dir, &fs) == nil && (uint32(fs.Type) == unix.TMPFS_MAGIC || uint32(fs.Type) == unix.RAMFS_MAGIC) {
 			found = append(found, dir)
 		}

@@ -124,6 +124,7 @@ func (r pollReader) Read(b []byte) (int, error) {
 		if r.ctx.Err() != nil {
 			return 0, context.Cause(r.ctx)
 		}
+		// #nosec G115 -- a descriptor is C's int
 		fds := []unix.PollFd{{Fd: int32(r.file.Fd()), Events: unix.POLLIN}}
 		n, err := unix.Poll(fds, 100)
 		if err != nil && !errors.Is(err, unix.EINTR) {

@@ -179,6 +179,7 @@ func addToStore(w *bytes.Buffer, root string, paths []narinfo.NarInfo) error {
 		if err := nar.Write(w, root+p.StorePath); err != nil {
 			return err
 		}
+		// #nosec G115 -- the buffer only grows
 		if n := uint64(w.Len() - before); n != p.NarSize {
 			// The receiver would read everything after it wrongly.
 			return fmt.Errorf("packing %s: its archive has %d bytes, not %d", p.StorePath, n, p.NarSize)

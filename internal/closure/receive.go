@@ -165,6 +165,7 @@ func (t *transfer) left(missing []narinfo.NarInfo) {
 
 func narBytes(paths []narinfo.NarInfo) (size int64) {
 	for _, p := range paths {
+		// #nosec G115 -- parsePathInfo limits the sum
 		size += int64(p.NarSize)
 	}
 	return size

@@ -186,6 +186,7 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 	}
 	came, missing, cached := set(said.came), set(lacks.missing), set(said.inCache)
 	for _, p := range paths {
+		// #nosec G115 -- parsePathInfo limits the sum
 		size := int64(p.NarSize)
 		s.After, s.AfterBytes = append(s.After, p.StorePath), s.AfterBytes+size
 		if said.runningRead && !came[p.StorePath] {

@@ -62,6 +62,7 @@ func freeMemory() int64 {
 
 // cached is how much of a group's memory the kernel takes back when it is needed.
 func cached(dir string) int64 {
+	// #nosec G703 -- the kernel names our cgroup
 	text, _ := os.ReadFile(dir + "/memory.stat")
 	_, rest, _ := strings.Cut("\n"+string(text), "\ninactive_file ")
 	line, _, _ := strings.Cut(rest, "\n")
@@ -71,6 +72,7 @@ func cached(dir string) int64 {
 
 // number reads a file with a number; 0 when there is none.
 func number(path string) int64 {
+	// #nosec G703 -- the kernel names our cgroup
 	text, _ := os.ReadFile(path)
 	n, _ := strconv.ParseInt(string(bytes.TrimSpace(text)), 10, 64)
 	return n

@@ -18,6 +18,7 @@ func (b Builder) Link(ctx context.Context, links map[string]string) error {
 	defer cancel()
 	for _, link := range slices.Sorted(maps.Keys(links)) {
 		keeping := fmt.Sprintf("keeping %s as %s", links[link], link)
+		// #nosec G301 -- it holds links into the store, which everybody can read
 		if err := os.MkdirAll(filepath.Dir(link), 0o755); err != nil {
 			return fmt.Errorf("%s: %w", keeping, err)
 		}

@@ -92,6 +92,7 @@ func (a *archiver) file(path string, size int64) error {
 	}
 	defer func() { _ = f.Close() }()
 	if a.err == nil {
+		// #nosec G115 -- a file's size isn't negative
 		a.err = wire.WriteUint64(a.w, uint64(size))
 	}
 	if a.err != nil {

@@ -25,6 +25,7 @@ type Source struct {
 // Key is the same for sources of the same text.
 func (s Source) Key() string {
 	s.Secret = ""
+	// #nosec G117 -- Secret is a name, not a secret's text
 	text, _ := json.Marshal(s)
 	return string(text)
 }

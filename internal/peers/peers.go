@@ -28,7 +28,7 @@ const (
 	// Field is a field or option of a tool's node map.
 	Field Kind = "field"
 	// SecretField is a field of a secret in that map.
-	SecretField Kind = "field of a secret"
+	SecretField Kind = "field of a secret" // #nosec G101 -- the name of a kind
 	// Flag is a flag of its command line; Theirs has no dashes.
 	Flag Kind = "flag"
 	// Verb is a word of its command line.

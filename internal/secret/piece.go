@@ -194,6 +194,7 @@ func (r reading) beforeBackslashes(at int) int {
 	return at
 }
 
+// #nosec G115 -- only ASCII becomes a byte
 func isWord(r rune) bool { return r >= utf8.RuneSelf || letter(byte(r)) }
 
 func letter(b byte) bool {

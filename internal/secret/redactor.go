@@ -61,6 +61,7 @@ func NewRedactor(secrets ...Secret) Redactor {
 const seenBits = 20
 
 func (r *Redactor) add(p piece) {
+	// #nosec G115 -- memory ends before 2³¹ pieces
 	i := int32(len(r.pieces))
 	r.pieces = append(r.pieces, p)
 	if p.anchored < anchorLength {

@@ -23,7 +23,7 @@ const (
 	KeyConfig  = "DEPLOY_SSH_CONFIG"
 	KeyAge     = "DEPLOY_SSH_AGE_KEY_FILE"
 
-	KeyPasswordCommand = "DEPLOY_SSH_PASSWORD_COMMAND"
+	KeyPasswordCommand = "DEPLOY_SSH_PASSWORD_COMMAND" // #nosec G101 -- the name of a variable
 	KeyEvalProcesses   = "DEPLOY_SSH_EVAL_PROCESSES"
 )
 

@@ -144,6 +144,7 @@ func (m muxClient) terminate() error {
 // forward asks for a port of the host's loopback that leads to a Unix socket here: for
 // any with 0, and returns which one it is.
 func (m muxClient) forward(request uint32, port int, socket string) (int, error) {
+	// #nosec G115 -- 0, or a port that came as 32 bits
 	if err := m.send(request, requestID, muxRemoteForward, "127.0.0.1", uint32(port), socket, muxPath); err != nil {
 		return 0, err
 	}
@@ -180,6 +181,7 @@ func refusal(body []byte) error {
 const requestID = 0
 
 // send sends a message of numbers and strings.
+// #nosec G115 -- the protocol's constants, and lengths of our own commands and paths
 func (m muxClient) send(fields ...any) error {
 	message := make([]byte, 4)
 	for _, field := range fields {

@@ -142,6 +142,7 @@ func Abandon() {
 // Write writes a file, mode 0600, and returns its path.
 func (d *RunDir) Write(name, text string) (string, error) {
 	path := filepath.Join(d.Path, name)
+	// #nosec G703 -- our own name in the run's private directory
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		return "", fmt.Errorf("writing to the run's private directory: %w", err)
 	}

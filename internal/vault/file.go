@@ -128,6 +128,7 @@ func (f *File) Write(text secret.Secret, recipients Recipients) error {
 }
 
 func (f *File) replace(text []byte) error {
+	// #nosec G301 -- a folder of the checkout for encrypted files, so the umask decides
 	if err := os.MkdirAll(filepath.Dir(f.Path), 0o777); err != nil {
 		return err
 	}
