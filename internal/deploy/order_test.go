@@ -55,6 +55,9 @@ func TestOfflineAndDependencies(t *testing.T) {
 			s.nodes["a"].refuses, s.nodes["b"].refuses, s.nodes["c"].copyFails = off, off, true
 			f.Rollout.MaxFailures, f.Rollout.Batch = limit("25%"), 1
 		}},
+		{name: "a panic stays with its node", nodes: "a b<a c", want: "a unknown, b not-started, c switched", code: 1, change: func(_ *Fleet, s *site) {
+			s.nodes["a"].refuses = func() error { panic("a bug") }
+		}},
 		{name: "all are offline", nodes: "a?", want: "a skipped", change: func(_ *Fleet, s *site) { s.nodes["a"].refuses = off }},
 		{name: "another key is not offline", nodes: "a?", want: "a host-key-refused", code: 1, change: func(_ *Fleet, s *site) {
 			s.nodes["a"].refuses = func() error { return &remote.Error{Kind: remote.HostKeyRefused} }

@@ -23,11 +23,18 @@ ln -sf ssh.service $units/sshd.service
 		systemd-battery-check.service systemd-binfmt.service systemd-bsod.service systemd-confext* systemd-creds* \
 		systemd-firstboot.service systemd-fsck* systemd-hibernate* systemd-initctl* systemd-modules-load.service \
 		systemd-pcr* systemd-quotacheck* systemd-sysext* systemd-tpm2* tpm2.target
+	# And these are for consoles, sleep, SysV init and Debian's daily work.
+	rm -rf ./*getty* runlevel* rc-local* cryptdisks* hwclock.service x11-common.service ./*suspend* ./*hybrid-sleep* \
+		apt-daily* dpkg-db-backup* fstrim* man-db* dev-hugepages.mount dev-mqueue.mount proc-sys-fs-binfmt_misc* \
+		systemd-ask-password-* systemd-journal-catalog-update.service systemd-random-seed.service systemd-update-done.service \
+		systemd-tmpfiles-setup-dev* systemd-machine-id-commit.service systemd-remount-fs.service first-boot-complete.target
 	find . -xtype l -delete
 )
 # A host has no console, and nobody reaches it but over its network.
-rm -f usr/lib/systemd/system-generators/systemd-getty-generator $units/getty.target.wants/*
+rm -f usr/lib/systemd/system-generators/systemd-getty-generator
 rm -f usr/lib/systemd/system-generators/systemd-ssh-generator
+
+rm -f usr/lib/systemd/user-generators/* usr/lib/systemd/user-environment-generators/*
 
 # Identities are each host's own.
 rm -f etc/ssh/ssh_host_* etc/hostname etc/resolv.conf
