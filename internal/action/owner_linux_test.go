@@ -74,3 +74,15 @@ func TestExchangedFile(t *testing.T) {
 		})
 	}
 }
+
+// These lead through /proc/self, which is another folder for each process.
+func TestGetFromProc(t *testing.T) {
+	t.Parallel()
+	a, to := actor(t), t.TempDir()
+	for path, want := range map[string]string{"/proc/mounts": " /proc ", "/proc/self/limits": "Max open files"} {
+		err := a.Do(t.Context(), nodemap.Step{Name: "get", Get: &nodemap.Get{Path: path, To: to}}, nil)
+		if text, _ := os.ReadFile(filepath.Join(to, "web1", filepath.Base(path))); err != nil || !strings.Contains(string(text), want) {
+			t.Errorf("%s: got %q, %v", path, text, err)
+		}
+	}
+}

@@ -2,15 +2,25 @@
 # one on the way to it, and exchange what is in there at any moment. So the scripts stay in folders that they
 # have entered, and nobody else can enter the one where they make a file.
 
-# follow LINK: sets target to where a link in the present folder leads. It fails unless only root or Nix can have made
-# the link: another one could lead root astray.
+# guarded: whether only root, Nix or the kernel can make links in the present folder.
+guarded() {
+    case $PWD in /nix/store | /proc) ;; *) [ -n "$(find . -maxdepth 0 -user 0 ! -perm /022)" ] ;; esac
+}
+
+# follow LINK: sets target to where a link in the present folder leads. Another user's link could lead root astray.
 links=0
 follow() {
-    if { [ "$PWD" != /nix/store ] && [ -z "$(find . -maxdepth 0 -user 0 ! -perm /022)" ]; } || [ "$((links += 1))" -gt 40 ]; then
+    if ! guarded; then
         echo "${PWD%/}/$1 is a link that another user can change; name the path that it leads to" >&2
         return 1
+    elif [ "$((links += 1))" -gt 40 ]; then
+        echo "${PWD%/}/$1 leads through more than 40 links" >&2
+        return 1
     fi
-    target=$(readlink "./$1")
+    case $PWD/$1 in
+    /proc/self | /proc/thread-self) target=$$ ;; # readlink would name itself, and be gone
+    *) target=$(readlink "./$1") ;;
+    esac
 }
 
 # enter: goes to $folder.
