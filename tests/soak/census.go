@@ -64,14 +64,15 @@ const mostReports = history.MaxRuns + 10
 // memorySlack is how many KiB a machine may gain: systemd and the journal keep freed memory.
 const memorySlack = 4096
 
-func takeCensus(ctx context.Context, r *rig.Rig) (census, error) {
+// takeCensus fails if a machine has nothing of an expected kind: then the script is blind.
+func takeCensus(ctx context.Context, r *rig.Rig, expected []string) (census, error) {
 	c := census{}
 	for _, h := range r.Hosts() {
 		out, err := h.Run(ctx, rig.Cmd{Args: []string{"bash", "-c", censusScript}, Stdin: strings.NewReader(strings.Join(secretPatterns(), "\n"))})
 		if err != nil {
 			return nil, err
 		}
-		for _, kind := range kinds {
+		for _, kind := range expected {
 			if !strings.Contains("\n"+out.Stdout, "\n"+kind+" ") {
 				return nil, fmt.Errorf("the census of %s has found no %s: %s", h.Name, kind, out.Stderr)
 			}
@@ -90,12 +91,12 @@ func takeCensus(ctx context.Context, r *rig.Rig) (census, error) {
 
 // settledCensus gives the last sessions half a minute to end.
 func settledCensus(ctx context.Context, r *rig.Rig, first census) (census, error) {
-	c, err := takeCensus(ctx, r)
+	c, err := takeCensus(ctx, r, kinds)
 	if err != nil || len(c.leaks(first)) == 0 {
 		return c, err
 	}
 	pause(ctx, 30*time.Second)
-	return takeCensus(ctx, r)
+	return takeCensus(ctx, r, kinds)
 }
 
 // leaks are the things of which a machine has more than at first, and secrets where none belong.
@@ -114,6 +115,17 @@ func (c census) leaks(first census) (leaks []string) {
 	}
 	slices.Sort(leaks)
 	return leaks
+}
+
+// strays are the secrets that not even a deploy that was cut off may leave. It may leave old and new ones in their folder.
+func (c census) strays() []string {
+	secrets := census{}
+	for t, n := range c {
+		if t.kind == "secrets" && !strings.HasPrefix(t.name, "/run/deploy-ssh-secrets/") {
+			secrets[t] = n
+		}
+	}
+	return secrets.leaks(secrets)
 }
 
 func (c census) print(out io.Writer, first census) {

@@ -231,6 +231,9 @@ func takeResults(deploys []*deploy, out rig.Result) (wrong []string) {
 	}
 	results := map[string]*report.Result{}
 	for line := range strings.Lines(out.Stdout) {
+		if !strings.HasSuffix(line, "\n") && deploys[0].fault.signal == "KILL" {
+			break // killed in the middle of a record
+		}
 		var r report.Record
 		if err := json.Unmarshal([]byte(line), &r); err != nil {
 			wrong = append(wrong, fmt.Sprintf("%q is no record: %v", line, err))
@@ -268,6 +271,8 @@ func (g *group) look(ctx context.Context, deploys []*deploy) error {
 		}
 		err := read(ctx)
 		d.after = t.seen
+		// A killed run's last command may not have started its step or its switch yet.
+		t.seen.Busy = t.seen.Busy || d.result == nil && d.fault.signal == "KILL"
 		if err == nil && d.fault.set != "" {
 			_, err = t.Sh(ctx, repair)
 		}

@@ -101,7 +101,7 @@ func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 	if err := each(ctx, groups, (*group).calm); err != nil {
 		return err
 	}
-	first, err := takeCensus(ctx, r)
+	first, err := takeCensus(ctx, r, kinds)
 	if err != nil {
 		return err
 	}
@@ -110,6 +110,11 @@ func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 		return err
 	}
 	took := time.Since(began)
+	// The calm rounds would remove a secret that a fault has left in a run's folder or in the store.
+	untidy, err := takeCensus(ctx, r, nil)
+	if err != nil {
+		return err
+	}
 	if err := each(ctx, groups, (*group).calm); err != nil {
 		return err
 	}
@@ -117,7 +122,7 @@ func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	for _, leak := range last.leaks(first) {
+	for _, leak := range slices.Concat(untidy.strays(), last.leaks(first)) {
 		s.found(leak)
 	}
 

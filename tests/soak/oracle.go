@@ -118,6 +118,8 @@ func (d *deploy) judge() (broken []string) {
 		must(after.Boots == before.Boots || before.Busy, "the boot entry was touched")
 	case verdict.Rebooted:
 		must(rebooted, "the host has not rebooted")
+	case verdict.Degraded:
+		must(!after.Active || d.fault.fails || !alone, "the service runs, and nothing has broken it")
 	}
 	return broken
 }

@@ -40,6 +40,8 @@ func TestOracle(t *testing.T) {
 		{verdict.WentBack, before, func(d *deploy) { d.after.Started = "1 s2" }, "old secret"},
 		{verdict.RolledBack, done, nil, "runs the wanted"},
 		{verdict.Degraded, before, nil, "doesn't run the wanted"},
+		{verdict.Degraded, done, nil, "nothing has broken it"},
+		{verdict.Degraded, done, func(d *deploy) { d.after.Active = false }, ""},
 		{verdict.AfterFailed, done, nil, "entry was touched"},
 		{verdict.Unfinalized, done, nil, "boots the wanted"},
 		{verdict.Rebooted, before, nil, "has not rebooted"},
@@ -58,6 +60,18 @@ func TestOracle(t *testing.T) {
 	}
 }
 
+func TestStrays(t *testing.T) {
+	c := census{
+		{"deployer", "secrets", "/root/soak/password-*"}:           4,
+		{"h0", "secrets", "/run/deploy-ssh-secrets/.old/password"}: 1,
+		{"h0", "secrets", "/run/deploy-ssh/*/test.log"}:            1,
+		{"h0", "files", "/run/deploy-ssh/*"}:                       9,
+	}
+	if got := c.strays(); len(got) != 1 || !strings.Contains(got[0], "test.log") {
+		t.Errorf("got %q, want only the log", got)
+	}
+}
+
 // The soak plays on one real host, and its census finds a leak of each kind.
 func TestCensus(t *testing.T) {
 	rig.Require(t)
@@ -71,7 +85,7 @@ func TestCensus(t *testing.T) {
 		if err := s.run(ctx, r, io.Discard); err != nil {
 			return err
 		}
-		first, err := takeCensus(ctx, r)
+		first, err := takeCensus(ctx, r, kinds)
 		if err != nil {
 			return err
 		}
@@ -81,7 +95,7 @@ base64 -w 0 /run/deploy-ssh-secrets/password >/var/leak; logger -f /run/deploy-s
 systemd-run -u port --socket-property=ListenStream=999 true`); err != nil {
 			return err
 		}
-		last, err := takeCensus(ctx, r)
+		last, err := takeCensus(ctx, r, kinds)
 		leaks := strings.Join(last.leaks(first), "\n")
 		for _, want := range []string{"processes: sleep", "sockets: tcp LISTEN", "units: leak.service", "mounts: /mnt", "files: /run/leak", "secrets: /var/leak", "secrets: journal", "memory: "} {
 			if !strings.Contains(leaks, want) {
