@@ -59,7 +59,7 @@ func confine(n nodemap.Node, key string) nodemap.Node {
 	c := nodemap.Node{
 		Name: n.Name, Host: n.Host, FallbackHosts: n.FallbackHosts, Local: n.Local, SSH: n.SSH, Expect: n.Expect,
 		Tags: n.Tags, Optional: n.Optional, Manual: n.Manual, DependsOn: n.DependsOn, Deploy: n.Deploy, IgnoreUnits: n.IgnoreUnits,
-		Selected: n.Selected, Withheld: n.Withheld, MaySkip: n.MaySkip, Awaits: n.Awaits, Origins: map[string]string{},
+		Selected: n.Selected, Withheld: n.Withheld, MaySkip: n.MaySkip, Taken: n.Taken, Awaits: n.Awaits, Origins: map[string]string{},
 		Toplevel: n.Toplevel, DrvPath: n.DrvPath, System: n.System, EvalError: n.EvalError, Combined: n.Combined,
 	}
 	for setting, origin := range n.Origins {

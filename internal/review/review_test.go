@@ -92,8 +92,9 @@ func TestUsesAndConfine(t *testing.T) {
 	if err := json.Unmarshal([]byte(hostile), &n); err != nil {
 		t.Fatal(err)
 	}
+	n.Taken.Keys = map[string]string{"key": "db"}
 	confined, err := Confine([]nodemap.Node{n}, "mine")
-	if err != nil || confined[0].SSH.Key != "mine" || confined[0].Elevate.String() != "doas sudo" {
+	if err != nil || confined[0].Taken.Empty() || confined[0].SSH.Key != "mine" || confined[0].Elevate.String() != "doas sudo" {
 		t.Fatalf("%+v, %v", confined, err)
 	}
 	for want, value := range map[string]any{"ABCDEFGHIJKLMNOP": Uses(n, false), "3456ABCDEFGHIJKLMNOP": Uses(n, true), "": confined} {
