@@ -44,8 +44,11 @@ func (o *output) explainLockout(r report.Record) {
 			return
 		}
 		if last, ok := o.lockouts()[node]; last.Verdict == verdict.Unknown {
-			*notes = append(slices.Clip(*notes), fmt.Sprintf("the deploy of %s ended as unknown and may have cut the host off: no deploy has reached it since. "+
-				"If it is only offline, --skip-offline skips it", when(last.Time)))
+			text := fmt.Sprintf("the deploy of %s ended as unknown and may have cut the host off: no deploy has reached it since", when(last.Time))
+			if v == verdict.Unreachable {
+				text += ". If it is only offline, --skip-offline skips it"
+			}
+			*notes = append(slices.Clip(*notes), text)
 		} else if ok {
 			why, _, _ := strings.Cut(last.Reason, "\n")
 			*notes = append(slices.Clip(*notes), fmt.Sprintf("logins stopped working with the deploy of %s (no-login: %s). "+
