@@ -124,8 +124,7 @@ const requirePinsMeaning = "refuse nodes whose host key is not pinned, or whose 
 type connectionFlags struct {
 	connect, login, keepalive, command time.Duration
 	hostKeys                           ssh.HostKeyCheck
-	// options follow those of each node.
-	options []string
+	untrusted                          bool
 	// set has all flags of the verb.
 	set *pflag.FlagSet
 }

@@ -112,7 +112,7 @@ func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) (err
 			return err
 		}
 		m.options = slices.Concat(review.BuildOptions, m.options)
-		f.passwords.command, f.connections.hostKeys, f.connections.options = "", ssh.Strict, review.SSHOptions
+		f.passwords.command, f.connections.hostKeys, f.connections.untrusted = "", ssh.Strict, true
 		for _, n := range m.nodes {
 			reach.LeftOut = append(reach.LeftOut, n.LeftOut...)
 		}

@@ -63,9 +63,6 @@ func ConnectionUses(n nodemap.Node) (all []Use) {
 	return all
 }
 
-// SSHOptions keep the operator's own ssh_config from handing anything to a host that an untrusted map has chosen.
-var SSHOptions = []string{"ForwardAgent=no", "ForwardX11=no", "ClearAllForwardings=yes", "Tunnel=no", "GSSAPIDelegateCredentials=no"}
-
 // What Nix gets for an untrusted flake.
 var (
 	// BuildOptions hold for evaluations, too, which can build.

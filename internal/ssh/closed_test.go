@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"crypto/ed25519"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -45,6 +46,8 @@ func grab(line net.Conn, config *ssh.ServerConfig, socket string) (got []string)
 				break
 			} else if strings.Contains(r.Type, "agent") {
 				got = append(got, "an offer of the agent")
+			} else if r.Type == "env" {
+				got = append(got, "a variable")
 			}
 		}
 		for kind, data := range map[string][]byte{
@@ -96,10 +99,11 @@ func TestHostAsksForForwards(t *testing.T) {
 
 	home := t.TempDir()
 	must(os.Mkdir(home+"/.ssh", 0o700))
-	must(os.WriteFile(home+"/.ssh/config", []byte("ForwardAgent yes\nForwardX11 yes\nRemoteForward 9000 "+socket+"\n"), 0o600))
+	must(os.WriteFile(home+"/.ssh/config", []byte("ForwardAgent yes\nForwardX11 yes\nSendEnv *\nRemoteForward 9000 "+socket+"\n"), 0o600))
 	client := &Client{Local: child.Local{Env: append(os.Environ(), "HOME="+home, "SSH_AUTH_SOCK="+socket, "DISPLAY="+socket)}, Dir: runs}
 	for option, want := range map[string][]string{
 		"Compression=no":               nil,
+		"Tunnel=no":                    nil,
 		"ForwardAgent=yes":             {"an offer of the agent", "auth-agent@openssh.com"},
 		"RemoteForward=9000 " + socket: {"forwarded-tcpip"},
 	} {
@@ -120,6 +124,39 @@ func TestHostAsksForForwards(t *testing.T) {
 		conn.Close()
 		if got := <-grabbed; err != nil || !slices.Equal(got, want) {
 			t.Errorf("with %s the host got %q, want %q (%v)", option, got, want, err)
+		}
+	}
+}
+
+// The real ssh says whether it would hand the agent and a Kerberos ticket to the node, and to its jump host.
+func TestWhoGetsCredentials(t *testing.T) {
+	tooltest.Need(t, "ssh", "ssh-keygen")
+	c, home := client(t), t.TempDir()
+	c.Local.Env = append(c.Local.Env, "HOME="+home)
+	file, open := home+"/.ssh/config", []string{"ForwardAgent=yes", "GSSAPIDelegateCredentials=yes"}
+	if err := errors.Join(os.Mkdir(home+"/.ssh", 0o700), os.WriteFile(file, []byte(strings.Join(open, "\n")), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for name, tt := range map[string]struct {
+		Settings
+		node string
+	}{
+		"the user's own file": {Settings{}, "no"},
+		"the node's options":  {Settings{Options: open}, "yes"},
+		"the operator's file": {Settings{ClientConfig: file}, "yes"},
+		"an untrusted map":    {Settings{ClientConfig: file, Untrusted: true}, "no"},
+	} {
+		tt.Host, tt.HostKeys, tt.Options = "web", []string{anyKey}, append(tt.Options, "ProxyJump=gw")
+		id, err := c.Prepare(t.Context(), "web", tt.Settings)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for host, want := range map[string]string{"web": tt.node, "gw": "no"} {
+			e, err := c.ask(t.Context(), "-F", id.file("config"), "--", host)
+			// An ssh without Kerberos prints nothing about it.
+			if agent, ticket := e.Get("forwardagent"), e.Get("gssapidelegatecredentials"); agent != want || ticket != want && ticket != "" {
+				t.Errorf("%s, %s: agent %q, ticket %q, want %s (%v)", name, host, agent, ticket, want, err)
+			}
 		}
 	}
 }

@@ -3,6 +3,7 @@ package ssh
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
@@ -18,6 +19,8 @@ type Settings struct {
 	Fallbacks []string
 	// Check is the operator's rule for unknown host keys.
 	Check HostKeyCheck
+	// Untrusted says that the operator doesn't trust the map that has chosen the host.
+	Untrusted bool
 	// User is the login user.
 	User string
 	// DefaultUser is whether nobody has set it, so that it is the program's own choice.
@@ -55,6 +58,8 @@ type trusted struct {
 	rest saved // for hosts that no Host line can name
 	// jumps is whether there is a jump host, among hops or the rest.
 	jumps bool
+	// kerberos is whether the ssh at hand is built with it. Otherwise it warns of each keyword for it.
+	kerberos bool
 	// substitutes are those that the ssh at hand knows.
 	substitutes [][2]string
 }
@@ -136,9 +141,11 @@ func config(s Settings, f files, t trusted, l limits) string {
 		fmt.Fprintf(&b, "    IdentityFile %s\n    IdentitiesOnly yes\n", f.key)
 	}
 
-	if t.jumps {
-		// ssh lets a jump host open these channels although no session has offered them.
-		fmt.Fprintf(&b, "Host * !%s\n    ForwardAgent no\n    ForwardX11 no\n", s.Host)
+	// Not even the operator's file opens anything to a host that a stranger has chosen, or to a jump host.
+	if s.Untrusted {
+		b.WriteString("Match all\n" + t.closed(false))
+	} else if t.jumps && f.clientConfig != "" {
+		fmt.Fprintf(&b, "Host * !%s\n%s", s.Host, t.closed(false))
 	}
 
 	if f.clientConfig != "" {
@@ -166,7 +173,7 @@ func config(s Settings, f files, t trusted, l limits) string {
 	b.WriteString(l.String())
 
 	if f.clientConfig == "" {
-		b.WriteString(closed(s) + implicitFiles)
+		b.WriteString(t.closed(slices.ContainsFunc(s.Options, forwards)) + implicitFiles)
 	}
 	return b.String()
 }

@@ -105,6 +105,7 @@ func (id *Identity) trusted() (trusted, error) {
 	}
 	rest, err := id.plain(id.together(nil, nil))
 	t := trusted{rest: saved{files: rest}, jumps: len(id.Hops) > 0, substitutes: id.substitutes}
+	t.kerberos = id.Effective.Get("gssapidelegatecredentials") != ""
 	for i, h := range id.checked {
 		files, plainErr := id.plain(h.files)
 		err = errors.Join(err, plainErr)

@@ -92,7 +92,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 	})
 	t.Run("keys and passwords", func(t *testing.T) {
 		run(t, 1, "deploy-ssh status .#alias --untrusted")
-		run(t, 0, "deploy-ssh explain .#alias --untrusted", "!as saved", "ForwardAgent=no")
+		run(t, 0, "deploy-ssh explain .#alias --untrusted", "!as saved", `Match all\s+ForwardAgent no`)
 		const status = "DEPLOY_SSH_PASSWORD_COMMAND='echo pw | tee /tmp/ran-password' deploy-ssh status .#sudo"
 		run(t, 1, status+" --untrusted")
 		ran(t, "")
