@@ -117,6 +117,8 @@ var byCause = map[cause.Kind]row{
 		"This host is a container (SUBJECT), whose boot its manager decides. Deploy a container of Incus with tf-incus; in others, fix what the reason names, then run again.",
 		[]command{log, again}},
 	cause.NoSpecialisation: {"", "Choose one with --specialisation NAME, or the base system with --no-specialisation.", nil},
+	// A builder can print Nix's words, so this never advises to turn the sandbox off.
+	cause.NoSandbox: {"", "--untrusted builds only in Nix's sandbox. Add --no-build, or review on a machine where the sandbox works.", nil},
 	cause.NewSecrets: {"",
 		"Fix these units or their secrets, then run again.",
 		[]command{journal, again}},

@@ -33,6 +33,7 @@ const (
 	ContainerBoot // the container's manager
 	NewSecrets
 	NoSpecialisation
+	NoSandbox
 )
 
 // Cause is why a node failed.

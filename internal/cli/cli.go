@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -80,10 +81,14 @@ func Run(ctx context.Context, p Process) int {
 		say(p.Stderr, "interrupted")
 		return verdict.ExitInterrupted
 	}
-	say(p.Stderr, "%s", p.hidden.redactor().Text(err.Error()))
-	p.display.ci.Annotate("deploy-ssh", p.hidden.redactor().Text(err.Error()))
+	text := p.hidden.redactor().Text(err.Error())
+	if !errors.As(err, new(*review.Refusal)) { // it quotes the map's commands, and suggests none
+		text = keepDistrust(p, cmd, text)
+	}
+	say(p.Stderr, "%s", text)
+	p.display.ci.Annotate("deploy-ssh", text)
 	for _, hint := range hints(cmd, err) {
-		say(p.Stderr, "hint: %s", hint)
+		say(p.Stderr, "hint: %s", keepDistrust(p, cmd, hint))
 	}
 	return verdict.ExitUsage
 }

@@ -73,7 +73,7 @@ func (f *connectionFlags) sshSettings(n nodemap.Node, clientConfig string) ssh.S
 	return ssh.Settings{
 		Host: n.Host, User: n.SSH.User, DefaultUser: n.Origin("ssh.user") == nodemap.OriginBuiltIn, Key: n.SSH.Key,
 		HostKeys: n.SSH.HostKeys(), PinOrigin: origin(n.Origin("ssh.hostKey"), "hostKey"), Taken: n.Taken.Keys,
-		Options: slices.Concat(n.SSH.Options, f.options), ClientConfig: clientConfig, Fallbacks: n.FallbackHosts, Check: f.hostKeys,
+		Options: slices.Concat(n.SSH.Options, f.options), ClientConfig: clientConfig, Fallbacks: n.FallbackHosts, Check: f.hostKeys, UntrustedMap: f.untrustedMap,
 		Remote: remote.Settings{Timeout: f.command, LoginTimeout: f.login, Patience: f.keepalive},
 	}
 }

@@ -38,6 +38,11 @@ func TestMistakes(t *testing.T) {
 		{"apply --on @eu --exclude db web", "with commas"},
 		{"apply --on db --all", "--all with a selection"},
 		{"apply --keep-result ./roots", "write --keep-result=./roots"},
+		{"status web --untrusted", "deploy-ssh status --untrusted --on web\n"},
+		{"web --untrusted=true", "deploy-ssh apply --untrusted --on web\n"},
+		{"diff --untrusted", "deploy-ssh plan --untrusted"},
+		{"apply --dry-run --untrusted", "deploy-ssh plan --untrusted"},
+		{"--untrusted", "deploy-ssh check --untrusted\n"},
 		{"-v", "the command is missing"},
 		{"--all", "the command is missing"},
 		{"--on web", "the command is missing"},
@@ -66,6 +71,13 @@ func TestMistakes(t *testing.T) {
 		if _, _, stderr := run(t, strings.Fields(args)...); !strings.Contains(stderr, "install nix and ssh on this machine") {
 			t.Errorf("deploy-ssh %s: Nix was not called:\n%s", args, stderr)
 		}
+	}
+}
+
+func TestRefusedVerbKeepsItsNodes(t *testing.T) {
+	const want = "deploy-ssh plan --untrusted ./fleet --on web\n"
+	if _, _, stderr := run(t, "apply", "./fleet", "--on", "web", "--untrusted"); !strings.Contains(stderr, want) {
+		t.Errorf("want %sin:\n%s", want, stderr)
 	}
 }
 

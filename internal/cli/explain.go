@@ -131,6 +131,9 @@ func explain(n nodemap.Node, clientConfig string, id *ssh.Identity) explanation 
 		HostKey: id.Trust(), Weakened: orEmpty(id.Weakened), KnownHosts: orEmpty(id.KnownHosts), SavedKeys: id.Saved,
 		Notes: orEmpty(id.Notes), Config: id.Config,
 	}
+	if id.Settings.Check == ssh.Strict {
+		e.SavedKeys = ""
+	}
 	for _, h := range id.Hops {
 		e.Jumps = append(e.Jumps, h.String())
 	}

@@ -128,6 +128,8 @@ type connectionFlags struct {
 	options []string
 	// set has all flags of the verb.
 	set *pflag.FlagSet
+	// untrustedMap is [ssh.Settings.UntrustedMap].
+	untrustedMap bool
 }
 
 func (f *connectionFlags) add(flags *pflag.FlagSet) {

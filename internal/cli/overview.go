@@ -30,6 +30,9 @@ func withoutVerb(cmd *cobra.Command, args []string) error {
 	if a := argumentsOf(cmd, args); bare(cmd, args) || a.named || a.ref == "" || cmd.Flags().Changed("plan") {
 		return nil
 	}
+	if on, _ := cmd.Flags().GetBool("untrusted"); on {
+		return usageError{errors.New("the command is missing; to see what the map can do, run:\n  deploy-ssh check --untrusted")}
+	}
 	return usageError{errors.New("the command is missing; to deploy, write deploy-ssh apply with these flags")}
 }
 

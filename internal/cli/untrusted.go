@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
@@ -53,6 +55,23 @@ func distrust(p Process, flags *pflag.FlagSet) string {
 	return ""
 }
 
+// suggestion matches the start of a command that reads a map, with the flag that makes it harmless if that follows.
+var suggestion = regexp.MustCompile(`deploy-ssh (?:apply|plan|status|facts|check|explain|hostkeys|rollback|exec|secrets(?: edit| rekey)?)\b( --help| --untrusted)?`)
+
+// keepDistrust adds --untrusted to the commands that an error suggests, if the command line has it. It also looks at the
+// raw arguments, because a mistake in an earlier flag ends the parsing.
+func keepDistrust(p Process, cmd *cobra.Command, text string) string {
+	if on, _ := cmd.Flags().GetBool("untrusted"); !on && !slices.Contains(p.Args, "--untrusted") {
+		return text
+	}
+	return suggestion.ReplaceAllStringFunc(text, func(command string) string {
+		if strings.Contains(command, " --") {
+			return command
+		}
+		return command + " --untrusted"
+	})
+}
+
 // checkTrust refuses a command line that needs a trusted map, if the operator doesn't trust it.
 func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 	by := distrust(p, cmd.Flags())
@@ -60,7 +79,19 @@ func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	if verb := strings.Fields(verbPath(cmd))[1]; !slices.Contains(looking, verb) {
-		return fmt.Errorf("%s with %s: it changes what the map names, so it needs a map that you trust. To look, run:\n  deploy-ssh plan --untrusted", verb, by)
+		look, lift := []string{"deploy-ssh", "plan", "--untrusted"}, "leave out"
+		if a := argumentsOf(cmd, args); a.named && cmd.Flags().Lookup("on") != nil {
+			look = append(look, a.ref)
+		}
+		for _, flag := range []string{"on", "exclude"} {
+			if nodes, _ := cmd.Flags().GetStringArray(flag); len(nodes) > 0 {
+				look = append(look, "--"+flag, strings.Join(nodes, ","))
+			}
+		}
+		if by == settings.KeyUntrusted {
+			lift = "unset"
+		}
+		return fmt.Errorf("%s with %s: it needs a map that you trust. Once you have read the map and trust it, %s %[2]s. To look, run:\n  %[4]s", verb, by, lift, shell.Line(look...))
 	}
 	given := slices.Clone(argumentsOf(cmd, args).nix)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -87,7 +118,7 @@ func confineNix(r *flake.Request) {
 
 // review says what the map can do on this machine, and takes all of it away if the map is untrusted. It must come before
 // anything that acts on the nodes.
-func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) (err error) {
+func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) error {
 	m.uses = map[string][]review.Use{}
 	builder := ""
 	if flag := f.set.Lookup("build-host"); flag != nil {
@@ -108,11 +139,19 @@ func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) (err
 		reach.Uses = append(reach.Uses, report.Use{Kind: string(use.Kind), Place: use.Place, Nodes: nodes[use]})
 	}
 	if f.untrusted {
-		if m.nodes, err = review.Confine(m.nodes, env.Key); err != nil {
-			return err
+		confined, err := review.Confine(m.nodes, env.Key)
+		if err != nil {
+			var list strings.Builder
+			if f.listsUses { // one refused option must not hide the rest from a reviewer
+				list.WriteByte('\n')
+				m.showUses(&list)
+			}
+			return fmt.Errorf("%w%s", err, list.String())
 		}
+		m.nodes = confined
 		m.options = slices.Concat(review.BuildOptions, m.options)
 		f.passwords.command, f.connections.hostKeys, f.connections.options = "", ssh.Strict, review.SSHOptions
+		f.connections.untrustedMap = true
 		for _, n := range m.nodes {
 			reach.LeftOut = append(reach.LeftOut, n.LeftOut...)
 		}
@@ -152,6 +191,9 @@ func (m loaded) showUses(w io.Writer) {
 	for _, use := range uses {
 		fmt.Fprint(w, useLines(use, " ("+some(nodes[use])+")"))
 	}
+	if slices.ContainsFunc(uses, func(use review.Use) bool { return strings.HasSuffix(use.What, " …") }) {
+		fmt.Fprintln(w, "  … hides arguments, which may be secret; read them in the map")
+	}
 }
 
 // useLines quotes the map's text behind a bar, so that none of its lines can pass for ours.
@@ -164,6 +206,6 @@ func useLines(use review.Use, where string) string {
 func refusalHints(r *review.Refusal) []string {
 	return []string{
 		"to leave these nodes out, add --exclude " + strings.Join(r.Nodes, ","),
-		"settings that you trust can take their place:\n  export " + settings.KeyOverlay + `='{"nodes":{"` + r.Nodes[0] + `":{"options":["…"]}}}'`,
+		"or put your own options in their place, such as Port=22 for a host that you reach directly. Unset this before you deploy:\n  export " + settings.KeyOverlay + `='{"nodes":{"` + r.Nodes[0] + `":{"options":["…"]}}}'`,
 	}
 }

@@ -60,7 +60,11 @@ func plannedText(all []Planned, s Summary, on screen) string {
 		nodes = "node"
 	}
 	end := fmt.Sprintf("%d of %d %s would change, %d %s, in %s", change, len(all), nodes, good, matching(all[0].LeftOut), duration(s.Seconds))
-	end += clause("skipped:", someNodes(s.Skipped)) + clause("apply would fail on", strings.Join(s.Failed, ", "))
+	fails := "apply would fail on"
+	if len(all[0].LeftOut) > 0 { // the cause may be a rule of --untrusted, which apply doesn't have
+		fails = "no plan for"
+	}
+	end += clause("skipped:", someNodes(s.Skipped)) + clause(fails, strings.Join(s.Failed, ", "))
 	if s.Interrupted {
 		end = "interrupted: " + end
 	}

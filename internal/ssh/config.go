@@ -18,6 +18,8 @@ type Settings struct {
 	Fallbacks []string
 	// Check is the operator's rule for unknown host keys.
 	Check HostKeyCheck
+	// UntrustedMap says that an attacker may have chosen the host and the options, so no error advises to save or remove a key.
+	UntrustedMap bool
 	// User is the login user.
 	User string
 	// DefaultUser is whether nobody has set it, so that it is the program's own choice.

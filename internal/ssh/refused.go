@@ -157,7 +157,12 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	for i, e := range entries {
 		places[i] = e.String()
 	}
+	const elsewhere = "the map may lead this name to another machine, so change no key for it; connect once from a branch that you trust"
 	switch {
+	case id.Settings.UntrustedMap && len(entries) == 0:
+		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, elsewhere)
+	case id.Settings.UntrustedMap && !revokes:
+		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, elsewhere)
 	case len(entries) == 0:
 		settings := id.Settings
 		if !r.Node {

@@ -78,6 +78,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		// The stand-ins are built with this machine's programs.
 		run(t, 0, "deploy-ssh plan .#new --untrusted --option sandbox false", `packages +\d+ changed`, "deploy.buildHost")
 		run(t, 2, "deploy-ssh plan .#proxy --untrusted", "ProxyCommand", "--exclude web1")
+		run(t, 2, "deploy-ssh check .#proxy --untrusted", "On this machine")
 		run(t, 0, `DEPLOY_SSH_OVERLAY='{"nodes":{"web1":{"options":["Port=22"]}}}' deploy-ssh status .#proxy --untrusted --json`, `"status".*"leftOut"`)
 		run(t, 1, "deploy-ssh plan .#builder --untrusted", "build-failed")
 		for _, call := range []string{".#same", "apply", "apply --plan p", "rollback", "secrets", "secrets rekey x", "exec -- true",
@@ -91,8 +92,8 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		ran(t, "builder check fact proxy secret host")
 	})
 	t.Run("keys and passwords", func(t *testing.T) {
-		run(t, 1, "deploy-ssh status .#alias --untrusted")
-		run(t, 0, "deploy-ssh explain .#alias --untrusted", "!as saved", "ForwardAgent=no")
+		run(t, 1, "deploy-ssh status .#alias --untrusted", "!StrictHostKeyChecking=ask", "!ssh-keygen")
+		run(t, 0, "deploy-ssh explain .#alias --untrusted", "!as saved", "!saves new", "ForwardAgent=no")
 		const status = "DEPLOY_SSH_PASSWORD_COMMAND='echo pw | tee /tmp/ran-password' deploy-ssh status .#sudo"
 		run(t, 1, status+" --untrusted")
 		ran(t, "")
