@@ -19,7 +19,8 @@ type Settings struct {
 	Fallbacks []string
 	// Check is the operator's rule for unknown host keys.
 	Check HostKeyCheck
-	// Untrusted says that the operator doesn't trust the map that has chosen the host.
+	// Untrusted says that an attacker may have chosen the host and the options. So nothing is forwarded, and no error
+	// advises to save or remove a key.
 	Untrusted bool
 	// User is the login user.
 	User string
