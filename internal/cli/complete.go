@@ -176,7 +176,7 @@ func (c completer) nodes(cmd *cobra.Command, args []string) []nodemap.Node {
 	}
 	confineNix(&r) // nobody decides to trust a flake by pressing TAB
 	// An earlier completion may have evaluated the map already.
-	flags := mapFlags{}
+	flags := mapFlags{untrusted: true}
 	flags.noEvalCache, _ = cmd.Flags().GetBool("no-eval-cache")
 	runner, dir, err := flags.nixRunner(cmd.Context(), c.p, r.Ref)
 	if err != nil {
@@ -206,7 +206,8 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 		}
 		ask = ".#"
 	}
-	if refuseForeign(c.p, ask) != nil {
+	runner, err := flakeRunner(c.p, ask, true)
+	if err != nil {
 		return nil, nothing
 	}
 	ctx, cancel := context.WithTimeout(ctx, completionLimit)
@@ -216,7 +217,7 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 		args = append(args, "--option", o[0], o[1])
 	}
 	args = slices.Concat(args, review.EvalArgs, []string{ask})
-	result, err := c.p.local().Run(ctx, child.Command{
+	result, err := runner.Run(ctx, child.Command{
 		Name: "nix", Args: args, Env: []string{fmt.Sprintf("NIX_GET_COMPLETIONS=%d", len(args))},
 	})
 	if err != nil {

@@ -131,8 +131,8 @@ func (o *nixOutput) flush() {
 // nixRunner returns a runner for Nix that makes git's ssh follow the same rules as ours, and the
 // directory of its files, which the caller must close. ref is the flake that Nix is to read.
 func (f *mapFlags) nixRunner(ctx context.Context, p Process, ref string) (child.Local, *ssh.RunDir, error) {
-	runner := p.local()
-	if err := refuseForeign(p, ref); err != nil {
+	runner, err := flakeRunner(p, ref, f.untrusted)
+	if err != nil {
 		return runner, nil, err
 	}
 	dir, err := ssh.NewRunDir(p.getenv)

@@ -104,7 +104,7 @@ func contentOf(ctx context.Context, run child.Runner, repositories []string) (co
 	h, states := sha256.New(), sha256.New()
 	for _, tree := range repositories {
 		result, err := run.Run(ctx, child.Command{
-			Name: "git", Args: []string{"-C", tree, "ls-files", "-z", "--cached", "--recurse-submodules"}, Subject: "git ls-files",
+			Name: "git", Args: []string{"-C", tree, "-c", "core.fsmonitor=", "ls-files", "-z", "--cached", "--recurse-submodules"}, Subject: "git ls-files",
 		})
 		if err != nil {
 			return content, state, err

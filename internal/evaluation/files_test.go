@@ -153,3 +153,15 @@ func (l listing) Run(_ context.Context, c child.Command) (child.Result, error) {
 	}
 	return child.Result{Stdout: []byte(l.files)}, nil
 }
+
+// A branch can make a folder look like a repository, and name it in its lock file.
+func TestContentOfRunsNoMonitor(t *testing.T) {
+	tr, run := tree{t, t.TempDir()}, child.Local{Env: os.Environ()}
+	_, err := run.Run(t.Context(), child.Command{Name: "sh", Dir: tr.dir, Args: []string{"-ec", "git init -q; touch a; git add a; git config core.fsmonitor 'touch ran #'"}})
+	tr.must(err)
+	_, _, err = contentOf(t.Context(), run, []string{tr.dir})
+	tr.must(err)
+	if _, err := os.Stat(filepath.Join(tr.dir, "ran")); err == nil {
+		t.Error("git ran the repository's command")
+	}
+}

@@ -71,4 +71,6 @@ var (
 	EvalOptions = [][2]string{{"accept-flake-config", "false"}, {"allow-unsafe-native-code-during-evaluation", "false"}, {"pure-eval", "true"}}
 	// EvalArgs refuse an input that is not locked, which can be any folder of the deployer.
 	EvalArgs = []string{"--no-update-lock-file"}
+	// EvalEnv keeps the hg that Nix starts from reading a .hg/hgrc of the branch, which can name hooks.
+	EvalEnv = []string{"HGRCSKIPREPO=1"}
 )
