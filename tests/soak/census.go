@@ -89,6 +89,24 @@ func takeCensus(ctx context.Context, r *rig.Rig, expected []string) (census, err
 	return c, nil
 }
 
+// peakMemory is the most KiB that the program had at its last step, in the first and in the second half of the deploys.
+func peakMemory(ctx context.Context, r *rig.Rig) (early, late int, err error) {
+	text, err := r.Deployer.ReadFile(ctx, "/root/soak/peaks")
+	if err != nil {
+		return 0, 0, err
+	}
+	var peaks []int
+	for word := range strings.FieldsSeq(string(text)) {
+		if kib, err := strconv.Atoi(word); err == nil {
+			peaks = append(peaks, kib)
+		}
+	}
+	if len(peaks) < 2 {
+		return 0, 0, fmt.Errorf("the steps have not noted the program's memory: %q", text)
+	}
+	return slices.Max(peaks[:len(peaks)/2]), slices.Max(peaks[len(peaks)/2:]), nil
+}
+
 // settledCensus gives the last sessions half a minute to end.
 func settledCensus(ctx context.Context, r *rig.Rig, first census) (census, error) {
 	c, err := takeCensus(ctx, r, kinds)

@@ -4,6 +4,9 @@
   outputs = { self }:
     let
       inherit (builtins) genList listToAttrs toString;
+      # The soak writes its numbers here.
+      hosts = 0;
+      rounds = 0;
       toplevels = import ./toplevels { };
       system = n: toplevels.mkToplevel {
         name = "round-${toString n}";
@@ -22,7 +25,8 @@
           '';
         };
       };
-      pool = state: "echo ${state} >>/root/soak/pool-$DEPLOY_NODE";
+      pool = state: "echo ${state} $DEPLOY_SYSTEM >>/root/soak/pool-$DEPLOY_NODE";
+      peak = "grep -hs VmHWM /proc/$SOAK_PID/status >>/root/soak/peaks || :";
       round = n: {
         defaults.before = [
           { name = "out of the pool"; on = "deployer"; run = pool "out"; undo = pool "in"; }
@@ -30,15 +34,15 @@
         ];
         defaults.after = [
           { name = "answers"; check.run = "[ ! -e /run/soak/check ]"; goBack = true; }
-          { name = "back in the pool"; on = "deployer"; run = pool "in"; }
+          { name = "back in the pool"; on = "deployer"; run = "${pool "in"}; ${peak}"; }
         ];
         nodes = let toplevel = system n; in genList (i: rec {
           inherit toplevel;
           name = "h${toString i}";
           host = name;
           secrets.password = { file = "/root/soak/password-${name}"; restart = [ "shop.service" ]; };
-        }) HOSTS;
+        }) hosts;
       };
     in
-    { first = system 0; } // listToAttrs (genList (n: { name = "round-${toString n}"; value = round n; }) ROUNDS);
+    { first = system 0; } // listToAttrs (genList (n: { name = "round-${toString n}"; value = round n; }) rounds);
 }

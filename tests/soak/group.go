@@ -197,7 +197,7 @@ func (g *group) call(ctx context.Context, deploys []*deploy, options string) (ri
 		nodes = append(nodes, fmt.Sprintf(`%q: {"host": %q, "options": ["Port=%d"]}`, t.Name, t.relay.Addr, t.relay.Port))
 		options += " --on " + t.Name
 	}
-	fmt.Fprintf(&script, "echo $$ >%s\nexec env --default-signal=INT deploy-ssh apply .#round-%d --json -p 0 --confirm %v %s %s </dev/null\n",
+	fmt.Fprintf(&script, "echo $$ >%s\nexec env --default-signal=INT SOAK_PID=$$ deploy-ssh apply .#round-%d --json -p 0 --confirm %v %s %s </dev/null\n",
 		g.pidFile(), g.round, confirm, limits, options)
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("the run has not ended after %v", patience))
 	defer cancel()
@@ -264,7 +264,9 @@ func (g *group) look(ctx context.Context, deploys []*deploy) error {
 	}
 	return each(ctx, deploys, func(d *deploy, ctx context.Context) error {
 		t := d.target
-		t.seen.InPool = !strings.Contains(pools, "pool-"+t.Name+" <==\nout")
+		_, last, _ := strings.Cut(pools, "pool-"+t.Name+" <==\n")
+		last, _, _ = strings.Cut(last, "\n")
+		t.seen.InPool, t.seen.Pooled = !strings.HasPrefix(last, "out"), last
 		read := t.read
 		if d.definite() || g.round%2 == 0 {
 			read = t.rest

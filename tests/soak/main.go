@@ -65,7 +65,8 @@ func main() {
 }
 
 func (s *soak) stage() stage.Stage {
-	on := stage.Stage{First: "first", Flake: strings.NewReplacer("HOSTS", strconv.Itoa(s.hosts), "ROUNDS", strconv.Itoa(s.deploys+5)).Replace(flake)}
+	numbers := strings.NewReplacer("hosts = 0", "hosts = "+strconv.Itoa(s.hosts), "rounds = 0", "rounds = "+strconv.Itoa(s.deploys+5))
+	on := stage.Stage{First: "first", Flake: numbers.Replace(flake)}
 	for i := range s.hosts {
 		target := rigworld.Target(fmt.Sprintf("h%d", i), 22)
 		// Without ClientAliveInterval, sshd keeps the session of a frozen connection until TCP gives up.
@@ -126,9 +127,18 @@ func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 		s.found(leak)
 	}
 
+	early, late, err := peakMemory(ctx, r)
+	if err != nil {
+		return err
+	}
+	if s.deploys >= 20*s.hosts && late > early*2 { // with fewer, the first half may lack a large copy
+		s.found("the program needs more and more memory")
+	}
+
 	fmt.Fprintf(out, "Seed %d, %d hosts, %v: ", s.seed, s.hosts, took.Round(time.Second))
 	s.tally.print(out)
 	last.print(out, first)
+	fmt.Fprintf(out, "| the program's peak memory in each half, KiB | %d → %d | |\n", early, late)
 	if n := s.tally.findings.Load(); n > 0 {
 		return fmt.Errorf("%d findings; see above", n)
 	}

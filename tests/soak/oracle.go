@@ -16,8 +16,9 @@ type state struct {
 	// Runs, Boots and Profile are systems. Boots is empty if the default entry starts none.
 	Runs, Boots, Profile string
 	// Secret is the serial number in the secret's file. Started is the round of the service's unit at its last
-	// start, and the number that it read then. Dumped is the system for which the step on the host last ran.
-	Secret, Started, Dumped string
+	// start, and the number that it read then. Dumped is the system for which the step on the host last ran,
+	// and Pooled ends with that of the last step on the deployer.
+	Secret, Started, Dumped, Pooled string
 	// Active is about the service, Open about steps and old secrets that the host keeps, Busy about a switch
 	// or a way back. InPool is what the steps on the deployer have left.
 	Active, Open, Busy, InPool bool
@@ -92,7 +93,7 @@ func (d *deploy) judge() (broken []string) {
 		must(!d.fault.fails, "a deploy that must fail ended well")
 		must(d.wanted(after.Runs) && d.wanted(after.Boots) && d.wanted(after.Profile), "the host doesn't run and boot the wanted system")
 		must(rebooted || after.Secret == d.serial && after.Active, "the service doesn't run with its secret")
-		must(after.InPool, "the host is out of the pool")
+		must(after.InPool && d.wanted(after.Pooled), "the host is out of the pool, or has never left it")
 		must(!after.Open || d.admits(), "the host keeps open steps or old secrets, and the result doesn't say so")
 	}
 	if v.Row().HostChanged == verdict.No && alone {

@@ -15,7 +15,7 @@ import (
 func TestOracle(t *testing.T) {
 	const old, next = "system-round-1", "system-round-2"
 	before := state{Boot: "a", Runs: old, Boots: old, Profile: old, Secret: "s1", Started: "1 s1", Dumped: old, Active: true, InPool: true}
-	done := state{Boot: "a", Runs: next, Boots: next, Profile: next, Secret: "s2", Started: "2 s2", Dumped: next, Active: true, InPool: true}
+	done := state{Boot: "a", Runs: next, Boots: next, Profile: next, Secret: "s2", Started: "2 s2", Dumped: next, Pooled: next, Active: true, InPool: true}
 	for _, tt := range []struct {
 		verdict verdict.Verdict
 		after   state
