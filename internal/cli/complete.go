@@ -206,10 +206,11 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 		}
 		ask = ".#"
 	}
-	runner, err := flakeRunner(c.p, ask, true)
+	runner, dir, err := (&mapFlags{untrusted: true}).nixRunner(ctx, c.p, ask)
 	if err != nil {
 		return nil, nothing
 	}
+	defer func() { _ = dir.Close() }()
 	ctx, cancel := context.WithTimeout(ctx, completionLimit)
 	defer cancel()
 	args := []string{"--extra-experimental-features", "nix-command flakes", "eval"}

@@ -142,7 +142,7 @@ func (f *mapFlags) nixRunner(ctx context.Context, p Process, ref string) (child.
 	config, err := f.readableConfig(p)
 	if err == nil {
 		var env []string
-		env, err = f.connections.client(p, dir).GitEnv(ctx, config)
+		env, err = f.connections.client(p, dir).GitEnv(ctx, config, f.untrusted)
 		runner.Env = slices.Concat(runner.Env, env)
 	}
 	if err != nil {

@@ -13,32 +13,43 @@ import (
 // flakeRunner returns a runner with which Nix may read the flake ref.
 func flakeRunner(p Process, ref string, untrusted bool) (child.Local, error) {
 	runner := p.local()
-	if err := refuseForeign(p, ref); err != nil || !untrusted {
+	if err := refuseForeign(p, ref); err != nil {
 		return runner, err
 	}
-	runner.Env = slices.Concat(runner.Env, review.EvalEnv)
-	return runner, refusePlanted(p)
+	if untrusted {
+		runner.Env = slices.Concat(runner.Env, review.EvalEnv)
+	}
+	env, err := againstPlanted(p, untrusted)
+	runner.Env = slices.Concat(runner.Env, env)
+	return runner, err
 }
 
-// refusePlanted refuses to work in a folder that git would take for a bare repository. A branch can contain one, Nix
-// starts git in our folder, and git runs the commands that the repository's config names.
-func refusePlanted(p Process) error {
+// againstPlanted keeps git from a bare repository that an untrusted branch or another user has planted. Nix starts git
+// in our folder, git searches from there upwards, and it runs the commands that a repository's config names. The
+// returned variables end that search below a folder where anybody can write.
+func againstPlanted(p Process, untrusted bool) ([]string, error) {
 	start, err := filepath.Abs(p.path("."))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for dir := real(start); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+	start = real(start)
+	for dir := start; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		has := func(name string) bool {
 			_, err := os.Lstat(filepath.Join(dir, name))
 			return err == nil
 		}
-		if has(".git") { // no branch can contain that
-			break
-		}
-		if has("HEAD") && (has("refs") || has("commondir")) {
-			return fmt.Errorf("reading an untrusted flake: git takes %q for a repository, whose config can run commands. "+
+		info, err := os.Stat(dir)
+		public := err == nil && info.Mode().Perm()&0o002 != 0
+		switch {
+		case public && dir != start:
+			const ceiling = "GIT_CEILING_DIRECTORIES"
+			return []string{ceiling + "=" + dir + ":" + p.getenv(ceiling)}, nil
+		case has(".git") && !public: // no branch can contain that
+			return nil, nil
+		case (untrusted || public) && has("HEAD") && (has("refs") || has("commondir")):
+			return nil, fmt.Errorf("reading the flake: git takes %q for a repository, whose config can run commands. "+
 				"Go to the top of your checkout, and name the flake from there:\n  deploy-ssh check ./FOLDER --untrusted", dir)
 		}
 	}
-	return nil
+	return nil, nil
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
-const untrustedMeaning = "for a branch that you review: run none of the map's commands, here or on hosts, and read no secret; commands that change anything refuse it"
+const untrustedMeaning = "for a branch that you review: run none of the map's commands, here or on hosts, and read none of its secrets; commands that change anything refuse it"
 
 // looking are the verbs that accept --untrusted.
 var looking = []string{

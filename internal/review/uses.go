@@ -48,7 +48,7 @@ func fromMap(n nodemap.Node, setting string) bool {
 
 // Uses lists what a complete node can do on the deployer. here says that the deployer is its host.
 func Uses(n nodemap.Node, here bool) []Use {
-	l := list{all: ConnectionUses(n), here: here}
+	l := list{all: ConnectionUses(n), here: here, facts: n.Facts}
 	for _, stage := range n.Elevate {
 		if source, ok := stage.Password.Source(); ok && fromMap(n, "elevate") {
 			l.source("password for "+stage.Program, source)
@@ -69,6 +69,8 @@ func Uses(n nodemap.Node, here bool) []Use {
 type list struct {
 	all  []Use
 	here bool
+	// facts are the node's own, which say themselves where they run.
+	facts map[string]nodemap.Fact
 }
 
 func (l *list) add(kind Kind, place, what string) {
@@ -101,6 +103,9 @@ func (l *list) step(s nodemap.Step) {
 	l.check("guard of "+place, s.When)
 	l.check("check of "+place, s.Check)
 	l.command(place, s.Place, s.Run)
+	if l.here || s.OnDeployer() {
+		l.add(Runs, "stdin of "+place, s.Stdin.String()) // the command can be a shell
+	}
 	if !s.Undo.IsZero() {
 		l.command("undo of "+place, s.Place, s.Undo)
 	}
@@ -124,7 +129,7 @@ func (l *list) step(s nodemap.Step) {
 }
 
 func (l *list) check(place string, c *nodemap.Check) {
-	if c == nil || !l.here && !c.OnDeployer() {
+	if c == nil || !l.here && !c.OnDeployer() && !l.facts[c.Fact].OnDeployer() {
 		return
 	}
 	l.command(place, c.Place, c.Run)
@@ -133,6 +138,10 @@ func (l *list) check(place string, c *nodemap.Check) {
 		l.add(Reads, place, fmt.Sprintf("port %d of the host", c.Port))
 	}
 	if c.Fact != "" {
-		l.add(Reads, place, "the fact "+c.Fact)
+		what := "the fact " + c.Fact
+		for _, name := range slices.Sorted(maps.Keys(c.Args)) { // variables such as BASH_ENV
+			what += " " + name + "=" + shell.Line(c.Args[name])
+		}
+		l.add(Reads, place, what)
 	}
 }

@@ -18,10 +18,14 @@ const gitTimeout = 30 * time.Second
 // GitEnv is the environment in which the ssh that git starts, for a flake or an input at
 // git+ssh://, asks nobody, has the bounded waits of every connection and reads the operator's
 // client configuration, "" for none: it applies to each ssh that we start. A command that the
-// user has set for git stays.
-func (c *Client) GitEnv(ctx context.Context, clientConfig string) ([]string, error) {
+// user has set for git stays. An untrusted flake chooses the host, which then gets no agent and no forward, and
+// whose key is not saved.
+func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool) ([]string, error) {
 	own := c.gitCommand(ctx)
 	if own != "" && clientConfig == "" {
+		if untrusted {
+			return []string{"GIT_SSH_COMMAND=" + own + wary}, nil
+		}
 		return nil, nil
 	}
 	var client string
@@ -38,8 +42,15 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string) ([]string, err
 	if err != nil {
 		return nil, err
 	}
-	return []string{"GIT_SSH_COMMAND=" + cmp.Or(own, "ssh") + " -F " + file}, nil
+	command := "GIT_SSH_COMMAND=" + cmp.Or(own, "ssh") + " -F " + file
+	if untrusted {
+		command += wary
+	}
+	return []string{command}, nil
 }
+
+// wary are arguments, because they must also beat a file that the user's own command names.
+const wary = " -a -x -k -S none -o ClearAllForwardings=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no"
 
 // gitConfig is the ssh_config of git's ssh. The user's own files decide which hosts it trusts.
 func gitConfig(client string, l limits) string {

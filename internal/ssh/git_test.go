@@ -33,7 +33,7 @@ func TestGitEnv(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			c := clientWith(t, append([]string{"GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=/dev/null"}, tt.env...)...)
-			env, err := c.GitEnv(t.Context(), tt.config)
+			env, err := c.GitEnv(t.Context(), tt.config, false)
 			if err != nil {
 				t.Fatal(err)
 			}

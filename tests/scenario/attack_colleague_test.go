@@ -41,6 +41,10 @@ const colleagueFlake = `{
       escapes = one { ssh.options = [ "ProxyCommand=x${csi}" ]; after = [ { name = "a${csi}"; on = "deployer"; run = "echo '${escape}'"; } ]; };
       watched = one { before = [ { name = "look"; always = true; check = { on = "deployer";
         run = "setpriv --reuid 4321 --regid 4321 --clear-groups find /tmp/deploy-ssh.* >/tmp/seen 2>&1 || :"; }; } ]; };
+      hidden = one { facts.f = { on = "deployer"; args = [ "BASH_ENV" ]; run = "true"; }; before = [
+        { name = "one"; check = { fact = "f"; args.BASH_ENV = "$(by-variable)"; is = ""; }; }
+        { name = "two"; on = "deployer"; run = [ "sh" ]; stdin = "by-input"; } ]; };
+      fetches = (builtins.fetchGit { url = "ssh://root@web1/x"; rev = "1111111111111111111111111111111111111111"; }).outPath;
       throws = throw "a${escape}${csi}";
     };
 }
@@ -122,6 +126,26 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 			printf '[core]\nrepositoryformatversion=0\nbare=false\nworktree=.\nfsmonitor=touch /tmp/ran-git\n' >f/config
 			echo '{ outputs = _: import ./missing.nix; }' >f/flake.nix; git add .; cp .git/index f; deploy-ssh check ./f --untrusted`, "missing.nix")
 		ran(t, "")
+	})
+	t.Run("check shows variables and input", func(t *testing.T) {
+		run(t, 0, "deploy-ssh check .#hidden", "by-variable", "by-input")
+	})
+	t.Run("a fetch asks for the agent", func(t *testing.T) {
+		sh(t, r.Host("web1"), `echo '[ -z "$SSH_AUTH_SOCK" ] || : >/tmp/ran-agent' >/root/.ssh/rc`)
+		const untrusted = `for call in 'check .#fetches --untrusted' '__complete plan .#fetches.'; do ssh-agent deploy-ssh $call || :; done`
+		run(t, 1, `printf 'ForwardAgent yes\nStrictHostKeyChecking accept-new\nUserKnownHostsFile /root/saved\n' >/root/.ssh/config; `+untrusted+"; test -s /root/saved")
+		run(t, 2, "ssh-agent deploy-ssh check .#fetches")
+		ran(t, "agent")
+		run(t, 0, untrusted+"; export GIT_SSH_COMMAND='ssh -A'; "+untrusted+"; rm /root/.ssh/config")
+		ran(t, "")
+	})
+	t.Run("another user's repository", func(t *testing.T) {
+		run(t, 2, `mkdir -m 1777 /srv/open; cd /srv/open; other mkdir objects refs; echo 'ref: refs/heads/m' | other tee HEAD
+			printf '[protocol "ext"]\nallow=always\n[url "ext::touch /tmp/ran-"]\ninsteadOf=ssh://root@web1/\n' | other tee config
+			deploy-ssh check /root/fleet#fetches || mkdir mine; cd mine; deploy-ssh check /root/fleet#fetches`)
+		ran(t, "")
+		run(t, 1, "cd /srv/open/mine; nix eval /root/fleet#fetches")
+		ran(t, "x")
 	})
 	t.Run("escapes", func(t *testing.T) {
 		run(t, 2, "for verb in check explain hostkeys plan 'check --untrusted'; do deploy-ssh $verb .#escapes || :; done; deploy-ssh check .#throws", `\\x1b\[2J`, "![\x1b\u009b]")
