@@ -3,7 +3,8 @@
 private_cache() {
     scratch=$(mktemp -d /run/deploy-ssh-copy.$$.XXXXXXXX 2>/dev/null || mktemp -d) || exit
     trap 'rm -rf "$scratch"' EXIT
-    trap 'exit 1' HUP PIPE TERM # not every shell runs that trap after a signal
+    # Not every shell runs that trap after a signal. Without TERM: see attended.
+    trap 'exit 1' HUP PIPE
     XDG_CACHE_HOME=$scratch
     export XDG_CACHE_HOME
 }

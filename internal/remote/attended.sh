@@ -1,6 +1,7 @@
 # attended COMMAND ARG...: runs a command and ends it when nobody waits for it any more. The deployer
 # sends a line now and then. When none has come for $patience seconds, or the input has ended, the
 # deployer is gone. A command that went on would hold its locks against the next deploy.
+# The caller must not trap TERM: a watcher that has just been forked would lose that signal, and never end.
 attended() {
     "$@" 3<&- &
     attended=$!
