@@ -2,7 +2,7 @@
 enter || exit
 while [ -L "./$name" ]; do
     follow "$name" || exit
-    case $target in /*) ;; *) target=${PWD%/}/$target ;; esac
+    case $target in /*) ;; *) target=$cwd/$target ;; esac
     folder=${target%/*}/ name=${target##*/}
     enter || exit
 done

@@ -2,22 +2,34 @@
 # one on the way to it, and exchange what is in there at any moment. So the scripts stay in folders that they
 # have entered, and nobody else can enter the one where they make a file.
 
+# arrive FOLDER: goes there, and fails if a link has led elsewhere. It asks the kernel: bash works out $PWD apart from
+# its chdir(2), and misses a link that is there only for that moment. cwd is the present folder, and empty for /.
+arrive() {
+    cd -P "${1:-/}" && [ "$(env pwd -P)" = "${1:-/}" ] && cwd=${1%/}
+}
+
+# exchanged PATH: fails with that reason.
+exchanged() {
+    echo "$1 was exchanged just now" >&2
+    return 1
+}
+
 # guarded: whether only root, Nix or the kernel can make links in the present folder.
 guarded() {
-    case $PWD in /nix/store | /proc) ;; *) [ -n "$(find . -maxdepth 0 -user 0 ! -perm /022)" ] ;; esac
+    case $cwd in /nix/store | /proc) ;; *) [ -n "$(find . -maxdepth 0 -user 0 ! -perm /022)" ] ;; esac
 }
 
 # follow LINK: sets target to where a link in the present folder leads. Another user's link could lead root astray.
 links=0
 follow() {
     if ! guarded; then
-        echo "${PWD%/}/$1 is a link that another user can change; name the path that it leads to" >&2
+        echo "$cwd/$1 is a link that another user can change; name the path that it leads to" >&2
         return 1
     elif [ "$((links += 1))" -gt 40 ]; then
-        echo "${PWD%/}/$1 leads through more than 40 links" >&2
+        echo "$cwd/$1 leads through more than 40 links" >&2
         return 1
     fi
-    case $PWD/$1 in
+    case $cwd/$1 in
     /proc/self | /proc/thread-self) target=$$ ;; # readlink would name itself, and be gone
     *) target=$(readlink "./$1") ;;
     esac
@@ -29,24 +41,21 @@ enter() {
         echo "there is no folder $folder" >&2
         return 1
     fi
-    cd -P "$folder" || return
-    [ "$PWD" != "$folder" ] || return 0
-    cd / && rest=$folder/
+    arrive "$folder" && return
+    arrive / || return
+    rest=$folder/
     while [ -n "$rest" ]; do
-        next=${rest%%/*} rest=${rest#*/} here=${PWD%/}
+        next=${rest%%/*} rest=${rest#*/}
         case $next in
         '' | .) ;;
-        ..) cd -P .. || return ;;
+        ..) arrive "${cwd%/*}" || exchanged "${cwd%/*}" || return ;;
         *)
             if [ -L "./$next" ]; then
                 follow "$next" || return
                 rest=$target/$rest
-                case $target in /*) cd / ;; esac
-            elif ! cd -P "./$next"; then
-                return 1
-            elif [ "$PWD" != "$here/$next" ]; then
-                echo "$here/$next was exchanged just now" >&2
-                return 1
+                case $target in /*) arrive / || return ;; esac
+            else
+                arrive "$cwd/$next" || exchanged "$cwd/$next" || return
             fi
             ;;
         esac
@@ -78,14 +87,14 @@ digest() {
 # workshop: enters a new folder in the present one, which only root can enter. A killed script has
 # perhaps left one. The file in it is called new.
 workshop() {
-    work=.deploy-ssh-$key here=${PWD%/}
-    rm -rf "./$work" && mkdir -m 700 "./$work" && cd -P "./$work" || return
+    work=.deploy-ssh-$key here=$cwd
+    rm -rf "./$work" && mkdir -m 700 "./$work" || return
     # The folder's owner could have put another one in its place, also one of root's, or a link.
-    if [ "$PWD" != "$here/$work" ] || [ -z "$(find . -maxdepth 0 -user "$(id -u)" ! -perm /022 -empty)" ]; then
-        echo "$here/$work was exchanged just now" >&2
-        return 1
+    if ! arrive "$here/$work" || [ -z "$(find . -maxdepth 0 -user "$(id -u)" ! -perm /022 -empty)" ]; then
+        exchanged "$here/$work"
+        return
     fi
-    trap 'cd -P .. && rm -rf "./$work"' EXIT
+    trap 'rm -rf "../$work"' EXIT
 }
 
 # swap: puts the file new in the place of $name, at once and for good.

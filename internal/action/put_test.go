@@ -248,7 +248,7 @@ func TestExchangedWorkshop(t *testing.T) {
 		{"one of root's that they can write to", `command mkdir -m 777 "./$work"`},
 	} {
 		folder := t.TempDir()
-		shellHere(t, folder, "mkdir -p home etc/sub; cd home\nkey=k\n"+placeFunctions+"mkdir() { "+tt.made+"; }\n! workshop 2>said\ngrep -q 'exchanged just now' \"$here/said\"")
+		shellHere(t, folder, "mkdir -p home etc/sub; cd home\nkey=k cwd=$PWD\n"+placeFunctions+"mkdir() { "+tt.made+"; }\n! workshop 2>said\ngrep -q 'exchanged just now' \"$here/said\"")
 	}
 }
 
@@ -278,5 +278,14 @@ func TestRestoreAttributes(t *testing.T) {
 	now, err := os.Stat(filepath.Join(folder, "it"))
 	if diff := cmp.Diff(before, tree(t, folder)); diff != "" || err != nil || !now.ModTime().Equal(was.ModTime()) {
 		t.Errorf("%v, changed %v (-want +got):\n%s", err, now.ModTime(), diff)
+	}
+}
+
+// A link that is there only during chdir(2) leaves bash in another folder than its $PWD names.
+func TestLinkDuringChdir(t *testing.T) {
+	t.Parallel()
+	const astray = `cd() { command cd "$@"; case $PWD in */d | */.deploy-ssh-k) was=$PWD; command cd "$top/private"; PWD=$was ;; esac; }`
+	for _, attack := range []string{"folder=$top/d; ! enter", "folder=$top; enter; ! workshop"} {
+		shellHere(t, t.TempDir(), "mkdir d private; top=$PWD key=k\n"+placeFunctions+astray+"\n"+attack)
 	}
 }
