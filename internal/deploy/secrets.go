@@ -200,7 +200,7 @@ func (d *deployment) hasLateSecret() bool {
 // renew restarts the units that use changed secrets, and makes sure that the host works with these.
 func (d *deployment) renew(ctx context.Context) outcome {
 	if ctx.Err() != nil {
-		return end(verdict.Degraded, "interrupted before the units restarted that use changed secrets")
+		return d.renewalFailed(ctx, ctx.Err())
 	}
 	before := d.host
 	if d.after != nil {
@@ -254,7 +254,7 @@ func (d *deployment) judgeRenewal(before host.Host, settled placement.Settled) v
 // renewalFailed is how the deploy ends if nobody has seen the units work with their new secrets.
 func (d *deployment) renewalFailed(ctx context.Context, err error) outcome {
 	if ctx.Err() != nil {
-		return end(verdict.Degraded, "interrupted while the units restarted that use changed secrets")
+		return end(verdict.Unknown, "interrupted before deploy-ssh saw the units work with their changed secrets")
 	}
 	if remote.IsLost(err) {
 		return end(verdict.Unknown, err.Error()+"; the host ran the wanted system when it was last seen")

@@ -277,7 +277,7 @@ func TestSecretsInLockstep(t *testing.T) {
 func TestInterruptedSecrets(t *testing.T) {
 	toplevel := system(t, "new")
 	for phase, want := range map[report.PhaseName]string{
-		report.Copy: "not-started changed", report.Secrets: "not-started changed", report.Switch: "degraded same", report.Restart: "unfinalized same",
+		report.Copy: "not-started changed", report.Secrets: "not-started changed", report.Switch: "unknown same", report.Restart: "unfinalized same",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())

@@ -377,3 +377,12 @@ func TestPlannedSteps(t *testing.T) {
 		}
 	})
 }
+
+func TestUndoByHandSetsItsVariables(t *testing.T) {
+	var d deployment
+	d.node.Name, d.node.Host = "web", "10.0.0.1"
+	const want = "on the host: export DEPLOY_HOST=10.0.0.1 DEPLOY_NODE=web; pool add $DEPLOY_HOST"
+	if got := d.byHand(nodemap.Step{Undo: nodemap.Command{Script: "pool add $DEPLOY_HOST"}}); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

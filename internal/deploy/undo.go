@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
+	"github.com/deploy-ssh/deploy-ssh/internal/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
@@ -193,7 +195,7 @@ func (d *deployment) undoStep(ctx context.Context, step nodemap.Step) error {
 }
 
 // byHand is the undo of a step for people: where it runs and, to the end of the line, the whole command, with the
-// variable that tells nodes apart.
+// variable that tells nodes apart and the others that it names.
 func (d *deployment) byHand(step nodemap.Step) string {
 	place := "on the host"
 	switch {
@@ -208,11 +210,17 @@ func (d *deployment) byHand(step nodemap.Step) string {
 	if len(step.Stdin) > 0 {
 		place += ", with the step's stdin"
 	}
-	command := cmp.Or(strings.TrimSpace(step.Undo.Script), shell.Line(step.Undo.Words...))
-	if strings.Contains(command, "\n") {
-		command = shell.Line("sh", "-e", "-c", command) // it must not end the shell of who pastes it
+	line := cmp.Or(strings.TrimSpace(step.Undo.Script), shell.Line(step.Undo.Words...))
+	if strings.Contains(line, "\n") {
+		line = shell.Line("sh", "-e", "-c", line) // it must not end the shell of who pastes it
 	}
-	return place + ": export DEPLOY_NODE=" + shell.Line(d.node.Name) + "; " + command
+	export, variables := "export", command.Variables(d.reached(), d.host.Running)
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		if name == "DEPLOY_NODE" || strings.Contains(line, name) {
+			export += " " + name + "=" + shell.Line(fmt.Sprint(variables[name]))
+		}
+	}
+	return place + ": " + export + "; " + line
 }
 
 // leftOpen names the steps that stay as they are, and what to do about them.
