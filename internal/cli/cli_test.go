@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -17,7 +19,7 @@ import (
 func call(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	code = Run(t.Context(), Process{Args: args, Env: append([]string{"PATH=/nowhere"}, env...), Dir: t.TempDir(), Stdout: &out, Stderr: &errs})
+	code = Run(t.Context(), Process{Args: args, Env: append([]string{"PATH=/nowhere"}, env...), Dir: emptyCheckout(t), Stdout: &out, Stderr: &errs})
 	return code, out.String(), errs.String()
 }
 
@@ -187,4 +189,13 @@ func TestParse(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
+}
+
+// emptyCheckout is a folder without a flake, in which the search for one ends before it reaches /tmp.
+func emptyCheckout(t *testing.T) string {
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, ".git"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }

@@ -17,7 +17,7 @@ func run(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	t.Setenv("PATH", "/nonexistent")
 	var out, err bytes.Buffer
-	code = Run(context.Background(), Process{Args: args, Dir: t.TempDir(), Stdout: &out, Stderr: &err})
+	code = Run(context.Background(), Process{Args: args, Dir: emptyCheckout(t), Stdout: &out, Stderr: &err})
 	return code, out.String(), err.String()
 }
 

@@ -28,13 +28,15 @@ func refuseForeign(p Process, ref string) error {
 	known := []int{0, os.Getuid(), owner(named)}
 	wanted := []string{"flake.nix", ".git"}
 	for dir := start; ; dir = filepath.Dir(dir) {
+		folder, err := os.Stat(dir)
+		public := err == nil && folder.Mode().Perm()&0o002 != 0
 		for _, name := range wanted {
 			file := filepath.Join(dir, name)
 			found, err := os.Lstat(file)
 			if err != nil {
 				continue
 			}
-			if folder, err := os.Stat(dir); err == nil && folder.Mode().Perm()&0o002 != 0 && !slices.Contains(known, owner(found)) {
+			if public && !slices.Contains(known, owner(found)) {
 				return fmt.Errorf("looking for the flake of %s: Nix would use %s, which belongs to user %d, in a folder where anybody can write. "+
 					"Go to your own flake, or name its folder exactly:\n  deploy-ssh check path:FOLDER", start, file, owner(found))
 			}
@@ -42,6 +44,10 @@ func refuseForeign(p Process, ref string) error {
 				return nil
 			}
 			wanted = wanted[1:]
+		}
+		// Somebody could plant one between our look and Nix's.
+		if public && folder.Mode()&fs.ModeSticky != 0 && wanted[0] == "flake.nix" && strings.ContainsAny(path, "./") {
+			return fmt.Errorf("looking for the flake: there is no flake.nix in %s or above it. Go to your flake, or name it:\n  deploy-ssh check ./FOLDER", start)
 		}
 		if dir == filepath.Dir(dir) {
 			return nil

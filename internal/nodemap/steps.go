@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -65,6 +66,12 @@ type Place struct {
 
 // OnDeployer reports whether the command runs on the deployer.
 func (p Place) OnDeployer() bool { return p.On == "deployer" }
+
+// Over is where a check with this place reads a fact that has a place of its own.
+func (p Place) Over(own Place) Place {
+	p.On, p.As, p.Programs = cmp.Or(p.On, own.On), cmp.Or(p.As, own.As), slices.Concat(p.Programs, own.Programs)
+	return p
+}
 
 // Check is a question with the answer yes or no. It has one of Run, Unit, Port, URL and Fact.
 type Check struct {

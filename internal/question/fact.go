@@ -134,18 +134,11 @@ func (a *Asker) fact(w Wanted, place nodemap.Place, timeout nodemap.Duration) (f
 			return fact{}, err
 		}
 	}
-	if place.On == "" {
-		place.On = own.On
-	}
-	if place.As == "" {
-		place.As = own.As
-	}
-	place.Programs = slices.Concat(place.Programs, own.Programs)
 	if timeout == 0 {
 		timeout = own.Timeout
 	}
 	return fact{
-		probe: newProbe(own.Run, place, timeout, w.Args), secret: own.Secret,
+		probe: newProbe(own.Run, place.Over(own.Place), timeout, w.Args), secret: own.Secret,
 		read: func(output []byte) (json.RawMessage, error) { return readOwn(output, schema) },
 	}, nil
 }

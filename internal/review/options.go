@@ -42,7 +42,7 @@ var harmless = map[string]*regexp.Regexp{
 }
 
 // running only chooses the word for a suspect option.
-var running = []string{"proxycommand", "proxyjump", "knownhostscommand", "pkcs11provider", "securitykeyprovider", "xauthlocation"}
+var running = []string{"proxycommand", "proxyjump", "knownhostscommand", "pkcs11provider", "smartcarddevice", "securitykeyprovider", "xauthlocation"}
 
 // ConnectionUses lists the suspect ssh options that the map gives a node.
 func ConnectionUses(n nodemap.Node) (all []Use) {

@@ -69,7 +69,7 @@ func Uses(n nodemap.Node, here bool) []Use {
 type list struct {
 	all  []Use
 	here bool
-	// facts are the node's own, which say themselves where they run.
+	// facts are the node's own.
 	facts map[string]nodemap.Fact
 }
 
@@ -129,10 +129,18 @@ func (l *list) step(s nodemap.Step) {
 }
 
 func (l *list) check(place string, c *nodemap.Check) {
-	if c == nil || !l.here && !c.OnDeployer() && !l.facts[c.Fact].OnDeployer() {
+	if c == nil {
 		return
 	}
-	l.command(place, c.Place, c.Run)
+	own := l.facts[c.Fact]
+	at := c.Over(own.Place)
+	if !l.here && !at.OnDeployer() {
+		return
+	}
+	l.command(place, at, c.Run)
+	if !own.Run.IsZero() {
+		l.command("fact "+c.Fact, at, own.Run)
+	}
 	l.add(Reads, place, c.URL)
 	if c.Port != 0 {
 		l.add(Reads, place, fmt.Sprintf("port %d of the host", c.Port))

@@ -41,7 +41,8 @@ const colleagueFlake = `{
       escapes = one { ssh.options = [ "ProxyCommand=x${csi}" ]; after = [ { name = "a${csi}"; on = "deployer"; run = "echo '${escape}'"; } ]; };
       watched = one { before = [ { name = "look"; always = true; check = { on = "deployer";
         run = "setpriv --reuid 4321 --regid 4321 --clear-groups find /tmp/deploy-ssh.* >/tmp/seen 2>&1 || :"; }; } ]; };
-      hidden = one { facts.f = { on = "deployer"; args = [ "BASH_ENV" ]; run = "true"; }; before = [
+      hidden = one { facts.f = { on = "deployer"; args = [ "BASH_ENV" ]; run = "true"; }; facts.g.run = "by-check"; before = [
+        { name = "moved"; check = { on = "deployer"; fact = "g"; is = ""; }; }
         { name = "one"; check = { fact = "f"; args.BASH_ENV = "$(by-variable)"; is = ""; }; }
         { name = "two"; on = "deployer"; run = [ "sh" ]; stdin = "by-input"; } ]; };
       fetches = (builtins.fetchGit { url = "ssh://root@web1/x"; rev = "1111111111111111111111111111111111111111"; }).outPath;
@@ -128,7 +129,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		ran(t, "")
 	})
 	t.Run("check shows variables and input", func(t *testing.T) {
-		run(t, 0, "deploy-ssh check .#hidden", "by-variable", "by-input")
+		run(t, 0, "deploy-ssh check .#hidden", "by-variable", "by-input", `runs\n.*by-check`)
 	})
 	t.Run("a fetch asks for the agent", func(t *testing.T) {
 		sh(t, r.Host("web1"), `echo '[ -z "$SSH_AUTH_SOCK" ] || : >/tmp/ran-agent' >/root/.ssh/rc`)
@@ -161,6 +162,9 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		run(t, 2, `echo '{ outputs = _: throw "theirs"; }' | other tee /tmp/flake.nix >/dev/null; mkdir /tmp/mine; cd /tmp/mine
 			deploy-ssh || deploy-ssh plan || deploy-ssh secrets rekey x`, "user 4321", "!theirs")
 		run(t, 2, "other mkdir /tmp/team; mv /tmp/flake.nix /tmp/team; cd /tmp/team; deploy-ssh", "theirs")
+		// The flake appears at the moment when Nix starts.
+		run(t, 2, `cd /tmp/mine; printf '#!/bin/sh\ncp -p /tmp/team/flake.nix /tmp; exec /usr/bin/nix "$@"\n' >nix; chmod +x nix
+			PATH=$PWD:$PATH deploy-ssh hostkeys`, "no flake.nix", "!theirs")
 	})
 	t.Run("another user's folders", func(t *testing.T) {
 		run(t, 0, `other mkdir -m 1777 /tmp/theirs; mkdir /tmp/theirs/below /root/kept; touch /root/kept/lock; install -d -m 770 -g 4321 /tmp/group
