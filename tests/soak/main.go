@@ -71,6 +71,11 @@ func (s *soak) stage() stage.Stage {
 		target := rigworld.Target(fmt.Sprintf("h%d", i), 22)
 		// Without ClientAliveInterval, sshd keeps the session of a frozen connection until TCP gives up.
 		target.SSHConfig = "LogLevel INFO\nClientAliveInterval 10\nLoginGraceTime 30\n"
+		// Sessions and root's own systemd cost processor time, so one host of each group has them.
+		if i%groupSize != 0 {
+			target.SSHConfig += "UsePAM no\n"
+			delete(target.Files, "/var/lib/systemd/linger/root")
+		}
 		on.Targets = append(on.Targets, target)
 	}
 	return on
