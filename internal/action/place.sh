@@ -4,9 +4,16 @@
 
 # arrive FOLDER: goes there, and fails if a link has led elsewhere. It asks the kernel: bash works out $PWD apart from
 # its chdir(2), and misses a link that is there only for that moment. cwd is the present folder, and empty for /.
+# The path counts only on a mount of ours: a link to /proc/PID/root leads into a user's own mount namespace, where any
+# folder can have any path. mountinfo lacks the mount of / in a chroot.
 arrive() {
-    cd -P "${1:-/}" && [ "$(env pwd -P)" = "${1:-/}" ] && cwd=${1%/}
+    cd -P "${1:-/}" && [ "$(env pwd -P)" = "${1:-/}" ] && mount=$(mount_of .) && [ -n "$mount" ] || return
+    grep -q "^$mount " /proc/self/mountinfo || [ "$mount" = "$(mount_of /)" ] || return
+    cwd=${1%/}
 }
+
+# mount_of FOLDER: prints the id of its mount, which no mount of another namespace has.
+mount_of() { sed -n 's/^mnt_id:[[:space:]]*//p' /proc/self/fdinfo/0 <"$1"; }
 
 # exchanged PATH: fails with that reason.
 exchanged() {

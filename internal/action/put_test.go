@@ -289,3 +289,16 @@ func TestLinkDuringChdir(t *testing.T) {
 		shellHere(t, t.TempDir(), "mkdir d private; top=$PWD key=k\n"+placeFunctions+astray+"\n"+attack)
 	}
 }
+
+// In a mount namespace of their own, users can give another folder the path of theirs.
+func TestLinkIntoAMountNamespace(t *testing.T) {
+	t.Parallel()
+	if err := exec.CommandContext(t.Context(), "unshare", "-m", "true").Run(); err != nil {
+		t.Skip("no mount namespaces:", err)
+	}
+	shellHere(t, t.TempDir(), placeFunctions+`mkdir home etc; touch etc/shadow; chown 1000 home; folder=$PWD/home/d
+		pid=$(unshare -m sh -ec 'mount -t tmpfs none home; mkdir home/d; mount --bind etc home/d; sleep 60 >/dev/null 2>&1 & echo $!')
+		trap 'kill $pid' EXIT
+		ln -s "/proc/$pid/root$folder" home/d; test -e home/d/shadow
+		! enter`)
+}
