@@ -16,11 +16,12 @@ import (
 func refuseForeign(p Process, ref string) error {
 	path, _, _ := strings.Cut(ref, "#")
 	path, _, _ = strings.Cut(path, "?")
-	start, err := filepath.Abs(p.path(path))
+	here, err := filepath.Abs(p.path("."))
 	if err != nil {
 		return err
 	}
-	start = real(start)
+	p.Dir = real(here) // Nix counts .. from there, not from $PWD
+	start := real(filepath.Clean(p.path(path)))
 	named, err := os.Stat(start)
 	if err != nil {
 		return nil // a URL, or Nix says what is missing

@@ -48,7 +48,7 @@ func againstPlanted(p Process, untrusted bool) ([]string, error) {
 			return nil, nil
 		case (untrusted || public) && has("HEAD") && (has("refs") || has("commondir")):
 			return nil, fmt.Errorf("reading the flake: git takes %q for a repository, whose config can run commands. "+
-				"Go to the top of your checkout, and name the flake from there:\n  deploy-ssh check ./FOLDER --untrusted", dir)
+				"Go to the top of your checkout, and name the flake from there:\n  deploy-ssh check ./FOLDER", dir)
 		}
 	}
 	return nil, nil
