@@ -43,8 +43,8 @@ func TestGetThroughLinks(t *testing.T) {
 	a, folder := actor(t), t.TempDir()
 	shellHere(t, folder, `mkdir etc home; echo text >etc/it; cp etc/it home/own; chown 1000 home
 		ln -s etc static; ln -s "$PWD/static/it" second; ln -s ../second etc/first
-		ln -s ../etc/it home/file; ln -s ../etc home/folder; ln -s home/file behind`)
-	for path, allowed := range map[string]bool{"etc/first": true, "home/own": true, "home/file": false, "home/folder/it": false, "behind": false} {
+		ln -s ../etc/it home/file; ln -s ../etc home/folder; ln -s home/file behind; mkdir home/roots; ln -s ../../etc/it home/roots/it`)
+	for path, allowed := range map[string]bool{"etc/first": true, "home/own": true, "home/file": false, "home/folder/it": false, "behind": false, "home/roots/it": false} {
 		to := t.TempDir()
 		err := a.Do(t.Context(), nodemap.Step{Name: "get", Get: &nodemap.Get{Path: filepath.Join(folder, path), To: to}}, nil)
 		text, _ := os.ReadFile(filepath.Join(to, "web1", filepath.Base(path)))

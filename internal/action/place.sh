@@ -21,9 +21,16 @@ exchanged() {
     return 1
 }
 
-# guarded: whether only root, Nix or the kernel can make links in the present folder.
+# guarded: whether only root, Nix or the kernel can make links in the present folder, and give it its path. The owner
+# of a folder above could rename any of root's to that. From the top down, each folder that passes stays where it is.
 guarded() {
-    case $cwd in /nix/store | /proc) ;; *) [ -n "$(find . -maxdepth 0 -user 0 ! -perm /022)" ] ;; esac
+    case $cwd in /nix/store | /proc) return 0 ;; esac
+    below=$cwd/ above=
+    while [ -n "$below" ]; do
+        above=${above%/}/${below%%/*} below=${below#*/}
+        [ -n "$(find "$above" -maxdepth 0 -type d -user 0 \( ! -perm /022 -o -perm -1000 \))" ] || return
+    done
+    [ -n "$(find . -maxdepth 0 -samefile "$above" ! -perm /022)" ]
 }
 
 # follow LINK: sets target to where a link in the present folder leads. Another user's link could lead root astray.
@@ -95,13 +102,17 @@ digest() {
 # perhaps left one. The file in it is called new.
 workshop() {
     work=.deploy-ssh-$key here=$cwd
-    rm -rf "./$work" && mkdir -m 700 "./$work" || return
+    # Never rm -r: the folder's owner can give this name to a tree that only root could remove.
+    if [ -d "./$work" ] && [ ! -L "./$work" ]; then
+        (arrive "$here/$work" && rm -f new)
+    fi
+    rm -df "./$work" && mkdir -m 700 "./$work" || return
     # The folder's owner could have put another one in its place, also one of root's, or a link.
     if ! arrive "$here/$work" || [ -z "$(find . -maxdepth 0 -user "$(id -u)" ! -perm /022 -empty)" ]; then
         exchanged "$here/$work"
         return
     fi
-    trap 'rm -rf "../$work"' EXIT
+    trap 'rm -f new; rmdir "../$work"' EXIT
 }
 
 # swap: puts the file new in the place of $name, at once and for good.

@@ -302,3 +302,18 @@ func TestLinkIntoAMountNamespace(t *testing.T) {
 		ln -s "/proc/$pid/root$folder" home/d; test -e home/d/shadow
 		! enter`)
 }
+
+// A user renames folders: root's tree to the name of the workshop, or their own out of the way after a script has entered.
+func TestRenamedFolders(t *testing.T) {
+	t.Parallel()
+	if os.Getuid() != 0 {
+		t.Skip("only root can give folders away")
+	}
+	for _, attack := range []string{
+		`mkdir -p .deploy-ssh-k/data; (workshop) || :; test -d .deploy-ssh-k/data`,
+		`(workshop; mv "$top/$work" "$top/aside"; mkdir -p "$top/$work/data") || :; test -d .deploy-ssh-k/data`,
+		`mkdir -p home/d other/d; chown 1000 home; arrive "$top/home/d"; mv "$top/home" "$top/aside"; mv "$top/other" "$top/home"; ! guarded`,
+	} {
+		shellHere(t, t.TempDir(), placeFunctions+`key=k top=$PWD; arrive "$top"; `+attack)
+	}
+}

@@ -23,7 +23,7 @@ func TestContents(t *testing.T) {
 	}
 	shellHere(t, filepath.Dir(dir), `mkdir "it's a folder" && cd "it's a folder"
 		printf 'one\n\0two' >file; : >empty; head -c 70000 /dev/zero >large; mkdir folder; mkfifo fifo
-		echo root >secret; chmod 600 secret; mkdir -m 700 private; echo hunter2 >private/file; ln -s secret link
+		echo root >secret; chmod 600 secret; install -m 600 -o 65534 secret nobodys; mkdir -m 700 private; echo hunter2 >private/file; ln -s secret link
 		mkdir alice; ln -s .. alice/up; chown -h 65534 alice alice/up`)
 	text := func(name, text string) nodemap.Put {
 		return nodemap.Put{Path: filepath.Join(dir, name), Text: nodemap.Plain(text)}
@@ -35,7 +35,7 @@ func TestContents(t *testing.T) {
 	files := []nodemap.Put{
 		text("file", "new"), text("empty", ""), {Path: filepath.Join(dir, "file"), File: source},
 		text("large", ""), text("file", strings.Repeat("x", 70000)), text("folder", ""), text("fifo", ""), text("link", ""), text("nothing", ""),
-		text("alice/up/secret", ""), text("secret", ""), text("private/file", ""),
+		text("alice/up/secret", ""), text("secret", ""), text("private/file", ""), text("nobodys", ""),
 		{Path: filepath.Join(dir, "secret"), Text: nodemap.Text{{Secret: &nodemap.Source{File: "/x"}}}},
 	}
 	got, err := a.Contents(t.Context(), files)
