@@ -7,7 +7,7 @@
 # The path counts only on a mount of ours: a link to /proc/PID/root leads into a user's own mount namespace, where any
 # folder can have any path. mountinfo lacks the mount of / in a chroot.
 arrive() {
-    cd -P "${1:-/}" && [ "$(env pwd -P)" = "${1:-/}" ] && mount=$(mount_of .) && [ -n "$mount" ] || return
+    cd -P "${1:-/}" && [ "$(env pwd -P && echo .)" = "$(printf '%s\n.' "${1:-/}")" ] && mount=$(mount_of .) && [ -n "$mount" ] || return
     grep -q "^$mount " /proc/self/mountinfo || [ "$mount" = "$(mount_of /)" ] || return
     cwd=${1%/}
 }
@@ -76,6 +76,9 @@ enter() {
     done
 }
 
+# identity: prints what tells the present folder from one that has taken its name.
+identity() { stat -c '%i %u:%g:%a' .; }
+
 # replaceable: fails with a reason if $name is there and neither a file nor a link.
 replaceable() {
     [ ! -e "./$name" ] || [ -f "./$name" ] || [ -L "./$name" ] || {
@@ -99,12 +102,12 @@ digest() {
 }
 
 # workshop: enters a new folder in the present one, which only root can enter. A killed script has
-# perhaps left one. The file in it is called new.
+# perhaps left one. The file in it is called $work, too, as no file of anybody else is. It is empty.
 workshop() {
     work=.deploy-ssh-$key here=$cwd
     # Never rm -r: the folder's owner can give this name to a tree that only root could remove.
     if [ -d "./$work" ] && [ ! -L "./$work" ]; then
-        (arrive "$here/$work" && rm -f new)
+        (arrive "$here/$work" && rm -f "$work")
     fi
     rm -df "./$work" && mkdir -m 700 "./$work" || return
     # The folder's owner could have put another one in its place, also one of root's, or a link.
@@ -112,11 +115,13 @@ workshop() {
         exchanged "$here/$work"
         return
     fi
-    trap 'rm -f new; rmdir "../$work"' EXIT
+    trap 'rm -f "$work"; rmdir "../$work"' EXIT
+    # install drops the ACL that a new file inherits, by which the folder's owner could read it.
+    install -m 600 /dev/null "$work"
 }
 
-# swap: puts the file new in the place of $name, at once and for good.
+# swap: puts the file $work in the place of $name, at once and for good.
 swap() {
-    [ -L new ] || sync new || return
-    mv -fT new "../$name" && sync ..
+    [ -L "$work" ] || sync "$work" || return
+    mv -fT "$work" "../$name" && sync ..
 }

@@ -31,7 +31,7 @@ if [ ! -d "$old" ] || ! tried; then
         fi
         [ -L "$old.new/file" ] || sync "$old.new/file" || exit
     fi
-    : >"$old.new/put" && sync "$old.new" && mv "$old.new" "$old" && sync "$state/old" || exit
+    identity >"$old.new/folder" && : >"$old.new/put" && sync "$old.new/folder" "$old.new" && mv "$old.new" "$old" && sync "$state/old" || exit
 fi
 echo "$digest" >>"$old/put" && sync "$old/put" || exit
 
@@ -40,10 +40,9 @@ if [ "$digest" = none ]; then
     exit
 fi
 workshop || exit
-# install drops the ACL that a new file inherits, by which the folder's owner could read it.
-install -m 600 /dev/null new && timeout "$limit" head -c "$size" <&3 >new || exit
-if [ "$(sha256sum <new)" != "$digest  -" ]; then
-    echo "only $(stat -c %s new) of $size bytes have arrived, or others than were announced" >&2
+timeout "$limit" head -c "$size" <&3 >"$work" || exit
+if [ "$(sha256sum <"$work")" != "$digest  -" ]; then
+    echo "only $(stat -c %s "$work") of $size bytes have arrived, or others than were announced" >&2
     exit 1
 fi
-chown "$owner:$group" new && chmod "$mode" new && swap
+chown "$owner:$group" "$work" && chmod "$mode" "$work" && swap

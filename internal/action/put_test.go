@@ -317,3 +317,21 @@ func TestRenamedFolders(t *testing.T) {
 		shellHere(t, t.TempDir(), placeFunctions+`key=k top=$PWD; arrive "$top"; `+attack)
 	}
 }
+
+func TestUndoInAnotherFolder(t *testing.T) {
+	t.Parallel()
+	if os.Getuid() != 0 {
+		t.Skip("only root can give folders away")
+	}
+	a, home := actor(t), t.TempDir()
+	shellHere(t, home, "mkdir -m 700 d; echo private >d/f; chown 1000 .")
+	step := put(filepath.Join(home, "d/f"), "new")
+	if err := a.Do(t.Context(), step, nil); err != nil {
+		t.Fatal(err)
+	}
+	shellHere(t, home, "mv d aside; install -d -o 1000 d")
+	if err := a.Undo(t.Context(), step, nil); err == nil || !strings.Contains(err.Error(), "another folder") {
+		t.Errorf("the undo says %v", err)
+	}
+	shellHere(t, home, "test ! -e d/f")
+}
