@@ -3,8 +3,6 @@ package cli
 import (
 	"bytes"
 	"context"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -104,10 +102,7 @@ func TestHintOfHelp(t *testing.T) {
 // The program evaluates the map twice, but shows Nix's messages once.
 func TestMissingFlakeIsReportedOnce(t *testing.T) {
 	store := nixtest.New(t)
-	dir := filepath.Join(store.Runner.Dir, "empty")
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	const dir = "/etc" // below /tmp, the program would not let Nix search
 	var stdout, stderr bytes.Buffer
 	code := Run(t.Context(), Process{Args: []string{".#nodes"}, Env: store.Runner.Env, Dir: dir, Stdout: &stdout, Stderr: &stderr})
 	if code != verdict.ExitUsage || strings.Count(stderr.String(), "searching up") > 1 || strings.Count(stderr.String(), "could not find a flake.nix") != 1 {
