@@ -76,8 +76,8 @@ enter() {
     done
 }
 
-# identity: prints what tells the present folder from one that has taken its name.
-identity() { stat -c '%i %u:%g:%a' .; }
+# identity: prints what tells the present folder from one that has taken its name, and perhaps its inode.
+identity() { stat -c '%i,%.9W %u:%g:%a' .; }
 
 # replaceable: fails with a reason if $name is there and neither a file nor a link.
 replaceable() {
