@@ -77,7 +77,7 @@ enter() {
 }
 
 # identity: prints what tells the present folder from one that has taken its name, and perhaps its inode.
-identity() { stat -c '%i,%.9W %u:%g:%a' .; }
+identity() { stat -c '%i,%.9W' .; }
 
 # replaceable: fails with a reason if $name is there and neither a file nor a link.
 replaceable() {

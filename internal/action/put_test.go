@@ -329,7 +329,7 @@ func TestUndoInAnotherFolder(t *testing.T) {
 	if err := a.Do(t.Context(), step, nil); err != nil {
 		t.Fatal(err)
 	}
-	shellHere(t, home, "mv d aside; install -d -o 1000 d")
+	shellHere(t, home, "mv d aside; mkdir -m 700 d")
 	if err := a.Undo(t.Context(), step, nil); err == nil || !strings.Contains(err.Error(), "another folder") {
 		t.Errorf("the undo says %v", err)
 	}

@@ -4,12 +4,10 @@ one_at_a_time || exit
 old=$state/old/$key
 if [ -d "$old" ]; then
     enter && replaceable || exit
-    # The old file must not move to a folder with other rights. A reboot can make the same one anew.
-    if [ -e "$old/folder" ] && read -r inode rights <"$old/folder"; then
-        case $(identity) in
-        "$inode "* | *" $rights") ;;
-        *) guarded || { echo "$folder is another folder than before the step" >&2; exit 1; } ;;
-        esac
+    # The old file must not move to a folder that a user has put in this place. Root may make it anew, as a reboot does.
+    if [ -e "$old/folder" ] && [ "$(cat "$old/folder")" != "$(identity)" ] && ! guarded && ! (arrive "${cwd%/*}" && guarded); then
+        echo "$folder is another folder than before the step" >&2
+        exit 1
     fi
     if [ -e "$old/file" ] || [ -L "$old/file" ]; then
         (workshop && cp -a --reflink=auto "$old/file" "$work" && swap) || exit
