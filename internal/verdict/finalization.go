@@ -10,6 +10,15 @@ import (
 // Finalization judges how the boot entry was made. before is the host after the activation: it
 // must still run the same system. profileError is why the profile could not be set, if it could not.
 func Finalization(wanted string, before host.Host, profileError string, s Switch, after host.Host, seen bool) Decision {
+	d := finalization(wanted, before, profileError, s, after, seen)
+	// A loader can fail after it has written the entry. Nobody must reboot in the hope of the old system.
+	if d.Verdict == Unfinalized && seen && after.BootEntry == wanted {
+		d.Notes = append(d.Notes, "the default boot entry leads to the wanted system already, but the boot loader's files may be incomplete")
+	}
+	return d
+}
+
+func finalization(wanted string, before host.Host, profileError string, s Switch, after host.Host, seen bool) Decision {
 	boots, proven := after.Boots(wanted)
 	switch {
 	case profileError != "":

@@ -187,7 +187,7 @@ var table = []Row{
 		"A step after the activation failed, so the host went back to its old system.",
 		"Fix in the new system what the reason names, then run again."},
 	{Unfinalized, Failed, Maybe,
-		"The default boot entry does not lead to the wanted system: a reboot starts another one.",
+		"The boot entry of the wanted system was not completed: a reboot starts another system, unless a note says otherwise.",
 		"Fix what the reason names, then run again; if the host already runs the wanted system, only the boot entry is made."},
 	{NotRebooted, Failed, Yes,
 		"The boot entry leads to the wanted system, but the reboot that was asked for did not begin.",

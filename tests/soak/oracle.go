@@ -112,7 +112,7 @@ func (d *deploy) judge() (broken []string) {
 	case verdict.Degraded, verdict.Partial, verdict.AfterFailed, verdict.NoLogin:
 		must(d.wanted(after.Runs) || rebooted, "the host doesn't run the wanted system")
 	case verdict.Unfinalized:
-		must(!d.wanted(after.Boots), "the host boots the wanted system")
+		must(d.wanted(after.Boots) == strings.Contains(d.said(), "leads to the wanted system already"), "the result is wrong about whether the host boots the wanted system")
 	}
 	switch v {
 	case verdict.ActivationFailed, verdict.Partial, verdict.AfterFailed, verdict.NoLogin, verdict.WentBack, verdict.RolledBack:
