@@ -23,6 +23,7 @@ awk '{ print "mounts", $2 }' /proc/mounts
 } | awk '{ sum += $1 } END { print "memory", sum }'
 
 {
-	{ files -type f -cnewer /root/soak/began; printf '%s\n' /proc/[0-9]*/{cmdline,environ}; } | tr '\n' '\0' | xargs -0 grep -lsaF -f /dev/fd/3 3<<<"$patterns"
+	{ files -type f -cnewer /root/soak/began; printf '%s\n' /proc/[0-9]*/{cmdline,environ}; } |
+		while mapfile -t -n 200 some && [ ${#some[@]} -gt 0 ]; do grep -lsaF -f - "${some[@]}" <<<"$patterns"; done
 	journalctl -q --all -o export | grep -laF --label=journal -f <(printf '%s\n' "$patterns")
 } | sed 's/^/secrets /'

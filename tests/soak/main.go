@@ -115,7 +115,8 @@ func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 	if err := each(ctx, groups, (*group).storm); err != nil {
 		return err
 	}
-	took := time.Since(began)
+	fmt.Fprintf(out, "Seed %d, %d hosts, %v: ", s.seed, s.hosts, time.Since(began).Round(time.Second))
+	s.tally.print(out)
 	// The calm rounds would remove a secret that a fault has left in a run's folder or in the store.
 	untidy, err := takeCensus(ctx, r, nil)
 	if err != nil {
@@ -140,8 +141,6 @@ func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 		s.found("the program needs more and more memory")
 	}
 
-	fmt.Fprintf(out, "Seed %d, %d hosts, %v: ", s.seed, s.hosts, took.Round(time.Second))
-	s.tally.print(out)
 	last.print(out, first)
 	fmt.Fprintf(out, "| the program's peak memory in each half, KiB | %d → %d | |\n", early, late)
 	if n := s.tally.findings.Load(); n > 0 {
