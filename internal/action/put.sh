@@ -26,7 +26,7 @@ if [ ! -d "$old" ] || ! tried; then
         # In a folder, cp can be led to other files, which an undo would hand out.
         if [ ! -f "$old.new/file" ] && [ ! -L "$old.new/file" ]; then
             rm -rf "$old.new"
-            echo "$folder/$name was exchanged just now" >&2
+            exchanged "$folder/$name"
             exit 1
         fi
         [ -L "$old.new/file" ] || sync "$old.new/file" || exit
