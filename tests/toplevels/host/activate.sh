@@ -33,7 +33,7 @@ if [ -d /etc/systemd/system ] && [ ! -L /etc/systemd/system ] && [ -d /etc/stati
   mv /etc/systemd/system /etc/systemd/system.debian
 fi
 while IFS= read -r name; do
-  mkdir -p "$(dirname "/etc/$name")"
+  [[ $name != */* ]] || [ -d "/etc/${name%/*}" ] || mkdir -p "/etc/${name%/*}"
   if [ -d "/etc/$name" ] && [ ! -L "/etc/$name" ]; then
     echo "warning: /etc/$name directory contains user files. Symlinking may fail." >&2
     continue

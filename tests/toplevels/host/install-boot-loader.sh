@@ -31,23 +31,24 @@ generations() { # numbers, oldest first
   done | sort -n
 }
 
-date_of() { date -d "@$(stat -c %Y "$1")" "${2:-+%F}"; }
+date_of() { printf "%(${2:-%F})T" "$(stat -c %Y "$1")"; }
 
-# copy FILE FOLDER [SUFFIX]: copies a file of the store, and prints its new name.
-copy() {
-  local file name
-  file=$(readlink -f "$1")
-  name=$(echo "${file#/nix/store/}" | tr / -)${3:-}
-  [ -e "$2/$name" ] || cp "$file" "$2/$name"
-  echo "$name"
+# place FILE FOLDER [SUFFIX]: copies a file of the store that is no link, and sets placed to its new name.
+place() {
+  placed=${1#/nix/store/}
+  placed=${placed//\//-}${3:-}
+  [ -e "$2/$placed" ] || cp "$1" "$2/$placed"
 }
+
+# copy LINK FOLDER: places the file behind a link, and prints its new name.
+copy() { place "$(readlink -f "$1")" "$2" && echo "$placed"; }
 
 # Removes from a folder what is not named behind it.
 keep() {
-  local folder=$1 file
+  local folder=$1 path
   shift
-  for file in "$folder"/*; do
-    [[ " $* " == *" ${file##*/} "* ]] || rm -f "$file"
+  for path in "$folder"/*; do
+    [[ " $* " == *" ${path##*/} "* ]] || rm -f "$path"
   done
 }
 
@@ -60,28 +61,34 @@ systems() { # links: each generation, and behind it its specialisations
 }
 
 systemd_boot() {
-  local n link toplevel kernel initrd special text hash entry file chosen='' counter='' wanted=() texts=() entries=()
+  local n link toplevel kernel initrd special text hash entry chosen='' counter='' file=() wanted=() texts=() entries=()
   mkdir -p "$boot/loader/entries" "$boot/EFI/nixos"
   [ "$LOADER" = systemd-boot ] || counter=+3
   for link in $(systems); do
-    toplevel=$(readlink -f "$link") n=${link#"$profile"-} n=${n%%-link*}
+    # This runs for each generation in each deploy of the tests, so it starts few processes.
+    { read -r toplevel && read -r kernel && read -r initrd; } < <(readlink -f "$link" "$link/kernel" "$link/initrd")
+    n=${link#"$profile"-} n=${n%%-link*}
     special=${link#*/specialisation/}
     [ "$special" != "$link" ] || special=
-    kernel=$(copy "$toplevel/kernel" "$boot/EFI/nixos" .efi) initrd=$(copy "$toplevel/initrd" "$boot/EFI/nixos" .efi)
+    place "$kernel" "$boot/EFI/nixos" .efi
+    kernel=$placed
+    place "$initrd" "$boot/EFI/nixos" .efi
+    initrd=$placed
     # Without an end of the last line; the name is the text's hash.
     text="title NixOS${special:+ ($special)}
-version Generation $n NixOS $(cat "$toplevel/nixos-version"), built on $(date_of "$link")
+version Generation $n NixOS $(<"$toplevel/nixos-version"), built on $(date_of "$link")
 linux /EFI/nixos/$kernel
 initrd /EFI/nixos/$initrd
-options init=$toplevel/init $(cat "$toplevel/kernel-params")
-machine-id $(cat /etc/machine-id)
+options init=$toplevel/init $(<"$toplevel/kernel-params")
+machine-id $(</etc/machine-id)
 sort-key nixos"
     hash=$(printf %s "$text" | sha256sum)
     entry=nixos-${hash%% *}
     [ "$toplevel" != "$default" ] || chosen=$entry.conf
     # What is left of an entry's tries stays.
-    file=$(cd "$boot/loader/entries" && compgen -G "$entry*.conf" || echo "$entry$counter.conf")
-    wanted+=("$kernel" "$initrd") entries+=("$file") texts+=("$text")
+    file=("$boot/loader/entries/$entry"*.conf)
+    [ -e "${file[0]}" ] || file=("$entry$counter.conf")
+    wanted+=("$kernel" "$initrd") entries+=("${file[0]##*/}") texts+=("$text")
   done
   keep "$boot/EFI/nixos" "${wanted[@]}"
   keep "$boot/loader/entries" "${entries[@]}"
@@ -107,7 +114,7 @@ sort-key nixos"
 
 grub_entry() { # NAME OPTIONS TOPLEVEL
   printf 'menuentry "%s" %s {\n\n  linux /kernels/%s init=%s %s\n  initrd /kernels/%s\n}\n\n' "$1" "$2" \
-    "$(copy "$3/kernel" "$boot/kernels")" "$(readlink -f "$3/init")" "$(cat "$3/kernel-params")" "$(copy "$3/initrd" "$boot/kernels")"
+    "$(copy "$3/kernel" "$boot/kernels")" "$(readlink -f "$3/init")" "$(<"$3/kernel-params")" "$(copy "$3/initrd" "$boot/kernels")"
 }
 
 grub_generation() { # NAME SUFFIX TOPLEVEL OPTIONS CURRENT
@@ -116,7 +123,7 @@ grub_generation() { # NAME SUFFIX TOPLEVEL OPTIONS CURRENT
   [ -z "$specialisations" ] || [ "$5" = 1 ] || echo "submenu \"$1$2\" --class submenu {"
   grub_entry "$1${specialisations:+ - Default}$2" "$4" "$3"
   for link in $specialisations; do
-    grub_entry "$1 - (${link##*/} - $(date_of "$link") - $(cat "$link/nixos-version"))" "" "$link"
+    grub_entry "$1 - (${link##*/} - $(date_of "$link") - $(<"$link/nixos-version"))" "" "$link"
   done
   [ -z "$specialisations" ] || [ "$5" = 1 ] || echo '}'
 }
@@ -157,7 +164,7 @@ END
     echo 'submenu "NixOS - All configurations" --class submenu {'
     for n in $(generations | sort -rn); do
       link=$profile-$n-link
-      grub_generation "NixOS - Configuration $n" " ($(date_of "$link") - $(cat "$link/nixos-version"))" "$link" "--class nixos" 0
+      grub_generation "NixOS - Configuration $n" " ($(date_of "$link") - $(<"$link/nixos-version"))" "$link" "--class nixos" 0
     done
     printf '}\n\n'
   } >"$boot/grub/grub.cfg.tmp"
@@ -167,9 +174,9 @@ END
 extlinux_entry() { # TOPLEVEL TAG
   local path label="NixOS - Default"
   path=$(readlink -f "$1")
-  [ "$2" = default ] || label="NixOS - Configuration $2 ($(date_of "$path" "+%F %H:%M") - $(cat "$path/nixos-version"))"
+  [ "$2" = default ] || label="NixOS - Configuration $2 ($(date_of "$path" "%F %H:%M") - $(<"$path/nixos-version"))"
   printf '\nLABEL nixos-%s\n  MENU LABEL %s\n  LINUX ../nixos/%s\n  INITRD ../nixos/%s\n  APPEND init=%s/init %s\n' "$2" "$label" \
-    "$(copy "$path/kernel" "$boot/nixos")" "$(copy "$path/initrd" "$boot/nixos")" "$path" "$(cat "$path/kernel-params")"
+    "$(copy "$path/kernel" "$boot/nixos")" "$(copy "$path/initrd" "$boot/nixos")" "$path" "$(<"$path/kernel-params")"
 }
 
 extlinux() {
@@ -198,7 +205,7 @@ init_script() {
   chmod +x /sbin/init.tmp
   for n in $(generations | sort -rn); do
     link=$profile-$n-link
-    init_text "NixOS - Configuration $n ($(date_of "$link" '+%F %T'))" "$link"
+    init_text "NixOS - Configuration $n ($(date_of "$link" '%F %T'))" "$link"
     printf '\n\n'
   done >"$boot/init-other-configurations-contents.txt"
   mv /sbin/init.tmp /sbin/init

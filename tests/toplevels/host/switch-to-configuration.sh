@@ -256,7 +256,7 @@ case $action in
 check | switch | boot | test | dry-activate) ;;
 *) usage ;;
 esac
-if [ "$(id -u)" != 0 ]; then
+if [ "$EUID" != 0 ]; then
   say "Error: switch-to-configuration must be run as the root user"
   quit 1
 fi
@@ -306,7 +306,7 @@ read_units state
 plan
 
 restart_systemd=
-if [ "$(readlink -f /proc/1/exe)" != "$(readlink -f "$SYSTEMD/lib/systemd/systemd")" ]; then
+if [ ! /proc/1/exe -ef "$SYSTEMD/lib/systemd/systemd" ]; then
   restart_systemd=1
 elif [ -e "$TOPLEVEL/etc/systemd/system.conf" ] &&
   [ "$(readlink -f /etc/systemd/system.conf)" != "$(readlink -f "$TOPLEVEL/etc/systemd/system.conf")" ]; then

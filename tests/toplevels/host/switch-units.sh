@@ -6,39 +6,58 @@
 
 # --- unit files -------------------------------------------------------------------
 
-# unit_file DIR UNIT: the file that defines UNIT in DIR (its template's when it
-# is an instance); empty when there is none or it is masked.
-unit_file() {
+# defined DIR UNIT: whether DIR defines UNIT and doesn't mask it. Then files has its
+# file (its template's when it is an instance) and its drop-ins.
+defined() {
   local file=$1/$2 base=${2%%@*} kind=${2##*.}
   [ -e "$file" ] || [ "$base" = "$2" ] || file=$1/$base@.$kind
-  if [ -e "$file" ] && [ "$(readlink -f "$file")" != /dev/null ]; then
-    echo "$file"
-  fi
+  [ -e "$file" ] && [ ! "$file" -ef /dev/null ] || return
+  files=("$file")
+  for file in "$1/$2.d"/*.conf; do
+    [ ! -e "$file" ] || files+=("$file")
+  done
+}
+
+# unit_lines DIR UNIT: sets lines to the lines of these files.
+unit_lines() {
+  local file
+  lines=()
+  defined "$1" "$2" || return 0
+  for file in "${files[@]}"; do mapfile -t -O "${#lines[@]}" lines <"$file"; done
+}
+
+# same_files UNIT: whether the old and the new system have the same text for it.
+same_files() {
+  local old
+  unit_lines "$UNITS" "$1"
+  old=${lines[*]@Q}
+  unit_lines "$new" "$1"
+  [ "$old" = "${lines[*]@Q}" ]
 }
 
 # unit_text DIR UNIT: its settings, one "[Section] Key=Value" a line, with those
 # left out that need no restart when they change.
 unit_text() {
-  local file
-  file=$(unit_file "$1" "$2")
-  [ -n "$file" ] || return 0
-  cat "$file" "$1/$2.d"/*.conf 2>/dev/null | awk '
+  defined "$1" "$2" || return 0
+  awk '
     /^[[:space:]]*([#;]|$)/ { next }
     /^\[/ { section = $0; next }
     section == "[Install]" { next }
     section == "[Unit]" && /^(Description|Documentation|OnFailure|OnSuccess|OnFailureJobMode|IgnoreOnIsolate|StopWhenUnneeded|RefuseManualStart|RefuseManualStop|AllowIsolate|CollectMode|SourcePath)[[:space:]]*=/ { next }
-    { print section " " $0 }'
+    { print section " " $0 }' "${files[@]}"
 }
 
 # unit_flag DIR UNIT SECTION KEY DEFAULT: a boolean setting, true or false.
 unit_flag() {
-  local file value
-  file=$(unit_file "$1" "$2")
-  value=$([ -z "$file" ] || cat "$file" "$1/$2.d"/*.conf 2>/dev/null |
-    awk -v want="[$3]" -v key="$4" -F= '
-      /^\[/ { section = $0; next }
-      section == want { name = $1; gsub(/[[:space:]]/, "", name); if (name == key) { v = $2; gsub(/[[:space:]]/, "", v) } }
-      END { print v }')
+  local line section='' value=''
+  unit_lines "$1" "$2"
+  for line in "${lines[@]}"; do
+    line=${line//[[:space:]]/}
+    case $line in
+    \[*) section=$line ;;
+    "$4="*) [ "$section" != "[$3]" ] || value=${line#*=} ;;
+    esac
+  done
   case $value in
   1 | yes | true | on) return 0 ;;
   "") [ "$5" = true ] ;;
@@ -145,8 +164,8 @@ plan() {
   read_list restart restart
   read_list reload reload
   for unit in $(own_units); do
-    [ -n "$(unit_file "$UNITS" "$unit")" ] || continue
-    if [ -z "$(unit_file "$new" "$unit")" ]; then
+    defined "$UNITS" "$unit" || continue
+    if ! defined "$new" "$unit"; then
       if unit_flag "$UNITS" "$unit" Unit X-StopOnRemoval true; then stop[$unit]=1; fi
     elif [[ $unit == *.target ]]; then
       if ! unit_flag "$new" "$unit" Unit RefuseManualStart false &&
@@ -156,7 +175,7 @@ plan() {
         [ "${STC_DISPLAY_ALL_UNITS:-}" = 1 ] || hidden[$unit]=1
       fi
       if unit_flag "$new" "$unit" Unit X-StopOnReconfiguration false; then stop[$unit]=1; fi
-    else
+    elif ! same_files "$unit"; then
       old_text=$(unit_text "$UNITS" "$unit")
       new_text=$(unit_text "$new" "$unit")
       if [ "$old_text" = "$new_text" ]; then
@@ -182,7 +201,9 @@ sorted() {
   done
   shown=
   [ ${#visible[@]} -gt 0 ] || return 1
-  shown=$(printf '%s\n' "${visible[@]}" | sort -f | paste -sd, | sed 's/,/, /g')
+  shown=${visible[0]}
+  [ ${#visible[@]} = 1 ] || shown=$(printf '%s\n' "${visible[@]}" | sort -f)
+  shown=${shown//$'\n'/, }
 }
 
 tell() { # TEXT ARRAY
