@@ -145,6 +145,9 @@ func (d *deployment) result(decision verdict.Decision) report.Result {
 	if row.Verdict == verdict.Refused {
 		decision.Notes = append(decision.Notes, verdict.RefusedNotes(d.host, d.node.Toplevel.String())...)
 	}
+	if row.HostChanged == verdict.No && (d.stepStays() || d.placing.begun && !d.placing.asBefore) {
+		row.HostChanged = verdict.Maybe
+	}
 	return report.Result{
 		Time: time.Now(), Node: d.node.Name, Verdict: row.Verdict, Class: row.Class,
 		HostChanged: row.HostChanged, Meaning: row.Meaning, Next: advised.Next, Commands: advised.Commands,

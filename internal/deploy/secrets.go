@@ -39,6 +39,8 @@ type placing struct {
 	begun bool
 	// proven says that all secrets were seen to be as wanted, and that the units work that use changed ones.
 	proven bool
+	// asBefore says that the host was seen to have just the secrets again that the probe found.
+	asBefore bool
 }
 
 // secretsOf are the secrets that a deploy brings to the node's host; nil if it leaves them alone.
@@ -323,6 +325,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 		decision.Reason = strings.TrimSuffix("NOT RESTORED: the host has other secrets than before the deploy\n"+decision.Reason, "\n")
 		return decision
 	}
+	d.placing.asBefore = slices.Equal(settled.Host.Secrets, d.host.Secrets)
 	note := "the host has its old secrets again"
 	for _, u := range settled.Units {
 		if !verdict.Restarted(u).Works(settled.Host) && !d.node.Ignores(u.Name) {

@@ -20,6 +20,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // drawer has the secrets of a member of a site. What becomes of a secret depends on its name: "vanish" takes the host
@@ -86,8 +87,10 @@ func (s drawer) Restore(ctx context.Context, _ placement.Host, next string) erro
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.keeps != nil {
-		s.secrets = maps.Clone(s.keeps)
+	for name, state := range s.keeps {
+		if state != host.SecretMissing { // as in restore.sh
+			s.secrets[name] = state
+		}
 	}
 	return ctx.Err()
 }
@@ -211,6 +214,23 @@ func TestSecrets(t *testing.T) {
 					t.Errorf("the host keeps old secrets: %v, want %v; secrets (-want +got):\n%s", m.keeps, tt.open, diff)
 				}
 			})
+		})
+	}
+}
+
+// "Host not changed" needs the very secrets that the host had.
+func TestSecretsThatStay(t *testing.T) {
+	toplevel := system(t, "new")
+	for secrets, want := range map[string]verdict.Changed{"db:changed full:changed": verdict.No, "db full:changed": verdict.Maybe} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &site{}
+			m := s.add("n")
+			m.secrets = statesOf(secrets)
+			node, v := withSecrets(toplevel, m.secrets)
+			r := s.secretFleet(v, func(report.Record) {}).Run(t.Context(), []nodemap.Node{node}, nil)[0]
+			if r.Verdict != verdict.BeforeFailed || r.HostChanged != want {
+				t.Errorf("%s: got %s, host changed: %s; want before-failed, %s\n%s", secrets, r.Verdict, r.HostChanged, want, r.Reason)
+			}
 		})
 	}
 }

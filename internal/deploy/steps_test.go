@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Who waits for a check hears what it sees once, however long each try took.
@@ -56,6 +57,33 @@ func TestOutputOfSteps(t *testing.T) {
 			t.Errorf("outputs (-want +got):\n%s", diff)
 		}
 	})
+}
+
+// "Host not changed" is false if a step has left something, also when the host runs its old system.
+func TestStepsThatStay(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, tt := range []struct {
+		name, before string
+		stuck        bool
+		want         verdict.Changed
+	}{
+		{"all are undone", "drain!/ broken-/", false, verdict.No},
+		{"one has no undo", "migrate! broken-/", false, verdict.Maybe},
+		{"the failed one has none", "drain!/ broken-", false, verdict.Maybe},
+		{"those without one ran on the deployer", "drain!/ notify!> broken->", false, verdict.No},
+		{"an undo on the deployer fails", "drain!/> broken->", true, verdict.Maybe},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &site{}
+				s.add("n").holds = map[string]bool{"stuck": tt.stuck}
+				r := s.runSteps(t.Context(), toplevel, "n", tt.before, "", func(*Fleet) {}).results[0]
+				if r.Verdict != verdict.BeforeFailed || r.HostChanged != tt.want {
+					t.Errorf("got %s, host changed: %s; want before-failed, %s\n%s", r.Verdict, r.HostChanged, tt.want, r.Reason)
+				}
+			})
+		})
+	}
 }
 
 func TestSteps(t *testing.T) {

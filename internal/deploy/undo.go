@@ -53,6 +53,15 @@ func (d *deployment) worked() bool {
 	return slices.ContainsFunc(d.stepping.taken, func(t steps.Taken) bool { return t.Changed })
 }
 
+// stepStays reports whether a step has acted on the host and is not undone. One on the deployer counts if it has an
+// undo, as one that drains the host does.
+func (d *deployment) stepStays() bool {
+	return slices.ContainsFunc(d.stepping.taken, func(t steps.Taken) bool {
+		step, _ := d.stepNamed(t.Name)
+		return t.Changed && t.State != steps.Undone && step.Get == nil && (!step.OnDeployer() || !step.Undo.IsZero())
+	})
+}
+
 // open are the names of steps that are begun and neither done nor undone: those of this deploy, and those that
 // the host has noted for an earlier one.
 func (d *deployment) open() []string {

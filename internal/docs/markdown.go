@@ -254,6 +254,7 @@ switch, the links, the units, the boot entry), never from the exit status of ssh
 		fmt.Fprintf(&b, "## %s\n\n%s\n", group.title, table([]string{"verdict", "meaning", "host changed", "what to do"}, rows))
 	}
 	b.WriteString("*Host changed* says whether the host runs or boots something else; copied store paths don't count.\n" +
+		"A result says `maybe` instead of `no` if a step has acted and is not undone, or if a new secret stays.\n" +
 		"[Exit codes](exit-codes.md) explains how the verdicts decide the program's exit code.\n")
 	return b.String()
 }

@@ -201,7 +201,8 @@ type Result struct {
 	Node    string          `json:"node"`
 	Verdict verdict.Verdict `json:"verdict"`
 	Class   verdict.Class   `json:"class"`
-	// HostChanged, Meaning and Next explain the verdict.
+	// HostChanged, Meaning and Next explain the verdict. HostChanged is "maybe" instead of "no" if a step is not undone,
+	// or a new secret stays.
 	HostChanged verdict.Changed `json:"hostChanged"`
 	Meaning     string          `json:"meaning"`
 	Next        string          `json:"next,omitempty"`

@@ -99,6 +99,9 @@ func (d *deploy) judge() (broken []string) {
 	if v.Row().HostChanged == verdict.No && alone {
 		must(after.Runs == before.Runs && after.Boots == before.Boots && after.Profile == before.Profile, "the host was changed")
 	}
+	if d.result.HostChanged == verdict.No && alone && !before.Open {
+		must(after.InPool == before.InPool && after.Dumped == before.Dumped && after.Secret == before.Secret, "a step or a secret has changed the host, and the result denies it")
+	}
 	back := v == verdict.WentBack || v == verdict.RolledBack
 	if (back || v.Row().HostChanged == verdict.No) && alone && !before.Open && !d.admits() {
 		must(after.InPool == before.InPool, "the steps are not undone, and the result doesn't say so")

@@ -37,6 +37,8 @@ func TestOracle(t *testing.T) {
 		{verdict.Unreachable, before, func(d *deploy) { d.after.Boots = "" }, "starts no system"},
 		{verdict.BeforeFailed, before, func(d *deploy) { d.after.InPool = false }, "not undone"},
 		{verdict.BeforeFailed, before, func(d *deploy) { d.after.InPool, d.result.Reason = false, "NOT UNDONE" }, ""},
+		{verdict.BeforeFailed, before, func(d *deploy) { d.after.Dumped, d.result.HostChanged = next, verdict.No }, "denies it"},
+		{verdict.BeforeFailed, before, func(d *deploy) { d.after.Dumped, d.result.HostChanged = next, verdict.Maybe }, ""},
 		{verdict.WentBack, before, func(d *deploy) { d.after.Started = "1 s2" }, "old secret"},
 		{verdict.RolledBack, done, nil, "runs the wanted"},
 		{verdict.Degraded, before, nil, "doesn't run the wanted"},
