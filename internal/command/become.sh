@@ -13,10 +13,15 @@ become() {
     IFS=: read -r USER _ uid gid _ HOME SHELL <<END
 $entry
 END
-    # Root looks for programs before the PATH has folders of the user's.
-    if [ "$uid" != "$(id -u)" ]; then
+    cd / || exit 126
+    if [ "$uid" = "$(id -u)" ]; then
+        cd "$HOME" 2>/dev/null || :
+    else
         unset TMPDIR
-        set -- "$(command -v setpriv)" --reuid "$uid" --regid "$gid" --init-groups -- "$@"
+        # Root looks for programs before the PATH has folders of the user's. The user enters the home: it may be a link
+        # to a folder that only root can reach.
+        # shellcheck disable=SC2016 # the inner shell expands it
+        set -- "$(command -v setpriv)" --reuid "$uid" --regid "$gid" --init-groups -- /bin/sh -c 'cd "$HOME" 2>/dev/null; exec "$@"' sh "$@"
     fi
     set -- "$(command -v timeout)" -k 4 "$limit" "$@"
     LOGNAME=$USER
@@ -27,7 +32,5 @@ END
         export XDG_RUNTIME_DIR
     fi
     umask 022
-    # Not every user may enter every home.
-    cd "$HOME" 2>/dev/null || cd /
     exec "$@"
 }
