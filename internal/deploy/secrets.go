@@ -133,7 +133,7 @@ func (d *deployment) placeSecrets(ctx context.Context) outcome {
 		return end(verdict.NotStarted, "interrupted before the secrets were placed; the host was not changed")
 	}
 	due := d.placing.set.Due(d.host.Secrets, d.fleet.Force)
-	if len(due) == 0 && !d.hasLateSecret() {
+	if len(due) == 0 {
 		return outcome{}
 	}
 	d.placing.begun = true
@@ -148,8 +148,6 @@ func (d *deployment) placeSecrets(ctx context.Context) outcome {
 		return end(verdict.BeforeFailed, err.Error())
 	case err != nil:
 		return end(verdict.BeforeFailed, err.Error())
-	case len(due) == 0:
-		return outcome{detail: "set the owners and modes of secrets"}
 	}
 	return outcome{detail: "placed " + strings.Join(due, ", ")}
 }
@@ -193,10 +191,6 @@ func lostSecretsNote(h host.Host) []string {
 		return nil
 	}
 	return []string{"the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy"}
-}
-
-func (d *deployment) hasLateSecret() bool {
-	return slices.ContainsFunc(d.host.Secrets, func(s host.Secret) bool { return s.State == host.SecretLate })
 }
 
 // renew restarts the units that use changed secrets, and makes sure that the host works with these.
@@ -325,8 +319,11 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 		decision.Reason = strings.TrimSuffix("NOT RESTORED: the host has other secrets than before the deploy\n"+decision.Reason, "\n")
 		return decision
 	}
-	d.placing.asBefore = slices.Equal(settled.Host.Secrets, d.host.Secrets)
+	d.placing.asBefore = !slices.ContainsFunc(settled.Host.Secrets, func(s host.Secret) bool { return !slices.Contains(d.host.Secrets, s) })
 	note := "the host has its old secrets again"
+	if !d.placing.asBefore && !d.host.SecretsOpen {
+		note += ", and keeps those that it lacked"
+	}
 	for _, u := range settled.Units {
 		if !verdict.Restarted(u).Works(settled.Host) && !d.node.Ignores(u.Name) {
 			note += fmt.Sprintf("; %s does not run with them (%s)", u.Name, u.After)

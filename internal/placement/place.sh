@@ -1,5 +1,5 @@
 # Writes the secrets $due. Descriptor 3 has their texts one after the other, $size bytes with the salted digest
-# $total. Then it gives the other secrets their owners and modes. All files are whole before the first one is replaced.
+# $total. All files are whole before the first one is replaced.
 
 # note_units: notes the last start of each of $uses, which are in "$@" as describe_uses has them.
 note_units() {
@@ -32,17 +32,10 @@ while read -r name owner group mode digest length units; do
     fi
     wanted="$name $owner $group $mode"
     resolve || echo "$wanted" >>./.new/.late
-    case " $due " in
-    *" $name "*)
-        tail -c "+$at" ./.new/.all | head -c "$length" >"./.new/$name" || exit
-        at=$((at + length))
-        case $(secret_state "./$name") in same | late) ;; *) uses="$uses $units" ;; esac
-        ;;
-    *)
-        if [ ! -f "./$name" ] || as_wanted "./$name"; then continue; fi
-        head -c "$((length + 1))" "./$name" >"./.new/$name" || exit
-        ;;
-    esac
+    case " $due " in *" $name "*) ;; *) continue ;; esac
+    tail -c "+$at" ./.new/.all | head -c "$length" >"./.new/$name" || exit
+    at=$((at + length))
+    case $(secret_state "./$name") in same | late) ;; *) uses="$uses $units" ;; esac
     own "./.new/$name" || exit
     new="$new $name"
 done <<END

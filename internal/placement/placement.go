@@ -124,8 +124,8 @@ func (s *Set) digest(text string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Due are the names of the secrets that [Set.Place] would write on a host that was seen so: those whose text the
-// host doesn't have, or all if force is true.
+// Due are the names of the secrets that [Set.Place] would write on a host that was seen so: those that are not as
+// wanted, or all if force is true. A new owner gets the text from here, because the old one can change the host's file.
 func (s *Set) Due(seen []host.Secret, force bool) []string {
 	if s == nil {
 		return nil
@@ -133,15 +133,15 @@ func (s *Set) Due(seen []host.Secret, force bool) []string {
 	var due []string
 	for _, f := range s.files {
 		i := slices.IndexFunc(seen, func(h host.Secret) bool { return h.Name == f.name })
-		if force || i < 0 || seen[i].State == host.SecretMissing || seen[i].State == host.SecretChanged {
+		if force || i < 0 || seen[i].State != host.SecretSame {
 			due = append(due, f.name)
 		}
 	}
 	return due
 }
 
-// Place writes the secrets of these names in one exchange, and keeps the old ones. Then it sets the owner, group and
-// mode of all secrets, except those whose owner the host doesn't have yet. An interrupted one leaves each secret as
+// Place writes the secrets of these names in one exchange, and keeps the old ones. Those whose owner the host
+// doesn't have yet belong to root. An interrupted one leaves each secret as
 // it was or as wanted.
 func (s *Set) Place(ctx context.Context, h Host, due []string) error {
 	var content bytes.Buffer

@@ -265,3 +265,22 @@ func TestPlace(t *testing.T) {
 		t.Errorf("the folder is still there: %v", err)
 	}
 }
+
+// The old owner writes into a secret between the probe and the placement.
+func TestNewOwnerGetsTheDeployersText(t *testing.T) {
+	h := newHost(t)
+	set := h.wants(map[string]string{"a": "right"})
+	h.place(t, set)
+	file := filepath.Join(h.folder(), "a")
+	if err := os.Chmod(file, 0o666); err != nil {
+		t.Fatal(err)
+	}
+	due := set.Due(h.states(t, set), false)
+	if err := os.WriteFile(file, []byte("wrong"), 0); err != nil {
+		t.Fatal(err)
+	}
+	if err := set.Place(t.Context(), h, due); err != nil {
+		t.Fatal(err)
+	}
+	h.sees(t, set, "same a, open")
+}
