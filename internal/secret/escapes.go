@@ -1,6 +1,7 @@
 package secret
 
 import (
+	"html"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -20,18 +21,20 @@ var short = map[string]string{"\n": "n", "\r": "r", "\t": "t", "\f": "f", "\b": 
 type reading struct {
 	of   *form
 	text string
-	// escaped is % in a URL and ' in a quoted word of a shell, which always escape it. "" is anything else, where both
-	// stand as they are.
+	// escaped is % in a URL, & in HTML and ' in a quoted word of a shell, which always escape it. "" is anything else,
+	// where they stand as they are.
 	escaped string
 }
 
-// match returns where a character ends that stands in the text at a place, escaped or not: as in URLs, in JSON, and by
-// backslashes. Programs differ in what they escape. It returns -1 for another character.
+// match returns where a character ends that stands in the text at a place, escaped or not: as in URLs, HTML and JSON,
+// and by backslashes. Programs differ in what they escape. It returns -1 for another character.
 func (r reading) match(at int, char string) int {
 	text := r.text
 	if char == "'" && r.escaped == char {
-		if strings.HasPrefix(text[at:], `'\''`) {
-			return at + len(`'\''`)
+		for _, quote := range []string{`'\''`, `'"'"'`} {
+			if strings.HasPrefix(text[at:], quote) {
+				return at + len(quote)
+			}
 		}
 		return -1
 	}
@@ -62,6 +65,11 @@ func (r reading) match(at int, char string) int {
 		return i + 2
 	case !utf8.ValidString(char) && strings.HasPrefix(rest, "\uFFFD"):
 		return i + len("\uFFFD")
+	case rest[0] == '&':
+		if end := strings.IndexByte(rest[:min(len(rest), longestEscape)], ';') + 1; end > 0 && html.UnescapeString(rest[:end]) == char {
+			return i + end
+		}
+		return -1
 	case rest[0] == '%':
 		for _, b := range []byte(char) {
 			if i = percent(text, i, b); i < 0 {
@@ -75,10 +83,26 @@ func (r reading) match(at int, char string) int {
 		return i + 1
 	case rest[0] == 'u':
 		return unicode(text, i, char)
-	case rest[0] == 'x' && len(char) == 1 && len(rest) > 2 && isHex(rest[1:3], uint16(char[0])):
-		return i + 3
 	}
-	return -1
+	return numbered(text, i, char)
+}
+
+// numbered returns where a character ends whose bytes stand in a text as \xc3 or \303. The first backslash is before a
+// place; -1 if it doesn't stand there.
+func numbered(text string, at int, char string) int {
+	for i, b := range []byte(char) {
+		for i > 0 && at < len(text) && text[at] == '\\' {
+			at++
+		}
+		if len(text) < at+3 {
+			return -1
+		}
+		if octal, err := strconv.ParseUint(text[at:at+3], 8, 8); (err != nil || octal != uint64(b)) && (text[at] != 'x' || !isHex(text[at+1:at+3], uint16(b))) {
+			return -1
+		}
+		at += 3
+	}
+	return at
 }
 
 // percent returns where a byte ends that stands in a text as in a URL, perhaps in one of a URL; -1 if none does.

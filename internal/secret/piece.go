@@ -109,7 +109,7 @@ func encoded(text string) []piece {
 
 // find returns where a form stands in a text whose anchor is at a place, or at least this piece of it.
 func (p *piece) find(text string, at int) (span, bool) {
-	for _, escaped := range []string{"", "%", "'"} {
+	for _, escaped := range []string{"", "%", "'", "&"} {
 		if strings.Contains(p.of.text, escaped) {
 			if found, ok := p.findAs(reading{p.of, text, escaped}, at); ok {
 				return found, true

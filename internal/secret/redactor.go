@@ -22,7 +22,7 @@ type Redactor struct {
 	// others are the pieces that have no anchor.
 	others []int32
 	// begins and ends are the texts of pieces by their first and their last letters.
-	begins, ends map[string][]string
+	begins, ends map[string][]form
 }
 
 // longEnough is how many bytes a secret needs to be replaced wherever it stands. A shorter one
@@ -35,7 +35,7 @@ const mostAlike = 8
 
 // NewRedactor makes a redactor that knows these secrets. Secrets without text don't count.
 func NewRedactor(secrets ...Secret) Redactor {
-	r := Redactor{begins: map[string][]string{}, ends: map[string][]string{}}
+	r := Redactor{begins: map[string][]form{}, ends: map[string][]form{}}
 	type content struct {
 		text       string
 		code, word bool
@@ -50,7 +50,7 @@ func NewRedactor(secrets ...Secret) Redactor {
 					r.add(p)
 				}
 				if known[same] == 1 {
-					r.addEnds(same.text)
+					r.addEnds(same.text, same.code)
 				}
 			}
 		}
@@ -78,11 +78,11 @@ func (r *Redactor) add(p piece) {
 }
 
 // addEnds has the redactor find a piece that was cut off.
-func (r *Redactor) addEnds(whole string) {
+func (r *Redactor) addEnds(whole string, code bool) {
 	for _, text := range slices.Compact([]string{whole, strings.ToValidUTF8(whole, "\uFFFD")}) {
 		if n := len(text) - longEnough; n > 0 {
-			r.begins[text[:longEnough]] = append(r.begins[text[:longEnough]], text)
-			r.ends[text[n:]] = append(r.ends[text[n:]], text)
+			r.begins[text[:longEnough]] = append(r.begins[text[:longEnough]], form{text, code})
+			r.ends[text[n:]] = append(r.ends[text[n:]], form{text, code})
 		}
 	}
 }
@@ -154,36 +154,61 @@ func (r Redactor) find(text string) []span {
 // Cut stands where a text was cut off.
 const Cut = "…"
 
-// halves returns where secrets stand that were cut off: each half is too short to be found as a piece.
-func (r Redactor) halves(text string) []span {
-	var found []span
-	for at := 0; len(r.begins) > 0; {
+// halves returns where secrets stand that were cut off: each half is too short to be found as a piece. base64 cuts
+// its output into lines.
+func (r Redactor) halves(text string) (found []span) {
+	if len(r.begins) == 0 {
+		return nil
+	}
+	for at := 0; ; {
 		next := strings.Index(text[at:], Cut)
 		if next < 0 {
 			break
 		}
-		before := at + next
-		at = before + len(Cut)
-		for from := max(0, before-longLine); from+longEnough <= before; from++ {
-			half := text[from:before]
-			if slices.ContainsFunc(r.begins[half[:longEnough]], func(whole string) bool { return strings.HasPrefix(whole, half) }) {
-				found = append(found, span{from, before})
-				break
-			}
-		}
-		for to := min(len(text), at+longLine); to-longEnough >= at; to-- {
-			half := text[at:to]
-			if slices.ContainsFunc(r.ends[half[len(half)-longEnough:]], func(whole string) bool { return strings.HasSuffix(whole, half) }) {
-				found = append(found, span{at, to})
-				break
-			}
-		}
+		at += next + len(Cut)
+		found = append(append(found, r.firstHalf(text, at-len(Cut), false)...), r.lastHalf(text, at, false)...)
+	}
+	at := 0
+	for line := range strings.Lines(text) {
+		from, to := at+len(line)-len(strings.TrimLeft(line, " \t")), at+len(strings.TrimRight(line, "\r\n"))
+		found = append(append(found, r.firstHalf(text, to, true)...), r.lastHalf(text, from, true)...)
+		at += len(line)
 	}
 	return found
 }
 
-// Text returns a text without its secrets.
+// firstHalf returns the beginning of a piece that ends at a place, if there is one.
+func (r Redactor) firstHalf(text string, to int, onlyCode bool) []span {
+	for from := max(0, to-longLine); from+longEnough <= to; from++ {
+		half := text[from:to]
+		if slices.ContainsFunc(r.begins[half[:longEnough]], func(f form) bool { return (f.code || !onlyCode) && strings.HasPrefix(f.text, half) }) {
+			return []span{{from, to}}
+		}
+	}
+	return nil
+}
+
+// lastHalf returns the end of a piece that begins at a place, if there is one.
+func (r Redactor) lastHalf(text string, from int, onlyCode bool) []span {
+	for to := min(len(text), from+longLine); to-longEnough >= from; to-- {
+		half := text[from:to]
+		if slices.ContainsFunc(r.ends[half[len(half)-longEnough:]], func(f form) bool { return (f.code || !onlyCode) && strings.HasSuffix(f.text, half) }) {
+			return []span{{from, to}}
+		}
+	}
+	return nil
+}
+
+// colour matches what grep and others put around a word, which may be a part of a secret.
+var colour = regexp.MustCompile("\x1b\\[[0-9;]*[mK]")
+
+// Text returns a text without its secrets. One that has a secret loses its colours, too.
 func (r Redactor) Text(text string) string {
+	if len(r.pieces) > 0 && strings.Contains(text, "\x1b[") {
+		if plain := colour.ReplaceAllString(text, ""); len(r.find(plain)) > 0 {
+			text = plain
+		}
+	}
 	found := r.find(text)
 	if len(found) == 0 {
 		return urls(text)

@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
+	"html"
 	"log/slog"
 	"math/rand/v2"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -65,6 +67,13 @@ func TestRedactor(t *testing.T) {
 		{"a space in a parameter", "?a=" + url.QueryEscape("päss wörd"), "?a=xxxxx"},
 		{"lower case", "https://h/" + strings.ToLower(url.PathEscape(password)), "https://h/xxxxx"},
 		{"sh", `'hunter2/"q'\''$&é'`, `'xxxxx'`},
+		{"Python's sh", `'hunter2/"q'"'"'$&é'`, `'xxxxx'`},
+		{"Python's bytes", `b'hunter2/"q\'$&\xc3\xa9'`, `b'xxxxx'`},
+		{"bash", `$'hunter2/"q\'$&\303\251'`, `$'xxxxx'`},
+		{"HTML", "<p>" + html.EscapeString(password) + "</p>", "<p>xxxxx</p>"},
+		{"HTML with names", "hunter2/&quot;q&#x27;$&amp;&eacute;", "xxxxx"},
+		{"grep's colours", "a longer-\x1b[01;31m\x1b[Khun\x1b[m\x1b[Kter2", "a xxxxx"},
+		{"other colours", "a \x1b[1mword\x1b[m", "a \x1b[1mword\x1b[m"},
 		{"a line of it", "error at 'of a key'", "error at 'xxxxx'"},
 		{"a value of a file with names", "login with qwertz123 and pa55 at localhost", "login with xxxxx and xxxxx at localhost"},
 		{"short, a word", "ab (ab) a=ab&b ab", "xxxxx (xxxxx) a=xxxxx&b xxxxx"},
@@ -89,6 +98,25 @@ func TestRedactor(t *testing.T) {
 				plain, _ := base64.RawStdEncoding.DecodeString(strings.Trim(strings.Split(text, Mark)[0], "Basic "))
 				if !strings.Contains(text, Mark) || len(text) > len("Basic ")+len(Mark)+len(code)-len(password)*8/6+3 || strings.Contains(string(plain), "h") {
 					t.Errorf("%q in base64: %s became %s", before+password+after, code, text)
+				}
+			}
+		}
+	}
+}
+
+// base64 ends a line after 76 characters, wherever the secret is.
+func TestWrappedBase64(t *testing.T) {
+	for _, text := range []string{password, "Zq7Kx9Lm2WvR4tYb8NcH5Jd3Fg6Pa1Se", "Hx7Qm2Lp9Vt4Rb8Nc5Jd3Fg6Wa1Se0KzYu7Io2Pl9Mn4Bv8Cx5Za3Sd6Fg1Hj0Kq"} {
+		r := NewRedactor(New(text))
+		for before := range 60 {
+			code := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("-", before) + text + strings.Repeat("-", 60)))
+			shown := ""
+			for line := range slices.Chunk([]byte(code), 76) {
+				shown += r.Text(string(line) + "\n")
+			}
+			for at := before*4/3 + 1; at+longEnough < (before+len(text))*4/3; at++ {
+				if part := code[at : at+longEnough]; strings.Contains(shown, part) {
+					t.Fatalf("%s after %d bytes: %s is in\n%s", text, before, part, shown)
 				}
 			}
 		}
