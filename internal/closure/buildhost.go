@@ -19,6 +19,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -32,8 +33,8 @@ var buildHostFunctions string
 const (
 	// buildHostSessions is how many scripts run on a build host at once; sshd's MaxSessions is 10.
 	buildHostSessions = 8
-	// mostPathInfo bounds a build host's description of all closures, in bytes.
-	mostPathInfo = 256 << 20
+	// mostPathInfo bounds a build host's description of all closures, in bytes: that of some 50,000 paths.
+	mostPathInfo = 64 << 20
 	// cleanupLimit bounds the removal of what a run has made on a build host.
 	cleanupLimit = 15 * time.Second
 )
@@ -143,9 +144,13 @@ func (b *BuildHost) Run(ctx context.Context, c child.Command) (child.Result, err
 	if c.Stderr != nil {
 		function = "work"
 	}
+	most := int64(remote.MostAnswer)
+	if c.Stdout != nil {
+		most = mostPathInfo // it is read as it comes
+	}
 	var out *parted
 	err := b.retry(ctx, func() error {
-		out = &parted{messages: c.Stderr}
+		out = &parted{messages: c.Stderr, most: most}
 		text := b.text(append([]string{function, c.Name}, c.Args...)...)
 		return b.Host.Run(ctx, remote.Script{Doing: "running Nix", Text: text, Output: out, Most: -1, Timeout: -1, Attended: true})
 	})
@@ -163,16 +168,26 @@ func (b *BuildHost) Run(ctx context.Context, c child.Command) (child.Result, err
 		c.Stdout = &plain
 	}
 	unzipped, err := gzip.NewReader(&out.rest)
-	if err == nil {
-		_, err = io.Copy(c.Stdout, io.LimitReader(unzipped, mostPathInfo))
+	if err != nil {
+		return child.Result{}, fmt.Errorf("%s: %w", c.Subject, err)
+	}
+	n, err := io.Copy(c.Stdout, io.LimitReader(unzipped, most+1))
+	if n > most {
+		return child.Result{}, fmt.Errorf("%s: %w", c.Subject, tooLong(most))
 	}
 	return child.Result{Stdout: plain.Bytes()}, err
 }
 
-// parted passes on what comes before the first NUL, unless messages is nil, and keeps the rest.
+func tooLong(most int64) error {
+	return &remote.LimitError{Text: "the answer has more than " + bytesize.Text(most)}
+}
+
+// parted passes on what comes before the first NUL, unless messages is nil, and keeps the rest. It fails
+// if that has more than most bytes.
 type parted struct {
 	messages io.Writer
 	rest     bytes.Buffer
+	most     int64
 }
 
 func (p *parted) Write(all []byte) (int, error) {
@@ -184,9 +199,10 @@ func (p *parted) Write(all []byte) (int, error) {
 			p.messages = nil
 		}
 	}
-	if p.rest.Len() < mostPathInfo {
-		p.rest.Write(rest)
+	if int64(p.rest.Len()+len(rest)) > p.most {
+		return 0, tooLong(p.most)
 	}
+	p.rest.Write(rest)
 	return len(all), nil
 }
 
@@ -262,9 +278,10 @@ func (b *BuildHost) closure(ctx context.Context) (_ []narinfo.NarInfo, err error
 	return b.paths, err
 }
 
-// failure keeps only the words of an error, so that nobody takes it for one of a node's own host.
+// failure keeps only the words of an error, so that nobody takes it for one of a node's own host. They
+// can quote an answer of any length.
 func (b *BuildHost) failure(err error) error {
-	return errors.New("build host " + b.Name + ": " + err.Error())
+	return fmt.Errorf("build host %s: %.4000s", b.Name, err.Error())
 }
 
 // SurveyFrom is [Engine.Survey] for a system on a build host.

@@ -2,6 +2,10 @@ package closure
 
 import (
 	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
 )
 
@@ -69,11 +75,40 @@ func FuzzParted(f *testing.F) {
 	f.Add("messages\x00", "\x00")
 	f.Fuzz(func(t *testing.T, first, second string) {
 		var messages bytes.Buffer
-		p := parted{messages: &messages}
+		p := parted{messages: &messages, most: 1 << 30}
 		_, _ = p.Write([]byte(first))
 		_, _ = p.Write([]byte(second))
 		if before, after, _ := strings.Cut(first+second, "\x00"); messages.String() != before || p.rest.String() != after {
 			t.Errorf("got %q and %q", &messages, &p.rest)
 		}
 	})
+}
+
+// liar is a build host with one answer to everything.
+type liar []byte
+
+func (l liar) Run(_ context.Context, s remote.Script) error {
+	_, err := s.Output.Write(l)
+	return err
+}
+
+func (liar) Reopen(context.Context) error { return nil }
+
+func TestAnswersOfABuildHostAreBounded(t *testing.T) {
+	var bomb bytes.Buffer
+	w := gzip.NewWriter(&bomb)
+	_, _ = w.Write(make([]byte, remote.MostAnswer+1))
+	_ = w.Close()
+	for name, tt := range map[string]struct {
+		answer   []byte
+		messages io.Writer
+	}{
+		"compressed":      {bomb.Bytes(), nil},
+		"behind messages": {make([]byte, remote.MostAnswer+2), io.Discard},
+	} {
+		b := &BuildHost{Host: liar(tt.answer), sessions: make(chan struct{}, 1)}
+		if _, err := b.Run(t.Context(), child.Command{Name: "readlink", Stderr: tt.messages}); !errors.As(err, new(*remote.LimitError)) {
+			t.Errorf("%s: got %v, want an answer that is too long", name, err)
+		}
+	}
 }

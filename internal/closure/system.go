@@ -5,6 +5,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -70,8 +71,7 @@ func Inspect(toplevel string) (System, error) {
 		path, _ := filepath.EvalSymlinks(filepath.Join(toplevel, name))
 		return path
 	}
-	params, _, _ := strings.Cut(filesIn(toplevel)("kernel-params"), "\n") // as a probe reads them
-	system.Boot = host.BootParts{Kernel: target("kernel"), Initrd: target("initrd"), Modules: target("kernel-modules"), Params: params}
+	system.Boot = host.BootParts{Kernel: target("kernel"), Initrd: target("initrd"), Modules: target("kernel-modules"), Params: FileOf(toplevel, "kernel-params")}
 	return system, nil
 }
 
@@ -79,17 +79,29 @@ func filesIn(toplevel string) func(file string) string {
 	return func(file string) string { return FileOf(toplevel, file) }
 }
 
-// FileOf is the text of a toplevel's file; empty if it has none. It follows no link out of the store: a builder can
-// make one to any file of the deployer, and the text goes to the host and into records.
+// FileOf is a toplevel's file as one line, as a probe reads it; empty if it has none. It follows no link out of the
+// store: a builder can make one to any file of the deployer, and the text goes to the host and into records.
 func FileOf(toplevel, file string) string {
 	store, _ := filepath.EvalSymlinks(filepath.Dir(toplevel))
 	path, err := filepath.EvalSymlinks(filepath.Join(toplevel, file))
 	if err != nil || !strings.HasPrefix(path, store+"/") {
 		return ""
 	}
-	text, _ := os.ReadFile(path)
-	return strings.TrimSpace(string(text))
+	opened, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = opened.Close() }()
+	text, _ := io.ReadAll(io.LimitReader(opened, mostFile))
+	if file == "switch-inhibitors" {
+		return strings.TrimSpace(strings.ReplaceAll(string(text), "\n", ""))
+	}
+	line, _, _ := strings.Cut(string(text), "\n")
+	return strings.TrimSpace(line)
 }
+
+// mostFile bounds what [FileOf] reads.
+const mostFile = 64 << 10
 
 func describe(read func(file string) string) System {
 	return System{Platform: read("system"), Interface: read("init-interface-version"), Inhibitors: read("switch-inhibitors"), Label: read("nixos-version")}

@@ -191,7 +191,7 @@ func (b Builder) compare(ctx context.Context, wanted []nodemap.Need, links []str
 		}
 		path, err := b.resolve(ctx, links[i])
 		if err == nil && path != n.Path.String() {
-			err = fmt.Errorf("the result is %s, not %s", path, n.Path)
+			err = fmt.Errorf("the result is %.300q, not %s", path, n.Path)
 		}
 		if err != nil {
 			failed[n] = fmt.Errorf("building %s: %w", n.Target(), err)
