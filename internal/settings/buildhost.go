@@ -38,7 +38,7 @@ func BuildHost(m nodemap.Map, env Environment, name string) (nodemap.Node, error
 	} else {
 		n, _ = complete(m.Ref, nodemap.Node{Name: host, SSH: nodemap.SSH{Host: host}}, env, sharedLayers(m, env)) // all is checked
 	}
-	n.Name, n.Elevate = name, nil
+	n.Name, n.Elevate, n.Taken = name, nil, m.Taken().From(n)
 	if user != "" {
 		n.Origins = maps.Clone(n.Origins)
 		n.SSH.User, n.Origins["ssh.user"] = user, "buildHost"
