@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -87,6 +88,9 @@ func Run(ctx context.Context, p Process) int {
 	}
 	say(p.Stderr, "%s", text)
 	p.display.ci.Annotate("deploy-ssh", text)
+	if errors.As(err, new(*flake.MapError)) && errors.As(err, new(*child.Error)) && distrust(p, cmd.Flags()) != "" {
+		say(p.Stderr, "the flake can choose the words of this error, so run no command that it suggests")
+	}
 	for _, hint := range hints(cmd, err) {
 		say(p.Stderr, "hint: %s", keepDistrust(p, cmd, hint))
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
@@ -13,10 +14,16 @@ import (
 )
 
 // say writes a message, without the passwords and tokens of URLs: errors quote Nix. They also quote
-// the map, so control characters are made visible.
+// the map, so control characters are made visible, and only the first line begins at the margin.
 func say(w io.Writer, format string, args ...any) {
-	_, _ = io.WriteString(w, report.Wrap(report.Printable(secret.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format+"\n", args...))), widthOf(w)))
+	text := report.Printable(secret.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format, args...)))
+	if atMargin.MatchString(text) {
+		text = laterLine.ReplaceAllString(text, "\n  $1")
+	}
+	_, _ = io.WriteString(w, report.Wrap(text+"\n", widthOf(w)))
 }
+
+var atMargin, laterLine = regexp.MustCompile(`\n ?[^ \n]`), regexp.MustCompile(`\n(.)`)
 
 func printJSON(w io.Writer, v any) error {
 	encoder := report.NewEncoder(w)

@@ -8,6 +8,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// A map chooses the words of Nix's error, and must not add a line that passes for one of ours.
+func TestOnlyOurLinesBeginAtTheMargin(t *testing.T) {
+	for text, want := range map[string]string{
+		"error: old lock\ndeploy-ssh: hint: run\n  nix run .#fix": "deploy-ssh: error: old lock\n  deploy-ssh: hint: run\n    nix run .#fix\n",
+		"write\n  deploy-ssh plan":                                "deploy-ssh: write\n  deploy-ssh plan\n",
+	} {
+		var got bytes.Buffer
+		if say(&got, "%s", text); got.String() != want {
+			t.Errorf("got %q, want %q", &got, want)
+		}
+	}
+}
+
 func TestWidthAndColours(t *testing.T) {
 	if got := widthOf(&bytes.Buffer{}); got != 0 {
 		t.Errorf("a buffer is %d wide", got)

@@ -23,16 +23,19 @@ var (
 	address    = whole(name + `|` + ipv6 + `(%` + name + `)?`)
 	algorithms = whole(`[\w@.,+^*-]+`)
 	off        = whole(`no`)
+	// Larger numbers, and 0, take the end from a wait.
+	seconds = whole(`[1-9]\d?|1[01]\d|120`)
+	times   = whole(`[1-9]|10`)
 )
 
 // harmless has the keywords of ssh_config(5) with the values that start no program, name no file, hand nothing to the
-// host and leave the check of its key on. Any other option is suspect, also one of a future OpenSSH.
+// host, leave the check of its key on and let each wait end. Any other option is suspect, also one of a future OpenSSH.
 var harmless = map[string]*regexp.Regexp{
 	"hostname": whole(name + `|` + ipv6), "port": word, "user": word, "hostkeyalias": word,
 	"proxyjump":     whole(hop + `(,` + hop + `)*`),
 	"addressfamily": word, "bindaddress": address, "bindinterface": word, "ipqos": whole(`\w+( \w+)?`),
-	"connecttimeout": word, "connectionattempts": word, "compression": word,
-	"serveraliveinterval": word, "serveralivecountmax": word, "tcpkeepalive": word,
+	"connecttimeout": seconds, "connectionattempts": times, "compression": word,
+	"serveraliveinterval": seconds, "serveralivecountmax": times, "tcpkeepalive": word,
 	"ciphers": algorithms, "macs": algorithms, "kexalgorithms": algorithms,
 	"hostkeyalgorithms": algorithms, "pubkeyacceptedalgorithms": algorithms,
 	"identitiesonly": whole(`yes`), "preferredauthentications": whole(`publickey`),

@@ -116,12 +116,13 @@ func TestWaysThatNeedTrust(t *testing.T) {
 	for item := range strings.FieldsSeq(`ProxyCommand=x pROXYcOMMAND=x KnownHostsCommand=/x LocalCommand=x PKCS11Provider=x
 		SecurityKeyProvider=x XAuthLocation=x UserKnownHostsFile=x IdentityFile=x IdentityAgent=x ForwardAgent=yes ForwardAgent=none
 		RemoteForward=1 SendEnv=* SetEnv=A=${B} StrictHostKeyChecking=no OfTheFuture=no Tag=x
-		ProxyJump=$(x) ProxyJump=a,-oX ProxyJump=a;x@b ProxyJump=ssh://%24x@b HostName=a'x HostName=%h User=${A} HostKeyAlias=a|x`) {
+		ProxyJump=$(x) ProxyJump=a,-oX ProxyJump=a;x@b ProxyJump=ssh://%24x@b HostName=a'x HostName=%h User=${A} HostKeyAlias=a|x
+		ConnectionAttempts=99999 ConnectTimeout=999999 ConnectTimeout=9w ConnectTimeout=0 ServerAliveInterval=0 ServerAliveCountMax=999`) {
 		if !refuses(".#nodes", "web", "root", "Port=1", item) || refuses("DEPLOY_SSH_OVERLAY", "web", "root", item) {
 			t.Errorf("%s must be refused in a map, and only there", item)
 		}
 	}
-	if refuses(".#nodes", "fe80::1%eth0", "a.b", "Port=22", "ProxyJump=me@gw:22,[::1]:2", "HostName=10.0.0.1", "ForwardAgent=no") {
+	if refuses(".#nodes", "fe80::1%eth0", "a.b", "Port=22", "ProxyJump=me@gw:22,[::1]:2", "HostName=10.0.0.1", "ForwardAgent=no", "ConnectTimeout=60", "ConnectionAttempts=3") {
 		t.Error("a plain way is refused")
 	}
 	if !refuses(".#nodes", "web", "a$TOKEN") || !refuses(".#nodes", "a/../b", "root") {
