@@ -57,10 +57,10 @@ func TestGetThroughLinks(t *testing.T) {
 // The owner of a folder exchanges a file after root has looked at it, just before a program opens it.
 func TestExchangedFile(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct{ name, script, program, exchange string }{
-		{"get, a link", getScript, "timeout", "ln -s ../private/key it"},
-		{"get, a fifo", getScript, "timeout", "mkfifo it"},
-		{"put, a folder", putScript, "cp", "mkdir it; echo hunter2 >it/key"},
+	for _, tt := range []struct{ name, script, exchange string }{
+		{"get, a link", getScript, "ln -s ../private/key it"},
+		{"get, a fifo", getScript, "mkfifo it"},
+		{"put, a folder", putScript, "mkdir it; echo hunter2 >it/key"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			folder, err := filepath.EvalSymlinks(t.TempDir())
@@ -69,7 +69,7 @@ func TestExchangedFile(t *testing.T) {
 			}
 			vars := shell.Vars{"folder": folder + "/home", "name": "it", "state": folder + "/state", "key": "k", "limit": 600, "digest": "none"}
 			shellHere(t, folder, "mkdir home private; echo hunter2 >private/key; echo old >home/it\n"+shell.Assign(vars)+placeFunctions+
-				"one_at_a_time() { :; }; note() { :; }\n"+tt.program+"() { rm it; "+tt.exchange+"; touch ../exchanged; command "+tt.program+" \"$@\"; }\n"+
+				"one_at_a_time() { :; }; note() { :; }\ntimeout() { rm it; "+tt.exchange+"; touch ../exchanged; command timeout \"$@\"; }\n"+
 				"("+tt.script+") >got || :\n[ -e exchanged ] && ! grep -rqs hunter2 got state")
 		})
 	}

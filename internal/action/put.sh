@@ -22,7 +22,11 @@ old=$state/old/$key
 if [ ! -d "$old" ] || ! tried; then
     rm -rf "$old" "$old.new" && mkdir -p "$old.new" || exit
     if [ -e "./$name" ] || [ -L "./$name" ]; then
-        cp -a --reflink=auto "./$name" "$old.new/file" || exit
+        if ! timeout "$limit" cp -a --reflink=auto "./$name" "$old.new/file"; then
+            rm -rf "$old.new" # its owner can make it as large as the disk
+            echo "could not keep the old $folder/$name" >&2
+            exit 1
+        fi
         # In a folder, cp can be led to other files, which an undo would hand out.
         if [ ! -f "$old.new/file" ] && [ ! -L "$old.new/file" ]; then
             rm -rf "$old.new"
