@@ -17,10 +17,12 @@ import (
 // the map, so control characters are made visible, and only the first line begins at the margin.
 func say(w io.Writer, format string, args ...any) {
 	text := report.Printable(secret.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format, args...)))
+	indent := ""
 	if atMargin.MatchString(text) {
-		text = laterLine.ReplaceAllString(text, "\n  $1")
+		indent = "  "
 	}
-	_, _ = io.WriteString(w, report.Wrap(text+"\n", widthOf(w)))
+	wrapped := report.Wrap(text+"\n", max(widthOf(w)-len(indent), 0))
+	_, _ = io.WriteString(w, laterLine.ReplaceAllString(wrapped, "\n"+indent+"$1"))
 }
 
 var atMargin, laterLine = regexp.MustCompile(`\n ?[^ \n]`), regexp.MustCompile(`\n(.)`)
