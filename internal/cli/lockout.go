@@ -44,7 +44,7 @@ func (o *output) explainLockout(r report.Record) {
 			return
 		}
 		if last, ok := o.lockouts()[node]; last.Verdict == verdict.Unknown {
-			text := fmt.Sprintf("the deploy of %s ended as unknown and may have cut the host off: no deploy has reached it since", when(last.Time))
+			text := fmt.Sprintf("the deploy of %s ended as unknown and may have cut the host off: no deploy has settled that since", when(last.Time))
 			if v == verdict.Unreachable {
 				text += ". If it is only offline, --skip-offline skips it"
 			}

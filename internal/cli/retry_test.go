@@ -139,6 +139,7 @@ func TestRetrySkipsNoHostThatADeployMayHaveCutOff(t *testing.T) {
 		"repaired since":    {[]history.Run{run(verdict.Skipped, nil), run(verdict.Switched, seen), run(verdict.Unknown, seen)}, true},
 		"never came back":   {[]history.Run{run(verdict.Unknown, seen)}, false},
 		"the second retry":  {[]history.Run{run(verdict.Unreachable, nil), run(verdict.NoLogin, seen)}, false},
+		"only probed since": {[]history.Run{run(verdict.CopyFailed, seen), run(verdict.Unknown, seen)}, false},
 		"the deployer died": {[]history.Run{{Begun: map[string]bool{"a": true}}}, false},
 	} {
 		f := mapFlags{set: &pflag.FlagSet{}, retried: tt.runs}

@@ -7,12 +7,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// Lockouts returns, by node, each result "no-login" or "unknown" after which no run has reached the host.
+// Lockouts returns, by node, each result "no-login" or "unknown" after which no run has settled the host. One that
+// has failed without a change settles nothing: whoever has cut the host off can let a probe pass.
 func Lockouts(runs []Run) map[string]report.Result {
 	last := map[string]report.Result{}
 	for _, run := range runs {
 		for _, r := range run.Results {
-			if reached := r.From != nil; reached && r.Time.After(last[r.Node].Time) {
+			idle := r.Verdict.Row().HostChanged == verdict.No && !r.Verdict.Good()
+			if r.From != nil && !idle && r.Time.After(last[r.Node].Time) {
 				last[r.Node] = r
 			}
 		}

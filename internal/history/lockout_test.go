@@ -25,6 +25,8 @@ func TestLockouts(t *testing.T) {
 		"reached before":     {at(1, "web", verdict.Switched), true},
 		"unreachable since":  {at(3, "web", verdict.Unreachable), true},
 		"another node since": {at(3, "db", verdict.Switched), true},
+		"only probed since":  {at(3, "web", verdict.CopyFailed), true},
+		"as wanted since":    {at(3, "web", verdict.Unchanged), false},
 		"reached since":      {at(3, "web", verdict.Degraded), false},
 	} {
 		for _, runs := range [][]Run{{locked, tt.other}, {tt.other, locked}} {
