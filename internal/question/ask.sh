@@ -23,15 +23,18 @@ ask() {
         return
     done
     shift 5
+    # The question's user gets only pipes, and so can fill no file.
     {
         {
-            become "$limit" "$user" "$programs" /bin/sh -c "$begin" sh "$@" 2>&3 3>&- 4>"$file.status" &
-            command=$!
-            wait "$command"
-            echo "$?" >"$file.end"
-            kill -s KILL -- "-$command" 2>/dev/null
-        } | timeout "$((limit + 7))" head -c "$((most + 1))" >"$file.output"
-    } 3>&1 | timeout "$((limit + 7))" tail -c "$words" >"$file.words"
+            {
+                become "$limit" "$user" "$programs" /bin/sh -c "$begin" sh "$@" 2>&3 3>&- &
+                command=$!
+                wait "$command"
+                echo "$?" >"$file.end"
+                kill -s KILL -- "-$command" 2>/dev/null
+            } | timeout "$((limit + 7))" head -c "$((most + 1))" >"$file.output"
+        } 3>&1 | timeout "$((limit + 7))" tail -c "$words" >"$file.words"
+    } 4>&1 | timeout "$((limit + 7))" head -c 8 >"$file.status"
 }
 
 folder=$(mktemp -d "$scratch/deploy-ssh-question.$$.XXXXXX") || exit
@@ -46,7 +49,7 @@ while [ "$answered" -lt "$asked" ]; do
     answered=$((answered + 1))
     file=$folder/$answered status=none end=none
     [ -s "$file.status" ] && read -r status <"$file.status"
-    # The question's user has had that file open, and must not add lengths.
+    # The question's user can write the status, and must not add lengths.
     case $status in absent) ;; '' | *[!0-9]*) status=none ;; esac
     [ -s "$file.end" ] && read -r end <"$file.end"
     case $status,$end in none,124 | none,137) status=late ;; esac

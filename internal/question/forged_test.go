@@ -10,9 +10,18 @@ import (
 // would make the check's output the answer of the next check.
 func TestForgedAnswer(t *testing.T) {
 	a, _ := asker(t, "sh")
-	forger := words("sh", "-c", `echo '0 0 0' >"$(find /proc/$PPID/fd -lname '*.status')"; echo '0 6 0'; kill -PIPE $PPID`)
+	forger := words("sh", "-c", `echo '0 0 0' >/proc/$PPID/fd/4; echo '0 6 0'; kill -PIPE $PPID`)
 	got, err := a.Ask(t.Context(), []nodemap.Check{forger, run("false")})
 	if err != nil || got[1].Holds {
 		t.Errorf("got %+v, %v; want that false doesn't hold", got, err)
+	}
+}
+
+// The user of a check can take the descriptors of its parent, which is theirs, too.
+func TestCheckHoldsNoFile(t *testing.T) {
+	a, _ := asker(t, "sh")
+	got, err := a.Ask(t.Context(), []nodemap.Check{words("sh", "-c", `! ls -l /proc/$PPID/fd/ | grep deploy-ssh-question`)})
+	if err != nil || !got[0].Holds {
+		t.Errorf("got %+v, %v; want no open file of the question's folder", got, err)
 	}
 }
