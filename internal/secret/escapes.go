@@ -14,8 +14,13 @@ const longestEscape = 9
 // mostBackslashes is how many backslashes may stand before a character.
 const mostBackslashes = 32
 
+// coreutils interrupts a quoted word for characters that it escapes:
+//
+//	'Pa'$'\303\237''wort'
+const seamBefore, seamAfter = `'$'`, `''`
+
 // short are characters that have a letter of their own after a backslash.
-var short = map[string]string{"\n": "n", "\r": "r", "\t": "t", "\f": "f", "\b": "b", "\v": "v", "\a": "a"}
+var short = map[string]string{"\n": "n", "\r": "r", "\t": "t", "\f": "f", "\b": "b", "\v": "v", "\a": "a", "\x1b": "E"}
 
 // reading compares a text with a form.
 type reading struct {
@@ -29,6 +34,17 @@ type reading struct {
 // match returns where a character ends that stands in the text at a place, escaped or not: as in URLs, HTML and JSON,
 // and by backslashes. Programs differ in what they escape. It returns -1 for another character.
 func (r reading) match(at int, char string) int {
+	end := r.matchHere(at, char)
+	if end < 0 && strings.HasPrefix(r.text[at:], seamBefore) {
+		end = r.matchHere(at+len(seamBefore), char)
+	}
+	if end > at+len(char) && char != "'" && strings.HasPrefix(r.text[end:], seamAfter) {
+		end += len(seamAfter)
+	}
+	return end
+}
+
+func (r reading) matchHere(at int, char string) int {
 	text := r.text
 	if char == "'" && r.escaped == char {
 		for _, quote := range []string{`'\''`, `'"'"'`} {

@@ -170,6 +170,9 @@ func (r reading) back(at, i, limit int) (int, int) {
 			break
 		}
 		before = r.beforeBackslashes(before)
+		if strings.HasPrefix(r.text[before:], `\`) && strings.HasSuffix(r.text[:before], seamBefore) && !strings.HasSuffix(r.of.text[:i-size], seamBefore) {
+			before -= len(seamBefore)
+		}
 		// A terminal adds it.
 		if r.of.text[i-1] == '\n' && strings.HasSuffix(r.text[:before], "\r") && !strings.HasSuffix(r.of.text[:i-1], "\r") {
 			before--

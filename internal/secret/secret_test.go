@@ -70,6 +70,7 @@ func TestRedactor(t *testing.T) {
 		{"Python's sh", `'hunter2/"q'"'"'$&é'`, `'xxxxx'`},
 		{"Python's bytes", `b'hunter2/"q\'$&\xc3\xa9'`, `b'xxxxx'`},
 		{"bash", `$'hunter2/"q\'$&\303\251'`, `$'xxxxx'`},
+		{"coreutils", `ls: 'p'$'\303\244''ss w'$'\303\266''rd'`, `ls: 'xxxxx'`},
 		{"HTML", "<p>" + html.EscapeString(password) + "</p>", "<p>xxxxx</p>"},
 		{"HTML with names", "hunter2/&quot;q&#x27;$&amp;&eacute;", "xxxxx"},
 		{"grep's colours", "a longer-\x1b[01;31m\x1b[Khun\x1b[m\x1b[Kter2", "a xxxxx"},
