@@ -79,9 +79,9 @@ func memoryDir(p Process) (*ssh.RunDir, error) {
 // runEditor starts an editor and waits for its end.
 func runEditor(ctx context.Context, p Process, editor, path string) error {
 	// An interrupt is the editor's: in Emacs it is a key like any other. It comes to this process, too, which must not
-	// end then. SIGTERM and SIGHUP still end it, and the editor.
+	// end then, nor at Ctrl-\, and leave the text behind. SIGTERM and SIGHUP still end it, and the editor.
 	signal.Reset(os.Interrupt)
-	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGQUIT)
 	// As with git, the variable may have arguments and quotes. exec has signals go to the editor itself, and env lets it
 	// begin with variables of its own.
 	// #nosec G204 -- the user's own editor is shell text; the path is an argument

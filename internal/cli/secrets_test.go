@@ -139,6 +139,15 @@ func TestEditInterrupted(t *testing.T) {
 	}
 }
 
+// Ctrl-\ reaches the editor and this process. It ends only the editor.
+func TestEditQuit(t *testing.T) {
+	d := newDesk(t)
+	err := editSecret(t.Context(), d.process(`sh -c 'echo hunter2 >"$1"; kill -QUIT $PPID; sleep 0.2; exit 131' x`), "db.age", d.recipients, false)
+	if err == nil || d.left() != nil {
+		t.Errorf("error %v; left in memory: %s", err, d.left())
+	}
+}
+
 // Nobody locks themselves out, and no work is lost because the file can't be written.
 func TestRefusedEdits(t *testing.T) {
 	d := newDesk(t)
