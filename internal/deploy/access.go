@@ -150,9 +150,11 @@ func (a *access) probe(ctx context.Context) outcome {
 	return outcome{notes: a.slowLoginNote()}
 }
 
-// readExpected is read, but a host that is not the expected one gets no password: the result then only says who it is.
+// readExpected is read, but a host that is not the expected one gets no password, and no digests from which it could
+// guess secrets: the result then only says who it is.
 func (a *access) readExpected(ctx context.Context, script remote.Script) (host.Host, error) {
-	if a.remote.HasPassword() && (a.node.Expect != (nodemap.Expect{}) || !a.node.Taken.Empty()) {
+	confides := a.remote.HasPassword() || len(a.node.Secrets) > 0
+	if confides && (a.node.Expect != (nodemap.Expect{}) || !a.node.Taken.Empty()) {
 		if h, err := a.read(ctx, identifying); err != nil || a.notMeant(h) != "" {
 			return h, err
 		}

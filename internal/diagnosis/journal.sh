@@ -1,9 +1,10 @@
-# Prints for each of $units a line "unit NAME" and the end of its journal.
+# Prints for each of $units a line "unit NAME" and the end of its journal: what it wrote, and what systemd wrote about
+# it. --unit would add what any user writes with COREDUMP_UNIT.
 set -f
 # The last lines of a unit may still be on their way into the journal.
 timeout 2 journalctl --sync
 for unit in $units; do
     printf 'unit %s\n' "$unit"
-    SYSTEMD_COLORS=0 timeout 4 journalctl --quiet --no-pager --boot --unit="$unit" --lines=60 --output=json \
-        --output-fields=MESSAGE,PRIORITY,UNIT_RESULT,INVOCATION_ID,_SYSTEMD_INVOCATION_ID,_PID
+    SYSTEMD_COLORS=0 timeout 4 journalctl --quiet --no-pager --boot --lines=60 --output=json \
+        --output-fields=MESSAGE,PRIORITY,UNIT_RESULT,INVOCATION_ID,_SYSTEMD_INVOCATION_ID,_PID "_SYSTEMD_UNIT=$unit" + _PID=1 "UNIT=$unit"
 done

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/diagnosis"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -40,6 +41,7 @@ const ordinaryUserFlake = `{
       get = [ (one // { toplevel = toplevels.mkToplevel { name = "get"; };
         before = [ { name = "log"; get = { path = "/home/mallory/logs/roots"; to = "/root/got"; }; } ];
       }) ];
+      elsewhere = [ (one // { expect.hostName = "db"; }) ];
       far = builtFar 3000001;
       forced = builtFar 3000002;
     };
@@ -129,6 +131,23 @@ printf 'MESSAGE=Reloaded\nMESSAGE_ID=7b05ebc668384222baa8881179cfda54\nUNIT=forg
 await 'journalctl -q UNIT=forged.service | grep -q .'; reloaded`)
 		if has(t, got, "ssh.service"); strings.Contains(got, "forged") {
 			t.Errorf("her line counts:\n%s", got)
+		}
+		got = w.sh(t, w.web1, `printf 'MESSAGE=forged\nMESSAGE_ID=fc2e22bc6ee647b6b90729ab34a250b1\nCOREDUMP_UNIT=ssh.service\n' | runuser -u daemon -- logger --journald
+await 'journalctl -q COREDUMP_UNIT=ssh.service | grep -q .'
+`+diagnosis.JournalScript([]string{"ssh.service"}))
+		if has(t, got, "Reloaded", "Server listening"); strings.Contains(got, "forged") {
+			t.Errorf("her line passes for one of the unit:\n%s", got)
+		}
+	})
+
+	t.Run("owns the machine that answers for another node, and waits for digests", func(t *testing.T) {
+		const salt = "salt='"
+		has(t, w.program(t, "", "status .#one -vv").Stderr, salt)
+		for _, verb := range []string{"status", "plan", "apply"} {
+			o := w.program(t, "", verb+" .#elsewhere -vv")
+			if has(t, o.Stdout, "wrong-host"); strings.Contains(o.Stderr, salt) {
+				t.Errorf("%s has sent the digests of the secrets", verb)
+			}
 		}
 	})
 
