@@ -20,7 +20,7 @@ var (
 	lastCommand = regexp.MustCompile(`^(.*?(?:[Oo]n the host|git|[Rr]un|with|after|generations|it|one):)( (?:` + programs + `|sudo|doas|su|run0) .*)$`)
 	// verbatim matches indented lines and those of a builder's log, and field those of them that have a label, such as "  shown: ".
 	verbatim = regexp.MustCompile(`^[\s>]`)
-	field    = regexp.MustCompile(`^  [a-z]+( [a-z]+)?: `)
+	field    = regexp.MustCompile(`^  ([a-z]+( [a-z]+)?|nodes\.\S+): `)
 	anyWord  = regexp.MustCompile(` ?[^ ]+`)
 	// blanks become one, so that no text of a host can line up with our commands.
 	blanks = regexp.MustCompile(`[\s\p{Z}\x{2800}\x{3164}]+`)
