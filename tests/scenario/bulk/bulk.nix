@@ -36,22 +36,4 @@ let
       in
       here ++ build (layer + 1) here;
 in
-derivation {
-  name = "nixos-system-${name}";
-  system = builtins.currentSystem;
-  builder = "/bin/sh";
-  args = [
-    "-c"
-    ''
-      PATH=/usr/bin:/bin
-      mkdir -p $out/bin
-      printf 'bulk' >$out/nixos-version
-      printf '%s' "$system" >$out/system
-      printf '#!/bin/sh\nexit 1\n' >$out/bin/switch-to-configuration
-      chmod +x $out/bin/switch-to-configuration
-      cp $allPath $out/paths
-    ''
-  ];
-  passAsFile = [ "all" ];
-  all = concatStringsSep "\n" (map toString (build 0 [ ]));
-}
+import ./toplevel.nix name (build 0 [ ])
