@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/bench/stage"
+	"github.com/deploy-ssh/deploy-ssh/tests/bench/trial"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/bulk"
-	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
 // links are what is between deployer and host. Latency is half of a round trip.
@@ -60,8 +60,7 @@ func run(ctx context.Context) error {
 		}
 		chosen = append(chosen, name)
 	}
-	on := stage.Stage{Suite: b.suite, Targets: []rig.Target{rigworld.Target("web1", 22)}, Flake: flakeText, First: "first", Before: inMemory}
-	return on.Use(ctx, func(r *rig.Rig) error {
+	return trial.Stage(b.suite).Use(ctx, func(r *rig.Rig) error {
 		b.rig = r
 		if err := b.build(ctx); err != nil {
 			return err
@@ -87,19 +86,6 @@ type bench struct {
 	full, incremental string // toplevels
 }
 
-const flakeText = `{ outputs = { self }: {
-  first = (import ./toplevels { }).mkToplevel { name = "first"; };
-  pushed = [ { name = "web1"; host = "127.0.0.1"; toplevel = builtins.readFile ./pushed; } ];
-}; }
-`
-
-// inMemory has the host's store in memory: deleting what the last copy brought would slow the
-// next one down on a disk (ext4 passes over inodes that were just freed, one by one).
-func inMemory(ctx context.Context, r *rig.Rig) error {
-	_, err := r.Host("web1").Sh(ctx, "mkdir /nix.new && mount -t tmpfs -o size=4g tmpfs /nix.new && cp -a /nix/. /nix.new/ && mount --bind /nix.new /nix")
-	return err
-}
-
 // build builds the two closures on the deployer.
 func (b *bench) build(ctx context.Context) (err error) {
 	if b.full, err = bulk.Build(ctx, b.rig.Deployer, bulk.Spec{Name: "full", Paths: b.paths, MiB: b.mib}); err != nil {
@@ -112,12 +98,12 @@ func (b *bench) build(ctx context.Context) (err error) {
 // measure measures what is not measured yet on one link, and prints its tables. The ways
 // take turns, in a new order in each round, so that what else the machine does meets all.
 func (b *bench) measure(ctx context.Context, link string, spec rig.LinkSpec) error {
-	relay, err := b.rig.Relay(ctx, b.rig.Host("web1"), 22, spec)
+	relay, err := b.rig.Relay(ctx, b.rig.Host(trial.Host), 22, spec)
 	if err != nil {
 		return err
 	}
 	defer relay.Close()
-	ways := slices.DeleteFunc(waysOf(strings.Split(b.levels, ",")), func(w way) bool { return b.only != nil && !slices.Contains(b.only, w.name) })
+	ways := slices.DeleteFunc(waysOf(strings.Split(b.levels, ",")), func(w trial.Way) bool { return b.only != nil && !slices.Contains(b.only, w.Name) })
 	for _, name := range b.cases {
 		have, want := "", b.full
 		switch name {
@@ -137,18 +123,17 @@ func (b *bench) measure(ctx context.Context, link string, spec rig.LinkSpec) err
 		for round := range b.rounds {
 			for i := range ways {
 				w := ways[(i+round)%len(ways)]
-				key := sample{Suite: b.suite, Paths: b.paths, MiB: b.mib, Link: link, Case: name, Way: w.name, Round: round, NAR: nar}
-				if b.measured(key) {
+				s := sample{Suite: b.suite, Paths: b.paths, MiB: b.mib, Link: link, Case: name, Way: w.Name, Round: round, NAR: nar}
+				if b.measured(s) {
 					continue
 				}
 				if err := b.reset(ctx, have); err != nil {
 					return err
 				}
-				s, err := b.copy(ctx, relay, w, want, key)
-				if err != nil {
+				if s.Result, err = trial.Copy(ctx, b.rig, relay, w, want, b.limit); err != nil {
 					return err
 				}
-				fmt.Fprintf(os.Stderr, "%s %s %d: %s %.2fs %d bytes %s\n", link, name, round, w.name, s.Seconds, s.Wire, s.Failed)
+				fmt.Fprintf(os.Stderr, "%s %s %d: %s %.2fs %d bytes %s\n", link, name, round, w.Name, s.Seconds, s.Wire, s.Failed)
 				if err := b.keep(s); err != nil {
 					return err
 				}
@@ -162,14 +147,14 @@ func (b *bench) measure(ctx context.Context, link string, spec rig.LinkSpec) err
 // reset leaves on the host its first system and the closure of have, which came
 // from the deployer's store around the network.
 func (b *bench) reset(ctx context.Context, have string) error {
-	web1 := b.rig.Host("web1")
+	web1 := b.rig.Host(trial.Host)
 	if _, err := web1.Sh(ctx, "rm -rf /nix/var/nix/gcroots/deploy-ssh* /nix/var/nix/gcroots/bench; nix-collect-garbage >/dev/null 2>&1; rm -rf /nix/var/nix/temproots"); err != nil {
 		return err
 	}
 	if have == "" {
 		return nil
 	}
-	if err := transplant(ctx, b.rig, have); err != nil {
+	if err := trial.Transplant(ctx, b.rig, have); err != nil {
 		return err
 	}
 	_, err := web1.Sh(ctx, "ln -sfn "+have+" /nix/var/nix/gcroots/bench")

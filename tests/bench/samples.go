@@ -11,6 +11,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/bench/trial"
 )
 
 // sample is one copy.
@@ -22,13 +24,7 @@ type sample struct {
 	Round      int
 	NAR        int64 // bytes of the closure, unpacked
 
-	Seconds     float64
-	Wire        int64
-	DeployerCPU float64 // seconds, of all processes
-	HostCPU     float64
-	Peak        int64   // bytes, of the deployer's program itself
-	Load        float64 // of the machine, before
-	Failed      string  // why there is nothing of this; empty when there is
+	trial.Result
 }
 
 // slow is from how many seconds on a way is measured once only.
@@ -83,9 +79,10 @@ func (b *bench) keep(s sample) error {
 
 // table prints the median of each way, and how long deploy-ssh took against it.
 func (b *bench) table(w io.Writer, link, name string) {
-	byWay := map[string][]sample{}
+	byWay := map[string][]trial.Result{}
 	var order []string
 	var load float64
+	var nar int64
 	for _, s := range b.samples {
 		if !s.same(sample{Suite: b.suite, Paths: b.paths, MiB: b.mib, Link: link, Case: name}) {
 			continue
@@ -93,21 +90,20 @@ func (b *bench) table(w io.Writer, link, name string) {
 		if byWay[s.Way] == nil {
 			order = append(order, s.Way)
 		}
-		byWay[s.Way] = append(byWay[s.Way], s)
-		load = max(load, s.Load)
+		byWay[s.Way] = append(byWay[s.Way], s.Result)
+		load, nar = max(load, s.Load), s.NAR
 	}
 	if order == nil {
 		return
 	}
-	ours := median(byWay["deploy-ssh zstd"])
+	ours := trial.Median(byWay["deploy-ssh zstd"])
 	slices.SortStableFunc(order, func(a, b string) int {
 		return cmp.Compare(strings.Index(a, "deploy-ssh")*-1, strings.Index(b, "deploy-ssh")*-1)
 	})
-	nar := byWay[order[0]][0].NAR
 	fmt.Fprintf(w, "### %s, %d paths of %d MiB, %s\n\nNAR bytes of the closure: %d. Load of the machine: up to %.1f.\n\n", link, b.paths, b.mib, name, nar, load)
 	fmt.Fprintln(w, "| way | seconds | deploy-ssh takes | bytes sent | of the NAR bytes | CPU deployer | CPU host | peak memory | runs |\n|---|---|---|---|---|---|---|---|---|")
 	for _, name := range order {
-		s := median(byWay[name])
+		s := trial.Median(byWay[name])
 		if s.Failed != "" {
 			fmt.Fprintf(w, "| %s | %s | | | | | | | %d |\n", name, s.Failed, len(byWay[name]))
 			continue
@@ -120,18 +116,4 @@ func (b *bench) table(w io.Writer, link, name string) {
 			name, s.Seconds, ratio, s.Wire, float64(s.Wire)/float64(nar), s.DeployerCPU, s.HostCPU, s.Peak>>20, len(byWay[name]))
 	}
 	fmt.Fprintln(w)
-}
-
-// median is the sample of the middle time; of the most memory of all.
-func median(all []sample) sample {
-	good := slices.DeleteFunc(slices.Clone(all), func(s sample) bool { return s.Failed != "" })
-	if len(good) == 0 {
-		return append(all, sample{Failed: "not measured"})[0]
-	}
-	slices.SortFunc(good, func(a, b sample) int { return cmp.Compare(a.Seconds, b.Seconds) })
-	m := good[len(good)/2]
-	for _, s := range good {
-		m.Peak = max(m.Peak, s.Peak)
-	}
-	return m
 }
