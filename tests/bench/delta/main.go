@@ -1,0 +1,84 @@
+// Delta measures the update of a host from one generation of real packages to the next: by deploy-ssh with and
+// without delta copies, by nix copy, and by the host's own download from a binary cache, over the same links.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/bench/stage"
+	"github.com/deploy-ssh/deploy-ssh/tests/bench/trial"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/bulk"
+)
+
+func main() { stage.Main("delta", run) }
+
+// bench is what to measure, and the rig to measure it on.
+type bench struct {
+	plan
+	limit time.Duration
+	rig   *rig.Rig
+}
+
+func run(ctx context.Context) error {
+	var b bench
+	links := flag.String("links", "200,50,10", "links in Mbit/s, separated by commas")
+	cases := flag.String("cases", release+","+rebuilt, "how the new generation differs: in its versions, or only in its store hashes")
+	names := flag.String("ways", strings.Join([]string{auto, always, never, nixCopy, cache}, ","), "ways, separated by commas")
+	suite := flag.String("suite", "trixie", "Debian release of the hosts and the packages")
+	mb := flag.Int64("mb", 220, "take packages until they have this many MB, unpacked")
+	flag.IntVar(&b.rounds, "rounds", 5, "how often auto and never are measured from 200 Mbit/s on; all else is measured once")
+	flag.BoolVar(&b.all, "all", false, "also measure the slow copies of the rebuilt case: Nix's ways, and never at up to 10 Mbit/s")
+	flag.DurationVar(&b.limit, "limit", 5*time.Minute, "how long one copy may take")
+	flag.Parse()
+	b.cases, b.ways = strings.Split(*cases, ","), strings.Split(*names, ",")
+	for link := range strings.SplitSeq(*links, ",") {
+		mbit, err := strconv.Atoi(link)
+		if err != nil || mbit <= 0 {
+			return fmt.Errorf("link %q: want a number of Mbit/s", link)
+		}
+		b.links = append(b.links, mbit)
+	}
+	if err := b.check(); err != nil {
+		return err
+	}
+	older, newer, err := bulk.Pairs(ctx, *suite, *mb*1e6, os.Stderr)
+	if err != nil {
+		return err
+	}
+	printPackages(os.Stdout, older, newer)
+	return trial.Stage(*suite).Use(ctx, func(r *rig.Rig) error {
+		b.rig = r
+		if err := b.install(ctx, older); err != nil {
+			return err
+		}
+		var failed error
+		for i, name := range b.cases {
+			packages := newer
+			if name == rebuilt {
+				packages = older
+			}
+			next, err := b.build(ctx, 2+i, packages)
+			if err != nil {
+				return err
+			}
+			rows, err := b.measure(ctx, name, next)
+			if err != nil {
+				return err
+			}
+			printCase(os.Stdout, name, next, rows)
+			if slices.ContainsFunc(rows, row.failed) {
+				failed = errors.New("some copies failed")
+			}
+		}
+		return failed
+	})
+}
