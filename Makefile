@@ -9,7 +9,7 @@ RELEASE = $(GO) run ./internal/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick vet test demo faults soak boots bench bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs errors fmt lint fuzz
+.PHONY: build quick vet test demo faults soak boots bench bench-delta bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs errors fmt lint fuzz
 
 build: ## compiles the program into bin/
 	$(PLAIN) build -trimpath -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
@@ -41,10 +41,13 @@ soak: deps ## 1,000 deploys over 20 hosts with faults at random moments: is ever
 boots: ## starts machines in qemu with real boot loaders: does the system start that the program named? takes a few minutes
 	cd tests/boots && BOOTS=required $(GO) test -count=1 -timeout 40m
 
-bench: deps ## compares copies by deploy-ssh and by Nix over three links; takes an hour on an idle machine, and continues where it was stopped
+bench: bench-delta ## compares copies by deploy-ssh and by Nix over three links; takes an hour on an idle machine, and continues where it was stopped
 	$(GO) run ./tests/bench
 	$(GO) run ./tests/bench -paths 3000 -mib 600 -cases full
 	$(GO) run ./tests/bench -paths 1 -mib 500 -cases full -links loopback
+
+bench-delta: deps ## compares delta copies of real packages with whole copies and a binary cache; takes ten minutes on an idle machine
+	$(GO) run ./tests/bench/delta $(DELTA)
 
 HOSTS ?= 20
 bench-fleet: deps ## measures runs over many hosts (HOSTS=100): time, CPU, memory and processes; needs an idle machine
