@@ -103,6 +103,17 @@ var outputs = []string{
 // after the first dash before a digit; it is empty without one. All outputs of a package have the
 // same name and version.
 func Split(storePath string) (name, version string) {
+	name, version, _ = split(storePath)
+	return name, version
+}
+
+// Output returns the name of the output behind a store path's version; empty for a package's first one.
+func Output(storePath string) string {
+	_, _, output := split(storePath)
+	return output
+}
+
+func split(storePath string) (name, version, output string) {
 	name = path.Base(storePath)
 	if len(name) > 33 && name[32] == '-' {
 		name = name[33:]
@@ -114,7 +125,7 @@ func Split(storePath string) (name, version string) {
 		}
 	}
 	if i := strings.LastIndexByte(version, '-'); i > 0 && slices.Contains(outputs, version[i+1:]) {
-		version = version[:i]
+		version, output = version[:i], version[i+1:]
 	}
-	return name, version
+	return name, version, output
 }
