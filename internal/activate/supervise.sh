@@ -245,7 +245,7 @@ sweep_roots() {
 
 # sweep_scratch: removes the folders of copies and checks that were killed. Each has the id of its shell in its name.
 sweep_scratch() {
-    for left in /run/deploy-ssh-copy.*.* /run/deploy-ssh-question.*.*; do
+    for left in /run/deploy-ssh-copy.*.* /run/deploy-ssh-question.*.* /nix/var/deploy-ssh-patches.*.*; do
         shell=${left#*.}
         [ ! -d "$left" ] || [ -d "/proc/${shell%.*}" ] || rm -rf "$left"
     done

@@ -9,7 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -174,8 +176,15 @@ func (f *applyFlags) openVault(ctx context.Context, p Process, nodes []nodemap.N
 
 // engine returns what copies closures; the caller says how it runs Nix.
 func (f *copyFlags) engine(p Process) closure.Engine {
-	e := closure.New(f.compression)
+	e := newEngine(p, f.compression)
 	e.Timeout, e.Via = f.timeout, f.via.cache(p)
+	return e
+}
+
+// newEngine keeps patches in /var/tmp, because /tmp is often in memory.
+func newEngine(p Process, c binarycache.Compression) closure.Engine {
+	e := closure.New(c)
+	e.Packer = delta.NewPacker("", cmp.Or(p.getenv("TMPDIR"), "/var/tmp"))
 	return e
 }
 

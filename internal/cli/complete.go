@@ -66,6 +66,8 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 			}
 			return beginning(all, word), nothing
 		}
+	case f.Name == "delta":
+		return fixed("auto\tpatches over slow links", "always\tpatches over any link", "never\twhole paths")
 	case f.Name == "compress":
 		return fixed("zstd", "none")
 	case f.Name == "host-key-check":

@@ -26,6 +26,7 @@ func explainDeploy(n nodemap.Node) namedSettings {
 		"settle":        {n.Deploy.SettleTime().String(), n.Origin("deploy.settle")},
 		"buildOnTarget": {n.Deploy.OnTarget(), n.Origin("deploy.buildOnTarget")},
 		"buildHost":     {n.Deploy.Builder(), n.Origin("deploy.buildHost")},
+		"delta":         {n.Deploy.DeltaWhen(), n.Origin("deploy.delta")},
 		"substitute":    {n.Deploy.Substitutes(), n.Origin("deploy.substitute")},
 	})
 }

@@ -38,7 +38,7 @@ var flagGroups = []struct {
 		"option", "nix-arg", "impure", "show-trace", "no-eval-cache", "eval-processes",
 	}},
 	{"Copy", []string{
-		"no-substitute", "substitute-on-destination", "compress", "build-host-relay",
+		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
 	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite"}},
@@ -176,6 +176,7 @@ func (f *resultFlags) check(goal deploy.Goal) error {
 // copyFlags say how closures get to the hosts.
 type copyFlags struct {
 	compress     string
+	delta        nodemap.Delta
 	substitute   bool
 	noSubstitute bool
 	timeout      time.Duration
@@ -186,6 +187,7 @@ type copyFlags struct {
 
 func (f *copyFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.compress, "compress", binarycache.DefaultCompression.String(), "compress what this machine sends with `MODE`: zstd, zstd:LEVEL or none")
+	flags.Var(&f.delta, "delta", "send patches against a host's old paths; `WHEN` is auto (over slow links; the default), always or never")
 	flags.BoolVar(&f.substitute, "substitute-on-destination", true, "let hosts fetch what their own substituters have")
 	flags.BoolVar(&f.noSubstitute, "no-substitute", false, "send everything that a host lacks from this machine")
 	limitVar(flags, &f.timeout, "copy-timeout", closure.DefaultTimeout, positive, "how long the copy of one closure may take")

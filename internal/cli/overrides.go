@@ -30,6 +30,7 @@ func (f *applyFlags) overrides() nodemap.Deploy {
 	values := f.switchFlags.overrides()
 	values.Overwrite = ifGiven(f.given("overwrite"), f.overwrite)
 	values.BuildOnTarget = ifGiven(f.given("build-on-target") || f.goal == deploy.GoalBuild, f.results.onTarget)
+	values.Delta = ifGiven(f.copy.delta != "", f.copy.delta)
 	values.BuildHost = f.buildHost.name
 	values.Substitute = ifGiven(f.given("no-substitute") || f.given("substitute-on-destination"), f.copy.substitute && !f.copy.noSubstitute)
 	return values

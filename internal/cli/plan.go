@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -24,6 +23,7 @@ type planFlags struct {
 	mapFlags
 	buildFlags
 	reboot                                          nodemap.Reboot
+	delta                                           nodemap.Delta
 	generations                                     generationFlags
 	secrets                                         secretFlags
 	noBuild, dryActivate, noSubstitute, requirePins bool
@@ -63,6 +63,7 @@ its host does not answer or would refuse the system, or a requirement does not h
 	flags.BoolVar(&f.noBuild, "no-build", false, "build nothing; the plan shows only the path of a system that is not built")
 	flags.BoolVar(&f.dryActivate, "dry-activate", false, "ask hosts that already have the new system which units a switch would stop, restart and start (this briefly takes the host's switch lock)")
 	flags.BoolVar(&f.noSubstitute, "no-substitute", false, "don't count on the hosts' substituters, for apply --no-substitute")
+	flags.Var(&f.delta, "delta", "estimate what patches save, for apply --delta; `WHEN` is auto (for large copies; the default), always or never")
 	rebootVar(flags, &f.reboot, "show which hosts apply --reboot would reboot, and why; `WHEN` is always, needed or never")
 	f.secrets.add(flags, "don't compare the secrets on the hosts, for apply --no-secrets")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
@@ -113,7 +114,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	// A plan file needs systems that are built, also those that hosts would build themselves.
 	overrides := nodemap.Deploy{BuildOnTarget: ifGiven(f.out != "", false), BuildHost: f.buildHost.name}
 	overrides.Substitute = ifGiven(f.set.Changed("no-substitute"), !f.noSubstitute)
-	overrides.Reboot = reboot
+	overrides.Reboot, overrides.Delta = reboot, ifGiven(f.delta != "", f.delta)
 	var buildErrors map[string]error
 	if f.noBuild {
 		err = m.systems(ctx, out)
@@ -126,7 +127,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 		return err
 	}
 	fleet := deploy.Fleet{Identities: m.identities, RequirePins: f.requirePins, Limits: deploy.DefaultLimits(), Vault: secrets, NoSecrets: f.secrets.none, Local: p.local(), Emit: out.emit}
-	fleet.Copier = closure.New(binarycache.DefaultCompression)
+	fleet.Copier = newEngine(p, binarycache.DefaultCompression)
 	fleet.Copier.Runner, fleet.Copier.Options = p.local(), m.options
 	fleet.Deploy = f.generations.over(overrides)
 	fleet.Offline = m.offline

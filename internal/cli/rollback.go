@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/history"
@@ -84,7 +83,7 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 		return err
 	}
 	fleet := f.fleet(m.identities, f.connections.command, out)
-	fleet.Local, fleet.Copier = p.local(), closure.New(binarycache.DefaultCompression)
+	fleet.Local, fleet.Copier = p.local(), newEngine(p, binarycache.DefaultCompression)
 	fleet.Copier.Runner, fleet.Copier.Options = p.local(), m.options
 	fleet.Vault, fleet.NoSecrets = secrets, f.secrets.none
 	fleet.Source = m.origin(ctx, p)

@@ -273,5 +273,6 @@ func (e Engine) SurveyFrom(ctx context.Context, b *BuildHost, h Surveyor, toplev
 	if err != nil {
 		return Survey{}, err
 	}
+	e.Packer = nil // this machine lacks the new paths
 	return e.survey(ctx, h, c)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
@@ -33,6 +34,7 @@ const attempts = 3
 // The host itself fetches what it lacks: from its own substituters and, for paths that these don't
 // have, from a binary cache that the deployer serves over the open connection. A few small paths
 // that no substituter has travel in one command instead. Where neither works, `nix copy` does it.
+// Over a slow link, patches against the host's old paths go first.
 type Engine struct {
 	// Runner runs Nix on the deployer.
 	Runner child.Runner
@@ -49,6 +51,9 @@ type Engine struct {
 	Via *Via
 	// NoCheck begins a copy even when the host seems to lack space for it.
 	NoCheck bool
+	// Delta says when paths travel as patches, which Packer makes. Without a Packer none does.
+	Delta  nodemap.Delta
+	Packer *delta.Packer
 
 	shared *binarycache.Compressors // for all copies; may be nil
 	root   string                   // stands before all store paths; empty outside of tests
@@ -141,6 +146,8 @@ type Sent struct {
 	// MissingBytes is the unpacked size of the missing paths, NarBytes of those that the deployer
 	// sent. WireBytes is what the deployer sent for them over the network.
 	MissingBytes, NarBytes, WireBytes int64
+	// Patches is nil if the copy did not think of patches. The counts above include them.
+	Patches *Patches
 	// Tries is how often the copy began.
 	Tries int
 	// Notes are things that the operator should know about the copy.
@@ -209,6 +216,8 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 	if err != nil {
 		return Sent{}, err
 	}
+	link := e.watchLink(ctx, h, others)
+	defer link.stop()
 	// The host opens the port while it finds out what it lacks, which saves a round trip.
 	opened := make(chan *tunnel, 1)
 	go func() { opened <- openTunnel(ctx, h, c) }()
@@ -221,20 +230,7 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 		}
 		host, err = e.ask(ctx, h, job, paths, files)
 	}
-	lacks := map[string]bool{}
-	for _, path := range host.missing {
-		lacks[path] = true
-	}
-	lacking := ""
-	var missing []narinfo.NarInfo
-	for _, p := range paths {
-		if lacks[p.StorePath] {
-			missing = append(missing, p)
-			if lacking == "" && !signedBy(p, host.trustedKeys) {
-				lacking = p.StorePath
-			}
-		}
-	}
+	missing := host.lacks(paths)
 	sent.lacks(missing)
 	if err := e.admit(host, files, &sent); err != nil {
 		return sent, err
@@ -252,15 +248,19 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 			return sent, err
 		}
 	}
+	if err := host.lacksSignature(missing); err != nil {
+		return sent, err
+	}
 	switch {
-	case host.untrusted != "" && lacking != "":
-		return sent, unsigned(host.untrusted, lacking)
 	case host.untrusted != "":
 		sent.Why = "the host's store does not trust the user " + host.untrusted
 	case host.noNix:
 		sent.Why = "the host has no nix command"
 	default:
-		fallback, err := e.serve(ctx, h, job, c, t, host, &sent)
+		patches := e.newPatcher(ctx, h, job, host, paths, link.rate)
+		fallback, err := e.serve(ctx, h, job, c, t, host, patches, &sent)
+		patches.stop()
+		patches.report(&sent)
 		if fallback == "" {
 			return sent, err
 		}
@@ -323,17 +323,17 @@ func signedBy(p narinfo.NarInfo, keys []string) bool {
 
 // serve has the host fetch what it lacks, from the deployer's cache and from its own ones. fallback,
 // if not empty, is why the host can't; then nothing was sent.
-func (e Engine) serve(ctx context.Context, h Host, job Job, c *binarycache.Cache, t *tunnel, host preflight, sent *Sent) (fallback string, err error) {
+func (e Engine) serve(ctx context.Context, h Host, job Job, c *binarycache.Cache, t *tunnel, host preflight, patches *patcher, sent *Sent) (fallback string, err error) {
 	output := &nixOutput{redactor: secret.NewRedactor(c.Token()), waits: job.Progress}
 	asking, done := context.WithCancel(ctx)
-	meter := newMeter(func() counts { return count(c, output) }, *sent, func() string { return lockHolder(asking, h) }, job)
+	meter := newMeter(func() counts { return count(c, output, patches) }, *sent, func() string { return lockHolder(asking, h) }, job)
 	defer meter.stop()
 	defer done()
 	for sent.Tries = 1; ; sent.Tries++ {
 		var lost *remote.Error
 		switch {
 		case t.refused == nil:
-			err = e.realise(ctx, h, job, c, t, host, output)
+			err = e.realise(ctx, h, job, c, t, host, patches, output)
 		case sent.Tries == 1 && !errors.As(t.refused, &lost):
 			return t.refused.Error(), nil
 		default:
@@ -341,7 +341,7 @@ func (e Engine) serve(ctx context.Context, h Host, job Job, c *binarycache.Cache
 		}
 		sent.By = byCache
 		served := c.Counts()
-		sent.FromHere, sent.NarBytes, sent.WireBytes = int(served.Paths), served.NARBytes, served.WireBytes
+		sent.FromHere, sent.NarBytes, sent.WireBytes = int(served.Paths)+patches.Paths, served.NARBytes+patches.NarBytes, served.WireBytes+patches.wire.Load()
 		if err == nil {
 			sent.FromCaches = max(0, sent.Missing-sent.FromHere)
 			return "", nil

@@ -81,9 +81,9 @@ type counts struct {
 	nars, wire   int64 // bytes that the deployer has read, and sent over the network
 }
 
-func count(c *binarycache.Cache, o *nixOutput) counts {
+func count(c *binarycache.Cache, o *nixOutput, p *patcher) counts {
 	served := c.Counts()
-	return counts{here: served.Paths, caches: o.caches.Load(), nars: served.ReadBytes, wire: served.WireBytes}
+	return counts{here: served.Paths + p.paths.Load(), caches: o.caches.Load(), nars: served.ReadBytes + p.nars.Load(), wire: served.WireBytes + p.wire.Load()}
 }
 
 // progressText is one line of progress. The deployer doesn't know the size of paths from the host's

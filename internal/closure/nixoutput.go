@@ -61,7 +61,7 @@ func (o *nixOutput) take(line string) {
 	trimmed := strings.TrimSpace(line)
 	switch from := copying.FindStringSubmatch(line); {
 	case from != nil:
-		if o.own == "" || !strings.HasPrefix(from[1], o.own) {
+		if (o.own == "" || !strings.HasPrefix(from[1], o.own)) && !strings.HasPrefix(from[1], patchCache) {
 			o.caches.Add(1)
 		}
 	case strings.HasPrefix(trimmed, "waiting for "):

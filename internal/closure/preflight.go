@@ -60,6 +60,24 @@ type preflight struct {
 	inCaches    []string
 }
 
+// lacks returns those of the paths that the host lacks.
+func (p preflight) lacks(paths []narinfo.NarInfo) []narinfo.NarInfo {
+	missing := map[string]bool{}
+	for _, path := range p.missing {
+		missing[path] = true
+	}
+	return slices.DeleteFunc(slices.Clone(paths), func(info narinfo.NarInfo) bool { return !missing[info.StorePath] })
+}
+
+// lacksSignature is the error of a store that would refuse one of these paths from this user.
+func (p preflight) lacksSignature(missing []narinfo.NarInfo) error {
+	i := slices.IndexFunc(missing, func(info narinfo.NarInfo) bool { return !signedBy(info, p.trustedKeys) })
+	if p.untrusted == "" || i < 0 {
+		return nil
+	}
+	return unsigned(p.untrusted, missing[i].StorePath)
+}
+
 // ask runs preflight.sh.
 func (e Engine) ask(ctx context.Context, h Host, job Job, paths []narinfo.NarInfo, bootFiles []bootFile) (preflight, error) {
 	var answer bytes.Buffer

@@ -1,6 +1,7 @@
 package closure
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -19,11 +20,15 @@ var realiseScript string
 // maxArguments is how many bytes of paths go on the host's command line. Linux allows two million.
 const maxArguments = 1_200_000
 
-// realise has the host fetch what it lacks. output receives what its Nix prints meanwhile.
-func (e Engine) realise(ctx context.Context, h Host, job Job, c *binarycache.Cache, t *tunnel, host preflight, output *nixOutput) error {
+// realise sends the patches, and has the host fetch what it lacks then. output receives what its Nix prints meanwhile.
+func (e Engine) realise(ctx context.Context, h Host, job Job, c *binarycache.Cache, t *tunnel, host preflight, patches *patcher, output *nixOutput) error {
 	output.own = fmt.Sprintf("http://127.0.0.1:%d/", t.port)
 	substituters := append(slices.Clone(host.caches), output.own+c.Token().Reveal())
-	err := e.fetch(ctx, h, job, host, binarycache.Settings(substituters, []string{c.PublicKey()}, t.took), output)
+	config := binarycache.Settings(substituters, []string{c.PublicKey()}, t.took)
+	if err := patches.send(ctx, h, job, config, output); err != nil {
+		return err
+	}
+	err := e.fetch(ctx, h, job, host, config, output)
 	var refused *refusal
 	if errors.As(err, &refused) {
 		return signatureHint(refused.said)
@@ -43,21 +48,24 @@ func (e Engine) fetch(ctx context.Context, h Host, job Job, host preflight, conf
 	if len(missing) > maxArguments {
 		missing = ""
 	}
-	// The host reads the script from standard input, so no command line shows its secrets.
-	text := realiseText(job, missing, config)
+	_, err := runNix(ctx, h, job, remote.Script{Doing: "fetching the closure on the host", Text: realiseText(job, missing, config)}, output)
+	return err
+}
+
+// runNix runs a script in which the host's Nix fetches paths, and returns what output has not counted. The host reads
+// the script from standard input, so no command line shows its secrets. Its failure is a [*refusal].
+func runNix(ctx context.Context, h Host, job Job, script remote.Script, output *nixOutput) (said string, err error) {
 	output.begin()
 	redacted := output.redactor.Writer(output)
-	err := h.Run(ctx, remote.Script{Doing: "fetching the closure on the host", Text: text, Output: redacted, Most: -1, Timeout: -1, Attended: true})
+	script.Output, script.Most, script.Timeout, script.Attended = redacted, -1, -1, true
+	err = h.Run(ctx, script)
 	_ = redacted.Close() // output accepts everything
+	said = output.end()
 	var failed *remote.ExitError
 	if errors.As(err, &failed) {
-		said := errorLines(output.end() + "\n" + output.redactor.Text(failed.Words))
-		if said == "" {
-			said = job.lacking()
-		}
-		return &refusal{said}
+		return said, &refusal{cmp.Or(errorLines(said+"\n"+output.redactor.Text(failed.Words)), job.lacking())}
 	}
-	return err
+	return said, err
 }
 
 func realiseText(job Job, missing, config string) string {

@@ -15,6 +15,10 @@ import (
 // of variables.
 func TestScripts(t *testing.T) {
 	questions := (Engine{}).questions([]narinfo.NarInfo{{StorePath: nartest.Small}}, []bootFile{{hash: "a"}}, true)
+	patches, _, err := patchCommand(Job{Toplevel: nartest.Small}, "substitute = true", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for name, text := range map[string]string{
 		"preflight": questions + preflightFunctions + "preflight\n",
 		"survey":    questions + preflightFunctions + surveyScript,
@@ -23,6 +27,10 @@ func TestScripts(t *testing.T) {
 		"build":     Build{Logs: true}.text(nodemap.Need{Path: storepath.MustParse(nartest.Small), DrvPath: storepath.MustParse(nartest.Small + ".drv"), Output: "out"}, nil),
 		"system":    systemText(nartest.Small),
 		"needs":     Job{Needs: []nodemap.Need{{Path: storepath.MustParse(nartest.Small)}}}.protectNeeds(),
+		"bases":     basesScript,
+		"link":      linkScript,
+		"download":  downloadText([]string{"https://cache"}, nartest.Small),
+		"patch":     "patience=1\n" + patches,
 		"held up":   lockHolderScript,
 	} {
 		tooltest.CheckScript(t, name, text)

@@ -49,6 +49,8 @@ type Survey struct {
 	CachesAsked   bool
 	InCaches      int
 	InCachesBytes int64
+	// Patches is an estimate; nil if a copy would send none.
+	Patches *Patches
 
 	// StoreFree and BootFree are free bytes; -1 when unknown or irrelevant. BootNeeds is the size
 	// of the kernel and initrd, as far as /boot lacks them.
@@ -60,8 +62,8 @@ type Survey struct {
 	Notes []string
 }
 
-// Survey asks a host, in one round trip, what it lacks of a closure and how the closure differs from
-// the running one. It changes nothing. The error is [ErrNotBuilt] when the deployer's store lacks the
+// Survey asks a host what it lacks of a closure, how the closure differs from the running one, and what patches
+// would save. It changes nothing. The error is [ErrNotBuilt] when the deployer's store lacks the
 // closure.
 func (e Engine) Survey(ctx context.Context, h Surveyor, toplevel string) (Survey, error) {
 	if _, err := os.Stat(toplevel); err != nil {
@@ -88,6 +90,11 @@ func (e Engine) survey(ctx context.Context, h Surveyor, c contents) (Survey, err
 	s := compare(paths, lacks, said)
 	s.BootNeeds = lacks.bootNeeds(files)
 	s.Refusal = lacks.refuses(paths, s.MissingBytes, files)
+	if s.Patches, err = e.estimatePatches(ctx, h, lacks, paths); remote.IsLost(err) {
+		return Survey{}, err
+	} else if err != nil {
+		s.Patches, s.Notes = nil, append(s.Notes, "a copy can't send patches: "+err.Error())
+	}
 	return s, nil
 }
 
@@ -223,17 +230,8 @@ func (p preflight) refuses(paths []narinfo.NarInfo, size int64, files []bootFile
 	if err := p.tooSmall(size, files); err != nil {
 		return err.Error()
 	}
-	if p.untrusted == "" {
-		return ""
-	}
-	missing := map[string]bool{}
-	for _, path := range p.missing {
-		missing[path] = true
-	}
-	for _, info := range paths {
-		if missing[info.StorePath] && !signedBy(info, p.trustedKeys) {
-			return unsigned(p.untrusted, info.StorePath).Error()
-		}
+	if err := p.lacksSignature(p.lacks(paths)); err != nil {
+		return err.Error()
 	}
 	return ""
 }

@@ -91,7 +91,7 @@ func (d *deployment) copyClosure(ctx context.Context, job closure.Job) (closure.
 // copier is the fleet's, with the node's settings.
 func (d *deployment) copier() closure.Engine {
 	e := d.fleet.Copier
-	e.NoSubstitute = !d.settings().Substitutes()
+	e.NoSubstitute, e.Delta = !d.settings().Substitutes(), d.settings().DeltaWhen()
 	return e
 }
 
@@ -113,6 +113,6 @@ func copied(s closure.Sent) *report.Copied {
 	return &report.Copied{
 		By: s.By, Why: s.Why, Paths: s.Paths, Missing: s.Missing, FromHere: s.FromHere, FromCaches: s.FromCaches,
 		MissingBytes: s.MissingBytes, NarBytes: s.NarBytes, WireBytes: s.WireBytes, Tries: s.Tries,
-		BuildHost: s.BuildHost, FromBuildHost: s.FromBuildHost,
+		BuildHost: s.BuildHost, FromBuildHost: s.FromBuildHost, Patches: (*report.Patches)(s.Patches),
 	}
 }

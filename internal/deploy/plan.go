@@ -261,7 +261,7 @@ func (d *deployment) survey(ctx context.Context, p *report.Planned) {
 	}
 	p.Copy = &report.ToCopy{
 		Paths: len(s.After), Missing: s.Missing, NarBytes: s.MissingBytes,
-		CachesAsked: s.CachesAsked, InCaches: s.InCaches, InCachesBytes: s.InCachesBytes,
+		CachesAsked: s.CachesAsked, InCaches: s.InCaches, InCachesBytes: s.InCachesBytes, Patches: (*report.Patches)(s.Patches),
 	}
 	p.Space = &report.Space{StoreFree: s.StoreFree, StoreNeeds: s.MissingBytes, BootFree: s.BootFree, BootNeeds: s.BootNeeds}
 	p.NextGeneration = nextGeneration(d.host, s, d.node.Toplevel.String())

@@ -23,6 +23,7 @@ type Deploy struct {
 	BuildOnTarget *bool     `json:"buildOnTarget,omitzero"`
 	BuildHost     *string   `json:"buildHost,omitzero"`
 	Substitute    *bool     `json:"substitute,omitzero"`
+	Delta         *Delta    `json:"delta,omitzero"`
 
 	// Specialisation is "" for the base system. Without any value a host keeps the one that it runs.
 	Specialisation *string `json:"specialisation,omitzero"`

@@ -105,6 +105,8 @@ type ToCopy struct {
 	CachesAsked   bool  `json:"cachesAsked"`
 	InCaches      int   `json:"inCaches"`
 	InCachesBytes int64 `json:"inCachesBytes"`
+	// Patches estimates what patches would save, if the copy can send any.
+	Patches *Patches `json:"patches,omitempty"`
 }
 
 // Space has the free and the needed space on a host in bytes; -1 if the host does not report it.

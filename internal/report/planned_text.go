@@ -140,6 +140,9 @@ func (p *page) changing(n Planned) {
 	}
 	if c := n.Copy; c != nil {
 		p.line("copy", "%s", copyWords(*c))
+		if c.Patches != nil {
+			p.line("patches", "%s", patchWords(*c.Patches))
+		}
 	}
 	if s := n.Space; s != nil {
 		p.line("space", "%s", spaceWords(*s))

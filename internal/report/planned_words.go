@@ -191,6 +191,10 @@ func copyWords(c ToCopy) string {
 	return text + fmt.Sprintf("; the host's caches have %d of these, %s", c.InCaches, bytesize.Text(c.InCachesBytes))
 }
 
+func patchWords(p Patches) string {
+	return fmt.Sprintf("%d of these paths take about %s as patches, and %s whole", p.Paths, bytesize.Text(p.Bytes), bytesize.Text(p.WholeBytes))
+}
+
 func spaceWords(s Space) string {
 	var words []string
 	if s.StoreFree >= 0 {

@@ -169,8 +169,24 @@ type Copied struct {
 	// relayed ones count as FromHere.
 	BuildHost     string `json:"buildHost,omitempty"`
 	FromBuildHost int    `json:"fromBuildHost,omitempty"`
+	// Patches is there if the copy thought of patches. The counts above include them.
+	Patches *Patches `json:"patches,omitempty"`
 	// Tries is how often the copy was started.
 	Tries int `json:"tries"`
+}
+
+// Patches counts the paths that travel as patches against a host's old paths.
+type Patches struct {
+	// Paths is their number and NarBytes their unpacked size. The patches have Bytes, instead of the
+	// WholeBytes that the paths have when they are compressed alone.
+	Paths      int   `json:"paths"`
+	NarBytes   int64 `json:"narBytes"`
+	Bytes      int64 `json:"bytes"`
+	WholeBytes int64 `json:"wholeBytes"`
+	// LinkRate is how many bytes a second reached the host, if that was measured.
+	LinkRate int64 `json:"linkRate,omitempty"`
+	// Whole counts the other missing paths, by the reason why they go whole.
+	Whole map[string]int `json:"whole,omitempty"`
 }
 
 // Progress is a line of output of a program or the host, or says what the run waits for.

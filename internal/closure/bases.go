@@ -1,0 +1,114 @@
+package closure
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nix-community/go-nix/pkg/narinfo"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/delta"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+)
+
+//go:embed bases.sh
+var basesScript string
+
+// pairs gives missing paths their bases: the paths of the host's running system that the wanted closure lacks. Each comes
+// after those that it refers to. Signed paths come first, so that hosts with the same packages get the same bundles.
+func pairs(ctx context.Context, h Surveyor, paths, missing []narinfo.NarInfo) ([]delta.Pair, error) {
+	var answer bytes.Buffer
+	err := h.Run(ctx, remote.Script{Doing: "asking the host for its old paths", Text: shell.WithoutComments(basesScript), Output: &answer, Most: mostPaths(paths)})
+	if err != nil {
+		return nil, err
+	}
+	old, err := parseBases(answer.String())
+	if err != nil {
+		return nil, fmt.Errorf("reading the host's old paths: %w", err)
+	}
+	wanted := map[string]bool{}
+	for _, p := range paths {
+		wanted[p.StorePath] = true
+	}
+	old = slices.DeleteFunc(old, func(p narinfo.NarInfo) bool { return wanted[p.StorePath] })
+	missing = slices.SortedFunc(slices.Values(missing), func(a, b narinfo.NarInfo) int {
+		if signed := min(len(b.Signatures), 1) - min(len(a.Signatures), 1); signed != 0 {
+			return signed
+		}
+		return strings.Compare(a.StorePath, b.StorePath)
+	})
+	return delta.Pairs(referencesFirst(missing), old), nil
+}
+
+// parseBases reads the answer of bases.sh.
+func parseBases(answer string) ([]narinfo.NarInfo, error) {
+	words := strings.Fields(answer)
+	n := len(words) / 3
+	if len(words) != 3*n {
+		return nil, fmt.Errorf("the answer has %d lines, not three for each path", len(words))
+	}
+	all := make([]narinfo.NarInfo, n)
+	for i := range all {
+		size, err := strconv.ParseUint(words[2*n+i], 10, 64)
+		if err == nil {
+			all[i], err = (&pathInfo{Path: words[i], NarHash: words[n+i], NarSize: size}).narInfo()
+		}
+		if err != nil {
+			return nil, fmt.Errorf("path %q: %w", words[i], err)
+		}
+	}
+	return all, nil
+}
+
+func oldPaths(pairs []delta.Pair) (paths []string) {
+	for _, p := range pairs {
+		paths = append(paths, p.Old.StorePath)
+	}
+	return paths
+}
+
+// held returns the pairs whose base the deployer's store has, with the hash that the host has named, and the others. A patch
+// tells about its base, so the hash also keeps a host from the paths of other nodes.
+func (e Engine) held(ctx context.Context, pairs []delta.Pair) (held, others []delta.Pair, err error) {
+	if len(pairs) == 0 {
+		return nil, nil, nil
+	}
+	invalid, err := Invalid(ctx, e.Runner, oldPaths(pairs))
+	if err != nil {
+		return nil, nil, err
+	}
+	valid, err := e.query(ctx, slices.DeleteFunc(oldPaths(pairs), func(path string) bool { return slices.Contains(invalid, path) })...)
+	if err != nil {
+		return nil, nil, err
+	}
+	here := map[string]narinfo.NarInfo{}
+	for _, p := range valid {
+		here[p.StorePath] = p
+	}
+	for _, p := range pairs {
+		if own, ok := here[p.Old.StorePath]; ok && bytes.Equal(own.NarHash.Digest(), p.Old.NarHash.Digest()) {
+			held = append(held, delta.Pair{New: p.New, Old: own})
+		} else {
+			others = append(others, p)
+		}
+	}
+	return held, others, nil
+}
+
+// fetchBases has the deployer's Nix get bases from its substituters, for so long. It builds nothing, because no base is a
+// derivation. Whatever it doesn't get goes whole, so a failure is no error.
+func (e Engine) fetchBases(ctx context.Context, pairs []delta.Pair, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	_, _ = e.Runner.Run(ctx, child.Command{
+		Name: "nix-store", Args: slices.Concat(e.options(), []string{"--realise", "--keep-going", "--ignore-unknown"}, oldPaths(pairs)),
+		Subject: "fetching the bases of patches",
+	})
+}

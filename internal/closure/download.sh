@@ -1,0 +1,10 @@
+# Downloads the archive of $path for a second, from the first of $caches that has it. It prints a line when the download
+# begins, and then the number of bytes.
+set -f
+private_cache
+for url in $caches; do
+    timeout 15 nix --extra-experimental-features nix-command store dump-path --store "$url" "$path" 2>/dev/null | {
+        [ "$(head -c 1 | wc -c)" -eq 1 ] && echo && timeout 1 cat | wc -c
+    } && break
+done
+:

@@ -1,0 +1,178 @@
+package closure
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nix-community/go-nix/pkg/narinfo"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+)
+
+var (
+	//go:embed link.sh
+	linkScript string
+	//go:embed download.sh
+	downloadScript string
+)
+
+const (
+	// firstBurst is the size of the first burst that measures a link. Each further one has twice that of the last.
+	firstBurst = 128 << 10
+	mostBursts = 7
+	// measureTimeout bounds a measurement.
+	measureTimeout = time.Minute
+)
+
+// burst is bytes that were sent at once, and how long they took to arrive behind the first one.
+type burst struct {
+	bytes int64
+	took  time.Duration
+}
+
+// rate is in bytes per second.
+func (b burst) rate() float64 { return float64(b.bytes) / max(b.took, time.Microsecond).Seconds() }
+
+// settled reports whether the last burst shows the speed of a link, as far as it is below enough. One burst can pass a
+// shaper at any speed, and TCP's slow start doubles the speed with each round trip. So two must agree.
+func settled(bursts []burst, enough float64) bool {
+	if len(bursts) < 2 {
+		return false
+	}
+	before, last := bursts[len(bursts)-2], bursts[len(bursts)-1]
+	if last.rate() >= enough {
+		return before.rate() >= enough || len(bursts) == mostBursts
+	}
+	// A busy machine can stall a short burst.
+	steady := last.took >= 50*time.Millisecond && last.rate() < 1.4*before.rate() && before.rate() < 1.4*last.rate()
+	return steady || last.took >= 2*time.Second || len(bursts) == mostBursts
+}
+
+// stopwatch times what happens between two lines of a host. It keeps the last line, and the first few times.
+type stopwatch struct {
+	laps  chan time.Duration
+	began time.Time
+	last  bytes.Buffer
+}
+
+func newStopwatch() *stopwatch { return &stopwatch{laps: make(chan time.Duration, mostBursts)} }
+
+func (s *stopwatch) Write(p []byte) (int, error) {
+	for _, b := range p {
+		switch {
+		case b != '\n':
+			s.last.WriteByte(b)
+		case s.began.IsZero():
+			s.began = time.Now()
+		default:
+			select {
+			case s.laps <- time.Since(s.began):
+			default:
+			}
+			s.began = time.Time{}
+		}
+	}
+	return len(p), nil
+}
+
+// linkWatch measures the link of one copy.
+type linkWatch struct {
+	measure func() (float64, error)
+	early   sync.WaitGroup
+	cancel  context.CancelFunc
+	known   float64
+}
+
+// watchLink begins at once if the host probably lacks much, so that the measurement takes no time of its own.
+func (e Engine) watchLink(ctx context.Context, h Surveyor, probablyMissing []narinfo.NarInfo) *linkWatch {
+	ctx, cancel := context.WithCancel(ctx)
+	l := &linkWatch{measure: func() (float64, error) { return measureLink(ctx, h, e.fastEnough()) }, cancel: cancel}
+	if e.Delta == nodemap.DeltaAuto && e.Via == nil && e.thinksOfPatches(probablyMissing) {
+		l.early.Go(func() { l.known, _ = l.measure() }) // after a failure, rate measures again
+	}
+	return l
+}
+
+// rate is in bytes a second.
+func (l *linkWatch) rate() (rate float64, err error) {
+	if l.early.Wait(); l.known == 0 {
+		l.known, err = l.measure()
+	}
+	return l.known, err
+}
+
+func (l *linkWatch) stop() {
+	l.cancel()
+	l.early.Wait()
+}
+
+// measureLink returns how many bytes a second reach the host, or at least enough. The bytes that ssh accepts say
+// nothing, because it buffers megabytes.
+func measureLink(ctx context.Context, h Surveyor, enough float64) (rate float64, err error) {
+	r, w := io.Pipe()
+	watch, ended := newStopwatch(), make(chan struct{})
+	go func() {
+		defer close(ended)
+		err = h.Run(ctx, remote.Script{
+			Doing: "measuring the link", Text: shell.WithoutComments(linkScript),
+			Attended: true, Input: r, Output: watch, Most: 1 << 10, Timeout: measureTimeout,
+		})
+		_ = r.Close()
+	}()
+	bursts := sendBursts(w, watch.laps, ended, enough)
+	_, _ = io.WriteString(w, "0\n") // Run reports a lost connection
+	_ = w.Close()
+	<-ended
+	if err != nil || !settled(bursts, enough) {
+		return 0, cmp.Or(err, errors.New("measuring the link: the host's answer ends early"))
+	}
+	return bursts[len(bursts)-1].rate(), nil
+}
+
+// sendBursts sends them until they have settled. The second one doesn't wait for the first, which saves a round trip.
+func sendBursts(w io.Writer, laps <-chan time.Duration, ended <-chan struct{}, enough float64) (arrived []burst) {
+	for sent := 0; !settled(arrived, enough); {
+		for ; sent < max(len(arrived)+1, 2); sent++ {
+			// Random, because ssh may compress. A failed write ends the script.
+			_, _ = fmt.Fprintln(w, firstBurst<<sent)
+			_, _ = io.CopyN(w, rand.Reader, firstBurst<<sent)
+		}
+		select {
+		case took := <-laps:
+			arrived = append(arrived, burst{firstBurst << len(arrived), took})
+		case <-ended:
+			return arrived
+		}
+	}
+	return arrived
+}
+
+// measureDownload returns how many bytes of a path's archive a host gets from its own caches in a second; 0 if they
+// lack it.
+func measureDownload(ctx context.Context, h Surveyor, caches []string, path string) (rate float64, err error) {
+	watch := newStopwatch()
+	err = h.Run(ctx, remote.Script{
+		Doing: "measuring the host's own caches", Text: downloadText(caches, path), Output: watch, Most: 1 << 10, Timeout: measureTimeout,
+	})
+	size, unread := strconv.ParseInt(strings.TrimSpace(watch.last.String()), 10, 64)
+	if err != nil || unread != nil || len(watch.laps) == 0 {
+		return 0, err
+	}
+	return burst{size, <-watch.laps}.rate(), nil
+}
+
+func downloadText(caches []string, path string) string {
+	return shell.Assign(shell.Vars{"caches": strings.Join(caches, " "), "path": path}) + shell.WithoutComments(privateCache+downloadScript)
+}

@@ -1,0 +1,283 @@
+package closure
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/klauspost/compress/zstd"
+	"github.com/nix-community/go-nix/pkg/narinfo"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/delta"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+)
+
+//go:embed patch.sh
+var patchScript string
+
+// A command takes further bundles while it has fewer bytes of patches, which a lost connection wastes, and needs less
+// room on the host.
+const batchBytes, batchRoom = 4 << 20, 512 << 20
+
+// patchCache is where the address of the cache begins that patch.sh makes.
+const patchCache = "file:///nix/var/deploy-ssh-patches."
+
+// patcher sends the patches of one copy. Workers pack ahead, and each command takes what is ready.
+type patcher struct {
+	Patches
+	notes   []string
+	missing int
+	// choose is nil once it has answered.
+	choose func(*Patches) ([]delta.Bundle, error)
+	packer *delta.Packer
+	// room is what the host has free beside the missing paths.
+	room int64
+	// queue has the bundles that have not arrived yet, in their order.
+	queue   []*packing
+	workers sync.WaitGroup
+	cancel  context.CancelFunc
+
+	// These are for the meter.
+	paths, nars, wire atomic.Int64
+}
+
+// packing is a bundle whose patch is there when done is closed.
+type packing struct {
+	delta.Bundle
+	done  chan struct{}
+	patch delta.Patch
+	err   error
+}
+
+// scratch is the most that a bundle needs on the host: the old archives, a window of them, and the new ones twice.
+func scratch(b delta.Bundle) int64 {
+	fresh, old := b.Sizes()
+	return 2 * (fresh + old)
+}
+
+// newPatcher returns one that sends nothing, unless the copy thinks of patches. The caller must stop it.
+func (e Engine) newPatcher(ctx context.Context, h Host, job Job, host preflight, paths []narinfo.NarInfo, link func() (float64, error)) *patcher {
+	missing := host.lacks(paths)
+	p := &patcher{packer: e.Packer, missing: len(missing), room: math.MaxInt64, cancel: func() {}}
+	if host.storeFree >= 0 {
+		p.room = host.storeFree - narBytes(missing)
+	}
+	if e.thinksOfPatches(missing) {
+		p.choose = func(counts *Patches) ([]delta.Bundle, error) {
+			return e.choosePatches(ctx, h, job, host, paths, missing, link, counts)
+		}
+	}
+	return p
+}
+
+// send brings the paths that go as patches. After a lost connection, another call goes on. Any other failure only
+// leaves paths to go whole. config names the caches for whatever the patched paths refer to.
+func (p *patcher) send(ctx context.Context, h Host, job Job, config string, output *nixOutput) error {
+	err := p.begin(ctx)
+	for err == nil && len(p.queue) > 0 {
+		var batch []*packing
+		if batch, err = p.ready(ctx); len(batch) > 0 {
+			err = p.deliver(ctx, h, job, config, batch, output)
+		}
+	}
+	if err == nil || remote.IsLost(err) || ctx.Err() != nil {
+		return err
+	}
+	p.stop()
+	left := p.missing - p.Paths
+	for _, n := range p.Whole {
+		left -= n
+	}
+	p.choose, p.queue = nil, nil
+	p.failed(left, err.Error())
+	return nil
+}
+
+// begin chooses the bundles and starts the workers, once.
+func (p *patcher) begin(ctx context.Context) error {
+	if p.choose == nil {
+		return nil
+	}
+	p.Whole = map[string]int{}
+	bundles, err := p.choose(&p.Patches)
+	if err != nil {
+		return err
+	}
+	p.choose = nil
+	todo := make(chan *packing, len(bundles))
+	for _, b := range bundles {
+		if scratch(b) > p.room {
+			p.goWhole(len(b), noRoom)
+			continue
+		}
+		next := &packing{Bundle: b, done: make(chan struct{})}
+		p.queue = append(p.queue, next)
+		todo <- next
+	}
+	close(todo)
+	ctx, p.cancel = context.WithCancel(ctx)
+	for range p.packer.Workers() {
+		p.workers.Go(func() {
+			defer p.packer.Hold()()
+			for next := range todo {
+				next.patch, next.err = p.packer.Patch(ctx, next.Bundle)
+				close(next.done)
+			}
+		})
+	}
+	return nil
+}
+
+// stop ends the workers.
+func (p *patcher) stop() {
+	p.cancel()
+	p.workers.Wait()
+}
+
+// ready waits for the first bundle of the queue, and returns it with those behind it that are packed. It drops those
+// that have no patch.
+func (p *patcher) ready(ctx context.Context) (batch []*packing, err error) {
+	size, room := int64(0), min(p.room, batchRoom)
+	for len(batch) < len(p.queue) && size < batchBytes {
+		next := p.queue[len(batch)]
+		if len(batch) > 0 && (!isClosed(next.done) || scratch(next.Bundle) > room || len(next.patch.Frames) == 0) {
+			break
+		}
+		<-next.done // the workers end with ctx
+		switch {
+		case ctx.Err() != nil:
+			return nil, context.Cause(ctx)
+		case next.err != nil:
+			p.failed(len(next.Bundle), next.err.Error())
+		case len(next.patch.Frames) == 0:
+			p.goWhole(len(next.Bundle), savesLittle)
+		default:
+			batch, size, room = append(batch, next), size+next.patch.Size, room-scratch(next.Bundle)
+			continue
+		}
+		p.queue = p.queue[1:]
+	}
+	return batch, nil
+}
+
+func isClosed(c chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+var unpatched = regexp.MustCompile(`(?m)^unpatched (\d+) (.*)$`)
+
+// deliver sends the first bundles of the queue in one command, and takes them off the queue.
+func (p *patcher) deliver(ctx context.Context, h Host, job Job, config string, batch []*packing, output *nixOutput) error {
+	text, input, err := patchCommand(job, config, batch)
+	if err != nil {
+		return err
+	}
+	said, err := runNix(ctx, h, job, remote.Script{Doing: "applying patches on the host", Text: text, Input: countedReader{input, &p.wire}}, output)
+	if err != nil {
+		return err
+	}
+	reasons := map[string]string{}
+	for _, m := range unpatched.FindAllStringSubmatch(said, -1) {
+		reasons[m[1]] = m[2]
+	}
+	for i, b := range batch {
+		if why, failed := reasons[strconv.Itoa(i)]; failed {
+			p.failed(len(b.Bundle), "the host could not apply a patch: "+why)
+			continue
+		}
+		size, _ := b.Sizes()
+		p.Paths, p.NarBytes, p.Bytes, p.WholeBytes = p.Paths+len(b.Bundle), p.NarBytes+size, p.Bytes+b.patch.Size, p.WholeBytes+b.patch.Whole
+	}
+	p.queue = p.queue[len(batch):]
+	p.paths.Store(int64(p.Paths))
+	p.nars.Store(p.NarBytes)
+	return nil
+}
+
+// mostFailures is how many different failures a copy reports in their own words.
+const mostFailures = 3
+
+// failed counts paths that go whole because something went wrong.
+func (p *patcher) failed(paths int, why string) {
+	switch {
+	case p.Whole[why] > 0:
+	case len(p.notes) < mostFailures:
+		p.notes = append(p.notes, "paths went whole instead of as patches: "+why)
+	default:
+		why = "further failures"
+	}
+	p.goWhole(paths, why)
+}
+
+// report adds the patches to the result of a copy.
+func (p *patcher) report(sent *Sent) {
+	if p.Whole == nil {
+		return
+	}
+	sent.Patches = &p.Patches
+	if p.Paths > 0 {
+		sent.Notes = append(sent.Notes, fmt.Sprintf("sent %s as patches instead of %s", bytesize.Text(p.Bytes), bytesize.Text(p.WholeBytes)))
+	}
+	sent.Notes = append(sent.Notes, p.notes...)
+}
+
+// patchCommand returns patch.sh for some bundles, and its input.
+func patchCommand(job Job, config string, batch []*packing) (text string, input io.Reader, err error) {
+	var plan bytes.Buffer
+	var missing []string
+	var frames []io.Reader
+	size := int64(0)
+	for i, b := range batch {
+		var old []narinfo.NarInfo
+		var parts, paths []string
+		for _, f := range b.patch.Frames {
+			frame := f.Open()
+			parts = append(parts, fmt.Sprintf("%d:%d:%d:%d", f.Old.At, f.Old.Size, size, frame.Size()))
+			frames, size = append(frames, frame), size+frame.Size()
+		}
+		for _, pair := range b.Bundle {
+			info, hash := pair.New, hashPart(pair.New.StorePath)
+			info.URL, info.Compression = "nar/"+hash+".nar", "none"
+			paths = append(paths, fmt.Sprintf("%s:%d:%s", hash, info.NarSize, base64.StdEncoding.EncodeToString([]byte(info.String()))))
+			old, missing = append(old, pair.Old), append(missing, info.StorePath)
+		}
+		fmt.Fprintln(&plan, i, requests(old), strings.Join(parts, ","), strings.Join(paths, ","))
+	}
+	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(1<<20))
+	if err != nil {
+		return "", nil, err
+	}
+	packed := encoder.EncodeAll(plan.Bytes(), nil)
+	text = shell.Assign(shell.Vars{
+		"roots": job.lines(), "missing": strings.Join(missing, "\n"), "config": config,
+		"size": int64(len(packed)) + size, "plan_size": len(packed), "window_log": delta.WindowLog,
+	}) + shell.WithoutComments(privateCache+keepFunctions+patchScript)
+	return text, io.MultiReader(bytes.NewReader(packed), io.MultiReader(frames...)), nil
+}
+
+type countedReader struct {
+	io.Reader
+	total *atomic.Int64
+}
+
+func (r countedReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	r.total.Add(int64(n))
+	return n, err
+}

@@ -1,0 +1,71 @@
+# Rebuilds archives from patches, and has Nix add them to the store. They lie in a binary cache beside the store, so Nix
+# checks their hashes, keeps their order, and takes whatever else they need from the other caches of $config.
+#   size, plan_size   how many bytes come on descriptor 3, and how many of them are the plan; the frames follow it
+#   roots, missing    as in realise.sh
+#   window_log        for zstd's --long
+# The plan is compressed. It has a line "N REQUESTS PARTS PATHS" for each bundle:
+#   REQUESTS   has `nix-store --serve` print the old archives; in base64
+#   PARTS      "AT:SIZE:FRAME_AT:FRAME_SIZE,...": ranges of the old archives, and the frames that go with them
+#   PATHS      "HASH:SIZE:NARINFO,...": the new archives; NARINFO is in base64
+# It prints "unpatched N REASON" for a bundle that fails.
+set -f
+private_cache
+# shellcheck disable=SC2086 # a list of paths
+keep $roots $missing
+for left in $(set +f && echo /nix/var/deploy-ssh-patches.*.*); do # of a host that has lost its power
+    shell=${left#*.}
+    [ -d "/proc/${shell%.*}" ] || rm -rf "$left"
+done
+work=$(mktemp -d /nix/var/deploy-ssh-patches.$$.XXXXXXXX) || exit
+trap 'rm -rf "$scratch" "$work"' EXIT
+cd "$work" && mkdir cache cache/nar || exit
+printf 'StoreDir: /nix/store\nPriority: 0\n' >cache/nix-cache-info || exit
+
+# In pieces, so that the limit is one for silence.
+left=$size
+while [ "$left" -gt 0 ]; do
+    timeout "$patience" head -c $((left < 131072 ? left : 131072)) <&3 || exit
+    left=$((left - 131072))
+done >received
+[ "$(stat -c %s received)" -eq "$size" ] || exit
+
+# range FILE AT SIZE
+range() { dd if="$1" iflag=skip_bytes,count_bytes skip="$2" count="$3" bs=1M status=none; }
+
+# rebuild: the checksum of each frame finds a base that differs. Nix sees a path only when all of its bundle is there.
+rebuild() (
+    printf '%s\n' "$requests" | base64 -d | nix-store --serve >old || exit
+    for_each "$parts" restore >new && rm old window || exit
+    for_each "$paths" cut_out <new && rm new || exit
+    for_each "$paths" describe
+)
+# shellcheck disable=SC2317,SC2329 # for_each calls them
+{
+    # Nix's greeting of 16 bytes stands before the old archives.
+    restore() { range old $(($1 + 16)) "$2" >window && range received $((plan_size + $3)) "$4" | zstd -dcq --long="$window_log" --patch-from=window; }
+    cut_out() { head -c "$2" >"cache/nar/$1.nar"; }
+    describe() { printf '%s\n' "$3" | base64 -d >"cache/$1.narinfo"; }
+}
+
+# for_each LIST COMMAND: calls the command with the fields of each item, until it fails.
+for_each() {
+    command=$2 IFS=,
+    for item in $1; do
+        IFS=:
+        # shellcheck disable=SC2086 # the fields
+        "$command" $item || return
+    done
+}
+
+range received 0 "$plan_size" | zstd -dcq >plan || exit
+while read -r n requests parts paths; do
+    words=$(rebuild 2>&1 </dev/null) || echo "unpatched $n $(printf '%s\n' "$words" | tail -n 1)"
+done <plan
+rm -f received old window new
+
+NIX_CONFIG="$NIX_CONFIG
+$config
+extra-substituters = file://$work/cache?trusted=true"
+export NIX_CONFIG
+# shellcheck disable=SC2069,SC2086 # only Nix's messages are of interest; a list of paths
+attended nix-store --realise $missing 2>&1 >/dev/null || { killed $? && exit 1; }

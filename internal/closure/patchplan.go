@@ -1,0 +1,161 @@
+package closure
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nix-community/go-nix/pkg/narinfo"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/delta"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// This file decides which paths travel as patches; patch.go sends them.
+
+const (
+	// worthPatching is from how many missing bytes on [nodemap.DeltaAuto] thinks of patches.
+	worthPatching = 16 << 20
+	// packRate is how many bytes of archives a worker packs in a second. Whole archives shrink by wholeGain on the
+	// way, and patches by patchGain. So patches pay below 45 Mbit/s for each worker. See docs/benchmarks.md.
+	packRate             = 18e6
+	wholeGain, patchGain = 3.2, 20
+	// basesTimeout bounds the deployer's download of bases.
+	basesTimeout = 10 * time.Minute
+)
+
+// Patches says what a copy has sent as patches, and why not more.
+type Patches struct {
+	// Paths is how many arrived as patches, and NarBytes their unpacked size. The patches had Bytes, instead of the
+	// WholeBytes that the paths have when they are compressed alone.
+	Paths                       int
+	NarBytes, Bytes, WholeBytes int64
+	// LinkRate is how many bytes a second reached the host; 0 if that was not measured.
+	LinkRate int64
+	// Whole counts the other missing paths by reason.
+	Whole map[string]int
+}
+
+// Reasons for which paths go whole.
+const (
+	noBase      = "the host has no older path of that name"
+	notHeld     = "this machine lacks the base, or has it with another hash"
+	compressed  = "the content is compressed"
+	savesLittle = "a patch saves less than half"
+	fastLink    = "the link is fast"
+	fastCaches  = "the host's own caches are faster"
+	noRoom      = "the host has no room to rebuild it"
+)
+
+func (p *Patches) goWhole(paths int, why string) {
+	if paths > 0 {
+		p.Whole[why] += paths
+	}
+}
+
+// without returns the pairs that don't go whole for this reason.
+func (p *Patches) without(pairs []delta.Pair, why string, whole func(delta.Pair) bool) []delta.Pair {
+	before := len(pairs)
+	pairs = slices.DeleteFunc(pairs, whole)
+	p.goWhole(before-len(pairs), why)
+	return pairs
+}
+
+// thinksOfPatches reports whether a copy of these paths may use patches.
+func (e Engine) thinksOfPatches(missing []narinfo.NarInfo) bool {
+	return e.Packer != nil && (e.Delta == nodemap.DeltaAlways || e.Delta == nodemap.DeltaAuto && narBytes(missing) >= worthPatching)
+}
+
+// fastEnough is the speed of a link, in bytes a second, from which packing takes longer than sending whole paths.
+func (e Engine) fastEnough() float64 { return packRate * float64(e.Packer.Workers()) / wholeGain }
+
+// choosePatches returns the bundles to send. It counts in p why other paths go whole. link measures the link.
+func (e Engine) choosePatches(ctx context.Context, h Host, job Job, host preflight, paths, missing []narinfo.NarInfo, link func() (float64, error), p *Patches) ([]delta.Bundle, error) {
+	rate := 0.0
+	if e.Delta == nodemap.DeltaAuto {
+		var err error
+		if rate, err = link(); err != nil {
+			return nil, err
+		}
+		if p.LinkRate = int64(rate); rate >= e.fastEnough() {
+			p.goWhole(len(missing), fastLink)
+			return nil, nil
+		}
+	}
+	all, err := candidates(ctx, h, host, paths, missing, p)
+	if err != nil {
+		return nil, err
+	}
+	// The slow link may be the deployer's own, and the host in a data centre.
+	signed := func(p delta.Pair) bool { return len(p.New.Signatures) > 0 }
+	if public := slices.DeleteFunc(slices.Clone(all), func(p delta.Pair) bool { return !signed(p) }); rate > 0 && len(public) > 0 && len(host.caches) > 0 {
+		largest := slices.MaxFunc(public, func(a, b delta.Pair) int { return cmp.Compare(a.New.NarSize, b.New.NarSize) })
+		own, err := measureDownload(ctx, h, host.caches, largest.New.StorePath)
+		if err != nil {
+			return nil, err
+		}
+		if own >= min(e.fastEnough()*wholeGain, rate*patchGain) {
+			all = p.without(all, fastCaches, signed)
+		}
+	}
+	held, others, err := e.held(ctx, all)
+	// A cache has the base only of a path that came from one.
+	if others = slices.DeleteFunc(others, func(p delta.Pair) bool { return !signed(p) }); len(others) > 0 {
+		size, _ := delta.Bundle(others).Sizes()
+		limit := basesTimeout
+		if rate > 0 { // half of what the whole paths would take
+			limit = time.Duration(min(float64(size)/wholeGain/rate/2+2, limit.Seconds()) * float64(time.Second))
+		}
+		job.Progress(fmt.Sprintf("fetching %d old paths to this machine, as bases of patches", len(others)))
+		e.fetchBases(ctx, others, limit)
+		held, _, err = e.held(ctx, all)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p.goWhole(len(all)-len(held), notHeld)
+	if len(held) > 0 && rate > 0 {
+		job.Progress(fmt.Sprintf("the link carries %s/s, so %d of %d paths go as patches", bytesize.Text(p.LinkRate), len(held), len(missing)))
+	}
+	return delta.Bundles(held), nil
+}
+
+// errNoZstd is why a host can't take patches.
+var errNoZstd = errors.New("the host has no zstd")
+
+// candidates are the pairs that patches could serve, if the deployer has their bases.
+func candidates(ctx context.Context, h Surveyor, host preflight, paths, missing []narinfo.NarInfo, p *Patches) ([]delta.Pair, error) {
+	all, err := pairs(ctx, h, paths, missing)
+	if err != nil {
+		return nil, err
+	}
+	p.goWhole(len(missing)-len(all), noBase)
+	if all = p.without(all, compressed, delta.Pair.Compressed); len(all) > 0 && !host.zstd {
+		return nil, errNoZstd
+	}
+	return all, nil
+}
+
+// estimatePatches says what patches would save; nil if a copy would send none. It fetches no base.
+func (e Engine) estimatePatches(ctx context.Context, h Surveyor, host preflight, paths []narinfo.NarInfo) (*Patches, error) {
+	missing := host.lacks(paths)
+	if !e.thinksOfPatches(missing) || small(missing) || host.untrusted != "" || host.noNix {
+		return nil, nil
+	}
+	p := &Patches{Whole: map[string]int{}}
+	all, err := candidates(ctx, h, host, paths, missing, p)
+	if err == nil {
+		all, _, err = e.held(ctx, all)
+	}
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	p.Paths = len(all)
+	p.NarBytes, _ = delta.Bundle(all).Sizes()
+	p.Bytes, p.WholeBytes, err = e.Packer.Estimate(ctx, delta.Bundles(all))
+	return p, err
+}
