@@ -27,8 +27,31 @@ const copyFlake = `{
         builder = "/bin/sh";
         args = [ "-c" "PATH=/usr/bin:/bin; mkdir -p $out/bin; printf '#!/bin/sh\necho ${toString n} $1 >>/root/tool\n' >$out/bin/tool; chmod +x $out/bin/tool" ];
       };
+      # A package of which each version has so many bytes of its own, between two halves that all versions share.
+      package = name: n: half: own: refers: derivation {
+        name = "${name}-1.${toString n}";
+        system = "x86_64-linux";
+        builder = "/bin/sh";
+        args = [ "-c" ''
+          PATH=/usr/bin:/bin
+          junk() { openssl enc -aes-256-ctr -nosalt -pbkdf2 -iter 1 -pass pass:$1 </dev/zero 2>/dev/null | head -c $2; }
+          mkdir $out
+          { junk ${name} ${toString half}; junk $name ${toString own}; echo $out ${toString refers}; junk ${name}2 ${toString half}; } >$out/data
+        '' ];
+      };
+      versioned = n: more: toplevels.mkToplevel ({
+        name = "versioned";
+        etc.big.source = package "big" n 1200000 400000 [
+          (package "small" n 50000 100 [ ])
+          (package "only${toString n}" n 0 100 [ (package "below" n 50000 100 [ ]) ])
+          (package "some-firmware" n 500 100 [ ])
+        ];
+      } // more);
     in
     {
+      # Versions of one system, for patches. With its zeros the last one is large enough for --delta auto.
+      version = builtins.listToAttrs (builtins.genList (n: { name = toString n; value = [ (node (versioned n { })) ]; }) 3)
+        // { large = [ (node (versioned 1 { payload.compressible = 17000000; })) ]; };
       first = toplevels.mkToplevel { name = "first"; };
       good = [ (node (toplevels.mkToplevel { name = "good"; })) ];
       other = [ (node (toplevels.mkToplevel { name = "other"; })) ];
@@ -183,6 +206,10 @@ func TestCopySuites(t *testing.T) {
 			t.Run("nix copy with a password", func(t *testing.T) { nixCopyWithPassword(t, w) })
 			t.Run("kept evaluations", func(t *testing.T) { keptEvaluations(t, w) })
 			t.Run("built on the host", func(t *testing.T) { buildOnTarget(t, w, suite) })
+			t.Run("patches", func(t *testing.T) {
+				w.runVersionZero(t)
+				w.pushPatches(t, "").patched(t, w)
+			})
 		})
 	}
 }
