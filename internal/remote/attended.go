@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"context"
 	_ "embed"
 	"fmt"
 	"io"
@@ -29,15 +30,16 @@ type attendance struct {
 // that it runs, so what follows too early would be lost.
 func attend(text string, input io.Reader, interval time.Duration) *attendance {
 	r, w := io.Pipe()
-	begun, stopped := make(chan struct{}), make(chan struct{})
-	a := &attendance{PipeReader: r, begun: sync.OnceFunc(func() { close(begun) }), stop: sync.OnceFunc(func() { close(stopped) })}
+	begun := make(chan struct{})
+	ctx, stop := context.WithCancel(context.Background())
+	a := &attendance{PipeReader: r, begun: sync.OnceFunc(func() { close(begun) }), stop: stop}
 	a.writing.Go(func() {
 		_, err := io.WriteString(w, text)
 		if input != nil && err == nil {
 			select {
 			case <-begun:
-				_, err = io.Copy(w, input)
-			case <-stopped:
+				err = pass(ctx, w, input)
+			case <-ctx.Done():
 				return
 			}
 			if err != nil {
@@ -51,12 +53,21 @@ func attend(text string, input io.Reader, interval time.Duration) *attendance {
 			select {
 			case <-tick.C:
 				_, err = io.WriteString(w, ".\n")
-			case <-stopped:
+			case <-ctx.Done():
 				return
 			}
 		}
 	})
 	return a
+}
+
+// pass copies the input. It closes a pipe when ctx ends, because nothing else ends a read that waits.
+func pass(ctx context.Context, w io.Writer, input io.Reader) error {
+	if pipe, ok := input.(*io.PipeReader); ok {
+		defer context.AfterFunc(ctx, func() { _ = pipe.Close() })()
+	}
+	_, err := io.Copy(w, input)
+	return err
 }
 
 // Close ends it, also while a write waits for a reader.

@@ -78,3 +78,20 @@ func TestAttend(t *testing.T) {
 	}
 	_ = r.Close()
 }
+
+// A script ends also while its input has nothing to say.
+func TestAttendSilentInput(t *testing.T) {
+	input, w := io.Pipe()
+	r := attend("text\n", input, time.Hour)
+	r.begun()
+	lines := bufio.NewReader(r)
+	_, _ = lines.ReadString('\n')
+	_, _ = io.WriteString(w, "input\n")
+	if line, err := lines.ReadString('\n'); err != nil || line != "input\n" {
+		t.Errorf("read %q, %v", line, err)
+	}
+	_ = r.Close()
+	if _, err := io.WriteString(w, "more"); err == nil {
+		t.Error("the input is still open")
+	}
+}

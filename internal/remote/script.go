@@ -38,7 +38,8 @@ type Script struct {
 	// Attended gives the script the function attended, see attended.sh.
 	Attended bool
 	// Input is what an attended script can read from descriptor 3, such as with head -c. The script has
-	// to know its length: signs of life follow. It needs Attended; nil is none.
+	// to know its length: signs of life follow. It needs Attended; nil is none. A pipe is closed if the
+	// script ends before it does.
 	Input io.Reader
 	// AsLogin runs it as the login user, also where the settings say how to elevate.
 	AsLogin bool
