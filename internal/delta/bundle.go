@@ -58,12 +58,12 @@ type Range struct{ At, Size int64 }
 // Part is a range of the new archives, and the range of the old ones that it is packed against.
 type Part struct{ New, Old Range }
 
-// parts cover the new archives.
-func (b Bundle) parts() []Part {
+// parts cover the new archives, each with up to so many bytes against so many old ones.
+func (b Bundle) parts(bytes, window int64) []Part {
 	fresh, _ := b.Sizes()
 	var parts []Part
-	for at := int64(0); at < fresh; at += partSize {
-		parts = append(parts, b.part(at, partSize, windowSize))
+	for at := int64(0); at < fresh; at += bytes {
+		parts = append(parts, b.part(at, bytes, window))
 	}
 	return parts
 }

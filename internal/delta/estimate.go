@@ -54,7 +54,7 @@ func chooseSamples(bundles []Bundle) (chosen []sample) {
 	for _, b := range bundles {
 		fresh, _ := b.Sizes()
 		if total <= partSize {
-			chosen = append(chosen, sample{b, b.parts(), fresh})
+			chosen = append(chosen, sample{b, b.parts(partSize, windowSize), fresh})
 			continue
 		}
 		key := b.key()

@@ -68,7 +68,7 @@ func (f Frame) Open() *io.SectionReader {
 
 // Patch returns the patch of a bundle. It waits for a worker, or for whoever makes the same one.
 func (p *Packer) Patch(ctx context.Context, b Bundle) (Patch, error) {
-	return p.patch(ctx, b, b.parts())
+	return p.patch(ctx, b, b.parts(partSize, windowSize))
 }
 
 func (p *Packer) patch(ctx context.Context, b Bundle, parts []Part) (Patch, error) {

@@ -83,3 +83,14 @@ func FuzzDiff(f *testing.F) {
 		}
 	})
 }
+
+func TestOutput(t *testing.T) {
+	for name, want := range map[string]string{
+		"openssl-3.0.14": "", "openssl-3.0.14-bin": "bin", "glibc-2.40-66": "", "glibc-2.40-66-dev": "dev",
+		"linux-6.6.1-modules": "modules", "x-bin": "", "etc": "",
+	} {
+		if got := Output(in("a", name)); got != want {
+			t.Errorf("the output of %s is %q, want %q", name, got, want)
+		}
+	}
+}

@@ -57,6 +57,9 @@ func TestLayers(t *testing.T) {
 		{[]string{"internal/binarycache", "internal/nar"},
 			[]string{module + "internal/ssh", module + "internal/facts", module + "internal/closure", module + "internal/child"},
 			"a binary cache knows no host: closure decides who may fetch from it"},
+		{[]string{"internal/delta"},
+			[]string{module + "internal/ssh", module + "internal/remote", module + "internal/closure", module + "internal/child"},
+			"a patch knows no host: closure decides who gets it"},
 	} {
 		all := packages(t)
 		for _, name := range rule.of {
