@@ -224,7 +224,12 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 	host, err := e.ask(ctx, h, job, paths, files)
 	t := <-opened
 	defer t.close()
+	if errors.Is(err, remote.ErrRefused) { // the measurement may have the only session that the host allows
+		link.early.Wait()
+		host, err = e.ask(ctx, h, job, paths, files)
+	}
 	for try := 1; err != nil; try++ {
+		link.stop() // it must not begin over the new connection
 		if err = again(ctx, h, job, t, err, try); err != nil {
 			return Sent{}, err
 		}
@@ -232,6 +237,9 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 	}
 	missing := host.lacks(paths)
 	sent.lacks(missing)
+	if !e.thinksOfPatches(missing) || host.untrusted != "" || host.noNix || t.refused != nil {
+		link.stop() // nobody will wait for it, and it takes a session
+	}
 	if err := e.admit(host, files, &sent); err != nil {
 		return sent, err
 	}
@@ -257,7 +265,7 @@ func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
 	case host.noNix:
 		sent.Why = "the host has no nix command"
 	default:
-		patches := e.newPatcher(ctx, h, job, host, paths, link.rate)
+		patches := e.newPatcher(ctx, h, job, host, paths, link)
 		fallback, err := e.serve(ctx, h, job, c, t, host, patches, &sent)
 		patches.stop()
 		patches.report(&sent)

@@ -89,7 +89,7 @@ func (s *stopwatch) Write(p []byte) (int, error) {
 
 // linkWatch measures the link of one copy.
 type linkWatch struct {
-	measure func() (float64, error)
+	measure func(context.Context) (float64, error)
 	early   sync.WaitGroup
 	cancel  context.CancelFunc
 	known   float64
@@ -98,21 +98,22 @@ type linkWatch struct {
 // watchLink begins at once if the host probably lacks much, so that the measurement takes no time of its own.
 func (e Engine) watchLink(ctx context.Context, h Surveyor, probablyMissing []narinfo.NarInfo) *linkWatch {
 	ctx, cancel := context.WithCancel(ctx)
-	l := &linkWatch{measure: func() (float64, error) { return measureLink(ctx, h, e.fastEnough()) }, cancel: cancel}
+	l := &linkWatch{measure: func(ctx context.Context) (float64, error) { return measureLink(ctx, h, e.fastEnough()) }, cancel: cancel}
 	if e.Delta == nodemap.DeltaAuto && e.Via == nil && e.thinksOfPatches(probablyMissing) {
-		l.early.Go(func() { l.known, _ = l.measure() }) // after a failure, rate measures again
+		l.early.Go(func() { l.known, _ = l.measure(ctx) }) // after a failure, rate measures again
 	}
 	return l
 }
 
 // rate is in bytes a second.
-func (l *linkWatch) rate() (rate float64, err error) {
+func (l *linkWatch) rate(ctx context.Context) (rate float64, err error) {
 	if l.early.Wait(); l.known == 0 {
-		l.known, err = l.measure()
+		l.known, err = l.measure(ctx)
 	}
 	return l.known, err
 }
 
+// stop ends the early measurement.
 func (l *linkWatch) stop() {
 	l.cancel()
 	l.early.Wait()

@@ -20,6 +20,8 @@ type nixOutput struct {
 	caches atomic.Int64
 	// waits receives what Nix waits for.
 	waits func(string)
+	// watch, if not nil, sees each line as it comes, and reports whether it is the script's own.
+	watch func(line string) bool
 
 	line bytes.Buffer
 	rest child.Tail // everything else, for errors
@@ -55,13 +57,14 @@ func (o *nixOutput) Write(p []byte) (int, error) {
 // fetchedOnly is the output that realise.sh asks for and no derivation has.
 const fetchedOnly = "'deploy-ssh-fetches'"
 
-var copying = regexp.MustCompile(`^copying path '[^']*' from '([^']*)'`)
+var copying = regexp.MustCompile(`^copying path '([^']*)' from '([^']*)'`)
 
 func (o *nixOutput) take(line string) {
 	trimmed := strings.TrimSpace(line)
 	switch from := copying.FindStringSubmatch(line); {
+	case o.watch != nil && o.watch(trimmed):
 	case from != nil:
-		if (o.own == "" || !strings.HasPrefix(from[1], o.own)) && !strings.HasPrefix(from[1], patchCache) {
+		if (o.own == "" || !strings.HasPrefix(from[2], o.own)) && !strings.HasPrefix(from[2], patchCache) {
 			o.caches.Add(1)
 		}
 	case strings.HasPrefix(trimmed, "waiting for "):

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -45,6 +43,7 @@ type patcher struct {
 	room int64
 	// queue has the bundles that have not arrived yet, in their order.
 	queue   []*packing
+	fates   fates
 	workers sync.WaitGroup
 	cancel  context.CancelFunc
 
@@ -67,7 +66,7 @@ func scratch(b delta.Bundle) int64 {
 }
 
 // newPatcher returns one that sends nothing, unless the copy thinks of patches. The caller must stop it.
-func (e Engine) newPatcher(ctx context.Context, h Host, job Job, host preflight, paths []narinfo.NarInfo, link func() (float64, error)) *patcher {
+func (e Engine) newPatcher(ctx context.Context, h Host, job Job, host preflight, paths []narinfo.NarInfo, link *linkWatch) *patcher {
 	missing := host.lacks(paths)
 	p := &patcher{packer: e.Packer, missing: len(missing), room: math.MaxInt64, cancel: func() {}}
 	if host.storeFree >= 0 {
@@ -180,42 +179,55 @@ func isClosed(c chan struct{}) bool {
 	}
 }
 
-var unpatched = regexp.MustCompile(`(?m)^unpatched (\d+) (.*)$`)
-
 // deliver sends the first bundles of the queue in one command, and takes them off the queue.
 func (p *patcher) deliver(ctx context.Context, h Host, job Job, config string, batch []*packing, output *nixOutput) error {
 	text, input, err := patchCommand(job, config, batch)
 	if err != nil {
 		return err
 	}
-	said, err := runNix(ctx, h, job, remote.Script{Doing: "applying patches on the host", Text: text, Input: countedReader{input, &p.wire}}, output)
-	if err != nil {
+	p.fates.expect(batch)
+	output.watch = p.fates.read
+	err = runNix(ctx, h, job, remote.Script{Doing: "applying patches on the host", Text: text, Input: countedReader{input, &p.wire}}, output)
+	output.watch = nil
+	if remote.IsLost(err) {
 		return err
 	}
-	reasons := map[string]string{}
-	for _, m := range unpatched.FindAllStringSubmatch(said, -1) {
-		reasons[m[1]] = m[2]
-	}
-	for i, b := range batch {
-		if why, failed := reasons[strconv.Itoa(i)]; failed {
-			p.failed(len(b.Bundle), "the host could not apply a patch: "+why)
-			continue
-		}
-		size, _ := b.Sizes()
-		p.Paths, p.NarBytes, p.Bytes, p.WholeBytes = p.Paths+len(b.Bundle), p.NarBytes+size, p.Bytes+b.patch.Size, p.WholeBytes+b.patch.Whole
+	for _, b := range batch {
+		p.count(b, err == nil)
 	}
 	p.queue = p.queue[len(batch):]
 	p.paths.Store(int64(p.Paths))
 	p.nars.Store(p.NarBytes)
-	return nil
+	return err
 }
 
-// mostFailures is how many different failures a copy reports in their own words.
-const mostFailures = 3
+// count adds the paths of a bundle whose fate is known. all says that the host has each of them.
+func (p *patcher) count(b *packing, all bool) {
+	var patched delta.Bundle
+	for _, pair := range b.Bundle {
+		switch f := p.fates.of[pair.New.StorePath]; {
+		case f.whole != "":
+			p.failed(1, f.whole)
+		case all || f.arrived:
+			patched = append(patched, pair)
+		}
+	}
+	if len(patched) == 0 {
+		return
+	}
+	size, _ := patched.Sizes()
+	total, _ := b.Sizes()
+	p.Paths, p.NarBytes, p.Bytes = p.Paths+len(patched), p.NarBytes+size, p.Bytes+b.patch.Size
+	p.WholeBytes += int64(float64(b.patch.Whole) * (float64(size) / float64(total)))
+}
+
+// A copy reports so many different failures in their own words, with up to so many characters each.
+const mostFailures, mostReason = 3, 400
 
 // failed counts paths that go whole because something went wrong.
 func (p *patcher) failed(paths int, why string) {
-	switch {
+	switch why = fmt.Sprintf("%.*s", mostReason, strings.ReplaceAll(why, "\n", "; ")); {
+	case paths == 0:
 	case p.Whole[why] > 0:
 	case len(p.notes) < mostFailures:
 		p.notes = append(p.notes, "paths went whole instead of as patches: "+why)

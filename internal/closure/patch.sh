@@ -7,7 +7,7 @@
 #   REQUESTS   has `nix-store --serve` print the old archives; in base64
 #   PARTS      "AT:SIZE:FRAME_AT:FRAME_SIZE,...": ranges of the old archives, and the frames that go with them
 #   PATHS      "HASH:SIZE:NARINFO,...": the new archives; NARINFO is in base64
-# It prints "unpatched N REASON" for a bundle that fails.
+# It prints "unpatched N REASON" for a bundle that fails and, if Nix fails, "arrived PATH" for what is there all the same.
 set -f
 private_cache
 # shellcheck disable=SC2086 # a list of paths
@@ -23,11 +23,10 @@ printf 'StoreDir: /nix/store\nPriority: 0\n' >cache/nix-cache-info || exit
 
 # In pieces, so that the limit is one for silence.
 left=$size
-while [ "$left" -gt 0 ]; do
-    timeout "$patience" head -c $((left < 131072 ? left : 131072)) <&3 || exit
+while [ "$left" -gt 0 ] && timeout "$patience" head -c $((left < 131072 ? left : 131072)) <&3; do
     left=$((left - 131072))
 done >received
-[ "$(stat -c %s received)" -eq "$size" ] || exit
+[ "$(stat -c %s received)" -eq "$size" ] || { echo 'only a part of the patches has reached the host' && exit 1; }
 
 # range FILE AT SIZE
 range() { dd if="$1" iflag=skip_bytes,count_bytes skip="$2" count="$3" bs=1M status=none; }
@@ -45,6 +44,7 @@ rebuild() (
     restore() { range old $(($1 + 16)) "$2" >window && range received $((plan_size + $3)) "$4" | zstd -dcq --long="$window_log" --patch-from=window; }
     cut_out() { head -c "$2" >"cache/nar/$1.nar"; }
     describe() { printf '%s\n' "$3" | base64 -d >"cache/$1.narinfo"; }
+    discard() { rm -f "cache/nar/$1.nar" "cache/$1.narinfo"; }
 }
 
 # for_each LIST COMMAND: calls the command with the fields of each item, until it fails.
@@ -59,13 +59,21 @@ for_each() {
 
 range received 0 "$plan_size" | zstd -dcq >plan || exit
 while read -r n requests parts paths; do
-    words=$(rebuild 2>&1 </dev/null) || echo "unpatched $n $(printf '%s\n' "$words" | tail -n 1)"
+    words=$(rebuild 2>&1 </dev/null) && continue
+    echo "unpatched $n $(printf '%s\n' "$words" | grep -v -m 1 '^warning:')"
+    # The disk may be full.
+    rm -f old window new
+    (for_each "$paths" discard)
 done <plan
-rm -f received old window new
+rm -f received
 
 NIX_CONFIG="$NIX_CONFIG
 $config
 extra-substituters = file://$work/cache?trusted=true"
 export NIX_CONFIG
 # shellcheck disable=SC2069,SC2086 # only Nix's messages are of interest; a list of paths
-attended nix-store --realise $missing 2>&1 >/dev/null || { killed $? && exit 1; }
+attended nix-store --realise $missing 2>&1 >/dev/null || {
+    killed $?
+    lacking=$(nix-store --check-validity --print-invalid $missing) && printf 'arrived %s\n' $missing $lacking | sort | uniq -u
+    exit 1
+}

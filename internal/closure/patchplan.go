@@ -73,12 +73,12 @@ func (e Engine) thinksOfPatches(missing []narinfo.NarInfo) bool {
 // fastEnough is the speed of a link, in bytes a second, from which packing takes longer than sending whole paths.
 func (e Engine) fastEnough() float64 { return packRate * float64(e.Packer.Workers()) / wholeGain }
 
-// choosePatches returns the bundles to send. It counts in p why other paths go whole. link measures the link.
-func (e Engine) choosePatches(ctx context.Context, h Host, job Job, host preflight, paths, missing []narinfo.NarInfo, link func() (float64, error), p *Patches) ([]delta.Bundle, error) {
+// choosePatches returns the bundles to send. It counts in p why other paths go whole.
+func (e Engine) choosePatches(ctx context.Context, h Host, job Job, host preflight, paths, missing []narinfo.NarInfo, link *linkWatch, p *Patches) ([]delta.Bundle, error) {
 	rate := 0.0
 	if e.Delta == nodemap.DeltaAuto {
 		var err error
-		if rate, err = link(); err != nil {
+		if rate, err = link.rate(ctx); err != nil {
 			return nil, err
 		}
 		if p.LinkRate = int64(rate); rate >= e.fastEnough() {

@@ -48,24 +48,23 @@ func (e Engine) fetch(ctx context.Context, h Host, job Job, host preflight, conf
 	if len(missing) > maxArguments {
 		missing = ""
 	}
-	_, err := runNix(ctx, h, job, remote.Script{Doing: "fetching the closure on the host", Text: realiseText(job, missing, config)}, output)
-	return err
+	return runNix(ctx, h, job, remote.Script{Doing: "fetching the closure on the host", Text: realiseText(job, missing, config)}, output)
 }
 
-// runNix runs a script in which the host's Nix fetches paths, and returns what output has not counted. The host reads
-// the script from standard input, so no command line shows its secrets. Its failure is a [*refusal].
-func runNix(ctx context.Context, h Host, job Job, script remote.Script, output *nixOutput) (said string, err error) {
+// runNix runs a script in which the host's Nix fetches paths. The host reads the script from standard input, so
+// no command line shows its secrets. Its failure is a [*refusal].
+func runNix(ctx context.Context, h Host, job Job, script remote.Script, output *nixOutput) error {
 	output.begin()
 	redacted := output.redactor.Writer(output)
 	script.Output, script.Most, script.Timeout, script.Attended = redacted, -1, -1, true
-	err = h.Run(ctx, script)
+	err := h.Run(ctx, script)
 	_ = redacted.Close() // output accepts everything
-	said = output.end()
+	said := output.end()
 	var failed *remote.ExitError
 	if errors.As(err, &failed) {
-		return said, &refusal{cmp.Or(errorLines(said+"\n"+output.redactor.Text(failed.Words)), job.lacking())}
+		return &refusal{cmp.Or(errorLines(said+"\n"+output.redactor.Text(failed.Words)), job.lacking())}
 	}
-	return said, err
+	return err
 }
 
 func realiseText(job Job, missing, config string) string {
