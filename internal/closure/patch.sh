@@ -19,7 +19,8 @@ done
 work=$(mktemp -d /nix/var/deploy-ssh-patches.$$.XXXXXXXX) || exit
 trap 'rm -rf "$scratch" "$work"' EXIT
 cd "$work" && mkdir cache cache/nar || exit
-printf 'StoreDir: /nix/store\nPriority: 0\n' >cache/nix-cache-info || exit
+# Nix asks the lowest number first, and a cache that names none has 0.
+printf 'StoreDir: /nix/store\nPriority: -1000\n' >cache/nix-cache-info || exit
 
 # In pieces, so that the limit is one for silence.
 left=$size
