@@ -66,6 +66,7 @@ func TestComplete(t *testing.T) {
 		{".#nodes --store-path d", []string{"db=", ":38"}},
 		{".#nodes --store-path db=/nix", []string{":0"}},
 		{".#nodes --goal d", []string{"dry-activate", ":36"}},
+		{".#nodes --delta a", []string{"auto", "always", ":36"}},
 		{".#nodes --compress ''", []string{"zstd", "none", ":36"}},
 		{".#nodes --settle ''", []string{":4"}},
 		{".#nodes --ssh-config ''", []string{":0"}},

@@ -77,3 +77,28 @@ func TestFlagsOverRollout(t *testing.T) {
 		}
 	}
 }
+
+func TestDeltaOverDeploy(t *testing.T) {
+	for _, tt := range []struct{ args, node, want string }{
+		{"", `{}`, "auto"},
+		{"", `{"delta":"never"}`, "never"},
+		{"--delta always", `{}`, "always"},
+		{"--delta auto", `{"delta":"never"}`, "auto"},
+	} {
+		f, node := overMap[nodemap.Deploy](t, tt.args, tt.node)
+		if got := f.overrides().Over(node).DeltaWhen(); string(got) != tt.want {
+			t.Errorf("%s over %s: %s, want %s", tt.args, tt.node, got, tt.want)
+		}
+	}
+	if err := json.Unmarshal([]byte(`{"delta":"yes"}`), &nodemap.Deploy{}); err == nil {
+		t.Error("a map may say yes")
+	}
+}
+
+func TestExplainDelta(t *testing.T) {
+	for want, d := range map[nodemap.Delta]*nodemap.Delta{nodemap.DeltaAuto: nil, nodemap.DeltaNever: new(nodemap.DeltaNever)} {
+		if got := explainDeploy(nodemap.Node{Deploy: nodemap.Deploy{Delta: d}})["delta"].Value; got != want {
+			t.Errorf("explain says %v, want %s", got, want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -83,5 +84,15 @@ c     update     -           -         -     -
 `
 	if diff := cmp.Diff(want, plannedText([]Planned{node("a", verdict.Updated, steps.Runs), node("b", verdict.Unchanged, steps.Holds), secrets}, Summary{}, screen{width: 0})); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
+	}
+}
+
+func TestPlannedPatches(t *testing.T) {
+	const want = "  patches     3 of these paths take about 31.0 MB as patches, and 212.0 MB whole\n"
+	for _, patches := range []*Patches{nil, {Paths: 3, Bytes: 31e6, WholeBytes: 212e6}} {
+		node := Planned{Node: "a", Host: "a", Actions: []verdict.Action{verdict.ActCopy}, Copy: &ToCopy{Paths: 9, Missing: 4, Patches: patches}}
+		if text := plannedText([]Planned{node}, Summary{}, screen{}); strings.Contains(text, want) != (patches != nil) {
+			t.Errorf("with %+v:\n%s", patches, text)
+		}
 	}
 }
