@@ -94,8 +94,8 @@ func (o outcome) wentWhole(t *testing.T, w *identities, reason string) report.Co
 	return c
 }
 
-// until runs a script on a host, and another one when the test ends.
-func until(t *testing.T, w *identities, h *rig.Host, do, undo string) {
+// meanwhile runs a script on a host, and another one when the test ends.
+func meanwhile(t *testing.T, w *identities, h *rig.Host, do, undo string) {
 	t.Helper()
 	w.sh(t, h, do)
 	t.Cleanup(func() {
@@ -109,7 +109,7 @@ func until(t *testing.T, w *identities, h *rig.Host, do, undo string) {
 func wrapZstd(t *testing.T, w *identities, shell string) {
 	t.Helper()
 	w.write(t, w.web1, "/root/zstd", "#!/bin/sh\ncase $* in *--patch-from*) "+shell+"; exit ;; esac\nexec zstd.real \"$@\"\n", 0o755)
-	until(t, w, w.web1, "mv /usr/bin/zstd /usr/bin/zstd.real; cp /root/zstd /usr/bin", "mv /usr/bin/zstd.real /usr/bin/zstd")
+	meanwhile(t, w, w.web1, "mv /usr/bin/zstd /usr/bin/zstd.real; cp /root/zstd /usr/bin", "mv /usr/bin/zstd.real /usr/bin/zstd")
 }
 
 func relayTo(t *testing.T, w *identities, port, bytesPerSecond int) *rig.Relay {
@@ -135,7 +135,7 @@ func disturbed(t *testing.T, relay *rig.Relay, after int64, disturb func(), depl
 	return deploy()
 }
 
-// Patches, and what can happen to them, on one rig. The last tests change the host for good.
+// Patches, and what can happen to them, on one rig. The last test changes the host for good.
 func TestCopyPatches(t *testing.T) {
 	t.Parallel()
 	w := copyWorld(t, "trixie")
@@ -150,7 +150,7 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		{"they arrive", func(t *testing.T, w *identities) { w.pushPatches(t, "").patched(t, w) }},
 		{"plan", patchesInAPlan},
 		{"bash, behind the daemon", func(t *testing.T, w *identities) {
-			until(t, w, w.web1, "cp -P /bin/sh /root/sh; ln -sf bash /bin/sh", "mv /root/sh /bin/sh")
+			meanwhile(t, w, w.web1, "cp -P /bin/sh /root/sh; ln -sf bash /bin/sh", "mv /root/sh /bin/sh")
 			port := w.ownSSHD(t, w.web1, "SetEnv NIX_REMOTE=daemon\n")
 			w.pushPatches(t, options("web1", fmt.Sprint("Port=", port))).patched(t, w)
 		}},
@@ -158,11 +158,11 @@ systemd-run --unit=nix-daemon nix-daemon`)
 			w.pushPatches(t, settingsOf(map[string]any{"user": "trusted"})).wentWhole(t, w, "Permission denied")
 		}},
 		{"no zstd", func(t *testing.T, w *identities) {
-			until(t, w, w.web1, "mv /usr/bin/zstd /root", "mv /root/zstd /usr/bin")
+			meanwhile(t, w, w.web1, "mv /usr/bin/zstd /root", "mv /root/zstd /usr/bin")
 			w.pushPatches(t, "").wentWhole(t, w, "the host has no zstd")
 		}},
 		{"a corrupt base", func(t *testing.T, w *identities) {
-			until(t, w, w.web1, "cp "+oldBig+"/data /root; printf XXXX | dd of="+oldBig+"/data bs=1 seek=1000 conv=notrunc", "cat /root/data >"+oldBig+"/data")
+			meanwhile(t, w, w.web1, "cp "+oldBig+"/data /root; printf XXXX | dd of="+oldBig+"/data bs=1 seek=1000 conv=notrunc", "cat /root/data >"+oldBig+"/data")
 			w.pushPatches(t, "").wentWhole(t, w, "the host could not apply a patch")
 		}},
 		{"a wrong byte", func(t *testing.T, w *identities) {
@@ -186,11 +186,11 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		{"the host's cache", patchesOrTheHostsCache},
 		{"the deployer's bases", basesOfTheDeployer},
 		{"another architecture", func(t *testing.T, w *identities) {
-			until(t, w, w.web1, "cp /etc/nix/nix.conf /usr/bin/uname /root", "mv /root/nix.conf /etc/nix; mv /root/uname /usr/bin")
+			meanwhile(t, w, w.web1, "cp /etc/nix/nix.conf /usr/bin/uname /root", "mv /root/nix.conf /etc/nix; mv /root/uname /usr/bin")
 			if err := w.web1.PoseAsARM(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			w.pushPatches(t, "", "--no-check").patched(t, w)
+			w.deploy(t, "version.arm", "", "--goal push --delta always --option extra-platforms aarch64-linux").patched(t, w)
 		}},
 		{"switch", func(t *testing.T, w *identities) {
 			for i, settings := range []string{"", settingsOf(map[string]any{"user": "sudoer", "elevate": "sudo"})} {
@@ -208,6 +208,9 @@ systemd-run --unit=nix-daemon nix-daemon`)
 }
 
 func patchesInAPlan(t *testing.T, w *identities) {
+	if text := w.program(t, "", "plan .#version.1 --delta always").Stdout; !strings.Contains(text, "kB as patches, and 3.0 MB whole") {
+		t.Errorf("the plan doesn't show the estimate:\n%s", text)
+	}
 	for _, r := range w.program(t, "", "plan .#version.1 --delta always --json").read(t).records {
 		if r.Planned == nil || r.Planned.Copy == nil || r.Planned.Copy.Patches == nil {
 			continue
@@ -227,7 +230,7 @@ func baseCollected(t *testing.T, w *identities) {
 [ "$*" != --serve ] || mv /nix/store/*-big-1.0 /root/collected 2>/dev/null
 exec -a nix-store nix-store.real "$@"
 `, 0o755)
-	until(t, w, w.web1, "mkdir /root/collected; mv /usr/bin/nix-store /usr/bin/nix-store.real; cp /root/nix-store /usr/bin",
+	meanwhile(t, w, w.web1, "mkdir /root/collected; mv /usr/bin/nix-store /usr/bin/nix-store.real; cp /root/nix-store /usr/bin",
 		"mv /usr/bin/nix-store.real /usr/bin/nix-store; mv /root/collected/* /nix/store")
 	w.pushPatches(t, "").wentWhole(t, w, "the host could not apply a patch")
 }
@@ -235,14 +238,14 @@ exec -a nix-store nix-store.real "$@"
 func patchesOnAFullDisk(t *testing.T, w *identities) {
 	t.Run("before", func(t *testing.T) {
 		w.write(t, w.web1, "/root/df", "#!/bin/sh\necho disk 9000 3000 6000 33% /\n", 0o755)
-		until(t, w, w.web1, "mv /usr/bin/df /usr/bin/df.real; cp /root/df /usr/bin", "mv /usr/bin/df.real /usr/bin/df")
+		meanwhile(t, w, w.web1, "mv /usr/bin/df /usr/bin/df.real; cp /root/df /usr/bin", "mv /usr/bin/df.real /usr/bin/df")
 		w.pushPatches(t, "").wentWhole(t, w, "no room")
 	})
 	// The sizes suffice for a part of the patch, and for the patch with the old archive.
 	for _, size := range []string{"200k", "4m"} {
 		t.Run(size, func(t *testing.T) {
 			w.forgetPushed(t)
-			until(t, w, w.web1, "mkdir -p /root/var && mount --bind /nix/var/nix /root/var && mount -t tmpfs -o size="+size+" tmpfs /nix/var && mkdir /nix/var/nix && mount --bind /root/var /nix/var/nix",
+			meanwhile(t, w, w.web1, "mkdir -p /root/var && mount --bind /nix/var/nix /root/var && mount -t tmpfs -o size="+size+" tmpfs /nix/var && mkdir /nix/var/nix && mount --bind /root/var /nix/var/nix",
 				"umount -l /nix/var /root/var")
 			w.pushPatches(t, "").wentWhole(t, w, "No space left")
 		})
@@ -258,7 +261,7 @@ case $NIX_CONFIG/$* in *deploy-ssh-patches*/--realise*-big-1.1*)
 esac
 exec -a nix-store nix-store.real "$@"
 `, 0o755)
-		until(t, w, w.web1, "mv /usr/bin/nix-store /usr/bin/nix-store.real; cp /root/nix-store /usr/bin", "mv /usr/bin/nix-store.real /usr/bin/nix-store")
+		meanwhile(t, w, w.web1, "mv /usr/bin/nix-store /usr/bin/nix-store.real; cp /root/nix-store /usr/bin", "mv /usr/bin/nix-store.real /usr/bin/nix-store")
 		w.pushPatches(t, "").wentWhole(t, w, "No space left")
 	})
 }
@@ -322,7 +325,7 @@ func patchesOrTheHostsCache(t *testing.T, w *identities) {
 	}
 	w.write(t, w.web1, "/root/nginx.conf", `pid /run/cache.pid; events {} http { access_log off; root /srv/cache;
 server { listen 127.0.0.1:8000; } server { listen 127.0.0.1:8001; limit_rate 300k; } }`, 0o644)
-	until(t, w, w.web1, "nginx -c /root/nginx.conf; cp /etc/nix/nix.conf /root", "mv /root/nix.conf /etc/nix")
+	meanwhile(t, w, w.web1, "nginx -c /root/nginx.conf; cp /etc/nix/nix.conf /root", "mv /root/nix.conf /etc/nix")
 	push := func(port int) outcome {
 		w.forgetPushed(t)
 		w.sh(t, w.web1, fmt.Sprintf("echo 'substituters = http://127.0.0.1:%d?trusted=1' >>/etc/nix/nix.conf", port))
@@ -331,6 +334,7 @@ server { listen 127.0.0.1:8000; } server { listen 127.0.0.1:8001; limit_rate 300
 	if c := push(8000).arrived(t, w, "the host's own caches are faster"); c.FromCaches == 0 || c.WireBytes > bigBytes/10 {
 		t.Error("want the large path from the host's cache")
 	}
+	// This cache names no priority, so Nix would prefer it to one with 0.
 	if c := push(8001).arrived(t, w); c.Patches.NarBytes < bigBytes {
 		t.Error("want the large path as a patch")
 	}
@@ -349,14 +353,15 @@ func basesOfTheDeployer(t *testing.T, w *identities) {
 	})
 	t.Run("another hash", func(t *testing.T) {
 		w.forgetPushed(t)
-		until(t, w, d, fmt.Sprintf(`mkdir %[1]s && printf '%[1]s\n\n0\n' | nix-store --register-validity`, base), remove)
+		meanwhile(t, w, d, fmt.Sprintf(`mkdir %[1]s && printf '%[1]s\n\n0\n' | nix-store --register-validity`, base), remove)
 		w.pushPatches(t, "").wentWhole(t, w, "another hash")
 	})
 	t.Run("fetched", func(t *testing.T) {
 		w.forgetPushed(t)
 		o := w.pushPatches(t, "", "--option substituters 'file:///root/bases?trusted=1'")
-		if o.patched(t, w); !o.told("as bases of patches") {
-			t.Errorf("the progress doesn't say that it fetches:\n%s", o.Stdout)
+		if c := o.arrived(t, w); c.Patches.NarBytes < bigBytes || !o.told("as bases of patches") {
+			t.Errorf("want the large path as a patch, and a word about its base:\n%s", o.Stdout)
 		}
 	})
+	w.build(t, "version.0")
 }

@@ -39,7 +39,7 @@ const copyFlake = `{
           { junk ${name} ${toString half}; junk $name ${toString own}; echo $out ${toString refers}; junk ${name}2 ${toString half}; } >$out/data
         '' ];
       };
-      versioned = n: more: toplevels.mkToplevel ({
+      versioned = system: n: more: (import ./toplevels { inherit system; }).mkToplevel ({
         name = "versioned";
         etc.big.source = package "big" n 1200000 400000 [
           (package "small" n 50000 100 [ ])
@@ -49,9 +49,11 @@ const copyFlake = `{
       } // more);
     in
     {
-      # Versions of one system, for patches. With its zeros the last one is large enough for --delta auto.
-      version = builtins.listToAttrs (builtins.genList (n: { name = toString n; value = [ (node (versioned n { })) ]; }) 3)
-        // { large = [ (node (versioned 1 { payload.compressible = 17000000; })) ]; };
+      # Versions of one system, for patches. With its zeros, large is enough for --delta auto.
+      version = builtins.listToAttrs (builtins.genList (n: { name = toString n; value = [ (node (versioned "x86_64-linux" n { })) ]; }) 3) // {
+        large = [ (node (versioned "x86_64-linux" 1 { payload.compressible = 17000000; })) ];
+        arm = [ (node (versioned "aarch64-linux" 1 { })) ];
+      };
       first = toplevels.mkToplevel { name = "first"; };
       good = [ (node (toplevels.mkToplevel { name = "good"; })) ];
       other = [ (node (toplevels.mkToplevel { name = "other"; })) ];
