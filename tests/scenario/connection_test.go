@@ -109,7 +109,7 @@ func copyIsCompressed(t *testing.T, w scenario.World, r *rig.Rig) {
 	}
 	defer relay.Close()
 	env := fmt.Sprintf(`DEPLOY_SSH_NODES='{"nodes":{"web1":{"host":"%s","options":["Port=%d"]}}}'`, relay.Addr, relay.Port)
-	got, err := w.Result(ctx, "big", env, "web1", "--settle 0s")
+	got, err := w.Result(ctx, "big", env, "web1", "--settle 0s --delta never") // without the bytes that measure the link
 	if err != nil {
 		t.Fatal(err)
 	}

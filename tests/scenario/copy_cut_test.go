@@ -58,7 +58,8 @@ func TestCopyCut(t *testing.T) {
 			untilSent(ctx, relay, after)
 			relay.Cut(true)
 		}()
-		o := w.deploy(t, "pushed", relayed(relay), "--goal push --reconnect-timeout 1s")
+		// Otherwise many cuts would hit the measurement of the link.
+		o := w.deploy(t, "pushed", relayed(relay), "--goal push --reconnect-timeout 1s --delta never")
 		ended()
 		<-cut
 		if err := relay.Restore(t.Context()); err != nil {

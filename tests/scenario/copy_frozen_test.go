@@ -43,13 +43,14 @@ func TestCopyFrozen(t *testing.T) {
 		return frozen
 	}
 
+	// Both runs are without patches, so that they freeze in the fetch and not while they measure the link.
 	// The first run dies with its connection, and the host doesn't learn of it.
 	ctx, ended := context.WithCancel(t.Context())
 	frozen := freezeAfter(ctx, 2_000_000)
 	died := make(chan outcome, 1)
 	go func() {
 		defer ended()
-		died <- w.deploy(t, "pushed", relayed(relay), "--goal push --keepalive-timeout 8s")
+		died <- w.deploy(t, "pushed", relayed(relay), "--goal push --keepalive-timeout 8s --delta never")
 	}()
 	<-frozen
 	w.sh(t, w.rig.Deployer, "pkill -KILL -x deploy-ssh; pkill -KILL -x ssh; true")
@@ -60,7 +61,7 @@ func TestCopyFrozen(t *testing.T) {
 	// The second one is frozen too, and goes on over a new connection.
 	ctx, ended = context.WithCancel(t.Context())
 	frozen = freezeAfter(ctx, 2_500_000)
-	o := w.deploy(t, "pushed", relayed(relay), "--goal push --keepalive-timeout 8s")
+	o := w.deploy(t, "pushed", relayed(relay), "--goal push --keepalive-timeout 8s --delta never")
 	ended()
 	<-frozen
 	o.want(t, "web1", verdict.Staged)
