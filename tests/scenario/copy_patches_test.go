@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"testing"
 
@@ -13,7 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
-// bigBytes is the size of the package big of copyFlake, which doesn't compress. Its patch has a seventh of that.
+// bigBytes is the size of the package big of copyFlake, which doesn't compress. Its patch has 200 kB.
 const bigBytes = 2_800_000
 
 // oldBig is the base of that patch, for a shell.
@@ -138,7 +139,7 @@ func disturbed(t *testing.T, relay *rig.Relay, after int64, disturb func(), depl
 // Patches, and what can happen to them, on one rig. The last test changes the host for good.
 func TestCopyPatches(t *testing.T) {
 	t.Parallel()
-	w := copyWorld(t, "trixie")
+	w := copyWorld(t, os.Getenv("RIG_SUITE"))
 	w.runVersionZero(t)
 	w.sh(t, w.web1, `for user in sudoer trusted; do
   useradd -m -s /bin/bash $user && cp -r /root/.ssh /home/$user && chown -R $user /home/$user/.ssh
@@ -176,7 +177,7 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		{"cut", patchesCut},
 		{"frozen", func(t *testing.T, w *identities) {
 			relay := relayTo(t, w, 22, 2_000_000)
-			o := disturbed(t, relay, 250_000, relay.Freeze, func() outcome { return w.pushPatches(t, relayed(relay), "--keepalive-timeout 4s") })
+			o := disturbed(t, relay, 150_000, relay.Freeze, func() outcome { return w.pushPatches(t, relayed(relay), "--keepalive-timeout 4s") })
 			if c := o.patched(t, w); c.Tries < 2 {
 				t.Error("want another try")
 			}
@@ -289,7 +290,7 @@ const slowLink = 400_000
 func patchesOverASlowLink(t *testing.T, w *identities) {
 	push := func(relay *rig.Relay) outcome { return w.deploy(t, "version.large", relayed(relay), "--goal push") }
 	// The connection is lost while it is measured.
-	relay := relayTo(t, w, 22, slowLink)
+	relay := relayTo(t, w, 22, 2*slowLink)
 	c := disturbed(t, relay, 250_000, func() { relay.Cut(false) }, func() outcome { return push(relay) }).patched(t, w)
 	if c.Patches.LinkRate == 0 {
 		t.Error("the link was not measured")

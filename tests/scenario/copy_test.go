@@ -41,7 +41,7 @@ const copyFlake = `{
       };
       versioned = system: n: more: (import ./toplevels { inherit system; }).mkToplevel ({
         name = "versioned";
-        etc.big.source = package "big" n 1200000 400000 [
+        etc.big.source = package "big" n 1300000 200000 [
           (package "small" n 50000 100 [ ])
           (package "only${toString n}" n 0 100 [ (package "below" n 50000 100 [ ]) ])
           (package "some-firmware" n 500 100 [ ])
