@@ -136,6 +136,9 @@ func measureLink(ctx context.Context, h Surveyor, enough float64) (rate float64,
 	_, _ = io.WriteString(w, "0\n") // Run reports a lost connection
 	_ = w.Close()
 	<-ended
+	if limit, ok := errors.AsType[*remote.LimitError](err); ok && limit.Late {
+		return burst{firstBurst, measureTimeout}.rate(), nil // the slowest links need patches most
+	}
 	if err != nil || !settled(bursts, enough) {
 		return 0, cmp.Or(err, errors.New("measuring the link: the host's answer ends early"))
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	_ "embed"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -44,6 +45,7 @@ type patcher struct {
 	// queue has the bundles that have not arrived yet, in their order.
 	queue   []*packing
 	fates   fates
+	refused bool // a command has failed
 	workers sync.WaitGroup
 	cancel  context.CancelFunc
 
@@ -88,6 +90,10 @@ func (p *patcher) send(ctx context.Context, h Host, job Job, config string, outp
 		var batch []*packing
 		if batch, err = p.ready(ctx); len(batch) > 0 {
 			err = p.deliver(ctx, h, job, config, batch, output)
+		}
+		// A cache that fails once must not cost all other patches.
+		if errors.As(err, new(*refusal)) && !p.refused {
+			p.refused, err = true, nil
 		}
 	}
 	if err == nil || remote.IsLost(err) || ctx.Err() != nil {
@@ -193,7 +199,7 @@ func (p *patcher) deliver(ctx context.Context, h Host, job Job, config string, b
 		return err
 	}
 	for _, b := range batch {
-		p.count(b, err == nil)
+		p.count(b, err)
 	}
 	p.queue = p.queue[len(batch):]
 	p.paths.Store(int64(p.Paths))
@@ -201,15 +207,17 @@ func (p *patcher) deliver(ctx context.Context, h Host, job Job, config string, b
 	return err
 }
 
-// count adds the paths of a bundle whose fate is known. all says that the host has each of them.
-func (p *patcher) count(b *packing, all bool) {
+// count adds the paths of a bundle, whose command has ended with err.
+func (p *patcher) count(b *packing, err error) {
 	var patched delta.Bundle
 	for _, pair := range b.Bundle {
 		switch f := p.fates.of[pair.New.StorePath]; {
 		case f.whole != "":
 			p.failed(1, f.whole)
-		case all || f.arrived:
+		case err == nil || f.arrived:
 			patched = append(patched, pair)
+		default:
+			p.failed(1, err.Error())
 		}
 	}
 	if len(patched) == 0 {

@@ -24,8 +24,8 @@ printf 'StoreDir: /nix/store\nPriority: -1000\n' >cache/nix-cache-info || exit
 
 # In pieces, so that the limit is one for silence.
 left=$size
-while [ "$left" -gt 0 ] && timeout "$patience" head -c $((left < 131072 ? left : 131072)) <&3; do
-    left=$((left - 131072))
+while [ "$left" -gt 0 ] && timeout "$patience" head -c $((left < 32768 ? left : 32768)) <&3; do
+    left=$((left - 32768))
 done >received
 [ "$(stat -c %s received)" -eq "$size" ] || { echo 'only a part of the patches has reached the host' && exit 1; }
 

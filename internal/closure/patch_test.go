@@ -94,10 +94,10 @@ func TestFates(t *testing.T) {
 		{"refused", []string{from(a, rebuilt) + from(b, rebuilt) + from(b, tunnel)}, true, 1, map[string]int{notTaken: 1}},
 		{"not rebuilt", []string{"unpatched 0 why\n" + from(a, tunnel) + strings.Repeat("warning\n", keptWords)}, true, 0, map[string]int{failed + "why": 2}},
 		{"no reason", []string{"unpatched 0 \n"}, true, 0, map[string]int{failed + "it gives no reason": 2}},
-		{"Nix fails at one", []string{from(a, rebuilt) + from(b, rebuilt) + "arrived " + a + "\n"}, false, 1, nil},
+		{"Nix fails at one", []string{from(a, rebuilt) + from(b, rebuilt) + "arrived " + a + "\n"}, false, 1, map[string]int{"no": 1}},
 		{"refused before a cut", []string{from(b, tunnel), ""}, true, 1, map[string]int{notTaken: 1}},
 		{"better after a cut", []string{"unpatched 0 why\n", from(a, rebuilt) + from(b, rebuilt)}, true, 2, nil},
-		{"nonsense", []string{"unpatched 1 x\nunpatched 99999999999999999999 x\narrived /etc\n"}, false, 0, nil},
+		{"nonsense", []string{"unpatched 1 x\nunpatched 99999999999999999999 x\narrived /etc\n"}, false, 0, map[string]int{"no": 2}},
 	} {
 		p := &patcher{Patches: Patches{Whole: map[string]int{}}}
 		bundle := &packing{Bundle: delta.Bundle{{New: narinfo.NarInfo{StorePath: a, NarSize: 50}}, {New: narinfo.NarInfo{StorePath: b, NarSize: 50}}}, patch: delta.Patch{Whole: 20}}
@@ -108,7 +108,7 @@ func TestFates(t *testing.T) {
 			_, _ = output.Write([]byte(said))
 			output.end()
 		}
-		p.count(bundle, tt.ok)
+		p.count(bundle, map[bool]error{false: &refusal{"no"}}[tt.ok])
 		if n := int64(tt.patched); p.Paths != tt.patched || p.NarBytes != 50*n || p.WholeBytes != 10*n || !maps.Equal(p.Whole, tt.whole) {
 			t.Errorf("%s: counted %+v", tt.name, p.Patches)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
+	"github.com/nix-community/go-nix/pkg/narinfo/signature"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/delta"
@@ -45,7 +46,7 @@ const (
 	noBase      = "the host has no older path of that name"
 	notHeld     = "this machine lacks the base, or has it with another hash"
 	compressed  = "the content is compressed"
-	savesLittle = "a patch saves less than half"
+	savesLittle = "a patch saves too little"
 	fastLink    = "the link is fast"
 	fastCaches  = "the host's own caches are faster"
 	noRoom      = "the host has no room to rebuild it"
@@ -90,21 +91,17 @@ func (e Engine) choosePatches(ctx context.Context, h Host, job Job, host preflig
 	if err != nil {
 		return nil, err
 	}
-	// The slow link may be the deployer's own, and the host in a data centre.
-	signed := func(p delta.Pair) bool { return len(p.New.Signatures) > 0 }
-	if public := slices.DeleteFunc(slices.Clone(all), func(p delta.Pair) bool { return !signed(p) }); rate > 0 && len(public) > 0 && len(host.caches) > 0 {
-		largest := slices.MaxFunc(public, func(a, b delta.Pair) int { return cmp.Compare(a.New.NarSize, b.New.NarSize) })
-		own, err := measureDownload(ctx, h, host.caches, largest.New.StorePath)
-		if err != nil {
+	if rate > 0 {
+		// One path has one worker.
+		whole := float64(narBytes(missing)) / wholeGain / rate
+		all = p.without(all, fastLink, func(p delta.Pair) bool { return float64(p.New.NarSize)/packRate > whole })
+		if all, err = e.leaveToCaches(ctx, h, host.caches, all, rate, p); err != nil {
 			return nil, err
-		}
-		if own >= min(e.fastEnough()*wholeGain, rate*patchGain) {
-			all = p.without(all, fastCaches, signed)
 		}
 	}
 	held, others, err := e.held(ctx, all)
 	// A cache has the base only of a path that came from one.
-	if others = slices.DeleteFunc(others, func(p delta.Pair) bool { return !signed(p) }); len(others) > 0 {
+	if others = slices.DeleteFunc(others, func(p delta.Pair) bool { return len(p.New.Signatures) == 0 }); len(others) > 0 {
 		size, _ := delta.Bundle(others).Sizes()
 		limit := basesTimeout
 		if rate > 0 { // half of what the whole paths would take
@@ -124,8 +121,30 @@ func (e Engine) choosePatches(ctx context.Context, h Host, job Job, host preflig
 	return delta.Bundles(held), nil
 }
 
-// errNoZstd is why a host can't take patches.
-var errNoZstd = errors.New("the host has no zstd")
+// mostKeys is for how many signing keys a host times a download.
+const mostKeys = 3
+
+// leaveToCaches drops the pairs that the host's own caches deliver faster than we can patch them: the slow link may be the
+// deployer's own, and the host in a data centre. The largest path with a signature by some key stands for all that have one.
+func (e Engine) leaveToCaches(ctx context.Context, h Surveyor, caches []string, all []delta.Pair, rate float64, p *Patches) ([]delta.Pair, error) {
+	open := slices.DeleteFunc(slices.Clone(all), func(p delta.Pair) bool { return len(p.New.Signatures) == 0 })
+	for tried := 0; tried < mostKeys && len(open) > 0 && len(caches) > 0; tried++ {
+		largest := slices.MaxFunc(open, func(a, b delta.Pair) int { return cmp.Compare(a.New.NarSize, b.New.NarSize) }).New
+		alike := func(p delta.Pair) bool {
+			return slices.ContainsFunc(p.New.Signatures, func(s signature.Signature) bool { return s.Name == largest.Signatures[0].Name })
+		}
+		own, err := measureDownload(ctx, h, caches, largest.StorePath)
+		if err != nil {
+			return nil, err
+		}
+		// That was the first second of one download, and Nix makes many at once.
+		if 2*own >= min(e.fastEnough()*wholeGain, rate*patchGain) {
+			all = p.without(all, fastCaches, alike)
+		}
+		open = slices.DeleteFunc(open, alike)
+	}
+	return all, nil
+}
 
 // candidates are the pairs that patches could serve, if the deployer has their bases.
 func candidates(ctx context.Context, h Surveyor, host preflight, paths, missing []narinfo.NarInfo, p *Patches) ([]delta.Pair, error) {
@@ -134,8 +153,12 @@ func candidates(ctx context.Context, h Surveyor, host preflight, paths, missing 
 		return nil, err
 	}
 	p.goWhole(len(missing)-len(all), noBase)
-	if all = p.without(all, compressed, delta.Pair.Compressed); len(all) > 0 && !host.zstd {
-		return nil, errNoZstd
+	switch all = p.without(all, compressed, delta.Pair.Compressed); {
+	case len(all) == 0:
+	case !host.zstd:
+		return nil, errors.New("the host has no zstd")
+	case host.noScratch:
+		return nil, errors.New("only root can rebuild paths in /nix/var; set elevate for the node")
 	}
 	return all, nil
 }

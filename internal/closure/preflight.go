@@ -52,6 +52,7 @@ type preflight struct {
 	trustedKeys []string
 	noNix       bool // the host has no nix command
 	zstd        bool // it has zstd
+	noScratch   bool // the user can't write beside the store
 	// caches are the host's substituters that answer, dead the others with the reason.
 	caches, dead []string
 	// cachesAsked is whether the caches answered which missing paths they have: inCaches. They are
@@ -169,6 +170,8 @@ func parsePreflight(output []byte) (preflight, error) {
 			p.trustedKeys = append(p.trustedKeys, value)
 		case "zstd":
 			p.zstd = true
+		case "no-scratch":
+			p.noScratch = true
 		case "no-nix":
 			p.noNix = true
 		case "cache":

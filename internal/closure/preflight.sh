@@ -62,6 +62,7 @@ preflight() (
     wait
     command -v nix >/dev/null || say no-nix yes
     ! command -v zstd >/dev/null || say zstd yes
+    [ -w /nix/var ] || say no-scratch yes
     settings() {
         [ -n "$settings" ] || settings=$(cat "$scratch/settings" 2>/dev/null || nix config show 2>/dev/null || nix show-config 2>/dev/null)
         printf '%s\n' "$settings" | sed -n "s/^$1 = //p"

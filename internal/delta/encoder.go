@@ -39,7 +39,7 @@ func (e *encoder) patch(ctx context.Context, root string, b Bundle, parts []Part
 			return Patch{}, err
 		}
 		patch.Size, patch.Whole = patch.Size+int64(e.packed.Len()), patch.Whole+whole
-		if i == 0 && patch.Size > patch.Whole/2 {
+		if i == 0 && !pays(patch, len(parts) > 1) {
 			break
 		}
 		frame, err := keep(part, e.packed.Bytes())
@@ -49,6 +49,15 @@ func (e *encoder) patch(ctx context.Context, root string, b Bundle, parts []Part
 		patch.Frames = append(patch.Frames, frame)
 	}
 	return patch, nil
+}
+
+// pays reports whether the first part of a patch saves enough: half, if more is to be packed. A finished patch only has to beat
+// a public cache, whose xz saves about a quarter.
+func pays(first Patch, more bool) bool {
+	if more {
+		return first.Size <= first.Whole/2
+	}
+	return first.Size <= first.Whole*3/4
 }
 
 // slide fills the window with a range of the old archives. It keeps what it has of that.

@@ -12,6 +12,8 @@ const (
 	// An estimate packs up to about so many samples of sampleSize bytes, each against sampleWindow bytes.
 	samples                  = 32
 	sampleSize, sampleWindow = 1 << 20, 4 << 20
+	// A sample costs the reading of all before it. An odd number keeps the samples of a large path apart.
+	farthestSample = 127 << 20
 )
 
 // sample is parts of a bundle that stand for so many bytes.
@@ -59,7 +61,7 @@ func chooseSamples(bundles []Bundle) (chosen []sample) {
 		}
 		key := b.key()
 		for at := int64(binary.BigEndian.Uint64(key[:])>>1) % distance; at < fresh; at += distance {
-			chosen = append(chosen, sample{b, []Part{b.part(max(min(at, fresh-sampleSize), 0), sampleSize, sampleWindow)}, 0})
+			chosen = append(chosen, sample{b, []Part{b.part(max(min(at%farthestSample, fresh-sampleSize), 0), sampleSize, sampleWindow)}, 0})
 		}
 	}
 	if total > partSize {

@@ -48,7 +48,7 @@ func (p *Packer) Workers() int { return cap(p.turns) }
 
 // Patch turns the old archives of a bundle into the new ones.
 type Patch struct {
-	// Frames are in the order of the new archives. There are none if the first part saves less than half.
+	// Frames are in the order of the new archives. There are none if the first part saves too little.
 	Frames []Frame
 	// Size is their sum, and Whole the size of the same parts if they are compressed without a base.
 	Size, Whole int64

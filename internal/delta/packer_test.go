@@ -129,12 +129,23 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-func TestSavesLessThanHalf(t *testing.T) {
+func TestSavesTooLittle(t *testing.T) {
 	s, base := newStore(t), junk(1, 100_000)
-	for shared, frames := range map[int]int{45_000: 0, 55_000: 1} {
+	for shared, frames := range map[int]int{20_000: 0, 30_000: 1} {
 		patch, err := s.Patch(t.Context(), Bundle{s.pair(t, slices.Concat(base[:shared], junk(2, len(base)-shared)), base)})
 		if err != nil || len(patch.Frames) != frames {
 			t.Errorf("with %d shared bytes: %+v, %v; want %d frames", shared, patch, err, frames)
+		}
+	}
+}
+
+func TestPays(t *testing.T) {
+	for _, tt := range []struct {
+		size       int64
+		more, want bool
+	}{{50, true, true}, {51, true, false}, {75, false, true}, {76, false, false}} {
+		if got := pays(Patch{Size: tt.size, Whole: 100}, tt.more); got != tt.want {
+			t.Errorf("%d%% of the whole, with more to pack %t: pays is %t", tt.size, tt.more, got)
 		}
 	}
 }

@@ -34,7 +34,7 @@ ask() {
                 kill -s KILL -- "-$command" 2>/dev/null
             } | timeout "$((limit + 7))" head -c "$((most + 1))" >"$file.output"
         } 3>&1 | timeout "$((limit + 7))" tail -c "$words" >"$file.words"
-    } 4>&1 | timeout "$((limit + 7))" head -c 8 >"$file.status"
+    } 4>&1 | timeout "$((limit + 7))" dd bs=1 count=8 status=none >"$file.status" # at once: a daemon can keep the pipes open
 }
 
 folder=$(mktemp -d "$scratch/deploy-ssh-question.$$.XXXXXX") || exit

@@ -2,6 +2,7 @@ package question
 
 import (
 	"testing"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
@@ -23,5 +24,19 @@ func TestCheckHoldsNoFile(t *testing.T) {
 	got, err := a.Ask(t.Context(), []nodemap.Check{words("sh", "-c", `! ls -l /proc/$PPID/fd/ | grep deploy-ssh-question`)})
 	if err != nil || !got[0].Holds {
 		t.Errorf("got %+v, %v; want no open file of the question's folder", got, err)
+	}
+}
+
+// A daemon keeps the pipes open until the time is up, and the check's status must not be lost with them.
+func TestCheckThatLeavesADaemon(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits nine seconds")
+	}
+	t.Parallel()
+	a, _ := asker(t, "sh")
+	check := words("sh", "-c", "setsid sleep 12 >/dev/null & sleep 0.1")
+	check.Timeout = nodemap.Duration(2 * time.Second)
+	if got, err := a.Ask(t.Context(), []nodemap.Check{check}); err != nil || !got[0].Holds {
+		t.Errorf("got %+v, %v; want that it holds", got, err)
 	}
 }

@@ -156,7 +156,7 @@ systemd-run --unit=nix-daemon nix-daemon`)
 			w.pushPatches(t, options("web1", fmt.Sprint("Port=", port))).patched(t, w)
 		}},
 		{"not root", func(t *testing.T, w *identities) {
-			w.pushPatches(t, settingsOf(map[string]any{"user": "trusted"})).wentWhole(t, w, "Permission denied")
+			w.pushPatches(t, settingsOf(map[string]any{"user": "trusted"})).wentWhole(t, w, "only root")
 		}},
 		{"no zstd", func(t *testing.T, w *identities) {
 			meanwhile(t, w, w.web1, "mv /usr/bin/zstd /root", "mv /root/zstd /usr/bin")
