@@ -98,7 +98,8 @@ const (
 // guessedFlags answers flags that people try because many programs have them.
 var guessedFlags = map[string]string{
 	"yes": neverAsks, "y": neverAsks, "tag": byTag, "tags": byTag,
-	"local": "write local = true in the node", "skip-unreachable": "write --skip-offline",
+	"patches": "write --delta always, auto or never",
+	"local":   "write local = true in the node", "skip-unreachable": "write --skip-offline",
 	"ask": "deploy-ssh never asks for confirmation\n" +
 		"  to look first:   deploy-ssh plan --out FILE, then apply --plan FILE\n" +
 		"  for a password:  --ask-password",

@@ -77,11 +77,15 @@ func (m *meter) stop() {
 
 // counts show how far a copy is.
 type counts struct {
-	here, caches int64 // paths from the deployer, and from the host's own caches
-	nars, wire   int64 // bytes that the deployer has read, and sent over the network
+	here, caches int64  // paths from the deployer, and from the host's own caches
+	nars, wire   int64  // bytes that the deployer has read, and sent over the network
+	patching     string // if not empty, it stands in their place
 }
 
 func count(c *binarycache.Cache, o *nixOutput, p *patcher) counts {
+	if doing := p.doing.Load(); doing != nil {
+		return counts{patching: *doing}
+	}
 	served := c.Counts()
 	return counts{here: served.Paths + p.paths.Load(), caches: o.caches.Load(), nars: served.ReadBytes + p.nars.Load(), wire: served.WireBytes + p.wire.Load()}
 }
@@ -90,6 +94,9 @@ func count(c *binarycache.Cache, o *nixOutput, p *patcher) counts {
 // own caches, so the time left assumes that they are like the others. A narrow terminal cuts off the end, so
 // the details come last.
 func progressText(c counts, s Sent, took time.Duration) string {
+	if c.patching != "" {
+		return c.patching
+	}
 	text := fmt.Sprintf("%s of %s, %s/s", bytesize.Text(c.nars), bytesize.Text(s.MissingBytes), bytesize.Text(int64(float64(c.nars)/took.Seconds())))
 	done := float64(c.nars) / float64(s.MissingBytes)
 	if c.caches > 0 {

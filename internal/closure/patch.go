@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,6 +29,9 @@ var patchScript string
 // A command takes further bundles while it has fewer bytes of patches, which a lost connection wastes, and needs less
 // room on the host.
 const batchBytes, batchRoom = 4 << 20, 512 << 20
+
+// piece is how many bytes the host confirms at once.
+const piece = 32 << 10
 
 // patchCache is where the address of the cache begins that patch.sh makes.
 const patchCache = "file:///nix/var/deploy-ssh-patches."
@@ -49,8 +53,9 @@ type patcher struct {
 	workers sync.WaitGroup
 	cancel  context.CancelFunc
 
-	// These are for the meter.
+	// These are for the meter. doing is nil when no patch is left.
 	paths, nars, wire atomic.Int64
+	doing             atomic.Pointer[string]
 }
 
 // packing is a bundle whose patch is there when done is closed.
@@ -85,9 +90,11 @@ func (e Engine) newPatcher(ctx context.Context, h Host, job Job, host preflight,
 // send brings the paths that go as patches. After a lost connection, another call goes on. Any other failure only
 // leaves paths to go whole. config names the caches for whatever the patched paths refer to.
 func (p *patcher) send(ctx context.Context, h Host, job Job, config string, output *nixOutput) error {
+	defer p.doing.Store(nil)
 	err := p.begin(ctx)
 	for err == nil && len(p.queue) > 0 {
 		var batch []*packing
+		p.tell("making the next one")
 		if batch, err = p.ready(ctx); len(batch) > 0 {
 			err = p.deliver(ctx, h, job, config, batch, output)
 		}
@@ -144,6 +151,15 @@ func (p *patcher) begin(ctx context.Context) error {
 	return nil
 }
 
+// tell sets what the meter shows.
+func (p *patcher) tell(doing string) {
+	left := 0
+	for _, b := range p.queue {
+		left += len(b.Bundle)
+	}
+	p.doing.Store(new(fmt.Sprintf("patches for %d of %d paths to go: %s", left, p.missing, doing)))
+}
+
 // stop ends the workers.
 func (p *patcher) stop() {
 	p.cancel()
@@ -192,7 +208,21 @@ func (p *patcher) deliver(ctx context.Context, h Host, job Job, config string, b
 		return err
 	}
 	p.fates.expect(batch)
-	output.watch = p.fates.read
+	size, got := int64(0), int64(0)
+	for _, b := range batch {
+		size += b.patch.Size
+	}
+	output.watch = func(line string) bool {
+		if line != "received" {
+			return p.fates.read(line)
+		}
+		if got += piece; got < size {
+			p.tell("sending, " + bytesize.Text(got) + " of " + bytesize.Text(size))
+		} else {
+			p.tell("the host applies them")
+		}
+		return true
+	}
 	err = runNix(ctx, h, job, remote.Script{Doing: "applying patches on the host", Text: text, Input: countedReader{input, &p.wire}}, output)
 	output.watch = nil
 	if remote.IsLost(err) {
@@ -252,9 +282,13 @@ func (p *patcher) report(sent *Sent) {
 	}
 	sent.Patches = &p.Patches
 	if p.Paths > 0 {
-		sent.Notes = append(sent.Notes, fmt.Sprintf("sent %s as patches instead of %s", bytesize.Text(p.Bytes), bytesize.Text(p.WholeBytes)))
+		note := fmt.Sprintf("sent %s as patches instead of %s", bytesize.Text(p.Bytes), bytesize.Text(p.WholeBytes))
+		if sent.FromHere > p.Paths {
+			note += fmt.Sprintf(", and %s for whole paths", bytesize.Text(sent.WireBytes-p.wire.Load()))
+		}
+		sent.Notes = append(sent.Notes, note)
 	}
-	sent.Notes = append(sent.Notes, p.notes...)
+	sent.Notes = slices.Concat(sent.Notes, p.lostBases(), p.notes)
 }
 
 // patchCommand returns patch.sh for some bundles, and its input.
@@ -286,7 +320,7 @@ func patchCommand(job Job, config string, batch []*packing) (text string, input 
 	packed := encoder.EncodeAll(plan.Bytes(), nil)
 	text = shell.Assign(shell.Vars{
 		"roots": job.lines(), "missing": strings.Join(missing, "\n"), "config": config,
-		"size": int64(len(packed)) + size, "plan_size": len(packed), "window_log": delta.WindowLog,
+		"size": int64(len(packed)) + size, "plan_size": len(packed), "piece": piece, "window_log": delta.WindowLog,
 	}) + shell.WithoutComments(privateCache+keepFunctions+patchScript)
 	return text, io.MultiReader(bytes.NewReader(packed), io.MultiReader(frames...)), nil
 }

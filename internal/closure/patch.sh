@@ -1,6 +1,7 @@
 # Rebuilds archives from patches, and has Nix add them to the store. They lie in a binary cache beside the store, so Nix
 # checks their hashes, keeps their order, and takes whatever else they need from the other caches of $config.
 #   size, plan_size   how many bytes come on descriptor 3, and how many of them are the plan; the frames follow it
+#   piece             after so many of them it prints "received"
 #   roots, missing    as in realise.sh
 #   window_log        for zstd's --long
 # The plan is compressed. It has a line "N REQUESTS PARTS PATHS" for each bundle:
@@ -24,9 +25,10 @@ printf 'StoreDir: /nix/store\nPriority: -1000\n' >cache/nix-cache-info || exit
 
 # In pieces, so that the limit is one for silence.
 left=$size
-while [ "$left" -gt 0 ] && timeout "$patience" head -c $((left < 32768 ? left : 32768)) <&3; do
-    left=$((left - 32768))
-done >received
+while [ "$left" -gt 0 ] && timeout "$patience" head -c $((left < piece ? left : piece)) <&3 >>received; do
+    left=$((left - piece))
+    echo received
+done
 [ "$(stat -c %s received)" -eq "$size" ] || { echo 'only a part of the patches has reached the host' && exit 1; }
 
 # range FILE AT SIZE

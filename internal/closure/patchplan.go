@@ -58,6 +58,14 @@ func (p *Patches) goWhole(paths int, why string) {
 	}
 }
 
+// lostBases is a note if the deployer lacks bases, which the operator can change.
+func (p *Patches) lostBases() []string {
+	if p.Whole[notHeld] == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("no patch for %d of the paths, because this machine lacks the host's old ones; --keep-result keeps them from the garbage collector", p.Whole[notHeld])}
+}
+
 // without returns the pairs that don't go whole for this reason.
 func (p *Patches) without(pairs []delta.Pair, why string, whole func(delta.Pair) bool) []delta.Pair {
 	before := len(pairs)
@@ -163,7 +171,7 @@ func candidates(ctx context.Context, h Surveyor, host preflight, paths, missing 
 	return all, nil
 }
 
-// estimatePatches says what patches would save; nil if a copy would send none. It fetches no base.
+// estimatePatches says what patches would save; nil if a copy would not think of them. It fetches no base.
 func (e Engine) estimatePatches(ctx context.Context, h Surveyor, host preflight, paths []narinfo.NarInfo) (*Patches, error) {
 	missing := host.lacks(paths)
 	if !e.thinksOfPatches(missing) || small(missing) || host.untrusted != "" || host.noNix {
@@ -171,12 +179,14 @@ func (e Engine) estimatePatches(ctx context.Context, h Surveyor, host preflight,
 	}
 	p := &Patches{Whole: map[string]int{}}
 	all, err := candidates(ctx, h, host, paths, missing, p)
-	if err == nil {
-		all, _, err = e.held(ctx, all)
-	}
-	if err != nil || len(all) == 0 {
+	if err != nil {
 		return nil, err
 	}
+	all, others, err := e.held(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+	p.goWhole(len(others), notHeld)
 	p.Paths = len(all)
 	p.NarBytes, _ = delta.Bundle(all).Sizes()
 	p.Bytes, p.WholeBytes, err = e.Packer.Estimate(ctx, delta.Bundles(all))

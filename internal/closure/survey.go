@@ -95,6 +95,11 @@ func (e Engine) survey(ctx context.Context, h Surveyor, c contents) (Survey, err
 	} else if err != nil {
 		s.Patches, s.Notes = nil, append(s.Notes, "a copy can't send patches: "+err.Error())
 	}
+	if s.Patches != nil {
+		if s.Notes = append(s.Notes, s.Patches.lostBases()...); s.Patches.Paths == 0 {
+			s.Patches = nil
+		}
+	}
 	return s, nil
 }
 
