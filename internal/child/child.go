@@ -13,12 +13,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 )
@@ -54,6 +58,9 @@ type Command struct {
 	// Subject is how errors name the command, such as "nix eval".
 	// Empty means Name.
 	Subject string
+	// Sealed keeps from the child the descriptors that this process has inherited. Others get them, because an argument
+	// can be <(…).
+	Sealed bool
 	// Started is called with the child's process id, which is valid until Run returns; nil means
 	// that nobody asks.
 	Started func(pid int)
@@ -151,6 +158,9 @@ func (l Local) Start(ctx context.Context, c Command) (*exec.Cmd, error) {
 	cmd.Stdout = c.Stdout
 	cmd.Stderr = c.Stderr
 	cmd.SysProcAttr = sysProcAttr()
+	if c.Sealed {
+		cmd.ExtraFiles = make([]*os.File, max(lastInherited()-2, 0)) // nil closes one
+	}
 	cmd.Cancel = func() error {
 		// The whole group: a build tool's own children must hear it too.
 		return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM)
@@ -162,6 +172,18 @@ func (l Local) Start(ctx context.Context, c Command) (*exec.Cmd, error) {
 		return nil, &Error{Subject: c.subject(), ExitCode: -1, Cause: err}
 	}
 	return cmd, nil
+}
+
+// lastInherited is the highest descriptor that a child would inherit. Go opens its own with O_CLOEXEC.
+func lastInherited() (last int) {
+	open, _ := os.ReadDir("/dev/fd")
+	for _, entry := range open {
+		fd, _ := strconv.Atoi(entry.Name())
+		if flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0); err == nil && flags&unix.FD_CLOEXEC == 0 { // #nosec G115 -- a descriptor
+			last = max(last, fd)
+		}
+	}
+	return last
 }
 
 // Getenv returns a variable of an environment as from [os.Environ]. The last entry counts; empty

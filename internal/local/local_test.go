@@ -3,9 +3,11 @@ package local
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -59,5 +61,20 @@ func TestInterruptedSession(t *testing.T) {
 	status, err := Open(os.Environ()).Session(ctx, remote.Session{Command: "echo; cat", Stdin: endless, Stdout: cancelling(cancel), Stderr: io.Discard})
 	if status != remote.NoStatus || !errors.Is(err, context.Canceled) {
 		t.Errorf("status %d, %v", status, err)
+	}
+}
+
+// A wrapper's lock or log must not reach a step of another user.
+func TestSessionInheritsNoDescriptor(t *testing.T) {
+	fd, err := syscall.Open(os.DevNull, syscall.O_RDONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = syscall.Close(fd) }()
+	status, err := Open(os.Environ()).Session(t.Context(), remote.Session{
+		Command: fmt.Sprintf("[ ! -e /dev/fd/%d ]", fd), Stdin: io.NopCloser(strings.NewReader("")), Stdout: io.Discard, Stderr: io.Discard,
+	})
+	if status != 0 || err != nil {
+		t.Errorf("status %d, %v: the session has descriptor %d", status, err, fd)
 	}
 }
