@@ -1,8 +1,12 @@
 # Prints what $toplevel says about itself, and which files it lacks that a NixOS system has. Then each of its
 # specialisations follows, after a line "specialisation TOPLEVEL NAME".
+
+# in_store FILE: a link can lead to any file or device of this machine.
+in_store() { case $(readlink -e "$1") in "${toplevel%/*}"/*) ;; *) return 1 ;; esac; }
+
 describe() {
     for file in system init-interface-version switch-inhibitors nixos-version; do
-        [ -e "$1/$file" ] && printf '%s %s\n' $file "$(tr '\n' ' ' <"$1/$file")"
+        in_store "$1/$file" && printf '%s %s\n' $file "$(tr '\n' ' ' <"$1/$file")"
     done
 }
 cd "$toplevel" || exit
@@ -13,7 +17,7 @@ describe .
 for link in kernel initrd kernel-modules; do
     [ -e $link ] && echo "$link $(readlink -f $link)"
 done
-[ -e kernel-params ] && printf 'kernel-params %s\n' "$(head -n 1 kernel-params)"
+in_store kernel-params && printf 'kernel-params %s\n' "$(head -n 1 kernel-params)"
 for link in specialisation/* specialisation/.[!.]*; do
     [ -e "$link/bin/switch-to-configuration" ] || continue
     printf 'specialisation %s %s\n' "$(readlink -f "$link")" "$(printf %s "${link#*/}" | tr '\n\r' '  ')"

@@ -176,10 +176,11 @@ failures() {
     fi
 }
 
-# params TOPLEVEL: prints its kernel parameters, which may lack the final newline.
+# params TOPLEVEL: prints its kernel parameters, which may lack the final newline. NixOS makes a plain file. A link
+# is not read, because a map that nobody trusts yet can lead it to a device.
 params() {
     line=
-    [ -r "$1/kernel-params" ] && { IFS= read -r line <"$1/kernel-params" || :; }
+    [ -r "$1/kernel-params" ] && [ ! -L "$1/kernel-params" ] && { IFS= read -r line <"$1/kernel-params" || :; }
     printf '%s' "$line"
 }
 
