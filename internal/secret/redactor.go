@@ -43,7 +43,12 @@ func NewRedactor(secrets ...Secret) Redactor {
 	known := map[content]int{}
 	for _, s := range secrets {
 		text := s.Reveal()
-		for _, text := range append([]string{text}, assigned(text)...) {
+		texts := append(assigned(text), text)
+		// A shell's read, and many others, drop the blanks around a line.
+		if bare := strings.Trim(text, " \t"); bare != text && bare != "" {
+			texts = append(texts, bare)
+		}
+		for _, text := range texts {
 			for _, p := range pieces(text) {
 				same := content{p.of.text[p.from:p.to], p.of.code, p.word}
 				if known[same]++; known[same] <= mostAlike {
