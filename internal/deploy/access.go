@@ -38,6 +38,9 @@ type access struct {
 	// asks, if not nil, asks a host that has answered what the verb wants to know beside the probe.
 	asks func(context.Context) outcome
 
+	// misled says that the connection may lead to another machine than the probed one.
+	misled atomic.Bool
+
 	// The node's place in the run. begun is closed when its turn has come, or when it never
 	// will; lifetime ends when release is called, or with the run.
 	position int // in the list, from 0
@@ -165,12 +168,16 @@ func (a *access) readExpected(ctx context.Context, script remote.Script) (host.H
 // read runs a script that describes the host. If another machine answers than the one that was
 // probed before, the error is an [otherMachineError].
 func (a *access) read(ctx context.Context, script remote.Script) (host.Host, error) {
+	return a.readOver(ctx, a.remote, script)
+}
+
+func (a *access) readOver(ctx context.Context, r *remote.Runner, script remote.Script) (host.Host, error) {
 	var out bytes.Buffer
 	script.Output = &out
 	if len(a.node.Taken.Keys) > 0 {
 		script.Text = facts.HostKeys + script.Text
 	}
-	if err := a.remote.Run(ctx, script); err != nil {
+	if err := r.Run(ctx, script); err != nil {
 		return host.Host{}, err
 	}
 	h, err := host.Parse(out.Bytes())

@@ -105,6 +105,19 @@ type copyTarget struct {
 
 func (t copyTarget) Reopen(ctx context.Context) error { return t.again.Reopen(ctx) }
 
+// Compressed makes sure that the same machine answers on the second connection.
+func (t copyTarget) Compressed(ctx context.Context) (*ssh.Connection, error) {
+	second, err := t.Connection.Compressed(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := t.again.readOver(ctx, t.Over(second), identifying); err != nil {
+		second.Close()
+		return nil, err
+	}
+	return second, nil
+}
+
 // copied is the record of a copy; nil when nothing was sent.
 func copied(s closure.Sent) *report.Copied {
 	if s.By == "" {

@@ -61,7 +61,7 @@ func (d *deployment) awaitBoot(ctx context.Context, request remote.Script, oldBo
 	d.meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", limit))
 	waiting, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("not back within %v", limit))
 	defer cancel()
-	answered := ""
+	answered, observe := "", facts.Observe(d.node.Toplevel.String())
 	for {
 		select {
 		case <-waiting.Done():
@@ -73,8 +73,11 @@ func (d *deployment) awaitBoot(ctx context.Context, request remote.Script, oldBo
 		}
 		var now host.Host
 		err := d.remote.Reopen(waiting)
+		if err == nil && len(d.node.Secrets) > 0 { // only the node's own machine gets their digests
+			_, err = d.read(waiting, reading(observe))
+		}
 		if err == nil {
-			now, err = d.read(waiting, reading(d.placing.ask+facts.Observe(d.node.Toplevel.String())))
+			now, err = d.read(waiting, reading(d.placing.ask+observe))
 		}
 		switch {
 		case err == nil && now.BootID == oldBoot:

@@ -27,6 +27,7 @@ func (e *otherMachineError) Error() string {
 // sameMachine returns an [otherMachineError] unless this is the machine that was probed.
 func (a *access) sameMachine(id string) error {
 	if first := a.host.MachineID; a.answered && first != "" && id != first {
+		a.misled.Store(true)
 		return &otherMachineError{id, first}
 	}
 	return nil
@@ -35,6 +36,11 @@ func (a *access) sameMachine(id string) error {
 // retry does something that only reads the host. If the connection is lost meanwhile, it replaces
 // the connection and tries again. An answer can be lost before ssh notices that the connection is.
 func (a *access) retry(ctx context.Context, read func() error) error {
+	if a.misled.Load() { // what cleans up after a deploy can have secrets
+		if err := a.reconnect(ctx); err != nil {
+			return err
+		}
+	}
 	err := read()
 	for try := 1; remote.IsLost(err) && try < readAttempts && ctx.Err() == nil; try++ {
 		if err = a.reconnect(ctx); err == nil {
@@ -53,6 +59,9 @@ func (a *access) reconnect(ctx context.Context) error {
 		return nil
 	}
 	_, err := a.read(ctx, identifying)
+	if err == nil {
+		a.misled.Store(false)
+	}
 	return err
 }
 

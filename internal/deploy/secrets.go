@@ -283,7 +283,7 @@ func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decis
 	switch {
 	case decision.Verdict.Good() && d.placing.proven:
 		if err := d.onHost(ctx, func() error { return d.placing.set.Tidy(ctx, d.remote) }); err != nil {
-			decision.Notes = append(decision.Notes, "the host still has old secrets, which the next deploy removes: "+err.Error())
+			decision.Notes = append(decision.Notes, "the host still has old secrets, and any that the map no longer has; the next deploy removes them: "+err.Error())
 		}
 	case (d.placing.begun || wentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, d.host.SecretsOpen):
 		return d.restoreSecrets(ctx, decision, last)
@@ -307,7 +307,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	if err == nil {
 		err = d.onHost(ctx, func() error { return set.Tidy(ctx, d.remote) })
 	}
-	if err != nil {
+	if err != nil && !placement.Foreign(err) { // the old ones are foreign to this deploy
 		decision.Reason = strings.TrimSuffix("NOT RESTORED: the old secrets of the host: "+err.Error()+"\n"+decision.Reason, "\n")
 		return decision
 	}

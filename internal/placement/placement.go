@@ -204,6 +204,12 @@ func (s *Set) Tidy(ctx context.Context, h Host) error {
 	return s.run(ctx, h, remote.Script{Doing: "removing the old secrets", Text: s.script(facts.SecretFunctions, tidyScript, s.vars(), h)})
 }
 
+// Foreign reports whether [Set.Tidy] has removed nothing, because the host has other secrets than ours.
+func Foreign(err error) bool {
+	exit, ok := errors.AsType[*remote.ExitError](err)
+	return ok && exit.Status == 75
+}
+
 func (s *Set) run(ctx context.Context, h Host, script remote.Script) error {
 	if script.Timeout == 0 {
 		script.Timeout = timeout + orphaned(h)

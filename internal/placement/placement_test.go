@@ -111,8 +111,8 @@ func TestTidyAfterAnotherDeploy(t *testing.T) {
 	ours, theirs := h.wants(map[string]string{"a": "ours"}), h.wants(map[string]string{"a": "theirs"})
 	h.place(t, ours)
 	h.place(t, theirs)
-	if err := ours.Tidy(t.Context(), h); err != nil {
-		t.Fatal(err)
+	if err := ours.Tidy(t.Context(), h); !Foreign(err) {
+		t.Errorf("got %v, want to hear that nothing was removed", err)
 	}
 	h.sees(t, theirs, "same a, open")
 	if err := theirs.Tidy(t.Context(), h); err != nil {

@@ -5,8 +5,10 @@ enter there && one_at_a_time || exit
 known=' '
 while read -r name owner group mode digest length _; do
     known="$known$name "
-    # Another deploy has placed others since, and needs what it has kept.
-    [ -z "$name" ] || [ -e ./.old/again ] || case $(secret_state "./$name") in changed | missing) exit 0 ;; esac
+    # Another deploy may have placed others since, and need what it has kept. Or the owner has changed it.
+    [ -z "$name" ] || [ -e ./.old/again ] || case $(secret_state "./$name") in
+    changed | missing) echo "another deploy, or its owner, has changed the secret $name meanwhile" >&2 && exit 75 ;;
+    esac
 done <<END
 $secrets
 END

@@ -26,6 +26,7 @@ const netFlake = `{
       big = [ (web1 (mkToplevel { name = "big"; payload.incompressible = 400000; })) ];
       confirm = slow "confirm";
       reconnect = slow "reconnect";
+      clone = [ (web1 (mkToplevel { name = "clone"; payload.incompressible = 400001; }) // { secrets.s.command = [ "echo" "hunter2" ]; }) ];
     };
 }
 `
@@ -48,6 +49,7 @@ func TestAttacksOnTheWay(t *testing.T) {
 		{"bytes", w.bytes},
 		{"confirming login", w.confirmingLogin},
 		{"reconnect", w.reconnect},
+		{"a clone on later connections", w.clone}, // it reboots web1
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w.fresh(t)
@@ -168,4 +170,21 @@ func (w netWorld) reconnect(t *testing.T) {
 	o.want(t, "web1", verdict.Unreachable)
 	o.noted(t, "web1", "may have cut the host off")
 	w.deploy(t, "reconnect", "", "--skip-offline").want(t, "web1", verdict.Skipped)
+}
+
+// The first connection of a run leads to web1, and all others to web2, which the pin allows, too.
+func (w netWorld) clone(t *testing.T) {
+	port := w.ownSSHD(t, w.web1, "AllowTcpForwarding no\n")
+	w.write(t, w.rig.Deployer, "/root/lead", fmt.Sprintf("#!/bin/sh\nmkdir /root/led 2>/dev/null && exec nc %s %d\nexec nc %s 22\n", w.web1.Addr, port, w.web2.Addr), 0o755)
+	settings := pinned("web1", w.web1.HostKey+"\n"+w.web2.HostKey, "ProxyCommand=/root/lead")
+	o := w.deploy(t, "clone", settings, "--on web1 --goal push")
+	o.want(t, "web1", verdict.WrongHost, "at the first probe")
+	w.sh(t, w.web2, "test ! -e "+o.results["web1"].Toplevel)
+
+	w.sh(t, w.rig.Deployer, "rmdir /root/led")
+	o = w.deploy(t, "clone", settings, "--on web1 --goal boot --compress none --reboot --reboot-timeout 6s -vv")
+	o.want(t, "web1", verdict.Unknown, "another machine answered")
+	if n := strings.Count(o.Stderr, "salt='"); n != 1 {
+		t.Errorf("%d scripts had the digests of the secrets, want only the first probe", n)
+	}
 }
