@@ -56,7 +56,7 @@ func TestModules(t *testing.T) {
 			}
 		}
 	}
-	crash := w.sh(t, r.Deployer, in+`GOTRACEBACK=crash EDITOR='sh -c "kill -QUIT \$PPID; sleep 1"' deploy-ssh secrets edit secrets/db-password.age 2>&1 || :`)
+	crash := w.sh(t, r.Deployer, in+`GOTRACEBACK=crash EDITOR='sh -c "kill -ABRT \$PPID; sleep 1"' deploy-ssh secrets edit secrets/db-password.age 2>&1 || :`)
 	if has(t, crash, "goroutine 1"); strings.Contains(crash, "correct horse") {
 		t.Error("a crash prints the secret")
 	}
