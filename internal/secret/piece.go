@@ -2,6 +2,7 @@ package secret
 
 import (
 	"encoding/base64"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -17,6 +18,12 @@ const (
 type form struct {
 	text string
 	code bool
+	// escapes are the values of [reading.escaped] that make a difference for it.
+	escapes []string
+}
+
+func newForm(text string, code bool) *form {
+	return &form{text, code, slices.DeleteFunc([]string{"", "%", "'", "&"}, func(char string) bool { return !strings.Contains(text, char) })}
 }
 
 // piece is the part of a form that has to be found.
@@ -32,13 +39,13 @@ type piece struct {
 func pieces(text string) []piece {
 	all := encoded(text)
 	if len(text) <= longLine || !strings.Contains(text, "\n") {
-		all = append(all, cut(&form{text: text}, 0, len(text))...)
+		all = append(all, cut(newForm(text, false), 0, len(text))...)
 	}
 	if !strings.Contains(text, "\n") {
 		return all
 	}
 	// Whoever reads output line by line sees the lines of a key one by one.
-	at, whole := 0, &form{text: text}
+	at, whole := 0, newForm(text, false)
 	for line := range strings.Lines(text) {
 		from := at + len(line) - len(strings.TrimLeft(line, " \t\r\n"))
 		at += len(line)
@@ -101,7 +108,7 @@ func encoded(text string) []piece {
 		first, last := (before*8+5)/6, (before+len(text))*8/6
 		if last-first >= longEnough {
 			code := base64.RawStdEncoding.EncodeToString([]byte("xxx"[:before] + text))[first:last]
-			all = append(all, cut(&form{code, true}, 0, len(code))...)
+			all = append(all, cut(newForm(code, true), 0, len(code))...)
 		}
 	}
 	return all
@@ -109,11 +116,9 @@ func encoded(text string) []piece {
 
 // find returns where a form stands in a text whose anchor is at a place, or at least this piece of it.
 func (p *piece) find(text string, at int) (span, bool) {
-	for _, escaped := range []string{"", "%", "'", "&"} {
-		if strings.Contains(p.of.text, escaped) {
-			if found, ok := p.findAs(reading{p.of, text, escaped}, at); ok {
-				return found, true
-			}
+	for _, escaped := range p.of.escapes {
+		if found, ok := p.findAs(reading{p.of, text, escaped}, at); ok {
+			return found, true
 		}
 	}
 	return span{}, false

@@ -2,6 +2,7 @@ package secret
 
 import (
 	"cmp"
+	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
@@ -43,12 +44,7 @@ func NewRedactor(secrets ...Secret) Redactor {
 	known := map[content]int{}
 	for _, s := range secrets {
 		text := s.Reveal()
-		texts := append(assigned(text), text)
-		// A shell's read, and many others, drop the blanks around a line.
-		if bare := strings.Trim(text, " \t"); bare != text && bare != "" {
-			texts = append(texts, bare)
-		}
-		for _, text := range texts {
+		for _, text := range slices.Concat([]string{text}, assigned(text), reworded(text)) {
 			for _, p := range pieces(text) {
 				same := content{p.of.text[p.from:p.to], p.of.code, p.word}
 				if known[same]++; known[same] <= mostAlike {
@@ -86,8 +82,8 @@ func (r *Redactor) add(p piece) {
 func (r *Redactor) addEnds(whole string, code bool) {
 	for _, text := range slices.Compact([]string{whole, strings.ToValidUTF8(whole, "\uFFFD")}) {
 		if n := len(text) - longEnough; n > 0 {
-			r.begins[text[:longEnough]] = append(r.begins[text[:longEnough]], form{text, code})
-			r.ends[text[n:]] = append(r.ends[text[n:]], form{text, code})
+			r.begins[text[:longEnough]] = append(r.begins[text[:longEnough]], form{text: text, code: code})
+			r.ends[text[n:]] = append(r.ends[text[n:]], form{text: text, code: code})
 		}
 	}
 }
@@ -110,6 +106,21 @@ func assigned(text string) []string {
 		all = append(all, found[1]+found[2])
 	}
 	return all
+}
+
+// reworded returns what becomes of a secret before the redactor sees it: a shell's read and our own errors change
+// blanks, and we write the JSON of a fact anew.
+func reworded(text string) (others []string) {
+	line, _ := strings.CutSuffix(text, "\n")
+	others = []string{strings.Trim(line, " \t"), strings.Join(strings.Fields(text), " ")}
+	var value any
+	if json.Unmarshal([]byte(text), &value) == nil {
+		if _, object := value.(map[string]any); object {
+			sorted, _ := json.Marshal(value)
+			others = append(others, string(sorted))
+		}
+	}
+	return slices.DeleteFunc(slices.Compact(others), func(other string) bool { return other == "" || other == line })
 }
 
 // span is a part of a text.
