@@ -4,9 +4,11 @@
 #   secrets_folder   where they are
 # No digest is printed or stands in an argument, because anybody could try weak passwords with it.
 
-# salted_digest LENGTH: prints the digest of the salt and the standard input, of which it reads one byte more at most:
-# the owner of a secret can make it endless.
-salted_digest() { { printf %s "$salt" && head -c "$(($1 + 1))"; } | sha256sum; }
+# salted_digest LENGTH FILE: prints the digest of the salt and the file. The owner of a secret can make it endless, or hold a
+# lease on it. So this reads one byte more at most, and doesn't wait.
+salted_digest() {
+    { printf %s "$salt" && dd if="$2" iflag=nonblock,count_bytes,fullblock count="$(($1 + 1))" bs=64K status=none 2>/dev/null; } | sha256sum
+}
 
 # as_wanted FILE: whether it has $owner, $group and $mode. The first two are names or numbers.
 as_wanted() { case $(stat -c ',%U,%u,:,%G,%g,:%a' "$1") in *",$owner,"*:*",$group,"*":$mode") ;; *) return 1 ;; esac; }
@@ -16,7 +18,7 @@ as_wanted() { case $(stat -c ',%U,%u,:,%G,%g,:%a' "$1") in *",$owner,"*:*",$grou
 secret_state() {
     if [ ! -f "$1" ] || [ -L "$1" ]; then
         echo missing
-    elif [ "$(salted_digest "$length" <"$1")" != "$digest  -" ]; then
+    elif [ "$(salted_digest "$length" "$1")" != "$digest  -" ]; then
         echo changed
     elif as_wanted "$1"; then
         echo same

@@ -19,7 +19,7 @@ trap 'rm -rf "$secrets_folder/.new"' EXIT
 umask 077
 rm -rf ./.new && mkdir ./.new || exit
 timeout "$limit" head -c "$size" <&3 >./.new/.all
-if [ "$(salted_digest "$size" <./.new/.all)" != "$total  -" ]; then
+if [ "$(salted_digest "$size" ./.new/.all)" != "$total  -" ]; then
     echo "only $(stat -c %s ./.new/.all) of $size bytes have arrived, or others than were announced" >&2
     exit 1
 fi
