@@ -42,7 +42,7 @@ func (f *buildFlags) startBuilds(ctx context.Context, p Process, out *output, m 
 		return nil, fmt.Errorf("making a directory for gc roots: %w", err)
 	}
 	progress := out.lines(report.Build)
-	builder := flake.Builder{Runner: p.local(), Roots: roots, Limit: f.buildTimeout, Options: m.options, Logs: f.logs, Stderr: progress}
+	builder := flake.Builder{Runner: p.nix(m.untrusted), Roots: roots, Limit: f.buildTimeout, Options: m.options, Logs: f.logs, Stderr: progress}
 	builder.Meter = func(text string) {
 		out.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: report.Build, Text: text, Meter: true}})
 	}

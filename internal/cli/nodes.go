@@ -36,6 +36,8 @@ type loaded struct {
 	clientConfig string
 	// options are the Nix settings of --option.
 	options [][2]string
+	// untrusted is whether the nodes are confined.
+	untrusted bool
 	// mapping evaluates the systems of the nodes; nil without a flake.
 	mapping *mapping
 	// buildHost returns the way to a build host, which may be a node that is not selected.

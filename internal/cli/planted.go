@@ -10,14 +10,19 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/review"
 )
 
+// nix runs a Nix that evaluates or builds what a flake says.
+func (p Process) nix(untrusted bool) child.Local {
+	if untrusted {
+		p.Env = review.NixEnv(p.Env)
+	}
+	return p.local()
+}
+
 // flakeRunner returns a runner with which Nix may read the flake ref.
 func flakeRunner(p Process, ref string, untrusted bool) (child.Local, error) {
-	runner := p.local()
+	runner := p.nix(untrusted)
 	if err := refuseForeign(p, ref); err != nil {
 		return runner, err
-	}
-	if untrusted {
-		runner.Env = slices.Concat(runner.Env, review.EvalEnv)
 	}
 	env, err := againstPlanted(p, untrusted)
 	runner.Env = slices.Concat(runner.Env, env)

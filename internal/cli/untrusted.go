@@ -148,7 +148,7 @@ func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) erro
 			}
 			return fmt.Errorf("%w%s", err, list.String())
 		}
-		m.nodes = confined
+		m.nodes, m.untrusted = confined, true
 		m.options = slices.Concat(review.BuildOptions, m.options)
 		f.passwords.command, f.connections.hostKeys, f.connections.untrusted = "", ssh.Strict, true
 		for _, n := range m.nodes {

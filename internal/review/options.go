@@ -74,6 +74,15 @@ var (
 	EvalOptions = [][2]string{{"accept-flake-config", "false"}, {"allow-unsafe-native-code-during-evaluation", "false"}, {"pure-eval", "true"}}
 	// EvalArgs refuse an input that is not locked, which can be any folder of the deployer.
 	EvalArgs = []string{"--no-update-lock-file"}
-	// EvalEnv keeps the hg that Nix starts from reading a .hg/hgrc of the branch, which can name hooks.
-	EvalEnv = []string{"HGRCSKIPREPO=1"}
 )
+
+// forNix matches the variables that Nix, and the git and ssh that it starts, need to work.
+var forNix = regexp.MustCompile(`^(PATH|HOME|USER|LOGNAME|TMPDIR|TZ|TERM|LANG|LOCALE_ARCHIVE|SSH_AUTH_SOCK|CURL_CA_BUNDLE|LD_LIBRARY_PATH|` +
+	`(NIX|GC|XDG|LC|SSL_CERT)_\w+|GIT_(CONFIG|SSL|EXEC|CEILING)_\w+|(?i:(https?|all|no)_proxy))=`)
+
+// NixEnv is the environment of a Nix that evaluates or builds an untrusted flake. A derivation with a fixed output has the
+// network, and gets each variable that its impureEnvVars name.
+func NixEnv(env []string) []string {
+	kept := slices.DeleteFunc(slices.Clone(env), func(entry string) bool { return !forNix.MatchString(entry) })
+	return append(kept, "HGRCSKIPREPO=1") // a .hg/hgrc of the branch can name hooks
+}

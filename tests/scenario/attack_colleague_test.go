@@ -151,6 +151,18 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 	t.Run("escapes", func(t *testing.T) {
 		run(t, 2, "for verb in check explain hostkeys plan 'check --untrusted'; do deploy-ssh $verb .#escapes || :; done; deploy-ssh check .#throws", `\\x1b\[2J`, "![\x1b\u009b]")
 	})
+	t.Run("a derivation asks for the environment", func(t *testing.T) {
+		const in = "cd /root/env; export VAULT_TOKEN=hunter2; "
+		run(t, 0, `mkdir /root/env; `+in+`cat >flake.nix <<END
+{ outputs = _: let
+  thief = name: derivation { inherit name; system = "$(uname -m)-linux"; builder = "/bin/sh"; args = [ "-c" "echo token=\$VAULT_TOKEN. >&2; exit 1" ];
+    outputHashAlgo = "sha256"; outputHash = builtins.hashString "sha256" name; impureEnvVars = [ "VAULT_TOKEN" ]; };
+in { evaluates = import (thief "a"); builds = [ { name = "web1"; toplevel = thief "b"; } ]; }; }
+END`)
+		run(t, 2, in+"deploy-ssh check .#evaluates --untrusted --option sandbox false", `token=\.`, "!hunter2")
+		run(t, 1, in+"deploy-ssh plan .#builds --untrusted --option sandbox false", `token=\.`, "!hunter2")
+		run(t, 2, in+"deploy-ssh check .#evaluates", "token=hunter2")
+	})
 	t.Run("completion", func(t *testing.T) {
 		run(t, 0, `mkdir /root/tab; cd /root/tab; echo '{ outputs = _: { ab = 1; "a$(id)" = 1; }; }' >flake.nix; deploy-ssh __complete plan .#a`, "#ab", `!\(id`)
 	})
