@@ -52,10 +52,11 @@ type group struct {
 	usual time.Duration
 }
 
-// calm plays two rounds without faults, which don't count. The first one removes old generations and what has expired. The
-// second one follows a garbage collection, and removes the stamps of the systems that are gone.
+// calm plays three rounds without faults, which don't count. The first one removes what has expired. The second one removes
+// the generations that the first has kept as a way back. The third follows a garbage collection, and removes the stamps of
+// the systems that are gone.
 func (g *group) calm(ctx context.Context) error {
-	for _, text := range []string{ageScript, "nix-store --gc"} {
+	for _, text := range []string{ageScript, ":", "nix-store --gc"} {
 		if err := each(ctx, g.targets, func(t *target, ctx context.Context) error {
 			if err := t.rest(ctx); err != nil {
 				return err

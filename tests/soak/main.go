@@ -65,7 +65,7 @@ func main() {
 }
 
 func (s *soak) stage() stage.Stage {
-	numbers := strings.NewReplacer("hosts = 0", "hosts = "+strconv.Itoa(s.hosts), "rounds = 0", "rounds = "+strconv.Itoa(s.deploys+5))
+	numbers := strings.NewReplacer("hosts = 0", "hosts = "+strconv.Itoa(s.hosts), "rounds = 0", "rounds = "+strconv.Itoa(s.deploys+7))
 	on := stage.Stage{First: "first", Flake: numbers.Replace(flake)}
 	for i := range s.hosts {
 		target := rigworld.Target(fmt.Sprintf("h%d", i), 22)
