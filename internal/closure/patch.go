@@ -94,7 +94,7 @@ func (p *patcher) send(ctx context.Context, h Host, job Job, config string, outp
 	err := p.begin(ctx)
 	for err == nil && len(p.queue) > 0 {
 		var batch []*packing
-		p.tell("making the next one")
+		p.tell("making a patch")
 		if batch, err = p.ready(ctx); len(batch) > 0 {
 			err = p.deliver(ctx, h, job, config, batch, output)
 		}
@@ -157,7 +157,7 @@ func (p *patcher) tell(doing string) {
 	for _, b := range p.queue {
 		left += len(b.Bundle)
 	}
-	p.doing.Store(new(fmt.Sprintf("patches for %d of %d paths to go: %s", left, p.missing, doing)))
+	p.doing.Store(new(fmt.Sprintf("%d of %d paths left, %s", left, p.missing, doing)))
 }
 
 // stop ends the workers.
@@ -217,9 +217,9 @@ func (p *patcher) deliver(ctx context.Context, h Host, job Job, config string, b
 			return p.fates.read(line)
 		}
 		if got += piece; got < size {
-			p.tell("sending, " + bytesize.Text(got) + " of " + bytesize.Text(size))
+			p.tell("patches: " + bytesize.Text(got) + " of " + bytesize.Text(size))
 		} else {
-			p.tell("the host applies them")
+			p.tell("the host applies patches")
 		}
 		return true
 	}
