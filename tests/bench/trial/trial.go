@@ -114,7 +114,7 @@ func Copy(ctx context.Context, r *rig.Rig, relay *rig.Relay, w Way, toplevel str
 	s.Seconds, _ = strconv.ParseFloat(fields[1], 64)
 	s.Whole = s.Seconds
 	if !w.onHost {
-		ticks, _ := strconv.ParseFloat(fields[3], 64) // the master is no child of what is measured
+		ticks, _ := strconv.ParseFloat(fields[3], 64) // the command's own times leave out ssh's master
 		s.DeployerCPU = minutes(fields[4]) + minutes(fields[5]) + ticks/100
 		kib, _ := strconv.ParseInt(fields[2], 10, 64)
 		s.Peak = kib << 10
