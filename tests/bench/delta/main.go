@@ -31,12 +31,12 @@ type bench struct {
 func run(ctx context.Context) error {
 	var b bench
 	links := flag.String("links", "200,50,10", "links in Mbit/s, separated by commas")
-	cases := flag.String("cases", release+","+rebuilt, "how the new generation differs: in its versions, or only in its store hashes")
+	cases := flag.String("cases", release+","+rebuilt+","+mixed, "how the new generation differs: by point releases, only in its store hashes, or by all new versions")
 	names := flag.String("ways", strings.Join([]string{auto, always, never, nixCopy, cache}, ","), "ways, separated by commas")
 	suite := flag.String("suite", "trixie", "Debian release of the hosts and the packages")
 	mb := flag.Int64("mb", 220, "take packages until they have this many MB, unpacked")
 	flag.IntVar(&b.rounds, "rounds", 5, "how often auto and never are measured from 200 Mbit/s on; all else is measured once")
-	flag.BoolVar(&b.all, "all", false, "also measure the slow copies of the rebuilt case: Nix's ways, and never at up to 10 Mbit/s")
+	flag.BoolVar(&b.all, "all", false, "also measure the slow copies of the later cases: Nix's ways, and never at up to 10 Mbit/s")
 	flag.DurationVar(&b.limit, "limit", 5*time.Minute, "how long one copy may take")
 	flag.Parse()
 	b.cases, b.ways = strings.Split(*cases, ","), strings.Split(*names, ",")
@@ -61,12 +61,9 @@ func run(ctx context.Context) error {
 			return err
 		}
 		var failed error
+		packages := map[string][]bulk.Package{release: bulk.PointReleases(older, newer), rebuilt: older, mixed: newer}
 		for i, name := range b.cases {
-			packages := newer
-			if name == rebuilt {
-				packages = older
-			}
-			next, err := b.build(ctx, 2+i, packages)
+			next, err := b.build(ctx, 2+i, packages[name])
 			if err != nil {
 				return err
 			}

@@ -11,6 +11,7 @@ import (
 const (
 	release = "release"
 	rebuilt = "rebuilt"
+	mixed   = "mixed"
 )
 
 // The ways.
@@ -36,7 +37,7 @@ const (
 	fast = 200
 )
 
-// The goals, as ratios to never: of the bytes in each case, and of auto's time on a fast link.
+// The goals, as ratios to never: of the bytes in two cases, and of auto's time on a fast link.
 var bytesGoal = map[string]float64{release: 0.2, rebuilt: 0.02}
 
 const timeGoal = 1.05
@@ -51,7 +52,7 @@ type plan struct {
 
 func (p plan) check() error {
 	for _, name := range p.cases {
-		if _, ok := bytesGoal[name]; !ok {
+		if _, ok := titles[name]; !ok {
 			return fmt.Errorf("no case is called %q", name)
 		}
 	}
@@ -71,11 +72,11 @@ func (p plan) runs(name string, mbit int, way string) int {
 	switch {
 	case !slices.Contains(p.ways, way):
 		return 0
-	// Whole copies take as long as in the other case.
-	case name == rebuilt && !p.all && (way == nixCopy || way == cache || way == never && mbit <= slow):
+	// Whole copies take about as long as in the first case.
+	case name != release && !p.all && (way == nixCopy || way == cache || way == never && mbit <= slow):
 		return 0
 	// The goal for these two is closer than the noise of one run.
-	case mbit >= fast && (way == auto || way == never):
+	case name == release && mbit >= fast && (way == auto || way == never):
 		return p.rounds
 	}
 	return 1

@@ -9,7 +9,8 @@ import (
 )
 
 var titles = map[string]string{
-	release: "Point release: new versions",
+	release: "Point releases: new versions that begin with the same two numbers",
+	mixed:   "Mixed: all new versions, also those with new features",
 	rebuilt: "Rebuilt: the old versions with other store hashes",
 }
 
@@ -67,14 +68,14 @@ func ratios(name string, r row, rows []row) (bytes, seconds string) {
 	s, whole := trial.Median(r.results), trial.Median(base.results)
 	bytes = ratio(float64(wire(s))/float64(wire(whole)), bytesGoal[name], r.way == always || r.way == auto && r.mbit < fast)
 	if base.mbit == r.mbit {
-		seconds = ratio(s.Seconds/whole.Seconds, timeGoal, r.way == auto && r.mbit >= fast)
+		seconds = ratio(s.Seconds/whole.Seconds, timeGoal, name == release && r.way == auto && r.mbit >= fast)
 	}
 	return bytes, seconds
 }
 
 func ratio(value, goal float64, applies bool) string {
 	switch {
-	case !applies:
+	case !applies || goal == 0:
 		return fmt.Sprintf("%.3f", value)
 	case value <= goal:
 		return fmt.Sprintf("%.3f (goal %g: met)", value, goal)

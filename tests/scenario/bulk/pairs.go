@@ -8,6 +8,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -86,6 +87,18 @@ func choose(names []string, all map[string][]Package, size int64) (older, newer 
 		}
 	}
 	return older, newer
+}
+
+var series = regexp.MustCompile(`^(\d+:)?\d+(\.\d+)?`)
+
+// PointReleases are the newer packages whose versions begin with the same two numbers as those of the older ones.
+func PointReleases(older, newer []Package) (found []Package) {
+	for i, p := range newer {
+		if series.FindString(p.Version) == series.FindString(older[i].Version) {
+			found = append(found, p)
+		}
+	}
+	return found
 }
 
 // versions reads what apt-cache show prints, which has the newest version of a package first.

@@ -49,3 +49,20 @@ func TestPairsBecomeStorePaths(t *testing.T) {
 		t.Errorf("references without the cycle:\n%s", diff)
 	}
 }
+
+func TestPointReleases(t *testing.T) {
+	for _, tt := range []struct {
+		old, fresh string
+		want       bool
+	}{
+		{"3.3.8-2", "3.3.14-0+deb13u1", true},
+		{"1:10.0p1-7+deb13u2", "1:10.0p1-7+deb13u4", true},
+		{"2.52.6-1", "2.54.5-1", false},
+		{"2.5-1", "2.52-1", false},
+		{"1:257-1", "1:258-1", false},
+	} {
+		if got := len(PointReleases([]Package{{Version: tt.old}}, []Package{{Version: tt.fresh}})) == 1; got != tt.want {
+			t.Errorf("%s → %s: a point release: %t, want %t", tt.old, tt.fresh, got, tt.want)
+		}
+	}
+}
