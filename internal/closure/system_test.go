@@ -2,6 +2,7 @@ package closure
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -55,6 +56,12 @@ func TestInspect(t *testing.T) {
 	there, err := InspectThere(t.Context(), localShell{}, toplevel)
 	if diff := cmp.Diff(got, there); err != nil || diff != "" {
 		t.Errorf("InspectThere: %v (-here +there):\n%s", err, diff)
+	}
+	if err := errors.Join(os.Remove(toplevel+"/kernel-params"), os.Symlink("/etc/passwd", toplevel+"/kernel-params")); err != nil {
+		t.Fatal(err)
+	}
+	if there, err = InspectThere(t.Context(), localShell{}, toplevel); err != nil || there.Boot.Params != "" {
+		t.Errorf("through a link that leaves the store: %q, %v", there.Boot.Params, err)
 	}
 }
 

@@ -38,9 +38,6 @@ type access struct {
 	// asks, if not nil, asks a host that has answered what the verb wants to know beside the probe.
 	asks func(context.Context) outcome
 
-	// misled says that the connection may lead to another machine than the probed one.
-	misled atomic.Bool
-
 	// The node's place in the run. begun is closed when its turn has come, or when it never
 	// will; lifetime ends when release is called, or with the run.
 	position int // in the list, from 0
@@ -100,21 +97,28 @@ func (a *access) open(ctx context.Context) outcome {
 		if err != nil {
 			return a.unconnected(ctx, err)
 		}
-		a.remote = remote.New(connection, remote.Settings{})
+		a.use(connection, remote.Settings{})
 		return outcome{detail: "connected"}
 	}
 	id := a.identity()
 	if a.isHere() {
-		a.remote = remote.New(id.Here, id.Settings.Remote)
+		a.use(id.Here, id.Settings.Remote)
 		return outcome{detail: "this machine, without ssh"}
 	}
 	conn, err := id.Connect(ctx)
 	if err != nil {
 		return a.unconnected(ctx, err)
 	}
-	a.connection, a.remote = conn, remote.New(conn, id.Settings.Remote)
+	a.use(conn, id.Settings.Remote)
+	a.connection = conn
 	a.latest.Store(conn)
 	return outcome{detail: "connected" + prefixed(" to ", conn.Address()) + ", host key " + id.Trust(), notes: conn.Notes}
+}
+
+// use makes a connection the way to the host.
+func (a *access) use(c remote.Connection, s remote.Settings) {
+	a.remote = remote.New(c, s)
+	a.remote.Vet(a.vet)
 }
 
 // requirePin ends a node whose host key is not pinned where pins are required.

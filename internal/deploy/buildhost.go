@@ -86,18 +86,14 @@ type builder struct {
 	store *closure.BuildHost
 
 	reopening sync.Mutex
-	wrong     error // another machine has answered, so nothing may run over the connection
 }
 
-// Run implements [closure.Builds].
+// Run implements [closure.Builds]. It waits while another copy replaces the connection.
 func (b *builder) Run(ctx context.Context, s remote.Script) error {
 	b.reopening.Lock()
-	wrong := b.wrong
+	way := b.remote
 	b.reopening.Unlock()
-	if wrong != nil {
-		return wrong
-	}
-	return b.remote.Run(ctx, s)
+	return way.Run(ctx, s)
 }
 
 // Reopen implements [closure.Builds]. All copies notice a lost connection, and only the first may replace it.
@@ -107,9 +103,6 @@ func (b *builder) Reopen(ctx context.Context) error {
 	_, err := b.read(ctx, identifying)
 	if remote.IsLost(err) && ctx.Err() == nil {
 		err = b.reconnect(ctx)
-	}
-	if _, other := errors.AsType[*otherMachineError](err); other {
-		b.wrong = err
 	}
 	return err
 }

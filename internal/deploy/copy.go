@@ -111,7 +111,7 @@ func (t copyTarget) Compressed(ctx context.Context) (*ssh.Connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := t.again.readOver(ctx, t.Over(second), identifying); err != nil {
+	if err := t.again.vet(ctx, t.Over(second)); err != nil {
 		second.Close()
 		return nil, err
 	}

@@ -76,9 +76,9 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 		{GoalDryActivate, false, verdict.Staged, false, false, "probe copy build inspect dry"},
 		{GoalTest, false, verdict.Staged, true, false, "probe copy build inspect test login accept"},
 		{GoalBoot, false, verdict.Staged, false, true, "probe copy build inspect finalize"},
-		{GoalBoot, true, verdict.Switched, true, true, "probe copy build inspect finalize probe reboot probe booted"},
+		{GoalBoot, true, verdict.Switched, true, true, "probe copy build inspect finalize probe reboot identify probe booted"},
 		{GoalSwitch, false, verdict.Switched, true, true, "probe copy build inspect test login accept finalize"},
-		{GoalSwitch, true, verdict.Switched, true, true, "probe copy build inspect test login accept finalize probe reboot probe booted"},
+		{GoalSwitch, true, verdict.Switched, true, true, "probe copy build inspect test login accept finalize probe reboot identify probe booted"},
 	} {
 		for _, order := range []string{"bare builds done", "builds bare done", "done builds bare", "done bare builds"} {
 			t.Run(fmt.Sprint(tt.goal, " reboot=", tt.reboot, " ", order), func(t *testing.T) {

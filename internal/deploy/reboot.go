@@ -73,9 +73,6 @@ func (d *deployment) awaitBoot(ctx context.Context, request remote.Script, oldBo
 		}
 		var now host.Host
 		err := d.remote.Reopen(waiting)
-		if err == nil && len(d.node.Secrets) > 0 { // only the node's own machine gets their digests
-			_, err = d.read(waiting, reading(observe))
-		}
 		if err == nil {
 			now, err = d.read(waiting, reading(d.placing.ask+observe))
 		}

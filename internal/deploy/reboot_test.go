@@ -73,8 +73,8 @@ func TestWhenAHostReboots(t *testing.T) {
 	toplevel := node.Toplevel.String()
 	const (
 		switches = "n do drain, n test, n do enable, n finalize, n close"
-		boots    = "n do drain, n finalize, n reboot, n booted, n do enable, n close"
-		both     = "n do drain, n test, n finalize, n reboot, n booted, n do enable, n close"
+		boots    = "n do drain, n finalize, n reboot, n identify, n booted, n do enable, n close"
+		both     = "n do drain, n test, n finalize, n reboot, n identify, n booted, n do enable, n close"
 	)
 	runs := func(_ *Fleet, m *member) { m.runs, m.profile, m.boots = toplevel, toplevel, toplevel }
 	booted := func(f *Fleet, m *member) { runs(f, m); m.booted = toplevel }
@@ -145,7 +145,7 @@ func TestLockstepRebootsSome(t *testing.T) {
 		got := s.runNodes(t.Context(), nodes, func(f *Fleet) {
 			f.Deploy.Reboot, f.Rollout = when("needed"), rollout.Policy{Strategy: rollout.Lockstep, Parallel: 1}
 		})
-		const want = "b test, c test, b do enable, a finalize, b finalize, c finalize, a reboot, a booted, c reboot, c booted, a do enable, c do enable, "
+		const want = "b test, c test, b do enable, a finalize, b finalize, c finalize, a reboot, a identify, a booted, c reboot, c identify, c booted, a do enable, c do enable, "
 		if got.verdicts() != "a switched, b switched, c switched" || !strings.HasPrefix(s.did(), want) {
 			t.Errorf("%s after %s", got.verdicts(), s.did())
 		}
@@ -161,12 +161,12 @@ func TestStepsDuringAReboot(t *testing.T) {
 		change            func(*Fleet, *member)
 		want, did, states string
 	}{
-		{"in their order", "knock~ unlock!", nil, "switched", ", n too early, n try knock, n try unlock, n booted", "done done"},
-		{"one hangs after its work", "unlock# more!", nil, "switched", ", n too early, n try unlock, n booted", "skipped skipped"},
+		{"in their order", "knock~ unlock!", nil, "switched", ", n too early, n try knock, n try unlock, n identify, n booted", "done done"},
+		{"one hangs after its work", "unlock# more!", nil, "switched", ", n too early, n try unlock, n identify, n booted", "skipped skipped"},
 		{"one never succeeds", "unlock- more!", nil, late + "\nthe step \"unlock\": wrong passphrase", ", n too early", "failed skipped"},
-		{"the host needs no help", "unlock!", func(_ *Fleet, m *member) { m.locked.Store(false) }, "switched", ", n booted", "skipped"},
+		{"the host needs no help", "unlock!", func(_ *Fleet, m *member) { m.locked.Store(false) }, "switched", ", n identify, n booted", "skipped"},
 		{"--no-steps", "unlock!", func(f *Fleet, _ *member) { f.NoSteps = true }, late, "", ""},
-		{"the initrd lets us in", "unlock!", func(_ *Fleet, m *member) { m.sharesKey = true }, "switched", ", n too early, n try unlock, n booted", "done"},
+		{"the initrd lets us in", "unlock!", func(_ *Fleet, m *member) { m.sharesKey = true }, "switched", ", n too early, n try unlock, n identify, n booted", "done"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -27,7 +28,6 @@ func (e *otherMachineError) Error() string {
 // sameMachine returns an [otherMachineError] unless this is the machine that was probed.
 func (a *access) sameMachine(id string) error {
 	if first := a.host.MachineID; a.answered && first != "" && id != first {
-		a.misled.Store(true)
 		return &otherMachineError{id, first}
 	}
 	return nil
@@ -36,11 +36,6 @@ func (a *access) sameMachine(id string) error {
 // retry does something that only reads the host. If the connection is lost meanwhile, it replaces
 // the connection and tries again. An answer can be lost before ssh notices that the connection is.
 func (a *access) retry(ctx context.Context, read func() error) error {
-	if a.misled.Load() { // what cleans up after a deploy can have secrets
-		if err := a.reconnect(ctx); err != nil {
-			return err
-		}
-	}
 	err := read()
 	for try := 1; remote.IsLost(err) && try < readAttempts && ctx.Err() == nil; try++ {
 		if err = a.reconnect(ctx); err == nil {
@@ -50,27 +45,21 @@ func (a *access) retry(ctx context.Context, read func() error) error {
 	return err
 }
 
-// reconnect replaces a lost connection, and makes sure that the same machine answers.
-func (a *access) reconnect(ctx context.Context) error {
-	if err := a.reopen(ctx); err != nil {
-		return err
-	}
+// vet makes sure that a later connection leads to the machine that was probed. Two machines can share an address and a
+// host key.
+func (a *access) vet(ctx context.Context, r *remote.Runner) error {
 	if !a.answered || a.host.MachineID == "" {
 		return nil
 	}
-	_, err := a.read(ctx, identifying)
-	if err == nil {
-		a.misled.Store(false)
-	}
+	_, err := a.readOver(ctx, r, identifying)
 	return err
 }
 
 // identifying is a script that asks a host who it is, and little else.
 var identifying = remote.Script{Doing: "asking the host who it is", Text: facts.Identify, AsLogin: true}
 
-// reopen replaces a lost connection, whoever answers. A host key or login that is refused is
-// not tried again.
-func (a *access) reopen(ctx context.Context) error {
+// reconnect replaces a lost connection. It doesn't try again after a refused host key or login, or another machine.
+func (a *access) reconnect(ctx context.Context) error {
 	limit := reconnectLimit
 	if given := a.fleet.Limits.Reconnect; given > 0 {
 		limit = min(limit, given)
@@ -78,7 +67,7 @@ func (a *access) reopen(ctx context.Context) error {
 	// A try that is under way has its own limits: some hosts take minutes to let anybody in.
 	began := time.Now()
 	err := remote.Reconnect(ctx, a.remote, func(err error) bool { return remote.IsLost(err) && time.Since(began) < limit })
-	if err == nil {
+	if _, other := errors.AsType[*otherMachineError](err); err == nil || other {
 		a.reconnects++
 		a.lost = true
 	}

@@ -112,3 +112,26 @@ func TestAnotherMachineAfterASwitch(t *testing.T) {
 		}
 	})
 }
+
+// Wherever a connection is lost, another machine is only asked who it is.
+func TestAnotherMachineGetsNothing(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, loses := range []string{"action='test'", "action='boot'", "systemctl reboot"} {
+		t.Run(loses, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &site{}
+				m := s.add("a")
+				m.loses, m.other = loses, "id-other"
+				got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) }).results[0]
+				if got.Verdict != verdict.Unknown || len(m.overheard) == 0 {
+					t.Errorf("%s (%s) after %d scripts for the other machine", got.Verdict, got.Reason, len(m.overheard))
+				}
+				for _, text := range m.overheard {
+					if !strings.Contains(text, identifying.Text) {
+						t.Fatalf("the other machine got %.200q", text)
+					}
+				}
+			})
+		})
+	}
+}

@@ -49,7 +49,8 @@ type member struct {
 	// loses is a text of the script at which the connection is lost, once; other is the
 	// machine that answers from then on, empty for the same.
 	loses, other string
-	gone         bool // no connection can be made again
+	overheard    []string // the scripts that the other one has got
+	gone         bool     // no connection can be made again
 	// locked is whether a boot waits in the initrd, and sharesKey whether that has the host's key.
 	locked    atomic.Bool
 	sharesKey bool
@@ -121,6 +122,9 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (int
 	}
 	if m.dead {
 		return 0, errors.New("gone")
+	}
+	if m.id == m.other {
+		m.overheard = append(m.overheard, text)
 	}
 	if m.locked.Load() && m.reboots > 0 {
 		_, err := io.WriteString(output, "boot-id "+m.bootID()+"\n"+m.identity())

@@ -154,10 +154,10 @@ func TestSteps(t *testing.T) {
 		{"only a copy", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalPush }, "staged", "n copy", ""},
 		{"a test", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalTest }, "staged", "n copy, n do drain, n test, n do enable, n close", ""},
 		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) }, "switched",
-			"n copy, n do drain, n finalize, n reboot, n booted, n do enable, n close", ""},
+			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
 		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) },
 			`degraded: the step "answers": does not hold: no; the host had rebooted into the wanted system, which it boots`,
-			"n copy, n do drain, n finalize, n reboot, n booted, n ask answers", "drain"},
+			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n ask answers", "drain"},
 		{"none are wanted", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.NoSteps = true }, "switched", "n copy, n test, n finalize", ""},
 		{"a step keeps people from logging in to an unchanged host", "", "sshd^* enable!", "", asWanted, "no-login", "n do sshd, n close", ""},
 		{"or in a test", "", "sshd^ enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalTest }, "no-login", "n copy, n test, n do sshd", "sshd"},
@@ -194,7 +194,7 @@ func TestSteps(t *testing.T) {
 			asWanted(f, m)
 			f.rebootWith(GoalBoot, true)
 			m.open = []string{"run-1 before " + toplevel + " drain"}
-		}, "switched", "n finalize, n reboot, n booted, n do enable, n close", ""},
+		}, "switched", "n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
 		{"a step that is always taken fails on an unhealthy host", "drain!/ renew-*", "answers? enable!", "", func(f *Fleet, m *member) {
 			asWanted(f, m)
 			m.open = []string{"drain"}

@@ -191,7 +191,7 @@ func (d *deployment) confirm(ctx context.Context, r activate.Run, o activate.Out
 func (d *deployment) goesBack(ctx context.Context, r activate.Run, before host.Host, why string) verdict.Decision {
 	d.progress(report.Switch, why+": waiting for the host to go back to its old system", false)
 	sink, flush := d.sink(report.Switch)
-	o, err := d.checkOutcome(activate.Return(ctx, d.remote, r, sink))
+	o, err := d.remember(activate.Return(ctx, d.remote, r, sink))
 	flush()
 	if o.Seen {
 		if back := o.Host.WayBack(r.ID); back != nil && back.State == "confirmed" && o.Host.Running == d.toRun() {
@@ -330,22 +330,16 @@ func (d *deployment) supervise(ctx context.Context, phase report.PhaseName, r ac
 	sink, flush := d.sink(phase)
 	sink.Steady = steady
 	sink.Settling = func() { d.meter(phase, "waiting until the services are steady") }
-	o, err := d.checkOutcome(activate.Supervise(ctx, d.remote, r, sink))
+	o, err := d.remember(activate.Supervise(ctx, d.remote, r, sink))
 	flush()
 	return o, err
 }
 
-// checkOutcome remembers the host as it was after a run. If a new connection has led to another
-// machine, such as the other one of a pair that shares an address, the host was not seen.
-func (d *deployment) checkOutcome(o activate.Outcome, err error) (activate.Outcome, error) {
-	if !o.Seen {
-		return o, err
+// remember keeps the host as it was after a run.
+func (d *deployment) remember(o activate.Outcome, err error) (activate.Outcome, error) {
+	if o.Seen {
+		d.after = &o.Host
 	}
-	if other := d.sameMachine(o.Host.MachineID); other != nil && o.Reconnects > 0 {
-		o.Seen = false
-		return o, other
-	}
-	d.after = &o.Host
 	return o, err
 }
 

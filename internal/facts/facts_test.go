@@ -78,6 +78,7 @@ func TestLinks(t *testing.T) {
 			map[string]string{"kernel": "/" + other, "initrd": "/j", "kernel-modules": "/n", "kernel-params": "b"},
 			"needs-reboot kernel\nneeds-reboot initrd\nneeds-reboot kernel-modules\nneeds-reboot kernel-params\n"},
 		{"parameters alone", map[string]string{"kernel": "/" + kernel, "kernel-params": "a"}, map[string]string{"kernel": "/" + kernel}, "needs-reboot kernel-params\n"},
+		{"a link is not read", map[string]string{"kernel": "/" + kernel}, map[string]string{"kernel": "/" + kernel, "kernel-params": "/device"}, ""},
 		{"the wanted one is not there", map[string]string{"kernel": "/" + kernel}, nil, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -25,6 +25,10 @@ func (r *Runner) HasPassword() bool { return r.Elevates() && r.settings.Elevator
 
 // open runs a session as the login user or, where the settings say how, as root.
 func (r *Runner) open(ctx context.Context, root bool, s Session) (status int, err error) {
+	if r.unvetted.Load() {
+		_ = s.Stdin.Close()
+		return NoStatus, errUnvetted
+	}
 	if root && r.Elevates() {
 		return r.settings.Elevator.Session(ctx, r.connection, s)
 	}

@@ -66,6 +66,9 @@ const (
 type Runner struct {
 	connection Connection
 	settings   Settings
+	// vet is what a later connection must pass, see [Runner.Vet]; unvetted says that the present one has not.
+	vet      func(context.Context, *Runner) error
+	unvetted atomic.Bool
 	// connections counts how often the connection was made.
 	connections atomic.Int64
 	// answer is how long the host took to begin with the first script; 0 before that.
@@ -87,7 +90,7 @@ func New(c Connection, s Settings) *Runner {
 func (r *Runner) Over(c Connection) *Runner { return New(c, r.settings) }
 
 // Alive reports whether the connection is open, as far as is known without asking the host.
-func (r *Runner) Alive() bool { return r.connection.Alive() }
+func (r *Runner) Alive() bool { return !r.unvetted.Load() && r.connection.Alive() }
 
 // Patience is how long an attended command goes on without a sign from the deployer.
 func (r *Runner) Patience() time.Duration { return r.settings.Patience }
@@ -95,11 +98,26 @@ func (r *Runner) Patience() time.Duration { return r.settings.Patience }
 // FirstAnswer is how long the host took to begin with the first script; 0 before that.
 func (r *Runner) FirstAnswer() time.Duration { return time.Duration(r.answer.Load()) }
 
+// Vet has each connection that [Runner.Reopen] makes pass a check, which gets a runner of its own. Until then the
+// connection carries nothing else, and counts as lost. Call it before the runner is used.
+func (r *Runner) Vet(check func(context.Context, *Runner) error) { r.vet = check }
+
+// errUnvetted is the failure of a session over a connection that has not passed its check.
+var errUnvetted = errors.New("the connection was lost, and no new one has led to the same machine")
+
 // Reopen replaces a connection that was lost. Scripts that run over the old one are lost, too.
 func (r *Runner) Reopen(ctx context.Context) error {
+	r.unvetted.Store(r.vet != nil)
 	r.connections.Add(1)
 	r.endIdleShell()
-	return r.connection.Reopen(ctx)
+	if err := r.connection.Reopen(ctx); err != nil || r.vet == nil {
+		return err
+	}
+	trial := r.Over(r.connection)
+	defer trial.endIdleShell()
+	err := r.vet(ctx, trial)
+	r.unvetted.Store(err != nil)
+	return err
 }
 
 // Reconnect replaces a lost connection. It tries once a second until that succeeds, ctx ends or
