@@ -178,14 +178,14 @@ func (c completer) nodes(cmd *cobra.Command, args []string) []nodemap.Node {
 	}
 	confineNix(&r) // nobody decides to trust a flake by pressing TAB
 	// An earlier completion may have evaluated the map already.
-	flags := mapFlags{untrusted: true}
+	flags := mapFlags{untrusted: true, evalTimeout: completionLimit}
 	flags.noEvalCache, _ = cmd.Flags().GetBool("no-eval-cache")
-	runner, dir, err := flags.nixRunner(cmd.Context(), c.p, r.Ref)
+	evaluator, dir, err := flags.evaluator(cmd.Context(), c.p, r.Ref)
 	if err != nil {
 		return nil
 	}
 	defer func() { _ = dir.Close() }()
-	m, err := flake.Evaluator{Runner: runner, Limit: completionLimit, Cache: flags.evalCache(c.p)}.Evaluate(cmd.Context(), r)
+	m, err := evaluator.Evaluate(cmd.Context(), r)
 	if err != nil {
 		cobra.CompDebugln(err.Error(), false)
 		return nil
@@ -208,7 +208,7 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 		}
 		ask = ".#"
 	}
-	runner, dir, err := (&mapFlags{untrusted: true}).nixRunner(ctx, c.p, ask)
+	evaluator, dir, err := (&mapFlags{untrusted: true}).evaluator(ctx, c.p, ask)
 	if err != nil {
 		return nil, nothing
 	}
@@ -219,15 +219,17 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 	for _, o := range slices.Concat(review.BuildOptions, review.EvalOptions) {
 		args = append(args, "--option", o[0], o[1])
 	}
-	args = slices.Concat(args, review.EvalArgs, []string{ask})
-	result, err := runner.Run(ctx, child.Command{
+	args = slices.Concat(args, review.EvalArgs, []string{evaluator.ForNix(ask)})
+	result, err := evaluator.Runner.Run(ctx, child.Command{
 		Name: "nix", Args: args, Env: []string{fmt.Sprintf("NIX_GET_COMPLETIONS=%d", len(args))},
 	})
 	if err != nil {
 		cobra.CompDebugln(err.Error(), false)
 		return nil, nothing
 	}
-	return beginning(attributes(string(result.Stdout), ask == word), word), nothing
+	typed, _, _ := strings.Cut(ask, "#")
+	answer := strings.ReplaceAll(string(result.Stdout), "\n"+evaluator.ForNix(typed)+"#", "\n"+typed+"#")
+	return beginning(attributes(answer, ask == word), word), nothing
 }
 
 // plainAttribute is a reference whose attribute no shell expands, as bash's compgen does with candidates.

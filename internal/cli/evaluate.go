@@ -10,11 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
@@ -30,7 +30,7 @@ type mapping struct {
 // open evaluates the node map of a flake without its systems. The caller must close it.
 func (f *mapFlags) open(ctx context.Context, p Process, out *output, r flake.Request) (*mapping, error) {
 	m := &mapping{began: time.Now(), flags: f, out: out}
-	runner, dir, err := f.nixRunner(ctx, p, r.Ref)
+	evaluator, dir, err := f.evaluator(ctx, p, r.Ref)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,6 @@ func (f *mapFlags) open(ctx context.Context, p Process, out *output, r flake.Req
 		output.flush()
 		_ = dir.Close()
 	}
-	evaluator := flake.Evaluator{Runner: runner, Limit: f.evalTimeout, Cache: f.evalCache(p), Processes: f.evalProcesses, Dir: dir.Path}
 	if m.Session, err = evaluator.Open(ctx, r); err != nil {
 		m.close()
 		return nil, err
@@ -128,28 +127,42 @@ func (o *nixOutput) flush() {
 	}
 }
 
-// nixRunner returns a runner for Nix that makes git's ssh follow the same rules as ours, and the
-// directory of its files, which the caller must close. ref is the flake that Nix is to read.
-func (f *mapFlags) nixRunner(ctx context.Context, p Process, ref string) (child.Local, *ssh.RunDir, error) {
-	runner, err := flakeRunner(p, ref, f.untrusted)
+// evaluator returns one that may read the flake ref, and makes git's ssh follow the same rules as ours. The caller must
+// close the directory of its files.
+func (f *mapFlags) evaluator(ctx context.Context, p Process, ref string) (flake.Evaluator, *ssh.RunDir, error) {
+	exact, err := refuseForeign(p, ref)
 	if err != nil {
-		return runner, nil, err
+		return flake.Evaluator{}, nil, err
+	}
+	runner, err := flakeRunner(p, f.untrusted)
+	if err != nil {
+		return flake.Evaluator{}, nil, err
 	}
 	dir, err := ssh.NewRunDir(p.getenv)
 	if err != nil {
-		return runner, nil, err
+		return flake.Evaluator{}, nil, err
 	}
-	config, err := f.readableConfig(p)
-	if err == nil {
-		var env []string
-		env, err = f.connections.client(p, dir).GitEnv(ctx, config, f.untrusted)
-		runner.Env = slices.Concat(runner.Env, env)
-	}
+	env, err := f.fetchEnv(ctx, p, dir)
 	if err != nil {
 		_ = dir.Close()
-		return runner, nil, err
+		return flake.Evaluator{}, nil, err
 	}
-	return runner, dir, nil
+	runner.Env = slices.Concat(runner.Env, env)
+	return flake.Evaluator{Runner: runner, Exact: exact, Limit: f.evalTimeout, Cache: f.evalCache(p), Processes: f.evalProcesses, Dir: dir.Path}, dir, nil
+}
+
+// fetchEnv is for the programs that Nix starts to fetch inputs.
+func (f *mapFlags) fetchEnv(ctx context.Context, p Process, dir *ssh.RunDir) ([]string, error) {
+	config, err := f.readableConfig(p)
+	if err != nil {
+		return nil, err
+	}
+	env, err := f.connections.client(p, dir).GitEnv(ctx, config, f.untrusted)
+	if err != nil || !f.untrusted {
+		return env, err
+	}
+	hgrc, err := dir.Write("hgrc", review.NoMercurial)
+	return append(env, "HGRCPATH="+hgrc), err
 }
 
 // nixOptions returns the names and values of --option.

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,19 +13,19 @@ import (
 
 // refuseForeign refuses a flake that another user may have put in the operator's way. For a reference that is a path,
 // Nix looks for flake.nix and .git in the folders above it, too, and anybody can write to /tmp. A checkout that a team
-// shares is fine.
-func refuseForeign(p Process, ref string) error {
-	path, _, _ := strings.Cut(ref, "#")
-	path, _, _ = strings.Cut(path, "?")
+// shares is fine. If Nix would look for .git in such a folder, exact names the flake so that Nix looks for nothing.
+func refuseForeign(p Process, ref string) (exact string, err error) {
+	flake, _, _ := strings.Cut(ref, "#")
+	path, query, _ := strings.Cut(flake, "?")
 	here, err := filepath.Abs(p.path("."))
 	if err != nil {
-		return err
+		return "", err
 	}
 	p.Dir = real(here) // Nix counts .. from there, not from $PWD
 	start := real(filepath.Clean(p.path(path)))
 	named, err := os.Stat(start)
 	if err != nil {
-		return nil // a URL, or Nix says what is missing
+		return "", nil // a URL, or Nix says what is missing
 	}
 	known := []int{0, os.Getuid(), owner(named)}
 	wanted := []string{"flake.nix", ".git"}
@@ -38,20 +39,23 @@ func refuseForeign(p Process, ref string) error {
 				continue
 			}
 			if public && !slices.Contains(known, owner(found)) {
-				return fmt.Errorf("looking for the flake of %s: Nix would use %s, which belongs to user %d, in a folder where anybody can write. "+
+				return "", fmt.Errorf("looking for the flake of %s: Nix would use %s, which belongs to user %d, in a folder where anybody can write. "+
 					"Go to your own flake, or name its folder exactly:\n  deploy-ssh check path:FOLDER", start, file, owner(found))
 			}
 			if name == ".git" {
-				return nil
+				return "", nil
 			}
-			wanted = wanted[1:]
+			wanted, exact = wanted[1:], (&url.URL{Scheme: "path", OmitHost: true, Path: dir, RawQuery: query}).String()
 		}
 		// Somebody could plant one between our look and Nix's.
-		if public && folder.Mode()&fs.ModeSticky != 0 && wanted[0] == "flake.nix" && strings.ContainsAny(path, "./") {
-			return fmt.Errorf("looking for the flake: there is no flake.nix in %s or above it. Go to your flake, or name it:\n  deploy-ssh check ./FOLDER", start)
+		if public && folder.Mode()&fs.ModeSticky != 0 && (path == "" || strings.ContainsAny(path, "./")) {
+			if exact != "" {
+				return exact, nil
+			}
+			return "", fmt.Errorf("looking for the flake: there is no flake.nix in %s or above it. Go to your flake, or name it:\n  deploy-ssh check ./FOLDER", start)
 		}
 		if dir == filepath.Dir(dir) {
-			return nil
+			return "", nil
 		}
 	}
 }

@@ -18,12 +18,9 @@ func (p Process) nix(untrusted bool) child.Local {
 	return p.local()
 }
 
-// flakeRunner returns a runner with which Nix may read the flake ref.
-func flakeRunner(p Process, ref string, untrusted bool) (child.Local, error) {
+// flakeRunner returns a runner with which Nix may read a flake.
+func flakeRunner(p Process, untrusted bool) (child.Local, error) {
 	runner := p.nix(untrusted)
-	if err := refuseForeign(p, ref); err != nil {
-		return runner, err
-	}
 	env, err := againstPlanted(p, untrusted)
 	runner.Env = slices.Concat(runner.Env, env)
 	return runner, err
@@ -49,7 +46,10 @@ func againstPlanted(p Process, untrusted bool) ([]string, error) {
 		case public && dir != start:
 			const ceiling = "GIT_CEILING_DIRECTORIES"
 			return []string{ceiling + "=" + dir + ":" + p.getenv(ceiling)}, nil
-		case has(".git") && !public: // no branch can contain that
+		case has(".git") && untrusted && inMercurial(dir):
+			return nil, fmt.Errorf("reading the flake: %q is in a checkout of Mercurial, so the branch may have written it, and its config can run commands. "+
+				"Remove it, then:\n  deploy-ssh check --untrusted", filepath.Join(dir, ".git"))
+		case has(".git") && !public: // no branch of git can contain that
 			return nil, nil
 		case (untrusted || public) && has("HEAD") && (has("refs") || has("commondir")):
 			return nil, fmt.Errorf("reading the flake: git takes %q for a repository, whose config can run commands. "+
@@ -57,4 +57,11 @@ func againstPlanted(p Process, untrusted bool) ([]string, error) {
 		}
 	}
 	return nil, nil
+}
+
+func inMercurial(dir string) bool {
+	if _, err := os.Lstat(filepath.Join(dir, ".hg")); err == nil {
+		return true
+	}
+	return dir != filepath.Dir(dir) && inMercurial(filepath.Dir(dir))
 }

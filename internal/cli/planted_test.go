@@ -21,17 +21,48 @@ func TestPlantedRepositories(t *testing.T) {
 	}
 	for dir, planted := range map[string]bool{".": false, "plain": false, "bare/checkout": false, "bare": true, "bare/below": true, "linked": true, "link": true} {
 		p := Process{Dir: filepath.Join(top, dir), Env: os.Environ()}
-		trusting, err := flakeRunner(p, ".", false)
+		trusting, err := flakeRunner(p, false)
 		if err != nil {
 			t.Fatal(err)
 		}
 		_, unread := trusting.Run(t.Context(), child.Command{Name: "git", Args: []string{"-c", "safe.bareRepository=all", "config", "branch.planted.description"}})
-		runner, refusal := flakeRunner(p, ".", true)
+		_, refusal := flakeRunner(p, true)
 		if (unread == nil) != planted || (refusal != nil) != planted {
 			t.Errorf("%s: git says %v, and we say %v", dir, unread, refusal)
 		}
-		if child.Getenv(runner.Env, "HGRCSKIPREPO") == "" {
-			t.Errorf("%s: hg would read the branch's .hg/hgrc", dir)
+	}
+}
+
+// A branch of Mercurial can commit a folder .git.
+func TestRepositoryInMercurial(t *testing.T) {
+	t.Parallel()
+	p := Process{Dir: filepath.Join(t.TempDir(), "fleet")}
+	for _, tt := range []struct {
+		add     string
+		refused bool
+	}{{".git", false}, {"../.hg", true}} {
+		if err := os.MkdirAll(p.path(tt.add), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := flakeRunner(p, true); (err != nil) != tt.refused {
+			t.Errorf("with %s: %v", tt.add, err)
+		}
+	}
+}
+
+func TestNoSearchInPublicFolders(t *testing.T) {
+	t.Parallel()
+	top := real(t.TempDir())
+	lay := exec.CommandContext(t.Context(), "sh", "-ec", `chmod 1777 .; mkdir -p 'my flake/sub' repo/.git; touch 'my flake/flake.nix' repo/flake.nix`)
+	lay.Dir = top
+	if out, err := lay.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for ref, want := range map[string]string{
+		"./my flake/sub#nodes": "path:" + top + "/my%20flake", "./my flake?dir=sub": "path:" + top + "/my%20flake?dir=sub", "./repo": "", "github:a/b": "",
+	} {
+		if got, err := refuseForeign(Process{Dir: top}, ref); got != want || err != nil {
+			t.Errorf("%s: %q, %v; want %q", ref, got, err, want)
 		}
 	}
 }

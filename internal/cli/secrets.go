@@ -105,13 +105,13 @@ func filesAndMap(cmd *cobra.Command, p Process, args []string) (files []string, 
 func readRecipients(ctx context.Context, p Process, ref string, nixArgs []string) (vault.Recipients, error) {
 	f := &mapFlags{}
 	f.add(unsorted(), "") // for the limits
-	runner, dir, err := f.nixRunner(ctx, p, ref)
+	evaluator, dir, err := f.evaluator(ctx, p, ref)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = dir.Close() }()
 	request := flake.Request{Ref: ref, Args: nixArgs}
-	keys, err := flake.Evaluator{Runner: runner, Limit: f.evalTimeout}.Recipients(ctx, request)
+	keys, err := evaluator.Recipients(ctx, request)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package flake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,8 @@ import (
 // Evaluator evaluates node maps.
 type Evaluator struct {
 	Runner child.Runner
+	// Exact, if not empty, is what Nix gets in place of the flake that a reference names.
+	Exact string
 	// Limit bounds one evaluation as a whole; 0 means [EvaluationLimit].
 	Limit time.Duration
 	// Cache saves the answers of Nix, and knows whether the flake changes meanwhile; nil for neither.
@@ -26,6 +29,12 @@ type Evaluator struct {
 	Processes int
 	// Dir is an existing directory for temporary files; "" means that of the system.
 	Dir string
+}
+
+// ForNix is a reference as Nix gets it.
+func (e Evaluator) ForNix(ref string) string {
+	flake, _, _ := strings.Cut(ref, "#")
+	return cmp.Or(e.Exact, flake) + ref[len(flake):]
 }
 
 // Session is a node map that is evaluated without its systems, which [Session.Systems] adds.
@@ -104,7 +113,7 @@ func (s *Session) openCache(ctx context.Context) {
 		return
 	}
 	r := s.request
-	q := evaluation.Question{Ref: r.Ref, Flags: r.flags(), Args: r.Args, Options: r.options(), Stderr: r.stderr(), Revision: &s.Revision}
+	q := evaluation.Question{Ref: s.ForNix(r.Ref), Flags: r.flags(), Args: r.Args, Options: r.options(), Stderr: r.stderr(), Revision: &s.Revision}
 	var err error
 	if s.answers, err = s.Cache.Open(ctx, s.Runner, q); err == nil {
 		err = s.answers.Off()
@@ -188,7 +197,7 @@ func (s *Session) eval(ctx context.Context, c child.Command, args ...string) (ch
 	r := s.request
 	c.Name, c.Subject, c.Stderr = "nix", "nix eval", r.stderr()
 	// Nix's own cache doesn't help here, and makes processes wait for one another.
-	c.Args = slices.Concat([]string{"eval", "--no-eval-cache"}, evaluation.Features, r.flags(), args, []string{r.Ref}, r.Args)
+	c.Args = slices.Concat([]string{"eval", "--no-eval-cache"}, evaluation.Features, r.flags(), args, []string{s.ForNix(r.Ref)}, r.Args)
 	result, err := s.Runner.Run(ctx, c)
 	var failed *child.Error
 	if errors.As(err, &failed) {
@@ -257,7 +266,7 @@ func (e Evaluator) explain(ctx context.Context, r Request, err error) error {
 	for _, prefix := range []string{"packages.", "legacyPackages."} {
 		taken := prefix + strings.TrimSpace(string(result.Stdout)) + "." + attribute
 		args := append(append([]string{"eval", "--json"}, evaluation.Features...), r.flags()...)
-		args = append(append(args, "--apply", "_: true", flake+"#"+taken), r.Args...)
+		args = append(append(args, "--apply", "_: true", e.ForNix(flake+"#"+taken)), r.Args...)
 		if _, failed := e.Runner.Run(ctx, child.Command{Name: "nix", Args: args, Subject: "nix eval"}); failed == nil {
 			bad.Problems[0].Text = fmt.Sprintf("Nix took %s: %s", taken, bad.Problems[0].Text)
 			return bad

@@ -83,6 +83,9 @@ var forNix = regexp.MustCompile(`^(PATH|HOME|USER|LOGNAME|TMPDIR|TZ|TERM|LANG|LO
 // NixEnv is the environment of a Nix that evaluates or builds an untrusted flake. A derivation with a fixed output has the
 // network, and gets each variable that its impureEnvVars name.
 func NixEnv(env []string) []string {
-	kept := slices.DeleteFunc(slices.Clone(env), func(entry string) bool { return !forNix.MatchString(entry) })
-	return append(kept, "HGRCSKIPREPO=1") // a .hg/hgrc of the branch can name hooks
+	return slices.DeleteFunc(slices.Clone(env), func(entry string) bool { return !forNix.MatchString(entry) })
 }
+
+// NoMercurial is a configuration that hg can't parse, so that it quotes the line and does nothing. A flake can give hg a
+// repository with hooks, and hg starts an ssh of its own.
+const NoMercurial = "deploy-ssh fetches nothing with Mercurial for an untrusted flake\n"

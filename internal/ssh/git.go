@@ -24,7 +24,7 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool
 	own := c.gitCommand(ctx)
 	if own != "" && clientConfig == "" {
 		if untrusted {
-			return []string{"GIT_SSH_COMMAND=" + own + wary}, nil
+			return c.waryEnv(own), nil
 		}
 		return nil, nil
 	}
@@ -42,11 +42,16 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool
 	if err != nil {
 		return nil, err
 	}
-	command := "GIT_SSH_COMMAND=" + cmp.Or(own, "ssh") + " -F " + file
+	command := cmp.Or(own, "ssh") + " -F " + file
 	if untrusted {
-		command += wary
+		return c.waryEnv(command), nil
 	}
-	return []string{command}, nil
+	return []string{"GIT_SSH_COMMAND=" + command}, nil
+}
+
+// waryEnv also covers the ssh that Nix itself starts for Git LFS.
+func (c *Client) waryEnv(command string) []string {
+	return []string{"GIT_SSH_COMMAND=" + command + wary, "NIX_SSHOPTS=" + c.getenv("NIX_SSHOPTS") + wary}
 }
 
 // wary are arguments, because they must also beat a file that the user's own command names.

@@ -140,6 +140,18 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		run(t, 0, untrusted+"; export GIT_SSH_COMMAND='ssh -A'; "+untrusted+"; rm /root/.ssh/config")
 		ran(t, "")
 	})
+	t.Run("a fetch with Mercurial", func(t *testing.T) {
+		if err := r.Deployer.Install(t.Context(), "mercurial"); err != nil {
+			t.Fatal(err)
+		}
+		const in = "cd /root/hg; export PATH=$PWD:$PATH; "
+		run(t, 2, `mkdir /root/hg; `+in+`printf '#!/bin/sh\n: >/tmp/ran-ssh\n' >ssh; chmod +x ssh
+			echo '{ outputs = _: import (builtins.fetchMercurial { url = "ssh://web1/x"; rev = "1111111111111111111111111111111111111111"; }); }' >flake.nix
+			rm -f /tmp/ran-ssh; deploy-ssh __complete plan --on ''; deploy-ssh check --untrusted`, "nothing with Mercurial")
+		ran(t, "")
+		run(t, 2, in+"deploy-ssh check")
+		ran(t, "ssh")
+	})
 	t.Run("another user's repository", func(t *testing.T) {
 		run(t, 2, `mkdir -m 1777 /srv/open; cd /srv/open; other mkdir objects refs; echo 'ref: refs/heads/m' | other tee HEAD
 			printf '[protocol "ext"]\nallow=always\n[url "ext::touch /tmp/ran-"]\ninsteadOf=ssh://root@web1/\n' | other tee config
@@ -178,6 +190,11 @@ END`)
 		// The flake appears at the moment when Nix starts.
 		run(t, 2, `cd /tmp/mine; printf '#!/bin/sh\ncp -p /tmp/team/flake.nix /tmp; exec /usr/bin/nix "$@"\n' >nix; chmod +x nix
 			PATH=$PWD:$PATH deploy-ssh hostkeys`, "no flake.nix", "!theirs")
+		// So does a repository that root owns, as all in the store.
+		run(t, 2, `cd /tmp/mine; echo '{ outputs = _: throw "here"; }' >flake.nix
+			git init -q /root/planted; cp -r /tmp/mine /root/planted; git -C /root/planted add .; trap 'rm /tmp/.git' EXIT
+			printf '#!/bin/sh\nln -sfn /root/planted/.git /tmp/.git; exec /usr/bin/nix "$@"\n' >nix
+			PATH=$PWD:$PATH deploy-ssh check`, `-source/flake\.nix`, "!source/mine")
 	})
 	t.Run("another user's folders", func(t *testing.T) {
 		run(t, 0, `other mkdir -m 1777 /tmp/theirs; mkdir /tmp/theirs/below /root/kept; touch /root/kept/lock; install -d -m 770 -g 4321 /tmp/group
