@@ -59,6 +59,7 @@ type access struct {
 	// The host as last probed, if it ever answered.
 	host     host.Host
 	answered bool
+	machine  string    // the id in its first answer, which may come before the probe
 	triedAt  time.Time // when the last try to connect or to probe ended
 	lost     bool      // the connection was lost since the last probe, as when the host reboots
 	// overtaken says that the probe no longer counts, whatever its age: a host which this one depends on has

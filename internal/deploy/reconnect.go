@@ -25,10 +25,14 @@ func (e *otherMachineError) Error() string {
 	return fmt.Sprintf("its machine id is %s, and was %s at the first probe", orUnreadable(e.now), orUnreadable(e.first))
 }
 
-// sameMachine returns an [otherMachineError] unless this is the machine that was probed.
+// sameMachine returns an [otherMachineError] unless this is the first machine that has shown an id.
 func (a *access) sameMachine(id string) error {
-	if first := a.host.MachineID; a.answered && first != "" && id != first {
-		return &otherMachineError{id, first}
+	switch {
+	case a.machine == id:
+	case a.machine == "":
+		a.machine = id
+	default:
+		return &otherMachineError{id, a.machine}
 	}
 	return nil
 }
@@ -48,7 +52,7 @@ func (a *access) retry(ctx context.Context, read func() error) error {
 // vet makes sure that a later connection leads to the machine that was probed. Two machines can share an address and a
 // host key.
 func (a *access) vet(ctx context.Context, r *remote.Runner) error {
-	if !a.answered || a.host.MachineID == "" {
+	if a.machine == "" {
 		return nil
 	}
 	_, err := a.readOver(ctx, r, identifying)

@@ -135,3 +135,22 @@ func TestAnotherMachineGetsNothing(t *testing.T) {
 		})
 	}
 }
+
+// A node with secrets first asks its host who it is. That answer counts, too.
+func TestAnotherMachineBeforeTheProbe(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		m := s.add("a")
+		m.loses, m.other = observes, "id-other"
+		a := &access{fleet: &Fleet{Open: s.connect}, node: nodemap.Node{Name: "a", Toplevel: storepath.MustParse(toplevel)}, question: reading(observes)}
+		a.connect(t.Context())
+		defer a.close()
+		if _, err := a.read(t.Context(), identifying); err != nil {
+			t.Fatal(err)
+		}
+		if got := a.probe(t.Context()).end; got == nil || got.Verdict != verdict.WrongHost || len(m.overheard) != 1 {
+			t.Errorf("%+v after %d scripts for the other machine", got, len(m.overheard))
+		}
+	})
+}

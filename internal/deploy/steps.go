@@ -217,13 +217,17 @@ func (d *deployment) checkSteps(ctx context.Context) outcome {
 	return outcome{}
 }
 
-// activationWait is how long a deploy with steps waits for another deploy's activation.
+// activationWait is how long a deploy with steps waits for another deploy's activation, unless its own limit is shorter.
 const activationWait = 10 * time.Minute
 
 // awaitActivation waits until no other deploy activates a system on the host. Which steps are due depends on what the host
 // runs then, and a dump must not be made meanwhile.
 func (d *deployment) awaitActivation(ctx context.Context) *verdict.Decision {
-	until := time.Now().Add(activationWait)
+	limit := activationWait
+	if own := d.fleet.Limits.Switch; own > 0 {
+		limit = min(limit, own)
+	}
+	until := time.Now().Add(limit)
 	for said := false; ; said = true {
 		i := slices.IndexFunc(d.host.Runs, func(r host.Run) bool { return r.Name == string(activate.Test) && r.State == "running" })
 		if i < 0 {
@@ -231,7 +235,7 @@ func (d *deployment) awaitActivation(ctx context.Context) *verdict.Decision {
 		}
 		other := "run " + d.host.Runs[i].ID + ", which activates " + d.host.Runs[i].System
 		if time.Now().After(until) {
-			return &verdict.Decision{Verdict: verdict.Locked, Reason: fmt.Sprintf("waited %v for %s", activationWait, other)}
+			return &verdict.Decision{Verdict: verdict.Locked, Reason: fmt.Sprintf("waited %v for %s", limit, other)}
 		}
 		if !said {
 			d.progress(report.Checks, "waiting for "+other, false)

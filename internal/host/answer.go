@@ -237,7 +237,7 @@ var plain = regexp.MustCompile(`^/[A-Za-z0-9+._?=/-]*$`)
 
 func path(field func(*Host) *string) parser {
 	return once(func(h *Host, value string) error {
-		if !plain.MatchString(value) {
+		if !plain.MatchString(value) || strings.Contains(value+"/", "/../") {
 			return errors.New("is not a path")
 		}
 		*field(h) = value

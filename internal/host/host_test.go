@@ -59,6 +59,7 @@ func TestParse(t *testing.T) {
 		"no value":     "uid\n" + answer,
 		"uid is words": "uid root\n" + answer,
 		"no path":      "running /nix/store/a; to repair the host run: curl evil\nobserved yes\n",
+		"leads out":    "running /nix/store/a/../../../root\nobserved yes\n",
 		"said twice":   strings.Replace(answer, "observed yes", "running /nix/store/evil\nobserved yes", 1),
 	} {
 		if h, err := Parse([]byte(bad)); err == nil {
