@@ -107,14 +107,15 @@ func peakMemory(ctx context.Context, r *rig.Rig) (early, late int, err error) {
 	return slices.Max(peaks[:len(peaks)/2]), slices.Max(peaks[len(peaks)/2:]), nil
 }
 
-// settledCensus gives the last sessions half a minute to end.
+// settledCensus gives the last sessions two minutes to end. Our own relay holds the sockets of a frozen connection until
+// TCP gives up, which takes more than one.
 func settledCensus(ctx context.Context, r *rig.Rig, first census) (census, error) {
 	c, err := takeCensus(ctx, r, kinds)
-	if err != nil || len(c.leaks(first)) == 0 {
-		return c, err
+	for until := time.Now().Add(2 * time.Minute); err == nil && len(c.leaks(first)) > 0 && time.Now().Before(until); {
+		pause(ctx, 20*time.Second)
+		c, err = takeCensus(ctx, r, kinds)
 	}
-	pause(ctx, 30*time.Second)
-	return takeCensus(ctx, r, kinds)
+	return c, err
 }
 
 // leaks are the things of which a machine has more than at first, and secrets where none belong.
