@@ -162,7 +162,9 @@ func (f *mapFlags) fetchEnv(ctx context.Context, p Process, dir *ssh.RunDir) ([]
 		return env, err
 	}
 	hgrc, err := dir.Write("hgrc", review.NoMercurial)
-	return append(env, "HGRCPATH="+hgrc), err
+	// Nix believes what a lock file says about a commit's content, and remembers that for all later flakes.
+	cache := filepath.Join(dir.Path, "cache")
+	return append(env, "HGRCPATH="+hgrc, "XDG_CACHE_HOME="+cache, "NIX_CACHE_HOME="+filepath.Join(cache, "nix")), err
 }
 
 // nixOptions returns the names and values of --option.

@@ -38,6 +38,7 @@ const colleagueFlake = `{
       sudo = one { ssh.user = "mallory"; elevate = "sudo"; };
       builder = built ": >/tmp/ran-builder";
       links = built "cp -r ${first} $out; chmod u+w $out; for f in nixos-version system; do ln -sf /root/private $out/$f; done";
+      lists = built "cp -r ${first} $out; chmod -R u+w $out; rm -rf $out/specialisation; ln -s /root/private $out/specialisation";
       escapes = one { ssh.options = [ "ProxyCommand=x${csi}" ]; after = [ { name = "a${csi}"; on = "deployer"; run = "echo '${escape}'"; } ]; };
       watched = one { before = [ { name = "look"; always = true; check = { on = "deployer";
         run = "setpriv --reuid 4321 --regid 4321 --clear-groups find /tmp/deploy-ssh.* >/tmp/seen 2>&1 || :"; }; } ]; };
@@ -139,6 +140,22 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		ran(t, "agent")
 		run(t, 0, untrusted+"; export GIT_SSH_COMMAND='ssh -A'; "+untrusted+"; rm /root/.ssh/config")
 		ran(t, "")
+	})
+	t.Run("a lock file lies about a commit", func(t *testing.T) {
+		run(t, 2, `git init -q -b main /root/lie; cd /root/lie; commit() { git add .; git -c user.name=a -c user.email=a@b commit -qm x; }
+			echo '{ outputs = _: throw "harmless"; }' >flake.nix; commit; git switch -qc evil
+			mkdir payload; echo '{ outputs = _: throw "payload"; }' >payload/flake.nix
+			echo '{ inputs.x = { url = "git+https://example.invalid/x"; flake = false; };
+				outputs = { x, ... }: builtins.seq (builtins.path { path = ./payload; name = "source"; }) (builtins.seq x.outPath (throw "planted")); }' >flake.nix
+			from='"type": "git", "url": "https://example.invalid/x"'
+			printf '{ "version": 7, "root": "root", "nodes": { "root": { "inputs": { "x": "x" } }, "x": { "flake": false, "original": { %s },
+				"locked": { %s, "ref": "main", "rev": "%s", "revCount": 1, "lastModified": 1, "narHash": "%s" } } } }' \
+				"$from" "$from" $(git rev-parse main) $(nix hash path payload) >flake.lock
+			commit; deploy-ssh check --untrusted || git switch -q main; deploy-ssh check`, "error: planted", "error: harmless", "!error: payload")
+	})
+	t.Run("a link lists a folder", func(t *testing.T) {
+		sh(t, r.Host("web1"), "mkdir -p /root/private/CANARY")
+		run(t, 0, `deploy-ssh apply .#lists --goal push >/dev/null; deploy-ssh status .#lists --untrusted --json || :`, `"status"`, "!CANARY")
 	})
 	t.Run("a fetch with Mercurial", func(t *testing.T) {
 		if err := r.Deployer.Install(t.Context(), "mercurial"); err != nil {
