@@ -104,6 +104,9 @@ type pathInfo struct {
 // largestClosure is more than any store holds, and keeps sums of sizes far from an overflow.
 const largestClosure = 1 << 50
 
+// largestEntry has room for 50,000 references. A list of empty strings takes many times its size once it is read.
+const largestEntry = 4 << 20
+
 // parsePathInfo reads the answer of `nix path-info --json`: a list of objects up to
 // Nix 2.18, later an object whose keys are the paths (format 1).
 func parsePathInfo(r io.Reader) ([]narinfo.NarInfo, error) {
@@ -126,12 +129,19 @@ func parsePathInfo(r io.Reader) ([]narinfo.NarInfo, error) {
 			}
 			key, _ = token.(string)
 		}
+		var entry json.RawMessage
+		if err := d.Decode(&entry); err != nil {
+			return nil, err
+		}
+		if len(entry) > largestEntry {
+			return nil, fmt.Errorf("it has more than %d bytes about the path %q", largestEntry, key)
+		}
 		var p *pathInfo
-		if err := d.Decode(&p); err != nil {
+		if err := json.Unmarshal(entry, &p); err != nil {
 			return nil, err
 		}
 		if p == nil || p.NarHash == "" {
-			return nil, fmt.Errorf("path %s is not valid in the store", key)
+			return nil, fmt.Errorf("path %q is not valid in the store", key)
 		}
 		if key != "" {
 			p.Path = key
@@ -157,7 +167,7 @@ func (p *pathInfo) narInfo() (narinfo.NarInfo, error) {
 	algorithm := nixhash.SHA256
 	hash, err := nixhash.ParseAny(p.NarHash, &algorithm)
 	if err != nil {
-		return narinfo.NarInfo{}, err
+		return narinfo.NarInfo{}, fmt.Errorf("%q is no hash", p.NarHash)
 	}
 	base32, err := nixhash.NewHashWithEncoding(hash.Algo(), hash.Digest(), nixhash.NixBase32, true)
 	if err != nil {

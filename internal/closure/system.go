@@ -55,21 +55,15 @@ func Inspect(toplevel string) (System, error) {
 	}
 	system := describe(filesIn(toplevel))
 	system.Specialisations = map[string]System{}
-	links, _ := os.ReadDir(filepath.Join(toplevel, "specialisation")) // not every system has it
+	target := func(name string) string { return inStore(toplevel, name) }
+	links, _ := os.ReadDir(target("specialisation")) // not every system has it
 	for _, link := range links {
-		path, err := filepath.EvalSymlinks(filepath.Join(toplevel, "specialisation", link.Name()))
-		if err == nil {
-			_, err = os.Stat(filepath.Join(path, "bin/switch-to-configuration"))
-		}
-		if err == nil {
+		path := target("specialisation/" + link.Name())
+		if _, err := os.Stat(filepath.Join(path, "bin/switch-to-configuration")); err == nil && path != "" {
 			special := describe(filesIn(path))
 			special.Toplevel = path
 			system.Specialisations[link.Name()] = special
 		}
-	}
-	target := func(name string) string {
-		path, _ := filepath.EvalSymlinks(filepath.Join(toplevel, name))
-		return path
 	}
 	system.Boot = host.BootParts{Kernel: target("kernel"), Initrd: target("initrd"), Modules: target("kernel-modules"), Params: FileOf(toplevel, "kernel-params")}
 	return system, nil
@@ -79,15 +73,20 @@ func filesIn(toplevel string) func(file string) string {
 	return func(file string) string { return FileOf(toplevel, file) }
 }
 
-// FileOf is a toplevel's file as one line, as a probe reads it; empty if it has none. It follows no link out of the
-// store: a builder can make one to any file of the deployer, and the text goes to the host and into records.
-func FileOf(toplevel, file string) string {
+// inStore is where a name in a toplevel leads; empty if that is not in the store. A builder can make a link to any file
+// of the deployer, and what we read goes to the host and into records.
+func inStore(toplevel, file string) string {
 	store, _ := filepath.EvalSymlinks(filepath.Dir(toplevel))
 	path, err := filepath.EvalSymlinks(filepath.Join(toplevel, file))
 	if err != nil || !strings.HasPrefix(path, store+"/") {
 		return ""
 	}
-	opened, err := os.Open(path)
+	return path
+}
+
+// FileOf is a toplevel's file as one line, as a probe reads it; empty if it has none.
+func FileOf(toplevel, file string) string {
+	opened, err := os.Open(inStore(toplevel, file))
 	if err != nil {
 		return ""
 	}

@@ -15,11 +15,11 @@ for file in nixos-version bin/switch-to-configuration; do
 done
 describe .
 for link in kernel initrd kernel-modules; do
-    [ -e $link ] && echo "$link $(readlink -f $link)"
+    in_store $link && echo "$link $(readlink -f $link)"
 done
 in_store kernel-params && printf 'kernel-params %s\n' "$(head -n 1 kernel-params)"
 for link in specialisation/* specialisation/.[!.]*; do
-    [ -e "$link/bin/switch-to-configuration" ] || continue
+    { [ -e "$link/bin/switch-to-configuration" ] && in_store specialisation && in_store "$link"; } || continue
     printf 'specialisation %s %s\n' "$(readlink -f "$link")" "$(printf %s "${link#*/}" | tr '\n\r' '  ')"
     describe "$link"
 done

@@ -3,6 +3,7 @@ package closure
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
@@ -60,8 +62,18 @@ func TestInspect(t *testing.T) {
 	if err := errors.Join(os.Remove(toplevel+"/kernel-params"), os.Symlink("/etc/passwd", toplevel+"/kernel-params")); err != nil {
 		t.Fatal(err)
 	}
-	if there, err = InspectThere(t.Context(), localShell{}, toplevel); err != nil || there.Boot.Params != "" {
-		t.Errorf("through a link that leaves the store: %q, %v", there.Boot.Params, err)
+	outside := filepath.Join(os.TempDir(), fmt.Sprint("deploy-ssh-outside-", os.Getpid()))
+	t.Cleanup(func() { _ = os.RemoveAll(outside) })
+	if err := errors.Join(os.Rename(toplevel+"/specialisation", outside), os.Symlink(toplevel+"/child", outside+"/private"),
+		os.Symlink(outside, toplevel+"/specialisation"), os.Symlink(outside, toplevel+"/kernel")); err != nil {
+		t.Fatal(err)
+	}
+	got, err = Inspect(toplevel)
+	there, failed := InspectThere(t.Context(), localShell{}, toplevel)
+	for _, s := range []System{got, there} {
+		if err := errors.Join(err, failed); err != nil || s.Boot != (host.BootParts{}) || len(s.Specialisations) > 0 {
+			t.Errorf("through links that leave the store: %+v, %v", s, err)
+		}
 	}
 }
 

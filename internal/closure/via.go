@@ -77,7 +77,7 @@ func (e Engine) via(ctx context.Context, h Host, job Job, t *tunnel, host prefli
 		return false, nil
 	}
 	if err := e.push(ctx, job); ctx.Err() != nil {
-		return false, context.Cause(ctx)
+		return false, cmp.Or(err, context.Cause(ctx))
 	} else if err != nil {
 		return giveUp(err)
 	}
@@ -140,6 +140,8 @@ func (e Engine) pushPath(ctx context.Context, path string, report func(string)) 
 	_, err := e.Runner.Run(ctx, c)
 	var failed *child.Error
 	switch {
+	case errors.Is(ctx.Err(), context.DeadlineExceeded): // it would take each other node's time, too
+		v.failed = fmt.Errorf("%s: %w", c.Subject, context.Cause(ctx))
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.As(err, &failed) && failed.Cause == nil && failed.Stderr != "":

@@ -189,6 +189,20 @@ func TestPushFails(t *testing.T) {
 	}
 }
 
+func TestPushTakesAllTheTime(t *testing.T) {
+	run := &pusher{}
+	e := Engine{Runner: run, Via: via(t, "https://c/x")}
+	job := Job{Toplevel: nartest.Small, Progress: func(string) {}, Meter: func(string) {}}
+	late, cancel := context.WithTimeoutCause(t.Context(), 0, errors.New("not done within 1h"))
+	defer cancel()
+	const want = "pushing to https://c/x: not done within 1h"
+	for _, err := range []error{e.pushPath(late, job.Toplevel, job.Meter), e.push(t.Context(), job)} {
+		if err == nil || err.Error() != want || len(run.calls) != 1 {
+			t.Errorf("%v after %d pushes, want %q after one", err, len(run.calls), want)
+		}
+	}
+}
+
 func TestPushByCommand(t *testing.T) {
 	run := &pusher{}
 	e := Engine{Runner: run, Via: via(t, "https://c")}

@@ -9,10 +9,13 @@ specialises() {
     return 1
 }
 
-# specialisations_of BASE: prints each as "BASE SYSTEM NAME".
+# specialisations_of BASE: prints each as "BASE SYSTEM NAME". A map that nobody trusts yet can lead links out of the store.
 specialisations_of() {
+    [ ! -L "$1/specialisation" ] || return 0
     for special in "$1"/specialisation/* "$1"/specialisation/.[!.]*; do
-        [ ! -d "$special" ] || say specialisation "$(readlink -f "$1") $(readlink -f "$special") ${special##*/}"
+        [ -d "$special" ] || continue
+        special_system=$(readlink -f "$special")
+        case $special_system in /nix/store/*) say specialisation "$(readlink -f "$1") $special_system ${special##*/}" ;; esac
     done
 }
 
