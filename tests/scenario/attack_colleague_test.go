@@ -155,7 +155,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 	})
 	t.Run("a link lists a folder", func(t *testing.T) {
 		sh(t, r.Host("web1"), "mkdir -p /root/private/CANARY")
-		run(t, 0, `deploy-ssh apply .#lists --goal push >/dev/null; deploy-ssh status .#lists --untrusted --json || :`, `"status"`, "!CANARY")
+		run(t, 0, `deploy-ssh apply .#lists --goal push >/dev/null; deploy-ssh status .#lists --untrusted --specialisation q || :`, "no specialisation", "!CANARY")
 	})
 	t.Run("a fetch with Mercurial", func(t *testing.T) {
 		if err := r.Deployer.Install(t.Context(), "mercurial"); err != nil {
