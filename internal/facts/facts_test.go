@@ -194,3 +194,17 @@ func TestHostKnowsEveryFact(t *testing.T) {
 		}
 	}
 }
+
+// environment.etc writes a machine id without a final newline.
+func TestIdentify(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "id")
+	for content, want := range map[string]bool{"abc\n": true, "abc": true, "": false} {
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(Identify, "/etc/machine-id", file)).Output()
+		if err != nil || strings.Contains(string(out), "machine-id abc\n") != want {
+			t.Errorf("with %q: %s%v", content, out, err)
+		}
+	}
+}
