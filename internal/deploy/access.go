@@ -163,11 +163,18 @@ func (a *access) probe(ctx context.Context) outcome {
 func (a *access) readExpected(ctx context.Context, script remote.Script) (host.Host, error) {
 	confides := a.remote.HasPassword() || len(a.node.Secrets) > 0
 	if confides && (a.node.Expect != (nodemap.Expect{}) || !a.node.Taken.Empty()) {
-		if h, err := a.read(ctx, identifying); err != nil || a.notMeant(h) != "" {
+		if h, err := a.meet(ctx, identifying); err != nil || a.notMeant(h) != "" {
 			return h, err
 		}
 	}
-	return a.read(ctx, script)
+	return a.meet(ctx, script)
+}
+
+// meet is read for a probe. The first machine id that one shows must hold from then on.
+func (a *access) meet(ctx context.Context, script remote.Script) (host.Host, error) {
+	h, err := a.read(ctx, script)
+	a.machine = cmp.Or(a.machine, h.MachineID)
+	return h, err
 }
 
 // read runs a script that describes the host. If another machine answers than the one that was

@@ -91,7 +91,7 @@ type builder struct {
 // Run implements [closure.Builds]. It waits while another copy replaces the connection.
 func (b *builder) Run(ctx context.Context, s remote.Script) error {
 	b.reopening.Lock()
-	way := b.remote
+	way := b.remote // the lock is only a gate: the runner stays the same
 	b.reopening.Unlock()
 	return way.Run(ctx, s)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/sourcegraph/conc/iter"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -74,7 +73,7 @@ func (a *access) tryElevation() *verdict.Decision {
 	if end := trial.connect(a.lifetime).end; end != nil {
 		return end
 	}
-	if _, err := trial.readExpected(a.lifetime, remote.Script{Doing: identifying.Doing, Text: identifying.Text}); err != nil {
+	if _, err := trial.readExpected(a.lifetime, identifyingRoot); err != nil {
 		return trial.failure(a.lifetime, err).end
 	}
 	return nil

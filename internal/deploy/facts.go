@@ -18,8 +18,7 @@ import (
 // node, in order.
 func (f *Fleet) Facts(ctx context.Context, nodes []nodemap.Node, wanted func(nodemap.Node) []question.Wanted) []report.Facts {
 	all := make([]report.Facts, len(nodes))
-	asRoot := remote.Script{Doing: identifying.Doing, Text: identifying.Text}
-	ways := f.enterAll(ctx, nodes, func(nodemap.Node) remote.Script { return asRoot },
+	ways := f.enterAll(ctx, nodes, func(nodemap.Node) remote.Script { return identifyingRoot },
 		func(i int, a *access) { all[i] = a.facts(ctx, wanted(a.node)) })
 	for i, a := range ways {
 		r := &all[i]

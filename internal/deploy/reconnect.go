@@ -25,13 +25,9 @@ func (e *otherMachineError) Error() string {
 	return fmt.Sprintf("its machine id is %s, and was %s at the first probe", orUnreadable(e.now), orUnreadable(e.first))
 }
 
-// sameMachine returns an [otherMachineError] unless this is the first machine that has shown an id.
+// sameMachine returns an [otherMachineError] if the host has shown another id before.
 func (a *access) sameMachine(id string) error {
-	switch {
-	case a.machine == id:
-	case a.machine == "":
-		a.machine = id
-	default:
+	if a.machine != "" && id != a.machine {
 		return &otherMachineError{id, a.machine}
 	}
 	return nil
@@ -56,11 +52,17 @@ func (a *access) vet(ctx context.Context, r *remote.Runner) error {
 		return nil
 	}
 	_, err := a.readOver(ctx, r, identifying)
+	if other, ok := errors.AsType[*otherMachineError](err); ok && other.now == "" && r.Elevates() { // perhaps only root may read it
+		_, err = a.readOver(ctx, r, identifyingRoot)
+	}
 	return err
 }
 
 // identifying is a script that asks a host who it is, and little else.
 var identifying = remote.Script{Doing: "asking the host who it is", Text: facts.Identify, AsLogin: true}
+
+// identifyingRoot also shows that the login becomes root.
+var identifyingRoot = remote.Script{Doing: identifying.Doing, Text: identifying.Text}
 
 // reconnect replaces a lost connection. It doesn't try again after a refused host key or login, or another machine.
 func (a *access) reconnect(ctx context.Context) error {

@@ -146,7 +146,7 @@ func TestAnotherMachineBeforeTheProbe(t *testing.T) {
 		a := &access{fleet: &Fleet{Open: s.connect}, node: nodemap.Node{Name: "a", Toplevel: storepath.MustParse(toplevel)}, question: reading(observes)}
 		a.connect(t.Context())
 		defer a.close()
-		if _, err := a.read(t.Context(), identifying); err != nil {
+		if _, err := a.meet(t.Context(), identifying); err != nil {
 			t.Fatal(err)
 		}
 		if got := a.probe(t.Context()).end; got == nil || got.Verdict != verdict.WrongHost || len(m.overheard) != 1 {
