@@ -3,9 +3,9 @@ package cli
 import (
 	"fmt"
 	"io/fs"
-	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -16,7 +16,7 @@ import (
 // shares is fine. If Nix would look for .git in such a folder, exact names the flake so that Nix looks for nothing.
 func refuseForeign(p Process, ref string) (exact string, err error) {
 	flake, _, _ := strings.Cut(ref, "#")
-	path, query, _ := strings.Cut(flake, "?")
+	path, _, _ := strings.Cut(flake, "?")
 	here, err := filepath.Abs(p.path("."))
 	if err != nil {
 		return "", err
@@ -45,11 +45,13 @@ func refuseForeign(p Process, ref string) (exact string, err error) {
 			if name == ".git" {
 				return "", nil
 			}
-			wanted, exact = wanted[1:], (&url.URL{Scheme: "path", OmitHost: true, Path: dir, RawQuery: query}).String()
+			if wanted = wanted[1:]; path == flake && plainFolder.MatchString(dir) {
+				exact = "path:" + dir
+			}
 		}
 		// Somebody could plant one between our look and Nix's.
 		if public && folder.Mode()&fs.ModeSticky != 0 && (path == "" || strings.ContainsAny(path, "./")) {
-			if exact != "" {
+			if wanted[0] == ".git" {
 				return exact, nil
 			}
 			return "", fmt.Errorf("looking for the flake: there is no flake.nix in %s or above it. Go to your flake, or name it:\n  deploy-ssh check ./FOLDER", start)
@@ -59,5 +61,8 @@ func refuseForeign(p Process, ref string) (exact string, err error) {
 		}
 	}
 }
+
+// plainFolder matches what every Nix accepts after path:.
+var plainFolder = regexp.MustCompile(`^[\w./-]+$`)
 
 func owner(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }

@@ -47,8 +47,8 @@ func againstPlanted(p Process, untrusted bool) ([]string, error) {
 			const ceiling = "GIT_CEILING_DIRECTORIES"
 			return []string{ceiling + "=" + dir + ":" + p.getenv(ceiling)}, nil
 		case has(".git") && untrusted && inMercurial(dir):
-			return nil, fmt.Errorf("reading the flake: %q is in a checkout of Mercurial, so the branch may have written it, and its config can run commands. "+
-				"Remove it, then:\n  deploy-ssh check --untrusted", filepath.Join(dir, ".git"))
+			return nil, fmt.Errorf("reading the flake: %q is in or below a folder with .hg. A branch of Mercurial can commit it, and its config can run commands. "+
+				"Copy the flake without .git to a folder outside that checkout, and name it:\n  deploy-ssh check --untrusted path:FOLDER", filepath.Join(dir, ".git"))
 		case has(".git") && !public: // no branch of git can contain that
 			return nil, nil
 		case (untrusted || public) && has("HEAD") && (has("refs") || has("commondir")):

@@ -53,13 +53,13 @@ func TestRepositoryInMercurial(t *testing.T) {
 func TestNoSearchInPublicFolders(t *testing.T) {
 	t.Parallel()
 	top := real(t.TempDir())
-	lay := exec.CommandContext(t.Context(), "sh", "-ec", `chmod 1777 .; mkdir -p 'my flake/sub' repo/.git; touch 'my flake/flake.nix' repo/flake.nix`)
+	lay := exec.CommandContext(t.Context(), "sh", "-ec", `chmod 1777 .; mkdir -p mine/sub 'my flake' repo/.git; touch mine/flake.nix 'my flake/flake.nix' repo/flake.nix`)
 	lay.Dir = top
 	if out, err := lay.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for ref, want := range map[string]string{
-		"./my flake/sub#nodes": "path:" + top + "/my%20flake", "./my flake?dir=sub": "path:" + top + "/my%20flake?dir=sub", "./repo": "", "github:a/b": "",
+		"./mine/sub#nodes": "path:" + top + "/mine", "./my flake": "", "./mine?submodules=1": "", "./repo": "", "github:a/b": "",
 	} {
 		if got, err := refuseForeign(Process{Dir: top}, ref); got != want || err != nil {
 			t.Errorf("%s: %q, %v; want %q", ref, got, err, want)
