@@ -9,7 +9,7 @@ import (
 )
 
 // Redactor takes secrets out of texts: the ones it was given, in any form that they may have
-// been written in, and passwords and tokens in URLs. The zero value knows only URLs. Several
+// been written in, passwords and tokens in URLs, and private keys. The zero value knows only the last two. Several
 // goroutines may use it.
 //
 // It looks for pieces of secrets, and from each one that it finds it goes on in both directions. So it also finds a
@@ -108,11 +108,14 @@ func assigned(text string) []string {
 	return all
 }
 
-// reworded returns what becomes of a secret before the redactor sees it: a shell's read and our own errors change
+// reworded returns what becomes of a secret before the redactor sees it: a shell's read, systemctl status and our own errors change
 // blanks, we write the JSON of a fact anew, and [Redactor.Text] drops colours.
 func reworded(text string) (others []string) {
 	line, _ := strings.CutSuffix(text, "\n")
 	others = []string{strings.Trim(line, " \t"), strings.Join(strings.Fields(text), " "), colour.ReplaceAllString(line, "")}
+	if strings.Contains(line, "\t") {
+		others = append(others, strings.ReplaceAll(line, "\t", "        ")) // systemd's strip_tab_ansi
+	}
 	var value any
 	if json.Unmarshal([]byte(text), &value) == nil {
 		if _, object := value.(map[string]any); object {
@@ -227,7 +230,7 @@ func (r Redactor) Text(text string) string {
 	}
 	found := r.find(text)
 	if len(found) == 0 {
-		return urls(text)
+		return urls(privateKeys(text))
 	}
 	slices.SortFunc(found, func(a, b span) int { return cmp.Or(a.from-b.from, b.to-a.to) })
 	var out strings.Builder
@@ -236,10 +239,22 @@ func (r Redactor) Text(text string) string {
 		if at.from >= end {
 			out.WriteString(text[end:at.from] + Mark)
 		}
-		end = max(end, at.to)
+		end = max(end, at.from+len(strings.TrimSuffix(text[at.from:at.to], "\n"))) // the next line stays one of its own
 	}
 	out.WriteString(text[end:])
-	return urls(out.String())
+	return urls(privateKeys(out.String()))
+}
+
+// privateKey matches a key of age, or one in PEM. A header alone hides nothing, so that a host can't hide our words with one.
+var privateKey = regexp.MustCompile(`AGE-SECRET-KEY-[A-Z0-9-]{20,}|-----BEGIN [A-Z ]*PRIVATE KEY-----(?:(?:\s|\\[nr])*[A-Za-z0-9+/=]{20,})+` +
+	`(?:(?:\s|\\[nr]|[A-Za-z0-9+/=]){0,32}-----END [A-Z ]*PRIVATE KEY-----)?`)
+
+// privateKeys hides those that somebody has pasted in the place of a path, or of anything else that an error quotes.
+func privateKeys(text string) string {
+	if !strings.Contains(text, "KEY-") {
+		return text
+	}
+	return privateKey.ReplaceAllString(text, Mark)
 }
 
 // userinfo matches what stands in front of the host in a URL of the web, parameter a parameter

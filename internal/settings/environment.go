@@ -63,6 +63,9 @@ var Keys = []Key{
 		return nil
 	}),
 	key(KeyAge, "PATH", func(env *Environment, value string) []Problem {
+		if schema.IsPrivateKey(value) {
+			return problem(KeyAge, CheckKey(value))
+		}
 		env.AgeKeyFile = value
 		return nil
 	}),
