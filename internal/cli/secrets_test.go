@@ -226,3 +226,29 @@ func TestFilesAndMap(t *testing.T) {
 		}
 	}
 }
+
+// A colleague can commit links and large files among the secrets.
+func TestRekeyFollowsNoLinkOut(t *testing.T) {
+	d := newDesk(t)
+	for _, name := range []string{"other/prod.age", "mine/db.age"} {
+		if err := editSecret(t.Context(), d.process(""), name, d.recipients, true); err != nil {
+			t.Fatal(err)
+		}
+	}
+	lay := exec.CommandContext(t.Context(), "sh", "-ec", `ln -s mine alias; cd mine; touch flake.nix ../other/flake.nix; ln -s db.age same.age
+		ln -s ../other/prod.age out.age; ln -s out.age chain.age; ln -s ../other folder; ln -s /dev/zero zero.age; mkfifo pipe.age; truncate -s 1G large.age`)
+	lay.Dir = d.dir
+	if out, err := lay.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for name, says := range map[string]string{
+		"mine/same.age": "", "alias/db.age": "", "other/prod.age": "",
+		"mine/out.age": "leads out of", "alias/chain.age": "leads out of", "mine/folder/prod.age": "leads out of", "mine/folder/new.age": "leads out of",
+		"mine/zero.age": "leads out of", "mine/pipe.age": "not a regular file", "mine/large.age": "longer than 1 MiB",
+	} {
+		err := rekey(d.process(""), []string{name}, d.recipients)
+		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
+			t.Errorf("%s: %v, want %q", name, err, says)
+		}
+	}
+}

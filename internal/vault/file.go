@@ -34,6 +34,13 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(local.Dir, path)
 	}
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := staysInCheckout(path); err != nil {
+		return nil, err
+	}
 	if real, err := filepath.EvalSymlinks(path); err == nil {
 		path = real
 	}
@@ -41,11 +48,10 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	if err := f.writable(); err != nil {
 		return nil, err
 	}
-	var err error
 	if f.keys, err = readKeys(local); err != nil {
 		return nil, err
 	}
-	f.before, err = os.ReadFile(path)
+	f.before, err = readEncrypted(path)
 	if f.New = errors.Is(err, fs.ErrNotExist); f.New {
 		return f, nil
 	}
@@ -61,6 +67,41 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	}
 	f.Text = secret.New(string(text))
 	return f, nil
+}
+
+// staysInCheckout refuses a path on which a link leads out of its checkout. A colleague can commit such a link, and
+// would become a recipient of another project's secret.
+func staysInCheckout(path string) error {
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		target, err := filepath.EvalSymlinks(path)
+		if err != nil {
+			continue // it is made with the file
+		}
+		top, err := filepath.EvalSymlinks(filepath.Dir(path))
+		if err != nil {
+			return err
+		}
+		for top != "/" && !exists(filepath.Join(top, ".git")) && !exists(filepath.Join(top, "flake.nix")) {
+			top = filepath.Dir(top)
+		}
+		if below, _ := filepath.Rel(top, target); !filepath.IsLocal(below) {
+			return fmt.Errorf("the link %q leads out of %q, to %q; if you mean that, name it without the link", path, top, target)
+		}
+	}
+	return nil
+}
+
+// readEncrypted reads an age file that is going to be replaced.
+func readEncrypted(path string) ([]byte, error) {
+	switch info, err := os.Stat(path); {
+	case err != nil:
+		return nil, err
+	case !info.Mode().IsRegular():
+		return nil, fmt.Errorf("%s is not a regular file", path)
+	case info.Size() > mostEncrypted:
+		return nil, fmt.Errorf("%s: %w", path, errTooLong)
+	}
+	return os.ReadFile(path)
 }
 
 func exists(path string) bool {
@@ -107,6 +148,9 @@ func (f *File) Readers() int { return len(stanzas(f.before)) }
 // Write encrypts a text and puts it in the place of the file. A file that somebody else has changed meanwhile is left
 // as it is. If the file can't be written, the error says where the encrypted text is.
 func (f *File) Write(text secret.Secret, recipients Recipients) error {
+	if len(text.Reveal()) > mostBytes {
+		return fmt.Errorf("writing %s: %w", f.Path, errTooLong)
+	}
 	encrypted, err := recipients.encrypt(text.Reveal(), len(f.before) == 0 || isArmored(f.before))
 	if err != nil {
 		return err
@@ -140,7 +184,7 @@ func (f *File) replace(text []byte) error {
 	// Two that write at once must not both see the old file. Not every file system has locks.
 	_ = unix.Flock(int(dir.Fd()), unix.LOCK_EX)
 	mode := fs.FileMode(0o644) // everybody may read it: it is encrypted
-	now, err := os.ReadFile(f.Path)
+	now, err := readEncrypted(f.Path)
 	switch {
 	case err == nil && f.New, err == nil && !bytes.Equal(now, f.before), errors.Is(err, fs.ErrNotExist) && !f.New:
 		return errors.New("somebody else has changed it meanwhile")

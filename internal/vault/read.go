@@ -18,10 +18,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 )
 
-// mostBytes is how long a secret may be.
-const mostBytes = 1 << 20
+// How long a secret may be, and its age file.
+const mostBytes, mostEncrypted = 1 << 20, 2 << 20
 
-var errEmpty = errors.New("the secret is empty")
+var (
+	errEmpty   = errors.New("the secret is empty")
+	errTooLong = fmt.Errorf("the secret is longer than %d MiB", mostBytes>>20)
+)
 
 // reader reads single secrets.
 type reader struct {
@@ -49,7 +52,7 @@ func (r reader) read(ctx context.Context, source nodemap.Source) (secret.Secret,
 	case len(bytes.TrimSpace(text)) == 0:
 		return secret.Secret{}, errEmpty
 	case len(text) > mostBytes:
-		return secret.Secret{}, fmt.Errorf("the secret is longer than %d MiB", mostBytes>>20)
+		return secret.Secret{}, errTooLong
 	}
 	return secret.New(string(text)), nil
 }
@@ -119,7 +122,7 @@ func (r reader) readFile(ctx context.Context, file string) ([]byte, error) {
 			return
 		}
 		defer func() { _ = opened.Close() }()
-		text, err := io.ReadAll(io.LimitReader(opened, 2*mostBytes))
+		text, err := io.ReadAll(io.LimitReader(opened, mostEncrypted))
 		done <- result{text, err}
 	}()
 	select {
