@@ -128,6 +128,7 @@ func (c *Connection) dial(ctx context.Context) error {
 	cmd, err := c.client.Local.Start(life, child.Command{
 		Name:   "ssh",
 		Args:   slices.Concat(args, []string{"-o", "ControlMaster=yes"}, c.options, []string{"-N", "--", c.destination}),
+		Env:    hostkeys.Login(),
 		Stderr: stderr,
 	})
 	if err != nil {

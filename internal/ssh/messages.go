@@ -3,6 +3,7 @@ package ssh
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -92,8 +93,11 @@ func readMessages(words string) messages {
 	return m
 }
 
-// disagree reports whether an sshd has answered that shares no algorithm with ssh.
-func (m messages) disagree() bool { return strings.HasPrefix(m.String(), "Unable to negotiate ") }
+// disagree reports whether an sshd has answered that shares no algorithm with ssh, or whose key is too long for an
+// argument of the witness.
+func (m messages) disagree() bool {
+	return strings.HasPrefix(m.String(), "Unable to negotiate ") || slices.Contains(m.others, "KnownHostsCommand failed")
+}
 
 // noise reports whether a line has nothing to do with a failure.
 func noise(line string) bool {

@@ -81,7 +81,7 @@ func (id *Identity) showHostKey(ctx context.Context, types string) (string, erro
 		args = append(args, "-o", option)
 	}
 	_ = os.Remove(hostkeys.Record(id.files.witness))
-	_, err := id.client.Local.Run(ctx, child.Command{Name: "ssh", Args: append(args, "-N", "--", id.Settings.Host), Stderr: stderr})
+	_, err := id.client.Local.Run(ctx, child.Command{Name: "ssh", Args: append(args, "-N", "--", id.Settings.Host), Env: hostkeys.Login(), Stderr: stderr})
 	flush()
 	if shown := id.shown(); len(shown) > 0 && shown[len(shown)-1].Node {
 		return shown[len(shown)-1].Key, nil
