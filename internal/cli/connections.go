@@ -75,6 +75,13 @@ func (f *connectionFlags) sshSettings(n nodemap.Node, clientConfig string) ssh.S
 		HostKeys: n.SSH.HostKeys(), PinOrigin: origin(n.Origin("ssh.hostKey"), "hostKey"), Taken: n.Taken.Keys,
 		Options: n.SSH.Options, ClientConfig: clientConfig, Fallbacks: n.FallbackHosts, Check: f.hostKeys, Untrusted: f.untrusted,
 		Remote: remote.Settings{Timeout: f.command, LoginTimeout: f.login, Patience: f.keepalive},
+		OtherPins: func(yield func(ssh.Settings) bool) {
+			for _, other := range n.Taken.Pinned {
+				if other.Name != n.Name && !yield(f.sshSettings(other, clientConfig)) {
+					return
+				}
+			}
+		},
 	}
 }
 

@@ -6,6 +6,8 @@ type Taken struct {
 	Keys map[string]string
 	// MachineIDs are those that unselected nodes expect. The nodes of a run settle theirs among themselves.
 	MachineIDs map[string]string
+	// Pinned are the nodes with pins, which also hold where their machines are jump hosts.
+	Pinned []Node
 }
 
 // Taken reads a map whose settings are complete. In a combined map all nodes mean one machine.
@@ -18,6 +20,9 @@ func (m Map) Taken() Taken {
 		for _, key := range n.SSH.HostKeys() {
 			t.Keys[key] = n.Name
 		}
+		if n.SSH.HostKey != "" {
+			t.Pinned = append(t.Pinned, n)
+		}
 		if id := n.Expect.MachineID; id != "" && !n.Selected {
 			t.MachineIDs[id] = n.Name
 		}
@@ -28,7 +33,7 @@ func (m Map) Taken() Taken {
 // From returns what a node must stay away from: nothing if it has a proof of its own, as the copy of a machine needs.
 func (t Taken) From(n Node) Taken {
 	if n.SSH.HostKey != "" || n.Expect.MachineID != "" {
-		return Taken{}
+		return Taken{Pinned: t.Pinned}
 	}
 	return t
 }

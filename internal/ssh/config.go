@@ -3,6 +3,7 @@ package ssh
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -32,6 +33,8 @@ type Settings struct {
 	HostKeys []string
 	// Taken are keys with which a host gets no login, and the other nodes that pin them.
 	Taken map[string]string
+	// OtherPins are the settings of the other nodes with pins, which may be this one's jump hosts; may be nil.
+	OtherPins iter.Seq[Settings]
 	// PinOrigin says where the pin was written, for errors; may be empty.
 	PinOrigin string
 	// Options are bare Key=Value items, each written into the file as it is.
@@ -161,7 +164,7 @@ func config(s Settings, f files, t trusted, l limits) string {
 	}
 	fmt.Fprintf(&b, "    KnownHostsCommand %s\n", cmp.Or(t.node.command, hostkeys.Command(f.witness, true)))
 
-	// Hops are trusted on first use with the same saved keys, also when the node is pinned.
+	// Hops that no node pins are trusted on first use with the same saved keys, also when this node is pinned.
 	for _, hop := range t.hops {
 		fmt.Fprintf(&b, "Host %s\n%s", hop.host, t.trust(checking(hop.known), hop.files...))
 		if hop.command != "" {

@@ -26,6 +26,8 @@ type checked struct {
 	known *hostkeys.Entry
 	// config is how the user's own ssh is set for it.
 	config userConfig
+	// pin is that of the node whose machine this jump host is, with the fields HostKeys and PinOrigin.
+	pin Settings
 }
 
 // places finds where to save first keys of a node with this key file.
@@ -60,6 +62,9 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 		hop, err := id.check(ctx, e, h.Host)
 		if err != nil {
 			return err
+		}
+		if err := id.pinHop(ctx, hop, e); err != nil {
+			return fmt.Errorf("jump host %s: %w", h, err)
 		}
 		id.checked = append(id.checked, hop)
 		id.Notes = append(id.Notes, id.unchecked(h, e)...)
@@ -118,7 +123,7 @@ func (id *Identity) trusted() (trusted, error) {
 			t.rest = saved{files: files}
 		case same >= 0:
 			// Two ports of one host: a Host line speaks of both.
-			t.hops[same].known = t.hops[same].known && s.known
+			t.hops[same].known, t.hops[same].files = t.hops[same].known && s.known, union(t.hops[same].files, files)
 		default:
 			t.hops = append(t.hops, s)
 		}

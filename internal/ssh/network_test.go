@@ -1,11 +1,13 @@
 package ssh
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -97,5 +99,128 @@ func TestJumpHostGetsNoAgent(t *testing.T) {
 	_, err = node.connect(t, []string{"SSH_AUTH_SOCK=" + socket}, Settings{Host: "web1", ClientConfig: dir + "/config", Options: []string{fmt.Sprint("ProxyJump=127.0.0.1:", jump)}})
 	if way, ok := errors.AsType[*remote.Error](err); !ok || way.Kind != remote.Unreachable || asked.Load() == 0 || opened.Load() > 0 {
 		t.Errorf("the jump host asked for the agent %d times and got it %d times: %v", asked.Load(), opened.Load(), err)
+	}
+}
+
+// jumping is a jump host with the present key of h, which leads each forward to a port. It counts its logins in h.
+func jumping(t *testing.T, h *reinstalled, to int) int {
+	return listening(t, func(line net.Conn) {
+		config := &ssh.ServerConfig{NoClientAuth: true}
+		config.AddHostKey(*h.signer.Load())
+		_, channels, _, err := ssh.NewServerConn(line, config)
+		if err != nil {
+			return
+		}
+		h.logins.Add(1)
+		for channel := range channels {
+			if near, _, err := channel.Accept(); err == nil {
+				leadTo(to, near)
+			}
+		}
+	})
+}
+
+func TestJumpHostThatIsAPinnedNode(t *testing.T) {
+	t.Parallel()
+	node, gateway := newReinstalled(t), newReinstalled(t)
+	key, port := gateway.install(t), jumping(t, gateway, node.port)
+	at := fmt.Sprint("Port=", port)
+	for name, tt := range map[string]struct {
+		other   Settings
+		jump    string
+		refused bool
+	}{
+		"its key":             {Settings{Host: "127.0.0.1", Options: []string{at}, HostKeys: []string{key}}, fmt.Sprint("127.0.0.1:", port), false},
+		"a stranger":          {Settings{Host: "127.0.0.1", Options: []string{at}}, fmt.Sprint("127.0.0.1:", port), true},
+		"one alias for both":  {Settings{Host: "gw"}, "gw", true},
+		"the jump's alias":    {Settings{Host: "127.0.0.1", Options: []string{at}}, "gw", true},
+		"the node's HostName": {Settings{Host: "router", Options: []string{"HostName=127.0.0.1", at}}, "gw", true},
+		"a fallback":          {Settings{Host: "router", Fallbacks: []string{"gw"}}, "gw", true},
+		"another port":        {Settings{Host: "127.0.0.1"}, "gw", false},
+		"another host":        {Settings{Host: "router", Options: []string{at}}, "gw", false},
+	} {
+		home := t.TempDir()
+		if err := os.WriteFile(home+"/config", fmt.Appendf(nil, "Host gw\nHostName 127.0.0.1\nPort %d\n", port), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if tt.other.PinOrigin = "nodes.router.hostKey"; tt.other.HostKeys == nil {
+			tt.other.HostKeys = []string{otherKey}
+		}
+		before := gateway.logins.Load()
+		c, err := node.connect(t, []string{"HOME=" + home, "XDG_STATE_HOME=" + home}, Settings{
+			Host: "web1", ClientConfig: home + "/config", Options: []string{"ProxyJump=" + tt.jump}, OtherPins: slices.Values([]Settings{tt.other}),
+		})
+		switch {
+		case !tt.refused && (err != nil || len(c.Notes) > 0):
+			t.Errorf("%s: %v, %+v", name, err, c)
+		case tt.refused && (gateway.logins.Load() != before || !strings.Contains(fmt.Sprint(err), "change the pin in nodes.router.hostKey")):
+			t.Errorf("%s: %d logins; %v", name, gateway.logins.Load()-before, err)
+		}
+	}
+}
+
+// turncoat shows its key in another certificate at each exchange of keys.
+type turncoat struct {
+	ssh.Signer
+	certificates [2]*ssh.Certificate
+	exchanges    atomic.Int32
+}
+
+// newTurncoat fills both certificates with a name.
+func newTurncoat(t *testing.T, name string) *turncoat {
+	s := &turncoat{Signer: *newReinstalled(t).signer.Load()}
+	for i := range s.certificates {
+		s.certificates[i] = &ssh.Certificate{Key: s.Signer.PublicKey(), CertType: ssh.HostCert, KeyId: name, ValidPrincipals: slices.Repeat([]string{"WEB3"}, 250), ValidBefore: ssh.CertTimeInfinity}
+		if err := s.certificates[i].SignCert(rand.Reader, s.Signer); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s
+}
+
+func (s *turncoat) PublicKey() ssh.PublicKey { return s.certificates[s.exchanges.Load()%2] }
+
+func (s *turncoat) Sign(random io.Reader, data []byte) (*ssh.Signature, error) {
+	s.exchanges.Add(1)
+	return s.Signer.Sign(random, data)
+}
+
+// serve renews the session's keys until ssh ends, or has borne that 20 times.
+func (s *turncoat) serve(line net.Conn) {
+	config := &ssh.ServerConfig{NoClientAuth: true}
+	config.AddHostKey(s)
+	config.RekeyThreshold = 1024
+	conn, _, _, err := ssh.NewServerConn(line, config)
+	for err == nil && s.exchanges.Load() < 20 {
+		_, _, err = conn.SendRequest("x", true, make([]byte, 1024))
+	}
+	_ = line.Close()
+}
+
+// Some versions of ssh would save the key under a name from the certificates.
+func TestOneKeyForEachConnection(t *testing.T) {
+	t.Parallel()
+	for _, jumps := range []bool{false, true} {
+		s, home := newTurncoat(t, "WEB3"), t.TempDir()
+		host, settings := &reinstalled{port: listening(t, s.serve)}, Settings{Host: "web1"}
+		if jumps {
+			host.port, settings.Options = 1, []string{fmt.Sprint("ProxyJump=127.0.0.1:", host.port)}
+		}
+		if c, err := host.connect(t, []string{"HOME=" + home, "XDG_STATE_HOME=" + home}, settings); err == nil {
+			<-c.master.Load().done
+		}
+		saved, _ := os.ReadFile(home + "/deploy-ssh/known_hosts")
+		if n := s.exchanges.Load(); n != 2 || strings.Count(string(saved), "\n") != 1 {
+			t.Errorf("as a jump host %v: %d exchanges of keys; saved:\n%s", jumps, n, saved)
+		}
+	}
+}
+
+func TestHugeCertificateIsNotOffline(t *testing.T) {
+	t.Parallel()
+	host := &reinstalled{port: listening(t, newTurncoat(t, strings.Repeat("a", 110_000)).serve)}
+	_, err := host.connect(t, nil, Settings{HostKeys: []string{otherKey}})
+	if way, ok := errors.AsType[*remote.Error](err); !ok || way.Kind == remote.Unreachable && !way.Awake {
+		t.Errorf("%#v", err)
 	}
 }

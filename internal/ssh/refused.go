@@ -138,18 +138,18 @@ func (id *Identity) compare(s hostkeys.Shown, entries []hostkeys.Entry) keyStatu
 // one is right. It contains no text of the host.
 func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked, entries []hostkeys.Entry) string {
 	shown := "  shown:    " + hostkeys.Fingerprint(r.Key)
-	if id.Pinned && r.Node && len(id.Weakened) == 0 {
+	who, pin := "the jump host "+r.Host, host.pin
+	if r.Node {
+		who, pin = "the host", id.Settings
+	}
+	if len(pin.HostKeys) > 0 && (!r.Node || len(id.Weakened) == 0) {
 		var pins []string
-		for _, key := range id.Settings.HostKeys {
+		for _, key := range pin.HostKeys {
 			pins = append(pins, hostkeys.Fingerprint(key))
 		}
-		where := cmp.Or(id.Settings.PinOrigin, "the node's hostKey")
-		return fmt.Sprintf("the host shows another key than the pinned one\n  expected: %s (%s)\n%s\nif the host was reinstalled, change the pin in %s",
-			strings.Join(pins, " or "), where, shown, where)
-	}
-	who := "the host"
-	if !r.Node {
-		who = "the jump host " + r.Host
+		where := cmp.Or(pin.PinOrigin, "the node's hostKey")
+		return fmt.Sprintf("%s shows another key than the pinned one\n  expected: %s (%s)\n%s\nif the host was reinstalled, change the pin in %s",
+			who, strings.Join(pins, " or "), where, shown, where)
 	}
 	revokes := id.compare(r, entries) == keyRevoked
 	entries = slices.DeleteFunc(entries, func(e hostkeys.Entry) bool { return e.Trusts() == revokes })
