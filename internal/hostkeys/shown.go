@@ -2,6 +2,7 @@ package hostkeys
 
 import (
 	"crypto/rand"
+	_ "embed"
 	"encoding/base64"
 	"fmt"
 	"net"
@@ -28,19 +29,10 @@ type Shown struct {
 
 // Witness is a script that ssh runs as its KnownHostsCommand. It records the key that a host
 // shows, and names no known host. So we learn the key from ssh itself, not from its messages, in
-// which a host can write anything.
+// which a host can write anything. It also ends an ssh that checks a second key.
 //
-// It also ends an ssh that checks a second key. A host causes that by showing another key or certificate when it
-// renews the session's keys. OpenSSH up to at least 10.0 then reads the host's name from freed memory (ssh_login in
-// sshconnect.c), which the host can fill with another host's name, and saves the key under that one.
-const Witness = `if [ "$2" = HOSTNAME ]; then
-    [ ! -e "$0.checked.$SSH_WITNESS_LOGIN.$PPID" ] || exit 1
-    : >"$0.checked.$SSH_WITNESS_LOGIN.$PPID"
-fi
-[ "$4" = NONE ] || printf '%s %s %s %s\n' "$1" "$3" "$4" "$5" >>"$0.keys"
-[ "$1" != node ] || [ ! -e "$0.revoked" ] || cat "$0.revoked"
-exit 0
-`
+//go:embed witness.sh
+var Witness string
 
 // Login is the environment for one start of ssh. With it the [Witness] tells apart two that get the same process id.
 func Login() []string { return []string{"SSH_WITNESS_LOGIN=" + rand.Text()} }
