@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,14 +12,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 )
 
-// pinHop has ssh accept only pinned keys from a jump host that has the address and the port of a pinned node. e is how
-// ssh reads the jump host. As with a node, files that the operator has chosen win.
-func (id *Identity) pinHop(ctx context.Context, hop *checked, e Effective) error {
-	if id.Settings.OtherPins == nil || !hop.ours {
+// pinHop has ssh accept only pinned keys from jump host number i, if it is the machine of a pinned node. e is how ssh
+// reads the jump host. As with a node, the operator's client configuration wins.
+func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective) error {
+	if id.Settings.OtherPins == nil {
 		return nil
 	}
 	for other := range id.Settings.OtherPins {
-		same, err := id.isHop(ctx, other, hop.host, e)
+		same, err := id.isHop(ctx, other, i, e)
 		if err != nil {
 			return err
 		}
@@ -26,39 +27,80 @@ func (id *Identity) pinHop(ctx context.Context, hop *checked, e Effective) error
 			hop.pin.HostKeys, hop.pin.PinOrigin = union(hop.pin.HostKeys, other.HostKeys), cmp.Or(hop.pin.PinOrigin, other.PinOrigin)
 		}
 	}
-	if hop.pin.HostKeys == nil {
+	if hop.pin.HostKeys == nil || !hop.ours {
 		return nil
 	}
 	var lines strings.Builder
 	for _, key := range hop.pin.HostKeys {
 		lines.WriteString(hop.name + " " + key + "\n") // by name: two ports of one host share their files
 	}
-	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("pin", len(id.checked)), lines.String())
+	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("pin", i), lines.String())
 	hop.files, hop.known, hop.config = []string{file}, &hostkeys.Entry{File: file, Key: hop.pin.HostKeys[0]}, userConfig{}
 	return err
 }
 
-// isHop reports whether another node leads to the jump host of this name. Nobody has reviewed a node that is not
-// selected, so ssh gets none of its texts.
-func (id *Identity) isHop(ctx context.Context, other Settings, name string, e Effective) (bool, error) {
+// noteWeakHopPins names the pins of jump hosts that the operator's client configuration overrides.
+func (id *Identity) noteWeakHopPins(ctx context.Context) error {
+	for i, hop := range id.checked[len(id.checked)-len(id.Hops):] {
+		if hop.pin.HostKeys == nil || id.Settings.ClientConfig == "" {
+			continue
+		}
+		e, err := id.askHop(ctx, id.Hops[i])
+		if err != nil {
+			return fmt.Errorf("jump host %s: %w", id.Hops[i], err)
+		}
+		want := [][2]string{{"StrictHostKeyChecking", "true"}, {"GlobalKnownHostsFile", "/dev/null"}, {"UpdateHostKeys", "false"}}
+		if !hop.ours {
+			want = append(want, [2]string{"UserKnownHostsFile", undecided})
+		}
+		if by := overridden(e, Settings{ClientConfig: id.Settings.ClientConfig}, want); by != nil {
+			id.Notes = append(id.Notes, fmt.Sprintf("the pin of the jump host %s is weakened by %s", hop.host, strings.Join(by, ", ")))
+		}
+	}
+	return nil
+}
+
+// isHop reports whether another node has the address and the port of jump host number i, and is reached from the same
+// place: two sites can share a private address. Nobody has reviewed a node that is not selected, so ssh gets none of its texts.
+func (id *Identity) isHop(ctx context.Context, other Settings, i int, e Effective) (bool, error) {
 	addresses := append([]string{cmp.Or(optionValue(other, "HostName"), other.Host)}, other.Fallbacks...)
-	for _, name := range slices.Compact([]string{name, e.Get("hostname")}) {
-		if !slices.ContainsFunc(addresses, func(address string) bool { return strings.EqualFold(address, name) }) {
+	for _, name := range slices.Compact([]string{id.Hops[i].Host, e.Get("hostname")}) {
+		if !slices.ContainsFunc(addresses, func(address string) bool { return sameAddress(address, name) }) {
 			continue
 		}
 		port, _ := strconv.ParseUint(optionValue(other, "Port"), 10, 16) // without one, the client configuration decides
 		at, err := id.askHop(ctx, Hop{Host: name, Port: int(port)})
-		if err != nil || at.Get("hostname") == e.Get("hostname") && at.Get("port") == e.Get("port") {
-			return err == nil, err
+		if err != nil {
+			return false, err
+		}
+		jumps, _ := parseJump(cmp.Or(optionValue(other, "ProxyJump"), at.Get("proxyjump")))
+		mine, theirs := lastHop(id.Hops[:i]), lastHop(jumps)
+		if at.Get("hostname") == e.Get("hostname") && at.Get("port") == e.Get("port") &&
+			sameAddress(mine.Host, theirs.Host) && cmp.Or(mine.Port, 22) == cmp.Or(theirs.Port, 22) &&
+			cmp.Or(optionValue(other, "ProxyCommand"), at.Get("proxycommand")) == e.Get("proxycommand") {
+			return true, nil
 		}
 	}
 	return false, nil
 }
 
+func lastHop(hops []Hop) Hop {
+	if len(hops) == 0 {
+		return Hop{}
+	}
+	return hops[len(hops)-1]
+}
+
+func sameAddress(a, b string) bool {
+	first, err := netip.ParseAddr(a)
+	second, _ := netip.ParseAddr(b)
+	return strings.EqualFold(a, b) || err == nil && first == second
+}
+
 // optionValue is the value of a node's first option with this keyword; empty if it has none.
 func optionValue(s Settings, keyword string) string {
 	for _, item := range s.Options {
-		if key, value, _ := strings.Cut(item, "="); strings.EqualFold(strings.TrimSpace(key), keyword) {
+		if _, value, _ := strings.Cut(item, "="); strings.EqualFold(optionKey(item), keyword) {
 			return strings.Trim(value, ` "`)
 		}
 	}

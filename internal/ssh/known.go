@@ -54,7 +54,7 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 		}
 		id.KnownHosts, id.checked = node.files, []*checked{node}
 	}
-	for _, h := range id.Hops {
+	for i, h := range id.Hops {
 		e, err := id.askHop(ctx, h)
 		if err != nil {
 			return fmt.Errorf("jump host %s: %w", h, err)
@@ -63,7 +63,7 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := id.pinHop(ctx, hop, e); err != nil {
+		if err := id.pinHop(ctx, i, hop, e); err != nil {
 			return fmt.Errorf("jump host %s: %w", h, err)
 		}
 		id.checked = append(id.checked, hop)
@@ -72,7 +72,10 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 			id.Notes = append(id.Notes, fmt.Sprintf("the jump host %s is reached over a connection that is open already (ControlPath %s): its key was checked by whoever opened that", h.Host, socket))
 		}
 	}
-	if err := id.writeConfig(ctx); err != nil || id.Pinned {
+	if err := id.writeConfig(ctx); err != nil {
+		return err
+	}
+	if err := id.noteWeakHopPins(ctx); err != nil || id.Pinned {
 		return err
 	}
 	effective, err := id.client.ask(ctx, "-F", id.file("config"), "--", id.Settings.Host)

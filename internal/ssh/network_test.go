@@ -137,6 +137,8 @@ func TestJumpHostThatIsAPinnedNode(t *testing.T) {
 		"the node's HostName": {Settings{Host: "router", Options: []string{"HostName=127.0.0.1", at}}, "gw", true},
 		"a fallback":          {Settings{Host: "router", Fallbacks: []string{"gw"}}, "gw", true},
 		"another port":        {Settings{Host: "127.0.0.1"}, "gw", false},
+		"another site":        {Settings{Host: "gw", Options: []string{"ProxyJump=far"}}, "gw", false},
+		"another proxy":       {Settings{Host: "gw", Options: []string{"ProxyCommand=nc far 22"}}, "gw", false},
 		"another host":        {Settings{Host: "router", Options: []string{at}}, "gw", false},
 	} {
 		home := t.TempDir()
@@ -156,6 +158,26 @@ func TestJumpHostThatIsAPinnedNode(t *testing.T) {
 		case tt.refused && (gateway.logins.Load() != before || !strings.Contains(fmt.Sprint(err), "change the pin in nodes.router.hostKey")):
 			t.Errorf("%s: %d logins; %v", name, gateway.logins.Load()-before, err)
 		}
+	}
+}
+
+func TestPinsOfAChain(t *testing.T) {
+	t.Parallel()
+	config := t.TempDir() + "/config"
+	if err := os.WriteFile(config, []byte("Host c\nUserKnownHostsFile "+config+".known\nHost d\nStrictHostKeyChecking accept-new\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	behind := func(host, jump, key string) Settings {
+		return Settings{Host: host, HostKeys: []string{key}, Options: []string{"ProxyJump=" + jump}}
+	}
+	id := prepared(t, Settings{Host: "web1", HostKeys: []string{otherKey}, ClientConfig: config, Options: []string{"ProxyJump=a,[fd77::13],c,d"}, OtherPins: slices.Values([]Settings{
+		behind("fd77:0::13", "root@a:22", otherKey), behind("fd77::13", "elsewhere", revokedKey), behind("c", "a,[fd77::13]", otherKey), behind("d", "c", otherKey),
+	})})
+	if first, second := id.checked[0].pin.HostKeys, id.checked[1].pin.HostKeys; first != nil || !slices.Equal(second, []string{otherKey}) {
+		t.Errorf("the jump hosts have the pins %q and %q", first, second)
+	}
+	if len(id.Notes) != 2 || !strings.Contains(id.Notes[0], "UserKnownHostsFile") || !strings.Contains(id.Notes[1], "d is weakened by StrictHostKeyChecking") {
+		t.Errorf("notes: %q", id.Notes)
 	}
 }
 
