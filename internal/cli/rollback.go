@@ -94,16 +94,21 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 	return out.deploy(ctx, func() []report.Result { return fleet.Run(ctx, m.nodes, buildErrors) })
 }
 
-// openVault reads the secrets of steps, and those that hosts may lose by a reboot.
+// openVault reads the secrets of steps, and those that hosts may lose by a reboot. The others must not keep a host from
+// going back, so it hides only those that are at hand.
 func (f *rollbackFlags) openVault(ctx context.Context, p Process, nodes []nodemap.Node) (*vault.Vault, error) {
 	f.secrets.reboots = mayReboot(f.goal, f.overrides())
-	nodes = slices.Clone(nodes)
-	for i, n := range nodes {
+	needed := slices.Clone(nodes)
+	for i, n := range needed {
 		if !f.secrets.reboots(n) {
-			nodes[i].Secrets = nil
+			needed[i].Secrets = nil
 		}
 	}
-	return f.secrets.openVault(ctx, p, nodes, !f.noSteps)
+	secrets, err := f.secrets.openVault(ctx, p, needed, !f.noSteps)
+	if err == nil && !f.secrets.none {
+		p.hidden.add(vault.AtHand(ctx, p.local(), nodes), nodes)
+	}
+	return secrets, err
 }
 
 // buildNeeds builds what the steps of the nodes need; mostly that is nothing.

@@ -7,12 +7,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"filippo.io/age"
 	"github.com/sourcegraph/conc"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
@@ -250,5 +252,30 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %q", name, err, says)
 		}
+	}
+}
+
+// A unit of the old system may log a secret. But no secret that is out of reach stops a rollback.
+func TestRollbackHidesSecrets(t *testing.T) {
+	d := newDesk(t)
+	if err := editSecret(t.Context(), d.process(""), "db.age", d.recipients, true); err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Mkfifo(filepath.Join(d.dir, "pipe"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	nodes := []nodemap.Node{{Name: "web", Secrets: map[string]nodemap.Secret{
+		"db": {Source: nodemap.Source{Age: "db.age"}}, "gone": {Source: nodemap.Source{File: "gone"}}, "damaged": {Source: nodemap.Source{Age: "keys"}},
+		"pipe": {Source: nodemap.Source{File: "pipe"}}, "manager": {Source: nodemap.Source{Command: []string{"echo", "asked"}}},
+	}}}
+	p := d.process("")
+	p.hidden = &hidden{}
+	var f rollbackFlags
+	f.switchFlags.add(unsorted())
+	if _, err := f.openVault(t.Context(), p, nodes); err != nil {
+		t.Fatal(err)
+	}
+	if got := p.hidden.redactor().Text("from stdin, asked"); got != "xxxxx, asked" {
+		t.Errorf("the log shows %q", got)
 	}
 }

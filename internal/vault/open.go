@@ -1,8 +1,10 @@
 package vault
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +20,8 @@ import (
 const (
 	// commandLimit is how long a command may take to print a secret. It may wait for a finger on a key.
 	commandLimit = time.Minute
+	// handLimit is how long [AtHand] waits for a file.
+	handLimit = 2 * time.Second
 	// readers is how many secrets are read at once.
 	readers = 8
 	// mostNamed is how many nodes an error names.
@@ -92,6 +96,24 @@ func open(ctx context.Context, local child.Local, nodes []nodemap.Node, limit ti
 		return nil, &Error{failed}
 	}
 	return found, nil
+}
+
+// AtHand returns those secrets of the nodes that regular files have and that can be read now. It is for a run that needs none,
+// but should hide them: so it starts no command, and reports no error.
+func AtHand(ctx context.Context, local child.Local, nodes []nodemap.Node) []secret.Secret {
+	var sources []nodemap.Source
+	for _, p := range problems(nodes) {
+		file := cmp.Or(p.Source.Age, p.Source.File)
+		if info, err := os.Stat(reader{local: local}.path(file)); err == nil && info.Mode().IsRegular() {
+			sources = append(sources, p.Source)
+		}
+	}
+	if len(sources) == 0 {
+		return nil
+	}
+	guard()
+	texts, _ := readAll(ctx, local, sources, handLimit)
+	return slices.DeleteFunc(texts, secret.Secret.IsZero)
 }
 
 // readAll returns for each source its text, or why it can't be read within the limit.
