@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -238,17 +239,31 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 		}
 	}
 	lay := exec.CommandContext(t.Context(), "sh", "-ec", `ln -s mine alias; cd mine; touch flake.nix ../other/flake.nix; ln -s db.age same.age
-		ln -s ../other/prod.age out.age; ln -s out.age chain.age; ln -s ../other folder; ln -s /dev/zero zero.age; mkfifo pipe.age; truncate -s 1G large.age`)
+		ln -s ../other/prod.age out.age; ln -s out.age chain.age; ln -s ../other folder; ln -s /dev/zero zero.age; mkfifo pipe.age; truncate -s 1G large.age
+		cd ..; mkdir -p repo/.git repo/prod; touch repo/prod/flake.nix; cp mine/db.age repo; ln -s ../db.age repo/prod; ln -s ../mine repo/here`)
 	lay.Dir = d.dir
 	if out, err := lay.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
+	var long bytes.Buffer
+	if w, err := age.Encrypt(&long, d.recipients...); err == nil {
+		_, _ = w.Write(make([]byte, 1<<20+2))
+		_ = w.Close()
+	}
+	if err := os.WriteFile(d.dir+"/mine/long.age", long.Bytes(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	linked := d.process("")
+	linked.Dir, linked.Env = d.dir+"/repo/here", append(linked.Env, "DEPLOY_SSH_AGE_KEY_FILE="+d.dir+"/keys")
+	if err := rekey(linked, []string{"db.age"}, d.recipients); err != nil {
+		t.Errorf("in a linked working directory: %v", err)
+	}
 	for name, says := range map[string]string{
-		"mine/same.age": "", "alias/db.age": "", "other/prod.age": "",
+		"mine/same.age": "", "alias/db.age": "", "other/prod.age": "", "repo/prod/db.age": "", "mine/long.age": "long.age: the secret is longer",
 		"mine/out.age": "leads out of", "alias/chain.age": "leads out of", "mine/folder/prod.age": "leads out of", "mine/folder/new.age": "leads out of",
 		"mine/zero.age": "leads out of", "mine/pipe.age": "not a regular file", "mine/large.age": "longer than 1 MiB",
 	} {
-		err := rekey(d.process(""), []string{name}, d.recipients)
+		_, err := vault.OpenFile(d.process("").local(), name)
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %q", name, err, says)
 		}
@@ -270,6 +285,9 @@ func TestRollbackHidesSecrets(t *testing.T) {
 	}}}
 	p := d.process("")
 	p.hidden = &hidden{}
+	if err := errors.Join(os.Mkdir(d.dir+"/.ssh", 0o700), syscall.Mkfifo(d.dir+"/.ssh/id_rsa", 0o600)); err != nil {
+		t.Fatal(err)
+	}
 	var f rollbackFlags
 	f.switchFlags.add(unsorted())
 	if _, err := f.openVault(t.Context(), p, nodes); err != nil {

@@ -2,6 +2,7 @@ package vault
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -31,12 +32,15 @@ type File struct {
 // OpenFile reads an age file that is going to be written. There may be none yet.
 func OpenFile(local child.Local, path string) (*File, error) {
 	guard()
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(local.Dir, path)
-	}
-	path, err := filepath.Abs(path)
+	here, err := filepath.Abs(local.Dir)
 	if err != nil {
 		return nil, err
+	}
+	if real, err := filepath.EvalSymlinks(here); err == nil {
+		here = real // links on the way here are the user's own
+	}
+	if path = filepath.Clean(path); !filepath.IsAbs(path) {
+		path = filepath.Join(here, path)
 	}
 	if err := staysInCheckout(path); err != nil {
 		return nil, err
@@ -48,10 +52,10 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	if err := f.writable(); err != nil {
 		return nil, err
 	}
-	if f.keys, err = readKeys(local); err != nil {
+	if f.keys, err = readKeys(local, os.ReadFile); err != nil {
 		return nil, err
 	}
-	f.before, err = readEncrypted(path)
+	f.before, err = readRegular(path)
 	if f.New = errors.Is(err, fs.ErrNotExist); f.New {
 		return f, nil
 	}
@@ -65,6 +69,9 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	if len(text) > mostBytes { // decrypt has cut it
+		return nil, fmt.Errorf("%s: %w", path, errTooLong)
+	}
 	f.Text = secret.New(string(text))
 	return f, nil
 }
@@ -77,13 +84,11 @@ func staysInCheckout(path string) error {
 		if err != nil {
 			continue // it is made with the file
 		}
-		top, err := filepath.EvalSymlinks(filepath.Dir(path))
+		dir, err := filepath.EvalSymlinks(filepath.Dir(path))
 		if err != nil {
 			return err
 		}
-		for top != "/" && !exists(filepath.Join(top, ".git")) && !exists(filepath.Join(top, "flake.nix")) {
-			top = filepath.Dir(top)
-		}
+		top := cmp.Or(nearestWith(dir, ".git"), nearestWith(dir, "flake.nix"), "/")
 		if below, _ := filepath.Rel(top, target); !filepath.IsLocal(below) {
 			return fmt.Errorf("the link %q leads out of %q, to %q; if you mean that, name it without the link", path, top, target)
 		}
@@ -91,8 +96,18 @@ func staysInCheckout(path string) error {
 	return nil
 }
 
-// readEncrypted reads an age file that is going to be replaced.
-func readEncrypted(path string) ([]byte, error) {
+// nearestWith returns dir or the first folder above it that has this name in it; empty if none has.
+func nearestWith(dir, name string) string {
+	for ; dir != "/"; dir = filepath.Dir(dir) {
+		if exists(filepath.Join(dir, name)) {
+			return dir
+		}
+	}
+	return ""
+}
+
+// readRegular reads a file that can neither block nor be endless.
+func readRegular(path string) ([]byte, error) {
 	switch info, err := os.Stat(path); {
 	case err != nil:
 		return nil, err
@@ -184,7 +199,7 @@ func (f *File) replace(text []byte) error {
 	// Two that write at once must not both see the old file. Not every file system has locks.
 	_ = unix.Flock(int(dir.Fd()), unix.LOCK_EX)
 	mode := fs.FileMode(0o644) // everybody may read it: it is encrypted
-	now, err := readEncrypted(f.Path)
+	now, err := readRegular(f.Path)
 	switch {
 	case err == nil && f.New, err == nil && !bytes.Equal(now, f.before), errors.Is(err, fs.ErrNotExist) && !f.New:
 		return errors.New("somebody else has changed it meanwhile")

@@ -54,7 +54,7 @@ func usualFiles(env []string) []string {
 }
 
 // readKeys reads all private keys that there are.
-func readKeys(local child.Local) (keyring, error) {
+func readKeys(local child.Local, read func(string) ([]byte, error)) (keyring, error) {
 	var ring keyring
 	env, err := settings.ParseEnvironment(local.Env)
 	if err != nil {
@@ -64,7 +64,7 @@ func readKeys(local child.Local) (keyring, error) {
 		if !filepath.IsAbs(named) {
 			named = filepath.Join(local.Dir, named)
 		}
-		text, err := os.ReadFile(named)
+		text, err := read(named)
 		if err == nil {
 			err = ring.add(named, text)
 		}
@@ -73,7 +73,7 @@ func readKeys(local child.Local) (keyring, error) {
 		}
 	}
 	for _, file := range usualFiles(local.Env) {
-		text, err := os.ReadFile(file)
+		text, err := read(file)
 		if err == nil {
 			err = ring.add(file, text)
 		}

@@ -81,7 +81,7 @@ func open(ctx context.Context, local child.Local, nodes []nodemap.Node, limit ti
 	for i, p := range wanted {
 		sources[i] = p.Source
 	}
-	texts, failures := readAll(ctx, local, sources, limit)
+	texts, failures := readAll(ctx, local, sources, limit, os.ReadFile)
 	if err := ctx.Err(); err != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -112,17 +112,17 @@ func AtHand(ctx context.Context, local child.Local, nodes []nodemap.Node) []secr
 		return nil
 	}
 	guard()
-	texts, _ := readAll(ctx, local, sources, handLimit)
+	texts, _ := readAll(ctx, local, sources, handLimit, readRegular)
 	return slices.DeleteFunc(texts, secret.Secret.IsZero)
 }
 
-// readAll returns for each source its text, or why it can't be read within the limit.
-func readAll(ctx context.Context, local child.Local, sources []nodemap.Source, limit time.Duration) (texts []secret.Secret, failures []error) {
+// readAll returns for each source its text, or why it can't be read within the limit. readKey reads a file of private keys.
+func readAll(ctx context.Context, local child.Local, sources []nodemap.Source, limit time.Duration, readKey func(string) ([]byte, error)) (texts []secret.Secret, failures []error) {
 	if slices.ContainsFunc(sources, func(s nodemap.Source) bool { return len(s.Command) > 0 }) {
 		dumpable(1) // password managers look at the program that has started them
 		defer dumpable(0)
 	}
-	keys := sync.OnceValues(func() (keyring, error) { return readKeys(local) })
+	keys := sync.OnceValues(func() (keyring, error) { return readKeys(local, readKey) })
 	texts, failures = make([]secret.Secret, len(sources)), make([]error, len(sources))
 	read := func(i int) {
 		limited, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %v", limit))

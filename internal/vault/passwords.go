@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"unicode"
@@ -68,7 +69,7 @@ func Passwords(ctx context.Context, local child.Local, logins []Login, operator 
 			stored, sources = append(stored, w), append(sources, w.source)
 		}
 	}
-	texts, failures := readAll(ctx, local, sources, commandLimit)
+	texts, failures := readAll(ctx, local, sources, commandLimit, os.ReadFile)
 	var problems []string
 	for i, w := range stored {
 		if err = failures[i]; err == nil || w.optional && errors.Is(err, errEmpty) {
