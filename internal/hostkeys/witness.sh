@@ -3,7 +3,7 @@
 if [ "$2" = HOSTNAME ]; then
     checked=$0.checked.${SSH_WITNESS_LOGIN:-}.$PPID
     [ ! -e "$checked" ] || exit 1
-    true >"$checked"
+    true >"$checked" || exit 1
 fi
 [ "$4" = NONE ] || printf '%s %s %s %s\n' "$1" "$3" "$4" "$5" >>"$0.keys"
 [ "$1" != node ] || [ ! -e "$0.revoked" ] || cat "$0.revoked"

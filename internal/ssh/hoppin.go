@@ -13,9 +13,10 @@ import (
 )
 
 // pinHop has ssh accept only pinned keys from jump host number i, if it is the machine of a pinned node. e is how ssh
-// reads the jump host. As with a node, the operator's client configuration wins.
+// reads the jump host. As with a node, the operator's client configuration wins. An untrusted map can't make a
+// key count that the user doesn't know.
 func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective) error {
-	if id.Settings.OtherPins == nil {
+	if id.Settings.OtherPins == nil || id.Settings.Untrusted {
 		return nil
 	}
 	for other := range id.Settings.OtherPins {
@@ -30,7 +31,16 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 	if hop.pin.HostKeys == nil || !hop.ours {
 		return nil
 	}
+	entries, err := id.client.lookUp(ctx, hop.files, hop.name)
+	if err != nil {
+		return err
+	}
 	var lines strings.Builder
+	for _, entry := range entries {
+		if entry.Marker == "revoked" {
+			lines.WriteString("@revoked * " + entry.Key + "\n")
+		}
+	}
 	for _, key := range hop.pin.HostKeys {
 		lines.WriteString(hop.name + " " + key + "\n") // by name: two ports of one host share their files
 	}

@@ -161,6 +161,25 @@ func TestJumpHostThatIsAPinnedNode(t *testing.T) {
 	}
 }
 
+func TestPinsThatAJumpHostDoesNotGet(t *testing.T) {
+	t.Parallel()
+	node, gateway := newReinstalled(t), newReinstalled(t)
+	key, port := gateway.install(t), jumping(t, gateway, node.port)
+	for saved, untrusted := range map[string]bool{"@revoked * " + key: false, "* " + otherKey: true} {
+		home := t.TempDir()
+		if err := errors.Join(os.Mkdir(home+"/deploy-ssh", 0o700), os.WriteFile(home+"/deploy-ssh/known_hosts", []byte(saved+"\n"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		_, err := node.connect(t, []string{"HOME=" + home, "XDG_STATE_HOME=" + home}, Settings{
+			Host: "web1", Untrusted: untrusted, Options: []string{fmt.Sprint("ProxyJump=127.0.0.1:", port)},
+			OtherPins: slices.Values([]Settings{{Host: "127.0.0.1", Options: []string{fmt.Sprint("Port=", port)}, HostKeys: []string{key}}}),
+		})
+		if way, ok := errors.AsType[*remote.Error](err); !ok || way.Kind != remote.HostKeyRefused || gateway.logins.Load() > 0 {
+			t.Errorf("with %s: %d logins; %v", saved, gateway.logins.Load(), err)
+		}
+	}
+}
+
 func TestPinsOfAChain(t *testing.T) {
 	t.Parallel()
 	config := t.TempDir() + "/config"

@@ -142,7 +142,8 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	if r.Node {
 		who, pin = "the host", id.Settings
 	}
-	if len(pin.HostKeys) > 0 && (!r.Node || len(id.Weakened) == 0) {
+	revokes := id.compare(r, entries) == keyRevoked
+	if len(pin.HostKeys) > 0 && !revokes && (!r.Node || len(id.Weakened) == 0) {
 		var pins []string
 		for _, key := range pin.HostKeys {
 			pins = append(pins, hostkeys.Fingerprint(key))
@@ -151,7 +152,6 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows another key than the pinned one\n  expected: %s (%s)\n%s\nif the host was reinstalled, change the pin in %s",
 			who, strings.Join(pins, " or "), where, shown, where)
 	}
-	revokes := id.compare(r, entries) == keyRevoked
 	entries = slices.DeleteFunc(entries, func(e hostkeys.Entry) bool { return e.Trusts() == revokes })
 	places := make([]string, len(entries))
 	for i, e := range entries {
