@@ -31,6 +31,8 @@ const slowLogin = 10 * time.Second
 type access struct {
 	fleet *Fleet
 	node  nodemap.Node
+	// announced is the map's toplevel. The probe of a rollback changes node.Toplevel, perhaps while the node's turn begins.
+	announced string
 	// question is the script that probes the host.
 	question remote.Script
 	// requires, if not nil, is called before the host is contacted; its error refuses the node.
@@ -227,7 +229,7 @@ func (a *access) assignMachine() (why string, notes []string) {
 	return a.fleet.machines.assign(a.host.MachineID, a.candidate())
 }
 
-func (a *access) candidate() candidate { return candidateOf(a.node, a.position, a.identity()) }
+func (a *access) candidate() candidate { return candidateOf(&a.node, a.position, a.identity()) }
 
 // failure judges an error of connecting to the host or reading it, before anything was changed there.
 func (a *access) failure(ctx context.Context, err error) outcome {

@@ -26,6 +26,7 @@ const plannedProbeAge = 5 * time.Second
 // prepare makes a node ready to be contacted.
 func (a *access) prepare(ctx context.Context, f *Fleet, position int, node nodemap.Node, question remote.Script) {
 	a.fleet, a.node, a.question, a.position = f, node, question, position
+	a.announced = node.Toplevel.String()
 	a.begun, a.early.done = make(chan struct{}), make(chan struct{})
 	a.lifetime, a.release = context.WithCancel(ctx)
 }

@@ -135,7 +135,7 @@ func (f *Fleet) deployment(ctx context.Context, position int, node nodemap.Node)
 func (f *Fleet) register(nodes []nodemap.Node) {
 	f.machines.nodes = nil
 	for i, node := range nodes {
-		f.machines.nodes = append(f.machines.nodes, candidateOf(node, i, f.Identities[node.Name]))
+		f.machines.nodes = append(f.machines.nodes, candidateOf(&node, i, f.Identities[node.Name]))
 	}
 }
 

@@ -24,7 +24,7 @@ type candidate struct {
 }
 
 // candidateOf describes a node; id may be nil.
-func candidateOf(node nodemap.Node, position int, id *ssh.Identity) candidate {
+func candidateOf(node *nodemap.Node, position int, id *ssh.Identity) candidate {
 	c := candidate{node: node.Name, position: position, expects: node.Expect.MachineID, here: id != nil && id.Here != nil}
 	if id != nil && id.Pinned && len(id.Weakened) == 0 {
 		c.pins = id.Settings.HostKeys

@@ -176,7 +176,7 @@ func (r *Run) begin(d *deployment) {
 	user, host := d.login()
 	r.fleet.emit(report.Record{Announce: &report.Announce{
 		Time: time.Now(), Node: d.node.Name, Index: d.position + 1, Total: len(r.nodes),
-		Host: host, User: user, Elevate: d.elevation(), Toplevel: d.node.Toplevel.String(),
+		Host: host, User: user, Elevate: d.elevation(), Toplevel: d.announced,
 		Rollback: r.fleet.Rollback != nil, Combined: d.node.Combined, Failed: d.failed(),
 	}})
 	close(d.begun)
