@@ -34,7 +34,7 @@ type Settings struct {
 	// Taken are keys with which a host gets no login, and the other nodes that pin them.
 	Taken map[string]string
 	// OtherPins are the settings of the other nodes with pins, which may be this one's jump hosts; may be nil.
-	OtherPins iter.Seq[Settings]
+	OtherPins iter.Seq[Settings] `json:"-"`
 	// PinOrigin says where the pin was written, for errors; may be empty.
 	PinOrigin string
 	// Options are bare Key=Value items, each written into the file as it is.

@@ -22,6 +22,7 @@ const netFlake = `{
       inherit first;
       one = [ (web1 first) ];
       two = [ (web1 first) { name = "web2"; toplevel = first; } ];
+      gateway = [ (web1 first) { name = "gw"; toplevel = first; } ];
       roaming = [ { name = "web1"; host = "web2"; fallbackHosts = [ "nowhere.invalid" ]; optional = true; toplevel = first; } ];
       big = [ (web1 (mkToplevel { name = "big"; payload.incompressible = 400000; })) ];
       confirm = slow "confirm";
@@ -44,6 +45,7 @@ func TestAttacksOnTheWay(t *testing.T) {
 	}{
 		{"first login", w.firstLogin},
 		{"a pinned node's machine", w.pinnedMachine},
+		{"a pinned jump host", w.pinnedJump},
 		{"banner", w.banner},
 		{"another key and silence", w.keyAndSilence},
 		{"bytes", w.bytes},
@@ -115,6 +117,14 @@ func (w netWorld) pinnedMachine(t *testing.T) {
 	w.fresh(t)
 	w.sh(t, w.gw, leadInside(w.web1))
 	w.deploy(t, "two", settings, "--on web1").want(t, "web1", verdict.Unchanged)
+}
+
+// The pin of a node that is not selected holds for the jump host.
+func (w netWorld) pinnedJump(t *testing.T) {
+	check := w.noLogin(t, w.gw)
+	w.deploy(t, "gateway", pinned("gw", w.web2.HostKey, "Port=22"), "--on web1").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows another key than the pinned one")
+	check()
+	w.deploy(t, "gateway", pinned("gw", w.gw.HostKey, "Port=22"), "--on web1").want(t, "web1", verdict.Unchanged)
 }
 
 // A banner can neither hide a wrong key nor invent one.
