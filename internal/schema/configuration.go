@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -24,6 +25,9 @@ func CompileConfiguration(fields []byte) (*Configuration, error) {
 	properties, ok := parsed.(map[string]any)
 	if !ok {
 		return nil, fmt.Errorf("found %s; wanted schemas by name", describe(parsed))
+	}
+	if err := onlyOurReferences(properties); err != nil {
+		return nil, err
 	}
 	names := []any{}
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
@@ -44,6 +48,32 @@ func CompileConfiguration(fields []byte) (*Configuration, error) {
 		return nil, err
 	}
 	return &Configuration{compiled}, nil
+}
+
+// ourReference matches a reference to an entry of $defs in nix/schema.json.
+var ourReference = regexp.MustCompile(`^#/\$defs/[\w-]+$`)
+
+// onlyOurReferences refuses schemas that refer to themselves: each level of that can double the time for a check.
+func onlyOurReferences(schema any) error {
+	var parts []any
+	switch s := schema.(type) {
+	case []any:
+		parts = s
+	case map[string]any:
+		for key, value := range s {
+			text, isText := value.(string)
+			if isText && (key == "$ref" && !ourReference.MatchString(text) || slices.Contains([]string{"$id", "$schema", "$dynamicRef", "$recursiveRef"}, key)) {
+				return fmt.Errorf("%s %s: a module's schema may refer only to the $defs that deploy-ssh schema prints", key, short(text))
+			}
+			parts = append(parts, value)
+		}
+	}
+	for _, part := range parts {
+		if err := onlyOurReferences(part); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Check reports what is wrong with a configuration, which has its defaults. Nix has checked it before, in more words.
