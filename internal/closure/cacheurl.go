@@ -37,6 +37,10 @@ func ParseCacheURL(text string) (CacheURL, error) {
 	if i := strings.IndexFunc(text, func(r rune) bool { return r <= ' ' || r == 0x7f || strings.ContainsRune(`'"#\`, r) }); i >= 0 {
 		return CacheURL{}, fmt.Errorf("it has the character %q; write it as %%%02X", text[i], text[i])
 	}
+	// A part of such a password would pass for the port or the path, which errors and records show.
+	if scheme, rest, _ := strings.Cut(text, "://"); scheme != "file" && strings.ContainsAny(rest[:strings.LastIndex(rest, "@")+1], "/?") {
+		return CacheURL{}, errors.New("it has / or ? before an @; in a password write these as %2F and %3F, and any later @ as %40")
+	}
 	u, err := url.Parse(text)
 	switch {
 	case err != nil:

@@ -104,8 +104,14 @@ func (e Engine) via(ctx context.Context, h Host, job Job, t *tunnel, host prefli
 // push pushes a closure, unless this run has done so already.
 func (e Engine) push(ctx context.Context, job Job) error {
 	v := e.Via
+	var half <-chan time.Time // the other half is for a copy without the cache
+	if deadline, ok := ctx.Deadline(); ok {
+		half = time.After(time.Until(deadline) / 2)
+	}
 	select {
 	case v.turn <- struct{}{}:
+	case <-half:
+		return errors.New("the pushes for other nodes have taken half of this copy's time")
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}

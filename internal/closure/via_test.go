@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -35,6 +37,9 @@ func TestParseCacheURL(t *testing.T) {
 		{in: "https://u:secret@c x", err: `' '; write it as %20`},
 		{in: "https://u:sec#ret@c", err: `'#'; write it as %23`},
 		{in: "https://u:sec'ret@c", err: `'\''; write it as %27`},
+		{in: "https://u:secret/z@c", err: "%2F"},
+		{in: "https://u:7?secret@c", err: "%3F"},
+		{in: "file:///srv/me@home", shown: "file:///srv/me@home", read: "file:///srv/me@home"},
 		{in: "https://u:secret@c:port/", err: "it is not a URL"},
 		{in: "https://c\nstore = x", err: "%0A"},
 	} {
@@ -201,6 +206,18 @@ func TestPushTakesAllTheTime(t *testing.T) {
 			t.Errorf("%v after %d pushes, want %q after one", err, len(run.calls), want)
 		}
 	}
+}
+
+func TestPushOfAnotherNodeLeavesTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := Engine{Runner: &pusher{}, Via: via(t, "https://c/x")}
+		e.Via.turn <- struct{}{}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if err := e.push(ctx, Job{Toplevel: nartest.Small}); err == nil || ctx.Err() != nil {
+			t.Errorf("%v; the copy's own time: %v", err, ctx.Err())
+		}
+	})
 }
 
 func TestPushByCommand(t *testing.T) {
