@@ -54,6 +54,7 @@ type member struct {
 	// locked is whether a boot waits in the initrd, and sharesKey whether that has the host's key.
 	locked    atomic.Bool
 	sharesKey bool
+	inInitrd  bool // the connection leads there, and ends with it
 	// holds says which checks hold, by their word; see steps_test.go.
 	holds map[string]bool
 }
@@ -126,7 +127,10 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (int
 	if m.id == m.other {
 		m.overheard = append(m.overheard, text)
 	}
-	if m.locked.Load() && m.reboots > 0 {
+	if m.inInitrd && !m.locked.Load() {
+		return 0, errors.New("gone")
+	}
+	if m.inInitrd {
 		_, err := io.WriteString(output, "boot-id "+m.bootID()+"\n"+m.identity())
 		return 0, err
 	}
@@ -156,7 +160,7 @@ func (m *member) reopen(context.Context) error {
 	if m.gone {
 		return refused
 	}
-	if m.locked.Load() && !m.sharesKey {
+	if m.inInitrd = m.locked.Load() && m.reboots > 0; m.inInitrd && !m.sharesKey {
 		return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting"}
 	}
 	m.dead = false
