@@ -145,12 +145,13 @@ func (w netWorld) keyAndSilence(t *testing.T) {
 	w.deploy(t, "roaming", pinned("web1", w.web1.HostKey, "ConnectTimeout=5")).want(t, "web1", verdict.Unreachable, "another key")
 }
 
-// The jump host records all that it carries, and adds one byte in the middle of the copy.
+// The jump host records all that it carries, and adds one byte in the middle of the copy. It counts in the stream, because
+// the record can lag behind.
 func (w netWorld) bytes(t *testing.T) {
 	w.write(t, w.gw, "/root/tap", `#!/bin/bash
 exec nc -N `+w.web1.Addr+` 22 < <(tee -a /root/seen | {
-	stdbuf -o0 head -c 200000
-	[ "$(stat -c %s /root/seen)" -ge 200000 ] && mkdir /root/altered 2>/dev/null && printf X
+	{ passed=$(stdbuf -o0 head -c 200000 | tee /dev/fd/3 | wc -c); } 3>&1
+	[ "$passed" = 200000 ] && mkdir /root/altered 2>/dev/null && printf X
 	cat
 })
 `, 0o755)
@@ -158,7 +159,8 @@ exec nc -N `+w.web1.Addr+` 22 < <(tee -a /root/seen | {
 	o := w.deploy(t, "big", pinned("web1", w.web1.HostKey, "ProxyJump=gw", "Port=2200"), "--on web1 --goal push --keepalive-timeout 6s")
 	o.want(t, "web1", verdict.Staged)
 	o.noted(t, "web1", "again")
-	w.sh(t, w.gw, "test -d /root/altered && grep -q SSH-2.0 /root/seen && ! grep -q /nix/store /root/seen")
+	w.sh(t, w.gw, "test -d /root/altered")
+	w.sh(t, w.gw, "grep -q SSH-2.0 /root/seen && ! grep -q /nix/store /root/seen")
 	w.sh(t, w.web1, "nix-store --verify-path $(nix-store -qR "+o.results["web1"].Toplevel+")")
 }
 
