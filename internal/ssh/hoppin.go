@@ -25,10 +25,10 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 			return err
 		}
 		if same {
-			hop.pin.HostKeys, hop.pin.PinOrigin = union(hop.pin.HostKeys, other.HostKeys), cmp.Or(hop.pin.PinOrigin, other.PinOrigin)
+			hop.pin.keys, hop.pin.origin = union(hop.pin.keys, other.HostKeys), cmp.Or(hop.pin.origin, other.PinOrigin)
 		}
 	}
-	if hop.pin.HostKeys == nil || !hop.ours {
+	if hop.pin.keys == nil || !hop.ours {
 		return nil
 	}
 	entries, err := id.client.lookUp(ctx, hop.files, hop.name)
@@ -41,18 +41,18 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 			lines.WriteString("@revoked * " + entry.Key + "\n")
 		}
 	}
-	for _, key := range hop.pin.HostKeys {
+	for _, key := range hop.pin.keys {
 		lines.WriteString(hop.name + " " + key + "\n") // by name: two ports of one host share their files
 	}
 	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("pin", i), lines.String())
-	hop.files, hop.known, hop.config = []string{file}, &hostkeys.Entry{File: file, Key: hop.pin.HostKeys[0]}, userConfig{}
+	hop.files, hop.known, hop.config = []string{file}, &hostkeys.Entry{File: file, Key: hop.pin.keys[0]}, userConfig{}
 	return err
 }
 
 // noteWeakHopPins names the pins of jump hosts that the operator's client configuration overrides.
 func (id *Identity) noteWeakHopPins(ctx context.Context) error {
 	for i, hop := range id.checked[len(id.checked)-len(id.Hops):] {
-		if hop.pin.HostKeys == nil || id.Settings.ClientConfig == "" {
+		if hop.pin.keys == nil || id.Settings.ClientConfig == "" {
 			continue
 		}
 		e, err := id.askHop(ctx, id.Hops[i])
@@ -105,14 +105,4 @@ func sameAddress(a, b string) bool {
 	first, err := netip.ParseAddr(a)
 	second, _ := netip.ParseAddr(b)
 	return strings.EqualFold(a, b) || err == nil && first == second
-}
-
-// optionValue is the value of a node's first option with this keyword; empty if it has none.
-func optionValue(s Settings, keyword string) string {
-	for _, item := range s.Options {
-		if _, value, _ := strings.Cut(item, "="); strings.EqualFold(optionKey(item), keyword) {
-			return strings.Trim(value, ` "`)
-		}
-	}
-	return ""
 }

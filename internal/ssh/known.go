@@ -26,8 +26,14 @@ type checked struct {
 	known *hostkeys.Entry
 	// config is how the user's own ssh is set for it.
 	config userConfig
-	// pin is that of the node whose machine this jump host is, with the fields HostKeys and PinOrigin.
-	pin Settings
+	// pin is that of the node whose machine this jump host is.
+	pin pin
+}
+
+// pin has the only keys that count for a host, and where the user wrote them.
+type pin struct {
+	keys   []string
+	origin string
 }
 
 // places finds where to save first keys of a node with this key file.

@@ -192,7 +192,7 @@ func TestPinsOfAChain(t *testing.T) {
 	id := prepared(t, Settings{Host: "web1", HostKeys: []string{otherKey}, ClientConfig: config, Options: []string{"ProxyJump=a,[fd77::13],c,d"}, OtherPins: slices.Values([]Settings{
 		behind("fd77:0::13", "root@a:22", otherKey), behind("fd77::13", "elsewhere", revokedKey), behind("c", "a,[fd77::13]", otherKey), behind("d", "c", otherKey),
 	})})
-	if first, second := id.checked[0].pin.HostKeys, id.checked[1].pin.HostKeys; first != nil || !slices.Equal(second, []string{otherKey}) {
+	if first, second := id.checked[0].pin.keys, id.checked[1].pin.keys; first != nil || !slices.Equal(second, []string{otherKey}) {
 		t.Errorf("the jump hosts have the pins %q and %q", first, second)
 	}
 	if len(id.Notes) != 2 || !strings.Contains(id.Notes[0], "UserKnownHostsFile") || !strings.Contains(id.Notes[1], "d is weakened by StrictHostKeyChecking") {

@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
@@ -55,10 +56,8 @@ func overridden(e Effective, s Settings, want [][2]string) []string {
 // setter names who set a keyword over the deploy's own value: an item of the
 // node's options, else the client configuration, for nothing else comes before.
 func setter(s Settings, keyword string) string {
-	for i, item := range s.Options {
-		if strings.EqualFold(optionKey(item), keyword) {
-			return fmt.Sprintf("options[%d]", i)
-		}
+	if i := optionIndex(s, keyword); i >= 0 {
+		return fmt.Sprintf("options[%d]", i)
 	}
 	return "client configuration " + s.ClientConfig
 }
@@ -69,11 +68,19 @@ func optionKey(item string) string {
 	return strings.TrimSpace(key)
 }
 
-func hasOption(s Settings, keyword string) bool {
-	for _, item := range s.Options {
-		if strings.EqualFold(optionKey(item), keyword) {
-			return true
-		}
+// optionIndex finds a node's first option with this keyword, which is the one that ssh uses; -1 if it has none.
+func optionIndex(s Settings, keyword string) int {
+	return slices.IndexFunc(s.Options, func(item string) bool { return strings.EqualFold(optionKey(item), keyword) })
+}
+
+func hasOption(s Settings, keyword string) bool { return optionIndex(s, keyword) >= 0 }
+
+// optionValue is the value of that option; empty without one.
+func optionValue(s Settings, keyword string) string {
+	i := optionIndex(s, keyword)
+	if i < 0 {
+		return ""
 	}
-	return false
+	_, value, _ := strings.Cut(s.Options[i], "=")
+	return strings.Trim(value, ` "`)
 }

@@ -138,17 +138,17 @@ func (id *Identity) compare(s hostkeys.Shown, entries []hostkeys.Entry) keyStatu
 // one is right. It contains no text of the host.
 func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked, entries []hostkeys.Entry) string {
 	shown := "  shown:    " + hostkeys.Fingerprint(r.Key)
-	who, pin := "the jump host "+r.Host, host.pin
+	who, pinned := "the jump host "+r.Host, host.pin
 	if r.Node {
-		who, pin = "the host", id.Settings
+		who, pinned = "the host", pin{id.Settings.HostKeys, id.Settings.PinOrigin}
 	}
 	revokes := id.compare(r, entries) == keyRevoked
-	if len(pin.HostKeys) > 0 && !revokes && (!r.Node || len(id.Weakened) == 0) {
+	if len(pinned.keys) > 0 && !revokes && (!r.Node || len(id.Weakened) == 0) {
 		var pins []string
-		for _, key := range pin.HostKeys {
+		for _, key := range pinned.keys {
 			pins = append(pins, hostkeys.Fingerprint(key))
 		}
-		where := cmp.Or(pin.PinOrigin, "the node's hostKey")
+		where := cmp.Or(pinned.origin, "the node's hostKey")
 		return fmt.Sprintf("%s shows another key than the pinned one\n  expected: %s (%s)\n%s\nif the host was reinstalled, change the pin in %s",
 			who, strings.Join(pins, " or "), where, shown, where)
 	}
