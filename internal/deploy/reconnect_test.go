@@ -1,6 +1,9 @@
 package deploy
 
 import (
+	"context"
+	"errors"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -8,6 +11,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -153,4 +158,39 @@ func TestAnotherMachineBeforeTheProbe(t *testing.T) {
 			t.Errorf("%+v after %d scripts for the other machine", got, len(m.overheard))
 		}
 	})
+}
+
+// asRoot makes a login root by running its sessions on another connection.
+type asRoot struct{ remote.Connection }
+
+func (r asRoot) Session(ctx context.Context, _ remote.Connection, s remote.Session) (int, error) {
+	return r.Connection.Session(ctx, s)
+}
+
+func (asRoot) HasPassword() bool { return false }
+
+func TestMachineIDThatOnlyRootReads(t *testing.T) {
+	for _, tt := range []struct {
+		login, root string
+		same, asked bool
+	}{
+		{"", "ours", true, true},
+		{"", "other", false, true},
+		{"", "", false, true},
+		{"other", "ours", false, false},
+	} {
+		asked := false
+		showing := func(id string, asked *bool) *remotetest.Host {
+			return &remotetest.Host{OnScript: func(_ context.Context, _ string, out io.Writer) (int, error) {
+				*asked = true
+				_, err := io.WriteString(out, (&machine{id: id}).identity())
+				return 0, err
+			}}
+		}
+		r := remote.New(showing(tt.login, new(bool)), remote.Settings{Elevator: asRoot{showing(tt.root, &asked)}})
+		err := (&access{machine: "ours"}).vet(t.Context(), r)
+		if _, other := errors.AsType[*otherMachineError](err); other == tt.same || (err == nil) != tt.same || asked != tt.asked {
+			t.Errorf("%+v: %v; root was asked: %v", tt, err, asked)
+		}
+	}
 }
