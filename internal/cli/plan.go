@@ -139,7 +139,11 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 		}
 		defer release()
 	}
-	all := fleet.Plan(ctx, m.nodes, buildErrors, deploy.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild})
+	options := deploy.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild}
+	if file != nil {
+		options.MostBytes = planfile.MaxNode
+	}
+	all := fleet.Plan(ctx, m.nodes, buildErrors, options)
 	code := summarize(ctx, out, all)
 	if file != nil && ctx.Err() == nil {
 		plan, err := f.planFile(out.began, p, ref, nixArgs, m, source, secrets, all)

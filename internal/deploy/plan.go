@@ -3,6 +3,7 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -32,6 +34,8 @@ type PlanOptions struct {
 	// NotBuilt says that the systems were not built for the plan, so the deployer's store may lack
 	// them.
 	NotBuilt bool
+	// MostBytes bounds the record of a node as JSON, for a file that has all nodes; 0 for no bound.
+	MostBytes int
 }
 
 // Plan reports what [Fleet.Run] would do with each node, and changes no host. It asks the hosts side
@@ -73,7 +77,7 @@ func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[
 	return all
 }
 
-// overrule replaces the plan of a node that an apply would leave alone because of another node.
+// overrule replaces the plan of a node that an apply would leave alone after all.
 func (d *deployment) overrule(p *report.Planned, decision verdict.Decision) {
 	seen := *p
 	*p = newPlanned(d.node)
@@ -106,9 +110,28 @@ func (d *deployment) planned(ctx context.Context, unbuilt error, options PlanOpt
 		foresee(&p, *end)
 	} else {
 		d.plan(ctx, &p, options)
+		d.fit(&p, options.MostBytes)
 	}
 	p.Time, p.Seconds = time.Now(), time.Since(began).Seconds()
 	return p
+}
+
+// fit refuses a node whose record is too large: its host would spoil the plan file for all nodes. It can't cut the
+// record, because an apply compares the host with it.
+func (d *deployment) fit(p *report.Planned, most int) {
+	if most == 0 {
+		return
+	}
+	text, _ := json.Marshal(p) // writing the file reports the error
+	if len(text) <= most {
+		return
+	}
+	decision := verdict.Decision{Verdict: verdict.Refused, Reason: fmt.Sprintf(
+		"its plan takes %s, but a plan file has %s for each node; plan without --out to see the host's answers", bytesize.Text(int64(len(text))), bytesize.Text(int64(most)))}
+	if p.Verdict == verdict.WrongHost {
+		decision.Verdict = p.Verdict
+	}
+	d.overrule(p, decision)
 }
 
 // foresee sets how an apply would end.

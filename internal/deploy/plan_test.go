@@ -1,14 +1,20 @@
 package deploy
 
 import (
+	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestNextGeneration(t *testing.T) {
@@ -79,5 +85,32 @@ func TestHostWarnings(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, (&deployment{access: access{host: ill}}).hostWarnings()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestPlanOfAHostThatSaysTooMuch(t *testing.T) {
+	toplevel := system(t, "new")
+	const most = 100_000
+	for _, fact := range []string{"open-step", "failed", "list"} {
+		synctest.Test(t, func(t *testing.T) {
+			s, f, nodes := siteOf(t, toplevel, "loud honest")
+			var lines []string
+			for i := range 40 {
+				lines = append(lines, fmt.Sprint(fact, " ", i, strings.Repeat("<", 1000))) // JSON has six bytes for each
+			}
+			s.nodes["loud"].says = strings.Join(lines, "\n")
+			f.Copier.Runner = emptyStore{}
+			all := f.Plan(t.Context(), nodes, nil, PlanOptions{MostBytes: most})
+			if text, err := json.Marshal(all); err != nil || len(text) > most || all[0].Verdict != verdict.Refused || all[1].Verdict != "" {
+				t.Fatalf("%s: %d bytes, the verdicts %q and %q, error %v", fact, len(text), all[0].Verdict, all[1].Verdict, err)
+			}
+
+			s, f, nodes = siteOf(t, toplevel, "loud honest")
+			f.Planned = map[string]report.Planned{"loud": all[0], "honest": all[1]}
+			results := f.Run(t.Context(), []nodemap.Node{nodes[1], nodes[0]}, nil)
+			if results[0].Verdict != verdict.Switched || results[1].Verdict != verdict.Stale || s.nodes["loud"].runs == toplevel {
+				t.Errorf("%s: the apply ended %q for the honest host and %q for the other", fact, results[0].Verdict, results[1].Verdict)
+			}
+		})
 	}
 }

@@ -37,6 +37,9 @@ const skew = 10 * time.Minute
 // package changes has about ten million.
 const MaxSize = 256 << 20
 
+// MaxNode is how many bytes the record of one node may have as JSON without white space. Its host decides much of it.
+const MaxNode = 2 << 20
+
 // Plan is what a plan file holds. It has no secret.
 type Plan struct {
 	// Program is the version of the program that made it.
@@ -100,6 +103,9 @@ func Encode(p Plan) ([]byte, error) {
 	text, err := json.MarshalIndent(envelope{kind, version, sum(body), body}, "", "  ")
 	if err != nil {
 		return nil, err
+	}
+	if len(text) >= MaxSize {
+		return nil, fmt.Errorf("it would have %d bytes, but a plan has at most %d; plan fewer nodes with --on", len(text)+1, MaxSize)
 	}
 	return append(text, '\n'), nil
 }
