@@ -38,7 +38,7 @@ const skew = 10 * time.Minute
 const MaxSize = 256 << 20
 
 // MaxNode is how many bytes the record of one node may have as JSON without white space. Its host decides much of it.
-const MaxNode = 2 << 20
+const MaxNode = 2_000_000
 
 // Plan is what a plan file holds. It has no secret.
 type Plan struct {

@@ -22,6 +22,11 @@ func TestLongTextsOfAHost(t *testing.T) {
 	if !strings.HasSuffix(Wrap(long, 80), "last\n") {
 		t.Error("the text has lost its end")
 	}
+	// So does a copy of the line for each of its words, where no terminal breaks it.
+	words := strings.Repeat("a ", 2_000_000)
+	if got := flow("", words, "", 0); len(got) != len(words) {
+		t.Errorf("a line of %d bytes became %d", len(words), len(got))
+	}
 	object := map[string]any{}
 	for i := range 10_000 {
 		object[fmt.Sprint(i)] = i

@@ -49,6 +49,9 @@ func flow(head, text, under string, width int) string {
 		default:
 			pieces = breakable(blanks.ReplaceAllString(line, " "))
 		}
+		if width == 0 { // adding them one by one would copy a long line for each word
+			pieces = []string{strings.Join(pieces, "")}
+		}
 		for i, piece := range pieces {
 			if width > 0 && columns(head+piece) > width && (i > 0 || columns(head) > len(hang)) {
 				b.WriteString(strings.TrimRight(head, " ") + "\n")
