@@ -14,7 +14,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -141,7 +140,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	}
 	options := deploy.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild}
 	if file != nil {
-		options.MostBytes = planfile.MaxNode
+		options.Fits = planfile.Fits
 	}
 	all := fleet.Plan(ctx, m.nodes, buildErrors, options)
 	code := summarize(ctx, out, all)
@@ -183,9 +182,7 @@ func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []s
 		plan.SealedBy = seals.Name()
 	}
 	for i, n := range m.nodes {
-		// Nix's errors name URLs.
-		planned := secret.In(p.hidden.redactor(), all[i], p.hidden.public())
-		planned.Now = all[i].Now // apply compares this
+		planned := planfile.Redact(p.hidden.redactor(), all[i], p.hidden.public())
 		plan.Nodes = append(plan.Nodes, planfile.Node{Node: n, Planned: planned, Revision: source.Revisions[n.Name], Seals: seals.Seals(n, secrets.Get)})
 	}
 	return plan, nil

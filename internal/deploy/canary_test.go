@@ -279,8 +279,7 @@ func (f *flight) plan(ctx context.Context) {
 	end(report.Summarize(all, false, 0))
 	file := planfile.Plan{SealedBy: f.seals.Name()}
 	for i, n := range f.nodes {
-		planned := secret.In(f.redactor, all[i], nil)
-		planned.Now = all[i].Now
+		planned := planfile.Redact(f.redactor, all[i], nil)
 		file.Nodes = append(file.Nodes, planfile.Node{Node: n, Planned: planned, Seals: f.seals.Seals(n, f.vault.Get)})
 	}
 	text, err := planfile.Encode(file)

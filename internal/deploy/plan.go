@@ -3,7 +3,6 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/advice"
-	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -34,8 +32,8 @@ type PlanOptions struct {
 	// NotBuilt says that the systems were not built for the plan, so the deployer's store may lack
 	// them.
 	NotBuilt bool
-	// MostBytes bounds the record of a node as JSON, for a file that has all nodes; 0 for no bound.
-	MostBytes int
+	// Fits says why a plan file can't hold the record of a node; nil without a file.
+	Fits func(report.Planned) error
 }
 
 // Plan reports what [Fleet.Run] would do with each node, and changes no host. It asks the hosts side
@@ -110,24 +108,20 @@ func (d *deployment) planned(ctx context.Context, unbuilt error, options PlanOpt
 		foresee(&p, *end)
 	} else {
 		d.plan(ctx, &p, options)
-		d.fit(&p, options.MostBytes)
+		if options.Fits != nil {
+			d.refuseUnfit(&p, options.Fits(p))
+		}
 	}
 	p.Time, p.Seconds = time.Now(), time.Since(began).Seconds()
 	return p
 }
 
-// fit refuses a node whose record is too large: its host would spoil the plan file for all nodes. It can't cut the
-// record, because an apply compares the host with it.
-func (d *deployment) fit(p *report.Planned, most int) {
-	if most == 0 {
+// refuseUnfit refuses a node whose record a plan file can't hold. Cutting the record would hide what the apply does.
+func (d *deployment) refuseUnfit(p *report.Planned, why error) {
+	if why == nil {
 		return
 	}
-	text, _ := json.Marshal(p) // writing the file reports the error
-	if len(text) <= most {
-		return
-	}
-	decision := verdict.Decision{Verdict: verdict.Refused, Reason: fmt.Sprintf(
-		"its plan takes %s, but a plan file has %s for each node; plan without --out to see the host's answers", bytesize.Text(int64(len(text))), bytesize.Text(int64(most)))}
+	decision := verdict.Decision{Verdict: verdict.Refused, Reason: why.Error()}
 	if p.Verdict == verdict.WrongHost {
 		decision.Verdict = p.Verdict
 	}

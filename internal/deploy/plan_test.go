@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -90,18 +91,17 @@ func TestHostWarnings(t *testing.T) {
 
 func TestPlanOfAHostThatSaysTooMuch(t *testing.T) {
 	toplevel := system(t, "new")
-	const most = 100_000
 	for _, fact := range []string{"open-step", "failed", "list"} {
 		synctest.Test(t, func(t *testing.T) {
 			s, f, nodes := siteOf(t, toplevel, "loud honest")
 			var lines []string
-			for i := range 40 {
+			for i := range 1000 {
 				lines = append(lines, fmt.Sprint(fact, " ", i, strings.Repeat("<", 1000))) // JSON has six bytes for each
 			}
 			s.nodes["loud"].says = strings.Join(lines, "\n")
 			f.Copier.Runner = emptyStore{}
-			all := f.Plan(t.Context(), nodes, nil, PlanOptions{MostBytes: most})
-			if text, err := json.Marshal(all); err != nil || len(text) > most || all[0].Verdict != verdict.Refused || all[1].Verdict != "" {
+			all := f.Plan(t.Context(), nodes, nil, PlanOptions{Fits: planfile.Fits})
+			if text, err := json.Marshal(all); err != nil || len(text) > 10_000 || all[0].Verdict != verdict.Refused || all[1].Verdict != "" {
 				t.Fatalf("%s: %d bytes, the verdicts %q and %q, error %v", fact, len(text), all[0].Verdict, all[1].Verdict, err)
 			}
 

@@ -37,8 +37,7 @@ const skew = 10 * time.Minute
 // package changes has about ten million.
 const MaxSize = 256 << 20
 
-// MaxNode is how many bytes the record of one node may have as JSON without white space. Its host decides much of it.
-const MaxNode = 2_000_000
+const indent = "  "
 
 // Plan is what a plan file holds. It has no secret.
 type Plan struct {
@@ -100,7 +99,7 @@ func Encode(p Plan) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := json.MarshalIndent(envelope{kind, version, sum(body), body}, "", "  ")
+	text, err := json.MarshalIndent(envelope{kind, version, sum(body), body}, "", indent)
 	if err != nil {
 		return nil, err
 	}
