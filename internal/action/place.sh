@@ -76,8 +76,11 @@ enter() {
     done
 }
 
-# identity: prints what tells the present folder from one that has taken its name, and perhaps its inode.
-identity() { stat -c '%i,%.9W' .; }
+# identity FOLDER: prints what tells it from one that has taken its name, and perhaps its inode. It outlasts a reboot.
+identity() { stat -c '%i,%.9W' "$1"; }
+
+# which_folder FOLDER: prints the same with its mount, which holds only for now.
+which_folder() { mount_of "$1" && identity "$1"; }
 
 # replaceable: fails with a reason if $name is there and neither a file nor a link.
 replaceable() {
@@ -105,13 +108,16 @@ digest() {
 # perhaps left one. The file in it is called $work, too, as no file of anybody else is. It is empty.
 workshop() {
     work=.deploy-ssh-$key here=$cwd
+    around=$(which_folder .) || return
     # Never rm -r: the folder's owner can give this name to a tree that only root could remove.
     if [ -d "./$work" ] && [ ! -L "./$work" ]; then
         (arrive "$here/$work" && rm -f "$work")
     fi
     rm -df "./$work" && mkdir -m 700 "./$work" || return
-    # The folder's owner could have put another one in its place, also one of root's, or a link.
-    if ! arrive "$here/$work" || [ -z "$(find . -maxdepth 0 -user "$(id -u)" ! -perm /022 -empty)" ]; then
+    # The folder's owner could have put another one in its place, also one of root's, or a link. The path can also lead
+    # through another folder by now. Only root can move the workshop to another one, so .. stays what it is.
+    if ! arrive "$here/$work" || [ "$(which_folder ..)" != "$around" ] ||
+        [ -z "$(find . -maxdepth 0 -user "$(id -u)" ! -perm /022 -empty)" ]; then
         exchanged "$here/$work"
         return
     fi

@@ -318,6 +318,15 @@ func TestRenamedFolders(t *testing.T) {
 	}
 }
 
+// A user exchanges their folder for one of root's while the workshop is made. A killed script has left one there, too.
+func TestWorkshopInAnotherFolder(t *testing.T) {
+	t.Parallel()
+	shellHere(t, t.TempDir(), placeFunctions+`key=k top=$PWD; mkdir d; mkdir -m 700 private private/.deploy-ssh-k; arrive "$top/d"
+		mkdir() { command mkdir "$@" && mv "$top/d" "$top/aside" && mv "$top/private" "$top/d"; }
+		(workshop) 2>"$top/said" || :
+		grep -q 'exchanged just now' "$top/said"`)
+}
+
 func TestUndoInAnotherFolder(t *testing.T) {
 	t.Parallel()
 	if os.Getuid() != 0 {

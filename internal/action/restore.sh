@@ -5,7 +5,7 @@ old=$state/old/$key
 if [ -d "$old" ]; then
     enter && replaceable || exit
     # The old file must not move to a folder that a user has put in this place. Root may make it anew, as a reboot does.
-    if [ -e "$old/folder" ] && [ "$(cat "$old/folder")" != "$(identity)" ] && ! guarded && ! (arrive "${cwd%/*}" && guarded); then
+    if [ -e "$old/folder" ] && [ "$(cat "$old/folder")" != "$(identity .)" ] && ! guarded && ! (arrive "${cwd%/*}" && guarded); then
         echo "$folder is another folder than before the step" >&2
         exit 1
     fi
