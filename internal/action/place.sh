@@ -108,12 +108,12 @@ digest() {
 # perhaps left one. The file in it is called $work, too, as no file of anybody else is. It is empty.
 workshop() {
     work=.deploy-ssh-$key here=$cwd
-    around=$(which_folder .) || return
     # Never rm -r: the folder's owner can give this name to a tree that only root could remove.
     if [ -d "./$work" ] && [ ! -L "./$work" ]; then
         (arrive "$here/$work" && rm -f "$work")
     fi
     rm -df "./$work" && mkdir -m 700 "./$work" || return
+    around=$(which_folder .) || return # only now: an overlay copies a folder at its first change
     # The folder's owner could have put another one in its place, also one of root's, or a link. The path can also lead
     # through another folder by now. Only root can move the workshop to another one, so .. stays what it is.
     if ! arrive "$here/$work" || [ "$(which_folder ..)" != "$around" ] ||

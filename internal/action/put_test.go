@@ -327,6 +327,24 @@ func TestWorkshopInAnotherFolder(t *testing.T) {
 		grep -q 'exchanged just now' "$top/said"`)
 }
 
+// An overlay, such as NixOS can have for /etc, gives a folder a new birth time with its first change.
+func TestWorkshopInAnOverlay(t *testing.T) {
+	t.Parallel()
+	const mount = `mount -t tmpfs none .; cd "$PWD"; mkdir -p lower/d upper scratch all; sleep 0.05
+		mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=scratch none all; `
+	run := func(script string) ([]byte, error) {
+		cmd := exec.CommandContext(t.Context(), "unshare", "-m", "sh", "-ec", mount+script)
+		cmd.Dir = t.TempDir()
+		return cmd.CombinedOutput()
+	}
+	if out, err := run(":"); err != nil {
+		t.Skipf("no overlay: %v: %s", err, out)
+	}
+	if out, err := run(placeFunctions + `key=k; arrive "$PWD/all/d"; workshop`); err != nil {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
 func TestUndoInAnotherFolder(t *testing.T) {
 	t.Parallel()
 	if os.Getuid() != 0 {
