@@ -2,7 +2,6 @@ package question
 
 import (
 	"strings"
-	"unicode"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 )
@@ -10,18 +9,9 @@ import (
 // short shows a text on one line of bounded length.
 func short(text string) string {
 	const most = 200
-	text = strings.TrimSpace(text)
-	text = strings.Map(func(r rune) rune {
-		switch {
-		case unicode.IsSpace(r):
-			return ' '
-		case !unicode.IsPrint(r):
-			return '�'
-		}
-		return r
-	}, strings.ToValidUTF8(text[:min(len(text), 4*most+4)], "�"))
+	text = secret.OneLine(text)
 	if runes := []rune(text); len(runes) > most {
-		return string(runes[:most]) + "…"
+		return string(runes[:most]) + secret.Cut
 	}
 	return text
 }

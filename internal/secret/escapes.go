@@ -98,7 +98,7 @@ func (r reading) matchHere(at int, char string) int {
 	case short[char] != "" && rest[0] == short[char][0]:
 		return i + 1
 	case rest[0] == 'u':
-		return unicode(text, i, char)
+		return inJSON(text, i, char)
 	}
 	return numbered(text, i, char)
 }
@@ -139,8 +139,8 @@ func percent(text string, at int, b byte) int {
 	}
 }
 
-// unicode returns where a character ends that stands in a text as in JSON. The first u is at a place; -1 if none does.
-func unicode(text string, at int, char string) int {
+// inJSON returns where a character ends that stands in a text as in JSON. The first u is at a place; -1 if none does.
+func inJSON(text string, at int, char string) int {
 	r, _ := utf8.DecodeRuneInString(char)
 	for i, unit := range utf16.Encode([]rune{r}) {
 		if i > 0 {

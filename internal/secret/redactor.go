@@ -2,7 +2,6 @@ package secret
 
 import (
 	"cmp"
-	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
@@ -106,24 +105,6 @@ func assigned(text string) []string {
 		all = append(all, found[1]+found[2])
 	}
 	return all
-}
-
-// reworded returns what becomes of a secret before the redactor sees it: a shell's read, systemctl status and our own errors change
-// blanks, we write the JSON of a fact anew, and [Redactor.Text] drops colours.
-func reworded(text string) (others []string) {
-	line, _ := strings.CutSuffix(text, "\n")
-	others = []string{strings.Trim(line, " \t"), strings.Join(strings.Fields(text), " "), colour.ReplaceAllString(line, "")}
-	if strings.Contains(line, "\t") {
-		others = append(others, strings.ReplaceAll(line, "\t", "        ")) // systemd's strip_tab_ansi
-	}
-	var value any
-	if json.Unmarshal([]byte(text), &value) == nil {
-		if _, object := value.(map[string]any); object {
-			sorted, _ := json.Marshal(value)
-			others = append(others, string(sorted))
-		}
-	}
-	return slices.DeleteFunc(slices.Compact(others), func(other string) bool { return other == "" || other == line })
 }
 
 // span is a part of a text.
