@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"strconv"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -21,14 +22,15 @@ const MostShown = 64 << 10
 type Content struct{ Found, Wanted []byte }
 
 // Contents reads files in one exchange. One that is too large, or whose text has secrets, has no
-// content. The same is true of one that not everybody on the host can read: the old text may have secrets that the map
-// doesn't know any more.
+// content. The same is true of one that not everybody on the host can read, now or as it is wanted: either text may have
+// secrets that the map doesn't know.
 func (a *Actor) Contents(ctx context.Context, files []nodemap.Put) ([]Content, error) {
 	all := make([]Content, len(files))
 	var asked []int
 	var calls strings.Builder
 	for i, put := range files {
-		if len(put.Text.Secrets()) > 0 || put.Absent {
+		mode, _ := strconv.ParseUint(put.Complete().Mode, 8, 12)
+		if len(put.Text.Secrets()) > 0 || put.Absent || mode&0o004 == 0 {
 			continue
 		}
 		wanted, err := a.wanted(put)

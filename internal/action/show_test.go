@@ -36,6 +36,7 @@ func TestContents(t *testing.T) {
 		text("file", "new"), text("empty", ""), {Path: filepath.Join(dir, "file"), File: source},
 		text("large", ""), text("file", strings.Repeat("x", 70000)), text("folder", ""), text("fifo", ""), text("link", ""), text("nothing", ""),
 		text("alice/up/secret", ""), text("secret", ""), text("private/file", ""), text("nobodys", ""),
+		{Path: filepath.Join(dir, "file"), File: source, Mode: "0640"},
 		{Path: filepath.Join(dir, "secret"), Text: nodemap.Text{{Secret: &nodemap.Source{File: "/x"}}}},
 	}
 	got, err := a.Contents(t.Context(), files)
