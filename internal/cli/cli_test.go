@@ -61,6 +61,7 @@ func TestUsage(t *testing.T) {
 		{args: []string{".#nodes", "--via-cache-key", "k:A"}, code: 2, err: []string{"--via-cache-key without --via-cache"}},
 		{args: []string{".#nodes", "--via-cache", "https://c", "--via-cache-key", "k:A"}, code: 2, err: []string{`--via-cache-key "k:A"`, "NAME:BASE64"}},
 		{args: []string{".#nodes", "--via-cache", "ssh://c"}, code: 2, err: []string{"--via-cache: a binary cache is wanted"}},
+		{args: []string{".#nodes", "--via-cache", "https://ci:hunter2@c"}, code: 2, err: []string{"each host would get the password", "--via-cache-fetch"}},
 		{args: []string{".#nodes", "--via-cache", "file:///srv/cache"}, code: 2, err: []string{"--via-cache-fetch"}},
 		{args: []string{".#nodes", "--lock-attempts", "0"}, code: 2, err: []string{"at least 1"}},
 		{args: []string{".#nodes", "--option", "cores"}, code: 2, err: []string{"cores"}},

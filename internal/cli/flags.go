@@ -240,6 +240,9 @@ func (f *viaFlags) check() error {
 	if f.via.To.Local() && f.from == "" {
 		return usageError{errors.New("--via-cache file://…: hosts can't read this machine's folders; name the URL that they can read with --via-cache-fetch (the same one if all have the folder mounted)")}
 	}
+	if f.via.SharesPushPassword() {
+		return usageError{errors.New("--via-cache: each host would get the password or token with which you push, and could spoil the cache for the others; name the URL for hosts with --via-cache-fetch (the same one if you accept that)")}
+	}
 	for _, key := range f.keys {
 		if _, err := signature.ParsePublicKey(key); err != nil {
 			return usageError{fmt.Errorf("--via-cache-key %q: write NAME:BASE64, as nix key convert-secret-to-public prints it: %w", key, err)}

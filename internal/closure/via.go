@@ -60,6 +60,11 @@ func (v *Via) from() CacheURL {
 	return v.From
 }
 
+// SharesPushPassword reports whether hosts would get a secret of the address for pushes, because they have no other.
+func (v *Via) SharesPushPassword() bool {
+	return v.From.IsZero() && len(v.Push) == 0 && secret.InURL(v.from().text.Reveal())
+}
+
 // byVia is the name of this way in [Sent.By].
 const byVia = "via cache"
 

@@ -303,3 +303,28 @@ func TestViaForAnUntrustedUser(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestHostsGetNoPushPassword(t *testing.T) {
+	parsed := func(text string) CacheURL {
+		u, err := ParseCacheURL(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return u
+	}
+	login := parsed("https://ci:hunter2@c")
+	for i, tt := range []struct {
+		via    Via
+		shares bool
+	}{
+		{Via{To: login}, true},
+		{Via{To: parsed("https://c?token=hunter2")}, true},
+		{Via{To: parsed("s3://c?secret-key=/etc/key&profile=ci&addressing-style=path")}, false},
+		{Via{To: login, From: parsed("https://c")}, false},
+		{Via{To: login, Push: []string{"attic", "push"}}, false}, // the address is only for hosts then
+	} {
+		if got := tt.via.SharesPushPassword(); got != tt.shares {
+			t.Errorf("case %d: %v", i, got)
+		}
+	}
+}
