@@ -142,9 +142,13 @@ func Join(all []Difference) string {
 	return strings.Join(texts, "; ")
 }
 
-// Differs says what of a value is not as wanted, sorted by place; nothing when all is.
+// mostDifferences is how many differences are named. A host can make each of its values one.
+const mostDifferences = 50
+
+// Differs says what of a value is not as wanted, sorted by place; nothing when all is. If that is too much, the last
+// difference says so.
 func (p *Pattern) Differs(value json.RawMessage) ([]Difference, error) {
-	if err := Modest(value); err != nil {
+	if err := modest(value, mostCompared); err != nil {
 		return nil, err
 	}
 	found, err := parse(value)
@@ -156,14 +160,21 @@ func (p *Pattern) Differs(value json.RawMessage) ([]Difference, error) {
 	if !errors.As(err, &invalid) {
 		return nil, err
 	}
+	broken := leaves(invalid)
+	slices.SortStableFunc(broken, func(a, b *jsonschema.ValidationError) int {
+		return slices.Compare(a.InstanceLocation, b.InstanceLocation)
+	})
 	var all []Difference
-	for _, leaf := range leaves(invalid) {
+	for _, leaf := range broken[:min(len(broken), mostDifferences)] {
 		all = append(all, p.describe(found, leaf)...)
 	}
 	slices.SortFunc(all, func(a, b Difference) int {
 		return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
 	})
-	return slices.Compact(all), nil
+	if all = slices.Compact(all); max(len(all), len(broken)) > mostDifferences {
+		all = append(slices.Clone(all[:min(len(all), mostDifferences)]), Difference{From: "and more"})
+	}
+	return all, nil
 }
 
 // leaves are the keywords that a value breaks. What stands below anyOf, oneOf and contains are
@@ -185,7 +196,7 @@ func leaves(e *jsonschema.ValidationError) []*jsonschema.ValidationError {
 
 // describe says what is wrong at one place, such as "groups: docker, users (wanted one that is wheel)".
 func (p *Pattern) describe(value any, e *jsonschema.ValidationError) []Difference {
-	place, found := strings.Join(e.InstanceLocation, "."), schema.At(value, e.InstanceLocation)
+	place, found := cut(strings.Join(e.InstanceLocation, ".")), schema.At(value, e.InstanceLocation)
 	var all []Difference
 	switch k := e.ErrorKind.(type) {
 	case *kind.Required:
@@ -224,9 +235,9 @@ func (p *Pattern) describe(value any, e *jsonschema.ValidationError) []Differenc
 
 func within(place, name string) string {
 	if place == "" {
-		return name
+		return cut(name)
 	}
-	return place + "." + name
+	return cut(place + "." + name)
 }
 
 // compare names the fields in which two objects differ, or two other values as a whole.
@@ -300,7 +311,7 @@ func wanted(schema any) string {
 	return Text(schema)
 }
 
-// most is how many characters of a value are shown.
+// most is how many characters of a value or a place are shown.
 const most = 120
 
 // plain reports whether a text can stand without quotes among others.
@@ -333,6 +344,10 @@ func Text(value any) string {
 		}
 		text = string(data)
 	}
+	return cut(text)
+}
+
+func cut(text string) string {
 	if runes := []rune(text); len(runes) > most {
 		return string(runes[:most]) + "…"
 	}
