@@ -17,7 +17,7 @@ ask() {
     file=$1 limit=$3 user=$4 programs=$5
     for path in $2; do
         [ -e "$path" ] && continue
-        echo absent >"$file.status"
+        echo absent >"$file.end"
         : >"$file.output"
         printf '%s' "$path" >"$file.words"
         return
@@ -49,10 +49,10 @@ while [ "$answered" -lt "$asked" ]; do
     answered=$((answered + 1))
     file=$folder/$answered status=none end=none
     [ -s "$file.status" ] && read -r status <"$file.status"
-    # The question's user can write the status, and must not add lengths.
-    case $status in absent) ;; '' | *[!0-9]*) status=none ;; esac
+    # The question's user can write the status, and must not add lengths or words.
+    case $status in '' | *[!0-9]*) status=none ;; esac
     [ -s "$file.end" ] && read -r end <"$file.end"
-    case $status,$end in none,124 | none,137) status=late ;; esac
+    case $status,$end in none,124 | none,137) status=late ;; *,absent) status=absent ;; esac
     printf '%s %s %s\n' "$status" "$(wc -c <"$file.output")" "$(wc -c <"$file.words")"
     cat "$file.output" "$file.words"
 done

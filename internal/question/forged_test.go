@@ -18,6 +18,15 @@ func TestForgedAnswer(t *testing.T) {
 	}
 }
 
+// An absent program would put a requirement off until after the copy.
+func TestForgedAbsence(t *testing.T) {
+	a, _ := asker(t, "sh")
+	got, err := a.Ask(t.Context(), []nodemap.Check{words("sh", "-c", `echo absent >/proc/$PPID/fd/4; kill -PIPE $PPID`)})
+	if err != nil || got[0].Holds || got[0].Missing {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
 // The user of a check can take the descriptors of its parent, which is theirs, too.
 func TestCheckHoldsNoFile(t *testing.T) {
 	a, _ := asker(t, "sh")
