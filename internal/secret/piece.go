@@ -35,9 +35,9 @@ type piece struct {
 	word             bool // it counts only as a whole word
 }
 
-// pieces are all pieces of a secret in all its forms.
-func pieces(text string) []piece {
-	all := encoded(text)
+// pieces are all pieces of a text, as it is and as encode makes them.
+func pieces(text string, encode func(string) []piece) []piece {
+	all := encode(text)
 	if len(text) <= longLine || !strings.Contains(text, "\n") {
 		all = append(all, cut(newForm(text, false), 0, len(text))...)
 	}
@@ -57,7 +57,7 @@ func pieces(text string) []piece {
 		parts[0].word = len(line) < 2*longEnough
 		all = append(all, parts...)
 		if len(line) < 2*pieceLength { // a longer one has pieces of the whole secret's code
-			all = append(all, encoded(line)...)
+			all = append(all, encode(line)...)
 		}
 	}
 	return all

@@ -42,16 +42,13 @@ func NewRedactor(secrets ...Secret) Redactor {
 	}
 	known := map[content]int{}
 	for _, s := range secrets {
-		text := s.Reveal()
-		for _, text := range slices.Concat([]string{text}, assigned(text), reworded(text)) {
-			for _, p := range pieces(text) {
-				same := content{p.of.text[p.from:p.to], p.of.code, p.word}
-				if known[same]++; known[same] <= mostAlike {
-					r.add(p)
-				}
-				if known[same] == 1 {
-					r.addEnds(same.text, same.code)
-				}
+		for _, p := range allPieces(s.Reveal()) {
+			same := content{p.of.text[p.from:p.to], p.of.code, p.word}
+			if known[same]++; known[same] <= mostAlike {
+				r.add(p)
+			}
+			if known[same] == 1 {
+				r.addEnds(same.text, same.code)
 			}
 		}
 	}

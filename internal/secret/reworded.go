@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/charmbracelet/x/ansi"
 )
@@ -22,30 +23,60 @@ func OneLine(text string) string {
 	}, strings.TrimSpace(strings.ToValidUTF8(colour.ReplaceAllString(text, ""), "\uFFFD")))
 }
 
-// reworded returns what becomes of a secret before the redactor sees it. Whoever changes a host's text in another way
-// must add that here.
-func reworded(text string) (others []string) {
+// echo does what the echo of dash does to a text, which is the /bin/sh of Debian.
+var echo = strings.NewReplacer(`\\`, `\`, `\a`, "\a", `\b`, "\b", `\e`, "\x1b", `\f`, "\f", `\n`, "\n", `\r`, "\r", `\t`, "\t", `\v`, "\v")
+
+// allPieces are those of a secret and of all that becomes of it before a redactor sees it.
+func allPieces(text string) (all []piece) {
+	texts := []string{text}
+	if echoed := echo.Replace(text); echoed != text && utf8.ValidString(text) {
+		texts = append(texts, echoed)
+	}
+	for _, text := range texts {
+		for _, printed := range slices.Concat([]string{text}, assigned(text), reworded(text)) {
+			all = append(all, pieces(printed, encoded)...)
+		}
+		for _, shown := range cleaned(text) {
+			all = append(all, pieces(shown, func(string) []piece { return nil })...)
+		}
+	}
+	return all
+}
+
+// reworded returns what programs make of a secret: a shell's read and its words change blanks, and we write the JSON of a
+// fact anew.
+func reworded(text string) []string {
+	line, _ := strings.CutSuffix(text, "\n")
+	others := []string{strings.Trim(line, " \t"), strings.Join(strings.Fields(text), " ")}
+	var value any
+	if json.Unmarshal([]byte(text), &value) == nil {
+		if _, object := value.(map[string]any); object {
+			sorted, _ := json.Marshal(value)
+			others = append(others, string(sorted))
+		}
+	}
+	return besides(line, others...)
+}
+
+// cleaned returns what becomes of a secret in output that is made fit for people. Nobody encodes that afterwards. Whoever
+// changes a host's text in another way must add that here.
+func cleaned(text string) []string {
 	line, _ := strings.CutSuffix(text, "\n")
 	valid := strings.ToValidUTF8(line, "\uFFFD")
 	var each []string
 	for part := range strings.SplitSeq(line, "\n") {
 		each = append(each, OneLine(part))
 	}
-	others = []string{
-		strings.Trim(line, " \t"),                  // a shell's read
-		strings.Join(strings.Fields(line), " "),    // our own errors
+	return besides(line,
 		strings.ReplaceAll(line, "\t", "        "), // systemd's strip_tab_ansi
 		colour.ReplaceAllString(line, ""),          // [Redactor.Text]
 		valid, ansi.Strip(valid),                   // logs of steps, Nix and units
 		OneLine(line), strings.Join(each, "\n"), // answers of checks
-	}
-	var value any
-	if json.Unmarshal([]byte(text), &value) == nil {
-		if _, object := value.(map[string]any); object { // we write the JSON of a fact anew
-			sorted, _ := json.Marshal(value)
-			others = append(others, string(sorted))
-		}
-	}
+	)
+}
+
+// besides returns those of the others that are something new.
+func besides(text string, others ...string) []string {
 	slices.Sort(others)
-	return slices.DeleteFunc(slices.Compact(others), func(other string) bool { return other == "" || other == line })
+	return slices.DeleteFunc(slices.Compact(others), func(other string) bool { return other == "" || other == text })
 }
