@@ -96,9 +96,6 @@ func again(c Case) report.Command { return c.repeat("again") }
 func later(c Case) report.Command { return c.repeat("later") }
 
 func againAsking(c Case) report.Command {
-	if len(c.Call.only("untrusted").Flags) > 0 { // it reads no password
-		return report.Command{}
-	}
 	c.Call = c.Call.without(passwordFlags...)
 	return c.repeat("again", "--ask-password")
 }

@@ -71,7 +71,6 @@ func TestSuggestedCommands(t *testing.T) {
 			"exec .#eu --on db --root -- nix-env -p /nix/var/nix/profiles/system --list-generations", "apply .#eu --retry-failed"}},
 		{"apply .#eu --confirm 1m", because(cause.NeedsReboot), []string{"apply .#eu --on db --reboot"}},
 		{"apply .#eu --password-file empty", because(cause.PasswordWanted), []string{"apply .#eu --retry-failed --ask-password"}},
-		{"apply .#eu --untrusted", because(cause.PasswordWanted), nil},
 	} {
 		if diff := cmp.Diff(tt.want, suggested(t, tt.call, tt.of)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.call, diff)
