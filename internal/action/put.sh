@@ -35,6 +35,7 @@ if [ ! -d "$old" ] || ! tried; then
         fi
         [ -L "$old.new/file" ] || sync "$old.new/file" || exit
     fi
+    touch . 2>/dev/null # an overlay copies the folder at its first change, and so gives it another identity
     identity . >"$old.new/folder" && : >"$old.new/put" && sync "$old.new/folder" "$old.new" && mv "$old.new" "$old" && sync "$state/old" || exit
 fi
 echo "$digest" >>"$old/put" && sync "$old/put" || exit

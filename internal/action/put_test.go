@@ -1,6 +1,8 @@
 package action
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,6 +14,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 // tree describes what is in a folder, one line each.
@@ -327,21 +332,46 @@ func TestWorkshopInAnotherFolder(t *testing.T) {
 		grep -q 'exchanged just now' "$top/said"`)
 }
 
+// within is this machine in the mount namespace of a process.
+type within struct {
+	remotetest.Here
+	pid int
+}
+
+func (w within) Session(ctx context.Context, s remote.Session) (int, error) {
+	s.Command = "exec " + shell.Words("nsenter", "-m", "-t", fmt.Sprint(w.pid), "/bin/sh", "-c", s.Command)
+	return w.Here.Session(ctx, s)
+}
+
 // An overlay, such as NixOS can have for /etc, gives a folder a new birth time with its first change.
-func TestWorkshopInAnOverlay(t *testing.T) {
+func TestPutInAnOverlay(t *testing.T) {
 	t.Parallel()
-	const mount = `mount -t tmpfs none .; cd "$PWD"; mkdir -p lower/d upper scratch all; sleep 0.05
-		mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=scratch none all; `
-	run := func(script string) ([]byte, error) {
-		cmd := exec.CommandContext(t.Context(), "unshare", "-m", "sh", "-ec", mount+script)
-		cmd.Dir = t.TempDir()
-		return cmd.CombinedOutput()
+	a, top := actor(t), t.TempDir()
+	holder := exec.CommandContext(t.Context(), "unshare", "-m", "sh", "-ec", `mount -t tmpfs none .; cd "$PWD"
+		mkdir -p lower/home/d upper scratch all; echo old >lower/home/d/f; chown -R 1000 lower/home; sleep 0.05
+		mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=scratch none all; echo; exec sleep 600`)
+	holder.Dir = top
+	ready, err := holder.StdoutPipe()
+	if err == nil {
+		err = holder.Start()
 	}
-	if out, err := run(":"); err != nil {
-		t.Skipf("no overlay: %v: %s", err, out)
+	if err == nil {
+		t.Cleanup(func() { _ = holder.Wait() })
+		_, err = ready.Read(make([]byte, 1))
 	}
-	if out, err := run(placeFunctions + `key=k; arrive "$PWD/all/d"; workshop`); err != nil {
-		t.Errorf("%v: %s", err, out)
+	if err != nil {
+		t.Skip("no overlay:", err)
+	}
+	host := remote.New(within{pid: holder.Process.Pid}, remote.Settings{})
+	defer host.Close()
+	a.Host = host
+	path := filepath.Join(top, "all/home/d/f")
+	step := put(path, "new")
+	if err := errors.Join(a.Do(t.Context(), step, nil), a.Undo(t.Context(), step, nil)); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := os.ReadFile(fmt.Sprintf("/proc/%d/root%s", holder.Process.Pid, path)); string(text) != "old\n" {
+		t.Errorf("after the undo: %q, %v", text, err)
 	}
 }
 
