@@ -1,28 +1,33 @@
 package question
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
-// The shell that writes a check's status runs as the check's user, who can take it over. Lengths behind the status
-// would make the check's output the answer of the next check.
+// forging is a check that writes its status in the place of its parent, which runs as the check's user. dash has moved the
+// descriptor meanwhile.
+func forging(status, then string) nodemap.Check {
+	return words("sh", "-c", `for fd in /proc/$PPID/fd/4 /proc/$PPID/fd/1?; do [ ! -p $fd ] || echo '`+status+`' >$fd; done; `+then+`; kill -PIPE $PPID`)
+}
+
+// Lengths behind the status would make the check's output the answer of the next check.
 func TestForgedAnswer(t *testing.T) {
 	a, _ := asker(t, "sh")
-	forger := words("sh", "-c", `echo '0 0 0' >/proc/$PPID/fd/4; echo '0 6 0'; kill -PIPE $PPID`)
-	got, err := a.Ask(t.Context(), []nodemap.Check{forger, run("false")})
-	if err != nil || got[1].Holds {
-		t.Errorf("got %+v, %v; want that false doesn't hold", got, err)
+	got, err := a.Ask(t.Context(), []nodemap.Check{forging("0 0 0", "echo '0 6 0'"), run("false"), forging("0", ":")})
+	if err != nil || got[1].Holds || !got[2].Holds {
+		t.Errorf("got %+v, %v; want that false doesn't hold, and that a check can write its own status", got, err)
 	}
 }
 
 // An absent program would put a requirement off until after the copy.
 func TestForgedAbsence(t *testing.T) {
 	a, _ := asker(t, "sh")
-	got, err := a.Ask(t.Context(), []nodemap.Check{words("sh", "-c", `echo absent >/proc/$PPID/fd/4; kill -PIPE $PPID`)})
-	if err != nil || got[0].Holds || got[0].Missing {
+	got, err := a.Ask(t.Context(), []nodemap.Check{forging("absent", ":")})
+	if err != nil || got[0].Holds || errors.Is(got[0].Err, ErrNotCopied) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
