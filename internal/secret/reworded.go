@@ -2,7 +2,9 @@ package secret
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -23,13 +25,27 @@ func OneLine(text string) string {
 	}, strings.TrimSpace(strings.ToValidUTF8(colour.ReplaceAllString(text, ""), "\uFFFD")))
 }
 
-// echo does what the echo of dash does to a text, which is the /bin/sh of Debian.
-var echo = strings.NewReplacer(`\\`, `\`, `\a`, "\a", `\b`, "\b", `\e`, "\x1b", `\f`, "\f", `\n`, "\n", `\r`, "\r", `\t`, "\t", `\v`, "\v")
+// echoEscape matches what the echo of dash, Debian's /bin/sh, replaces in a text. It prints nothing after \c.
+var echoEscape = regexp.MustCompile(`\\(?:[\\abefnrtv]|0[0-7]{0,3}|[1-7][0-7]{0,2}|c(?s:.*))`)
+
+// echo returns what that echo prints.
+func echo(text string) string {
+	return echoEscape.ReplaceAllStringFunc(text, func(escape string) string {
+		if i := strings.IndexByte(`\abefnrtv`, escape[1]); i >= 0 {
+			return "\\\a\b\x1b\f\n\r\t\v"[i : i+1]
+		}
+		number, err := strconv.ParseUint(escape[1:], 8, 16)
+		if err != nil {
+			return ""
+		}
+		return string([]byte{byte(number & 0xff)})
+	})
+}
 
 // allPieces are those of a secret and of all that becomes of it before a redactor sees it.
 func allPieces(text string) (all []piece) {
 	texts := []string{text}
-	if echoed := echo.Replace(text); echoed != text && utf8.ValidString(text) {
+	if echoed := echo(text); echoed != text && len(echoed) >= longEnough && utf8.ValidString(text) {
 		texts = append(texts, echoed)
 	}
 	for _, text := range texts {

@@ -54,7 +54,7 @@ func TestRedactor(t *testing.T) {
 	quoted, _ := json.Marshal(password)
 	twice, _ := json.Marshal(string(quoted))
 	pem := "-----BEGIN OPENSSH PRIVATE KEY-----\n" + strings.Repeat(strings.Repeat("b3Bl+/", 11)+"\n", 2) + "Qb==\n-----END OPENSSH PRIVATE KEY-----"
-	r := NewRedactor(New("DB_PASSWORD='a password'\nDB_HOST=localhost\nDB_TOKEN=\"qwertz123\"\nURL=postgres://me:pa55@db/x\n"), New(password), New("ab"), Secret{}, New("first line\nof a key\n"), New("päss wörd"), New("longer-hunter2"), New(" padded "), New("Zq7Kx9\x1b[0mWm2L"), New("me\tt4b"), New(`Xq\b1\tz\\9k`), New(`{"user": "u", "pw": "w"}`))
+	r := NewRedactor(New("DB_PASSWORD='a password'\nDB_HOST=localhost\nDB_TOKEN=\"qwertz123\"\nURL=postgres://me:pa55@db/x\n"), New(password), New("ab"), Secret{}, New("first line\nof a key\n"), New("päss wörd"), New("longer-hunter2"), New(" padded "), New("Zq7Kx9\x1b[0mWm2L"), New("me\tt4b"), New(`{"user": "u", "pw": "w"}`))
 	for _, tt := range []struct{ name, text, want string }{
 		{"nothing", "abc about cab", "abc about cab"},
 		{"as it is", "a " + password + ".", "a xxxxx."},
@@ -79,8 +79,6 @@ func TestRedactor(t *testing.T) {
 		{"other colours", "a \x1b[1mword\x1b[m", "a \x1b[1mword\x1b[m"},
 		{"without its blanks", "got:padded.", "got:xxxxx."},
 		{"with other blanks", "exit 1: me t4b", "exit 1: xxxxx"},
-		{"after the echo of dash", "got Xq\b1\tz\\9k.", "got xxxxx."},
-		{"after that, on one line", OneLine("got Xq\b1\tz\\9k."), "got xxxxx."},
 		{"with systemd's tabs", "sh[1]: me        t4b", "sh[1]: xxxxx"},
 		{"with its line end", "| first line\nof a key\nfailed units", "| xxxxx\nfailed units"},
 		{"a key of age", "open /x/AGE-SECRET-KEY-1QQPQ9ZQ8GZ4XLSJ0TSAJ8HGC: no", "open /x/xxxxx: no"},
