@@ -212,7 +212,7 @@ type viaFlags struct {
 
 func (f *viaFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.to, "via-cache", "", "push each closure once to the binary cache at `URL` (s3://, https://, http:// or file://) and let the hosts fetch it there; this machine sends it to hosts that can't")
-	flags.StringVar(&f.from, "via-cache-fetch", "", "let hosts fetch from this `URL`, if it differs from that of --via-cache")
+	flags.StringVar(&f.from, "via-cache-fetch", "", "let hosts fetch from this `URL`, if that of --via-cache is not for them: a folder, or one with a password for pushes")
 	flags.StringArrayVar(&f.keys, "via-cache-key", nil, "let hosts trust `PUBLICKEY` of that cache for this one command; may be repeated (default: the keys that they trust already)")
 	flags.StringVar(&f.push, "via-cache-push", "", "push with `COMMAND` instead of nix copy, such as 'attic push prod'; its last argument is the system's store path")
 }

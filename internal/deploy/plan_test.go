@@ -11,7 +11,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
@@ -107,9 +106,9 @@ func TestPlanOfAHostThatSaysTooMuch(t *testing.T) {
 
 			s, f, nodes = siteOf(t, toplevel, "loud honest")
 			f.Planned = map[string]report.Planned{"loud": all[0], "honest": all[1]}
-			results := f.Run(t.Context(), []nodemap.Node{nodes[1], nodes[0]}, nil)
-			if results[0].Verdict != verdict.Switched || results[1].Verdict != verdict.Stale || s.nodes["loud"].runs == toplevel {
-				t.Errorf("%s: the apply ended %q for the honest host and %q for the other", fact, results[0].Verdict, results[1].Verdict)
+			results := f.Run(t.Context(), nodes, nil)
+			if results[1].Verdict != verdict.Switched || results[0].Verdict != verdict.Stale || s.nodes["loud"].runs == toplevel {
+				t.Errorf("%s: the apply ended %q for the honest host and %q for the other", fact, results[1].Verdict, results[0].Verdict)
 			}
 		})
 	}

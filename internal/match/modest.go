@@ -12,7 +12,7 @@ const (
 	deepest = 64
 	// A schema compares numbers as exact fractions, so 1e999999 takes 400 kB, and more makes the library panic.
 	longestNumber, longestExponent = 400, 3
-	// mostCompared is how many values and names a pattern takes. The library keeps up to 1.5 kB for each that is wrong.
+	// mostCompared is how many values and keys a pattern takes. The library keeps up to 1.5 kB for each that is wrong.
 	mostCompared = 50_000
 )
 
@@ -39,7 +39,7 @@ func modest(value []byte, mostValues int) error {
 			}
 		}
 		if values++; values > mostValues {
-			return fmt.Errorf("its answer has more than %d values and names, too many to compare; have it print less", mostValues)
+			return fmt.Errorf("its answer has more than %d values and keys, too many to compare; have it print less", mostValues)
 		}
 	}
 	return nil
