@@ -21,8 +21,9 @@ import (
 
 // Pattern is what a value must be like.
 type Pattern struct {
-	written any
-	schema  *jsonschema.Schema
+	// document is the schema that counts, and written the one whose words describe differences.
+	document, written any
+	schema            *jsonschema.Schema
 }
 
 // Is is the pattern of values that equal this one.
@@ -85,7 +86,7 @@ func compile(document, written any) (*Pattern, error) {
 	if written == nil {
 		written = document
 	}
-	return &Pattern{written: written, schema: schema}, nil
+	return &Pattern{document: document, written: written, schema: schema}, nil
 }
 
 // firstReason takes the first reason from the tree of them that a wrong schema has.
@@ -148,7 +149,7 @@ const mostDifferences = 50
 // Differs says what of a value is not as wanted, sorted by place; nothing when all is. If that is too much, the last
 // difference says so.
 func (p *Pattern) Differs(value json.RawMessage) ([]Difference, error) {
-	if err := modest(value, mostCompared); err != nil {
+	if err := Modest(value); err != nil {
 		return nil, err
 	}
 	found, err := parse(value)

@@ -2,8 +2,11 @@ package match
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -12,24 +15,20 @@ const (
 	deepest = 64
 	// A schema compares numbers as exact fractions, so 1e999999 takes 400 kB, and more makes the library panic.
 	longestNumber, longestExponent = 400, 3
-	// mostCompared is how many values and keys a pattern takes. The library keeps up to 1.5 kB for each that is wrong.
-	mostCompared = 50_000
+	// longestCheap is the length of a value that costs little even if a schema compares each of its parts with each other.
+	longestCheap = 2000
 )
 
 // Modest refuses JSON that would cost us or a reader of records far more than its length. It doesn't check the syntax.
-func Modest(value []byte) error { return modest(value, len(value)) }
-
-func modest(value []byte, mostValues int) error {
-	decoder, depth, values := json.NewDecoder(bytes.NewReader(value)), 0, 0
+func Modest(value []byte) error {
+	decoder, depth := json.NewDecoder(bytes.NewReader(value)), 0
 	decoder.UseNumber()
 	for token, err := decoder.Token(); err == nil; token, err = decoder.Token() {
 		switch token := token.(type) {
 		case json.Delim:
 			if token == ']' || token == '}' {
 				depth--
-				continue
-			}
-			if depth++; depth > deepest {
+			} else if depth++; depth > deepest {
 				return fmt.Errorf("its answer has more than %d levels", deepest)
 			}
 		case json.Number:
@@ -38,9 +37,32 @@ func modest(value []byte, mostValues int) error {
 				return fmt.Errorf("its answer has a number with too many digits: %.20s", token)
 			}
 		}
-		if values++; values > mostValues {
-			return fmt.Errorf("its answer has more than %d values and keys, too many to compare; have it print less", mostValues)
-		}
 	}
 	return nil
+}
+
+// Cheap reports whether [Pattern.Differs] surely takes little time and memory. With a reference in the schema, each level of
+// even a short value can double both.
+func (p *Pattern) Cheap(value json.RawMessage) bool {
+	text, err := json.Marshal(p.document)
+	return err == nil && len(value) <= longestCheap && !reference.Match(text)
+}
+
+var reference = regexp.MustCompile(`"[$](ref|dynamicRef|recursiveRef)"`)
+
+// MarshalJSON lets a pattern travel to another process.
+func (p *Pattern) MarshalJSON() ([]byte, error) { return json.Marshal([]any{p.document, p.written}) }
+
+// UnmarshalJSON reads what [Pattern.MarshalJSON] has written.
+func (p *Pattern) UnmarshalJSON(text []byte) error {
+	value, err := parse(text)
+	both, _ := value.([]any)
+	if len(both) != 2 {
+		return cmp.Or(err, errors.New("not a pattern"))
+	}
+	compiled, err := compile(both[0], both[1])
+	if err == nil {
+		*p = *compiled
+	}
+	return err
 }

@@ -1,6 +1,7 @@
 package question
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,7 +21,7 @@ const defaultLimit = 30 * time.Second
 type judge func(said) Answer
 
 // question is how to ask a check, and how to judge what was said. The short forms ask built-in facts.
-func (a *Asker) question(c nodemap.Check) (probe, judge, error) {
+func (a *Asker) question(ctx context.Context, c nodemap.Check) (probe, judge, error) {
 	if !c.Run.IsZero() {
 		return newProbe(c.Run, c.Place, c.Timeout, nil), succeeded, nil
 	}
@@ -33,7 +34,7 @@ func (a *Asker) question(c nodemap.Check) (probe, judge, error) {
 	case c.URL != "":
 		wanted, judge = Wanted{"url", map[string]string{"url": c.URL}}, answers
 	case c.Fact != "":
-		return a.factCheck(c)
+		return a.factCheck(ctx, c)
 	default:
 		return probe{}, nil, errors.New("it asks nothing")
 	}
@@ -108,7 +109,7 @@ func answers(f fields) Answer {
 }
 
 // factCheck compares a fact with what is wanted.
-func (a *Asker) factCheck(c nodemap.Check) (probe, judge, error) {
+func (a *Asker) factCheck(ctx context.Context, c nodemap.Check) (probe, judge, error) {
 	var pattern *match.Pattern
 	var err error
 	switch {
@@ -122,12 +123,12 @@ func (a *Asker) factCheck(c nodemap.Check) (probe, judge, error) {
 	if err != nil {
 		return probe{}, nil, err
 	}
-	f, err := a.fact(Wanted{c.Fact, c.Args}, c.Place, c.Timeout)
+	f, err := a.fact(ctx, Wanted{c.Fact, c.Args}, c.Place, c.Timeout)
 	return f.probe, func(s said) Answer {
 		value, err := f.value(s)
 		var differs []match.Difference
 		if err == nil {
-			differs, err = pattern.Differs(value)
+			differs, err = compare(ctx, pattern, value)
 		}
 		switch {
 		case err != nil:

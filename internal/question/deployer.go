@@ -34,7 +34,7 @@ func (a *Asker) native(name string, args map[string]string) func(context.Context
 // get asks for a web address, as url.sh does. A redirection is an answer.
 func get(ctx context.Context, address string) said {
 	client := http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
+		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: mostOutput},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)

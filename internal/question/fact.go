@@ -67,7 +67,7 @@ func (a *Asker) Facts(ctx context.Context, wanted []Wanted) ([]Value, error) {
 	var probes []probe
 	facts := make([]fact, len(wanted))
 	for i, w := range wanted {
-		f, err := a.fact(w, nodemap.Place{}, 0)
+		f, err := a.fact(ctx, w, nodemap.Place{}, 0)
 		if err == nil {
 			err = f.probe.valid()
 		}
@@ -88,7 +88,7 @@ func (a *Asker) Facts(ctx context.Context, wanted []Wanted) ([]Value, error) {
 		}
 		values[i].Value, values[i].Err = value, err
 	}
-	return values, nil
+	return values, ctx.Err()
 }
 
 // fact is how to read one.
@@ -119,7 +119,7 @@ func (f fact) value(s said) (json.RawMessage, error) {
 }
 
 // fact finds out how to read a fact: the map's own one or a built-in one.
-func (a *Asker) fact(w Wanted, place nodemap.Place, timeout nodemap.Duration) (fact, error) {
+func (a *Asker) fact(ctx context.Context, w Wanted, place nodemap.Place, timeout nodemap.Duration) (fact, error) {
 	if err := builtin.Check(a.Node.Facts, w.Name, w.Args); err != nil {
 		return fact{}, err
 	}
@@ -139,13 +139,13 @@ func (a *Asker) fact(w Wanted, place nodemap.Place, timeout nodemap.Duration) (f
 	}
 	return fact{
 		probe: newProbe(own.Run, place.Over(own.Place), timeout, w.Args), secret: own.Secret,
-		read: func(output []byte) (json.RawMessage, error) { return readOwn(output, schema) },
+		read: func(output []byte) (json.RawMessage, error) { return readOwn(ctx, output, schema) },
 	}, nil
 }
 
 // readOwn reads what a fact of the map's prints. With a schema it is JSON. Without one only an object or a
 // list is: the version 1.10 is a text.
-func readOwn(output []byte, schema *match.Pattern) (json.RawMessage, error) {
+func readOwn(ctx context.Context, output []byte, schema *match.Pattern) (json.RawMessage, error) {
 	text := bytes.ToValidUTF8(bytes.TrimSpace(output), []byte("�"))
 	isJSON := json.Valid(text)
 	if schema == nil {
@@ -160,7 +160,7 @@ func readOwn(output []byte, schema *match.Pattern) (json.RawMessage, error) {
 	if !isJSON {
 		return nil, fmt.Errorf("it prints no JSON: %q", short(string(output)))
 	}
-	wrong, err := schema.Differs(text)
+	wrong, err := compare(ctx, schema, text)
 	if len(wrong) > 0 {
 		err = errors.New("its answer is not what its schema says: " + match.Join(wrong))
 	}

@@ -57,7 +57,7 @@ func (a *Asker) Ask(ctx context.Context, checks []nodemap.Check) ([]Answer, erro
 	var probes []probe
 	judges := make([]judge, len(checks))
 	for i, check := range checks {
-		p, judge, err := a.question(check)
+		p, judge, err := a.question(ctx, check)
 		if err == nil {
 			err = p.valid()
 		}
@@ -77,7 +77,7 @@ func (a *Asker) Ask(ctx context.Context, checks []nodemap.Check) ([]Answer, erro
 			answers[i] = Answer{Err: fmt.Errorf("%s: %w", Describe(checks[i]), err)}
 		}
 	}
-	return answers, nil
+	return answers, ctx.Err()
 }
 
 // Await asks until the check holds or the time has passed, and returns the last answer. It asks once at
