@@ -19,7 +19,7 @@ import (
 const (
 	// compareFlag makes this program a process that compares one value.
 	compareFlag = "--compare-a-fact"
-	// compareTime and compareMemory are what that process may use. An honest answer of a megabyte takes a tenth of each.
+	// compareTime and compareMemory are what that process may use. An honest answer of a megabyte takes less than a fifth of each.
 	compareTime, compareMemory = 5 * time.Second, 256_000_000
 	// compareWait bounds the wait for it on a busy deployer.
 	compareWait = 5 * time.Minute
