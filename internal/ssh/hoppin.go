@@ -73,7 +73,7 @@ func (id *Identity) noteWeakHopPins(ctx context.Context) error {
 // isHop reports whether another node has the address and the port of jump host number i, and is reached from the same
 // place: two sites can share a private address. Nobody has reviewed a node that is not selected, so ssh gets none of its texts.
 func (id *Identity) isHop(ctx context.Context, other Settings, i int, e Effective) (bool, error) {
-	addresses := append([]string{cmp.Or(optionValue(other, "HostName"), other.Host)}, other.Fallbacks...)
+	addresses := append([]string{other.Host, cmp.Or(optionValue(other, "HostName"), other.Host)}, other.Fallbacks...)
 	for _, name := range slices.Compact([]string{id.Hops[i].Host, e.Get("hostname")}) {
 		if !slices.ContainsFunc(addresses, func(address string) bool { return sameAddress(address, name) }) {
 			continue

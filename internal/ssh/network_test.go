@@ -130,16 +130,17 @@ func TestJumpHostThatIsAPinnedNode(t *testing.T) {
 		jump    string
 		refused bool
 	}{
-		"its key":             {Settings{Host: "127.0.0.1", Options: []string{at}, HostKeys: []string{key}}, fmt.Sprint("127.0.0.1:", port), false},
-		"a stranger":          {Settings{Host: "127.0.0.1", Options: []string{at}}, fmt.Sprint("127.0.0.1:", port), true},
-		"one alias for both":  {Settings{Host: "gw"}, "gw", true},
-		"the jump's alias":    {Settings{Host: "127.0.0.1", Options: []string{at}}, "gw", true},
-		"the node's HostName": {Settings{Host: "router", Options: []string{"HostName=127.0.0.1", at}}, "gw", true},
-		"a fallback":          {Settings{Host: "router", Fallbacks: []string{"gw"}}, "gw", true},
-		"another port":        {Settings{Host: "127.0.0.1"}, "gw", false},
-		"another site":        {Settings{Host: "gw", Options: []string{"ProxyJump=far"}}, "gw", false},
-		"another proxy":       {Settings{Host: "gw", Options: []string{"ProxyCommand=nc far 22"}}, "gw", false},
-		"another host":        {Settings{Host: "router", Options: []string{at}}, "gw", false},
+		"its key":                   {Settings{Host: "127.0.0.1", Options: []string{at}, HostKeys: []string{key}}, fmt.Sprint("127.0.0.1:", port), false},
+		"a stranger":                {Settings{Host: "127.0.0.1", Options: []string{at}}, fmt.Sprint("127.0.0.1:", port), true},
+		"one alias for both":        {Settings{Host: "gw"}, "gw", true},
+		"the jump's alias":          {Settings{Host: "127.0.0.1", Options: []string{at}}, "gw", true},
+		"the node's HostName":       {Settings{Host: "router", Options: []string{"HostName=127.0.0.1", at}}, "gw", true},
+		"its host, with a HostName": {Settings{Host: "gw", Options: []string{"HostName=192.0.2.1"}}, "gw", true},
+		"a fallback":                {Settings{Host: "router", Fallbacks: []string{"gw"}}, "gw", true},
+		"another port":              {Settings{Host: "127.0.0.1"}, "gw", false},
+		"another site":              {Settings{Host: "gw", Options: []string{"ProxyJump=far"}}, "gw", false},
+		"another proxy":             {Settings{Host: "gw", Options: []string{"ProxyCommand=nc far 22"}}, "gw", false},
+		"another host":              {Settings{Host: "router", Options: []string{at}}, "gw", false},
 	} {
 		home := t.TempDir()
 		if err := os.WriteFile(home+"/config", fmt.Appendf(nil, "Host gw\nHostName 127.0.0.1\nPort %d\n", port), 0o600); err != nil {
