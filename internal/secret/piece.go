@@ -127,6 +127,10 @@ func (p *piece) find(text string, at int) (span, bool) {
 func (p *piece) findAs(r reading, at int) (span, bool) {
 	from, start := r.back(at, p.anchor, p.from)
 	to, end := r.forth(at, p.anchor, p.to)
+	if cut := cutAt(r.text, to); cut >= 0 && start == p.from && end < p.to && p.anchored == anchorLength {
+		from, _ = r.back(from, start, 0)
+		return span{from, cut}, end-p.anchor >= anchorLength
+	}
 	if start > p.from || end < p.to || from == to {
 		return span{}, false
 	}
@@ -144,6 +148,15 @@ func (p *piece) findAs(r reading, at int) (span, bool) {
 		}
 	}
 	return span{from, to}, true
+}
+
+// cutAt returns where [Cut] stands, if a text was cut off at this place or within an escape that begins here; else -1.
+func cutAt(text string, at int) int {
+	i := strings.Index(text[at:min(len(text), at+longestEscape+len(Cut))], Cut)
+	if i < 0 || i > 0 && strings.IndexByte(`\%&`, text[at]) < 0 {
+		return -1
+	}
+	return at + i
 }
 
 // forth compares the text from a place on with the form from i on, up to a limit. It returns where both differ.

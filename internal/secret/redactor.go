@@ -2,9 +2,12 @@ package secret
 
 import (
 	"cmp"
+	"encoding/json"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // Redactor takes secrets out of texts: the ones it was given, in any form that they may have
@@ -74,9 +77,16 @@ func (r *Redactor) add(p piece) {
 	r.seen[hash/64] |= 1 << (hash % 64)
 }
 
-// addEnds has the redactor find a piece that was cut off.
+// addEnds has the redactor find a piece that was cut off, also where we have quoted it.
 func (r *Redactor) addEnds(whole string, code bool) {
-	for _, text := range slices.Compact([]string{whole, strings.ToValidUTF8(whole, "\uFFFD")}) {
+	texts := []string{whole, strings.ToValidUTF8(whole, "\uFFFD")}
+	if !code && utf8.ValidString(whole) {
+		asJSON, _ := json.Marshal(whole)
+		for _, quoted := range []string{strconv.Quote(whole), string(asJSON)} {
+			texts = append(texts, quoted[1:len(quoted)-1])
+		}
+	}
+	for _, text := range slices.Compact(texts) {
 		if n := len(text) - longEnough; n > 0 {
 			r.begins[text[:longEnough]] = append(r.begins[text[:longEnough]], form{text: text, code: code})
 			r.ends[text[n:]] = append(r.ends[text[n:]], form{text: text, code: code})
@@ -187,7 +197,11 @@ func (r Redactor) firstHalf(text string, to int, onlyCode bool) []span {
 
 // lastHalf returns the end of a piece that begins at a place, if there is one.
 func (r Redactor) lastHalf(text string, from int, onlyCode bool) []span {
-	for to := min(len(text), from+longLine); to-longEnough >= from; to-- {
+	longest := longLine
+	if !onlyCode {
+		longest *= 2 // with escapes
+	}
+	for to := min(len(text), from+longest); to-longEnough >= from; to-- {
 		half := text[from:to]
 		if slices.ContainsFunc(r.ends[half[len(half)-longEnough:]], func(f form) bool { return (f.code || !onlyCode) && strings.HasSuffix(f.text, half) }) {
 			return []span{{from, to}}

@@ -1,7 +1,11 @@
 package secret
 
 import (
+	"encoding/json"
+	"html"
+	"net/url"
 	"os/exec"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -20,6 +24,27 @@ func TestEchoOfDash(t *testing.T) {
 		for _, shown := range []string{string(printed), OneLine(string(printed))} {
 			if got := r.Text(shown); strings.Contains(got, "Canary") || strings.Contains(got, "Tail") {
 				t.Errorf("%s is shown as %q", text, got)
+			}
+		}
+	}
+}
+
+// We quote a text, and cut it before or after that. A host may have escaped the secret already.
+func TestEscapedAndCut(t *testing.T) {
+	const text = `Zt5uN8"vQ2w\Xy7A<b3Cd/9Ef1 GhJk&Lm4Np`
+	r := NewRedactor(New(text))
+	asJSON, _ := json.Marshal(text)
+	for escaped, ours := range map[string]bool{
+		strconv.Quote(text): true, string(asJSON): true,
+		strconv.Quote(string(asJSON)): false, url.QueryEscape(text): false, html.EscapeString(text): false,
+	} {
+		escaped = strings.Trim(escaped, `\"`)
+		for at := range len(escaped) {
+			if got := r.Text("pw=" + escaped[:at] + Cut + " (wanted x)"); strings.Contains(got, "Zt5u") || strings.Contains(got, "vQ2w") || !strings.HasSuffix(got, Cut+" (wanted x)") {
+				t.Errorf("the beginning is shown as %s", got)
+			}
+			if got := r.Text(Cut + escaped[at:] + " failed"); ours && strings.Contains(got, "m4Np") {
+				t.Errorf("the end is shown as %s", got)
 			}
 		}
 	}
