@@ -83,15 +83,28 @@ func (id *Identity) isHop(ctx context.Context, other Settings, i int, e Effectiv
 		if err != nil {
 			return false, err
 		}
-		jumps, _ := parseJump(cmp.Or(optionValue(other, "ProxyJump"), at.Get("proxyjump")))
+		jumps, command := route(other, at)
 		mine, theirs := lastHop(id.Hops[:i]), lastHop(jumps)
 		if at.Get("hostname") == e.Get("hostname") && at.Get("port") == e.Get("port") &&
 			sameAddress(mine.Host, theirs.Host) && cmp.Or(mine.Port, 22) == cmp.Or(theirs.Port, 22) &&
-			cmp.Or(optionValue(other, "ProxyCommand"), at.Get("proxycommand")) == e.Get("proxycommand") {
+			command == e.Get("proxycommand") {
 			return true, nil
 		}
 	}
 	return false, nil
+}
+
+// route is how a node is reached. Either option of its own replaces both keywords of the configuration, also with "none".
+func route(node Settings, configured Effective) (jumps []Hop, command string) {
+	jump, command := optionValue(node, "ProxyJump"), optionValue(node, "ProxyCommand")
+	if jump == "" && command == "" {
+		jump, command = configured.Get("proxyjump"), configured.Get("proxycommand")
+	}
+	if strings.EqualFold(command, "none") {
+		command = ""
+	}
+	jumps, _ = parseJump(jump)
+	return jumps, command
 }
 
 func lastHop(hops []Hop) Hop {

@@ -137,6 +137,8 @@ func TestJumpHostThatIsAPinnedNode(t *testing.T) {
 		"the node's HostName":       {Settings{Host: "router", Options: []string{"HostName=127.0.0.1", at}}, "gw", true},
 		"its host, with a HostName": {Settings{Host: "gw", Options: []string{"HostName=192.0.2.1"}}, "gw", true},
 		"a fallback":                {Settings{Host: "router", Fallbacks: []string{"gw"}}, "gw", true},
+		"no proxy":                  {Settings{Host: "gw", Options: []string{"ProxyCommand=none"}}, "gw", true},
+		"no jump":                   {Settings{Host: "gw", Options: []string{"ProxyJump=none"}}, "gw", true},
 		"another port":              {Settings{Host: "127.0.0.1"}, "gw", false},
 		"another site":              {Settings{Host: "gw", Options: []string{"ProxyJump=far"}}, "gw", false},
 		"another proxy":             {Settings{Host: "gw", Options: []string{"ProxyCommand=nc far 22"}}, "gw", false},
