@@ -347,6 +347,9 @@ func (w within) Session(ctx context.Context, s remote.Session) (int, error) {
 func TestPutInAnOverlay(t *testing.T) {
 	t.Parallel()
 	a, top := actor(t), t.TempDir()
+	if exec.CommandContext(t.Context(), "unshare", "-m", "mount", "-t", "overlay", "-o", "lowerdir="+top+":"+t.TempDir(), "none", top).Run() != nil {
+		t.Skip("no right to mount an overlay")
+	}
 	holder := exec.CommandContext(t.Context(), "unshare", "-m", "sh", "-ec", `mount -t tmpfs none .; cd "$PWD"
 		mkdir -p lower/home/d upper scratch all; echo old >lower/home/d/f; chown -R 1000 lower/home; sleep 0.05
 		mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=scratch none all; echo; exec sleep 600`)
@@ -360,7 +363,7 @@ func TestPutInAnOverlay(t *testing.T) {
 		_, err = ready.Read(make([]byte, 1))
 	}
 	if err != nil {
-		t.Skip("no overlay:", err)
+		t.Fatal("making the overlay:", err)
 	}
 	host := remote.New(within{pid: holder.Process.Pid}, remote.Settings{})
 	defer host.Close()
