@@ -17,6 +17,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/schema"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 )
 
 // Pattern is what a value must be like.
@@ -24,6 +26,8 @@ type Pattern struct {
 	// document is the schema that counts, and written the one whose words describe differences.
 	document, written any
 	schema            *jsonschema.Schema
+	// refers says that the schema has a reference.
+	refers bool
 }
 
 // Is is the pattern of values that equal this one.
@@ -86,7 +90,11 @@ func compile(document, written any) (*Pattern, error) {
 	if written == nil {
 		written = document
 	}
-	return &Pattern{document: document, written: written, schema: schema}, nil
+	text, err := json.Marshal(document)
+	if err != nil {
+		return nil, err
+	}
+	return &Pattern{document: document, written: written, schema: schema, refers: reference.Match(text)}, nil
 }
 
 // firstReason takes the first reason from the tree of them that a wrong schema has.
@@ -348,12 +356,7 @@ func Text(value any) string {
 	return cut(text)
 }
 
-func cut(text string) string {
-	if runes := []rune(text); len(runes) > most {
-		return string(runes[:most]) + "…"
-	}
-	return text
-}
+func cut(text string) string { return secret.Shortened(text, most) }
 
 // The keywords of JSON Schema 2020-12 by what they hold; those of types by the type that they are about.
 var (

@@ -44,8 +44,7 @@ func Modest(value []byte) error {
 // Cheap reports whether [Pattern.Differs] surely takes little time and memory. With a reference in the schema, each level of
 // even a short value can double both.
 func (p *Pattern) Cheap(value json.RawMessage) bool {
-	text, err := json.Marshal(p.document)
-	return err == nil && len(value) <= longestCheap && !reference.Match(text)
+	return len(value) <= longestCheap && !p.refers
 }
 
 var reference = regexp.MustCompile(`"[$](ref|dynamicRef|recursiveRef)"`)

@@ -8,12 +8,7 @@ import (
 
 // short shows a text on one line of bounded length.
 func short(text string) string {
-	const most = 200
-	text = secret.OneLine(text)
-	if runes := []rune(text); len(runes) > most {
-		return string(runes[:most]) + secret.Cut
-	}
-	return text
+	return secret.Shortened(secret.OneLine(text), 200)
 }
 
 // lastLines are the last words that a command said, on one line: mostly they say why it failed.

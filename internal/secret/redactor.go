@@ -161,6 +161,16 @@ func (r Redactor) find(text string) []span {
 // Cut stands where a text was cut off.
 const Cut = "…"
 
+// Shortened returns at most so many characters of a text, and marks the cut, so that a [Redactor] finds what is left of a secret.
+func Shortened(text string, most int) string {
+	for at := range text {
+		if most--; most < 0 {
+			return text[:at] + Cut
+		}
+	}
+	return text
+}
+
 // halves returns where secrets stand that were cut off: each half is too short to be found as a piece. base64 cuts
 // its output into lines.
 func (r Redactor) halves(text string) (found []span) {
