@@ -144,9 +144,7 @@ func (c *Connection) dial(ctx context.Context) error {
 	c.master.Store(&master{end: end, done: done, words: words})
 
 	// ssh binds the socket under another name and moves it into place when it
-	// listens, after the login; so its presence is the sign.
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
+	// listens, after the login; so its presence is the sign. A slow login is looked at less often, and noticed 2 % later.
 	for {
 		select {
 		case <-done:
@@ -156,7 +154,7 @@ func (c *Connection) dial(ctx context.Context) error {
 			end()
 			<-done
 			return &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: readMessages(words.Text()).String(), Cause: context.Cause(ctx), Awake: c.identity.sawKey()}
-		case <-tick.C:
+		case <-time.After(min(max(time.Since(began)/50, 5*time.Millisecond), 200*time.Millisecond)):
 			if _, err := os.Stat(c.controlPath); err == nil {
 				c.LoginTime = time.Since(began)
 				return nil
