@@ -31,7 +31,7 @@ func (p Process) withDisplay(ctx context.Context) Process {
 		ci: report.NewCI(p.getenv, p.Stderr), stdout: p.Stdout, stderr: p.Stderr,
 		interrupted: func() bool { return ctx.Err() != nil }, now: time.Now,
 	}
-	p.Stdout, p.Stderr = d.ci.Guard(p.Stdout), d.ci.Guard(p.Stderr)
+	p.Stdout, p.Stderr = report.Guard(p.getenv, p.Stdout), report.Guard(p.getenv, p.Stderr)
 	// Some CI services give a job a terminal, and keep every frame.
 	if file, ok := p.Stderr.(*os.File); ok && d.ci == nil && p.getenv("CI") == "" && or(p.getenv("TERM"), "dumb") != "dumb" {
 		if d.screen = live.New(file); d.screen != nil {

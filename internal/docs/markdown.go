@@ -207,7 +207,7 @@ the node of that name. Its form is the [environment map](node-map.md#environment
 the [OpenTofu module](../opentofu.md): the operator's own map, with its pinned host keys, still applies.
 ` + "`deploy-ssh explain`" + ` shows where each setting comes from.
 
-` + "`NO_COLOR`, `TERM`, `CI`, `GITHUB_ACTIONS` and `GITLAB_CI`" + ` decide [what you see](../deploying.md#what-you-see).
+` + "`NO_COLOR`, `TERM`, `CI`, `GITHUB_ACTIONS`, `GITLAB_CI`, `TF_BUILD` and `TEAMCITY_VERSION`" + ` decide [what you see](../deploying.md#what-you-see).
 `
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -65,11 +66,12 @@ func commandText(text string) string {
 	return strings.NewReplacer("%", "%25", "##[", `##\u005b`).Replace(headline(text))
 }
 
-// Guard returns a writer through which no text becomes a command of the service. GitHub's runner obeys "::" after
-// white space at the start of a line, and "##[" anywhere, on both streams. Their last character becomes an escape, which
-// means the same in JSON. GitLab's commands need control characters, which [Printable] removes.
-func (c *CI) Guard(w io.Writer) io.Writer {
-	if c == nil || !c.github {
+// Guard returns a writer through which no text becomes a command of the service that the environment names. GitHub's runner
+// obeys "::" after white space at the start of a line, and "##[" anywhere, on both streams; Azure's agent obeys "##vso[", and
+// TeamCity's "##teamcity[". Their last character becomes an escape, which means the same in JSON. GitLab's commands need control
+// characters, which [Printable] removes.
+func Guard(getenv func(string) string, w io.Writer) io.Writer {
+	if getenv("GITHUB_ACTIONS") != "true" && getenv("TF_BUILD") == "" && getenv("TEAMCITY_VERSION") == "" {
 		return w
 	}
 	return &guard{w: w}
@@ -78,9 +80,11 @@ func (c *CI) Guard(w io.Writer) io.Writer {
 type guard struct {
 	mu sync.Mutex
 	w  io.Writer
-	// visible counts the bytes of this line that can't be white space; last has the two latest bytes.
+	// visible counts the bytes of this line that can't be white space.
 	visible int
-	last    [2]byte
+	last    byte
+	// marked says that only letters have followed the latest "##".
+	marked bool
 }
 
 func (g *guard) Write(p []byte) (int, error) {
@@ -88,12 +92,13 @@ func (g *guard) Write(p []byte) (int, error) {
 	defer g.mu.Unlock()
 	safe := make([]byte, 0, len(p))
 	for _, c := range p {
-		if c == ':' && g.last[1] == ':' && g.visible == 1 || c == '[' && string(g.last[:]) == "##" {
+		if c == ':' && g.last == ':' && g.visible == 1 || c == '[' && g.marked {
 			safe = fmt.Appendf(safe, `\u%04x`, c)
 		} else {
 			safe = append(safe, c)
 		}
-		g.last = [2]byte{g.last[1], c}
+		g.marked = c == '#' && g.last == '#' || g.marked && unicode.IsLetter(rune(c))
+		g.last = c
 		if c == '\n' || c == '\r' {
 			g.visible = 0
 		} else if ' ' < c && c < utf8.RuneSelf {

@@ -163,6 +163,7 @@ func TestPrintable(t *testing.T) {
 		{"bell\a", `bell\a`},
 		{"csi \u009b1A", `csi \u009b1A`},
 		{"turned \u202e around", `turned \u202e around`},
+		{"one\u2028line\u2029", `one\u2028line\u2029`},
 		{"bad \xff byte", "bad � byte"},
 	} {
 		if got := Printable(tt.in); got != tt.want {

@@ -68,8 +68,23 @@ func TestWhileItRuns(t *testing.T) {
 	}
 }
 
+func TestNoTextCommandsACIService(t *testing.T) {
+	for _, tt := range []struct{ variable, value, text, want string }{
+		{"GITHUB_ACTIONS", "true", "::add-mask::a ##[b]", `:\u003aadd-mask::a ##\u005bb]`},
+		{"TF_BUILD", "True", "a | ##vso[task.setvariable variable=BASH_ENV]b [c]", `a | ##vso\u005btask.setvariable variable=BASH_ENV]b [c]`},
+		{"TEAMCITY_VERSION", "2026.1", "##teamcity[buildStatus status='SUCCESS']", `##teamcity\u005bbuildStatus status='SUCCESS']`},
+		{"TERM", "xterm", "::a ##vso[b]", "::a ##vso[b]"},
+	} {
+		var got strings.Builder
+		_, _ = io.WriteString(Guard(func(name string) string { return map[string]string{tt.variable: tt.value}[name] }, &got), tt.text)
+		if got.String() != tt.want {
+			t.Errorf("with %s: %s, want %s", tt.variable, &got, tt.want)
+		}
+	}
+}
+
 func FuzzGuard(f *testing.F) {
-	for _, seed := range []string{"::a::", "x\n \u00a0:::a::", "x\r::a::", "x ###[a]"} {
+	for _, seed := range []string{"::a::", "x\n \u00a0:::a::", "x\r::a::", "x ###[a]", "##vso[a]", "x ##a###teamcity[a]"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -82,7 +97,8 @@ func FuzzGuard(f *testing.F) {
 			return out.String()
 		}
 		for line := range strings.Lines(strings.ReplaceAll(guarded([]byte(text)), "\r", "\n")) {
-			if strings.HasPrefix(strings.TrimSpace(line), "::") || strings.Contains(line, "##[") {
+			if strings.HasPrefix(strings.TrimSpace(line), "::") || strings.Contains(line, "##[") ||
+				strings.Contains(line, "##vso[") || strings.Contains(line, "##teamcity[") {
 				t.Errorf("a command: %q", line)
 			}
 		}

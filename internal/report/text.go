@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -245,10 +246,10 @@ func Printable(s string) string {
 	return b.String()
 }
 
-// hidden reports whether a character controls a terminal or is invisible: controls (Cc), and
-// formats (Cf) such as those that change the direction of text.
+// hidden reports whether a character controls a terminal or is invisible: controls (Cc), formats (Cf) such as
+// those that change the direction of text, and the separators at which some viewers of logs begin a line (Zl, Zp).
 func hidden(r rune) bool {
-	return r != '\n' && r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Cf, r))
+	return r != '\n' && r != '\t' && (unicode.IsControl(r) || r >= utf8.RuneSelf && unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp))
 }
 
 func duration(seconds float64) string {
