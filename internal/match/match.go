@@ -422,7 +422,7 @@ func tighten(schema any, place string) (any, error) {
 				required = append(slices.Clip(required), name)
 			}
 		}
-		strict["required"] = required
+		strict["required"] = append([]any{}, required...) // in JSON, nil would be no list
 	}
 	if _, typed := object["type"]; !typed {
 		var types []any

@@ -21,8 +21,8 @@ const (
 	compareFlag = "--compare-a-fact"
 	// compareTime and compareMemory are what that process may use. An honest answer of a megabyte takes less than a fifth of each.
 	compareTime, compareMemory = 5 * time.Second, 256_000_000
-	// compareWait bounds the wait for it on a busy deployer.
-	compareWait = 5 * time.Minute
+	// compareWait bounds the wait for its turn and its end on a busy deployer.
+	compareWait = 10 * time.Minute
 )
 
 // comparing has an element for each such process, so that their memory doesn't add up over the hosts.
@@ -71,23 +71,32 @@ func compareApart(ctx context.Context, c comparison) (answer compared, err error
 	if err != nil {
 		return answer, err
 	}
-	program, err := os.Executable()
+	program, err := thisProgram()
 	if err != nil {
 		return answer, err
 	}
+	ctx, cancel := context.WithTimeoutCause(ctx, compareWait, fmt.Errorf("not done within %v", compareWait))
+	defer cancel()
 	select {
 	case comparing <- struct{}{}:
 		defer func() { <-comparing }()
 	case <-ctx.Done():
 		return answer, context.Cause(ctx)
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, compareWait, fmt.Errorf("not done within %v", compareWait))
-	defer cancel()
 	result, err := child.Local{}.Run(ctx, child.Command{Name: program, Args: []string{compareFlag}, Stdin: bytes.NewReader(input), Subject: "deploy-ssh", Sealed: true})
 	if err == nil {
 		err = json.Unmarshal(result.Stdout, &answer)
 	}
 	return answer, err
+}
+
+// thisProgram returns a path that starts this program. On Linux it also works if the file was removed or replaced during the run.
+func thisProgram() (string, error) {
+	const running = "/proc/self/exe"
+	if _, err := os.Stat(running); err == nil {
+		return running, nil
+	}
+	return os.Executable()
 }
 
 // compareWithinLimits returns when the comparison has ended or has used too much. The end of the process stops it then.

@@ -1,9 +1,13 @@
 package question
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -80,16 +84,41 @@ func TestExpensiveComparisons(t *testing.T) {
 }
 
 func TestComparisonApartGivesTheSame(t *testing.T) {
-	pattern, err := match.Like([]byte(`{"properties": {"id": {"const": 9007199254740993}, "groups": {"contains": {"const": "<wheel>"}}}}`))
+	pattern, err := match.Like([]byte(`{"properties": {"id": {"const": 9007199254740993}, "groups": {"contains": {"const": "<wheel>"}}, "more": {"properties": {"error": false}}}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, value := range []string{`{"id": 9007199254740993, "groups": ["<wheel>"]}`, `{"id": 9007199254740992, "groups": ["a"]}`, `{}`, `1e9999`} {
+	for _, value := range []string{`{"id": 9007199254740993, "groups": ["<wheel>"], "more": {}}`, `{"id": 9007199254740992, "groups": ["a"]}`, `{}`, `1e9999`} {
 		want, wantErr := pattern.Differs([]byte(value))
 		long := []byte(value + strings.Repeat(" ", 5000))
 		got, err := compare(t.Context(), pattern, long)
 		if pattern.Cheap(long) || !slices.Equal(got, want) || fmt.Sprint(err) != fmt.Sprint(wantErr) {
 			t.Errorf("%s: %v, %v; want %v, %v", value, got, err, want, wantErr)
 		}
+	}
+}
+
+// A collection of garbage can remove the program during a long rollout.
+func TestComparisonAfterTheProgramIsGone(t *testing.T) {
+	t.Parallel()
+	const variable = "REMOVE_THIS_PROGRAM"
+	program := os.Getenv(variable)
+	if program != "" {
+		if err := os.Remove(program); err != nil {
+			t.Fatal(err)
+		}
+		TestComparisonApartGivesTheSame(t)
+		return
+	}
+	content, err := os.ReadFile("/proc/self/exe")
+	if err != nil {
+		t.Skip("only Linux can start a program that is gone")
+	}
+	// A child writes the copy: a descriptor of ours could reach another test's child, and keep the file busy.
+	program = filepath.Join(t.TempDir(), "copy")
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", `cat >"$0"; chmod +x "$0"; exec "$0" -test.run "$1"`, program, t.Name())
+	cmd.Stdin, cmd.Env = bytes.NewReader(content), append(os.Environ(), variable+"="+program)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, output)
 	}
 }
