@@ -49,9 +49,14 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 	return err
 }
 
-// noteWeakHopPins names the pins of jump hosts that the operator's client configuration overrides.
+// noteWeakHopPins names the pins of jump hosts that the operator's client configuration overrides, or that share a Host line with
+// saved keys.
 func (id *Identity) noteWeakHopPins(ctx context.Context) error {
-	for i, hop := range id.checked[len(id.checked)-len(id.Hops):] {
+	hops := id.checked[len(id.checked)-len(id.Hops):]
+	for i, hop := range hops {
+		if hop.pin.keys != nil && slices.ContainsFunc(hops, func(other *checked) bool { return other.host == hop.host && other.pin.keys == nil }) {
+			id.Notes = append(id.Notes, fmt.Sprintf("the pin of the jump host %s is weakened by another jump host with that name and no pin", id.Hops[i]))
+		}
 		if hop.pin.keys == nil || id.Settings.ClientConfig == "" {
 			continue
 		}

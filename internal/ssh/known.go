@@ -131,8 +131,12 @@ func (id *Identity) trusted() (trusted, error) {
 		case !hostPattern(h.host):
 			t.rest = saved{files: files}
 		case same >= 0:
-			// Two ports of one host: a Host line speaks of both.
-			t.hops[same].known, t.hops[same].files = t.hops[same].known && s.known, union(t.hops[same].files, files)
+			// Two ports of one host: a Host line speaks of both. A first key must not go to the file of a pin, which ends with the run.
+			first, second := t.hops[same].files, files
+			if h.pin.keys == nil {
+				first, second = second, first
+			}
+			t.hops[same].known, t.hops[same].files = t.hops[same].known && s.known, union(first, second)
 		default:
 			t.hops = append(t.hops, s)
 		}

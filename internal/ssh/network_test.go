@@ -203,6 +203,28 @@ func TestPinsOfAChain(t *testing.T) {
 	}
 }
 
+func TestFirstKeyBehindAPinnedPortOfTheSameHost(t *testing.T) {
+	t.Parallel()
+	node, pinned, other, home := newReinstalled(t), newReinstalled(t), newReinstalled(t), t.TempDir()
+	second := jumping(t, other, node.port)
+	first := jumping(t, pinned, second)
+	env, settings := []string{"HOME=" + home, "XDG_STATE_HOME=" + home}, Settings{
+		Host: "web1", Options: []string{fmt.Sprintf("ProxyJump=127.0.0.1:%d,127.0.0.1:%d", first, second)},
+		OtherPins: slices.Values([]Settings{{Host: "127.0.0.1", Options: []string{fmt.Sprint("Port=", first)}, HostKeys: []string{pinned.install(t)}}}),
+	}
+	c, err := node.connect(t, env, settings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if notes := c.identity.Notes; !strings.Contains(strings.Join(notes, "\n"), "weakened by another jump host") {
+		t.Errorf("notes: %q", notes)
+	}
+	other.install(t)
+	if _, err := node.connect(t, env, settings); err == nil || other.logins.Load() != 1 {
+		t.Errorf("with another key: %v, %d logins", err, other.logins.Load())
+	}
+}
+
 // turncoat shows its key in another certificate at each exchange of keys.
 type turncoat struct {
 	ssh.Signer
