@@ -205,7 +205,10 @@ func leaves(e *jsonschema.ValidationError) []*jsonschema.ValidationError {
 
 // describe says what is wrong at one place, such as "groups: docker, users (wanted one that is wheel)".
 func (p *Pattern) describe(value any, e *jsonschema.ValidationError) []Difference {
-	place, found := cut(strings.Join(e.InstanceLocation, ".")), schema.At(value, e.InstanceLocation)
+	place, found := "", schema.At(value, e.InstanceLocation)
+	for _, name := range e.InstanceLocation {
+		place = within(place, name)
+	}
 	var all []Difference
 	switch k := e.ErrorKind.(type) {
 	case *kind.Required:
@@ -242,7 +245,11 @@ func (p *Pattern) describe(value any, e *jsonschema.ValidationError) []Differenc
 	return []Difference{{place, Text(found), wanted(asked)}}
 }
 
+// within names a field of a place. A host chooses the name, so one with line ends or the like is quoted.
 func within(place, name string) string {
+	if strings.ContainsFunc(name, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		name = strconv.Quote(name)
+	}
 	if place == "" {
 		return cut(name)
 	}

@@ -19,6 +19,7 @@ func TestIs(t *testing.T) {
 		{`[]`, `["a b","c"]`, "a b, c (wanted none)"},
 		{`true`, `"a\nb"`, `"a\nb" (wanted true)`},
 		{`{"exists":false}`, `{"exists":true}`, "exists: true (wanted false)"},
+		{`{}`, `{"a\n  next  b":1}`, `"a\n  next  b" not wanted`},
 		{`{"a":{"b":1,"c":2,"d":1.0}}`, `{"a":{"b":2,"d":1,"e":0}}`, "a.b: 2 (wanted 1); no a.c; a.e not wanted"},
 	} {
 		p, err := Is(json.RawMessage(tt.want))
