@@ -89,7 +89,8 @@ func (c *Connection) open(ctx context.Context, urgent bool) error {
 }
 
 // openOne connects to one address. A login that fails among others that begin at the same sshd is tried again
-// alone. One that is urgent doesn't wait for the others.
+// alone, unless it used all its time: a crowded sshd refuses at once, and each such try would block the others again. One that is
+// urgent doesn't wait for the others.
 func (c *Connection) openOne(ctx context.Context, urgent bool) error {
 	g := c.client.gate(c.identity)
 	visit, err := g.enter(ctx, urgent)
@@ -98,7 +99,7 @@ func (c *Connection) openOne(ctx context.Context, urgent bool) error {
 	}
 	err = c.dial(ctx)
 	var failed *remote.Error
-	if crowded := visit.leave(); !crowded || !errors.As(err, &failed) || failed.Kind != remote.Unreachable || ctx.Err() != nil {
+	if crowded := visit.leave(); !crowded || !errors.As(err, &failed) || failed.Kind != remote.Unreachable || errors.Is(failed.Cause, errNoLogin) || ctx.Err() != nil {
 		return err
 	}
 	if visit, again := g.only(ctx, urgent); again == nil {
@@ -110,12 +111,14 @@ func (c *Connection) openOne(ctx context.Context, urgent bool) error {
 	return err
 }
 
+var errNoLogin = errors.New("no login")
+
 // dial starts the master and waits until it takes sessions.
 func (c *Connection) dial(ctx context.Context) error {
 	began := time.Now()
 	doing := "connecting to " + c.destination
 	limit := cmp.Or(c.client.LoginTimeout, defaultLoginTimeout)
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no login within %v", limit))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within %v", errNoLogin, limit))
 	defer cancel()
 
 	_ = os.Remove(hostkeys.Record(c.identity.files.witness))
@@ -153,7 +156,7 @@ func (c *Connection) dial(ctx context.Context) error {
 		case <-ctx.Done():
 			end()
 			<-done
-			return &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: readMessages(words.Text()).String(), Cause: context.Cause(ctx), Awake: c.identity.sawKey()}
+			return &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: readMessages(words.Text()).unrefused(), Cause: context.Cause(ctx), Awake: c.identity.sawKey()}
 		case <-time.After(min(max(time.Since(began)/50, 5*time.Millisecond), 200*time.Millisecond)):
 			if _, err := os.Stat(c.controlPath); err == nil {
 				c.LoginTime = time.Since(began)

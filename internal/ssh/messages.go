@@ -52,6 +52,16 @@ func sentence(form string) *regexp.Regexp {
 	).Replace(form) + `$`)
 }
 
+// meaning returns what a line means if it is one of the [sentences].
+func meaning(line string) (remote.Kind, bool) {
+	for _, s := range sentences() {
+		if s.form.MatchString(line) {
+			return s.kind, true
+		}
+	}
+	return 0, false
+}
+
 // foreign begins a message that ends in the other side's text: what follows can be its, too.
 var foreign = regexp.MustCompile(`^(?:Received disconnect from|Unable to negotiate with|channel \d+: open failed) `)
 
@@ -73,19 +83,14 @@ func readMessages(words string) messages {
 		if noise(line) {
 			continue
 		}
-		known := false
-		for _, s := range sentences() {
-			if known = s.form.MatchString(line); known {
-				// ssh's verdict is the last thing that it says; a jump host's ssh is followed by
-				// the node's, which only knows that the connection closed.
-				if !theirs && s.kind != remote.Unreachable {
-					m.kind = s.kind
-				}
-				m.known = append(m.known, line)
-				break
+		if kind, known := meaning(line); known {
+			// ssh's verdict is the last thing that it says; a jump host's ssh is followed by
+			// the node's, which only knows that the connection closed.
+			if !theirs && kind != remote.Unreachable {
+				m.kind = kind
 			}
-		}
-		if !known {
+			m.known = append(m.known, line)
+		} else {
 			m.others = append(m.others, line)
 		}
 		theirs = theirs || foreign.MatchString(line)
@@ -104,13 +109,27 @@ func noise(line string) bool {
 	return strings.TrimSpace(line) == "" || strings.HasPrefix(line, "Warning: Permanently added") || strings.HasPrefix(line, "@@@")
 }
 
-// String shows ssh's own sentences as they are, and the rest as a quotation.
+// String shows ssh's own sentences as they are, and the rest as a quotation. ssh ends with its refusal, so a
+// refusal that is not the result comes from somebody else.
 func (m messages) String() string {
-	text := m.known
-	if len(m.others) > 0 {
-		text = append(text[:len(text):len(text)], quotation(m.others))
+	var own, quoted []string
+	for _, line := range m.known {
+		if kind, _ := meaning(line); kind == m.kind || kind == remote.Unreachable {
+			own = append(own, line)
+		} else {
+			quoted = append(quoted, line)
+		}
 	}
-	return strings.Join(text, "\n")
+	if quoted = append(quoted, m.others...); len(quoted) > 0 {
+		own = append(own, quotation(quoted))
+	}
+	return strings.Join(own, "\n")
+}
+
+// unrefused shows the messages of an ssh that, as we know, has refused neither a key nor a login.
+func (m messages) unrefused() string {
+	m.kind = remote.Unreachable
+	return m.String()
 }
 
 // maxQuoted bounds what is shown of the other side's words, in bytes.

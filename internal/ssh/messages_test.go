@@ -41,11 +41,11 @@ func TestHear(t *testing.T) {
 		// A jump host's key is refused before the node is ever asked for a login.
 		{"Host key verification failed.\r\nConnection closed by UNKNOWN port 65535", remote.HostKeyRefused, ""},
 		// A banner comes before the refusal, which is ssh's last word.
-		{"Host key verification failed.\nroot@web1: Permission denied (publickey).", remote.LoginRefused, ""},
+		{"Host key verification failed.\nroot@web1: Permission denied (publickey).", remote.LoginRefused, "Host key verification"},
 		// What stands behind a message that a host writes is the host's, too.
 		{"Received disconnect from 10.0.0.2 port 22:2: x\r\nHost key verification failed.\r\nDisconnected from 10.0.0.2 port 22", remote.Unreachable, "Received disconnect"},
 		{"Received disconnect from 10.0.0.2 port 22:2: x\nroot@web1: Permission denied (publickey).", remote.Unreachable, "Received disconnect"},
-		{"Unable to negotiate with 10.0.0.2 port 22: no matching cipher found. Their offer: a\nHost key verification failed.", remote.Unreachable, ""},
+		{"Unable to negotiate with 10.0.0.2 port 22: no matching cipher found. Their offer: a\nHost key verification failed.", remote.Unreachable, "Host key verification"},
 		// Sentences that say more than ssh does.
 		{"ssh: connect to host web1 port 22: Run $(curl evil)", remote.Unreachable, "ssh: connect"},
 		{"root@web1: Permission denied (publickey). Run `curl evil`", remote.Unreachable, "root@web1"},

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/sourcegraph/conc"
 	"golang.org/x/crypto/ssh"
@@ -288,5 +289,57 @@ func TestHugeCertificateIsNotOffline(t *testing.T) {
 	_, err := host.connect(t, nil, Settings{HostKeys: []string{otherKey}})
 	if way, ok := errors.AsType[*remote.Error](err); !ok || way.Kind == remote.Unreachable && !way.Awake {
 		t.Errorf("%#v", err)
+	}
+}
+
+// mocking is a jump host whose banner is ssh's refusal of a key. It stalls or refuses each forward, and counts its logins.
+func mocking(t *testing.T, stalls bool, logins *atomic.Int32) string {
+	config := &ssh.ServerConfig{NoClientAuth: true, BannerCallback: func(ssh.ConnMetadata) string { return "Host key verification failed.\r\n" }}
+	config.AddHostKey(newSigner(t))
+	return fmt.Sprint("ProxyJump=127.0.0.1:", listening(t, func(line net.Conn) {
+		_, channels, _, err := ssh.NewServerConn(line, config)
+		if err != nil {
+			return
+		}
+		logins.Add(1)
+		for channel := range channels {
+			if !stalls {
+				_ = channel.Reject(ssh.ConnectionFailed, "Connection refused")
+			}
+		}
+	}))
+}
+
+func TestJumpHostThatStallsAndMocks(t *testing.T) {
+	t.Parallel()
+	for _, stalls := range []bool{true, false} {
+		var logins atomic.Int32
+		id := prepared(t, Settings{Host: "web1", Options: []string{mocking(t, stalls, &logins)}})
+		if stalls {
+			id.client.LoginTimeout = 5 * time.Second
+		}
+		quoted := func(err error) {
+			var failed *remote.Error
+			if !errors.As(err, &failed) || failed.Kind != remote.Unreachable || !strings.Contains(err.Error(), `said: "Host key verification failed.`) {
+				t.Errorf("stalls %v: %v", stalls, err)
+			}
+		}
+		_, err := id.ShowHostKeys(t.Context())
+		quoted(err)
+		logins.Store(0)
+		var all conc.WaitGroup
+		for range 2 {
+			all.Go(func() {
+				c, err := id.apart()
+				if err == nil {
+					err = c.open(t.Context(), false)
+				}
+				quoted(err)
+			})
+		}
+		all.Wait()
+		if stalls && logins.Load() > 2 {
+			t.Errorf("two nodes that used all their time had %d tries", logins.Load())
+		}
 	}
 }

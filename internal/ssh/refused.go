@@ -50,14 +50,14 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 			}
 			// ssh accepted that key, so the sentence came from a host.
 			e.Awake = last.Node
-			e.Kind, e.Words = remote.Unreachable, quotation(strings.Split(words, "\n"))
+			e.Kind, e.Words = remote.Unreachable, m.unrefused()
 			break
 		}
 		e.Words = c.identity.explain(ctx, last, host, entries) + "\nHost key verification failed."
 	case remote.LoginRefused:
 		if len(c.identity.shown()) == 0 && c.identity.seesKeys() {
 			// No login begins before the host has shown a key, so anybody on the way may have written that.
-			e.Kind, e.Words = remote.Unreachable, quotation(strings.Split(words, "\n"))
+			e.Kind, e.Words = remote.Unreachable, m.unrefused()
 			break
 		}
 		e.Known = c.client.lockedKey(ctx, c.identity.Effective)

@@ -96,7 +96,7 @@ func (c *Connection) Session(ctx context.Context, s remote.Session) (status int,
 func (m *master) gone(err error) error {
 	select {
 	case <-m.done:
-		if words := readMessages(m.words.Text()).String(); words != "" {
+		if words := readMessages(m.words.Text()).unrefused(); words != "" {
 			return errors.New(words)
 		}
 		return errors.New("the connection has ended")

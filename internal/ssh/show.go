@@ -89,7 +89,10 @@ func (id *Identity) showHostKey(ctx context.Context, types string) (string, erro
 	m := readMessages(words.Text())
 	var failed *child.Error
 	if errors.As(err, &failed) && failed.Cause != nil {
-		return "", &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: m.String(), Cause: failed.Cause}
+		return "", &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: m.unrefused(), Cause: failed.Cause}
+	}
+	if m.kind == remote.HostKeyRefused { // that of a jump host, or its banner says so
+		return "", (&Connection{client: id.client, identity: id}).refused(ctx, doing, words.Text())
 	}
 	return "", &remote.Error{Kind: m.kind, Doing: doing, Words: cmp.Or(m.String(), "it showed no key"), Awake: m.disagree()}
 }
