@@ -185,7 +185,7 @@ func (m loaded) sharedUses(texts bool) (uses []review.Use, nodes map[review.Use]
 func (m loaded) showUses(w io.Writer) {
 	uses, nodes := m.sharedUses(true)
 	if len(uses) > 0 {
-		fmt.Fprintln(w, "\nOn this machine, unless you pass --untrusted:")
+		fmt.Fprintln(w, "\nOn this machine, in a run without --untrusted:")
 	}
 	for _, use := range uses {
 		fmt.Fprint(w, useLines(use, " ("+some(nodes[use])+")"))

@@ -98,6 +98,7 @@ func TestUnknownFieldsSayWhatWasMeant(t *testing.T) {
 		`"targetHost"`: ", as in colmena, morph and wire; write host (known", `"sshOpts"`: "; write ssh.options; bare", `"profiles"`: ", as in deploy-rs; write toplevel; a node has one profile",
 		`"deployment"`: "; write its fields in the node itself", `"allowLocalDeployment"`: "; write local; other machines reach the node over ssh", `"autoRollback"`: "; after a failed activation",
 		`"remoteBuild"`: "; write deploy.buildOnTarget", `"buildOnTarget"`: "; write deploy.buildOnTarget", `"targetUser"`: "; write ssh.user (known", `"sudo"`: "; write elevate",
+		`"delta"`: "; write deploy.delta",
 	} {
 		problems, err := Check(Contract, []byte(strings.Replace(node, "%s", field, 1)))
 		if err != nil || len(problems) != 1 || !strings.Contains(problems[0].Text, want) {

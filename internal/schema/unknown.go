@@ -27,8 +27,8 @@ var synonyms = map[string]string{
 	"hostpublickey": "ssh.hostKey", "publickey": "ssh.hostKey", "publichostkey": "ssh.hostKey", "hostkey": "ssh.hostKey",
 	"confirm": "deploy.confirm", "settle": "deploy.settle", "buildhost": "deploy.buildHost", "reboot": "deploy.reboot",
 	"keep": "deploy.keep", "keepdays": "deploy.keepDays", "overwrite": "deploy.overwrite", "substitute": "deploy.substitute",
-	"specialisation": "deploy.specialisation",
-	"system":         "toplevel", "configuration": "toplevel", "config": "toplevel",
+	"specialisation": "deploy.specialisation", "delta": "deploy.delta",
+	"system": "toplevel", "configuration": "toplevel", "config": "toplevel",
 }
 
 const portOption = `ssh.options = [ "Port=…" ]`

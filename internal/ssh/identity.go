@@ -108,7 +108,7 @@ func (id *Identity) Trust() string {
 	case id.checked[0].known != nil:
 		return "as saved in " + id.checked[0].known.File
 	case check == "true" || check == "yes":
-		return "as in " + file
+		return "checked strictly; none is saved in " + file
 	case len(id.KnownHosts) == 0 || id.KnownHosts[0] == id.client.passing():
 		return "trusted on first use, saved nowhere"
 	}
