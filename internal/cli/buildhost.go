@@ -11,7 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
@@ -96,7 +95,7 @@ func (f *buildFlags) buildElsewhere(ctx context.Context, p Process, c *connectio
 	end := fleet.BuildOn(ctx, hosts, closure.Build{Limit: f.buildTimeout, Logs: f.logs})
 	release = func() {
 		if err := end(); err != nil {
-			say(p.Stderr, "%s", report.Printable(err.Error()))
+			say(p.Stderr, "%s", err)
 		}
 		_ = dir.Close()
 	}

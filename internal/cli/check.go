@@ -6,8 +6,6 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 func newCheck(p Process) *cobra.Command {
@@ -48,9 +46,9 @@ func showChecked(p Process, m loaded, all []explanation) error {
 	fmt.Fprintln(table, "NODE\tLOGIN\tPORT\tVIA\tHOST KEY")
 	notes := 0
 	for _, e := range all {
-		fmt.Fprint(table, report.Printable(fmt.Sprintf("%s\t%s@%s\t%s\t%s\t%s\n", e.Node, e.User, e.Address, or(e.Port, "-"), or(strings.Join(e.Jumps, ", "), "-"), e.HostKey)))
+		printLine(table, "%s\t%s@%s\t%s\t%s\t%s", e.Node, e.User, e.Address, or(e.Port, "-"), or(strings.Join(e.Jumps, ", "), "-"), e.HostKey)
 		for _, note := range e.Notes {
-			say(p.Stderr, "%s: note: %s", e.Node, report.Printable(note))
+			say(p.Stderr, "%s: note: %s", e.Node, note)
 			notes++
 		}
 	}

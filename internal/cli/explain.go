@@ -10,7 +10,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
@@ -166,14 +165,14 @@ func explanations(m prepared) []explanation {
 
 func (e explanation) print(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n", e.Node)
+	printLine(&b, "%s", e.Node)
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	s := e.Settings
 	row := func(name, value, origin string) {
 		if value == "" {
 			value = "-"
 		}
-		fmt.Fprintf(table, "  %s\t%s\t%s\n", name, report.Printable(value), origin)
+		printLine(table, "  %s\t%s\t%s", name, value, origin)
 	}
 	row("host", s.Host.Value, s.Host.Origin)
 	row("user", s.User.Value, s.User.Origin)
@@ -200,7 +199,7 @@ func (e explanation) print(w io.Writer) error {
 	_ = table.Flush()
 	for i, stage := range s.Elevate.Value {
 		if source := stage.Password.String(); source != "" {
-			fmt.Fprintf(&b, "  %s gets the password of %s from %s\n", stage.Program, s.Elevate.Value.Account(i, e.User), report.Printable(source))
+			printLine(&b, "  %s gets the password of %s from %s", stage.Program, s.Elevate.Value.Account(i, e.User), source)
 		}
 	}
 	e.printSteps(&b)
@@ -209,25 +208,29 @@ func (e explanation) print(w io.Writer) error {
 		b.WriteString(useLines(use, ", on this machine,"))
 	}
 	if e.Here {
-		_, err := fmt.Fprintf(w, "%s  the host is this machine: commands run as %s, without ssh\n", report.Printable(b.String()), e.User)
+		printLine(&b, "  the host is this machine: commands run as %s, without ssh", e.User)
+		_, err := io.WriteString(w, b.String())
 		return err
 	}
-	fmt.Fprintf(&b, "  ssh connects to %s\n", e.destination())
+	printLine(&b, "  ssh connects to %s", e.destination())
 	for _, next := range e.Fallbacks {
-		fmt.Fprintf(&b, "  or else, with the same host key, to %s\n", next)
+		printLine(&b, "  or else, with the same host key, to %s", next)
 	}
-	fmt.Fprintf(&b, "  host key: %s\n", e.HostKey)
+	printLine(&b, "  host key: %s", e.HostKey)
 	if len(e.KnownHosts) > 0 {
-		fmt.Fprintf(&b, "  known hosts: %s\n", strings.Join(e.KnownHosts, ", "))
+		printLine(&b, "  known hosts: %s", strings.Join(e.KnownHosts, ", "))
 	}
 	if e.SavedKeys != "" {
-		fmt.Fprintf(&b, "  saves new host keys, also those of jump hosts, in %s\n", e.SavedKeys)
+		printLine(&b, "  saves new host keys, also those of jump hosts, in %s", e.SavedKeys)
 	}
 	for _, note := range e.Notes {
-		fmt.Fprintf(&b, "  note: %s\n", note)
+		printLine(&b, "  note: %s", note)
 	}
-	fmt.Fprintf(&b, "\n  %s\n", strings.ReplaceAll(strings.TrimRight(e.Config, "\n"), "\n", "\n  "))
-	_, err := io.WriteString(w, report.Printable(b.String()))
+	b.WriteString("\n")
+	for line := range strings.SplitSeq(strings.TrimRight(e.Config, "\n"), "\n") {
+		printLine(&b, "  %s", line)
+	}
+	_, err := io.WriteString(w, b.String())
 	return err
 }
 

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 // explainedSecret is a file with a secret on a node's host, and where the map has it.
@@ -59,12 +58,13 @@ func (e explanation) printSecrets(w io.Writer) {
 		if len(s.Restart) > 0 {
 			restart = "restart " + strings.Join(s.Restart, ", ")
 		}
-		fmt.Fprintf(w, "  secret %s\n", s.Name)
+		printLine(w, "  secret %s", s.Name)
 		explainedLines(w, []explainedLine{
 			{"is", s.Source}, {"access", fmt.Sprintf("%s:%s %s", s.Owner, s.Group, s.Mode)}, {"then", restart}, {"from", s.Origin},
 		})
 	}
 	for _, m := range e.Modules {
-		fmt.Fprintf(w, "  module %s\n    from   %s\n", report.Printable(strings.TrimSpace(m.Name+" "+m.Version)), m.Origin)
+		printLine(w, "  module %s", strings.TrimSpace(m.Name+" "+m.Version))
+		explainedLines(w, []explainedLine{{"from", m.Origin}})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
@@ -68,22 +69,23 @@ func (e explanation) printSteps(w io.Writer) {
 		if s.Part == steps.DuringReboot {
 			when = "during a reboot"
 		}
-		fmt.Fprintf(w, "  step %s: %s\n", when, report.Printable(s.Name))
+		printLine(w, "  step %s: %s", when, s.Name)
 		explainedLines(w, []explainedLine{{"why", s.Why}, {"when", s.When}, {"check", s.Check}, {"does", s.Command}, {"from", s.Origin}})
 	}
 	for _, f := range e.Facts {
-		fmt.Fprintf(w, "  fact %s\n    from   %s\n", f.Name, f.Origin)
+		printLine(w, "  fact %s", f.Name)
+		explainedLines(w, []explainedLine{{"from", f.Origin}})
 	}
 }
 
 // explainedLine is a line about a step or secret.
 type explainedLine struct{ what, text string }
 
-// explainedLines prints the lines that have a text.
+// explainedLines prints the lines that have a text. The later lines of a text stand behind a bar.
 func explainedLines(w io.Writer, lines []explainedLine) {
 	for _, line := range lines {
 		if line.text != "" {
-			fmt.Fprintf(w, "    %-6s %s\n", line.what, report.Printable(line.text))
+			fmt.Fprintf(w, "    %-6s %s\n", line.what, strings.ReplaceAll(report.PrintableLines(strings.TrimRight(line.text, "\n")), "\n", "\n         | "))
 		}
 	}
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"strings"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
@@ -62,14 +60,14 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error
 		}
 		if err != nil {
 			failed = true
-			say(p.Stderr, "%s: %s", n.Name, report.Printable(err.Error()))
+			say(p.Stderr, "%s: %s", n.Name, err)
 			if len(keys) == 0 {
 				continue
 			}
 		}
 		document.Nodes[n.Name] = entry{strings.Join(keys, "\n")}
 		if !asJSON {
-			if _, err := io.WriteString(p.Stdout, report.Printable(pinEntry(n, id, keys))); err != nil {
+			if _, err := io.WriteString(p.Stdout, pinEntry(n, id, keys)); err != nil {
 				return err
 			}
 		}
@@ -89,9 +87,9 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error
 func pinEntry(n nodemap.Node, id *ssh.Identity, keys []string) string {
 	var b strings.Builder
 	if id.Here != nil {
-		fmt.Fprintf(&b, "# %s is this machine. Its keys in /etc/ssh:\n", n.Name)
+		printLine(&b, "# %s is this machine. Its keys in /etc/ssh:", n.Name)
 	} else {
-		fmt.Fprintf(&b, "# %s, known to ssh as %s. Compare with the keys in /etc/ssh on the host:\n", n.Name, id.Effective.KnownAs())
+		printLine(&b, "# %s, known to ssh as %s. Compare with the keys in /etc/ssh on the host:", n.Name, id.Effective.KnownAs())
 	}
 	for _, key := range keys {
 		pinned := ""
@@ -103,11 +101,11 @@ func pinEntry(n nodemap.Node, id *ssh.Identity, keys []string) string {
 				}
 			}
 		}
-		fmt.Fprintf(&b, "#   %s%s\n", hostkeys.Fingerprint(key), pinned)
+		printLine(&b, "#   %s%s", hostkeys.Fingerprint(key), pinned)
 	}
 	b.WriteString("ssh.hostKey = ''\n")
 	for _, key := range keys {
-		fmt.Fprintf(&b, "  %s\n", key)
+		printLine(&b, "  %s", key)
 	}
 	b.WriteString("'';\n")
 	return b.String()

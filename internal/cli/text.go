@@ -16,13 +16,18 @@ import (
 // say writes a message, without the passwords and tokens of URLs: errors quote Nix. They also quote
 // the map, so control characters are made visible, and only the first line begins at the margin.
 func say(w io.Writer, format string, args ...any) {
-	text := report.Printable(secret.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format, args...)))
+	text := report.PrintableLines(secret.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format, args...)))
 	indent := ""
 	if atMargin.MatchString(text) {
 		indent = "  "
 	}
 	wrapped := report.Wrap(text+"\n", max(widthOf(w)-len(indent), 0))
 	_, _ = io.WriteString(w, laterLine.ReplaceAllString(wrapped, "\n"+indent+"$1"))
+}
+
+// printLine writes one line, whatever the arguments contain.
+func printLine(w io.Writer, format string, args ...any) {
+	fmt.Fprintln(w, report.Printable(fmt.Sprintf(format, args...)))
 }
 
 var atMargin, laterLine = regexp.MustCompile(`\n ?[^ \n]`), regexp.MustCompile(`\n(.)`)

@@ -198,7 +198,8 @@ func (m loaded) showUses(w io.Writer) {
 // useLines quotes the map's text behind a bar, so that none of its lines can pass for ours.
 func useLines(use review.Use, where string) string {
 	const bar = "\n    | "
-	return report.Printable(fmt.Sprintf("  %s%s %s%s%s\n", use.Place, where, use.Kind, bar, strings.ReplaceAll(strings.TrimSpace(use.What), "\n", bar)))
+	return report.Printable(fmt.Sprintf("  %s%s %s", use.Place, where, use.Kind)) +
+		bar + strings.ReplaceAll(report.PrintableLines(strings.TrimSpace(use.What)), "\n", bar) + "\n"
 }
 
 // refusalHints say how to go on without the settings that --untrusted refuses.

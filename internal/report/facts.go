@@ -220,7 +220,7 @@ func cell(value any) string {
 		}
 		text = string(data)
 	}
-	text = strings.ReplaceAll(Printable(text), "\n", "\\n")
+	text = Printable(text)
 	if runes := []rune(text); len(runes) > most {
 		return string(runes[:most]) + "…"
 	}

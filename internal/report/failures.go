@@ -101,7 +101,7 @@ func (s screen) failure(group, below []Result) string {
 				break
 			}
 			if s.brevity < terse || !slices.ContainsFunc(below, func(r Result) bool { return slices.Contains(r.Commands, c) }) {
-				text += label(c.Purpose) + s.colours.Bold(Printable(c.Line)) + "\n"
+				text += label(c.Purpose) + s.colours.Bold(PrintableLines(c.Line)) + "\n"
 			}
 		}
 	}

@@ -19,15 +19,15 @@ func originTable(all []Status, width int) string {
 		}
 		o, revision := st.Origins[i], "-"
 		if s := o.Deployed; s != nil && s.Revision != nil {
-			if revision = fmt.Sprintf("%.8s", s.Revision.Commit); s.Revision.Dirty {
+			if revision = Printable(fmt.Sprintf("%.8s", s.Revision.Commit)); s.Revision.Dirty {
 				revision += "-dirty"
 			}
 		}
 		switch {
 		case o.RolledBack != nil:
-			rows = append(rows, []string{st.Node, revision, o.RolledBack.Time.UTC().Format(minute), "rollback: " + o.RolledBack.Deployer.String()})
+			rows = append(rows, []string{st.Node, revision, o.RolledBack.Time.UTC().Format(minute), "rollback: " + Printable(o.RolledBack.Deployer.String())})
 		case o.Deployed != nil:
-			rows = append(rows, []string{st.Node, revision, o.Deployed.Time.UTC().Format(minute), o.Deployed.Deployer.String()})
+			rows = append(rows, []string{st.Node, revision, o.Deployed.Time.UTC().Format(minute), Printable(o.Deployed.Deployer.String())})
 		case o.Foreign != nil:
 			rows = append(rows, []string{st.Node, revision, o.Foreign.UTC().Format(minute), "another tool"})
 		}

@@ -157,7 +157,7 @@ func TestVerboseStatus(t *testing.T) {
 func TestPrintable(t *testing.T) {
 	for _, tt := range []struct{ in, want string }{
 		{"plain → text", "plain → text"},
-		{"tab\tand\nline", "tab\tand\nline"},
+		{"tab\tand\nline", "tab\tand\\nline"},
 		{"\x1b[31mred\x1b[0m", `\x1b[31mred\x1b[0m`},
 		{"over\rwritten", `over\rwritten`},
 		{"bell\a", `bell\a`},

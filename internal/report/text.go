@@ -207,7 +207,7 @@ func (t *Text) say(node, format string, args ...any) error {
 	if node == "" {
 		node = "deploy-ssh"
 	}
-	text := node + ": " + Printable(fmt.Sprintf(format, args...))
+	text := node + ": " + PrintableLines(fmt.Sprintf(format, args...))
 	// Indent the later lines of a text. If several nodes are active, their lines mix, so each
 	// line begins with the node.
 	under := "\n  "
@@ -226,9 +226,12 @@ func (t *Text) line(format string, args ...any) error {
 	return err
 }
 
-// Printable makes control characters and invalid bytes visible, except tabs and line ends. Use
+// Printable makes line ends, other control characters and invalid bytes visible, except tabs. Use
 // it for every text of a host, a program or a file.
-func Printable(s string) string {
+func Printable(s string) string { return strings.ReplaceAll(PrintableLines(s), "\n", `\n`) }
+
+// PrintableLines is [Printable] but for line ends. The caller must keep the later lines from passing for ours.
+func PrintableLines(s string) string {
 	s = strings.ToValidUTF8(s, "�")
 	if !strings.ContainsFunc(s, hidden) {
 		return s

@@ -35,7 +35,7 @@ const blank = `\s\p{Z}\x{115f}\x{1160}\x{2800}\x{3164}\x{ffa0}\x{1d159}`
 // broken, but not one that we have.
 func flow(head, text, under string, width int) string {
 	var b strings.Builder
-	for line := range strings.SplitSeq(strings.TrimRight(Printable(text), "\n"), "\n") {
+	for line := range strings.SplitSeq(strings.TrimRight(PrintableLines(text), "\n"), "\n") {
 		hang, pieces := under, []string{line}
 		quote, quoted := strings.CutPrefix(line, verdict.QuoteMark)
 		switch {

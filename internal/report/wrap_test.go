@@ -29,7 +29,7 @@ func FuzzFlow(f *testing.F) {
 	f.Add("a `b c` (git d) run: git e\n  f: g\n\th", 5)
 	f.Fuzz(func(t *testing.T, text string, width int) {
 		letters := func(s string) string { return strings.Join(strings.Fields(s), "") }
-		if got := flow("", text, " ", width); letters(got) != letters(Printable(text)) {
+		if got := flow("", text, " ", width); letters(got) != letters(PrintableLines(text)) {
 			t.Errorf("%q became %q", text, got)
 		}
 	})
