@@ -146,7 +146,7 @@ var table = []Row{
 		"Fix what the reason names, then run again; --no-steps deploys without any steps."},
 	{CopyFailed, Failed, No,
 		"The system was not copied completely; nothing was activated.",
-		"Fix what Nix's error names, then run again; paths that have arrived are not sent again."},
+		"Fix what Nix's error names; if time ran out, check the link and the host's locks (lslocks). Then run again; paths that have arrived are not sent again."},
 	{BeforeFailed, Failed, No,
 		"A step before the activation failed; the host runs and boots what it did before.",
 		"Fix what the reason names, then run again: the steps begin anew."},
