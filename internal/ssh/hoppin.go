@@ -78,7 +78,7 @@ func (id *Identity) noteWeakHopPins(ctx context.Context) error {
 // isHop reports whether another node has the address and the port of jump host number i, and is reached from the same
 // place: two sites can share a private address. Nobody has reviewed a node that is not selected, so ssh gets none of its texts.
 func (id *Identity) isHop(ctx context.Context, other Settings, i int, e Effective) (bool, error) {
-	addresses := append([]string{other.Host, cmp.Or(optionValue(other, "HostName"), other.Host)}, other.Fallbacks...)
+	addresses := addressesOf(other)
 	for _, name := range slices.Compact([]string{id.Hops[i].Host, e.Get("hostname")}) {
 		if !slices.ContainsFunc(addresses, func(address string) bool { return sameAddress(address, name) }) {
 			continue
@@ -97,6 +97,15 @@ func (id *Identity) isHop(ctx context.Context, other Settings, i int, e Effectiv
 		}
 	}
 	return false, nil
+}
+
+// addressesOf returns the names of a node, also as its HostName option turns them into addresses.
+func addressesOf(node Settings) (all []string) {
+	hostName := cmp.Or(strings.Trim(optionValue(node, "HostName"), "'"), "%h")
+	for _, name := range append([]string{node.Host}, node.Fallbacks...) {
+		all = append(all, name, strings.NewReplacer("%%", "%", "%h", name).Replace(hostName))
+	}
+	return all
 }
 
 // route is how a node is reached. Either option of its own replaces both keywords of the configuration, also with "none".
