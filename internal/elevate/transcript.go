@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/charmbracelet/x/ansi"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
@@ -133,10 +135,10 @@ func (t *transcript) flush() {
 }
 
 // question returns the unfinished line at the end of a program's output. A program that asks prints one, in any
-// language and with any prompt.
+// language and with any prompt. A change of colour is none: run0 prints one before its question and after a right answer.
 func question(words string) string {
 	line := words[strings.LastIndexByte(words, '\n')+1:]
-	if strings.TrimSpace(line) == "" {
+	if strings.TrimSpace(ansi.Strip(line)) == "" {
 		return ""
 	}
 	return line
