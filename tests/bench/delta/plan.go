@@ -76,7 +76,7 @@ func (p plan) runs(name string, mbit int, way string) int {
 	case name != release && !p.all && (way == nixCopy || way == cache || way == never && mbit <= slow):
 		return 0
 	// The goal for these two is closer than the noise of one run.
-	case name == release && mbit >= fast && (way == auto || way == never):
+	case mbit >= fast && (way == auto || way == never):
 		return p.rounds
 	}
 	return 1

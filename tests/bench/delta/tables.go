@@ -68,7 +68,7 @@ func ratios(name string, r row, rows []row) (bytes, seconds string) {
 	s, whole := trial.Median(r.results), trial.Median(base.results)
 	bytes = ratio(float64(wire(s))/float64(wire(whole)), bytesGoal[name], r.way == always || r.way == auto && r.mbit < fast)
 	if base.mbit == r.mbit {
-		seconds = ratio(s.Seconds/whole.Seconds, timeGoal, name == release && r.way == auto && r.mbit >= fast)
+		seconds = ratio(s.Seconds/whole.Seconds, timeGoal, r.way == auto && r.mbit >= fast)
 	}
 	return bytes, seconds
 }
