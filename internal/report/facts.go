@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/question/builtin"
+	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -220,9 +221,5 @@ func cell(value any) string {
 		}
 		text = string(data)
 	}
-	text = Printable(text)
-	if runes := []rune(text); len(runes) > most {
-		return string(runes[:most]) + "…"
-	}
-	return text
+	return secret.Shortened(Printable(text), most)
 }

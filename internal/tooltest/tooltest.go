@@ -4,6 +4,8 @@
 //
 // With -short, for tests in less than a minute, no test runs such a program, and
 // scripts run in one shell.
+//
+// For tests of screens, it also fills values with hostile texts.
 package tooltest
 
 import (
