@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"bytes"
 	"io"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -66,13 +68,13 @@ func TestAttended(t *testing.T) {
 
 // What a script reads ends with it, also when nobody has read it.
 func TestAttend(t *testing.T) {
-	r := attend("hello\n"+strings.Repeat("x", 1<<20), nil, time.Millisecond)
+	r := attend(nil, "hello\n"+strings.Repeat("x", 1<<20), nil, time.Millisecond)
 	if line, err := bufio.NewReader(r).ReadString('\n'); err != nil || line != "hello\n" {
 		t.Errorf("read %q, %v", line, err)
 	}
 	_ = r.Close()
 
-	r = attend("", nil, time.Millisecond)
+	r = attend(nil, "", nil, time.Millisecond)
 	if line, err := bufio.NewReader(r).ReadString('\n'); err != nil || line != ".\n" {
 		t.Errorf("read %q, %v; want a sign of life", line, err)
 	}
@@ -82,7 +84,7 @@ func TestAttend(t *testing.T) {
 // A script ends also while its input has nothing to say.
 func TestAttendSilentInput(t *testing.T) {
 	input, w := io.Pipe()
-	r := attend("text\n", input, time.Hour)
+	r := attend(nil, "text\n", input, time.Hour)
 	r.begun()
 	lines := bufio.NewReader(r)
 	_, _ = lines.ReadString('\n')
@@ -93,5 +95,45 @@ func TestAttendSilentInput(t *testing.T) {
 	_ = r.Close()
 	if _, err := io.WriteString(w, "more"); err == nil {
 		t.Error("the input is still open")
+	}
+}
+
+// The session is open before the cue, and the script runs only after a good one.
+func TestCue(t *testing.T) {
+	t.Parallel()
+	for _, answer := range []bool{true, false} {
+		host, ran := &here{}, filepath.Join(t.TempDir(), "ran")
+		err := over(t, host).Run(t.Context(), Script{Doing: "testing", Text: ": >" + ran, Attended: true, Cue: func() bool {
+			for began := time.Now(); host.sessions.Load() == 0; time.Sleep(time.Millisecond) {
+				if time.Since(began) > 10*time.Second {
+					t.Error("the session waits for the cue")
+					break
+				}
+			}
+			time.Sleep(50 * time.Millisecond)
+			if _, err := os.Stat(ran); err == nil {
+				t.Error("the script ran before its cue")
+			}
+			return answer
+		}})
+		if _, missing := os.Stat(ran); (err == nil) != answer || (missing == nil) != answer {
+			t.Errorf("after the cue %t: the error is %v, and the script's file: %v", answer, err, missing)
+		}
+	}
+}
+
+// A script that is an argument gets its input, also if the host refuses its first session.
+func TestAttendedArgument(t *testing.T) {
+	t.Parallel()
+	r := over(t, &here{places: 1})
+	if err := r.Run(t.Context(), Script{Doing: "taking the only session", Text: ":"}); err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	err := r.Run(t.Context(), Script{
+		Doing: "testing", Text: "head -c 5 <&3 && echo && attended echo 'done'", Attended: true, Argument: true, Input: strings.NewReader("hello"), Output: &out,
+	})
+	if err != nil || out.String() != "hello\ndone\n" {
+		t.Errorf("the script printed %q: %v", out.String(), err)
 	}
 }

@@ -43,10 +43,12 @@ type Script struct {
 	Input io.Reader
 	// AsLogin runs it as the login user, also where the settings say how to elevate.
 	AsLogin bool
-
-	// argument has the text travel in the session's command. This saves the round trip that sshd takes to
-	// ask for standard input.
-	argument bool
+	// Argument has the text travel in the session's command. This saves the round trip that sshd takes to
+	// ask for standard input. Every user of the host can read such a text. It needs Attended or AsLogin.
+	Argument bool
+	// Cue, if not nil, is called while the session opens, and the text waits for its answer. After false, the
+	// session ends without the script, and Run fails. It needs Attended, and no Argument.
+	Cue func() bool
 }
 
 // Run runs a script on the host, as root where the settings say how to elevate.
@@ -82,7 +84,7 @@ func (r *Runner) RunAfterLogin(ctx context.Context, s Script) error {
 	}
 	login := r.Over(connection)
 	defer login.Close()
-	s.argument = true
+	s.Argument = true
 	r.trace(s.Doing, s.Text)
 	err = login.runAlone(ctx, s)
 	if refusal(err) != nil {
@@ -103,12 +105,16 @@ func (r *Runner) runAlone(ctx context.Context, s Script) error {
 	for began := time.Now(); ; {
 		marker := NewMarker()
 		answer, words := r.answerFrame(marker, s), &child.Tail{Limit: maxWords}
-		command, stdin := scriptShell, text(wrap(marker, s.Text, ""))
-		if s.argument {
-			command, stdin = command+shell.Argument(wrap(marker, s.Text, "")), text("")
-		}
+		command, script := scriptShell, wrap(marker, s.Text, "")
 		if s.Attended {
-			attendance := attend(wrap(marker, attendedScript(r.settings.Patience)+s.Text, "3<&0 "), s.Input, r.settings.Patience/6)
+			script = wrap(marker, attendedScript(r.settings.Patience)+s.Text, "3<&0 ")
+		}
+		if s.Argument {
+			command, script = command+shell.Argument(script), ""
+		}
+		stdin := text(script)
+		if s.Attended {
+			attendance := attend(s.Cue, script, s.Input, r.settings.Patience/6)
 			stdin, answer.onBegin = attendance, both(answer.onBegin, attendance.begun)
 		}
 		status, err := r.session(ctx, !s.AsLogin, Session{Command: command, Stdin: stdin, Stdout: answer, Stderr: words}, answer)
