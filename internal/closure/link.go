@@ -89,26 +89,62 @@ func (s *stopwatch) Write(p []byte) (int, error) {
 
 // linkWatch measures the link of one copy.
 type linkWatch struct {
-	measure func(context.Context) (float64, error)
-	early   sync.WaitGroup
-	cancel  context.CancelFunc
-	known   float64
+	host   Surveyor
+	enough float64
+
+	// These are of the early measurement, if there is one. Both channels are closed at its end at the latest.
+	early  sync.WaitGroup
+	cancel context.CancelFunc
+	begun  chan struct{} // it has its session
+	judged chan struct{} // known is set
+	known  float64       // 0 after a failure
 }
 
 // watchLink begins at once if the host probably lacks much, so that the measurement takes no time of its own.
 func (e Engine) watchLink(ctx context.Context, h Surveyor, probablyMissing []narinfo.NarInfo) *linkWatch {
 	ctx, cancel := context.WithCancel(ctx)
-	l := &linkWatch{measure: func(ctx context.Context) (float64, error) { return measureLink(ctx, h, e.fastEnough()) }, cancel: cancel}
-	if e.Delta == nodemap.DeltaAuto && e.Via == nil && e.thinksOfPatches(probablyMissing) {
-		l.early.Go(func() { l.known, _ = l.measure(ctx) }) // after a failure, rate measures again
+	l := &linkWatch{host: h, cancel: cancel, begun: make(chan struct{}), judged: make(chan struct{})}
+	if e.Packer != nil {
+		l.enough = e.fastEnough()
 	}
+	begin := sync.OnceFunc(func() { close(l.begun) })
+	if e.Delta != nodemap.DeltaAuto || e.Via != nil || !e.thinksOfPatches(probablyMissing) {
+		begin()
+		close(l.judged)
+		return l
+	}
+	l.early.Go(func() {
+		m := startMeasurement(ctx, h)
+		l.known, _ = m.rate(l.enough, begin) // after a failure, rate measures again
+		begin()
+		close(l.judged)
+		m.wait()
+	})
 	return l
+}
+
+// measuring reports whether bursts are on their way. It waits until they have their session, which may be the
+// only one that the host allows.
+func (l *linkWatch) measuring() bool {
+	<-l.begun
+	return !isClosed(l.judged)
+}
+
+// provesFast waits for the early measurement, and reports whether it has ruled out patches.
+func (l *linkWatch) provesFast() bool {
+	<-l.judged
+	return l.known > 0 && l.known >= l.enough
 }
 
 // rate is in bytes a second.
 func (l *linkWatch) rate(ctx context.Context) (rate float64, err error) {
+	if l.provesFast() {
+		return l.known, nil
+	}
 	if l.early.Wait(); l.known == 0 {
-		l.known, err = l.measure(ctx)
+		m := startMeasurement(ctx, l.host)
+		defer m.wait()
+		l.known, err = m.rate(l.enough, func() {})
 	}
 	return l.known, err
 }
@@ -119,33 +155,50 @@ func (l *linkWatch) stop() {
 	l.early.Wait()
 }
 
-// measureLink returns how many bytes a second reach the host, or at least enough. The bytes that ssh accepts say
-// nothing, because it buffers megabytes.
-func measureLink(ctx context.Context, h Surveyor, enough float64) (rate float64, err error) {
+// measurement is a session in which a host times bursts. The bytes that ssh accepts say nothing, because it buffers megabytes.
+type measurement struct {
+	input *io.PipeWriter
+	watch *stopwatch
+	ended chan struct{}
+	err   error // is set when ended is closed
+}
+
+// startMeasurement opens the session. The caller must wait for it.
+func startMeasurement(ctx context.Context, h Surveyor) *measurement {
 	r, w := io.Pipe()
-	watch, ended := newStopwatch(), make(chan struct{})
+	m := &measurement{input: w, watch: newStopwatch(), ended: make(chan struct{})}
 	go func() {
-		defer close(ended)
-		err = h.Run(ctx, remote.Script{
+		defer close(m.ended)
+		m.err = h.Run(ctx, remote.Script{
 			Doing: "measuring the link", Text: shell.WithoutComments(linkScript),
-			Attended: true, Input: r, Output: watch, Most: 1 << 10, Timeout: measureTimeout,
+			Attended: true, AsLogin: true, Argument: true, Input: r, Output: m.watch, Most: 1 << 10, Timeout: measureTimeout,
 		})
 		_ = r.Close()
 	}()
-	bursts := sendBursts(w, watch.laps, ended, enough)
-	_, _ = io.WriteString(w, "0\n") // Run reports a lost connection
-	_ = w.Close()
-	<-ended
-	if limit, ok := errors.AsType[*remote.LimitError](err); ok && limit.Late {
-		return burst{firstBurst, measureTimeout}.rate(), nil // the slowest links need patches most
-	}
-	if err != nil || !settled(bursts, enough) {
-		return 0, cmp.Or(err, errors.New("measuring the link: the host's answer ends early"))
-	}
-	return bursts[len(bursts)-1].rate(), nil
+	return m
 }
 
-// sendBursts sends them until they have settled. The second one doesn't wait for the first, which saves a round trip.
+// rate returns how many bytes a second reach the host, or at least enough. It calls begun when the host waits for bursts.
+func (m *measurement) rate(enough float64, begun func()) (float64, error) {
+	_, _ = m.input.Write(nil) // returns when the script takes input, or has ended
+	begun()
+	if bursts := sendBursts(m.input, m.watch.laps, m.ended, enough); settled(bursts, enough) {
+		return bursts[len(bursts)-1].rate(), nil
+	}
+	if limit, ok := errors.AsType[*remote.LimitError](m.err); ok && limit.Late {
+		return burst{firstBurst, measureTimeout}.rate(), nil // the slowest links need patches most
+	}
+	return 0, cmp.Or(m.err, errors.New("measuring the link: the host's answer ends early"))
+}
+
+// wait ends the session, which takes a round trip.
+func (m *measurement) wait() {
+	_, _ = io.WriteString(m.input, "0\n") // the next command notices a lost connection
+	_ = m.input.Close()
+	<-m.ended
+}
+
+// sendBursts sends them until they have settled or the session has ended. The second one doesn't wait for the first, which saves a round trip.
 func sendBursts(w io.Writer, laps <-chan time.Duration, ended <-chan struct{}, enough float64) (arrived []burst) {
 	for sent := 0; !settled(arrived, enough); {
 		for ; sent < max(len(arrived)+1, 2); sent++ {

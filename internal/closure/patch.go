@@ -43,6 +43,7 @@ type patcher struct {
 	missing int
 	// choose is nil once it has answered.
 	choose func(*Patches) ([]delta.Bundle, error)
+	link   *linkWatch
 	packer *delta.Packer
 	// room is what the host has free beside the missing paths.
 	room int64
@@ -75,7 +76,7 @@ func scratch(b delta.Bundle) int64 {
 // newPatcher returns one that sends nothing, unless the copy thinks of patches. The caller must stop it.
 func (e Engine) newPatcher(ctx context.Context, h Host, job Job, host preflight, paths []narinfo.NarInfo, link *linkWatch) *patcher {
 	missing := host.lacks(paths)
-	p := &patcher{packer: e.Packer, missing: len(missing), room: math.MaxInt64, cancel: func() {}}
+	p := &patcher{link: link, packer: e.Packer, missing: len(missing), room: math.MaxInt64, cancel: func() {}}
 	if host.storeFree >= 0 {
 		p.room = host.storeFree - narBytes(missing)
 	}

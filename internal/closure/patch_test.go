@@ -5,43 +5,12 @@ import (
 	"maps"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/nar/nartest"
 )
-
-func TestSettled(t *testing.T) {
-	const enough = 10e6
-	for _, tt := range []struct {
-		name string
-		ms   []time.Duration // of each burst; the first has 128 kB
-		want bool
-	}{
-		{"one burst", []time.Duration{5000}, false},
-		{"fast", []time.Duration{1, 2}, true},
-		{"too fast for the clock", []time.Duration{0, 0}, true},
-		{"slow", []time.Duration{100, 210}, true},
-		{"slow start", []time.Duration{100, 100, 100}, false},
-		{"after slow start", []time.Duration{100, 100, 190}, true},
-		{"a shaper lets the first one pass", []time.Duration{1, 200}, false},
-		{"a stall, then fast", []time.Duration{100, 2}, false},
-		{"too short to believe", []time.Duration{20, 40}, false},
-		{"very slow", []time.Duration{10, 2000}, true},
-		{"the last one, slow", []time.Duration{1, 100, 1, 100, 1, 1, 1500}, true},
-		{"the last one, fast", []time.Duration{1, 100, 1, 100, 1, 1500, 1}, true},
-	} {
-		var bursts []burst
-		for i, ms := range tt.ms {
-			bursts = append(bursts, burst{firstBurst << i, ms * time.Millisecond})
-		}
-		if got := settled(bursts, enough); got != tt.want {
-			t.Errorf("%s: settled is %t", tt.name, got)
-		}
-	}
-}
 
 var (
 	someHash = "sha256:" + strings.Repeat("0", 52)

@@ -25,15 +25,25 @@ func (e Engine) realise(ctx context.Context, h Host, job Job, c *binarycache.Cac
 	output.own = fmt.Sprintf("http://127.0.0.1:%d/", t.port)
 	substituters := append(slices.Clone(host.caches), output.own+c.Token().Reveal())
 	config := binarycache.Settings(substituters, []string{c.PublicKey()}, t.took)
+	fetch := func(cue func() bool) error {
+		script := fetchScript(job, host, config)
+		script.Cue = cue
+		err := runNix(ctx, h, job, script, output)
+		if refused, ok := errors.AsType[*refusal](err); ok {
+			return signatureHint(refused.said)
+		}
+		return err
+	}
+	// The session of the fetch opens during the measurement, so a fast link loses no time by it.
+	if link := patches.link; link.measuring() {
+		if err := fetch(link.provesFast); link.provesFast() && !errors.Is(err, remote.ErrRefused) {
+			return cmp.Or(err, patches.begin(ctx)) // which only counts the paths
+		}
+	}
 	if err := patches.send(ctx, h, job, config, output); err != nil {
 		return err
 	}
-	err := e.fetch(ctx, h, job, host, config, output)
-	var refused *refusal
-	if errors.As(err, &refused) {
-		return signatureHint(refused.said)
-	}
-	return err
+	return fetch(nil)
 }
 
 // refusal is the error of a host that did not fetch everything, in its own words.
@@ -41,14 +51,14 @@ type refusal struct{ said string }
 
 func (r *refusal) Error() string { return r.said }
 
-// fetch has the host fetch what it lacks. config is settings of Nix, which name the caches. The error
-// is a [*refusal] when the host still lacks something.
-func (e Engine) fetch(ctx context.Context, h Host, job Job, host preflight, config string, output *nixOutput) error {
+// fetchScript has the host fetch what it lacks. config is settings of Nix, which name the caches. It fails
+// when the host still lacks something.
+func fetchScript(job Job, host preflight, config string) remote.Script {
 	missing := strings.Join(host.missing, "\n")
 	if len(missing) > maxArguments {
 		missing = ""
 	}
-	return runNix(ctx, h, job, remote.Script{Doing: "fetching the closure on the host", Text: realiseText(job, missing, config)}, output)
+	return remote.Script{Doing: "fetching the closure on the host", Text: realiseText(job, missing, config)}
 }
 
 // runNix runs a script in which the host's Nix fetches paths. The host reads the script from standard input, so

@@ -87,7 +87,7 @@ func (t *transfer) try(ctx context.Context) error {
 	if len(t.missing) > 0 && len(t.host.caches) > 0 && (!t.host.cachesAsked || len(t.host.inCaches) > 0) {
 		t.sent.By = byHostCaches
 		t.job.Meter("the host fetches what its own caches have")
-		err := t.fetch(ctx, t.h, t.job, t.host, binarycache.Settings(t.host.caches, nil, 0), &nixOutput{waits: t.job.Progress})
+		err := runNix(ctx, t.h, t.job, fetchScript(t.job, t.host, binarycache.Settings(t.host.caches, nil, 0)), &nixOutput{waits: t.job.Progress})
 		if err := t.took(ctx, err); err != nil {
 			return err
 		}

@@ -88,7 +88,7 @@ func (e Engine) via(ctx context.Context, h Host, job Job, t *tunnel, host prefli
 	}
 	job.Progress(fmt.Sprintf("the host fetches %d paths from %v", sent.Missing, e.Via.from()))
 	for sent.Tries = 1; ; sent.Tries++ {
-		err := e.fetch(ctx, h, job, host, e.Via.config(host, t.took), &nixOutput{redactor: e.Via.redactor, waits: job.Progress})
+		err := runNix(ctx, h, job, fetchScript(job, host, e.Via.config(host, t.took)), &nixOutput{redactor: e.Via.redactor, waits: job.Progress})
 		var lost *remote.Error
 		switch {
 		case err == nil:
