@@ -307,6 +307,9 @@ func (l *lane) depart(n int) time.Time {
 		l.free = earliest
 	}
 	l.free = l.free.Add(time.Duration(n) * time.Second / time.Duration(l.spec.BytesPerSecond))
+	if l.free.Before(now) {
+		return now // else an idle link would have less than its latency
+	}
 	return l.free
 }
 

@@ -37,6 +37,15 @@ func TestRelay(t *testing.T) {
 				relay.Connections(), relay.Sent(), relay.Received())
 		}
 	})
+	t.Run("a bandwidth does not shorten the delay", func(t *testing.T) {
+		const latency, trips = 15 * time.Millisecond, 20
+		relay := open(t, r, web, 7, rig.LinkSpec{Latency: latency, BytesPerSecond: 1 << 20})
+		start := time.Now()
+		bash(t, r, `exec 3<>/dev/tcp/127.0.0.1/%d; for _ in {1..%d}; do echo >&3; read -r <&3; done`, relay.Port, trips)
+		if took := time.Since(start); took < trips*2*latency {
+			t.Errorf("%d round trips took %v over a latency of %v", trips, took, latency)
+		}
+	})
 	t.Run("it has a bandwidth, and hands on the end of a stream", func(t *testing.T) {
 		const size, rate = 1 << 20, 4 << 20
 		relay := open(t, r, web, 7, rig.LinkSpec{BytesPerSecond: rate})
