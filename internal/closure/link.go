@@ -92,7 +92,7 @@ type linkWatch struct {
 	host   Surveyor
 	enough float64
 
-	// These are of the early measurement, if there is one. Both channels are closed at its end at the latest.
+	// The early measurement sets these, and closes both channels before it ends. Without one, they are closed from the start.
 	early  sync.WaitGroup
 	cancel context.CancelFunc
 	begun  chan struct{} // it has its session
@@ -109,15 +109,15 @@ func (e Engine) watchLink(ctx context.Context, h Surveyor, probablyMissing []nar
 	}
 	begin := sync.OnceFunc(func() { close(l.begun) })
 	if e.Delta != nodemap.DeltaAuto || e.Via != nil || !e.thinksOfPatches(probablyMissing) {
-		begin()
 		close(l.judged)
+		begin()
 		return l
 	}
 	l.early.Go(func() {
 		m := startMeasurement(ctx, h)
 		l.known, _ = m.rate(l.enough, begin) // after a failure, rate measures again
-		begin()
 		close(l.judged)
+		begin()
 		m.wait()
 	})
 	return l
@@ -133,8 +133,11 @@ func (l *linkWatch) measuring() bool {
 // provesFast waits for the early measurement, and reports whether it has ruled out patches.
 func (l *linkWatch) provesFast() bool {
 	<-l.judged
-	return l.known > 0 && l.known >= l.enough
+	return l.fast(l.known)
 }
+
+// fast reports whether a rate rules out patches.
+func (l *linkWatch) fast(rate float64) bool { return rate > 0 && rate >= l.enough }
 
 // rate is in bytes a second.
 func (l *linkWatch) rate(ctx context.Context) (rate float64, err error) {
@@ -163,7 +166,7 @@ type measurement struct {
 	err   error // is set when ended is closed
 }
 
-// startMeasurement opens the session. The caller must wait for it.
+// startMeasurement opens the session. The caller must call wait.
 func startMeasurement(ctx context.Context, h Surveyor) *measurement {
 	r, w := io.Pipe()
 	m := &measurement{input: w, watch: newStopwatch(), ended: make(chan struct{})}
@@ -180,8 +183,9 @@ func startMeasurement(ctx context.Context, h Surveyor) *measurement {
 
 // rate returns how many bytes a second reach the host, or at least enough. It calls begun when the host waits for bursts.
 func (m *measurement) rate(enough float64, begun func()) (float64, error) {
-	_, _ = m.input.Write(nil) // returns when the script takes input, or has ended
-	begun()
+	if _, err := m.input.Write(nil); err == nil { // returns when the script takes input, or has ended
+		begun()
+	}
 	if bursts := sendBursts(m.input, m.watch.laps, m.ended, enough); settled(bursts, enough) {
 		return bursts[len(bursts)-1].rate(), nil
 	}

@@ -94,7 +94,7 @@ func TestLinkWatch(t *testing.T) {
 				e, began := Engine{Delta: nodemap.DeltaAuto, Packer: delta.NewPacker("", t.TempDir())}, time.Now()
 				link := e.watchLink(t.Context(), &tt.host, []narinfo.NarInfo{{NarSize: tt.missing}})
 				defer link.stop()
-				if measuring := link.measuring(); tt.measuring && (!measuring || time.Since(began) != time.Second) {
+				if measuring := link.measuring(); measuring != tt.measuring || time.Since(began) > time.Second {
 					t.Errorf("after %v, measuring is %t", time.Since(began), measuring)
 				}
 				if link.provesFast() != tt.fast {

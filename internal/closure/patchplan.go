@@ -90,7 +90,7 @@ func (e Engine) choosePatches(ctx context.Context, h Host, job Job, host preflig
 		if rate, err = link.rate(ctx); err != nil {
 			return nil, err
 		}
-		if p.LinkRate = int64(rate); rate >= e.fastEnough() {
+		if p.LinkRate = int64(rate); link.fast(rate) {
 			p.goWhole(len(missing), fastLink)
 			return nil, nil
 		}

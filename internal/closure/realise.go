@@ -36,8 +36,8 @@ func (e Engine) realise(ctx context.Context, h Host, job Job, c *binarycache.Cac
 	}
 	// The session of the fetch opens during the measurement, so a fast link loses no time by it.
 	if link := patches.link; link.measuring() {
-		if err := fetch(link.provesFast); link.provesFast() && !errors.Is(err, remote.ErrRefused) {
-			return cmp.Or(err, patches.begin(ctx)) // which only counts the paths
+		if err := fetch(link.provesFast); !errors.Is(err, remote.ErrNotCued) {
+			return cmp.Or(err, patches.begin(ctx)) // on a fast link, begin only counts the paths
 		}
 	}
 	if err := patches.send(ctx, h, job, config, output); err != nil {

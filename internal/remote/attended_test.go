@@ -3,6 +3,7 @@ package remote
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -116,16 +117,33 @@ func TestCue(t *testing.T) {
 			}
 			return answer
 		}})
-		if _, missing := os.Stat(ran); (err == nil) != answer || (missing == nil) != answer {
+		if _, missing := os.Stat(ran); (err == nil) != answer || errors.Is(err, ErrNotCued) == answer || (missing == nil) != answer {
 			t.Errorf("after the cue %t: the error is %v, and the script's file: %v", answer, err, missing)
 		}
+	}
+}
+
+// A session that may be of no use doesn't take the place of the open shell.
+func TestCueWithoutASession(t *testing.T) {
+	t.Parallel()
+	host := &here{places: 1}
+	r := over(t, host)
+	for _, s := range []Script{{}, {Attended: true, Cue: func() bool { return true }}, {}} {
+		s.Doing, s.Text = "testing", ":"
+		if err := r.Run(t.Context(), s); s.Cue == nil && err != nil || s.Cue != nil && !errors.Is(err, ErrNotCued) {
+			t.Errorf("with a cue: %t; the error is %v", s.Cue != nil, err)
+		}
+	}
+	if n := host.sessions.Load(); n != 1 {
+		t.Errorf("%d sessions, want one", n)
 	}
 }
 
 // A script that is an argument gets its input, also if the host refuses its first session.
 func TestAttendedArgument(t *testing.T) {
 	t.Parallel()
-	r := over(t, &here{places: 1})
+	var last string
+	r := over(t, &here{places: 1, login: func(command string) string { last = command; return command }})
 	if err := r.Run(t.Context(), Script{Doing: "taking the only session", Text: ":"}); err != nil {
 		t.Fatal(err)
 	}
@@ -135,5 +153,8 @@ func TestAttendedArgument(t *testing.T) {
 	})
 	if err != nil || out.String() != "hello\ndone\n" {
 		t.Errorf("the script printed %q: %v", out.String(), err)
+	}
+	if !strings.Contains(last, "head -c 5") {
+		t.Errorf("the command lacks the script: %s", last)
 	}
 }

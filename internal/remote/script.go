@@ -47,9 +47,12 @@ type Script struct {
 	// ask for standard input. Every user of the host can read such a text. It needs Attended or AsLogin.
 	Argument bool
 	// Cue, if not nil, is called while the session opens, and the text waits for its answer. After false, the
-	// session ends without the script, and Run fails. It needs Attended, and no Argument.
+	// session ends without the script. It needs Attended, and no Argument.
 	Cue func() bool
 }
+
+// ErrNotCued says that a script with a cue has not run: the cue was false, or the host had no session to spare.
+var ErrNotCued = errors.New("the script was not started")
 
 // Run runs a script on the host, as root where the settings say how to elevate.
 // An [*ExitError] is the script's own failure. After an [*Error] nobody knows what the
@@ -60,6 +63,9 @@ func (r *Runner) Run(ctx context.Context, s Script) error {
 	}
 	ctx, cancel := limit(ctx, cmp.Or(s.Timeout, r.settings.Timeout))
 	defer cancel()
+	if s.Cue != nil {
+		return r.runOnCue(ctx, s)
+	}
 	r.trace(s.Doing, s.Text)
 	if s.Attended || s.AsLogin {
 		return r.runAlone(ctx, s)
@@ -100,6 +106,25 @@ func limit(ctx context.Context, timeout time.Duration) (context.Context, context
 	return context.WithTimeoutCause(ctx, timeout, &LimitError{Late: true, Text: fmt.Sprintf("no answer within %v", timeout)})
 }
 
+// runOnCue runs a script that has a cue.
+func (r *Runner) runOnCue(ctx context.Context, s Script) error {
+	if !s.Attended || s.Argument {
+		return fmt.Errorf("%s: a script with a cue must be attended, and no argument", s.Doing)
+	}
+	cue, cued := s.Cue, false
+	s.Cue = func() bool {
+		if cued = cue(); cued {
+			r.trace(s.Doing, s.Text)
+		}
+		return cued
+	}
+	// A session closes its input, which waits for the cue.
+	if err := r.runAlone(ctx, s); cued && !errors.Is(err, ErrRefused) {
+		return err
+	}
+	return ErrNotCued
+}
+
 // runAlone runs a script in a session of its own.
 func (r *Runner) runAlone(ctx context.Context, s Script) error {
 	for began := time.Now(); ; {
@@ -118,7 +143,7 @@ func (r *Runner) runAlone(ctx context.Context, s Script) error {
 			stdin, answer.onBegin = attendance, both(answer.onBegin, attendance.begun)
 		}
 		status, err := r.session(ctx, !s.AsLogin, Session{Command: command, Stdin: stdin, Stdout: answer, Stderr: words}, answer)
-		if r.refused(ctx, err, began) {
+		if s.Cue == nil && r.refused(ctx, err, began) {
 			continue
 		}
 		return r.judge(ctx, s.Doing, answer, string(words.Bytes()), status, err)

@@ -147,7 +147,7 @@ func (c *Connection) dial(ctx context.Context) error {
 	c.master.Store(&master{end: end, done: done, words: words})
 
 	// ssh binds the socket under another name and moves it into place when it
-	// listens, after the login; so its presence is the sign. A slow login is looked at less often, and noticed 2 % later.
+	// listens, after the login; so its presence is the sign. We look less often during a slow login, which delays it by 2 %.
 	for {
 		select {
 		case <-done:

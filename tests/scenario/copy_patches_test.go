@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -305,8 +306,24 @@ func patchesOverASlowLink(t *testing.T, w *identities) {
 
 // A busy machine makes any link slow now and then. With one worker, patches pay only below 45 Mbit/s.
 func noPatchesOverAFastLink(t *testing.T, w *identities) {
+	// With two sessions, the fetch finds none while the link is measured.
+	for _, sessions := range []string{"10", "2"} {
+		relay, err := w.rig.Relay(t.Context(), w.web1, w.ownSSHD(t, w.web1, "MaxSessions "+sessions+"\n"), rig.LinkSpec{Latency: 50 * time.Millisecond})
+		if err != nil {
+			t.Fatal(err)
+		}
+		goesWholeAtLast(t, w, "DEPLOY_SSH_NODES='"+relayed(relay)+"'")
+		_ = relay.Close()
+		w.forgetPushed(t)
+	}
+}
+
+func goesWholeAtLast(t *testing.T, w *identities, env string) {
 	for range 5 {
-		o := w.program(t, "GOMAXPROCS=1", ".#version.large --json --goal push").read(t)
+		o := w.program(t, "GOMAXPROCS=1 "+env, ".#version.large --json --goal push").read(t)
+		if o.told("trying again") {
+			t.Errorf("the first try failed:\n%s", o.Stdout)
+		}
 		if c := o.arrived(t, w); c.Patches.Paths == 0 {
 			o.wentWhole(t, w, "the link is fast")
 			return
