@@ -117,6 +117,13 @@ func (p *patcher) send(ctx context.Context, h Host, job Job, config string, outp
 	return nil
 }
 
+// ruledOut waits for the measurement that has begun, and reports whether the link is too fast for patches.
+func (p *patcher) ruledOut() bool {
+	p.doing.Store(new("measuring the link"))
+	defer p.doing.Store(nil)
+	return p.link.provesFast()
+}
+
 // begin chooses the bundles and starts the workers, once.
 func (p *patcher) begin(ctx context.Context) error {
 	if p.choose == nil {

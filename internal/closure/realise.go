@@ -35,8 +35,8 @@ func (e Engine) realise(ctx context.Context, h Host, job Job, c *binarycache.Cac
 		return err
 	}
 	// The session of the fetch opens during the measurement, so a fast link loses no time by it.
-	if link := patches.link; link.measuring() {
-		if err := fetch(link.provesFast); !errors.Is(err, remote.ErrNotCued) {
+	if patches.link.measuring() {
+		if err := fetch(patches.ruledOut); !errors.Is(err, remote.ErrNotCued) {
 			return cmp.Or(err, patches.begin(ctx)) // on a fast link, begin only counts the paths
 		}
 	}
