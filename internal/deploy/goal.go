@@ -62,7 +62,7 @@ func (g Goal) activates() bool { return g == GoalTest || g == GoalSwitch }
 func (g Goal) boots() bool     { return g == GoalBoot || g == GoalSwitch }
 
 // ChangesHosts reports whether a run with this goal can change more of a host than its store.
-func (g Goal) ChangesHosts() bool { return g != GoalBuild && g != GoalPush && g != GoalDryActivate }
+func (g Goal) ChangesHosts() bool { return report.ChangesHosts(string(g)) }
 
 // Covers reports whether a successful run with this goal does all that one with the other goal
 // would.

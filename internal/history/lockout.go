@@ -7,20 +7,65 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// Lockouts returns, by node, each result "no-login" or "unknown" after which no run has settled the host. One that
-// has failed without a change settles nothing: whoever has cut the host off can let a probe pass.
+// Lockouts returns, by node, each result "no-login" or "unknown" after which no run has settled the host.
 func Lockouts(runs []Run) map[string]report.Result {
 	last := map[string]report.Result{}
 	for _, run := range runs {
-		for _, r := range run.Results {
-			idle := r.Verdict.Row().HostChanged == verdict.No && !r.Verdict.Good()
-			if r.From != nil && !idle && r.Time.After(last[r.Node].Time) {
+		for _, r := range run.effects() {
+			if run.Running && r.From == nil {
+				continue // the node has no result yet, as in the run that asks
+			}
+			// A failure that has only left a step open settles nothing.
+			settles := run.settles() && (r.Verdict.Good() || r.Verdict.Row().HostChanged != verdict.No)
+			if (locksOut(r) || settles) && r.Time.After(last[r.Node].Time) {
 				last[r.Node] = r
 			}
 		}
 	}
-	maps.DeleteFunc(last, func(_ string, r report.Result) bool {
-		return r.Verdict != verdict.NoLogin && r.Verdict != verdict.Unknown
-	})
+	maps.DeleteFunc(last, func(_ string, r report.Result) bool { return !locksOut(r) })
 	return last
 }
+
+func locksOut(r report.Result) bool {
+	return r.Verdict == verdict.NoLogin || r.Verdict == verdict.Unknown
+}
+
+// Unsettled reports whether one of the runs may have changed the node's host and did not end well, and no later one
+// has settled it by ending well. The runs are given newest first.
+func Unsettled(runs []Run, node string) bool {
+	for _, run := range runs {
+		for _, r := range run.effects() {
+			if good := r.Class == verdict.Good; r.Node == node && (!good || run.settles()) {
+				return !good
+			}
+		}
+	}
+	return false
+}
+
+// effects are the results of the nodes whose hosts the run has found as wanted or may have changed, also if it was killed.
+// A failure without a change is none of them: whoever has cut a host off can let a probe pass.
+func (r Run) effects() (results []report.Result) {
+	if !report.ChangesHosts(r.Goal) {
+		return nil
+	}
+	recorded := map[string]bool{}
+	for _, result := range r.Results {
+		recorded[result.Node] = true
+		idle := !result.Verdict.Good() && result.Verdict.Row().HostChanged == verdict.No && result.HostChanged != verdict.Maybe
+		if result.From != nil && !idle {
+			results = append(results, result)
+		}
+	}
+	for node := range r.Begun {
+		if !recorded[node] {
+			result := r.missing(node)
+			result.Time = r.end()
+			results = append(results, result)
+		}
+	}
+	return results
+}
+
+// settles reports whether the run's effects replace those of earlier runs. New secrets finish no deploy.
+func (r Run) settles() bool { return r.Goal != report.GoalSecrets }

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -9,30 +10,60 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-func TestLockouts(t *testing.T) {
-	at := func(second int64, node string, v verdict.Verdict) Run {
-		r := report.Result{Time: time.Unix(second, 0), Node: node, Verdict: v}
-		if v != verdict.Unreachable {
-			r.From = &host.Systems{}
-		}
-		return Run{Results: []report.Result{r}}
+// ended is a run with one result.
+func ended(second int64, goal, node string, v verdict.Verdict) Run {
+	r := report.Result{Time: time.Unix(second, 0), Node: node, Verdict: v, Class: v.Row().Class}
+	if v != verdict.Unreachable {
+		r.From = &host.Systems{}
 	}
-	locked := at(2, "web", verdict.NoLogin)
+	return Run{Head: Head{Goal: goal}, Results: []report.Result{r}}
+}
+
+// killed is a run that was killed in the turn of web.
+func killed(second int64, goal string) Run {
+	r := Run{Head: Head{Goal: goal}, Nodes: []string{"web"}, Begun: map[string]bool{"web": true}}
+	r.add(report.Record{Phase: &report.Phase{Time: time.Unix(second, 0), Node: "web", Name: report.Probe, OK: true}})
+	return r
+}
+
+func TestLockouts(t *testing.T) {
+	const apply = report.GoalSwitch
 	for name, tt := range map[string]struct {
-		other Run
-		want  bool
+		other             Run
+		locked, unsettled bool
 	}{
-		"reached before":     {at(1, "web", verdict.Switched), true},
-		"unreachable since":  {at(3, "web", verdict.Unreachable), true},
-		"another node since": {at(3, "db", verdict.Switched), true},
-		"only probed since":  {at(3, "web", verdict.CopyFailed), true},
-		"as wanted since":    {at(3, "web", verdict.Unchanged), false},
-		"reached since":      {at(3, "web", verdict.Degraded), false},
+		"reached before":     {ended(1, apply, "web", verdict.Switched), true, true},
+		"unreachable since":  {ended(3, apply, "web", verdict.Unreachable), true, true},
+		"another node since": {ended(3, apply, "db", verdict.Switched), true, true},
+		"only probed since":  {ended(3, apply, "web", verdict.CopyFailed), true, true},
+		"a push since":       {ended(3, report.GoalPush, "web", verdict.Staged), true, true},
+		"a dry run since":    {ended(3, report.GoalDryActivate, "web", verdict.ActivationFailed), true, true},
+		"secrets since":      {ended(3, report.GoalSecrets, "web", verdict.Unchanged), true, true},
+		"a boot entry since": {ended(3, report.GoalBoot, "web", verdict.Staged), false, false},
+		"as wanted since":    {ended(3, apply, "web", verdict.Unchanged), false, false},
+		"reached since":      {ended(3, apply, "web", verdict.Degraded), false, true},
 	} {
-		for _, runs := range [][]Run{{locked, tt.other}, {tt.other, locked}} {
-			if _, got := Lockouts(runs)["web"]; got != tt.want {
-				t.Errorf("%s: locked out is %v", name, got)
+		for _, cutOff := range []Run{ended(2, apply, "web", verdict.NoLogin), ended(2, report.GoalSecrets, "web", verdict.Unknown), killed(2, apply)} {
+			newestFirst := []Run{tt.other, cutOff}
+			if tt.other.Results[0].Time.Unix() < 2 {
+				slices.Reverse(newestFirst)
+			}
+			if got := Unsettled(newestFirst, "web"); got != tt.unsettled {
+				t.Errorf("%s: unsettled is %v after %+v", name, got, cutOff)
+			}
+			for _, runs := range [][]Run{{cutOff, tt.other}, {tt.other, cutOff}} {
+				if _, got := Lockouts(runs)["web"]; got != tt.locked {
+					t.Errorf("%s: locked out is %v after %+v", name, got, cutOff)
+				}
 			}
 		}
+	}
+}
+
+func TestRunsThatLockNobodyOut(t *testing.T) {
+	going := killed(1, report.GoalSwitch)
+	going.Running = true
+	if got := Lockouts([]Run{going, killed(1, report.GoalPush)}); len(got) > 0 {
+		t.Errorf("a run that is still going or a killed push counts: %+v", got)
 	}
 }

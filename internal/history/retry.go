@@ -76,18 +76,3 @@ func (r Run) end() time.Time {
 	}
 	return end
 }
-
-// Unsettled reports whether one of the runs may have changed the node's host and did not end well, and no later one
-// has ended well there. The runs are given newest first.
-func Unsettled(runs []Run, node string) bool {
-	for _, run := range runs {
-		i := slices.IndexFunc(run.Results, func(r report.Result) bool { return r.Node == node })
-		if i >= 0 && run.Results[i].From != nil && (run.Results[i].Class == verdict.Good || run.Results[i].HostChanged != verdict.No) {
-			return run.Results[i].Class != verdict.Good
-		}
-		if i < 0 && run.Begun[node] {
-			return true
-		}
-	}
-	return false
-}

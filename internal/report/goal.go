@@ -13,6 +13,11 @@ const (
 	GoalSecrets     = "secrets"
 )
 
+// ChangesHosts reports whether a run with this goal can change more of a host than its store.
+func ChangesHosts(goal string) bool {
+	return goal != GoalBuild && goal != GoalPush && goal != GoalDryActivate
+}
+
 // goalWords describe a goal without claiming more than it does: only a switch leaves a host
 // that both runs and boots the wanted system.
 type goalWords struct {

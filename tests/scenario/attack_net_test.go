@@ -177,6 +177,8 @@ func (w netWorld) reconnect(t *testing.T) {
 	wait := w.duringSwitch(t, leadInside(w.web2)+`; kill $(ss -Htnp dst `+w.web1.Addr+` | grep -oP 'pid=\K\d+')`)
 	w.deploy(t, "reconnect", "", "--on web1 --confirm 0 --reconnect-timeout 3s").want(t, "web1", verdict.Unknown)
 	wait()
+	w.sh(t, w.gw, leadInside(w.web1))
+	w.deploy(t, "reconnect", "", "--goal push").want(t, "web1", verdict.Staged) // which finishes nothing
 	w.sh(t, w.gw, "echo 192.0.2.1 inside >/etc/hosts; ip route add unreachable 192.0.2.1")
 	o := w.deploy(t, "reconnect", "")
 	o.want(t, "web1", verdict.Unreachable)
