@@ -26,11 +26,12 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 	limit, doing := step.Timeout.Or(Timeout), describe(c, step.Place)
 	vars := command.Variables(a.Node, a.OldSystem)
 	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(limit), cmp.Or(step.As, "root"), command.Programs(step.Place), len(stdin)
-	vars["line"] = line
+	words := command.Words(c, true)
+	vars["line"], vars["needs"] = line, strings.Join(command.StorePaths(step.Place, words), " ")
 	tail, began := &child.Tail{Limit: lastWords}, time.Now()
 	err := a.Host.Run(ctx, remote.Script{
 		Doing:  doing,
-		Text:   "set -- " + shell.Words(command.Words(c, true)...) + "\n" + command.Functions + a.script(runScript, step, vars),
+		Text:   "set -- " + shell.Words(words...) + "\n" + command.Functions + a.script(runScript, step, vars),
 		Output: io.MultiWriter(tail, output), Most: -1, Timeout: a.bound(limit),
 		Attended: true, Input: strings.NewReader(stdin),
 	})

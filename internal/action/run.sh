@@ -1,6 +1,14 @@
 # Runs the command in "$@" as $user, with the $size bytes on descriptor 3 as its standard input. It prints
-# what the command prints, in one order. $line is empty if the command undoes $step.
+# what the command prints, in one order. $line is empty if the command undoes $step. $needs are the store paths
+# that it names.
 one_at_a_time || exit
+# shellcheck disable=SC2086 # a list of store paths
+debris=$(set -f && unverified $needs)
+if [ -n "$debris" ]; then
+    echo "the host's store doesn't vouch for the files in $debris, which an interrupted download may have left" >&2
+    exit 1
+fi
+hide_unverified_system
 [ -z "$line" ] || note "$line" || exit
 
 # No file keeps the input, which can be confidential.

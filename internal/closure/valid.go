@@ -19,7 +19,7 @@ func Invalid(ctx context.Context, runner child.Runner, paths []string) ([]string
 	defer cancel()
 	result, err := runner.Run(ctx, child.Command{
 		Name: "nix-store", Args: append([]string{"--check-validity", "--print-invalid"}, paths...),
-		Subject: "asking this machine's store for the systems",
+		Subject: "asking this machine's store which paths it has",
 	})
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,8 @@ var (
 	become string
 	//go:embed start.sh
 	start string
+	//go:embed verified.sh
+	verified string
 	//go:embed turn.sh
 	turn string
 )
@@ -28,9 +31,9 @@ var (
 // paths of deploy-ssh's own files, and orphaned.
 var OneAtATime = shell.WithoutComments(turn)
 
-// Functions is shell text that defines become, by which a host's script becomes a command. It needs the
-// [Variables] in front.
-var Functions = shell.WithoutComments(become)
+// Functions is shell text that defines become, by which a host's script becomes a command, and what
+// verified.sh has. They need the [Variables].
+var Functions = shell.WithoutComments(become + verified)
 
 // Variables are those that every command sees. oldSystem is what the host ran when it was probed.
 func Variables(node nodemap.Node, oldSystem string) shell.Vars {
@@ -59,6 +62,19 @@ func Programs(p nodemap.Place) string {
 	}
 	return path.String()
 }
+
+// StorePaths are those that a command names, in its words or among its programs.
+func StorePaths(p nodemap.Place, words []string) []string {
+	var paths []string
+	for _, text := range slices.Concat(p.Programs, words) {
+		paths = append(paths, storePath.FindAllString(text, -1)...)
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// storePath finds paths in texts, as Nix writes them.
+var storePath = regexp.MustCompile(`/nix/store/[0-9a-df-np-sv-z]{32}-[0-9A-Za-z+._?=-]*[0-9A-Za-z+_?=-]`)
 
 // Seconds is a duration for timeout and sleep.
 func Seconds(d time.Duration) string { return fmt.Sprintf("%.0f", math.Ceil(d.Seconds())) }

@@ -16,7 +16,7 @@ question() {
 ask() {
     file=$1 limit=$3 user=$4 programs=$5
     for path in $2; do
-        [ -e "$path" ] && continue
+        [ -e "$path" ] && [ -z "$(unverified "$path")" ] && continue
         echo absent >"$file.end"
         : >"$file.output"
         printf '%s' "$path" >"$file.words"
@@ -40,6 +40,7 @@ ask() {
 folder=$(mktemp -d "$scratch/deploy-ssh-question.$$.XXXXXX") || exit
 trap 'rm -rf "$folder"' EXIT
 set -f # a store path can have a ?
+hide_unverified_system
 asked=0
 eval "$questions"
 wait

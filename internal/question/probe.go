@@ -21,6 +21,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -57,17 +58,7 @@ type probe struct {
 }
 
 // needs are the store paths that the command names.
-func (p probe) needs() []string {
-	var paths []string
-	for _, text := range slices.Concat(p.Programs, p.words) {
-		paths = append(paths, storePath.FindAllString(text, -1)...)
-	}
-	slices.Sort(paths)
-	return slices.Compact(paths)
-}
-
-// storePath finds paths in texts, as Nix writes them.
-var storePath = regexp.MustCompile(`/nix/store/[0-9a-df-np-sv-z]{32}-[0-9A-Za-z+._?=-]*[0-9A-Za-z+_?=-]`)
+func (p probe) needs() []string { return command.StorePaths(p.Place, p.words) }
 
 // text is the call that asks for it on a host. It is its identity, too.
 func (p probe) text() string {
@@ -232,10 +223,8 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 	late := fmt.Errorf("no answer within %v", p.limit)
 	ctx, cancel := context.WithTimeoutCause(ctx, p.limit, late)
 	defer cancel()
-	for _, path := range p.needs() {
-		if _, err := os.Stat(path); err != nil {
-			return said{err: fmt.Errorf("%w: %s", ErrNotCopied, path)}
-		}
+	if err := a.hasHere(ctx, p.needs()); err != nil {
+		return said{err: err}
 	}
 	if p.here != nil {
 		return p.here(ctx)
@@ -261,6 +250,23 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 		s.err = err
 	}
 	return s
+}
+
+// hasHere fails unless the deployer's store vouches for the paths; see command/verified.sh.
+func (a *Asker) hasHere(ctx context.Context, paths []string) error {
+	for _, path := range paths {
+		if _, err := os.Stat(path); err != nil {
+			return fmt.Errorf("%w: %s", ErrNotCopied, path)
+		}
+	}
+	if len(paths) == 0 {
+		return nil
+	}
+	invalid, err := closure.Invalid(ctx, a.Local, paths)
+	if len(invalid) > 0 {
+		return fmt.Errorf("%w: %s", ErrNotCopied, invalid[0])
+	}
+	return err
 }
 
 // bounded keeps what one answer may have, and refuses more.
