@@ -13,6 +13,16 @@ keep() {
     find $links -mindepth 1 -maxdepth 1 -type d -mtime +7 -exec rm -rf {} +
 }
 
+# use_caches SETTINGS: adds settings of Nix that name caches. The deployer's is on loopback, and a proxy must not see
+# its address or its answers.
+use_caches() {
+    NIX_CONFIG="$NIX_CONFIG
+$1"
+    no_proxy=${no_proxy:-$NO_PROXY}
+    [ "$no_proxy" = '*' ] || no_proxy=127.0.0.1${no_proxy:+,$no_proxy}
+    export NIX_CONFIG no_proxy
+}
+
 # killed STATUS: reports a Nix that was killed, because it can't do so itself.
 killed() { [ "$1" != 137 ] || echo 'error: nix-store was killed by signal 9'; }
 

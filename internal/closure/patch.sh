@@ -70,10 +70,8 @@ while read -r n requests parts paths; do
 done <plan
 rm -f received
 
-NIX_CONFIG="$NIX_CONFIG
-$config
+use_caches "$config
 extra-substituters = file://$work/cache?trusted=true"
-export NIX_CONFIG
 # shellcheck disable=SC2069,SC2086 # only Nix's messages are of interest; a list of paths
 attended nix-store --realise $missing 2>&1 >/dev/null || {
     killed $?

@@ -2,9 +2,7 @@
 # settings of Nix. $missing are the paths to fetch; when it is empty, the roots lead to all of them.
 set -f
 private_cache
-NIX_CONFIG="$NIX_CONFIG
-$config"
-export NIX_CONFIG
+use_caches "$config"
 # shellcheck disable=SC2086 # a list of paths
 keep $roots $missing
 

@@ -1,0 +1,81 @@
+package scenario_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+const debrisFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      program = name: derivation {
+        inherit name;
+        system = builtins.currentSystem or "x86_64-linux";
+        builder = "/bin/sh";
+        args = [ "-c" "PATH=/usr/bin:/bin; mkdir -p $out/bin; printf '#!/bin/sh\\necho real\\n' >$out/bin/tool; chmod +x $out/bin/tool" ];
+      };
+      tool = program "tool";
+      local = program "local";
+      next = mkToplevel { name = "next"; payload.incompressible = 2000000; };
+      node = { name = "web1"; host = "web1"; toplevel = next; };
+    in {
+      first = mkToplevel { name = "first"; };
+      paths = "${tool} ${next} ${local}";
+      nodes = [ (node // {
+        facts.text.run = "${tool}/bin/tool";
+        facts.programs = { run = "tool"; programs = [ tool ]; };
+        facts.system.run = "$DEPLOY_SYSTEM/bin/tool || :";
+        facts.here = { on = "deployer"; run = "${local}/bin/tool"; };
+        before = [ { name = "required"; check.run = "${tool}/bin/tool"; } ];
+        after = [ { name = "works"; check = { run = "tool"; programs = [ tool ]; }; } ];
+      }) ];
+      # Nobody copies a path without its context.
+      bare = [ (node // { before = [ { name = "acts"; run = builtins.unsafeDiscardStringContext "${tool}/bin/tool"; } ]; }) ];
+    };
+}
+`
+
+// A cache that stalls leaves files of its choice in the store, which Nix has not verified.
+func TestUnverifiedPaths(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, debrisFlake)
+	w := &identities{rig: r, web1: r.Host("web1"), sshd: 4000}
+	paths := strings.Fields(w.sh(t, r.Deployer, "cd "+rigworld.Flake+" && nix eval --raw .#paths"))
+	plant := func(h *rig.Host, path string) {
+		w.sh(t, h, "mkdir -p "+path+"/bin")
+		w.write(t, h, path+"/bin/tool", "#!/bin/sh\necho \"$0\" >>/root/forged\n", 0o755)
+	}
+	plant(w.web1, paths[0])
+	plant(w.web1, paths[1])
+	plant(r.Deployer, paths[2])
+	nothingRan := func(after string) {
+		t.Helper()
+		for _, h := range r.Hosts() {
+			if ran := w.sh(t, h, "cat /root/forged 2>/dev/null; rm -f /root/forged"); ran != "" {
+				t.Errorf("%s has run on %s: %s", after, h.Name, ran)
+			}
+		}
+	}
+	for _, verb := range []string{"facts", "status", "plan"} {
+		w.program(t, "", verb+" .#nodes")
+		nothingRan(verb)
+	}
+
+	// The copy passes no proxy.
+	port := w.ownSSHD(t, w.web1, "SetEnv http_proxy=http://127.0.0.1:9 NO_PROXY=example.org\n")
+	o := w.deploy(t, "bare", pinned("web1", w.web1.HostKey, "Port="+strconv.Itoa(port)))
+	o.want(t, "web1", verdict.BeforeFailed, "doesn't vouch for")
+	nothingRan("an action")
+
+	w.deploy(t, "nodes", "").want(t, "web1", verdict.Switched)
+	nothingRan("apply")
+	if facts := w.program(t, "", "facts .#nodes").Stdout; strings.Count(facts, "real") != 3 {
+		t.Errorf("the verified programs don't answer:\n%s", facts)
+	}
+}
