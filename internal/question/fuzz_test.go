@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -17,7 +18,7 @@ func FuzzAnswers(f *testing.F) {
 	f.Add([]byte("0 5 0\nwrong0 0 0\n"), []byte("'\n\x00"), "$(reboot) `x` \\ \"\n-- ' '\\''")
 	f.Add([]byte("question '' 1 root '' -- true\n"), []byte{0xff}, "a=b\n)\nexit 0\n}")
 	f.Fuzz(func(t *testing.T, output, words []byte, arg string) {
-		if len(output) > mostOutput || len(words) > mostWords || strings.ContainsRune(arg, 0) || storePath.MatchString(arg) {
+		if len(output) > mostOutput || len(words) > mostWords || strings.ContainsRune(arg, 0) || len(command.StorePaths(nodemap.Place{}, []string{arg})) > 0 {
 			t.Skip("refused or cut, as other tests show")
 		}
 		a, m := asker(t, "sh")
