@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -89,8 +90,10 @@ func staysInCheckout(path string) error {
 			return err
 		}
 		top := cmp.Or(nearestWith(dir, ".git"), nearestWith(dir, "flake.nix"), "/")
-		if below, _ := filepath.Rel(top, target); !filepath.IsLocal(below) {
-			return fmt.Errorf("the link %q leads out of %q, to %q; if you mean that, name it without the link", path, top, target)
+		below, _ := filepath.Rel(top, target)
+		linked := target != filepath.Join(dir, filepath.Base(path))
+		if !filepath.IsLocal(below) || linked && slices.Contains(strings.Split(below, "/"), ".git") {
+			return fmt.Errorf("the link %q leads out of the files of %q, to %q; if you mean that, name it without the link", path, top, target)
 		}
 	}
 	return nil
