@@ -32,15 +32,29 @@ type Entry struct {
 // Trusts reports whether the entry names a key to trust, not a revoked one.
 func (e Entry) Trusts() bool { return e.Marker != "revoked" }
 
-// String is the key's fingerprint with its place, and the pattern if the line applies to several hosts.
-func (e Entry) String() string {
+// Shared reports whether the line may protect other hosts, too.
+func (e Entry) Shared() bool { return e.Marker == "cert-authority" || e.pattern() != "" }
+
+// pattern is the line's hosts if they have a wildcard; else empty.
+func (e Entry) pattern() string {
 	fields := strings.Fields(e.Text)
 	if e.Marker != "" && len(fields) > 0 {
 		fields = fields[1:]
 	}
-	others := ""
 	if len(fields) > 0 && strings.ContainsAny(fields[0], "*?") {
-		others = ", for all of " + fields[0]
+		return fields[0]
+	}
+	return ""
+}
+
+// String is the key's fingerprint with its place, and for whom else the line speaks.
+func (e Entry) String() string {
+	others := ""
+	if e.Marker == "cert-authority" {
+		others = ", an authority"
+	}
+	if pattern := e.pattern(); pattern != "" {
+		others += ", for all of " + pattern
 	}
 	return fmt.Sprintf("%s (%s line %d%s)", Fingerprint(e.Key), e.File, e.Line, others)
 }

@@ -46,7 +46,7 @@ func (c *Client) forgetIn(ctx context.Context, file string, entries []hostkeys.E
 	if c.removes(ctx, file, name) {
 		return as + "ssh-keygen -f " + shell.Quote(file) + " -R " + shell.Quote(name)
 	}
-	// Lines of authorities, and files with a line that ssh-keygen can't read.
+	// The file has a line that ssh-keygen can't read.
 	var commands []string
 	for _, e := range entries {
 		commands = append(commands, fmt.Sprintf("%dd", e.Line))

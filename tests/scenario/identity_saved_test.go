@@ -115,6 +115,7 @@ func ownKnownHosts(t *testing.T, w *identities) {
 		{"after garbage", "garbage\n\n# x\n[web1]:2201 " + otherKey, ""},
 		{"in another file", "[web1]:2201 " + otherKey, "mv /root/.ssh/known_hosts /root/mine; echo 'UserKnownHostsFile /root/mine' >/root/.ssh/config"},
 		{"an authority", "@cert-authority *:2201,*]:2201 " + otherKey, ""},
+		{"a pattern", "*]:2201 " + otherKey, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w.fresh(t)
@@ -127,6 +128,9 @@ func ownKnownHosts(t *testing.T, w *identities) {
 			o.want(t, "web1", verdict.HostKeyRefused, "shown:    ED25519 ")
 			if n := w.authRequests(t, w.web1, since); n != 0 {
 				t.Errorf("sshd saw %d login requests, want none", n)
+			}
+			if removes := strings.Contains(o.results["web1"].Reason, "remove the old key"); removes == strings.Contains(tt.line, "*") {
+				t.Errorf("only a line of this host alone may be removed:\n%s", o.results["web1"].Reason)
 			}
 		})
 	}
