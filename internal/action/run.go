@@ -27,7 +27,7 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 	vars := command.Variables(a.Node, a.OldSystem)
 	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(limit), cmp.Or(step.As, "root"), command.Programs(step.Place), len(stdin)
 	words := command.Words(c, true)
-	vars["line"], vars["needs"] = line, strings.Join(command.StorePaths(step.Place, words), " ")
+	vars["line"], vars["needs"] = line, strings.Join(command.StorePaths(step.Place, append([]string{stdin}, words...)), " ")
 	tail, began := &child.Tail{Limit: lastWords}, time.Now()
 	err := a.Host.Run(ctx, remote.Script{
 		Doing:  doing,
@@ -60,8 +60,13 @@ func (a *Actor) runHere(ctx context.Context, step nodemap.Step, c nodemap.Comman
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	tail := &child.Tail{Limit: lastWords}
-	_, err := command.OnDeployer(a.Local, step.Place, command.Variables(a.Node, a.OldSystem)).Run(limited, child.Command{
-		Name: "/bin/sh", Args: append([]string{"-c", shell.WithoutComments(hereScript), "sh"}, command.Words(c, true)...),
+	words := command.Words(c, true)
+	local, err := command.OnDeployer(ctx, a.Local, step.Place, command.Variables(a.Node, a.OldSystem), append([]string{stdin}, words...)...)
+	if err != nil {
+		return fmt.Errorf("%s: %w", doing, err)
+	}
+	_, err = local.Run(limited, child.Command{
+		Name: "/bin/sh", Args: append([]string{"-c", shell.WithoutComments(hereScript), "sh"}, words...),
 		Stdin: strings.NewReader(stdin), Stdout: io.MultiWriter(tail, output), Subject: doing,
 	})
 	var exit *child.Error

@@ -3,15 +3,19 @@
 package command
 
 import (
+	"context"
 	_ "embed"
 	"fmt"
+	"maps"
 	"math"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
@@ -63,10 +67,10 @@ func Programs(p nodemap.Place) string {
 	return path.String()
 }
 
-// StorePaths are those that a command names, in its words or among its programs.
-func StorePaths(p nodemap.Place, words []string) []string {
+// StorePaths are those that a command names, in these texts or among its programs.
+func StorePaths(p nodemap.Place, texts []string) []string {
 	var paths []string
-	for _, text := range slices.Concat(p.Programs, words) {
+	for _, text := range slices.Concat(p.Programs, texts) {
 		paths = append(paths, storePath.FindAllString(text, -1)...)
 	}
 	slices.Sort(paths)
@@ -79,8 +83,34 @@ var storePath = regexp.MustCompile(`/nix/store/[0-9a-df-np-sv-z]{32}-[0-9A-Za-z+
 // Seconds is a duration for timeout and sleep.
 func Seconds(d time.Duration) string { return fmt.Sprintf("%.0f", math.Ceil(d.Seconds())) }
 
-// OnDeployer returns the deployer with the variables and programs that a command sees there.
-func OnDeployer(l child.Local, p nodemap.Place, vars shell.Vars) child.Local {
+// UnverifiedError names a store path whose files exist although the store doesn't vouch for them; see verified.sh.
+type UnverifiedError struct{ Path string }
+
+func (e *UnverifiedError) Error() string {
+	return "this machine's store doesn't vouch for the files in " + e.Path + ", which an interrupted download may have left"
+}
+
+// OnDeployer returns the deployer with the variables and programs that a command sees there. texts are all that the
+// command gets. As on a host, they must name no unverified path, and DEPLOY_SYSTEM leads to none.
+func OnDeployer(ctx context.Context, l child.Local, p nodemap.Place, vars shell.Vars, texts ...string) (child.Local, error) {
+	named, system := StorePaths(p, texts), fmt.Sprint(vars["DEPLOY_SYSTEM"])
+	present := slices.DeleteFunc(append([]string{system}, named...), func(path string) bool {
+		_, err := os.Stat(path)
+		return err != nil
+	})
+	if len(present) > 0 {
+		invalid, err := closure.Invalid(ctx, l, present)
+		if err != nil {
+			return l, err
+		}
+		for _, path := range invalid {
+			if slices.Contains(named, path) {
+				return l, &UnverifiedError{path}
+			}
+			vars = maps.Clone(vars)
+			vars["DEPLOY_SYSTEM"] = os.DevNull + system
+		}
+	}
 	l.Env = slices.Clone(l.Env)
 	for name, value := range vars {
 		l.Env = append(l.Env, fmt.Sprintf("%s=%v", name, value))
@@ -88,5 +118,5 @@ func OnDeployer(l child.Local, p nodemap.Place, vars shell.Vars) child.Local {
 	if programs := Programs(p); programs != "" {
 		l.Env = append(l.Env, "PATH="+programs+child.Getenv(l.Env, "PATH"))
 	}
-	return l
+	return l, nil
 }

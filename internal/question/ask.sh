@@ -3,26 +3,30 @@
 # standard output and of its standard error. STATUS is late for a question that took too long,
 # none for one that didn't begin, and absent for one that needs a store path which isn't here. No text can pass for the end of an answer, because its length is known.
 
-# question NEEDS LIMIT USER PROGRAMS NAME=VALUE... -- COMMAND ARG...: asks in LIMIT seconds at most, as
-# USER. PROGRAMS stand in front of the PATH. NEEDS are store paths.
+# question NEEDS NAMED LIMIT USER PROGRAMS NAME=VALUE... -- COMMAND ARG...: asks in LIMIT seconds at most, as
+# USER. PROGRAMS stand in front of the PATH. NEEDS are store paths that must be here, and NAMED those that must be verified if they are.
 question() {
     asked=$((asked + 1))
     ask "$folder/$asked" "$@" &
 }
 
-# ask FILE NEEDS LIMIT USER PROGRAMS ...: writes the answer to FILE.output, FILE.words and FILE.status. A
+# ask FILE NEEDS NAMED LIMIT USER PROGRAMS ...: writes the answer to FILE.output, FILE.words and FILE.status. A
 # command that prints without end loses its output, and mostly ends by that. What it leaves behind is ended, too,
 # because that may keep its output open.
 ask() {
-    file=$1 limit=$3 user=$4 programs=$5
+    file=$1 limit=$4 user=$5 programs=$6 lacking=
     for path in $2; do
-        [ -e "$path" ] && [ -z "$(unverified "$path")" ] && continue
+        [ -e "$path" ] || lacking="$lacking $path"
+    done
+    # shellcheck disable=SC2086 # a list of paths
+    [ -z "$3" ] || lacking="$lacking $(unverified $3)"
+    for path in $lacking; do
         echo absent >"$file.end"
         : >"$file.output"
         printf '%s' "$path" >"$file.words"
         return
     done
-    shift 5
+    shift 6
     # The question's user gets only pipes, and so can fill no file.
     {
         {

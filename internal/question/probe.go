@@ -21,7 +21,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -60,10 +59,14 @@ type probe struct {
 // needs are the store paths that the command names.
 func (p probe) needs() []string { return command.StorePaths(p.Place, p.words) }
 
+// texts are all that the command gets. A store path among its variables may be missing, but not unverified.
+func (p probe) texts() []string { return slices.Concat(p.words, p.args) }
+
 // text is the call that asks for it on a host. It is its identity, too.
 func (p probe) text() string {
 	words := append([]string{
-		strings.Join(p.needs(), " "), command.Seconds(p.limit), cmp.Or(p.As, "root"), command.Programs(p.Place),
+		strings.Join(p.needs(), " "), strings.Join(command.StorePaths(p.Place, p.texts()), " "),
+		command.Seconds(p.limit), cmp.Or(p.As, "root"), command.Programs(p.Place),
 	}, p.args...)
 	return "question " + shell.Words(append(append(words, "--"), p.words...)...)
 }
@@ -223,14 +226,22 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 	late := fmt.Errorf("no answer within %v", p.limit)
 	ctx, cancel := context.WithTimeoutCause(ctx, p.limit, late)
 	defer cancel()
-	if err := a.hasHere(ctx, p.needs()); err != nil {
-		return said{err: err}
+	for _, path := range p.needs() {
+		if _, err := os.Stat(path); err != nil {
+			return said{err: fmt.Errorf("%w: %s", ErrNotCopied, path)}
+		}
 	}
 	if p.here != nil {
 		return p.here(ctx)
 	}
 	out := &bounded{}
-	local := command.OnDeployer(a.Local, p.Place, command.Variables(a.Node, a.OldSystem))
+	local, err := command.OnDeployer(ctx, a.Local, p.Place, command.Variables(a.Node, a.OldSystem), p.texts()...)
+	if unverified, ok := errors.AsType[*command.UnverifiedError](err); ok {
+		err = fmt.Errorf("%w: %s", ErrNotCopied, unverified.Path)
+	}
+	if err != nil {
+		return said{err: err}
+	}
 	result, err := local.Run(ctx, child.Command{
 		Name: "/bin/sh", Args: append([]string{"-c", `"$@"`, "sh"}, p.words...), Env: p.args, Stdout: out,
 	})
@@ -250,23 +261,6 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 		s.err = err
 	}
 	return s
-}
-
-// hasHere fails unless the deployer's store vouches for the paths; see command/verified.sh.
-func (a *Asker) hasHere(ctx context.Context, paths []string) error {
-	for _, path := range paths {
-		if _, err := os.Stat(path); err != nil {
-			return fmt.Errorf("%w: %s", ErrNotCopied, path)
-		}
-	}
-	if len(paths) == 0 {
-		return nil
-	}
-	invalid, err := closure.Invalid(ctx, a.Local, paths)
-	if len(invalid) > 0 {
-		return fmt.Errorf("%w: %s", ErrNotCopied, invalid[0])
-	}
-	return err
 }
 
 // bounded keeps what one answer may have, and refuses more.

@@ -23,6 +23,7 @@ const debrisFlake = `{
       tool = program "tool";
       local = program "local";
       next = mkToplevel { name = "next"; payload.incompressible = 2000000; };
+      bare = path: builtins.unsafeDiscardStringContext "${path}/bin/tool";
       node = { name = "web1"; host = "web1"; toplevel = next; };
     in {
       first = mkToplevel { name = "first"; };
@@ -30,13 +31,24 @@ const debrisFlake = `{
       nodes = [ (node // {
         facts.text.run = "${tool}/bin/tool";
         facts.programs = { run = "tool"; programs = [ tool ]; };
-        facts.system.run = "$DEPLOY_SYSTEM/bin/tool || :";
+        facts.system.run = "[ ! -e $DEPLOY_SYSTEM/bin/tool ] || $DEPLOY_SYSTEM/bin/tool";
         facts.here = { on = "deployer"; run = "${local}/bin/tool"; };
-        before = [ { name = "required"; check.run = "${tool}/bin/tool"; } ];
+        facts.given = { run = "$pkg/bin/tool"; args = [ "pkg" ]; };
+        facts.givenHere = { on = "deployer"; run = "$pkg/bin/tool"; args = [ "pkg" ]; };
+        before = [
+          { name = "required"; check.run = "${tool}/bin/tool"; }
+          { name = "argument"; check = { fact = "given"; args.pkg = "${tool}"; is = "real"; }; }
+          { name = "argument here"; check = { fact = "givenHere"; args.pkg = "${local}"; is = "real"; }; }
+          { name = "system here"; check = { on = "deployer"; run = "[ ! -e $DEPLOY_SYSTEM/bin/tool ] || $DEPLOY_SYSTEM/bin/tool"; }; }
+        ];
         after = [ { name = "works"; check = { run = "tool"; programs = [ tool ]; }; } ];
       }) ];
       # Nobody copies a path without its context.
-      bare = [ (node // { before = [ { name = "acts"; run = builtins.unsafeDiscardStringContext "${tool}/bin/tool"; } ]; }) ];
+      bare = builtins.mapAttrs (_: step: [ (node // { before = [ (step // { name = "acts"; }) ]; }) ]) {
+        run.run = bare tool;
+        stdin = { run = "sh"; stdin = bare tool; };
+        here = { on = "deployer"; run = bare local; };
+      };
     };
 }
 `
@@ -53,6 +65,7 @@ func TestUnverifiedPaths(t *testing.T) {
 	}
 	plant(w.web1, paths[0])
 	plant(w.web1, paths[1])
+	plant(r.Deployer, paths[1])
 	plant(r.Deployer, paths[2])
 	nothingRan := func(after string) {
 		t.Helper()
@@ -62,16 +75,20 @@ func TestUnverifiedPaths(t *testing.T) {
 			}
 		}
 	}
-	for _, verb := range []string{"facts", "status", "plan"} {
+	for _, verb := range []string{"status", "facts", "plan"} {
 		w.program(t, "", verb+" .#nodes")
 		nothingRan(verb)
 	}
 
 	// The copy passes no proxy.
 	port := w.ownSSHD(t, w.web1, "SetEnv http_proxy=http://127.0.0.1:9 NO_PROXY=example.org\n")
-	o := w.deploy(t, "bare", pinned("web1", w.web1.HostKey, "Port="+strconv.Itoa(port)))
-	o.want(t, "web1", verdict.BeforeFailed, "doesn't vouch for")
-	nothingRan("an action")
+	w.sh(t, r.Deployer, "nix-store --delete "+paths[2])
+	plant(r.Deployer, paths[2])
+	for _, action := range []string{"run", "stdin", "here"} {
+		o := w.deploy(t, "bare."+action, pinned("web1", w.web1.HostKey, "Port="+strconv.Itoa(port)))
+		o.want(t, "web1", verdict.BeforeFailed, "doesn't vouch for")
+		nothingRan("the action " + action)
+	}
 
 	w.deploy(t, "nodes", "").want(t, "web1", verdict.Switched)
 	nothingRan("apply")
