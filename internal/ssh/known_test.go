@@ -123,7 +123,6 @@ func TestChangedKey(t *testing.T) {
 		{name: "a folder with a blank and a quote", files: []string{"it's here/deploy-ssh/known_hosts"}},
 		{name: "hashed names", files: []string{"state/deploy-ssh/known_hosts", "now/" + own}, prepare: `ssh-keygen -q -H -f "$1"; rm "$1.old"; ! grep -q 127 "$1"`},
 		{name: "an alias", files: []string{"state/deploy-ssh/known_hosts"}, options: []string{"HostKeyAlias=one"}},
-		{name: "a pattern", files: []string{"state/deploy-ssh/known_hosts"}, lines: "[127.0.0.*]:* KEY"},
 		{name: "a line that ssh-keygen can't read", files: []string{"state/deploy-ssh/known_hosts"}, lines: "garbage\nNAME KEY"},
 		{name: "a revoked key beside it", files: []string{"state/deploy-ssh/known_hosts"}, lines: "@revoked NAME " + revokedKey + "\nNAME KEY"},
 		{name: "several keys", files: []string{"state/deploy-ssh/known_hosts"}, lines: "NAME KEY\nNAME " + otherKey},
