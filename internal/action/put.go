@@ -36,7 +36,7 @@ func (a *Actor) put(ctx context.Context, step nodemap.Step) error {
 	}
 	var content io.Reader
 	if !put.Absent {
-		opened, size, digest, err := a.open(put)
+		opened, size, digest, err := a.open(ctx, put)
 		if err != nil {
 			return fmt.Errorf("%s: %w", doing, err)
 		}
@@ -80,7 +80,7 @@ func old(put nodemap.Put) string { return "/nix/var/deploy-ssh/old/" + key(put) 
 
 // open returns the content of a file to put, with its size and digest. A file that changes meanwhile has
 // another digest when it arrives.
-func (a *Actor) open(put nodemap.Put) (content io.ReadCloser, size int64, digest string, err error) {
+func (a *Actor) open(ctx context.Context, put nodemap.Put) (content io.ReadCloser, size int64, digest string, err error) {
 	hash := sha256.New()
 	if put.Text != nil {
 		filled, err := a.Vault.Fill(put.Text)
@@ -90,6 +90,9 @@ func (a *Actor) open(put nodemap.Put) (content io.ReadCloser, size int64, digest
 		text := filled.Reveal()
 		_, _ = io.WriteString(hash, text)
 		return io.NopCloser(strings.NewReader(text)), int64(len(text)), hex.EncodeToString(hash.Sum(nil)), nil
+	}
+	if err := command.Verify(ctx, a.Local, put.File); err != nil {
+		return nil, 0, "", err
 	}
 	file, err := os.Open(a.here(put.File))
 	if err != nil {

@@ -33,7 +33,7 @@ func (a *Actor) Contents(ctx context.Context, files []nodemap.Put) ([]Content, e
 		if len(put.Text.Secrets()) > 0 || put.Absent || mode&0o004 == 0 {
 			continue
 		}
-		wanted, err := a.wanted(put)
+		wanted, err := a.wanted(ctx, put)
 		if err != nil || len(wanted) > MostShown {
 			continue
 		}
@@ -69,8 +69,8 @@ func (a *Actor) Contents(ctx context.Context, files []nodemap.Put) ([]Content, e
 }
 
 // wanted is the beginning of what a step puts into a file, one byte longer than what is shown.
-func (a *Actor) wanted(put nodemap.Put) ([]byte, error) {
-	content, _, _, err := a.open(put)
+func (a *Actor) wanted(ctx context.Context, put nodemap.Put) ([]byte, error) {
+	content, _, _, err := a.open(ctx, put)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ package command
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -87,29 +88,37 @@ func Seconds(d time.Duration) string { return fmt.Sprintf("%.0f", math.Ceil(d.Se
 type UnverifiedError struct{ Path string }
 
 func (e *UnverifiedError) Error() string {
-	return "this machine's store doesn't vouch for the files in " + e.Path + ", which an interrupted download may have left"
+	return "this machine's store doesn't vouch for the files in " + e.Path + ", which an interrupted download may have left; remove them with nix-store --delete " + e.Path
+}
+
+// Verify returns an [*UnverifiedError] if the texts name an unverified path of the deployer's store. Missing paths pass.
+func Verify(ctx context.Context, l child.Local, texts ...string) error {
+	present := slices.DeleteFunc(StorePaths(nodemap.Place{}, texts), func(path string) bool {
+		_, err := os.Stat(path)
+		return err != nil
+	})
+	if len(present) == 0 {
+		return nil
+	}
+	invalid, err := closure.Invalid(ctx, l, present)
+	if len(invalid) > 0 {
+		return &UnverifiedError{invalid[0]}
+	}
+	return err
 }
 
 // OnDeployer returns the deployer with the variables and programs that a command sees there. texts are all that the
 // command gets. As on a host, they must name no unverified path, and DEPLOY_SYSTEM leads to none.
 func OnDeployer(ctx context.Context, l child.Local, p nodemap.Place, vars shell.Vars, texts ...string) (child.Local, error) {
-	named, system := StorePaths(p, texts), fmt.Sprint(vars["DEPLOY_SYSTEM"])
-	present := slices.DeleteFunc(append([]string{system}, named...), func(path string) bool {
-		_, err := os.Stat(path)
-		return err != nil
-	})
-	if len(present) > 0 {
-		invalid, err := closure.Invalid(ctx, l, present)
-		if err != nil {
-			return l, err
-		}
-		for _, path := range invalid {
-			if slices.Contains(named, path) {
-				return l, &UnverifiedError{path}
-			}
-			vars = maps.Clone(vars)
-			vars["DEPLOY_SYSTEM"] = os.DevNull + system
-		}
+	if err := Verify(ctx, l, slices.Concat(p.Programs, texts)...); err != nil {
+		return l, err
+	}
+	system := fmt.Sprint(vars["DEPLOY_SYSTEM"])
+	if err := Verify(ctx, l, system); errors.As(err, new(*UnverifiedError)) {
+		vars = maps.Clone(vars)
+		vars["DEPLOY_SYSTEM"] = os.DevNull + system
+	} else if err != nil {
+		return l, err
 	}
 	l.Env = slices.Clone(l.Env)
 	for name, value := range vars {

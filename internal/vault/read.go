@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 )
@@ -35,8 +36,9 @@ type reader struct {
 // read returns the text of a secret, exactly as its source has it.
 func (r reader) read(ctx context.Context, source nodemap.Source) (secret.Secret, error) {
 	var text []byte
-	var err error
+	err := command.Verify(ctx, r.local, append([]string{source.Age}, source.Command...)...)
 	switch {
+	case err != nil:
 	case source.Age != "":
 		text, err = r.readAge(ctx, source.Age)
 	case source.File != "":

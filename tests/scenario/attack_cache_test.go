@@ -43,10 +43,12 @@ const debrisFlake = `{
         ];
         after = [ { name = "works"; check = { run = "tool"; programs = [ tool ]; }; } ];
       }) ];
+      secret = builtins.mapAttrs (_: command: [ (node // { secrets.s.command = [ command ]; }) ]) { built = "${local}/bin/tool"; bare = bare local; };
       # Nobody copies a path without its context.
       bare = builtins.mapAttrs (_: step: [ (node // { before = [ (step // { name = "acts"; }) ]; }) ]) {
         run.run = bare tool;
         stdin = { run = "sh"; stdin = bare tool; };
+        put.put = { path = "/root/put"; file = bare local; };
         here = { on = "deployer"; run = bare local; };
       };
     };
@@ -84,11 +86,18 @@ func TestUnverifiedPaths(t *testing.T) {
 	port := w.ownSSHD(t, w.web1, "SetEnv http_proxy=http://127.0.0.1:9 NO_PROXY=example.org\n")
 	w.sh(t, r.Deployer, "nix-store --delete "+paths[2])
 	plant(r.Deployer, paths[2])
-	for _, action := range []string{"run", "stdin", "here"} {
+	for _, action := range []string{"run", "stdin", "put", "here"} {
 		o := w.deploy(t, "bare."+action, pinned("web1", w.web1.HostKey, "Port="+strconv.Itoa(port)))
 		o.want(t, "web1", verdict.BeforeFailed, "doesn't vouch for")
 		nothingRan("the action " + action)
 	}
+
+	if o := w.program(t, "", ".#secret.bare"); o.Code == 0 || !strings.Contains(o.Stderr, "doesn't vouch for") {
+		t.Errorf("a secret from an unverified program: exit code %d\n%s", o.Code, o.Stderr)
+	}
+	w.deploy(t, "secret.built", "", "--goal test").want(t, "web1", verdict.Staged)
+	nothingRan("a secret")
+	w.sh(t, w.web1, "grep -qx real /run/deploy-ssh-secrets/s")
 
 	w.deploy(t, "nodes", "").want(t, "web1", verdict.Switched)
 	nothingRan("apply")
