@@ -35,7 +35,7 @@ func run(ctx context.Context) error {
 	names := flag.String("ways", strings.Join([]string{auto, always, never, nixCopy, cache}, ","), "ways, separated by commas")
 	suite := flag.String("suite", "trixie", "Debian release of the hosts and the packages")
 	mb := flag.Int64("mb", 220, "take packages until they have this many MB, unpacked")
-	flag.IntVar(&b.rounds, "rounds", 5, "how often auto and never are measured from 200 Mbit/s on; all else is measured once")
+	flag.IntVar(&b.rounds, "rounds", 11, "how often auto and never are measured from 200 Mbit/s on; all else is measured once")
 	flag.BoolVar(&b.all, "all", false, "also measure the slow copies of the later cases: Nix's ways, and never at up to 10 Mbit/s")
 	flag.DurationVar(&b.limit, "limit", 5*time.Minute, "how long one copy may take")
 	flag.Parse()
