@@ -72,7 +72,7 @@ relay() {
     exec <&3 >&7 4>&- 5>&- 8<&-
     while IFS= read -r line; do
         if [ "$line" = "$mark" ]; then
-            [ -z "$watcher" ] || kill "$watcher"
+            [ -z "$watcher" ] || kill -KILL "$watcher" # under mksh, it has outlived a TERM
             echo "$mark"
             exec cat 6>&-
         fi
