@@ -34,6 +34,8 @@ type Actor struct {
 	Earlier []host.OpenStep
 	// OldSystem is what the host ran when it was probed.
 	OldSystem string
+	// Copied says that the host's store has the node's system, so that no command must ask again.
+	Copied bool
 	// Force writes files anew that are as wanted.
 	Force bool
 	// Vault has the secrets of the steps.

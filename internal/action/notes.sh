@@ -25,7 +25,7 @@ undisturbed() {
 # the new one.
 note() {
     [ -z "$1" ] || undisturbed "$1" || return
-    mkdir -p "$state" && chmod 700 "$state" || return
+    [ -f "$state/steps" ] || { mkdir -p "$state" && chmod 700 "$state"; } || return
     {
         if [ -f "$state/steps" ]; then
             while IFS= read -r other || [ -n "$other" ]; do

@@ -27,7 +27,8 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 	vars := command.Variables(a.Node, a.OldSystem)
 	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(limit), cmp.Or(step.As, "root"), command.Programs(step.Place), len(stdin)
 	words := command.Words(c, true)
-	vars["line"], vars["needs"] = line, strings.Join(command.StorePaths(step.Place, append([]string{stdin}, words...)), " ")
+	vars["line"], vars["copied"] = line, a.Copied
+	vars["needs"] = strings.Join(command.StorePaths(step.Place, append(step.Stdin.PlainParts(), words...)), " ")
 	tail, began := &child.Tail{Limit: lastWords}, time.Now()
 	err := a.Host.Run(ctx, remote.Script{
 		Doing:  doing,
@@ -61,7 +62,7 @@ func (a *Actor) runHere(ctx context.Context, step nodemap.Step, c nodemap.Comman
 	defer cancel()
 	tail := &child.Tail{Limit: lastWords}
 	words := command.Words(c, true)
-	local, err := command.OnDeployer(ctx, a.Local, step.Place, command.Variables(a.Node, a.OldSystem), append([]string{stdin}, words...)...)
+	local, err := command.OnDeployer(ctx, a.Local, step.Place, command.Variables(a.Node, a.OldSystem), append(step.Stdin.PlainParts(), words...)...)
 	if err != nil {
 		return fmt.Errorf("%s: %w", doing, err)
 	}

@@ -1,14 +1,14 @@
 # Runs the command in "$@" as $user, with the $size bytes on descriptor 3 as its standard input. It prints
 # what the command prints, in one order. $line is empty if the command undoes $step. $needs are the store paths
-# that it names.
+# that it names. $copied is 1 if the store is known to vouch for the system.
 one_at_a_time || exit
 # shellcheck disable=SC2086 # a list of store paths
-debris=$(set -f && unverified $needs)
+debris=$(set -f && unverified $needs) || exit
 if [ -n "$debris" ]; then
     echo "the host's store doesn't vouch for the files in $debris, which an interrupted download may have left" >&2
     exit 1
 fi
-hide_unverified_system
+[ "$copied" = 1 ] || hide_unverified_system || exit
 [ -z "$line" ] || note "$line" || exit
 
 # No file keeps the input, which can be confidential.

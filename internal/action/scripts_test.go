@@ -19,7 +19,7 @@ func TestScripts(t *testing.T) {
 		put[name] = "x"
 	}
 	run := command.Variables(a.Node, "")
-	for _, name := range []string{"line", "user", "programs", "needs", "limit", "size"} {
+	for _, name := range []string{"line", "user", "programs", "needs", "copied", "limit", "size"} {
 		run[name] = "x"
 	}
 	for name, text := range map[string]string{

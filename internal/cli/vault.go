@@ -59,18 +59,11 @@ func (f *secretFlags) openVault(ctx context.Context, p Process, nodes []nodemap.
 // buildSources builds what the sources of secrets refer to, such as "${pkgs.sops}/bin/sops". The secrets are read before
 // the systems are evaluated and built.
 func buildSources(ctx context.Context, p Process, nodes []nodemap.Node, needsOf func(nodemap.Node) []nodemap.Need) error {
-	known := map[string]bool{} // most nodes need the same
-	verified := func(path string) bool {
-		if _, ok := known[path]; !ok {
-			known[path] = command.Verify(ctx, p.local(), path) == nil
-		}
-		return known[path]
-	}
 	var lacking []nodemap.Node
 	for _, n := range nodes {
 		needs := slices.DeleteFunc(needsOf(n), func(need nodemap.Need) bool {
 			_, err := os.Stat(need.Path.String())
-			return err == nil && verified(need.Path.String())
+			return err == nil && command.Verify(ctx, p.local(), need.Path.String()) == nil
 		})
 		if len(needs) > 0 {
 			lacking = append(lacking, nodemap.Node{Name: n.Name, Needs: needs})

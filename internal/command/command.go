@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
@@ -83,29 +82,6 @@ var storePath = regexp.MustCompile(`/nix/store/[0-9a-df-np-sv-z]{32}-[0-9A-Za-z+
 
 // Seconds is a duration for timeout and sleep.
 func Seconds(d time.Duration) string { return fmt.Sprintf("%.0f", math.Ceil(d.Seconds())) }
-
-// UnverifiedError names a store path whose files exist although the store doesn't vouch for them; see verified.sh.
-type UnverifiedError struct{ Path string }
-
-func (e *UnverifiedError) Error() string {
-	return "this machine's store doesn't vouch for the files in " + e.Path + ", which an interrupted download may have left; remove them with nix-store --delete " + e.Path
-}
-
-// Verify returns an [*UnverifiedError] if the texts name an unverified path of the deployer's store. Missing paths pass.
-func Verify(ctx context.Context, l child.Local, texts ...string) error {
-	present := slices.DeleteFunc(StorePaths(nodemap.Place{}, texts), func(path string) bool {
-		_, err := os.Stat(path)
-		return err != nil
-	})
-	if len(present) == 0 {
-		return nil
-	}
-	invalid, err := closure.Invalid(ctx, l, present)
-	if len(invalid) > 0 {
-		return &UnverifiedError{invalid[0]}
-	}
-	return err
-}
 
 // OnDeployer returns the deployer with the variables and programs that a command sees there. texts are all that the
 // command gets. As on a host, they must name no unverified path, and DEPLOY_SYSTEM leads to none.

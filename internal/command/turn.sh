@@ -3,7 +3,8 @@
 # fails with status 75 if another deploy's command takes longer.
 one_at_a_time() {
     # Whoever can read a lock can hold it.
-    (umask 077 && mkdir -p "$root/run/deploy-ssh") && exec 9>"$root/run/deploy-ssh/acting" && flock -w "$orphaned" 9 9>&9 && return
+    { [ -d "$root/run/deploy-ssh" ] || (umask 077 && mkdir -p "$root/run/deploy-ssh"); } &&
+        exec 9>"$root/run/deploy-ssh/acting" && flock -w "$orphaned" 9 9>&9 && return
     echo "another step has acted on this host for $orphaned s" >&2
     return 75
 }

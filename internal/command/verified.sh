@@ -1,17 +1,23 @@
 # Nix unpacks a download before it checks the hash. So a cache that stalls leaves files of its choice under the name
 # of a store path, and only the store's database tells them from the real ones.
 
-# unverified PATH...: prints those that exist, but that the store doesn't vouch for.
+# unverified PATH...: prints those that exist, but that the store doesn't vouch for. Fails with the reason if the store
+# gives no answer: a guess would change what a check or a guard says.
 unverified() {
     for unsure; do
         shift
         [ ! -e "$unsure" ] || set -- "$@" "$unsure"
     done
-    [ $# = 0 ] || timeout 60 nix-store --check-validity --print-invalid "$@" 2>/dev/null || printf '%s\n' "$@"
+    [ $# -gt 0 ] || return 0
+    { unanswered=$(timeout 60 nix-store --store auto --check-validity --print-invalid "$@" 2>&1 >&6); } 6>&1 && return 0
+    printf "asking the host's store about %s: %s\n" "$1" "${unanswered:-nix-store failed without a message, or took 60 s}" >&2
+    return 1
 }
 
 # hide_unverified_system: lets DEPLOY_SYSTEM lead nowhere if it is such a path.
 # shellcheck disable=SC3013 # every sh knows -ef
 hide_unverified_system() {
-    [ "$DEPLOY_SYSTEM" -ef /run/current-system ] || [ -z "$(unverified "$DEPLOY_SYSTEM")" ] || DEPLOY_SYSTEM=/dev/null$DEPLOY_SYSTEM
+    [ ! "$DEPLOY_SYSTEM" -ef /run/current-system ] || return 0
+    debris=$(unverified "$DEPLOY_SYSTEM") || return
+    [ -z "$debris" ] || DEPLOY_SYSTEM=/dev/null$DEPLOY_SYSTEM
 }

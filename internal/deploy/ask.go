@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
@@ -49,7 +50,7 @@ func (a *access) inquire(ctx context.Context, seen map[string]steps.Seen, wanted
 		if s.Check != nil || step.When != nil && (s.Guard == nil || !s.Guard.Holds) {
 			continue
 		}
-		checks, err := a.checksOf(step)
+		checks, err := a.checksOf(ctx, step)
 		if err != nil {
 			s.Check = &question.Answer{Err: err}
 			seen[step.Name] = s
@@ -98,9 +99,12 @@ func obstacles(programs []nodemap.Check, answers []question.Answer) []string {
 }
 
 // checksOf are the checks that must hold for a step to hold. A file that it puts on the host has its own.
-func (a *access) checksOf(step nodemap.Step) ([]nodemap.Check, error) {
+func (a *access) checksOf(ctx context.Context, step nodemap.Step) ([]nodemap.Check, error) {
 	var all []nodemap.Check
 	if step.Put != nil {
+		if err := command.Verify(ctx, a.fleet.Local, step.Put.File); err != nil {
+			return nil, err
+		}
 		implied, err := question.ImpliedBy(*step.Put, a.fleet.Vault)
 		if err != nil {
 			return nil, err

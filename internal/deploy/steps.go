@@ -170,7 +170,7 @@ func (d *deployment) counts(step string) bool {
 }
 
 func (d *deployment) actor() actor {
-	return d.access.actor(action.Actor{RunID: d.runID, Force: d.fleet.Force, Earlier: d.host.OpenSteps})
+	return d.access.actor(action.Actor{RunID: d.runID, Force: d.fleet.Force, Earlier: d.host.OpenSteps, Copied: d.stepping.copied})
 }
 
 // actor adds to what a deploy knows of itself.
@@ -330,7 +330,7 @@ func (d *deployment) awaitRequirements(ctx context.Context) error {
 
 // await waits until the checks of a step hold, for as long as the step says.
 func (d *deployment) await(ctx context.Context, part steps.Part, step nodemap.Step) (question.Answer, error) {
-	checks, err := d.checksOf(step)
+	checks, err := d.checksOf(ctx, step)
 	if err != nil {
 		return question.Answer{Err: err}, nil
 	}

@@ -134,7 +134,7 @@ func (d *deployment) answerNow(ctx context.Context, part steps.Part, step nodema
 	case !step.Acts():
 		return d.await(ctx, part, step)
 	}
-	checks, err := d.checksOf(step)
+	checks, err := d.checksOf(ctx, step)
 	if err != nil {
 		return question.Answer{Err: err}, nil
 	}

@@ -66,9 +66,9 @@ func (n Node) texts(deployer bool) []any {
 		}
 	}
 	for _, step := range slices.Concat(n.Before, n.DuringReboot, n.After) {
-		add(step.OnDeployer(), step.Run, step.Undo, step.Stdin.plain(), step.Programs)
+		add(step.OnDeployer(), step.Run, step.Undo, step.Stdin.PlainParts(), step.Programs)
 		if step.Put != nil {
-			add(false, step.Put.Text.plain())
+			add(false, step.Put.Text.PlainParts())
 			add(true, step.Put.File)
 		}
 		for _, check := range []*Check{step.When, step.Check} {

@@ -79,8 +79,8 @@ func (t Text) Secrets() []Source {
 	return all
 }
 
-// plain are the parts that are no secrets.
-func (t Text) plain() []string {
+// PlainParts are the parts that are no secrets.
+func (t Text) PlainParts() []string {
 	var all []string
 	for _, part := range t {
 		if part.Secret == nil {

@@ -18,11 +18,11 @@ ask() {
     for path in $2; do
         [ -e "$path" ] || lacking="$lacking $path"
     done
+    : >"$file.output"
     # shellcheck disable=SC2086 # a list of paths
-    [ -z "$3" ] || lacking="$lacking $(unverified $3)"
+    [ -z "$3" ] || lacking="$lacking $(unverified $3 2>"$file.words")" || return
     for path in $lacking; do
         echo absent >"$file.end"
-        : >"$file.output"
         printf '%s' "$path" >"$file.words"
         return
     done
@@ -44,7 +44,7 @@ ask() {
 folder=$(mktemp -d "$scratch/deploy-ssh-question.$$.XXXXXX") || exit
 trap 'rm -rf "$folder"' EXIT
 set -f # a store path can have a ?
-hide_unverified_system
+hide_unverified_system || exit
 asked=0
 eval "$questions"
 wait
@@ -58,6 +58,7 @@ while [ "$answered" -lt "$asked" ]; do
     case $status in '' | *[!0-9]*) status=none ;; esac
     [ -s "$file.end" ] && read -r end <"$file.end"
     case $status,$end in none,124 | none,137) status=late ;; *,absent) status=absent ;; esac
-    printf '%s %s %s\n' "$status" "$(wc -c <"$file.output")" "$(wc -c <"$file.words")"
+    # shellcheck disable=SC2046 # two numbers
+    echo "$status" $(stat -c %s "$file.output" "$file.words")
     cat "$file.output" "$file.words"
 done

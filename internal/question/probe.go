@@ -236,8 +236,8 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 	}
 	out := &bounded{}
 	local, err := command.OnDeployer(ctx, a.Local, p.Place, command.Variables(a.Node, a.OldSystem), p.texts()...)
-	if unverified, ok := errors.AsType[*command.UnverifiedError](err); ok {
-		err = fmt.Errorf("%w: %s", ErrNotCopied, unverified.Path)
+	if errors.As(err, new(*command.UnverifiedError)) {
+		err = notBuilt{err}
 	}
 	if err != nil {
 		return said{err: err}
@@ -262,6 +262,11 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 	}
 	return s
 }
+
+// notBuilt is an error of the deployer's store that a build can end. It counts as [ErrNotCopied].
+type notBuilt struct{ error }
+
+func (notBuilt) Is(target error) bool { return target == ErrNotCopied }
 
 // bounded keeps what one answer may have, and refuses more.
 type bounded struct {

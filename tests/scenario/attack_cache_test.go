@@ -51,6 +51,7 @@ const debrisFlake = `{
         put.put = { path = "/root/put"; file = bare local; };
         here = { on = "deployer"; run = bare local; };
       };
+      guarded = [ (node // { before = [ { name = "guarded"; when.run = "test -e $DEPLOY_SYSTEM/init"; run = "true"; } ]; }) ];
     };
 }
 `
@@ -86,11 +87,20 @@ func TestUnverifiedPaths(t *testing.T) {
 	port := w.ownSSHD(t, w.web1, "SetEnv http_proxy=http://127.0.0.1:9 NO_PROXY=example.org\n")
 	w.sh(t, r.Deployer, "nix-store --delete "+paths[2])
 	plant(r.Deployer, paths[2])
-	for _, action := range []string{"run", "stdin", "put", "here"} {
+	// The forged file to put is the same as the host's, so its check would hold.
+	w.write(t, w.web1, "/root/put", w.sh(t, r.Deployer, "cat "+paths[2]+"/bin/tool")+"\n", 0o644)
+	for action, want := range map[string]verdict.Verdict{"run": verdict.BeforeFailed, "stdin": verdict.BeforeFailed, "put": verdict.Unmet, "here": verdict.BeforeFailed} {
 		o := w.deploy(t, "bare."+action, pinned("web1", w.web1.HostKey, "Port="+strconv.Itoa(port)))
-		o.want(t, "web1", verdict.BeforeFailed, "doesn't vouch for")
+		o.want(t, "web1", want, "doesn't vouch for")
 		nothingRan("the action " + action)
 	}
+
+	// A store that gives no answer decides no guard.
+	w.sh(t, w.web1, "mount --bind /bin/false /usr/bin/nix")
+	if o := w.program(t, "", "plan .#guarded"); o.Code == 0 || !strings.Contains(o.Stdout+o.Stderr, "asking the host's store about") {
+		t.Errorf("a guard with a broken store: exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
+	}
+	w.sh(t, w.web1, "umount /usr/bin/nix")
 
 	if o := w.program(t, "", ".#secret.bare"); o.Code == 0 || !strings.Contains(o.Stderr, "doesn't vouch for") {
 		t.Errorf("a secret from an unverified program: exit code %d\n%s", o.Code, o.Stderr)
