@@ -33,15 +33,17 @@ type Entry struct {
 func (e Entry) Trusts() bool { return e.Marker != "revoked" }
 
 // Shared reports whether the line may protect other hosts, too.
-func (e Entry) Shared() bool { return e.Marker == "cert-authority" || e.pattern() != "" }
+func (e Entry) Shared() bool {
+	return e.Marker == "cert-authority" || strings.ContainsAny(e.hosts(), "*?")
+}
 
-// pattern is the line's hosts if they have a wildcard; else empty.
-func (e Entry) pattern() string {
+// hosts are the names and patterns for which the line speaks.
+func (e Entry) hosts() string {
 	fields := strings.Fields(e.Text)
 	if e.Marker != "" && len(fields) > 0 {
 		fields = fields[1:]
 	}
-	if len(fields) > 0 && strings.ContainsAny(fields[0], "*?") {
+	if len(fields) > 0 {
 		return fields[0]
 	}
 	return ""
@@ -53,8 +55,8 @@ func (e Entry) String() string {
 	if e.Marker == "cert-authority" {
 		others = ", an authority"
 	}
-	if pattern := e.pattern(); pattern != "" {
-		others += ", for all of " + pattern
+	if hosts := e.hosts(); strings.ContainsAny(hosts, "*?,") {
+		others += ", for all of " + hosts
 	}
 	return fmt.Sprintf("%s (%s line %d%s)", Fingerprint(e.Key), e.File, e.Line, others)
 }

@@ -35,7 +35,7 @@ func (id *Identity) oneKey(ctx context.Context) (savedKeys, error) {
 		return common, nil
 	}
 	return nil, &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host,
-		Words: "the node's addresses have different saved keys" + all.list() + "\npin the right one in the node's hostKey, or remove only the wrong one:" + all.forget(ctx, id.client)}
+		Words: "the node's addresses have different saved keys" + all.list() + all.forget(ctx, id.client, "pin the right one in the node's hostKey, or remove only the wrong one:")}
 }
 
 // savedKeys are the entries under all addresses.
@@ -101,20 +101,23 @@ func (all savedKeys) list() (lines string) {
 	return lines
 }
 
-// forget says how to remove the keys, each under the name that it was saved for.
-func (all savedKeys) forget(ctx context.Context, c *Client) string {
+// forget says, after a first line, how to remove the keys, each under the name that it was saved for.
+func (all savedKeys) forget(ctx context.Context, c *Client, first string) string {
+	if slices.ContainsFunc(all, func(k savedKey) bool { return k.Trusts() && k.Shared() }) {
+		return "\n" + keepShared
+	}
 	var ways []string
 	for _, k := range all {
 		same := slices.DeleteFunc(slices.Clone(all), func(o savedKey) bool { return o.under != k.under || !o.Trusts() })
 		ways = union(ways, c.forget(ctx, same.entries(), k.under.name))
 	}
-	return "\n  " + strings.Join(ways, "\n  ")
+	return "\n" + first + "\n  " + strings.Join(ways, "\n  ")
 }
 
 // explain is [Identity.explain] for a key that is not among these.
 func (all savedKeys) explain(ctx context.Context, c *Client, shown hostkeys.Shown) string {
 	return "the host shows another key than the saved one" + all.list() + "\n  shown: " + hostkeys.Fingerprint(shown.Key) +
-		"\nif it was reinstalled, remove the old key and run again:" + all.forget(ctx, c)
+		all.forget(ctx, c, "if it was reinstalled, remove the old key and run again:")
 }
 
 // takesFirstKey reports whether ssh would log in at this address without knowing the key.

@@ -174,9 +174,8 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	case revokes:
 		return fmt.Sprintf("%s shows a key that is marked as revoked\n%s\n  revoked:  %s", who, shown, strings.Join(places, "\n  revoked:  "))
 	case slices.ContainsFunc(entries, hostkeys.Entry.Shared):
-		return fmt.Sprintf("%s shows a key that your known hosts don't vouch for\n  expected: %s\n%s\n"+
-			"other hosts rely on such a line, so keep it; if this one was reinstalled, give it its key or a certificate again, or pin the new key in a node's hostKey",
-			who, strings.Join(places, "\n  expected: "), shown)
+		return fmt.Sprintf("%s shows a key that your known hosts don't vouch for\n  expected: %s\n%s\n%s",
+			who, strings.Join(places, "\n  expected: "), shown, keepShared)
 	}
 	// One file that is left out would have the old key back.
 	return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\nif it was reinstalled, remove the old key and run again:\n  %s",
