@@ -92,7 +92,7 @@ func staysInCheckout(path string) error {
 		top := cmp.Or(nearestWith(dir, ".git"), nearestWith(dir, "flake.nix"), "/")
 		below, _ := filepath.Rel(top, target)
 		linked := target != filepath.Join(dir, filepath.Base(path))
-		if !filepath.IsLocal(below) || linked && slices.Contains(strings.Split(below, "/"), ".git") {
+		if !filepath.IsLocal(below) || linked && slices.Contains(strings.Split(strings.ToLower(below), "/"), ".git") {
 			return fmt.Errorf("the link %q leads out of the files of %q, to %q; if you mean that, name it without the link", path, top, target)
 		}
 	}
