@@ -32,7 +32,7 @@ let
     };
     # The hash of what `go mod vendor` makes. `go test ./tests/vm` compares it
     # and, when go.mod or an import has changed, prints the new one.
-    vendorHash = "sha256-aV0SzD9vwwVAGa57m/Wu9ky28HeQbAYkk29/dgUVBjk=";
+    vendorHash = "sha256-umASUhWIj2FTZfbLCNYMl9kONpj3gXtdqXAotqD+Oj0=";
     env.CGO_ENABLED = 0;
     meta = {
       description = "Updates NixOS hosts over SSH";

@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"runtime"
 	"runtime/debug"
 	"syscall"
 
@@ -16,6 +17,9 @@ func main() {
 	// During a copy most memory belongs to encoders, which live long. With the default, the
 	// heap would grow to twice that size before Go collects anything.
 	debug.SetGCPercent(40)
+	// With that setting a small heap would be collected again and again. Memory that nobody touches raises the
+	// threshold and is never resident.
+	defer runtime.KeepAlive(make([]byte, 24<<20))
 	// A deploy must not stop half-way because nobody reads its output. Use Notify, because
 	// children would inherit an ignored signal.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
