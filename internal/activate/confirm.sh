@@ -1,7 +1,8 @@
 # Runs over a fresh login, which so proves that logins work. Confirms each switch on this host
 # that waits for that, also those of earlier deploys, which would go back later otherwise. Prints
 # how it found the switch of deploy $id, on the boot $boot_id: see Answer in activate.go.
-if [ "$(cat /proc/sys/kernel/random/boot_id)" != "$boot_id" ]; then
+read -r boot </proc/sys/kernel/random/boot_id
+if [ "$boot" != "$boot_id" ]; then
     # Two machines can share an address. A login to one of them proves nothing about the other, and
     # must not confirm what waits here.
     echo 'the login reached another machine, or the host has rebooted' >&2
@@ -17,9 +18,10 @@ for run in /run/deploy-ssh/*/; do
         other=${run%/}
         timeout 10 systemctl -q is-active "deploy-ssh-${other##*/}-test.service" && continue
     fi
-    ln -s confirmed "${run}decided" 2>/dev/null
+    decided=confirmed
+    ln -s confirmed "${run}decided" 2>/dev/null || decided=$(readlink "${run}decided")
     [ ! -p "${run}back.wake" ] || : <>"${run}back.wake"
-    [ "$(readlink "${run}decided")" = back ] || continue
+    [ "$decided" = back ] || continue
     if [ "$run" = "$own" ]; then
         answer=back
     elif [ $answer = confirmed ] && grep -qxF -- "$(readlink -f /run/current-system)" "${run}test.toplevel" "${run}back.toplevel"; then

@@ -74,7 +74,7 @@ follow_log() {
         size=$(stat -c %s "$log" 2>/dev/null) || size=0
         while [ "$position" -lt "$size" ]; do
             # Copied first, so that exactly as many bytes follow as are announced.
-            tail -c "+$((position + 1))" "$log" 2>/dev/null | head -c 65536 >"$dir/chunk.$$"
+            dd if="$log" iflag=skip_bytes skip="$position" bs=64K count=1 status=none >"$dir/chunk.$$" 2>/dev/null
             n=$(stat -c %s "$dir/chunk.$$") || break
             [ "$n" -gt 0 ] || break
             say log "$n"

@@ -23,7 +23,7 @@ import (
 type placer interface {
 	Due(seen []host.Secret, force bool) []string
 	Place(ctx context.Context, h placement.Host, due []string) error
-	Settle(ctx context.Context, h placement.Host, toplevel string, settle time.Duration) (placement.Settled, error)
+	Settle(ctx context.Context, h placement.Host, toplevel string, settle time.Duration, compares bool) (placement.Settled, error)
 	Restore(ctx context.Context, h placement.Host, next string) error
 	RestoreScript(h placement.Host, next string) string
 	Tidy(ctx context.Context, h placement.Host) error
@@ -230,7 +230,7 @@ func (d *deployment) renew(ctx context.Context) outcome {
 // settledSecrets sets late owners and restarts units. It may be repeated after a lost connection.
 func (d *deployment) settledSecrets(ctx context.Context) (settled placement.Settled, err error) {
 	err = d.onHost(ctx, func() (err error) {
-		settled, err = d.placing.set.Settle(ctx, d.remote, d.node.Toplevel.String(), d.settings().SettleTime())
+		settled, err = d.placing.set.Settle(ctx, d.remote, d.node.Toplevel.String(), d.settings().SettleTime(), d.beforeReboot != nil)
 		return err
 	})
 	return settled, err
@@ -300,7 +300,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	err := d.onHost(ctx, func() error { return set.Restore(ctx, d.remote, "") })
 	if err == nil {
 		err = d.onHost(ctx, func() (err error) {
-			settled, err = set.Settle(ctx, d.remote, running, d.settings().SettleTime())
+			settled, err = set.Settle(ctx, d.remote, running, d.settings().SettleTime(), false)
 			return err
 		})
 	}

@@ -64,7 +64,7 @@ func (s drawer) Place(ctx context.Context, _ placement.Host, due []string) error
 	return ctx.Err()
 }
 
-func (s drawer) Settle(ctx context.Context, _ placement.Host, toplevel string, _ time.Duration) (placement.Settled, error) {
+func (s drawer) Settle(ctx context.Context, _ placement.Host, toplevel string, _ time.Duration, _ bool) (placement.Settled, error) {
 	if err := s.begin("settle"); err != nil {
 		return placement.Settled{}, err
 	}

@@ -14,10 +14,14 @@ command_of() {
 # lock without a message, so scripts call this first.
 lock_holder() {
     [ -e "$lock" ] || return 1
-    file=$(stat -c '%D %i' "$lock") && dev=$((0x${file% *}))
-    file=$(printf '%02x:%02x:%d' $((dev >> 8 & 0xfff)) $((dev & 0xff | dev >> 12 & 0xfff00)) "${file#* }")
+    file=
     while read -r _ kind _ _ pid where _; do
-        [ "$kind $where" = "FLOCK $file" ] || continue
+        [ "$kind" = FLOCK ] || continue
+        if [ -z "$file" ]; then
+            file=$(stat -c '%D %i' "$lock") && dev=$((0x${file% *}))
+            file=$(printf '%02x:%02x:%d' $((dev >> 8 & 0xfff)) $((dev & 0xff | dev >> 12 & 0xfff00)) "${file#* }")
+        fi
+        [ "$where" = "$file" ] || continue
         if command=$(command_of "$pid"); then
             printf 'pid %s (%s), since %s\n' "$pid" "$command" "$(stat -c %y "/proc/$pid" | cut -d. -f1)"
             return 0

@@ -143,7 +143,7 @@ deploys() {
                 while read -r key value; do
                     [ "$key" = exit-status ] && status=$value
                 done <"$run$name.result"
-            elif [ "$run$name" = "${own_run:-}" ]; then
+            elif [ "$run$name" = "${own_run:-}" ] || [ -L "/run/systemd/units/invocation:deploy-ssh-$id-$name.service" ]; then
                 state=running
             else
                 case $(timeout 10 systemctl -P ActiveState show "deploy-ssh-$id-$name.service" 2>/dev/null) in
@@ -152,7 +152,7 @@ deploys() {
                 esac
             fi
             decided=
-            [ -L "${run}decided" ] && decided=$(readlink "${run}decided")
+            [ $name = back ] && [ -L "${run}decided" ] && decided=$(readlink "${run}decided")
             case $name,$state,$decided in
             back,*,confirmed) state=confirmed status=- ;;
             back,running,) state=waiting ;;

@@ -108,7 +108,7 @@ steady_limit() { echo $(($1 / 1000 + 20)); }
 
 # await_steady SETTLE: waits until all services of $toplevel are steady. One that systemd restarts again and again
 # never is, so this ends after 20 s more than others need. It doesn't wait for those that did so before the
-# activation.
+# activation. $scope can name other units to look at than the changed ones; see unit_states.
 await_steady() {
     if ! command -v awk >/dev/null; then
         rest "$1"
@@ -116,7 +116,7 @@ await_steady() {
     fi
     clock
     last=$((now + $(steady_limit "$1")))
-    while [ "$now" -lt $last ] && look changed; do
+    while [ "$now" -lt $last ] && look "${scope:-changed}"; do
         left=$(unsteady_services "$1" /run/deploy-ssh/failed-before)
         [ -n "$left" ] || return 0
         left=$(printf '%s\n' "$left" | sort -n | tail -n 1) most=$(((last - now) * 1000))

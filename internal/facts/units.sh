@@ -131,7 +131,7 @@ noted && / ActiveState=/ && (idle || $1 in now) { print "unit-before", $0 }'
 
 # units [NOTE]: prints the units that don't run or whose reload failed, and how they were when baseline made its note.
 units() {
-    if [ -z "$states" ] && ! look changed; then
+    if [ -z "$states" ] && ! look "${scope:-changed}"; then
         say states-error "$(printf '%s' "$unread" | head -n 1)"
         return 1
     fi

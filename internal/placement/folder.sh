@@ -18,17 +18,16 @@ enter() {
             mount -t ramfs -o mode=711,nosuid,nodev,noexec deploy-ssh "$secrets_folder" 2>/dev/null
         fi
     fi
-    case $(stat -c '%u %a %F' "$secrets_folder") in
-    "$(id -u) 711 directory") cd "$secrets_folder" || return ;;
-    *)
+    # shellcheck disable=SC3067 # every sh knows -O
+    if [ ! -O "$secrets_folder" ] || [ "$(stat -c '%a %F' "$secrets_folder")" != '711 directory' ]; then
         echo "$secrets_folder is not the folder that deploy-ssh makes: $(stat -c '%U, mode %a, %F' "$secrets_folder"); remove it" >&2
         return 1
-        ;;
-    esac
+    fi
+    cd "$secrets_folder" || return
 }
 
-# exists DATABASE NAME: whether the host has this user or group. A number always exists.
-exists() { case $2 in *[!0-9]*) getent "$1" "$2" >/dev/null ;; esac; }
+# exists DATABASE NAME: whether the host has this user or group. Root and a number always exist.
+exists() { case $2 in root) ;; *[!0-9]*) getent "$1" "$2" >/dev/null ;; esac; }
 
 # resolve: makes $owner and $group root where the host doesn't have them yet. Then it fails.
 resolve() {

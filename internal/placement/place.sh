@@ -17,7 +17,7 @@ note_units() {
 one_at_a_time && enter make || exit
 trap 'rm -rf "$secrets_folder/.new"' EXIT
 umask 077
-rm -rf ./.new && mkdir ./.new || exit
+{ [ ! -e ./.new ] || rm -rf ./.new; } && mkdir ./.new || exit
 timeout "$limit" head -c "$size" <&3 >./.new/.all
 if [ "$(salted_digest "$size" ./.new/.all)" != "$total  -" ]; then
     echo "only $(stat -c %s ./.new/.all) of $size bytes have arrived, or others than were announced" >&2
@@ -41,7 +41,7 @@ while read -r name owner group mode digest length units; do
 done <<END
 $secrets
 END
-rm -f ./.late
+[ ! -e ./.late ] || rm -f ./.late
 if [ -e ./.new/.late ]; then
     mv ./.new/.late ./.late || exit
     # A unit of that name may run already.
@@ -57,10 +57,12 @@ running=$(readlink -f "$root/run/current-system")
 if [ -e ./.old/again ]; then
     mv ./.old/again ./.old/units && rm -f ./.old/system || exit
 fi
-if [ "$(cat ./.old/system 2>/dev/null)" != "$running" ]; then
-    rm -rf ./.old/text && mkdir -p ./.old && printf '%s\n' "$running" >./.old/system || exit
+if [ -d ./.old/text ] && [ "$(cat ./.old/system 2>/dev/null)" != "$running" ]; then
+    rm -rf ./.old/text || exit
 fi
-mkdir -p ./.old/text || exit
+if [ ! -d ./.old/text ]; then
+    mkdir -p ./.old/text && printf '%s\n' "$running" >./.old/system || exit
+fi
 for name in $new; do
     if [ -e "./$name" ] && [ ! -e "./.old/text/$name" ]; then
         ln "./$name" "./.old/text/$name" || exit

@@ -176,10 +176,11 @@ type Unit struct {
 // Settle gives late secrets their owners, which the activation has created, and restarts units that use a changed
 // secret, if they run or have failed, and have not started since the secret changed. It knows that from the host, so it can be called again
 // after an interrupted deploy. Then it waits until services are steady, which one that says nothing about itself is
-// after the time settle, and reads the host on its way to toplevel.
-func (s *Set) Settle(ctx context.Context, h Host, toplevel string, settle time.Duration) (Settled, error) {
+// after the time settle, and reads the host on its way to toplevel. Only with compares does that reading describe all
+// units that don't run.
+func (s *Set) Settle(ctx context.Context, h Host, toplevel string, settle time.Duration, compares bool) (Settled, error) {
 	vars := s.vars()
-	vars["toplevel"], vars["settle"] = toplevel, settle.Milliseconds()
+	vars["toplevel"], vars["settle"], vars["compares"] = toplevel, settle.Milliseconds(), compares
 	var out bytes.Buffer
 	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script(facts.Functions+facts.UnitFunctions, settleScript, vars, h), Output: &out, Timeout: 10 * time.Minute})
 	if err != nil {

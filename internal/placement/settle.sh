@@ -38,7 +38,7 @@ if [ -e "$secrets_folder" ]; then
         done <<END
 $secrets
 END
-        [ -n "$late" ] || rm -f ./.late
+        [ -n "$late" ] || [ ! -e ./.late ] || rm -f ./.late
     fi
     [ ! -e "$notes" ] || while read -r unit run; do
         uses="$uses $unit" old="$old $unit,$run"
@@ -63,6 +63,9 @@ if [ -n "$due" ]; then
     timeout 300 systemctl restart -- $names >&2
 fi
 exec 9>&-
+# Without an activation's note every unit counts as changed, and systemd takes seconds to describe hundreds. Only a
+# comparison of units needs that, or a wait for longer than a service is recent.
+[ "$compares" = 1 ] || [ "$settle" -gt 10000 ] || scope=recent
 # A service says that it is ready, and often uses its password only then.
 [ -z "$due" ] || rest "$settle" >/dev/null
 await_steady "$settle" >/dev/null

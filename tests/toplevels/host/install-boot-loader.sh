@@ -62,11 +62,18 @@ systems() { # links: each generation, and behind it its specialisations
 
 systemd_boot() {
   local n link toplevel kernel initrd special text hash entry chosen='' counter='' file=() wanted=() texts=() entries=()
+  local i built links=() targets=() dates=()
   mkdir -p "$boot/loader/entries" "$boot/EFI/nixos"
   [ "$LOADER" = systemd-boot ] || counter=+3
-  for link in $(systems); do
-    # This runs for each generation in each deploy of the tests, so it starts few processes.
-    { read -r toplevel && read -r kernel && read -r initrd; } < <(readlink -f "$link" "$link/kernel" "$link/initrd")
+  # This runs in each deploy of the tests, so it starts few processes.
+  mapfile -t links < <(systems)
+  if [ ${#links[@]} -gt 0 ]; then
+    mapfile -t targets < <(readlink -f "${links[@]}" "${links[@]/%//kernel}" "${links[@]/%//initrd}")
+    mapfile -t dates < <(stat -c %Y "${links[@]}")
+  fi
+  for i in "${!links[@]}"; do
+    link=${links[i]} toplevel=${targets[i]} kernel=${targets[i + ${#links[@]}]} initrd=${targets[i + 2 * ${#links[@]}]}
+    printf -v built '%(%F)T' "${dates[i]}"
     n=${link#"$profile"-} n=${n%%-link*}
     special=${link#*/specialisation/}
     [ "$special" != "$link" ] || special=
@@ -76,7 +83,7 @@ systemd_boot() {
     initrd=$placed
     # Without an end of the last line; the name is the text's hash.
     text="title NixOS${special:+ ($special)}
-version Generation $n NixOS $(<"$toplevel/nixos-version"), built on $(date_of "$link")
+version Generation $n NixOS $(<"$toplevel/nixos-version"), built on $built
 linux /EFI/nixos/$kernel
 initrd /EFI/nixos/$initrd
 options init=$toplevel/init $(<"$toplevel/kernel-params")
