@@ -63,7 +63,9 @@ func (c *CI) Annotate(title, reason string) {
 }
 
 func commandText(text string) string {
-	return strings.NewReplacer("%", "%25", "##[", `##\u005b`).Replace(headline(text))
+	var safe strings.Builder
+	_, _ = (&guard{w: &safe, visible: 2}).Write([]byte(headline(text))) // in the middle of a line
+	return strings.ReplaceAll(safe.String(), "%", "%25")
 }
 
 // Guard returns a writer through which no text becomes a command of the service that the environment names. GitHub's runner
