@@ -1,4 +1,5 @@
-# ssh runs this with node or hop, then the reason, the host's name, the key's type and the key.
+# ssh runs this with node or hop, then the reason, the host's name, the key's type and the key. The user's
+# own KnownHostsCommand may follow.
 # A second check by one ssh ends it: the name may come from freed memory (ssh_login in sshconnect.c; see README.md).
 if [ "$2" = HOSTNAME ]; then
     checked=$0.checked.${SSH_WITNESS_LOGIN:-}.$PPID
@@ -7,4 +8,6 @@ if [ "$2" = HOSTNAME ]; then
 fi
 [ "$4" = NONE ] || printf '%s %s %s %s\n' "$1" "$3" "$4" "$5" >>"$0.keys"
 [ "$1" != node ] || [ ! -e "$0.revoked" ] || cat "$0.revoked"
-exit 0
+[ $# -gt 5 ] || exit 0
+shift 5
+exec "$@"

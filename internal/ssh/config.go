@@ -162,13 +162,13 @@ func config(s Settings, f files, t trusted, l limits) string {
 	} else {
 		b.WriteString(t.trust(checking(t.node.known), t.node.files...))
 	}
-	fmt.Fprintf(&b, "    KnownHostsCommand %s\n", cmp.Or(t.node.command, hostkeys.Command(f.witness, true)))
+	fmt.Fprintf(&b, "    KnownHostsCommand %s\n", witnessed(f.witness, true, t.node.command))
 
 	// Hops that no node pins are trusted on first use with the same saved keys, also when this node is pinned.
 	for _, hop := range t.hops {
 		fmt.Fprintf(&b, "Host %s\n%s", hop.host, t.trust(checking(hop.known), hop.files...))
 		if hop.command != "" {
-			fmt.Fprintf(&b, "    KnownHostsCommand %s\n", hop.command)
+			fmt.Fprintf(&b, "    KnownHostsCommand %s\n", witnessed(f.witness, false, hop.command))
 		}
 	}
 	b.WriteString("Match all\n")
@@ -180,6 +180,11 @@ func config(s Settings, f files, t trusted, l limits) string {
 		b.WriteString(t.closed(slices.ContainsFunc(s.Options, forwards)) + implicitFiles)
 	}
 	return b.String()
+}
+
+// witnessed is the KnownHostsCommand that runs the witness, and then the user's own command if there is one.
+func witnessed(witness string, node bool, own string) string {
+	return strings.TrimSpace(hostkeys.Command(witness, node) + " " + own)
 }
 
 // checking is the value of StrictHostKeyChecking. With accept-new ssh refuses another

@@ -55,13 +55,19 @@ const askTimeout = 30 * time.Second
 
 // ask returns how ssh reads its arguments. It connects to nothing.
 func (c *Client) ask(ctx context.Context, args ...string) (Effective, error) {
+	e, _, err := c.askWithLog(ctx, args...)
+	return e, err
+}
+
+// askWithLog also returns what ssh has logged.
+func (c *Client) askWithLog(ctx context.Context, args ...string) (Effective, string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, askTimeout, fmt.Errorf("no answer within %v", askTimeout))
 	defer cancel()
 	result, err := c.Local.Run(ctx, child.Command{Name: "ssh", Args: append([]string{"-G", "-T"}, args...), Subject: "ssh -G"})
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	return parseEffective(result.Stdout), nil
+	return parseEffective(result.Stdout), string(result.Stderr), nil
 }
 
 // Hop is one jump host on the way to a node.

@@ -128,7 +128,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	}
 	var problems []Problem
-	id.Effective, err = c.ask(ctx, "-F", id.file("config"), "--", s.Host)
+	id.Effective, err = c.ask(ctx, "-F", id.file("config"), "-N", "--", s.Host)
 	if err != nil {
 		if problems = id.refusedOptions(ctx, err); problems == nil {
 			return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
@@ -166,7 +166,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	}
 	if id.Pinned {
 		id.Weakened = weakened(id.Effective, s, id.files)
-	} else if by := bypasses(id.Effective, s, cmp.Or(id.checked[0].config.command, hostkeys.Command(id.files.witness, true))); by != nil {
+	} else if by := bypasses(id.Effective, s, id.expectedCommand()); by != nil {
 		id.Notes = append(id.Notes, "a host with an unknown key may get a login, because of "+strings.Join(by, ", "))
 	}
 	if to := id.Effective.Get("hostname"); !strings.EqualFold(to, s.Host) {
@@ -184,6 +184,15 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 		return nil, err
 	}
 	return id, nil
+}
+
+// expectedCommand is the KnownHostsCommand of a node without a pin, unless an option has set another one.
+func (id *Identity) expectedCommand() string {
+	own := id.checked[0].config.command
+	if own != "" && id.files.clientConfig != "" {
+		return own // that file comes before ours
+	}
+	return witnessed(id.files.witness, true, own)
 }
 
 // otherUser is a note that the user's own files name another login user than the program's
@@ -370,7 +379,7 @@ func (id *Identity) hops(ctx context.Context) ([]Problem, error) {
 }
 
 func (id *Identity) askHop(ctx context.Context, h Hop) (Effective, error) {
-	return id.client.ask(ctx, append([]string{"-F", id.file("config")}, h.args()...)...)
+	return id.client.ask(ctx, append([]string{"-F", id.file("config"), "-N"}, h.args()...)...)
 }
 
 // hostPattern reports whether a host can stand in a Host line as itself.

@@ -84,7 +84,7 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 	if err := id.noteWeakHopPins(ctx); err != nil || id.Pinned {
 		return err
 	}
-	effective, err := id.client.ask(ctx, "-F", id.file("config"), "--", id.Settings.Host)
+	effective, err := id.client.ask(ctx, "-F", id.file("config"), "-N", "--", id.Settings.Host)
 	if err == nil {
 		id.Effective = effective
 	}

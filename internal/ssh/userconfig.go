@@ -1,7 +1,9 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 )
 
@@ -10,7 +12,7 @@ type userConfig struct {
 	// user and global are the known_hosts files that it reads.
 	userFiles, globalFiles []string
 	// strict is the setting by which it accepts only known keys; empty when it would accept others
-	// or ask. With it these files alone decide, and command, its KnownHostsCommand.
+	// or ask. With it these files alone decide, and command, its KnownHostsCommand, which counts as such a setting.
 	strict, command string
 	// login is the login user; empty when none is set.
 	login string
@@ -52,12 +54,12 @@ func (id *Identity) readUserConfig(ctx context.Context, host, user string) (user
 	if err != nil {
 		return userConfig{}, err
 	}
-	e, err := c.ask(ctx, "-F", path, "--", host)
+	all, err := c.askForEachSession(ctx, host, "-F", path)
 	if err != nil {
 		return userConfig{}, err
 	}
 	var o userConfig
-	if o.login = e.Get("user"); o.login == nobody {
+	if o.login = all[0].Get("user"); o.login == nobody {
 		o.login = ""
 	}
 	if user != "" && user != o.login {
@@ -67,30 +69,56 @@ func (id *Identity) readUserConfig(ctx context.Context, host, user string) (user
 		if path, err = (&RunDir{Path: id.dir}).Write("user", text); err != nil {
 			return userConfig{}, err
 		}
-		if e, err = c.ask(ctx, "-F", path, "--", host); err != nil {
+		if all, err = c.askForEachSession(ctx, host, "-F", path); err != nil {
 			return userConfig{}, err
 		}
 	}
-	o.userFiles, o.globalFiles = c.files(e, userFiles), c.files(e, globalFiles)
-	// An option of the node's wins over the files.
-	if host != id.Settings.Host || !hasOption(id.Settings, "StrictHostKeyChecking") {
-		o.strict = strictness(e)
+	o.addFiles(c, all)
+	for _, e := range all {
+		o.strict, o.command = cmp.Or(o.strict, strictness(e)), cmp.Or(o.command, e.Get("knownhostscommand"))
 	}
-	// What a KnownHostsCommand knows is not new, and only a strict ssh asks it.
-	if id.Settings.Check == AcceptNew && e.Get("knownhostscommand") == "" {
+	switch {
+	case host == id.Settings.Host && hasOption(id.Settings, "StrictHostKeyChecking"):
+		o.strict = "" // an option of the node's wins over the files
+	case o.command != "":
+		// We can't ask it whether it knows the host, so no key counts as a first one.
+		o.strict = cmp.Or(o.strict, "KnownHostsCommand")
+	case id.Settings.Check == AcceptNew:
 		o.strict = ""
 	}
-	if o.strict != "" {
-		o.command = e.Get("knownhostscommand")
-		return o, nil
-	}
-	if id.files.clientConfig != "" {
-		if e, err = c.ask(ctx, "--", host); err != nil {
-			return o, nil // the operator may give one because ssh can't read the other
-		}
-		o.userFiles, o.globalFiles = append(o.userFiles, c.files(e, userFiles)...), append(o.globalFiles, c.files(e, globalFiles)...)
+	if o.strict == "" && id.files.clientConfig != "" {
+		all, _ = c.askForEachSession(ctx, host) // the operator may give one because ssh can't read the other
+		o.addFiles(c, all)
 	}
 	return o, nil
+}
+
+func (o *userConfig) addFiles(c *Client, all []Effective) {
+	for _, e := range all {
+		o.userFiles, o.globalFiles = union(o.userFiles, c.files(e, userFiles)), union(o.globalFiles, c.files(e, globalFiles))
+	}
+}
+
+// askForEachSession returns how ssh reads its configuration for a shell. If that has a "Match sessiontype", which shows only
+// in the debug log, it adds the readings for a command and for a connection without a session.
+func (c *Client) askForEachSession(ctx context.Context, host string, args ...string) ([]Effective, error) {
+	shell, log, err := c.askWithLog(ctx, slices.Concat(args, []string{"-vv", "--", host})...)
+	if err != nil {
+		_, plain := c.ask(ctx, slices.Concat(args, []string{"--", host})...) // the reason without the log
+		return nil, cmp.Or(plain, err)
+	}
+	all := []Effective{shell}
+	if !strings.Contains(strings.ToLower(log), "sessiontype") {
+		return all, nil
+	}
+	for _, session := range [][]string{{"-o", "RemoteCommand=none", "--", host, "true"}, {"-N", "--", host}} {
+		e, err := c.ask(ctx, slices.Concat(args, session)...)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, e)
+	}
+	return all, nil
 }
 
 // strictness names the setting by which ssh refuses unknown hosts; empty when it accepts them.

@@ -22,6 +22,7 @@ func TestOwn(t *testing.T) {
 		{"StrictHostKeyChecking ask\n BatchMode yes", userConfig{strict: "StrictHostKeyChecking ask with BatchMode yes"}},
 		{"StrictHostKeyChecking yes", userConfig{strict: "StrictHostKeyChecking yes"}},
 		{"StrictHostKeyChecking yes\n KnownHostsCommand /bin/cat /x %H", userConfig{strict: "StrictHostKeyChecking yes", command: "/bin/cat /x %H"}},
+		{"KnownHostsCommand /bin/cat /x", userConfig{strict: "KnownHostsCommand", command: "/bin/cat /x"}},
 		{"Match user admin\n StrictHostKeyChecking yes", userConfig{strict: "StrictHostKeyChecking yes"}},
 		{"Match user admin\n StrictHostKeyChecking yes\nMatch all\n User deploy", userConfig{strict: "StrictHostKeyChecking yes", login: "deploy"}},
 		{"User deploy", userConfig{login: "deploy"}},
