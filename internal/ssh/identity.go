@@ -54,6 +54,8 @@ type Identity struct {
 	places hostkeys.Places
 	// checked are the node, unless it is pinned, and the jump hosts.
 	checked []*checked
+	// revoked are the entries of the known_hosts files that revoke a key of a pinned node.
+	revoked []hostkeys.Entry
 	// substitutes are those that the ssh at hand knows, see [substitutes].
 	substitutes [][2]string
 	// userConfigs are the answers of [Identity.userConfig], by host.
@@ -254,9 +256,6 @@ func (id *Identity) write(ctx context.Context) error {
 		key = c.absolute(s.Key)
 	}
 	if f.witness, err = sub.Write("witness", hostkeys.Witness); err != nil {
-		return err
-	}
-	if err := id.revokeTaken(); err != nil {
 		return err
 	}
 	id.places = c.places(key)

@@ -53,6 +53,9 @@ const undecided = "undecided"
 func (id *Identity) knownHosts(ctx context.Context) error {
 	if id.Pinned {
 		id.KnownHosts = append(id.client.files(id.Effective, userFiles), id.client.files(id.Effective, globalFiles)...)
+		if err := id.findRevoked(ctx); err != nil {
+			return err
+		}
 	} else {
 		node, err := id.check(ctx, id.Effective, id.Settings.Host)
 		if err != nil {
@@ -78,7 +81,7 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 			id.Notes = append(id.Notes, fmt.Sprintf("the jump host %s is reached over a connection that is open already (ControlPath %s): its key was checked by whoever opened that", h.Host, socket))
 		}
 	}
-	if err := id.writeConfig(ctx); err != nil {
+	if err := errors.Join(id.revoke(), id.writeConfig(ctx)); err != nil {
 		return err
 	}
 	if err := id.noteWeakHopPins(ctx); err != nil || id.Pinned {

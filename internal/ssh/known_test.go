@@ -361,3 +361,23 @@ func TestFirstUsesAtOnce(t *testing.T) {
 		}
 	}
 }
+
+// A pin replaces all keys that files trust, and none that they revoke.
+func TestRevokedPin(t *testing.T) {
+	h := newReinstalled(t)
+	key := h.install(t)
+	for revoked, says := range map[string]string{"* " + key: "marked as revoked", "other " + key: "", "* " + anyKey: ""} {
+		known := write(t, "@revoked "+revoked+"\n")
+		home := t.TempDir()
+		if err := errors.Join(os.MkdirAll(home+"/deploy-ssh", 0o700), os.Rename(known, home+"/deploy-ssh/known_hosts")); err != nil {
+			t.Fatal(err)
+		}
+		c, err := h.connect(t, []string{"XDG_STATE_HOME=" + home}, Settings{HostKeys: []string{key}})
+		if err == nil {
+			c.Close()
+		}
+		if logins := h.logins.Swap(0); (logins == 0) != (says != "") || says != "" && !strings.Contains(fmt.Sprint(err), says) {
+			t.Errorf("@revoked %s: %d logins, %v", revoked, logins, err)
+		}
+	}
+}

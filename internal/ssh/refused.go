@@ -38,6 +38,9 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 		last := shown[len(shown)-1]
 		host := c.identity.hostOf(last)
 		entries, _ := c.client.lookUp(ctx, host.files, last.Host)
+		if last.Node {
+			entries = append(entries, c.identity.revoked...)
+		}
 		if last.Node && c.key != nil {
 			if entries = c.key.entries(); c.identity.compare(last, entries) == keyUnknown {
 				e.Words = c.key.explain(ctx, c.client, last)

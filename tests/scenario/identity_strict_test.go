@@ -35,6 +35,7 @@ func strictUser(t *testing.T, w *identities) {
 		{name: "ask, where nobody can be asked", config: "StrictHostKeyChecking ask\n BatchMode yes", reason: "StrictHostKeyChecking ask"},
 		{name: "ask", config: "StrictHostKeyChecking ask", login: true, asks: true},
 		{name: "nothing", config: "Compression no", login: true, asks: true},
+		{name: "revoked, and pinned", config: "Compression no", known: "@revoked * " + w.key1 + "\n", settings: pinned("web1", w.key1), reason: "/root/.ssh/known_hosts line 1"},
 		{name: "revoked", config: "RevokedHostKeys /root/revoked", known: known, reason: "revoked"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
