@@ -52,15 +52,19 @@ type probe struct {
 	args  []string
 	words []string
 	limit time.Duration
+	// system is the node's toplevel if the command names it by its variable; else empty.
+	system string
 	// here, if not nil, answers on the deployer in the place of a command.
 	here func(context.Context) said
 }
 
 // needs are the store paths that the command names.
-func (p probe) needs() []string { return command.StorePaths(p.Place, p.words) }
+func (p probe) needs() []string {
+	return command.StorePaths(p.Place, append([]string{p.system}, p.words...))
+}
 
 // texts are all that the command gets. A store path among its variables may be missing, but not unverified.
-func (p probe) texts() []string { return slices.Concat(p.words, p.args) }
+func (p probe) texts() []string { return slices.Concat(p.words, p.args, []string{p.system}) }
 
 // text is the call that asks for it on a host. It is its identity, too.
 func (p probe) text() string {
@@ -81,11 +85,17 @@ type said struct {
 	err error
 }
 
+var systemVariable = regexp.MustCompile(`\bDEPLOY_SYSTEM\b`)
+
 // ask runs commands on the host and on the deployer, each distinct one once. The error is that of the connection.
 func (a *Asker) ask(ctx context.Context, probes []probe) ([]said, error) {
 	places, there, here := make([]int, len(probes)), []probe{}, []probe{}
 	seen := map[string]int{}
 	for i, p := range probes {
+		// An answer from before the copy would be about a system that isn't there. The deployer may never get it.
+		if !p.OnDeployer() && slices.ContainsFunc(p.words, systemVariable.MatchString) {
+			p.system = a.Node.Toplevel.String()
+		}
 		list, key := &there, p.text()
 		if p.OnDeployer() {
 			list, key = &here, "deployer "+key

@@ -51,7 +51,7 @@ const debrisFlake = `{
         put.put = { path = "/root/put"; file = bare local; };
         here = { on = "deployer"; run = bare local; };
       };
-      guarded = [ (node // { before = [ { name = "guarded"; when.run = "test -e $DEPLOY_SYSTEM/init"; run = "true"; } ]; }) ];
+      guarded = [ (node // { toplevel = mkToplevel { name = "guarded"; }; before = [ { name = "guarded"; when.run = "test -e $DEPLOY_SYSTEM/init"; run = "touch /root/guarded"; } ]; }) ];
     };
 }
 `
@@ -83,6 +83,13 @@ func TestUnverifiedPaths(t *testing.T) {
 		nothingRan(verb)
 	}
 
+	// A store that gives no answer decides no check.
+	w.sh(t, w.web1, "mount --bind /bin/false /usr/bin/nix")
+	if o := w.program(t, "", "plan .#nodes"); o.Code == 0 || !strings.Contains(o.Stdout+o.Stderr, "asking the host's store about") {
+		t.Errorf("checks with a broken store: exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
+	}
+	w.sh(t, w.web1, "umount /usr/bin/nix")
+
 	// The copy passes no proxy.
 	port := w.ownSSHD(t, w.web1, "SetEnv http_proxy=http://127.0.0.1:9 NO_PROXY=example.org\n")
 	w.sh(t, r.Deployer, "nix-store --delete "+paths[2])
@@ -94,13 +101,6 @@ func TestUnverifiedPaths(t *testing.T) {
 		o.want(t, "web1", want, "doesn't vouch for")
 		nothingRan("the action " + action)
 	}
-
-	// A store that gives no answer decides no guard.
-	w.sh(t, w.web1, "mount --bind /bin/false /usr/bin/nix")
-	if o := w.program(t, "", "plan .#guarded"); o.Code == 0 || !strings.Contains(o.Stdout+o.Stderr, "asking the host's store about") {
-		t.Errorf("a guard with a broken store: exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
-	}
-	w.sh(t, w.web1, "umount /usr/bin/nix")
 
 	if o := w.program(t, "", ".#secret.bare"); o.Code == 0 || !strings.Contains(o.Stderr, "doesn't vouch for") {
 		t.Errorf("a secret from an unverified program: exit code %d\n%s", o.Code, o.Stderr)
@@ -114,4 +114,8 @@ func TestUnverifiedPaths(t *testing.T) {
 	if facts := w.program(t, "", "facts .#nodes").Stdout; strings.Count(facts, "real") != 3 {
 		t.Errorf("the verified programs don't answer:\n%s", facts)
 	}
+
+	// The guard looks into the new system, so it waits for the copy.
+	w.deploy(t, "guarded", "", "--goal test").want(t, "web1", verdict.Staged)
+	w.sh(t, w.web1, "test -e /root/guarded")
 }
