@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -22,7 +23,20 @@ func refuseForeign(p Process, ref string) (exact string, err error) {
 		return "", err
 	}
 	p.Dir = real(here) // Nix counts .. from there, not from $PWD
-	start := real(filepath.Clean(p.path(path)))
+	// Nix climbs the path as it is written. The folders above the target of a link count, too, in case one resolves it first.
+	written := filepath.Clean(p.path(path))
+	for _, start := range slices.Compact([]string{real(written), written}) {
+		found, err := searchAsNix(start, path, flake)
+		if err != nil {
+			return "", err
+		}
+		exact = cmp.Or(exact, found)
+	}
+	return exact, nil
+}
+
+// searchAsNix is [refuseForeign] for the folders from start upwards. path is the flake's reference without its parameters.
+func searchAsNix(start, path, flake string) (exact string, err error) {
 	named, err := os.Stat(start)
 	if err != nil {
 		return "", nil // a URL, or Nix says what is missing
@@ -45,8 +59,8 @@ func refuseForeign(p Process, ref string) (exact string, err error) {
 			if name == ".git" {
 				return "", nil
 			}
-			if wanted = wanted[1:]; path == flake && plainFolder.MatchString(dir) {
-				exact = "path:" + dir
+			if wanted = wanted[1:]; path == flake && plainFolder.MatchString(real(dir)) {
+				exact = "path:" + real(dir)
 			}
 		}
 		// Somebody could plant one between our look and Nix's.

@@ -66,3 +66,21 @@ func TestNoSearchInPublicFolders(t *testing.T) {
 		}
 	}
 }
+
+// Nix climbs from a link to the folder that has the link, not to the one that has its target.
+func TestNoSearchAboveALink(t *testing.T) {
+	t.Parallel()
+	top := real(t.TempDir())
+	lay := exec.CommandContext(t.Context(), "sh", "-ec", `mkdir -p .git home/fleet/sub/in public; chmod 1777 public; touch home/fleet/flake.nix
+ln -s ../home/fleet/sub public/sub; ln -s ../home public/home`)
+	lay.Dir = top
+	if out, err := lay.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if _, err := refuseForeign(Process{Dir: top}, "./public/sub/in"); err == nil {
+		t.Error("Nix may look for a flake in the public folder")
+	}
+	if got, err := refuseForeign(Process{Dir: top}, "./public/home/fleet"); got != "path:"+top+"/home/fleet" || err != nil {
+		t.Errorf("Nix may look for a repository in the public folder: %q, %v", got, err)
+	}
+}
