@@ -90,7 +90,7 @@ func (c *Connection) openAny(ctx context.Context, urgent bool) error {
 	} else if won.connection, err = c.firstLogin(ctx, won, urgent); err != nil {
 		return err
 	} else {
-		c.Notes = append(c.Notes, won.at.notSaved(ctx)...)
+		c.Notes = append(c.Notes, won.at.keepFirstKeys(ctx)...)
 	}
 	if won == nil {
 		return noAddress(all)

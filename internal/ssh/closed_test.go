@@ -160,3 +160,13 @@ func TestWhoGetsCredentials(t *testing.T) {
 		}
 	}
 }
+
+// A branch chooses where a name of the user's ssh_config leads.
+func TestUntrustedHostGetsNoVariable(t *testing.T) {
+	for _, untrusted := range []bool{false, true} {
+		id := prepared(t, Settings{Host: "web1", User: "root", Untrusted: untrusted, ClientConfig: write(t, "SetEnv TOKEN=secret\n")})
+		if got := id.Effective.Get("setenv"); strings.Contains(got, "secret") == untrusted {
+			t.Errorf("untrusted: %v; ssh sends %q", untrusted, got)
+		}
+	}
+}

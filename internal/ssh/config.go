@@ -147,7 +147,8 @@ func config(s Settings, f files, t trusted, l limits) string {
 
 	// Not even the operator's file opens anything to a host that a stranger has chosen, or to a jump host.
 	if s.Untrusted {
-		b.WriteString("Match all\n" + t.closed(false))
+		// The first SetEnv replaces all later ones, whose values can be secrets.
+		b.WriteString("Match all\n" + t.closed(false) + "    SetEnv DEPLOY_SSH_UNTRUSTED=1\n")
 	} else if t.jumps && f.clientConfig != "" {
 		fmt.Fprintf(&b, "Host * !%s\n%s", s.Host, t.closed(false))
 	}

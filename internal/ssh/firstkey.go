@@ -3,6 +3,7 @@ package ssh
 import (
 	"context"
 	"errors"
+	"net"
 	"os"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
@@ -22,7 +23,7 @@ func (c *Connection) firstLogin(ctx context.Context, a *attempt, urgent bool) (*
 	}
 	one, err := c.loginAt(ctx, a.at, append(revoked, savedKey{hostkeys.Entry{Key: a.key}, a.at.checked[0]}), urgent)
 	if err == nil {
-		_ = a.at.saveKey(ctx, one.dir, a.key) // notSaved tells the operator
+		_ = a.at.saveKey(ctx, a.at.checked[0], hostkeys.Entry{Key: a.key}) // keepFirstKeys reports a failure
 		return one, nil
 	}
 	for _, s := range a.at.shown() {
@@ -36,15 +37,35 @@ func (c *Connection) firstLogin(ctx context.Context, a *attempt, urgent bool) (*
 
 const pinItsKey = "pin the key from the host's /etc/ssh in the node's hostKey"
 
-// saveKey saves the node's first key where and how ssh would. scratch is a private directory.
-func (id *Identity) saveKey(ctx context.Context, scratch, key string) error {
-	h := id.checked[0]
-	files := id.client.files(id.Effective, userFiles)
-	if len(files) == 0 {
+// saveForPort saves a first key that ssh has accepted because it is known for the same host without a port. ssh saves
+// nothing then, and would take any other key at that port for a first one. It reports whether it has saved one.
+func (id *Identity) saveForPort(ctx context.Context, h *checked) bool {
+	host, _, err := net.SplitHostPort(h.name)
+	if err != nil {
+		return false
+	}
+	portless, _ := id.client.lookUp(ctx, h.files, host)
+	for _, shown := range id.shown() {
+		for _, e := range portless {
+			if shown.Host == h.name && (e.Marker == "" && e.Key == shown.Key || e.Marker == "cert-authority" && e.Key == shown.Authority) {
+				return id.saveKey(ctx, h, e) == nil
+			}
+		}
+	}
+	return false
+}
+
+// saveKey saves a host's first key, or its authority, where and how ssh would.
+func (id *Identity) saveKey(ctx context.Context, h *checked, e hostkeys.Entry) error {
+	if h.savesIn == "" {
 		return nil
 	}
-	entry, err := (&RunDir{Path: scratch}).Write("first", h.name+" "+key+"\n")
-	if err == nil && id.Effective.Get("hashknownhosts") == "yes" {
+	text := h.name + " " + e.Key + "\n"
+	if e.Marker != "" {
+		text = "@" + e.Marker + " " + text
+	}
+	entry, err := (&RunDir{Path: id.dir}).Write("first", text)
+	if err == nil && h.hashes {
 		ctx, cancel := context.WithTimeout(ctx, keyTimeout)
 		defer cancel()
 		_, err = id.client.Local.Run(ctx, child.Command{Name: "ssh-keygen", Args: []string{"-H", "-f", entry}})
@@ -56,7 +77,7 @@ func (id *Identity) saveKey(ctx context.Context, scratch, key string) error {
 	if err != nil {
 		return err
 	}
-	path := id.client.absolute(files[0])
+	path := id.client.absolute(h.savesIn)
 	if old, _ := os.ReadFile(path); len(old) > 0 && old[len(old)-1] != '\n' {
 		line = append([]byte{'\n'}, line...)
 	}

@@ -19,6 +19,9 @@ type checked struct {
 	host, name string
 	// files are those that ssh reads for it. A first key is saved in the first one.
 	files []string
+	// savesIn is that first file, or empty if ssh saves nothing. hashes says that it gets hashed names.
+	savesIn string
+	hashes  bool
 	// ours is whether deploy-ssh chose the files. An option that names files always wins.
 	ours bool
 	// known is the first entry that names a key to trust. When it is nil, ssh accepts the next
@@ -177,6 +180,9 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 			h.files = id.together(h.config.userFiles, h.config.globalFiles)
 		}
 	}
+	if h.hashes = e.Get("hashknownhosts") == "yes"; len(h.files) > 0 {
+		h.savesIn = h.files[0]
+	}
 	h.files = append(h.files, c.files(e, globalFiles)...)
 	entries, err := c.lookUp(ctx, h.files, h.name)
 	if err != nil {
@@ -265,12 +271,12 @@ func (id *Identity) prepareSaving() (note string, err error) {
 	return "", nil
 }
 
-// notSaved returns notes about first keys that could not be saved, and about saved ones that
+// keepFirstKeys follows a first login. It returns notes about first keys that could not be saved, and about saved ones that
 // did not count.
-func (id *Identity) notSaved(ctx context.Context) []string {
+func (id *Identity) keepFirstKeys(ctx context.Context) []string {
 	var notes []string
 	for _, h := range id.checked {
-		if h.known != nil || h.config.strict != "" {
+		if h.known != nil || h.config.strict != "" || id.Settings.Check == Strict || id.Settings.Untrusted {
 			continue
 		}
 		if h.ours {
@@ -279,6 +285,9 @@ func (id *Identity) notSaved(ctx context.Context) []string {
 			}
 		}
 		entries, err := id.client.lookUp(ctx, h.files, h.name)
+		if err == nil && !slices.ContainsFunc(entries, hostkeys.Entry.Trusts) && id.saveForPort(ctx, h) {
+			entries, err = id.client.lookUp(ctx, h.files, h.name)
+		}
 		passing := id.client.passing()
 		if err != nil || slices.ContainsFunc(entries, func(e hostkeys.Entry) bool { return e.File != passing }) {
 			continue

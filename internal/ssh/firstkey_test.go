@@ -1,0 +1,39 @@
+package ssh
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+)
+
+// ssh accepts a key at any port if it is known without one, and saves nothing.
+func TestKeyKnownWithoutItsPort(t *testing.T) {
+	t.Parallel()
+	for _, hashes := range []string{"no", "yes"} {
+		h, state := newReinstalled(t), t.TempDir()
+		file, line := state+"/deploy-ssh/known_hosts", "127.0.0.1 "+h.install(t)+"\n"
+		if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), os.WriteFile(file, []byte(line), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		env, s := []string{"XDG_STATE_HOME=" + state}, Settings{Options: []string{"HashKnownHosts=" + hashes}, Check: Strict}
+		if _, err := h.connect(t, env, s); err != nil {
+			t.Fatal(err)
+		}
+		if text, _ := os.ReadFile(file); string(text) != line {
+			t.Errorf("a strict run has saved a key:\n%s", text)
+		}
+		s.Check = AcceptNew
+		if c, err := h.connect(t, env, s); err != nil || strings.Contains(strings.Join(c.Notes, " "), "could not be saved") {
+			t.Fatalf("the first login: %v, %+v", err, c)
+		}
+		h.install(t)
+		h.logins.Store(0)
+		_, err := h.connect(t, env, s)
+		if refused, ok := errors.AsType[*remote.Error](err); !ok || refused.Kind != remote.HostKeyRefused || h.logins.Load() > 0 {
+			t.Errorf("HashKnownHosts %s: another key at that port: %v", hashes, err)
+		}
+	}
+}
