@@ -94,6 +94,10 @@ func (g *guard) Write(p []byte) (int, error) {
 	defer g.mu.Unlock()
 	safe := make([]byte, 0, len(p))
 	for _, c := range p {
+		if c >= utf8.RuneSelf { // .NET's searches can pass over characters without a width
+			safe = append(safe, c)
+			continue
+		}
 		if c == ':' && g.last == ':' && g.visible == 1 || c == '[' && g.marked {
 			safe = fmt.Appendf(safe, `\u%04x`, c)
 		} else {
@@ -103,7 +107,7 @@ func (g *guard) Write(p []byte) (int, error) {
 		g.last = c
 		if c == '\n' || c == '\r' {
 			g.visible = 0
-		} else if ' ' < c && c < utf8.RuneSelf {
+		} else if ' ' < c {
 			g.visible++
 		}
 	}

@@ -114,8 +114,8 @@ func FuzzGuard(f *testing.F) {
 // A job can have the variables of several services, as when one starts a container for another.
 func TestAnnotationCommandsNoOtherService(t *testing.T) {
 	var log strings.Builder
-	NewCI(func(string) string { return "true" }, &log).Annotate("web1", "::a 5% ##[b] ##vso[c] ##teamcity[d]")
-	if want := `::error title=web1::::a 5%25 ##\u005bb] ##vso\u005bc] ##teamcity\u005bd]` + "\n"; log.String() != want {
+	NewCI(func(string) string { return "true" }, &log).Annotate("web1", "::a 5% ##[b] ##vso[c] ##teamcity[d] #\u034f#v\u034fso[e]")
+	if want := `::error title=web1::::a 5%25 ##\u005bb] ##vso\u005bc] ##teamcity\u005bd]` + " #\u034f#v\u034fso\\u005be]\n"; log.String() != want {
 		t.Errorf("got %q, want %q", &log, want)
 	}
 }
