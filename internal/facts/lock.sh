@@ -43,3 +43,14 @@ lock_heir() {
 
 # switching: prints who is switching the host. Fails when nobody is.
 switching() { lock_holder || lock_heir; }
+
+# may_be_a_switch: fails if those who have the lock's file open can only read it, as every user can. A switch opens it for
+# writing. A login that can't see root's files can't tell.
+# shellcheck disable=SC3013,SC2044 # every sh knows -ef; the names are numbers
+may_be_a_switch() {
+    [ -r /proc/1/fd ] || return 0
+    for fd in $(find /proc/[0-9]*/fd -maxdepth 1 -lname "$lock" -perm -u=w 2>/dev/null); do
+        [ ! "$fd" -ef "$lock" ] || return 0
+    done
+    return 1
+}

@@ -81,7 +81,7 @@ END
     return 0
 }
 
-# switches: prints who is switching the host, as "lock-holder WHO". When nobody is, it prints the
+# switches: prints who has the switch's lock, as "lock-holder WHO". Unless that is a switch, it prints the
 # lists that an interrupted switch has left in /run/nixos, each as "list NAME"; a switch that still
 # runs has such lists, too. This is one answer, so that a switch which ends between two questions
 # doesn't pass for one that left nothing.
@@ -89,18 +89,14 @@ switches() {
     holder=$(lock_holder)
     # A switch can begin after its lock was checked and before its lists were.
     for _ in 1 2; do
-        [ -z "$holder" ] || break
         lists=
         for list in start-list restart-list reload-list; do
             [ -s "/run/nixos/$list" ] && lists="$lists $list"
         done
-        [ -n "$lists" ] || return 0
-        holder=$(switching)
+        [ -n "$lists" ] || break
+        holder=$(switching) && may_be_a_switch && lists= && break
     done
-    if [ -n "$holder" ]; then
-        say lock-holder "$holder"
-        return 0
-    fi
+    [ -z "$holder" ] || say lock-holder "$holder"
     for list in $lists; do say list "$list"; done
 }
 

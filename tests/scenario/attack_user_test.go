@@ -120,6 +120,21 @@ exit-status 0
 		w.sh(t, w.web1, "kill $(pgrep -u mallory perl)")
 	})
 
+	t.Run("poses as a switch, to hide an unfinished one", func(t *testing.T) {
+		const lock = "/run/nixos/switch-to-configuration.lock"
+		w.sh(t, w.web1, "echo ssh.service >/run/nixos/restart-list")
+		for _, pose := range []string{"sleep 99", "flock -F " + lock + " sleep 99"} {
+			w.sh(t, w.web1, mallory("setsid "+pose+" <"+lock+" >/dev/null 2>&1 &")+"; await 'pgrep -u mallory -x sleep'")
+			has(t, w.program(t, "", "status .#one --json").Stdout, "restart-list")
+			w.sh(t, w.web1, "kill $(pgrep -u mallory -x sleep); await '! pgrep -u mallory -x sleep'")
+		}
+		w.sh(t, w.web1, "setsid sh -c 'exec 9>>"+lock+"; flock 9; exec sleep 98' >/dev/null 2>&1 & await 'pgrep -xf \"sleep 98\"'")
+		if out := w.program(t, "", "status .#one --json").Stdout; strings.Contains(out, "restart-list") {
+			t.Errorf("a switch that runs counts as unfinished:\n%s", out)
+		}
+		w.sh(t, w.web1, "pkill -xf 'sleep 98'; rm /run/nixos/restart-list")
+	})
+
 	t.Run("logs as systemd does", func(t *testing.T) {
 		functions, err := os.ReadFile("../../internal/facts/units.sh")
 		if err != nil {
