@@ -86,6 +86,27 @@ func LookUp(ctx context.Context, runner child.Runner, file, name string) ([]Entr
 	return parseFound(file, result.Stdout), nil
 }
 
+// RevokedIn returns the entries of a known_hosts file that revoke a key, for any host. A file that can't be read has none.
+func RevokedIn(file string) []Entry {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	text, _ := os.ReadFile(file)
+	var all []Entry
+	number := 0
+	for line := range strings.Lines(string(text)) {
+		number++
+		if !strings.Contains(line, "@revoked") {
+			continue
+		}
+		if e, ok := ParseLine(strings.TrimSpace(line)); ok && !e.Trusts() {
+			e.File, e.Line = file, number
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
 // parseFound reads what `ssh-keygen -F` prints: for each entry a comment that
 // ends in "found: line N MARKER", and the line.
 func parseFound(file string, out []byte) []Entry {

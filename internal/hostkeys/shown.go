@@ -40,15 +40,18 @@ func Login() []string { return []string{"SSH_WITNESS_LOGIN=" + rand.Text()} }
 // Command is the value of KnownHostsCommand that runs the [Witness] at a path, for the node
 // or for its jump hosts.
 func Command(witness string, node bool) string {
-	who := "hop"
-	if node {
-		who = "node"
-	}
-	return fmt.Sprintf("/bin/sh %s %s %%I %%H %%t %%K", witness, who)
+	return fmt.Sprintf("/bin/sh %s %s %%I %%H %%t %%K", witness, who(node))
 }
 
-// Revoked is the file whose @revoked lines the witness at a path gives to ssh for the node, if it is there.
-func Revoked(witness string) string { return witness + ".revoked" }
+func who(node bool) string {
+	if node {
+		return "node"
+	}
+	return "hop"
+}
+
+// Revoked is the file whose @revoked lines the witness at a path gives to ssh for the node or for its jump hosts, if it is there.
+func Revoked(witness string, node bool) string { return witness + ".revoked." + who(node) }
 
 // Record is the file in which the witness at a path writes.
 func Record(witness string) string { return witness + ".keys" }

@@ -7,7 +7,7 @@ if [ "$2" = HOSTNAME ]; then
     true >"$checked" || exit 1
 fi
 [ "$4" = NONE ] || printf '%s %s %s %s\n' "$1" "$3" "$4" "$5" >>"$0.keys"
-[ "$1" != node ] || [ ! -e "$0.revoked" ] || cat "$0.revoked"
+[ ! -e "$0.revoked.$1" ] || cat "$0.revoked.$1"
 [ $# -gt 5 ] || exit 0
 shift 5
 exec "$@"

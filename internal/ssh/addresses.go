@@ -34,7 +34,7 @@ func (id *Identity) prepareFallbacks(ctx context.Context) error {
 		id.Fallbacks = append(id.Fallbacks, other)
 		id.Weakened, id.Notes = union(id.Weakened, other.Weakened), union(id.Notes, other.Notes)
 	}
-	return nil
+	return id.shareRevoked()
 }
 
 func union(a, b []string) []string {

@@ -63,6 +63,8 @@ func TestSeveralAddresses(t *testing.T) {
 		{name: "stranger and off", lan: stranger.port, vpn: closed, known: "vpn " + key, kind: remote.Unreachable, says: "another key"},
 		{name: "off", lan: closed, vpn: closed, kind: remote.Unreachable, says: "vpn"},
 		{name: "revoked", lan: node.port, vpn: node.port, known: "lan " + key + "\n@revoked vpn " + key, kind: remote.HostKeyRefused, says: "revoked"},
+		{name: "revoked under another name", lan: node.port, vpn: node.port, known: "lan " + key + "\n@revoked db " + key, kind: remote.HostKeyRefused, says: "revoked"},
+		{name: "revoked before a first contact", lan: node.port, vpn: node.port, known: "@revoked db " + key, kind: remote.HostKeyRefused, says: "revoked"},
 		{name: "strict", lan: node.port, vpn: node.port, settings: Settings{Check: Strict, Options: []string{"StrictHostKeyChecking=no"}}, kind: remote.HostKeyRefused, says: "--host-key-check strict"},
 		{name: "strict and known", lan: closed, vpn: node.port, known: "lan " + key, settings: Settings{Check: Strict}, at: "vpn"},
 	} {

@@ -54,7 +54,7 @@ type Identity struct {
 	places hostkeys.Places
 	// checked are the node, unless it is pinned, and the jump hosts.
 	checked []*checked
-	// revoked are the entries of the known_hosts files that revoke a key of a pinned node.
+	// revoked are the entries of the known_hosts files that revoke a key, under any name.
 	revoked []hostkeys.Entry
 	// substitutes are those that the ssh at hand knows, see [substitutes].
 	substitutes [][2]string

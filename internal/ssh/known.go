@@ -56,9 +56,11 @@ const undecided = "undecided"
 func (id *Identity) knownHosts(ctx context.Context) error {
 	if id.Pinned {
 		id.KnownHosts = append(id.client.files(id.Effective, userFiles), id.client.files(id.Effective, globalFiles)...)
-		if err := id.findRevoked(ctx); err != nil {
+		config, err := id.userConfig(ctx, id.Settings.Host, id.Effective.Get("user"))
+		if err != nil {
 			return err
 		}
+		id.noteRevoked(id.together(config.userFiles, config.globalFiles))
 	} else {
 		node, err := id.check(ctx, id.Effective, id.Settings.Host)
 		if err != nil {
@@ -184,6 +186,7 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 		h.savesIn = h.files[0]
 	}
 	h.files = append(h.files, c.files(e, globalFiles)...)
+	id.noteRevoked(slices.Concat(h.files, id.places.Read))
 	entries, err := c.lookUp(ctx, h.files, h.name)
 	if err != nil {
 		return nil, err

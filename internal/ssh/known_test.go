@@ -366,7 +366,7 @@ func TestFirstUsesAtOnce(t *testing.T) {
 func TestRevokedPin(t *testing.T) {
 	h := newReinstalled(t)
 	key := h.install(t)
-	for revoked, says := range map[string]string{"* " + key: "marked as revoked", "other " + key: "", "* " + anyKey: ""} {
+	for revoked, says := range map[string]string{"* " + key: "marked as revoked", "other " + key + " stolen on a Monday": "marked as revoked", "* " + anyKey: ""} {
 		known := write(t, "@revoked "+revoked+"\n")
 		home := t.TempDir()
 		if err := errors.Join(os.MkdirAll(home+"/deploy-ssh", 0o700), os.Rename(known, home+"/deploy-ssh/known_hosts")); err != nil {

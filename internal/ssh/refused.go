@@ -38,11 +38,9 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 		last := shown[len(shown)-1]
 		host := c.identity.hostOf(last)
 		entries, _ := c.client.lookUp(ctx, host.files, last.Host)
-		if last.Node {
-			entries = append(entries, c.identity.revoked...)
-		}
+		entries = c.identity.withRevoked(entries, last)
 		if last.Node && c.key != nil {
-			if entries = c.key.entries(); c.identity.compare(last, entries) == keyUnknown {
+			if entries = c.identity.withRevoked(c.key.entries(), last); c.identity.compare(last, entries) == keyUnknown {
 				e.Words = c.key.explain(ctx, c.client, last)
 				break
 			}
@@ -81,6 +79,7 @@ func (c *Connection) sawOtherKey(ctx context.Context) bool {
 	if !last.Node || c.key == nil {
 		entries, _ = c.client.lookUp(ctx, c.identity.hostOf(last).files, last.Host)
 	}
+	entries = c.identity.withRevoked(entries, last)
 	return len(entries) > 0 && c.identity.compare(last, entries) != keyTrusted
 }
 

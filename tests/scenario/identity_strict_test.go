@@ -63,6 +63,15 @@ func strictUser(t *testing.T, w *identities) {
 			}
 		})
 	}
+	t.Run("revoked under another name", func(t *testing.T) {
+		w.fresh(t)
+		w.write(t, d, "/root/.ssh/known_hosts", "@revoked old "+w.gwKey+"\n", 0o600)
+		since := w.now(t, w.gw)
+		w.deploy(t, "web1", pinned("web1", w.key1, "Port=2201", "ProxyJump=gw:2222")).want(t, "web1", verdict.HostKeyRefused, "the jump host [gw]:2222", "marked as revoked")
+		if n := w.authRequests(t, w.gw, since); n != 0 {
+			t.Errorf("the jump host's sshd saw %d login requests, want none", n)
+		}
+	})
 	t.Run("for the jump host", func(t *testing.T) {
 		w.fresh(t)
 		w.write(t, d, "/root/.ssh/config", "Host gw\n StrictHostKeyChecking yes\n", 0o600)

@@ -1,0 +1,73 @@
+package ssh
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+)
+
+// noteRevoked keeps the keys that these files revoke. They count whatever name their line has: ssh would accept a stolen key
+// at another address or port, and with a pin it reads none of the files.
+func (id *Identity) noteRevoked(files []string) {
+	for _, file := range files {
+		id.revoked = addEntries(id.revoked, hostkeys.RevokedIn(file))
+	}
+}
+
+// revoke has the witness name the revoked keys to ssh, and for the node the taken ones. So ssh neither saves one nor logs in.
+func (id *Identity) revoke() error {
+	var lines strings.Builder
+	write := func(node bool) (err error) {
+		if lines.Len() > 0 {
+			_, err = (&RunDir{Path: id.dir}).Write(hostkeys.Revoked("witness", node), lines.String())
+		}
+		return err
+	}
+	for _, e := range id.revoked {
+		lines.WriteString("@revoked * " + e.Key + "\n")
+	}
+	if err := write(false); err != nil {
+		return err
+	}
+	for key := range id.Settings.Taken {
+		lines.WriteString("@revoked * " + key + "\n")
+	}
+	return write(true)
+}
+
+// shareRevoked lets each address of the node refuse what the files of any other revoke.
+func (id *Identity) shareRevoked() (err error) {
+	for _, at := range id.Fallbacks {
+		id.revoked = addEntries(id.revoked, at.revoked)
+	}
+	for _, at := range id.addresses() {
+		at.revoked = id.revoked
+		err = errors.Join(err, at.revoke())
+	}
+	return err
+}
+
+// withRevoked adds the entries that revoke a shown key or its authority.
+func (id *Identity) withRevoked(entries []hostkeys.Entry, s hostkeys.Shown) []hostkeys.Entry {
+	return addEntries(entries, slices.DeleteFunc(slices.Clone(id.revoked), func(e hostkeys.Entry) bool { return e.Key != s.Key && e.Key != s.Authority }))
+}
+
+// addEntries adds those that are not there yet.
+func addEntries(entries, more []hostkeys.Entry) []hostkeys.Entry {
+	type place struct {
+		file string
+		line int
+	}
+	there := map[place]bool{}
+	for _, e := range entries {
+		there[place{e.File, e.Line}] = true
+	}
+	for _, e := range more {
+		if !there[place{e.File, e.Line}] {
+			entries = append(entries, e)
+		}
+	}
+	return entries
+}
