@@ -23,7 +23,8 @@ var faults = []fault{
 	{name: "connection frozen", strike: func(_ context.Context, t *target) error { t.relay.Freeze(); return nil }},
 	{name: "network down briefly", strike: outage(3 * time.Second)},
 	{name: "network down past --confirm", strike: outage(confirm + 8*time.Second), blinds: true},
-	{name: "sshd's sessions killed", strike: script("pkill -KILL -x sshd-session")},
+	// A login that has stalled is in sshd-auth, which has no time limit once its sshd-session is gone.
+	{name: "sshd's sessions killed", strike: script("pkill -KILL -x 'sshd-session|sshd-auth'")},
 	{name: "power cut", strike: powerCut, blinds: true},
 	{name: "switch killed", strike: script("systemctl kill -s KILL 'deploy-ssh-*-test.service' 'deploy-ssh-*-boot.service'")},
 	{name: "lock held", strike: script("mkdir -p /run/nixos; flock -w 10 /run/nixos/switch-to-configuration.lock sleep 4")},
