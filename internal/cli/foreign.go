@@ -45,7 +45,7 @@ func searchAsNix(start, path, flake string) (exact string, err error) {
 	wanted := []string{"flake.nix", ".git"}
 	for dir := start; ; dir = filepath.Dir(dir) {
 		folder, err := os.Stat(dir)
-		public := err == nil && folder.Mode().Perm()&0o002 != 0
+		public := err == nil && isPublic(folder)
 		for _, name := range wanted {
 			file := filepath.Join(dir, name)
 			found, err := os.Lstat(file)
@@ -53,7 +53,7 @@ func searchAsNix(start, path, flake string) (exact string, err error) {
 				continue
 			}
 			if public && !slices.Contains(known, owner(found)) {
-				return "", fmt.Errorf("looking for the flake of %s: Nix would use %s, which belongs to user %d, in a folder where anybody can write. "+
+				return "", fmt.Errorf("looking for the flake of %s: Nix would use %s, which belongs to user %d, in a folder where others can add files. "+
 					"Go to your own flake, or name its folder exactly:\n  deploy-ssh check path:FOLDER", start, file, owner(found))
 			}
 			if name == ".git" {
@@ -74,6 +74,13 @@ func searchAsNix(start, path, flake string) (exact string, err error) {
 			return "", nil
 		}
 	}
+}
+
+// isPublic reports whether people who don't trust each other add files to a folder: anybody, or a group that the sticky bit
+// keeps from each other's files.
+func isPublic(folder fs.FileInfo) bool {
+	mode := folder.Mode()
+	return mode&0o002 != 0 || mode&0o020 != 0 && mode&fs.ModeSticky != 0
 }
 
 // plainFolder matches what every Nix accepts after path:.

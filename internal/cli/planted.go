@@ -41,7 +41,7 @@ func againstPlanted(p Process, untrusted bool) ([]string, error) {
 			return err == nil
 		}
 		info, err := os.Stat(dir)
-		public := err == nil && info.Mode().Perm()&0o002 != 0
+		public := err == nil && isPublic(info)
 		switch {
 		case public && dir != start:
 			const ceiling = "GIT_CEILING_DIRECTORIES"

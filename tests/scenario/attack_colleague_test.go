@@ -203,6 +203,7 @@ END`)
 		run(t, 2, `echo '{ outputs = _: throw "theirs"; }' | other tee /tmp/flake.nix >/dev/null; mkdir /tmp/mine; cd /tmp/mine
 			deploy-ssh || deploy-ssh plan || deploy-ssh secrets rekey x`, "user 4321", "!theirs")
 		run(t, 2, "mkdir /tmp/mine/sub; ln -s /tmp/mine/sub /root/tab/link; cd /root/tab/link; deploy-ssh hostkeys ..", "user 4321", "!theirs")
+		run(t, 2, "install -d -m 3775 -g 4321 /srv/ops; mkdir /srv/ops/mine; cp -p /tmp/flake.nix /srv/ops; cd /srv/ops/mine; deploy-ssh plan", "user 4321", "!theirs")
 		run(t, 2, "other mkdir /tmp/team; mv /tmp/flake.nix /tmp/team; cd /tmp/team; deploy-ssh", "theirs")
 		// The flake appears at the moment when Nix starts.
 		run(t, 2, `cd /tmp/mine; printf '#!/bin/sh\ncp -p /tmp/team/flake.nix /tmp; exec /usr/bin/nix "$@"\n' >nix; chmod +x nix
