@@ -8,6 +8,12 @@ command_of() {
     [ -n "$command" ] && printf '"%s"' "${command% }"
 }
 
+# lock_file: prints the lock's device and inode, as the kernel's lists of locks have them.
+lock_file() {
+    file=$(stat -c '%D %i' "$lock") && dev=$((0x${file% *}))
+    printf '%02x:%02x:%d' $((dev >> 8 & 0xfff)) $((dev & 0xff | dev >> 12 & 0xfff00)) "${file#* }"
+}
+
 # lock_holder: prints who holds the lock, as 'pid N ("command"), since TIME'. Fails when nobody
 # does. It reads /proc/locks instead of trying the lock, because a try could get in the way of a
 # switch that starts at the same moment. Old versions of switch-to-configuration wait for the
@@ -17,10 +23,7 @@ lock_holder() {
     file=
     while read -r _ kind _ _ pid where _; do
         [ "$kind" = FLOCK ] || continue
-        if [ -z "$file" ]; then
-            file=$(stat -c '%D %i' "$lock") && dev=$((0x${file% *}))
-            file=$(printf '%02x:%02x:%d' $((dev >> 8 & 0xfff)) $((dev & 0xff | dev >> 12 & 0xfff00)) "${file#* }")
-        fi
+        [ -n "$file" ] || file=$(lock_file)
         [ "$where" = "$file" ] || continue
         if command=$(command_of "$pid"); then
             printf 'pid %s (%s), since %s\n' "$pid" "$command" "$(stat -c %y "/proc/$pid" | cut -d. -f1)"
@@ -44,13 +47,15 @@ lock_heir() {
 # switching: prints who is switching the host. Fails when nobody is.
 switching() { lock_holder || lock_heir; }
 
-# may_be_a_switch: fails if those who have the lock's file open can only read it, as every user can. A switch opens it for
-# writing. A login that can't see root's files can't tell.
-# shellcheck disable=SC3013,SC2044 # every sh knows -ef; the names are numbers
+# may_be_a_switch: fails if the lock is held through a descriptor that can only read, as every user can. A switch opens the
+# file for writing. One read shows both the mode and the lock, so nobody can exchange the descriptor in between. A login that
+# can't see root's files can't tell.
+# shellcheck disable=SC2044 # the names are numbers
 may_be_a_switch() {
     [ -r /proc/1/fd ] || return 0
-    for fd in $(find /proc/[0-9]*/fd -maxdepth 1 -lname "$lock" -perm -u=w 2>/dev/null); do
-        [ ! "$fd" -ef "$lock" ] || return 0
+    file=$(lock_file)
+    for fd in $(find /proc/[0-9]*/fd -maxdepth 1 -lname "$lock" -perm -u=w 2>/dev/null | head -n 100); do
+        case $(cat "${fd%/*}info/${fd##*/}" 2>/dev/null) in *flags:*[12]?mnt_id:*" $file "*) return 0 ;; esac
     done
     return 1
 }

@@ -123,7 +123,9 @@ exit-status 0
 	t.Run("poses as a switch, to hide an unfinished one", func(t *testing.T) {
 		const lock = "/run/nixos/switch-to-configuration.lock"
 		w.sh(t, w.web1, "echo ssh.service >/run/nixos/restart-list")
-		for _, pose := range []string{"sleep 99", "flock -F " + lock + " sleep 99"} {
+		for _, pose := range []string{"sleep 99", "flock -F " + lock + " sleep 99",
+			// In her own mounts, a file that she can write has the lock's name.
+			"unshare -Urm sh -c 'flock 0; mount -t tmpfs x /run/nixos; exec 9>>" + lock + "; flock 9; exec sleep 99'"} {
 			w.sh(t, w.web1, mallory("setsid "+pose+" <"+lock+" >/dev/null 2>&1 &")+"; await 'pgrep -u mallory -x sleep'")
 			has(t, w.program(t, "", "status .#one --json").Stdout, "restart-list")
 			w.sh(t, w.web1, "kill $(pgrep -u mallory -x sleep); await '! pgrep -u mallory -x sleep'")
