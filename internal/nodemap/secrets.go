@@ -79,11 +79,15 @@ func (t Text) Secrets() []Source {
 	return all
 }
 
-// PlainParts are the parts that are no secrets.
+// PlainParts are the texts between the secrets. Neighbouring parts are joined, as their reader sees them.
 func (t Text) PlainParts() []string {
 	var all []string
-	for _, part := range t {
-		if part.Secret == nil {
+	for i, part := range t {
+		switch {
+		case part.Secret != nil:
+		case i > 0 && t[i-1].Secret == nil:
+			all[len(all)-1] += part.Text
+		default:
 			all = append(all, part.Text)
 		}
 	}

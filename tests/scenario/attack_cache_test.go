@@ -47,7 +47,7 @@ const debrisFlake = `{
       # Nobody copies a path without its context.
       bare = builtins.mapAttrs (_: step: [ (node // { before = [ (step // { name = "acts"; }) ]; }) ]) {
         run.run = bare tool;
-        stdin = { run = "sh"; stdin = bare tool; };
+        stdin = { run = "sh"; stdin = [ "/nix/" (builtins.substring 5 999 (bare tool)) ]; };
         put.put = { path = "/root/put"; file = bare local; };
         here = { on = "deployer"; run = bare local; };
       };
