@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
-	"os"
 	"path"
 	"strconv"
 	"strings"
@@ -91,10 +90,7 @@ func (a *Actor) open(ctx context.Context, put nodemap.Put) (content io.ReadClose
 		_, _ = io.WriteString(hash, text)
 		return io.NopCloser(strings.NewReader(text)), int64(len(text)), hex.EncodeToString(hash.Sum(nil)), nil
 	}
-	if err := command.Verify(ctx, a.Local, put.File); err != nil {
-		return nil, 0, "", err
-	}
-	file, err := os.Open(a.here(put.File))
+	file, err := command.Open(ctx, a.Local, put.File)
 	if err != nil {
 		return nil, 0, "", err
 	}

@@ -27,7 +27,7 @@ func (s *store) Run(context.Context, child.Command) (child.Result, error) {
 
 func TestMemoryOfVerifiedPaths(t *testing.T) {
 	path, broken := filepath.Join(t.TempDir(), "tool"), errors.New("no daemon")
-	var m memory
+	m := newMemory()
 	try := func(when string, s store, asked int, want error) {
 		t.Helper()
 		err := m.verify(t.Context(), &s, []string{path})
@@ -47,6 +47,23 @@ func TestMemoryOfVerifiedPaths(t *testing.T) {
 		t.Fatal(err)
 	}
 	try("collected and downloaded", store{invalid: path}, 1, &UnverifiedError{path})
+}
+
+// A question that hangs holds up only those who need an answer, and only within their own limits.
+func TestHungStore(t *testing.T) {
+	known, fresh, m := t.TempDir(), t.TempDir(), newMemory()
+	if err := m.verify(t.Context(), &store{}, []string{known}); err != nil {
+		t.Fatal(err)
+	}
+	m.turn <- struct{}{}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if err := m.verify(ctx, &store{}, []string{known}); err != nil {
+		t.Errorf("a known path: %v", err)
+	}
+	if err := m.verify(ctx, &store{}, []string{fresh}); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("a new path: %v", err)
+	}
 }
 
 func TestStorePaths(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
@@ -102,10 +101,7 @@ func obstacles(programs []nodemap.Check, answers []question.Answer) []string {
 func (a *access) checksOf(ctx context.Context, step nodemap.Step) ([]nodemap.Check, error) {
 	var all []nodemap.Check
 	if step.Put != nil {
-		if err := command.Verify(ctx, a.fleet.Local, step.Put.File); err != nil {
-			return nil, err
-		}
-		implied, err := question.ImpliedBy(*step.Put, a.fleet.Vault)
+		implied, err := question.ImpliedBy(ctx, a.fleet.Local, *step.Put, a.fleet.Vault)
 		if err != nil {
 			return nil, err
 		}

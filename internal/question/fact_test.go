@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
@@ -168,11 +169,11 @@ func TestImpliedBy(t *testing.T) {
 	}
 	uid, gid := fmt.Sprint(os.Getuid()), fmt.Sprint(os.Getgid())
 	put := nodemap.Put{Path: path, Text: nodemap.Plain(text), Owner: uid, Group: gid}
-	from := nodemap.Put{Path: path, File: source, Owner: uid, Group: gid, Mode: "644"}
+	from := nodemap.Put{Path: path, File: "source", Owner: uid, Group: gid, Mode: "644"}
 	pin := nodemap.Source{File: "/pin"}
 	secrets := vault.New(map[string]secret.Secret{pin.Key(): secret.New("other")})
 	ask := func(put nodemap.Put) string {
-		check, err := ImpliedBy(put, secrets)
+		check, err := ImpliedBy(t.Context(), child.Local{Dir: dir}, put, secrets)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -213,7 +214,7 @@ func TestImpliedBy(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("a link", from, "as wanted: false, target: "+source+" (wanted none)")
-	if _, err := ImpliedBy(nodemap.Put{Path: path, Text: nodemap.Plain(text), Mode: "rw"}, nil); err == nil {
+	if _, err := ImpliedBy(t.Context(), child.Local{}, nodemap.Put{Path: path, Text: nodemap.Plain(text), Mode: "rw"}, nil); err == nil {
 		t.Error("the mode rw is accepted")
 	}
 }

@@ -1,16 +1,18 @@
 package question
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"strconv"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/question/builtin"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
@@ -18,7 +20,7 @@ import (
 
 // ImpliedBy is the check of a file that a step puts on the host: whether it is there as wanted. A link in its
 // place is not. Nobody can guess a secret in the text by the check or its answer, because each check has a salt of its own.
-func ImpliedBy(put nodemap.Put, secrets *vault.Vault) (nodemap.Check, error) {
+func ImpliedBy(ctx context.Context, local child.Local, put nodemap.Put, secrets *vault.Vault) (nodemap.Check, error) {
 	put = put.Complete()
 	wanted := map[string]any{"target": false}
 	is := func(field string, value any) { wanted[field] = map[string]any{"const": value} }
@@ -32,7 +34,7 @@ func ImpliedBy(put nodemap.Put, secrets *vault.Vault) (nodemap.Check, error) {
 			salt = rand.Text()
 			check.Args[builtin.Salt] = salt
 		}
-		digest, err := digest(put, secrets, salt)
+		digest, err := Digest(ctx, local, put, secrets, salt)
 		if err != nil {
 			return nodemap.Check{}, err
 		}
@@ -57,8 +59,8 @@ func ImpliedBy(put nodemap.Put, secrets *vault.Vault) (nodemap.Check, error) {
 	return check, err
 }
 
-// digest is that of a salt and the content.
-func digest(put nodemap.Put, secrets *vault.Vault, salt string) (string, error) {
+// Digest is that of a salt and the content of a file to put.
+func Digest(ctx context.Context, local child.Local, put nodemap.Put, secrets *vault.Vault, salt string) (string, error) {
 	hash := sha256.New()
 	_, _ = io.WriteString(hash, salt)
 	if put.Text != nil {
@@ -66,7 +68,7 @@ func digest(put nodemap.Put, secrets *vault.Vault, salt string) (string, error) 
 		_, _ = io.WriteString(hash, text.Reveal())
 		return hex.EncodeToString(hash.Sum(nil)), err
 	}
-	file, err := os.Open(put.File)
+	file, err := command.Open(ctx, local, put.File)
 	if err != nil {
 		return "", err
 	}
