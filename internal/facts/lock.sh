@@ -50,12 +50,8 @@ switching() { lock_holder || lock_heir; }
 # may_be_a_switch: fails if the lock is held through a descriptor that can only read, as every user can. A switch opens the
 # file for writing. One read shows both the mode and the lock, so nobody can exchange the descriptor in between. A login that
 # can't see root's files can't tell.
-# shellcheck disable=SC2044 # the names are numbers
 may_be_a_switch() {
     [ -r /proc/1/fd ] || return 0
-    file=$(lock_file)
-    for fd in $(find /proc/[0-9]*/fd -maxdepth 1 -lname "$lock" -perm -u=w 2>/dev/null | head -n 100); do
-        case $(cat "${fd%/*}info/${fd##*/}" 2>/dev/null) in *flags:*[12]?mnt_id:*" $file "*) return 0 ;; esac
-    done
-    return 1
+    find /proc/[0-9]*/fd -maxdepth 1 -lname "$lock" -perm -u=w -printf '%hinfo/%f\n' 2>/dev/null |
+        xargs -r grep -lszE "flags:[[:space:]]+[0-7]*[12][[:space:]]mnt_id:.* FLOCK .* $(lock_file) " | grep -q .
 }

@@ -130,11 +130,14 @@ exit-status 0
 			has(t, w.program(t, "", "status .#one --json").Stdout, "restart-list")
 			w.sh(t, w.web1, "kill $(pgrep -u mallory -x sleep); await '! pgrep -u mallory -x sleep'")
 		}
+		// Her decoys come first in /proc, and don't hide a real switch.
+		w.sh(t, w.web1, mallory("setsid unshare -Urm bash -c 'mount -t tmpfs x /run/nixos; for i in {1..200}; do exec {fd}>>"+lock+"; done; exec sleep 99' >/dev/null 2>&1 &")+
+			"; await 'pgrep -u mallory -x sleep'")
 		w.sh(t, w.web1, "setsid sh -c 'exec 9>>"+lock+"; flock 9; exec sleep 98' >/dev/null 2>&1 & await 'pgrep -xf \"sleep 98\"'")
 		if out := w.program(t, "", "status .#one --json").Stdout; strings.Contains(out, "restart-list") {
 			t.Errorf("a switch that runs counts as unfinished:\n%s", out)
 		}
-		w.sh(t, w.web1, "pkill -xf 'sleep 98'; rm /run/nixos/restart-list")
+		w.sh(t, w.web1, "pkill -xf 'sleep 98'; pkill -u mallory -x sleep; rm /run/nixos/restart-list")
 	})
 
 	t.Run("logs as systemd does", func(t *testing.T) {
