@@ -28,8 +28,8 @@ type Shown struct {
 }
 
 // Witness is a script that ssh runs as its KnownHostsCommand. It records the key that a host
-// shows, and names no known host. So we learn the key from ssh itself, not from its messages, in
-// which a host can write anything. It also ends an ssh that checks a second key.
+// shows. So we learn the key from ssh itself, not from its messages, in which a host can write
+// anything. It also names the revoked keys, and ends an ssh that checks a second key.
 //
 //go:embed witness.sh
 var Witness string

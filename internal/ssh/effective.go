@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -39,15 +40,36 @@ func (e Effective) Get(keyword string) string {
 
 // KnownAs is the name under which ssh looks the host up in known_hosts:
 // its alias, or its name or address, with the port unless that is 22.
-func (e Effective) KnownAs() string {
+func (e Effective) KnownAs() string { return e.knownAs(e.Get("hostname")) }
+
+func (e Effective) knownAs(host string) string {
 	if alias := e.Get("hostkeyalias"); alias != "" && alias != "none" {
 		return alias
 	}
-	host, port := e.Get("hostname"), e.Get("port")
+	port := e.Get("port")
 	if port == "" || port == "22" {
 		return host
 	}
 	return "[" + host + "]:" + port
+}
+
+// otherNames are those that KnownAs can have for a host with CanonicalizeHostname, where DNS chooses among them.
+func (e Effective) otherNames(host string) (names []string) {
+	if how := e.Get("canonicalizehostname"); how == "" || how == "false" || how == "no" {
+		return nil
+	}
+	domains := slices.DeleteFunc(strings.Fields(e.Get("canonicaldomains")), func(domain string) bool { return domain == "none" })
+	short := []string{strings.ToLower(host), e.Get("hostname")}
+	for _, domain := range domains {
+		short = append(short, strings.TrimSuffix(e.Get("hostname"), "."+domain))
+	}
+	for _, name := range short {
+		names = union(names, []string{e.knownAs(name)})
+		for _, domain := range domains {
+			names = union(names, []string{e.knownAs(name + "." + domain)})
+		}
+	}
+	return names
 }
 
 // askTimeout bounds one `ssh -G`, which may run a Match exec of the user's.

@@ -27,6 +27,8 @@ type checked struct {
 	// known is the first entry that names a key to trust. When it is nil, ssh accepts the next
 	// key, unless the user's own ssh is strict.
 	known *hostkeys.Entry
+	// knownAs is the name of that entry, which may be one of the host's other names, see [Effective.otherNames].
+	knownAs string
 	// config is how the user's own ssh is set for it.
 	config userConfig
 	// pin is that of the node whose machine this jump host is.
@@ -187,12 +189,15 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 	}
 	h.files = append(h.files, c.files(e, globalFiles)...)
 	id.noteRevoked(slices.Concat(h.files, id.places.Read))
-	entries, err := c.lookUp(ctx, h.files, h.name)
-	if err != nil {
-		return nil, err
-	}
-	if i := slices.IndexFunc(entries, hostkeys.Entry.Trusts); i >= 0 {
-		h.known = &entries[i]
+	for _, name := range union([]string{h.name}, e.otherNames(host)) {
+		entries, err := c.lookUp(ctx, h.files, name)
+		if err != nil {
+			return nil, err
+		}
+		if i := slices.IndexFunc(entries, hostkeys.Entry.Trusts); i >= 0 {
+			h.known, h.knownAs = &entries[i], name
+			break
+		}
 	}
 	return h, nil
 }

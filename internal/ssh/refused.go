@@ -165,6 +165,9 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, elsewhere)
 	case id.Settings.Untrusted && !revokes:
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, elsewhere)
+	case len(entries) == 0 && host.knownAs != "" && host.knownAs != r.Host:
+		return fmt.Sprintf("%s has a key saved as %s, but DNS has chosen the name %s (CanonicalizeHostname)\n  saved:    %s\n%s\n%s",
+			who, host.knownAs, r.Host, host.known, shown, id.introduce(r, host))
 	case len(entries) == 0:
 		settings := id.Settings
 		if !r.Node {

@@ -23,6 +23,7 @@ const netFlake = `{
       one = [ (web1 first) ];
       two = [ (web1 first) { name = "web2"; toplevel = first; } ];
       gateway = [ (web1 first) { name = "gw"; toplevel = first; } ];
+      short = [ { name = "web1"; host = "short"; toplevel = first; } ];
       roaming = [ { name = "web1"; host = "web2"; fallbackHosts = [ "nowhere.invalid" ]; optional = true; toplevel = first; } ];
       big = [ (web1 (mkToplevel { name = "big"; payload.incompressible = 400000; })) ];
       confirm = slow "confirm";
@@ -46,6 +47,7 @@ func TestAttacksOnTheWay(t *testing.T) {
 		{"first login", w.firstLogin},
 		{"a pinned node's machine", w.pinnedMachine},
 		{"a pinned jump host", w.pinnedJump},
+		{"DNS chooses another name", w.canonicalName},
 		{"banner", w.banner},
 		{"another key and silence", w.keyAndSilence},
 		{"bytes", w.bytes},
@@ -125,6 +127,23 @@ func (w netWorld) pinnedJump(t *testing.T) {
 	w.deploy(t, "gateway", pinned("gw", w.web2.HostKey, "Port=22"), "--on web1").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows another key than the pinned one")
 	check()
 	w.deploy(t, "gateway", pinned("gw", w.gw.HostKey, "Port=22"), "--on web1").want(t, "web1", verdict.Unchanged)
+}
+
+// Whoever answers DNS chooses among the CanonicalDomains, and the name without one.
+func (w netWorld) canonicalName(t *testing.T) {
+	w.sh(t, w.rig.Deployer, "cp /etc/hosts /root/hosts")
+	defer w.sh(t, w.rig.Deployer, "cat /root/hosts >/etc/hosts")
+	answer := func(name string, h *rig.Host) {
+		w.sh(t, w.rig.Deployer, "{ cat /root/hosts; echo "+h.Addr+" "+name+"; } >/etc/hosts")
+	}
+	w.write(t, w.rig.Deployer, "/root/.ssh/config", "CanonicalizeHostname yes\nCanonicalDomains a.test b.test\n", 0o600)
+	answer("short.a.test short.a.test.", w.web1)
+	w.deploy(t, "short", "").want(t, "web1", verdict.Unchanged)
+	defer w.noLogin(t, w.web2)()
+	for _, names := range []string{"short.b.test short.b.test.", "short"} {
+		answer(names, w.web2)
+		w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "saved as short.a.test, but DNS has chosen the name "+strings.Fields(names)[0]+" ")
+	}
 }
 
 // A banner can neither hide a wrong key nor invent one.
