@@ -87,7 +87,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	if err := f.inherit(again.rollout); err != nil {
 		return err
 	}
-	// Relative paths of key files start where the plan was made.
+	// Relative paths of keys, secrets and steps start where the plan was made.
 	there := p
 	there.Dir = plan.Source.Dir
 	m, err := f.prepareConnections(ctx, there, again)
@@ -100,7 +100,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	if err != nil {
 		return err
 	}
-	outdated, err := brokenSeals(p, f.planFile, plan, secrets)
+	outdated, err := brokenSeals(ctx, there, f.planFile, plan, secrets)
 	if err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 		return err
 	}
 	fleet := f.copyingFleet(p, out, m, secrets)
-	fleet.Outdated = outdated
+	fleet.Outdated, fleet.Local = outdated, there.local()
 	fleet.Source = m.origin(ctx, p)
 	fleet.Planned = map[string]report.Planned{}
 	for _, n := range plan.Nodes {

@@ -145,7 +145,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	all := fleet.Plan(ctx, m.nodes, buildErrors, options)
 	code := summarize(ctx, out, all)
 	if file != nil && ctx.Err() == nil {
-		plan, err := f.planFile(out.began, p, ref, nixArgs, m, source, secrets, all)
+		plan, err := f.planFile(ctx, out.began, p, ref, nixArgs, m, source, secrets, all)
 		if err == nil {
 			err = writePlan(file, plan)
 		}
@@ -159,7 +159,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 }
 
 // planFile is the content of the plan file.
-func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []string, m prepared, source *deploy.Source, secrets *vault.Vault, all []report.Planned) (planfile.Plan, error) {
+func (f *planFlags) planFile(ctx context.Context, began time.Time, p Process, ref string, nixArgs []string, m prepared, source *deploy.Source, secrets *vault.Vault, all []report.Planned) (planfile.Plan, error) {
 	dir, err := filepath.Abs(or(p.Dir, "."))
 	if err != nil {
 		return planfile.Plan{}, err
@@ -175,15 +175,16 @@ func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []s
 	plan.NoSecrets, plan.Reboot = f.secrets.none, f.reboot
 	plan.Generations = f.generations.over(nodemap.Deploy{})
 	var seals planfile.Sealer
-	if secrets != nil {
-		if seals, err = sealer(p); err != nil {
-			return plan, err
-		}
-		plan.SealedBy = seals.Name()
-	}
 	for i, n := range m.nodes {
+		files := looseFiles(ctx, p, n)
+		if plan.SealedBy == "" && (secrets != nil || len(files) > 0) {
+			if seals, err = sealer(p); err != nil {
+				return plan, err
+			}
+			plan.SealedBy = seals.Name()
+		}
 		planned := planfile.Redact(p.hidden.redactor(), all[i], p.hidden.public())
-		plan.Nodes = append(plan.Nodes, planfile.Node{Node: n, Planned: planned, Revision: source.Revisions[n.Name], Seals: seals.Seals(n, secrets.Get)})
+		plan.Nodes = append(plan.Nodes, planfile.Node{Node: n, Planned: planned, Revision: source.Revisions[n.Name], Seals: seals.Seals(n, secrets.Get, files)})
 	}
 	return plan, nil
 }

@@ -17,7 +17,9 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -94,9 +96,21 @@ func makeKey(path string) error {
 	return nil
 }
 
-// brokenSeals says of each node whose secrets have another text than in the plan.
-func brokenSeals(p Process, name string, plan planfile.Plan, secrets *vault.Vault) (map[string]string, error) {
-	if plan.SealedBy == "" || secrets == nil {
+// looseFiles returns the digests of the files that a node's steps put from outside the store, by place. The step itself
+// reports a file that can't be read.
+func looseFiles(ctx context.Context, p Process, n nodemap.Node) map[string]string {
+	all := map[string]string{}
+	for _, step := range slices.Concat(n.Before, n.DuringReboot, n.After) {
+		if step.Put != nil && step.Put.File != "" && !strings.HasPrefix(filepath.Clean(step.Put.File), "/nix/store/") {
+			all[fmt.Sprintf("steps.%q.put.file", step.Name)], _ = question.Digest(ctx, p.local(), *step.Put, nil, "")
+		}
+	}
+	return all
+}
+
+// brokenSeals says of each node whose secrets or files have another text than in the plan.
+func brokenSeals(ctx context.Context, p Process, name string, plan planfile.Plan, secrets *vault.Vault) (map[string]string, error) {
+	if plan.SealedBy == "" {
 		return nil, nil
 	}
 	now, err := sealer(p)
@@ -104,12 +118,12 @@ func brokenSeals(p Process, name string, plan planfile.Plan, secrets *vault.Vaul
 		return nil, err
 	}
 	if now.Name() != plan.SealedBy {
-		say(p.Stderr, "note: the plan %s was made on another machine, so nobody can tell whether its secrets have changed since", name)
+		say(p.Stderr, "note: the plan %s was made on another machine, so nobody can tell whether its secrets or files have changed since", name)
 		return nil, nil
 	}
 	broken := map[string]string{}
 	for _, n := range plan.Nodes {
-		if why := n.Broken(now.Seals(n.Node, secrets.Get)); why != "" {
+		if why := n.Broken(now.Seals(n.Node, secrets.Get, looseFiles(ctx, p, n.Node))); why != "" {
 			broken[n.Name] = why
 		}
 	}

@@ -280,7 +280,7 @@ func (f *flight) plan(ctx context.Context) {
 	file := planfile.Plan{SealedBy: f.seals.Name()}
 	for i, n := range f.nodes {
 		planned := planfile.Redact(f.redactor, all[i], nil)
-		file.Nodes = append(file.Nodes, planfile.Node{Node: n, Planned: planned, Seals: f.seals.Seals(n, f.vault.Get)})
+		file.Nodes = append(file.Nodes, planfile.Node{Node: n, Planned: planned, Seals: f.seals.Seals(n, f.vault.Get, nil)})
 	}
 	text, err := planfile.Encode(file)
 	f.check(err)

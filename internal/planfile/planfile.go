@@ -80,7 +80,7 @@ type Node struct {
 	Planned report.Planned `json:"planned"`
 	// Revision is that of the flake that the system was made from; nil without one.
 	Revision *host.Revision `json:"revision,omitzero"`
-	// Seals are those of the node's secrets, by the places that need them.
+	// Seals are those of the node's secrets and files, by the places that need them.
 	Seals map[string]string `json:"seals,omitzero"`
 }
 

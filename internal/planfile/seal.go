@@ -15,7 +15,7 @@ import (
 // KeySize is how many bytes the key of a [Sealer] has.
 const KeySize = 32
 
-// Sealer makes seals: digests that show whether a secret has changed since a plan was made. Without the key, which stays
+// Sealer makes seals: digests that show whether a secret or a file has changed since a plan was made. Without the key, which stays
 // on the deployer, nobody can try passwords with them.
 type Sealer struct{ key []byte }
 
@@ -33,9 +33,13 @@ func (s Sealer) seal(words ...string) string {
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// Seals are those of the node's secrets that text knows, by the places that need them.
-func (s Sealer) Seals(node nodemap.Node, text func(nodemap.Source) (secret.Secret, error)) map[string]string {
+// Seals are those of the node's secrets that text knows, by the places that need them. files has the digests of the files
+// that its steps put from outside the store, by place; these may be secret, too.
+func (s Sealer) Seals(node nodemap.Node, text func(nodemap.Source) (secret.Secret, error), files map[string]string) map[string]string {
 	all := map[string]string{}
+	for place, digest := range files {
+		all[place] = s.seal(node.Name, place, digest)
+	}
 	for place, source := range node.SecretPlaces() {
 		if found, err := text(source); err == nil {
 			all[place] = s.seal(node.Name, place, all[place], found.Reveal()) // a step can have several
@@ -47,7 +51,7 @@ func (s Sealer) Seals(node nodemap.Node, text func(nodemap.Source) (secret.Secre
 	return all
 }
 
-// Broken says which of a node's secrets have another text than when the plan was made; empty if none has. Those that only
+// Broken says which of a node's secrets and files have another text than when the plan was made; empty if none has. Those that only
 // the plan or only the run has read don't count.
 func (n Node) Broken(now map[string]string) string {
 	var changed []string
@@ -60,5 +64,5 @@ func (n Node) Broken(now map[string]string) string {
 		return ""
 	}
 	slices.Sort(changed)
-	return "secrets have another text than in the plan: " + strings.Join(changed, ", ")
+	return "these have another text than in the plan: " + strings.Join(changed, ", ")
 }

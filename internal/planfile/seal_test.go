@@ -20,7 +20,7 @@ func TestSeals(t *testing.T) {
 		Before: []nodemap.Step{{Name: "login", Stdin: nodemap.Text{{Secret: &db}, {Secret: &key}}}},
 	}
 	ours := NewSealer(bytes.Repeat([]byte{1}, KeySize))
-	planned := Node{Node: node, Seals: ours.Seals(node, holds("hunter2", "k").Get)}
+	planned := Node{Node: node, Seals: ours.Seals(node, holds("hunter2", "k").Get, nil)}
 	if len(planned.Seals) != 3 || planned.Seals["secrets.db"] == planned.Seals["secrets.same"] {
 		t.Errorf("seals %v: two equal secrets must not show that they are equal", planned.Seals)
 	}
@@ -29,11 +29,11 @@ func TestSeals(t *testing.T) {
 		now        *vault.Vault
 	}{
 		{"nothing", "", holds("hunter2", "k")},
-		{"one of a step's", `secrets have another text than in the plan: steps."login"`, holds("hunter2", "other")},
-		{"both", `secrets have another text than in the plan: secrets.db, secrets.same, steps."login"`, holds("", "")},
+		{"one of a step's", `these have another text than in the plan: steps."login"`, holds("hunter2", "other")},
+		{"both", `these have another text than in the plan: secrets.db, secrets.same, steps."login"`, holds("", "")},
 		{"a run without secrets", "", nil},
 	} {
-		if got := planned.Broken(ours.Seals(node, tt.now.Get)); got != tt.want {
+		if got := planned.Broken(ours.Seals(node, tt.now.Get, nil)); got != tt.want {
 			t.Errorf("%s has changed: %q, want %q", tt.name, got, tt.want)
 		}
 	}

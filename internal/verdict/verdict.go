@@ -136,7 +136,7 @@ var table = []Row{
 		"Another host answered than the node's own; nothing was written to it.",
 		"Fix the node's address or its expect setting, then run again."},
 	{Stale, Failed, No,
-		"The host or a secret has changed since the plan was made, so the host was not touched.",
+		"The host, a secret or a file to put has changed since the plan was made, so the host was not touched.",
 		"Make a new plan, read it, and apply that one."},
 	{Refused, Failed, No,
 		"The host, or a check before the switch, refused this system; nothing was activated.",

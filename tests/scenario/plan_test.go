@@ -37,6 +37,7 @@ in {
   nodes = [ web1 web2 ];
   all = [ web1 web2 closed ];
   elsewhere = [ (web1 // { toplevel = other; }) web2 ];
+  loose = [ (web2 // { before = [ { name = "motd"; always = true; put = { path = "/root/motd"; file = "../motd"; }; } ]; }) ];
   bad = [ broken thrown ];
 }
 `
@@ -150,6 +151,7 @@ func TestPlan(t *testing.T) {
 	t.Run("the host's caches", w.caches)
 	t.Run("files that are no such plan", w.files)
 	t.Run("the map has changed", w.changedMap)
+	t.Run("a file to put has changed", w.changedFile)
 	t.Run("somebody switched the host", w.switched)
 	t.Run("somebody rebooted the host", w.rebooted)
 	t.Run("a host that was down", w.wasDown)
@@ -157,6 +159,19 @@ func TestPlan(t *testing.T) {
 	t.Run("applied", w.applied)
 	t.Run("systems that don't build", w.unbuilt)
 	t.Run("status", w.status)
+}
+
+func (w *planner) changedFile(t *testing.T) {
+	write := func(text string) { w.sh(t, w.r.Deployer, "echo "+text+" >"+rigworld.Flake+"/../motd") }
+	write("reviewed")
+	w.call(t, "plan .#loose --out /root/loose.plan", 0)
+	write("other")
+	if r := w.results(t, "apply --plan /root/loose.plan", verdict.ExitFailed)["web2"]; r.Verdict != verdict.Stale || !strings.Contains(r.Reason, `steps."motd".put.file`) {
+		t.Errorf("after a change: %s, %s", r.Verdict, r.Reason)
+	}
+	write("reviewed")
+	w.call(t, "apply --plan /root/loose.plan", 0, "cd /tmp;") // the path starts where the plan was made
+	w.sh(t, w.web2, "grep -qx reviewed /root/motd && rm /root/motd")
 }
 
 func (w *planner) describes(t *testing.T) {
