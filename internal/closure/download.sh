@@ -3,7 +3,7 @@
 set -f
 private_cache
 for url in $caches; do
-    timeout 15 nix --extra-experimental-features nix-command store dump-path --store "$url" "$path" 2>/dev/null | {
+    ask_cache 15 "$url" dump-path "$path" 2>/dev/null | {
         [ "$(head -c 1 | wc -c)" -eq 1 ] && echo && timeout 1 cat | wc -c
     } && break
 done

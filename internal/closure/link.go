@@ -235,5 +235,5 @@ func measureDownload(ctx context.Context, h Surveyor, caches []string, path stri
 }
 
 func downloadText(caches []string, path string) string {
-	return shell.Assign(shell.Vars{"caches": strings.Join(caches, " "), "path": path}) + shell.WithoutComments(privateCache+downloadScript)
+	return shell.Assign(shell.Vars{"caches": strings.Join(caches, " "), "path": path}) + shell.WithoutComments(privateCache+askCache+downloadScript)
 }

@@ -28,12 +28,14 @@ var (
 	needsScript string
 	//go:embed privatecache.sh
 	privateCache string
+	//go:embed askcache.sh
+	askCache string
 	//go:embed incaches.sh
 	inCaches string
 )
 
 // preflightFunctions define preflight, for scripts that ask what a host lacks.
-var preflightFunctions = shell.WithoutComments(privateCache + inCaches + preflightFunction)
+var preflightFunctions = shell.WithoutComments(privateCache + askCache + inCaches + preflightFunction)
 
 // preflight is the answer of preflight.sh, before anything is sent.
 type preflight struct {

@@ -95,8 +95,7 @@ preflight() (
         answers=$(
             for url in $substituters; do
                 {
-                    if said=$(timeout 4 nix --extra-experimental-features nix-command store $verb --store "$url" \
-                        --option connect-timeout 3 --option download-attempts 1 2>&1); then
+                    if said=$(ask_cache 4 "$url" $verb --option connect-timeout 3 --option download-attempts 1 2>&1); then
                         say cache "$url"
                     else
                         say dead-cache "$url $(printf '%s' "$said" | grep -m 1 -o 'error:.*')"

@@ -316,8 +316,9 @@ server { listen 127.0.0.1:8000; } server { listen 127.0.0.1:8002; location ~ nar
 	o.want(t, "web1", verdict.Staged)
 	o.byCache(t)
 
-	// One refuses and one is silent.
-	configure("http://127.0.0.1:8001 http://10.77.0.250:8000")
+	// One refuses and one is silent. No list of processes shows its password.
+	configure("http://127.0.0.1:8001 http://own:hunter2@10.77.0.250:8000")
+	w.sh(t, w.web1, `systemd-run -q -u spy sh -c 'while sleep 0.5; do pgrep -af "hunter[2]"; done >/root/seen'`)
 	began := time.Now()
 	o = push(t, 12, "", "--no-substitute")
 	o.want(t, "web1", verdict.Staged)
@@ -326,7 +327,10 @@ server { listen 127.0.0.1:8000; } server { listen 127.0.0.1:8002; location ~ nar
 	o = push(t, 13, "")
 	o.want(t, "web1", verdict.Staged)
 	o.noted(t, "web1", "http://127.0.0.1:8001")
-	o.noted(t, "web1", "http://10.77.0.250:8000")
+	o.noted(t, "web1", "10.77.0.250:8000")
+	if seen := w.sh(t, w.web1, "systemctl stop spy; cat /root/seen") + o.Stdout + o.Stderr; strings.Contains(seen, "hunter2") {
+		t.Errorf("the password of the host's cache has leaked:\n%s", seen)
+	}
 	t.Logf("%v without substituters, %v with two dead ones", plain, time.Since(began))
 	configure("")
 }
