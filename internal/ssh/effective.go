@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -51,25 +50,6 @@ func (e Effective) knownAs(host string) string {
 		return host
 	}
 	return "[" + host + "]:" + port
-}
-
-// otherNames are those that KnownAs can have for a host with CanonicalizeHostname, where DNS chooses among them.
-func (e Effective) otherNames(host string) (names []string) {
-	if how := e.Get("canonicalizehostname"); how == "" || how == "false" || how == "no" {
-		return nil
-	}
-	domains := slices.DeleteFunc(strings.Fields(e.Get("canonicaldomains")), func(domain string) bool { return domain == "none" })
-	short := []string{strings.ToLower(host), e.Get("hostname")}
-	for _, domain := range domains {
-		short = append(short, strings.TrimSuffix(e.Get("hostname"), "."+domain))
-	}
-	for _, name := range short {
-		names = union(names, []string{e.knownAs(name)})
-		for _, domain := range domains {
-			names = union(names, []string{e.knownAs(name + "." + domain)})
-		}
-	}
-	return names
 }
 
 // askTimeout bounds one `ssh -G`, which may run a Match exec of the user's.

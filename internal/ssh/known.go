@@ -27,7 +27,7 @@ type checked struct {
 	// known is the first entry that names a key to trust. When it is nil, ssh accepts the next
 	// key, unless the user's own ssh is strict.
 	known *hostkeys.Entry
-	// knownAs is the name of that entry, which may be one of the host's other names, see [Effective.otherNames].
+	// knownAs is the name of that entry, which may be one of the host's other names, see [Identity.names].
 	knownAs string
 	// config is how the user's own ssh is set for it.
 	config userConfig
@@ -178,7 +178,7 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 		if h.config, err = id.userConfig(ctx, host, e.Get("user")); err != nil {
 			return nil, err
 		}
-		if h.config.strict != "" {
+		if h.config.exclusive() {
 			h.files = slices.Concat(h.config.userFiles, h.config.globalFiles)
 		} else {
 			h.files = id.together(h.config.userFiles, h.config.globalFiles)
@@ -189,7 +189,11 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 	}
 	h.files = append(h.files, c.files(e, globalFiles)...)
 	id.noteRevoked(slices.Concat(h.files, id.places.Read))
-	for _, name := range union([]string{h.name}, e.otherNames(host)) {
+	names, err := id.names(ctx, e, host)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
 		entries, err := c.lookUp(ctx, h.files, name)
 		if err != nil {
 			return nil, err
@@ -200,6 +204,24 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 		}
 	}
 	return h, nil
+}
+
+// names are those under which a host's key may be saved: its present one and, with CanonicalizeHostname, the others among
+// which DNS chooses.
+func (id *Identity) names(ctx context.Context, e Effective, host string) ([]string, error) {
+	names := []string{e.KnownAs()}
+	if how := e.Get("canonicalizehostname"); how != "true" && how != "yes" && how != "always" {
+		return names, nil
+	}
+	plain, err := id.client.ask(ctx, "-F", id.file("config"), "-N", "-o", "CanonicalizeHostname=no", "--", host)
+	if err != nil {
+		return nil, err
+	}
+	short := plain.Get("hostname")
+	for _, domain := range strings.Fields(e.Get("canonicaldomains")) {
+		names = union(names, []string{e.knownAs(short + "." + domain)})
+	}
+	return union(names, []string{e.knownAs(short)}), nil
 }
 
 // together orders the files for a host's key: the one that a first key goes to, then

@@ -43,6 +43,10 @@ func (id *Identity) savedKeys(ctx context.Context) (savedKeys, error) {
 	var all savedKeys
 	for _, at := range id.addresses() {
 		h := at.checked[0]
+		if h.known != nil && h.knownAs != h.name {
+			other := *h
+			other.name, h = h.knownAs, &other
+		}
 		entries, err := id.client.lookUp(ctx, h.files, h.name)
 		if err != nil {
 			return nil, err
@@ -70,7 +74,7 @@ func (all savedKeys) has(under *checked, e hostkeys.Entry) bool {
 // first use doesn't.
 func (all savedKeys) countsFor(at *Identity) bool {
 	return slices.ContainsFunc(all, func(k savedKey) bool {
-		return k.Trusts() && (at.checked[0].config.strict == "" || k.under.config.strict != "")
+		return k.Trusts() && (!at.checked[0].config.exclusive() || k.under.config.exclusive())
 	})
 }
 
