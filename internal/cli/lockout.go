@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -14,7 +15,19 @@ import (
 // recall lets the run consult the kept reports of a map; given is the value of --report. It reads them
 // only when it needs them. A run works without them, so it skips those that it can't read.
 func (o *output) recall(p Process, given, mapSum string) {
-	o.earlier = func(yield func(history.Run) bool) {
+	o.earlier = runsOf(p, given, mapSum)
+	o.lockouts = sync.OnceValue(func() map[string]report.Result {
+		runs := slices.Collect(o.earlier)
+		if given != "" {
+			runs = slices.AppendSeq(runs, runsOf(p, "", mapSum)) // a lockout counts also if this run reports elsewhere
+		}
+		return history.Lockouts(runs)
+	})
+}
+
+// runsOf are the kept runs of a map, the newest first.
+func runsOf(p Process, given, mapSum string) iter.Seq[history.Run] {
+	return func(yield func(history.Run) bool) {
 		dir, err := reportDir(p, given)
 		if err != nil {
 			return
@@ -29,7 +42,6 @@ func (o *output) recall(p Process, given, mapSum string) {
 			}
 		}
 	}
-	o.lockouts = sync.OnceValue(func() map[string]report.Result { return history.Lockouts(slices.Collect(o.earlier)) })
 }
 
 // cutOff reports whether an earlier deploy may be why the node's host is silent.

@@ -202,6 +202,7 @@ func (w netWorld) reconnect(t *testing.T) {
 	o := w.deploy(t, "reconnect", "")
 	o.want(t, "web1", verdict.Unreachable)
 	o.noted(t, "web1", "may have cut the host off")
+	w.deploy(t, "reconnect", "", "--report /root/elsewhere").want(t, "web1", verdict.Unreachable)
 	w.deploy(t, "reconnect", "", "--skip-offline").want(t, "web1", verdict.Skipped)
 }
 
