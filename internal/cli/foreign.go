@@ -25,14 +25,15 @@ func refuseForeign(p Process, ref string) (exact string, err error) {
 	p.Dir = real(here) // Nix counts .. from there, not from $PWD
 	// Nix climbs the path as it is written. The folders above the target of a link count, too, in case one resolves it first.
 	written := filepath.Clean(p.path(path))
-	for _, start := range slices.Compact([]string{real(written), written}) {
-		found, err := searchAsNix(start, path, flake)
-		if err != nil {
-			return "", err
-		}
-		exact = cmp.Or(exact, found)
+	if exact, err = searchAsNix(real(written), path, flake); err != nil {
+		return "", err
 	}
-	return exact, nil
+	linked, err := searchAsNix(written, path, flake)
+	if err != nil {
+		return "", err
+	}
+	// If only the link leads Nix astray, its target will do. With path:, Nix would copy a repository's untracked files.
+	return cmp.Or(exact, strings.TrimPrefix(linked, "path:")), nil
 }
 
 // searchAsNix is [refuseForeign] for the folders from start upwards. path is the flake's reference without its parameters.

@@ -80,7 +80,7 @@ ln -s ../home/fleet/sub public/sub; ln -s ../home public/home`)
 	if _, err := refuseForeign(Process{Dir: top}, "./public/sub/in"); err == nil {
 		t.Error("Nix may look for a flake in the public folder")
 	}
-	if got, err := refuseForeign(Process{Dir: top}, "./public/home/fleet"); got != "path:"+top+"/home/fleet" || err != nil {
+	if got, err := refuseForeign(Process{Dir: top}, "./public/home/fleet"); got != top+"/home/fleet" || err != nil {
 		t.Errorf("Nix may look for a repository in the public folder: %q, %v", got, err)
 	}
 }
