@@ -12,7 +12,7 @@ wait_for_confirmation() {
         # A switch whose unit is gone has ended, even without a result.
         busy=no
         [ -e "$dir/test.result" ] || has_ended "$test_unit" || busy=yes
-        # A confirmation wakes us. So look each second only near the deadline, which a longer pause puts off by a tenth at most.
+        # A confirmation wakes us. So look each second only near the deadline. A pause is a tenth of the time at most.
         pause=$((confirm < 20 ? 1 : confirm < 50 ? confirm / 10 : 5))
         [ $busy = yes ] || [ $((now + pause)) -lt $((ended + confirm)) ] || pause=1
         if [ $busy = no ] && [ "$now" -ge $((ended + confirm)) ]; then

@@ -100,7 +100,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	if err != nil {
 		return err
 	}
-	outdated, err := brokenSeals(ctx, there, f.planFile, plan, secrets)
+	outdated, err := brokenSeals(ctx, there, f.planFile, plan, secrets, !f.noSteps)
 	if err != nil {
 		return err
 	}

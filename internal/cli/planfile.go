@@ -108,22 +108,24 @@ func looseFiles(ctx context.Context, p Process, n nodemap.Node) map[string]strin
 	return all
 }
 
-// brokenSeals says of each node whose secrets or files have another text than in the plan.
-func brokenSeals(ctx context.Context, p Process, name string, plan planfile.Plan, secrets *vault.Vault) (map[string]string, error) {
-	if plan.SealedBy == "" {
-		return nil, nil
-	}
-	now, err := sealer(p)
-	if err != nil {
-		return nil, err
-	}
-	if now.Name() != plan.SealedBy {
-		say(p.Stderr, "note: the plan %s was made on another machine, so nobody can tell whether its secrets or files have changed since", name)
-		return nil, nil
+// brokenSeals says, by node, why the plan doesn't hold for its secrets or files.
+func brokenSeals(ctx context.Context, p Process, name string, plan planfile.Plan, secrets *vault.Vault, steps bool) (map[string]string, error) {
+	var now planfile.Sealer
+	if plan.SealedBy != "" {
+		var err error
+		if now, err = sealer(p); err != nil {
+			return nil, err
+		}
+		if now.Name() != plan.SealedBy {
+			say(p.Stderr, "note: the plan %s was made on another machine, so nobody can tell whether its secrets or files have changed since", name)
+		}
 	}
 	broken := map[string]string{}
 	for _, n := range plan.Nodes {
-		if why := n.Broken(now.Seals(n.Node, secrets.Get, looseFiles(ctx, p, n.Node))); why != "" {
+		if !steps {
+			n.Before, n.DuringReboot, n.After = nil, nil, nil
+		}
+		if why := n.Broken(now.Seals(n.Node, secrets.Get, looseFiles(ctx, p, n.Node)), now.Name() == plan.SealedBy); why != "" {
 			broken[n.Name] = why
 		}
 	}

@@ -35,7 +35,7 @@ func Open(ctx context.Context, l child.Local, name string) (*os.File, error) {
 	if err := Verify(ctx, l, name); err != nil {
 		return nil, err
 	}
-	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() && name != os.DevNull {
 		return nil, fmt.Errorf("%s is not a regular file", name) // it could have no end
 	}
 	return os.Open(name)

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -51,18 +52,23 @@ func (s Sealer) Seals(node nodemap.Node, text func(nodemap.Source) (secret.Secre
 	return all
 }
 
-// Broken says which of a node's secrets and files have another text than when the plan was made; empty if none has. Those that only
-// the plan or only the run has read don't count.
-func (n Node) Broken(now map[string]string) string {
-	var changed []string
-	for place, seal := range n.Seals {
-		if other, known := now[place]; known && other != seal {
+// Broken says why the plan doesn't hold for the secrets and files that a run has read; empty if it does. Those that only
+// the plan has read don't count. Only seals of the same key show whether a text has changed.
+func (n Node) Broken(now map[string]string, sameKey bool) string {
+	var changed, unread []string
+	for _, place := range slices.Sorted(maps.Keys(now)) {
+		switch seal, known := n.Seals[place]; {
+		case !known:
+			unread = append(unread, place)
+		case sameKey && seal != now[place]:
 			changed = append(changed, place)
 		}
 	}
-	if len(changed) == 0 {
-		return ""
+	switch {
+	case changed != nil:
+		return "these have another text than in the plan: " + strings.Join(changed, ", ")
+	case unread != nil:
+		return "the plan has not read " + strings.Join(unread, ", ") + "; for a reboot, plan with the same --reboot"
 	}
-	slices.Sort(changed)
-	return "these have another text than in the plan: " + strings.Join(changed, ", ")
+	return ""
 }

@@ -33,11 +33,19 @@ func TestSeals(t *testing.T) {
 		{"both", `these have another text than in the plan: secrets.db, secrets.same, steps."login"`, holds("", "")},
 		{"a run without secrets", "", nil},
 	} {
-		if got := planned.Broken(ours.Seals(node, tt.now.Get, nil)); got != tt.want {
+		if got := planned.Broken(ours.Seals(node, tt.now.Get, nil), true); got != tt.want {
 			t.Errorf("%s has changed: %q, want %q", tt.name, got, tt.want)
 		}
 	}
 	theirs := NewSealer(make([]byte, KeySize))
+	elsewhere := theirs.Seals(node, holds("", "").Get, nil)
+	if got := planned.Broken(elsewhere, false); got != "" {
+		t.Errorf("with another key: %q", got)
+	}
+	delete(planned.Seals, `steps."login"`)
+	if got := planned.Broken(elsewhere, false); !strings.HasPrefix(got, `the plan has not read steps."login";`) {
+		t.Errorf("a secret that only the run has read: %q", got)
+	}
 	if ours.Name() == theirs.Name() || ours.Name() != NewSealer(bytes.Repeat([]byte{1}, KeySize)).Name() || strings.Contains(ours.Name(), "0101") {
 		t.Errorf("names %s and %s", ours.Name(), theirs.Name())
 	}
