@@ -19,7 +19,7 @@ import (
 // Entry is a line of a known_hosts file that applies to a host.
 type Entry struct {
 	File string
-	// Line counts from 1.
+	// Line counts from 1. It is 0 if File names another source than a file.
 	Line int
 	// Text is the line as it stands in the file.
 	Text string
@@ -35,6 +35,15 @@ func (e Entry) Trusts() bool { return e.Marker != "revoked" }
 // Shared reports whether the line may protect other hosts, too.
 func (e Entry) Shared() bool {
 	return e.Marker == "cert-authority" || strings.ContainsAny(e.hosts(), "*?")
+}
+
+// For is the entry as a line of a known_hosts file, for another name or pattern.
+func (e Entry) For(name string) string {
+	line := name + " " + e.Key + "\n"
+	if e.Marker != "" {
+		return "@" + e.Marker + " " + line
+	}
+	return line
 }
 
 // hosts are the names and patterns for which the line speaks.
@@ -57,6 +66,9 @@ func (e Entry) String() string {
 	}
 	if hosts := e.hosts(); strings.ContainsAny(hosts, "*?,") {
 		others += ", for all of " + hosts
+	}
+	if e.Line == 0 {
+		return fmt.Sprintf("%s (%s%s)", Fingerprint(e.Key), e.File, others)
 	}
 	return fmt.Sprintf("%s (%s line %d%s)", Fingerprint(e.Key), e.File, e.Line, others)
 }

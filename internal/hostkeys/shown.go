@@ -53,6 +53,9 @@ func who(node bool) string {
 // Revoked is the file whose @revoked lines the witness at a path gives to ssh for the node or for its jump hosts, if it is there.
 func Revoked(witness string, node bool) string { return witness + ".revoked." + who(node) }
 
+// Named is the file with the last answer of the user's own command, for the node or for a jump host.
+func Named(witness string, node bool) string { return witness + ".named." + who(node) }
+
 // Record is the file in which the witness at a path writes.
 func Record(witness string) string { return witness + ".keys" }
 

@@ -9,5 +9,7 @@ fi
 [ "$4" = NONE ] || printf '%s %s %s %s\n' "$1" "$3" "$4" "$5" >>"$0.keys"
 [ ! -e "$0.revoked.$1" ] || cat "$0.revoked.$1"
 [ $# -gt 5 ] || exit 0
+named=$0.named.$1
 shift 5
-exec "$@"
+lines=$("$@") || exit
+printf '%s\n' "$lines" | tee "$named"

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -50,6 +51,11 @@ func (e Effective) knownAs(host string) string {
 		return host
 	}
 	return "[" + host + "]:" + port
+}
+
+// canonicalizes reports whether DNS has a say in the host's name.
+func (e Effective) canonicalizes() bool {
+	return slices.Contains([]string{"true", "yes", "always"}, e.Get("canonicalizehostname"))
 }
 
 // askTimeout bounds one `ssh -G`, which may run a Match exec of the user's.

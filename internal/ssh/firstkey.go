@@ -60,11 +60,7 @@ func (id *Identity) saveKey(ctx context.Context, h *checked, e hostkeys.Entry) e
 	if h.savesIn == "" {
 		return nil
 	}
-	text := h.name + " " + e.Key + "\n"
-	if e.Marker != "" {
-		text = "@" + e.Marker + " " + text
-	}
-	entry, err := (&RunDir{Path: id.dir}).Write("first", text)
+	entry, err := (&RunDir{Path: id.dir}).Write("first", e.For(h.name))
 	if err == nil && h.hashes {
 		ctx, cancel := context.WithTimeout(ctx, keyTimeout)
 		defer cancel()

@@ -38,14 +38,15 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 	var lines strings.Builder
 	for _, entry := range entries {
 		if entry.Marker == "revoked" {
-			lines.WriteString("@revoked * " + entry.Key + "\n")
+			lines.WriteString(entry.For("*"))
 		}
 	}
 	for _, key := range hop.pin.keys {
 		lines.WriteString(hop.name + " " + key + "\n") // by name: two ports of one host share their files
 	}
 	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("pin", i), lines.String())
-	hop.files, hop.known, hop.config = []string{file}, &hostkeys.Entry{File: file, Key: hop.pin.keys[0]}, userConfig{}
+	hop.files, hop.config = []string{file}, userConfig{}
+	hop.known, hop.knownAs = &hostkeys.Entry{File: file, Key: hop.pin.keys[0]}, ""
 	return err
 }
 

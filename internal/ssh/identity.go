@@ -172,7 +172,11 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 		id.Notes = append(id.Notes, "a host with an unknown key may get a login, because of "+strings.Join(by, ", "))
 	}
 	if to := id.Effective.Get("hostname"); !strings.EqualFold(to, s.Host) {
-		id.Notes = append(id.Notes, fmt.Sprintf("%s leads to %s (HostName, %s)", s.Host, to, setterOf(s, "HostName")))
+		by := "HostName"
+		if id.Effective.canonicalizes() && !hasOption(s, by) {
+			by = "HostName or CanonicalizeHostname"
+		}
+		id.Notes = append(id.Notes, fmt.Sprintf("%s leads to %s (%s, %s)", s.Host, to, by, setterOf(s, "HostName")))
 	}
 	if note, err := id.otherUser(ctx); err != nil {
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)

@@ -27,13 +27,16 @@ type checked struct {
 	// known is the first entry that names a key to trust. When it is nil, ssh accepts the next
 	// key, unless the user's own ssh is strict.
 	known *hostkeys.Entry
-	// knownAs is the name of that entry, which may be one of the host's other names, see [Identity.names].
+	// knownAs is the name of that entry if the host has several, see [Identity.names]; else empty.
 	knownAs string
 	// config is how the user's own ssh is set for it.
 	config userConfig
 	// pin is that of the node whose machine this jump host is.
 	pin pin
 }
+
+// savedElsewhere reports whether the host's key is saved under another of its names than this one.
+func (h *checked) savedElsewhere(name string) bool { return h.knownAs != "" && h.knownAs != name }
 
 // pin has the only keys that count for a host, and where the user wrote them.
 type pin struct {
@@ -199,18 +202,34 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 			return nil, err
 		}
 		if i := slices.IndexFunc(entries, hostkeys.Entry.Trusts); i >= 0 {
-			h.known, h.knownAs = &entries[i], name
-			break
+			if h.known = &entries[i]; len(names) > 1 {
+				h.knownAs = name
+			}
+			return h, id.lend(h, entries)
 		}
 	}
 	return h, nil
+}
+
+// lend has ssh accept a host's keys under its present name, if they are saved under another one.
+func (id *Identity) lend(h *checked, entries []hostkeys.Entry) error {
+	if !h.savedElsewhere(h.name) || !h.ours {
+		return nil
+	}
+	var lines strings.Builder
+	for _, e := range entries {
+		lines.WriteString(e.For(h.name))
+	}
+	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("lent", len(id.checked)), lines.String())
+	h.files = append(h.files, file)
+	return err
 }
 
 // names are those under which a host's key may be saved: its present one and, with CanonicalizeHostname, the others among
 // which DNS chooses.
 func (id *Identity) names(ctx context.Context, e Effective, host string) ([]string, error) {
 	names := []string{e.KnownAs()}
-	if how := e.Get("canonicalizehostname"); how != "true" && how != "yes" && how != "always" {
+	if !e.canonicalizes() {
 		return names, nil
 	}
 	plain, err := id.client.ask(ctx, "-F", id.file("config"), "-N", "-o", "CanonicalizeHostname=no", "--", host)

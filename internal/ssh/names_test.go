@@ -21,6 +21,7 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		login               bool
 	}{
 		{"a stranger under the short name", domains, "web.a.test OTHER", Settings{Host: "web"}, false},
+		{"the node under the short name", domains, "web.a.test KEY", Settings{Host: "web"}, true},
 		{"a stranger at a fallback", domains + "Host web\nProxyCommand false\nHost *\n", "web.a.test OTHER", Settings{Host: "web", Fallbacks: []string{"vpn"}}, false},
 		{"the node at a fallback", domains + "Host web\nProxyCommand false\nHost *\n", "web.a.test KEY", Settings{Host: "web", Fallbacks: []string{"vpn"}}, true},
 		{"a new host with a full name", domains, "web.a.test OTHER", Settings{Host: "web.b.test"}, true},

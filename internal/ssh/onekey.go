@@ -43,7 +43,7 @@ func (id *Identity) savedKeys(ctx context.Context) (savedKeys, error) {
 	var all savedKeys
 	for _, at := range id.addresses() {
 		h := at.checked[0]
-		if h.known != nil && h.knownAs != h.name {
+		if h.savedElsewhere(h.name) {
 			other := *h
 			other.name, h = h.knownAs, &other
 		}
@@ -81,10 +81,7 @@ func (all savedKeys) countsFor(at *Identity) bool {
 // file is a known_hosts file with the keys, for any name.
 func (all savedKeys) file() (text string) {
 	for _, k := range all {
-		if k.Marker != "" {
-			text += "@" + k.Marker + " "
-		}
-		text += "* " + k.Key + "\n"
+		text += k.For("*")
 	}
 	return text
 }

@@ -38,9 +38,9 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 		last := shown[len(shown)-1]
 		host := c.identity.hostOf(last)
 		entries, _ := c.client.lookUp(ctx, host.files, last.Host)
-		entries = c.identity.withRevoked(entries, last)
+		entries = c.identity.withWitnessed(ctx, entries, last)
 		if last.Node && c.key != nil {
-			if entries = c.identity.withRevoked(c.key.entries(), last); c.identity.compare(last, entries) == keyUnknown {
+			if entries = c.identity.withWitnessed(ctx, c.key.entries(), last); c.identity.compare(last, entries) == keyUnknown {
 				e.Words = c.key.explain(ctx, c.client, last)
 				break
 			}
@@ -79,7 +79,7 @@ func (c *Connection) sawOtherKey(ctx context.Context) bool {
 	if !last.Node || c.key == nil {
 		entries, _ = c.client.lookUp(ctx, c.identity.hostOf(last).files, last.Host)
 	}
-	entries = c.identity.withRevoked(entries, last)
+	entries = c.identity.withWitnessed(ctx, entries, last)
 	return len(entries) > 0 && c.identity.compare(last, entries) != keyTrusted
 }
 
@@ -165,9 +165,10 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, elsewhere)
 	case id.Settings.Untrusted && !revokes:
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, elsewhere)
-	case len(entries) == 0 && host.knownAs != "" && host.knownAs != r.Host:
-		return fmt.Sprintf("%s has a key saved as %s, but DNS has chosen the name %s (CanonicalizeHostname)\n  saved:    %s\n%s\n%s",
-			who, host.knownAs, r.Host, host.known, shown, id.introduce(r, host))
+	case !revokes && host.savedElsewhere(r.Host):
+		return fmt.Sprintf("%s shows another key than the one saved for %s\n  expected: %s\n%s\n"+
+			"DNS has chosen the name %s (CanonicalizeHostname); if that is the right machine, %s",
+			who, host.knownAs, host.known, shown, r.Host, pinItsKey)
 	case len(entries) == 0:
 		settings := id.Settings
 		if !r.Node {
@@ -178,6 +179,9 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 			shown, cmp.Or(strings.Join(host.files, ", "), "any file"), id.introduce(r, host))
 	case revokes:
 		return fmt.Sprintf("%s shows a key that is marked as revoked\n%s\n  revoked:  %s", who, shown, strings.Join(places, "\n  revoked:  "))
+	case slices.ContainsFunc(entries, func(e hostkeys.Entry) bool { return e.File == byCommand }):
+		return fmt.Sprintf("%s shows another key than your KnownHostsCommand names\n  expected: %s\n%s\nif it was reinstalled, change the key where that command gets it",
+			who, strings.Join(places, "\n  expected: "), shown)
 	case slices.ContainsFunc(entries, hostkeys.Entry.Shared):
 		return fmt.Sprintf("%s shows a key that your known hosts don't vouch for\n  expected: %s\n%s\n%s",
 			who, strings.Join(places, "\n  expected: "), shown, keepShared)

@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -26,7 +27,7 @@ func (id *Identity) revoke() error {
 		return err
 	}
 	for _, e := range id.revoked {
-		lines.WriteString("@revoked * " + e.Key + "\n")
+		lines.WriteString(e.For("*"))
 	}
 	if err := write(false); err != nil {
 		return err
@@ -49,9 +50,16 @@ func (id *Identity) shareRevoked() (err error) {
 	return err
 }
 
-// withRevoked adds the entries that revoke a shown key or its authority.
-func (id *Identity) withRevoked(entries []hostkeys.Entry, s hostkeys.Shown) []hostkeys.Entry {
-	return addEntries(entries, slices.DeleteFunc(slices.Clone(id.revoked), func(e hostkeys.Entry) bool { return e.Key != s.Key && e.Key != s.Authority }))
+// withWitnessed adds the entries that ssh got from the witness about a shown key: those that revoke it or its authority, and
+// those of the user's own command.
+func (id *Identity) withWitnessed(ctx context.Context, entries []hostkeys.Entry, s hostkeys.Shown) []hostkeys.Entry {
+	entries = addEntries(entries, slices.DeleteFunc(slices.Clone(id.revoked), func(e hostkeys.Entry) bool { return e.Key != s.Key && e.Key != s.Authority }))
+	named, _ := hostkeys.LookUp(ctx, id.client.Local, hostkeys.Named(id.files.witness, s.Node), s.Host)
+	for _, e := range named {
+		e.File, e.Line = byCommand, 0
+		entries = append(entries, e)
+	}
+	return entries
 }
 
 // addEntries adds those that are not there yet.

@@ -48,6 +48,7 @@ func TestAttacksOnTheWay(t *testing.T) {
 		{"a pinned node's machine", w.pinnedMachine},
 		{"a pinned jump host", w.pinnedJump},
 		{"DNS chooses another name", w.canonicalName},
+		{"the user's KnownHostsCommand", w.knownHostsCommand},
 		{"banner", w.banner},
 		{"another key and silence", w.keyAndSilence},
 		{"bytes", w.bytes},
@@ -139,11 +140,27 @@ func (w netWorld) canonicalName(t *testing.T) {
 	w.write(t, w.rig.Deployer, "/root/.ssh/config", "CanonicalizeHostname yes\nCanonicalDomains a.test b.test\n", 0o600)
 	answer("short.a.test short.a.test.", w.web1)
 	w.deploy(t, "short", "").want(t, "web1", verdict.Unchanged)
+	answer("short.b.test short.b.test.", w.web1)
+	w.deploy(t, "short", "").want(t, "web1", verdict.Unchanged)
 	defer w.noLogin(t, w.web2)()
 	for _, names := range []string{"short.b.test short.b.test.", "short"} {
 		answer(names, w.web2)
-		w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "saved as short.a.test, but DNS has chosen the name "+strings.Fields(names)[0]+" ")
+		w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "another key than the one saved for short.a.test", "DNS has chosen the name "+strings.Fields(names)[0]+" ")
 	}
+}
+
+// A refusal because of the user's command says so, also if the key is saved.
+func (w netWorld) knownHostsCommand(t *testing.T) {
+	names := func(line string) {
+		w.write(t, w.rig.Deployer, "/root/.ssh/config", "Host inside\nKnownHostsCommand /bin/echo "+line+"\n", 0o600)
+	}
+	names("inside " + w.web2.HostKey)
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than your KnownHostsCommand names", " (KnownHostsCommand)")
+	names("inside " + w.web1.HostKey)
+	w.deploy(t, "one", "").want(t, "web1", verdict.Unchanged)
+	w.sh(t, w.rig.Deployer, "echo inside "+w.web1.HostKey+" >>"+stateKeys)
+	names("@revoked inside " + w.web1.HostKey)
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "marked as revoked", " (KnownHostsCommand)")
 }
 
 // A banner can neither hide a wrong key nor invent one.
