@@ -152,7 +152,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	})
 }
 
-// sayStale names the hosts that changed since the plan was made. One new plan helps them all.
+// sayStale names the nodes for which the plan is out of date. One new plan helps them all.
 func sayStale(p Process, results []report.Result) {
 	var nodes []string
 	for _, r := range results {
@@ -161,7 +161,7 @@ func sayStale(p Process, results []report.Result) {
 		}
 	}
 	if len(nodes) > 0 {
-		say(p.Stderr, "%d of %d hosts changed since the plan was made, so nothing was written to them; plan again: %s", len(nodes), len(results), strings.Join(nodes, ", "))
+		say(p.Stderr, "the plan is out of date for %d of %d nodes, so nothing was written to their hosts; plan again: %s", len(nodes), len(results), strings.Join(nodes, ", "))
 	}
 }
 

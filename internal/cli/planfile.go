@@ -117,7 +117,7 @@ func brokenSeals(ctx context.Context, p Process, name string, plan planfile.Plan
 			return nil, err
 		}
 		if now.Name() != plan.SealedBy {
-			say(p.Stderr, "note: the plan %s was made on another machine, so nobody can tell whether its secrets or files have changed since", name)
+			say(p.Stderr, "note: the plan %s was made with another state folder, so nobody can tell whether its secrets or files have changed since", name)
 		}
 	}
 	broken := map[string]string{}
