@@ -47,6 +47,9 @@ var harmless = map[string]*regexp.Regexp{
 // running only chooses the word for a suspect option.
 var running = []string{"proxycommand", "proxyjump", "knownhostscommand", "pkcs11provider", "smartcarddevice", "securitykeyprovider", "xauthlocation"}
 
+// inShell matches an item that ssh pastes into shell commands, with a character that the shell acts on.
+var inShell = regexp.MustCompile("^(?i:hostname|user|hostkeyalias)=.*[`$;|&()<>]")
+
 // ConnectionUses lists the suspect ssh options that the map gives a node.
 func ConnectionUses(n nodemap.Node) (all []Use) {
 	if !fromMap(n, "ssh.options") {
@@ -58,7 +61,7 @@ func ConnectionUses(n nodemap.Node) (all []Use) {
 			continue
 		}
 		kind := Sets
-		if slices.Contains(running, strings.ToLower(keyword)) {
+		if slices.Contains(running, strings.ToLower(keyword)) || inShell.MatchString(item) {
 			kind = Runs
 		}
 		all = append(all, Use{kind, "ssh option " + keyword, value})

@@ -129,3 +129,12 @@ func TestWaysThatNeedTrust(t *testing.T) {
 		t.Error("a name that is not plain is accepted")
 	}
 }
+
+// ssh pastes these values into the operator's Match exec and ProxyCommand.
+func TestNamesThatRunCommands(t *testing.T) {
+	for item, want := range map[string]Kind{"HostName=`date`": Runs, "hostkeyalias=a|x": Runs, "User=$(x)": Runs, "HostName=%h.lan": Sets, "SetEnv=A=$B": Sets} {
+		if uses := ConnectionUses(nodemap.Node{SSH: nodemap.SSH{Options: []string{item}}}); len(uses) != 1 || uses[0].Kind != want {
+			t.Errorf("%s: %v, want %s", item, uses, want)
+		}
+	}
+}
