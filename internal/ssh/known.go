@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
@@ -27,7 +29,7 @@ type checked struct {
 	// known is the first entry that names a key to trust. When it is nil, ssh accepts the next
 	// key, unless the user's own ssh is strict.
 	known *hostkeys.Entry
-	// knownAs is the name of that entry if the host has several, see [Identity.names]; else empty.
+	// knownAs is the name of that entry if the host has several, see [Identity.otherNames]; else empty.
 	knownAs string
 	// config is how the user's own ssh is set for it.
 	config userConfig
@@ -181,7 +183,7 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 		if h.config, err = id.userConfig(ctx, host, e.Get("user")); err != nil {
 			return nil, err
 		}
-		if h.config.exclusive() {
+		if h.config.strict != "" {
 			h.files = slices.Concat(h.config.userFiles, h.config.globalFiles)
 		} else {
 			h.files = id.together(h.config.userFiles, h.config.globalFiles)
@@ -191,56 +193,73 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 		h.savesIn = h.files[0]
 	}
 	h.files = append(h.files, c.files(e, globalFiles)...)
-	id.noteRevoked(slices.Concat(h.files, id.places.Read))
-	names, err := id.names(ctx, e, host)
+	id.noteRevoked(union(id.together(nil, nil), h.files))
+	if h.config.command != "" && id.files.clientConfig != "" {
+		// That command has taken the place of the witness, which names the revoked keys.
+		if err := id.lend(h, "revoked", id.revoked); err != nil {
+			return nil, err
+		}
+	}
+	others, err := id.otherNames(ctx, h, e)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range names {
+	for _, name := range union([]string{h.name}, others) {
 		entries, err := c.lookUp(ctx, h.files, name)
 		if err != nil {
 			return nil, err
 		}
-		if i := slices.IndexFunc(entries, hostkeys.Entry.Trusts); i >= 0 {
-			if h.known = &entries[i]; len(names) > 1 {
-				h.knownAs = name
-			}
-			return h, id.lend(h, entries)
+		i := slices.IndexFunc(entries, hostkeys.Entry.Trusts)
+		if i < 0 {
+			continue
 		}
+		if h.known = &entries[i]; others != nil {
+			h.knownAs = name
+		}
+		if name != h.name {
+			err = id.lend(h, "known", entries)
+		}
+		return h, err
 	}
 	return h, nil
 }
 
-// lend has ssh accept a host's keys under its present name, if they are saved under another one.
-func (id *Identity) lend(h *checked, entries []hostkeys.Entry) error {
-	if !h.savedElsewhere(h.name) || !h.ours {
+// lend has ssh apply entries to a host that are not in its files or not under its name.
+func (id *Identity) lend(h *checked, kind string, entries []hostkeys.Entry) error {
+	if len(entries) == 0 {
 		return nil
 	}
 	var lines strings.Builder
 	for _, e := range entries {
 		lines.WriteString(e.For(h.name))
 	}
-	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("lent", len(id.checked)), lines.String())
+	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("lent-", kind, len(id.checked)), lines.String())
 	h.files = append(h.files, file)
 	return err
 }
 
-// names are those under which a host's key may be saved: its present one and, with CanonicalizeHostname, the others among
-// which DNS chooses.
-func (id *Identity) names(ctx context.Context, e Effective, host string) ([]string, error) {
-	names := []string{e.KnownAs()}
-	if !e.canonicalizes() {
-		return names, nil
+// otherNames are those among which DNS chooses for a host, with CanonicalizeHostname. There are none if an option has
+// chosen the files, to which we can't add one.
+func (id *Identity) otherNames(ctx context.Context, h *checked, e Effective) (names []string, err error) {
+	if !h.ours || !e.canonicalizes() {
+		return nil, nil
 	}
-	plain, err := id.client.ask(ctx, "-F", id.file("config"), "-N", "-o", "CanonicalizeHostname=no", "--", host)
+	plain, err := id.client.ask(ctx, "-F", id.file("config"), "-N", "-o", "CanonicalizeHostname=no", "--", h.host)
 	if err != nil {
 		return nil, err
 	}
+	// These are the rules of resolve_canonicalize in OpenSSH's ssh.c.
 	short := plain.Get("hostname")
-	for _, domain := range strings.Fields(e.Get("canonicaldomains")) {
-		names = union(names, []string{e.knownAs(short + "." + domain)})
+	mostDots, _ := strconv.Atoi(e.Get("canonicalizemaxdots"))
+	_, noAddress := netip.ParseAddr(short)
+	proxied := plain.Get("proxyjump")+plain.Get("proxycommand") != "" && e.Get("canonicalizehostname") != "always"
+	if noAddress == nil || proxied || strings.HasSuffix(short, ".") || strings.Count(short, ".") > mostDots {
+		return nil, nil
 	}
-	return union(names, []string{e.knownAs(short)}), nil
+	for _, domain := range strings.Fields(e.Get("canonicaldomains")) {
+		names = append(names, e.knownAs(short+"."+domain))
+	}
+	return append(names, e.knownAs(short)), nil
 }
 
 // together orders the files for a host's key: the one that a first key goes to, then

@@ -10,29 +10,36 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
 )
 
-// What our own saved keys mean beside the user's configuration. With a ProxyCommand, ssh asks no DNS.
+// What our own saved keys mean beside the user's configuration. The domains are too long for DNS, so no question leaves
+// this machine.
 func TestSavedKeysAndTheConfiguration(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
-	const domains = "CanonicalizeHostname yes\nCanonicalDomains a.test b.test\n"
+	const domains, away = "CanonicalizeHostname always\nCanonicalDomains <A> <B>\n", "Host web\nProxyCommand false\nHost *\n"
+	web, roaming := Settings{Host: "web"}, Settings{Host: "web", Fallbacks: []string{"192.0.2.1"}}
 	for _, tt := range []struct {
 		name, config, saved string
 		settings            Settings
 		login               bool
 	}{
-		{"a stranger under the short name", domains, "web.a.test OTHER", Settings{Host: "web"}, false},
-		{"the node under the short name", domains, "web.a.test KEY", Settings{Host: "web"}, true},
-		{"a stranger at a fallback", domains + "Host web\nProxyCommand false\nHost *\n", "web.a.test OTHER", Settings{Host: "web", Fallbacks: []string{"vpn"}}, false},
-		{"the node at a fallback", domains + "Host web\nProxyCommand false\nHost *\n", "web.a.test KEY", Settings{Host: "web", Fallbacks: []string{"vpn"}}, true},
-		{"a new host with a full name", domains, "web.a.test OTHER", Settings{Host: "web.b.test"}, true},
-		{"a new host with a HostName", domains + "HostName web.b.test\n", "web.a.test OTHER", Settings{Host: "web"}, true},
-		{"a command and a saved key", "KnownHostsCommand /bin/sh -c :\n", "web KEY", Settings{Host: "web"}, true},
-		{"a command and no key", "KnownHostsCommand /bin/sh -c :\n", "db KEY", Settings{Host: "web"}, false},
-		{"a command and a revoked key", "KnownHostsCommand /bin/sh -c \"echo web KEY\"\n", "@revoked web KEY", Settings{Host: "web"}, false},
+		{"a stranger under the short name", domains, "web.<A> <OTHER>", web, false},
+		{"the node under the short name", domains, "web.<A> <KEY>", web, true},
+		{"a stranger at a fallback", domains + away, "web.<A> <OTHER>", roaming, false},
+		{"the node at a fallback", domains + away, "web.<A> <KEY>", roaming, true},
+		{"a new host with a full name", domains, "*.<A> <OTHER>", Settings{Host: "web.b.test"}, true},
+		{"a new host with a HostName", domains + "HostName web.b.test\n", "*.<A> <OTHER>", web, true},
+		{"a new host with an address", domains + "CanonicalizeMaxDots 5\n", "*.<A> <OTHER>", Settings{Host: "192.0.2.1"}, true},
+		{"a new host behind a proxy", "CanonicalizeHostname yes\n" + domains, "web.<A> <OTHER>", web, true},
+		{"a strict ssh and a key that our own file revokes", "StrictHostKeyChecking yes\nUserKnownHostsFile <OWN>\n", "@revoked db <KEY>", web, false},
+		{"a strict ssh and its own key", "StrictHostKeyChecking yes\nUserKnownHostsFile <OWN>\n", "", web, true},
+		{"a command and its key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "", web, true},
+		{"a command and an older key", "KnownHostsCommand /bin/sh -c \"echo web <OTHER>\"\n", "web <KEY>", web, false},
+		{"a command and a revoked key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "@revoked db <KEY>", web, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h, state := newReinstalled(t), t.TempDir()
-			keys := strings.NewReplacer("KEY", h.install(t), "OTHER", otherKey)
+			key := h.install(t)
+			keys := strings.NewReplacer("<KEY>", key, "<OWN>", quoted(write(t, "web "+key+"\n")), "<OTHER>", otherKey, "<A>", strings.Repeat("a", 64), "<B>", strings.Repeat("b", 64))
 			file := state + "/deploy-ssh/known_hosts"
 			if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), os.WriteFile(file, []byte(keys.Replace(tt.saved)+"\n"), 0o600)); err != nil {
 				t.Fatal(err)

@@ -74,7 +74,7 @@ func (all savedKeys) has(under *checked, e hostkeys.Entry) bool {
 // first use doesn't.
 func (all savedKeys) countsFor(at *Identity) bool {
 	return slices.ContainsFunc(all, func(k savedKey) bool {
-		return k.Trusts() && (!at.checked[0].config.exclusive() || k.under.config.exclusive())
+		return k.Trusts() && (at.checked[0].config.strict == "" || k.under.config.strict != "")
 	})
 }
 

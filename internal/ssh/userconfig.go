@@ -12,18 +12,14 @@ type userConfig struct {
 	// user and global are the known_hosts files that it reads.
 	userFiles, globalFiles []string
 	// strict is the setting by which it accepts only known keys; empty when it would accept others
-	// or ask. Its KnownHostsCommand, which is in command, counts as such a setting.
+	// or ask. With it these files alone decide, and command, its KnownHostsCommand, which counts as such a setting.
 	strict, command string
 	// login is the login user; empty when none is set.
 	login string
 }
 
-// byCommand is the strictness of a KnownHostsCommand alone. No key counts as a first one, but those that we have saved or
-// revoked still count.
+// byCommand names the user's own command, as a reason for strictness and as a source of keys.
 const byCommand = "KnownHostsCommand"
-
-// exclusive reports whether only the user's own files count, and not ours.
-func (o *userConfig) exclusive() bool { return o.strict != "" && o.strict != byCommand }
 
 // nobody is a login user that no file sets.
 const nobody = "deploy-ssh-nobody"
@@ -88,12 +84,12 @@ func (id *Identity) readUserConfig(ctx context.Context, host, user string) (user
 	case host == id.Settings.Host && hasOption(id.Settings, "StrictHostKeyChecking"):
 		o.strict = "" // an option of the node's wins over the files
 	case o.command != "":
-		// We can't ask it whether it knows the host, so no key counts as a first one.
+		// We can't ask it whether it knows the host, so no key counts as a first one, nor one that was a first one before.
 		o.strict = cmp.Or(o.strict, byCommand)
 	case id.Settings.Check == AcceptNew:
 		o.strict = ""
 	}
-	if !o.exclusive() && id.files.clientConfig != "" {
+	if o.strict == "" && id.files.clientConfig != "" {
 		all, _ = c.askForEachSession(ctx, host) // the operator may give one because ssh can't read the other
 		o.addFiles(c, all)
 	}

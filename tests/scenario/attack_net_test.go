@@ -158,7 +158,7 @@ func (w netWorld) knownHostsCommand(t *testing.T) {
 	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than your KnownHostsCommand names", " (KnownHostsCommand)")
 	names("inside " + w.web1.HostKey)
 	w.deploy(t, "one", "").want(t, "web1", verdict.Unchanged)
-	w.sh(t, w.rig.Deployer, "echo inside "+w.web1.HostKey+" >>"+stateKeys)
+	w.sh(t, w.rig.Deployer, "echo inside "+w.web1.HostKey+" >>/root/.ssh/known_hosts")
 	names("@revoked inside " + w.web1.HostKey)
 	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "marked as revoked", " (KnownHostsCommand)")
 }
