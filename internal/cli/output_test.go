@@ -44,7 +44,7 @@ func TestOutputHasNoPassword(t *testing.T) {
 // A plan file keeps why a node did not evaluate.
 func TestPlanFileHasNoPassword(t *testing.T) {
 	m := prepared{loaded: loaded{nodes: []nodemap.Node{{Name: "web"}}}}
-	plan, err := (&planFlags{}).planFile(t.Context(), time.Now(), Process{}, ".#nodes", nil, m, &deploy.Source{}, nil, []report.Planned{{Reason: "error: unable to download 'https://me:t0ps@git.example'"}})
+	plan, err := (&planFlags{}).planFile(time.Now(), Process{}, ".#nodes", nil, m, &deploy.Source{}, nil, nil, []report.Planned{{Reason: "error: unable to download 'https://me:t0ps@git.example'"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -139,13 +139,17 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 		defer release()
 	}
 	options := deploy.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild}
+	files := map[string]map[string]string{}
 	if file != nil {
 		options.Fits = planfile.Fits
+		for _, n := range m.nodes {
+			files[n.Name] = looseFiles(ctx, p, n) // now, so that a later edit makes the plan stale
+		}
 	}
 	all := fleet.Plan(ctx, m.nodes, buildErrors, options)
 	code := summarize(ctx, out, all)
 	if file != nil && ctx.Err() == nil {
-		plan, err := f.planFile(ctx, out.began, p, ref, nixArgs, m, source, secrets, all)
+		plan, err := f.planFile(out.began, p, ref, nixArgs, m, source, secrets, files, all)
 		if err == nil {
 			err = writePlan(file, plan)
 		}
@@ -158,8 +162,8 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	return out.exit(code)
 }
 
-// planFile is the content of the plan file.
-func (f *planFlags) planFile(ctx context.Context, began time.Time, p Process, ref string, nixArgs []string, m prepared, source *deploy.Source, secrets *vault.Vault, all []report.Planned) (planfile.Plan, error) {
+// planFile is the content of the plan file. files has the [looseFiles] of each node.
+func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []string, m prepared, source *deploy.Source, secrets *vault.Vault, files map[string]map[string]string, all []report.Planned) (planfile.Plan, error) {
 	dir, err := filepath.Abs(or(p.Dir, "."))
 	if err != nil {
 		return planfile.Plan{}, err
@@ -176,15 +180,14 @@ func (f *planFlags) planFile(ctx context.Context, began time.Time, p Process, re
 	plan.Generations = f.generations.over(nodemap.Deploy{})
 	var seals planfile.Sealer
 	for i, n := range m.nodes {
-		files := looseFiles(ctx, p, n)
-		if plan.SealedBy == "" && (secrets != nil || len(files) > 0) {
+		if plan.SealedBy == "" && (secrets != nil || len(files[n.Name]) > 0) {
 			if seals, err = sealer(p); err != nil {
 				return plan, err
 			}
 			plan.SealedBy = seals.Name()
 		}
 		planned := planfile.Redact(p.hidden.redactor(), all[i], p.hidden.public())
-		plan.Nodes = append(plan.Nodes, planfile.Node{Node: n, Planned: planned, Revision: source.Revisions[n.Name], Seals: seals.Seals(n, secrets.Get, files)})
+		plan.Nodes = append(plan.Nodes, planfile.Node{Node: n, Planned: planned, Revision: source.Revisions[n.Name], Seals: seals.Seals(n, secrets.Get, files[n.Name])})
 	}
 	return plan, nil
 }
