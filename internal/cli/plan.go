@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -157,7 +158,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 			say(p.Stderr, "writing the plan to %s: %v", f.out, err)
 			return exitCode(verdict.ExitFailed)
 		}
-		say(p.Stderr, "wrote the plan to %s; to apply it, run: deploy-ssh apply --plan %s", f.out, f.out)
+		say(p.Stderr, "wrote the plan to %s; to apply it, run: deploy-ssh apply --plan %s", f.out, shell.Line(f.out))
 	}
 	return out.exit(code)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
@@ -188,7 +189,7 @@ func noteUntracked(ctx context.Context, p Process, path, name string) {
 		return
 	}
 	if known, err := git("ls-files", "--", filepath.Base(path)); err == nil && known == "" {
-		say(p.Stderr, "note: Nix sees the file only after: git add %s", name)
+		say(p.Stderr, "note: Nix sees the file only after: git add %s", shell.Line(name))
 	}
 }
 

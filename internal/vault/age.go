@@ -12,6 +12,7 @@ import (
 	"filippo.io/age/armor"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 // ageIntro begins each age file that is not armored.
@@ -30,7 +31,7 @@ func isAge(text []byte) bool {
 func (k keyring) decrypt(file string, text []byte) ([]byte, error) {
 	switch {
 	case len(bytes.TrimSpace(text)) == 0:
-		return nil, fmt.Errorf("it is empty; write a secret with deploy-ssh secrets edit %s", file)
+		return nil, fmt.Errorf("it is empty; write a secret with deploy-ssh secrets edit %s", shell.Line(file))
 	case !isAge(text):
 		return nil, fmt.Errorf("it is not an age file%s", whatElse(file, text))
 	}
