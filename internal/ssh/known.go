@@ -204,7 +204,11 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range union([]string{h.name}, others) {
+	names := []string{h.name}
+	for _, other := range others {
+		names = union(names, []string{e.knownAs(other)})
+	}
+	for _, name := range names {
 		entries, err := c.lookUp(ctx, h.files, name)
 		if err != nil {
 			return nil, err
@@ -221,7 +225,21 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 		}
 		return h, err
 	}
-	return h, nil
+	return h, id.strictUnderAny(ctx, h, others, e.Get("user"))
+}
+
+// strictUnderAny allows no first key if the user's ssh is strict for another name of the host, which DNS could have chosen.
+func (id *Identity) strictUnderAny(ctx context.Context, h *checked, others []string, user string) error {
+	for _, other := range others {
+		config, err := id.userConfig(ctx, other, user)
+		if err != nil {
+			return err
+		}
+		if h.config.strict == "" && config.strict != "" {
+			h.config.strict = config.strict + " for " + other
+		}
+	}
+	return nil
 }
 
 // lend has ssh apply entries to a host that are not in its files or not under its name.
@@ -257,9 +275,12 @@ func (id *Identity) otherNames(ctx context.Context, h *checked, e Effective) (na
 		return nil, nil
 	}
 	for _, domain := range strings.Fields(e.Get("canonicaldomains")) {
-		names = append(names, e.knownAs(short+"."+domain))
+		if domain == "none" {
+			continue
+		}
+		names = append(names, short+"."+domain)
 	}
-	return append(names, e.knownAs(short)), nil
+	return append(names, short), nil
 }
 
 // together orders the files for a host's key: the one that a first key goes to, then

@@ -25,13 +25,17 @@ const byCommand = "KnownHostsCommand"
 const nobody = "deploy-ssh-nobody"
 
 // userConfigText is a configuration with which ssh reads what it reads without one. The values at
-// its end count where no file has one, which tells ssh's defaults from what somebody has written.
-func userConfigText(clientConfig string) string {
-	files := implicitFiles
+// its end count where no file has one, which tells ssh's defaults from what somebody has written. They
+// must wait for the last pass if ssh reads the files twice.
+func userConfigText(clientConfig string, twice bool) string {
+	files, last := implicitFiles, "Match all"
 	if clientConfig != "" {
 		files = "    Include " + clientConfig + "\n"
 	}
-	return "Match all\n" + files + "Match all\n    StrictHostKeyChecking accept-new\n    User " + nobody + "\n"
+	if twice {
+		last = "Match canonical all"
+	}
+	return "Match all\n" + files + last + "\n    StrictHostKeyChecking accept-new\n    User " + nobody + "\n"
 }
 
 // userConfig asks ssh about a host and the user that we log in there as. If the operator gave a
@@ -53,11 +57,7 @@ func (id *Identity) userConfig(ctx context.Context, host, user string) (userConf
 
 func (id *Identity) readUserConfig(ctx context.Context, host, user string) (userConfig, error) {
 	c := id.client
-	path, err := (&RunDir{Path: id.dir}).Write("user", userConfigText(id.files.clientConfig))
-	if err != nil {
-		return userConfig{}, err
-	}
-	all, err := c.askForEachSession(ctx, host, "-F", path)
+	all, err := id.askUserFiles(ctx, host, "")
 	if err != nil {
 		return userConfig{}, err
 	}
@@ -65,16 +65,21 @@ func (id *Identity) readUserConfig(ctx context.Context, host, user string) (user
 	if o.login = all[0].Get("user"); o.login == nobody {
 		o.login = ""
 	}
+	login := ""
 	if user != "" && user != o.login {
 		// A Match line can be for those who log in as this user. It is named in the file, since
 		// ssh takes fewer characters on its command line, and since version 10 expands %.
-		text := "User " + quoted(strings.ReplaceAll(user, "%", "%%")) + "\n" + userConfigText(id.files.clientConfig)
-		if path, err = (&RunDir{Path: id.dir}).Write("user", text); err != nil {
+		login = "User " + quoted(strings.ReplaceAll(user, "%", "%%")) + "\n"
+		if all, err = id.askUserFiles(ctx, host, login); err != nil {
 			return userConfig{}, err
 		}
-		if all, err = c.askForEachSession(ctx, host, "-F", path); err != nil {
+	}
+	if naming := namingOptions(id.Settings); naming != "" && host == id.Settings.Host {
+		more, err := id.askUserFiles(ctx, host, naming+login)
+		if err != nil {
 			return userConfig{}, err
 		}
+		all = append(all, more...)
 	}
 	o.addFiles(c, all)
 	for _, e := range all {
@@ -90,10 +95,36 @@ func (id *Identity) readUserConfig(ctx context.Context, host, user string) (user
 		o.strict = ""
 	}
 	if o.strict == "" && id.files.clientConfig != "" {
-		all, _ = c.askForEachSession(ctx, host) // the operator may give one because ssh can't read the other
+		all, _, _ = c.askForEachSession(ctx, host) // the operator may give one because ssh can't read the other
 		o.addFiles(c, all)
 	}
 	return o, nil
+}
+
+// namingOptions are the lines of a node's options that decide which blocks of a configuration apply to it.
+func namingOptions(s Settings) (lines string) {
+	for _, item := range s.Options {
+		if key := strings.ToLower(optionKey(item)); key == "hostname" || key == "tag" || strings.HasPrefix(key, "canonical") {
+			lines += item + "\n"
+		}
+	}
+	return lines
+}
+
+// askUserFiles returns how ssh reads the user's configuration after these lines.
+func (id *Identity) askUserFiles(ctx context.Context, host, lines string) ([]Effective, error) {
+	ask := func(twice bool) ([]Effective, string, error) {
+		path, err := (&RunDir{Path: id.dir}).Write("user", lines+userConfigText(id.files.clientConfig, twice))
+		if err != nil {
+			return nil, "", err
+		}
+		return id.client.askForEachSession(ctx, host, "-F", path)
+	}
+	all, log, err := ask(false)
+	if strings.Contains(log, "re-parsing configuration") { // for CanonicalizeHostname or Match final
+		all, _, err = ask(true)
+	}
+	return all, err
 }
 
 func (o *userConfig) addFiles(c *Client, all []Effective) {
@@ -103,25 +134,25 @@ func (o *userConfig) addFiles(c *Client, all []Effective) {
 }
 
 // askForEachSession returns how ssh reads its configuration for a shell. If that has a "Match sessiontype", which shows only
-// in the debug log, it adds the readings for a command and for a connection without a session.
-func (c *Client) askForEachSession(ctx context.Context, host string, args ...string) ([]Effective, error) {
+// in the debug log, it adds the readings for a command and for a connection without a session. It returns that log, too.
+func (c *Client) askForEachSession(ctx context.Context, host string, args ...string) ([]Effective, string, error) {
 	shell, log, err := c.askWithLog(ctx, slices.Concat(args, []string{"-vv", "--", host})...)
 	if err != nil {
 		_, plain := c.ask(ctx, slices.Concat(args, []string{"--", host})...) // the reason without the log
-		return nil, cmp.Or(plain, err)
+		return nil, "", cmp.Or(plain, err)
 	}
 	all := []Effective{shell}
 	if !strings.Contains(strings.ToLower(log), "sessiontype") {
-		return all, nil
+		return all, log, nil
 	}
 	for _, session := range [][]string{{"-o", "RemoteCommand=none", "--", host, "true"}, {"-N", "--", host}} {
 		e, err := c.ask(ctx, slices.Concat(args, session)...)
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		all = append(all, e)
 	}
-	return all, nil
+	return all, log, nil
 }
 
 // strictness names the setting by which ssh refuses unknown hosts; empty when it accepts them.

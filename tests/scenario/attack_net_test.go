@@ -137,8 +137,11 @@ func (w netWorld) canonicalName(t *testing.T) {
 	answer := func(name string, h *rig.Host) {
 		w.sh(t, w.rig.Deployer, "{ cat /root/hosts; echo "+h.Addr+" "+name+"; } >/etc/hosts")
 	}
-	w.write(t, w.rig.Deployer, "/root/.ssh/config", "CanonicalizeHostname yes\nCanonicalDomains a.test b.test\n", 0o600)
+	const domains = "CanonicalizeHostname yes\nCanonicalDomains a.test b.test\n"
 	answer("short.a.test short.a.test.", w.web1)
+	w.write(t, w.rig.Deployer, "/root/.ssh/config", domains+"Host *.a.test\nStrictHostKeyChecking yes\n", 0o600)
+	w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "only known keys are accepted")
+	w.write(t, w.rig.Deployer, "/root/.ssh/config", domains, 0o600)
 	w.deploy(t, "short", "").want(t, "web1", verdict.Unchanged)
 	answer("short.b.test short.b.test.", w.web1)
 	w.deploy(t, "short", "").want(t, "web1", verdict.Unchanged)
