@@ -34,7 +34,26 @@ func (id *Identity) prepareFallbacks(ctx context.Context) error {
 		id.Fallbacks = append(id.Fallbacks, other)
 		id.Weakened, id.Notes = union(id.Weakened, other.Weakened), union(id.Notes, other.Notes)
 	}
-	return id.shareRevoked()
+	return errors.Join(id.shareRevoked(), id.shareStrictness(ctx))
+}
+
+// shareStrictness allows no first key at any address of a node if the user's ssh is strict at one. Whoever blocks that
+// address would choose the other.
+func (id *Identity) shareStrictness(ctx context.Context) error {
+	all := id.addresses()
+	strict := slices.IndexFunc(all, func(at *Identity) bool { return !at.Pinned && at.checked[0].config.strict != "" })
+	if strict < 0 {
+		return nil
+	}
+	for _, at := range all {
+		if h := at.checked[0]; h.known == nil && h.config.strict == "" {
+			h.config.strict = all[strict].checked[0].config.strict + " for " + all[strict].Settings.Host
+			if err := errors.Join(at.writeConfig(ctx), at.askAgain(ctx)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func union(a, b []string) []string {

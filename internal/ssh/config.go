@@ -59,7 +59,9 @@ type files struct {
 type trusted struct {
 	node saved // for a node without a pin
 	hops []saved
-	rest saved // for hosts that no Host line can name
+	rest saved // for hosts that no Host line names
+	// foreseen is whether hops has all jump hosts that we have seen.
+	foreseen bool
 	// jumps is whether there is a jump host, among hops or the rest.
 	jumps bool
 	// kerberos is whether the ssh at hand is built with it. Otherwise it warns of each keyword for it.
@@ -151,6 +153,15 @@ func config(s Settings, f files, t trusted, l limits) string {
 		b.WriteString("Match all\n" + t.closed(false) + "    SetEnv DEPLOY_SSH_UNTRUSTED=1\n")
 	} else if t.jumps && f.clientConfig != "" {
 		fmt.Fprintf(&b, "Host * !%s\n%s", s.Host, t.closed(false))
+	}
+
+	if f.clientConfig != "" && t.foreseen {
+		// Nor does that file let in a jump host that we have not seen.
+		fmt.Fprintf(&b, "Host * !%s", s.Host)
+		for _, hop := range t.hops {
+			b.WriteString(" !" + hop.host)
+		}
+		b.WriteString("\n" + t.trust("yes"))
 	}
 
 	if f.clientConfig != "" {

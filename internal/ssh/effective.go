@@ -58,6 +58,15 @@ func (e Effective) canonicalizes() bool {
 	return slices.Contains([]string{"true", "yes", "always"}, e.Get("canonicalizehostname"))
 }
 
+// jump is the value of ProxyJump for a host, with the tokens that ssh replaces only when it connects.
+func (e Effective) jump(host string) string {
+	alias := e.Get("hostkeyalias")
+	if alias == "" || alias == "none" {
+		alias = host
+	}
+	return strings.NewReplacer("%%", "%", "%h", e.Get("hostname"), "%k", alias, "%n", host, "%p", e.Get("port"), "%r", e.Get("user")).Replace(e.Get("proxyjump"))
+}
+
 // askTimeout bounds one `ssh -G`, which may run a Match exec of the user's.
 const askTimeout = 30 * time.Second
 

@@ -38,7 +38,7 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool
 			return nil, err
 		}
 	}
-	file, err := c.Dir.Write("git", gitConfig(client, c.limits()))
+	file, err := c.Dir.Write("git", gitConfig(client, untrusted, c.limits()))
 	if err != nil {
 		return nil, err
 	}
@@ -58,8 +58,11 @@ func (c *Client) waryEnv(command string) []string {
 const wary = " -a -x -k -S none -o ClearAllForwardings=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no"
 
 // gitConfig is the ssh_config of git's ssh. The user's own files decide which hosts it trusts.
-func gitConfig(client string, l limits) string {
+func gitConfig(client string, untrusted bool, l limits) string {
 	text := "# Written by deploy-ssh for one run: for the ssh that git starts.\n" + forced
+	if untrusted {
+		text += "    StrictHostKeyChecking yes\n    UpdateHostKeys no\n" // a jump host's ssh gets this file, but no arguments
+	}
 	if client != "" {
 		return text + fmt.Sprintf("    Include %s\nMatch all\n", client) + l.String()
 	}

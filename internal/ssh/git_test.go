@@ -75,3 +75,13 @@ func clientWith(t *testing.T, env ...string) *Client {
 	c.Local.Env = append(c.Local.Env, env...)
 	return c
 }
+
+// The ssh for a jump host gets only the file.
+func TestJumpHostOfAnUntrustedInput(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh")
+	file := write(t, gitConfig(quoted(write(t, "StrictHostKeyChecking accept-new\n")), true, client(t).limits()))
+	if e, err := client(t).ask(t.Context(), "-F", file, "gw"); err != nil || strictness(e) == "" {
+		t.Errorf("it would save a first key: %v", err)
+	}
+}

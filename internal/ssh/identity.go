@@ -357,9 +357,9 @@ const maxHops = 16
 
 // hops finds the jump hosts: those of the node, and those that the first of them has itself.
 func (id *Identity) hops(ctx context.Context) ([]Problem, error) {
-	e := id.Effective
+	e, host := id.Effective, id.Settings.Host
 	for len(id.Hops) < maxHops {
-		hops, err := parseJump(e.Get("proxyjump"))
+		hops, err := parseJump(e.jump(host))
 		if err != nil {
 			return []Problem{{Field: "options", Index: -1, Text: err.Error()}}, nil
 		}
@@ -371,7 +371,7 @@ func (id *Identity) hops(ctx context.Context) ([]Problem, error) {
 				return []Problem{{Field: "options", Index: -1, Text: loopText("ProxyJump "+h.String(), id.Settings.Host)}}, nil
 			}
 		}
-		id.Hops = append(hops, id.Hops...)
+		id.Hops, host = append(hops, id.Hops...), hops[0].Host
 		// Only the first one's own configuration can still add a jump: for the others
 		// ssh gives the rest of the chain on the command line.
 		if e, err = id.askHop(ctx, hops[0]); err != nil {

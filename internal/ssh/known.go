@@ -33,6 +33,8 @@ type checked struct {
 	knownAs string
 	// config is how the user's own ssh is set for it.
 	config userConfig
+	// unforeseen marks a jump host that the configuration didn't name when we asked.
+	unforeseen bool
 	// pin is that of the node whose machine this jump host is.
 	pin pin
 }
@@ -99,6 +101,11 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 	if err := id.noteWeakHopPins(ctx); err != nil || id.Pinned {
 		return err
 	}
+	return id.askAgain(ctx)
+}
+
+// askAgain notes how ssh reads the configuration after a change.
+func (id *Identity) askAgain(ctx context.Context) error {
 	effective, err := id.client.ask(ctx, "-F", id.file("config"), "-N", "--", id.Settings.Host)
 	if err == nil {
 		id.Effective = effective
@@ -132,8 +139,9 @@ func (id *Identity) trusted() (trusted, error) {
 		nothing := saved{files: []string{id.file(undecided)}}
 		return trusted{node: nothing, rest: nothing, substitutes: id.substitutes}, nil
 	}
-	rest, err := id.plain(id.together(nil, nil))
-	t := trusted{rest: saved{files: rest}, jumps: len(id.Hops) > 0, substitutes: id.substitutes}
+	var err error
+	// A Match line or DNS can give the connection a jump host that we have not seen. It has no files, so no key passes.
+	t := trusted{rest: saved{known: true}, foreseen: true, jumps: len(id.Hops) > 0, substitutes: id.substitutes}
 	t.kerberos = id.Effective.Get("gssapidelegatecredentials") != ""
 	for i, h := range id.checked {
 		files, plainErr := id.plain(h.files)
@@ -144,7 +152,7 @@ func (id *Identity) trusted() (trusted, error) {
 		case i == 0 && !id.Pinned:
 			t.node = s
 		case !hostPattern(h.host):
-			t.rest = saved{files: files}
+			t.rest, t.foreseen = s, false
 		case same >= 0:
 			// Two ports of one host: a Host line speaks of both. A first key must not go to the file of a pin, which ends with the run.
 			first, second := t.hops[same].files, files
@@ -315,8 +323,12 @@ const (
 // files are the known_hosts files that a keyword names.
 func (c *Client) files(e Effective, keyword string) []string {
 	var all []string
-	for _, file := range split(e.Get(keyword)) {
-		if file != "none" && file != "/dev/null" {
+	exists := func(file string) bool {
+		_, err := os.Stat(c.home(file))
+		return err == nil
+	}
+	for _, file := range split(e.Get(keyword), exists) {
+		if file != "" && file != "none" && file != "/dev/null" {
 			all = append(all, c.home(file))
 		}
 	}
@@ -325,11 +337,15 @@ func (c *Client) files(e Effective, keyword string) []string {
 
 // split parts a list of files as `ssh -G` prints it: by blanks, unquoted, so that
 // a file with a blank in its name is found by being there.
-func split(list string) []string {
-	if _, err := os.Stat(list); err == nil && list != "" {
-		return []string{list}
+func split(list string, exists func(string) bool) (files []string) {
+	for words := strings.Split(list, " "); len(words) > 0; {
+		n := len(words)
+		for n > 1 && !exists(strings.Join(words[:n], " ")) {
+			n--
+		}
+		files, words = append(files, strings.Join(words[:n], " ")), words[n:]
 	}
-	return strings.Fields(list)
+	return files
 }
 
 // lookUp looks a name up in several files.

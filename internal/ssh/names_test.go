@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,6 +38,7 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		{"strict for a name that DNS has not chosen", domains + "Host *.<B>\nStrictHostKeyChecking yes\nHost *\n", "", web, false},
 		{"saved, and strict for such a name", domains + "Host *.<B>\nStrictHostKeyChecking yes\nHost *\n", "web <KEY>", web, true},
 		{"strict for the HostName of an option", "Match final host *.test\nStrictHostKeyChecking yes\nMatch all\n", "", Settings{Host: "web", Options: []string{"HostName=web.test"}}, false},
+		{"strict for an address that is blocked", "Host web\nKnownHostsCommand /bin/sh -c \"echo web <OTHER>\"\n" + away, "", roaming, false},
 		{"a command and its key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "", web, true},
 		{"a command and an older key", "KnownHostsCommand /bin/sh -c \"echo web <OTHER>\"\n", "web <KEY>", web, false},
 		{"a command and a revoked key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "@revoked db <KEY>", web, false},
@@ -65,5 +67,13 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 				t.Errorf("%d logins with the error %v; want a login: %v", logins, err, tt.login)
 			}
 		})
+	}
+}
+
+func TestFilesWithBlanks(t *testing.T) {
+	exists := func(file string) bool { return file == "/k h" || file == "/a" || file == "/two  blanks" }
+	want := []string{"/a", "/k h", "/missing", "/two  blanks"}
+	if got := split(strings.Join(want, " "), exists); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

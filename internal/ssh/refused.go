@@ -116,6 +116,9 @@ func (id *Identity) hostOf(s hostkeys.Shown) *checked {
 			return h
 		}
 	}
+	if !s.Node {
+		return &checked{host: s.Host, unforeseen: true}
+	}
 	return &checked{host: id.Settings.Host, files: id.KnownHosts}
 }
 
@@ -161,6 +164,9 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	}
 	const elsewhere = "the map may lead this name to another machine, so change no key for it; connect once from a branch that you trust"
 	switch {
+	case host.unforeseen && !revokes:
+		return fmt.Sprintf("ssh has chosen %s, which it didn't name when the run began, so no key counts for it\n%s\n"+
+			"a Match line or DNS has answered differently; run again", who, shown)
 	case id.Settings.Untrusted && len(entries) == 0:
 		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, elsewhere)
 	case id.Settings.Untrusted && !revokes:

@@ -49,6 +49,7 @@ func TestAttacksOnTheWay(t *testing.T) {
 		{"a pinned jump host", w.pinnedJump},
 		{"DNS chooses another name", w.canonicalName},
 		{"the user's KnownHostsCommand", w.knownHostsCommand},
+		{"a jump host that ssh -G doesn't name", w.hiddenJump},
 		{"banner", w.banner},
 		{"another key and silence", w.keyAndSilence},
 		{"bytes", w.bytes},
@@ -164,6 +165,20 @@ func (w netWorld) knownHostsCommand(t *testing.T) {
 	w.sh(t, w.rig.Deployer, "echo inside "+w.web1.HostKey+" >>/root/.ssh/known_hosts")
 	names("@revoked inside " + w.web1.HostKey)
 	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "marked as revoked", " (KnownHostsCommand)")
+}
+
+func (w netWorld) hiddenJump(t *testing.T) {
+	configure := func(text string) { w.write(t, w.rig.Deployer, "/root/.ssh/config", text, 0o600) }
+	check := w.noLogin(t, w.gw)
+	// Only the connection has this variable, as if the network changed after the questions.
+	configure("Match originalhost short exec \"printenv SSH_WITNESS_LOGIN\"\nProxyJump gw\n")
+	w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "ssh has chosen the jump host gw, which it didn't name")
+	w.sh(t, w.rig.Deployer, "{ echo StrictHostKeyChecking accept-new; cat /root/.ssh/config; } >/root/client.conf")
+	w.deploy(t, "short", "", "-F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "which it didn't name")
+	configure("Host short\nHostName inside\nHostKeyAlias gw\nProxyJump %k\n")
+	w.sh(t, w.rig.Deployer, "echo gw "+w.web2.HostKey+" >/root/.ssh/known_hosts")
+	w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows another key than the saved one")
+	check()
 }
 
 // A banner can neither hide a wrong key nor invent one.
