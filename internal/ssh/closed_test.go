@@ -168,5 +168,10 @@ func TestUntrustedHostGetsNoVariable(t *testing.T) {
 		if got := id.Effective.Get("setenv"); strings.Contains(got, "secret") == untrusted {
 			t.Errorf("untrusted: %v; ssh sends %q", untrusted, got)
 		}
+		// Only the operator's environment can give an untrusted map such options.
+		id = prepared(t, Settings{Host: "web1", User: "root", Untrusted: untrusted, Options: []string{"SetEnv=TOKEN=secret", "ForwardAgent=yes"}})
+		if got := id.Effective; strings.Contains(got.Get("setenv"), "secret") == untrusted || (got.Get("forwardagent") == "no") != untrusted {
+			t.Errorf("untrusted: %v; with options, ssh sends %q and forwards the agent: %s", untrusted, got.Get("setenv"), got.Get("forwardagent"))
+		}
 	}
 }

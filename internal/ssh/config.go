@@ -133,6 +133,11 @@ func config(s Settings, f files, t trusted, l limits) string {
 	if s.Check == Strict {
 		b.WriteString("    StrictHostKeyChecking yes\n")
 	}
+	if s.Untrusted {
+		// A stranger has chosen the host, so not even the operator's options open anything to it.
+		// The first SetEnv replaces all later ones, whose values can be secrets.
+		b.WriteString(t.closed(false) + "    SetEnv DEPLOY_SSH_UNTRUSTED=1\n")
+	}
 
 	fmt.Fprintf(&b, "Host %s\n", s.Host)
 	fmt.Fprintf(&b, "    ControlPath %s\n", f.controlPath)
@@ -147,11 +152,8 @@ func config(s Settings, f files, t trusted, l limits) string {
 		fmt.Fprintf(&b, "    IdentityFile %s\n    IdentitiesOnly yes\n", f.key)
 	}
 
-	// Not even the operator's file opens anything to a host that a stranger has chosen, or to a jump host.
-	if s.Untrusted {
-		// The first SetEnv replaces all later ones, whose values can be secrets.
-		b.WriteString("Match all\n" + t.closed(false) + "    SetEnv DEPLOY_SSH_UNTRUSTED=1\n")
-	} else if t.jumps && f.clientConfig != "" {
+	// Not even the operator's file opens anything to a jump host.
+	if t.jumps && f.clientConfig != "" {
 		fmt.Fprintf(&b, "Host * !%s\n%s", s.Host, t.closed(false))
 	}
 
