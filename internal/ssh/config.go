@@ -80,6 +80,8 @@ type saved struct {
 	files []string
 	// command is the user's own KnownHostsCommand where that is to decide; else empty.
 	command string
+	// held is whether the host has a pin that the client configuration didn't weaken when we asked.
+	held bool
 }
 
 // limits are the bounded waits of every connection.
@@ -166,17 +168,26 @@ func config(s Settings, f files, t trusted, l limits) string {
 		b.WriteString("\n" + t.trust("yes"))
 	}
 
+	node := t.trust(checking(t.node.known), t.node.files...)
+	if f.pin != "" {
+		node = t.trust("yes", f.pin)
+	}
+	node = fmt.Sprintf("Host %s\n%s    KnownHostsCommand %s\n", s.Host, node, witnessed(f.witness, true, t.node.command))
+
 	if f.clientConfig != "" {
+		// A Match line must not weaken a pin later, when nobody would say so.
+		if t.node.held {
+			b.WriteString(node)
+		}
+		for _, hop := range t.hops {
+			if hop.held {
+				fmt.Fprintf(&b, "Host %s\n%s    KnownHostsCommand %s\n", hop.host, t.trust("yes", hop.files...), hostkeys.Command(f.witness, false))
+			}
+		}
 		fmt.Fprintf(&b, "Match all\n    Include %s\n", f.clientConfig)
 	}
 
-	fmt.Fprintf(&b, "Host %s\n", s.Host)
-	if f.pin != "" {
-		b.WriteString(t.trust("yes", f.pin))
-	} else {
-		b.WriteString(t.trust(checking(t.node.known), t.node.files...))
-	}
-	fmt.Fprintf(&b, "    KnownHostsCommand %s\n", witnessed(f.witness, true, t.node.command))
+	b.WriteString(node)
 
 	// Hops that no node pins are trusted on first use with the same saved keys, also when this node is pinned.
 	for _, hop := range t.hops {

@@ -80,7 +80,9 @@ func (c *Client) ask(ctx context.Context, args ...string) (Effective, error) {
 func (c *Client) askWithLog(ctx context.Context, args ...string) (Effective, string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, askTimeout, fmt.Errorf("no answer within %v", askTimeout))
 	defer cancel()
-	result, err := c.Local.Run(ctx, child.Command{Name: "ssh", Args: append([]string{"-G", "-T"}, args...), Subject: "ssh -G"})
+	// A name that DNS doesn't know must fail its own connection, not the question.
+	args = append([]string{"-G", "-T", "-o", "CanonicalizeFallbackLocal=yes"}, args...)
+	result, err := c.Local.Run(ctx, child.Command{Name: "ssh", Args: args, Subject: "ssh -G"})
 	if err != nil {
 		return nil, "", err
 	}

@@ -50,9 +50,9 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 	return err
 }
 
-// noteWeakHopPins names the pins of jump hosts that the operator's client configuration overrides, or that share a Host line with
-// saved keys.
-func (id *Identity) noteWeakHopPins(ctx context.Context) error {
+// holdHopPins names the pins of jump hosts that the operator's client configuration overrides, or that share a Host line with
+// saved keys. It puts the others above that configuration.
+func (id *Identity) holdHopPins(ctx context.Context) error {
 	hops := id.checked[len(id.checked)-len(id.Hops):]
 	for i, hop := range hops {
 		if hop.pin.keys != nil && slices.ContainsFunc(hops, func(other *checked) bool { return other.host == hop.host && other.pin.keys == nil }) {
@@ -71,9 +71,14 @@ func (id *Identity) noteWeakHopPins(ctx context.Context) error {
 		}
 		if by := overridden(e, Settings{ClientConfig: id.Settings.ClientConfig}, want); by != nil {
 			id.Notes = append(id.Notes, fmt.Sprintf("the pin of the jump host %s is weakened by %s", hop.host, strings.Join(by, ", ")))
+		} else {
+			hop.held = id.unchecked(id.Hops[i], e) == nil
 		}
 	}
-	return nil
+	if !slices.ContainsFunc(hops, func(hop *checked) bool { return hop.held }) {
+		return nil
+	}
+	return id.writeConfig(ctx)
 }
 
 // isHop reports whether another node has the address and the port of jump host number i, and is reached from the same

@@ -37,6 +37,8 @@ type checked struct {
 	unforeseen bool
 	// pin is that of the node whose machine this jump host is.
 	pin pin
+	// held is whether nothing weakens that pin.
+	held bool
 }
 
 // savedElsewhere reports whether the host's key is saved under another of its names than this one.
@@ -98,7 +100,7 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 	if err := errors.Join(id.revoke(), id.writeConfig(ctx)); err != nil {
 		return err
 	}
-	if err := id.noteWeakHopPins(ctx); err != nil || id.Pinned {
+	if err := id.holdHopPins(ctx); err != nil || id.Pinned {
 		return err
 	}
 	return id.askAgain(ctx)
@@ -142,11 +144,12 @@ func (id *Identity) trusted() (trusted, error) {
 	var err error
 	// A Match line or DNS can give the connection a jump host that we have not seen. It has no files, so no key passes.
 	t := trusted{rest: saved{known: true}, foreseen: true, jumps: len(id.Hops) > 0, substitutes: id.substitutes}
+	t.node.held = id.Pinned && weakened(id.Effective, id.Settings, id.files) == nil
 	t.kerberos = id.Effective.Get("gssapidelegatecredentials") != ""
 	for i, h := range id.checked {
 		files, plainErr := id.plain(h.files)
 		err = errors.Join(err, plainErr)
-		s := saved{host: h.host, known: h.known != nil || h.config.strict != "", files: files, command: h.config.command}
+		s := saved{host: h.host, known: h.known != nil || h.config.strict != "", files: files, command: h.config.command, held: h.held}
 		same := slices.IndexFunc(t.hops, func(other saved) bool { return other.host == h.host })
 		switch {
 		case i == 0 && !id.Pinned:
@@ -159,6 +162,7 @@ func (id *Identity) trusted() (trusted, error) {
 			if h.pin.keys == nil {
 				first, second = second, first
 			}
+			t.hops[same].held = t.hops[same].held && s.held
 			t.hops[same].known, t.hops[same].files = t.hops[same].known && s.known, union(first, second)
 		default:
 			t.hops = append(t.hops, s)

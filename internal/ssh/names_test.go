@@ -17,6 +17,8 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
 	const domains, away = "CanonicalizeHostname always\nCanonicalDomains <A> <B>\n", "Host web\nProxyCommand false\nHost *\n"
+	// Only the connection has this variable.
+	const weakLater = "Match exec \"printenv SSH_WITNESS_LOGIN\"\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nMatch all\n"
 	web, roaming := Settings{Host: "web"}, Settings{Host: "web", Fallbacks: []string{"192.0.2.1"}}
 	for _, tt := range []struct {
 		name, config, saved string
@@ -39,6 +41,8 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		{"saved, and strict for such a name", domains + "Host *.<B>\nStrictHostKeyChecking yes\nHost *\n", "web <KEY>", web, true},
 		{"strict for the HostName of an option", "Match final host *.test\nStrictHostKeyChecking yes\nMatch all\n", "", Settings{Host: "web", Options: []string{"HostName=web.test"}}, false},
 		{"strict for an address that is blocked", "Host web\nKnownHostsCommand /bin/sh -c \"echo web <OTHER>\"\n" + away, "", roaming, false},
+		{"a first address that DNS doesn't know", domains + "CanonicalizeFallbackLocal no\n", "", roaming, true},
+		{"a pin, weakened only for the connection", weakLater, "", Settings{Host: "web", HostKeys: []string{otherKey}}, false},
 		{"a command and its key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "", web, true},
 		{"a command and an older key", "KnownHostsCommand /bin/sh -c \"echo web <OTHER>\"\n", "web <KEY>", web, false},
 		{"a command and a revoked key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "@revoked db <KEY>", web, false},

@@ -127,6 +127,8 @@ func (w netWorld) pinnedMachine(t *testing.T) {
 func (w netWorld) pinnedJump(t *testing.T) {
 	check := w.noLogin(t, w.gw)
 	w.deploy(t, "gateway", pinned("gw", w.web2.HostKey, "Port=22"), "--on web1").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows another key than the pinned one")
+	w.write(t, w.rig.Deployer, "/root/client.conf", "Match exec \"printenv SSH_WITNESS_LOGIN\"\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n", 0o600)
+	w.deploy(t, "gateway", pinned("gw", w.web2.HostKey, "Port=22"), "--on web1 -F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows another key than the pinned one")
 	check()
 	w.deploy(t, "gateway", pinned("gw", w.gw.HostKey, "Port=22"), "--on web1").want(t, "web1", verdict.Unchanged)
 }
