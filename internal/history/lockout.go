@@ -15,8 +15,8 @@ func Lockouts(runs []Run) map[string]report.Result {
 			if run.Running && r.From == nil {
 				continue // the node has no result yet, as in the run that asks
 			}
-			// A failure that has only left a step open settles nothing.
-			settles := run.settles() && (r.Verdict.Good() || r.Verdict.Row().HostChanged != verdict.No)
+			// A failed step settles nothing: whoever has cut the host off can cut a step, too.
+			settles := run.settles() && (r.Verdict.Good() || r.Verdict.Row().HostChanged != verdict.No && r.Verdict != verdict.AfterFailed)
 			if (locksOut(r) || settles) && r.Time.After(last[r.Node].Time) {
 				last[r.Node] = r
 			}

@@ -41,6 +41,7 @@ func TestLockouts(t *testing.T) {
 		"secrets since":      {ended(3, report.GoalSecrets, "web", verdict.Unchanged), true, true},
 		"a boot entry since": {ended(3, report.GoalBoot, "web", verdict.Staged), false, false},
 		"as wanted since":    {ended(3, apply, "web", verdict.Unchanged), false, false},
+		"a cut step since":   {ended(3, apply, "web", verdict.AfterFailed), true, true},
 		"reached since":      {ended(3, apply, "web", verdict.Degraded), false, true},
 	} {
 		for _, cutOff := range []Run{ended(2, apply, "web", verdict.NoLogin), ended(2, report.GoalSecrets, "web", verdict.Unknown), killed(2, apply)} {

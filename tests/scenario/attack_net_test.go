@@ -240,6 +240,11 @@ func (w netWorld) reconnect(t *testing.T) {
 	o.want(t, "web1", verdict.Unreachable)
 	o.noted(t, "web1", "may have cut the host off")
 	w.deploy(t, "reconnect", "", "--report /root/elsewhere").want(t, "web1", verdict.Unreachable)
+	for _, args := range []string{"exec .#reconnect -- true", "facts .#reconnect"} {
+		if o := w.program(t, "", args); o.Code == 0 {
+			t.Errorf("%s skips the host:\n%s", args, o.Stderr)
+		}
+	}
 	w.deploy(t, "reconnect", "", "--skip-offline").want(t, "web1", verdict.Skipped)
 }
 
