@@ -41,13 +41,13 @@ func (id *Identity) prepareFallbacks(ctx context.Context) error {
 // address would choose the other.
 func (id *Identity) shareStrictness(ctx context.Context) error {
 	all := id.addresses()
-	strict := slices.IndexFunc(all, func(at *Identity) bool { return !at.Pinned && at.checked[0].config.strict != "" })
+	strict := slices.IndexFunc(all, func(at *Identity) bool { return !at.Pinned && at.checked[0].strictBy() != "" })
 	if strict < 0 {
 		return nil
 	}
 	for _, at := range all {
-		if h := at.checked[0]; h.known == nil && h.config.strict == "" {
-			h.config.strict = all[strict].checked[0].config.strict + " for " + all[strict].Settings.Host
+		if h := at.checked[0]; h.known == nil && h.strictBy() == "" {
+			h.noFirst = all[strict].checked[0].strictBy() + " for " + all[strict].Settings.Host
 			if err := errors.Join(at.writeConfig(ctx), at.askAgain(ctx)); err != nil {
 				return err
 			}

@@ -165,7 +165,7 @@ func config(s Settings, f files, t trusted, l limits) string {
 		for _, hop := range t.hops {
 			b.WriteString(" !" + hop.host)
 		}
-		b.WriteString("\n" + t.trust("yes"))
+		fmt.Fprintf(&b, "\n%s    KnownHostsCommand %s\n", t.trust("yes"), hostkeys.Command(f.witness, false))
 	}
 
 	node := t.trust(checking(t.node.known), t.node.files...)

@@ -147,6 +147,9 @@ func parseJump(value string) ([]Hop, error) {
 		default:
 			h.Host = text
 		}
+		if strings.HasPrefix(item, "ssh://") {
+			h.Host = strings.TrimSuffix(h.Host, ".") // as ssh does in an address of this form
+		}
 		if h.Host == "" || strings.HasPrefix(h.Host, "-") {
 			return nil, fmt.Errorf("jump host %q: no host", item)
 		}

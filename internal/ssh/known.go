@@ -1,14 +1,14 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
@@ -33,6 +33,8 @@ type checked struct {
 	knownAs string
 	// config is how the user's own ssh is set for it.
 	config userConfig
+	// noFirst is the setting by which that ssh is strict for another name or address of the host, if no key is known here.
+	noFirst string
 	// unforeseen marks a jump host that the configuration didn't name when we asked.
 	unforeseen bool
 	// pin is that of the node whose machine this jump host is.
@@ -40,6 +42,9 @@ type checked struct {
 	// held is whether nothing weakens that pin.
 	held bool
 }
+
+// strictBy names the setting of the user's ssh that allows no first key; empty if there is none.
+func (h *checked) strictBy() string { return cmp.Or(h.config.strict, h.noFirst) }
 
 // savedElsewhere reports whether the host's key is saved under another of its names than this one.
 func (h *checked) savedElsewhere(name string) bool { return h.knownAs != "" && h.knownAs != name }
@@ -149,7 +154,7 @@ func (id *Identity) trusted() (trusted, error) {
 	for i, h := range id.checked {
 		files, plainErr := id.plain(h.files)
 		err = errors.Join(err, plainErr)
-		s := saved{host: h.host, known: h.known != nil || h.config.strict != "", files: files, command: h.config.command, held: h.held}
+		s := saved{host: h.host, known: h.known != nil || h.strictBy() != "", files: files, command: h.config.command, held: h.held}
 		same := slices.IndexFunc(t.hops, func(other saved) bool { return other.host == h.host })
 		switch {
 		case i == 0 && !id.Pinned:
@@ -247,8 +252,8 @@ func (id *Identity) strictUnderAny(ctx context.Context, h *checked, others []str
 		if err != nil {
 			return err
 		}
-		if h.config.strict == "" && config.strict != "" {
-			h.config.strict = config.strict + " for " + other
+		if config.strict != "" {
+			h.noFirst = config.strict + " for " + other
 		}
 	}
 	return nil
@@ -268,28 +273,23 @@ func (id *Identity) lend(h *checked, kind string, entries []hostkeys.Entry) erro
 	return err
 }
 
+// askedDNS finds in ssh's log the name for which it has tried a domain. It tries none for an address, a long name, or mostly
+// behind a proxy.
+var askedDNS = regexp.MustCompile(`resolve_canonicalize: attempting "([^"]+)" =>`)
+
 // otherNames are those among which DNS chooses for a host, with CanonicalizeHostname. There are none if an option has
 // chosen the files, to which we can't add one.
 func (id *Identity) otherNames(ctx context.Context, h *checked, e Effective) (names []string, err error) {
 	if !h.ours || !e.canonicalizes() {
 		return nil, nil
 	}
-	plain, err := id.client.ask(ctx, "-F", id.file("config"), "-N", "-o", "CanonicalizeHostname=no", "--", h.host)
-	if err != nil {
+	_, log, err := id.client.askWithLog(ctx, "-vvv", "-F", id.file("config"), "-N", "--", h.host)
+	asked := askedDNS.FindStringSubmatch(log)
+	if asked == nil {
 		return nil, err
 	}
-	// These are the rules of resolve_canonicalize in OpenSSH's ssh.c.
-	short := plain.Get("hostname")
-	mostDots, _ := strconv.Atoi(e.Get("canonicalizemaxdots"))
-	_, noAddress := netip.ParseAddr(short)
-	proxied := plain.Get("proxyjump")+plain.Get("proxycommand") != "" && e.Get("canonicalizehostname") != "always"
-	if noAddress == nil || proxied || strings.HasSuffix(short, ".") || strings.Count(short, ".") > mostDots {
-		return nil, nil
-	}
+	short := asked[1]
 	for _, domain := range strings.Fields(e.Get("canonicaldomains")) {
-		if domain == "none" {
-			continue
-		}
 		names = append(names, short+"."+domain)
 	}
 	return append(names, short), nil
@@ -385,7 +385,7 @@ func (id *Identity) prepareSaving() (note string, err error) {
 func (id *Identity) keepFirstKeys(ctx context.Context) []string {
 	var notes []string
 	for _, h := range id.checked {
-		if h.known != nil || h.config.strict != "" || id.Settings.Check == Strict || id.Settings.Untrusted {
+		if h.known != nil || h.strictBy() != "" || id.Settings.Check == Strict || id.Settings.Untrusted {
 			continue
 		}
 		if h.ours {

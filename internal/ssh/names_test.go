@@ -19,6 +19,8 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 	const domains, away = "CanonicalizeHostname always\nCanonicalDomains <A> <B>\n", "Host web\nProxyCommand false\nHost *\n"
 	// Only the connection has this variable.
 	const weakLater = "Match exec \"printenv SSH_WITNESS_LOGIN\"\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nMatch all\n"
+	const strictFirst = "Host web\nStrictHostKeyChecking yes\nHost web 192.0.2.1\nProxyCommand false\nHost *\nStrictHostKeyChecking accept-new\n"
+	three := Settings{Host: "web", Fallbacks: []string{"192.0.2.1", "192.0.2.2"}}
 	web, roaming := Settings{Host: "web"}, Settings{Host: "web", Fallbacks: []string{"192.0.2.1"}}
 	for _, tt := range []struct {
 		name, config, saved string
@@ -43,6 +45,9 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		{"strict for an address that is blocked", "Host web\nKnownHostsCommand /bin/sh -c \"echo web <OTHER>\"\n" + away, "", roaming, false},
 		{"a first address that DNS doesn't know", domains + "CanonicalizeFallbackLocal no\n", "", roaming, true},
 		{"a pin, weakened only for the connection", weakLater, "", Settings{Host: "web", HostKeys: []string{otherKey}}, false},
+		{"a stranger beside a strict and a saved address", strictFirst, "192.0.2.1 <OTHER>", three, false},
+		{"the node beside a strict and a saved address", strictFirst, "192.0.2.1 <KEY>", three, true},
+		{"a stranger behind a proxy of the second pass", "CanonicalizeHostname yes\n" + domains + "Match final all\n", "web.<A> <OTHER>", web, false},
 		{"a command and its key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "", web, true},
 		{"a command and an older key", "KnownHostsCommand /bin/sh -c \"echo web <OTHER>\"\n", "web <KEY>", web, false},
 		{"a command and a revoked key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "@revoked db <KEY>", web, false},

@@ -181,7 +181,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 			settings.Options = nil // they are the node's alone
 		}
 		return fmt.Sprintf("%s shows an unknown key, and only known keys are accepted (%s, %s)\n%s\n  not in:   %s\n%s",
-			who, cmp.Or(host.config.strict, "StrictHostKeyChecking yes"), setterOf(settings, "StrictHostKeyChecking"),
+			who, cmp.Or(host.strictBy(), "StrictHostKeyChecking yes"), setterOf(settings, "StrictHostKeyChecking"),
 			shown, cmp.Or(strings.Join(host.files, ", "), "any file"), id.introduce(r, host))
 	case revokes:
 		return fmt.Sprintf("%s shows a key that is marked as revoked\n%s\n  revoked:  %s", who, shown, strings.Join(places, "\n  revoked:  "))
