@@ -82,6 +82,12 @@ func CanSave(path string) bool {
 	return access(dir, unix.W_OK|unix.X_OK)
 }
 
+// Exposed reports whether somebody else may be able to write to a known_hosts file, or to make it.
+func Exposed(path string) bool {
+	state := inspect(path)
+	return state == Untrusted || state == Absent
+}
+
 // inspect finds out what can be done with a file of saved keys.
 func inspect(path string) FileState {
 	dir := filepath.Dir(path)

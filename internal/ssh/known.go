@@ -221,14 +221,31 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 	if err != nil {
 		return nil, err
 	}
+	// A file that others can write to is better than a first contact, but adds no key to those of a protected one.
+	all := h.files
+	if protected := slices.DeleteFunc(slices.Clone(all), hostkeys.Exposed); h.ours && len(protected) < len(all) {
+		h.files = protected
+		if err := id.findKnown(ctx, h, e, others); err != nil || h.known != nil {
+			return h, err
+		}
+		h.files = all
+	}
+	if err := id.findKnown(ctx, h, e, others); err != nil || h.known != nil {
+		return h, err
+	}
+	return h, id.strictUnderAny(ctx, h, others, e.Get("user"))
+}
+
+// findKnown looks for a key of the host in its files, under its name or else under one of the others.
+func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective, others []string) error {
 	names := []string{h.name}
 	for _, other := range others {
 		names = union(names, []string{e.knownAs(other)})
 	}
 	for _, name := range names {
-		entries, err := c.lookUp(ctx, h.files, name)
+		entries, err := id.client.lookUp(ctx, h.files, name)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		i := slices.IndexFunc(entries, hostkeys.Entry.Trusts)
 		if i < 0 {
@@ -237,12 +254,12 @@ func (id *Identity) check(ctx context.Context, e Effective, host string) (*check
 		if h.known = &entries[i]; others != nil {
 			h.knownAs = name
 		}
-		if name != h.name {
-			err = id.lend(h, "known", entries)
+		if name == h.name {
+			return nil
 		}
-		return h, err
+		return id.lend(h, "known", entries)
 	}
-	return h, id.strictUnderAny(ctx, h, others, e.Get("user"))
+	return nil
 }
 
 // strictUnderAny allows no first key if the user's ssh is strict for another name of the host, which DNS could have chosen.

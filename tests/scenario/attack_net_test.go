@@ -50,6 +50,7 @@ func TestAttacksOnTheWay(t *testing.T) {
 		{"DNS chooses another name", w.canonicalName},
 		{"the user's KnownHostsCommand", w.knownHostsCommand},
 		{"a jump host that ssh -G doesn't name", w.hiddenJump},
+		{"known hosts that others can write to", w.exposedFile},
 		{"banner", w.banner},
 		{"another key and silence", w.keyAndSilence},
 		{"bytes", w.bytes},
@@ -181,6 +182,21 @@ func (w netWorld) hiddenJump(t *testing.T) {
 	w.sh(t, w.rig.Deployer, "echo gw "+w.web2.HostKey+" >/root/.ssh/known_hosts")
 	w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows another key than the saved one")
 	check()
+}
+
+// Such a file adds no key to a saved one, but keeps a host from being a first contact.
+func (w netWorld) exposedFile(t *testing.T) {
+	plant := func(h *rig.Host) {
+		w.sh(t, w.rig.Deployer, "cd /root/.ssh; echo inside "+h.HostKey+" >known_hosts; chmod 666 known_hosts")
+	}
+	w.deploy(t, "one", "").want(t, "web1", verdict.Unchanged)
+	defer w.noLogin(t, w.web2)()
+	w.sh(t, w.gw, leadInside(w.web2))
+	plant(w.web2)
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one")
+	w.fresh(t)
+	plant(w.web1)
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one")
 }
 
 // A banner can neither hide a wrong key nor invent one.
