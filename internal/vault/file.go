@@ -77,7 +77,7 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	return f, nil
 }
 
-// staysInCheckout refuses a path on which a link leads out of its checkout. A colleague can commit such a link, and
+// staysInCheckout refuses a path on which a link leads out of its checkout, or into another one inside it. A colleague can commit such a link, and
 // would become a recipient of another project's secret.
 func staysInCheckout(path string) error {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
@@ -92,7 +92,9 @@ func staysInCheckout(path string) error {
 		top := cmp.Or(nearestWith(dir, ".git"), nearestWith(dir, "flake.nix"), "/")
 		below, _ := filepath.Rel(top, target)
 		linked := target != filepath.Join(dir, filepath.Base(path))
-		if !filepath.IsLocal(below) || linked && slices.Contains(strings.Split(strings.ToLower(below), "/"), ".git") {
+		intoGit := slices.Contains(strings.Split(strings.ToLower(below), "/"), ".git")
+		intoNested := nearestWith(target, ".git") != nearestWith(dir, ".git")
+		if !filepath.IsLocal(below) || linked && (intoGit || intoNested) {
 			return fmt.Errorf("the link %q leads out of the files of %q, to %q; if you mean that, name it without the link", path, top, target)
 		}
 	}
