@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
@@ -141,13 +142,30 @@ func parseFound(file string, out []byte) []Entry {
 	return entries
 }
 
-// ParseLine reads one line of a known_hosts file; ok is false if it has no entry.
+// ParseLine reads one line of a known_hosts file; ok is false if it has no entry. The key says what its type is: OpenSSH
+// has several names for some, and ssh.ParseKnownHosts accepts only one.
 func ParseLine(text string) (e Entry, ok bool) {
-	marker, _, key, _, rest, err := ssh.ParseKnownHosts([]byte(text))
-	if err != nil || len(rest) > 0 {
+	e.Text = text
+	fields := strings.Fields(text)
+	if len(fields) > 0 && strings.HasPrefix(fields[0], "@") {
+		e.Marker, fields = fields[0][1:], fields[1:]
+	}
+	if len(fields) < 3 || strings.HasPrefix(strings.TrimSpace(text), "#") {
 		return Entry{}, false
 	}
-	return Entry{Text: text, Marker: marker, Key: authorized(key)}, true
+	blob, err := base64.StdEncoding.DecodeString(fields[2])
+	if err != nil {
+		return Entry{}, false
+	}
+	key, err := ssh.ParsePublicKey(blob)
+	if err != nil {
+		return Entry{}, false
+	}
+	if certificate, is := key.(*ssh.Certificate); is && !e.Trusts() {
+		key = certificate.Key // ssh compares only the key
+	}
+	e.Key = authorized(key)
+	return e, true
 }
 
 func authorized(key ssh.PublicKey) string {
