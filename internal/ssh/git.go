@@ -18,7 +18,7 @@ const gitTimeout = 30 * time.Second
 // GitEnv is the environment in which the ssh that git starts, for a flake or an input at
 // git+ssh://, asks nobody, has the bounded waits of every connection and reads the operator's
 // client configuration, "" for none: it applies to each ssh that we start. A command that the
-// user has set for git stays. An untrusted flake chooses the host, which then gets no agent and no forward, and
+// user has set for git stays. An untrusted flake chooses the host, which then gets no agent, forward or variable, and
 // whose key is not saved.
 func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool) ([]string, error) {
 	own := c.gitCommand(ctx)
@@ -54,19 +54,22 @@ func (c *Client) waryEnv(command string) []string {
 	return []string{"GIT_SSH_COMMAND=" + command + wary, "NIX_SSHOPTS=" + c.getenv("NIX_SSHOPTS") + wary}
 }
 
-// wary are arguments, because they must also beat a file that the user's own command names.
-const wary = " -a -x -k -S none -o ClearAllForwardings=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no"
+// wary are arguments, because they must also beat a file that the user's own command names. The first SetEnv replaces all
+// later ones.
+const wary = " -a -x -k -S none -o ClearAllForwardings=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o SetEnv=DEPLOY_SSH_UNTRUSTED=1"
 
 // gitConfig is the ssh_config of git's ssh. The user's own files decide which hosts it trusts.
 func gitConfig(client string, untrusted bool, l limits) string {
 	text := "# Written by deploy-ssh for one run: for the ssh that git starts.\n" + forced
+	files, last := implicitFiles, "Match all\n"+l.String()
+	if client != "" {
+		files = "    Include " + client + "\n"
+	}
 	if untrusted {
 		text += "    StrictHostKeyChecking yes\n    UpdateHostKeys no\n" // a jump host's ssh gets this file, but no arguments
+		last += "    SendEnv -*\n    SendEnv GIT_PROTOCOL\n"             // this keyword adds up
 	}
-	if client != "" {
-		return text + fmt.Sprintf("    Include %s\nMatch all\n", client) + l.String()
-	}
-	return text + implicitFiles + "Match all\n" + l.String()
+	return text + files + last
 }
 
 // gitCommand is the command that the user has set in place of ssh, in git's own order;

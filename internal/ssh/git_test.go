@@ -85,3 +85,26 @@ func TestJumpHostOfAnUntrustedInput(t *testing.T) {
 		t.Errorf("it would save a first key: %v", err)
 	}
 }
+
+func TestHostOfAnUntrustedInputGetsNoVariable(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "git", "ssh")
+	c := clientWith(t, "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=/dev/null")
+	for _, untrusted := range []bool{false, true} {
+		env, err := c.GitEnv(t.Context(), write(t, "SetEnv TOKEN=secret\nSendEnv NIX_*\nMatch final all\nSendEnv LC_*\n"), untrusted)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ask := exec.CommandContext(t.Context(), "sh", "-c", "$GIT_SSH_COMMAND -G forge")
+		ask.Env = append(os.Environ(), env...)
+		out, err := ask.Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, sent := range []string{"TOKEN=secret", "NIX_*", "LC_*"} {
+			if strings.Contains(string(out), sent) == untrusted {
+				t.Errorf("untrusted: %v; ssh sends %s: %v", untrusted, sent, untrusted)
+			}
+		}
+	}
+}
