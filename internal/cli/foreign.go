@@ -25,8 +25,8 @@ func refuseForeign(p Process, ref string) (exact string, err error) {
 	p.Dir = real(here) // Nix counts .. from there, not from $PWD
 	// Nix climbs the path as it is written. The folders above the target of a link count, too, in case one resolves it first.
 	written := filepath.Clean(p.path(path))
-	if exact, err = searchAsNix(real(written), path, flake); err != nil {
-		return "", err
+	if exact, err = searchAsNix(real(written), path, flake); err != nil || real(written) == written {
+		return exact, err
 	}
 	linked, err := searchAsNix(written, path, flake)
 	if err != nil {

@@ -144,7 +144,9 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	if file != nil {
 		options.Fits = planfile.Fits
 		for _, n := range m.nodes {
-			files[n.Name] = looseFiles(ctx, p, n) // now, so that a later edit makes the plan stale
+			if found := looseFiles(ctx, p, n); len(found) > 0 { // now, so that a later edit makes the plan stale
+				files[n.Name] = found
+			}
 		}
 	}
 	all := fleet.Plan(ctx, m.nodes, buildErrors, options)
@@ -163,7 +165,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	return out.exit(code)
 }
 
-// planFile is the content of the plan file. files has the [looseFiles] of each node.
+// planFile is the content of the plan file. files has the [looseFiles] of the nodes that have any.
 func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []string, m prepared, source *deploy.Source, secrets *vault.Vault, files map[string]map[string]string, all []report.Planned) (planfile.Plan, error) {
 	dir, err := filepath.Abs(or(p.Dir, "."))
 	if err != nil {
@@ -180,13 +182,13 @@ func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []s
 	plan.NoSecrets, plan.Reboot = f.secrets.none, f.reboot
 	plan.Generations = f.generations.over(nodemap.Deploy{})
 	var seals planfile.Sealer
-	for i, n := range m.nodes {
-		if plan.SealedBy == "" && (secrets != nil || len(files[n.Name]) > 0) {
-			if seals, err = sealer(p); err != nil {
-				return plan, err
-			}
-			plan.SealedBy = seals.Name()
+	if secrets != nil || len(files) > 0 {
+		if seals, err = sealer(p); err != nil {
+			return plan, err
 		}
+		plan.SealedBy = seals.Name()
+	}
+	for i, n := range m.nodes {
 		planned := planfile.Redact(p.hidden.redactor(), all[i], p.hidden.public())
 		plan.Nodes = append(plan.Nodes, planfile.Node{Node: n, Planned: planned, Revision: source.Revisions[n.Name], Seals: seals.Seals(n, secrets.Get, files[n.Name])})
 	}
