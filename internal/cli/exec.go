@@ -70,7 +70,6 @@ func refAndCommand(cmd *cobra.Command, args []string) error {
 func (f *execFlags) run(ctx context.Context, p Process, ref string, command []string) error {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
 	out.start(ref, "")
-	out.recall(p, "", mapSum(p, ref, f.nixArgs, false))
 	f.passwords.needed, f.changesHosts = f.root, true
 	m, err := f.prepare(ctx, p, out, flake.Request{Ref: ref, Args: f.nixArgs, SettingsOnly: true})
 	if err != nil {

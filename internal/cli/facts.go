@@ -105,7 +105,6 @@ func (f *factsFlags) run(ctx context.Context, p Process, r flake.Request, wanted
 	out := newOutput(p, f.json, f.noProgress, false)
 	out.answers = true
 	out.start(r.Ref, "")
-	out.recall(p, "", mapSum(p, r.Ref, r.Args, false))
 	m, err := f.prepare(ctx, p, out, r)
 	if err != nil {
 		return err

@@ -46,7 +46,7 @@ func runsOf(p Process, given, mapSum string) iter.Seq[history.Run] {
 
 // cutOff reports whether an earlier deploy may be why the node's host is silent.
 func (o *output) cutOff(node string) bool {
-	return o.lockouts != nil && o.lockouts()[node].Verdict != ""
+	return o.lockouts()[node].Verdict != ""
 }
 
 // explainLockout adds a note to a node's last record if an earlier deploy has locked us out of its host.

@@ -113,6 +113,9 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 			m.close()
 		}
 	}()
+	if out.lockouts == nil { // a deploy has named its folder for reports already
+		out.recall(p, "", mapSum(p, r.Ref, r.Args, f.combined))
+	}
 	if m.options, err = f.nixOptions(); err != nil {
 		return m, err
 	}

@@ -54,7 +54,6 @@ deploy-ssh reads all secrets before it contacts a host.`,
 
 func (f *placeFlags) run(ctx context.Context, p Process, r flake.Request) error {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
-	out.recall(p, "", mapSum(p, r.Ref, r.Args, f.combined))
 	out.start(r.Ref, string(deploy.GoalSecrets))
 	f.changesHosts = true
 	m, err := f.prepare(ctx, p, out, r)

@@ -95,7 +95,6 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	defer file.discard()
 	out := newOutput(p, f.json, f.noProgress, false)
 	out.answers = true
-	out.recall(p, "", mapSum(p, ref, nixArgs, f.combined))
 	out.start(ref, "")
 	m, err := f.prepareSettings(ctx, p, out, flake.Request{Ref: ref, Args: nixArgs, ForChange: true})
 	if err != nil {

@@ -55,7 +55,6 @@ func (f *statusFlags) run(ctx context.Context, p Process, ref string, nixArgs []
 	}
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
 	out.answers = true
-	out.recall(p, "", mapSum(p, ref, nixArgs, f.combined))
 	out.start(ref, "")
 	m, err := f.prepare(ctx, p, out, flake.Request{Ref: ref, Args: nixArgs, SettingsOnly: f.noEval})
 	if err != nil {
