@@ -24,6 +24,10 @@ const byCommand = "KnownHostsCommand"
 // nobody is a login user that no file sets.
 const nobody = "deploy-ssh-nobody"
 
+// secondPass is a variable that shows among those of SendEnv if ssh has read the files twice, as it does for
+// CanonicalizeHostname or Match final. SendEnv collects its values, so no file can hide it.
+const secondPass = "DEPLOY_SSH_SECOND_PASS"
+
 // userConfigText is a configuration with which ssh reads what it reads without one. The values at
 // its end count where no file has one, which tells ssh's defaults from what somebody has written. They
 // must wait for the last pass if ssh reads the files twice.
@@ -35,7 +39,8 @@ func userConfigText(clientConfig string, twice bool) string {
 	if twice {
 		last = "Match canonical all"
 	}
-	return "Match all\n" + files + last + "\n    StrictHostKeyChecking accept-new\n    User " + nobody + "\n"
+	return "Match all\n" + files + last + "\n    StrictHostKeyChecking accept-new\n    User " + nobody +
+		"\nMatch canonical all\n    SendEnv " + secondPass + "\n"
 }
 
 // userConfig asks ssh about a host and the user that we log in there as. If the operator gave a
@@ -95,7 +100,7 @@ func (id *Identity) readUserConfig(ctx context.Context, host, user string) (user
 		o.strict = ""
 	}
 	if o.strict == "" && id.files.clientConfig != "" {
-		all, _, _ = c.askForEachSession(ctx, host) // the operator may give one because ssh can't read the other
+		all, _ = c.askForEachSession(ctx, host) // the operator may give one because ssh can't read the other
 		o.addFiles(c, all)
 	}
 	return o, nil
@@ -113,16 +118,16 @@ func namingOptions(s Settings) (lines string) {
 
 // askUserFiles returns how ssh reads the user's configuration after these lines.
 func (id *Identity) askUserFiles(ctx context.Context, host, lines string) ([]Effective, error) {
-	ask := func(twice bool) ([]Effective, string, error) {
+	ask := func(twice bool) ([]Effective, error) {
 		path, err := (&RunDir{Path: id.dir}).Write("user", lines+userConfigText(id.files.clientConfig, twice))
 		if err != nil {
-			return nil, "", err
+			return nil, err
 		}
 		return id.client.askForEachSession(ctx, host, "-F", path)
 	}
-	all, log, err := ask(false)
-	if strings.Contains(log, "re-parsing configuration") { // for CanonicalizeHostname or Match final
-		all, _, err = ask(true)
+	all, err := ask(false)
+	if slices.ContainsFunc(all, func(e Effective) bool { return slices.Contains(e["sendenv"], secondPass) }) {
+		return ask(true)
 	}
 	return all, err
 }
@@ -134,25 +139,25 @@ func (o *userConfig) addFiles(c *Client, all []Effective) {
 }
 
 // askForEachSession returns how ssh reads its configuration for a shell. If that has a "Match sessiontype", which shows only
-// in the debug log, it adds the readings for a command and for a connection without a session. It returns that log, too.
-func (c *Client) askForEachSession(ctx context.Context, host string, args ...string) ([]Effective, string, error) {
+// in the debug log, it adds the readings for a command and for a connection without a session.
+func (c *Client) askForEachSession(ctx context.Context, host string, args ...string) ([]Effective, error) {
 	shell, log, err := c.askWithLog(ctx, slices.Concat(args, []string{"-vv", "--", host})...)
 	if err != nil {
 		_, plain := c.ask(ctx, slices.Concat(args, []string{"--", host})...) // the reason without the log
-		return nil, "", cmp.Or(plain, err)
+		return nil, cmp.Or(plain, err)
 	}
 	all := []Effective{shell}
 	if !strings.Contains(strings.ToLower(log), "sessiontype") {
-		return all, log, nil
+		return all, nil
 	}
 	for _, session := range [][]string{{"-o", "RemoteCommand=none", "--", host, "true"}, {"-N", "--", host}} {
 		e, err := c.ask(ctx, slices.Concat(args, session)...)
 		if err != nil {
-			return nil, "", err
+			return nil, err
 		}
 		all = append(all, e)
 	}
-	return all, log, nil
+	return all, nil
 }
 
 // strictness names the setting by which ssh refuses unknown hosts; empty when it accepts them.
