@@ -49,8 +49,8 @@ func (a *Actor) get(ctx context.Context, step nodemap.Step) error {
 
 // openFolder opens the folder of a node, and makes it if it isn't there. Nothing leads out of it.
 func openFolder(to, node string) (*os.Root, error) {
-	// #nosec G301 -- the user's folder, so the umask decides; fetched files get 0600
-	if err := os.MkdirAll(to, 0o777); err != nil {
+	// #nosec G301 -- the user's folder, so the umask decides about the group; fetched files get 0600
+	if err := os.MkdirAll(to, 0o775); err != nil {
 		return nil, err
 	}
 	all, err := os.OpenRoot(to)
@@ -58,7 +58,7 @@ func openFolder(to, node string) (*os.Root, error) {
 		return nil, err
 	}
 	defer func() { _ = all.Close() }()
-	if err := all.Mkdir(node, 0o777); err != nil && !os.IsExist(err) {
+	if err := all.Mkdir(node, 0o775); err != nil && !os.IsExist(err) {
 		return nil, err
 	}
 	return all.OpenRoot(node)

@@ -192,8 +192,8 @@ func (f *File) Write(text secret.Secret, recipients Recipients) error {
 }
 
 func (f *File) replace(text []byte) error {
-	// #nosec G301 -- a folder of the checkout for encrypted files, so the umask decides
-	if err := os.MkdirAll(filepath.Dir(f.Path), 0o777); err != nil {
+	// #nosec G301 -- a folder of the checkout for encrypted files, so the umask decides about the group
+	if err := os.MkdirAll(filepath.Dir(f.Path), 0o775); err != nil {
 		return err
 	}
 	dir, err := os.Open(filepath.Dir(f.Path))
