@@ -84,6 +84,10 @@ func CanSave(path string) bool {
 
 // Exposed reports whether somebody else may be able to write to a known_hosts file, or to make it.
 func Exposed(path string) bool {
+	// In a sticky folder, such as the Nix store, others can add files but replace none.
+	if dir, err := os.Stat(filepath.Dir(path)); err == nil && dir.Mode()&fs.ModeSticky != 0 && owned(dir) {
+		return !protected(path)
+	}
 	state := inspect(path)
 	return state == Untrusted || state == Absent
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
@@ -51,8 +52,13 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool
 
 // waryEnv also covers the ssh that Nix itself starts for Git LFS.
 func (c *Client) waryEnv(command string) []string {
-	return []string{"GIT_SSH_COMMAND=" + command + wary, "NIX_SSHOPTS=" + c.getenv("NIX_SSHOPTS") + wary}
+	// Of two -o the first wins, and of two flags the last. So we stand on both sides of the user's arguments.
+	command = plainSSH.ReplaceAllString(command, "${1}"+wary+" ")
+	return []string{"GIT_SSH_COMMAND=" + command + wary, "NIX_SSHOPTS=" + wary + " " + c.getenv("NIX_SSHOPTS") + wary}
 }
+
+// plainSSH matches a command that begins with ssh itself. Another program may take no arguments of ssh's there.
+var plainSSH = regexp.MustCompile(`^\s*((?:[\w./+-]*/)?ssh)[ \t]`)
 
 // wary are arguments, because they must also beat a file that the user's own command names. The first SetEnv replaces all
 // later ones.

@@ -108,3 +108,22 @@ func TestHostOfAnUntrustedInputGetsNoVariable(t *testing.T) {
 		}
 	}
 }
+
+// CI jobs often give git an ssh that accepts new keys.
+func TestUntrustedInputBeatsTheUsersArguments(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh")
+	const own = "-A -o StrictHostKeyChecking=accept-new -o SetEnv=TOKEN=secret"
+	env, err := clientWith(t, "GIT_SSH_COMMAND=ssh "+own, "NIX_SSHOPTS="+own).GitEnv(t.Context(), "", true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, command := range []string{"$GIT_SSH_COMMAND", "ssh $NIX_SSHOPTS"} {
+		ask := exec.CommandContext(t.Context(), "sh", "-c", command+" -G forge")
+		ask.Env = append(os.Environ(), env...)
+		out, err := ask.Output()
+		if e := parseEffective(out); err != nil || strictness(e) == "" || e.Get("forwardagent") != "no" || strings.Contains(string(out), "TOKEN") {
+			t.Errorf("%s: %v\n%s", command, err, out)
+		}
+	}
+}

@@ -46,7 +46,7 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 	}
 	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("pin", i), lines.String())
 	hop.files, hop.config = []string{file}, userConfig{}
-	hop.known, hop.knownAs = &hostkeys.Entry{File: file, Key: hop.pin.keys[0]}, ""
+	hop.known, hop.knownAs, hop.ignored = &hostkeys.Entry{File: file, Key: hop.pin.keys[0]}, "", nil
 	return err
 }
 

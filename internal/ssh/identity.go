@@ -58,8 +58,8 @@ type Identity struct {
 	revoked []hostkeys.Entry
 	// substitutes are those that the ssh at hand knows, see [substitutes].
 	substitutes [][2]string
-	// userConfigs are the answers of [Identity.userConfig], by host.
-	userConfigs map[string]userConfig
+	// userConfigs are the answers of [Identity.userConfig], by login.
+	userConfigs map[Hop]userConfig
 	// linked are the known_hosts files that the configuration names, see [Identity.plain].
 	linked []string
 }
@@ -208,7 +208,7 @@ func (id *Identity) otherUser(ctx context.Context) (string, error) {
 	if !s.DefaultUser || hasOption(s, "User") {
 		return "", nil
 	}
-	config, err := id.userConfig(ctx, s.Host, s.User)
+	config, err := id.userConfig(ctx, login(s.Host, id.Effective))
 	if err != nil || config.login == "" || config.login == s.User {
 		return "", err
 	}

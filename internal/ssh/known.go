@@ -31,6 +31,8 @@ type checked struct {
 	known *hostkeys.Entry
 	// knownAs is the name of that entry if the host has several, see [Identity.otherNames]; else empty.
 	knownAs string
+	// ignored are its keys in files that others can write to, if they don't count.
+	ignored []hostkeys.Entry
 	// config is how the user's own ssh is set for it.
 	config userConfig
 	// noFirst is the setting by which that ssh is strict for another name or address of the host, if no key is known here.
@@ -72,13 +74,13 @@ const undecided = "undecided"
 func (id *Identity) knownHosts(ctx context.Context) error {
 	if id.Pinned {
 		id.KnownHosts = append(id.client.files(id.Effective, userFiles), id.client.files(id.Effective, globalFiles)...)
-		config, err := id.userConfig(ctx, id.Settings.Host, id.Effective.Get("user"))
+		config, err := id.userConfig(ctx, login(id.Settings.Host, id.Effective))
 		if err != nil {
 			return err
 		}
-		id.noteRevoked(id.together(config.userFiles, config.globalFiles))
+		id.noteRevoked(config, id.KnownHosts)
 	} else {
-		node, err := id.check(ctx, id.Effective, id.Settings.Host)
+		node, err := id.check(ctx, Hop{Host: id.Settings.Host}, id.Effective)
 		if err != nil {
 			return err
 		}
@@ -89,7 +91,7 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("jump host %s: %w", h, err)
 		}
-		hop, err := id.check(ctx, e, h.Host)
+		hop, err := id.check(ctx, h, e)
 		if err != nil {
 			return err
 		}
@@ -191,49 +193,42 @@ func (id *Identity) plain(files []string) ([]string, error) {
 	return all, nil
 }
 
-// check finds the files for a host's key, and what they know.
-func (id *Identity) check(ctx context.Context, e Effective, host string) (*checked, error) {
+// check finds the files for a host's key, and what they know. e is how ssh reads the host.
+func (id *Identity) check(ctx context.Context, to Hop, e Effective) (*checked, error) {
 	c := id.client
-	h := &checked{host: host, name: e.KnownAs(), files: c.files(e, userFiles)}
+	config, err := id.userConfig(ctx, login(to.Host, e))
+	if err != nil {
+		return nil, err
+	}
+	h := &checked{host: to.Host, name: e.KnownAs(), files: c.files(e, userFiles), hashes: e.Get("hashknownhosts") == "yes"}
 	if h.ours = slices.Contains(h.files, id.file(undecided)); h.ours {
-		var err error
-		if h.config, err = id.userConfig(ctx, host, e.Get("user")); err != nil {
-			return nil, err
-		}
-		if h.config.strict != "" {
-			h.files = slices.Concat(h.config.userFiles, h.config.globalFiles)
+		if h.config = config; config.strict != "" {
+			h.files = slices.Concat(config.userFiles, config.globalFiles)
 		} else {
-			h.files = id.together(h.config.userFiles, h.config.globalFiles)
+			h.files = id.together(config.userFiles, config.globalFiles)
 		}
 	}
-	if h.hashes = e.Get("hashknownhosts") == "yes"; len(h.files) > 0 {
+	if len(h.files) > 0 {
 		h.savesIn = h.files[0]
 	}
 	h.files = append(h.files, c.files(e, globalFiles)...)
-	id.noteRevoked(union(id.together(nil, nil), h.files))
+	id.noteRevoked(config, h.files)
 	if h.config.command != "" && id.files.clientConfig != "" {
 		// That command has taken the place of the witness, which names the revoked keys.
 		if err := id.lend(h, "revoked", id.revoked); err != nil {
 			return nil, err
 		}
 	}
-	others, err := id.otherNames(ctx, h, e)
-	if err != nil {
-		return nil, err
-	}
-	// A file that others can write to is better than a first contact, but adds no key to those of a protected one.
-	all := h.files
-	if protected := slices.DeleteFunc(slices.Clone(all), hostkeys.Exposed); h.ours && len(protected) < len(all) {
-		h.files = protected
-		if err := id.findKnown(ctx, h, e, others); err != nil || h.known != nil {
-			return h, err
+	var others []string
+	if h.ours { // we can add no file to those of an option
+		if others, err = id.otherNames(ctx, to, e); err != nil {
+			return nil, err
 		}
-		h.files = all
 	}
 	if err := id.findKnown(ctx, h, e, others); err != nil || h.known != nil {
 		return h, err
 	}
-	return h, id.strictUnderAny(ctx, h, others, e.Get("user"))
+	return h, id.strictUnderAny(ctx, h, others, e)
 }
 
 // findKnown looks for a key of the host in its files, under its name or else under one of the others.
@@ -242,30 +237,35 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective, othe
 	for _, other := range others {
 		names = union(names, []string{e.knownAs(other)})
 	}
-	for _, name := range names {
-		entries, err := id.client.lookUp(ctx, h.files, name)
-		if err != nil {
-			return err
+	var sources []source
+	for _, file := range h.files {
+		s := source{path: file, exposed: h.ours && hostkeys.Exposed(file), entries: map[string][]hostkeys.Entry{}}
+		for _, name := range names {
+			var err error
+			if s.entries[name], err = hostkeys.LookUp(ctx, id.client.Local, file, name); err != nil {
+				return err
+			}
 		}
-		i := slices.IndexFunc(entries, hostkeys.Entry.Trusts)
-		if i < 0 {
-			continue
-		}
-		if h.known = &entries[i]; others != nil {
-			h.knownAs = name
-		}
-		if name == h.name {
-			return nil
-		}
-		return id.lend(h, "known", entries)
+		sources = append(sources, s)
 	}
-	return nil
+	c, err := choose(names, sources)
+	if err != nil {
+		return err
+	}
+	h.files, h.known, h.ignored = c.files, c.known(), c.ignored
+	if others != nil {
+		h.knownAs = c.name
+	}
+	if c.name == h.name {
+		return nil
+	}
+	return id.lend(h, "known", c.entries)
 }
 
 // strictUnderAny allows no first key if the user's ssh is strict for another name of the host, which DNS could have chosen.
-func (id *Identity) strictUnderAny(ctx context.Context, h *checked, others []string, user string) error {
+func (id *Identity) strictUnderAny(ctx context.Context, h *checked, others []string, e Effective) error {
 	for _, other := range others {
-		config, err := id.userConfig(ctx, other, user)
+		config, err := id.userConfig(ctx, login(other, e))
 		if err != nil {
 			return err
 		}
@@ -294,13 +294,12 @@ func (id *Identity) lend(h *checked, kind string, entries []hostkeys.Entry) erro
 // behind a proxy.
 var askedDNS = regexp.MustCompile(`resolve_canonicalize: attempting "([^"]+)" =>`)
 
-// otherNames are those among which DNS chooses for a host, with CanonicalizeHostname. There are none if an option has
-// chosen the files, to which we can't add one.
-func (id *Identity) otherNames(ctx context.Context, h *checked, e Effective) (names []string, err error) {
-	if !h.ours || !e.canonicalizes() {
+// otherNames are those among which DNS chooses for a host, with CanonicalizeHostname.
+func (id *Identity) otherNames(ctx context.Context, to Hop, e Effective) (names []string, err error) {
+	if !e.canonicalizes() {
 		return nil, nil
 	}
-	_, log, err := id.client.askWithLog(ctx, "-vvv", "-F", id.file("config"), "-N", "--", h.host)
+	_, log, err := id.client.askWithLog(ctx, append([]string{"-vvv", "-F", id.file("config"), "-N"}, to.args()...)...)
 	asked := askedDNS.FindStringSubmatch(log)
 	if asked == nil {
 		return nil, err

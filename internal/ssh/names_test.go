@@ -21,6 +21,7 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 	const weakLater = "Match exec \"printenv SSH_WITNESS_LOGIN\"\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nMatch all\n"
 	const strictFirst = "Host web\nStrictHostKeyChecking yes\nHost web 192.0.2.1\nProxyCommand false\nHost *\nStrictHostKeyChecking accept-new\n"
 	three := Settings{Host: "web", Fallbacks: []string{"192.0.2.1", "192.0.2.2"}}
+	ownFile := Settings{Host: "web", Options: []string{"UserKnownHostsFile=<OWN>"}}
 	web, roaming := Settings{Host: "web"}, Settings{Host: "web", Fallbacks: []string{"192.0.2.1"}}
 	for _, tt := range []struct {
 		name, config, saved string
@@ -48,6 +49,10 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		{"a stranger beside a strict and a saved address", strictFirst, "192.0.2.1 <OTHER>", three, false},
 		{"the node beside a strict and a saved address", strictFirst, "192.0.2.1 <KEY>", three, true},
 		{"a stranger behind a proxy of the second pass", "CanonicalizeHostname yes\n" + domains + "Match final all\n", "web.<A> <OTHER>", web, false},
+		{"a stranger as jump host, with domains for its user", "Match user jump\n" + domains + "Host web\nProxyJump jump@gw\nHost *\n", "gw.<A> <OTHER>", web, false},
+		{"strict for a port", "Match exec \"test %p = 2222\"\nStrictHostKeyChecking yes\nMatch all\n", "[web]:2222 <KEY>", Settings{Host: "web", Options: []string{"Port=2222"}}, false},
+		{"an option's file", "UserKnownHostsFile /dev/null\n", "", ownFile, true},
+		{"an option's file, and one that revokes", "UserKnownHostsFile <REVOKES>\n", "", ownFile, false},
 		{"a command and its key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "", web, true},
 		{"a command and an older key", "KnownHostsCommand /bin/sh -c \"echo web <OTHER>\"\n", "web <KEY>", web, false},
 		{"a command and a revoked key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "@revoked db <KEY>", web, false},
@@ -55,12 +60,17 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			h, state := newReinstalled(t), t.TempDir()
 			key := h.install(t)
-			keys := strings.NewReplacer("<KEY>", key, "<OWN>", quoted(write(t, "web "+key+"\n")), "<OTHER>", otherKey, "<A>", strings.Repeat("a", 64), "<B>", strings.Repeat("b", 64))
+			keys := strings.NewReplacer("<KEY>", key, "<OWN>", quoted(write(t, "web "+key+"\n")), "<REVOKES>", quoted(write(t, "@revoked db "+key+"\n")),
+				"<OTHER>", otherKey, "<A>", strings.Repeat("a", 64), "<B>", strings.Repeat("b", 64))
 			file := state + "/deploy-ssh/known_hosts"
 			if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), os.WriteFile(file, []byte(keys.Replace(tt.saved)+"\n"), 0o600)); err != nil {
 				t.Fatal(err)
 			}
 			c, s := client(t), tt.settings
+			s.Options = nil
+			for _, option := range tt.settings.Options {
+				s.Options = append(s.Options, keys.Replace(option))
+			}
 			c.Local.Env = append(os.Environ(), "XDG_STATE_HOME="+state)
 			proxy := fmt.Sprintf("ProxyCommand bash -c 'trap \"\" HUP TERM; exec 3<>/dev/tcp/127.0.0.1/%d; cat <&3 & cat >&3; kill -9 $!'\n", h.port)
 			s.User, s.ClientConfig = "root", write(t, keys.Replace(tt.config)+proxy)

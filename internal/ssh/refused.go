@@ -162,6 +162,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	for i, e := range entries {
 		places[i] = e.String()
 	}
+	ignored := slices.IndexFunc(host.ignored, func(e hostkeys.Entry) bool { return e.Key == r.Key || e.Key == r.Authority })
 	const elsewhere = "the map may lead this name to another machine, so change no key for it; connect once from a branch that you trust"
 	switch {
 	case host.unforeseen && !revokes:
@@ -171,6 +172,9 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, elsewhere)
 	case id.Settings.Untrusted && !revokes:
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, elsewhere)
+	case !revokes && ignored >= 0:
+		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n  shown:    %s\n%s",
+			who, host.known, host.ignored[ignored], protect(host.ignored[ignored].File))
 	case !revokes && host.savedElsewhere(r.Host):
 		return fmt.Sprintf("%s shows another key than the one saved for %s\n  expected: %s\n%s\n"+
 			"DNS has chosen the name %s (CanonicalizeHostname); if that is the right machine, %s",
@@ -193,6 +197,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 			who, strings.Join(places, "\n  expected: "), shown, keepShared)
 	}
 	// One file that is left out would have the old key back.
+	entries = append(entries, slices.DeleteFunc(slices.Clone(host.ignored), hostkeys.Entry.Shared)...)
 	return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\nif it was reinstalled, remove the old key and run again:\n  %s",
 		who, strings.Join(places, "\n  expected: "), shown, strings.Join(id.client.forget(ctx, entries, r.Host), "\n  "))
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 )
 
-// noteRevoked keeps the keys that these files revoke. They count whatever name their line has: ssh would accept a stolen key
-// at another address or port, and with a pin it reads none of the files.
-func (id *Identity) noteRevoked(files []string) {
-	for _, file := range files {
+// noteRevoked keeps the keys that any file revokes: ours, the user's, and those that ssh reads now. They count whatever name
+// their line has: ssh would accept a stolen key at another address or port, and with a pin it reads none of the files.
+func (id *Identity) noteRevoked(config userConfig, read []string) {
+	for _, file := range union(id.together(nil, config.revoking), read) {
 		id.revoked = addEntries(id.revoked, hostkeys.RevokedIn(file))
 	}
 }

@@ -3,7 +3,9 @@ package ssh
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -11,6 +13,8 @@ import (
 type userConfig struct {
 	// user and global are the known_hosts files that it reads.
 	userFiles, globalFiles []string
+	// revoking has these files, and those that the operator's client configuration has replaced.
+	revoking []string
 	// strict is the setting by which it accepts only known keys; empty when it would accept others
 	// or ask. With it these files alone decide, and command, its KnownHostsCommand, which counts as such a setting.
 	strict, command string
@@ -43,25 +47,31 @@ func userConfigText(clientConfig string, twice bool) string {
 		"\nMatch canonical all\n    SendEnv " + secondPass + "\n"
 }
 
-// userConfig asks ssh about a host and the user that we log in there as. If the operator gave a
+// login is a host with the user and the port that ssh takes for it.
+func login(host string, e Effective) Hop {
+	port, _ := strconv.Atoi(e.Get("port"))
+	return Hop{User: e.Get("user"), Host: host, Port: port}
+}
+
+// userConfig asks ssh about a login. If the operator gave a
 // client configuration, the known_hosts files that count without it are read, too: no known host
 // becomes a new one because of it.
-func (id *Identity) userConfig(ctx context.Context, host, user string) (userConfig, error) {
-	if o, known := id.userConfigs[host]; known {
+func (id *Identity) userConfig(ctx context.Context, to Hop) (userConfig, error) {
+	if o, known := id.userConfigs[to]; known {
 		return o, nil
 	}
-	o, err := id.readUserConfig(ctx, host, user)
+	o, err := id.readUserConfig(ctx, to)
 	if err == nil {
 		if id.userConfigs == nil {
-			id.userConfigs = map[string]userConfig{}
+			id.userConfigs = map[Hop]userConfig{}
 		}
-		id.userConfigs[host] = o
+		id.userConfigs[to] = o
 	}
 	return o, err
 }
 
-func (id *Identity) readUserConfig(ctx context.Context, host, user string) (userConfig, error) {
-	c := id.client
+func (id *Identity) readUserConfig(ctx context.Context, to Hop) (userConfig, error) {
+	c, host := id.client, to.Host
 	all, err := id.askUserFiles(ctx, host, "")
 	if err != nil {
 		return userConfig{}, err
@@ -70,17 +80,22 @@ func (id *Identity) readUserConfig(ctx context.Context, host, user string) (user
 	if o.login = all[0].Get("user"); o.login == nobody {
 		o.login = ""
 	}
-	login := ""
-	if user != "" && user != o.login {
-		// A Match line can be for those who log in as this user. It is named in the file, since
-		// ssh takes fewer characters on its command line, and since version 10 expands %.
-		login = "User " + quoted(strings.ReplaceAll(user, "%", "%%")) + "\n"
-		if all, err = id.askUserFiles(ctx, host, login); err != nil {
+	// Match lines and the names of files can depend on the user and the port. These are named in the file, since
+	// ssh takes fewer characters on its command line, and since version 10 expands %.
+	lines := ""
+	if to.User != "" && to.User != o.login {
+		lines = "User " + quoted(strings.ReplaceAll(to.User, "%", "%%")) + "\n"
+	}
+	if to.Port != 0 && to.Port != login(host, all[0]).Port {
+		lines += fmt.Sprintln("Port", to.Port)
+	}
+	if lines != "" {
+		if all, err = id.askUserFiles(ctx, host, lines); err != nil {
 			return userConfig{}, err
 		}
 	}
 	if naming := namingOptions(id.Settings); naming != "" && host == id.Settings.Host {
-		more, err := id.askUserFiles(ctx, host, naming+login)
+		more, err := id.askUserFiles(ctx, host, naming+lines)
 		if err != nil {
 			return userConfig{}, err
 		}
@@ -99,17 +114,22 @@ func (id *Identity) readUserConfig(ctx context.Context, host, user string) (user
 	case id.Settings.Check == AcceptNew:
 		o.strict = ""
 	}
-	if o.strict == "" && id.files.clientConfig != "" {
+	wider := o
+	if id.files.clientConfig != "" {
 		all, _ = c.askForEachSession(ctx, host) // the operator may give one because ssh can't read the other
-		o.addFiles(c, all)
+		wider.addFiles(c, all)
 	}
+	if o.strict == "" {
+		o = wider
+	}
+	o.revoking = slices.Concat(wider.userFiles, wider.globalFiles)
 	return o, nil
 }
 
-// namingOptions are the lines of a node's options that decide which blocks of a configuration apply to it.
+// namingOptions are the lines of a node's options that decide which blocks of a configuration, and which files, apply to it.
 func namingOptions(s Settings) (lines string) {
 	for _, item := range s.Options {
-		if key := strings.ToLower(optionKey(item)); key == "hostname" || key == "tag" || strings.HasPrefix(key, "canonical") {
+		if key := strings.ToLower(optionKey(item)); key == "hostname" || key == "hostkeyalias" || key == "tag" || strings.HasPrefix(key, "canonical") {
 			lines += item + "\n"
 		}
 	}

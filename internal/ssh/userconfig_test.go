@@ -28,14 +28,14 @@ func TestOwn(t *testing.T) {
 		{"User deploy", userConfig{login: "deploy"}},
 	} {
 		id := prepared(t, Settings{Host: "web1", User: "admin", ClientConfig: write(t, "Host web1\n "+tt.config+"\n")})
-		got, err := id.userConfig(t.Context(), "web1", "admin")
+		got, err := id.userConfig(t.Context(), Hop{User: "admin", Host: "web1"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if len(got.userFiles) == 0 {
 			t.Errorf("%q: no known_hosts files", tt.config)
 		}
-		got.userFiles, got.globalFiles = nil, nil
+		got.userFiles, got.globalFiles, got.revoking = nil, nil, nil
 		if diff := cmp.Diff(tt.want, got, cmp.AllowUnexported(userConfig{})); diff != "" {
 			t.Errorf("%q (-want +got):\n%s", tt.config, diff)
 		}
