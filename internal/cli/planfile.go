@@ -96,16 +96,22 @@ func makeKey(path string) error {
 	return nil
 }
 
-// looseFiles returns the digests of the files that a node's steps put from outside the store, by place. The step itself
+// looseFiles returns the digests of the files that a node's steps put and that can change, by place. The step itself
 // reports a file that can't be read.
 func looseFiles(ctx context.Context, p Process, n nodemap.Node) map[string]string {
 	all := map[string]string{}
 	for _, step := range slices.Concat(n.Before, n.DuringReboot, n.After) {
-		if step.Put != nil && step.Put.File != "" && !strings.HasPrefix(filepath.Clean(step.Put.File), "/nix/store/") {
+		if step.Put != nil && step.Put.File != "" && !fixedInStore(step.Put.File) {
 			all[fmt.Sprintf("steps.%q.put.file", step.Name)], _ = question.Digest(ctx, p.local(), *step.Put, nil, "")
 		}
 	}
 	return all
+}
+
+// fixedInStore reports whether the store's path fixes a file's content. A link on the way can lead out of the store, and back.
+func fixedInStore(path string) bool {
+	resolved, err := filepath.EvalSymlinks(path)
+	return strings.HasPrefix(filepath.Clean(path), "/nix/store/") && (err != nil || resolved == filepath.Clean(path))
 }
 
 // brokenSeals says, by node, why the plan doesn't hold for its secrets or files.

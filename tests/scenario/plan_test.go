@@ -37,6 +37,7 @@ in {
   nodes = [ web1 web2 ];
   all = [ web1 web2 closed ];
   elsewhere = [ (web1 // { toplevel = other; }) web2 ];
+  linked = [ (web2 // { before = [ { name = "motd"; always = true; put = { path = "/root/motd"; file = "${./files}/motd"; }; } ]; }) ];
   loose = [ (web2 // { before = [ { name = "motd"; always = true; put = { path = "/root/motd"; file = "../motd"; }; } ]; }) ];
   bad = [ broken thrown ];
 }
@@ -163,15 +164,19 @@ func TestPlan(t *testing.T) {
 
 func (w *planner) changedFile(t *testing.T) {
 	write := func(text string) { w.sh(t, w.r.Deployer, "echo "+text+" >"+rigworld.Flake+"/../motd") }
-	write("reviewed")
-	w.call(t, "plan .#loose --out /root/loose.plan", 0)
-	write("other")
-	if r := w.results(t, "apply --plan /root/loose.plan", verdict.ExitFailed)["web2"]; r.Verdict != verdict.Stale || !strings.Contains(r.Reason, `steps."motd".put.file`) {
-		t.Errorf("after a change: %s, %s", r.Verdict, r.Reason)
+	// The second file is a link in the store.
+	w.sh(t, w.r.Deployer, "cd "+rigworld.Flake+"; mkdir files; ln -s $(realpath -m ../motd) files; [ ! -d .git ] || git add files")
+	for _, nodes := range []string{"loose", "linked"} {
+		write("reviewed")
+		w.call(t, "plan .#"+nodes+" --out /root/loose.plan", 0)
+		write("other")
+		if r := w.results(t, "apply --plan /root/loose.plan", verdict.ExitFailed)["web2"]; r.Verdict != verdict.Stale || !strings.Contains(r.Reason, `steps."motd".put.file`) {
+			t.Errorf("%s, after a change: %s, %s", nodes, r.Verdict, r.Reason)
+		}
+		write("reviewed")
+		w.call(t, "apply --plan /root/loose.plan", 0, "cd /tmp;") // the path starts where the plan was made
+		w.sh(t, w.web2, "grep -qx reviewed /root/motd && rm /root/motd")
 	}
-	write("reviewed")
-	w.call(t, "apply --plan /root/loose.plan", 0, "cd /tmp;") // the path starts where the plan was made
-	w.sh(t, w.web2, "grep -qx reviewed /root/motd && rm /root/motd")
 }
 
 func (w *planner) describes(t *testing.T) {
