@@ -34,7 +34,7 @@ func (id *Identity) prepareFallbacks(ctx context.Context) error {
 		id.Fallbacks = append(id.Fallbacks, other)
 		id.Weakened, id.Notes = union(id.Weakened, other.Weakened), union(id.Notes, other.Notes)
 	}
-	return errors.Join(id.shareRevoked(), id.shareStrictness(ctx))
+	return errors.Join(id.shareRevoked(ctx), id.shareStrictness(ctx))
 }
 
 // shareStrictness allows no first key at any address of a node if the user's ssh is strict at one. Whoever blocks that

@@ -9,11 +9,24 @@ import (
 
 // source is a known_hosts file, with its entries under each name of one host.
 type source struct {
-	path string
-	// exposed is whether others can write to it.
-	exposed bool
+	path    string
+	keeper  keeper
 	entries map[string][]hostkeys.Entry
 }
+
+// keeper says who adds keys to a file.
+type keeper int
+
+const (
+	// byAdmin: somebody does on purpose. These are the global files, and those of an option.
+	byAdmin keeper = iota
+	// byUs: deploy-ssh does, and only if no file knows the host.
+	byUs
+	// byUser: the user's own ssh does, which doesn't read our files.
+	byUser
+	// byOthers: other users can write to the file.
+	byOthers
+)
 
 // choice says which saved keys count for a host.
 type choice struct {
@@ -22,15 +35,15 @@ type choice struct {
 	// entries are those under name, and name a key to trust. Both are empty at a first contact.
 	name    string
 	entries []hostkeys.Entry
-	// ignored are keys in exposed files that don't count.
+	// ignored are keys that don't count. Their files are not among files.
 	ignored []hostkeys.Entry
 }
 
-// choose decides among the sources. The first of the host's names that has a key counts. An exposed file is better than a
-// first contact, but adds no key to those of a protected one.
+// choose decides among the sources. The first of the host's names that has a key counts. A file that others can write to is
+// better than a first contact, but adds no key to those of a protected one.
 func choose(names []string, sources []source) (choice, error) {
-	all := firstKnown(names, sources)
-	c := firstKnown(names, slices.DeleteFunc(slices.Clone(sources), func(s source) bool { return s.exposed }))
+	protected := slices.DeleteFunc(slices.Clone(sources), func(s source) bool { return s.keeper == byOthers })
+	all, c := firstKnown(names, sources), firstKnown(names, protected)
 	if c.entries == nil {
 		return all, nil
 	}
@@ -39,12 +52,37 @@ func choose(names []string, sources []source) (choice, error) {
 			c.ignored = append(c.ignored, e)
 		}
 	}
-	// Unless they share a key, the exposed file has a planted one, or the two names are two machines.
+	// Unless they share a key, the other file has a planted one, or the two names are two machines.
 	if all.name != c.name && !slices.ContainsFunc(c.entries, func(e hostkeys.Entry) bool { return e.Trusts() && hasKey(c.ignored, e.Key) }) {
 		return choice{}, fmt.Errorf("DNS chooses between %s and %s, whose keys differ\n  %[1]s: %[3]s\n  %[2]s: %[4]s\n%s",
 			all.name, c.name, c.ignored[0], c.known(), protect(c.ignored[0].File))
 	}
+	c.ignoreLaterKeys(protected)
 	return c, nil
+}
+
+// ignoreLaterKeys leaves out keys that the user's ssh has saved beside ours. That ssh took the host for a new one, and may have
+// asked nobody, as in git or a ProxyCommand. Authorities and patterns stay, since ssh saves none.
+func (c *choice) ignoreLaterKeys(sources []source) {
+	kept := map[keeper][]hostkeys.Entry{}
+	for _, s := range sources {
+		kept[s.keeper] = append(kept[s.keeper], s.entries[c.name]...)
+	}
+	if !slices.ContainsFunc(kept[byUs], hostkeys.Entry.Trusts) {
+		return
+	}
+	for _, e := range kept[byUser] {
+		if e.Trusts() && !e.Shared() && !hasKey(slices.Concat(kept[byUs], kept[byAdmin]), e.Key) {
+			c.files = slices.DeleteFunc(c.files, func(file string) bool { return file == e.File })
+			c.entries = slices.DeleteFunc(c.entries, func(other hostkeys.Entry) bool { return other == e })
+			c.ignored = append(c.ignored, e)
+		}
+	}
+}
+
+// unread are the entries that ssh doesn't find by itself if it looks for this name.
+func (c choice) unread(name string) []hostkeys.Entry {
+	return slices.DeleteFunc(slices.Clone(c.entries), func(e hostkeys.Entry) bool { return name == c.name && slices.Contains(c.files, e.File) })
 }
 
 // firstKnown is the choice if all sources count.
@@ -79,7 +117,7 @@ func hasKey(entries []hostkeys.Entry, key string) bool {
 	return slices.ContainsFunc(entries, func(e hostkeys.Entry) bool { return e.Key == key })
 }
 
-// protect is the advice about a key in an exposed file.
+// protect is the advice about a key in a file that others can write to.
 func protect(file string) string {
 	return "others can write to " + file + " or its folder, so its key doesn't count\n" +
 		"if the host's /etc/ssh has that key, let only yourself write there, or pin it"

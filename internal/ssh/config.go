@@ -64,6 +64,8 @@ type trusted struct {
 	foreseen bool
 	// jumps is whether there is a jump host, among hops or the rest.
 	jumps bool
+	// lists are pairs of a host and a file for its RevokedHostKeys.
+	lists [][2]string
 	// kerberos is whether the ssh at hand is built with it. Otherwise it warns of each keyword for it.
 	kerberos bool
 	// substitutes are those that the ssh at hand knows.
@@ -152,6 +154,10 @@ func config(s Settings, f files, t trusted, l limits) string {
 	}
 	if f.key != "" {
 		fmt.Fprintf(&b, "    IdentityFile %s\n    IdentitiesOnly yes\n", f.key)
+	}
+
+	for _, list := range t.lists {
+		fmt.Fprintf(&b, "Host %s\n    RevokedHostKeys %s\n", list[0], list[1])
 	}
 
 	// Not even the operator's file opens anything to a jump host.

@@ -58,6 +58,14 @@ func (e Effective) canonicalizes() bool {
 	return slices.Contains([]string{"true", "yes", "always"}, e.Get("canonicalizehostname"))
 }
 
+// revocationList is the file of RevokedHostKeys; empty if there is none.
+func (e Effective) revocationList() string {
+	if file := e.Get("revokedhostkeys"); file != "none" {
+		return file
+	}
+	return ""
+}
+
 // jump is the value of ProxyJump for a host, with the tokens that ssh replaces only when it connects.
 func (e Effective) jump(host string) string {
 	alias := e.Get("hostkeyalias")

@@ -56,10 +56,14 @@ type Identity struct {
 	checked []*checked
 	// revoked are the entries of the known_hosts files that revoke a key, under any name.
 	revoked []hostkeys.Entry
+	// searched are the files that were searched for such entries.
+	searched []string
+	// lists are files for RevokedHostKeys by host, see [Identity.lendList].
+	lists map[string]string
 	// substitutes are those that the ssh at hand knows, see [substitutes].
 	substitutes [][2]string
 	// userConfigs are the answers of [Identity.userConfig], by login.
-	userConfigs map[Hop]userConfig
+	userConfigs map[login]userConfig
 	// linked are the known_hosts files that the configuration names, see [Identity.plain].
 	linked []string
 }
@@ -125,7 +129,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	if err != nil {
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	}
-	id := &Identity{Name: name, Settings: s, Pinned: len(s.HostKeys) > 0, client: c, dir: dir}
+	id := &Identity{Name: name, Settings: s, Pinned: len(s.HostKeys) > 0, client: c, dir: dir, lists: map[string]string{}}
 	if err := id.write(ctx); err != nil {
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	}
@@ -208,7 +212,7 @@ func (id *Identity) otherUser(ctx context.Context) (string, error) {
 	if !s.DefaultUser || hasOption(s, "User") {
 		return "", nil
 	}
-	config, err := id.userConfig(ctx, login(s.Host, id.Effective))
+	config, err := id.userConfig(ctx, loginOf(s.Host, id.via(len(id.Hops)), id.Effective))
 	if err != nil || config.login == "" || config.login == s.User {
 		return "", err
 	}

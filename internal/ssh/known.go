@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -31,7 +31,7 @@ type checked struct {
 	known *hostkeys.Entry
 	// knownAs is the name of that entry if the host has several, see [Identity.otherNames]; else empty.
 	knownAs string
-	// ignored are its keys in files that others can write to, if they don't count.
+	// ignored are saved keys that don't count, see [choose].
 	ignored []hostkeys.Entry
 	// config is how the user's own ssh is set for it.
 	config userConfig
@@ -74,13 +74,12 @@ const undecided = "undecided"
 func (id *Identity) knownHosts(ctx context.Context) error {
 	if id.Pinned {
 		id.KnownHosts = append(id.client.files(id.Effective, userFiles), id.client.files(id.Effective, globalFiles)...)
-		config, err := id.userConfig(ctx, login(id.Settings.Host, id.Effective))
-		if err != nil {
+		if _, err := id.view(ctx, Hop{Host: id.Settings.Host}, id.via(len(id.Hops)), id.Effective); err != nil {
 			return err
 		}
-		id.noteRevoked(config, id.KnownHosts)
+		id.noteRevoked(id.KnownHosts)
 	} else {
-		node, err := id.check(ctx, Hop{Host: id.Settings.Host}, id.Effective)
+		node, err := id.check(ctx, Hop{Host: id.Settings.Host}, id.via(len(id.Hops)), id.Effective)
 		if err != nil {
 			return err
 		}
@@ -91,7 +90,7 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("jump host %s: %w", h, err)
 		}
-		hop, err := id.check(ctx, h, e)
+		hop, err := id.check(ctx, h, id.via(i), e)
 		if err != nil {
 			return err
 		}
@@ -107,11 +106,14 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 	if err := errors.Join(id.revoke(), id.writeConfig(ctx)); err != nil {
 		return err
 	}
-	if err := id.holdHopPins(ctx); err != nil || id.Pinned {
+	if err := id.holdHopPins(ctx); err != nil || id.Pinned && len(id.lists) == 0 {
 		return err
 	}
 	return id.askAgain(ctx)
 }
+
+// via names the last of the first n jump hosts; empty if n is 0.
+func (id *Identity) via(n int) string { return lastHop(id.Hops[:n]).Host }
 
 // askAgain notes how ssh reads the configuration after a change.
 func (id *Identity) askAgain(ctx context.Context) error {
@@ -153,6 +155,13 @@ func (id *Identity) trusted() (trusted, error) {
 	t := trusted{rest: saved{known: true}, foreseen: true, jumps: len(id.Hops) > 0, substitutes: id.substitutes}
 	t.node.held = id.Pinned && weakened(id.Effective, id.Settings, id.files) == nil
 	t.kerberos = id.Effective.Get("gssapidelegatecredentials") != ""
+	for _, host := range slices.Sorted(maps.Keys(id.lists)) {
+		list, plainErr := id.plain([]string{id.lists[host]})
+		if plainErr != nil {
+			return t, plainErr
+		}
+		t.lists = append(t.lists, [2]string{host, list[0]})
+	}
 	for i, h := range id.checked {
 		files, plainErr := id.plain(h.files)
 		err = errors.Join(err, plainErr)
@@ -194,41 +203,38 @@ func (id *Identity) plain(files []string) ([]string, error) {
 }
 
 // check finds the files for a host's key, and what they know. e is how ssh reads the host.
-func (id *Identity) check(ctx context.Context, to Hop, e Effective) (*checked, error) {
+func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) (*checked, error) {
 	c := id.client
-	config, err := id.userConfig(ctx, login(to.Host, e))
+	v, err := id.view(ctx, to, via, e)
 	if err != nil {
 		return nil, err
 	}
 	h := &checked{host: to.Host, name: e.KnownAs(), files: c.files(e, userFiles), hashes: e.Get("hashknownhosts") == "yes"}
 	if h.ours = slices.Contains(h.files, id.file(undecided)); h.ours {
-		if h.config = config; config.strict != "" {
-			h.files = slices.Concat(config.userFiles, config.globalFiles)
+		if h.config = v.userConfig; v.strict != "" {
+			h.files = slices.Concat(v.userFiles, v.globalFiles)
 		} else {
-			h.files = id.together(config.userFiles, config.globalFiles)
+			h.files = id.together(v.userFiles, v.globalFiles)
 		}
+	} else {
+		v = view{} // we can add no file to those of an option, and so no key of another name
 	}
 	if len(h.files) > 0 {
 		h.savesIn = h.files[0]
 	}
 	h.files = append(h.files, c.files(e, globalFiles)...)
-	id.noteRevoked(config, h.files)
+	id.noteRevoked(h.files)
 	if h.config.command != "" && id.files.clientConfig != "" {
 		// That command has taken the place of the witness, which names the revoked keys.
 		if err := id.lend(h, "revoked", id.revoked); err != nil {
 			return nil, err
 		}
 	}
-	var others []string
-	if h.ours { // we can add no file to those of an option
-		if others, err = id.otherNames(ctx, to, e); err != nil {
-			return nil, err
-		}
+	err = id.findKnown(ctx, h, e, v.names)
+	if h.known == nil {
+		h.noFirst = v.strictElsewhere
 	}
-	if err := id.findKnown(ctx, h, e, others); err != nil || h.known != nil {
-		return h, err
-	}
-	return h, id.strictUnderAny(ctx, h, others, e)
+	return h, err
 }
 
 // findKnown looks for a key of the host in its files, under its name or else under one of the others.
@@ -239,7 +245,7 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective, othe
 	}
 	var sources []source
 	for _, file := range h.files {
-		s := source{path: file, exposed: h.ours && hostkeys.Exposed(file), entries: map[string][]hostkeys.Entry{}}
+		s := source{path: file, keeper: id.keeperOf(h, file), entries: map[string][]hostkeys.Entry{}}
 		for _, name := range names {
 			var err error
 			if s.entries[name], err = hostkeys.LookUp(ctx, id.client.Local, file, name); err != nil {
@@ -256,24 +262,21 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective, othe
 	if others != nil {
 		h.knownAs = c.name
 	}
-	if c.name == h.name {
-		return nil
-	}
-	return id.lend(h, "known", c.entries)
+	return id.lend(h, "known", c.unread(h.name))
 }
 
-// strictUnderAny allows no first key if the user's ssh is strict for another name of the host, which DNS could have chosen.
-func (id *Identity) strictUnderAny(ctx context.Context, h *checked, others []string, e Effective) error {
-	for _, other := range others {
-		config, err := id.userConfig(ctx, login(other, e))
-		if err != nil {
-			return err
-		}
-		if config.strict != "" {
-			h.noFirst = config.strict + " for " + other
-		}
+func (id *Identity) keeperOf(h *checked, file string) keeper {
+	switch {
+	case !h.ours:
+		return byAdmin
+	case hostkeys.Exposed(file):
+		return byOthers
+	case file == id.places.Write || slices.Contains(id.places.Read, file):
+		return byUs
+	case slices.Contains(h.config.userFiles, file):
+		return byUser
 	}
-	return nil
+	return byAdmin
 }
 
 // lend has ssh apply entries to a host that are not in its files or not under its name.
@@ -288,27 +291,6 @@ func (id *Identity) lend(h *checked, kind string, entries []hostkeys.Entry) erro
 	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("lent-", kind, len(id.checked)), lines.String())
 	h.files = append(h.files, file)
 	return err
-}
-
-// askedDNS finds in ssh's log the name for which it has tried a domain. It tries none for an address, a long name, or mostly
-// behind a proxy.
-var askedDNS = regexp.MustCompile(`resolve_canonicalize: attempting "([^"]+)" =>`)
-
-// otherNames are those among which DNS chooses for a host, with CanonicalizeHostname.
-func (id *Identity) otherNames(ctx context.Context, to Hop, e Effective) (names []string, err error) {
-	if !e.canonicalizes() {
-		return nil, nil
-	}
-	_, log, err := id.client.askWithLog(ctx, append([]string{"-vvv", "-F", id.file("config"), "-N"}, to.args()...)...)
-	asked := askedDNS.FindStringSubmatch(log)
-	if asked == nil {
-		return nil, err
-	}
-	short := asked[1]
-	for _, domain := range strings.Fields(e.Get("canonicaldomains")) {
-		names = append(names, short+"."+domain)
-	}
-	return append(names, short), nil
 }
 
 // together orders the files for a host's key: the one that a first key goes to, then

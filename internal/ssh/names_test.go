@@ -21,6 +21,8 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 	const weakLater = "Match exec \"printenv SSH_WITNESS_LOGIN\"\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nMatch all\n"
 	const strictFirst = "Host web\nStrictHostKeyChecking yes\nHost web 192.0.2.1\nProxyCommand false\nHost *\nStrictHostKeyChecking accept-new\n"
 	three := Settings{Host: "web", Fallbacks: []string{"192.0.2.1", "192.0.2.2"}}
+	listFor := func(hosts string) string { return "Host " + hosts + "\nRevokedHostKeys <LIST>\nHost *\n" }
+	pinned := Settings{Host: "web", HostKeys: []string{"<KEY>"}}
 	ownFile := Settings{Host: "web", Options: []string{"UserKnownHostsFile=<OWN>"}}
 	web, roaming := Settings{Host: "web"}, Settings{Host: "web", Fallbacks: []string{"192.0.2.1"}}
 	for _, tt := range []struct {
@@ -51,6 +53,11 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		{"a stranger behind a proxy of the second pass", "CanonicalizeHostname yes\n" + domains + "Match final all\n", "web.<A> <OTHER>", web, false},
 		{"a stranger as jump host, with domains for its user", "Match user jump\n" + domains + "Host web\nProxyJump jump@gw\nHost *\n", "gw.<A> <OTHER>", web, false},
 		{"strict for a port", "Match exec \"test %p = 2222\"\nStrictHostKeyChecking yes\nMatch all\n", "[web]:2222 <KEY>", Settings{Host: "web", Options: []string{"Port=2222"}}, false},
+		{"a list of revoked keys for a name that DNS has not chosen", domains + listFor("*.<A>"), "web.<A> <KEY>", web, false},
+		{"such a list and a pin", domains + listFor("*.<A>"), "", pinned, false},
+		{"a list without the pin", domains + "Host *.<A>\nRevokedHostKeys /dev/null\nHost *\n", "", pinned, true},
+		{"a file that revokes a pin under such a name", domains + "Host *.<A>\nUserKnownHostsFile <REVOKES>\nHost *\n", "", pinned, false},
+		{"a list of revoked keys for an address that is blocked", listFor("web") + away, "web <KEY>", roaming, false},
 		{"an option's file", "UserKnownHostsFile /dev/null\n", "", ownFile, true},
 		{"an option's file, and one that revokes", "UserKnownHostsFile <REVOKES>\n", "", ownFile, false},
 		{"a command and its key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "", web, true},
@@ -61,16 +68,19 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 			h, state := newReinstalled(t), t.TempDir()
 			key := h.install(t)
 			keys := strings.NewReplacer("<KEY>", key, "<OWN>", quoted(write(t, "web "+key+"\n")), "<REVOKES>", quoted(write(t, "@revoked db "+key+"\n")),
-				"<OTHER>", otherKey, "<A>", strings.Repeat("a", 64), "<B>", strings.Repeat("b", 64))
+				"<LIST>", quoted(write(t, key+"\n")), "<OTHER>", otherKey, "<A>", strings.Repeat("a", 64), "<B>", strings.Repeat("b", 64))
 			file := state + "/deploy-ssh/known_hosts"
 			if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), os.WriteFile(file, []byte(keys.Replace(tt.saved)+"\n"), 0o600)); err != nil {
 				t.Fatal(err)
 			}
 			c, s := client(t), tt.settings
-			s.Options = nil
-			for _, option := range tt.settings.Options {
-				s.Options = append(s.Options, keys.Replace(option))
+			fill := func(texts []string) (filled []string) {
+				for _, text := range texts {
+					filled = append(filled, keys.Replace(text))
+				}
+				return filled
 			}
+			s.Options, s.HostKeys = fill(s.Options), fill(s.HostKeys)
 			c.Local.Env = append(os.Environ(), "XDG_STATE_HOME="+state)
 			proxy := fmt.Sprintf("ProxyCommand bash -c 'trap \"\" HUP TERM; exec 3<>/dev/tcp/127.0.0.1/%d; cat <&3 & cat >&3; kill -9 $!'\n", h.port)
 			s.User, s.ClientConfig = "root", write(t, keys.Replace(tt.config)+proxy)

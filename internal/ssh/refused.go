@@ -46,7 +46,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 			}
 		}
 		if c.identity.compare(last, entries) == keyTrusted {
-			if file := c.identity.Effective.Get("revokedhostkeys"); file != "" && file != "none" && strings.Contains(e.Words, " revoked by file ") {
+			if c.identity.Effective.revocationList() != "" && strings.Contains(e.Words, " revoked by file ") {
 				break // the known_hosts files don't know that, and no host may cause advice about them
 			}
 			// ssh accepted that key, so the sentence came from a host.
@@ -172,7 +172,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, elsewhere)
 	case id.Settings.Untrusted && !revokes:
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, elsewhere)
-	case !revokes && ignored >= 0:
+	case !revokes && ignored >= 0 && hostkeys.Exposed(host.ignored[ignored].File):
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n  shown:    %s\n%s",
 			who, host.known, host.ignored[ignored], protect(host.ignored[ignored].File))
 	case !revokes && host.savedElsewhere(r.Host):
@@ -197,7 +197,10 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 			who, strings.Join(places, "\n  expected: "), shown, keepShared)
 	}
 	// One file that is left out would have the old key back.
-	entries = append(entries, slices.DeleteFunc(slices.Clone(host.ignored), hostkeys.Entry.Shared)...)
+	entries = append(entries, slices.DeleteFunc(slices.Clone(host.ignored), func(e hostkeys.Entry) bool { return e.Shared() || e.Key == r.Key })...)
+	if ignored >= 0 {
+		shown += "\nyour ssh has saved that key in " + host.ignored[ignored].File + ", but doesn't know the first one"
+	}
 	return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\nif it was reinstalled, remove the old key and run again:\n  %s",
 		who, strings.Join(places, "\n  expected: "), shown, strings.Join(id.client.forget(ctx, entries, r.Host), "\n  "))
 }

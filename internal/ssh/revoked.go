@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,12 +10,24 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 )
 
-// noteRevoked keeps the keys that any file revokes: ours, the user's, and those that ssh reads now. They count whatever name
-// their line has: ssh would accept a stolen key at another address or port, and with a pin it reads none of the files.
-func (id *Identity) noteRevoked(config userConfig, read []string) {
-	for _, file := range union(id.together(nil, config.revoking), read) {
-		id.revoked = addEntries(id.revoked, hostkeys.RevokedIn(file))
+// noteRevoked keeps the keys that these files revoke. They count whatever name their line has: ssh would accept a stolen key
+// at another address or port, and with a pin it reads none of the files.
+func (id *Identity) noteRevoked(files []string) {
+	for _, file := range files {
+		if !slices.Contains(id.searched, file) {
+			id.searched, id.revoked = append(id.searched, file), addEntries(id.revoked, hostkeys.RevokedIn(file))
+		}
 	}
+}
+
+// lendList gives a host the RevokedHostKeys of another of its names or addresses, since it accepts their keys. ssh
+// takes only one such file.
+func (id *Identity) lendList(host, file string) bool {
+	if file == "" || id.lists[host] != "" || !hostPattern(host) {
+		return false
+	}
+	id.lists[host] = file
+	return true
 }
 
 // revoke has the witness name the revoked keys to ssh, and for the node the taken ones. So ssh neither saves one nor logs in.
@@ -39,13 +52,17 @@ func (id *Identity) revoke() error {
 }
 
 // shareRevoked lets each address of the node refuse what the files of any other revoke.
-func (id *Identity) shareRevoked() (err error) {
-	for _, at := range id.Fallbacks {
-		id.revoked = addEntries(id.revoked, at.revoked)
+func (id *Identity) shareRevoked(ctx context.Context) (err error) {
+	list := ""
+	for _, at := range id.addresses() {
+		id.revoked, list = addEntries(id.revoked, at.revoked), cmp.Or(list, at.Effective.revocationList())
 	}
 	for _, at := range id.addresses() {
 		at.revoked = id.revoked
 		err = errors.Join(err, at.revoke())
+		if at.Effective.revocationList() == "" && at.lendList(at.Settings.Host, list) {
+			err = errors.Join(err, at.writeConfig(ctx), at.askAgain(ctx))
+		}
 	}
 	return err
 }

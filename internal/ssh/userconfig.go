@@ -3,9 +3,7 @@ package ssh
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -15,6 +13,8 @@ type userConfig struct {
 	userFiles, globalFiles []string
 	// revoking has these files, and those that the operator's client configuration has replaced.
 	revoking []string
+	// revocationList is its RevokedHostKeys.
+	revocationList string
 	// strict is the setting by which it accepts only known keys; empty when it would accept others
 	// or ask. With it these files alone decide, and command, its KnownHostsCommand, which counts as such a setting.
 	strict, command string
@@ -47,31 +47,33 @@ func userConfigText(clientConfig string, twice bool) string {
 		"\nMatch canonical all\n    SendEnv " + secondPass + "\n"
 }
 
-// login is a host with the user and the port that ssh takes for it.
-func login(host string, e Effective) Hop {
-	port, _ := strconv.Atoi(e.Get("port"))
-	return Hop{User: e.Get("user"), Host: host, Port: port}
+// login is a host with all that a connection gives it from outside the user's files. Their Match lines, and the tokens in
+// the names of known_hosts files, can depend on each part.
+type login struct{ host, user, port, via string }
+
+func loginOf(host, via string, e Effective) login {
+	return login{host: host, user: e.Get("user"), port: e.Get("port"), via: via}
 }
 
 // userConfig asks ssh about a login. If the operator gave a
 // client configuration, the known_hosts files that count without it are read, too: no known host
 // becomes a new one because of it.
-func (id *Identity) userConfig(ctx context.Context, to Hop) (userConfig, error) {
+func (id *Identity) userConfig(ctx context.Context, to login) (userConfig, error) {
 	if o, known := id.userConfigs[to]; known {
 		return o, nil
 	}
 	o, err := id.readUserConfig(ctx, to)
 	if err == nil {
 		if id.userConfigs == nil {
-			id.userConfigs = map[Hop]userConfig{}
+			id.userConfigs = map[login]userConfig{}
 		}
 		id.userConfigs[to] = o
 	}
 	return o, err
 }
 
-func (id *Identity) readUserConfig(ctx context.Context, to Hop) (userConfig, error) {
-	c, host := id.client, to.Host
+func (id *Identity) readUserConfig(ctx context.Context, to login) (userConfig, error) {
+	c, host := id.client, to.host
 	all, err := id.askUserFiles(ctx, host, "")
 	if err != nil {
 		return userConfig{}, err
@@ -80,21 +82,27 @@ func (id *Identity) readUserConfig(ctx context.Context, to Hop) (userConfig, err
 	if o.login = all[0].Get("user"); o.login == nobody {
 		o.login = ""
 	}
-	// Match lines and the names of files can depend on the user and the port. These are named in the file, since
-	// ssh takes fewer characters on its command line, and since version 10 expands %.
+	// The user is named in the file, since ssh takes fewer characters on its command line, and since version 10 expands %.
 	lines := ""
-	if to.User != "" && to.User != o.login {
-		lines = "User " + quoted(strings.ReplaceAll(to.User, "%", "%%")) + "\n"
+	if to.user != "" && to.user != o.login {
+		lines = "User " + quoted(strings.ReplaceAll(to.user, "%", "%%")) + "\n"
 	}
-	if to.Port != 0 && to.Port != login(host, all[0]).Port {
-		lines += fmt.Sprintln("Port", to.Port)
+	if to.port != "" && to.port != all[0].Get("port") {
+		lines += "Port " + to.port + "\n"
 	}
 	if lines != "" {
 		if all, err = id.askUserFiles(ctx, host, lines); err != nil {
 			return userConfig{}, err
 		}
 	}
-	if naming := namingOptions(id.Settings); naming != "" && host == id.Settings.Host {
+	naming := ""
+	if host == id.Settings.Host {
+		naming = namingOptions(id.Settings)
+	}
+	if configured, _ := parseJump(all[0].jump(host)); hostPattern(to.via) && to.via != lastHop(configured).Host {
+		naming += "ProxyJump " + Hop{User: nobody, Host: to.via, Port: 22}.String() + "\n" // tokens have only its host
+	}
+	if naming != "" {
 		more, err := id.askUserFiles(ctx, host, naming+lines)
 		if err != nil {
 			return userConfig{}, err
@@ -104,6 +112,7 @@ func (id *Identity) readUserConfig(ctx context.Context, to Hop) (userConfig, err
 	o.addFiles(c, all)
 	for _, e := range all {
 		o.strict, o.command = cmp.Or(o.strict, strictness(e)), cmp.Or(o.command, e.Get("knownhostscommand"))
+		o.revocationList = cmp.Or(o.revocationList, e.revocationList())
 	}
 	switch {
 	case host == id.Settings.Host && hasOption(id.Settings, "StrictHostKeyChecking"):

@@ -51,6 +51,7 @@ func TestAttacksOnTheWay(t *testing.T) {
 		{"the user's KnownHostsCommand", w.knownHostsCommand},
 		{"a jump host that ssh -G doesn't name", w.hiddenJump},
 		{"known hosts that others can write to", w.exposedFile},
+		{"the user's own known hosts", w.usersFiles},
 		{"banner", w.banner},
 		{"another key and silence", w.keyAndSilence},
 		{"bytes", w.bytes},
@@ -193,10 +194,41 @@ func (w netWorld) exposedFile(t *testing.T) {
 	defer w.noLogin(t, w.web2)()
 	w.sh(t, w.gw, leadInside(w.web2))
 	plant(w.web2)
-	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one")
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one", "others can write to /root/.ssh/known_hosts")
 	w.fresh(t)
 	plant(w.web1)
 	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one")
+}
+
+// What the user's ssh knows counts wherever it keeps that, but adds no key to one that we have saved.
+func (w netWorld) usersFiles(t *testing.T) {
+	d := w.rig.Deployer
+	configure := func(text string) { w.write(t, d, "/root/.ssh/config", text, 0o600) }
+	w.deploy(t, "one", "").want(t, "web1", verdict.Unchanged)
+	check := w.noLogin(t, w.web2)
+	w.sh(t, w.gw, leadInside(w.web2))
+	w.sh(t, d, "echo inside "+w.web2.HostKey+" >/root/.ssh/known_hosts") // as an ssh with accept-new does
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one", "your ssh has saved that key in /root/.ssh/known_hosts")
+
+	// The name of the file depends on the alias, the port and the jump host, which only the node's options set.
+	w.fresh(t)
+	configure("UserKnownHostsFile ~/.ssh/k_%k_%C\n")
+	file := strings.TrimSpace(w.sh(t, d, "ssh -G -o HostKeyAlias=al -J gw root@inside | sed -n 's/^userknownhostsfile //p'"))
+	w.write(t, d, file, "al "+w.web1.HostKey+"\n", 0o600)
+	w.deploy(t, "one", options("web1", "ProxyJump=gw", "HostKeyAlias=al")).want(t, "web1", verdict.HostKeyRefused, file)
+
+	// DEPLOY_SSH_CONFIG replaces the file that revokes.
+	configure("UserKnownHostsFile ~/.ssh/other\n")
+	w.write(t, d, "/root/.ssh/other", "@revoked inside "+w.web2.HostKey+"\n", 0o600)
+	w.write(t, d, "/root/client.conf", "Host inside\nStrictHostKeyChecking yes\n", 0o600)
+	w.deploy(t, "one", pinned("web1", w.web2.HostKey, "ProxyJump=gw"), "-F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "marked as revoked")
+	check()
+
+	// A file in a sticky folder, as NixOS has them in the store, counts beside an authority.
+	w.sh(t, w.gw, leadInside(w.web1))
+	configure("GlobalKnownHostsFile /root/store/hosts\n")
+	w.sh(t, d, "cd /root; mkdir -m 1775 store; echo inside "+w.web1.HostKey+" >store/hosts; echo @cert-authority inside "+w.web2.HostKey+" >.ssh/known_hosts")
+	w.deploy(t, "one", "").want(t, "web1", verdict.Unchanged)
 }
 
 // A banner can neither hide a wrong key nor invent one.

@@ -1,0 +1,65 @@
+package ssh
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"strings"
+)
+
+// view is how the user's own ssh is set for a host, also under the names that DNS could have chosen for it.
+type view struct {
+	userConfig
+	// names are those among which DNS chooses; nil if it has no say.
+	names []string
+	// strictElsewhere is a setting by which ssh is strict under one of them.
+	strictElsewhere string
+}
+
+// view asks the user's ssh about a host, and notes what it revokes under any name. e is how our ssh reads the host, and via
+// is the jump host before it.
+func (id *Identity) view(ctx context.Context, to Hop, via string, e Effective) (v view, err error) {
+	if v.userConfig, err = id.userConfig(ctx, loginOf(to.Host, via, e)); err != nil {
+		return v, err
+	}
+	id.noteRevoked(id.together(nil, v.revoking))
+	if v.names, err = id.otherNames(ctx, to, e); err != nil {
+		return v, err
+	}
+	for _, name := range v.names {
+		other, err := id.userConfig(ctx, loginOf(name, via, e))
+		if err != nil {
+			return v, err
+		}
+		if other.strict != "" {
+			v.strictElsewhere = other.strict + " for " + name
+		}
+		id.noteRevoked(other.revoking)
+		v.revocationList = cmp.Or(v.revocationList, other.revocationList)
+	}
+	if e.revocationList() == "" {
+		id.lendList(to.Host, v.revocationList)
+	}
+	return v, nil
+}
+
+// askedDNS finds in ssh's log the name for which it has tried a domain. It tries none for an address, a long name, or mostly
+// behind a proxy.
+var askedDNS = regexp.MustCompile(`resolve_canonicalize: attempting "([^"]+)" =>`)
+
+// otherNames are those among which DNS chooses for a host, with CanonicalizeHostname.
+func (id *Identity) otherNames(ctx context.Context, to Hop, e Effective) (names []string, err error) {
+	if !e.canonicalizes() {
+		return nil, nil
+	}
+	_, log, err := id.client.askWithLog(ctx, append([]string{"-vvv", "-F", id.file("config"), "-N"}, to.args()...)...)
+	asked := askedDNS.FindStringSubmatch(log)
+	if asked == nil {
+		return nil, err
+	}
+	short := asked[1]
+	for _, domain := range strings.Fields(e.Get("canonicaldomains")) {
+		names = append(names, short+"."+domain)
+	}
+	return append(names, short), nil
+}
