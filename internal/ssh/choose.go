@@ -18,7 +18,7 @@ type source struct {
 type keeper int
 
 const (
-	// byAdmin: somebody does on purpose. These are the global files, and those of an option.
+	// byAdmin: somebody does on purpose. These are the global files, the user's further ones, and those of an option.
 	byAdmin keeper = iota
 	// byUs: deploy-ssh does, and only if no file knows the host.
 	byUs
@@ -80,9 +80,9 @@ func (c *choice) ignoreLaterKeys(sources []source) {
 	}
 }
 
-// unread are the entries that ssh doesn't find by itself if it looks for this name.
-func (c choice) unread(name string) []hostkeys.Entry {
-	return slices.DeleteFunc(slices.Clone(c.entries), func(e hostkeys.Entry) bool { return name == c.name && slices.Contains(c.files, e.File) })
+// namesAKey reports whether an entry has the host's own key, not only its authority.
+func (c choice) namesAKey() bool {
+	return slices.ContainsFunc(c.entries, func(e hostkeys.Entry) bool { return e.Marker == "" })
 }
 
 // firstKnown is the choice if all sources count.

@@ -22,17 +22,17 @@ func TestWhichSavedKeysCount(t *testing.T) {
 		{name: "a first contact", want: "ours user admin exposed:"},
 		{name: "a revocation names no key", ours: "web=!1", want: "ours user admin exposed:"},
 		{name: "an exposed key is better than none", exposed: "web=1", want: "ours user admin exposed: web=1"},
-		{name: "also beside a revocation", ours: "web=!2", exposed: "web.a=1", want: "ours user admin exposed: web.a=1 lent 1"},
+		{name: "also beside a revocation", ours: "web=!2", exposed: "web.a=1", want: "ours user admin exposed: web.a=1"},
 		{name: "but adds none", user: "web=1", exposed: "web=2", want: "ours user admin: web=1 not 2"},
 		{name: "the first name counts", ours: "web.a=1 web=2", want: "ours user admin: web=2"},
-		{name: "another name counts where the first has no key", ours: "web.a=1", want: "ours user admin: web.a=1 lent 1"},
+		{name: "another name counts where the first has no key", ours: "web.a=1", want: "ours user admin: web.a=1"},
 		{name: "an exposed key under a later name", ours: "web=1", exposed: "web.a=2", want: "ours user admin: web=1"},
-		{name: "two names of one machine", ours: "web.a=1", exposed: "web=1 web=2", want: "ours user admin: web.a=1 lent 1 not 1 not 2"},
+		{name: "two names of one machine", ours: "web.a=1", exposed: "web=1 web=2", want: "ours user admin: web.a=1 not 1 not 2"},
 		{name: "two machines, or a planted key", ours: "web.a=1", exposed: "web=2", want: "refused"},
 		{name: "a revoked key is not shared", ours: "web.a=1 web.a=!2", exposed: "web=2", want: "refused"},
 		{name: "the user's ssh has saved our key", ours: "web=1", user: "web=1", want: "ours user admin: web=1 web=1"},
 		{name: "or another", ours: "web=1", user: "web=2", want: "ours admin: web=1 not 2"},
-		{name: "or another beside an authority", ours: "web=1", user: "web=2 web=@3", want: "ours admin: web=1 web=3 lent 3 not 2"},
+		{name: "or another beside an authority", ours: "web=1", user: "web=2 web=@3", want: "ours admin: web=1 web=3 not 2"},
 		{name: "an administrator adds a key", ours: "web=1", user: "web=2", admin: "web=2", want: "ours user admin: web=1 web=2 web=2"},
 		{name: "the user's keys beside an authority", user: "web=1 web=2", admin: "web=@3", want: "ours user admin: web=1 web=2 web=3"},
 	} {
@@ -41,9 +41,6 @@ func TestWhichSavedKeysCount(t *testing.T) {
 		got := strings.Join(c.files, " ") + ":"
 		for _, e := range c.entries {
 			got += " " + c.name + "=" + e.Key
-		}
-		for _, e := range c.unread("web") {
-			got += " lent " + e.Key
 		}
 		for _, e := range c.ignored {
 			got += " not " + e.Key

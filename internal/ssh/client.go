@@ -32,6 +32,12 @@ type Client struct {
 	keys  sync.Map // the checks of key files
 	gates sync.Map // by the name of the sshd where logins begin
 
+	system struct { // the system's configuration, see [anchored]
+		once sync.Once
+		path string
+		err  error
+	}
+
 	asking sync.Mutex  // held while ssh is asked which substitutes it knows
 	known  [][2]string // those; nil before ssh has answered
 }

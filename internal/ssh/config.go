@@ -51,6 +51,7 @@ type files struct {
 	controlPath  string
 	key          string // "" when the settings name none
 	clientConfig string // "" when the operator gave none: the implicit files are included
+	includes     string // the lines that include either
 	pin          string // known_hosts file of the pinned keys; "" when there are none
 	witness      string // writes down the keys that are shown, see [hostkeys.Witness]
 }
@@ -78,6 +79,8 @@ type saved struct {
 	host string
 	// known is whether a file has a key for it, so that no other is to be taken.
 	known bool
+	// strict is whether the user's ssh allows no first key.
+	strict bool
 	// files are the known_hosts files, each [pasteable]. A first key goes to the first one.
 	files []string
 	// command is the user's own KnownHostsCommand where that is to decide; else empty.
@@ -96,9 +99,6 @@ type limits struct {
 func (l limits) String() string {
 	return fmt.Sprintf("    ConnectTimeout %d\n    ServerAliveInterval %d\n    ServerAliveCountMax %d\n", l.connectSeconds, l.keepaliveSeconds, l.keepaliveCount)
 }
-
-// implicitFiles are those that ssh reads when it is given none.
-const implicitFiles = "    Include ~/.ssh/config\n    Include /etc/ssh/ssh_config\n"
 
 // forced stands above everything else and so can't be set by anyone: in
 // ssh_config(5) the first value wins. All of it would break a session that no
@@ -135,7 +135,7 @@ func config(s Settings, f files, t trusted, l limits) string {
 	b.WriteString("# Written by deploy-ssh for one run. The first value of a keyword wins.\n")
 	b.WriteString(forced)
 	if s.Check == Strict {
-		b.WriteString("    StrictHostKeyChecking yes\n")
+		b.WriteString("    StrictHostKeyChecking yes\n    NoHostAuthenticationForLocalhost no\n")
 	}
 	if s.Untrusted {
 		// A stranger has chosen the host, so not even the operator's options open anything to it.
@@ -190,7 +190,7 @@ func config(s Settings, f files, t trusted, l limits) string {
 				fmt.Fprintf(&b, "Host %s\n%s    KnownHostsCommand %s\n", hop.host, t.trust("yes", hop.files...), hostkeys.Command(f.witness, false))
 			}
 		}
-		fmt.Fprintf(&b, "Match all\n    Include %s\n", f.clientConfig)
+		b.WriteString("Match all\n" + f.includes)
 	}
 
 	b.WriteString(node)
@@ -208,7 +208,7 @@ func config(s Settings, f files, t trusted, l limits) string {
 	b.WriteString(l.String())
 
 	if f.clientConfig == "" {
-		b.WriteString(t.closed(slices.ContainsFunc(s.Options, forwards)) + implicitFiles)
+		b.WriteString(t.closed(slices.ContainsFunc(s.Options, forwards)) + f.includes)
 	}
 	return b.String()
 }

@@ -47,7 +47,7 @@ func (id *Identity) saveForPort(ctx context.Context, h *checked) bool {
 	portless, _ := id.client.lookUp(ctx, h.files, host)
 	for _, shown := range id.shown() {
 		for _, e := range portless {
-			if shown.Host == h.name && (e.Marker == "" && e.Key == shown.Key || e.Marker == "cert-authority" && e.Key == shown.Authority) {
+			if shown.Host == h.name && e.Marker == "" && e.Key == shown.Key {
 				return id.saveKey(ctx, h, e) == nil
 			}
 		}
@@ -55,7 +55,7 @@ func (id *Identity) saveForPort(ctx context.Context, h *checked) bool {
 	return false
 }
 
-// saveKey saves a host's first key, or its authority, where and how ssh would.
+// saveKey saves a host's first key where and how ssh would.
 func (id *Identity) saveKey(ctx context.Context, h *checked, e hostkeys.Entry) error {
 	if h.savesIn == "" {
 		return nil

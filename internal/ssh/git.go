@@ -39,7 +39,11 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool
 			return nil, err
 		}
 	}
-	file, err := c.Dir.Write("git", gitConfig(client, untrusted, c.limits()))
+	includes, err := c.includes(client)
+	if err != nil {
+		return nil, err
+	}
+	file, err := c.Dir.Write("git", gitConfig(includes, untrusted, c.limits()))
 	if err != nil {
 		return nil, err
 	}
@@ -65,17 +69,14 @@ var plainSSH = regexp.MustCompile(`^\s*((?:[\w./+-]*/)?ssh)[ \t]`)
 const wary = " -a -x -k -S none -o ClearAllForwardings=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o SetEnv=DEPLOY_SSH_UNTRUSTED=1"
 
 // gitConfig is the ssh_config of git's ssh. The user's own files decide which hosts it trusts.
-func gitConfig(client string, untrusted bool, l limits) string {
+func gitConfig(includes string, untrusted bool, l limits) string {
 	text := "# Written by deploy-ssh for one run: for the ssh that git starts.\n" + forced
-	files, last := implicitFiles, "Match all\n"+l.String()
-	if client != "" {
-		files = "    Include " + client + "\n"
-	}
+	last := "Match all\n" + l.String()
 	if untrusted {
 		text += "    StrictHostKeyChecking yes\n    UpdateHostKeys no\n" // a jump host's ssh gets this file, but no arguments
 		last += "    SendEnv -*\n    SendEnv GIT_PROTOCOL\n"             // this keyword adds up
 	}
-	return text + files + last
+	return text + includes + last
 }
 
 // gitCommand is the command that the user has set in place of ssh, in git's own order;

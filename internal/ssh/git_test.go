@@ -80,7 +80,7 @@ func clientWith(t *testing.T, env ...string) *Client {
 func TestJumpHostOfAnUntrustedInput(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "ssh")
-	file := write(t, gitConfig(quoted(write(t, "StrictHostKeyChecking accept-new\n")), true, client(t).limits()))
+	file := write(t, gitConfig("Include "+quoted(write(t, "StrictHostKeyChecking accept-new\n"))+"\n", true, client(t).limits()))
 	if e, err := client(t).ask(t.Context(), "-F", file, "gw"); err != nil || strictness(e) == "" {
 		t.Errorf("it would save a first key: %v", err)
 	}

@@ -31,23 +31,12 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 	if hop.pin.keys == nil || !hop.ours {
 		return nil
 	}
-	entries, err := id.client.lookUp(ctx, hop.files, hop.name)
-	if err != nil {
-		return err
-	}
-	var lines strings.Builder
-	for _, entry := range entries {
-		if entry.Marker == "revoked" {
-			lines.WriteString(entry.For("*"))
-		}
-	}
+	hop.entries = nil
 	for _, key := range hop.pin.keys {
-		lines.WriteString(hop.name + " " + key + "\n") // by name: two ports of one host share their files
+		hop.entries = append(hop.entries, hostkeys.Entry{File: hop.pin.origin, Key: key})
 	}
-	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("pin", i), lines.String())
-	hop.files, hop.config = []string{file}, userConfig{}
-	hop.known, hop.knownAs, hop.ignored = &hostkeys.Entry{File: file, Key: hop.pin.keys[0]}, "", nil
-	return err
+	hop.fixed, hop.config, hop.known, hop.knownAs, hop.ignored = true, userConfig{}, &hop.entries[0], "", nil
+	return nil
 }
 
 // holdHopPins names the pins of jump hosts that the operator's client configuration overrides, or that share a Host line with

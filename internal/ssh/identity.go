@@ -254,6 +254,9 @@ func (id *Identity) write(ctx context.Context) error {
 			return err
 		}
 	}
+	if f.includes, err = c.includes(f.clientConfig); err != nil {
+		return err
+	}
 	if id.Pinned {
 		if f.pin, err = sub.Write("pin", hostkeys.PinFile(s.HostKeys)); err != nil {
 			return err

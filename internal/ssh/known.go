@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,8 +20,12 @@ import (
 type checked struct {
 	// host is what ssh is told to connect to, and name what known_hosts files call it.
 	host, name string
-	// files are those that ssh reads for it. A first key is saved in the first one.
+	// files are those that count for it. A first key is saved in the first one.
 	files []string
+	// given is a file of the run with entries for ssh, see [Identity.give]; may be empty. If the host is fixed, ssh reads no other.
+	given   string
+	entries []hostkeys.Entry
+	fixed   bool
 	// savesIn is that first file, or empty if ssh saves nothing. hashes says that it gets hashed names.
 	savesIn string
 	hashes  bool
@@ -47,6 +52,17 @@ type checked struct {
 
 // strictBy names the setting of the user's ssh that allows no first key; empty if there is none.
 func (h *checked) strictBy() string { return cmp.Or(h.config.strict, h.noFirst) }
+
+// read are the files that ssh reads for it.
+func (h *checked) read() []string {
+	switch {
+	case h.fixed:
+		return []string{h.given}
+	case h.given == "":
+		return h.files
+	}
+	return append(slices.Clone(h.files), h.given)
+}
 
 // savedElsewhere reports whether the host's key is saved under another of its names than this one.
 func (h *checked) savedElsewhere(name string) bool { return h.knownAs != "" && h.knownAs != name }
@@ -83,6 +99,10 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		// Its file is its alone, and DNS may choose another name at each connection.
+		if err := id.give(node, "*"); err != nil {
+			return err
+		}
 		id.KnownHosts, id.checked = node.files, []*checked{node}
 	}
 	for i, h := range id.Hops {
@@ -96,6 +116,9 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 		}
 		if err := id.pinHop(ctx, i, hop, e); err != nil {
 			return fmt.Errorf("jump host %s: %w", h, err)
+		}
+		if err := id.give(hop, hop.name); err != nil { // by name: two ports of one host share their files
+			return err
 		}
 		id.checked = append(id.checked, hop)
 		id.Notes = append(id.Notes, id.unchecked(h, e)...)
@@ -163,9 +186,9 @@ func (id *Identity) trusted() (trusted, error) {
 		t.lists = append(t.lists, [2]string{host, list[0]})
 	}
 	for i, h := range id.checked {
-		files, plainErr := id.plain(h.files)
+		files, plainErr := id.plain(h.read())
 		err = errors.Join(err, plainErr)
-		s := saved{host: h.host, known: h.known != nil || h.strictBy() != "", files: files, command: h.config.command, held: h.held}
+		s := saved{host: h.host, known: h.known != nil || h.strictBy() != "", strict: h.strictBy() != "", files: files, command: h.config.command, held: h.held}
 		same := slices.IndexFunc(t.hops, func(other saved) bool { return other.host == h.host })
 		switch {
 		case i == 0 && !id.Pinned:
@@ -173,13 +196,14 @@ func (id *Identity) trusted() (trusted, error) {
 		case !hostPattern(h.host):
 			t.rest, t.foreseen = s, false
 		case same >= 0:
-			// Two ports of one host: a Host line speaks of both. A first key must not go to the file of a pin, which ends with the run.
+			// Two ports of one host: a Host line speaks of both. A first key must not go to a file that ends with the run.
 			first, second := t.hops[same].files, files
-			if h.pin.keys == nil {
+			if !h.fixed {
 				first, second = second, first
 			}
-			t.hops[same].held = t.hops[same].held && s.held
-			t.hops[same].known, t.hops[same].files = t.hops[same].known && s.known, union(first, second)
+			both := &t.hops[same]
+			both.held, both.strict, both.files = both.held && s.held, both.strict || s.strict, union(first, second)
+			both.known = both.strict || both.known && s.known
 		default:
 			t.hops = append(t.hops, s)
 		}
@@ -224,17 +248,13 @@ func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) 
 	}
 	h.files = append(h.files, c.files(e, globalFiles)...)
 	id.noteRevoked(h.files)
-	if h.config.command != "" && id.files.clientConfig != "" {
-		// That command has taken the place of the witness, which names the revoked keys.
-		if err := id.lend(h, "revoked", id.revoked); err != nil {
-			return nil, err
-		}
+	if err := id.findKnown(ctx, h, e, v.names); err != nil {
+		return nil, err
 	}
-	err = id.findKnown(ctx, h, e, v.names)
 	if h.known == nil {
 		h.noFirst = v.strictElsewhere
 	}
-	return h, err
+	return h, nil
 }
 
 // findKnown looks for a key of the host in its files, under its name or else under one of the others.
@@ -248,7 +268,7 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective, othe
 		s := source{path: file, keeper: id.keeperOf(h, file), entries: map[string][]hostkeys.Entry{}}
 		for _, name := range names {
 			var err error
-			if s.entries[name], err = hostkeys.LookUp(ctx, id.client.Local, file, name); err != nil {
+			if s.entries[name], err = id.client.lookUpAtAnyPort(ctx, file, name); err != nil {
 				return err
 			}
 		}
@@ -258,11 +278,12 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective, othe
 	if err != nil {
 		return err
 	}
-	h.files, h.known, h.ignored = c.files, c.known(), c.ignored
+	h.files, h.entries, h.known, h.ignored = c.files, c.entries, c.known(), c.ignored
+	h.fixed = h.ours && c.namesAKey()
 	if others != nil {
 		h.knownAs = c.name
 	}
-	return id.lend(h, "known", c.unread(h.name))
+	return nil
 }
 
 func (id *Identity) keeperOf(h *checked, file string) keeper {
@@ -273,24 +294,37 @@ func (id *Identity) keeperOf(h *checked, file string) keeper {
 		return byOthers
 	case file == id.places.Write || slices.Contains(id.places.Read, file):
 		return byUs
-	case slices.Contains(h.config.userFiles, file):
+	case slices.Contains(h.config.savesIn, file):
 		return byUser
 	}
 	return byAdmin
 }
 
-// lend has ssh apply entries to a host that are not in its files or not under its name.
-func (id *Identity) lend(h *checked, kind string, entries []hostkeys.Entry) error {
-	if len(entries) == 0 {
+// give writes the host's entries for ssh, under a name or a pattern, with the revoked ones: the user's own command can take
+// the place of the witness, which names those. A host with a saved key gets no other file. Others can add to those during the
+// run, and ssh takes a key from them that is saved without the port if the host wraps it in any certificate.
+func (id *Identity) give(h *checked, name string) (err error) {
+	if !h.ours || len(h.entries)+len(id.revoked) == 0 {
 		return nil
 	}
 	var lines strings.Builder
-	for _, e := range entries {
-		lines.WriteString(e.For(h.name))
+	for _, e := range id.revoked {
+		lines.WriteString(e.For("*"))
 	}
-	file, err := (&RunDir{Path: id.dir}).Write(fmt.Sprint("lent-", kind, len(id.checked)), lines.String())
-	h.files = append(h.files, file)
+	for _, e := range h.entries {
+		lines.WriteString(e.For(name))
+	}
+	h.given, err = (&RunDir{Path: id.dir}).Write(fmt.Sprint("given", len(id.checked)), lines.String())
 	return err
+}
+
+// entriesOf returns what counts for a host now, under a name.
+func (id *Identity) entriesOf(ctx context.Context, h *checked, name string) ([]hostkeys.Entry, error) {
+	if h.fixed {
+		return slices.Clone(h.entries), nil
+	}
+	entries, err := id.client.lookUp(ctx, h.files, name)
+	return addEntries(entries, h.entries), err
 }
 
 // together orders the files for a host's key: the one that a first key goes to, then
@@ -348,6 +382,18 @@ func split(list string, exists func(string) bool) (files []string) {
 		files, words = append(files, strings.Join(words[:n], " ")), words[n:]
 	}
 	return files
+}
+
+// lookUpAtAnyPort returns a file's entries for a name, with the authorities for its host without the port. ssh accepts
+// those at any port, so they make the host a known one there.
+func (c *Client) lookUpAtAnyPort(ctx context.Context, file, name string) ([]hostkeys.Entry, error) {
+	entries, err := hostkeys.LookUp(ctx, c.Local, file, name)
+	host, _, portless := net.SplitHostPort(name)
+	if err != nil || portless != nil {
+		return entries, err
+	}
+	more, err := hostkeys.LookUp(ctx, c.Local, file, host)
+	return addEntries(entries, slices.DeleteFunc(more, func(e hostkeys.Entry) bool { return e.Marker != "cert-authority" })), err
 }
 
 // lookUp looks a name up in several files.

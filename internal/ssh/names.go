@@ -37,8 +37,8 @@ func (id *Identity) view(ctx context.Context, to Hop, via string, e Effective) (
 		id.noteRevoked(other.revoking)
 		v.revocationList = cmp.Or(v.revocationList, other.revocationList)
 	}
-	if e.revocationList() == "" {
-		id.lendList(to.Host, v.revocationList)
+	if v.names != nil { // also its own, since DNS may answer differently at the connection
+		id.lendList(to.Host, cmp.Or(e.revocationList(), v.revocationList))
 	}
 	return v, nil
 }

@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"golang.org/x/crypto/ssh"
 )
 
 // What our own saved keys mean beside the user's configuration. The domains are too long for DNS, so no question leaves
@@ -58,6 +60,8 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		{"a list without the pin", domains + "Host *.<A>\nRevokedHostKeys /dev/null\nHost *\n", "", pinned, true},
 		{"a file that revokes a pin under such a name", domains + "Host *.<A>\nUserKnownHostsFile <REVOKES>\nHost *\n", "", pinned, false},
 		{"a list of revoked keys for an address that is blocked", listFor("web") + away, "web <KEY>", roaming, false},
+		{"no certificate at a port, and an authority without one", "Port 2222\n", "@cert-authority web <OTHER>", web, false},
+		{"a jump host that is strict only once in a chain", "Host web\nProxyJump one@gw:2222,two@gw\nMatch user one\nStrictHostKeyChecking yes\nMatch all\n", "", web, false},
 		{"an option's file", "UserKnownHostsFile /dev/null\n", "", ownFile, true},
 		{"an option's file, and one that revokes", "UserKnownHostsFile <REVOKES>\n", "", ownFile, false},
 		{"a command and its key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "", web, true},
@@ -96,6 +100,45 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 				t.Errorf("%d logins with the error %v; want a login: %v", logins, err, tt.login)
 			}
 		})
+	}
+}
+
+// ssh reads its files at each connection. If it knows no authority for a certificate, it also looks the key up without the port.
+func TestOnlyTheSavedKeyCounts(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh", "ssh-keygen")
+	for _, attack := range []string{"a certificate", "a later key"} {
+		h, state := newReinstalled(t), t.TempDir()
+		key, file, name := h.install(t), state+"/deploy-ssh/known_hosts", fmt.Sprintf("[127.0.0.1]:%d ", h.port)
+		save := func(line string) {
+			if err := errors.Join(os.MkdirAll(state+"/deploy-ssh", 0o700), os.WriteFile(file, []byte(name+otherKey+"\n"+line+"\n"), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		save("127.0.0.1 " + key)
+		id, err := clientWith(t, "XDG_STATE_HOME="+state).Prepare(t.Context(), "web1", Settings{Host: "127.0.0.1", User: "root", Options: []string{fmt.Sprint("Port=", h.port)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if attack == "a later key" {
+			save(name + key)
+		} else {
+			own := *h.signer.Load()
+			certificate := &ssh.Certificate{Key: own.PublicKey(), CertType: ssh.HostCert, ValidPrincipals: []string{"127.0.0.1"}, ValidBefore: ssh.CertTimeInfinity}
+			signed := certificate.SignCert(rand.Reader, own)
+			certified, err := ssh.NewCertSigner(certificate, own)
+			if err = errors.Join(signed, err); err != nil {
+				t.Fatal(err)
+			}
+			h.signer.Store(&certified)
+		}
+		conn, err := id.Connect(t.Context())
+		if err == nil {
+			conn.Close()
+		}
+		if h.logins.Load() > 0 || !strings.Contains(fmt.Sprint(err), "another key than the saved one") {
+			t.Errorf("%s: %d logins, %v", attack, h.logins.Load(), err)
+		}
 	}
 }
 

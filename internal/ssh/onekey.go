@@ -47,7 +47,7 @@ func (id *Identity) savedKeys(ctx context.Context) (savedKeys, error) {
 			other := *h
 			other.name, h = h.knownAs, &other
 		}
-		entries, err := id.client.lookUp(ctx, h.files, h.name)
+		entries, err := id.entriesOf(ctx, h, h.name)
 		if err != nil {
 			return nil, err
 		}

@@ -37,7 +37,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 		}
 		last := shown[len(shown)-1]
 		host := c.identity.hostOf(last)
-		entries, _ := c.client.lookUp(ctx, host.files, last.Host)
+		entries, _ := c.identity.entriesOf(ctx, host, last.Host)
 		entries = c.identity.withWitnessed(ctx, entries, last)
 		if last.Node && c.key != nil {
 			if entries = c.identity.withWitnessed(ctx, c.key.entries(), last); c.identity.compare(last, entries) == keyUnknown {
@@ -77,7 +77,7 @@ func (c *Connection) sawOtherKey(ctx context.Context) bool {
 	}
 	last, entries := shown[len(shown)-1], c.key.entries()
 	if !last.Node || c.key == nil {
-		entries, _ = c.client.lookUp(ctx, c.identity.hostOf(last).files, last.Host)
+		entries, _ = c.identity.entriesOf(ctx, c.identity.hostOf(last), last.Host)
 	}
 	entries = c.identity.withWitnessed(ctx, entries, last)
 	return len(entries) > 0 && c.identity.compare(last, entries) != keyTrusted

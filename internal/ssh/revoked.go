@@ -26,7 +26,7 @@ func (id *Identity) lendList(host, file string) bool {
 	if file == "" || id.lists[host] != "" || !hostPattern(host) {
 		return false
 	}
-	id.lists[host] = file
+	id.lists[host] = id.client.absolute(file)
 	return true
 }
 

@@ -11,6 +11,8 @@ import (
 type userConfig struct {
 	// user and global are the known_hosts files that it reads.
 	userFiles, globalFiles []string
+	// savesIn are those of the user's files in which it saves first keys.
+	savesIn []string
 	// revoking has these files, and those that the operator's client configuration has replaced.
 	revoking []string
 	// revocationList is its RevokedHostKeys.
@@ -35,15 +37,12 @@ const secondPass = "DEPLOY_SSH_SECOND_PASS"
 // userConfigText is a configuration with which ssh reads what it reads without one. The values at
 // its end count where no file has one, which tells ssh's defaults from what somebody has written. They
 // must wait for the last pass if ssh reads the files twice.
-func userConfigText(clientConfig string, twice bool) string {
-	files, last := implicitFiles, "Match all"
-	if clientConfig != "" {
-		files = "    Include " + clientConfig + "\n"
-	}
+func userConfigText(includes string, twice bool) string {
+	last := "Match all"
 	if twice {
 		last = "Match canonical all"
 	}
-	return "Match all\n" + files + last + "\n    StrictHostKeyChecking accept-new\n    User " + nobody +
+	return "Match all\n" + includes + last + "\n    StrictHostKeyChecking accept-new\n    User " + nobody +
 		"\nMatch canonical all\n    SendEnv " + secondPass + "\n"
 }
 
@@ -72,42 +71,11 @@ func (id *Identity) userConfig(ctx context.Context, to login) (userConfig, error
 	return o, err
 }
 
-func (id *Identity) readUserConfig(ctx context.Context, to login) (userConfig, error) {
+func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig, err error) {
 	c, host := id.client, to.host
-	all, err := id.askUserFiles(ctx, host, "")
-	if err != nil {
-		return userConfig{}, err
-	}
-	var o userConfig
-	if o.login = all[0].Get("user"); o.login == nobody {
-		o.login = ""
-	}
-	// The user is named in the file, since ssh takes fewer characters on its command line, and since version 10 expands %.
-	lines := ""
-	if to.user != "" && to.user != o.login {
-		lines = "User " + quoted(strings.ReplaceAll(to.user, "%", "%%")) + "\n"
-	}
-	if to.port != "" && to.port != all[0].Get("port") {
-		lines += "Port " + to.port + "\n"
-	}
-	if lines != "" {
-		if all, err = id.askUserFiles(ctx, host, lines); err != nil {
-			return userConfig{}, err
-		}
-	}
-	naming := ""
-	if host == id.Settings.Host {
-		naming = namingOptions(id.Settings)
-	}
-	if configured, _ := parseJump(all[0].jump(host)); hostPattern(to.via) && to.via != lastHop(configured).Host {
-		naming += "ProxyJump " + Hop{User: nobody, Host: to.via, Port: 22}.String() + "\n" // tokens have only its host
-	}
-	if naming != "" {
-		more, err := id.askUserFiles(ctx, host, naming+lines)
-		if err != nil {
-			return userConfig{}, err
-		}
-		all = append(all, more...)
+	var all []Effective
+	if all, o.login, err = id.readings(ctx, to, id.files.clientConfig); err != nil {
+		return o, err
 	}
 	o.addFiles(c, all)
 	for _, e := range all {
@@ -125,7 +93,7 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (userConfig, e
 	}
 	wider := o
 	if id.files.clientConfig != "" {
-		all, _ = c.askForEachSession(ctx, host) // the operator may give one because ssh can't read the other
+		all, _, _ = id.readings(ctx, to, "") // the operator may give one because ssh can't read the other
 		wider.addFiles(c, all)
 	}
 	if o.strict == "" {
@@ -133,6 +101,41 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (userConfig, e
 	}
 	o.revoking = slices.Concat(wider.userFiles, wider.globalFiles)
 	return o, nil
+}
+
+// readings returns how ssh reads the client configuration, or else its own files, for a login. user is the one that they set.
+func (id *Identity) readings(ctx context.Context, to login, clientConfig string) (all []Effective, user string, err error) {
+	if all, err = id.askUserFiles(ctx, to.host, "", clientConfig); err != nil {
+		return nil, "", err
+	}
+	if user = all[0].Get("user"); user == nobody {
+		user = ""
+	}
+	// The user is named in the file, since ssh takes fewer characters on its command line, and since version 10 expands %.
+	lines := ""
+	if to.user != "" && to.user != user {
+		lines = "User " + quoted(strings.ReplaceAll(to.user, "%", "%%")) + "\n"
+	}
+	if to.port != "" && to.port != all[0].Get("port") {
+		lines += "Port " + to.port + "\n"
+	}
+	if lines != "" {
+		if all, err = id.askUserFiles(ctx, to.host, lines, clientConfig); err != nil {
+			return nil, "", err
+		}
+	}
+	naming := ""
+	if to.host == id.Settings.Host {
+		naming = namingOptions(id.Settings)
+	}
+	if configured, _ := parseJump(all[0].jump(to.host)); hostPattern(to.via) && to.via != lastHop(configured).Host {
+		naming += "ProxyJump " + Hop{User: nobody, Host: to.via, Port: 22}.String() + "\n" // tokens have only its host
+	}
+	if naming == "" {
+		return all, user, nil
+	}
+	more, err := id.askUserFiles(ctx, to.host, naming+lines, clientConfig)
+	return append(all, more...), user, err
 }
 
 // namingOptions are the lines of a node's options that decide which blocks of a configuration, and which files, apply to it.
@@ -146,9 +149,13 @@ func namingOptions(s Settings) (lines string) {
 }
 
 // askUserFiles returns how ssh reads the user's configuration after these lines.
-func (id *Identity) askUserFiles(ctx context.Context, host, lines string) ([]Effective, error) {
+func (id *Identity) askUserFiles(ctx context.Context, host, lines, clientConfig string) ([]Effective, error) {
+	includes, err := id.client.includes(clientConfig)
+	if err != nil {
+		return nil, err
+	}
 	ask := func(twice bool) ([]Effective, error) {
-		path, err := (&RunDir{Path: id.dir}).Write("user", lines+userConfigText(id.files.clientConfig, twice))
+		path, err := (&RunDir{Path: id.dir}).Write("user", lines+userConfigText(includes, twice))
 		if err != nil {
 			return nil, err
 		}
@@ -163,7 +170,9 @@ func (id *Identity) askUserFiles(ctx context.Context, host, lines string) ([]Eff
 
 func (o *userConfig) addFiles(c *Client, all []Effective) {
 	for _, e := range all {
-		o.userFiles, o.globalFiles = union(o.userFiles, c.files(e, userFiles)), union(o.globalFiles, c.files(e, globalFiles))
+		user := c.files(e, userFiles)
+		o.userFiles, o.globalFiles = union(o.userFiles, user), union(o.globalFiles, c.files(e, globalFiles))
+		o.savesIn = union(o.savesIn, user[:min(1, len(user))])
 	}
 }
 

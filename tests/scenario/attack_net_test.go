@@ -217,6 +217,13 @@ func (w netWorld) usersFiles(t *testing.T) {
 	w.write(t, d, file, "al "+w.web1.HostKey+"\n", 0o600)
 	w.deploy(t, "one", options("web1", "ProxyJump=gw", "HostKeyAlias=al")).want(t, "web1", verdict.HostKeyRefused, file)
 
+	// Only a relative Include of the system's makes ssh strict.
+	w.fresh(t)
+	w.sh(t, d, "cd /etc/ssh; touch ssh_config; cp ssh_config /root/system; printf 'Host inside\\nStrictHostKeyChecking yes\\n' >strict; sed -i '1i Include strict' ssh_config")
+	o := w.deploy(t, "one", "")
+	w.sh(t, d, "cp /root/system /etc/ssh/ssh_config")
+	o.want(t, "web1", verdict.HostKeyRefused, "only known keys are accepted")
+
 	// DEPLOY_SSH_CONFIG replaces the file that revokes.
 	configure("UserKnownHostsFile ~/.ssh/other\n")
 	w.write(t, d, "/root/.ssh/other", "@revoked inside "+w.web2.HostKey+"\n", 0o600)

@@ -1,0 +1,78 @@
+package ssh
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// systemConfig is the file that ssh reads after the user's.
+const systemConfig = "/etc/ssh/ssh_config"
+
+// includes are the lines that read a client configuration, or without one the files that ssh reads when it is given none.
+func (c *Client) includes(clientConfig string) (string, error) {
+	if clientConfig != "" {
+		return "    Include " + clientConfig + "\n", nil
+	}
+	c.system.once.Do(func() { c.system.path, c.system.err = anchored(c.Dir, filepath.Dir(systemConfig), systemConfig, nil) })
+	return "    Include ~/.ssh/config\n    Include " + c.system.path + "\n", c.system.err
+}
+
+var (
+	includeLine = regexp.MustCompile(`(?i)^\s*include[\s=]+(.*)`)
+	configWord  = regexp.MustCompile(`#.*|(?:"[^"]*"|'[^']*'|\S)+`)
+)
+
+// anchored returns a file that means what path means to ssh as a part of the system's configuration: path itself, or a copy.
+// A relative Include there starts in base, but ssh looks in ~/.ssh once our file includes it, and misses it without a word.
+// above are the files that include path.
+func anchored(dir *RunDir, base, path string, above []string) (string, error) {
+	text, err := os.ReadFile(path)
+	if err != nil || slices.Contains(above, path) {
+		return path, nil // ssh reports that, or passes over the file
+	}
+	var copied strings.Builder
+	changed := false
+	for line := range strings.Lines(string(text)) {
+		include := includeLine.FindStringSubmatch(line)
+		if include == nil {
+			copied.WriteString(line)
+			continue
+		}
+		for _, word := range configWord.FindAllString(include[1], -1) {
+			pattern := strings.NewReplacer(`"`, "", "'", "").Replace(word)
+			if word[0] == '#' || pattern == "" {
+				break
+			}
+			if !strings.ContainsAny(pattern[:1], "/~$%") {
+				pattern, changed = base+"/"+pattern, true
+			}
+			files := expand(pattern)
+			for _, file := range files {
+				other, err := anchored(dir, base, file, append(above, path))
+				if err != nil {
+					return "", err
+				}
+				changed = changed || other != file
+				fmt.Fprintf(&copied, "Include %s\n", quoted(other))
+			}
+			if files == nil {
+				fmt.Fprintf(&copied, "Include %s\n", quoted(pattern)) // it may have tokens
+			}
+		}
+	}
+	if !changed {
+		return path, nil
+	}
+	return dir.Write(fmt.Sprintf("system-%.8x", sha256.Sum256([]byte(path))), copied.String())
+}
+
+// expand is glob(3), for which a wildcard matches no hidden file.
+func expand(pattern string) []string {
+	files, _ := filepath.Glob(pattern)
+	return slices.DeleteFunc(files, func(file string) bool { return filepath.Base(file)[0] == '.' && filepath.Base(pattern)[0] != '.' })
+}
