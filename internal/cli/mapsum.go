@@ -3,6 +3,7 @@ package cli
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -54,7 +55,9 @@ func mapName(p Process, ref string, nixArgs []string) []string {
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(dir, path)
 	}
-	return []string{"flake", flakeRoot(real(path)), query, attribute}
+	// Of a query, only the folder chooses another map. A branch or submodules are states of the same one.
+	values, _ := url.ParseQuery(query)
+	return []string{"flake", flakeRoot(real(filepath.Join(path, values.Get("dir")))), "", attribute}
 }
 
 // flakeRoot is the nearest directory with a flake.nix from dir upwards, as Nix searches for

@@ -9,12 +9,12 @@ import (
 // All ways to write one map have the same sum, and different maps have different sums.
 func TestMapSum(t *testing.T) {
 	base := t.TempDir()
-	for _, dir := range []string{"fleet/hosts/db", "other"} {
+	for _, dir := range []string{"fleet/hosts/db", "fleet/sub", "other"} {
 		if err := os.MkdirAll(filepath.Join(base, dir), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, flake := range []string{"fleet/flake.nix", "other/flake.nix"} {
+	for _, flake := range []string{"fleet/flake.nix", "fleet/sub/flake.nix", "other/flake.nix"} {
 		if err := os.WriteFile(filepath.Join(base, flake), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -30,6 +30,7 @@ func TestMapSum(t *testing.T) {
 		sum("fleet", "."), sum("fleet/hosts", ".."), sum("other", "../fleet"), sum("other", "path:"+base+"/fleet"),
 		sum("fleet", "./#nodes"), sum("fleet/hosts", ".#nodes"), sum("fleet/hosts/db", "../..#nodes"), sum("link", ".#nodes"), sum("other", "../fleet#nodes"),
 		sum("other", base+"/fleet#nodes"), sum("other", "path:"+base+"/link#nodes"), sum("other", "git+file://"+base+"/fleet#nodes"), sum("fleet", ".#nodes", "--refresh"), sum("fleet", "#nodes"),
+		sum("fleet", ".?submodules=1"), sum("fleet", ".?dir=."), sum("other", "git+file://"+base+"/fleet?ref=main#nodes"),
 	} {
 		if same != fleet {
 			t.Errorf("%s, want %s", same, fleet)
