@@ -86,7 +86,7 @@ func CanSave(path string) bool {
 func Exposed(path string) bool {
 	// In a sticky folder, such as the Nix store, others can add files but replace none.
 	if dir, err := os.Stat(filepath.Dir(path)); err == nil && dir.Mode()&fs.ModeSticky != 0 && owned(dir) {
-		return !protected(path)
+		return !Protected(path)
 	}
 	state := inspect(path)
 	return state == Untrusted || state == Absent
@@ -98,7 +98,7 @@ func inspect(path string) FileState {
 	if exists(path) {
 		info, err := os.Stat(path)
 		switch {
-		case err != nil || !info.Mode().IsRegular(), !protected(path) || !protected(dir), !access(path, unix.R_OK):
+		case err != nil || !info.Mode().IsRegular(), !Protected(path) || !Protected(dir), !access(path, unix.R_OK):
 			return Untrusted
 		case access(path, unix.W_OK) && !full(dir):
 			return Writable
@@ -106,7 +106,7 @@ func inspect(path string) FileState {
 		return ReadOnly
 	}
 	if exists(dir) {
-		if protected(dir) && access(dir, unix.W_OK|unix.X_OK) && !full(dir) {
+		if Protected(dir) && access(dir, unix.W_OK|unix.X_OK) && !full(dir) {
 			return Free
 		}
 		return Absent
@@ -158,22 +158,22 @@ func owned(info fs.FileInfo) bool {
 	return ok && (int(stat.Uid) == os.Geteuid() || stat.Uid == 0)
 }
 
-// protected reports whether nobody but us and root can write to a file or folder.
-func protected(path string) bool {
+// Protected reports whether nobody but us and root can write to a file or folder.
+func Protected(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && ours(path) && info.Mode().Perm()&0o022 == 0
 }
 
 // private reports whether nobody but us and root can change a file, or make it.
 func private(path string) bool {
-	if exists(path) && !protected(path) {
+	if exists(path) && !Protected(path) {
 		return false
 	}
 	dir := filepath.Dir(path)
 	for !exists(dir) && dir != "/" {
 		dir = filepath.Dir(dir)
 	}
-	return protected(dir)
+	return Protected(dir)
 }
 
 // Editor says who can remove a line of a file.

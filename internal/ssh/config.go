@@ -65,8 +65,8 @@ type trusted struct {
 	foreseen bool
 	// jumps is whether there is a jump host, among hops or the rest.
 	jumps bool
-	// lists are pairs of a host and a file for its RevokedHostKeys.
-	lists [][2]string
+	// first are pairs of a host and a line that wins over all of its settings.
+	first [][2]string
 	// kerberos is whether the ssh at hand is built with it. Otherwise it warns of each keyword for it.
 	kerberos bool
 	// substitutes are those that the ssh at hand knows.
@@ -143,6 +143,10 @@ func config(s Settings, f files, t trusted, l limits) string {
 		b.WriteString(t.closed(false) + "    SetEnv DEPLOY_SSH_UNTRUSTED=1\n")
 	}
 
+	for _, line := range t.first {
+		fmt.Fprintf(&b, "Host %s\n    %s\n", line[0], line[1])
+	}
+
 	fmt.Fprintf(&b, "Host %s\n", s.Host)
 	fmt.Fprintf(&b, "    ControlPath %s\n", f.controlPath)
 	for _, option := range s.Options {
@@ -154,10 +158,6 @@ func config(s Settings, f files, t trusted, l limits) string {
 	}
 	if f.key != "" {
 		fmt.Fprintf(&b, "    IdentityFile %s\n    IdentitiesOnly yes\n", f.key)
-	}
-
-	for _, list := range t.lists {
-		fmt.Fprintf(&b, "Host %s\n    RevokedHostKeys %s\n", list[0], list[1])
 	}
 
 	// Not even the operator's file opens anything to a jump host.

@@ -183,9 +183,12 @@ func (id *Identity) trusted() (trusted, error) {
 		if plainErr != nil {
 			return t, plainErr
 		}
-		t.lists = append(t.lists, [2]string{host, list[0]})
+		t.first = append(t.first, [2]string{host, "RevokedHostKeys " + list[0]})
 	}
 	for i, h := range id.checked {
+		if h.fixed && h.pin.keys == nil && hostPattern(h.host) { // its file has what these files say
+			t.first = append(t.first, [2]string{h.host, "GlobalKnownHostsFile /dev/null"})
+		}
 		files, plainErr := id.plain(h.read())
 		err = errors.Join(err, plainErr)
 		s := saved{host: h.host, known: h.known != nil || h.strictBy() != "", strict: h.strictBy() != "", files: files, command: h.config.command, held: h.held}
@@ -294,7 +297,7 @@ func (id *Identity) keeperOf(h *checked, file string) keeper {
 		return byOthers
 	case file == id.places.Write || slices.Contains(id.places.Read, file):
 		return byUs
-	case slices.Contains(h.config.savesIn, file):
+	case slices.Contains(h.config.savesIn, file) || file == id.client.home("~/.ssh/known_hosts"):
 		return byUser
 	}
 	return byAdmin

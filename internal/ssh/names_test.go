@@ -107,7 +107,7 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 func TestOnlyTheSavedKeyCounts(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "ssh", "ssh-keygen")
-	for _, attack := range []string{"a certificate", "a later key"} {
+	for _, attack := range []string{"a certificate", "a certificate and a global file", "a later key"} {
 		h, state := newReinstalled(t), t.TempDir()
 		key, file, name := h.install(t), state+"/deploy-ssh/known_hosts", fmt.Sprintf("[127.0.0.1]:%d ", h.port)
 		save := func(line string) {
@@ -116,7 +116,11 @@ func TestOnlyTheSavedKeyCounts(t *testing.T) {
 			}
 		}
 		save("127.0.0.1 " + key)
-		id, err := clientWith(t, "XDG_STATE_HOME="+state).Prepare(t.Context(), "web1", Settings{Host: "127.0.0.1", User: "root", Options: []string{fmt.Sprint("Port=", h.port)}})
+		s := Settings{Host: "127.0.0.1", User: "root", Options: []string{fmt.Sprint("Port=", h.port)}}
+		if strings.Contains(attack, "global") {
+			s.ClientConfig = write(t, "GlobalKnownHostsFile "+quoted(file)+"\n")
+		}
+		id, err := clientWith(t, "XDG_STATE_HOME="+state).Prepare(t.Context(), "web1", s)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 )
 
 // systemConfig is the file that ssh reads after the user's.
@@ -19,7 +21,12 @@ func (c *Client) includes(clientConfig string) (string, error) {
 		return "    Include " + clientConfig + "\n", nil
 	}
 	c.system.once.Do(func() { c.system.path, c.system.err = anchored(c.Dir, filepath.Dir(systemConfig), systemConfig, nil) })
-	return "    Include ~/.ssh/config\n    Include " + c.system.path + "\n", c.system.err
+	// ssh finds the user's file by the password file, but ~ in an Include by $HOME.
+	user := "~/.ssh/config"
+	if own := c.home(user); own != c.getenv("HOME")+user[1:] {
+		user = quoted(own)
+	}
+	return "    Include " + user + "\n    Include " + c.system.path + "\n", c.system.err
 }
 
 var (
@@ -32,8 +39,9 @@ var (
 // above are the files that include path.
 func anchored(dir *RunDir, base, path string, above []string) (string, error) {
 	text, err := os.ReadFile(path)
-	if err != nil || slices.Contains(above, path) {
-		return path, nil // ssh reports that, or passes over the file
+	// A copy would hide an owner or a mode for which ssh refuses the file.
+	if err != nil || slices.Contains(above, path) || !hostkeys.Protected(path) {
+		return path, nil
 	}
 	var copied strings.Builder
 	changed := false
@@ -68,11 +76,17 @@ func anchored(dir *RunDir, base, path string, above []string) (string, error) {
 	if !changed {
 		return path, nil
 	}
-	return dir.Write(fmt.Sprintf("system-%.8x", sha256.Sum256([]byte(path))), copied.String())
+	name := strings.Map(func(r rune) rune { // for ssh's errors
+		if r == '/' || !pasteable("/"+string(r)) {
+			return '-'
+		}
+		return r
+	}, path)
+	return dir.Write(fmt.Sprintf("%.4x-copy-of%.200s", sha256.Sum256([]byte(path)), name), copied.String())
 }
 
-// expand is glob(3), for which a wildcard matches no hidden file.
+// expand is glob(3), for which ! negates a class, and a wildcard matches no hidden file.
 func expand(pattern string) []string {
-	files, _ := filepath.Glob(pattern)
+	files, _ := filepath.Glob(strings.ReplaceAll(pattern, "[!", "[^"))
 	return slices.DeleteFunc(files, func(file string) bool { return filepath.Base(file)[0] == '.' && filepath.Base(pattern)[0] != '.' })
 }

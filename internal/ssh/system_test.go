@@ -22,6 +22,7 @@ func TestRelativeIncludesOfTheSystem(t *testing.T) {
 		{"quoted, after a missing one", `Include missing "d/with blank"`, "4", true},
 		{"inside an absolute one", "Include <ETC>/d/nested", "3", true},
 		{"for another host", "Host db\nInclude d/*.conf\nHost *\nPort 1", "1", true},
+		{"a negated class", "Include d/[!b]*.conf\nPort 1", "1", true},
 		{"a comment", "Include missing # d/late\nPort 1", "1", true},
 	} {
 		etc, c := t.TempDir(), client(t)
@@ -42,5 +43,15 @@ func TestRelativeIncludesOfTheSystem(t *testing.T) {
 		if copied := path != etc+"/ssh_config"; err != nil || e.Get("port") != tt.port || copied != tt.copied {
 			t.Errorf("%s: port %s, a copy: %v, %v", tt.name, e.Get("port"), copied, err)
 		}
+	}
+}
+
+func TestNoCopyOfAFileThatOthersCanWrite(t *testing.T) {
+	file := write(t, "Include relative\n")
+	if err := os.Chmod(file, 0o666); err != nil {
+		t.Fatal(err)
+	}
+	if path, err := anchored(client(t).Dir, "/etc/ssh", file, nil); path != file || err != nil {
+		t.Errorf("ssh would read %s: %v", path, err)
 	}
 }

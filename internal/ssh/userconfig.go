@@ -93,7 +93,10 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig,
 	}
 	wider := o
 	if id.files.clientConfig != "" {
-		all, _, _ = id.readings(ctx, to, "") // the operator may give one because ssh can't read the other
+		// The operator may give one because ssh can't read the others, or not by an Include, which is stricter about owners.
+		if all, _, err = id.readings(ctx, to, ""); err != nil {
+			all, _ = c.askForEachSession(ctx, host, "-p", cmp.Or(to.port, "22"))
+		}
 		wider.addFiles(c, all)
 	}
 	if o.strict == "" {

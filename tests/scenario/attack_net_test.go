@@ -224,6 +224,12 @@ func (w netWorld) usersFiles(t *testing.T) {
 	w.sh(t, d, "cp /root/system /etc/ssh/ssh_config")
 	o.want(t, "web1", verdict.HostKeyRefused, "only known keys are accepted")
 
+	// ssh reads the user's file whatever $HOME is.
+	configure("Host inside\nStrictHostKeyChecking yes\n")
+	if o := w.program(t, "HOME=/var/tmp", "exec .#one -- true"); !strings.Contains(o.Stdout+o.Stderr, "only known keys are accepted") {
+		t.Errorf("with another $HOME:\n%s%s", o.Stdout, o.Stderr)
+	}
+
 	// DEPLOY_SSH_CONFIG replaces the file that revokes.
 	configure("UserKnownHostsFile ~/.ssh/other\n")
 	w.write(t, d, "/root/.ssh/other", "@revoked inside "+w.web2.HostKey+"\n", 0o600)
