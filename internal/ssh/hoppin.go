@@ -20,7 +20,7 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 		return nil
 	}
 	for other := range id.Settings.OtherPins {
-		same, err := id.isHop(ctx, other, i, e)
+		same, err := id.isHop(ctx, other, i, hop, e)
 		if err != nil {
 			return err
 		}
@@ -72,9 +72,14 @@ func (id *Identity) holdHopPins(ctx context.Context) error {
 
 // isHop reports whether another node has the address and the port of jump host number i, and is reached from the same
 // place: two sites can share a private address. Nobody has reviewed a node that is not selected, so ssh gets none of its texts.
-func (id *Identity) isHop(ctx context.Context, other Settings, i int, e Effective) (bool, error) {
+func (id *Identity) isHop(ctx context.Context, other Settings, i int, hop *checked, e Effective) (bool, error) {
 	addresses := addressesOf(other)
-	for _, name := range slices.Compact([]string{id.Hops[i].Host, e.Get("hostname")}) {
+	// DNS must not choose a name without a pin. But a key under the chosen name shows that it is a machine of its own.
+	leads := []string{e.Get("hostname")}
+	if hop.known == nil || hop.savedElsewhere(hop.name) {
+		leads = union(leads, hop.names)
+	}
+	for _, name := range union(union([]string{id.Hops[i].Host}, leads), hop.names) {
 		if !slices.ContainsFunc(addresses, func(address string) bool { return sameAddress(address, name) }) {
 			continue
 		}
@@ -85,7 +90,7 @@ func (id *Identity) isHop(ctx context.Context, other Settings, i int, e Effectiv
 		}
 		jumps, command := route(other, at)
 		mine, theirs := lastHop(id.Hops[:i]), lastHop(jumps)
-		if at.Get("hostname") == e.Get("hostname") && at.Get("port") == e.Get("port") &&
+		if slices.Contains(leads, at.Get("hostname")) && at.Get("port") == e.Get("port") &&
 			sameAddress(mine.Host, theirs.Host) && cmp.Or(mine.Port, 22) == cmp.Or(theirs.Port, 22) &&
 			command == e.Get("proxycommand") {
 			return true, nil

@@ -36,6 +36,8 @@ type checked struct {
 	known *hostkeys.Entry
 	// knownAs is the name of that entry if the host has several, see [Identity.otherNames]; else empty.
 	knownAs string
+	// names are those among which DNS chooses.
+	names []string
 	// ignored are saved keys that don't count, see [choose].
 	ignored []hostkeys.Entry
 	// config is how the user's own ssh is set for it.
@@ -243,27 +245,26 @@ func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) 
 		} else {
 			h.files = id.together(v.userFiles, v.globalFiles)
 		}
-	} else {
-		v = view{} // we can add no file to those of an option, and so no key of another name
+		h.names = v.names // we can add no file to those of an option, and so no key of another name
 	}
 	if len(h.files) > 0 {
 		h.savesIn = h.files[0]
 	}
 	h.files = append(h.files, c.files(e, globalFiles)...)
 	id.noteRevoked(h.files)
-	if err := id.findKnown(ctx, h, e, v.names); err != nil {
+	if err := id.findKnown(ctx, h, e); err != nil {
 		return nil, err
 	}
-	if h.known == nil {
+	if h.known == nil && h.ours {
 		h.noFirst = v.strictElsewhere
 	}
 	return h, nil
 }
 
 // findKnown looks for a key of the host in its files, under its name or else under one of the others.
-func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective, others []string) error {
+func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) error {
 	names := []string{h.name}
-	for _, other := range others {
+	for _, other := range h.names {
 		names = union(names, []string{e.knownAs(other)})
 	}
 	var sources []source
@@ -283,7 +284,7 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective, othe
 	}
 	h.files, h.entries, h.known, h.ignored = c.files, c.entries, c.known(), c.ignored
 	h.fixed = h.ours && c.namesAKey()
-	if others != nil {
+	if h.names != nil {
 		h.knownAs = c.name
 	}
 	return nil

@@ -27,15 +27,20 @@ func (id *Identity) view(ctx context.Context, to Hop, via string, e Effective) (
 		return v, err
 	}
 	for _, name := range v.names {
-		other, err := id.userConfig(ctx, loginOf(name, via, e))
-		if err != nil {
-			return v, err
+		// As if DNS had chosen that name, and as if the user had typed it.
+		chosen := loginOf(to.Host, via, e)
+		chosen.canonical = name
+		for _, at := range []login{chosen, loginOf(name, via, e)} {
+			other, err := id.userConfig(ctx, at)
+			if err != nil {
+				return v, err
+			}
+			if other.strict != "" {
+				v.strictElsewhere = other.strict + " for " + name
+			}
+			id.noteRevoked(other.revoking)
+			v.revocationList = cmp.Or(v.revocationList, other.revocationList)
 		}
-		if other.strict != "" {
-			v.strictElsewhere = other.strict + " for " + name
-		}
-		id.noteRevoked(other.revoking)
-		v.revocationList = cmp.Or(v.revocationList, other.revocationList)
 	}
 	if v.names != nil { // also its own, since DNS may answer differently at the connection
 		id.lendList(to.Host, cmp.Or(e.revocationList(), v.revocationList))

@@ -62,6 +62,7 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		{"a list of revoked keys for an address that is blocked", listFor("web") + away, "web <KEY>", roaming, false},
 		{"no certificate at a port, and an authority without one", "Port 2222\n", "@cert-authority web <OTHER>", web, false},
 		{"a jump host that is strict only once in a chain", "Host web\nProxyJump one@gw:2222,two@gw\nMatch user one\nStrictHostKeyChecking yes\nMatch all\n", "", web, false},
+		{"strict for such a name and the original one", domains + "Match originalhost web host *.<A>\nStrictHostKeyChecking yes\nMatch all\n", "", web, false},
 		{"an option's file", "UserKnownHostsFile /dev/null\n", "", ownFile, true},
 		{"an option's file, and one that revokes", "UserKnownHostsFile <REVOKES>\n", "", ownFile, false},
 		{"a command and its key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "", web, true},
@@ -151,5 +152,19 @@ func TestFilesWithBlanks(t *testing.T) {
 	want := []string{"/a", "/k h", "/missing", "/two  blanks"}
 	if got := split(strings.Join(want, " "), exists); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestDNSAvoidsNoPinOfAJumpHost(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh", "ssh-keygen")
+	domain := strings.Repeat("a", 64)
+	config := write(t, "CanonicalizeHostname always\nCanonicalDomains "+domain+"\nHost bastion\nHostName gw\n")
+	for host, pinned := range map[string]bool{"gw": true, "gw." + domain: true, "gw.test": false} {
+		id := prepared(t, Settings{Host: "192.0.2.1", HostKeys: []string{anyKey}, ClientConfig: config, Options: []string{"ProxyJump=bastion"},
+			OtherPins: slices.Values([]Settings{{Host: host, HostKeys: []string{otherKey}}})})
+		if got := id.checked[0].pin.keys; (got != nil) != pinned {
+			t.Errorf("with a pin for %s, the jump host has %q", host, got)
+		}
 	}
 }

@@ -175,6 +175,7 @@ func TestSession(t *testing.T) {
 		places int
 		script string
 		want   string // of the output, or of the error
+		or     string // if ssh's words arrive before the session's end
 		kind   remote.Kind
 		exit   int
 	}{
@@ -183,7 +184,7 @@ func TestSession(t *testing.T) {
 		{name: "big words beside it", does: serve, script: "head -c 5000000 /dev/zero >&2; echo out", want: "out\n"},
 		{name: "a failure", does: serve, script: "echo why >&2; exit 7", want: "testing: why", exit: 7},
 		{name: "no session", does: serve, places: -1, want: "testing: the session was refused: Session open refused by peer", kind: remote.Lost},
-		{name: "no command", does: func(a asked) { _ = a.request.Reply(false, nil) }, want: "testing: the connection ended before the answer was whole", kind: remote.Lost},
+		{name: "no command", does: func(a asked) { _ = a.request.Reply(false, nil) }, want: "testing: the connection ended before the answer was whole", or: "testing: exec request failed", kind: remote.Lost},
 		{name: "no shell", does: func(a asked) { a.accept(); _, _ = a.channel.Stderr().Write([]byte("no such shell\n")); a.exit(127) }, want: "testing: the login shell can't run /bin/sh (exit status 127): no such shell", kind: remote.Noise},
 		{name: "cut off", does: func(a asked) { a.accept(); _ = a.channel.Close() }, want: "testing: the connection ended before the answer was whole", kind: remote.Lost},
 		{name: "killed", does: func(a asked) {
@@ -211,7 +212,7 @@ func TestSession(t *testing.T) {
 					t.Errorf("(-want +got):\n%s", diff)
 				}
 			case errors.As(err, &exit) && exit.Status == tt.exit, errors.As(err, &way) && way.Kind == tt.kind && tt.exit == 0:
-				if err.Error() != tt.want {
+				if err.Error() != tt.want && err.Error() != tt.or {
 					t.Errorf("said %q, want %q", err, tt.want)
 				}
 			default:

@@ -39,12 +39,13 @@ var (
 // above are the files that include path.
 func anchored(dir *RunDir, base, path string, above []string) (string, error) {
 	text, err := os.ReadFile(path)
-	// A copy would hide an owner or a mode for which ssh refuses the file.
-	if err != nil || slices.Contains(above, path) || !hostkeys.Protected(path) {
+	// ssh refuses a file with a foreign owner or an open mode only if it is included. That must stay as it is without us.
+	refused := !hostkeys.Protected(path)
+	if err != nil || slices.Contains(above, path) || refused && above != nil {
 		return path, nil
 	}
 	var copied strings.Builder
-	changed := false
+	changed := refused
 	for line := range strings.Lines(string(text)) {
 		include := includeLine.FindStringSubmatch(line)
 		if include == nil {

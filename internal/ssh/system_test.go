@@ -46,12 +46,21 @@ func TestRelativeIncludesOfTheSystem(t *testing.T) {
 	}
 }
 
-func TestNoCopyOfAFileThatOthersCanWrite(t *testing.T) {
-	file := write(t, "Include relative\n")
+// ssh looks at the mode only of those files of the system that it includes.
+func TestSystemFileThatOthersCanWrite(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh")
+	c, file := client(t), write(t, "Include relative\n")
 	if err := os.Chmod(file, 0o666); err != nil {
 		t.Fatal(err)
 	}
-	if path, err := anchored(client(t).Dir, "/etc/ssh", file, nil); path != file || err != nil {
-		t.Errorf("ssh would read %s: %v", path, err)
+	for top, refused := range map[string]bool{file: false, write(t, "Include "+quoted(file)+" relative\n"): true} {
+		path, err := anchored(c.Dir, t.TempDir(), top, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.ask(t.Context(), "-F", write(t, "Include "+path+"\n"), "web"); (err != nil) != refused {
+			t.Errorf("want a refusal: %v, got %v", refused, err)
+		}
 	}
 }

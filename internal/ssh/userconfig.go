@@ -48,7 +48,11 @@ func userConfigText(includes string, twice bool) string {
 
 // login is a host with all that a connection gives it from outside the user's files. Their Match lines, and the tokens in
 // the names of known_hosts files, can depend on each part.
-type login struct{ host, user, port, via string }
+type login struct {
+	host, user, port, via string
+	// canonical, unless empty, stands for the answer of DNS.
+	canonical string
+}
 
 func loginOf(host, via string, e Effective) login {
 	return login{host: host, user: e.Get("user"), port: e.Get("port"), via: via}
@@ -133,6 +137,9 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 	}
 	if configured, _ := parseJump(all[0].jump(to.host)); hostPattern(to.via) && to.via != lastHop(configured).Host {
 		naming += "ProxyJump " + Hop{User: nobody, Host: to.via, Port: 22}.String() + "\n" // tokens have only its host
+	}
+	if to.canonical != "" { // the last line asks for a second pass
+		naming, lines = "HostName "+quoted(to.canonical)+"\nCanonicalizeHostname no\n"+naming, lines+"Match final all\n"
 	}
 	if naming == "" {
 		return all, user, nil
