@@ -6,7 +6,8 @@
 unverified() {
     for unsure; do
         shift
-        [ ! -e "$unsure" ] || set -- "$@" "$unsure"
+        # A link can lead nowhere for us, and through /proc/self somewhere for the command.
+        if [ -e "$unsure" ] || [ -L "$unsure" ]; then set -- "$@" "$unsure"; fi
     done
     [ $# -gt 0 ] || return 0
     { unanswered=$(timeout 60 nix-store --store auto --check-validity --print-invalid "$@" 2>&1 >&6); } 6>&1 && return 0

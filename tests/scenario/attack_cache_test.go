@@ -102,6 +102,11 @@ func TestUnverifiedPaths(t *testing.T) {
 		nothingRan("the action " + action)
 	}
 
+	// A link that leads nowhere from the folder in which the guard runs.
+	w.sh(t, w.web1, "mv "+paths[1]+" /root/aside; ln -s /proc/self/cwd/tool "+paths[1])
+	w.deploy(t, "bare.run", "").want(t, "web1", verdict.BeforeFailed, "doesn't vouch for")
+	w.sh(t, w.web1, "rm "+paths[1]+"; mv /root/aside "+paths[1])
+
 	if o := w.program(t, "", ".#secret.bare"); o.Code == 0 || !strings.Contains(o.Stderr, "doesn't vouch for") {
 		t.Errorf("a secret from an unverified program: exit code %d\n%s", o.Code, o.Stderr)
 	}
