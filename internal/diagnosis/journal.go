@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/charmbracelet/x/ansi"
+	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -54,7 +54,7 @@ func (m *message) UnmarshalJSON(data []byte) error {
 	}
 	var raw []byte
 	err := json.Unmarshal(data, &raw)
-	*m = message(ansi.Strip(string(raw)))
+	*m = message(secret.Plain(string(raw)))
 	return err
 }
 

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/charmbracelet/x/ansi"
+	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/tidwall/gjson"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
@@ -257,7 +257,7 @@ func (l *log) status(now time.Time) string {
 }
 
 // plain removes the colours, which Nix always has in this format.
-func plain(text string) string { return ansi.Strip(strings.ToValidUTF8(text, "�")) }
+func plain(text string) string { return secret.Plain(text) }
 
 // name is a derivation's path without directory, hash and ending.
 func name(derivation string) string {

@@ -25,6 +25,9 @@ func OneLine(text string) string {
 	}, strings.TrimSpace(strings.ToValidUTF8(colour.ReplaceAllString(text, ""), "\uFFFD")))
 }
 
+// Plain removes colours and other escape sequences, so that a [Redactor] still finds secrets.
+func Plain(text string) string { return ansi.Strip(strings.ToValidUTF8(text, "\uFFFD")) }
+
 // echoEscape matches what the echo of dash, Debian's /bin/sh, replaces in a text. It prints nothing after \c.
 var echoEscape = regexp.MustCompile(`\\(?:[\\abefnrtv]|0[0-7]{0,3}|[1-7][0-7]{0,2}|c(?s:.*))`)
 
@@ -86,7 +89,7 @@ func cleaned(text string) []string {
 	return besides(line,
 		strings.ReplaceAll(line, "\t", "        "), // systemd's strip_tab_ansi
 		colour.ReplaceAllString(line, ""),          // [Redactor.Text]
-		valid, ansi.Strip(valid),                   // logs of steps, Nix and units
+		valid, Plain(line),                         // logs of steps, Nix and units
 		OneLine(line), strings.Join(each, "\n"), // answers of checks
 	)
 }
