@@ -77,7 +77,7 @@ func (f *connectionFlags) sshSettings(n nodemap.Node, clientConfig string) ssh.S
 		Remote: remote.Settings{Timeout: f.command, LoginTimeout: f.login, Patience: f.keepalive},
 		OtherPins: func(yield func(ssh.Settings) bool) {
 			for _, other := range n.Taken.Pinned {
-				if other.Name != n.Name && !yield(f.sshSettings(other, clientConfig)) {
+				if !yield(f.sshSettings(other, clientConfig)) {
 					return
 				}
 			}

@@ -145,13 +145,13 @@ func (b *builder) login(ctx context.Context) (notes []string, err error) {
 			return notes, errors.New(o.end.Reason)
 		}
 	}
-	way := b.Identity.Effective
+	way := b.Identity
 	for _, other := range b.Identity.Fallbacks {
 		if other.Settings.Host == b.address() {
-			way = other.Effective
+			way = other
 		}
 	}
-	b.store.Address, b.store.Port, b.store.User = way.Get("hostname"), way.Get("port"), way.Get("user")
+	b.store.Address, b.store.Port, b.store.User = way.Effective.Get("hostname"), way.Effective.Get("port"), way.Effective.Get("user")
 	b.store.HostKeys = b.Identity.Settings.HostKeys
 	if b.Relay {
 		b.store.Relay = "--build-host-relay"
@@ -164,7 +164,9 @@ func (b *builder) login(ctx context.Context) (notes []string, err error) {
 			b.store.Inner, _ = netip.ParseAddrPort(net.JoinHostPort(w[2], w[3])) // zero if it is none
 		}
 	}
-	return notes, b.store.Begin(ctx)
+	err = b.store.Begin(ctx)
+	b.store.HostKeys = way.Vouched(b.store.HostKeys)
+	return notes, err
 }
 
 // variable reads a variable of the login's own environment, which scripts don't get. unset is only true if the

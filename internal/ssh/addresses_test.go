@@ -40,6 +40,9 @@ func twoAddresses(t *testing.T, dir string, lan, vpn int, s Settings) *Identity 
 func TestSeveralAddresses(t *testing.T) {
 	node, stranger := newReinstalled(t), newReinstalled(t)
 	key, foreign := node.install(t), stranger.install(t)
+	certified := newReinstalled(t)
+	authority := certified.install(t)
+	certified.certify(t, "vpn")
 	closed, silent := 1, listening(t, func(line net.Conn) { _, _ = io.Copy(io.Discard, line) })
 	for _, tt := range []struct {
 		name     string
@@ -56,6 +59,7 @@ func TestSeveralAddresses(t *testing.T) {
 		{name: "stranger and pin", lan: stranger.port, vpn: node.port, settings: Settings{HostKeys: []string{key}}, at: "vpn"},
 		{name: "saved stranger", lan: stranger.port, vpn: node.port, known: "lan,vpn " + key + "\nlan " + foreign, at: "vpn"},
 		{name: "contradiction", lan: stranger.port, vpn: node.port, known: "vpn " + key + "\nlan " + foreign, kind: remote.HostKeyRefused, says: "different saved keys"},
+		{name: "an authority against a key", lan: stranger.port, vpn: certified.port, known: "@cert-authority vpn " + authority + "\nlan " + foreign, at: "vpn"},
 		{name: "pattern", lan: stranger.port, vpn: stranger.port, known: "v* " + key, kind: remote.HostKeyRefused, says: "so keep it"},
 		{name: "pattern against a key", lan: stranger.port, vpn: node.port, known: "v* " + key + "\nlan " + foreign, kind: remote.HostKeyRefused, says: "so keep it"},
 		{name: "list of hosts", lan: stranger.port, vpn: stranger.port, known: "vpn,db " + key, kind: remote.HostKeyRefused, says: "for all of vpn,db"},

@@ -33,7 +33,7 @@ type Settings struct {
 	HostKeys []string
 	// Taken are keys with which a host gets no login, and the other nodes that pin them.
 	Taken map[string]string
-	// OtherPins are the settings of the other nodes with pins, which may be this one's jump hosts; may be nil.
+	// OtherPins are the settings of the nodes with pins, which may be this one's jump hosts; may be nil.
 	OtherPins iter.Seq[Settings] `json:"-"`
 	// PinOrigin says where the pin was written, for errors; may be empty.
 	PinOrigin string

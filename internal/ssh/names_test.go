@@ -104,6 +104,18 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 	}
 }
 
+// certify makes the host show its key in a certificate, of which that key is the authority.
+func (h *reinstalled) certify(t *testing.T, name string) {
+	own := *h.signer.Load()
+	certificate := &ssh.Certificate{Key: own.PublicKey(), CertType: ssh.HostCert, ValidPrincipals: []string{name}, ValidBefore: ssh.CertTimeInfinity}
+	signed := certificate.SignCert(rand.Reader, own)
+	certified, err := ssh.NewCertSigner(certificate, own)
+	if err = errors.Join(signed, err); err != nil {
+		t.Fatal(err)
+	}
+	h.signer.Store(&certified)
+}
+
 // ssh reads its files at each connection. If it knows no authority for a certificate, it also looks the key up without the port.
 func TestOnlyTheSavedKeyCounts(t *testing.T) {
 	t.Parallel()
@@ -128,14 +140,7 @@ func TestOnlyTheSavedKeyCounts(t *testing.T) {
 		if attack == "a later key" {
 			save(name + key)
 		} else {
-			own := *h.signer.Load()
-			certificate := &ssh.Certificate{Key: own.PublicKey(), CertType: ssh.HostCert, ValidPrincipals: []string{"127.0.0.1"}, ValidBefore: ssh.CertTimeInfinity}
-			signed := certificate.SignCert(rand.Reader, own)
-			certified, err := ssh.NewCertSigner(certificate, own)
-			if err = errors.Join(signed, err); err != nil {
-				t.Fatal(err)
-			}
-			h.signer.Store(&certified)
+			h.certify(t, "127.0.0.1")
 		}
 		conn, err := id.Connect(t.Context())
 		if err == nil {
@@ -166,5 +171,22 @@ func TestDNSAvoidsNoPinOfAJumpHost(t *testing.T) {
 		if got := id.checked[0].pin.keys; (got != nil) != pinned {
 			t.Errorf("with a pin for %s, the jump host has %q", host, got)
 		}
+	}
+}
+
+func TestKeysThatOthersMayAccept(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh", "ssh-keygen")
+	h := newReinstalled(t)
+	key := h.install(t)
+	c, err := h.connect(t, nil, Settings{HostKeys: []string{key}, Options: []string{"GlobalKnownHostsFile=" + quoted(write(t, "@revoked db "+revokedKey+"\n"))}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := c.identity.Vouched([]string{otherKey, key + " root@web"}); !slices.Equal(got, []string{key}) {
+		t.Errorf("with the key that the host has shown: %q", got)
+	}
+	if got := c.identity.Vouched([]string{revokedKey + " root@web", otherKey}); !slices.Equal(got, []string{otherKey}) {
+		t.Errorf("without it: %q", got)
 	}
 }

@@ -67,6 +67,23 @@ func (id *Identity) shareRevoked(ctx context.Context) (err error) {
 	return err
 }
 
+// Vouched returns those of the host's keys that others may accept for it, after a login. That is the one which ssh has just
+// accepted, since any other may be in a RevokedHostKeys. Without it, they are all that no known_hosts file revokes.
+func (id *Identity) Vouched(keys []string) []string {
+	for _, s := range slices.Backward(id.shown()) {
+		if s.Node && slices.ContainsFunc(keys, func(key string) bool { return sameKey(key, s.Key) }) {
+			keys = []string{s.Key}
+			break
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		return slices.ContainsFunc(id.revoked, func(e hostkeys.Entry) bool { return sameKey(key, e.Key) })
+	})
+}
+
+// sameKey compares two public keys, whatever their comments.
+func sameKey(a, b string) bool { return hostkeys.Fingerprint(a) == hostkeys.Fingerprint(b) }
+
 // withWitnessed adds the entries that ssh got from the witness about a shown key: those that revoke it or its authority, and
 // those of the user's own command.
 func (id *Identity) withWitnessed(ctx context.Context, entries []hostkeys.Entry, s hostkeys.Shown) []hostkeys.Entry {
