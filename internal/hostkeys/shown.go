@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"net"
 	"path"
+	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 )
@@ -25,6 +27,8 @@ type Shown struct {
 	// Authority is the key that certifies it for Host; empty where it has no certificate, or
 	// one that doesn't hold.
 	Authority string
+	// Flaw says why its certificate doesn't hold, after "its certificate". It has no word of the host's.
+	Flaw string
 }
 
 // Witness is a script that ssh runs as its KnownHostsCommand. It records the key that a host
@@ -78,7 +82,9 @@ func ParseRecord(text string) []Shown {
 		shown := Shown{Node: fields[0] == "node", Host: fields[1]}
 		certificate, certified := key.(*ssh.Certificate)
 		if shown.Certified = certified; certified {
-			key, shown.Authority = certificate.Key, authority(certificate, shown.Host)
+			if key, shown.Flaw = certificate.Key, flaw(certificate, shown.Host); shown.Flaw == "" {
+				shown.Authority = authorized(certificate.SignatureKey)
+			}
 		}
 		shown.Key = authorized(key)
 		all = append(all, shown)
@@ -86,8 +92,8 @@ func ParseRecord(text string) []Shown {
 	return all
 }
 
-// authority is the key that certifies a host; empty where the certificate doesn't hold for it.
-func authority(c *ssh.Certificate, host string) string {
+// flaw says why a certificate doesn't hold for a host; empty if it does.
+func flaw(c *ssh.Certificate, host string) string {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
@@ -97,8 +103,15 @@ func authority(c *ssh.Certificate, host string) string {
 			break
 		}
 	}
-	if c.CertType != ssh.HostCert || new(ssh.CertChecker).CheckCert(host, c) != nil {
+	switch now := uint64(max(0, time.Now().Unix())); {
+	case c.CertType == ssh.HostCert && new(ssh.CertChecker).CheckCert(host, c) == nil:
 		return ""
+	case now >= c.ValidBefore:
+		return "has expired"
+	case now < c.ValidAfter:
+		return "is not valid yet"
+	case !slices.Contains(c.ValidPrincipals, host):
+		return "is not for this name"
 	}
-	return authorized(c.SignatureKey)
+	return "is not valid"
 }

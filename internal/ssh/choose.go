@@ -62,7 +62,8 @@ func choose(names []string, sources []source) (choice, error) {
 }
 
 // ignoreLaterKeys leaves out keys that the user's ssh has saved beside ours. That ssh took the host for a new one, and may have
-// asked nobody, as in git or a ProxyCommand. Authorities and patterns stay, since ssh saves none.
+// asked nobody, as in git or a ProxyCommand. Authorities and patterns stay, since ssh saves none. So does a file that
+// also has our key: there, the host itself has announced the others (UpdateHostKeys).
 func (c *choice) ignoreLaterKeys(sources []source) {
 	kept := map[keeper][]hostkeys.Entry{}
 	for _, s := range sources {
@@ -71,8 +72,12 @@ func (c *choice) ignoreLaterKeys(sources []source) {
 	if !slices.ContainsFunc(kept[byUs], hostkeys.Entry.Trusts) {
 		return
 	}
+	knowsOurs := map[string]bool{}
 	for _, e := range kept[byUser] {
-		if e.Trusts() && !e.Shared() && !hasKey(slices.Concat(kept[byUs], kept[byAdmin]), e.Key) {
+		knowsOurs[e.File] = knowsOurs[e.File] || e.Marker == "" && hasKey(kept[byUs], e.Key)
+	}
+	for _, e := range kept[byUser] {
+		if e.Trusts() && !e.Shared() && !knowsOurs[e.File] && !hasKey(slices.Concat(kept[byUs], kept[byAdmin]), e.Key) {
 			c.files = slices.DeleteFunc(c.files, func(file string) bool { return file == e.File })
 			c.entries = slices.DeleteFunc(c.entries, func(other hostkeys.Entry) bool { return other == e })
 			c.ignored = append(c.ignored, e)

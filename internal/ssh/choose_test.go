@@ -31,6 +31,7 @@ func TestWhichSavedKeysCount(t *testing.T) {
 		{name: "two machines, or a planted key", ours: "web.a=1", exposed: "web=2", want: "refused"},
 		{name: "a revoked key is not shared", ours: "web.a=1 web.a=!2", exposed: "web=2", want: "refused"},
 		{name: "the user's ssh has saved our key", ours: "web=1", user: "web=1", want: "ours user admin: web=1 web=1"},
+		{name: "and then learnt a second", ours: "web=1", user: "web=1 web=2", want: "ours user admin: web=1 web=1 web=2"},
 		{name: "or another", ours: "web=1", user: "web=2", want: "ours admin: web=1 not 2"},
 		{name: "or another beside an authority", ours: "web=1", user: "web=2 web=@3", want: "ours admin: web=1 web=3 not 2"},
 		{name: "an administrator adds a key", ours: "web=1", user: "web=2", admin: "web=2", want: "ours user admin: web=1 web=2 web=2"},

@@ -55,7 +55,7 @@ func (c *Client) forgetIn(ctx context.Context, file string, entries []hostkeys.E
 }
 
 // keepShared is the advice where [Client.forget] would remove a line that is [hostkeys.Entry.Shared].
-const keepShared = "other hosts rely on such a line, so keep it; if this one was reinstalled, give it its key or a certificate again, or pin the new key in a node's hostKey"
+const keepShared = "other hosts rely on such a line, so keep it\nif this one was reinstalled, give it its key or a certificate again,\nor pin the new key in a node's hostKey"
 
 // removes tries on a copy whether ssh-keygen removes all that a file has for a name.
 func (c *Client) removes(ctx context.Context, file, name string) bool {

@@ -96,7 +96,7 @@ func (id *Identity) Trust() string {
 	if len(id.Fallbacks) > 0 && !id.Pinned {
 		for _, at := range id.addresses() {
 			if known := at.checked[0].known; known != nil {
-				return "as saved in " + known.File
+				return asKnown(known)
 			}
 		}
 	}
@@ -112,13 +112,20 @@ func (id *Identity) Trust() string {
 	case check == "false" || check == "no" || check == "off":
 		return fmt.Sprintf("not checked: StrictHostKeyChecking no (%s)", setter(id.Settings, "StrictHostKeyChecking"))
 	case id.checked[0].known != nil:
-		return "as saved in " + id.checked[0].known.File
+		return asKnown(id.checked[0].known)
 	case check == "true" || check == "yes":
 		return "checked strictly; none is saved in " + file
 	case len(id.KnownHosts) == 0 || id.KnownHosts[0] == id.client.passing():
 		return "trusted on first use, saved nowhere"
 	}
 	return "trusted on first use, saved in " + file
+}
+
+func asKnown(e *hostkeys.Entry) string {
+	if e.Marker == "cert-authority" {
+		return "as certified by the authority in " + e.File
+	}
+	return "as saved in " + e.File
 }
 
 // Prepare writes the node's configuration and asks ssh how it reads it. name is the node's name,

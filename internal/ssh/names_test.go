@@ -106,8 +106,12 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 
 // certify makes the host show its key in a certificate, of which that key is the authority.
 func (h *reinstalled) certify(t *testing.T, name string) {
+	h.show(t, &ssh.Certificate{ValidPrincipals: []string{name}, ValidBefore: ssh.CertTimeInfinity})
+}
+
+func (h *reinstalled) show(t *testing.T, certificate *ssh.Certificate) {
 	own := *h.signer.Load()
-	certificate := &ssh.Certificate{Key: own.PublicKey(), CertType: ssh.HostCert, ValidPrincipals: []string{name}, ValidBefore: ssh.CertTimeInfinity}
+	certificate.Key, certificate.CertType = own.PublicKey(), ssh.HostCert
 	signed := certificate.SignCert(rand.Reader, own)
 	certified, err := ssh.NewCertSigner(certificate, own)
 	if err = errors.Join(signed, err); err != nil {
@@ -188,5 +192,29 @@ func TestKeysThatOthersMayAccept(t *testing.T) {
 	}
 	if got := c.identity.Vouched([]string{revokedKey + " root@web", otherKey}); !slices.Equal(got, []string{otherKey}) {
 		t.Errorf("without it: %q", got)
+	}
+}
+
+func TestWhyACertificateDoesNotCount(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh", "ssh-keygen")
+	for _, tt := range []struct {
+		says        string
+		certificate *ssh.Certificate
+	}{
+		{"it shows no certificate", nil},
+		{"has expired", &ssh.Certificate{ValidPrincipals: []string{"127.0.0.1"}, ValidBefore: 1}},
+		{"is not valid yet", &ssh.Certificate{ValidPrincipals: []string{"127.0.0.1"}, ValidAfter: 1 << 40, ValidBefore: ssh.CertTimeInfinity}},
+		{"is not for this name", &ssh.Certificate{ValidPrincipals: []string{"db"}, ValidBefore: ssh.CertTimeInfinity}},
+		{"is from another authority", &ssh.Certificate{ValidPrincipals: []string{"127.0.0.1"}, ValidBefore: ssh.CertTimeInfinity}},
+	} {
+		h := newReinstalled(t)
+		if tt.certificate != nil {
+			h.show(t, tt.certificate)
+		}
+		_, err := h.connect(t, []string{"XDG_STATE_HOME=" + t.TempDir()}, Settings{Options: []string{"UserKnownHostsFile=" + quoted(write(t, "@cert-authority * "+otherKey+"\n"))}})
+		if !strings.Contains(fmt.Sprint(err), tt.says) {
+			t.Errorf("want %q, got %v", tt.says, err)
+		}
 	}
 }

@@ -193,16 +193,30 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows another key than your KnownHostsCommand names\n  expected: %s\n%s\nif it was reinstalled, change the key where that command gets it",
 			who, strings.Join(places, "\n  expected: "), shown)
 	case slices.ContainsFunc(entries, hostkeys.Entry.Shared):
+		if slices.ContainsFunc(entries, func(e hostkeys.Entry) bool { return e.Marker == "cert-authority" }) {
+			shown += "\n" + uncertified(r)
+		}
 		return fmt.Sprintf("%s shows a key that your known hosts don't vouch for\n  expected: %s\n%s\n%s",
 			who, strings.Join(places, "\n  expected: "), shown, keepShared)
 	}
 	// One file that is left out would have the old key back.
 	entries = append(entries, slices.DeleteFunc(slices.Clone(host.ignored), func(e hostkeys.Entry) bool { return e.Shared() || e.Key == r.Key })...)
 	if ignored >= 0 {
-		shown += "\nyour ssh has saved that key in " + host.ignored[ignored].File + ", but doesn't know the first one"
+		shown += "\nyour ssh has saved that key in " + host.ignored[ignored].File + ", which lacks the expected one"
 	}
 	return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\nif it was reinstalled, remove the old key and run again:\n  %s",
 		who, strings.Join(places, "\n  expected: "), shown, strings.Join(id.client.forget(ctx, entries, r.Host), "\n  "))
+}
+
+// uncertified says why no known authority vouches for a key.
+func uncertified(s hostkeys.Shown) string {
+	switch {
+	case !s.Certified:
+		return "it shows no certificate"
+	case s.Flaw != "":
+		return "its certificate " + s.Flaw
+	}
+	return "its certificate is from another authority, " + hostkeys.Fingerprint(s.Authority)
 }
 
 // introduce says how to save a host's first key if ssh accepts only known ones.
