@@ -203,7 +203,7 @@ func encoded(write func(*bytes.Buffer)) string {
 func (t *transfer) login(ctx context.Context) error {
 	b, id := t.job.From, rand.Text()
 	if len(b.HostKeys) == 0 {
-		return &refusal{"it has no pin, and no public host key in /etc/ssh"}
+		return &refusal{"it has no pin, and no public host key in /etc/ssh, or only revoked ones"}
 	}
 	public, private, err := newKey()
 	if err != nil {

@@ -59,7 +59,7 @@ func TestSeveralAddresses(t *testing.T) {
 		{name: "stranger and pin", lan: stranger.port, vpn: node.port, settings: Settings{HostKeys: []string{key}}, at: "vpn"},
 		{name: "saved stranger", lan: stranger.port, vpn: node.port, known: "lan,vpn " + key + "\nlan " + foreign, at: "vpn"},
 		{name: "contradiction", lan: stranger.port, vpn: node.port, known: "vpn " + key + "\nlan " + foreign, kind: remote.HostKeyRefused, says: "different saved keys"},
-		{name: "an authority against a key", lan: stranger.port, vpn: certified.port, known: "@cert-authority vpn " + authority + "\nlan " + foreign, at: "vpn"},
+		{name: "an authority against a key", lan: stranger.port, vpn: certified.port, known: "@cert-authority vpn " + authority + "\nlan " + foreign, kind: remote.HostKeyRefused, says: "different saved keys"},
 		{name: "pattern", lan: stranger.port, vpn: stranger.port, known: "v* " + key, kind: remote.HostKeyRefused, says: "so keep it"},
 		{name: "pattern against a key", lan: stranger.port, vpn: node.port, known: "v* " + key + "\nlan " + foreign, kind: remote.HostKeyRefused, says: "so keep it"},
 		{name: "list of hosts", lan: stranger.port, vpn: stranger.port, known: "vpn,db " + key, kind: remote.HostKeyRefused, says: "for all of vpn,db"},

@@ -74,12 +74,8 @@ func (id *Identity) holdHopPins(ctx context.Context) error {
 // place: two sites can share a private address. Nobody has reviewed a node that is not selected, so ssh gets none of its texts.
 func (id *Identity) isHop(ctx context.Context, other Settings, i int, hop *checked, e Effective) (bool, error) {
 	addresses := addressesOf(other)
-	// DNS must not choose a name without a pin. But a key under the chosen name shows that it is a machine of its own.
-	leads := []string{e.Get("hostname")}
-	if hop.known == nil || hop.savedElsewhere(hop.name) {
-		leads = union(leads, hop.names)
-	}
-	for _, name := range union(union([]string{id.Hops[i].Host}, leads), hop.names) {
+	leads := union([]string{e.Get("hostname")}, hop.names) // DNS must not choose a name without a pin
+	for _, name := range union([]string{id.Hops[i].Host}, leads) {
 		if !slices.ContainsFunc(addresses, func(address string) bool { return sameAddress(address, name) }) {
 			continue
 		}

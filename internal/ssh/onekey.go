@@ -34,11 +34,6 @@ func (id *Identity) oneKey(ctx context.Context) (savedKeys, error) {
 	if common := all.common(); slices.ContainsFunc(common, savedKey.Trusts) {
 		return common, nil
 	}
-	// An authority for one address says more than a key that is saved for another, which may be a stranger's.
-	authorities := slices.DeleteFunc(slices.Clone(all), func(k savedKey) bool { return k.Marker == "" }).common()
-	if !slices.ContainsFunc(id.addresses(), func(at *Identity) bool { return !authorities.countsFor(at) }) {
-		return authorities, nil
-	}
 	return nil, &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host,
 		Words: "the node's addresses have different saved keys" + all.list() + all.forget(ctx, id.client, "pin the right one in the node's hostKey, or remove only the wrong one:")}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 // systemConfig is the file that ssh reads after the user's.
@@ -39,13 +40,11 @@ var (
 // above are the files that include path.
 func anchored(dir *RunDir, base, path string, above []string) (string, error) {
 	text, err := os.ReadFile(path)
-	// ssh refuses a file with a foreign owner or an open mode only if it is included. That must stay as it is without us.
-	refused := !hostkeys.Protected(path)
-	if err != nil || slices.Contains(above, path) || refused && above != nil {
-		return path, nil
+	if err != nil || slices.Contains(above, path) {
+		return path, nil // ssh reports that, or passes over the file
 	}
 	var copied strings.Builder
-	changed := refused
+	changed := false
 	for line := range strings.Lines(string(text)) {
 		include := includeLine.FindStringSubmatch(line)
 		if include == nil {
@@ -74,7 +73,11 @@ func anchored(dir *RunDir, base, path string, above []string) (string, error) {
 			}
 		}
 	}
-	if !changed {
+	// ssh checks the owner and the mode of a file only if it is included. A copy must not change that.
+	switch open := !hostkeys.Protected(path); {
+	case changed && open && above != nil:
+		return "", fmt.Errorf("reading %s: others can write to it; run: sudo chown root %[2]s && sudo chmod go-w %[2]s", path, shell.Quote(path))
+	case !changed && (!open || above != nil):
 		return path, nil
 	}
 	name := strings.Map(func(r rune) rune { // for ssh's errors

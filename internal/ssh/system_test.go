@@ -56,10 +56,10 @@ func TestSystemFileThatOthersCanWrite(t *testing.T) {
 	}
 	for top, refused := range map[string]bool{file: false, write(t, "Include "+quoted(file)+" relative\n"): true} {
 		path, err := anchored(c.Dir, t.TempDir(), top, nil)
-		if err != nil {
-			t.Fatal(err)
+		if err == nil {
+			_, err = c.ask(t.Context(), "-F", write(t, "Include "+path+"\n"), "web")
 		}
-		if _, err := c.ask(t.Context(), "-F", write(t, "Include "+path+"\n"), "web"); (err != nil) != refused {
+		if (err != nil) != refused {
 			t.Errorf("want a refusal: %v, got %v", refused, err)
 		}
 	}
