@@ -30,9 +30,9 @@ const byCommand = "KnownHostsCommand"
 // nobody is a login user that no file sets.
 const nobody = "deploy-ssh-nobody"
 
-// secondPass is a variable that shows among those of SendEnv if ssh has read the files twice, as it does for
+// readTwice is a variable that shows among those of SendEnv if ssh has read the files twice, as it does for
 // CanonicalizeHostname or Match final. SendEnv collects its values, so no file can hide it.
-const secondPass = "DEPLOY_SSH_SECOND_PASS"
+const readTwice = "DEPLOY_SSH_READ_TWICE"
 
 // userConfigText is a configuration with which ssh reads what it reads without one. The values at
 // its end count where no file has one, which tells ssh's defaults from what somebody has written. They
@@ -43,7 +43,7 @@ func userConfigText(includes string, twice bool) string {
 		last = "Match canonical all"
 	}
 	return "Match all\n" + includes + last + "\n    StrictHostKeyChecking accept-new\n    User " + nobody +
-		"\nMatch canonical all\n    SendEnv " + secondPass + "\n"
+		"\nMatch canonical all\n    SendEnv " + readTwice + "\n"
 }
 
 // login is a host with all that a connection gives it from outside the user's files. Their Match lines, and the tokens in
@@ -172,7 +172,7 @@ func (id *Identity) askUserFiles(ctx context.Context, host, lines, clientConfig 
 		return id.client.askForEachSession(ctx, host, "-F", path)
 	}
 	all, err := ask(false)
-	if slices.ContainsFunc(all, func(e Effective) bool { return slices.Contains(e["sendenv"], secondPass) }) {
+	if slices.ContainsFunc(all, func(e Effective) bool { return slices.Contains(e["sendenv"], readTwice) }) {
 		return ask(true)
 	}
 	return all, err
