@@ -40,7 +40,8 @@ func BuildHost(m nodemap.Map, env Environment, name string) (nodemap.Node, error
 		n, _ = complete(m.Ref, nodemap.Node{Name: host, SSH: nodemap.SSH{Host: host}}, env, sharedLayers(m, env)) // all is checked
 		// That node's machine would be refused for its key, so only a stranger could get the login.
 		for _, other := range m.Nodes {
-			if len(other.SSH.HostKeys()) > 0 && len(n.SSH.HostKeys()) == 0 && strings.EqualFold(other.Host, host) && slices.Equal(other.SSH.Options, n.SSH.Options) {
+			there := slices.ContainsFunc(append([]string{other.Host}, other.FallbackHosts...), func(address string) bool { return strings.EqualFold(address, host) })
+			if len(other.SSH.HostKeys()) > 0 && len(n.SSH.HostKeys()) == 0 && there && slices.Equal(other.SSH.Options, n.SSH.Options) {
 				return n, fmt.Errorf("the build host %s has the address of the pinned node %s; to build there, name that node", host, other.Name)
 			}
 		}

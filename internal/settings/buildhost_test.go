@@ -12,7 +12,7 @@ func TestBuildHost(t *testing.T) {
 	const pin = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl"
 	m, err := Complete(nodemap.Map{Defaults: nodemap.SSH{User: "ops"}, Nodes: []nodemap.Node{
 		{Name: "big", Host: "10.0.0.9", SSH: nodemap.SSH{Options: []string{"Port=2"}}},
-		{Name: "pinned", Host: "10.0.0.7", SSH: nodemap.SSH{HostKey: pin}},
+		{Name: "pinned", Host: "10.0.0.7", FallbackHosts: []string{"vpn"}, SSH: nodemap.SSH{HostKey: pin}},
 		{Name: "guest", Host: "10.0.0.8", SSH: nodemap.SSH{HostKey: pin, Options: []string{"Port=2"}}},
 	}}, Environment{})
 	if err != nil {
@@ -20,7 +20,7 @@ func TestBuildHost(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"big": "ops 10.0.0.9 [Port=2]", "me@big": "me 10.0.0.9 [Port=2]", "other": "ops other []", "me@[::1]": "me ::1 []",
-		"pinned": "ops 10.0.0.7 []", "10.0.0.7": "", "10.0.0.8": "ops 10.0.0.8 []",
+		"pinned": "ops 10.0.0.7 []", "10.0.0.7": "", "VPN": "", "10.0.0.8": "ops 10.0.0.8 []",
 		"@big": "", "me@": "", "a@b@c": "", "-oProxyCommand=x": "", "ssh://big": "", "big:22": "",
 	} {
 		got := ""

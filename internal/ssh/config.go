@@ -147,7 +147,8 @@ func config(s Settings, f files, t trusted, l limits) string {
 		fmt.Fprintf(&b, "Host %s\n    %s\n", line[0], line[1])
 	}
 
-	fmt.Fprintf(&b, "Host %s\n", s.Host)
+	// In ssh's second pass, a Host line would also match a jump host whose HostName is this name.
+	fmt.Fprintf(&b, "Match originalhost %s\n", s.Host)
 	fmt.Fprintf(&b, "    ControlPath %s\n", f.controlPath)
 	for _, option := range s.Options {
 		// The item as it is, for then it means what `ssh -o ITEM` means.

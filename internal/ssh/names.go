@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -23,6 +24,9 @@ func (id *Identity) view(ctx context.Context, to Hop, via string, e Effective) (
 		return v, err
 	}
 	id.noteRevoked(id.together(nil, v.revoking))
+	if err := id.addFilesOfAddress(ctx, &v, loginOf(to.Host, via, e), e.Get("hostname")); err != nil {
+		return v, err
+	}
 	if v.names, err = id.otherNames(ctx, to, e); err != nil {
 		return v, err
 	}
@@ -46,6 +50,22 @@ func (id *Identity) view(ctx context.Context, to Hop, via string, e Effective) (
 		id.lendList(to.Host, cmp.Or(e.revocationList(), v.revocationList))
 	}
 	return v, nil
+}
+
+// addFilesOfAddress adds the user's files for the host's address, if an option or the client configuration may have set that.
+// The user's ssh then knows the host only by the address.
+func (id *Identity) addFilesOfAddress(ctx context.Context, v *view, to login, address string) error {
+	if address == to.host || id.files.clientConfig == "" && !hasOption(id.Settings, "HostName") {
+		return nil
+	}
+	to.canonical = address
+	there, err := id.userConfig(ctx, to)
+	id.noteRevoked(there.revoking)
+	if v.strict == "" {
+		v.userFiles, v.globalFiles = slices.Concat(v.userFiles, there.userFiles), slices.Concat(v.globalFiles, there.globalFiles)
+		v.savesIn = slices.Concat(v.savesIn, there.savesIn)
+	}
+	return err
 }
 
 // askedDNS finds in ssh's log the name for which it has tried a domain. It tries none for an address, a long name, or mostly

@@ -50,7 +50,7 @@ func userConfigText(includes string, twice bool) string {
 // the names of known_hosts files, can depend on each part.
 type login struct {
 	host, user, port, via string
-	// canonical, unless empty, stands for the answer of DNS.
+	// canonical, unless empty, is the name that it leads to, by DNS or by a setting outside these files.
 	canonical string
 }
 
@@ -139,7 +139,7 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 		naming += "ProxyJump " + Hop{User: nobody, Host: to.via, Port: 22}.String() + "\n" // tokens have only its host
 	}
 	if to.canonical != "" { // the last line asks for a second pass
-		naming, lines = "HostName "+quoted(to.canonical)+"\nCanonicalizeHostname no\n"+naming, lines+"Match final all\n"
+		naming, lines = "HostName "+quoted(strings.ReplaceAll(to.canonical, "%", "%%"))+"\nCanonicalizeHostname no\n"+naming, lines+"Match final all\n"
 	}
 	if naming == "" {
 		return all, user, nil

@@ -99,7 +99,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 	})
 	t.Run("keys and passwords", func(t *testing.T) {
 		run(t, 1, "deploy-ssh status .#alias --untrusted", "!StrictHostKeyChecking=ask", "!ssh-keygen")
-		run(t, 0, "deploy-ssh explain .#alias --untrusted", "!as saved", "!saves new", `(?s)ForwardAgent no.*Host web1\s+ControlPath`)
+		run(t, 0, "deploy-ssh explain .#alias --untrusted", "!as saved", "!saves new", `(?s)ForwardAgent no.*originalhost web1\s+ControlPath`)
 		const status = "DEPLOY_SSH_PASSWORD_COMMAND='echo pw | tee /tmp/ran-password' deploy-ssh status .#sudo"
 		run(t, 1, status+" --untrusted")
 		ran(t, "")

@@ -230,6 +230,12 @@ func (w netWorld) usersFiles(t *testing.T) {
 		t.Errorf("with another $HOME:\n%s%s", o.Stdout, o.Stderr)
 	}
 
+	// Only DEPLOY_SSH_CONFIG leads to the name for which the user has a file.
+	configure("Host inside\nUserKnownHostsFile ~/.ssh/other\n")
+	w.write(t, d, "/root/.ssh/other", "inside "+w.web1.HostKey+"\n", 0o600)
+	w.write(t, d, "/root/client.conf", "Host short\nHostName inside\nProxyJump gw\n", 0o600)
+	w.deploy(t, "short", "", "-F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one")
+
 	// DEPLOY_SSH_CONFIG replaces the file that revokes.
 	configure("UserKnownHostsFile ~/.ssh/other\n")
 	w.write(t, d, "/root/.ssh/other", "@revoked inside "+w.web2.HostKey+"\n", 0o600)
