@@ -40,6 +40,8 @@ type checked struct {
 	names []string
 	// ignored are saved keys that don't count, see [choose].
 	ignored []hostkeys.Entry
+	// vetoes are our entries that make one of them ignored although they don't count themselves.
+	vetoes []hostkeys.Entry
 	// config is how the user's own ssh is set for it.
 	config userConfig
 	// noFirst is the setting by which that ssh is strict for another name or address of the host, if no key is known here.
@@ -281,6 +283,17 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) erro
 	c, err := choose(names, sources)
 	if err != nil {
 		return err
+	}
+	if h.config.strict != "" && c.entries != nil {
+		// Our keys don't count for a strict ssh, but still contradict one that a laxer ssh of the user's has saved since.
+		if h.vetoes, err = id.client.lookUp(ctx, append([]string{id.places.Write}, id.places.Read...), c.name); err != nil {
+			return err
+		}
+		before := len(c.ignored)
+		c.ignoreLaterKeys(append(sources, source{keeper: byUs, entries: map[string][]hostkeys.Entry{c.name: h.vetoes}}))
+		if len(c.ignored) == before {
+			h.vetoes = nil
+		}
 	}
 	h.files, h.entries, h.known, h.ignored = c.files, c.entries, c.known(), c.ignored
 	h.fixed = h.ours && c.namesAKey()

@@ -157,6 +157,9 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows another key than the pinned one\n  expected: %s (%s)\n%s\nif the host was reinstalled, change the pin in %s",
 			who, strings.Join(pins, " or "), where, shown, where)
 	}
+	if hasKey(host.ignored, r.Key) {
+		entries = addEntries(entries, host.vetoes)
+	}
 	entries = slices.DeleteFunc(entries, func(e hostkeys.Entry) bool { return e.Trusts() == revokes })
 	places := make([]string, len(entries))
 	for i, e := range entries {
@@ -175,10 +178,10 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	case !revokes && ignored >= 0 && hostkeys.Exposed(host.ignored[ignored].File):
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n  shown:    %s\n%s",
 			who, host.known, host.ignored[ignored], protect(host.ignored[ignored].File))
-	case !revokes && host.savedElsewhere(r.Host):
+	case !revokes && len(entries) > 0 && host.savedElsewhere(r.Host):
 		return fmt.Sprintf("%s shows another key than the one saved for %s\n  expected: %s\n%s\n"+
 			"DNS has chosen the name %s (CanonicalizeHostname); if that is the right machine, %s",
-			who, host.knownAs, host.known, shown, r.Host, pinItsKey)
+			who, host.knownAs, strings.Join(places, "\n  expected: "), shown, r.Host, pinItsKey)
 	case len(entries) == 0:
 		settings := id.Settings
 		if !r.Node {

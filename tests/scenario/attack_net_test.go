@@ -209,6 +209,8 @@ func (w netWorld) usersFiles(t *testing.T) {
 	w.sh(t, w.gw, leadInside(w.web2))
 	w.sh(t, d, "echo inside "+w.web2.HostKey+" >/root/.ssh/known_hosts") // as an ssh with accept-new does
 	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one", "your ssh has saved that key in /root/.ssh/known_hosts")
+	configure("Host inside\nStrictHostKeyChecking yes\n")
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one", "ssh-keygen -f '"+stateKeys+"'")
 
 	// The name of the file depends on the alias, the port and the jump host, which only the node's options set.
 	w.fresh(t)
