@@ -43,6 +43,15 @@ func (s Source) String() string {
 	return "the command " + strings.Join(s.Command, " ")
 }
 
+// Program is the command without its arguments, which may be the secret itself.
+func (s Source) Program() string {
+	program, _, more := strings.Cut(strings.TrimSpace(strings.Join(s.Command, " ")), " ")
+	if more {
+		program += " …"
+	}
+	return program
+}
+
 // Secret is a secret that a node's host has as a file.
 type Secret struct {
 	Source
@@ -98,10 +107,13 @@ func (t Text) PlainParts() []string {
 func (t Text) String() string {
 	var all strings.Builder
 	for _, part := range t {
-		if part.Secret != nil {
-			all.WriteString("<" + part.Secret.String() + ">")
-		} else {
+		switch {
+		case part.Secret == nil:
 			all.WriteString(part.Text)
+		case part.Secret.Secret == "" && len(part.Secret.Command) > 0:
+			all.WriteString("<the command " + part.Secret.Program() + ">")
+		default:
+			all.WriteString("<" + part.Secret.String() + ">")
 		}
 	}
 	return all.String()

@@ -88,14 +88,9 @@ func (l *list) command(place string, at nodemap.Place, c nodemap.Command) {
 	}
 }
 
-// source leaves out the arguments of a command, which may be the secret itself.
 func (l *list) source(place string, s nodemap.Source) {
 	l.add(Reads, place, cmp.Or(s.Age, s.File))
-	program, _, more := strings.Cut(strings.TrimSpace(strings.Join(s.Command, " ")), " ")
-	if more {
-		program += " …"
-	}
-	l.add(Runs, place, program)
+	l.add(Runs, place, s.Program())
 }
 
 func (l *list) step(s nodemap.Step) {
