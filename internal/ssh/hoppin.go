@@ -26,6 +26,7 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 		}
 		if same {
 			hop.pin.keys, hop.pin.origin = union(hop.pin.keys, other.HostKeys), cmp.Or(hop.pin.origin, other.PinOrigin)
+			id.adoptRevocations(other, hop, e)
 		}
 	}
 	if hop.pin.keys == nil || !hop.ours {
@@ -37,6 +38,17 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 	}
 	hop.fixed, hop.config, hop.known, hop.knownAs, hop.ignored = true, userConfig{}, &hop.entries[0], "", nil
 	return nil
+}
+
+// adoptRevocations lets a jump host refuse what the settings of a node revoke, whose pin it gets.
+func (id *Identity) adoptRevocations(node Settings, hop *checked, e Effective) {
+	if node.Key != "" {
+		places := id.client.places(id.client.absolute(node.Key))
+		id.noteRevoked(append(places.Read, places.Write))
+	}
+	if list := optionValue(node, "RevokedHostKeys"); list != "none" && !strings.ContainsAny(list, "%$") && e.revocationList() == "" {
+		id.lendList(hop.host, list)
+	}
 }
 
 // holdHopPins names the pins of jump hosts that the operator's client configuration overrides, or that share a Host line with

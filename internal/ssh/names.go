@@ -32,9 +32,9 @@ func (id *Identity) view(ctx context.Context, to Hop, via string, e Effective) (
 	}
 	for _, name := range v.names {
 		// As if DNS had chosen that name, and as if the user had typed it.
-		chosen := loginOf(to.Host, via, e)
-		chosen.canonical = name
-		for _, at := range []login{chosen, loginOf(name, via, e)} {
+		for _, typed := range []string{to.Host, name} {
+			at := loginOf(typed, via, e)
+			at.canonical = name
 			other, err := id.userConfig(ctx, at)
 			if err != nil {
 				return v, err

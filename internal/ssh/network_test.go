@@ -187,6 +187,24 @@ func TestPinsThatAJumpHostDoesNotGet(t *testing.T) {
 	}
 }
 
+func TestJumpHostGetsTheRevocationsWithThePin(t *testing.T) {
+	t.Parallel()
+	node, gateway, keys := newReinstalled(t), newReinstalled(t), t.TempDir()
+	key, port := gateway.install(t), jumping(t, gateway, node.port)
+	if err := os.WriteFile(keys+"/deploy-ssh.known_hosts", []byte("@revoked * "+key+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, other := range []Settings{{Key: keys + "/id"}, {Options: []string{"RevokedHostKeys=" + write(t, key+"\n")}}} {
+		other.Host, other.HostKeys, other.Options = "127.0.0.1", []string{key}, append(other.Options, fmt.Sprint("Port=", port))
+		_, err := node.connect(t, []string{"XDG_STATE_HOME=" + t.TempDir()}, Settings{
+			Host: "web1", Options: []string{fmt.Sprint("ProxyJump=127.0.0.1:", port)}, OtherPins: slices.Values([]Settings{other}),
+		})
+		if logins := gateway.logins.Swap(0); logins > 0 || !strings.Contains(fmt.Sprint(err), "revoked") {
+			t.Errorf("with %+v: %d logins; %v", other, logins, err)
+		}
+	}
+}
+
 func TestPinsOfAChain(t *testing.T) {
 	t.Parallel()
 	config := t.TempDir() + "/config"

@@ -52,10 +52,13 @@ type login struct {
 	host, user, port, via string
 	// canonical, unless empty, is the name that it leads to, by DNS or by a setting outside these files.
 	canonical string
+	// aliases is whether ssh follows CNAMEs, for which it fails if DNS doesn't know the name.
+	aliases bool
 }
 
 func loginOf(host, via string, e Effective) login {
-	return login{host: host, user: e.Get("user"), port: e.Get("port"), via: via}
+	rules := e.Get("canonicalizepermittedcnames")
+	return login{host: host, user: e.Get("user"), port: e.Get("port"), via: via, aliases: rules != "" && rules != "none"}
 }
 
 // userConfig asks ssh about a login. If the operator gave a
@@ -112,7 +115,11 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig,
 
 // readings returns how ssh reads the client configuration, or else its own files, for a login. user is the one that they set.
 func (id *Identity) readings(ctx context.Context, to login, clientConfig string) (all []Effective, user string, err error) {
-	if all, err = id.askUserFiles(ctx, to.host, "", clientConfig); err != nil {
+	first := ""
+	if to.canonical != "" && to.aliases {
+		first = "CanonicalizePermittedCNAMEs none\n"
+	}
+	if all, err = id.askUserFiles(ctx, to.host, first, clientConfig); err != nil {
 		return nil, "", err
 	}
 	if user = all[0].Get("user"); user == nobody {
@@ -127,7 +134,7 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 		lines += "Port " + to.port + "\n"
 	}
 	if lines != "" {
-		if all, err = id.askUserFiles(ctx, to.host, lines, clientConfig); err != nil {
+		if all, err = id.askUserFiles(ctx, to.host, first+lines, clientConfig); err != nil {
 			return nil, "", err
 		}
 	}
@@ -144,7 +151,7 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 	if naming == "" {
 		return all, user, nil
 	}
-	more, err := id.askUserFiles(ctx, to.host, naming+lines, clientConfig)
+	more, err := id.askUserFiles(ctx, to.host, first+naming+lines, clientConfig)
 	return append(all, more...), user, err
 }
 

@@ -148,6 +148,9 @@ func (w netWorld) canonicalName(t *testing.T) {
 	w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "only known keys are accepted")
 	w.write(t, w.rig.Deployer, "/root/.ssh/config", domains, 0o600)
 	w.deploy(t, "short", "").want(t, "web1", verdict.Unchanged)
+	w.write(t, w.rig.Deployer, "/root/.ssh/config", domains+"CanonicalizePermittedCNAMEs *.a.test:*.cloud.test\n", 0o600)
+	w.deploy(t, "short", "").want(t, "web1", verdict.Unchanged) // although DNS doesn't know the other names
+	w.write(t, w.rig.Deployer, "/root/.ssh/config", domains, 0o600)
 	answer("short.b.test short.b.test.", w.web1)
 	w.deploy(t, "short", "").want(t, "web1", verdict.Unchanged)
 	defer w.noLogin(t, w.web2)()
