@@ -143,11 +143,11 @@ func config(s Settings, f files, t trusted, l limits) string {
 		b.WriteString(t.closed(false) + "    SetEnv DEPLOY_SSH_UNTRUSTED=1\n")
 	}
 
+	// In ssh's second pass, a Host line would also match another host on the way whose HostName is this name.
 	for _, line := range t.first {
-		fmt.Fprintf(&b, "Host %s\n    %s\n", line[0], line[1])
+		fmt.Fprintf(&b, "Match originalhost %s\n    %s\n", line[0], line[1])
 	}
 
-	// In ssh's second pass, a Host line would also match a jump host whose HostName is this name.
 	fmt.Fprintf(&b, "Match originalhost %s\n", s.Host)
 	fmt.Fprintf(&b, "    ControlPath %s\n", f.controlPath)
 	for _, option := range s.Options {

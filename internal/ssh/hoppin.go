@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,7 +47,9 @@ func (id *Identity) adoptRevocations(node Settings, hop *checked, e Effective) {
 		places := id.client.places(id.client.absolute(node.Key))
 		id.noteRevoked(append(places.Read, places.Write))
 	}
-	if list := optionValue(node, "RevokedHostKeys"); list != "none" && !strings.ContainsAny(list, "%$") && e.revocationList() == "" {
+	// ssh would refuse every key for a missing file, also that of a node which is not selected.
+	list := id.client.absolute(strings.Trim(optionValue(node, "RevokedHostKeys"), "'"))
+	if info, err := os.Stat(list); err == nil && info.Mode().IsRegular() && e.revocationList() == "" {
 		id.lendList(hop.host, list)
 	}
 }
@@ -83,7 +86,7 @@ func (id *Identity) holdHopPins(ctx context.Context) error {
 }
 
 // isHop reports whether another node has the address and the port of jump host number i, and is reached from the same
-// place: two sites can share a private address. Nobody has reviewed a node that is not selected, so ssh gets none of its texts.
+// place: two sites can share a private address. Nobody has reviewed a node that is not selected, so ssh gets none of its names or options.
 func (id *Identity) isHop(ctx context.Context, other Settings, i int, hop *checked, e Effective) (bool, error) {
 	addresses := addressesOf(other)
 	leads := union([]string{e.Get("hostname")}, hop.names) // DNS must not choose a name without a pin

@@ -296,7 +296,7 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) erro
 		}
 	}
 	h.files, h.entries, h.known, h.ignored = c.files, c.entries, c.known(), c.ignored
-	h.fixed = h.ours && c.namesAKey()
+	h.fixed = h.ours && (c.namesAKey() || h.vetoes != nil)
 	if h.names != nil {
 		h.knownAs = c.name
 	}
@@ -321,7 +321,7 @@ func (id *Identity) keeperOf(h *checked, file string) keeper {
 // the place of the witness, which names those. A host with a saved key gets no other file. Others can add to those during the
 // run, and ssh takes a key from them that is saved without the port if the host wraps it in any certificate.
 func (id *Identity) give(h *checked, name string) (err error) {
-	if !h.ours || len(h.entries)+len(id.revoked) == 0 {
+	if !h.ours || !h.fixed && len(h.entries)+len(id.revoked) == 0 {
 		return nil
 	}
 	var lines strings.Builder

@@ -159,6 +159,8 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	}
 	if hasKey(host.ignored, r.Key) {
 		entries = addEntries(entries, host.vetoes)
+	} else if host.vetoes != nil {
+		entries = addEntries(entries, host.ignored)
 	}
 	entries = slices.DeleteFunc(entries, func(e hostkeys.Entry) bool { return e.Trusts() == revokes })
 	places := make([]string, len(entries))
@@ -203,7 +205,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 			who, strings.Join(places, "\n  expected: "), shown, keepShared)
 	}
 	// One file that is left out would have the old key back.
-	entries = append(entries, slices.DeleteFunc(slices.Clone(host.ignored), func(e hostkeys.Entry) bool { return e.Shared() || e.Key == r.Key })...)
+	entries = addEntries(entries, slices.DeleteFunc(slices.Clone(host.ignored), func(e hostkeys.Entry) bool { return e.Shared() || e.Key == r.Key }))
 	if ignored >= 0 {
 		shown += "\nyour ssh has saved that key in " + host.ignored[ignored].File + ", which lacks the expected one"
 	}

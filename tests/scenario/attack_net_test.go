@@ -214,6 +214,9 @@ func (w netWorld) usersFiles(t *testing.T) {
 	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one", "your ssh has saved that key in /root/.ssh/known_hosts")
 	configure("Host inside\nStrictHostKeyChecking yes\n")
 	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one", "ssh-keygen -f '"+stateKeys+"'")
+	w.sh(t, w.gw, leadInside(w.web1))
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "ssh-keygen -f '/root/.ssh/known_hosts'")
+	w.sh(t, w.gw, leadInside(w.web2))
 
 	// The name of the file depends on the alias, the port and the jump host, which only the node's options set.
 	w.fresh(t)
