@@ -146,11 +146,11 @@ func (l *log) event(e gjson.Result) {
 	i := slices.IndexFunc(l.running, func(a *activity) bool { return a.id == id })
 	switch {
 	case action == "msg":
-		l.message(plain(e.Get("msg").Str))
+		l.message(secret.Plain(e.Get("msg").Str))
 	case action == "start" && len(e.Raw) <= maxStart:
 		a := &activity{id: id, kind: e.Get("type").Int(), began: time.Now()}
 		if e.Get("level").Int() <= levelInfo {
-			a.text = plain(e.Get("text").Str)
+			a.text = secret.Plain(e.Get("text").Str)
 		}
 		if a.kind == actBuild {
 			a.derivation, a.output.Limit = e.Get("fields.0").Str, tailBytes
@@ -173,15 +173,15 @@ func keep(list []*activity, a *activity) []*activity {
 func (l *log) result(a *activity, kind int64, first gjson.Result, second int64) {
 	switch {
 	case kind == resLogLine && l.Logs:
-		fmt.Fprintf(l.Messages, "%s> %s\n", name(a.derivation), plain(first.Str))
+		fmt.Fprintf(l.Messages, "%s> %s\n", name(a.derivation), secret.Plain(first.Str))
 	case kind == resHookLine && l.Logs:
-		fmt.Fprintf(l.Messages, "post-build-hook> %s\n", plain(first.Str))
+		fmt.Fprintf(l.Messages, "post-build-hook> %s\n", secret.Plain(first.Str))
 	case kind == resLogLine && a.kind == actBuild:
-		if line := strings.Join(strings.Fields(plain(first.Str)), " "); line != "" && len(line) <= maxShown {
+		if line := strings.Join(strings.Fields(secret.Plain(first.Str)), " "); line != "" && len(line) <= maxShown {
 			a.lastLine = " | " + line
 		}
 		// In pieces, so that a long line leaves no large buffer behind.
-		for piece := range slices.Chunk([]byte(plain(first.Str)+"\n"), tailBytes) {
+		for piece := range slices.Chunk([]byte(secret.Plain(first.Str)+"\n"), tailBytes) {
 			_, _ = a.output.Write(piece)
 		}
 	case kind == resExpected && first.Int() == actDownload:
@@ -255,9 +255,6 @@ func (l *log) status(now time.Time) string {
 	}
 	return strings.Join(parts, "; ") + lastLine
 }
-
-// plain removes the colours, which Nix always has in this format.
-func plain(text string) string { return secret.Plain(text) }
 
 // name is a derivation's path without directory, hash and ending.
 func name(derivation string) string {
