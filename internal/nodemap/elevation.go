@@ -50,8 +50,7 @@ func (p Password) String() string {
 	source, ok := p.Source()
 	switch {
 	case len(p.Command) > 0:
-		program, _, _ := strings.Cut(p.Command[0], " ")
-		return "the command " + program
+		return "the command " + source.Program()
 	case ok:
 		return source.String()
 	case p.Name != "":
