@@ -33,6 +33,9 @@ type Entry struct {
 // Trusts reports whether the entry names a key to trust, not a revoked one.
 func (e Entry) Trusts() bool { return e.Marker != "revoked" }
 
+// Same reports whether two entries say the same about one key, wherever they stand.
+func (e Entry) Same(other Entry) bool { return e.Marker == other.Marker && e.Key == other.Key }
+
 // Shared reports whether the line may protect other hosts, too.
 func (e Entry) Shared() bool {
 	return e.Marker == "cert-authority" || strings.ContainsAny(e.hosts(), "*?")

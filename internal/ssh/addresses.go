@@ -46,7 +46,7 @@ func (id *Identity) shareStrictness(ctx context.Context) error {
 		return nil
 	}
 	for _, at := range all {
-		if h := at.checked[0]; h.known == nil && h.strictBy() == "" {
+		if h := at.checked[0]; h.known() == nil && h.strictBy() == "" {
 			h.noFirst = all[strict].checked[0].strictBy() + " for " + all[strict].Settings.Host
 			if err := errors.Join(at.writeConfig(ctx), at.askAgain(ctx)); err != nil {
 				return err
@@ -132,11 +132,14 @@ func (c *Connection) loginAt(ctx context.Context, at *Identity, key savedKeys, u
 	if err != nil {
 		return nil, err
 	}
-	if key.countsFor(at) {
+	if len(key) > 0 {
+		if key = key.at(at); slices.ContainsFunc(key, savedKey.Trusts) {
+			one.key = key
+		}
 		var file string
 		file, err = (&RunDir{Path: one.dir}).Write("known", key.file())
 		// On the command line, because jump hosts must not get these.
-		one.key, one.options = key, append(one.options, "-o", "StrictHostKeyChecking=yes", "-o", "UserKnownHostsFile="+file, "-o", "GlobalKnownHostsFile=/dev/null")
+		one.options = append(one.options, "-o", "StrictHostKeyChecking=yes", "-o", "UserKnownHostsFile="+file, "-o", "GlobalKnownHostsFile=/dev/null")
 	}
 	if err == nil {
 		err = one.openOne(ctx, urgent)

@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
@@ -12,6 +13,10 @@ type source struct {
 	path    string
 	keeper  keeper
 	entries map[string][]hostkeys.Entry
+	// portless are its keys for these names without their port.
+	portless []hostkeys.Entry
+	// onlyVetoes marks a file of ours where the user's ssh is strict: its keys keep others out, but don't count themselves.
+	onlyVetoes bool
 }
 
 // keeper says who adds keys to a file.
@@ -32,11 +37,13 @@ const (
 type choice struct {
 	// files are those that ssh may read.
 	files []string
-	// entries are those under name, and name a key to trust. Both are empty at a first contact.
-	name    string
+	// entries count, and knownAs is the name for which a key is saved. Both are empty at a first contact.
+	knownAs string
 	entries []hostkeys.Entry
 	// ignored are keys that don't count. Their files are not among files.
 	ignored []hostkeys.Entry
+	// vetoes are keys of ours that would count if the user's ssh were not strict.
+	vetoes []hostkeys.Entry
 }
 
 // choose decides among the sources. The first of the host's names that has a key counts. A file that others can write to is
@@ -45,6 +52,7 @@ func choose(names []string, sources []source) (choice, error) {
 	protected := slices.DeleteFunc(slices.Clone(sources), func(s source) bool { return s.keeper == byOthers })
 	all, c := firstKnown(names, sources), firstKnown(names, protected)
 	if c.entries == nil {
+		all.setVetoesAside(sources)
 		return all, nil
 	}
 	for _, e := range all.entries {
@@ -53,12 +61,36 @@ func choose(names []string, sources []source) (choice, error) {
 		}
 	}
 	// Unless they share a key, the other file has a planted one, or the two names are two machines.
-	if all.name != c.name && !slices.ContainsFunc(c.entries, func(e hostkeys.Entry) bool { return e.Trusts() && hasKey(c.ignored, e.Key) }) {
+	if all.knownAs != c.knownAs && !slices.ContainsFunc(c.entries, func(e hostkeys.Entry) bool { return e.Trusts() && hasKey(c.ignored, e.Key) }) {
 		return choice{}, fmt.Errorf("DNS chooses between %s and %s, whose keys differ\n  %[1]s: %[3]s\n  %[2]s: %[4]s\n%s",
-			all.name, c.name, c.ignored[0], c.known(), protect(c.ignored[0].File))
+			all.knownAs, c.knownAs, c.ignored[0], c.known(), protect(c.ignored[0].File))
 	}
 	c.ignoreLaterKeys(protected)
+	c.setVetoesAside(sources)
 	return c, nil
+}
+
+// setVetoesAside keeps a key that only vetoes from counting, unless another file has it, too. It is the last step, so that
+// a strict ssh accepts no key that a lax one refuses.
+func (c *choice) setVetoesAside(sources []source) {
+	var confirming []hostkeys.Entry
+	for _, s := range sources {
+		if !s.onlyVetoes {
+			confirming = slices.Concat(confirming, s.portless, slices.Concat(slices.Collect(maps.Values(s.entries))...))
+		}
+	}
+	for _, s := range sources {
+		if !s.onlyVetoes {
+			continue
+		}
+		c.files = slices.DeleteFunc(c.files, func(file string) bool { return file == s.path })
+		for _, e := range s.entries[c.knownAs] {
+			if e.Trusts() && !slices.ContainsFunc(confirming, e.Same) {
+				c.entries = slices.DeleteFunc(c.entries, func(other hostkeys.Entry) bool { return other == e })
+				c.vetoes = append(c.vetoes, e)
+			}
+		}
+	}
 }
 
 // ignoreLaterKeys leaves out keys that the user's ssh has saved beside ours. That ssh took the host for a new one, and may have
@@ -67,7 +99,7 @@ func choose(names []string, sources []source) (choice, error) {
 func (c *choice) ignoreLaterKeys(sources []source) {
 	kept := map[keeper][]hostkeys.Entry{}
 	for _, s := range sources {
-		kept[s.keeper] = append(kept[s.keeper], s.entries[c.name]...)
+		kept[s.keeper] = append(kept[s.keeper], s.entries[c.knownAs]...)
 	}
 	if !slices.ContainsFunc(kept[byUs], hostkeys.Entry.Trusts) {
 		return
@@ -85,9 +117,17 @@ func (c *choice) ignoreLaterKeys(sources []source) {
 	}
 }
 
-// namesAKey reports whether an entry has the host's own key, not only its authority.
-func (c choice) namesAKey() bool {
-	return slices.ContainsFunc(c.entries, func(e hostkeys.Entry) bool { return e.Marker == "" })
+// against returns the keys that don't count, but speak against one that a host has shown.
+func (c choice) against(shown string) []hostkeys.Entry {
+	if hasKey(c.vetoes, shown) {
+		return c.ignored
+	}
+	return c.vetoes
+}
+
+// settled reports whether a key of the host itself is saved, not only its authority. Then it gets no other during the run.
+func (c choice) settled() bool {
+	return slices.ContainsFunc(slices.Concat(c.entries, c.vetoes), func(e hostkeys.Entry) bool { return e.Marker == "" })
 }
 
 // firstKnown is the choice if all sources count.
@@ -101,14 +141,14 @@ func firstKnown(names []string, sources []source) (c choice) {
 			entries = append(entries, s.entries[name]...)
 		}
 		if slices.ContainsFunc(entries, hostkeys.Entry.Trusts) {
-			c.name, c.entries = name, entries
+			c.knownAs, c.entries = name, entries
 			break
 		}
 	}
 	return c
 }
 
-// known is the first entry that names a key to trust; nil if there is none.
+// known is the first entry that names a key to trust. If it is nil, ssh accepts the next key, unless the user's own ssh is strict.
 func (c choice) known() *hostkeys.Entry {
 	for _, e := range c.entries {
 		if e.Trusts() {

@@ -21,7 +21,7 @@ func (c *Connection) firstLogin(ctx context.Context, a *attempt, urgent bool) (*
 	if err != nil {
 		return nil, err
 	}
-	one, err := c.loginAt(ctx, a.at, append(revoked, savedKey{hostkeys.Entry{Key: a.key}, a.at.checked[0]}), urgent)
+	one, err := c.loginAt(ctx, a.at, append(revoked, savedKey{Entry: hostkeys.Entry{Key: a.key}, under: a.at.checked[0]}), urgent)
 	if err == nil {
 		_ = a.at.saveKey(ctx, a.at.checked[0], hostkeys.Entry{Key: a.key}) // keepFirstKeys reports a failure
 		return one, nil

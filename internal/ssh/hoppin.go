@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,31 +26,39 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 		}
 		if same {
 			hop.pin.keys, hop.pin.origin = union(hop.pin.keys, other.HostKeys), cmp.Or(hop.pin.origin, other.PinOrigin)
-			id.adoptRevocations(other, hop, e)
+			if err := id.adoptRevocations(ctx, other); err != nil {
+				return err
+			}
 		}
 	}
 	if hop.pin.keys == nil || !hop.ours {
 		return nil
 	}
-	hop.entries = nil
+	hop.fixed, hop.config, hop.choice = true, userConfig{}, choice{files: hop.files}
 	for _, key := range hop.pin.keys {
 		hop.entries = append(hop.entries, hostkeys.Entry{File: hop.pin.origin, Key: key})
 	}
-	hop.fixed, hop.config, hop.known, hop.knownAs, hop.ignored = true, userConfig{}, &hop.entries[0], "", nil
 	return nil
 }
 
-// adoptRevocations lets a jump host refuse what the settings of a node revoke, whose pin it gets.
-func (id *Identity) adoptRevocations(node Settings, hop *checked, e Effective) {
+// adoptRevocations notes what the settings of a node revoke, whose pin a jump host gets.
+func (id *Identity) adoptRevocations(ctx context.Context, node Settings) error {
+	c := id.client
 	if node.Key != "" {
-		places := id.client.places(id.client.absolute(node.Key))
+		places := c.places(c.absolute(node.Key))
 		id.noteRevoked(append(places.Read, places.Write))
 	}
-	// ssh would refuse every key for a missing file, also that of a node which is not selected.
-	list := id.client.absolute(strings.Trim(optionValue(node, "RevokedHostKeys"), "'"))
-	if info, err := os.Stat(list); err == nil && info.Mode().IsRegular() && e.revocationList() == "" {
-		id.lendList(hop.host, list)
+	unquoted := strings.NewReplacer(`"`, "", "'", "")
+	for _, keyword := range []string{userFiles, globalFiles} {
+		for _, file := range c.files(Effective{keyword: {unquoted.Replace(optionValue(node, keyword))}}, keyword) {
+			id.noteRevoked([]string{c.absolute(file)})
+		}
 	}
+	// ssh takes only one list, and the jump host may have its own.
+	list := c.absolute(strings.Trim(optionValue(node, "RevokedHostKeys"), "'"))
+	listed, err := hostkeys.Listed(ctx, c.Local, list, node.HostKeys)
+	id.revoked = addEntries(id.revoked, listed)
+	return err
 }
 
 // holdHopPins names the pins of jump hosts that the operator's client configuration overrides, or that share a Host line with

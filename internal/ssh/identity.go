@@ -95,7 +95,7 @@ func (id *Identity) Trust() string {
 	}
 	if len(id.Fallbacks) > 0 && !id.Pinned {
 		for _, at := range id.addresses() {
-			if known := at.checked[0].known; known != nil {
+			if known := at.checked[0].known(); known != nil {
 				return asKnown(known)
 			}
 		}
@@ -111,8 +111,8 @@ func (id *Identity) Trust() string {
 		return "pinned, but the pin is weakened by " + strings.Join(id.Weakened, ", ")
 	case check == "false" || check == "no" || check == "off":
 		return fmt.Sprintf("not checked: StrictHostKeyChecking no (%s)", setter(id.Settings, "StrictHostKeyChecking"))
-	case id.checked[0].known != nil:
-		return asKnown(id.checked[0].known)
+	case id.checked[0].known() != nil:
+		return asKnown(id.checked[0].known())
 	case check == "true" || check == "yes":
 		return "checked strictly; none is saved in " + file
 	case len(id.KnownHosts) == 0 || id.KnownHosts[0] == id.client.passing():

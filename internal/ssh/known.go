@@ -20,28 +20,18 @@ import (
 type checked struct {
 	// host is what ssh is told to connect to, and name what known_hosts files call it.
 	host, name string
-	// files are those that count for it. A first key is saved in the first one.
-	files []string
+	// choice has the files and keys that count for it. A first key is saved in the first file.
+	choice
 	// given is a file of the run with entries for ssh, see [Identity.give]; may be empty. If the host is fixed, ssh reads no other.
-	given   string
-	entries []hostkeys.Entry
-	fixed   bool
+	given string
+	fixed bool
 	// savesIn is that first file, or empty if ssh saves nothing. hashes says that it gets hashed names.
 	savesIn string
 	hashes  bool
 	// ours is whether deploy-ssh chose the files. An option that names files always wins.
 	ours bool
-	// known is the first entry that names a key to trust. When it is nil, ssh accepts the next
-	// key, unless the user's own ssh is strict.
-	known *hostkeys.Entry
-	// knownAs is the name of that entry if the host has several, see [Identity.otherNames]; else empty.
-	knownAs string
-	// names are those among which DNS chooses.
+	// names are those among which DNS chooses, see [Identity.otherNames].
 	names []string
-	// ignored are saved keys that don't count, see [choose].
-	ignored []hostkeys.Entry
-	// vetoes are our entries that make one of them ignored although they don't count themselves.
-	vetoes []hostkeys.Entry
 	// config is how the user's own ssh is set for it.
 	config userConfig
 	// noFirst is the setting by which that ssh is strict for another name or address of the host, if no key is known here.
@@ -69,7 +59,9 @@ func (h *checked) read() []string {
 }
 
 // savedElsewhere reports whether the host's key is saved under another of its names than this one.
-func (h *checked) savedElsewhere(name string) bool { return h.knownAs != "" && h.knownAs != name }
+func (h *checked) savedElsewhere(name string) bool {
+	return h.names != nil && h.knownAs != "" && h.knownAs != name
+}
 
 // pin has the only keys that count for a host, and where the user wrote them.
 type pin struct {
@@ -195,7 +187,7 @@ func (id *Identity) trusted() (trusted, error) {
 		}
 		files, plainErr := id.plain(h.read())
 		err = errors.Join(err, plainErr)
-		s := saved{host: h.host, known: h.known != nil || h.strictBy() != "", strict: h.strictBy() != "", files: files, command: h.config.command, held: h.held}
+		s := saved{host: h.host, known: h.known() != nil || h.strictBy() != "", strict: h.strictBy() != "", files: files, command: h.config.command, held: h.held}
 		same := slices.IndexFunc(t.hops, func(other saved) bool { return other.host == h.host })
 		switch {
 		case i == 0 && !id.Pinned:
@@ -240,7 +232,8 @@ func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) 
 	if err != nil {
 		return nil, err
 	}
-	h := &checked{host: to.Host, name: e.KnownAs(), files: c.files(e, userFiles), hashes: e.Get("hashknownhosts") == "yes"}
+	h := &checked{host: to.Host, name: e.KnownAs(), hashes: e.Get("hashknownhosts") == "yes"}
+	h.files = c.files(e, userFiles)
 	if h.ours = slices.Contains(h.files, id.file(undecided)); h.ours {
 		if h.config = v.userConfig; v.strict != "" {
 			h.files = slices.Concat(v.userFiles, v.globalFiles)
@@ -257,51 +250,37 @@ func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) 
 	if err := id.findKnown(ctx, h, e); err != nil {
 		return nil, err
 	}
-	if h.known == nil && h.ours {
+	if h.known() == nil && h.ours {
 		h.noFirst = v.strictElsewhere
 	}
 	return h, nil
 }
 
 // findKnown looks for a key of the host in its files, under its name or else under one of the others.
-func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) error {
+func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err error) {
 	names := []string{h.name}
 	for _, other := range h.names {
 		names = union(names, []string{e.knownAs(other)})
 	}
+	files := slices.Clone(h.files)
+	if h.config.strict != "" {
+		files = union(files, id.ownFiles())
+	}
 	var sources []source
-	for _, file := range h.files {
-		s := source{path: file, keeper: id.keeperOf(h, file), entries: map[string][]hostkeys.Entry{}}
-		for _, name := range names {
-			var err error
-			if s.entries[name], err = id.client.lookUpAtAnyPort(ctx, file, name); err != nil {
-				return err
-			}
+	for i, file := range files {
+		s := source{path: file, keeper: id.keeperOf(h, file), onlyVetoes: i >= len(h.files)}
+		if err := id.client.fill(ctx, &s, names); err != nil {
+			return err
 		}
 		sources = append(sources, s)
 	}
-	c, err := choose(names, sources)
-	if err != nil {
-		return err
-	}
-	if h.config.strict != "" && c.entries != nil {
-		// Our keys don't count for a strict ssh, but still contradict one that a laxer ssh of the user's has saved since.
-		if h.vetoes, err = id.client.lookUp(ctx, append([]string{id.places.Write}, id.places.Read...), c.name); err != nil {
-			return err
-		}
-		before := len(c.ignored)
-		c.ignoreLaterKeys(append(sources, source{keeper: byUs, entries: map[string][]hostkeys.Entry{c.name: h.vetoes}}))
-		if len(c.ignored) == before {
-			h.vetoes = nil
-		}
-	}
-	h.files, h.entries, h.known, h.ignored = c.files, c.entries, c.known(), c.ignored
-	h.fixed = h.ours && (c.namesAKey() || h.vetoes != nil)
-	if h.names != nil {
-		h.knownAs = c.name
-	}
-	return nil
+	h.choice, err = choose(names, sources)
+	h.fixed = h.ours && h.settled()
+	return err
 }
+
+// ownFiles are those in which deploy-ssh has saved keys, or will.
+func (id *Identity) ownFiles() []string { return append([]string{id.places.Write}, id.places.Read...) }
 
 func (id *Identity) keeperOf(h *checked, file string) keeper {
 	switch {
@@ -309,7 +288,7 @@ func (id *Identity) keeperOf(h *checked, file string) keeper {
 		return byAdmin
 	case hostkeys.Exposed(file):
 		return byOthers
-	case file == id.places.Write || slices.Contains(id.places.Read, file):
+	case slices.Contains(id.ownFiles(), file):
 		return byUs
 	case slices.Contains(h.config.savesIn, file) || file == id.client.home("~/.ssh/known_hosts"):
 		return byUser
@@ -401,16 +380,24 @@ func split(list string, exists func(string) bool) (files []string) {
 	return files
 }
 
-// lookUpAtAnyPort returns a file's entries for a name, with the authorities for its host without the port. ssh accepts
+// fill reads a file's entries for the names. They include the authorities for a host without its port: ssh accepts
 // those at any port, so they make the host a known one there.
-func (c *Client) lookUpAtAnyPort(ctx context.Context, file, name string) ([]hostkeys.Entry, error) {
-	entries, err := hostkeys.LookUp(ctx, c.Local, file, name)
-	host, _, portless := net.SplitHostPort(name)
-	if err != nil || portless != nil {
-		return entries, err
+func (c *Client) fill(ctx context.Context, s *source, names []string) (err error) {
+	s.entries = map[string][]hostkeys.Entry{}
+	for _, name := range names {
+		if s.entries[name], err = hostkeys.LookUp(ctx, c.Local, s.path, name); err != nil {
+			return err
+		}
+		if host, _, portless := net.SplitHostPort(name); portless == nil {
+			more, err := hostkeys.LookUp(ctx, c.Local, s.path, host)
+			if err != nil {
+				return err
+			}
+			s.portless = append(s.portless, more...)
+			s.entries[name] = addEntries(s.entries[name], slices.DeleteFunc(more, func(e hostkeys.Entry) bool { return e.Marker != "cert-authority" }))
+		}
 	}
-	more, err := hostkeys.LookUp(ctx, c.Local, file, host)
-	return addEntries(entries, slices.DeleteFunc(more, func(e hostkeys.Entry) bool { return e.Marker != "cert-authority" })), err
+	return nil
 }
 
 // lookUp looks a name up in several files.
@@ -446,7 +433,7 @@ func (id *Identity) prepareSaving() (note string, err error) {
 func (id *Identity) keepFirstKeys(ctx context.Context) []string {
 	var notes []string
 	for _, h := range id.checked {
-		if h.known != nil || h.strictBy() != "" || id.Settings.Check == Strict || id.Settings.Untrusted {
+		if h.known() != nil || h.strictBy() != "" || id.Settings.Check == Strict || id.Settings.Untrusted {
 			continue
 		}
 		if h.ours {

@@ -87,8 +87,7 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 			}
 			s.Options, s.HostKeys = fill(s.Options), fill(s.HostKeys)
 			c.Local.Env = append(os.Environ(), "XDG_STATE_HOME="+state)
-			proxy := fmt.Sprintf("ProxyCommand bash -c 'trap \"\" HUP TERM; exec 3<>/dev/tcp/127.0.0.1/%d; cat <&3 & cat >&3; kill -9 $!'\n", h.port)
-			s.User, s.ClientConfig = "root", write(t, keys.Replace(tt.config)+proxy)
+			s.User, s.ClientConfig = "root", write(t, keys.Replace(tt.config)+h.proxy())
 			id, err := c.Prepare(t.Context(), "web1", s)
 			if err != nil {
 				t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -191,17 +192,46 @@ func TestJumpHostGetsTheRevocationsWithThePin(t *testing.T) {
 	t.Parallel()
 	node, gateway, keys := newReinstalled(t), newReinstalled(t), t.TempDir()
 	key, port := gateway.install(t), jumping(t, gateway, node.port)
-	if err := os.WriteFile(keys+"/deploy-ssh.known_hosts", []byte("@revoked * "+key+"\n"), 0o600); err != nil {
+	marked, listed, krl := keys+"/deploy-ssh.known_hosts", write(t, "# stolen\n"+key+" root@gateway\n"), keys+"/krl"
+	if err := errors.Join(os.WriteFile(marked, []byte("@revoked * "+key+"\n"), 0o600), exec.Command("ssh-keygen", "-k", "-f", krl, listed).Run(),
+		exec.Command("ssh-keygen", "-k", "-f", krl+"2", write(t, otherKey+"\n")).Run()); err != nil {
 		t.Fatal(err)
 	}
-	for _, other := range []Settings{{Key: keys + "/id"}, {Options: []string{"RevokedHostKeys=" + write(t, key+"\n")}}} {
-		other.Host, other.HostKeys, other.Options = "127.0.0.1", []string{key}, append(other.Options, fmt.Sprint("Port=", port))
+	own := write(t, "RevokedHostKeys "+quoted(write(t, otherKey+"\n"))+"\n")
+	for _, tt := range []struct{ key, option, config, revokes string }{
+		{key: keys + "/id", revokes: marked},
+		{option: "UserKnownHostsFile=/dev/null " + marked, revokes: marked},
+		{option: "GlobalKnownHostsFile=" + quoted(marked), revokes: marked},
+		{option: "RevokedHostKeys=" + listed, revokes: listed + " line 2"},
+		{option: "RevokedHostKeys=" + listed, config: own, revokes: listed},
+		{option: "RevokedHostKeys=" + krl, revokes: krl},
+		{option: "RevokedHostKeys=" + krl + "2"},
+		{option: "RevokedHostKeys=" + krl + ".missing"},
+		{option: "RevokedHostKeys=" + write(t, "no list\n#"+key+"\n")},
+	} {
+		other := Settings{Host: "127.0.0.1", HostKeys: []string{revokedKey, key}, Key: tt.key, Options: []string{fmt.Sprint("Port=", port), tt.option}}
 		_, err := node.connect(t, []string{"XDG_STATE_HOME=" + t.TempDir()}, Settings{
-			Host: "web1", Options: []string{fmt.Sprint("ProxyJump=127.0.0.1:", port)}, OtherPins: slices.Values([]Settings{other}),
+			Host: "web1", Options: []string{fmt.Sprint("ProxyJump=127.0.0.1:", port)}, ClientConfig: tt.config, OtherPins: slices.Values([]Settings{other}),
 		})
-		if logins := gateway.logins.Swap(0); logins > 0 || !strings.Contains(fmt.Sprint(err), "revoked") {
-			t.Errorf("with %+v: %d logins; %v", other, logins, err)
+		if logins := gateway.logins.Swap(0); (logins > 0) != (tt.revokes == "") || !strings.Contains(fmt.Sprint(err), tt.revokes) {
+			t.Errorf("with %+v: %d logins; %v", tt, logins, err)
 		}
+	}
+}
+
+// Both jump hosts have one name, and ssh takes one list for it.
+func TestNodesListReplacesNoneOfAJumpHost(t *testing.T) {
+	t.Parallel()
+	node, pinned, stolen := newReinstalled(t), newReinstalled(t), newReinstalled(t)
+	second := jumping(t, stolen, node.port)
+	first := jumping(t, pinned, second)
+	other := Settings{Host: "127.0.0.1", HostKeys: []string{pinned.install(t)}, Options: []string{fmt.Sprint("Port=", first), "RevokedHostKeys=" + write(t, otherKey+"\n")}}
+	_, err := node.connect(t, []string{"XDG_STATE_HOME=" + t.TempDir()}, Settings{
+		Host: "web1", ClientConfig: write(t, "Match user two\nRevokedHostKeys "+quoted(write(t, stolen.install(t)+"\n"))+"\n"),
+		Options: []string{fmt.Sprintf("ProxyJump=one@127.0.0.1:%d,two@127.0.0.1:%d", first, second)}, OtherPins: slices.Values([]Settings{other}),
+	})
+	if pinned.logins.Load() == 0 || stolen.logins.Load() > 0 {
+		t.Errorf("%d and %d logins; %v", pinned.logins.Load(), stolen.logins.Load(), err)
 	}
 }
 

@@ -16,6 +16,8 @@ import (
 type savedKey struct {
 	hostkeys.Entry
 	under *checked
+	// veto marks one of [choice.vetoes].
+	veto bool
 }
 
 // savedKeys hold for all addresses of a node.
@@ -52,7 +54,10 @@ func (id *Identity) savedKeys(ctx context.Context) (savedKeys, error) {
 			return nil, err
 		}
 		for _, e := range entries {
-			all = append(all, savedKey{e, h})
+			all = append(all, savedKey{Entry: e, under: h})
+		}
+		for _, e := range h.vetoes {
+			all = append(all, savedKey{Entry: e, under: h, veto: true})
 		}
 	}
 	return all, nil
@@ -67,14 +72,17 @@ func (all savedKeys) common() savedKeys {
 }
 
 func (all savedKeys) has(under *checked, e hostkeys.Entry) bool {
-	return slices.ContainsFunc(all, func(k savedKey) bool { return k.under == under && k.Key == e.Key && k.Marker == e.Marker })
+	return slices.ContainsFunc(all, func(k savedKey) bool { return k.under == under && k.Same(e) })
 }
 
-// countsFor reports whether the keys decide at an address. Where the user's ssh is strict, one that we have trusted on
-// first use doesn't.
-func (all savedKeys) countsFor(at *Identity) bool {
-	return slices.ContainsFunc(all, func(k savedKey) bool {
-		return k.Trusts() && (at.checked[0].config.strict == "" || k.under.config.strict != "")
+// at returns those that count at an address. Where the user's ssh is strict, a key that we have trusted on first use doesn't.
+// A veto is only better than a first contact.
+func (all savedKeys) at(at *Identity) savedKeys {
+	return slices.DeleteFunc(slices.Clone(all), func(k savedKey) bool {
+		if k.veto {
+			return !at.takesFirstKey()
+		}
+		return k.Trusts() && at.checked[0].config.strict != "" && k.under.config.strict == ""
 	})
 }
 

@@ -119,7 +119,7 @@ func (id *Identity) hostOf(s hostkeys.Shown) *checked {
 	if !s.Node {
 		return &checked{host: s.Host, unforeseen: true}
 	}
-	return &checked{host: id.Settings.Host, files: id.KnownHosts}
+	return &checked{host: id.Settings.Host, choice: choice{files: id.KnownHosts}}
 }
 
 // compare looks for a shown key among the entries for its host.
@@ -157,12 +157,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows another key than the pinned one\n  expected: %s (%s)\n%s\nif the host was reinstalled, change the pin in %s",
 			who, strings.Join(pins, " or "), where, shown, where)
 	}
-	if hasKey(host.ignored, r.Key) {
-		entries = addEntries(entries, host.vetoes)
-	} else if host.vetoes != nil {
-		entries = addEntries(entries, host.ignored)
-	}
-	entries = slices.DeleteFunc(entries, func(e hostkeys.Entry) bool { return e.Trusts() == revokes })
+	entries = slices.DeleteFunc(addEntries(entries, host.against(r.Key)), func(e hostkeys.Entry) bool { return e.Trusts() == revokes })
 	places := make([]string, len(entries))
 	for i, e := range entries {
 		places[i] = e.String()
@@ -179,7 +174,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, elsewhere)
 	case !revokes && ignored >= 0 && hostkeys.Exposed(host.ignored[ignored].File):
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n  shown:    %s\n%s",
-			who, host.known, host.ignored[ignored], protect(host.ignored[ignored].File))
+			who, strings.Join(places, "\n  expected: "), host.ignored[ignored], protect(host.ignored[ignored].File))
 	case !revokes && len(entries) > 0 && host.savedElsewhere(r.Host):
 		return fmt.Sprintf("%s shows another key than the one saved for %s\n  expected: %s\n%s\n"+
 			"DNS has chosen the name %s (CanonicalizeHostname); if that is the right machine, %s",

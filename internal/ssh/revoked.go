@@ -99,15 +99,15 @@ func (id *Identity) withWitnessed(ctx context.Context, entries []hostkeys.Entry,
 // addEntries adds those that are not there yet.
 func addEntries(entries, more []hostkeys.Entry) []hostkeys.Entry {
 	type place struct {
-		file string
-		line int
+		file, key string
+		line      int
 	}
 	there := map[place]bool{}
 	for _, e := range entries {
-		there[place{e.File, e.Line}] = true
+		there[place{e.File, e.Key, e.Line}] = true
 	}
 	for _, e := range more {
-		if !there[place{e.File, e.Line}] {
+		if !there[place{e.File, e.Key, e.Line}] {
 			entries = append(entries, e)
 		}
 	}
