@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/review"
@@ -43,6 +44,9 @@ func againstPlanted(p Process, untrusted bool) ([]string, error) {
 		info, err := os.Stat(dir)
 		public := err == nil && isPublic(info)
 		switch {
+		case public && dir != start && strings.Contains(dir, ":"): // git's list of folders has no escape for it
+			return nil, fmt.Errorf("reading the flake: others can plant a repository for git in %q, and its path has a colon, so git's search can't end there. "+
+				"Run deploy-ssh from another folder, such as the top of a git checkout", dir)
 		case public && dir != start:
 			const ceiling = "GIT_CEILING_DIRECTORIES"
 			return []string{ceiling + "=" + dir + ":" + p.getenv(ceiling)}, nil

@@ -33,6 +33,22 @@ func TestPlantedRepositories(t *testing.T) {
 	}
 }
 
+// A colon separates the folders at which git's search ends.
+func TestPublicFolderWithAColon(t *testing.T) {
+	t.Parallel()
+	top := t.TempDir()
+	lay := exec.CommandContext(t.Context(), "sh", "-ec", `mkdir -m 1777 plain 10:30; mkdir -p plain/10:30 10:30/job 10:30/checkout/.git`)
+	lay.Dir = top
+	if out, err := lay.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for dir, refused := range map[string]bool{"plain/10:30": false, "10:30/job": true, "10:30/checkout": false} {
+		if _, err := flakeRunner(Process{Dir: filepath.Join(top, dir)}, false); (err != nil) != refused {
+			t.Errorf("%s: %v", dir, err)
+		}
+	}
+}
+
 // A branch of Mercurial can commit a folder .git.
 func TestRepositoryInMercurial(t *testing.T) {
 	t.Parallel()
