@@ -103,6 +103,8 @@ type Hop struct {
 	User string
 	Host string
 	Port int
+	// Behind is the part of the same ProxyJump before it. ssh gives that to the hop with -J, which replaces its own proxy.
+	Behind string
 }
 
 // String is the hop as ProxyJump has it.
@@ -117,7 +119,7 @@ func (h Hop) String() string {
 	return text
 }
 
-// args are ssh's arguments for a question about the hop.
+// args are those with which ssh starts the hop's connection.
 func (h Hop) args() []string {
 	var args []string
 	if h.User != "" {
@@ -125,6 +127,9 @@ func (h Hop) args() []string {
 	}
 	if h.Port != 0 {
 		args = append(args, "-p", strconv.Itoa(h.Port))
+	}
+	if h.Behind != "" {
+		args = append(args, "-J", h.Behind)
 	}
 	return append(args, "--", h.Host)
 }
@@ -136,20 +141,21 @@ func parseJump(value string) ([]Hop, error) {
 		return nil, nil
 	}
 	var hops []Hop
-	for _, item := range strings.Split(value, ",") {
+	items := strings.Split(value, ",")
+	for n, item := range items {
 		text := strings.TrimSuffix(strings.TrimPrefix(item, "ssh://"), "/")
-		var h Hop
+		h := Hop{Behind: strings.Join(items[:n], ",")}
 		// The user may have an @ itself.
 		if i := strings.LastIndex(text, "@"); i >= 0 {
 			h.User, text = text[:i], text[i+1:]
 		}
 		switch host, port, err := net.SplitHostPort(text); {
 		case err == nil:
-			n, err := strconv.ParseUint(port, 10, 16)
+			number, err := strconv.ParseUint(port, 10, 16)
 			if err != nil {
 				return nil, fmt.Errorf("jump host %q: %q is not a port", item, port)
 			}
-			h.Host, h.Port = host, int(n)
+			h.Host, h.Port = host, int(number)
 		case strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]"):
 			h.Host = text[1 : len(text)-1]
 		default:

@@ -97,12 +97,20 @@ func (id *Identity) holdHopPins(ctx context.Context) error {
 func (id *Identity) isHop(ctx context.Context, other Settings, i int, hop *checked, e Effective) (bool, error) {
 	addresses := addressesOf(other)
 	leads := union([]string{e.Get("hostname")}, hop.names) // DNS must not choose a name without a pin
+	// A node's own route decides whether DNS completes its name, and it can only match if it is the hop's.
+	var way []string
+	if hasOption(other, "ProxyJump") || hasOption(other, "ProxyCommand") {
+		way = []string{"-o", "ProxyCommand=none"}
+		if e.Get("proxyjump")+e.Get("proxycommand") != "" {
+			way[1] = "ProxyCommand=false"
+		}
+	}
 	for _, name := range union([]string{id.Hops[i].Host}, leads) {
 		if !slices.ContainsFunc(addresses, func(address string) bool { return sameAddress(address, name) }) {
 			continue
 		}
 		port, _ := strconv.ParseUint(optionValue(other, "Port"), 10, 16) // without one, the client configuration decides
-		at, err := id.askHop(ctx, Hop{Host: name, Port: int(port)})
+		at, err := id.askHop(ctx, Hop{Host: name, Port: int(port)}, way...)
 		if err != nil {
 			return false, err
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
@@ -328,7 +329,7 @@ func (id *Identity) refusedOptions(ctx context.Context, err error) []Problem {
 		return problems
 	}
 	words := strings.ReplaceAll(failed.Stderr, id.file("client"), id.Settings.ClientConfig)
-	if strings.Contains(words, "jumphost loop") {
+	if strings.Contains(words, jumpLoop) {
 		return []Problem{{Field: "options", Index: -1, Text: loopText(words, id.Settings.Host)}}
 	}
 	return []Problem{{Text: "ssh refuses the configuration: " + strings.ReplaceAll(words, id.file("config"), "the generated file")}}
@@ -359,6 +360,9 @@ func ownWords(words string) string {
 	}
 	return strings.Join(kept, "; ")
 }
+
+// jumpLoop is in ssh's message about a host that is its own jump host.
+const jumpLoop = "jumphost loop"
 
 func loopText(what, host string) string {
 	return fmt.Sprintf("%s: the jump host has the node's own host %q, so the node's settings would be the jump host's too; "+
@@ -395,8 +399,8 @@ func (id *Identity) hops(ctx context.Context) ([]Problem, error) {
 	return []Problem{{Field: "options", Index: -1, Text: fmt.Sprintf("more than %d jump hosts, in a circle perhaps", maxHops)}}, nil
 }
 
-func (id *Identity) askHop(ctx context.Context, h Hop) (Effective, error) {
-	return id.client.ask(ctx, append([]string{"-F", id.file("config"), "-N"}, h.args()...)...)
+func (id *Identity) askHop(ctx context.Context, h Hop, more ...string) (Effective, error) {
+	return id.client.ask(ctx, slices.Concat([]string{"-F", id.file("config"), "-N"}, more, h.args())...)
 }
 
 // hostPattern reports whether a host can stand in a Host line as itself.

@@ -61,6 +61,14 @@ func loginOf(host, via string, e Effective) login {
 	return login{host: host, user: e.Get("user"), port: e.Get("port"), via: via, aliases: rules != "" && rules != "none"}
 }
 
+// jump is the line that leads a login through its jump host. Tokens have only the host of that.
+func (to login) jump() string {
+	if !hostPattern(to.via) {
+		return "ProxyJump none\n"
+	}
+	return "ProxyJump " + Hop{User: nobody, Host: to.via, Port: 22}.String() + "\n"
+}
+
 // userConfig asks ssh about a login. If the operator gave a
 // client configuration, the known_hosts files that count without it are read, too: no known host
 // becomes a new one because of it.
@@ -119,7 +127,14 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 	if to.canonical != "" && to.aliases {
 		first = "CanonicalizePermittedCNAMEs none\n"
 	}
-	if all, err = id.askUserFiles(ctx, to.host, first, clientConfig); err != nil {
+	ask := func(lines string) ([]Effective, error) {
+		all, err := id.askUserFiles(ctx, to.host, first+lines, clientConfig)
+		if err != nil && strings.Contains(err.Error(), jumpLoop) { // the files give it a route that it doesn't take
+			return id.askUserFiles(ctx, to.host, first+to.jump()+lines, clientConfig)
+		}
+		return all, err
+	}
+	if all, err = ask(""); err != nil {
 		return nil, "", err
 	}
 	if user = all[0].Get("user"); user == nobody {
@@ -134,7 +149,7 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 		lines += "Port " + to.port + "\n"
 	}
 	if lines != "" {
-		if all, err = id.askUserFiles(ctx, to.host, first+lines, clientConfig); err != nil {
+		if all, err = ask(lines); err != nil {
 			return nil, "", err
 		}
 	}
@@ -143,7 +158,7 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 		naming = namingOptions(id.Settings)
 	}
 	if configured, _ := parseJump(all[0].jump(to.host)); hostPattern(to.via) && to.via != lastHop(configured).Host {
-		naming += "ProxyJump " + Hop{User: nobody, Host: to.via, Port: 22}.String() + "\n" // tokens have only its host
+		naming += to.jump()
 	}
 	if to.canonical != "" { // the last line asks for a second pass
 		naming, lines = "HostName "+quoted(strings.ReplaceAll(to.canonical, "%", "%%"))+"\nCanonicalizeHostname no\n"+naming, lines+"Match final all\n"
@@ -151,7 +166,7 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 	if naming == "" {
 		return all, user, nil
 	}
-	more, err := id.askUserFiles(ctx, to.host, first+naming+lines, clientConfig)
+	more, err := ask(naming + lines)
 	return append(all, more...), user, err
 }
 
