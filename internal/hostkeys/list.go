@@ -14,12 +14,15 @@ import (
 // krlMagic begins a key revocation list in OpenSSH's binary format.
 const krlMagic = "SSHKRL\n\x00"
 
-// Listed returns an entry that revokes each of the keys which a file for RevokedHostKeys has. A file that can't be read has none.
+// Listed returns an entry that revokes each of the keys which a file for RevokedHostKeys has. A missing file has none.
 func Listed(ctx context.Context, runner child.Runner, file string, keys []string) (entries []Entry, err error) {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return nil, nil
 	}
-	text, _ := os.ReadFile(file)
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("reading RevokedHostKeys: %w", err)
+	}
 	for _, key := range keys {
 		e, ok := ParseLine("@revoked * " + key)
 		if !ok {

@@ -133,11 +133,9 @@ func (c *Connection) loginAt(ctx context.Context, at *Identity, key savedKeys, u
 		return nil, err
 	}
 	if len(key) > 0 {
-		if key = key.at(at); slices.ContainsFunc(key, savedKey.Trusts) {
-			one.key = key
-		}
+		one.key = key.at(at)
 		var file string
-		file, err = (&RunDir{Path: one.dir}).Write("known", key.file())
+		file, err = (&RunDir{Path: one.dir}).Write("known", at.knownFile(one.key.entries(), "*"))
 		// On the command line, because jump hosts must not get these.
 		one.options = append(one.options, "-o", "StrictHostKeyChecking=yes", "-o", "UserKnownHostsFile="+file, "-o", "GlobalKnownHostsFile=/dev/null")
 	}

@@ -44,6 +44,8 @@ type choice struct {
 	ignored []hostkeys.Entry
 	// vetoes are keys of ours that would count if the user's ssh were not strict.
 	vetoes []hostkeys.Entry
+	// confirming are all entries of the other files, under any name and also without the port.
+	confirming []hostkeys.Entry
 }
 
 // choose decides among the sources. The first of the host's names that has a key counts. A file that others can write to is
@@ -73,10 +75,9 @@ func choose(names []string, sources []source) (choice, error) {
 // setVetoesAside keeps a key that only vetoes from counting, unless another file has it, too. It is the last step, so that
 // a strict ssh accepts no key that a lax one refuses.
 func (c *choice) setVetoesAside(sources []source) {
-	var confirming []hostkeys.Entry
 	for _, s := range sources {
 		if !s.onlyVetoes {
-			confirming = slices.Concat(confirming, s.portless, slices.Concat(slices.Collect(maps.Values(s.entries))...))
+			c.confirming = slices.Concat(c.confirming, s.portless, slices.Concat(slices.Collect(maps.Values(s.entries))...))
 		}
 	}
 	for _, s := range sources {
@@ -85,7 +86,7 @@ func (c *choice) setVetoesAside(sources []source) {
 		}
 		c.files = slices.DeleteFunc(c.files, func(file string) bool { return file == s.path })
 		for _, e := range s.entries[c.knownAs] {
-			if e.Trusts() && !slices.ContainsFunc(confirming, e.Same) {
+			if e.Trusts() && !c.confirms(e) {
 				c.entries = slices.DeleteFunc(c.entries, func(other hostkeys.Entry) bool { return other == e })
 				c.vetoes = append(c.vetoes, e)
 			}
@@ -116,6 +117,9 @@ func (c *choice) ignoreLaterKeys(sources []source) {
 		}
 	}
 }
+
+// confirms reports whether a key of ours counts although the user's ssh is strict.
+func (c choice) confirms(e hostkeys.Entry) bool { return slices.ContainsFunc(c.confirming, e.Same) }
 
 // against returns the keys that don't count, but speak against one that a host has shown.
 func (c choice) against(shown string) []hostkeys.Entry {

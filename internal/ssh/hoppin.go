@@ -19,6 +19,7 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 	if id.Settings.OtherPins == nil || id.Settings.Untrusted {
 		return nil
 	}
+	var nodes []Settings
 	for other := range id.Settings.OtherPins {
 		same, err := id.isHop(ctx, other, i, hop, e)
 		if err != nil {
@@ -26,9 +27,12 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 		}
 		if same {
 			hop.pin.keys, hop.pin.origin = union(hop.pin.keys, other.HostKeys), cmp.Or(hop.pin.origin, other.PinOrigin)
-			if err := id.adoptRevocations(ctx, other); err != nil {
-				return err
-			}
+			nodes = append(nodes, other)
+		}
+	}
+	for _, node := range nodes {
+		if err := id.adoptRevocations(ctx, node, hop); err != nil {
+			return err
 		}
 	}
 	if hop.pin.keys == nil || !hop.ours {
@@ -42,21 +46,25 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 }
 
 // adoptRevocations notes what the settings of a node revoke, whose pin a jump host gets.
-func (id *Identity) adoptRevocations(ctx context.Context, node Settings) error {
+func (id *Identity) adoptRevocations(ctx context.Context, node Settings, hop *checked) error {
 	c := id.client
 	if node.Key != "" {
 		places := c.places(c.absolute(node.Key))
 		id.noteRevoked(append(places.Read, places.Write))
 	}
-	unquoted := strings.NewReplacer(`"`, "", "'", "")
+	unquoted := strings.NewReplacer(`"`, "", "'", "", "\t", " ")
 	for _, keyword := range []string{userFiles, globalFiles} {
 		for _, file := range c.files(Effective{keyword: {unquoted.Replace(optionValue(node, keyword))}}, keyword) {
 			id.noteRevoked([]string{c.absolute(file)})
 		}
 	}
-	// ssh takes only one list, and the jump host may have its own.
+	// ssh takes only one list, and the jump host may have its own. So we look up each key that it could accept.
+	keys := slices.Clone(hop.pin.keys)
+	for _, e := range hop.entries {
+		keys = union(keys, []string{e.Key})
+	}
 	list := c.absolute(strings.Trim(optionValue(node, "RevokedHostKeys"), "'"))
-	listed, err := hostkeys.Listed(ctx, c.Local, list, node.HostKeys)
+	listed, err := hostkeys.Listed(ctx, c.Local, list, keys)
 	id.revoked = addEntries(id.revoked, listed)
 	return err
 }

@@ -296,22 +296,27 @@ func (id *Identity) keeperOf(h *checked, file string) keeper {
 	return byAdmin
 }
 
-// give writes the host's entries for ssh, under a name or a pattern, with the revoked ones: the user's own command can take
-// the place of the witness, which names those. A host with a saved key gets no other file. Others can add to those during the
-// run, and ssh takes a key from them that is saved without the port if the host wraps it in any certificate.
+// give writes the host's entries for ssh, under a name or a pattern. A host with a saved key gets no other file. Others can
+// add to those during the run, and ssh takes a key from them that is saved without the port if the host wraps it in any certificate.
 func (id *Identity) give(h *checked, name string) (err error) {
 	if !h.ours || !h.fixed && len(h.entries)+len(id.revoked) == 0 {
 		return nil
 	}
+	h.given, err = (&RunDir{Path: id.dir}).Write(fmt.Sprint("given", len(id.checked)), id.knownFile(h.entries, name))
+	return err
+}
+
+// knownFile is a known_hosts file with the entries, and with the revoked keys: the user's own command can take the place
+// of the witness, which names those.
+func (id *Identity) knownFile(entries []hostkeys.Entry, name string) string {
 	var lines strings.Builder
 	for _, e := range id.revoked {
 		lines.WriteString(e.For("*"))
 	}
-	for _, e := range h.entries {
+	for _, e := range entries {
 		lines.WriteString(e.For(name))
 	}
-	h.given, err = (&RunDir{Path: id.dir}).Write(fmt.Sprint("given", len(id.checked)), lines.String())
-	return err
+	return lines.String()
 }
 
 // entriesOf returns what counts for a host now, under a name.

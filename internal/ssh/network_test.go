@@ -201,6 +201,7 @@ func TestJumpHostGetsTheRevocationsWithThePin(t *testing.T) {
 	for _, tt := range []struct{ key, option, config, revokes string }{
 		{key: keys + "/id", revokes: marked},
 		{option: "UserKnownHostsFile=/dev/null " + marked, revokes: marked},
+		{option: "UserKnownHostsFile=/dev/null\t" + marked, revokes: marked},
 		{option: "GlobalKnownHostsFile=" + quoted(marked), revokes: marked},
 		{option: "RevokedHostKeys=" + listed, revokes: listed + " line 2"},
 		{option: "RevokedHostKeys=" + listed, config: own, revokes: listed},
@@ -215,6 +216,25 @@ func TestJumpHostGetsTheRevocationsWithThePin(t *testing.T) {
 		})
 		if logins := gateway.logins.Swap(0); (logins > 0) != (tt.revokes == "") || !strings.Contains(fmt.Sprint(err), tt.revokes) {
 			t.Errorf("with %+v: %d logins; %v", tt, logins, err)
+		}
+	}
+}
+
+// The node has a new pin and lists the stolen key, but the jump host can get that key from elsewhere.
+func TestNodesListCoversAllKeysOfAJumpHost(t *testing.T) {
+	t.Parallel()
+	node, gateway := newReinstalled(t), newReinstalled(t)
+	stolen, port := gateway.install(t), jumping(t, gateway, node.port)
+	at := fmt.Sprint("Port=", port)
+	renewed := Settings{Host: "127.0.0.1", HostKeys: []string{otherKey}, Options: []string{at, "RevokedHostKeys=" + write(t, stolen+"\n")}}
+	for from, s := range map[string]Settings{
+		"another node": {OtherPins: slices.Values([]Settings{renewed, {Host: "127.0.0.1", HostKeys: []string{stolen}, Options: []string{at}}})},
+		"a file":       {OtherPins: slices.Values([]Settings{renewed}), ClientConfig: write(t, "UserKnownHostsFile "+quoted(write(t, "* "+stolen+"\n"))+"\n")},
+	} {
+		s.Host, s.Options = "web1", []string{fmt.Sprint("ProxyJump=127.0.0.1:", port)}
+		_, err := node.connect(t, []string{"XDG_STATE_HOME=" + t.TempDir()}, s)
+		if logins := gateway.logins.Swap(0); logins > 0 || !strings.Contains(fmt.Sprint(err), "marked as revoked") {
+			t.Errorf("from %s: %d logins; %v", from, logins, err)
 		}
 	}
 }

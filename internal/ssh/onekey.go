@@ -16,7 +16,7 @@ import (
 type savedKey struct {
 	hostkeys.Entry
 	under *checked
-	// veto marks one of [choice.vetoes].
+	// veto marks one that keeps other keys out, but doesn't count itself; see [choice.vetoes].
 	veto bool
 }
 
@@ -75,28 +75,23 @@ func (all savedKeys) has(under *checked, e hostkeys.Entry) bool {
 	return slices.ContainsFunc(all, func(k savedKey) bool { return k.under == under && k.Same(e) })
 }
 
-// at returns those that count at an address. Where the user's ssh is strict, a key that we have trusted on first use doesn't.
-// A veto is only better than a first contact.
+// at decides which keys are vetoes at an address. Where the user's ssh is strict, one that we have trusted on first use needs
+// the confirmation of the user's files. But any is better than a first contact.
 func (all savedKeys) at(at *Identity) savedKeys {
-	return slices.DeleteFunc(slices.Clone(all), func(k savedKey) bool {
-		if k.veto {
-			return !at.takesFirstKey()
-		}
-		return k.Trusts() && at.checked[0].config.strict != "" && k.under.config.strict == ""
-	})
-}
-
-// file is a known_hosts file with the keys, for any name.
-func (all savedKeys) file() (text string) {
-	for _, k := range all {
-		text += k.For("*")
+	all, h := slices.Clone(all), at.checked[0]
+	for i, k := range all {
+		doubted := k.veto || h.config.strict != "" && k.under.config.strict == ""
+		all[i].veto = k.Trusts() && doubted && !h.confirms(k.Entry) && !at.takesFirstKey()
 	}
-	return text
+	return all
 }
 
+// entries are those that ssh gets.
 func (all savedKeys) entries() (entries []hostkeys.Entry) {
 	for _, k := range all {
-		entries = append(entries, k.Entry)
+		if !k.veto {
+			entries = append(entries, k.Entry)
+		}
 	}
 	return entries
 }

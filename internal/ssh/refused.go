@@ -40,7 +40,9 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 		entries, _ := c.identity.entriesOf(ctx, host, last.Host)
 		entries = c.identity.withWitnessed(ctx, entries, last)
 		if last.Node && c.key != nil {
-			if entries = c.identity.withWitnessed(ctx, c.key.entries(), last); c.identity.compare(last, entries) == keyUnknown {
+			entries = c.identity.withWitnessed(ctx, c.key.entries(), last)
+			saved := slices.ContainsFunc(c.key, func(k savedKey) bool { return k.veto && k.Key == last.Key })
+			if !saved && c.identity.compare(last, entries) == keyUnknown {
 				e.Words = c.key.explain(ctx, c.client, last)
 				break
 			}

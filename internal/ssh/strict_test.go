@@ -18,6 +18,7 @@ func TestSavedKeyBesideTheUsersFile(t *testing.T) {
 	const fallback = "192.0.2.1" // nothing answers there
 	for _, tt := range []struct {
 		name, ours, users, later string
+		config                   string
 		roams                    bool
 		// lax and strict are parts of the refusal; empty for a login.
 		lax, strict string
@@ -33,18 +34,21 @@ func TestSavedKeyBesideTheUsersFile(t *testing.T) {
 		{name: "saved during the run", ours: "[web]:2222 OTHER", later: "[web]:2222 KEY", lax: "OURS", strict: "OURS"},
 		{name: "saved without the port", ours: "[web]:2222 OTHER", users: "web KEY", lax: "OURS", strict: "OURS"},
 		{name: "saved for the fallback", ours: "[web]:2222 OTHER", users: "[192.0.2.1]:2222 KEY", roams: true, lax: "different saved keys", strict: "different saved keys"},
-		{name: "saved without the port, and ours for the fallback", ours: "[192.0.2.1]:2222 OTHER", users: "web KEY", roams: true, lax: "another key", strict: "key"},
+		{name: "saved without the port, and ours for the fallback", ours: "[192.0.2.1]:2222 OTHER", users: "web KEY", roams: true, lax: "than the saved one", strict: "than the saved one"},
+		{name: "the same key in these places", ours: "[192.0.2.1]:2222 KEY", users: "web KEY", roams: true},
+		{name: "an administrator's key at one address", ours: "[web]:2222 OTHER\n[192.0.2.1]:2222 OTHER", config: "GlobalKnownHostsFile LISTED\n", roams: true, lax: "than the saved one", strict: "than the saved one"},
+		{name: "a command in the witness's place", ours: "[web]:2222 KEY", users: "@revoked db KEY", config: "KnownHostsCommand /bin/cat LISTED\n", roams: true, lax: "verification failed", strict: "verification failed"},
 	} {
 		for check, says := range map[string]string{"accept-new": tt.lax, "yes": tt.strict} {
 			t.Run(tt.name+"/"+check, func(t *testing.T) {
 				h, state := newReinstalled(t), t.TempDir()
 				ours, users := state+"/deploy-ssh/known_hosts", state+"/users"
-				fill := strings.NewReplacer("KEY", h.install(t), "OTHER", otherKey, "OURS", ours, "USERS", users).Replace
+				fill := strings.NewReplacer("KEY", h.install(t), "OTHER", otherKey, "OURS", ours, "USERS", users, "LISTED", state+"/listed").Replace
 				save := func(file, line string) error { return os.WriteFile(file, []byte(fill(line)+"\n"), 0o600) }
-				if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), save(ours, tt.ours), save(users, tt.users)); err != nil {
+				if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), save(ours, tt.ours), save(users, tt.users), save(state+"/listed", "[web]:2222 KEY")); err != nil {
 					t.Fatal(err)
 				}
-				s := Settings{Host: "web", User: "root", Options: []string{"Port=2222"}, ClientConfig: write(t, "Host "+fallback+"\nProxyCommand false\nHost *\n"+h.proxy()+
+				s := Settings{Host: "web", User: "root", Options: []string{"Port=2222"}, ClientConfig: write(t, "Host "+fallback+"\nProxyCommand false\nHost *\n"+h.proxy()+fill(tt.config)+
 					"Match final all\nStrictHostKeyChecking "+check+"\nUserKnownHostsFile "+quoted(users)+"\n")}
 				if tt.roams {
 					s.Fallbacks = []string{fallback}
