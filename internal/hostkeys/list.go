@@ -14,11 +14,8 @@ import (
 // krlMagic begins a key revocation list in OpenSSH's binary format.
 const krlMagic = "SSHKRL\n\x00"
 
-// Listed returns an entry that revokes each of the keys which a file for RevokedHostKeys has. A missing file has none.
+// Listed returns an entry that revokes each of the keys which a file for RevokedHostKeys has.
 func Listed(ctx context.Context, runner child.Runner, file string, keys []string) (entries []Entry, err error) {
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-		return nil, nil
-	}
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("reading RevokedHostKeys: %w", err)

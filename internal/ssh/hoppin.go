@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,7 +32,7 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 		}
 	}
 	for _, node := range nodes {
-		if err := id.adoptRevocations(ctx, node, hop); err != nil {
+		if err := id.adoptRevocations(ctx, node, hop, e); err != nil {
 			return err
 		}
 	}
@@ -46,7 +47,7 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 }
 
 // adoptRevocations notes what the settings of a node revoke, whose pin a jump host gets.
-func (id *Identity) adoptRevocations(ctx context.Context, node Settings, hop *checked) error {
+func (id *Identity) adoptRevocations(ctx context.Context, node Settings, hop *checked, e Effective) error {
 	c := id.client
 	if node.Key != "" {
 		places := c.places(c.absolute(node.Key))
@@ -58,12 +59,19 @@ func (id *Identity) adoptRevocations(ctx context.Context, node Settings, hop *ch
 			id.noteRevoked([]string{c.absolute(file)})
 		}
 	}
-	// ssh takes only one list, and the jump host may have its own. So we look up each key that it could accept.
+	list := c.absolute(strings.Trim(optionValue(node, "RevokedHostKeys"), "'"))
+	if info, err := os.Stat(list); err != nil || !info.Mode().IsRegular() {
+		return nil // ssh would refuse every key, also for a node that is not selected
+	}
+	// ssh takes one list for a name. Where the node's would replace another, at least the pinned and saved keys are looked up in it.
+	namesakes := slices.DeleteFunc(slices.Clone(id.Hops), func(h Hop) bool { return h.Host != hop.host })
+	if e.revocationList() == "" && len(namesakes) == 1 {
+		id.lendList(hop.host, list)
+	}
 	keys := slices.Clone(hop.pin.keys)
 	for _, e := range hop.entries {
 		keys = union(keys, []string{e.Key})
 	}
-	list := c.absolute(strings.Trim(optionValue(node, "RevokedHostKeys"), "'"))
 	listed, err := hostkeys.Listed(ctx, c.Local, list, keys)
 	id.revoked = addEntries(id.revoked, listed)
 	return err

@@ -203,12 +203,12 @@ func TestJumpHostGetsTheRevocationsWithThePin(t *testing.T) {
 		{option: "UserKnownHostsFile=/dev/null " + marked, revokes: marked},
 		{option: "UserKnownHostsFile=/dev/null\t" + marked, revokes: marked},
 		{option: "GlobalKnownHostsFile=" + quoted(marked), revokes: marked},
-		{option: "RevokedHostKeys=" + listed, revokes: listed + " line 2"},
-		{option: "RevokedHostKeys=" + listed, config: own, revokes: listed},
-		{option: "RevokedHostKeys=" + krl, revokes: krl},
-		{option: "RevokedHostKeys=" + krl + "2"},
+		{option: "RevokedHostKeys=" + listed, revokes: "revoked by file"},
+		{option: "RevokedHostKeys=" + listed, config: own, revokes: listed + " line 2"},
+		{option: "RevokedHostKeys=" + krl, config: own, revokes: krl},
+		{option: "RevokedHostKeys=" + krl + "2", config: own},
 		{option: "RevokedHostKeys=" + krl + ".missing"},
-		{option: "RevokedHostKeys=" + write(t, "no list\n#"+key+"\n")},
+		{option: "RevokedHostKeys=" + write(t, "#"+key+"\n"), config: own},
 	} {
 		other := Settings{Host: "127.0.0.1", HostKeys: []string{revokedKey, key}, Key: tt.key, Options: []string{fmt.Sprint("Port=", port), tt.option}}
 		_, err := node.connect(t, []string{"XDG_STATE_HOME=" + t.TempDir()}, Settings{
@@ -227,13 +227,15 @@ func TestNodesListCoversAllKeysOfAJumpHost(t *testing.T) {
 	stolen, port := gateway.install(t), jumping(t, gateway, node.port)
 	at := fmt.Sprint("Port=", port)
 	renewed := Settings{Host: "127.0.0.1", HostKeys: []string{otherKey}, Options: []string{at, "RevokedHostKeys=" + write(t, stolen+"\n")}}
+	own := "RevokedHostKeys /dev/null\n"
 	for from, s := range map[string]Settings{
-		"another node": {OtherPins: slices.Values([]Settings{renewed, {Host: "127.0.0.1", HostKeys: []string{stolen}, Options: []string{at}}})},
-		"a file":       {OtherPins: slices.Values([]Settings{renewed}), ClientConfig: write(t, "UserKnownHostsFile "+quoted(write(t, "* "+stolen+"\n"))+"\n")},
+		"a first contact": {OtherPins: slices.Values([]Settings{renewed}), ClientConfig: write(t, "UserKnownHostsFile /dev/null\n")},
+		"another node":    {ClientConfig: write(t, own), OtherPins: slices.Values([]Settings{renewed, {Host: "127.0.0.1", HostKeys: []string{stolen}, Options: []string{at}}})},
+		"a file":          {OtherPins: slices.Values([]Settings{renewed}), ClientConfig: write(t, own+"UserKnownHostsFile "+quoted(write(t, "* "+stolen+"\n"))+"\n")},
 	} {
 		s.Host, s.Options = "web1", []string{fmt.Sprint("ProxyJump=127.0.0.1:", port)}
 		_, err := node.connect(t, []string{"XDG_STATE_HOME=" + t.TempDir()}, s)
-		if logins := gateway.logins.Swap(0); logins > 0 || !strings.Contains(fmt.Sprint(err), "marked as revoked") {
+		if logins := gateway.logins.Swap(0); logins > 0 || !strings.Contains(fmt.Sprint(err), "revoked") {
 			t.Errorf("from %s: %d logins; %v", from, logins, err)
 		}
 	}

@@ -64,10 +64,12 @@ func (id *Identity) savedKeys(ctx context.Context) (savedKeys, error) {
 }
 
 // common are the keys that every address with keys has, and all revoked ones. A private address can have the keys of
-// other networks' machines, too.
+// other networks' machines, too. A veto keeps no authority out.
 func (all savedKeys) common() savedKeys {
 	return slices.DeleteFunc(slices.Clone(all), func(k savedKey) bool {
-		return k.Trusts() && slices.ContainsFunc(all, func(other savedKey) bool { return other.Trusts() && !all.has(other.under, k.Entry) })
+		return k.Trusts() && slices.ContainsFunc(all, func(other savedKey) bool {
+			return other.Trusts() && (!other.veto || k.Marker == "") && !all.has(other.under, k.Entry)
+		})
 	})
 }
 

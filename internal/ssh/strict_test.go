@@ -26,6 +26,7 @@ func TestSavedKeyBesideTheUsersFile(t *testing.T) {
 		{name: "both have the key", ours: "[web]:2222 KEY", users: "[web]:2222 KEY"},
 		{name: "the user's file has it without the port", ours: "[web]:2222 KEY", users: "web KEY"},
 		{name: "the user's file has it for the fallback", ours: "[web]:2222 KEY", users: "[192.0.2.1]:2222 KEY", roams: true},
+		{name: "an authority at one address", ours: "[web]:2222 KEY\n[192.0.2.1]:2222 KEY", users: "@cert-authority [web]:2222 KEY", roams: true},
 		{name: "only we have it", ours: "[web]:2222 KEY", strict: "an unknown key"},
 		{name: "only we have it, and a fallback", ours: "[web]:2222 KEY", roams: true, strict: "an unknown key"},
 		{name: "the user's file has another", ours: "[web]:2222 KEY", users: "[web]:2222 OTHER", strict: "USERS"},
@@ -44,6 +45,9 @@ func TestSavedKeyBesideTheUsersFile(t *testing.T) {
 				h, state := newReinstalled(t), t.TempDir()
 				ours, users := state+"/deploy-ssh/known_hosts", state+"/users"
 				fill := strings.NewReplacer("KEY", h.install(t), "OTHER", otherKey, "OURS", ours, "USERS", users, "LISTED", state+"/listed").Replace
+				if strings.Contains(tt.users, "@cert-authority") {
+					h.certify(t, "web")
+				}
 				save := func(file, line string) error { return os.WriteFile(file, []byte(fill(line)+"\n"), 0o600) }
 				if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), save(ours, tt.ours), save(users, tt.users), save(state+"/listed", "[web]:2222 KEY")); err != nil {
 					t.Fatal(err)
