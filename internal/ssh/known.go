@@ -30,6 +30,8 @@ type checked struct {
 	hashes  bool
 	// ours is whether deploy-ssh chose the files. An option that names files always wins.
 	ours bool
+	// global are the user's global files, which count beside those of an option, as for ssh.
+	global []string
 	// names are those among which DNS chooses, see [Identity.otherNames].
 	names []string
 	// config is how the user's own ssh is set for it.
@@ -185,6 +187,10 @@ func (id *Identity) trusted() (trusted, error) {
 		if h.fixed && h.pin.keys == nil && hostPattern(h.host) { // its file has what these files say
 			t.first = append(t.first, [2]string{h.host, "GlobalKnownHostsFile /dev/null"})
 		}
+		if h.global != nil && hostPattern(h.host) {
+			global, plainErr := id.plain(h.global)
+			t.first, err = append(t.first, [2]string{h.host, "GlobalKnownHostsFile " + strings.Join(global, " ")}), errors.Join(err, plainErr)
+		}
 		files, plainErr := id.plain(h.read())
 		err = errors.Join(err, plainErr)
 		s := saved{host: h.host, known: h.known() != nil || h.strictBy() != "", strict: h.strictBy() != "", files: files, command: h.config.command, held: h.held}
@@ -233,24 +239,26 @@ func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) 
 		return nil, err
 	}
 	h := &checked{host: to.Host, name: e.KnownAs(), hashes: e.Get("hashknownhosts") == "yes"}
-	h.files = c.files(e, userFiles)
+	h.files, h.config = c.files(e, userFiles), v.userConfig
 	if h.ours = slices.Contains(h.files, id.file(undecided)); h.ours {
-		if h.config = v.userConfig; v.strict != "" {
+		if v.strict != "" {
 			h.files = slices.Concat(v.userFiles, v.globalFiles)
 		} else {
 			h.files = id.together(v.userFiles, v.globalFiles)
 		}
 		h.names = v.names // we can add no file to those of an option, and so no key of another name
+	} else if c.files(e, globalFiles) == nil && (to.Host != id.Settings.Host || !hasOption(id.Settings, globalFiles)) {
+		h.global = present(v.globalFiles)
 	}
 	if len(h.files) > 0 {
 		h.savesIn = h.files[0]
 	}
-	h.files = append(h.files, c.files(e, globalFiles)...)
+	h.files = slices.Concat(h.files, h.global, c.files(e, globalFiles))
 	id.noteRevoked(h.files)
 	if err := id.findKnown(ctx, h, e); err != nil {
 		return nil, err
 	}
-	if h.known() == nil && h.ours {
+	if h.known() == nil {
 		h.noFirst = v.strictElsewhere
 	}
 	return h, nil
@@ -263,7 +271,7 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err
 		names = union(names, []string{e.knownAs(other)})
 	}
 	files := slices.Clone(h.files)
-	if h.config.strict != "" {
+	if h.ours && h.config.strict != "" {
 		files = union(files, id.ownFiles())
 	}
 	var sources []source
@@ -339,13 +347,17 @@ func (id *Identity) together(user, global []string) []string {
 		// It lasts as long as the run, so that later logins of the run must find the same key.
 		first = id.client.passing()
 	}
-	files := []string{first}
-	for _, file := range slices.Concat(id.places.Read, user, global) {
-		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !slices.Contains(files, file) {
-			files = append(files, file)
+	return union([]string{first}, present(slices.Concat(id.places.Read, user, global)))
+}
+
+// present returns the files that are there.
+func present(files []string) (there []string) {
+	for _, file := range files {
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {
+			there = union(there, []string{file})
 		}
 	}
-	return files
+	return there
 }
 
 // passing is the file of keys that can be saved nowhere else.

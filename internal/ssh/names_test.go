@@ -26,6 +26,7 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 	listFor := func(hosts string) string { return "Host " + hosts + "\nRevokedHostKeys <LIST>\nHost *\n" }
 	pinned := Settings{Host: "web", HostKeys: []string{"<KEY>"}}
 	ownFile := Settings{Host: "web", Options: []string{"UserKnownHostsFile=<OWN>"}}
+	emptyFile := Settings{Host: "web", Options: []string{"UserKnownHostsFile=/dev/null"}}
 	web, roaming := Settings{Host: "web"}, Settings{Host: "web", Fallbacks: []string{"192.0.2.1"}}
 	for _, tt := range []struct {
 		name, config, saved string
@@ -65,6 +66,11 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		{"strict for such a name and the original one", domains + "Match originalhost web host *.<A>\nStrictHostKeyChecking yes\nMatch all\n", "", web, false},
 		{"an option's file", "UserKnownHostsFile /dev/null\n", "", ownFile, true},
 		{"an option's file, and one that revokes", "UserKnownHostsFile <REVOKES>\n", "", ownFile, false},
+		{"an option's empty file", "", "", emptyFile, true},
+		{"that file and a strict ssh", "Match final all\nStrictHostKeyChecking yes\nMatch all\n", "", emptyFile, false},
+		{"that file and a command with another key", "Match final all\nKnownHostsCommand /bin/sh -c \"echo web <OTHER>\"\nMatch all\n", "", emptyFile, false},
+		{"that file and a global one with another key", "Match final all\nGlobalKnownHostsFile <FOREIGN>\nMatch all\n", "", emptyFile, false},
+		{"that file and a global one with the key", "Match final all\nStrictHostKeyChecking yes\nGlobalKnownHostsFile <OWN>\nMatch all\n", "", emptyFile, true},
 		{"a command and its key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "", web, true},
 		{"a command and an older key", "KnownHostsCommand /bin/sh -c \"echo web <OTHER>\"\n", "web <KEY>", web, false},
 		{"a command and a revoked key", "KnownHostsCommand /bin/sh -c \"echo web <KEY>\"\n", "@revoked db <KEY>", web, false},
@@ -73,7 +79,7 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 			h, state := newReinstalled(t), t.TempDir()
 			key := h.install(t)
 			keys := strings.NewReplacer("<KEY>", key, "<OWN>", quoted(write(t, "web "+key+"\n")), "<REVOKES>", quoted(write(t, "@revoked db "+key+"\n")),
-				"<LIST>", quoted(write(t, key+"\n")), "<OTHER>", otherKey, "<A>", strings.Repeat("a", 64), "<B>", strings.Repeat("b", 64))
+				"<FOREIGN>", quoted(write(t, "web "+otherKey+"\n")), "<LIST>", quoted(write(t, key+"\n")), "<OTHER>", otherKey, "<A>", strings.Repeat("a", 64), "<B>", strings.Repeat("b", 64))
 			file := state + "/deploy-ssh/known_hosts"
 			if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), os.WriteFile(file, []byte(keys.Replace(tt.saved)+"\n"), 0o600)); err != nil {
 				t.Fatal(err)
