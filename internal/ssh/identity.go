@@ -207,8 +207,8 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 // expectedCommand is the KnownHostsCommand of a node without a pin, unless an option has set another one.
 func (id *Identity) expectedCommand() string {
 	own := id.checked[0].config.command
-	if own != "" && id.files.clientConfig != "" {
-		return own // that file comes before ours
+	if own != "" && id.files.clientConfig != "" && id.checked[0].ours {
+		return own // that file comes before ours, and the host's given file has what the witness would revoke
 	}
 	return witnessed(id.files.witness, true, own)
 }

@@ -248,7 +248,7 @@ func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) 
 		}
 		h.names = v.names // we can add no file to those of an option, and so no key of another name
 	} else if c.files(e, globalFiles) == nil && (to.Host != id.Settings.Host || !hasOption(id.Settings, globalFiles)) {
-		h.global = present(v.globalFiles)
+		h.global = present(v.namedGlobal)
 	}
 	if len(h.files) > 0 {
 		h.savesIn = h.files[0]

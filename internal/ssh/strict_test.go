@@ -73,6 +73,25 @@ func TestSavedKeyBesideTheUsersFile(t *testing.T) {
 	}
 }
 
+func TestReplacedConfigurationAddsNoGlobalKey(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
+	h, c := newReinstalled(t), clientWith(t, "XDG_STATE_HOME="+t.TempDir())
+	system := write(t, "GlobalKnownHostsFile "+quoted(write(t, "web "+h.install(t)+"\n"))+"\n")
+	c.system.once.Do(func() { c.system.path = quoted(system) })
+	id, err := c.Prepare(t.Context(), "web1", Settings{Host: "web", User: "root", ClientConfig: write(t, h.proxy()+"UserKnownHostsFile "+quoted(write(t, "web "+otherKey+"\n"))+"\n")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := id.Connect(t.Context())
+	if err == nil {
+		conn.Close()
+	}
+	if h.logins.Load() > 0 || !strings.Contains(fmt.Sprint(err), "than the saved one") {
+		t.Errorf("%d logins, %v", h.logins.Load(), err)
+	}
+}
+
 // proxy is a line of ssh_config that leads any name to the host.
 func (h *reinstalled) proxy() string {
 	return fmt.Sprintf("ProxyCommand bash -c 'trap \"\" HUP TERM; exec 3<>/dev/tcp/127.0.0.1/%d; cat <&3 & cat >&3; kill -9 $!'\n", h.port)

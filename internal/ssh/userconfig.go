@@ -11,6 +11,8 @@ import (
 type userConfig struct {
 	// user and global are the known_hosts files that it reads.
 	userFiles, globalFiles []string
+	// namedGlobal are the global ones, without those of a configuration that the operator's has replaced.
+	namedGlobal []string
 	// savesIn are those of the user's files in which it saves first keys.
 	savesIn []string
 	// revoking has these files, and those that the operator's client configuration has replaced.
@@ -93,6 +95,7 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig,
 		return o, err
 	}
 	o.addFiles(c, all)
+	o.namedGlobal = slices.Clone(o.globalFiles)
 	for _, e := range all {
 		o.strict, o.command = cmp.Or(o.strict, strictness(e)), cmp.Or(o.command, e.Get("knownhostscommand"))
 		o.revocationList = cmp.Or(o.revocationList, e.revocationList())
