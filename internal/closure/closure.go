@@ -76,6 +76,7 @@ type Host interface {
 	Forward(ctx context.Context, socket string) (port int, end func(), err error)
 	NixStore(daemon string) (url string, env []string)
 	Dir() string
+	User() string
 	Compressed(context.Context) (*ssh.Connection, error)
 }
 
@@ -330,7 +331,7 @@ func signedBy(p narinfo.NarInfo, keys []string) bool {
 }
 
 // serve has the host fetch what it lacks, from the deployer's cache and from its own ones. fallback,
-// if not empty, is why the host can't; then nothing was sent.
+// if not empty, is why the host can't.
 func (e Engine) serve(ctx context.Context, h Host, job Job, c *binarycache.Cache, t *tunnel, host preflight, patches *patcher, sent *Sent) (fallback string, err error) {
 	output := &nixOutput{redactor: secret.NewRedactor(c.Token()), waits: job.Progress}
 	asking, done := context.WithCancel(ctx)
@@ -341,7 +342,9 @@ func (e Engine) serve(ctx context.Context, h Host, job Job, c *binarycache.Cache
 		var lost *remote.Error
 		switch {
 		case t.refused == nil:
-			err = e.realise(ctx, h, job, c, t, host, patches, output)
+			if err = e.realise(ctx, h, job, c, t, host, patches, output); errors.Is(err, errForeignPort) {
+				return err.Error(), nil
+			}
 		case sent.Tries == 1 && !errors.As(t.refused, &lost):
 			return t.refused.Error(), nil
 		default:

@@ -22,6 +22,7 @@ const maxArguments = 1_200_000
 
 // realise sends the patches, and has the host fetch what it lacks then. output receives what its Nix prints meanwhile.
 func (e Engine) realise(ctx context.Context, h Host, job Job, c *binarycache.Cache, t *tunnel, host preflight, patches *patcher, output *nixOutput) error {
+	h = guarded{h, t.port}
 	output.own = fmt.Sprintf("http://127.0.0.1:%d/", t.port)
 	substituters := append(slices.Clone(host.caches), output.own+c.Token().Reveal())
 	config := binarycache.Settings(substituters, []string{c.PublicKey()}, t.took)

@@ -2,6 +2,8 @@ package closure
 
 import (
 	"context"
+	_ "embed"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -10,6 +12,8 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 // tunnel leads from a port of the host to a cache on the deployer. When the host has refused the
@@ -51,4 +55,32 @@ func (t *tunnel) close() {
 	for _, c := range slices.Backward(t.closers) {
 		c()
 	}
+}
+
+//go:embed ownport.sh
+var ownPortScript string
+
+// foreignStatus is how ownport.sh ends a script. Neither Nix nor a shell uses it.
+const foreignStatus = 96
+
+var errForeignPort = errors.New("the host's sshd does not hold the forwarded port on 127.0.0.1")
+
+// guarded is a host whose scripts run only if its sshd holds the tunnel's port. So no other user of the host gets the
+// cache's token. The check is a part of each script, because a command of its own would cost round trips.
+type guarded struct {
+	Host
+	port int
+}
+
+func (g guarded) Run(ctx context.Context, s remote.Script) error {
+	s.Text = ownPortText(g.port, g.User()) + s.Text
+	err := g.Host.Run(ctx, s)
+	if failed, ok := errors.AsType[*remote.ExitError](err); ok && failed.Status == foreignStatus {
+		return errForeignPort
+	}
+	return err
+}
+
+func ownPortText(port int, login string) string {
+	return shell.Assign(shell.Vars{"port": fmt.Sprintf("%04X", port), "login": login, "foreign": foreignStatus}) + shell.WithoutComments(ownPortScript)
 }

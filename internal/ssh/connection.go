@@ -224,6 +224,11 @@ func (c *Connection) Alive() bool {
 // Dir is the connection's private directory, in which a socket's path is short enough.
 func (c *Connection) Dir() string { return filepath.Dir(c.controlPath) }
 
+// User is the login user, at the address that answered last.
+func (c *Connection) User() string {
+	return cmp.Or(c.answered.Load(), c.identity).Effective.Get("user")
+}
+
 // NixStore returns the store URL of the node for Nix on the deployer, and the environment
 // that makes Nix use this connection. program is the path of nix-daemon on the
 // host; empty leaves it to the PATH.

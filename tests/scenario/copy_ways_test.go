@@ -115,6 +115,26 @@ systemd-run --unit=nix-daemon nix-daemon`)
 			t.Errorf("%d connections, want one more", relay.Connections())
 		}
 	})
+	t.Run("GatewayPorts", func(t *testing.T) {
+		port := fmt.Sprint("Port=", w.ownSSHD(t, w.web1, "GatewayPorts yes\n"))
+		o := push(t, 25, settingsOf(map[string]any{"user": "sudoer", "elevate": "sudo", "options": []string{port}}))
+		o.want(t, "web1", verdict.Staged)
+		o.byCache(t)
+
+		// A user listens on all ports that sshd can get on IPv4, so it reports one that it has only on IPv6.
+		const ports = "/proc/sys/net/ipv4/ip_local_port_range"
+		set := func(to string) string {
+			return "unshare -m sh -ec 'mount -t proc proc /proc; echo " + to + " >" + ports + "'"
+		}
+		before := strings.TrimSpace(w.sh(t, w.web1, "cat "+ports))
+		w.sh(t, w.web1, set("40000 40019")+`
+systemd-run --unit=thief --uid=plain perl -MIO::Socket -e '@all = map IO::Socket::INET->new(LocalAddr => "127.0.0.1:".$_, Listen => 1, ReuseAddr => 1), 40000..40019; sleep 99'
+await "grep -q ':9C53 00000000:0000 0A' /proc/net/tcp"`)
+		defer w.sh(t, w.web1, "systemctl stop thief; "+set(before))
+		o = push(t, 26, options("web1", port))
+		o.want(t, "web1", verdict.Staged)
+		o.byNix(t, "sshd does not hold the forwarded port")
+	})
 	// It is about the forwards of the user's own configuration.
 	t.Run("ClearAllForwardings", func(t *testing.T) {
 		o := push(t, 5, options("web1", "ClearAllForwardings=yes"))
