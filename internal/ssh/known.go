@@ -98,7 +98,7 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 			return err
 		}
 		// Its file is its alone, and DNS may choose another name at each connection.
-		if err := id.give(node, "*"); err != nil {
+		if err := id.give(node, "*", true); err != nil {
 			return err
 		}
 		id.KnownHosts, id.checked = node.files, []*checked{node}
@@ -115,7 +115,7 @@ func (id *Identity) knownHosts(ctx context.Context) error {
 		if err := id.pinHop(ctx, i, hop, e); err != nil {
 			return fmt.Errorf("jump host %s: %w", h, err)
 		}
-		if err := id.give(hop, hop.name); err != nil { // by name: two ports of one host share their files
+		if err := id.give(hop, hop.name, false); err != nil { // by name: two ports of one host share their files
 			return err
 		}
 		id.checked = append(id.checked, hop)
@@ -186,6 +186,9 @@ func (id *Identity) trusted() (trusted, error) {
 	for i, h := range id.checked {
 		if h.fixed && h.pin.keys == nil && hostPattern(h.host) { // its file has what these files say
 			t.first = append(t.first, [2]string{h.host, "GlobalKnownHostsFile /dev/null"})
+		}
+		if h.vetoes != nil && hostPattern(h.host) { // ssh doesn't get these, so a lax one would take any key in their place
+			t.first = append(t.first, [2]string{h.host, "StrictHostKeyChecking yes"})
 		}
 		if h.global != nil && hostPattern(h.host) {
 			global, plainErr := id.plain(h.global)
@@ -306,25 +309,21 @@ func (id *Identity) keeperOf(h *checked, file string) keeper {
 
 // give writes the host's entries for ssh, under a name or a pattern. A host with a saved key gets no other file. Others can
 // add to those during the run, and ssh takes a key from them that is saved without the port if the host wraps it in any certificate.
-func (id *Identity) give(h *checked, name string) (err error) {
-	if !h.ours || !h.fixed && len(h.entries)+len(id.revoked) == 0 {
-		return nil
+func (id *Identity) give(h *checked, name string, node bool) (err error) {
+	if text := id.knownFile(h.entries, name, node); h.ours && (h.fixed || text != "") {
+		h.given, err = (&RunDir{Path: id.dir}).Write(fmt.Sprint("given", len(id.checked)), text)
 	}
-	h.given, err = (&RunDir{Path: id.dir}).Write(fmt.Sprint("given", len(id.checked)), id.knownFile(h.entries, name))
 	return err
 }
 
-// knownFile is a known_hosts file with the entries, and with the revoked keys: the user's own command can take the place
+// knownFile is a known_hosts file with the entries, and with the revocations: the user's own command can take the place
 // of the witness, which names those.
-func (id *Identity) knownFile(entries []hostkeys.Entry, name string) string {
+func (id *Identity) knownFile(entries []hostkeys.Entry, name string, node bool) string {
 	var lines strings.Builder
-	for _, e := range id.revoked {
-		lines.WriteString(e.For("*"))
-	}
 	for _, e := range entries {
 		lines.WriteString(e.For(name))
 	}
-	return lines.String()
+	return id.revocations(node) + lines.String()
 }
 
 // entriesOf returns what counts for a host now, under a name.

@@ -30,25 +30,31 @@ func (id *Identity) lendList(host, file string) bool {
 	return true
 }
 
-// revoke has the witness name the revoked keys to ssh, and for the node the taken ones. So ssh neither saves one nor logs in.
-func (id *Identity) revoke() error {
+// revocations are lines of a known_hosts file that revoke the revoked keys, and for the node the taken ones. So ssh neither
+// saves one nor logs in.
+func (id *Identity) revocations(node bool) string {
 	var lines strings.Builder
-	write := func(node bool) (err error) {
-		if lines.Len() > 0 {
-			_, err = (&RunDir{Path: id.dir}).Write(hostkeys.Revoked("witness", node), lines.String())
-		}
-		return err
-	}
 	for _, e := range id.revoked {
 		lines.WriteString(e.For("*"))
 	}
-	if err := write(false); err != nil {
-		return err
+	if node {
+		for key := range id.Settings.Taken {
+			lines.WriteString("@revoked * " + key + "\n")
+		}
 	}
-	for key := range id.Settings.Taken {
-		lines.WriteString("@revoked * " + key + "\n")
+	return lines.String()
+}
+
+// revoke has the witness name the revocations to ssh.
+func (id *Identity) revoke() error {
+	for _, node := range []bool{false, true} {
+		if lines := id.revocations(node); lines != "" {
+			if _, err := (&RunDir{Path: id.dir}).Write(hostkeys.Revoked("witness", node), lines); err != nil {
+				return err
+			}
+		}
 	}
-	return write(true)
+	return nil
 }
 
 // shareRevoked lets each address of the node refuse what the files of any other revoke.

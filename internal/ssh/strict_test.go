@@ -73,22 +73,62 @@ func TestSavedKeyBesideTheUsersFile(t *testing.T) {
 	}
 }
 
-func TestReplacedConfigurationAddsNoGlobalKey(t *testing.T) {
+// Options and a client configuration come before our values, and the user's ssh_config after them.
+func TestOptionsBesideTheUsersSettings(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
-	h, c := newReinstalled(t), clientWith(t, "XDG_STATE_HOME="+t.TempDir())
-	system := write(t, "GlobalKnownHostsFile "+quoted(write(t, "web "+h.install(t)+"\n"))+"\n")
-	c.system.once.Do(func() { c.system.path = quoted(system) })
-	id, err := c.Prepare(t.Context(), "web1", Settings{Host: "web", User: "root", ClientConfig: write(t, h.proxy()+"UserKnownHostsFile "+quoted(write(t, "web "+otherKey+"\n"))+"\n")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn, err := id.Connect(t.Context())
-	if err == nil {
-		conn.Close()
-	}
-	if h.logins.Load() > 0 || !strings.Contains(fmt.Sprint(err), "than the saved one") {
-		t.Errorf("%d logins, %v", h.logins.Load(), err)
+	const silent, lax, strict = "KnownHostsCommand /bin/true\n", "StrictHostKeyChecking accept-new\n", "StrictHostKeyChecking yes\n"
+	for _, tt := range []struct {
+		name, ours, users, client string
+		options                   []string
+		taken                     bool
+		// says is a part of the refusal; empty for a login.
+		says string
+	}{
+		{name: "a replaced configuration adds no global key", users: "GlobalKnownHostsFile <SHOWN>\n", client: "UserKnownHostsFile <ANOTHER>\n", says: "don't vouch for"},
+		{name: "nor does a block that HostName avoids", users: "Match host 10.*\nGlobalKnownHostsFile /dev/null\nMatch all\nGlobalKnownHostsFile <SHOWN>\n",
+			options: []string{"HostName=10.0.0.5", "UserKnownHostsFile=<ANOTHER>"}, says: "don't vouch for"},
+		{name: "a command beside accept-new replaces no saved key", ours: "web <OTHER>", client: silent + lax, says: "verification failed"},
+		{name: "nor does accept-new for the address", ours: "10.0.0.5 <OTHER>", client: "Match host 10.*\n" + lax + "Match all\n" + strict,
+			options: []string{"HostName=10.0.0.5"}, says: "than the saved one"},
+		{name: "a command names a key", client: "KnownHostsCommand /bin/cat <SHOWN>\n"},
+		{name: "a command names a taken key", client: "KnownHostsCommand /bin/cat <SHOWN>\n", taken: true, says: "verification failed"},
+		{name: "an option ends the command", users: silent + lax, options: []string{"KnownHostsCommand=none"}},
+		{name: "a strict option lets our key count", ours: "web <KEY>", options: []string{"StrictHostKeyChecking=yes"}},
+		{name: "but not for a strict ssh", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking=yes"}, says: "an unknown key"},
+		{name: "a lax option does", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking=accept-new"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			h, state := newReinstalled(t), t.TempDir()
+			key := h.install(t)
+			fill := strings.NewReplacer("<KEY>", key, "<OTHER>", otherKey, "<SHOWN>", quoted(write(t, "* "+key+"\n")), "<ANOTHER>", quoted(write(t, "* "+otherKey+"\n"))).Replace
+			if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), os.WriteFile(state+"/deploy-ssh/known_hosts", []byte(fill(tt.ours)+"\n"), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+			c, system := clientWith(t, "XDG_STATE_HOME="+state), write(t, h.proxy()+fill(tt.users))
+			c.system.once.Do(func() { c.system.path = quoted(system) })
+			s := Settings{Host: "web", User: "root"}
+			for _, option := range tt.options {
+				s.Options = append(s.Options, fill(option))
+			}
+			if tt.client != "" {
+				s.ClientConfig = write(t, h.proxy()+fill(tt.client))
+			}
+			if tt.taken {
+				s.Taken = map[string]string{key: "db"}
+			}
+			id, err := c.Prepare(t.Context(), "web1", s)
+			if err != nil {
+				t.Fatal(err)
+			}
+			conn, err := id.Connect(t.Context())
+			if err == nil {
+				conn.Close()
+			}
+			if logins := h.logins.Load(); (logins > 0) != (tt.says == "") || !strings.Contains(fmt.Sprint(err), tt.says) {
+				t.Errorf("%d logins, want the refusal %q: %v", logins, tt.says, err)
+			}
+		})
 	}
 }
 

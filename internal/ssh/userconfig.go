@@ -11,7 +11,7 @@ import (
 type userConfig struct {
 	// user and global are the known_hosts files that it reads.
 	userFiles, globalFiles []string
-	// namedGlobal are the global ones, without those of a configuration that the operator's has replaced.
+	// namedGlobal are the global ones that plain ssh would read with the node's options and the operator's configuration.
 	namedGlobal []string
 	// savesIn are those of the user's files in which it saves first keys.
 	savesIn []string
@@ -90,19 +90,29 @@ func (id *Identity) userConfig(ctx context.Context, to login) (userConfig, error
 
 func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig, err error) {
 	c, host := id.client, to.host
-	var all []Effective
-	if all, o.login, err = id.readings(ctx, to, id.files.clientConfig); err != nil {
+	r, err := id.readings(ctx, to, id.files.clientConfig)
+	if err != nil {
 		return o, err
 	}
-	o.addFiles(c, all)
-	o.namedGlobal = slices.Clone(o.globalFiles)
-	for _, e := range all {
+	o.login = r.user
+	o.addFiles(c, r.all)
+	for _, e := range r.named {
+		o.namedGlobal = union(o.namedGlobal, c.files(e, globalFiles))
+	}
+	for _, e := range r.all {
 		o.strict, o.command = cmp.Or(o.strict, strictness(e)), cmp.Or(o.command, e.Get("knownhostscommand"))
 		o.revocationList = cmp.Or(o.revocationList, e.revocationList())
 	}
+	// An option of the node's wins over the files.
+	option := func(keyword string, values ...string) bool {
+		return host == id.Settings.Host && slices.Contains(values, strings.ToLower(optionValue(id.Settings, keyword)))
+	}
+	if option("KnownHostsCommand", "none") {
+		o.command = ""
+	}
 	switch {
-	case host == id.Settings.Host && hasOption(id.Settings, "StrictHostKeyChecking"):
-		o.strict = "" // an option of the node's wins over the files
+	case option("StrictHostKeyChecking", "accept-new", "no", "off", "false"):
+		o.strict = ""
 	case o.command != "":
 		// We can't ask it whether it knows the host, so no key counts as a first one, nor one that was a first one before.
 		o.strict = cmp.Or(o.strict, byCommand)
@@ -112,10 +122,10 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig,
 	wider := o
 	if id.files.clientConfig != "" {
 		// The operator may give one because ssh can't read the others, or not by an Include, which is stricter about owners.
-		if all, _, err = id.readings(ctx, to, ""); err != nil {
-			all, _ = c.askForEachSession(ctx, host, "-p", cmp.Or(to.port, "22"))
+		if r, err = id.readings(ctx, to, ""); err != nil {
+			r.all, _ = c.askForEachSession(ctx, host, "-p", cmp.Or(to.port, "22"))
 		}
-		wider.addFiles(c, all)
+		wider.addFiles(c, r.all)
 	}
 	if o.strict == "" {
 		o = wider
@@ -124,8 +134,16 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig,
 	return o, nil
 }
 
-// readings returns how ssh reads the client configuration, or else its own files, for a login. user is the one that they set.
-func (id *Identity) readings(ctx context.Context, to login, clientConfig string) (all []Effective, user string, err error) {
+// readings are how ssh reads a configuration for a login.
+type readings struct {
+	// named are with the name, the alias and the route that the login gets from outside. all are also without them.
+	all, named []Effective
+	// user is the login user that the configuration sets.
+	user string
+}
+
+// readings asks about the client configuration, or else about ssh's own files.
+func (id *Identity) readings(ctx context.Context, to login, clientConfig string) (readings, error) {
 	first := ""
 	if to.canonical != "" && to.aliases {
 		first = "CanonicalizePermittedCNAMEs none\n"
@@ -137,10 +155,12 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 		}
 		return all, err
 	}
-	if all, err = ask(""); err != nil {
-		return nil, "", err
+	all, err := ask("")
+	if err != nil {
+		return readings{}, err
 	}
-	if user = all[0].Get("user"); user == nobody {
+	user := all[0].Get("user")
+	if user == nobody {
 		user = ""
 	}
 	// The user is named in the file, since ssh takes fewer characters on its command line, and since version 10 expands %.
@@ -153,7 +173,7 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 	}
 	if lines != "" {
 		if all, err = ask(lines); err != nil {
-			return nil, "", err
+			return readings{}, err
 		}
 	}
 	naming := ""
@@ -167,10 +187,10 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 		naming, lines = "HostName "+quoted(strings.ReplaceAll(to.canonical, "%", "%%"))+"\nCanonicalizeHostname no\n"+naming, lines+"Match final all\n"
 	}
 	if naming == "" {
-		return all, user, nil
+		return readings{all, all, user}, nil
 	}
-	more, err := ask(naming + lines)
-	return append(all, more...), user, err
+	named, err := ask(naming + lines)
+	return readings{append(all, named...), named, user}, err
 }
 
 // namingOptions are the lines of a node's options that decide which blocks of a configuration, and which files, apply to it.
