@@ -21,7 +21,7 @@ const headStart = time.Second
 // prepareFallbacks gives each further address a configuration of its own, since a client configuration can have
 // another port or jump host for it.
 func (id *Identity) prepareFallbacks(ctx context.Context) error {
-	if len(id.Settings.Fallbacks) > 0 && hasOption(id.Settings, "HostName") {
+	if len(id.Settings.Fallbacks) > 0 && hasOption(id.Settings, "HostName") && !strings.Contains(optionValue(id.Settings, "HostName"), "%h") {
 		return &SettingsError{[]Problem{{Field: "options", Index: -1, Text: "HostName would lead all of fallbackHosts to one address; write that address as the node's host"}}}
 	}
 	for _, host := range id.Settings.Fallbacks {

@@ -44,6 +44,8 @@ type choice struct {
 	ignored []hostkeys.Entry
 	// vetoes are keys of ours that would count if the user's ssh were not strict.
 	vetoes []hostkeys.Entry
+	// disputed are keys of ours that a file of the user or an administrator contradicts. They never count.
+	disputed []hostkeys.Entry
 	// confirming are all entries of the other files, under any name and also without the port.
 	confirming []hostkeys.Entry
 }
@@ -67,7 +69,12 @@ func choose(names []string, sources []source) (choice, error) {
 		return choice{}, fmt.Errorf("DNS chooses between %s and %s, whose keys differ\n  %[1]s: %[3]s\n  %[2]s: %[4]s\n%s",
 			all.knownAs, c.knownAs, c.ignored[0], c.known(), protect(c.ignored[0].File))
 	}
-	c.ignoreLaterKeys(protected)
+	kept := map[keeper][]hostkeys.Entry{}
+	for _, s := range protected {
+		kept[s.keeper] = append(kept[s.keeper], s.entries[c.knownAs]...)
+	}
+	c.ignoreLaterKeys(kept)
+	c.dispute(kept)
 	c.setVetoesAside(sources)
 	return c, nil
 }
@@ -86,8 +93,8 @@ func (c *choice) setVetoesAside(sources []source) {
 		}
 		c.files = slices.DeleteFunc(c.files, func(file string) bool { return file == s.path })
 		for _, e := range s.entries[c.knownAs] {
-			if e.Trusts() && !c.confirms(e) {
-				c.entries = slices.DeleteFunc(c.entries, func(other hostkeys.Entry) bool { return other == e })
+			if e.Trusts() && !c.confirms(e) && !slices.Contains(c.disputed, e) {
+				c.drop(e)
 				c.vetoes = append(c.vetoes, e)
 			}
 		}
@@ -97,11 +104,7 @@ func (c *choice) setVetoesAside(sources []source) {
 // ignoreLaterKeys leaves out keys that the user's ssh has saved beside ours. That ssh took the host for a new one, and may have
 // asked nobody, as in git or a ProxyCommand. Authorities and patterns stay, since ssh saves none. So does a file that
 // also has our key: there, the host itself has announced the others (UpdateHostKeys).
-func (c *choice) ignoreLaterKeys(sources []source) {
-	kept := map[keeper][]hostkeys.Entry{}
-	for _, s := range sources {
-		kept[s.keeper] = append(kept[s.keeper], s.entries[c.knownAs]...)
-	}
+func (c *choice) ignoreLaterKeys(kept map[keeper][]hostkeys.Entry) {
 	if !slices.ContainsFunc(kept[byUs], hostkeys.Entry.Trusts) {
 		return
 	}
@@ -111,27 +114,49 @@ func (c *choice) ignoreLaterKeys(sources []source) {
 	}
 	for _, e := range kept[byUser] {
 		if e.Trusts() && !e.Shared() && !knowsOurs[e.File] && !hasKey(slices.Concat(kept[byUs], kept[byAdmin]), e.Key) {
-			c.files = slices.DeleteFunc(c.files, func(file string) bool { return file == e.File })
-			c.entries = slices.DeleteFunc(c.entries, func(other hostkeys.Entry) bool { return other == e })
+			c.drop(e)
 			c.ignored = append(c.ignored, e)
 		}
 	}
 }
+
+// dispute leaves out a key of ours if the other files have keys for the host, but not this one. We may have saved it for
+// another node or a jump host, whose settings name none of these files. Nothing says which key came first.
+func (c *choice) dispute(kept map[keeper][]hostkeys.Entry) {
+	others := slices.Concat(kept[byUser], kept[byAdmin])
+	revoked := slices.DeleteFunc(slices.Concat(others, kept[byUs]), hostkeys.Entry.Trusts)
+	others = slices.DeleteFunc(others, func(e hostkeys.Entry) bool { return e.Marker != "" || hasKey(revoked, e.Key) })
+	for _, e := range kept[byUs] {
+		if e.Marker == "" && len(others) > 0 && !hasKey(others, e.Key) {
+			c.drop(e)
+			c.disputed = append(c.disputed, e)
+		}
+	}
+}
+
+// drop keeps an entry, and so its file, from ssh.
+func (c *choice) drop(e hostkeys.Entry) {
+	c.files = slices.DeleteFunc(c.files, func(file string) bool { return file == e.File })
+	c.entries = slices.DeleteFunc(c.entries, func(other hostkeys.Entry) bool { return other == e })
+}
+
+// withheld are the keys of ours that ssh doesn't get, although they make the host a known one.
+func (c choice) withheld() []hostkeys.Entry { return slices.Concat(c.vetoes, c.disputed) }
 
 // confirms reports whether a key of ours counts although the user's ssh is strict.
 func (c choice) confirms(e hostkeys.Entry) bool { return slices.ContainsFunc(c.confirming, e.Same) }
 
 // against returns the keys that don't count, but speak against one that a host has shown.
 func (c choice) against(shown string) []hostkeys.Entry {
-	if hasKey(c.vetoes, shown) {
+	if hasKey(c.withheld(), shown) {
 		return c.ignored
 	}
-	return c.vetoes
+	return c.withheld()
 }
 
 // settled reports whether a key of the host itself is saved, not only its authority. Then it gets no other during the run.
 func (c choice) settled() bool {
-	return slices.ContainsFunc(slices.Concat(c.entries, c.vetoes), func(e hostkeys.Entry) bool { return e.Marker == "" })
+	return slices.ContainsFunc(slices.Concat(c.entries, c.withheld()), func(e hostkeys.Entry) bool { return e.Marker == "" })
 }
 
 // firstKnown is the choice if all sources count.
@@ -152,7 +177,7 @@ func firstKnown(names []string, sources []source) (c choice) {
 	return c
 }
 
-// known is the first entry that names a key to trust. If it is nil, ssh accepts the next key, unless the user's own ssh is strict.
+// known is the first entry that names a key to trust. If it is nil, ssh accepts the next key, unless one is withheld or the user's ssh is strict.
 func (c choice) known() *hostkeys.Entry {
 	for _, e := range c.entries {
 		if e.Trusts() {

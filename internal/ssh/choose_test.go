@@ -34,9 +34,13 @@ func TestWhichSavedKeysCount(t *testing.T) {
 		{name: "a revoked key is not shared", ours: "web.a=1 web.a=!2", exposed: "web=2", want: "refused"},
 		{name: "the user's ssh has saved our key", ours: "web=1", user: "web=1", want: "ours user admin: web=1 web=1"},
 		{name: "and then learnt a second", ours: "web=1", user: "web=1 web=2", want: "ours user admin: web=1 web=1 web=2"},
-		{name: "or another", ours: "web=1", user: "web=2", want: "ours admin: web=1 not 2"},
-		{name: "or another beside an authority", ours: "web=1", user: "web=2 web=@3", want: "ours admin: web=1 web=3 not 2"},
-		{name: "an administrator adds a key", ours: "web=1", user: "web=2", admin: "web=2", want: "ours user admin: web=1 web=2 web=2"},
+		{name: "or another", ours: "web=1", user: "web=2", want: "admin: not 2 disputed 1"},
+		{name: "or another beside an authority", ours: "web=1", user: "web=2 web=@3", want: "admin: web=3 not 2 disputed 1"},
+		{name: "an administrator adds a key", ours: "web=1", user: "web=2", admin: "web=1 web=2", want: "ours user admin: web=1 web=2 web=1 web=2"},
+		{name: "or knows only another", ours: "web=1", user: "web=2", admin: "web=2", want: "user admin: web=2 web=2 disputed 1"},
+		{name: "or confirms ours", ours: "web=1", user: "web=2", admin: "web=1", want: "ours admin: web=1 web=1 not 2"},
+		{name: "a revoked key disputes nothing", ours: "web=1", admin: "web=2 web=!2", want: "ours user admin: web=1 web=2 web=2"},
+		{name: "nor does an authority", ours: "web=1", admin: "web=@3", want: "ours user admin: web=1 web=3"},
 		{name: "the user's keys beside an authority", user: "web=1 web=2", admin: "web=@3", want: "ours user admin: web=1 web=2 web=3"},
 		{name: "our key doesn't count for a strict ssh", strict: "web=1", want: "ours user admin: veto 1"},
 		{name: "but keeps another name's out", strict: "web=1", user: "web.a=2", want: "ours user admin: veto 1"},
@@ -45,9 +49,9 @@ func TestWhichSavedKeysCount(t *testing.T) {
 		{name: "a strict ssh with our key", strict: "web=1", user: "web=1", want: "ours user admin: web=1 web=1"},
 		{name: "with it under another name", strict: "web=1", user: "web.a=1", want: "ours user admin: web=1"},
 		{name: "with it as a revoked one", strict: "web=1", user: "web=!1", want: "ours user admin: web=1 veto 1"},
-		{name: "with another", strict: "web=1", user: "web=2", want: "ours admin: not 2 veto 1"},
-		{name: "with another beside an authority", strict: "web=1", user: "web=2 web=@3", want: "ours admin: web=3 not 2 veto 1"},
-		{name: "with an administrator's", strict: "web=1", admin: "web=2", want: "ours user admin: web=2 veto 1"},
+		{name: "with another", strict: "web=1", user: "web=2", want: "ours admin: not 2 disputed 1"},
+		{name: "with another beside an authority", strict: "web=1", user: "web=2 web=@3", want: "ours admin: web=3 not 2 disputed 1"},
+		{name: "with an administrator's", strict: "web=1", admin: "web=2", want: "ours user admin: web=2 disputed 1"},
 		{name: "a revocation is no veto", strict: "web=!1", user: "web=2", want: "ours user admin: web=1 web=2"},
 	} {
 		strict := savedIn("strict", byUs, tt.strict)
@@ -63,6 +67,9 @@ func TestWhichSavedKeysCount(t *testing.T) {
 		}
 		for _, e := range c.vetoes {
 			got += " veto " + e.Key
+		}
+		for _, e := range c.disputed {
+			got += " disputed " + e.Key
 		}
 		if err != nil {
 			got = "refused"

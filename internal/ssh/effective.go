@@ -171,3 +171,8 @@ func parseJump(value string) ([]Hop, error) {
 	}
 	return hops, nil
 }
+
+// checksNoKey reports whether ssh logs in even with a changed host key.
+func (e Effective) checksNoKey() bool {
+	return slices.Contains([]string{"false", "no", "off"}, e.Get("stricthostkeychecking"))
+}

@@ -110,10 +110,12 @@ func (id *Identity) Trust() string {
 		return "as pinned"
 	case id.Pinned:
 		return "pinned, but the pin is weakened by " + strings.Join(id.Weakened, ", ")
-	case check == "false" || check == "no" || check == "off":
+	case id.Effective.checksNoKey():
 		return fmt.Sprintf("not checked: StrictHostKeyChecking no (%s)", setter(id.Settings, "StrictHostKeyChecking"))
 	case id.checked[0].known() != nil:
 		return asKnown(id.checked[0].known())
+	case id.checked[0].disputed != nil:
+		return "refused: " + id.checked[0].disputed[0].File + " and your known hosts have different ones"
 	case check == "true" || check == "yes":
 		return "checked strictly; none is saved in " + file
 	case len(id.KnownHosts) == 0 || id.KnownHosts[0] == id.client.passing():

@@ -38,6 +38,8 @@ type checked struct {
 	config userConfig
 	// noFirst is the setting by which that ssh is strict for another name or address of the host, if no key is known here.
 	noFirst string
+	// unchecked and knownOnly say that an option or the operator's configuration has ssh accept any key, or no first one.
+	unchecked, knownOnly bool
 	// unforeseen marks a jump host that the configuration didn't name when we asked.
 	unforeseen bool
 	// pin is that of the node whose machine this jump host is.
@@ -150,7 +152,7 @@ func (id *Identity) askAgain(ctx context.Context) error {
 func (id *Identity) unchecked(h Hop, e Effective) []string {
 	s := Settings{ClientConfig: id.Settings.ClientConfig} // the options are the node's alone
 	by := bypasses(e, s, hostkeys.Command(id.files.witness, false))
-	if check := e.Get("stricthostkeychecking"); check == "false" || check == "no" || check == "off" {
+	if e.checksNoKey() {
 		by = append(by, fmt.Sprintf("StrictHostKeyChecking no (%s)", setter(s, "StrictHostKeyChecking")))
 	}
 	if by == nil {
@@ -187,7 +189,7 @@ func (id *Identity) trusted() (trusted, error) {
 		if h.fixed && h.pin.keys == nil && hostPattern(h.host) { // its file has what these files say
 			t.first = append(t.first, [2]string{h.host, "GlobalKnownHostsFile /dev/null"})
 		}
-		if h.vetoes != nil && hostPattern(h.host) { // ssh doesn't get these, so a lax one would take any key in their place
+		if h.withheld() != nil && !h.unchecked && hostPattern(h.host) { // accept-new would take any key in their place
 			t.first = append(t.first, [2]string{h.host, "StrictHostKeyChecking yes"})
 		}
 		if h.global != nil && hostPattern(h.host) {
@@ -196,7 +198,7 @@ func (id *Identity) trusted() (trusted, error) {
 		}
 		files, plainErr := id.plain(h.read())
 		err = errors.Join(err, plainErr)
-		s := saved{host: h.host, known: h.known() != nil || h.strictBy() != "", strict: h.strictBy() != "", files: files, command: h.config.command, held: h.held}
+		s := saved{host: h.host, known: h.known() != nil || h.settled() || h.strictBy() != "", strict: h.strictBy() != "", files: files, command: h.config.command, held: h.held}
 		same := slices.IndexFunc(t.hops, func(other saved) bool { return other.host == h.host })
 		switch {
 		case i == 0 && !id.Pinned:
@@ -241,7 +243,7 @@ func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) 
 	if err != nil {
 		return nil, err
 	}
-	h := &checked{host: to.Host, name: e.KnownAs(), hashes: e.Get("hashknownhosts") == "yes"}
+	h := &checked{host: to.Host, name: e.KnownAs(), hashes: e.Get("hashknownhosts") == "yes", unchecked: e.checksNoKey(), knownOnly: strictness(e) != ""}
 	h.files, h.config = c.files(e, userFiles), v.userConfig
 	if h.ours = slices.Contains(h.files, id.file(undecided)); h.ours {
 		if v.strict != "" {
@@ -256,7 +258,7 @@ func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) 
 	if len(h.files) > 0 {
 		h.savesIn = h.files[0]
 	}
-	h.files = slices.Concat(h.files, h.global, c.files(e, globalFiles))
+	h.files = union(nil, slices.Concat(h.files, h.global, c.files(e, globalFiles)))
 	id.noteRevoked(h.files)
 	if err := id.findKnown(ctx, h, e); err != nil {
 		return nil, err
@@ -449,7 +451,7 @@ func (id *Identity) prepareSaving() (note string, err error) {
 func (id *Identity) keepFirstKeys(ctx context.Context) []string {
 	var notes []string
 	for _, h := range id.checked {
-		if h.known() != nil || h.strictBy() != "" || id.Settings.Check == Strict || id.Settings.Untrusted {
+		if h.known() != nil || h.strictBy() != "" || h.knownOnly || id.Settings.Untrusted {
 			continue
 		}
 		if h.ours {

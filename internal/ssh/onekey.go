@@ -29,6 +29,15 @@ func (id *Identity) oneKey(ctx context.Context) (savedKeys, error) {
 	if id.Pinned {
 		return nil, nil
 	}
+	for _, at := range id.addresses() {
+		if h := at.checked[0]; h.disputed != nil && h.known() == nil {
+			var both savedKeys
+			for _, e := range slices.Concat(h.disputed, h.ignored) {
+				both = append(both, savedKey{Entry: e, under: h.underSavedName()})
+			}
+			return nil, id.contradiction(ctx, "an address of the node has different saved keys", both)
+		}
+	}
 	all, err := id.savedKeys(ctx)
 	if err != nil || !slices.ContainsFunc(all, savedKey.Trusts) {
 		return nil, err
@@ -36,19 +45,30 @@ func (id *Identity) oneKey(ctx context.Context) (savedKeys, error) {
 	if common := all.common(); slices.ContainsFunc(common, savedKey.Trusts) {
 		return common, nil
 	}
-	return nil, &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host,
-		Words: "the node's addresses have different saved keys" + all.list() + all.forget(ctx, id.client, "pin the right one in the node's hostKey, or remove only the wrong one:")}
+	return nil, id.contradiction(ctx, "the node's addresses have different saved keys", all)
+}
+
+// contradiction is the error about saved keys that can't all be right.
+func (id *Identity) contradiction(ctx context.Context, what string, keys savedKeys) error {
+	return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host,
+		Words: what + keys.list() + keys.forget(ctx, id.client, "pin the right one in the node's hostKey, or remove only the wrong one:")}
+}
+
+// underSavedName is the host with the name for which its key is saved.
+func (h *checked) underSavedName() *checked {
+	if !h.savedElsewhere(h.name) {
+		return h
+	}
+	other := *h
+	other.name = h.knownAs
+	return &other
 }
 
 // savedKeys are the entries under all addresses.
 func (id *Identity) savedKeys(ctx context.Context) (savedKeys, error) {
 	var all savedKeys
 	for _, at := range id.addresses() {
-		h := at.checked[0]
-		if h.savedElsewhere(h.name) {
-			other := *h
-			other.name, h = h.knownAs, &other
-		}
+		h := at.checked[0].underSavedName()
 		entries, err := id.entriesOf(ctx, h, h.name)
 		if err != nil {
 			return nil, err

@@ -181,6 +181,9 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows another key than the one saved for %s\n  expected: %s\n%s\n"+
 			"DNS has chosen the name %s (CanonicalizeHostname); if that is the right machine, %s",
 			who, host.knownAs, strings.Join(places, "\n  expected: "), shown, r.Host, pinItsKey)
+	case len(entries) == 0 && r.Node && id.Pinned:
+		return fmt.Sprintf("%s shows a key that is not in the known hosts, which take the place of its pin\n%s\n  set by:   %s\nremove that setting, or add the key there",
+			who, shown, strings.Join(id.Weakened, ", "))
 	case len(entries) == 0:
 		settings := id.Settings
 		if !r.Node {

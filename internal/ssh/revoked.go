@@ -45,8 +45,13 @@ func (id *Identity) revocations(node bool) string {
 	return lines.String()
 }
 
-// revoke has the witness name the revocations to ssh.
+// revoke has the witness name the revocations to ssh. If another command has its place, a pin's file names them.
 func (id *Identity) revoke() error {
+	if id.Pinned && id.Effective.Get("knownhostscommand") != hostkeys.Command(id.files.witness, true) {
+		if _, err := (&RunDir{Path: id.dir}).Write("pin", hostkeys.PinFile(id.Settings.HostKeys)+id.revocations(false)); err != nil {
+			return err
+		}
+	}
 	for _, node := range []bool{false, true} {
 		if lines := id.revocations(node); lines != "" {
 			if _, err := (&RunDir{Path: id.dir}).Write(hostkeys.Revoked("witness", node), lines); err != nil {

@@ -29,7 +29,9 @@ func TestSavedKeyBesideTheUsersFile(t *testing.T) {
 		{name: "an authority at one address", ours: "[web]:2222 KEY\n[192.0.2.1]:2222 KEY", users: "@cert-authority [web]:2222 KEY", roams: true},
 		{name: "only we have it", ours: "[web]:2222 KEY", strict: "an unknown key"},
 		{name: "only we have it, and a fallback", ours: "[web]:2222 KEY", roams: true, strict: "an unknown key"},
-		{name: "the user's file has another", ours: "[web]:2222 KEY", users: "[web]:2222 OTHER", strict: "USERS"},
+		{name: "the user's file has another", ours: "[web]:2222 KEY", users: "[web]:2222 OTHER", lax: "USERS", strict: "USERS"},
+		{name: "that, and a fallback", ours: "[web]:2222 KEY", users: "[web]:2222 OTHER", roams: true, lax: "different saved keys", strict: "different saved keys"},
+		{name: "that, at the fallback", ours: "[192.0.2.1]:2222 KEY", users: "[192.0.2.1]:2222 OTHER", roams: true, lax: "different saved keys", strict: "different saved keys"},
 		{name: "a stranger that it has", ours: "[web]:2222 OTHER", users: "[web]:2222 KEY", lax: "OURS", strict: "OURS"},
 		{name: "a third key", ours: "[web]:2222 OTHER", users: "[web]:2222 " + revokedKey, lax: "OURS", strict: "OURS"},
 		{name: "saved during the run", ours: "[web]:2222 OTHER", later: "[web]:2222 KEY", lax: "OURS", strict: "OURS"},
@@ -37,7 +39,7 @@ func TestSavedKeyBesideTheUsersFile(t *testing.T) {
 		{name: "saved for the fallback", ours: "[web]:2222 OTHER", users: "[192.0.2.1]:2222 KEY", roams: true, lax: "different saved keys", strict: "different saved keys"},
 		{name: "saved without the port, and ours for the fallback", ours: "[192.0.2.1]:2222 OTHER", users: "web KEY", roams: true, lax: "than the saved one", strict: "than the saved one"},
 		{name: "the same key in these places", ours: "[192.0.2.1]:2222 KEY", users: "web KEY", roams: true},
-		{name: "an administrator's key at one address", ours: "[web]:2222 OTHER\n[192.0.2.1]:2222 OTHER", config: "GlobalKnownHostsFile LISTED\n", roams: true, lax: "than the saved one", strict: "than the saved one"},
+		{name: "an administrator's key at one address", ours: "[web]:2222 OTHER\n[192.0.2.1]:2222 OTHER", config: "GlobalKnownHostsFile LISTED\n", roams: true, lax: "different saved keys", strict: "different saved keys"},
 		{name: "a command in the witness's place", ours: "[web]:2222 KEY", users: "@revoked db KEY", config: "KnownHostsCommand /bin/cat LISTED\n", roams: true, lax: "verification failed", strict: "verification failed"},
 	} {
 		for check, says := range map[string]string{"accept-new": tt.lax, "yes": tt.strict} {
@@ -79,9 +81,9 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
 	const silent, lax, strict = "KnownHostsCommand /bin/true\n", "StrictHostKeyChecking accept-new\n", "StrictHostKeyChecking yes\n"
 	for _, tt := range []struct {
-		name, ours, users, client string
-		options                   []string
-		taken                     bool
+		name, ours, users, client, fallback string
+		options                             []string
+		taken, pinned                       bool
 		// says is a part of the refusal; empty for a login.
 		says string
 	}{
@@ -91,6 +93,15 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 		{name: "a command beside accept-new replaces no saved key", ours: "web <OTHER>", client: silent + lax, says: "verification failed"},
 		{name: "nor does accept-new for the address", ours: "10.0.0.5 <OTHER>", client: "Match host 10.*\n" + lax + "Match all\n" + strict,
 			options: []string{"HostName=10.0.0.5"}, says: "than the saved one"},
+		{name: "an option's file disputes our key", ours: "web <KEY>", options: []string{"GlobalKnownHostsFile=<ANOTHER>", "StrictHostKeyChecking=yes"}, says: "don't vouch for"},
+		{name: "and replaces it", ours: "web <OTHER>", options: []string{"GlobalKnownHostsFile=<SHOWN>"}},
+		{name: "a dispute is no first contact", ours: "web <OTHER>", users: "UserKnownHostsFile <THIRD>\n", options: []string{"StrictHostKeyChecking=accept-new"}, says: "than the saved one"},
+		{name: "unless no key is checked", ours: "web <OTHER>", users: "UserKnownHostsFile <THIRD>\n", options: []string{"StrictHostKeyChecking=no"}},
+		{name: "a pin without the witness", pinned: true, options: []string{"KnownHostsCommand=none"}},
+		{name: "is revoked all the same", pinned: true, ours: "@revoked db <KEY>", options: []string{"KnownHostsCommand=none"}, says: "verification failed"},
+		{name: "a file replaces a pin", pinned: true, options: []string{"UserKnownHostsFile=/dev/null"}, says: "take the place of its pin"},
+		{name: "each address has its HostName", ours: "web.corp <KEY>", fallback: "vpn", options: []string{"HostName=%h.corp"}},
+		{name: "and they share a key", ours: "vpn.corp <OTHER>", fallback: "vpn", options: []string{"HostName=%h.corp"}, says: "than the saved one"},
 		{name: "a command names a key", client: "KnownHostsCommand /bin/cat <SHOWN>\n"},
 		{name: "a command names a taken key", client: "KnownHostsCommand /bin/cat <SHOWN>\n", taken: true, says: "verification failed"},
 		{name: "an option ends the command", users: silent + lax, options: []string{"KnownHostsCommand=none"}},
@@ -101,18 +112,22 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			h, state := newReinstalled(t), t.TempDir()
 			key := h.install(t)
-			fill := strings.NewReplacer("<KEY>", key, "<OTHER>", otherKey, "<SHOWN>", quoted(write(t, "* "+key+"\n")), "<ANOTHER>", quoted(write(t, "* "+otherKey+"\n"))).Replace
+			fill := strings.NewReplacer("<KEY>", key, "<OTHER>", otherKey, "<SHOWN>", quoted(write(t, "* "+key+"\n")), "<ANOTHER>", quoted(write(t, "* "+otherKey+"\n")),
+				"<THIRD>", quoted(write(t, "web "+revokedKey+"\n"))).Replace
 			if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), os.WriteFile(state+"/deploy-ssh/known_hosts", []byte(fill(tt.ours)+"\n"), 0o600)); err != nil {
 				t.Fatal(err)
 			}
 			c, system := clientWith(t, "XDG_STATE_HOME="+state), write(t, h.proxy()+fill(tt.users))
 			c.system.once.Do(func() { c.system.path = quoted(system) })
-			s := Settings{Host: "web", User: "root"}
+			s := Settings{Host: "web", User: "root", Fallbacks: strings.Fields(tt.fallback)}
 			for _, option := range tt.options {
 				s.Options = append(s.Options, fill(option))
 			}
 			if tt.client != "" {
 				s.ClientConfig = write(t, h.proxy()+fill(tt.client))
+			}
+			if tt.pinned {
+				s.HostKeys = []string{key}
 			}
 			if tt.taken {
 				s.Taken = map[string]string{key: "db"}
