@@ -12,7 +12,7 @@ import (
 // ssh accepts a key at any port if it is known without one, and saves nothing.
 func TestKeyKnownWithoutItsPort(t *testing.T) {
 	t.Parallel()
-	for _, hashes := range []string{"no", "yes"} {
+	for hashes, check := range map[string]string{"no": "yes", "yes": "accept-new"} {
 		h, state := newReinstalled(t), t.TempDir()
 		file, line := state+"/deploy-ssh/known_hosts", "127.0.0.1 "+h.install(t)+"\n"
 		if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), os.WriteFile(file, []byte(line), 0o600)); err != nil {
@@ -25,13 +25,13 @@ func TestKeyKnownWithoutItsPort(t *testing.T) {
 		if text, _ := os.ReadFile(file); string(text) != line {
 			t.Errorf("a strict run has saved a key:\n%s", text)
 		}
-		s.Check = AcceptNew
+		s.Check, s.Options = AcceptNew, append(s.Options, "StrictHostKeyChecking="+check)
 		if c, err := h.connect(t, env, s); err != nil || strings.Contains(strings.Join(c.Notes, " "), "could not be saved") {
 			t.Fatalf("the first login: %v, %+v", err, c)
 		}
 		h.install(t)
 		h.logins.Store(0)
-		_, err := h.connect(t, env, s)
+		_, err := h.connect(t, env, Settings{})
 		if refused, ok := errors.AsType[*remote.Error](err); !ok || refused.Kind != remote.HostKeyRefused || h.logins.Load() > 0 {
 			t.Errorf("HashKnownHosts %s: another key at that port: %v", hashes, err)
 		}

@@ -59,7 +59,7 @@ func (id *Identity) adoptRevocations(ctx context.Context, node Settings, hop *ch
 			id.noteRevoked([]string{c.absolute(file)})
 		}
 	}
-	list := c.absolute(strings.Trim(optionValue(node, "RevokedHostKeys"), "'"))
+	list := c.absolute(optionValue(node, "RevokedHostKeys"))
 	if info, err := os.Stat(list); err != nil || !info.Mode().IsRegular() {
 		return nil // ssh would refuse every key, also for a node that is not selected
 	}
@@ -143,7 +143,7 @@ func (id *Identity) isHop(ctx context.Context, other Settings, i int, hop *check
 
 // addressesOf returns the names of a node, also as its HostName option turns them into addresses.
 func addressesOf(node Settings) (all []string) {
-	hostName := cmp.Or(strings.Trim(optionValue(node, "HostName"), "'"), "%h")
+	hostName := cmp.Or(optionValue(node, "HostName"), "%h")
 	for _, name := range append([]string{node.Host}, node.Fallbacks...) {
 		all = append(all, name, strings.NewReplacer("%%", "%", "%h", name).Replace(hostName))
 	}

@@ -94,6 +94,9 @@ func (id *Identity) Trust() string {
 	if id.Here != nil {
 		return "not needed on this machine"
 	}
+	if h := id.deadlocked(); h != nil && !h.unchecked {
+		return "disputed: " + h.disputed[0].File + " and your known hosts have different ones"
+	}
 	if len(id.Fallbacks) > 0 && !id.Pinned {
 		for _, at := range id.addresses() {
 			if known := at.checked[0].known(); known != nil {
@@ -114,8 +117,6 @@ func (id *Identity) Trust() string {
 		return fmt.Sprintf("not checked: StrictHostKeyChecking no (%s)", setter(id.Settings, "StrictHostKeyChecking"))
 	case id.checked[0].known() != nil:
 		return asKnown(id.checked[0].known())
-	case id.checked[0].disputed != nil:
-		return "refused: " + id.checked[0].disputed[0].File + " and your known hosts have different ones"
 	case check == "true" || check == "yes":
 		return "checked strictly; none is saved in " + file
 	case len(id.KnownHosts) == 0 || id.KnownHosts[0] == id.client.passing():

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
-	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
 // checked is a host on the way whose key is checked against saved ones.
@@ -429,49 +428,4 @@ func (c *Client) lookUp(ctx context.Context, files []string, name string) ([]hos
 		all = append(all, entries...)
 	}
 	return all, nil
-}
-
-// prepareSaving makes the folder for first keys, unless an option chose other files. The note
-// says why keys can't be saved; after the error no connection may be made.
-func (id *Identity) prepareSaving() (note string, err error) {
-	if !slices.ContainsFunc(id.checked, func(h *checked) bool { return h.ours }) {
-		return "", nil
-	}
-	switch err := id.places.Prepare(); {
-	case errors.Is(err, hostkeys.ErrTaken):
-		return "", &remote.Error{Kind: remote.Unreachable, Doing: "connecting to " + id.Settings.Host, Cause: err}
-	case err != nil:
-		return err.Error(), nil
-	}
-	return "", nil
-}
-
-// keepFirstKeys follows a first login. It returns notes about first keys that could not be saved, and about saved ones that
-// did not count.
-func (id *Identity) keepFirstKeys(ctx context.Context) []string {
-	var notes []string
-	for _, h := range id.checked {
-		if h.known() != nil || h.strictBy() != "" || h.knownOnly || id.Settings.Untrusted {
-			continue
-		}
-		if h.ours {
-			for _, file := range id.places.Untrusted {
-				notes = append(notes, fmt.Sprintf("the first key of %s was trusted without the keys in %s: others can write to that file, or you can't read it", h.name, file))
-			}
-		}
-		entries, err := id.client.lookUp(ctx, h.files, h.name)
-		if err == nil && !slices.ContainsFunc(entries, hostkeys.Entry.Trusts) && id.saveForPort(ctx, h) {
-			entries, err = id.client.lookUp(ctx, h.files, h.name)
-		}
-		passing := id.client.passing()
-		if err != nil || slices.ContainsFunc(entries, func(e hostkeys.Entry) bool { return e.File != passing }) {
-			continue
-		}
-		where := "any file"
-		if len(h.files) > 0 && h.files[0] != passing {
-			where = h.files[0]
-		}
-		notes = append(notes, fmt.Sprintf("the host key of %s could not be saved in %s: the next run trusts any key again", h.name, where))
-	}
-	return notes
 }

@@ -29,14 +29,12 @@ func (id *Identity) oneKey(ctx context.Context) (savedKeys, error) {
 	if id.Pinned {
 		return nil, nil
 	}
-	for _, at := range id.addresses() {
-		if h := at.checked[0]; h.disputed != nil && h.known() == nil {
-			var both savedKeys
-			for _, e := range slices.Concat(h.disputed, h.ignored) {
-				both = append(both, savedKey{Entry: e, under: h.underSavedName()})
-			}
-			return nil, id.contradiction(ctx, "an address of the node has different saved keys", both)
+	if h := id.deadlocked(); h != nil {
+		var both savedKeys
+		for _, e := range slices.Concat(h.disputed, h.ignored) {
+			both = append(both, savedKey{Entry: e, under: h.underSavedName()})
 		}
+		return nil, id.contradiction(ctx, "an address of the node has different saved keys", both)
 	}
 	all, err := id.savedKeys(ctx)
 	if err != nil || !slices.ContainsFunc(all, savedKey.Trusts) {
@@ -50,8 +48,18 @@ func (id *Identity) oneKey(ctx context.Context) (savedKeys, error) {
 
 // contradiction is the error about saved keys that can't all be right.
 func (id *Identity) contradiction(ctx context.Context, what string, keys savedKeys) error {
-	return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host,
-		Words: what + keys.list() + keys.forget(ctx, id.client, "pin the right one in the node's hostKey, or remove only the wrong one:")}
+	advice := keys.forget(ctx, id, "pin the right one in the node's hostKey, or remove only the wrong one:")
+	return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host, Words: what + keys.list() + advice}
+}
+
+// deadlocked is the node at an address where a dispute has left no key; nil if there is none.
+func (id *Identity) deadlocked() *checked {
+	for _, at := range id.addresses() {
+		if !at.Pinned && at.checked[0].disputed != nil && at.checked[0].known() == nil {
+			return at.checked[0]
+		}
+	}
+	return nil
 }
 
 // underSavedName is the host with the name for which its key is saved.
@@ -128,22 +136,25 @@ func (all savedKeys) list() (lines string) {
 }
 
 // forget says, after a first line, how to remove the keys, each under the name that it was saved for.
-func (all savedKeys) forget(ctx context.Context, c *Client, first string) string {
+func (all savedKeys) forget(ctx context.Context, id *Identity, first string) string {
+	if id.Settings.Untrusted {
+		return "\n" + changeNoKey
+	}
 	if slices.ContainsFunc(all, func(k savedKey) bool { return k.Trusts() && k.Shared() }) {
 		return "\n" + keepShared
 	}
 	var ways []string
 	for _, k := range all {
 		same := slices.DeleteFunc(slices.Clone(all), func(o savedKey) bool { return o.under != k.under || !o.Trusts() })
-		ways = union(ways, c.forget(ctx, same.entries(), k.under.name))
+		ways = union(ways, id.client.forget(ctx, same.entries(), k.under.name))
 	}
 	return "\n" + first + "\n  " + strings.Join(ways, "\n  ")
 }
 
 // explain is [Identity.explain] for a key that is not among these.
-func (all savedKeys) explain(ctx context.Context, c *Client, shown hostkeys.Shown) string {
+func (all savedKeys) explain(ctx context.Context, id *Identity, shown hostkeys.Shown) string {
 	return "the host shows another key than the saved one" + all.list() + "\n  shown: " + hostkeys.Fingerprint(shown.Key) +
-		all.forget(ctx, c, "if it was reinstalled, remove the old key and run again:")
+		all.forget(ctx, id, "if it was reinstalled, remove the old key and run again:")
 }
 
 // takesFirstKey reports whether ssh would log in at this address without knowing the key.

@@ -82,5 +82,5 @@ func optionValue(s Settings, keyword string) string {
 		return ""
 	}
 	_, value, _ := strings.Cut(s.Options[i], "=")
-	return strings.Trim(value, ` "`)
+	return strings.Trim(value, ` "'`)
 }

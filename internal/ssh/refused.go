@@ -43,7 +43,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 			entries = c.identity.withWitnessed(ctx, c.key.entries(), last)
 			saved := slices.ContainsFunc(c.key, func(k savedKey) bool { return k.veto && k.Key == last.Key })
 			if !saved && c.identity.compare(last, entries) == keyUnknown {
-				e.Words = c.key.explain(ctx, c.client, last)
+				e.Words = c.key.explain(ctx, c.identity, last)
 				break
 			}
 		}
@@ -141,6 +141,9 @@ func (id *Identity) compare(s hostkeys.Shown, entries []hostkeys.Entry) keyStatu
 	return found
 }
 
+// changeNoKey takes the place of all advice about keys under --untrusted.
+const changeNoKey = "the map may lead this name to another machine, so change no key for it; connect once from a branch that you trust"
+
 // explain says which key was expected, which one the host showed, and what to change if the new
 // one is right. It contains no text of the host.
 func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked, entries []hostkeys.Entry) string {
@@ -165,15 +168,19 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		places[i] = e.String()
 	}
 	ignored := slices.IndexFunc(host.ignored, func(e hostkeys.Entry) bool { return e.Key == r.Key || e.Key == r.Authority })
-	const elsewhere = "the map may lead this name to another machine, so change no key for it; connect once from a branch that you trust"
+	disputed := slices.IndexFunc(host.disputed, func(e hostkeys.Entry) bool { return e.Key == r.Key })
 	switch {
 	case host.unforeseen && !revokes:
 		return fmt.Sprintf("ssh has chosen %s, which it didn't name when the run began, so no key counts for it\n%s\n"+
 			"a Match line or DNS has answered differently; run again", who, shown)
 	case id.Settings.Untrusted && len(entries) == 0:
-		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, elsewhere)
+		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, changeNoKey)
 	case id.Settings.Untrusted && !revokes:
-		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, elsewhere)
+		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, changeNoKey)
+	case !revokes && disputed >= 0 && len(entries) > 0:
+		return fmt.Sprintf("%s shows a key that deploy-ssh has saved, but your known hosts have another one\n  expected: %s\n  shown:    %s\n"+
+			"if the host's /etc/ssh has the shown key, add it to your known hosts or pin it\nif not, somebody else answers; remove that key:\n  %s",
+			who, strings.Join(places, "\n  expected: "), host.disputed[disputed], strings.Join(id.client.forget(ctx, host.disputed, host.knownAs), "\n  "))
 	case !revokes && ignored >= 0 && hostkeys.Exposed(host.ignored[ignored].File):
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n  shown:    %s\n%s",
 			who, strings.Join(places, "\n  expected: "), host.ignored[ignored], protect(host.ignored[ignored].File))
@@ -186,8 +193,8 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 			who, shown, strings.Join(id.Weakened, ", "))
 	case len(entries) == 0:
 		settings := id.Settings
-		if !r.Node {
-			settings.Options = nil // they are the node's alone
+		if !r.Node || host.strictBy() != "" {
+			settings.Options = nil // they are the node's alone, and strictBy is about the files
 		}
 		return fmt.Sprintf("%s shows an unknown key, and only known keys are accepted (%s, %s)\n%s\n  not in:   %s\n%s",
 			who, cmp.Or(host.strictBy(), "StrictHostKeyChecking yes"), setterOf(settings, "StrictHostKeyChecking"),

@@ -83,7 +83,7 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 	for _, tt := range []struct {
 		name, ours, users, client, fallback string
 		options                             []string
-		taken, pinned                       bool
+		taken, pinned, untrusted            bool
 		// says is a part of the refusal; empty for a login.
 		says string
 	}{
@@ -93,10 +93,11 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 		{name: "a command beside accept-new replaces no saved key", ours: "web <OTHER>", client: silent + lax, says: "verification failed"},
 		{name: "nor does accept-new for the address", ours: "10.0.0.5 <OTHER>", client: "Match host 10.*\n" + lax + "Match all\n" + strict,
 			options: []string{"HostName=10.0.0.5"}, says: "than the saved one"},
-		{name: "an option's file disputes our key", ours: "web <KEY>", options: []string{"GlobalKnownHostsFile=<ANOTHER>", "StrictHostKeyChecking=yes"}, says: "don't vouch for"},
+		{name: "an option's file disputes our key", ours: "web <KEY>", options: []string{"GlobalKnownHostsFile=<ANOTHER>", "StrictHostKeyChecking=yes"}, says: "but your known hosts have another one"},
 		{name: "and replaces it", ours: "web <OTHER>", options: []string{"GlobalKnownHostsFile=<SHOWN>"}},
 		{name: "a dispute is no first contact", ours: "web <OTHER>", users: "UserKnownHostsFile <THIRD>\n", options: []string{"StrictHostKeyChecking=accept-new"}, says: "than the saved one"},
-		{name: "unless no key is checked", ours: "web <OTHER>", users: "UserKnownHostsFile <THIRD>\n", options: []string{"StrictHostKeyChecking=no"}},
+		{name: "and brings an untrusted map no advice", ours: "vpn <KEY>\nweb <OTHER>", users: "UserKnownHostsFile <THIRD>\n", fallback: "vpn", untrusted: true, says: "change no key"},
+		{name: "a dispute stops no ssh that checks no key", ours: "web <OTHER>", users: "UserKnownHostsFile <THIRD>\n", options: []string{"StrictHostKeyChecking=no"}},
 		{name: "a pin without the witness", pinned: true, options: []string{"KnownHostsCommand=none"}},
 		{name: "is revoked all the same", pinned: true, ours: "@revoked db <KEY>", options: []string{"KnownHostsCommand=none"}, says: "verification failed"},
 		{name: "a file replaces a pin", pinned: true, options: []string{"UserKnownHostsFile=/dev/null"}, says: "take the place of its pin"},
@@ -107,7 +108,7 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 		{name: "an option ends the command", users: silent + lax, options: []string{"KnownHostsCommand=none"}},
 		{name: "a strict option lets our key count", ours: "web <KEY>", options: []string{"StrictHostKeyChecking=yes"}},
 		{name: "but not for a strict ssh", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking=yes"}, says: "an unknown key"},
-		{name: "a lax option does", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking=accept-new"}},
+		{name: "a lax option does", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking='accept-new'"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h, state := newReinstalled(t), t.TempDir()
@@ -119,7 +120,7 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 			}
 			c, system := clientWith(t, "XDG_STATE_HOME="+state), write(t, h.proxy()+fill(tt.users))
 			c.system.once.Do(func() { c.system.path = quoted(system) })
-			s := Settings{Host: "web", User: "root", Fallbacks: strings.Fields(tt.fallback)}
+			s := Settings{Host: "web", User: "root", Fallbacks: strings.Fields(tt.fallback), Untrusted: tt.untrusted}
 			for _, option := range tt.options {
 				s.Options = append(s.Options, fill(option))
 			}
