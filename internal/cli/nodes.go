@@ -371,9 +371,17 @@ func (f *mapFlags) readableConfig(p Process) (string, error) {
 	if !filepath.IsAbs(path) && p.Dir != "" {
 		path = filepath.Join(p.Dir, path)
 	}
-	file, err := os.Open(path)
-	if err != nil {
+	if err := rereadable(path); err != nil {
 		return "", fmt.Errorf("reading the ssh client configuration (%s or --ssh-config): %w", settings.KeyConfig, err)
 	}
-	return path, file.Close()
+	return path, nil
+}
+
+// rereadable says why a file doesn't give its text to each reader. A pipe gives it only to the first.
+func rereadable(path string) error {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && path != os.DevNull {
+		return fmt.Errorf("%s is not a regular file; write the text to one, because each connection reads it", path)
+	}
+	_, err := os.ReadFile(path)
+	return err
 }

@@ -143,11 +143,18 @@ func (c *Client) nothingToShow(ctx context.Context, e Effective) bool {
 	return err != nil
 }
 
-// home expands a leading ~/ as ssh does, which goes by the user's entry in the
+// home expands a leading ~/ or ~NAME/ as ssh does, which goes by the user's entry in the
 // password file and not by HOME.
 func (c *Client) home(path string) string {
-	rest, ok := strings.CutPrefix(path, "~/")
+	first, rest, _ := strings.Cut(path, "/")
+	name, ok := strings.CutPrefix(first, "~")
 	if !ok {
+		return path
+	}
+	if name != "" {
+		if u, err := user.Lookup(name); err == nil {
+			return filepath.Join(u.HomeDir, rest)
+		}
 		return path
 	}
 	if u, err := user.LookupId(strconv.Itoa(os.Getuid())); err == nil && u.HomeDir != "" {

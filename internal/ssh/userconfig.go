@@ -121,17 +121,32 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig,
 	}
 	wider := o
 	if id.files.clientConfig != "" {
-		// The operator may give one because ssh can't read the others, or not by an Include, which is stricter about owners.
-		if r, err = id.readings(ctx, to, ""); err != nil {
-			r.all, _ = c.askForEachSession(ctx, host, "-p", cmp.Or(to.port, "22"))
-		}
-		wider.addFiles(c, r.all)
+		wider.addFiles(c, id.replacedReadings(ctx, to))
 	}
 	if o.strict == "" {
 		o = wider
 	}
 	o.revoking = slices.Concat(wider.userFiles, wider.globalFiles)
 	return o, nil
+}
+
+// anyKeyword has ssh pass over keywords that it doesn't know, such as those for another system's ssh.
+const anyKeyword = "IgnoreUnknown *"
+
+// replacedReadings are those of the files that the client configuration has replaced. The operator may give one because ssh
+// can't read these, or not by an Include, which is stricter about owners. A note says if some remain unread.
+func (id *Identity) replacedReadings(ctx context.Context, to login) []Effective {
+	if r, err := id.readings(ctx, to, ""); err == nil {
+		return r.all
+	}
+	all, err := id.client.askForEachSession(ctx, to.host, "-o", anyKeyword, "-p", cmp.Or(to.port, "22"))
+	if err == nil {
+		return all
+	}
+	why, _, _ := strings.Cut(err.Error(), "\n")
+	id.Notes = union(id.Notes, []string{"ssh can't read your own ssh_config, so the known hosts that it names neither count nor revoke: " + why})
+	system, _ := id.readings(ctx, to, id.client.system.path)
+	return system.all
 }
 
 // readings are how ssh reads a configuration for a login.
@@ -145,8 +160,11 @@ type readings struct {
 // readings asks about the client configuration, or else about ssh's own files.
 func (id *Identity) readings(ctx context.Context, to login, clientConfig string) (readings, error) {
 	first := ""
+	if clientConfig != id.files.clientConfig {
+		first = anyKeyword + "\n"
+	}
 	if to.canonical != "" && to.aliases {
-		first = "CanonicalizePermittedCNAMEs none\n"
+		first += "CanonicalizePermittedCNAMEs none\n"
 	}
 	ask := func(lines string) ([]Effective, error) {
 		all, err := id.askUserFiles(ctx, to.host, first+lines, clientConfig)

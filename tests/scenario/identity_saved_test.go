@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
 func TestSavedKeys(t *testing.T) {
@@ -148,6 +149,22 @@ func ownKnownHosts(t *testing.T, w *identities) {
 		w.write(t, d, "/root/.ssh/config", "Nonsense yes\n", 0o600)
 		w.write(t, d, "/root/client.conf", "Port 2201\n", 0o600)
 		w.deploy(t, "web1", "", "-F /root/client.conf").want(t, "web1", verdict.Unchanged)
+
+		w.write(t, d, "/root/revoked", "@revoked * "+w.key1+"\n", 0o600)
+		w.write(t, d, "/root/.ssh/config", "Nonsense yes\nGlobalKnownHostsFile ~root/revoked\n", 0o600)
+		w.deploy(t, "web1", "", "-F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "/root/revoked line 1")
+
+		w.sh(t, d, "chmod 666 /root/.ssh/config")
+		o := w.deploy(t, "web1", "", "-F /root/client.conf")
+		o.want(t, "web1", verdict.Unchanged)
+		has(t, strings.Join(o.results["web1"].Notes, "\n"), "ssh can't read your own ssh_config", "Bad owner or permissions")
+
+		w.sh(t, d, "echo 'GlobalKnownHostsFile /root/revoked' >/etc/ssh/ssh_config.d/revoked.conf")
+		defer w.sh(t, d, "rm /etc/ssh/ssh_config.d/revoked.conf")
+		w.deploy(t, "web1", "", "-F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "/root/revoked line 1")
+	})
+	t.Run("a configuration from a pipe", func(t *testing.T) {
+		has(t, w.sh(t, d, "cd "+rigworld.Flake+"; ! echo StrictHostKeyChecking yes | deploy-ssh plan .#web1 -F /dev/stdin 2>&1"), "/dev/stdin is not a regular file")
 	})
 	t.Run("a revoked one", func(t *testing.T) {
 		// It is saved as a good one elsewhere.
