@@ -54,6 +54,16 @@ func (c *Client) forgetIn(ctx context.Context, file string, entries []hostkeys.E
 	return as + "sed -i.old " + shell.Quote(strings.Join(commands, ";")) + " " + shell.Quote(file)
 }
 
+// settle says how to end a dispute, if the host shows our key. Adding that key to the user's file is no way: the expected
+// one would then count, too, and may be a stranger's.
+func (c *Client) settle(ctx context.Context, host *checked, expected []hostkeys.Entry) string {
+	advice := "if the host's /etc/ssh has the shown key, pin it"
+	if !slices.ContainsFunc(expected, func(e hostkeys.Entry) bool { return e.Shared() || e.File == byCommand }) {
+		advice += ", or remove the other:\n  " + strings.Join(c.forget(ctx, expected, host.knownAs), "\n  ")
+	}
+	return advice + "\nif not, somebody else answers; remove the shown key:\n  " + strings.Join(c.forget(ctx, host.disputed, host.knownAs), "\n  ")
+}
+
 // keepShared is the advice where [Client.forget] would remove a line that is [hostkeys.Entry.Shared].
 const keepShared = "other hosts rely on such a line, so keep it\nif this one was reinstalled, give it its key or a certificate again,\nor pin the new key in a node's hostKey"
 

@@ -55,8 +55,8 @@ func (id *Identity) contradiction(ctx context.Context, what string, keys savedKe
 // deadlocked is the node at an address where a dispute has left no key; nil if there is none.
 func (id *Identity) deadlocked() *checked {
 	for _, at := range id.addresses() {
-		if !at.Pinned && at.checked[0].disputed != nil && at.checked[0].known() == nil {
-			return at.checked[0]
+		if h := at.checked; !at.Pinned && len(h) > 0 && h[0].disputed != nil && h[0].known() == nil {
+			return h[0]
 		}
 	}
 	return nil

@@ -178,9 +178,8 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	case id.Settings.Untrusted && !revokes:
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, changeNoKey)
 	case !revokes && disputed >= 0 && len(entries) > 0:
-		return fmt.Sprintf("%s shows a key that deploy-ssh has saved, but your known hosts have another one\n  expected: %s\n  shown:    %s\n"+
-			"if the host's /etc/ssh has the shown key, add it to your known hosts or pin it\nif not, somebody else answers; remove that key:\n  %s",
-			who, strings.Join(places, "\n  expected: "), host.disputed[disputed], strings.Join(id.client.forget(ctx, host.disputed, host.knownAs), "\n  "))
+		return fmt.Sprintf("%s shows a key that deploy-ssh has saved, but your known hosts have another one\n  expected: %s\n  shown:    %s\n%s",
+			who, strings.Join(places, "\n  expected: "), host.disputed[disputed], id.client.settle(ctx, host, entries))
 	case !revokes && ignored >= 0 && hostkeys.Exposed(host.ignored[ignored].File):
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n  shown:    %s\n%s",
 			who, strings.Join(places, "\n  expected: "), host.ignored[ignored], protect(host.ignored[ignored].File))
