@@ -241,7 +241,8 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 	lay := exec.CommandContext(t.Context(), "sh", "-ec", `ln -s mine alias; cd mine; touch flake.nix ../other/flake.nix; ln -s db.age same.age
 		ln -s ../other/prod.age out.age; ln -s out.age chain.age; ln -s ../other folder; ln -s /dev/zero zero.age; mkfifo pipe.age; truncate -s 1G large.age
 		cd ..; mkdir -p repo/.git repo/prod; touch repo/prod/flake.nix; cp mine/db.age repo; ln -s ../db.age repo/prod; ln -s ../mine repo/here; ln -s .git repo/git
-		mkdir -p repo/nested/.git; cp mine/db.age repo/nested; ln -s nested/db.age repo/nested.age`)
+		mkdir -p repo/nested/.git; cp mine/db.age repo/nested; ln -s nested/db.age repo/nested.age
+		mkdir -p repo/hg/.hg repo/jj/.jj repo/bare/objects; touch repo/bare/HEAD; for r in hg jj bare; do cp mine/db.age repo/$r; ln -s $r/db.age repo/$r.age; done`)
 	lay.Dir = d.dir
 	if out, err := lay.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -263,6 +264,7 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 		"mine/same.age": "", "alias/db.age": "", "other/prod.age": "", "repo/prod/db.age": "", "mine/long.age": "long.age: the secret is longer",
 		"mine/out.age": "leads out of", "alias/chain.age": "leads out of", "mine/folder/prod.age": "leads out of", "mine/folder/new.age": "leads out of",
 		"repo/nested.age": "leads out of", "repo/nested/db.age": "",
+		"repo/hg.age": "leads out of", "repo/jj.age": "leads out of", "repo/bare.age": "leads out of", "repo/hg/db.age": "",
 		"repo/git/new.age": "leads out of", "mine/zero.age": "leads out of", "mine/pipe.age": "not a regular file", "mine/large.age": "longer than 1 MiB",
 	} {
 		_, err := vault.OpenFile(d.process("").local(), name)

@@ -89,22 +89,36 @@ func staysInCheckout(path string) error {
 		if err != nil {
 			return err
 		}
-		top := cmp.Or(nearestWith(dir, ".git"), nearestWith(dir, "flake.nix"), "/")
+		top := cmp.Or(nearest(dir, has(".git")), nearest(dir, has("flake.nix")), "/")
 		below, _ := filepath.Rel(top, target)
 		linked := target != filepath.Join(dir, filepath.Base(path))
-		intoGit := slices.Contains(strings.Split(strings.ToLower(below), "/"), ".git")
-		intoNested := nearestWith(target, ".git") != nearestWith(dir, ".git")
-		if !filepath.IsLocal(below) || linked && (intoGit || intoNested) {
+		intoHistory := slices.ContainsFunc(strings.Split(strings.ToLower(below), "/"), func(name string) bool { return slices.Contains(histories, name) })
+		intoNested := nearest(target, isRepository) != nearest(dir, isRepository)
+		if !filepath.IsLocal(below) || linked && (intoHistory || intoNested) {
 			return fmt.Errorf("the link %q leads out of the files of %q, to %q; if you mean that, name it without the link", path, top, target)
 		}
 	}
 	return nil
 }
 
-// nearestWith returns dir or the first folder above it that has this name in it; empty if none has.
-func nearestWith(dir, name string) string {
+// histories are the names under which version control keeps its data in a checkout.
+var histories = []string{".git", ".hg", ".jj", ".sl", ".svn", ".bzr", ".pijul", "_darcs", ".fslckout"}
+
+// isRepository reports whether a folder is the top of a checkout, or a bare git repository. A colleague can imitate one,
+// so the answer may only forbid a link.
+func isRepository(dir string) bool {
+	return slices.ContainsFunc(histories, func(name string) bool { return has(name)(dir) }) || has("HEAD")(dir) && has("objects")(dir)
+}
+
+// has tests a folder for a name.
+func has(name string) func(dir string) bool {
+	return func(dir string) bool { return exists(filepath.Join(dir, name)) }
+}
+
+// nearest returns dir or the first folder above it that passes the test; empty if none does.
+func nearest(dir string, passes func(string) bool) string {
 	for ; dir != "/"; dir = filepath.Dir(dir) {
-		if exists(filepath.Join(dir, name)) {
+		if passes(dir) {
 			return dir
 		}
 	}
