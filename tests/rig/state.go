@@ -161,6 +161,10 @@ func (r *Rig) Down(ctx context.Context) error {
 	for _, h := range r.Hosts() {
 		h.reap()
 	}
+	// Many files take long on a busy disk, and other rigs wait for the lock. No sweep touches a rig that has an owner.
+	if r.owner != nil && checkUnmounted(r.dir) == nil {
+		_ = os.RemoveAll(filepath.Join(r.dir, "hosts")) // remove reports what is left
+	}
 	all, err := lock(ctx, filepath.Join(base, ".lock"))
 	if err != nil {
 		return err
@@ -275,14 +279,8 @@ func remove(name string) error {
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	// Its mounts went with the keeper. Should one be here nevertheless,
-	// removing through it would empty what is mounted.
-	mounts, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil {
+	if err := checkUnmounted(dir); err != nil {
 		return err
-	}
-	if strings.Contains(string(mounts), " "+dir+"/") {
-		return fmt.Errorf("%s still has something mounted in it", dir)
 	}
 	script := filepath.Join(dir, "cgroups.sh")
 	if err := scriptFile(script, "mount -t cgroup2 cgroup2 /sys/fs/cgroup\n"+
@@ -293,6 +291,16 @@ func remove(name string) error {
 		return fmt.Errorf("removing its cgroups: %w: %s", err, out)
 	}
 	return os.RemoveAll(dir)
+}
+
+// checkUnmounted precedes each removal. A rig's mounts went with its keeper. Should one be here nevertheless,
+// removing through it would empty what is mounted.
+func checkUnmounted(dir string) error {
+	mounts, err := os.ReadFile("/proc/self/mountinfo")
+	if err == nil && strings.Contains(string(mounts), " "+dir+"/") {
+		return fmt.Errorf("%s still has something mounted in it", dir)
+	}
+	return err
 }
 
 func names() ([]string, error) {
