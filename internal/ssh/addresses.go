@@ -108,12 +108,15 @@ func (c *Connection) openAny(ctx context.Context, urgent bool) error {
 		return err
 	} else if won.connection, err = c.firstLogin(ctx, won, urgent); err != nil {
 		return err
-	} else {
-		c.Notes = append(c.Notes, won.at.keepFirstKeys(ctx)...)
 	}
 	if won == nil {
 		return noAddress(all)
 	}
+	onTheWay := won.at.checked
+	if len(key) > 0 { // the node's key is saved, if only for another address
+		onTheWay = onTheWay[1:]
+	}
+	c.Notes = union(c.Notes, won.at.keepFirstKeys(ctx, onTheWay))
 	// Sessions and Nix know one socket, whichever address is behind it.
 	if err := os.Rename(won.connection.controlPath, c.controlPath); err != nil {
 		won.connection.Close()

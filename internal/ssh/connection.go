@@ -76,7 +76,7 @@ func (id *Identity) Connect(ctx context.Context) (*Connection, error) {
 		c.Notes = append(c.Notes, unprepared)
 	}
 	if len(id.Fallbacks) == 0 {
-		c.Notes = append(c.Notes, id.keepFirstKeys(ctx)...)
+		c.Notes = append(c.Notes, id.keepFirstKeys(ctx, id.checked)...)
 	}
 	return c, nil
 }

@@ -47,6 +47,9 @@ func (id *Identity) saveForPort(ctx context.Context, h *checked) bool {
 		return false
 	}
 	portless, _ := id.client.lookUp(ctx, h.files, host)
+	if h.knownOnly { // it takes no first key, and a copy would outlive the line in a file that somebody maintains
+		portless = slices.DeleteFunc(portless, func(e hostkeys.Entry) bool { return id.keeperOf(h, e.File) != byUs })
+	}
 	for _, shown := range id.shown() {
 		for _, e := range portless {
 			if shown.Host == h.name && e.Marker == "" && e.Key == shown.Key {
@@ -102,11 +105,11 @@ func (id *Identity) prepareSaving() (note string, err error) {
 	return "", nil
 }
 
-// keepFirstKeys follows a first login. It returns notes about first keys that could not be saved, and about saved ones that
+// keepFirstKeys follows a login by way of these hosts. It returns notes about first keys that could not be saved, and about saved ones that
 // did not count.
-func (id *Identity) keepFirstKeys(ctx context.Context) []string {
+func (id *Identity) keepFirstKeys(ctx context.Context, hosts []*checked) []string {
 	var notes []string
-	for _, h := range id.checked {
+	for _, h := range hosts {
 		if h.known() != nil || h.strictBy() != "" || id.Settings.Check == Strict || id.Settings.Untrusted {
 			continue
 		}

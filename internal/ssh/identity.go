@@ -94,7 +94,7 @@ func (id *Identity) Trust() string {
 	if id.Here != nil {
 		return "not needed on this machine"
 	}
-	if h := id.deadlocked(); h != nil && !h.unchecked {
+	if h := id.deadlocked(); h != nil && (!h.unchecked || len(id.Fallbacks) > 0) {
 		return "disputed: " + h.disputed[0].File + " and your known hosts have different ones"
 	}
 	if len(id.Fallbacks) > 0 && !id.Pinned {

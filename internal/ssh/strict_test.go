@@ -106,6 +106,8 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 		{name: "a command names a key", client: "KnownHostsCommand /bin/cat <SHOWN>\n"},
 		{name: "a command names a taken key", client: "KnownHostsCommand /bin/cat <SHOWN>\n", taken: true, says: "verification failed"},
 		{name: "an option ends the command", users: silent + lax, options: []string{"KnownHostsCommand=none"}},
+		{name: "but not in quotes", users: silent + lax, options: []string{"KnownHostsCommand='none'"}, says: "verification failed"},
+		{name: "a disputed key is not to be added", ours: "web <KEY>", users: "UserKnownHostsFile <THIRD>\n", says: "pin it, or remove the other:\n  ssh-keygen"},
 		{name: "a strict option lets our key count", ours: "web <KEY>", options: []string{"StrictHostKeyChecking=yes"}},
 		{name: "but not for a strict ssh", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking=yes"}, says: "an unknown key"},
 		{name: "a lax option does", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking='accept-new'"}},

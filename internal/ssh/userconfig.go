@@ -107,7 +107,7 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig,
 	option := func(keyword string, values ...string) bool {
 		return host == id.Settings.Host && slices.Contains(values, strings.ToLower(optionValue(id.Settings, keyword)))
 	}
-	if option("KnownHostsCommand", "none") {
+	if option("KnownHostsCommand", "none") && id.Effective.Get("knownhostscommand") == "" { // in quotes, it is a command
 		o.command = ""
 	}
 	switch {
@@ -144,9 +144,11 @@ func (id *Identity) replacedReadings(ctx context.Context, to login) []Effective 
 		return all
 	}
 	why, _, _ := strings.Cut(err.Error(), "\n")
-	id.Notes = union(id.Notes, []string{"ssh can't read your own ssh_config, so the known hosts that it names neither count nor revoke: " + why})
+	id.Notes = union(id.Notes, []string{"ssh can't read one of its own configurations, so the known hosts that this one names neither count nor revoke: " + strings.TrimSpace(why)})
+	// One may be sound.
+	own, _ := id.readings(ctx, to, quoted(id.client.home("~/.ssh/config")))
 	system, _ := id.readings(ctx, to, id.client.system.path)
-	return system.all
+	return append(own.all, system.all...)
 }
 
 // readings are how ssh reads a configuration for a login.

@@ -157,10 +157,13 @@ func ownKnownHosts(t *testing.T, w *identities) {
 		w.sh(t, d, "chmod 666 /root/.ssh/config")
 		o := w.deploy(t, "web1", "", "-F /root/client.conf")
 		o.want(t, "web1", verdict.Unchanged)
-		has(t, strings.Join(o.results["web1"].Notes, "\n"), "ssh can't read your own ssh_config", "Bad owner or permissions")
+		has(t, strings.Join(o.results["web1"].Notes, "\n"), "ssh can't read one of its own configurations", "Bad owner or permissions")
 
 		w.sh(t, d, "echo 'GlobalKnownHostsFile /root/revoked' >/etc/ssh/ssh_config.d/revoked.conf")
 		defer w.sh(t, d, "rm /etc/ssh/ssh_config.d/revoked.conf")
+		w.deploy(t, "web1", "", "-F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "/root/revoked line 1")
+
+		w.sh(t, d, "chmod 600 /root/.ssh/config; echo Ciphers nosuch >/etc/ssh/ssh_config.d/revoked.conf")
 		w.deploy(t, "web1", "", "-F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "/root/revoked line 1")
 	})
 	t.Run("a configuration from a pipe", func(t *testing.T) {
