@@ -98,10 +98,13 @@ func readMessages(words string) messages {
 	return m
 }
 
-// disagree reports whether an sshd has answered that shares no algorithm with ssh, or whose key is too long for an
-// argument of the witness.
+// brokenExchange begins ssh's messages about an exchange of keys that fails before the witness has a key: no common algorithm,
+// a key that is malformed or too short, or one that is too long for an argument.
+var brokenExchange = regexp.MustCompile(`^(?:Unable to negotiate |ssh_dispatch_run_fatal: |Bad server host key: |KnownHostsCommand failed$)`)
+
+// disagree reports whether an sshd has answered with something that ssh rejects.
 func (m messages) disagree() bool {
-	return strings.HasPrefix(m.String(), "Unable to negotiate ") || slices.Contains(m.others, "KnownHostsCommand failed")
+	return slices.ContainsFunc(slices.Concat(m.known, m.others), brokenExchange.MatchString)
 }
 
 // noise reports whether a line has nothing to do with a failure.

@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"crypto/rand"
+	"crypto/rsa"
 	"errors"
 	"fmt"
 	"io"
@@ -352,6 +353,27 @@ func TestOneKeyForEachConnection(t *testing.T) {
 		saved, _ := os.ReadFile(home + "/deploy-ssh/known_hosts")
 		if n := s.exchanges.Load(); n != 2 || strings.Count(string(saved), "\n") != 1 {
 			t.Errorf("as a jump host %v: %d exchanges of keys; saved:\n%s", jumps, n, saved)
+		}
+	}
+}
+
+// ssh rejects these keys before it looks them up.
+func TestShortKeyIsNotOffline(t *testing.T) {
+	t.Setenv("GODEBUG", "rsa1024min=0")
+	for bits, options := range map[int][]string{1024: {"RequiredRSASize=2048"}, 768: nil} {
+		key, err := rsa.GenerateKey(rand.Reader, bits)
+		if err != nil {
+			t.Fatal(err)
+		}
+		signer, err := ssh.NewSignerFromKey(key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		host := newReinstalled(t)
+		host.signer.Store(&signer)
+		_, err = host.connect(t, nil, Settings{HostKeys: []string{otherKey}, Options: append(options, "HostKeyAlgorithms=rsa-sha2-256")})
+		if way, ok := errors.AsType[*remote.Error](err); !ok || !way.Awake || !strings.Contains(way.Words, "Invalid key length") {
+			t.Errorf("%d bits: %#v", bits, err)
 		}
 	}
 }
