@@ -34,6 +34,7 @@ const (
 	NewSecrets
 	NoSpecialisation
 	NoSandbox
+	KeyRevoked
 )
 
 // Cause is why a node failed.

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -36,7 +37,7 @@ present other keys, so compare the fingerprints with those on the hosts.`,
 }
 
 // showHostKeys prints the keys of one node after the other. It names a node without an
-// answer and goes on.
+// answer or with a revoked key, and goes on.
 func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error {
 	type entry struct {
 		HostKey string `json:"hostKey"`
@@ -61,9 +62,16 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error
 		if err != nil {
 			failed = true
 			say(p.Stderr, "%s: %s", n.Name, err)
-			if len(keys) == 0 {
-				continue
+		}
+		keys = slices.DeleteFunc(keys, func(key string) bool {
+			if id.Revokes(key) {
+				failed = true
+				say(p.Stderr, "%s: the host shows a revoked key, which is left out:\n  %s", n.Name, hostkeys.Fingerprint(key))
 			}
+			return id.Revokes(key)
+		})
+		if len(keys) == 0 {
+			continue
 		}
 		document.Nodes[n.Name] = entry{strings.Join(keys, "\n")}
 		if !asJSON {

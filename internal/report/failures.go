@@ -90,8 +90,8 @@ func (s screen) failure(group, below []Result) string {
 	if log := logOf(group); log != "" && s.brevity < terse {
 		text += label("output") + Printable(log) + "\n"
 	}
-	// One command only runs again; several are the verdict's advice, filled in.
-	if r.Next != "" && !s.clips(r) && (s.brevity == long || general && len(commands) < 2 || r.Next != r.Verdict.Row().Next) {
+	// One command only runs again; several are the verdict's advice, filled in. A command that removes a key needs its warning.
+	if r.Next != "" && !s.clips(r) && (s.brevity == long || r.Verdict == verdict.HostKeyRefused || general && len(commands) < 2 || r.Next != r.Verdict.Row().Next) {
 		text += flow(label("next"), r.Next, label(""), s.width)
 	}
 	for _, same := range commands {

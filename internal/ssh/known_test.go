@@ -18,6 +18,7 @@ import (
 	"github.com/sourcegraph/conc"
 	"golang.org/x/crypto/ssh"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -378,6 +379,9 @@ func TestRevokedPin(t *testing.T) {
 		}
 		if logins := h.logins.Swap(0); (logins == 0) != (says != "") || says != "" && !strings.Contains(fmt.Sprint(err), says) {
 			t.Errorf("@revoked %s: %d logins, %v", revoked, logins, err)
+		}
+		if why := cause.Of(err); (why.Kind == cause.KeyRevoked) != (says != "") {
+			t.Errorf("@revoked %s: the cause is %v", revoked, why)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
@@ -49,12 +50,16 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 		}
 		if c.identity.compare(last, entries) == keyTrusted {
 			if c.identity.Effective.revocationList() != "" && strings.Contains(e.Words, " revoked by file ") {
+				e.Known = cause.Cause{Kind: cause.KeyRevoked}
 				break // the known_hosts files don't know that, and no host may cause advice about them
 			}
 			// ssh accepted that key, so the sentence came from a host.
 			e.Awake = last.Node
 			e.Kind, e.Words = remote.Unreachable, m.unrefused()
 			break
+		}
+		if c.identity.compare(last, entries) == keyRevoked {
+			e.Known = cause.Cause{Kind: cause.KeyRevoked}
 		}
 		e.Words = c.identity.explain(ctx, last, host, entries) + "\nHost key verification failed."
 	case remote.LoginRefused:
@@ -162,7 +167,9 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows another key than the pinned one\n  expected: %s (%s)\n%s\nif the host was reinstalled, change the pin in %s",
 			who, strings.Join(pins, " or "), where, shown, where)
 	}
-	entries = slices.DeleteFunc(addEntries(entries, host.against(r.Key)), func(e hostkeys.Entry) bool { return e.Trusts() == revokes })
+	entries = slices.DeleteFunc(addEntries(entries, host.against(r.Key)), func(e hostkeys.Entry) bool {
+		return e.Trusts() == revokes || revokes && e.Key != r.Key && e.Key != r.Authority
+	})
 	places := make([]string, len(entries))
 	for i, e := range entries {
 		places[i] = e.String()

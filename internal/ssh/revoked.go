@@ -87,9 +87,12 @@ func (id *Identity) Vouched(keys []string) []string {
 			break
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
-		return slices.ContainsFunc(id.revoked, func(e hostkeys.Entry) bool { return sameKey(key, e.Key) })
-	})
+	return slices.DeleteFunc(slices.Clone(keys), id.Revokes)
+}
+
+// Revokes reports whether a known_hosts file marks the key as revoked.
+func (id *Identity) Revokes(key string) bool {
+	return slices.ContainsFunc(id.revoked, func(e hostkeys.Entry) bool { return sameKey(key, e.Key) })
 }
 
 // sameKey compares two public keys, whatever their comments.

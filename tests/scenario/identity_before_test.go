@@ -47,6 +47,11 @@ func showsHostKeys(t *testing.T, w *identities) {
 	if want := "ssh.hostKey = ''\n  " + strings.Join(keys, "\n  ") + "\n'';\n"; !strings.HasSuffix(text.Stdout, want) || text.Code != 0 {
 		t.Errorf("exit code %d, the text is\n%s\nwant it to end in\n%s\n%s", text.Code, text.Stdout, want, text.Stderr)
 	}
+	w.write(t, w.rig.Deployer, "/root/.ssh/known_hosts", "@revoked * "+keys[0]+"\n", 0o600)
+	o = w.program(t, `DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, "hostkeys .#web1")
+	if o.Code != 1 || !strings.Contains(o.Stderr, "web1: the host shows a revoked key") || strings.Contains(o.Stdout, keys[0]) || !strings.Contains(o.Stdout, keys[1]) {
+		t.Errorf("with a revoked key: exit code %d\n%s%s", o.Code, o.Stdout, o.Stderr)
+	}
 	// A host that is away is named, the others are shown.
 	w.write(t, w.rig.Deployer, "/root/settings.json", `{"nodes": {"web1": {"options": ["Port=1"]}, "web2": {"options": ["Port=2202"]}}}`, 0o644)
 	o = w.program(t, `DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, "hostkeys .#both")
