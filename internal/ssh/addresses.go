@@ -11,6 +11,7 @@ import (
 
 	"github.com/sourcegraph/conc"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
@@ -236,6 +237,9 @@ func noAddress(all []*attempt) error {
 		}
 	}
 	for _, a := range all {
+		if a.failure().Known.Kind == cause.KeyRevoked && e.Kind != remote.LoginRefused {
+			e.Known = a.failure().Known
+		}
 		text := a.err.Error()
 		if a.failure().Kind == remote.HostKeyRefused && e.Kind != remote.HostKeyRefused {
 			// Without the advice to remove the saved key, which would let a stranger in.

@@ -58,7 +58,10 @@ func (c *Client) forgetIn(ctx context.Context, file string, entries []hostkeys.E
 // one would then count, too, and may be a stranger's.
 func (c *Client) settle(ctx context.Context, host *checked, expected []hostkeys.Entry) string {
 	advice := "if the host's /etc/ssh has the shown key, pin it"
-	if !slices.ContainsFunc(expected, func(e hostkeys.Entry) bool { return e.Shared() || e.File == byCommand }) {
+	stays := func(e hostkeys.Entry) bool { // ssh-keygen removes all keys of a name from a file, so also the shown one
+		return e.Shared() || e.File == byCommand || slices.ContainsFunc(host.disputed, func(ours hostkeys.Entry) bool { return ours.File == e.File })
+	}
+	if !slices.ContainsFunc(expected, stays) {
 		advice += ", or remove the other:\n  " + strings.Join(c.forget(ctx, expected, host.knownAs), "\n  ")
 	}
 	return advice + "\nif not, somebody else answers; remove the shown key:\n  " + strings.Join(c.forget(ctx, host.disputed, host.knownAs), "\n  ")

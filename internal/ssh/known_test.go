@@ -385,3 +385,24 @@ func TestRevokedPin(t *testing.T) {
 		}
 	}
 }
+
+// However a key is revoked, the advice must not be to compare it with the host's own.
+func TestRevokedKeyHasItsCause(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
+	h := newReinstalled(t)
+	key := h.install(t)
+	marked, listed := "GlobalKnownHostsFile="+quoted(write(t, "@revoked * "+key+"\n")), "RevokedHostKeys="+quoted(write(t, key+"\n"))
+	for _, option := range []string{marked, listed} {
+		for _, fallbacks := range [][]string{nil, {"vpn"}} {
+			s := Settings{Host: "web", User: "root", HostKeys: []string{key}, Fallbacks: fallbacks, Options: []string{option}, ClientConfig: write(t, h.proxy())}
+			id, err := client(t).Prepare(t.Context(), "web1", s)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err = id.Connect(t.Context()); cause.Of(err).Kind != cause.KeyRevoked {
+				t.Errorf("%s, fallbacks %q: %#v", option, fallbacks, err)
+			}
+		}
+	}
+}

@@ -102,9 +102,11 @@ func readMessages(words string) messages {
 // a key that is malformed or too short, or one that is too long for an argument.
 var brokenExchange = regexp.MustCompile(`^(?:Unable to negotiate |ssh_dispatch_run_fatal: |Bad server host key: |KnownHostsCommand failed$)`)
 
-// disagree reports whether an sshd has answered with something that ssh rejects.
+// disagree reports whether an sshd has answered with something that ssh rejects. A connection that breaks is no such answer.
 func (m messages) disagree() bool {
-	return slices.ContainsFunc(slices.Concat(m.known, m.others), brokenExchange.MatchString)
+	return slices.ContainsFunc(slices.Concat(m.known, m.others), func(line string) bool {
+		return brokenExchange.MatchString(line) && !sentence(`ssh_dispatch_run_fatal: .*: ERRNO`).MatchString(line)
+	})
 }
 
 // noise reports whether a line has nothing to do with a failure.

@@ -291,3 +291,15 @@ func TestRefusedKeyIsNamed(t *testing.T) {
 		t.Errorf("kind %d, want %d with %q:\n%s", failed.Kind, remote.HostKeyRefused, shown, failed.Words)
 	}
 }
+
+func TestDisagree(t *testing.T) {
+	for words, want := range map[string]bool{
+		"ssh_dispatch_run_fatal: Connection to 10.0.0.1 port 22: invalid format": true,
+		"ssh_dispatch_run_fatal: Connection to UNKNOWN port 65535: Broken pipe":  false,
+		"Connection closed by 10.0.0.1 port 22":                                  false,
+	} {
+		if got := readMessages(words).disagree(); got != want {
+			t.Errorf("%s: %v, want %v", words, got, want)
+		}
+	}
+}

@@ -32,6 +32,10 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 			e.Known = c.identity.whyUnreachable(m)
 		}
 	case remote.HostKeyRefused:
+		listed := c.identity.Effective.revocationList() != "" && strings.Contains(e.Words, " revoked by file ")
+		if listed {
+			e.Known = cause.Cause{Kind: cause.KeyRevoked}
+		}
 		shown := c.identity.shown()
 		if len(shown) == 0 {
 			break // an option of the operator decided, and ssh read no file
@@ -49,8 +53,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 			}
 		}
 		if c.identity.compare(last, entries) == keyTrusted {
-			if c.identity.Effective.revocationList() != "" && strings.Contains(e.Words, " revoked by file ") {
-				e.Known = cause.Cause{Kind: cause.KeyRevoked}
+			if listed {
 				break // the known_hosts files don't know that, and no host may cause advice about them
 			}
 			// ssh accepted that key, so the sentence came from a host.
@@ -170,9 +173,9 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	entries = slices.DeleteFunc(addEntries(entries, host.against(r.Key)), func(e hostkeys.Entry) bool {
 		return e.Trusts() == revokes || revokes && e.Key != r.Key && e.Key != r.Authority
 	})
-	places := make([]string, len(entries))
-	for i, e := range entries {
-		places[i] = e.String()
+	var places []string
+	for _, e := range entries {
+		places = union(places, []string{e.String()})
 	}
 	ignored := slices.IndexFunc(host.ignored, func(e hostkeys.Entry) bool { return e.Key == r.Key || e.Key == r.Authority })
 	disputed := slices.IndexFunc(host.disputed, func(e hostkeys.Entry) bool { return e.Key == r.Key })

@@ -108,6 +108,7 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 		{name: "an option ends the command", users: silent + lax, options: []string{"KnownHostsCommand=none"}},
 		{name: "but not in quotes", users: silent + lax, options: []string{"KnownHostsCommand='none'"}, says: "verification failed"},
 		{name: "a disputed key is not to be added", ours: "web <KEY>", users: "UserKnownHostsFile <THIRD>\n", says: "pin it, or remove the other:\n  ssh-keygen"},
+		{name: "nor to be removed with the other", ours: "web <KEY>\nweb " + revokedKey, users: "UserKnownHostsFile <THIRD>\n", says: "pin it\nif not"},
 		{name: "a strict option lets our key count", ours: "web <KEY>", options: []string{"StrictHostKeyChecking=yes"}},
 		{name: "but not for a strict ssh", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking=yes"}, says: "an unknown key"},
 		{name: "a lax option does", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking='accept-new'"}},
