@@ -162,6 +162,17 @@ func TestWhoGetsCredentials(t *testing.T) {
 }
 
 // A branch chooses where a name of the user's ssh_config leads.
+// An alias of the map would otherwise file a known key under an address of its choice.
+func TestUntrustedRunSavesNoKey(t *testing.T) {
+	t.Parallel()
+	for _, untrusted := range []bool{false, true} {
+		s := Settings{Host: "web", User: "root", Check: Strict, Untrusted: untrusted, ClientConfig: write(t, "CheckHostIP yes\nUpdateHostKeys yes\n")}
+		if got := prepared(t, s).Effective; (got.Get("checkhostip") == "no") != untrusted || (got.Get("updatehostkeys") == "false") != untrusted {
+			t.Errorf("untrusted: %v; CheckHostIP %s, UpdateHostKeys %s", untrusted, got.Get("checkhostip"), got.Get("updatehostkeys"))
+		}
+	}
+}
+
 func TestUntrustedHostGetsNoVariable(t *testing.T) {
 	for _, untrusted := range []bool{false, true} {
 		id := prepared(t, Settings{Host: "web1", User: "root", Untrusted: untrusted, ClientConfig: write(t, "SetEnv TOKEN=secret\n")})

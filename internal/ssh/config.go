@@ -127,6 +127,9 @@ const hostKeyKeywords = `    GlobalKnownHostsFile /dev/null
     CheckHostIP no
 `
 
+// savesNoKey closes the ways in which even a strict ssh adds to a known_hosts file: further keys of the host, and its address.
+const savesNoKey = "    UpdateHostKeys no\n    CheckHostIP no\n"
+
 // config is the ssh_config of one node. The order of its blocks is the precedence:
 // forced values, the node's own, the operator's client configuration, the host
 // key values of the deploy, and last what plain ssh would read.
@@ -140,7 +143,7 @@ func config(s Settings, f files, t trusted, l limits) string {
 	if s.Untrusted {
 		// A stranger has chosen the host, so not even the operator's options open anything to it.
 		// The first SetEnv replaces all later ones, whose values can be secrets.
-		b.WriteString(t.closed(false) + "    SetEnv DEPLOY_SSH_UNTRUSTED=1\n")
+		b.WriteString(t.closed(false) + savesNoKey + "    SetEnv DEPLOY_SSH_UNTRUSTED=1\n")
 	}
 
 	// In ssh's second pass, a Host line would also match another host on the way whose HostName is this name.

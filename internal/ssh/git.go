@@ -66,15 +66,15 @@ var plainSSH = regexp.MustCompile(`^\s*((?:[\w./+-]*/)?ssh)[ \t]`)
 
 // wary are arguments, because they must also beat a file that the user's own command names. The first SetEnv replaces all
 // later ones.
-const wary = " -a -x -k -S none -o ClearAllForwardings=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o SetEnv=DEPLOY_SSH_UNTRUSTED=1"
+const wary = " -a -x -k -S none -o ClearAllForwardings=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o CheckHostIP=no -o SetEnv=DEPLOY_SSH_UNTRUSTED=1"
 
 // gitConfig is the ssh_config of git's ssh. The user's own files decide which hosts it trusts.
 func gitConfig(includes string, untrusted bool, l limits) string {
 	text := "# Written by deploy-ssh for one run: for the ssh that git starts.\n" + forced
 	last := "Match all\n" + l.String()
 	if untrusted {
-		text += "    StrictHostKeyChecking yes\n    UpdateHostKeys no\n" // a jump host's ssh gets this file, but no arguments
-		last += "    SendEnv -*\n    SendEnv GIT_PROTOCOL\n"             // this keyword adds up
+		text += "    StrictHostKeyChecking yes\n" + savesNoKey // a jump host's ssh gets this file, but no arguments
+		last += "    SendEnv -*\n    SendEnv GIT_PROTOCOL\n"   // this keyword adds up
 	}
 	return text + includes + last
 }
