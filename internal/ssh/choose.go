@@ -23,11 +23,12 @@ type source struct {
 type keeper int
 
 const (
-	// byAdmin: somebody does on purpose. These are the global files, the user's further ones, and those of an option.
+	// byAdmin: somebody does on purpose. These are the global files and those of an option.
 	byAdmin keeper = iota
 	// byUs: deploy-ssh does, and only if no file knows the host.
 	byUs
-	// byUser: the user's own ssh does, which doesn't read our files.
+	// byUser: the user's own ssh does, which doesn't read our files. That goes for each of its files, since another
+	// block of its configuration can name any of them first.
 	byUser
 	// byOthers: other users can write to the file.
 	byOthers

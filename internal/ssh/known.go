@@ -302,7 +302,7 @@ func (id *Identity) keeperOf(h *checked, file string) keeper {
 		return byOthers
 	case slices.Contains(id.ownFiles(), file):
 		return byUs
-	case slices.Contains(h.config.savesIn, file) || file == id.client.home("~/.ssh/known_hosts"):
+	case slices.Contains(h.config.userFiles, file) || file == id.client.home("~/.ssh/known_hosts"):
 		return byUser
 	}
 	return byAdmin

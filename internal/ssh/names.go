@@ -63,7 +63,6 @@ func (id *Identity) addFilesOfAddress(ctx context.Context, v *view, to login, ad
 	id.noteRevoked(there.revoking)
 	if v.strict == "" {
 		v.userFiles, v.globalFiles = slices.Concat(v.userFiles, there.userFiles), slices.Concat(v.globalFiles, there.globalFiles)
-		v.savesIn = slices.Concat(v.savesIn, there.savesIn)
 	}
 	return err
 }

@@ -109,6 +109,8 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 		{name: "but not in quotes", users: silent + lax, options: []string{"KnownHostsCommand='none'"}, says: "verification failed"},
 		{name: "a disputed key is not to be added", ours: "web <KEY>", users: "UserKnownHostsFile <THIRD>\n", says: "pin it, or remove the other:\n  ssh-keygen"},
 		{name: "nor to be removed with the other", ours: "web <KEY>\nweb " + revokedKey, users: "UserKnownHostsFile <THIRD>\n", says: "pin it\nif not"},
+		{name: "a further file of the user's replaces no key", ours: "web <OTHER>", users: "UserKnownHostsFile /nonexistent <SAVED>\n", says: "than the saved one"},
+		{name: "a global one does", ours: "web <OTHER>", users: "GlobalKnownHostsFile <SAVED>\n"},
 		{name: "a strict option lets our key count", ours: "web <KEY>", options: []string{"StrictHostKeyChecking=yes"}},
 		{name: "but not for a strict ssh", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking=yes"}, says: "an unknown key"},
 		{name: "a lax option does", ours: "web <KEY>", users: strict, options: []string{"StrictHostKeyChecking='accept-new'"}},
@@ -117,7 +119,7 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 			h, state := newReinstalled(t), t.TempDir()
 			key := h.install(t)
 			fill := strings.NewReplacer("<KEY>", key, "<OTHER>", otherKey, "<SHOWN>", quoted(write(t, "* "+key+"\n")), "<ANOTHER>", quoted(write(t, "* "+otherKey+"\n")),
-				"<THIRD>", quoted(write(t, "web "+revokedKey+"\n"))).Replace
+				"<SAVED>", quoted(write(t, "web "+key+"\n")), "<THIRD>", quoted(write(t, "web "+revokedKey+"\n"))).Replace
 			if err := errors.Join(os.Mkdir(state+"/deploy-ssh", 0o700), os.WriteFile(state+"/deploy-ssh/known_hosts", []byte(fill(tt.ours)+"\n"), 0o600)); err != nil {
 				t.Fatal(err)
 			}

@@ -13,8 +13,6 @@ type userConfig struct {
 	userFiles, globalFiles []string
 	// namedGlobal are the global ones that plain ssh would read with the node's options and the operator's configuration.
 	namedGlobal []string
-	// savesIn are those of the user's files in which it saves first keys.
-	savesIn []string
 	// revoking has these files, and those that the operator's client configuration has replaced.
 	revoking []string
 	// revocationList is its RevokedHostKeys.
@@ -245,9 +243,7 @@ func (id *Identity) askUserFiles(ctx context.Context, host, lines, clientConfig 
 
 func (o *userConfig) addFiles(c *Client, all []Effective) {
 	for _, e := range all {
-		user := c.files(e, userFiles)
-		o.userFiles, o.globalFiles = union(o.userFiles, user), union(o.globalFiles, c.files(e, globalFiles))
-		o.savesIn = union(o.savesIn, user[:min(1, len(user))])
+		o.userFiles, o.globalFiles = union(o.userFiles, c.files(e, userFiles)), union(o.globalFiles, c.files(e, globalFiles))
 	}
 }
 

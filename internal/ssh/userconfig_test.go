@@ -35,7 +35,7 @@ func TestOwn(t *testing.T) {
 		if len(got.userFiles) == 0 {
 			t.Errorf("%q: no known_hosts files", tt.config)
 		}
-		got.userFiles, got.globalFiles, got.namedGlobal, got.revoking, got.savesIn = nil, nil, nil, nil, nil
+		got.userFiles, got.globalFiles, got.namedGlobal, got.revoking = nil, nil, nil, nil
 		if diff := cmp.Diff(tt.want, got, cmp.AllowUnexported(userConfig{})); diff != "" {
 			t.Errorf("%q (-want +got):\n%s", tt.config, diff)
 		}
