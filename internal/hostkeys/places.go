@@ -14,12 +14,15 @@ type Places struct {
 	// Read are the other files that have keys of earlier runs.
 	Read []string
 	// Untrusted are files whose keys don't count, because we can't read them or others can
-	// write to them.
+	// write to them. A key that we can read there still keeps its host from being a new one.
 	Untrusted []string
 	// Index is the folder that remembers files beside keys, see [Places.Prepare].
 	// It is empty when the state directory can't be written.
 	Index string
 }
+
+// All returns the files in which earlier runs or this one may save keys.
+func (p Places) All() []string { return slices.Concat([]string{p.Write}, p.Read, p.Untrusted) }
 
 // Origin is all that the places depend on.
 type Origin struct {

@@ -50,8 +50,7 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 func (id *Identity) adoptRevocations(ctx context.Context, node Settings, hop *checked, e Effective) error {
 	c := id.client
 	if node.Key != "" {
-		places := c.places(c.absolute(node.Key))
-		id.noteRevoked(append(places.Read, places.Write))
+		id.noteRevoked(c.places(c.absolute(node.Key)).All())
 	}
 	unquoted := strings.NewReplacer(`"`, "", "'", "", "\t", " ")
 	for _, keyword := range []string{userFiles, globalFiles} {

@@ -117,6 +117,8 @@ func (id *Identity) Trust() string {
 		return fmt.Sprintf("not checked: StrictHostKeyChecking no (%s)", setter(id.Settings, "StrictHostKeyChecking"))
 	case id.checked[0].known() != nil:
 		return asKnown(id.checked[0].known())
+	case id.checked[0].vetoes != nil && id.checked[0].strictBy() == "":
+		return "saved in " + id.checked[0].vetoes[0].File + ", which doesn't count while others can write there"
 	case check == "true" || check == "yes":
 		return "checked strictly; none is saved in " + file
 	case len(id.KnownHosts) == 0 || id.KnownHosts[0] == id.client.passing():

@@ -406,3 +406,49 @@ func TestRevokedKeyHasItsCause(t *testing.T) {
 		}
 	}
 }
+
+// A chmod must not make a known host a new one, and the key in such a file must admit nobody.
+func TestExposedSavedKey(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
+	for name, tt := range map[string]struct {
+		opened, fallback, client string
+	}{
+		"the file": {opened: "known_hosts"}, "its folder": {}, "with a fallback": {fallback: "vpn"},
+		"beside accept-new": {client: "StrictHostKeyChecking accept-new\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, state, temp := newReinstalled(t), t.TempDir(), t.TempDir()
+			wantLogin := func(says string) {
+				t.Helper()
+				s := Settings{Host: "web", User: "root", Fallbacks: strings.Fields(tt.fallback), ClientConfig: write(t, "Host vpn\nProxyCommand false\nHost *\n"+h.proxy()+tt.client)}
+				id, err := clientWith(t, "XDG_STATE_HOME="+state, "HOME="+temp).Prepare(t.Context(), "web1", s)
+				if err != nil {
+					t.Fatal(err)
+				}
+				conn, err := id.Connect(t.Context())
+				if err == nil {
+					conn.Close()
+				}
+				if logins := h.logins.Swap(0); (logins > 0) != (says == "") || !strings.Contains(fmt.Sprint(err), says) {
+					t.Fatalf("%d logins, want the refusal %q: %v", logins, says, err)
+				}
+			}
+			chmod := func(mode os.FileMode) {
+				if err := os.Chmod(filepath.Join(state, "deploy-ssh", tt.opened), mode); err != nil {
+					t.Fatal(err)
+				}
+			}
+			wantLogin("")
+			chmod(0o770)
+			wantLogin("its file is not safe")
+			own := h.signer.Load()
+			h.install(t)
+			wantLogin("than the saved one")
+			chmod(0o700)
+			wantLogin("than the saved one")
+			h.signer.Store(own)
+			wantLogin("")
+		})
+	}
+}
