@@ -14,7 +14,7 @@ type Places struct {
 	// Read are the other files that have keys of earlier runs.
 	Read []string
 	// Untrusted are files whose keys don't count, because we can't read them or others can
-	// write to them. A key that we can read there still keeps its host from being a new one.
+	// write to them. A key that we can read there stops the connection to its host.
 	Untrusted []string
 	// Index is the folder that remembers files beside keys, see [Places.Prepare].
 	// It is empty when the state directory can't be written.

@@ -15,8 +15,7 @@ type source struct {
 	entries map[string][]hostkeys.Entry
 	// portless are its keys for these names without their port.
 	portless []hostkeys.Entry
-	// onlyVetoes marks a file of ours where the user's ssh is strict, or that others can write to: its keys keep others out, but
-	// don't count themselves.
+	// onlyVetoes marks a file of ours where the user's ssh is strict: its keys keep others out, but don't count themselves.
 	onlyVetoes bool
 }
 
@@ -44,10 +43,12 @@ type choice struct {
 	entries []hostkeys.Entry
 	// ignored are keys that don't count. Their files are not among files.
 	ignored []hostkeys.Entry
-	// vetoes are keys of ours that would count if the user's ssh were not strict, and their file protected.
+	// vetoes are keys of ours that would count if the user's ssh were not strict.
 	vetoes []hostkeys.Entry
 	// disputed are keys of ours that a file of the user or an administrator contradicts. They never count.
 	disputed []hostkeys.Entry
+	// unsafe are keys that only a file of ours has to which others can write. They stop the connection, see [Identity.refuseUnsafe].
+	unsafe []hostkeys.Entry
 	// confirming are all entries of the other files, under any name and also without the port.
 	confirming []hostkeys.Entry
 }
@@ -95,7 +96,7 @@ func (c *choice) setVetoesAside(sources []source) {
 		}
 		c.files = slices.DeleteFunc(c.files, func(file string) bool { return file == s.path })
 		for _, e := range s.entries[c.knownAs] {
-			if e.Trusts() && !c.confirms(e) && slices.Contains(c.entries, e) {
+			if e.Trusts() && !c.confirms(e) && !slices.Contains(c.disputed, e) {
 				c.drop(e)
 				c.vetoes = append(c.vetoes, e)
 			}

@@ -61,6 +61,9 @@ const riderHost = "deploy-ssh-node"
 
 // Connect opens the node's master connection.
 func (id *Identity) Connect(ctx context.Context) (*Connection, error) {
+	if err := id.refuseUnsafe(id.onAllWays(true)); err != nil {
+		return nil, err
+	}
 	unprepared, err := id.prepareSaving()
 	if err != nil {
 		return nil, err

@@ -94,6 +94,11 @@ func (id *Identity) Trust() string {
 	if id.Here != nil {
 		return "not needed on this machine"
 	}
+	for _, h := range id.onAllWays(true) {
+		if len(h.unsafe) > 0 {
+			return "refused: others can write to " + h.unsafe[0].File
+		}
+	}
 	if h := id.deadlocked(); h != nil && (!h.unchecked || len(id.Fallbacks) > 0) {
 		return "disputed: " + h.disputed[0].File + " and your known hosts have different ones"
 	}
@@ -117,8 +122,6 @@ func (id *Identity) Trust() string {
 		return fmt.Sprintf("not checked: StrictHostKeyChecking no (%s)", setter(id.Settings, "StrictHostKeyChecking"))
 	case id.checked[0].known() != nil:
 		return asKnown(id.checked[0].known())
-	case id.checked[0].vetoes != nil && id.checked[0].strictBy() == "":
-		return "saved in " + id.checked[0].vetoes[0].File + ", which doesn't count while others can write there"
 	case check == "true" || check == "yes":
 		return "checked strictly; none is saved in " + file
 	case len(id.KnownHosts) == 0 || id.KnownHosts[0] == id.client.passing():

@@ -275,8 +275,8 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err
 		names = union(names, []string{e.knownAs(other)})
 	}
 	files := slices.Clone(h.files)
-	if h.ours { // those that are not among its files only veto
-		files = union(files, present(id.ownFiles()))
+	if h.ours && h.config.strict != "" {
+		files = union(files, id.ownFiles())
 	}
 	var sources []source
 	for i, file := range files {
@@ -287,18 +287,21 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err
 		sources = append(sources, s)
 	}
 	h.choice, err = choose(names, sources)
-	h.fixed = h.ours && h.settled()
+	if h.fixed = h.ours && h.settled(); err != nil || !h.ours || h.unchecked {
+		return err
+	}
+	h.unsafe, err = id.unsafeKeys(ctx, h, names)
 	return err
 }
 
 // ownFiles are those in which deploy-ssh has saved keys, or will.
-func (id *Identity) ownFiles() []string { return id.places.All() }
+func (id *Identity) ownFiles() []string { return append([]string{id.places.Write}, id.places.Read...) }
 
 func (id *Identity) keeperOf(h *checked, file string) keeper {
 	switch {
 	case !h.ours:
 		return byAdmin
-	case hostkeys.Exposed(file) || slices.Contains(id.places.Untrusted, file):
+	case hostkeys.Exposed(file):
 		return byOthers
 	case slices.Contains(id.ownFiles(), file):
 		return byUs

@@ -441,10 +441,15 @@ func TestExposedSavedKey(t *testing.T) {
 			}
 			wantLogin("")
 			chmod(0o770)
-			wantLogin("its file is not safe")
+			wantLogin("a file that others can write to")
+			if tt.opened == "" {
+				wantLogin("chmod go-w")
+				chmod(0o777 | os.ModeSticky)
+				wantLogin("move your key file")
+			}
 			own := h.signer.Load()
 			h.install(t)
-			wantLogin("than the saved one")
+			wantLogin("a file that others can write to")
 			chmod(0o700)
 			wantLogin("than the saved one")
 			h.signer.Store(own)

@@ -23,7 +23,7 @@ func (id *Identity) view(ctx context.Context, to Hop, via string, e Effective) (
 	if v.userConfig, err = id.userConfig(ctx, loginOf(to.Host, via, e)); err != nil {
 		return v, err
 	}
-	id.noteRevoked(slices.Concat(id.ownFiles(), v.revoking))
+	id.noteRevoked(slices.Concat(id.places.All(), v.revoking))
 	if err := id.addFilesOfAddress(ctx, &v, loginOf(to.Host, via, e), e.Get("hostname")); err != nil {
 		return v, err
 	}

@@ -179,7 +179,6 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	}
 	ignored := slices.IndexFunc(host.ignored, func(e hostkeys.Entry) bool { return e.Key == r.Key || e.Key == r.Authority })
 	disputed := slices.IndexFunc(host.disputed, func(e hostkeys.Entry) bool { return e.Key == r.Key })
-	exposed := slices.IndexFunc(host.vetoes, func(e hostkeys.Entry) bool { return e.Key == r.Key && id.keeperOf(host, e.File) == byOthers })
 	switch {
 	case host.unforeseen && !revokes:
 		return fmt.Sprintf("ssh has chosen %s, which it didn't name when the run began, so no key counts for it\n%s\n"+
@@ -188,8 +187,6 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, changeNoKey)
 	case id.Settings.Untrusted && !revokes:
 		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, changeNoKey)
-	case !revokes && exposed >= 0 && len(entries) == 0:
-		return fmt.Sprintf("%s shows the saved key, but its file is not safe\n  shown:    %s\n%s", who, host.vetoes[exposed], protect(host.vetoes[exposed].File))
 	case !revokes && disputed >= 0 && len(entries) > 0:
 		return fmt.Sprintf("%s shows a key that deploy-ssh has saved, but your known hosts have another one\n  expected: %s\n  shown:    %s\n%s",
 			who, strings.Join(places, "\n  expected: "), host.disputed[disputed], id.client.settle(ctx, host, entries))

@@ -25,6 +25,9 @@ var keyTypes = []string{
 // ShowHostKeys returns the public keys that the node shows, over the node's own way,
 // jump hosts and all. No login on the node is tried. The error is an [*remote.Error] when it showed none.
 func (id *Identity) ShowHostKeys(ctx context.Context) ([]string, error) {
+	if err := id.refuseUnsafe(id.onAllWays(false)); err != nil {
+		return nil, err
+	}
 	// Jump hosts' first keys are saved; where they can't be, the node's are shown all the same.
 	if _, err := id.prepareSaving(); err != nil {
 		return nil, err

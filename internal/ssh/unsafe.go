@@ -1,0 +1,63 @@
+package ssh
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+)
+
+// unsafeKeys are a host's keys in files of ours that others can write to, without those that its other files have, too.
+func (id *Identity) unsafeKeys(ctx context.Context, h *checked, names []string) (unsafe []hostkeys.Entry, err error) {
+	for _, name := range names {
+		entries, err := id.client.lookUp(ctx, id.places.Untrusted, name)
+		if err != nil {
+			return nil, err
+		}
+		unsafe = addEntries(unsafe, entries)
+	}
+	known := slices.Concat(h.entries, h.withheld())
+	return slices.DeleteFunc(unsafe, func(e hostkeys.Entry) bool { return !e.Trusts() || hasKey(known, e.Key) }), nil
+}
+
+// refuseUnsafe is the error if one of the hosts has such a key. It may be planted, so it can't count. It may be the one that
+// we have saved, so no other can count either.
+func (id *Identity) refuseUnsafe(hosts []*checked) error {
+	for _, h := range hosts {
+		if len(h.unsafe) == 0 {
+			continue
+		}
+		words := fmt.Sprintf("a key of %s is in a file that others can write to\n  saved: %s\n%s", h.name, h.unsafe[0], id.makeSafe(h.unsafe[0].File))
+		return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host, Words: words}
+	}
+	return nil
+}
+
+// makeSafe is the advice about such a file.
+func (id *Identity) makeSafe(file string) string {
+	dir := filepath.Dir(file)
+	if id.Settings.Untrusted {
+		return changeNoKey
+	}
+	if info, err := os.Stat(dir); err == nil && info.Mode()&os.ModeSticky != 0 { // such as /tmp, which must stay open
+		return "pin the host, or move your key file to a folder of your own"
+	}
+	return "pin the host, or check each key in that file; then see that you or root\nown the file and its folder, and run:\n  chmod go-w " + shell.Quote(file) + " " + shell.Quote(dir)
+}
+
+// onAllWays are the hosts that are checked at any of the node's addresses, with the node or only its jump hosts.
+func (id *Identity) onAllWays(withNode bool) (hosts []*checked) {
+	for _, at := range id.addresses() {
+		if withNode || at.Pinned {
+			hosts = append(hosts, at.checked...)
+		} else {
+			hosts = append(hosts, at.checked[1:]...)
+		}
+	}
+	return hosts
+}
