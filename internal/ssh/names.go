@@ -71,12 +71,19 @@ func (id *Identity) addFilesOfAddress(ctx context.Context, v *view, to login, ad
 // behind a proxy.
 var askedDNS = regexp.MustCompile(`resolve_canonicalize: attempting "([^"]+)" =>`)
 
+// anchoredName is in that log if the name ends in a dot. ssh removes the dot only if DNS knows the name.
+const anchoredName = "resolve_canonicalize: name is fully qualified"
+
 // otherNames are those among which DNS chooses for a host, with CanonicalizeHostname.
 func (id *Identity) otherNames(ctx context.Context, to Hop, e Effective) (names []string, err error) {
 	if !e.canonicalizes() {
 		return nil, nil
 	}
 	_, log, err := id.client.askWithLog(ctx, append([]string{"-vvv", "-F", id.file("config"), "-N"}, to.args()...)...)
+	if strings.Contains(log, anchoredName) {
+		name := strings.TrimSuffix(e.Get("hostname"), ".")
+		return []string{name, name + "."}, nil
+	}
 	asked := askedDNS.FindStringSubmatch(log)
 	if asked == nil {
 		return nil, err

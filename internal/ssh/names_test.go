@@ -27,6 +27,7 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 	pinned := Settings{Host: "web", HostKeys: []string{"<KEY>"}}
 	ownFile := Settings{Host: "web", Options: []string{"UserKnownHostsFile=<OWN>"}}
 	emptyFile := Settings{Host: "web", Options: []string{"UserKnownHostsFile=/dev/null"}}
+	dotted := Settings{Host: "web", Options: []string{"HostName=web.<A>."}}
 	web, roaming := Settings{Host: "web"}, Settings{Host: "web", Fallbacks: []string{"192.0.2.1"}}
 	for _, tt := range []struct {
 		name, config, saved string
@@ -37,6 +38,11 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 		{"the node under the short name", domains, "web.<A> <KEY>", web, true},
 		{"a stranger at a fallback", domains + away, "web.<A> <OTHER>", roaming, false},
 		{"the node at a fallback", domains + away, "web.<A> <KEY>", roaming, true},
+		{"a stranger under a name that keeps its dot", domains, "web.<A> <OTHER>", dotted, false},
+		{"the node under that name", domains, "web.<A> <KEY>", dotted, true},
+		{"a new host under that name", domains, "", dotted, true},
+		{"strict for the name without its dot", domains + "Host *.<A>\nStrictHostKeyChecking yes\nHost *\n", "", dotted, false},
+		{"a pin, revoked for that name", domains + listFor("*.<A>"), "", Settings{Host: "web", Options: dotted.Options, HostKeys: pinned.HostKeys}, false},
 		{"a new host with a full name", domains, "*.<A> <OTHER>", Settings{Host: "web.b.test"}, true},
 		{"a new host with a HostName", domains + "HostName web.b.test\n", "*.<A> <OTHER>", web, true},
 		{"a new host with an address", domains + "CanonicalizeMaxDots 5\n", "*.<A> <OTHER>", Settings{Host: "192.0.2.1"}, true},
@@ -180,6 +186,11 @@ func TestDNSAvoidsNoPinOfAJumpHost(t *testing.T) {
 		if got := id.checked[0].pin.keys; (got != nil) != pinned {
 			t.Errorf("with a pin for %s, the jump host has %q", host, got)
 		}
+	}
+	id := prepared(t, Settings{Host: "192.0.2.1", HostKeys: []string{anyKey}, ClientConfig: config, Options: []string{"ProxyJump=gw." + domain + "."},
+		OtherPins: slices.Values([]Settings{{Host: "gw." + domain, HostKeys: []string{otherKey}}})})
+	if id.checked[0].pin.keys == nil {
+		t.Error("a jump host whose name keeps its dot has no pin")
 	}
 }
 
