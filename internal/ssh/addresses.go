@@ -139,7 +139,7 @@ func (c *Connection) loginAt(ctx context.Context, at *Identity, key savedKeys, u
 	if len(key) > 0 {
 		one.key = key.at(at)
 		var file string
-		file, err = (&RunDir{Path: one.dir}).Write("known", at.knownFile(one.key.entries(), "*", true))
+		file, err = (&RunDir{Path: one.dir}).Write("known", at.knownFile(one.key.entries(), "*", nil, true))
 		// On the command line, because jump hosts must not get these.
 		one.options = append(one.options, "-o", "StrictHostKeyChecking=yes", "-o", "UserKnownHostsFile="+file, "-o", "GlobalKnownHostsFile=/dev/null")
 	}

@@ -180,6 +180,21 @@ func firstKnown(names []string, sources []source) (c choice) {
 	return c
 }
 
+// authorities returns the names under which the sources have each authority.
+func authorities(names []string, sources []source) map[hostkeys.Entry][]string {
+	all := map[hostkeys.Entry][]string{}
+	for _, s := range sources {
+		for _, name := range names {
+			for _, e := range s.entries[name] {
+				if e.Marker == "cert-authority" {
+					all[e] = append(all[e], name)
+				}
+			}
+		}
+	}
+	return all
+}
+
 // known is the first entry that names a key to trust. If it is nil, ssh accepts the next key, unless one is withheld or the user's ssh is strict.
 func (c choice) known() *hostkeys.Entry {
 	for _, e := range c.entries {

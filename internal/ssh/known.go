@@ -33,6 +33,9 @@ type checked struct {
 	global []string
 	// names are those among which DNS chooses, see [Identity.otherNames].
 	names []string
+	// certifies has, for each authority, those of these names that its line covers. It counts for no other, since it may have
+	// certified another machine for that one.
+	certifies map[hostkeys.Entry][]string
 	// config is how the user's own ssh is set for it.
 	config userConfig
 	// noFirst is the setting by which that ssh is strict for another name or address of the host, if no key is known here.
@@ -64,6 +67,14 @@ func (h *checked) read() []string {
 // savedElsewhere reports whether the host's key is saved under another of its names than this one.
 func (h *checked) savedElsewhere(name string) bool {
 	return h.names != nil && h.knownAs != "" && h.knownAs != name
+}
+
+// under returns the entries without the authorities that don't count under this name.
+func (h *checked) under(name string, entries []hostkeys.Entry) []hostkeys.Entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e hostkeys.Entry) bool {
+		names, limited := h.certifies[e]
+		return limited && !slices.Contains(names, name)
+	})
 }
 
 // pin has the only keys that count for a host, and where the user wrote them.
@@ -286,6 +297,9 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err
 		}
 		sources = append(sources, s)
 	}
+	if h.names != nil {
+		h.certifies = authorities(names, sources)
+	}
 	h.choice, err = choose(names, sources)
 	if h.fixed = h.ours && h.settled(); err != nil || !h.ours || h.unchecked {
 		return err
@@ -314,18 +328,24 @@ func (id *Identity) keeperOf(h *checked, file string) keeper {
 // give writes the host's entries for ssh, under a name or a pattern. A host with a saved key gets no other file. Others can
 // add to those during the run, and ssh takes a key from them that is saved without the port if the host wraps it in any certificate.
 func (id *Identity) give(h *checked, name string, node bool) (err error) {
-	if text := id.knownFile(h.entries, name, node); h.ours && (h.fixed || text != "") {
+	if text := id.knownFile(h.entries, name, h.certifies, node); h.ours && (h.fixed || text != "") {
 		h.given, err = (&RunDir{Path: id.dir}).Write(fmt.Sprint("given", len(id.checked)), text)
 	}
 	return err
 }
 
 // knownFile is a known_hosts file with the entries, and with the revocations: the user's own command can take the place
-// of the witness, which names those.
-func (id *Identity) knownFile(entries []hostkeys.Entry, name string, node bool) string {
+// of the witness, which names those. An entry gets name, unless only has others for it.
+func (id *Identity) knownFile(entries []hostkeys.Entry, name string, only map[hostkeys.Entry][]string, node bool) string {
 	var lines strings.Builder
 	for _, e := range entries {
-		lines.WriteString(e.For(name))
+		names, limited := only[e]
+		if !limited {
+			names = []string{name}
+		}
+		for _, name := range names {
+			lines.WriteString(e.For(name))
+		}
 	}
 	return id.revocations(node) + lines.String()
 }

@@ -167,6 +167,38 @@ func TestOnlyTheSavedKeyCounts(t *testing.T) {
 	}
 }
 
+// An authority for one domain may have certified another domain's machine under the same short name.
+func TestAuthorityKeepsToItsNames(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
+	domain := strings.Repeat("a", 64)
+	for _, tt := range []struct {
+		pattern, port, saved string
+		login                bool
+	}{
+		{"*." + domain, "22", "", false}, {"*." + domain, "2222", "", false}, {"*,!web", "22", "", false},
+		{"*", "22", "", true}, {"web*", "2222", "", true}, {"*", "22", "web." + domain + " " + otherKey + "\n", true},
+	} {
+		h := newReinstalled(t)
+		known := write(t, tt.saved+"@cert-authority "+tt.pattern+" "+h.install(t)+"\n")
+		h.certify(t, "web")
+		c := clientWith(t, "XDG_STATE_HOME="+t.TempDir())
+		system := write(t, "CanonicalizeHostname always\nCanonicalDomains "+domain+"\nPort "+tt.port+"\nUserKnownHostsFile "+quoted(known)+"\n"+h.proxy())
+		c.system.once.Do(func() { c.system.path = quoted(system) })
+		id, err := c.Prepare(t.Context(), "web1", Settings{Host: "web", User: "root"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn, err := id.Connect(t.Context())
+		if err == nil {
+			conn.Close()
+		}
+		if logins := h.logins.Load(); (logins > 0) != tt.login || !tt.login && !strings.Contains(fmt.Sprint(err), "DNS has chosen the name") {
+			t.Errorf("%+v: %d logins, %v", tt, logins, err)
+		}
+	}
+}
+
 func TestFilesWithBlanks(t *testing.T) {
 	exists := func(file string) bool { return file == "/k h" || file == "/a" || file == "/two  blanks" }
 	want := []string{"/a", "/k h", "/missing", "/two  blanks"}

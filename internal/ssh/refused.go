@@ -52,7 +52,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 				break
 			}
 		}
-		if c.identity.compare(last, entries) == keyTrusted {
+		if c.identity.compare(last, host.under(last.Host, entries)) == keyTrusted {
 			if listed {
 				break // the known_hosts files don't know that, and no host may cause advice about them
 			}
