@@ -161,7 +161,6 @@ func TestWhoGetsCredentials(t *testing.T) {
 	}
 }
 
-// A branch chooses where a name of the user's ssh_config leads.
 // An alias of the map would otherwise file a known key under an address of its choice.
 func TestUntrustedRunSavesNoKey(t *testing.T) {
 	t.Parallel()
@@ -173,6 +172,7 @@ func TestUntrustedRunSavesNoKey(t *testing.T) {
 	}
 }
 
+// A branch chooses where a name of the user's ssh_config leads.
 func TestUntrustedHostGetsNoVariable(t *testing.T) {
 	for _, untrusted := range []bool{false, true} {
 		id := prepared(t, Settings{Host: "web1", User: "root", Untrusted: untrusted, ClientConfig: write(t, "SetEnv TOKEN=secret\n")})
