@@ -47,6 +47,7 @@ func TestAttacksOnTheWay(t *testing.T) {
 		{"first login", w.firstLogin},
 		{"a pinned node's machine", w.pinnedMachine},
 		{"a pinned jump host", w.pinnedJump},
+		{"DNS completes a pinned jump host", w.completedJump},
 		{"DNS chooses another name", w.canonicalName},
 		{"the user's KnownHostsCommand", w.knownHostsCommand},
 		{"a jump host that ssh -G doesn't name", w.hiddenJump},
@@ -133,6 +134,24 @@ func (w netWorld) pinnedJump(t *testing.T) {
 	w.deploy(t, "gateway", pinned("gw", w.web2.HostKey, "Port=22"), "--on web1 -F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows another key than the pinned one")
 	check()
 	w.deploy(t, "gateway", pinned("gw", w.gw.HostKey, "Port=22"), "--on web1").want(t, "web1", verdict.Unchanged)
+}
+
+// DNS can complete the name of the pinned node, also if it has no say in that of the jump host.
+func (w netWorld) completedJump(t *testing.T) {
+	w.sh(t, w.rig.Deployer, "cp /etc/hosts /root/hosts; echo "+w.gw.Addr+" gw.lan gw.lan. >>/etc/hosts; echo "+w.gw.Addr+" gw.lan.lan gw.lan.lan. >>/etc/hosts")
+	defer w.sh(t, w.rig.Deployer, "cat /root/hosts >/etc/hosts")
+	w.write(t, w.rig.Deployer, "/root/.ssh/config", "CanonicalizeHostname yes\nCanonicalDomains lan\n", 0o600)
+	settings := func(jump, key string) string {
+		return fmt.Sprintf(`{"nodes": {"web1": {"options": ["ProxyJump=%s"]}, "gw": {"host": "gw.lan", "hostKey": %q}}}`, jump, key)
+	}
+	check := w.noLogin(t, w.gw)
+	for _, jump := range []string{"gw.lan.", "gw"} {
+		w.deploy(t, "gateway", settings(jump, w.web2.HostKey), "--on web1").want(t, "web1", verdict.HostKeyRefused, "shows another key than the pinned one")
+	}
+	check()
+	for _, jump := range []string{"gw.lan.", "gw"} {
+		w.deploy(t, "gateway", settings(jump, w.gw.HostKey), "--on web1").want(t, "web1", verdict.Unchanged)
+	}
 }
 
 // Whoever answers DNS chooses among the CanonicalDomains, and the name without one.
