@@ -35,6 +35,7 @@ const (
 	NoSpecialisation
 	NoSandbox
 	KeyRevoked
+	NoAlgorithm
 )
 
 // Cause is why a node failed.

@@ -21,6 +21,8 @@ func (id *Identity) whyUnreachable(m messages) cause.Cause {
 	unresolved, unconnected := strings.HasPrefix(first, "ssh: Could not resolve "), strings.HasPrefix(first, "ssh: connect to host ")
 	address := name + " port " + id.Effective.Get("port")
 	switch {
+	case strings.HasPrefix(first, "Unable to negotiate "):
+		return cause.Cause{Kind: cause.NoAlgorithm}
 	case !unresolved && !unconnected && first != "Connection timed out during banner exchange":
 		return cause.Cause{}
 	case len(id.Hops) > 0: // this machine connects only to the first one

@@ -22,6 +22,7 @@ func TestWhyUnreachable(t *testing.T) {
 		{words: refused, hops: jump, want: cause.Cause{Kind: cause.JumpDown, Subject: "gate"}},
 		{words: "channel 0: open failed: connect failed: Connection refused", hops: jump},
 		{words: refused, proxy: "ssh -W %h:%p x"},
+		{words: "Unable to negotiate with x port 1: no matching host key type found. Their offer: ssh-ed25519", want: cause.Cause{Kind: cause.NoAlgorithm}},
 		{words: "hello"},
 	} {
 		id := Identity{Hops: tt.hops, Effective: Effective{"hostname": {"db"}, "port": {"22"}, "proxycommand": {tt.proxy}}}
