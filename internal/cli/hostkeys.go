@@ -64,11 +64,12 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error
 			say(p.Stderr, "%s: %s", n.Name, err)
 		}
 		keys = slices.DeleteFunc(keys, func(key string) bool {
-			if id.Revokes(key) {
+			revoked := id.Revokes(key)
+			if revoked {
 				failed = true
 				say(p.Stderr, "%s: the host shows a revoked key, which is left out:\n  %s", n.Name, hostkeys.Fingerprint(key))
 			}
-			return id.Revokes(key)
+			return revoked
 		})
 		if len(keys) == 0 {
 			continue

@@ -42,17 +42,15 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 		}
 		last := shown[len(shown)-1]
 		host := c.identity.hostOf(last)
-		entries, _ := c.identity.entriesOf(ctx, host, last.Host)
-		entries = c.identity.withWitnessed(ctx, entries, last)
+		entries, given := c.knownFor(ctx, last)
 		if last.Node && c.key != nil {
-			entries = c.identity.withWitnessed(ctx, c.key.entries(), last)
 			saved := slices.ContainsFunc(c.key, func(k savedKey) bool { return k.veto && k.Key == last.Key })
 			if !saved && c.identity.compare(last, entries) == keyUnknown {
 				e.Words = c.key.explain(ctx, c.identity, last)
 				break
 			}
 		}
-		if c.identity.compare(last, host.under(last.Host, entries)) == keyTrusted {
+		if c.identity.compare(last, given) == keyTrusted {
 			if listed {
 				break // the known_hosts files don't know that, and no host may cause advice about them
 			}
@@ -85,12 +83,21 @@ func (c *Connection) sawOtherKey(ctx context.Context) bool {
 	if len(shown) == 0 {
 		return false
 	}
-	last, entries := shown[len(shown)-1], c.key.entries()
-	if !last.Node || c.key == nil {
-		entries, _ = c.identity.entriesOf(ctx, c.identity.hostOf(last), last.Host)
+	last := shown[len(shown)-1]
+	entries, given := c.knownFor(ctx, last)
+	return len(entries) > 0 && c.identity.compare(last, given) != keyTrusted
+}
+
+// knownFor returns the entries for the host that showed a key, and those of them that ssh got under that name.
+func (c *Connection) knownFor(ctx context.Context, s hostkeys.Shown) (entries, given []hostkeys.Entry) {
+	if s.Node && c.key != nil {
+		entries = c.identity.withWitnessed(ctx, c.key.entries(), s)
+		return entries, entries
 	}
-	entries = c.identity.withWitnessed(ctx, entries, last)
-	return len(entries) > 0 && c.identity.compare(last, entries) != keyTrusted
+	host := c.identity.hostOf(s)
+	entries, _ = c.identity.entriesOf(ctx, host, s.Host)
+	entries = c.identity.withWitnessed(ctx, entries, s)
+	return entries, host.under(s.Host, entries)
 }
 
 // seesKeys reports whether ssh records each key before it logs in.
