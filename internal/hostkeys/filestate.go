@@ -56,8 +56,7 @@ func (p Places) Prepare() error {
 	if p.Index == "" || filepath.Base(p.Write) != besideKey {
 		return nil
 	}
-	sum := sha256.Sum256([]byte(p.Write))
-	link := filepath.Join(p.Index, hex.EncodeToString(sum[:8]))
+	link := p.link(p.Write)
 	if exists(link) {
 		return nil
 	}
@@ -68,6 +67,25 @@ func (p Places) Prepare() error {
 		return fmt.Errorf("remembering where host keys are saved: %w", err)
 	}
 	return nil
+}
+
+func (p Places) link(file string) string {
+	sum := sha256.Sum256([]byte(file))
+	return filepath.Join(p.Index, hex.EncodeToString(sum[:8]))
+}
+
+// LinkTo returns the link by which a file is remembered; empty if there is none.
+func (p Places) LinkTo(file string) string {
+	if p.Index == "" || !exists(p.link(file)) {
+		return ""
+	}
+	return p.link(file)
+}
+
+// CanProtect reports whether a chmod of a file and its folder can keep others out. A sticky folder, such as /tmp, must stay open.
+func CanProtect(file string) bool {
+	dir, err := os.Stat(filepath.Dir(file))
+	return err == nil && dir.Mode()&fs.ModeSticky == 0 && ours(filepath.Dir(file)) && ours(file)
 }
 
 // CanSave reports whether ssh can save a key in its own file at path, whoever owns it.

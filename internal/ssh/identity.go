@@ -94,10 +94,8 @@ func (id *Identity) Trust() string {
 	if id.Here != nil {
 		return "not needed on this machine"
 	}
-	for _, h := range id.onAllWays(true) {
-		if len(h.unsafe) > 0 {
-			return "refused: others can write to " + h.unsafe[0].File
-		}
+	if h := firstUnsafe(id.onAllWays(true)); h != nil {
+		return "refused: others can write to " + h.unsafe[0].File
 	}
 	if h := id.deadlocked(); h != nil && (!h.unchecked || len(id.Fallbacks) > 0) {
 		return "disputed: " + h.disputed[0].File + " and your known hosts have different ones"

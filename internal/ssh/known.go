@@ -301,7 +301,8 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err
 		h.certifies = authorities(names, sources)
 	}
 	h.choice, err = choose(names, sources)
-	if h.fixed = h.ours && h.settled(); err != nil || !h.ours || h.unchecked {
+	h.fixed = h.ours && h.settled()
+	if err != nil || !h.ours || h.unchecked {
 		return err
 	}
 	h.unsafe, err = id.unsafeKeys(ctx, h, names)

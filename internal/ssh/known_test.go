@@ -22,6 +22,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
 )
 
@@ -445,7 +446,7 @@ func TestExposedSavedKey(t *testing.T) {
 			if tt.opened == "" {
 				wantLogin("chmod go-w")
 				chmod(0o777 | os.ModeSticky)
-				wantLogin("move your key file")
+				wantLogin("add it to your own known hosts")
 			}
 			own := h.signer.Load()
 			h.install(t)
@@ -456,4 +457,50 @@ func TestExposedSavedKey(t *testing.T) {
 			wantLogin("")
 		})
 	}
+}
+
+// The folder of a key that is long gone can be anybody's now.
+func TestPlantedKeyInARememberedFile(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
+	h, state, folder := newReinstalled(t), t.TempDir(), t.TempDir()
+	file := filepath.Join(folder, "deploy-ssh.known_hosts")
+	places := hostkeys.Places{Write: file, Index: filepath.Join(state, "deploy-ssh", "known_hosts.d")}
+	if err := errors.Join(os.Chmod(folder, 0o700), places.Prepare(), os.Chmod(folder, 0o777|os.ModeSticky), os.WriteFile(file, []byte("gw "+otherKey+"\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	config := write(t, "Host inner\nProxyJump gw\nHost *\n"+h.proxy())
+	prepare := func(s Settings) *Identity {
+		s.User, s.ClientConfig = "root", config
+		id, err := clientWith(t, "XDG_STATE_HOME="+state).Prepare(t.Context(), "web1", s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return id
+	}
+	advice := "rm " + shell.Quote(places.LinkTo(file))
+	for _, s := range []Settings{{Host: "gw"}, {Host: "web", Fallbacks: []string{"gw"}}, {Host: "inner", HostKeys: []string{anyKey}}} {
+		id := prepare(s)
+		if _, err := id.Connect(t.Context()); !strings.HasSuffix(fmt.Sprint(err), advice) || !strings.HasPrefix(id.Trust(), "refused") {
+			t.Errorf("%s: the key is %s: %v", s.Host, id.Trust(), err)
+		}
+	}
+	if _, err := prepare(Settings{Host: "inner"}).ShowHostKeys(t.Context()); !strings.HasSuffix(fmt.Sprint(err), advice) || h.logins.Load() > 0 {
+		t.Errorf("%d logins: %v", h.logins.Load(), err)
+	}
+	wantLogin := func(s Settings) {
+		t.Helper()
+		conn, err := prepare(s).Connect(t.Context())
+		if err == nil {
+			conn.Close()
+		}
+		if h.logins.Swap(0) == 0 {
+			t.Errorf("no login: %v", err)
+		}
+	}
+	wantLogin(Settings{Host: "gw", HostKeys: []string{h.install(t)}})
+	if err := os.Remove(places.LinkTo(file)); err != nil {
+		t.Fatal(err)
+	}
+	wantLogin(Settings{Host: "gw"})
 }

@@ -3,7 +3,6 @@ package ssh
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -28,26 +27,36 @@ func (id *Identity) unsafeKeys(ctx context.Context, h *checked, names []string) 
 // refuseUnsafe is the error if one of the hosts has such a key. It may be planted, so it can't count. It may be the one that
 // we have saved, so no other can count either.
 func (id *Identity) refuseUnsafe(hosts []*checked) error {
+	h := firstUnsafe(hosts)
+	if h == nil {
+		return nil
+	}
+	words := fmt.Sprintf("a key of %s is in a file that others can write to\n  saved: %s\n%s", h.name, h.unsafe[0], id.makeSafe(h.unsafe[0].File))
+	return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host, Words: words}
+}
+
+func firstUnsafe(hosts []*checked) *checked {
 	for _, h := range hosts {
-		if len(h.unsafe) == 0 {
-			continue
+		if len(h.unsafe) > 0 {
+			return h
 		}
-		words := fmt.Sprintf("a key of %s is in a file that others can write to\n  saved: %s\n%s", h.name, h.unsafe[0], id.makeSafe(h.unsafe[0].File))
-		return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host, Words: words}
 	}
 	return nil
 }
 
 // makeSafe is the advice about such a file.
 func (id *Identity) makeSafe(file string) string {
-	dir := filepath.Dir(file)
 	if id.Settings.Untrusted {
 		return changeNoKey
 	}
-	if info, err := os.Stat(dir); err == nil && info.Mode()&os.ModeSticky != 0 { // such as /tmp, which must stay open
-		return "pin the host, or move your key file to a folder of your own"
+	if hostkeys.CanProtect(file) {
+		return "pin the host, or protect the file and check each key in it before the next run:\n  chmod go-w " + shell.Quote(file) + " " + shell.Quote(filepath.Dir(file))
 	}
-	return "pin the host, or check each key in that file; then see that you or root\nown the file and its folder, and run:\n  chmod go-w " + shell.Quote(file) + " " + shell.Quote(dir)
+	advice := "pin the host, or check that key and add it to your own known hosts"
+	if link := id.places.LinkTo(file); link != "" {
+		advice += "\nif that file has none of your keys, and your key file is elsewhere, run:\n  rm " + shell.Quote(link)
+	}
+	return advice
 }
 
 // onAllWays are the hosts that are checked at any of the node's addresses, with the node or only its jump hosts.
