@@ -19,6 +19,7 @@ func Find(o Origin) Places {
 	if !exists(o.Home) {
 		o.Home = "" // such as /nonexistent, which root could make
 	}
+	var all []Link
 	for _, state := range o.states() {
 		index := filepath.Join(filepath.Dir(state), indexName)
 		if !ours(index) {
@@ -26,12 +27,15 @@ func Find(o Origin) Places {
 		}
 		links, _ := os.ReadDir(index)
 		for _, link := range links {
-			if path, err := os.Readlink(filepath.Join(index, link.Name())); err == nil {
-				o.Remembered = append(o.Remembered, path)
+			path := filepath.Join(index, link.Name())
+			if file, err := os.Readlink(path); err == nil {
+				o.Remembered, all = append(o.Remembered, file), append(all, Link{path, file})
 			}
 		}
 	}
-	return Choose(o, inspect)
+	p := Choose(o, inspect)
+	p.Links = all
+	return p
 }
 
 // ErrTaken says that other users can now write to the file for new keys. They could not when it
@@ -56,7 +60,8 @@ func (p Places) Prepare() error {
 	if p.Index == "" || filepath.Base(p.Write) != besideKey {
 		return nil
 	}
-	link := p.link(p.Write)
+	sum := sha256.Sum256([]byte(p.Write))
+	link := filepath.Join(p.Index, hex.EncodeToString(sum[:8]))
 	if exists(link) {
 		return nil
 	}
@@ -69,23 +74,15 @@ func (p Places) Prepare() error {
 	return nil
 }
 
-func (p Places) link(file string) string {
-	sum := sha256.Sum256([]byte(file))
-	return filepath.Join(p.Index, hex.EncodeToString(sum[:8]))
-}
-
-// LinkTo returns the link by which a file is remembered; empty if there is none.
-func (p Places) LinkTo(file string) string {
-	if p.Index == "" || !exists(p.link(file)) {
-		return ""
-	}
-	return p.link(file)
-}
-
-// CanProtect reports whether a chmod of a file and its folder can keep others out. A sticky folder, such as /tmp, must stay open.
+// CanProtect reports whether we can keep others from a file by a chmod of it and its folder. A sticky folder, such as /tmp, must stay open.
 func CanProtect(file string) bool {
-	dir, err := os.Stat(filepath.Dir(file))
-	return err == nil && dir.Mode()&fs.ModeSticky == 0 && ours(filepath.Dir(file)) && ours(file)
+	for _, path := range []string{file, filepath.Dir(file)} {
+		var s unix.Stat_t
+		if unix.Stat(path, &s) != nil || !ours(path) || int(s.Uid) != os.Geteuid() || s.Mode&unix.S_ISVTX != 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // CanSave reports whether ssh can save a key in its own file at path, whoever owns it.

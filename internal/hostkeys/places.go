@@ -19,7 +19,12 @@ type Places struct {
 	// Index is the folder that remembers files beside keys, see [Places.Prepare].
 	// It is empty when the state directory can't be written.
 	Index string
+	// Links are those in the index of each state directory.
+	Links []Link
 }
+
+// Link remembers a file beside a key.
+type Link struct{ Path, File string }
 
 // All returns the files in which earlier runs or this one may save keys.
 func (p Places) All() []string { return slices.Concat([]string{p.Write}, p.Read, p.Untrusted) }

@@ -11,10 +11,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 )
 
-// whyUnreachable reads ssh's first sentence about a connection on which no host has shown a key. The subject comes
+// whyUnreachable reads ssh's first sentence about a connection on which the node has shown no key. The subject comes
 // from the configuration, never from the message.
 func (id *Identity) whyUnreachable(m messages) cause.Cause {
-	if len(m.known) == 0 {
+	if len(m.known) == 0 || id.sawKey() {
 		return cause.Cause{}
 	}
 	first, name, proxy := m.known[0], id.Effective.Get("hostname"), id.Effective.Get("proxycommand")
@@ -23,7 +23,7 @@ func (id *Identity) whyUnreachable(m messages) cause.Cause {
 	switch {
 	case strings.HasPrefix(first, "Unable to negotiate "):
 		return cause.Cause{Kind: cause.NoAlgorithm}
-	case !unresolved && !unconnected && first != "Connection timed out during banner exchange":
+	case len(id.shown()) > 0, !unresolved && !unconnected && first != "Connection timed out during banner exchange":
 		return cause.Cause{}
 	case len(id.Hops) > 0: // this machine connects only to the first one
 		return cause.Cause{Kind: cause.JumpDown, Subject: id.Hops[0].Host}

@@ -120,25 +120,26 @@ func (id *Identity) isHop(ctx context.Context, other Settings, i int, hop *check
 			way[1] = "ProxyCommand=false"
 		}
 	}
-	// DNS could lead that name away from the jump host's, so it also counts without a domain.
-	ways := [][]string{way, append([]string{"-o", "CanonicalDomains=none"}, way...)}
 	for _, name := range union([]string{id.Hops[i].Host}, leads) {
 		if !slices.ContainsFunc(addresses, func(address string) bool { return sameAddress(address, name) }) {
 			continue
 		}
 		port, _ := strconv.ParseUint(optionValue(other, "Port"), 10, 16) // without one, the client configuration decides
-		for _, options := range ways {
-			at, err := id.askHop(ctx, Hop{Host: name, Port: int(port)}, options...)
-			if err != nil {
-				return false, err
-			}
-			jumps, command := route(other, at)
-			mine, theirs := lastHop(id.Hops[:i]), lastHop(jumps)
-			if slices.Contains(leads, at.Get("hostname")) && at.Get("port") == e.Get("port") &&
-				sameAddress(mine.Host, theirs.Host) && cmp.Or(mine.Port, 22) == cmp.Or(theirs.Port, 22) &&
-				command == e.Get("proxycommand") {
-				return true, nil
-			}
+		node := Hop{Host: name, Port: int(port)}
+		at, err := id.askHop(ctx, node, way...)
+		named := at
+		if err == nil && !slices.Contains(leads, at.Get("hostname")) { // DNS may have added a domain, to avoid the pin
+			named, err = id.askHop(ctx, node, append([]string{"-o", "CanonicalDomains=none"}, way...)...)
+		}
+		if err != nil {
+			return false, err
+		}
+		jumps, command := route(other, at)
+		mine, theirs := lastHop(id.Hops[:i]), lastHop(jumps)
+		if slices.Contains(leads, named.Get("hostname")) && at.Get("port") == e.Get("port") &&
+			sameAddress(mine.Host, theirs.Host) && cmp.Or(mine.Port, 22) == cmp.Or(theirs.Port, 22) &&
+			command == e.Get("proxycommand") {
+			return true, nil
 		}
 	}
 	return false, nil

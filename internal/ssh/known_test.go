@@ -463,22 +463,23 @@ func TestExposedSavedKey(t *testing.T) {
 func TestPlantedKeyInARememberedFile(t *testing.T) {
 	t.Parallel()
 	tooltest.Need(t, "ssh", "ssh-keygen", "bash")
-	h, state, folder := newReinstalled(t), t.TempDir(), t.TempDir()
+	h, home, state, folder := newReinstalled(t), t.TempDir(), t.TempDir(), t.TempDir()
 	file := filepath.Join(folder, "deploy-ssh.known_hosts")
-	places := hostkeys.Places{Write: file, Index: filepath.Join(state, "deploy-ssh", "known_hosts.d")}
+	places := hostkeys.Places{Write: file, Index: filepath.Join(home, ".local/state/deploy-ssh/known_hosts.d")}
 	if err := errors.Join(os.Chmod(folder, 0o700), places.Prepare(), os.Chmod(folder, 0o777|os.ModeSticky), os.WriteFile(file, []byte("gw "+otherKey+"\n"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	config := write(t, "Host inner\nProxyJump gw\nHost *\n"+h.proxy())
 	prepare := func(s Settings) *Identity {
 		s.User, s.ClientConfig = "root", config
-		id, err := clientWith(t, "XDG_STATE_HOME="+state).Prepare(t.Context(), "web1", s)
+		id, err := clientWith(t, "XDG_STATE_HOME="+state, "HOME="+home).Prepare(t.Context(), "web1", s)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return id
 	}
-	advice := "rm " + shell.Quote(places.LinkTo(file))
+	links, _ := filepath.Glob(places.Index + "/*")
+	advice := "rm " + shell.Quote(links[0])
 	for _, s := range []Settings{{Host: "gw"}, {Host: "web", Fallbacks: []string{"gw"}}, {Host: "inner", HostKeys: []string{anyKey}}} {
 		id := prepare(s)
 		if _, err := id.Connect(t.Context()); !strings.HasSuffix(fmt.Sprint(err), advice) || !strings.HasPrefix(id.Trust(), "refused") {
@@ -499,7 +500,7 @@ func TestPlantedKeyInARememberedFile(t *testing.T) {
 		}
 	}
 	wantLogin(Settings{Host: "gw", HostKeys: []string{h.install(t)}})
-	if err := os.Remove(places.LinkTo(file)); err != nil {
+	if err := os.Remove(links[0]); err != nil {
 		t.Fatal(err)
 	}
 	wantLogin(Settings{Host: "gw"})

@@ -28,9 +28,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 	switch e.Kind {
 	case remote.Unreachable:
 		e.Awake = c.identity.sawKey() || m.disagree()
-		if len(c.identity.shown()) == 0 {
-			e.Known = c.identity.whyUnreachable(m)
-		}
+		e.Known = c.identity.whyUnreachable(m)
 	case remote.HostKeyRefused:
 		listed := c.identity.Effective.revocationList() != "" && strings.Contains(e.Words, " revoked by file ")
 		if listed {

@@ -53,8 +53,14 @@ func (id *Identity) makeSafe(file string) string {
 		return "pin the host, or protect the file and check each key in it before the next run:\n  chmod go-w " + shell.Quote(file) + " " + shell.Quote(filepath.Dir(file))
 	}
 	advice := "pin the host, or check that key and add it to your own known hosts"
-	if link := id.places.LinkTo(file); link != "" {
-		advice += "\nif that file has none of your keys, and your key file is elsewhere, run:\n  rm " + shell.Quote(link)
+	links := ""
+	for _, link := range id.places.Links {
+		if link.File == file {
+			links += " " + shell.Quote(link.Path)
+		}
+	}
+	if links != "" {
+		advice += "\nif that file has none of your keys, and your key file is elsewhere, run:\n  rm" + links
 	}
 	return advice
 }

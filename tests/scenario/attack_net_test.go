@@ -152,6 +152,9 @@ func (w netWorld) completedJump(t *testing.T) {
 	for _, jump := range []string{"gw.lan.", "gw"} {
 		w.deploy(t, "gateway", settings(jump, w.gw.HostKey), "--on web1").want(t, "web1", verdict.Unchanged)
 	}
+	// The node is another machine, at a port that only its full name has.
+	w.write(t, w.rig.Deployer, "/root/.ssh/config", "CanonicalizeHostname yes\nCanonicalDomains lan\nHost gw.lan.lan\nPort 2222\n", 0o600)
+	w.deploy(t, "gateway", settings("gw.lan:22", w.web2.HostKey), "--on web1").want(t, "web1", verdict.Unchanged)
 }
 
 // Whoever answers DNS chooses among the CanonicalDomains, and the name without one.
