@@ -180,6 +180,15 @@ func firstKnown(names []string, sources []source) (c choice) {
 	return c
 }
 
+// savedBefore returns the names that ssh tries before the chosen one, and for which a protected file has a host's own key. Such
+// a host exists, so DNS may have denied its name to lead ssh to another known host.
+func savedBefore(candidates []string, chosen string, sources []source) []string {
+	own := func(e hostkeys.Entry) bool { return e.Trusts() && !e.Shared() }
+	return slices.DeleteFunc(slices.Clone(candidates[:max(0, slices.Index(candidates, chosen))]), func(name string) bool {
+		return !slices.ContainsFunc(sources, func(s source) bool { return s.keeper != byOthers && slices.ContainsFunc(s.entries[name], own) })
+	})
+}
+
 // authorities returns the names under which the sources have each authority.
 func authorities(names []string, sources []source) map[hostkeys.Entry][]string {
 	all := map[hostkeys.Entry][]string{}

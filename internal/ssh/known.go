@@ -281,10 +281,11 @@ func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) 
 
 // findKnown looks for a key of the host in its files, under its name or else under one of the others.
 func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err error) {
-	names := []string{h.name}
+	var candidates []string
 	for _, other := range h.names {
-		names = union(names, []string{e.knownAs(other)})
+		candidates = append(candidates, e.knownAs(other))
 	}
+	names := union([]string{h.name}, candidates)
 	files := slices.Clone(h.files)
 	if h.ours && h.config.strict != "" {
 		files = union(files, id.ownFiles())
@@ -300,7 +301,7 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err
 	if h.names != nil {
 		h.certifies = authorities(names, sources)
 	}
-	h.choice, err = choose(names, sources)
+	h.choice, err = choose(union(savedBefore(candidates, h.name, sources), names), sources)
 	h.fixed = h.ours && h.settled()
 	if err != nil || !h.ours || h.unchecked {
 		return err

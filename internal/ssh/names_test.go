@@ -36,6 +36,9 @@ func TestSavedKeysAndTheConfiguration(t *testing.T) {
 	}{
 		{"a stranger under the short name", domains, "web.<A> <OTHER>", web, false},
 		{"the node under the short name", domains, "web.<A> <KEY>", web, true},
+		{"another known host under a later name", domains, "web.<A> <OTHER>\nweb <KEY>", web, false},
+		{"the node under both names", domains, "web.<A> <KEY>\nweb <KEY>", web, true},
+		{"a pattern for an earlier name", domains, "*.<A> <OTHER>\nweb <KEY>", web, true},
 		{"a stranger at a fallback", domains + away, "web.<A> <OTHER>", roaming, false},
 		{"the node at a fallback", domains + away, "web.<A> <KEY>", roaming, true},
 		{"a stranger under a name that keeps its dot", domains, "web.<A> <OTHER>", dotted, false},
