@@ -3,8 +3,10 @@ package activate
 import (
 	"context"
 	_ "embed"
+	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
@@ -15,14 +17,20 @@ var (
 	rebootedText string
 )
 
+// BootBaseline is what a host's note keeps of the time before a reboot: the failed units, and the units that were down.
+// unit_changes compares only with a note that has a state, so one unit that always runs is among them.
+func BootBaseline(h host.Host) []string {
+	return slices.Concat(h.FailedUnits, []string{"init.scope ActiveState=active"}, h.Units.Lines())
+}
+
 // RebootRequest reboots the host. Until [Rebooted], it then answers probes as after [Doubt] with the same arguments.
 // The script has no limit on the host, because stopping units may take its time. Its answer comes before the connection
 // goes, if at all.
-func RebootRequest(r Run, failedBefore []string) remote.Script {
-	return remote.Script{Doing: "rebooting the host", Text: noteValues(r, failedBefore) + rebootText, Timeout: time.Minute}
+func RebootRequest(r Run, baseline []string) remote.Script {
+	return remote.Script{Doing: "rebooting the host", Text: noteValues(r, baseline) + rebootText, Timeout: time.Minute}
 }
 
-// Rebooted tells the host that this deploy judges its boot.
+// Rebooted tells the host that its boot has ended well.
 func Rebooted(ctx context.Context, conn Conn) error {
 	return conn.Run(ctx, remote.Script{Doing: "noting on the host that its boot was seen", Text: rebootedText})
 }

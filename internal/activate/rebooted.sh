@@ -1,2 +1,2 @@
-# The deploy has read the host after the reboot of reboot.sh.
+# The boot that reboot.sh has asked for has ended well.
 rm -f /nix/var/deploy-ssh-reboot

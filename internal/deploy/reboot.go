@@ -24,22 +24,19 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 	if d.isHere() {
 		return end(verdict.NotRebooted, "deploy-ssh never reboots the machine that it runs on").because(cause.Cause{Kind: cause.LocalReboot})
 	}
-	old, err := d.read(ctx, reading(facts.ObserveUnits(d.node.Toplevel.String())))
+	old, err := d.readBeforeReboot(ctx)
 	if err != nil {
 		return end(verdict.Unknown, "the boot entry is made, but the host was not rebooted, because reading its state failed: "+err.Error())
 	}
-	if verdict.Unproven(old) { // what a failed deploy has broken is no old failure
-		old.FailedUnits = old.Unproven.FailedBefore
-	}
 	d.progress(report.Reboot, "rebooting: "+d.rebootReason(), false)
-	request := activate.RebootRequest(activate.Run{Toplevel: d.node.Toplevel.String(), Old: d.toRun()}, old.FailedUnits)
+	request := activate.RebootRequest(activate.Run{Toplevel: d.node.Toplevel.String(), Old: d.toRun()}, activate.BootBaseline(old))
 	err = d.remote.Run(ctx, request)
 	var refused *remote.ExitError
 	if errors.As(err, &refused) {
 		return end(verdict.NotRebooted, err.Error())
 	}
 	down := &downtime{d: d}
-	missed, unplaced := d.awaitBoot(ctx, request, old.BootID, down)
+	missed, unplaced := d.awaitBoot(ctx, request, old, down)
 	unfinished := down.conclude(missed == nil)
 	if missed != nil {
 		missed.Reason = strings.Join(append([]string{missed.Reason}, unfinished...), "\n")
@@ -47,6 +44,12 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 	}
 	d.beforeReboot = &old
 	s := d.afterReboot(ctx, old, unplaced)
+	if s.end == nil { // not earlier, since this run can be killed at any time
+		if err := d.onHost(ctx, func() error { return activate.Rebooted(ctx, d.remote) }); err != nil {
+			s.notes = append(s.notes, "the next deploy will check this boot again: "+err.Error())
+		}
+	}
+	d.after.Unproven = nil
 	s.notes = append(s.notes, unfinished...)
 	if !d.placesSecrets() && len(d.node.Secrets) > 0 {
 		s.notes = append(s.notes, lostByReboot)
@@ -54,9 +57,19 @@ func (d *deployment) reboot(ctx context.Context) outcome {
 	return s
 }
 
+// readBeforeReboot reads the host with which its boot is compared.
+func (d *deployment) readBeforeReboot(ctx context.Context) (host.Host, error) {
+	var changes host.Host
+	h, err := d.read(ctx, reading(facts.ObserveUnits(d.node.Toplevel.String())))
+	if err == nil && verdict.Unproven(h) {
+		changes, err = d.read(ctx, reading(facts.ObserveChanges(d.node.Toplevel.String())))
+	}
+	return verdict.BeforeReboot(h, changes), err
+}
+
 // awaitBoot waits until the host has finished another boot than the old one. missed is how the deploy ends if we don't
 // see that, and unplaced why a host that is back has not got its secrets.
-func (d *deployment) awaitBoot(ctx context.Context, request remote.Script, oldBoot string, down *downtime) (missed *verdict.Decision, unplaced error) {
+func (d *deployment) awaitBoot(ctx context.Context, request remote.Script, old host.Host, down *downtime) (missed *verdict.Decision, unplaced error) {
 	limit := d.fleet.Limits.Reboot
 	d.meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", limit))
 	waiting, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("not back within %v", limit))
@@ -77,7 +90,7 @@ func (d *deployment) awaitBoot(ctx context.Context, request remote.Script, oldBo
 			now, err = d.read(waiting, reading(d.placing.ask+observe))
 		}
 		switch {
-		case err == nil && now.BootID == oldBoot:
+		case err == nil && now.BootID == old.BootID:
 			down.stop() // they were too early, and begin anew
 			// The request may have been lost with the connection. Repeating it does no harm on a
 			// host that is shutting down.
@@ -99,13 +112,16 @@ func (d *deployment) awaitBoot(ctx context.Context, request remote.Script, oldBo
 		if unplaced = d.placeAgain(waiting, now); remote.IsLost(unplaced) {
 			continue
 		}
-		if now, err = d.booted(waiting); err == nil {
-			if remote.IsLost(activate.Rebooted(waiting, d.remote)) { // after another error, the next deploy only checks again
-				continue
-			}
-			d.after, now.Unproven = &now, nil
-			return nil, unplaced
+		if now, err = d.booted(waiting); err != nil {
+			continue
 		}
+		if units := verdict.Compare(old.Units, now.Units).Waiting; len(units) > 0 && unplaced == nil && now.Running == d.node.Toplevel.String() {
+			answered = verdict.Unbooted + strings.Join(units, ", ")
+			d.progress(report.Reboot, answered, false)
+			continue
+		}
+		d.after, now.Unproven = &now, nil
+		return nil, unplaced
 	}
 }
 
@@ -145,7 +161,9 @@ func (d *deployment) afterReboot(ctx context.Context, old host.Host, unplaced er
 	wanted := d.node.Toplevel.String()
 	var renewed outcome
 	if d.placing.begun && unplaced == nil && d.after.Running == wanted {
+		snippets := d.after.BootSnippets
 		renewed = d.renew(ctx) // units that have failed without their secrets
+		d.after.BootSnippets = snippets
 	}
 	decision := verdict.Reboot(verdict.Activated{
 		Wanted: wanted, Before: old, After: *d.after, Ignore: d.node.Ignores, Damage: verdict.Compare(old.Units, d.after.Units),

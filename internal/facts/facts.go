@@ -65,6 +65,11 @@ func ObserveUnits(toplevel string) string {
 	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + UnitFunctions + "look all\nunits\nobserve \"$toplevel\"\n"
 }
 
+// ObserveChanges is [Observe] with what has happened to the units since an activation that has not ended well.
+func ObserveChanges(toplevel string) string {
+	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + UnitFunctions + "unit_changes\nobserve \"$toplevel\"\n"
+}
+
 // ObserveAll is [Observe] with the generations of the system profile.
 func ObserveAll(toplevel string) string {
 	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + historyFunction + "observe \"$toplevel\"\nhistory\n"

@@ -150,6 +150,8 @@ type Host struct {
 	Units, UnitsBefore Units `json:"-"`
 	// DeafSockets are active sockets that don't listen on their present addresses.
 	DeafSockets []string `json:"-"`
+	// BootSnippets are the activation snippets that have failed in this boot. Only the probe after a reboot reads them.
+	BootSnippets []string `json:"-"`
 	// HostKeys are the public keys in /etc/ssh, if the probe has asked for them.
 	HostKeys []string `json:"-"`
 }

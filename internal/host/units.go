@@ -42,6 +42,14 @@ func (us Units) ByName() map[string]Unit {
 	return all
 }
 
+// Lines are the units in the form that a host prints, as far as a later comparison needs them.
+func (us Units) Lines() (lines []string) {
+	for _, u := range us {
+		lines = append(lines, u.Name+" ActiveState="+u.Active+" WantedBy="+strings.Join(u.WantedBy, " "))
+	}
+	return lines
+}
+
 // parseUnit reads a line of unit_states: a name and properties of systemd's, see
 // org.freedesktop.systemd1(5). A property that says nothing is left out.
 func parseUnit(line string) Unit {

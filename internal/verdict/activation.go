@@ -171,6 +171,10 @@ func Reboot(a Activated) Decision {
 	if a.After.Running != a.Wanted {
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted into " + show(a.After.Running)}
 	}
+	if failed := a.After.BootSnippets; len(failed) > 0 {
+		return Decision{Verdict: ActivationFailed, Reason: named("the host has rebooted into the wanted system, but activation snippets failed in the boot: ", failed) +
+			"\njournalctl -b on the host has their output"}
+	}
 	d := a.units(minus(filter(a.After.FailedUnits, func(u string) bool { return !a.ignores(u) }), a.Before.FailedUnits))
 	if d.Verdict == Degraded {
 		d.Reason = "after the reboot into the wanted system: " + d.Reason

@@ -61,6 +61,8 @@ type Damage struct {
 	Ended []string
 	// Deaf sockets are active and don't listen on their present addresses.
 	Deaf []string
+	// Waiting units have not begun to start, because the boot has not finished.
+	Waiting []string
 	// Before are units that were down, or had failed to reload, before the activation already.
 	Before []string
 }
@@ -94,7 +96,35 @@ func Compare(before, after host.Units) Damage {
 			d.Ended = append(d.Ended, u.Name)
 		}
 	}
+	if after.ByName()[bootTarget].Queued && earlier[bootTarget].Active != "inactive" {
+		for _, u := range after {
+			if u.Queued && u.Active == "inactive" {
+				d.Waiting = append(d.Waiting, u.Name)
+			}
+		}
+	}
 	return d
+}
+
+// bootTarget waits for the services of a boot.
+const bootTarget = "multi-user.target"
+
+// BeforeReboot leaves of a host's units those whose trouble is old, and so doesn't count against a boot. If an activation
+// has not ended well, changes is the host in comparison with the time before that: what a failed deploy has broken is not old.
+func BeforeReboot(h, changes host.Host) host.Host {
+	old := setOf(append(missing(h.Units, notDevice), bootTarget))
+	if Unproven(h) {
+		h.FailedUnits = h.Unproven.FailedBefore
+		d := DamageOf(changes)
+		for _, name := range slices.Concat(d.Stopped, d.Unstarted, d.Waiting) {
+			delete(old, name)
+		}
+		if !changes.Compared {
+			clear(old)
+		}
+	}
+	h.Units = slices.DeleteFunc(slices.Clone(h.Units), func(u host.Unit) bool { return !old[u.Name] })
+	return h
 }
 
 // DamageOf finds what happened to a host's units since the activation began, if both were read.
@@ -112,9 +142,12 @@ func (d Damage) without(ignored func(string) bool) Damage {
 	counts := func(name string) bool { return !ignored(name) }
 	return Damage{
 		Stopped: filter(d.Stopped, counts), Unstarted: filter(d.Unstarted, counts), Unreloaded: filter(d.Unreloaded, counts),
-		Ended: filter(d.Ended, counts), Deaf: filter(d.Deaf, counts), Before: filter(d.Before, counts),
+		Ended: filter(d.Ended, counts), Deaf: filter(d.Deaf, counts), Waiting: filter(d.Waiting, counts), Before: filter(d.Before, counts),
 	}
 }
+
+// Unbooted comes before the units of [Damage.Waiting].
+const Unbooted = "the boot has not finished; still waiting: "
 
 // reasons says it in words.
 func (d Damage) reasons() []string {
@@ -125,6 +158,7 @@ func (d Damage) reasons() []string {
 	}{
 		{"ran before and is down now: ", d.Stopped},
 		{"did not start: ", d.Unstarted},
+		{Unbooted, d.Waiting},
 		{"failed to reload and keeps its old settings: ", d.Unreloaded},
 		{"ran before, was started anew and has ended by itself: ", d.Ended},
 		{"does not listen on its new addresses until it and its service are restarted: ", d.Deaf},

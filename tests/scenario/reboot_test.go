@@ -75,3 +75,53 @@ func TestRebootWithALockedDisk(t *testing.T) {
 	got, _ = w.apply(t, ".#nodes", 4)
 	want(t, "the run after it", got, "w1 degraded")
 }
+
+const badBootFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      service = unit: command: { wantedBy = [ "multi-user.target" ]; text = "[Unit]\n${unit}\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=${command}\n"; };
+      needy = service "Requires=gone.service" "/bin/true";
+      kept = { "old.service" = needy; };
+      node = name: more: [ { name = "w1"; host = "w1"; toplevel = mkToplevel ({ inherit name; } // more); } ];
+    in {
+      first = mkToplevel { name = "first"; };
+      old = node "old" { units = kept; };
+      down = node "down" { units = kept // { "app.service" = needy; }; };
+      repaired = node "repaired" { units."app.service" = service "" "/bin/true"; };
+      broken = node "broken" { units."app.service" = needy; };
+      snippet = map (n: n // { secrets.s.command = [ "echo" "hunter2" ]; }) (node "snippet" { faults.activate = "fails"; });
+      stuck = node "stuck" { units."db.service" = service "" "/bin/sh -c 'until [ -e /run/go ]; do sleep 0.2; done'"; };
+    };
+}
+`
+
+// Neither a reboot nor the run after it may hide what a system has broken.
+func TestBadBoots(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, badBootFlake)
+	w := &stepsWorld{planner{r: r}}
+	deploy := func(line string, code int, words ...string) {
+		t.Helper()
+		out := w.call(t, line+" --settle 0s --json", code, "").Stdout
+		has(t, out, words...)
+	}
+	deploy(".#old --reboot --accept-degraded", 0, "did not start: old.service")
+	deploy(".#old", 0, "unchanged")
+	deploy(".#down --reboot", 4, `did not start: app.service"`, "down before and still: old.service")
+	deploy(".#down --reboot", 4, `did not start: app.service`)
+	deploy(".#repaired", 0, "switched")
+	deploy(".#broken", 4, "app.service")
+	deploy(".#broken --reboot", 4, `after the reboot into the wanted system: did not start: app.service"`)
+	deploy(".#repaired --reboot", 0, "switched")
+
+	deploy(".#snippet --reboot", 1, "activation-failed", "snippets failed in the boot: fault")
+	deploy(".#snippet --reboot", 1, "activation-failed")
+
+	deploy(".#stuck --reboot --reboot-timeout 1s", 3, "unknown")
+	w.sh(t, r.Deployer, `await 'ssh -o ConnectTimeout=2 -o UserKnownHostsFile=~/.local/state/deploy-ssh/known_hosts w1 systemctl list-jobs | grep "db.service.*running"'`)
+	deploy(".#stuck --reboot", 4, "the boot has not finished", "multi-user.target")
+	w.sh(t, r.Host("w1"), "touch /run/go; systemctl --wait is-system-running || :")
+	deploy(".#stuck --reboot", 0, "switched")
+	deploy(".#stuck --reboot", 0, "unchanged")
+}
