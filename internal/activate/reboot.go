@@ -18,7 +18,7 @@ var (
 )
 
 // BootBaseline is what a host's note keeps of the time before a reboot: the failed units, and the units that were down.
-// unit_changes compares only with a note that has a state, so one unit that always runs is among them.
+// The line about init.scope marks it as such a note for unit_changes, also if no unit was down.
 func BootBaseline(h host.Host) []string {
 	return slices.Concat(h.FailedUnits, []string{"init.scope ActiveState=active"}, h.Units.Lines())
 }

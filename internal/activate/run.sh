@@ -52,7 +52,7 @@ profile_set=no
 set_profile() {
     profile=/nix/var/nix/profiles/system
     target=$(readlink -f $profile)
-    if [ "$(readlink -f /run/current-system)" != "$running" ] || { [ $profile_set = yes ] && [ "$target" != "$toplevel" ]; }; then
+    if [ "$(readlink -e /run/current-system)" != "$running" ] || { [ $profile_set = yes ] && [ "$target" != "$toplevel" ]; }; then
         echo 'Error: somebody else has switched the host or set its system profile meanwhile'
         say superseded yes >"$dir/$name.why"
         return 1

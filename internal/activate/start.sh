@@ -56,7 +56,7 @@ fi
 read -r boot </proc/sys/kernel/random/boot_id
 if [ "$boot" != "$boot_id" ]; then
     : # The host has rebooted since the deployer decided on this run.
-elif [ "$again" = 1 ] && [ ! -L "$dir/$name.claim" ] && [ "$(readlink -f /run/current-system)" != "$running" ]; then
+elif [ "$again" = 1 ] && [ ! -L "$dir/$name.claim" ] && [ "$(readlink -e /run/current-system)" != "$running" ]; then
     # The first session never came here, and another deploy has switched the host since.
     # Where it did come here, the later activation wins; run.sh checks boot entries itself.
     say superseded yes

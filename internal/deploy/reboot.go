@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -115,7 +116,7 @@ func (d *deployment) awaitBoot(ctx context.Context, request remote.Script, old h
 		if now, err = d.booted(waiting); err != nil {
 			continue
 		}
-		if units := verdict.Compare(old.Units, now.Units).Waiting; len(units) > 0 && unplaced == nil && now.Running == d.node.Toplevel.String() {
+		if units := d.stillWaiting(old, now); len(units) > 0 && unplaced == nil {
 			answered = verdict.Unbooted + strings.Join(units, ", ")
 			d.progress(report.Reboot, answered, false)
 			continue
@@ -123,6 +124,14 @@ func (d *deployment) awaitBoot(ctx context.Context, request remote.Script, old h
 		d.after, now.Unproven = &now, nil
 		return nil, unplaced
 	}
+}
+
+// stillWaiting names the units of an unfinished boot, if their start can change the verdict.
+func (d *deployment) stillWaiting(old, now host.Host) []string {
+	if d.fleet.AcceptDegraded || now.Running != d.node.Toplevel.String() {
+		return nil
+	}
+	return slices.DeleteFunc(verdict.CompareBoot(old.Units, now.Units).Waiting, d.node.Ignores)
 }
 
 // whoAnswered describes what answered in place of the booted host, by the error of reading it; empty if nothing did.
@@ -161,12 +170,12 @@ func (d *deployment) afterReboot(ctx context.Context, old host.Host, unplaced er
 	wanted := d.node.Toplevel.String()
 	var renewed outcome
 	if d.placing.begun && unplaced == nil && d.after.Running == wanted {
-		snippets := d.after.BootSnippets
+		log := d.after.BootLog
 		renewed = d.renew(ctx) // units that have failed without their secrets
-		d.after.BootSnippets = snippets
+		d.after.BootLog = log
 	}
 	decision := verdict.Reboot(verdict.Activated{
-		Wanted: wanted, Before: old, After: *d.after, Ignore: d.node.Ignores, Damage: verdict.Compare(old.Units, d.after.Units),
+		Wanted: wanted, Before: old, After: *d.after, Ignore: d.node.Ignores, Damage: verdict.CompareBoot(old.Units, d.after.Units),
 	})
 	s := outcome{detail: fmt.Sprintf("rebooted into generation %d", d.after.Generation), notes: append(decision.Notes, renewed.notes...)}
 	switch {

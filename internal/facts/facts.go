@@ -67,7 +67,8 @@ func ObserveUnits(toplevel string) string {
 
 // ObserveChanges is [Observe] with what has happened to the units since an activation that has not ended well.
 func ObserveChanges(toplevel string) string {
-	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + UnitFunctions + "unit_changes\nobserve \"$toplevel\"\n"
+	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + UnitFunctions +
+		"[ -r $units_note ] || ! unseen_boot || units_note=/nix/var/deploy-ssh-reboot\nunit_changes\nobserve \"$toplevel\"\n"
 }
 
 // ObserveAll is [Observe] with the generations of the system profile.

@@ -1,3 +1,6 @@
+# The note of baseline, with which units are compared.
+units_note=/run/deploy-ssh/failed-before
+
 # unit_states WHICH: prints the units that systemd has loaded, one a line: a name and KEY=VALUE pairs, without empty
 # ones. Fails with the reason when systemd doesn't list them.
 #
@@ -8,8 +11,8 @@
 #   all       each unit
 unit_states() {
     note=/dev/null systems=
-    if [ "$1" = changed ] && [ -r /run/deploy-ssh/failed-before ]; then
-        note=/run/deploy-ssh/failed-before
+    if [ "$1" = changed ] && [ -r $units_note ]; then
+        note=$units_note
         read -r systems <$note
         systems="${systems%% *}/etc/systemd/system/ ${systems##* }/etc/systemd/system/"
     fi
@@ -123,10 +126,11 @@ $2 == "not-found" || $1 ~ /[.](device|scope|slice)$/ && $3 != "failed" { next }
 END { if (!complete) exit 1; print names others }'
 
 # idle_units is an awk program. It prints the units of unit_states that don't simply run, and these units from the
-# note of baseline, with those that did not run then.
+# note of baseline, with those that did not run then. Only a note from before a reboot has the line about init.scope.
 idle_units='
 { idle = / ReloadResult=/ || !/ ActiveState=(active|activating|re)/ }
 !noted && idle { print "unit", $0; now[$1] }
+noted && $0 == "init.scope ActiveState=active" { print "across-boot yes" }
 noted && / ActiveState=/ && (idle || $1 in now) { print "unit-before", $0 }'
 
 # units [NOTE]: prints the units that don't run or whose reload failed, and how they were when baseline made its note.
@@ -152,7 +156,7 @@ deaf_sockets() {
 # unit_changes: prints the same as units, and for comparison the units from before the activation.
 # Without a note from before, as when another deploy has removed it, there is nothing to compare.
 unit_changes() {
-    note=/run/deploy-ssh/failed-before
+    note=$units_note
     [ -r $note ] && grep -q ' ActiveState=' $note || return 0
     units $note || return 0
     deaf_sockets

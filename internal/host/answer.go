@@ -69,7 +69,9 @@ var table = []fact{
 	{"unit", many(func(h *Host, value string) error { h.Units = append(h.Units, parseUnit(value)); return nil }), nil},
 	{"unit-before", many(func(h *Host, value string) error { h.UnitsBefore = append(h.UnitsBefore, parseUnit(value)); return nil }), nil},
 	{"units-compared", yes(func(h *Host) *bool { return &h.Compared }), nil},
-	{"boot-snippet", list(func(h *Host) *[]string { return &h.BootSnippets }), nil},
+	{"across-boot", yes(func(h *Host) *bool { return &h.AcrossBoot }), nil},
+	{"boot-snippet", list(func(h *Host) *[]string { return &h.BootLog.Snippets }), nil},
+	{"boot-unlogged", yes(func(h *Host) *bool { return &h.BootLog.Missing }), nil},
 	{"deaf", list(func(h *Host) *[]string { return &h.DeafSockets }), nil},
 
 	{"list", list(func(h *Host) *[]string { return &h.Lists }), nil},

@@ -148,10 +148,12 @@ type Host struct {
 	// were before the activation. Only the probe after an activation reads them.
 	Compared           bool  `json:"-"`
 	Units, UnitsBefore Units `json:"-"`
+	// AcrossBoot says that UnitsBefore are from before a reboot.
+	AcrossBoot bool `json:"-"`
 	// DeafSockets are active sockets that don't listen on their present addresses.
 	DeafSockets []string `json:"-"`
-	// BootSnippets are the activation snippets that have failed in this boot. Only the probe after a reboot reads them.
-	BootSnippets []string `json:"-"`
+	// BootLog is read only by the probe after a reboot.
+	BootLog BootLog `json:"-"`
 	// HostKeys are the public keys in /etc/ssh, if the probe has asked for them.
 	HostKeys []string `json:"-"`
 }
@@ -274,4 +276,12 @@ func (h Host) CanRun(system string) bool {
 	}
 	cpu, _, _ := strings.Cut(system, "-")
 	return cpu == h.Machine || slices.Contains(machines[system], h.Machine)
+}
+
+// BootLog is what the journal says of the activation in this boot.
+type BootLog struct {
+	// Snippets are those that have failed.
+	Snippets []string
+	// Missing says that the journal lacks the line before the activation.
+	Missing bool
 }

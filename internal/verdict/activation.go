@@ -171,11 +171,15 @@ func Reboot(a Activated) Decision {
 	if a.After.Running != a.Wanted {
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted into " + show(a.After.Running)}
 	}
-	if failed := a.After.BootSnippets; len(failed) > 0 {
-		return Decision{Verdict: ActivationFailed, Reason: named("the host has rebooted into the wanted system, but activation snippets failed in the boot: ", failed) +
-			"\njournalctl -b on the host has their output"}
-	}
 	d := a.units(minus(filter(a.After.FailedUnits, func(u string) bool { return !a.ignores(u) }), a.Before.FailedUnits))
+	log := a.After.BootLog
+	if log.Missing {
+		d.Notes = append(d.Notes, "the host's journal lacks the start of this boot, so a failed activation snippet may have gone unnoticed")
+	}
+	// ActivationFailed would say that the boot entry is still the old one.
+	if len(log.Snippets) > 0 && d.Verdict != Unknown {
+		d.Verdict, d.Reason = Degraded, strings.TrimSuffix(named("activation snippets failed (see journalctl -b): ", log.Snippets)+"; "+d.Reason, "; ")
+	}
 	if d.Verdict == Degraded {
 		d.Reason = "after the reboot into the wanted system: " + d.Reason
 	}

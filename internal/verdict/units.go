@@ -96,23 +96,32 @@ func Compare(before, after host.Units) Damage {
 			d.Ended = append(d.Ended, u.Name)
 		}
 	}
-	if after.ByName()[bootTarget].Queued && earlier[bootTarget].Active != "inactive" {
-		for _, u := range after {
-			if u.Queued && u.Active == "inactive" {
-				d.Waiting = append(d.Waiting, u.Name)
-			}
-		}
-	}
 	return d
 }
 
-// bootTarget waits for the services of a boot.
-const bootTarget = "multi-user.target"
+// CompareBoot is [Compare] across a reboot. Only then is a job in the queue damage: a deploy can be part of a boot that it didn't ask for.
+func CompareBoot(before, after host.Units) Damage {
+	d, earlier := Compare(before, after), before.ByName()
+	d.Waiting = filter(waiting(after), func(name string) bool { return earlier[name].Active != "inactive" })
+	return d
+}
+
+// waiting names the services of a boot that are still in the queue, and the target that waits for most of them. A long job that
+// a timer has begun is none of these.
+func waiting(us host.Units) (names []string) {
+	for _, u := range us {
+		service := strings.HasSuffix(u.Name, ".service") && slices.ContainsFunc(u.WantedBy, isTarget)
+		if u.Queued && u.Active == "inactive" && (service || u.Name == "multi-user.target") {
+			names = append(names, u.Name)
+		}
+	}
+	return names
+}
 
 // BeforeReboot leaves of a host's units those whose trouble is old, and so doesn't count against a boot. If an activation
 // has not ended well, changes is the host in comparison with the time before that: what a failed deploy has broken is not old.
 func BeforeReboot(h, changes host.Host) host.Host {
-	old := setOf(append(missing(h.Units, notDevice), bootTarget))
+	old := setOf(append(missing(h.Units, notDevice), waiting(h.Units)...))
 	if Unproven(h) {
 		h.FailedUnits = h.Unproven.FailedBefore
 		d := DamageOf(changes)
@@ -132,7 +141,11 @@ func DamageOf(h host.Host) Damage {
 	if !h.Compared {
 		return Damage{}
 	}
-	damage := Compare(h.UnitsBefore, h.Units)
+	compare := Compare
+	if h.AcrossBoot {
+		compare = CompareBoot
+	}
+	damage := compare(h.UnitsBefore, h.Units)
 	damage.Deaf = h.DeafSockets
 	return damage
 }

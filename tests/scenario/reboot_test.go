@@ -2,6 +2,7 @@ package scenario_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -82,6 +83,7 @@ const badBootFlake = `{
       inherit (import ./toplevels { }) mkToplevel;
       service = unit: command: { wantedBy = [ "multi-user.target" ]; text = "[Unit]\n${unit}\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=${command}\n"; };
       needy = service "Requires=gone.service" "/bin/true";
+      slow = unit: service unit "/bin/sh -c 'until [ -e /run/go ]; do sleep 0.2; done'";
       kept = { "old.service" = needy; };
       node = name: more: [ { name = "w1"; host = "w1"; toplevel = mkToplevel ({ inherit name; } // more); } ];
     in {
@@ -91,7 +93,11 @@ const badBootFlake = `{
       repaired = node "repaired" { units."app.service" = service "" "/bin/true"; };
       broken = node "broken" { units."app.service" = needy; };
       snippet = map (n: n // { secrets.s.command = [ "echo" "hunter2" ]; }) (node "snippet" { faults.activate = "fails"; });
-      stuck = node "stuck" { units."db.service" = service "" "/bin/sh -c 'until [ -e /run/go ]; do sleep 0.2; done'"; };
+      quiet = node "quiet" { units."app.service" = service "" "/bin/sh -c 'journalctl --rotate; journalctl --vacuum-size=1'"; };
+      missing = node "missing" { faults.activate = "missing"; };
+      other = node "other" { units = kept; };
+      stuck = node "stuck" { units."db.service" = slow ""; };
+      late = node "late" { units = { "db.service" = slow "After=multi-user.target"; "app.service" = service "After=multi-user.target db.service" "/bin/true"; }; };
     };
 }
 `
@@ -106,22 +112,38 @@ func TestBadBoots(t *testing.T) {
 		out := w.call(t, line+" --settle 0s --json", code, "").Stdout
 		has(t, out, words...)
 	}
+	unseen := func(system, then string) {
+		t.Helper()
+		boot := w.sh(t, r.Host("w1"), "cat /proc/sys/kernel/random/boot_id")
+		deploy(system+" --reboot --reboot-timeout 1s", 3, "unknown")
+		ssh := "ssh -o ConnectTimeout=2 -o UserKnownHostsFile=~/.local/state/deploy-ssh/known_hosts w1 "
+		w.sh(t, r.Deployer, "await '"+ssh+"grep -v "+boot+" /proc/sys/kernel/random/boot_id && "+ssh+then+"'")
+	}
 	deploy(".#old --reboot --accept-degraded", 0, "did not start: old.service")
 	deploy(".#old", 0, "unchanged")
+	unseen(".#other", "systemctl is-active multi-user.target")
+	deploy(".#old --reboot", 0, "down before and still: old.service")
 	deploy(".#down --reboot", 4, `did not start: app.service"`, "down before and still: old.service")
 	deploy(".#down --reboot", 4, `did not start: app.service`)
 	deploy(".#repaired", 0, "switched")
 	deploy(".#broken", 4, "app.service")
 	deploy(".#broken --reboot", 4, `after the reboot into the wanted system: did not start: app.service"`)
-	deploy(".#repaired --reboot", 0, "switched")
+	deploy(".#quiet --reboot", 0, "journal lacks the start of this boot")
+	if out := w.call(t, ".#repaired --reboot --settle 0s", 0, "").Stdout; strings.Contains(out, "journal") {
+		t.Errorf("a healthy boot has a note: %s", out)
+	}
 
-	deploy(".#snippet --reboot", 1, "activation-failed", "snippets failed in the boot: fault")
+	deploy(".#snippet --reboot", 4, "activation snippets failed (see journalctl -b): fault")
 	deploy(".#snippet --reboot", 1, "activation-failed")
 
-	deploy(".#stuck --reboot --reboot-timeout 1s", 3, "unknown")
-	w.sh(t, r.Deployer, `await 'ssh -o ConnectTimeout=2 -o UserKnownHostsFile=~/.local/state/deploy-ssh/known_hosts w1 systemctl list-jobs | grep "db.service.*running"'`)
-	deploy(".#stuck --reboot", 4, "the boot has not finished", "multi-user.target")
-	w.sh(t, r.Host("w1"), "touch /run/go; systemctl --wait is-system-running || :")
-	deploy(".#stuck --reboot", 0, "switched")
-	deploy(".#stuck --reboot", 0, "unchanged")
+	unseen(".#missing", "test ! -e /run/current-system")
+	deploy(".#repaired --reboot", 0, "switched")
+
+	for system, waits := range map[string]string{".#stuck": "multi-user.target", ".#late": "app.service"} {
+		unseen(system, `systemctl list-jobs | grep "db.service.*running"`)
+		deploy(system+" --reboot", 4, "the boot has not finished; still waiting: "+waits)
+		w.sh(t, r.Host("w1"), "touch /run/go; systemctl --wait is-system-running || :")
+		deploy(system+" --reboot", 0, "switched")
+		deploy(system+" --reboot", 0, "unchanged")
+	}
 }
