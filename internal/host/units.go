@@ -77,9 +77,10 @@ func parseUnit(line string) Unit {
 		u.WantedBy = append(u.WantedBy, has[by]...)
 	}
 	// A unit that is told to stop leaves its active state first, and its process ends after
-	// that. One that was never active, as most oneshots, has done its work when it ends.
+	// that. One that was never active, as most oneshots, has done its work when it ends. But one that
+	// should have said that it is ready was cancelled.
 	began, ended, left := at("ExecMainStartTimestampMonotonic"), at("ExecMainExitTimestampMonotonic"), at("ActiveExitTimestampMonotonic")
 	u.Busy = is("SubState") == "running" || began > 0 && ended == 0
-	u.Done = is("RemainAfterExit") != "yes" && ended > 0 && (ended <= left || began >= left)
+	u.Done = is("RemainAfterExit") != "yes" && ended > 0 && (ended <= left || began >= left && !strings.HasPrefix(is("Type"), "notify"))
 	return u
 }

@@ -23,7 +23,7 @@ func TestFaultsOfTheSystem(t *testing.T) {
 	})
 	faultsOfTheHost(t, w, r)
 	play(t, w, web1, []row{
-		{fault: "unit's start job cancelled", attribute: "unit-cancelled", flags: "--settle 2s", want: verdict.Switched},
+		{fault: "unit's start job cancelled", attribute: "unit-cancelled", flags: "--settle 2s", want: verdict.Degraded, code: 4, reason: "did not start: fault.service"},
 		{fault: "activate missing", attribute: "activate-missing", want: verdict.ActivationFailed, code: 1, reason: "exit code 0"},
 		// Exit codes as the host passes them on. TestActivation has the whole table.
 		{fault: "exit 1, moved", attribute: "says-failed-moved", want: verdict.Partial, code: 1, reason: "exit code 1"},
