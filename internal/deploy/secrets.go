@@ -243,7 +243,7 @@ func (d *deployment) judgeRenewal(before host.Host, settled placement.Settled) v
 		restarted = append(restarted, verdict.Restarted(u))
 	}
 	return verdict.Renewal(verdict.Renewed{
-		Wanted: d.toRunNow(), Before: before, After: settled.Host, Restarted: restarted, Absent: settled.Absent, Ignore: d.node.Ignores,
+		Wanted: d.toRunNow(), Before: before, After: settled.Host, Restarted: restarted, Absent: settled.Absent, Broken: settled.Broken, Ignore: d.node.Ignores,
 	})
 }
 

@@ -5,7 +5,8 @@
 #   .old/text      what the secrets were before
 #   .old/system    the system that ran then
 #   .old/units     "UNIT RUN" for each that uses a changed secret: its last start before the change, or - if it was down
-#   .old/restarted the units that we have restarted since
+#   .old/restarted the units that we have restarted since, with the services that systemd stops with them
+#   .old/broken    the units that have failed during these restarts
 #   .old/again     the same after the old secrets came back
 # Only root can change anything in it.
 

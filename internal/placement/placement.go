@@ -160,6 +160,8 @@ func (s *Set) Place(ctx context.Context, h Host, due []string) error {
 type Settled struct {
 	// Units are those that were restarted.
 	Units []Unit
+	// Broken are the units that have failed during restarts, also those of an earlier deploy that did not end well.
+	Broken []string
 	// Absent are the names of units that should have restarted, and that the host doesn't have.
 	Absent []string
 	// Host is the host afterwards, with the states of its secrets, and the units that don't run.

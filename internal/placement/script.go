@@ -41,12 +41,14 @@ func (s *Set) ownText() string {
 // orphaned is how long a script can last on the host after the connection was lost.
 func orphaned(h Host) time.Duration { return h.Patience() + 15*time.Second }
 
-// parseSettled reads lines "restarted UNIT BEFORE AFTER" and "absent UNIT", and the observation of a host.
+// parseSettled reads lines "restarted UNIT BEFORE AFTER", "absent UNIT" and "broken UNIT", and the observation of a host.
 func parseSettled(answer []byte) (Settled, error) {
 	var all Settled
 	var rest bytes.Buffer
 	for line := range strings.Lines(string(answer)) {
 		switch word := strings.Fields(line); {
+		case len(word) == 2 && word[0] == "broken":
+			all.Broken = append(all.Broken, word[1])
 		case len(word) == 4 && word[0] == "restarted":
 			all.Units = append(all.Units, Unit{Name: word[1], Before: word[2], After: word[3]})
 		case len(word) == 2 && word[0] == "absent":

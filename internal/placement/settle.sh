@@ -1,6 +1,7 @@
 # Gives late secrets their owners, restarts the units that still use an old secret, starts those that have waited for
 # one, waits until services are steady, and reads the host on its way to $toplevel. It prints each of these units as
 # "restarted UNIT BEFORE AFTER", and those that should use a changed secret and can't run as "absent UNIT".
+# "broken UNIT" is one that has failed during such restarts, also those of an earlier try.
 
 # has LIST WORD: whether the list has this word.
 has() { case " $1 " in *" $2 "*) ;; *) return 1 ;; esac; }
@@ -12,9 +13,33 @@ is_due() {
     skipped) ;;
     inactive) has "$tried" "$1" ;;
     absent | deactivating | done) return 1 ;;
-    failed | restarting) has "$uses" "$1" ;;
+    failed) has "$uses $tried" "$1" ;;
+    restarting) has "$uses" "$1" ;;
     *) has "$barred" "$1" || has "$old" "$1,$3" ;;
     esac
+}
+
+# dependents UNIT...: prints the services that systemd stops with these, also by way of other units.
+dependents() {
+    known=$*
+    while [ $# -gt 0 ]; do
+        next=
+        for unit in $(timeout 30 systemctl -P RequiredBy,BoundBy,ConsistsOf show -- "$@"); do
+            case $unit in *.target) continue ;; esac # every service requires one of the boot's
+            has "$known" "$unit" || known="$known $unit" next="$next $unit"
+        done
+        # shellcheck disable=SC2086 # a list of names
+        set -- $next
+        for unit; do case $unit in *.service) echo "$unit" ;; esac; done
+    done
+}
+
+# is_wanted UNIT: whether a target that is active wants it.
+is_wanted() {
+    for by in $(timeout 30 systemctl -P WantedBy,RequiredBy show -- "$1"); do
+        case $by in *.target) ! timeout 10 systemctl -q is-active -- "$by" || return 0 ;; esac
+    done
+    return 1
 }
 
 # uses are units with a changed secret, old those of them, each as UNIT,RUN, that run since before the change, barred those that
@@ -49,7 +74,7 @@ fi
 waiting=$(timeout 30 systemctl -P Wants show deploy-ssh-secrets.target 2>/dev/null)
 
 # shellcheck disable=SC2046,SC2086 # lists of names
-all=$(describe_uses $(printf '%s\n' $uses $waiting | sort -u)) || exit
+all=$(describe_uses $(printf '%s\n' $uses $waiting $tried | sort -u)) || exit
 due=$([ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state run; do
     ! is_due "$unit" "$state" "$run" || echo "$unit $state"
 done)
@@ -58,7 +83,15 @@ done)
 done
 if [ -n "$due" ]; then
     names=$(printf '%s\n' "$due" | sed 's/ .*//')
-    [ ! -d ./.old ] || printf '%s\n' "$names" >>./.old/restarted
+    # A failed restart leaves what requires the unit down, and a good one starts nothing that has waited for it since the boot.
+    # shellcheck disable=SC2046,SC2086 # lists of names
+    needy=$(describe_uses $(dependents $names)) || exit
+    unstarted=$(printf '%s\n' "$needy" | while read -r unit state run; do
+        [ "$state $run" != 'inactive -' ] || ! is_wanted "$unit" || echo "$unit $state"
+    done)
+    [ -z "$unstarted" ] || due="$due$newline$unstarted" names=$(printf '%s\n' "$due" | sed 's/ .*//')
+    [ ! -d ./.old ] || { printf '%s\n' "$names"; printf '%s\n' "$needy" | sed -nE 's/ (active|reloading|restarting) .*//p'; } >>./.old/restarted
+    failed_before=$(failed_units)
     # shellcheck disable=SC2086 # a list of names
     timeout 300 systemctl restart -- $names >&2
 fi
@@ -74,5 +107,9 @@ await_steady "$settle" >/dev/null
     # A unit that is still skipped has another condition, which has nothing to do with us.
     [ "$before $after" = 'skipped skipped' ] || say restarted "$unit $before ${after:-unknown}"
 done
+if [ -e "$secrets_folder" ] && [ -d ./.old ]; then
+    [ -z "$due" ] || failed_units | grep -vxF -e "$failed_before" >>./.old/broken
+    [ ! -e ./.old/broken ] || while read -r unit; do say broken "$unit"; done <./.old/broken
+fi
 units
 observe "$toplevel"

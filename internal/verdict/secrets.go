@@ -41,6 +41,8 @@ type Renewed struct {
 	Restarted     []Restarted
 	// Absent should have restarted, and the host doesn't have them.
 	Absent []string
+	// Broken have failed during restarts, so their failure is not old.
+	Broken []string
 	// Ignore reports whether the failure of a unit does not count; nil ignores none.
 	Ignore func(unit string) bool
 }
@@ -57,6 +59,7 @@ func (r Restarted) Works(after host.Host) bool {
 // Renewal judges whether the host works with its secrets. Its verdict is [Switched] if it does.
 func Renewal(r Renewed) Decision {
 	before, after := r.Before, r.After
+	before.FailedUnits = minus(before.FailedUnits, r.Broken)
 	switch {
 	case after.BootID != before.BootID:
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted while units restarted with new secrets, and it runs " + show(after.Running)}

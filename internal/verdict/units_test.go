@@ -148,3 +148,34 @@ func TestReboot(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatCountsAgainstABoot(t *testing.T) {
+	queued := func(u *host.Unit) { u.Queued = true }
+	timed := func(u *host.Unit) { u.WantedBy = nil }
+	old, app := service("old.service"), service("app.service")
+	stuck := host.Units{service("app.service", queued), service("multi-user.target", queued, timed)}
+	failed := &host.Host{Compared: true, Units: host.Units{old, app}, UnitsBefore: host.Units{old}}
+	for _, tt := range []struct {
+		name          string
+		before, after host.Units
+		// changes are those of a deploy that has failed before the reboot.
+		changes *host.Host
+		want    string
+	}{
+		{name: "down before", before: host.Units{old}, after: host.Units{old, app}, want: "did not start: app.service"},
+		{name: "down since a failed switch", before: failed.Units, after: failed.Units, changes: failed, want: "did not start: app.service"},
+		{name: "nobody knows since when", before: host.Units{old}, after: host.Units{old}, changes: &host.Host{}, want: "did not start: old.service"},
+		{name: "stuck", after: stuck, want: Unbooted + "app.service, multi-user.target"},
+		{name: "stuck before", before: stuck, after: stuck},
+		{name: "stuck since a failed boot", before: stuck, after: stuck, changes: &host.Host{Compared: true, AcrossBoot: true, Units: stuck}, want: Unbooted + "app.service, multi-user.target"},
+		{name: "a timer's job", after: host.Units{service("backup.service", queued, timed)}},
+	} {
+		h, changes := host.Host{Units: tt.before}, host.Host{}
+		if tt.changes != nil {
+			h.Unproven, changes = &host.Activation{}, *tt.changes
+		}
+		if got := strings.Join(CompareBoot(BeforeReboot(h, changes).Units, tt.after).reasons(), "; "); got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package scenario_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+// Only db is in the secret's restart. Each service fails if the secret has its name.
+const dependentsFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      service = name: needs: more: {
+        wantedBy = [ "multi-user.target" ];
+        text = "[Unit]\nStartLimitIntervalSec=0\nRequires=${needs}\nAfter=${needs}\n[Service]\nExecStartPre=/bin/grep -qv ${name} /run/deploy-ssh-secrets/pw\nExecStart=/bin/sleep infinity\n${more}";
+      };
+    in {
+      first = mkToplevel { name = "first"; };
+      nodes = [ {
+        name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = [ "db.service" ]; };
+        toplevel = mkToplevel {
+          name = "second";
+          units = {
+            "db.service" = service "db" "" "ExecStartPost=/bin/sh -c '! grep -q job /run/deploy-ssh-secrets/pw || systemctl start job || :'";
+            "api.service" = service "api" "db.service" "";
+            "shop.service" = service "shop" "api.service" "";
+            "manual.service" = service "manual" "db.service" "" // { wantedBy = [ ]; };
+            "job.service".text = "[Service]\nType=oneshot\nExecStart=/bin/false";
+          };
+        };
+      } ];
+    };
+}
+`
+
+func TestServicesThatNeedARestartedOne(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, dependentsFlake)
+	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
+	deploy := func(secret string, code int, states string) {
+		t.Helper()
+		w.sh(t, r.Deployer, "umask 077; echo password-"+secret+" >/root/pw")
+		w.call(t, ".#nodes --settle 0s", code, "")
+		want(t, "units with "+secret, w.sh(t, w1, "systemctl is-active db api shop manual | xargs"), states)
+	}
+	const well = "active active active inactive"
+	deploy("good", 0, well)
+	deploy("shop", 4, "active active failed inactive")
+	deploy("shop", 4, "active active failed inactive")
+	deploy("good", 0, well)
+	deploy("db", 4, "failed inactive inactive inactive")
+	deploy("good", 0, well)
+
+	deploy("job", 4, well)
+	deploy("job", 4, well)
+	w.sh(t, w1, "systemctl reset-failed job")
+	deploy("job", 0, well)
+
+	if err := w1.Kill(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := w1.Boot(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	w.sh(t, w1, "await 'systemctl is-failed db'")
+	deploy("good", 0, well)
+}
