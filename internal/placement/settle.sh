@@ -19,27 +19,52 @@ is_due() {
     esac
 }
 
-# dependents UNIT...: prints the services that systemd stops with these, also by way of other units.
+# related PROPERTIES UNIT...: prints the units that these properties name. systemctl quotes a name with a backslash.
+related() {
+    properties=$1
+    shift
+    timeout 30 systemctl -P "$properties" show -- "$@" | sed 's/"//g; s/\\\\/\\/g'
+}
+
+# dependents UNIT...: prints the services that systemd stops with these, also by way of other units, if an active target wants them.
 dependents() {
     known=$*
     while [ $# -gt 0 ]; do
         next=
-        for unit in $(timeout 30 systemctl -P RequiredBy,BoundBy,ConsistsOf show -- "$@"); do
+        for unit in $(related RequiredBy,BoundBy,ConsistsOf "$@"); do
             case $unit in *.target) continue ;; esac # every service requires one of the boot's
             has "$known" "$unit" || known="$known $unit" next="$next $unit"
         done
         # shellcheck disable=SC2086 # a list of names
         set -- $next
-        for unit; do case $unit in *.service) echo "$unit" ;; esac; done
+        for unit; do case $unit in *.service) ! is_wanted "$unit" || printf '%s\n' "$unit" ;; esac; done
     done
 }
 
-# is_wanted UNIT: whether a target that is active wants it.
 is_wanted() {
-    for by in $(timeout 30 systemctl -P WantedBy,RequiredBy show -- "$1"); do
+    for by in $(related WantedBy,RequiredBy "$1"); do
         case $by in *.target) ! timeout 10 systemctl -q is-active -- "$by" || return 0 ;; esac
     done
     return 1
+}
+
+# with_dependents: passes lines "UNIT STATE" on, and adds their dependents that run, or that have waited since the boot for one that is
+# down. A failed restart leaves the first kind down, and a good one doesn't start the second.
+with_dependents() {
+    units='' down=''
+    while read -r unit state; do
+        printf '%s %s\n' "$unit" "$state"
+        units="$units $unit"
+        case $state in failed | skipped | inactive) down="$down $unit" ;; esac
+    done
+    # shellcheck disable=SC2046,SC2086 # lists of names
+    needy=$(describe_uses $(dependents $units)) || return
+    # shellcheck disable=SC2086 # a list of names
+    [ -z "$needy" ] || blocked=$(dependents $down | tr '\n' ' ')
+    printf '%s\n' "$needy" | while read -r unit state run; do
+        case $state,$run in active,* | reloading,* | restarting,*) ;; inactive,-) has "$blocked" "$unit" || continue ;; *) continue ;; esac
+        printf '%s %s\n' "$unit" "$state"
+    done
 }
 
 # uses are units with a changed secret, old those of them, each as UNIT,RUN, that run since before the change, barred those that
@@ -82,15 +107,9 @@ done)
     [ "$state" != absent ] || ! has "$uses" "$unit" || say absent "$unit"
 done
 if [ -n "$due" ]; then
+    due=$(printf '%s\n' "$due" | with_dependents) || exit
     names=$(printf '%s\n' "$due" | sed 's/ .*//')
-    # A failed restart leaves what requires the unit down, and a good one starts nothing that has waited for it since the boot.
-    # shellcheck disable=SC2046,SC2086 # lists of names
-    needy=$(describe_uses $(dependents $names)) || exit
-    unstarted=$(printf '%s\n' "$needy" | while read -r unit state run; do
-        [ "$state $run" != 'inactive -' ] || ! is_wanted "$unit" || echo "$unit $state"
-    done)
-    [ -z "$unstarted" ] || due="$due$newline$unstarted" names=$(printf '%s\n' "$due" | sed 's/ .*//')
-    [ ! -d ./.old ] || { printf '%s\n' "$names"; printf '%s\n' "$needy" | sed -nE 's/ (active|reloading|restarting) .*//p'; } >>./.old/restarted
+    [ ! -d ./.old ] || printf '%s\n' "$names" >>./.old/restarted
     failed_before=$(failed_units)
     # shellcheck disable=SC2086 # a list of names
     timeout 300 systemctl restart -- $names >&2
@@ -105,7 +124,8 @@ await_steady "$settle" >/dev/null
 [ -z "$due" ] || printf '%s\n' "$due" | while read -r unit before; do
     after=$(describe_uses "$unit" | cut -d ' ' -f 2)
     # A unit that is still skipped has another condition, which has nothing to do with us.
-    [ "$before $after" = 'skipped skipped' ] || say restarted "$unit $before ${after:-unknown}"
+    case "$before $after" in 'skipped skipped') continue ;; 'inactive skipped') has "$uses" "$unit" || continue ;; esac
+    say restarted "$unit $before ${after:-unknown}"
 done
 if [ -e "$secrets_folder" ] && [ -d ./.old ]; then
     [ -z "$due" ] || failed_units | grep -vxF -e "$failed_before" >>./.old/broken

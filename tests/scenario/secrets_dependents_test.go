@@ -27,6 +27,7 @@ const dependentsFlake = `{
             "api.service" = service "api" "db.service" "";
             "shop.service" = service "shop" "api.service" "";
             "manual.service" = service "manual" "db.service" "" // { wantedBy = [ ]; };
+            "optional.service" = service "optional" "db.service" "[Unit]\nConditionPathExists=/nowhere";
             "job.service".text = "[Service]\nType=oneshot\nExecStart=/bin/false";
           };
         };
