@@ -78,7 +78,9 @@ var mishaps = []mishap{
 
 	{chapter: "Becoming root", title: "The user is not root", node: `ssh.user = "alice";`, system: edited, want: verdict.Unusable},
 	{title: "sudo wants a password", node: byAlice, want: verdict.ElevationRefused},
-	{title: "The password is wrong", node: byAlice, flags: "--password-file /root/password", here: "umask 77; echo tr0ub4dor >/root/password", want: verdict.ElevationRefused},
+	{title: "The password is wrong", node: byAlice, flags: "--password-file /root/password", here: "umask 77; echo tr0ub4dor >/root/password", want: verdict.ElevationRefused,
+		// A switch soon after her logout would have a note about her systemd.
+		undo: "loginctl terminate-user alice || :; await '! loginctl show-user alice'"},
 
 	{chapter: "Before the switch", title: "The system is for another processor", system: `faults.system = "riscv64-linux";`, want: verdict.Refused},
 	{title: "The change needs a reboot", system: `inhibitors.dbus-implementation = "broker";`, want: verdict.Refused},
