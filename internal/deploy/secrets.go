@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -23,7 +22,7 @@ import (
 type placer interface {
 	Due(seen []host.Secret, force bool) []string
 	Place(ctx context.Context, h placement.Host, due []string) error
-	Settle(ctx context.Context, h placement.Host, toplevel string, settle time.Duration, compares bool) (placement.Settled, error)
+	Settle(ctx context.Context, h placement.Host, how placement.Settling) (placement.Settled, error)
 	Restore(ctx context.Context, h placement.Host, next string) error
 	RestoreScript(h placement.Host, next string) string
 	Tidy(ctx context.Context, h placement.Host) error
@@ -202,7 +201,7 @@ func (d *deployment) renew(ctx context.Context) outcome {
 	if d.after != nil {
 		before = *d.after
 	}
-	settled, err := d.settledSecrets(ctx)
+	settled, err := d.settledSecrets(ctx, d.node.Toplevel.String(), before.FailedUnits, d.beforeReboot != nil)
 	if err != nil {
 		return d.renewalFailed(ctx, err)
 	}
@@ -228,9 +227,10 @@ func (d *deployment) renew(ctx context.Context) outcome {
 }
 
 // settledSecrets sets late owners and restarts units. It may be repeated after a lost connection.
-func (d *deployment) settledSecrets(ctx context.Context) (settled placement.Settled, err error) {
+func (d *deployment) settledSecrets(ctx context.Context, toplevel string, failed []string, compares bool) (settled placement.Settled, err error) {
+	how := placement.Settling{Toplevel: toplevel, Time: d.settings().SettleTime(), Compares: compares, Failed: failed}
 	err = d.onHost(ctx, func() (err error) {
-		settled, err = d.placing.set.Settle(ctx, d.remote, d.node.Toplevel.String(), d.settings().SettleTime(), d.beforeReboot != nil)
+		settled, err = d.placing.set.Settle(ctx, d.remote, how)
 		return err
 	})
 	return settled, err
@@ -299,10 +299,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	var settled placement.Settled
 	err := d.onHost(ctx, func() error { return set.Restore(ctx, d.remote, "") })
 	if err == nil {
-		err = d.onHost(ctx, func() (err error) {
-			settled, err = set.Settle(ctx, d.remote, running, d.settings().SettleTime(), false)
-			return err
-		})
+		settled, err = d.settledSecrets(ctx, running, d.host.FailedUnits, false)
 	}
 	if err == nil {
 		err = d.onHost(ctx, func() error { return set.Tidy(ctx, d.remote) })

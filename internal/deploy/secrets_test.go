@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -64,7 +63,7 @@ func (s drawer) Place(ctx context.Context, _ placement.Host, due []string) error
 	return ctx.Err()
 }
 
-func (s drawer) Settle(ctx context.Context, _ placement.Host, toplevel string, _ time.Duration, _ bool) (placement.Settled, error) {
+func (s drawer) Settle(ctx context.Context, _ placement.Host, how placement.Settling) (placement.Settled, error) {
 	if err := s.begin("settle"); err != nil {
 		return placement.Settled{}, err
 	}
@@ -75,7 +74,7 @@ func (s drawer) Settle(ctx context.Context, _ placement.Host, toplevel string, _
 		all.Units = []placement.Unit{{Name: "dies.service", Before: "active", After: "failed"}}
 	}
 	var err error
-	if all.Host, err = host.Parse([]byte(s.observation(toplevel, true))); err != nil {
+	if all.Host, err = host.Parse([]byte(s.observation(how.Toplevel, true))); err != nil {
 		panic(err)
 	}
 	return all, ctx.Err()

@@ -6,7 +6,7 @@ units_note=/run/deploy-ssh/failed-before
 #
 # Describing a unit takes systemd as long as listing them all. So most units have only what the list says. WHICH names
 # those that are described:
-#   recent    services that have just started, or that start or stop now
+#   recent    services that have just started, or that start or stop now, and units that wait for their start
 #   changed   also what an activation may have touched since the note of baseline, see choose_units
 #   all       each unit
 unit_states() {
@@ -117,6 +117,7 @@ $2 == "not-found" || $1 ~ /[.](device|scope|slice)$/ && $3 != "failed" { next }
 {
     template = $1; sub(/@.*[.]/, "@.", template)
     if (ENVIRON["WHICH"] == "all" || $3 == "failed") chosen = 1 # What needs a failed unit may be down because of that.
+    else if ($3 == "inactive" && $5 == "start") chosen = 1 # Its job waits.
     else if ($3 != "inactive") chosen = $1 ~ /[.]service$/ && ($3 != "active" || $1 in fresh && $1 !~ /^deploy-ssh-/ ||
         ENVIRON["WHICH"] == "changed" && ($1 in named || !($1 in run) || run[$1] != noted[$1]))
     else chosen = ENVIRON["WHICH"] == "changed" && (before[$1] != "inactive" || $1 in differs || template in differs)

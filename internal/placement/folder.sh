@@ -5,9 +5,9 @@
 #   .old/text      what the secrets were before
 #   .old/system    the system that ran then
 #   .old/units     "UNIT RUN" for each that uses a changed secret: its last start before the change, or - if it was down
-#   .old/restarted the units that we have restarted since, with the services that systemd stops with them
-#   .old/broken    the units that have failed during these restarts
-#   .old/again     the same after the old secrets came back
+#   .old/restarted the units that we have restarted since, with those that systemd stops with them
+#   .old/failed    the units that had failed before the first of these restarts
+#   .old/again     as .old/units, after the old secrets came back
 # Only root can change anything in it.
 
 # enter: goes to the folder, and makes it if $1 is make. It is in memory that is never swapped, where a host may
@@ -50,8 +50,8 @@ own() { chown "$owner:$group" "$1" && chmod "$mode" "$1"; }
 # RUN is another one after each start, and - before the first.
 describe_uses() {
     [ $# -gt 0 ] || return 0
-    timeout 60 systemctl show -p LoadState,ActiveState,SubState,InvocationID,ConditionResult,ConditionTimestampMonotonic,Type,Result,NRestarts -- "$@" | {
-        load='' state='' sub='' run='' met='' at='' type='' result='' again=''
+    timeout 60 systemctl show -p LoadState,ActiveState,SubState,InvocationID,ConditionResult,ConditionTimestampMonotonic,Type,Result,NRestarts,RemainAfterExit -- "$@" | {
+        load='' state='' sub='' run='' met='' at='' type='' result='' again='' stays=''
         while IFS='=' read -r key value || [ -n "$state" ]; do
             case $key in
             LoadState) load=$value ;;
@@ -63,11 +63,12 @@ describe_uses() {
             Type) type=$value ;;
             Result) result=$value ;;
             NRestarts) again=$value ;;
+            RemainAfterExit) stays=$value ;;
             '')
                 case $load,$state,$sub,$met,$at in
                 loaded,inactive,*,no,0) ;;
                 loaded,inactive,*,no,*) state=skipped ;;
-                loaded,inactive,*) [ "$type $result" != 'oneshot success' ] || state='done' ;;
+                loaded,inactive,*) [ "$type $result $stays" != 'oneshot success no' ] || state='done' ;;
                 *,auto-restart*) state=failed ;;
                 loaded,active,*) [ "${again:-0}" = 0 ] || state=restarting ;;
                 loaded,*) ;;

@@ -175,14 +175,25 @@ type Unit struct {
 	Before, After string
 }
 
+// Settling is what [Set.Settle] must know.
+type Settling struct {
+	// Toplevel is the system that the host is on its way to.
+	Toplevel string
+	// Time is how long a service must run that says nothing about itself.
+	Time time.Duration
+	// Compares has the reading describe all units that don't run.
+	Compares bool
+	// Failed are the units that had failed when the host was last seen. The host keeps the list of the first try.
+	Failed []string
+}
+
 // Settle gives late secrets their owners, which the activation has created, and restarts units that use a changed
 // secret, if they run or have failed, and have not started since the secret changed. It knows that from the host, so it can be called again
-// after an interrupted deploy. Then it waits until services are steady, which one that says nothing about itself is
-// after the time settle, and reads the host on its way to toplevel. Only with compares does that reading describe all
-// units that don't run.
-func (s *Set) Settle(ctx context.Context, h Host, toplevel string, settle time.Duration, compares bool) (Settled, error) {
+// after an interrupted deploy. Then it waits until services are steady, and reads the host.
+func (s *Set) Settle(ctx context.Context, h Host, how Settling) (Settled, error) {
 	vars := s.vars()
-	vars["toplevel"], vars["settle"], vars["compares"] = toplevel, settle.Milliseconds(), compares
+	vars["toplevel"], vars["settle"], vars["compares"] = how.Toplevel, how.Time.Milliseconds(), how.Compares
+	vars["seen_failed"] = strings.Join(how.Failed, "\n")
 	var out bytes.Buffer
 	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script(facts.Functions+facts.UnitFunctions, settleScript, vars, h), Output: &out, Timeout: 10 * time.Minute})
 	if err != nil {

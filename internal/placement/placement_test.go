@@ -190,6 +190,7 @@ SubState=dead
 ConditionResult=yes
 ConditionTimestampMonotonic=1
 Type=oneshot
+RemainAfterExit=no
 Result=success
 InvocationID=4
 

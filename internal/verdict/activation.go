@@ -135,6 +135,9 @@ func (a Activated) units(newly []string) Decision {
 			reasons = append(reasons, s.ending()+", and nothing on the host explains it")
 		}
 	}
+	if len(damage.Booting) > 0 { // it explains no exit code
+		notes = append(notes, Unbooted+strings.Join(damage.Booting, ", "))
+	}
 	if len(reasons) > 0 {
 		units := slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded, damage.Ended, damage.Deaf)
 		return Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; ") + left(after.Lists), Notes: notes, Units: units}

@@ -18,15 +18,19 @@ func idle(u host.Unit) bool {
 	return u.Active == "inactive" && !u.Queued && !u.Triggered && !u.Skipped && !u.Done && u.Load != "not-found" && u.Load != "masked"
 }
 
-// missing names the units that don't run although a running unit wants them. Only the wishes of
-// units count for which counts is true.
+// bootTarget wants the services of a system. A switch starts only active targets, so it starts no new service while this one
+// waits for the boot, or after a unit that it requires has taken it down.
+const bootTarget = "multi-user.target"
+
+// missing names the units that don't run although a running unit or bootTarget wants them.
+// Only the wishes of units count for which counts is true.
 func missing(us host.Units, counts func(wantedBy string) bool) []string {
 	var names []string
 	all := us.ByName()
 	for _, u := range us {
 		if idle(u) && slices.ContainsFunc(u.WantedBy, func(by string) bool {
 			other, listed := all[by]
-			return counts(by) && (!listed || running(other))
+			return counts(by) && (!listed || running(other) || by == bootTarget)
 		}) {
 			names = append(names, u.Name)
 		}
@@ -63,6 +67,8 @@ type Damage struct {
 	Deaf []string
 	// Waiting units have not begun to start, because the boot has not finished.
 	Waiting []string
+	// Booting are such units of a boot that the deploy has not asked for, or that waited before it. They are no damage.
+	Booting []string
 	// Before are units that were down, or had failed to reload, before the activation already.
 	Before []string
 }
@@ -96,6 +102,9 @@ func Compare(before, after host.Units) Damage {
 			d.Ended = append(d.Ended, u.Name)
 		}
 	}
+	if queue := waiting(after); slices.Contains(queue, bootTarget) {
+		d.Booting = queue
+	}
 	return d
 }
 
@@ -103,6 +112,7 @@ func Compare(before, after host.Units) Damage {
 func CompareBoot(before, after host.Units) Damage {
 	d, earlier := Compare(before, after), before.ByName()
 	d.Waiting = filter(waiting(after), func(name string) bool { return earlier[name].Active != "inactive" })
+	d.Booting = minus(d.Booting, d.Waiting)
 	return d
 }
 
@@ -111,7 +121,7 @@ func CompareBoot(before, after host.Units) Damage {
 func waiting(us host.Units) (names []string) {
 	for _, u := range us {
 		service := strings.HasSuffix(u.Name, ".service") && slices.ContainsFunc(u.WantedBy, isTarget)
-		if u.Queued && u.Active == "inactive" && (service || u.Name == "multi-user.target") {
+		if u.Queued && u.Active == "inactive" && (service || u.Name == bootTarget) {
 			names = append(names, u.Name)
 		}
 	}
@@ -155,11 +165,12 @@ func (d Damage) without(ignored func(string) bool) Damage {
 	counts := func(name string) bool { return !ignored(name) }
 	return Damage{
 		Stopped: filter(d.Stopped, counts), Unstarted: filter(d.Unstarted, counts), Unreloaded: filter(d.Unreloaded, counts),
-		Ended: filter(d.Ended, counts), Deaf: filter(d.Deaf, counts), Waiting: filter(d.Waiting, counts), Before: filter(d.Before, counts),
+		Ended: filter(d.Ended, counts), Deaf: filter(d.Deaf, counts), Waiting: filter(d.Waiting, counts),
+		Booting: filter(d.Booting, counts), Before: filter(d.Before, counts),
 	}
 }
 
-// Unbooted comes before the units of [Damage.Waiting].
+// Unbooted comes before the units of [Damage.Waiting] and [Damage.Booting].
 const Unbooted = "the boot has not finished; still waiting: "
 
 // reasons says it in words.

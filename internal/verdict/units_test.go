@@ -38,6 +38,9 @@ func TestCompare(t *testing.T) {
 		{name: "is wanted by what runs now", before: host.Units{{Name: "graphical.target", Active: "inactive"}, service("x.service", func(u *host.Unit) { u.WantedBy = []string{"graphical.target"} })},
 			after: host.Units{service("x.service", func(u *host.Unit) { u.WantedBy = []string{"graphical.target"} })}, want: Damage{Unstarted: []string{"x.service"}}},
 
+		{name: "is new, and the boot's target is down", after: host.Units{{Name: bootTarget, Active: "inactive"}, service("a.service")}, want: Damage{Unstarted: []string{"a.service"}}},
+		{name: "the boot goes on", after: host.Units{{Name: bootTarget, Active: "inactive", Queued: true}}, want: Damage{Booting: []string{bootTarget}}},
+
 		{name: "failed", after: host.Units{service("a.service", func(u *host.Unit) { u.Active = "failed" })}},
 		{name: "is on its way", after: host.Units{service("a.service", func(u *host.Unit) { u.Queued = true })}},
 		{name: "is started when needed", before: host.Units{service("a.service", runs)}, after: host.Units{service("a.service", func(u *host.Unit) { u.Triggered = true })}},

@@ -97,6 +97,7 @@ const badBootFlake = `{
       missing = node "missing" { faults.activate = "missing"; };
       other = node "other" { units = kept; };
       stuck = node "stuck" { units."db.service" = slow ""; };
+      more = node "more" { units = { "db.service" = slow ""; "app.service" = service "" "/bin/true"; }; };
       late = node "late" { units = { "db.service" = slow "After=multi-user.target"; "app.service" = service "After=multi-user.target db.service" "/bin/true"; }; };
     };
 }
@@ -112,13 +113,18 @@ func TestBadBoots(t *testing.T) {
 		out := w.call(t, line+" --settle 0s --json", code, "").Stdout
 		has(t, out, words...)
 	}
-	unseen := func(system, then string) {
+	const ssh = "ssh -o ConnectTimeout=2 -o UserKnownHostsFile=~/.local/state/deploy-ssh/known_hosts w1 "
+	rebootUntil := func(then string, reboot func()) {
 		t.Helper()
 		boot := w.sh(t, r.Host("w1"), "cat /proc/sys/kernel/random/boot_id")
-		deploy(system+" --reboot --reboot-timeout 1s", 3, "unknown")
-		ssh := "ssh -o ConnectTimeout=2 -o UserKnownHostsFile=~/.local/state/deploy-ssh/known_hosts w1 "
+		reboot()
 		w.sh(t, r.Deployer, "await '"+ssh+"grep -v "+boot+" /proc/sys/kernel/random/boot_id && "+ssh+then+"'")
 	}
+	unseen := func(system, then string) {
+		t.Helper()
+		rebootUntil(then, func() { deploy(system+" --reboot --reboot-timeout 1s", 3, "unknown") })
+	}
+	const hangs = `systemctl list-jobs | grep "db.service.*running"`
 	deploy(".#old --reboot --accept-degraded", 0, "did not start: old.service")
 	deploy(".#old", 0, "unchanged")
 	unseen(".#other", "systemctl is-active multi-user.target")
@@ -140,10 +146,17 @@ func TestBadBoots(t *testing.T) {
 	deploy(".#repaired --reboot", 0, "switched")
 
 	for system, waits := range map[string]string{".#stuck": "multi-user.target", ".#late": "app.service"} {
-		unseen(system, `systemctl list-jobs | grep "db.service.*running"`)
+		unseen(system, hangs)
 		deploy(system+" --reboot", 4, "the boot has not finished; still waiting: "+waits)
 		w.sh(t, r.Host("w1"), "touch /run/go; systemctl --wait is-system-running || :")
 		deploy(system+" --reboot", 0, "switched")
 		deploy(system+" --reboot", 0, "unchanged")
 	}
+
+	// Somebody else has rebooted the host. A switch starts no new service before the end of that boot.
+	deploy(".#stuck", 0, "switched")
+	rebootUntil(hangs, func() { w.sh(t, r.Deployer, ssh+"systemctl reboot || :") })
+	deploy(".#more", 4, "did not start: app.service", "the boot has not finished; still waiting: multi-user.target")
+	w.sh(t, r.Host("w1"), "touch /run/go; systemctl --wait is-system-running || :")
+	deploy(".#more", 0, "switched")
 }

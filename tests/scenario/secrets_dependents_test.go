@@ -28,6 +28,11 @@ const dependentsFlake = `{
             "shop.service" = service "shop" "api.service" "";
             "manual.service" = service "manual" "db.service" "" // { wantedBy = [ ]; };
             "optional.service" = service "optional" "db.service" "[Unit]\nConditionPathExists=/nowhere";
+            "schema.service" = { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nStartLimitIntervalSec=0\nRequires=db.service\nAfter=db.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true"; };
+            "app.target" = { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nStartLimitIntervalSec=0\nRequires=db.service\nAfter=db.service"; };
+            "part.service" = service "part" "" "[Unit]\nPartOf=app.target\nAfter=app.target" // { wantedBy = [ "app.target" ]; };
+            "front.service" = { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nWants=back@a\\x2db.service\n[Service]\nExecStart=/bin/sleep infinity"; };
+            "back@.service" = service "back" "db.service" "" // { wantedBy = [ ]; };
             "job.service".text = "[Service]\nType=oneshot\nExecStart=/bin/false";
           };
         };
@@ -45,6 +50,9 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 		w.sh(t, r.Deployer, "umask 077; echo password-"+secret+" >/root/pw")
 		w.call(t, ".#nodes --settle 0s", code, "")
 		want(t, "units with "+secret, w.sh(t, w1, "systemctl is-active db api shop manual | xargs"), states)
+		if code == 0 {
+			want(t, "other dependents with "+secret, w.sh(t, w1, `systemctl is-active schema app.target part 'back@a\x2db' | xargs`), "active active active active")
+		}
 	}
 	const well = "active active active inactive"
 	deploy("good", 0, well)
@@ -53,6 +61,12 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	deploy("good", 0, well)
 	deploy("db", 4, "failed inactive inactive inactive")
 	deploy("good", 0, well)
+
+	// Only the question about dependents fails.
+	w.sh(t, w1, `printf '#!/bin/sh\ncase $* in *ConsistsOf*) exit 1 ;; esac\nexec /usr/bin/systemctl.real "$@"\n' >/run/mute
+		chmod +x /run/mute; mv /usr/bin/systemctl /usr/bin/systemctl.real; cp /run/mute /usr/bin/systemctl`)
+	deploy("mute", 4, well)
+	w.sh(t, w1, "mv /usr/bin/systemctl.real /usr/bin/systemctl")
 
 	deploy("job", 4, well)
 	deploy("job", 4, well)
