@@ -6,7 +6,7 @@
 #   .old/system    the system that ran then
 #   .old/units     "UNIT RUN" for each that uses a changed secret: its last start before the change, or - if it was down
 #   .old/restarted the units that we have restarted since, with those that systemd stops with them
-#   .old/failed    the units that had failed before the first of these restarts
+#   .old/failed    the units that had failed before the first of these restarts, and at each try since
 #   .old/again     as .old/units, after the old secrets came back
 # Only root can change anything in it.
 

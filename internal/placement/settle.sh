@@ -2,7 +2,7 @@
 # one, waits until services are steady, and reads the host on its way to $toplevel. It prints each of these units as
 # "restarted UNIT BEFORE AFTER", and those that should use a changed secret and can't run as "absent UNIT".
 # $seen_failed has the units that the deployer has seen failed, one a line. "broken UNIT" is one of them that had not failed
-# before the first try.
+# before the first restart.
 
 # has LIST WORD: whether the list has this word.
 has() { case " $1 " in *" $2 "*) ;; *) return 1 ;; esac; }
@@ -31,52 +31,63 @@ related() {
     printf '%s\n' "$named" | sed 's/"//g; s/\\\\/\\/g'
 }
 
-# dependents UNIT...: prints the units that systemd stops with these, also by way of others, on one line.
+# dependents STATES UNIT...: prints "UNIT STATE -" for those that systemd stops with these, also by way of others. It passes only
+# through units whose "STATE RUN" matches the pattern STATES.
 dependents() {
-    known=$* found=
+    pattern=$1
+    shift
+    known=$*
     while [ $# -gt 0 ]; do
         needy=$(related RequiredBy,BoundBy,ConsistsOf,PropagatesStopTo "$@") || return
         set --
         for unit in $needy; do
             # Every service requires these targets, and nobody can start the other kinds.
             case $unit in sysinit.target | basic.target | *.scope | *.slice | *.device) continue ;; esac
-            has "$known $found" "$unit" || { found="$found $unit" && set -- "$@" "$unit"; }
+            has "$known" "$unit" || { known="$known $unit" && set -- "$@" "$unit"; }
         done
+        needy=$(describe_uses "$@") || return
+        printf '%s\n' "$needy" | grep -E " ($pattern)" | sed 's/[^ ]*$/-/'
+        # shellcheck disable=SC2046 # a list of names
+        set -- $(names_of "$needy" "$pattern")
     done
-    printf '%s\n' "$found"
 }
 
-# wanted UNIT: prints the unit if an active one pulls it in. A unit that fails can take the boot's target with it.
-wanted() {
+# names_of LINES [STATES]: prints the units of lines "UNIT STATE RUN", or those whose "STATE RUN" matches the pattern.
+names_of() { printf '%s\n' "$1" | grep -E " (${2:-.})" | sed 's/ .*//'; }
+
+# is_wanted UNIT: prints yes if an active unit pulls it in. multi-user.target counts in any state: a unit that fails can take it down.
+is_wanted() {
     wishes=$(related WantedBy,RequiredBy,BoundBy,UpheldBy "$1") || return
-    if ! has "$1 $(printf '%s' "$wishes" | tr '\n' ' ')" multi-user.target; then
-        # shellcheck disable=SC2086 # a list of names
-        wishes=$(describe_uses $wishes) || return
-        printf '%s\n' "$wishes" | grep -qE ' (active|reloading|restarting) ' || return 0
-    fi
-    printf '%s\n' "$1"
+    # shellcheck disable=SC2086 # a list of names
+    wishes=$(describe_uses $wishes) || return
+    ! printf '%s\n' "$1 " "$wishes" | grep -qE "^multi-user[.]target | ($runs)" || echo yes
 }
 
-# with_dependents: passes lines "UNIT STATE" on, and adds their wanted dependents that run, or that have waited since the boot for one
-# that is down. A failed restart leaves the first kind down, and a good one doesn't start the second.
-with_dependents() {
-    units='' down=''
-    while read -r unit state; do
-        printf '%s %s\n' "$unit" "$state"
-        units="$units $unit"
-        case $state in failed | skipped | inactive) down="$down $unit" ;; esac
+# wanted_dependents LINES: prints the wanted dependents of these units that run, or that have waited since the boot for one that is
+# down. A failed restart leaves the first kind down, and a good one doesn't start the second.
+wanted_dependents() {
+    # shellcheck disable=SC2046 # lists of names
+    needy=$(dependents "$runs" $(names_of "$1") && dependents 'inactive -' $(names_of "$1" 'failed|skipped|inactive')) || return
+    listed=$(names_of "$1" | tr '\n' ' ')
+    [ -z "$needy" ] || printf '%s\n' "$needy" | while read -r unit rest; do
+        ! has "$listed" "$unit" || continue
+        wanted=$(is_wanted "$unit") || exit
+        [ -z "$wanted" ] || printf '%s %s\n' "$unit" "$rest"
     done
-    # shellcheck disable=SC2086 # lists of names
-    needy=$(dependents $units) && blocked=$(dependents $down) && needy=$(describe_uses $needy) || return
-    while read -r unit state run; do
-        case $state,$run in active,* | reloading,* | restarting,*) ;; inactive,-) has "$blocked" "$unit" || continue ;; *) continue ;; esac
-        unit=$(wanted "$unit") || return
-        [ -z "$unit" ] || printf '%s %s\n' "$unit" "$state"
-    done <<END
-$needy
-END
 }
 
+# run_jobs VERB UNIT...: has systemd do that, and waits until no unit of $names has a job, or until $last. systemctl itself
+# wouldn't wait for the dependents.
+run_jobs() {
+    verb=$1
+    shift
+    [ $# -gt 0 ] || return 0
+    timeout 60 systemctl --no-block "$verb" -- "$@" >&2
+    # shellcheck disable=SC2086 # a list of names
+    while clock && [ "$now" -lt "$last" ] && timeout 30 systemctl -P Job show -- $names | grep -q '[0-9]'; do sleep 0.1; done
+}
+
+runs='active|activating|reloading|restarting'
 # uses are units with a changed secret, old those of them, each as UNIT,RUN, that run since before the change, barred those that
 # could not read it, and tried those that we have restarted.
 uses='' old='' barred='' tried='' notes=./.old/units memo=$secrets_folder/.old
@@ -111,22 +122,35 @@ waiting=$(related Wants deploy-ssh-secrets.target) || exit
 # shellcheck disable=SC2046,SC2086 # lists of names
 all=$(describe_uses $(printf '%s\n' $uses $waiting $tried | sort -u)) || exit
 due=$([ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state run; do
-    ! is_due "$unit" "$state" "$run" || printf '%s %s\n' "$unit" "$state"
+    ! is_due "$unit" "$state" "$run" || printf '%s %s %s\n' "$unit" "$state" "$run"
 done)
 [ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state _; do
     [ "$state" != absent ] || ! has "$uses" "$unit" || say absent "$unit"
 done
-if [ -n "$due" ]; then
-    due=$(printf '%s\n' "$due" | with_dependents) || exit
-    names=$(printf '%s\n' "$due" | sed 's/ .*//')
-    if [ -d "$memo" ]; then
-        [ -e "$memo/failed" ] || printf '%s\n' "$seen_failed" >"$memo/failed" || exit
-        printf '%s\n' "$names" >>"$memo/restarted" || exit
-    fi
-    # shellcheck disable=SC2086 # a list of names
-    timeout 300 systemctl restart -- $names >&2
+if [ -e "$memo/failed" ]; then
+    printf '%s\n' "$seen_failed" | grep -vxF -e '' -f "$memo/failed" | while read -r unit; do say broken "$unit"; done
+    # A unit that has been repaired once has no old failure any more.
+    seen_failed=$(printf '%s\n' "$seen_failed" | grep -xF -f "$memo/failed")
+    printf '%s\n' "$seen_failed" >"$memo/failed" || exit
 fi
-[ ! -e "$memo/failed" ] || printf '%s\n' "$seen_failed" | grep -vxF -e '' -f "$memo/failed" | while read -r unit; do say broken "$unit"; done
+# shellcheck disable=SC2046,SC2086 # lists of names
+if [ -n "$due" ]; then
+    stale=$(names_of "$due" "$runs|deactivating|failed|skipped") failing=$(names_of "$due" failed)
+    needy=$(wanted_dependents "$due") || exit
+    due=$due${needy:+$newline$needy}
+    names=$(names_of "$due")
+    if [ -d "$memo" ]; then
+        printf '%s\n' "$seen_failed" >"$memo/failed" && printf '%s\n' "$names" >>"$memo/restarted" || exit
+    fi
+    # Tries with a bad secret may have used up the starts that systemd allows.
+    [ -z "$failing" ] || timeout 30 systemctl reset-failed -- $failing
+    clock
+    last=$((now + 300))
+    # systemd restarts their dependents itself, once and in the right order.
+    run_jobs restart $stale
+    all=$(describe_uses $names) || exit
+    run_jobs start $(names_of "$all" inactive)
+fi
 exec 9>&-
 # Without an activation's note every unit counts as changed, and systemd takes seconds to describe hundreds. Only a
 # comparison of units needs that, or a wait for longer than a service is recent.
@@ -134,8 +158,11 @@ exec 9>&-
 # A service says that it is ready, and often uses its password only then.
 [ -z "$due" ] || rest "$settle" >/dev/null
 await_steady "$settle" >/dev/null
-[ -z "$due" ] || printf '%s\n' "$due" | while read -r unit before; do
-    after=$(describe_uses "$unit" | cut -d ' ' -f 2)
+[ -z "$due" ] || printf '%s\n' "$due" | while read -r unit before run; do
+    after=$(describe_uses "$unit")
+    # systemd can refuse a restart.
+    case $after in *" active $run" | *" reloading $run" | *" restarting $run") [ "$run" = - ] || after="$unit not-restarted" ;; esac
+    after=$(printf '%s\n' "$after" | cut -d ' ' -f 2)
     # A unit that is still skipped has another condition, which has nothing to do with us.
     case "$before $after" in 'skipped skipped') continue ;; 'inactive skipped') has "$uses" "$unit" || continue ;; esac
     say restarted "$unit $before ${after:-unknown}"

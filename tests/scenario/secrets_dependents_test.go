@@ -14,7 +14,7 @@ const dependentsFlake = `{
       inherit (import ./toplevels { }) mkToplevel;
       service = name: needs: more: {
         wantedBy = [ "multi-user.target" ];
-        text = "[Unit]\nStartLimitIntervalSec=0\nRequires=${needs}\nAfter=${needs}\n[Service]\nExecStartPre=/bin/grep -qv ${name} /run/deploy-ssh-secrets/pw\nExecStart=/bin/sleep infinity\n${more}";
+        text = "[Unit]\nRequires=${needs}\nAfter=${needs}\n[Service]\nExecStartPre=/bin/grep -qv ${name} /run/deploy-ssh-secrets/pw\nExecStart=/bin/sleep infinity\n${more}";
       };
     in {
       first = mkToplevel { name = "first"; };
@@ -28,11 +28,14 @@ const dependentsFlake = `{
             "shop.service" = service "shop" "api.service" "";
             "manual.service" = service "manual" "db.service" "" // { wantedBy = [ ]; };
             "optional.service" = service "optional" "db.service" "[Unit]\nConditionPathExists=/nowhere";
-            "schema.service" = { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nStartLimitIntervalSec=0\nRequires=db.service\nAfter=db.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true"; };
-            "app.target" = { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nStartLimitIntervalSec=0\nRequires=db.service\nAfter=db.service"; };
+            "schema.service" = { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nRequires=db.service\nAfter=db.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true"; };
+            "app.target" = { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nRequires=db.service\nAfter=db.service"; };
             "part.service" = service "part" "" "[Unit]\nPartOf=app.target\nAfter=app.target" // { wantedBy = [ "app.target" ]; };
             "front.service" = { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nWants=back@a\\x2db.service\n[Service]\nExecStart=/bin/sleep infinity"; };
             "back@.service" = service "back" "db.service" "" // { wantedBy = [ ]; };
+            "migrate.service".text = "[Unit]\nRequires=db.service\nAfter=db.service\n[Service]\nType=oneshot\nExecStart=/bin/true";
+            "apart.service" = service "apart" "migrate.service" "";
+            "slow.service" = service "slow" "db.service" "ExecStartPre=/bin/sh -c '[ ! -e /run/slow ] || exec sleep infinity'";
             "job.service".text = "[Service]\nType=oneshot\nExecStart=/bin/false";
           };
         };
@@ -51,14 +54,19 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 		w.call(t, ".#nodes --settle 0s", code, "")
 		want(t, "units with "+secret, w.sh(t, w1, "systemctl is-active db api shop manual | xargs"), states)
 		if code == 0 {
-			want(t, "other dependents with "+secret, w.sh(t, w1, `systemctl is-active schema app.target part 'back@a\x2db' | xargs`), "active active active active")
+			want(t, "other dependents with "+secret, w.sh(t, w1, `systemctl is-active schema app.target part slow 'back@a\x2db' | xargs`), "active active active active active")
 		}
 	}
 	const well = "active active active inactive"
 	deploy("good", 0, well)
+	const runs = "systemctl -P InvocationID show apart migrate"
+	apart := w.sh(t, w1, runs)
 	deploy("shop", 4, "active active failed inactive")
 	deploy("shop", 4, "active active failed inactive")
 	deploy("good", 0, well)
+	want(t, "starts of a finished job, and of what needs only that", w.sh(t, w1, runs), apart)
+
+	w.sh(t, w1, "touch /run/slow; systemctl restart --no-block slow; await 'pgrep -f \"^sleep infinity\"'; rm /run/slow")
 	deploy("db", 4, "failed inactive inactive inactive")
 	deploy("good", 0, well)
 
@@ -68,6 +76,15 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	deploy("mute", 4, well)
 	w.sh(t, w1, "mv /usr/bin/systemctl.real /usr/bin/systemctl")
 
+	w.sh(t, w1, `mkdir /run/systemd/system/db.service.d; printf '[Unit]\nRefuseManualStop=yes' >/run/systemd/system/db.service.d/x.conf; systemctl daemon-reload`)
+	deploy("refused", 4, well)
+	w.sh(t, w1, "rm -r /run/systemd/system/db.service.d; systemctl daemon-reload")
+	deploy("refused", 0, well)
+
+	// An old failure is old only until it has been repaired.
+	w.sh(t, w1, "systemctl start job || :")
+	deploy("shop", 4, "active active failed inactive")
+	w.sh(t, w1, "systemctl reset-failed job")
 	deploy("job", 4, well)
 	deploy("job", 4, well)
 	w.sh(t, w1, "systemctl reset-failed job")
