@@ -88,7 +88,11 @@ func (d *deployment) judgeHost() outcome {
 	}
 	d.after = d.before()
 	if len(host.FailedUnits) > 0 {
-		notes = append(notes, "failed units: "+strings.Join(host.FailedUnits, ", "))
+		what := "failed units: "
+		if d.secretsDue() { // they may repair them
+			what = "failed before this deploy: "
+		}
+		notes = append(notes, what+strings.Join(host.FailedUnits, ", "))
 	}
 	notes = append(notes, d.rebootNote(host)...)
 	if d.secretsDue() {

@@ -5,7 +5,7 @@
 #   .old/text      what the secrets were before
 #   .old/system    the system that ran then
 #   .old/units     "UNIT RUN" for each that uses a changed secret: its last start before the change, or - if it was down
-#   .old/restarted the units that we have restarted since, with those that systemd stops with them
+#   .old/restarted "UNIT STATE RUN" for each that we have restarted since, with those that systemd stops with them
 #   .old/failed    the units that had failed before the first of these restarts, and at each try since
 #   .old/again     as .old/units, after the old secrets came back
 # Only root can change anything in it.
@@ -42,16 +42,18 @@ resolve() {
 own() { chown "$owner:$group" "$1" && chmod "$mode" "$1"; }
 
 # describe_uses UNIT...: prints "UNIT STATE RUN" for each, and fails if systemd has not described them all. STATE is its
-# ActiveState, failed also while it waits for its next try, or one of these:
+# ActiveState, failed also while it waits for its next try or after a failed assertion, or one of these:
 #   absent      it can't run
 #   skipped     a condition has kept it from starting
 #   done        it has ended well, and was not meant to stay
+#   ended       its process has ended well by itself, as that of a job or of a daemon that lacks its secret
 #   restarting  it runs, but systemd has had to start it again
 # RUN is another one after each start, and - before the first.
 describe_uses() {
     [ $# -gt 0 ] || return 0
-    timeout 60 systemctl show -p LoadState,ActiveState,SubState,InvocationID,ConditionResult,ConditionTimestampMonotonic,Type,Result,NRestarts,RemainAfterExit -- "$@" | {
-        load='' state='' sub='' run='' met='' at='' type='' result='' again='' stays=''
+    timeout 60 systemctl show -p LoadState,ActiveState,SubState,InvocationID,ConditionResult,ConditionTimestampMonotonic,Type,Result,NRestarts \
+        -p RemainAfterExit,AssertResult,AssertTimestampMonotonic,ExecMainExitTimestampMonotonic,ActiveExitTimestampMonotonic -- "$@" | {
+        load='' state='' sub='' run='' met='' at='' type='' result='' again='' stays='' holds='' asserted=0 exited=0 stopped=0
         while IFS='=' read -r key value || [ -n "$state" ]; do
             case $key in
             LoadState) load=$value ;;
@@ -64,11 +66,24 @@ describe_uses() {
             Result) result=$value ;;
             NRestarts) again=$value ;;
             RemainAfterExit) stays=$value ;;
+            AssertResult) holds=$value ;;
+            AssertTimestampMonotonic) asserted=$value ;;
+            ExecMainExitTimestampMonotonic) exited=$value ;;
+            ActiveExitTimestampMonotonic) stopped=$value ;;
             '')
                 case $load,$state,$sub,$met,$at in
                 loaded,inactive,*,no,0) ;;
                 loaded,inactive,*,no,*) state=skipped ;;
-                loaded,inactive,*) [ "$type $result $stays" != 'oneshot success no' ] || state='done' ;;
+                loaded,inactive,*)
+                    # A unit that is told to stop leaves its active state before its process ends.
+                    if [ "$holds" = no ] && [ "$asserted" != 0 ]; then
+                        state=failed
+                    elif [ "$type $result $stays" = 'oneshot success no' ]; then
+                        state='done'
+                    elif [ "$stays" = no ] && [ "$exited" != 0 ] && [ "$exited" -le "$stopped" ]; then
+                        state=ended
+                    fi
+                    ;;
                 *,auto-restart*) state=failed ;;
                 loaded,active,*) [ "${again:-0}" = 0 ] || state=restarting ;;
                 loaded,*) ;;
@@ -76,7 +91,7 @@ describe_uses() {
                 esac
                 printf '%s %s %s\n' "$1" "$state" "${run:--}"
                 shift
-                state='' run='' type='' again=''
+                state='' run='' type='' again='' stays=''
                 ;;
             esac
         done

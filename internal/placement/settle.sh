@@ -8,12 +8,18 @@
 has() { case " $1 " in *" $2 "*) ;; *) return 1 ;; esac; }
 
 # is_due UNIT STATE RUN: whether nobody has seen the unit work with its present secret. Nobody has meant to run one that is
-# inactive, unless a try of ours to restart it has not ended well.
+# inactive, unless a try of ours to restart it has not ended well. A finished job that nothing wants reads its secret the next time.
 is_due() {
     case $2 in
     skipped) ;;
     inactive | deactivating) has "$tried" "$1" ;;
-    absent | done) return 1 ;;
+    absent) return 1 ;;
+    done | ended)
+        [ "$2" = ended ] && has "$tried" "$1" && return
+        has "$old" "$1,$3" || has "$barred" "$1" || return
+        wanted=$(is_wanted "$1") || exit
+        [ -n "$wanted" ]
+        ;;
     failed | restarting) has "$uses $tried" "$1" ;;
     activating) has "$tried $barred" "$1" || has "$old" "$1,$3" ;;
     *) has "$barred" "$1" || has "$old" "$1,$3" ;;
@@ -32,13 +38,13 @@ related() {
 }
 
 # dependents STATES UNIT...: prints "UNIT STATE -" for those that systemd stops with these, also by way of others. It passes only
-# through units whose "STATE RUN" matches the pattern STATES.
+# through units whose state matches the pattern STATES.
 dependents() {
     pattern=$1
     shift
     known=$*
     while [ $# -gt 0 ]; do
-        needy=$(related RequiredBy,BoundBy,ConsistsOf,PropagatesStopTo "$@") || return
+        needy=$(related RequiredBy,RequisiteOf,BoundBy,ConsistsOf,PropagatesStopTo "$@") || return
         set --
         for unit in $needy; do
             # Every service requires these targets, and nobody can start the other kinds.
@@ -52,7 +58,7 @@ dependents() {
     done
 }
 
-# names_of LINES [STATES]: prints the units of lines "UNIT STATE RUN", or those whose "STATE RUN" matches the pattern.
+# names_of LINES [STATES]: prints the units of lines "UNIT STATE RUN", or those whose state matches the pattern.
 names_of() { printf '%s\n' "$1" | grep -E " (${2:-.})" | sed 's/ .*//'; }
 
 # is_wanted UNIT: prints yes if an active unit pulls it in. multi-user.target counts in any state: a unit that fails can take it down.
@@ -63,11 +69,11 @@ is_wanted() {
     ! printf '%s\n' "$1 " "$wishes" | grep -qE "^multi-user[.]target | ($runs)" || echo yes
 }
 
-# wanted_dependents LINES: prints the wanted dependents of these units that run, or that have waited since the boot for one that is
-# down. A failed restart leaves the first kind down, and a good one doesn't start the second.
+# wanted_dependents LINES: prints the wanted dependents of these units that run, or that are down with one of
+# them. A failed restart leaves the first kind down, and a good one doesn't start the second.
 wanted_dependents() {
     # shellcheck disable=SC2046 # lists of names
-    needy=$(dependents "$runs" $(names_of "$1") && dependents 'inactive -' $(names_of "$1" 'failed|skipped|inactive')) || return
+    needy=$(dependents "$runs" $(names_of "$1") && dependents inactive $(names_of "$1" 'failed|skipped|inactive|ended')) || return
     listed=$(names_of "$1" | tr '\n' ' ')
     [ -z "$needy" ] || printf '%s\n' "$needy" | while read -r unit rest; do
         ! has "$listed" "$unit" || continue
@@ -114,7 +120,7 @@ END
     [ ! -e "$notes" ] || while read -r unit run; do
         uses="$uses $unit" old="$old $unit,$run"
     done <"$notes"
-    [ ! -e ./.old/restarted ] || tried=$(tr '\n' ' ' <./.old/restarted)
+    [ ! -e ./.old/restarted ] || tried=$(sed 's/ .*//' ./.old/restarted | tr '\n' ' ')
 fi
 # The module for NixOS lists there what waits for secrets.
 waiting=$(related Wants deploy-ssh-secrets.target) || exit
@@ -123,7 +129,7 @@ waiting=$(related Wants deploy-ssh-secrets.target) || exit
 all=$(describe_uses $(printf '%s\n' $uses $waiting $tried | sort -u)) || exit
 due=$([ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state run; do
     ! is_due "$unit" "$state" "$run" || printf '%s %s %s\n' "$unit" "$state" "$run"
-done)
+done) || exit
 [ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state _; do
     [ "$state" != absent ] || ! has "$uses" "$unit" || say absent "$unit"
 done
@@ -135,12 +141,12 @@ if [ -e "$memo/failed" ]; then
 fi
 # shellcheck disable=SC2046,SC2086 # lists of names
 if [ -n "$due" ]; then
-    stale=$(names_of "$due" "$runs|deactivating|failed|skipped") failing=$(names_of "$due" failed)
+    stale=$(names_of "$due" "$runs|deactivating|failed|skipped|done|ended") failing=$(names_of "$due" failed)
     needy=$(wanted_dependents "$due") || exit
     due=$due${needy:+$newline$needy}
     names=$(names_of "$due")
     if [ -d "$memo" ]; then
-        printf '%s\n' "$seen_failed" >"$memo/failed" && printf '%s\n' "$names" >>"$memo/restarted" || exit
+        printf '%s\n' "$seen_failed" >"$memo/failed" && printf '%s\n' "$due" >>"$memo/restarted" || exit
     fi
     # Tries with a bad secret may have used up the starts that systemd allows.
     [ -z "$failing" ] || timeout 30 systemctl reset-failed -- $failing
@@ -159,12 +165,20 @@ exec 9>&-
 [ -z "$due" ] || rest "$settle" >/dev/null
 await_steady "$settle" >/dev/null
 [ -z "$due" ] || printf '%s\n' "$due" | while read -r unit before run; do
-    after=$(describe_uses "$unit")
+    read -r _ after new <<END
+$(describe_uses "$unit")
+END
+    # An earlier try can have caused the state that this one has found.
+    [ ! -e "$memo/restarted" ] || while read -r name state _; do
+        [ "$name" != "$unit" ] || { before=$state && break; }
+    done <"$memo/restarted"
+    case "$before $after" in
+    'skipped skipped') continue ;; # It has another condition, which has nothing to do with us.
+    'inactive skipped') has "$uses" "$unit" || continue ;;
+    'ended ended') after='done' ;; # It is a job, and no daemon.
+    esac
     # systemd can refuse a restart.
-    case $after in *" active $run" | *" reloading $run" | *" restarting $run") [ "$run" = - ] || after="$unit not-restarted" ;; esac
-    after=$(printf '%s\n' "$after" | cut -d ' ' -f 2)
-    # A unit that is still skipped has another condition, which has nothing to do with us.
-    case "$before $after" in 'skipped skipped') continue ;; 'inactive skipped') has "$uses" "$unit" || continue ;; esac
+    case $after in active | reloading | restarting | done) [ "$run" = - ] || [ "$run" != "$new" ] || after=not-restarted ;; esac
     say restarted "$unit $before ${after:-unknown}"
 done
 units

@@ -36,6 +36,7 @@ const dependentsFlake = `{
             "migrate.service".text = "[Unit]\nRequires=db.service\nAfter=db.service\n[Service]\nType=oneshot\nExecStart=/bin/true";
             "apart.service" = service "apart" "migrate.service" "";
             "slow.service" = service "slow" "db.service" "ExecStartPre=/bin/sh -c '[ ! -e /run/slow ] || exec sleep infinity'";
+            "after.service" = service "after" "" "[Unit]\nRequisite=db.service\nAfter=db.service";
             "job.service".text = "[Service]\nType=oneshot\nExecStart=/bin/false";
           };
         };
@@ -54,7 +55,7 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 		w.call(t, ".#nodes --settle 0s", code, "")
 		want(t, "units with "+secret, w.sh(t, w1, "systemctl is-active db api shop manual | xargs"), states)
 		if code == 0 {
-			want(t, "other dependents with "+secret, w.sh(t, w1, `systemctl is-active schema app.target part slow 'back@a\x2db' | xargs`), "active active active active active")
+			want(t, "other dependents with "+secret, w.sh(t, w1, `systemctl is-active schema app.target part slow after 'back@a\x2db' | xargs`), "active active active active active active")
 		}
 	}
 	const well = "active active active inactive"
@@ -68,6 +69,10 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 
 	w.sh(t, w1, "touch /run/slow; systemctl restart --no-block slow; await 'pgrep -f \"^sleep infinity\"'; rm /run/slow")
 	deploy("db", 4, "failed inactive inactive inactive")
+	deploy("good", 0, well)
+
+	w.sh(t, r.Deployer, "echo password-db >/root/pw")
+	w.call(t, ".#nodes --settle 0s --accept-degraded", 0, "")
 	deploy("good", 0, well)
 
 	// Only the question about dependents fails.
@@ -98,4 +103,61 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	}
 	w.sh(t, w1, "await 'systemctl is-failed db'")
 	deploy("good", 0, well)
+}
+
+// Each unit but user is in the secret's restart.
+const kindsFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      pw = "/run/deploy-ssh-secrets/pw";
+      wanted = text: { wantedBy = [ "multi-user.target" ]; inherit text; };
+      daemon = head: wanted "${head}\n[Service]\nExecStart=/bin/sleep infinity";
+      units = {
+        "picky.service" = daemon "[Service]\nExecCondition=/bin/grep -qv picky ${pw}";
+        "asserts.service" = daemon "[Unit]\nAssertPathExists=${pw}";
+        "quits.service" = wanted "[Service]\nExecStart=/bin/sh -c 'grep -qsv quits ${pw} || exit 0; exec sleep infinity'";
+        "stopped.service" = wanted "[Service]\nExecStart=/bin/sh -c 'trap \"exit 0\" TERM; while :; do sleep 1; done'";
+        "render.service".text = "[Service]\nType=oneshot\nExecStart=/bin/cp ${pw} /run/rendered";
+        "script.service" = wanted "[Service]\nExecStart=-/bin/cp ${pw} /run/copied";
+        "nightly.service".text = "[Service]\nType=oneshot\nExecStart=/bin/touch /run/nightly";
+      };
+    in {
+      first = mkToplevel { name = "first"; };
+      nodes = [ {
+        name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = builtins.attrNames units; };
+        toplevel = mkToplevel { name = "second"; units = units // {
+          "user.service" = daemon "[Unit]\nRequires=render.service\nAfter=render.service";
+          "nightly.timer" = wanted "[Timer]\nOnActiveSec=1d";
+        }; };
+      } ];
+    };
+}
+`
+
+func TestKindsOfUnitsWithASecret(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, kindsFlake)
+	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
+	deploy := func(secret string, code int, states string) {
+		t.Helper()
+		w.sh(t, r.Deployer, "umask 077; echo password-"+secret+" >/root/pw")
+		w.call(t, ".#nodes --settle 500ms", code, "")
+		want(t, "units with "+secret, w.sh(t, w1, "systemctl is-active picky asserts quits user stopped | xargs"), states)
+		want(t, "what the jobs have read", w.sh(t, w1, "cat /run/rendered /run/copied /run/nightly 2>/dev/null | xargs"), "password-"+secret+" password-"+secret)
+		w.sh(t, w1, "test ! -e /run/nightly")
+	}
+	deploy("good", 0, "active active active active active")
+	w.sh(t, w1, "systemctl start nightly; rm /run/nightly; systemctl stop stopped")
+	deploy("picky", 4, "inactive active active active inactive")
+	deploy("picky", 4, "inactive active active active inactive")
+	deploy("quits", 4, "active active inactive active inactive")
+	deploy("quits", 4, "active active inactive active inactive")
+	deploy("good", 0, "active active active active inactive")
+
+	if err := w1.Reboot(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	w.sh(t, w1, "await 'systemctl is-failed render'")
+	deploy("good", 0, "active active active active active")
 }
