@@ -109,14 +109,19 @@ func (a *Actor) Undo(ctx context.Context, step nodemap.Step, output io.Writer) e
 	return a.note(ctx, "forgetting the step", step, "")
 }
 
-// Close has the host forget the steps of this deploy and of earlier ones, because they are done or undone.
-func (a *Actor) Close(ctx context.Context) error {
+// Close has the host forget the steps of this deploy and of earlier ones, because they are done or undone. Only keep stay open,
+// as an earlier deploy had noted them.
+func (a *Actor) Close(ctx context.Context, keep ...host.OpenStep) error {
 	runs := []string{a.RunID}
 	for _, step := range a.Earlier {
 		run, _, _ := strings.Cut(step.Line(), " ") // of a torn line that is all
 		runs = append(runs, run)
 	}
-	vars := shell.Vars{"runs": strings.Join(runs, " ")}
+	var kept strings.Builder
+	for _, step := range keep {
+		kept.WriteString(step.Line() + "\n")
+	}
+	vars := shell.Vars{"runs": strings.Join(runs, " "), "kept": kept.String()}
 	return a.Host.Run(ctx, remote.Script{Doing: "forgetting the steps", Text: a.script(closeScript, nodemap.Step{}, vars), Timeout: a.bound(0)})
 }
 

@@ -156,7 +156,7 @@ func TestNotes(t *testing.T) {
 			t.Errorf("%s: %v, %s; the host noted %q", sh, err, out, a.noted(t))
 		}
 		for _, tt := range []struct{ runs, left string }{{"run-1 torn run-2", "run-3 after /x warm\n"}, {"run-3", ""}} {
-			closing := a.script(closeScript, nodemap.Step{}, shell.Vars{"runs": tt.runs})
+			closing := a.script(closeScript, nodemap.Step{}, shell.Vars{"runs": tt.runs, "kept": ""})
 			if out, err := exec.Command(sh, "-c", closing).CombinedOutput(); err != nil || a.noted(t) != tt.left {
 				t.Errorf("%s: %v, %s; after %s the host noted %q", sh, err, out, tt.runs, a.noted(t))
 			}

@@ -1,8 +1,8 @@
-# Forgets the steps of $runs. Another deploy may have begun since, and have steps of its own. The folder can be a
+# Forgets the steps of $runs, but for the lines of $kept. Another deploy may have begun since, and have steps of its own. The folder can be a
 # mount point.
 one_at_a_time || exit
 newline='
-' others=
+' others=$kept
 if [ -f "$state/steps" ]; then
     while IFS= read -r other || [ -n "$other" ]; do
         case " $runs " in *" ${other%% *} "*) ;; *) others=$others$other$newline ;; esac

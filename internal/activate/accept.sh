@@ -1,7 +1,15 @@
-# accept: the activation of deploy $id went well, so units that failed before it no longer matter. When another
-# deploy has begun to activate since, the note is about its own activation and stays.
+# accept: the activation of deploy $id went well, so units that failed before it no longer matter, unless a step sends the host
+# back; see baseline. When another deploy has begun to activate since, the note is about its own activation and stays.
+# The note of a reboot stays while another reboot would start that system, unless it is the accepted one.
 accept() {
     last=
     [ -r /run/deploy-ssh/activated ] && read -r last </run/deploy-ssh/activated
-    case $last in "$id" | '') rm -f /run/deploy-ssh/failed-before ;; esac
+    case $last in "$id" | '') ;; *) return 0 ;; esac
+    [ ! -e /run/deploy-ssh/failed-before ] || mv -f /run/deploy-ssh/failed-before /run/deploy-ssh/accepted || return
+    [ -r /nix/var/deploy-ssh-reboot ] || return 0
+    read -r _ doubted </nix/var/deploy-ssh-reboot
+    # shellcheck disable=SC3013 # every sh knows -ef
+    for one in "$doubted" "$doubted"/specialisation/*; do
+        if [ "$one" -ef /run/current-system ] || ! [ "$doubted" -ef /nix/var/nix/profiles/system ]; then rm -f /nix/var/deploy-ssh-reboot; fi
+    done
 }

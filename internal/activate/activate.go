@@ -66,6 +66,8 @@ type Run struct {
 	// FreshBaseline says that the last deploy ended well, so that the units that have failed by
 	// now count as old failures.
 	FreshBaseline bool
+	// Retracts takes back [Accept] for the running system, which a step has found bad.
+	Retracts bool
 	// Entry says that a Boot run follows a Test run that ends well. The host starts its unit early, which
 	// waits until the Boot run is supervised, or until [Dismiss].
 	Entry bool

@@ -7,6 +7,7 @@
 #   stamp, rollback    what the host remembers of this deploy; 1 if it is a rollback
 #   install, surplus   1 to install the boot loader itself anew; generations to remove, see generations.sh
 #   attempts interval  how often to try the lock, and how many seconds apart
+#   retracts           1 on the way back from an accepted activation; see baseline
 #   no_check, fresh    1 to skip the system's pre-switch checks; 1 when the last deploy ended well
 #   confirm, test_unit, undone, restore   for the way back: see wait_for_confirmation; the new system; a script that
 #                      brings back what belongs to the old one

@@ -128,7 +128,7 @@ func runVariables(r Run, name string) string {
 	return shell.Assign(shell.Vars{
 		"stamp": r.Stamp, "rollback": r.Rollback,
 		"id": r.ID, "dir": r.dir(), "name": name, "action": r.Action, "toplevel": r.Toplevel, "running": r.Running,
-		"generation": r.Generation, "attempts": r.Attempts, "interval": seconds(r.Interval), "no_check": r.NoCheck, "fresh": r.FreshBaseline,
+		"generation": r.Generation, "attempts": r.Attempts, "interval": seconds(r.Interval), "no_check": r.NoCheck, "fresh": r.FreshBaseline, "retracts": r.Retracts,
 		"confirm": wholeSeconds(r.Confirm), "test_unit": r.unit(), "undone": r.Old,
 		"install": r.InstallBootloader && r.Action == Boot, "surplus": strings.Trim(fmt.Sprint(r.Surplus), "[]"),
 	})

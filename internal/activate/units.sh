@@ -1,21 +1,23 @@
 # Records the host's units before an activation and plans the repair of what an activation has
 # left undone. The variables are those of run.sh.
-note=/run/deploy-ssh/failed-before
+note=/run/deploy-ssh/failed-before accepted=/run/deploy-ssh/accepted
 
 # baseline: records the failed units, and the state of all units, before an activation. A note
 # that is there already stays, unless $fresh is 1 and nobody has switched since: it shows the
 # host before an activation that has not ended well yet, and what that one broke must not count
 # as an old failure, whatever the host switches to next. The first line of a note has the system
-# that ran, and then each system whose activation has begun since.
+# that ran, and then each system whose activation has begun since. If $retracts is 1, the running system has
+# failed after all, and the note of its activation counts again.
 baseline() {
     # Only the deploy that activated last may remove the note; see accept.sh.
     printf '%s\n' "$id" >/run/deploy-ssh/activated
     old=$(readlink -f /run/current-system)
     [ "$old" = "$running" ] || fresh=0
-    if [ -e /nix/var/deploy-ssh-reboot ]; then
-        [ -e $note ] || ! unseen_boot || cp /nix/var/deploy-ssh-reboot $note || return 1
-        rm -f /nix/var/deploy-ssh-reboot
+    if [ "$retracts" = 1 ] && [ ! -e $note ] && [ -r $accepted ] && read -r systems <$accepted && leads_to "$old" "${systems##* }"; then
+        mv $accepted $note || return 1
+        fresh=0
     fi
+    [ -e $note ] || ! unseen_boot || cp /nix/var/deploy-ssh-reboot $note || return 1
     if [ "$fresh" != 1 ] && [ -e $note ]; then
         look all
         read -r systems <$note

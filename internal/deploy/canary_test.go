@@ -423,7 +423,7 @@ func (p parrot) Undo(_ context.Context, _ nodemap.Step, output io.Writer) error 
 	return p.fails(4)
 }
 
-func (p parrot) Close(context.Context) error { return p.fails(20) }
+func (p parrot) Close(context.Context, ...host.OpenStep) error { return p.fails(20) }
 
 func (p parrot) Contents(_ context.Context, files []nodemap.Put) ([]action.Content, error) {
 	all := make([]action.Content, len(files))

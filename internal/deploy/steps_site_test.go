@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/match"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/question"
@@ -207,11 +208,14 @@ func (h hand) Contents(_ context.Context, files []nodemap.Put) ([]action.Content
 	return all, nil
 }
 
-func (h hand) Close(ctx context.Context) error {
+func (h hand) Close(ctx context.Context, keep ...host.OpenStep) error {
 	h.site.saw(h.name, "close")
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.open = nil
+	for _, step := range keep {
+		h.open = append(h.open, step.Name)
+	}
 	return ctx.Err()
 }
 

@@ -249,19 +249,22 @@ func (d *deployment) sendBack(ctx context.Context, now host.Host, why string) ou
 	r := d.runOf(activate.Test)
 	r.ID, r.Toplevel, r.Running, r.BootID = activate.NewID(time.Now()), old, wanted, now.BootID
 	r.Settle, r.Limit, r.NoCheck = d.settings().SettleTime(), d.switchLimit(), true
-	r.FreshBaseline = !verdict.Unproven(now)
+	r.FreshBaseline, r.Retracts = !verdict.Unproven(now), true
 	o, err := d.supervise(ctx, report.After, r, nil)
 	before := now
 	before.Running = old
 	if d.beforeSwitch != nil {
 		before.FailedUnits = d.beforeSwitch.FailedUnits
 	}
-	decision := verdict.Return(verdict.Returned{Wanted: wanted, Before: before, Why: why, Switch: o.Switch, After: o.Host, Seen: o.Seen})
+	returned := verdict.Returned{Wanted: wanted, Before: before, Why: why, Switch: o.Switch, After: o.Host, Seen: o.Seen, Damage: verdict.DamageOf(o.Host)}
+	decision := verdict.Return(returned)
 	explainUnknown(ctx, &decision, err)
 	switch decision.Verdict {
 	case verdict.RolledBack:
 		decision.Verdict = verdict.WentBack
-		if err := activate.Accept(ctx, d.remote, r); err != nil {
+		if !returned.Proves() {
+			decision.Notes = append(decision.Notes, "the old system has not been seen to work either, so a deploy of it activates it again")
+		} else if err := activate.Accept(ctx, d.remote, r); err != nil {
 			decision.Notes = append(decision.Notes, "the next deploy activates again, because the host did not take note that it went back well: "+err.Error())
 		}
 	case verdict.NoLogin:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
@@ -38,8 +39,22 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 		return d.forget(ctx, decision, open)
 	case d.stepping.ceded: // an undo would bring a host back that the other deploy has taken out
 	case (d.worked() || decision.Verdict == verdict.WentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, len(d.host.OpenSteps) > 0):
-		return d.undo(ctx, decision, open)
+		return d.undo(ctx, decision, open, d.owed(last))
 	}
+	return d.leave(decision, open)
+}
+
+// owed are the steps that the deploy of the running system has left open. Nobody has found that system healthy, so the
+// failure of another one must not put the host back into its pool, or forget them.
+func (d *deployment) owed(last string) []host.OpenStep {
+	running := cmp.Or(last, d.host.Running)
+	return slices.DeleteFunc(slices.Clone(d.host.OpenSteps), func(s host.OpenStep) bool {
+		return s.System != running && s.System != d.host.BaseOf(running)
+	})
+}
+
+// leave names the steps that stay open.
+func (d *deployment) leave(decision verdict.Decision, open []string) verdict.Decision {
 	known := slices.DeleteFunc(slices.Clone(open), func(name string) bool { return !d.inMap(name) })
 	if len(known) > 0 {
 		decision.Notes = append(decision.Notes, d.leftOpen(known))
@@ -144,9 +159,13 @@ func (d *deployment) onHost(ctx context.Context, do func() error) error {
 	return d.retry(ctx, do)
 }
 
-// undo reverts the steps that are open, the last one first. The result says first what could not be undone.
-func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open []string) verdict.Decision {
-	var failures, undone []string
+// undo reverts the steps that are open and not owed, the last one first. The result says first what could not be undone.
+func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open []string, owed []host.OpenStep) verdict.Decision {
+	var failures, undone, stay []string
+	for _, step := range owed {
+		stay = append(stay, step.Name)
+	}
+	open = slices.DeleteFunc(slices.Clone(open), func(name string) bool { return slices.Contains(stay, name) })
 	for _, step := range slices.Backward(slices.Concat(d.node.Before, d.node.After)) {
 		if !slices.Contains(open, step.Name) || step.Undo.IsZero() && step.Put == nil {
 			continue
@@ -162,6 +181,7 @@ func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open [
 	if len(undone) > 0 {
 		decision.Notes = append(decision.Notes, "undone: "+quoted(undone))
 	}
+	decision = d.leave(decision, stay)
 	if len(failures) > 0 {
 		decision.Reason = strings.Join(append(failures, decision.Reason), "\n")
 		if decision.Verdict.Row().Class != verdict.Failed {
@@ -169,7 +189,7 @@ func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open [
 		}
 		return decision
 	}
-	if err := d.onHost(ctx, func() error { return d.actor().Close(ctx) }); err != nil {
+	if err := d.onHost(ctx, func() error { return d.actor().Close(ctx, owed...) }); err != nil {
 		decision.Notes = append(decision.Notes, "the host still has the steps noted as open: "+err.Error())
 		return decision
 	}

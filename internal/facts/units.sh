@@ -47,7 +47,7 @@ END
     # What needs a service that was away for a moment can fail because of that.
     needy=
     for unit in $(printf '%s\n' "$described" | sed -nE 's/^(Wanted|Required|Bound|Upheld)By=(.*[.]service.*)/\2/p'); do
-        case "$names $needy " in *" $unit "*) continue ;; esac
+        case " $names $needy " in *" $unit "*) continue ;; esac
         case $unit in *.service) needy="$needy $unit" ;; esac
     done
     # shellcheck disable=SC2086 # a list of names

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -21,6 +22,18 @@ type Returned struct {
 	// After is the host after it, if Seen.
 	After host.Host
 	Seen  bool
+	// Damage names units that stopped working without failing.
+	Damage Damage
+}
+
+// Proves reports whether a host that is back counts as well. The way back is no excuse for an old system whose own activation
+// had not ended well.
+func (r Returned) Proves() bool {
+	var begun []string
+	if note := r.After.Unproven; note != nil && len(note.Systems) > 0 {
+		begun = note.Systems[:len(note.Systems)-1] // the last one is the way back
+	}
+	return r.trouble() == "" && !slices.Contains(begun, r.After.Running)
 }
 
 // Return judges how a host went back.
@@ -51,6 +64,7 @@ func (r Returned) trouble() string {
 	if failed := minus(filter(r.After.FailedUnits, func(u string) bool { return !belongsToUser(u) }), r.Before.FailedUnits); len(failed) > 0 {
 		wrong = append(wrong, "units failed that did not fail before: "+strings.Join(failed, ", "))
 	}
+	wrong = append(wrong, r.Damage.without(belongsToUser).reasons()...)
 	if r.After.UnitsUnread != "" {
 		wrong = append(wrong, "its failed units could not be listed: "+r.After.UnitsUnread)
 	}

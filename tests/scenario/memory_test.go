@@ -1,0 +1,81 @@
+package scenario_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+const memoryFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      node = name: command: more: [ ({
+        name = "w1"; host = "w1";
+        toplevel = mkToplevel {
+          inherit name;
+          units."app.service" = { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nStartLimitIntervalSec=0\n[Service]\nType=oneshot\nRemainAfterExit=yes\nEnvironment=V=${name}\nExecStart=${command}"; };
+        };
+      } // more) ];
+      steps = goBack: {
+        before = [ { name = "drain"; run = "touch /root/drained"; undo = "rm /root/drained"; } ];
+        after = [ { name = "health"; check.run = "test ! -e /root/sick"; inherit goBack; } { name = "enable"; run = "rm -f /root/drained"; } ];
+      };
+    in {
+      first = mkToplevel { name = "first"; };
+      touchy = node "touchy" "/usr/bin/test ! -e /root/bad" { };
+      bad = node "bad" "/bin/false" { };
+      stays = node "stays" "/bin/true" (steps false);
+      returns = node "returns" "/bin/true" (steps true);
+    };
+}
+`
+
+// What happens between two tries must not turn the second one into a success.
+func TestHostRemembersAFailure(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, memoryFlake)
+	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
+	deploy := func(line string, code int, words ...string) {
+		t.Helper()
+		has(t, w.call(t, line+" --settle 0s --json", code, "").Stdout, words...)
+	}
+	const returned, doubted = `"verdict":"returned"`, "has not been seen to work"
+	w.sh(t, w1, "touch /root/sick")
+
+	deploy(".#touchy", 0)
+	deploy(".#returns", 1, returned)
+	deploy(".#touchy", 0, `"verdict":"unchanged"`)
+
+	// The way back breaks a unit.
+	w.sh(t, w1, "touch /root/bad")
+	deploy(".#returns", 1, returned, doubted)
+	deploy(".#touchy", 4, "failed units: app.service")
+	w.sh(t, w1, "rm /root/bad")
+	deploy(".#touchy", 0, `"verdict":"switched"`)
+
+	// It leads to a system that had failed.
+	deploy(".#bad", 4)
+	deploy(".#returns", 1, returned, doubted)
+	deploy(".#bad", 4, "failed units: app.service")
+
+	// Somebody reboots the host after a second try.
+	deploy(".#bad --reboot", 4)
+	deploy(".#bad", 4)
+	if err := w1.Reboot(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	deploy(".#bad", 4, "failed units: app.service")
+
+	// Another system fails while the steps of the running one are open.
+	deploy(".#stays --reboot", 4, "health")
+	for range 2 {
+		deploy(".#returns", 1, returned, "neither finished nor undone")
+		w.sh(t, w1, "test -e /root/drained")
+	}
+	deploy(".#stays", 1, "health")
+	w.sh(t, w1, "rm /root/sick")
+	deploy(".#stays", 0)
+	w.sh(t, w1, "test ! -e /root/drained; test ! -e /nix/var/deploy-ssh-reboot; test ! -e /nix/var/deploy-ssh")
+}
