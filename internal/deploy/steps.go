@@ -93,7 +93,19 @@ func (d *deployment) due(part steps.Part) []nodemap.Step {
 	if !d.hasSteps() {
 		return nil
 	}
-	return steps.Due(d.node, part, d.work(), d.stepping.seen)
+	return steps.Due(d.withRedone(), part, d.work(), d.stepping.seen)
+}
+
+// withRedone is the node, whose steps before the activation are due in any case if another deploy has overwritten their work.
+func (d *deployment) withRedone() nodemap.Node {
+	node := d.node
+	node.Before = slices.Clone(node.Before)
+	for i, step := range node.Before {
+		node.Before[i].Always = step.Always || slices.ContainsFunc(d.host.OpenSteps, func(s host.OpenStep) bool {
+			return s.Name == step.Name && s.Part == host.Again
+		})
+	}
+	return node
 }
 
 // idleSteps reports whether no step is due.
@@ -104,7 +116,7 @@ func (d *deployment) foreseen() []steps.Planned {
 	if !d.hasSteps() {
 		return nil
 	}
-	all := steps.Foresee(d.node, d.work(), d.stepping.seen)
+	all := steps.Foresee(d.withRedone(), d.work(), d.stepping.seen)
 	for i, p := range all {
 		for _, step := range p.Part.Of(d.node) {
 			if step.Name == p.Name && step.Acts() {

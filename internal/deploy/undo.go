@@ -48,9 +48,17 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 // failure of another one must not put the host back into its pool, or forget them.
 func (d *deployment) owed(last string) []host.OpenStep {
 	running := cmp.Or(last, d.host.Running)
-	return slices.DeleteFunc(slices.Clone(d.host.OpenSteps), func(s host.OpenStep) bool {
-		return s.System != running && s.System != d.host.BaseOf(running)
-	})
+	var owed []host.OpenStep
+	for _, step := range d.host.OpenSteps {
+		if step.Run == "" || step.System != running && step.System != d.host.BaseOf(running) {
+			continue
+		}
+		if slices.ContainsFunc(d.stepping.taken, func(t steps.Taken) bool { return t.Name == step.Name && t.Changed }) {
+			step.Part = host.Again
+		}
+		owed = append(owed, step)
+	}
+	return owed
 }
 
 // leave names the steps that stay open.

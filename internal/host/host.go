@@ -50,12 +50,15 @@ type State struct {
 // OpenStep is a step that a deploy has begun and neither done nor undone. Only its name is certain.
 type OpenStep struct {
 	Name string `json:"name"`
-	// Part is "before" or "after" the activation.
+	// Part is "before" or "after" the activation, or "again" if a failed deploy has taken its own step of that name since.
 	Part string `json:"part,omitempty"`
 	// Run is the deploy of the node, and System the toplevel that it wanted.
 	Run    string `json:"run,omitempty"`
 	System string `json:"system,omitempty"`
 }
+
+// Again is the part of an open step whose work another deploy has overwritten.
+const Again = "again"
 
 // Line is the step as the host has noted it.
 func (s OpenStep) Line() string {

@@ -7,22 +7,25 @@
 # has LIST WORD: whether the list has this word.
 has() { case " $1 " in *" $2 "*) ;; *) return 1 ;; esac; }
 
-# is_due UNIT STATE RUN: whether nobody has seen the unit work with its present secret. Nobody has meant to run one that is
-# inactive, unless a try of ours to restart it has not ended well. A finished job that nothing wants reads its secret the next time.
+# is_outdated UNIT RUN: whether that start of the unit had not got its present secret.
+is_outdated() { has "$barred" "$1" || has "$old" "$1,$2"; }
+
+# is_due UNIT STATE RUN: whether we have yet to see the unit work with its present secret. An inactive one stays down, unless an earlier
+# try of ours has left it so. A finished job that nothing wants reads its secret when it runs next.
 is_due() {
     case $2 in
     skipped) ;;
-    inactive | deactivating) has "$tried" "$1" ;;
     absent) return 1 ;;
+    inactive | deactivating) has "$tried" "$1" ;;
+    failed | restarting) has "$uses $tried" "$1" ;;
+    activating) has "$tried" "$1" || is_outdated "$1" "$3" ;;
     done | ended)
-        [ "$2" = ended ] && has "$tried" "$1" && return
-        has "$old" "$1,$3" || has "$barred" "$1" || return
+        [ "$2" = ended ] && has "$tried" "$1" && return # a daemon that has quit
+        is_outdated "$1" "$3" || return
         wanted=$(is_wanted "$1") || exit
         [ -n "$wanted" ]
         ;;
-    failed | restarting) has "$uses $tried" "$1" ;;
-    activating) has "$tried $barred" "$1" || has "$old" "$1,$3" ;;
-    *) has "$barred" "$1" || has "$old" "$1,$3" ;;
+    *) is_outdated "$1" "$3" ;;
     esac
 }
 
@@ -73,7 +76,7 @@ is_wanted() {
 # them. A failed restart leaves the first kind down, and a good one doesn't start the second.
 wanted_dependents() {
     # shellcheck disable=SC2046 # lists of names
-    needy=$(dependents "$runs" $(names_of "$1") && dependents inactive $(names_of "$1" 'failed|skipped|inactive|ended')) || return
+    needy=$(dependents "$runs" $(names_of "$1") && dependents inactive $(names_of "$1" 'failed|skipped|inactive')) || return
     listed=$(names_of "$1" | tr '\n' ' ')
     [ -z "$needy" ] || printf '%s\n' "$needy" | while read -r unit rest; do
         ! has "$listed" "$unit" || continue
@@ -87,15 +90,14 @@ wanted_dependents() {
 run_jobs() {
     verb=$1
     shift
-    [ $# -gt 0 ] || return 0
-    timeout 60 systemctl --no-block "$verb" -- "$@" >&2
+    [ $# = 0 ] || timeout 60 systemctl --no-block "$verb" -- "$@" >&2
     # shellcheck disable=SC2086 # a list of names
     while clock && [ "$now" -lt "$last" ] && timeout 30 systemctl -P Job show -- $names | grep -q '[0-9]'; do sleep 0.1; done
 }
 
 runs='active|activating|reloading|restarting'
 # uses are units with a changed secret, old those of them, each as UNIT,RUN, that run since before the change, barred those that
-# could not read it, and tried those that we have restarted.
+# could not read it, and tried those that we have restarted, but for finished jobs.
 uses='' old='' barred='' tried='' notes=./.old/units memo=$secrets_folder/.old
 if [ -e "$secrets_folder" ]; then
     enter there && one_at_a_time || exit
@@ -120,7 +122,7 @@ END
     [ ! -e "$notes" ] || while read -r unit run; do
         uses="$uses $unit" old="$old $unit,$run"
     done <"$notes"
-    [ ! -e ./.old/restarted ] || tried=$(sed 's/ .*//' ./.old/restarted | tr '\n' ' ')
+    [ ! -e ./.old/restarted ] || tried=$(sed -E '/ (done|ended) /d; s/ .*//' ./.old/restarted | tr '\n' ' ')
 fi
 # The module for NixOS lists there what waits for secrets.
 waiting=$(related Wants deploy-ssh-secrets.target) || exit
@@ -128,7 +130,10 @@ waiting=$(related Wants deploy-ssh-secrets.target) || exit
 # shellcheck disable=SC2046,SC2086 # lists of names
 all=$(describe_uses $(printf '%s\n' $uses $waiting $tried | sort -u)) || exit
 due=$([ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state run; do
-    ! is_due "$unit" "$state" "$run" || printf '%s %s %s\n' "$unit" "$state" "$run"
+    is_due "$unit" "$state" "$run" || continue
+    # Another restart would begin a slow start anew, so we only wait for it.
+    [ "$state" != activating ] || is_outdated "$unit" "$run" || state=starting run=-
+    printf '%s %s %s\n' "$unit" "$state" "$run"
 done) || exit
 [ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state _; do
     [ "$state" != absent ] || ! has "$uses" "$unit" || say absent "$unit"
@@ -174,7 +179,7 @@ END
     done <"$memo/restarted"
     case "$before $after" in
     'skipped skipped') continue ;; # It has another condition, which has nothing to do with us.
-    'inactive skipped') has "$uses" "$unit" || continue ;;
+    *' skipped') has "$uses" "$unit" || continue ;;
     'ended ended') after='done' ;; # It is a job, and no daemon.
     esac
     # systemd can refuse a restart.

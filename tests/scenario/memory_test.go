@@ -19,7 +19,10 @@ const memoryFlake = `{
         };
       } // more) ];
       steps = goBack: {
-        before = [ { name = "drain"; run = "touch /root/drained"; undo = "rm /root/drained"; } ];
+        before = [
+          { name = "drain"; run = "touch /root/drained"; undo = "rm /root/drained"; }
+          { name = "conf"; put = { path = "/root/conf"; text = if goBack then "returns" else "stays"; }; }
+        ];
         after = [ { name = "health"; check.run = "test ! -e /root/sick"; inherit goBack; } { name = "enable"; run = "rm -f /root/drained"; } ];
       };
     in {
@@ -77,5 +80,6 @@ func TestHostRemembersAFailure(t *testing.T) {
 	deploy(".#stays", 1, "health")
 	w.sh(t, w1, "rm /root/sick")
 	deploy(".#stays", 0)
+	want(t, "the file of the step", w.sh(t, w1, "cat /root/conf"), "stays")
 	w.sh(t, w1, "test ! -e /root/drained; test ! -e /nix/var/deploy-ssh-reboot; test ! -e /nix/var/deploy-ssh")
 }

@@ -105,7 +105,7 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	deploy("good", 0, well)
 }
 
-// Each unit but user is in the secret's restart.
+// The secret's restart has all of units.
 const kindsFlake = `{
   outputs = { self }:
     let
@@ -128,6 +128,8 @@ const kindsFlake = `{
         name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = builtins.attrNames units; };
         toplevel = mkToplevel { name = "second"; units = units // {
           "user.service" = daemon "[Unit]\nRequires=render.service\nAfter=render.service";
+          "once.service" = wanted "[Unit]\nRequires=asserts.service\nAfter=asserts.service\nConditionPathExists=!/root/once\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /root/once";
+          "worker.service" = daemon "[Unit]\nRequires=script.service";
           "nightly.timer" = wanted "[Timer]\nOnActiveSec=1d";
         }; };
       } ];
@@ -148,9 +150,13 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 		w.sh(t, w1, "test ! -e /run/nightly")
 	}
 	deploy("good", 0, "active active active active active")
-	w.sh(t, w1, "systemctl start nightly; rm /run/nightly; systemctl stop stopped")
+	w.sh(t, w1, "systemctl start nightly; rm /run/nightly; systemctl stop stopped worker")
 	deploy("picky", 4, "inactive active active active inactive")
+	const job = "systemctl -P InvocationID show script"
+	run := w.sh(t, w1, job)
 	deploy("picky", 4, "inactive active active active inactive")
+	want(t, "the start of a job that has its secret", w.sh(t, w1, job), run)
+	want(t, "a dependent that was stopped", w.sh(t, w1, "systemctl -P ActiveState show worker"), "inactive")
 	deploy("quits", 4, "active active inactive active inactive")
 	deploy("quits", 4, "active active inactive active inactive")
 	deploy("good", 0, "active active active active inactive")
