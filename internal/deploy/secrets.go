@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/placement"
@@ -243,7 +244,8 @@ func (d *deployment) judgeRenewal(before host.Host, settled placement.Settled) v
 		restarted = append(restarted, verdict.Restarted(u))
 	}
 	return verdict.Renewal(verdict.Renewed{
-		Wanted: d.toRunNow(), Before: before, After: settled.Host, Restarted: restarted, Absent: settled.Absent, Broken: settled.Broken, Ignore: d.node.Ignores,
+		Wanted: d.toRunNow(), Before: before, After: settled.Host, Restarted: restarted, Absent: settled.Absent, Stopped: settled.Stopped,
+		Broken: settled.Broken, Ignore: d.node.Ignores,
 	})
 }
 
@@ -272,7 +274,13 @@ func restartedUnits(settled placement.Settled) string {
 // concludeSecrets ends what the deploy has begun with the secrets of the host: it brings the old ones back if the host is
 // on its old system, and has the host forget them if all went well. Otherwise the host keeps them for the next deploy.
 func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decision) verdict.Decision {
-	if !d.answered || !d.placing.begun && !d.secretsDue() {
+	if !d.answered {
+		return decision
+	}
+	if !d.placing.begun && !d.secretsDue() {
+		if decision.Verdict.Good() && d.placesSecrets() && len(d.node.Secrets) > 0 && len(d.stepping.taken) > 0 {
+			return d.compareSecretsAgain(ctx, decision)
+		}
 		return decision
 	}
 	last := d.host.Running
@@ -282,7 +290,9 @@ func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decis
 	wentBack := decision.Verdict == verdict.WentBack || decision.Verdict == verdict.RolledBack
 	switch {
 	case decision.Verdict.Good() && d.placing.proven:
-		if err := d.onHost(ctx, func() error { return d.placing.set.Tidy(ctx, d.remote) }); err != nil {
+		if err := d.onHost(ctx, func() error { return d.placing.set.Tidy(ctx, d.remote) }); placement.Foreign(err) {
+			return d.secretsReplaced(decision, err.Error())
+		} else if err != nil {
 			decision.Notes = append(decision.Notes, "the host still has old secrets, and any that the map no longer has; the next deploy removes them: "+err.Error())
 		}
 	case (d.placing.begun || wentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, d.host.SecretsOpen):
@@ -291,6 +301,32 @@ func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decis
 		decision.Notes = append(decision.Notes, "the host may have new secrets; it keeps the old ones until a deploy ends well")
 	}
 	return decision
+}
+
+// compareSecretsAgain ends a good deploy that has found its secrets in place. Steps can take long, and keep no other deploy from the secrets.
+func (d *deployment) compareSecretsAgain(ctx context.Context, decision verdict.Decision) verdict.Decision {
+	var now host.Host
+	err := d.onHost(ctx, func() (err error) {
+		now, err = d.read(ctx, reading(d.placing.ask+facts.Observe(d.node.Toplevel.String())))
+		return err
+	})
+	if err != nil {
+		decision.Notes = append(decision.Notes, "the secrets were as wanted before the steps, but could not be compared again: "+err.Error())
+		return decision
+	}
+	if why := verdict.SecretsReplaced(now); why != "" {
+		return d.secretsReplaced(decision, why)
+	}
+	return decision
+}
+
+// secretsReplaced ends a deploy that was good until somebody changed its secrets.
+func (d *deployment) secretsReplaced(decision verdict.Decision, why string) verdict.Decision {
+	if d.fleet.AcceptDegraded {
+		decision.Notes = append(decision.Notes, "accepted: "+why)
+		return decision
+	}
+	return verdict.Decision{Verdict: verdict.Degraded, Reason: why + "; the rest of the deploy is done", Notes: decision.Notes}
 }
 
 // restoreSecrets brings back the secrets of the old system, which the host runs.

@@ -41,7 +41,7 @@ func (s *Set) ownText() string {
 // orphaned is how long a script can last on the host after the connection was lost.
 func orphaned(h Host) time.Duration { return h.Patience() + 15*time.Second }
 
-// parseSettled reads lines "restarted UNIT BEFORE AFTER", "absent UNIT" and "broken UNIT", and the observation of a host.
+// parseSettled reads lines "restarted UNIT BEFORE AFTER", "absent UNIT", "stopped UNIT" and "broken UNIT", and the observation of a host.
 func parseSettled(answer []byte) (Settled, error) {
 	var all Settled
 	var rest bytes.Buffer
@@ -53,6 +53,8 @@ func parseSettled(answer []byte) (Settled, error) {
 			all.Units = append(all.Units, Unit{Name: word[1], Before: word[2], After: word[3]})
 		case len(word) == 2 && word[0] == "absent":
 			all.Absent = append(all.Absent, word[1])
+		case len(word) == 2 && word[0] == "stopped":
+			all.Stopped = append(all.Stopped, word[1])
 		default:
 			rest.WriteString(line)
 		}

@@ -1,6 +1,7 @@
 # Gives late secrets their owners, restarts the units that still use an old secret, starts those that have waited for
 # one, waits until services are steady, and reads the host on its way to $toplevel. It prints each of these units as
-# "restarted UNIT BEFORE AFTER", and those that should use a changed secret and can't run as "absent UNIT".
+# "restarted UNIT BEFORE AFTER", and those that should use a changed secret and can't run as "absent UNIT", or
+# as "stopped UNIT" if somebody has stopped them.
 # $seen_failed has the units that the deployer has seen failed, one a line. "broken UNIT" is one of them that had not failed
 # before the first restart.
 
@@ -11,19 +12,17 @@ has() { case " $1 " in *" $2 "*) ;; *) return 1 ;; esac; }
 is_outdated() { has "$barred" "$1" || has "$old" "$1,$2"; }
 
 # is_due UNIT STATE RUN: whether we have yet to see the unit work with its present secret. An inactive one stays down, unless an earlier
-# try of ours has left it so. A finished job that nothing wants reads its secret when it runs next.
+# try of ours has left it so, or the boot could not start it. A finished job that nothing wants reads its secret when it runs next.
 is_due() {
     case $2 in
     skipped) ;;
     absent) return 1 ;;
-    inactive | deactivating) has "$tried" "$1" ;;
+    inactive | deactivating) has "$tried" "$1" || { [ "$3" = - ] && has "$uses" "$1" && is_wanted "$1"; } ;;
     failed | restarting) has "$uses $tried" "$1" ;;
     activating) has "$tried" "$1" || is_outdated "$1" "$3" ;;
     done | ended)
         [ "$2" = ended ] && has "$tried" "$1" && return # a daemon that has quit
-        is_outdated "$1" "$3" || return
-        wanted=$(is_wanted "$1") || exit
-        [ -n "$wanted" ]
+        is_outdated "$1" "$3" && is_wanted "$1"
         ;;
     *) is_outdated "$1" "$3" ;;
     esac
@@ -64,12 +63,13 @@ dependents() {
 # names_of LINES [STATES]: prints the units of lines "UNIT STATE RUN", or those whose state matches the pattern.
 names_of() { printf '%s\n' "$1" | grep -E " (${2:-.})" | sed 's/ .*//'; }
 
-# is_wanted UNIT: prints yes if an active unit pulls it in. multi-user.target counts in any state: a unit that fails can take it down.
+# is_wanted UNIT: whether an active unit pulls it in; ends the shell if systemd doesn't say. multi-user.target counts in any
+# state, because a unit that fails can take it down.
 is_wanted() {
-    wishes=$(related WantedBy,RequiredBy,BoundBy,UpheldBy "$1") || return
+    wishes=$(related WantedBy,RequiredBy,BoundBy,UpheldBy "$1") || exit
     # shellcheck disable=SC2086 # a list of names
-    wishes=$(describe_uses $wishes) || return
-    ! printf '%s\n' "$1 " "$wishes" | grep -qE "^multi-user[.]target | ($runs)" || echo yes
+    wishes=$(describe_uses $wishes) || exit
+    printf '%s\n' "$1 " "$wishes" | grep -qE "^multi-user[.]target | ($runs)"
 }
 
 # wanted_dependents LINES: prints the wanted dependents of these units that run, or that are down with one of
@@ -79,9 +79,7 @@ wanted_dependents() {
     needy=$(dependents "$runs" $(names_of "$1") && dependents inactive $(names_of "$1" 'failed|skipped|inactive')) || return
     listed=$(names_of "$1" | tr '\n' ' ')
     [ -z "$needy" ] || printf '%s\n' "$needy" | while read -r unit rest; do
-        ! has "$listed" "$unit" || continue
-        wanted=$(is_wanted "$unit") || exit
-        [ -z "$wanted" ] || printf '%s %s\n' "$unit" "$rest"
+        has "$listed" "$unit" || ! is_wanted "$unit" || printf '%s %s\n' "$unit" "$rest"
     done
 }
 
@@ -135,9 +133,13 @@ due=$([ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state run; do
     [ "$state" != activating ] || is_outdated "$unit" "$run" || state=starting run=-
     printf '%s %s %s\n' "$unit" "$state" "$run"
 done) || exit
-[ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state _; do
-    [ "$state" != absent ] || ! has "$uses" "$unit" || say absent "$unit"
-done
+[ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state run; do
+    has "$uses" "$unit" || continue
+    case $state in
+    absent) say absent "$unit" ;;
+    inactive) is_due "$unit" "$state" "$run" || ! is_wanted "$unit" || say stopped "$unit" ;;
+    esac
+done || exit
 if [ -e "$memo/failed" ]; then
     printf '%s\n' "$seen_failed" | grep -vxF -e '' -f "$memo/failed" | while read -r unit; do say broken "$unit"; done
     # A unit that has been repaired once has no old failure any more.

@@ -32,6 +32,11 @@ func secretsIn(all []host.Secret, state host.SecretState) []string {
 	return names
 }
 
+// SecretsReplaced says which secrets a host has lost that had them all; empty if none.
+func SecretsReplaced(h host.Host) string {
+	return named("somebody has removed or changed secrets again: ", append(secretsIn(h.Secrets, host.SecretMissing), secretsIn(h.Secrets, host.SecretChanged)...))
+}
+
 // Renewed is what we know about a host whose units have restarted because their secrets have changed.
 type Renewed struct {
 	// Wanted is the system that the host should run.
@@ -41,6 +46,8 @@ type Renewed struct {
 	Restarted     []Restarted
 	// Absent should have restarted, and the host doesn't have them.
 	Absent []string
+	// Stopped use a changed secret and are wanted, but somebody had stopped them.
+	Stopped []string
 	// Broken have failed during restarts, so their failure is not old.
 	Broken []string
 	// Ignore reports whether the failure of a unit does not count; nil ignores none.
@@ -90,9 +97,14 @@ func Renewal(r Renewed) Decision {
 	others := minus(Late(before, after, r.Ignore), restarted)
 	add("failed when units restarted with new secrets: ", others)
 	add("the host does not have the owner or group of these secrets, so they belong to root: ", secretsIn(after.Secrets, host.SecretLate))
-	add("somebody has removed or changed secrets again: ", append(secretsIn(after.Secrets, host.SecretMissing), secretsIn(after.Secrets, host.SecretChanged)...))
+	if why := SecretsReplaced(after); why != "" {
+		reasons = append(reasons, why)
+	}
 	if len(r.Absent) > 0 {
 		notes = append(notes, "a changed secret has these in restart, but the host has no such units, or may not start them: "+strings.Join(r.Absent, ", "))
+	}
+	if len(r.Stopped) > 0 {
+		notes = append(notes, "a changed secret has these in restart, but they were stopped and stay down: "+strings.Join(r.Stopped, ", "))
 	}
 	if len(ignored) > 0 {
 		notes = append(notes, "does not run with its new secrets, but ignored: "+strings.Join(ignored, ", "))

@@ -116,6 +116,7 @@ const kindsFlake = `{
       units = {
         "picky.service" = daemon "[Service]\nExecCondition=/bin/grep -qv picky ${pw}";
         "asserts.service" = daemon "[Unit]\nAssertPathExists=${pw}";
+        "blocked.service" = daemon "[Unit]\nRequires=pre.service\nAfter=pre.service";
         "quits.service" = wanted "[Service]\nExecStart=/bin/sh -c 'grep -qsv quits ${pw} || exit 0; exec sleep infinity'";
         "stopped.service" = wanted "[Service]\nExecStart=/bin/sh -c 'trap \"exit 0\" TERM; while :; do sleep 1; done'";
         "render.service".text = "[Service]\nType=oneshot\nExecStart=/bin/cp ${pw} /run/rendered";
@@ -126,9 +127,11 @@ const kindsFlake = `{
       first = mkToplevel { name = "first"; };
       nodes = [ {
         name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = builtins.attrNames units; };
+        after = [ { name = "rival"; run = "[ ! -e /run/rival ] || echo other >${pw}"; always = true; } ];
         toplevel = mkToplevel { name = "second"; units = units // {
           "user.service" = daemon "[Unit]\nRequires=render.service\nAfter=render.service";
           "once.service" = wanted "[Unit]\nRequires=asserts.service\nAfter=asserts.service\nConditionPathExists=!/root/once\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /root/once";
+          "pre.service".text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/test -e ${pw}";
           "worker.service" = daemon "[Unit]\nRequires=script.service";
           "nightly.timer" = wanted "[Timer]\nOnActiveSec=1d";
         }; };
@@ -141,10 +144,11 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, kindsFlake)
 	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
-	deploy := func(secret string, code int, states string) {
+	deploy := func(secret string, code int, states string, words ...string) {
 		t.Helper()
 		w.sh(t, r.Deployer, "umask 077; echo password-"+secret+" >/root/pw")
-		w.call(t, ".#nodes --settle 500ms", code, "")
+		has(t, w.call(t, ".#nodes --settle 500ms --json", code, "").Stdout, words...)
+		w.sh(t, w1, "systemctl is-active blocked")
 		want(t, "units with "+secret, w.sh(t, w1, "systemctl is-active picky asserts quits user stopped | xargs"), states)
 		want(t, "what the jobs have read", w.sh(t, w1, "cat /run/rendered /run/copied /run/nightly 2>/dev/null | xargs"), "password-"+secret+" password-"+secret)
 		w.sh(t, w1, "test ! -e /run/nightly")
@@ -159,7 +163,12 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	want(t, "a dependent that was stopped", w.sh(t, w1, "systemctl -P ActiveState show worker"), "inactive")
 	deploy("quits", 4, "active active inactive active inactive")
 	deploy("quits", 4, "active active inactive active inactive")
-	deploy("good", 0, "active active active active inactive")
+	deploy("good", 0, "active active active active inactive", "they were stopped and stay down: stopped.service")
+
+	// Somebody replaces the secret during a step: when it was in place, and when the deploy has placed it.
+	w.sh(t, w1, "touch /run/rival")
+	deploy("good", 4, "active active active active inactive", "somebody has removed or changed secrets again: pw")
+	deploy("good", 4, "active active active active inactive", "has changed the secret pw meanwhile")
 
 	if err := w1.Reboot(t.Context()); err != nil {
 		t.Fatal(err)
