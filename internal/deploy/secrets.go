@@ -224,6 +224,9 @@ func (d *deployment) renew(ctx context.Context) outcome {
 		}
 	}
 	d.placing.proven = true
+	// The checks of the steps have seen the host with its old secrets.
+	clear(d.stepping.read)
+	d.forgetOld()
 	return s
 }
 

@@ -16,10 +16,12 @@ BEGIN { while ((getline line < ENVIRON["BEFORE"]) > 0) if (line !~ / /) failed[l
 function is(unit, key) { return substr(properties[unit, key], 2) }
 function when(unit, key) { return int(is(unit, key) / 1000) }
 
-# watched: whether we watch a unit. Users and connections start services, too, and so do we.
+# watched: whether we watch a unit. Users and connections start services, too, and so do we. Nothing wants ours or
+# those of connections, which systemd numbers.
 function watched(unit) {
-    if (unit ~ /@/ && is(unit, "TriggeredBy") ~ /\.socket/) return 0
-    return unit ~ /\.service$/ && unit !~ /^(deploy-ssh-|user@|user-runtime-dir@)/
+    if (unit !~ /\.service$/ || unit ~ /^(user|user-runtime-dir)@/) return 0
+    if (is(unit, "WantedBy") != "" || is(unit, "RequiredBy") != "") return 1
+    return unit !~ /^deploy-ssh-/ && !(unit ~ /@[0-9]+[-.]/ && is(unit, "TriggeredBy") ~ /\.socket/)
 }
 
 # silent: whether an active service has not said that it is ready. One that sets up the network says so

@@ -37,6 +37,9 @@ func TestUnsteady(t *testing.T) {
 		{"has set up the network", "net.service Type=oneshot Before=network-pre.target " + active, ""},
 		{"needs what was away", "db.service Type=notify WantedBy=multi-user.target app.service RequiredBy=web.service " + active +
 			"\napp.service Type=simple ActiveState=active StateChangeTimestampMonotonic=9\nweb.service Type=notify ActiveState=active StateChangeTimestampMonotonic=9", "3000 app.service silent\n"},
+		{"an instance with its own socket", "web@a.service Type=simple TriggeredBy=web@a.socket " + active, "3000 web@a.service silent\n"},
+		{"named like a connection's", "web@1.service Type=simple TriggeredBy=web@1.socket WantedBy=a.target " + active, "3000 web@1.service silent\n"},
+		{"named like ours", "deploy-ssh-mail.service Type=simple WantedBy=a.target " + active, "3000 deploy-ssh-mail.service silent\n"},
 		{"ours, a user's, a connection's", "deploy-ssh-x-back.service Type=exec " + active + "\nuser@0.service Type=simple " + active +
 			"\nsshd@1-a:22.service Type=simple TriggeredBy=sshd.socket " + active, ""},
 		{"a daemon behind a socket", "a.service Type=simple TriggeredBy=a.socket " + active, "3000 a.service silent\n"},

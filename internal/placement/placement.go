@@ -164,7 +164,7 @@ type Settled struct {
 	Broken []string
 	// Absent are the names of units that should have restarted, and that the host doesn't have.
 	Absent []string
-	// Stopped are wanted units that use a changed secret, and stay down because they were stopped.
+	// Stopped are wanted units that stay down, because they were stopped, or are dependents whose condition fails now.
 	Stopped []string
 	// Host is the host afterwards, with the states of its secrets, and the units that don't run.
 	Host host.Host

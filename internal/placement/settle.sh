@@ -1,7 +1,7 @@
 # Gives late secrets their owners, restarts the units that still use an old secret, starts those that have waited for
 # one, waits until services are steady, and reads the host on its way to $toplevel. It prints each of these units as
 # "restarted UNIT BEFORE AFTER", and those that should use a changed secret and can't run as "absent UNIT", or
-# as "stopped UNIT" if somebody has stopped them.
+# as "stopped UNIT" if somebody has stopped them, or a dependent's condition.
 # $seen_failed has the units that the deployer has seen failed, one a line. "broken UNIT" is one of them that had not failed
 # before the first restart.
 
@@ -72,11 +72,11 @@ is_wanted() {
     printf '%s\n' "$1 " "$wishes" | grep -qE "^multi-user[.]target | ($runs)"
 }
 
-# wanted_dependents LINES: prints the wanted dependents of these units that run, or that are down with one of
+# wanted_dependents LINES: prints the wanted dependents of these units that run or are skipped, or that are down with one of
 # them. A failed restart leaves the first kind down, and a good one doesn't start the second.
 wanted_dependents() {
     # shellcheck disable=SC2046 # lists of names
-    needy=$(dependents "$runs" $(names_of "$1") && dependents inactive $(names_of "$1" 'failed|skipped|inactive')) || return
+    needy=$(dependents "$runs|skipped" $(names_of "$1") && dependents inactive $(names_of "$1" 'failed|skipped|inactive')) || return
     listed=$(names_of "$1" | tr '\n' ' ')
     [ -z "$needy" ] || printf '%s\n' "$needy" | while read -r unit rest; do
         has "$listed" "$unit" || ! is_wanted "$unit" || printf '%s %s\n' "$unit" "$rest"
@@ -162,7 +162,7 @@ if [ -n "$due" ]; then
     # systemd restarts their dependents itself, once and in the right order.
     run_jobs restart $stale
     all=$(describe_uses $names) || exit
-    run_jobs start $(names_of "$all" inactive)
+    run_jobs start $(names_of "$all" inactive) $(names_of "$needy" skipped)
 fi
 exec 9>&-
 # Without an activation's note every unit counts as changed, and systemd takes seconds to describe hundreds. Only a
@@ -181,7 +181,8 @@ END
     done <"$memo/restarted"
     case "$before $after" in
     'skipped skipped') continue ;; # It has another condition, which has nothing to do with us.
-    *' skipped') has "$uses" "$unit" || continue ;;
+    'inactive skipped') has "$uses" "$unit" || continue ;;
+    *' skipped') has "$uses" "$unit" || { say stopped "$unit" && continue; } ;; # It may be meant to run only once.
     'ended ended') after='done' ;; # It is a job, and no daemon.
     esac
     # systemd can refuse a restart.

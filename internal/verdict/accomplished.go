@@ -37,7 +37,7 @@ func Accomplished(aim Aim, last *host.Host) Decision {
 		if last.Profile != aim.System {
 			leads = last.Profile
 		}
-		return Decision{Verdict: Unfinalized, Reason: fmt.Sprintf("no phase failed, but the host last booted %s", show(leads))}
+		return Decision{Verdict: Unfinalized, Reason: fmt.Sprintf("no phase failed, but the host was last set to boot %s", show(leads))}
 	}
 	if aim.Runs && aim.Boots {
 		return Decision{Verdict: Switched}

@@ -46,7 +46,7 @@ type Renewed struct {
 	Restarted     []Restarted
 	// Absent should have restarted, and the host doesn't have them.
 	Absent []string
-	// Stopped use a changed secret and are wanted, but somebody had stopped them.
+	// Stopped use a changed secret and are wanted, but somebody had stopped them; or they are dependents that a condition keeps down.
 	Stopped []string
 	// Broken have failed during restarts, so their failure is not old.
 	Broken []string
@@ -104,7 +104,7 @@ func Renewal(r Renewed) Decision {
 		notes = append(notes, "a changed secret has these in restart, but the host has no such units, or may not start them: "+strings.Join(r.Absent, ", "))
 	}
 	if len(r.Stopped) > 0 {
-		notes = append(notes, "a changed secret has these in restart, but they were stopped and stay down: "+strings.Join(r.Stopped, ", "))
+		notes = append(notes, "these need a changed secret or its units, but stay down, because they were stopped or their condition fails: "+strings.Join(r.Stopped, ", "))
 	}
 	if len(ignored) > 0 {
 		notes = append(notes, "does not run with its new secrets, but ignored: "+strings.Join(ignored, ", "))

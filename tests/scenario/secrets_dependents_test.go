@@ -127,11 +127,12 @@ const kindsFlake = `{
       first = mkToplevel { name = "first"; };
       nodes = [ {
         name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = builtins.attrNames units; };
-        after = [ { name = "rival"; run = "[ ! -e /run/rival ] || echo other >${pw}"; always = true; } ];
+        after = [ { name = "health"; check.run = "! grep -s sick /run/rendered"; always = true; } { name = "rival"; run = "[ ! -e /run/rival ] || echo other >${pw}"; always = true; } ];
         toplevel = mkToplevel { name = "second"; units = units // {
           "user.service" = daemon "[Unit]\nRequires=render.service\nAfter=render.service";
           "once.service" = wanted "[Unit]\nRequires=asserts.service\nAfter=asserts.service\nConditionPathExists=!/root/once\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /root/once";
           "pre.service".text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/test -e ${pw}";
+          "fussy.service" = daemon "[Unit]\nRequires=asserts.service\n[Service]\nExecCondition=/bin/grep -qv fussy ${pw}";
           "worker.service" = daemon "[Unit]\nRequires=script.service";
           "nightly.timer" = wanted "[Timer]\nOnActiveSec=1d";
         }; };
@@ -163,7 +164,12 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	want(t, "a dependent that was stopped", w.sh(t, w1, "systemctl -P ActiveState show worker"), "inactive")
 	deploy("quits", 4, "active active inactive active inactive")
 	deploy("quits", 4, "active active inactive active inactive")
-	deploy("good", 0, "active active active active inactive", "they were stopped and stay down: stopped.service")
+	deploy("good", 0, "active active active active inactive", "their condition fails: stopped.service")
+
+	deploy("fussy", 0, "active active active active inactive", "their condition fails: stopped.service, fussy.service")
+	deploy("sick", 1, "active active active active inactive", "after-failed")
+	deploy("good", 0, "active active active active inactive")
+	w.sh(t, w1, "systemctl is-active fussy")
 
 	// Somebody replaces the secret during a step: when it was in place, and when the deploy has placed it.
 	w.sh(t, w1, "touch /run/rival")
