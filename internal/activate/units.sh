@@ -34,7 +34,7 @@ baseline() {
         printf 'Error: could not list the units: %s\n' "${unread:-$failed}"
         return 1
     fi
-    printf '%s %s\n%s\n%s\n%s\n' "$old" "$toplevel" "$failed" "$(restarting)" "$states" >$note.new &&
+    printf '%s %s\n%s\n%s\n%s\n' "$old" "$toplevel" "$failed" "$(failing)" "$states" >$note.new &&
         mv $note.new $note
 }
 

@@ -55,7 +55,8 @@ END {
         if (shaken[unit] > since) since = shaken[unit]
         if (is(unit, "NRestarts") > 0 && !(unit in failed))
             unsteady(unit, when(unit, "ExecMainStartTimestampMonotonic"), 10000, "restarted")
-        if (state != "active" && since + settle > now) print 1000, unit, state # It may be ready at any moment.
+        if (state == "deactivating" && is(unit, "Result") != "" && !(unit in failed)) print 1000, unit, "crashed"
+        else if (state != "active" && since + settle > now) print 1000, unit, state # It may be ready at any moment.
         if (state == "active" && silent(unit)) unsteady(unit, since, settle, "silent")
     }
 }'
@@ -89,10 +90,11 @@ unsteady_services() {
     printf '%s\n' "$states" | NOW=$at SETTLE=$1 BEFORE=$2 awk "$unsteady"
 }
 
-# restarting: prints the services in $states that systemd restarts again and again: it has restarted
-# them by itself, and since then they have not stayed up for 10 s.
-restarting() {
-    case $states in *' NRestarts='*) unsteady_services 0 /dev/null | sed -n 's/^[^ ]* \(.*\) restarted$/\1/p' ;; esac
+# failing: prints the services in $states that have failed, although systemd doesn't call them so. It still cleans up after
+# their crash, or it has restarted them by itself, and since then they have not stayed up for 10 s.
+failing() {
+    case $states in *' NRestarts='* | *' ActiveState=deactivating'*) ;; *) return 0 ;; esac
+    unsteady_services 0 /dev/null | sed -nE 's/^[^ ]* (.*) (restarted|crashed)$/\1/p' | uniq
 }
 
 # rest MILLISECONDS: sleeps, and shows the deployer that the host is alive. rested adds up.

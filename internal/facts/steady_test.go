@@ -30,6 +30,8 @@ func TestUnsteady(t *testing.T) {
 		{"ended or failed", "a.service Type=simple ActiveState=inactive StateChangeTimestampMonotonic=99000000\nb.service Type=simple ActiveState=failed StateChangeTimestampMonotonic=99000000", ""},
 		{"still starting", "a.service Type=notify ActiveState=activating StateChangeTimestampMonotonic=96000000", "1000 a.service activating\n"},
 		{"starting for long", "a.service Type=oneshot ActiveState=activating StateChangeTimestampMonotonic=90000000", ""},
+		{"cleans up after a crash", "a.service Type=simple ActiveState=deactivating Result=exit-code StateChangeTimestampMonotonic=9", "1000 a.service crashed\n"},
+		{"stops slowly", "a.service Type=simple ActiveState=deactivating StateChangeTimestampMonotonic=9", ""},
 		{"restarted by systemd", "a.service Type=notify NRestarts=1 " + active, "8000 a.service restarted\n"},
 		{"restarted before, reloaded now", "a.service Type=notify NRestarts=1 ActiveState=active StateChangeTimestampMonotonic=99000000 ExecMainStartTimestampMonotonic=9", ""},
 		{"restarted before the activation, too", "known.service Type=notify NRestarts=7 " + active, ""},

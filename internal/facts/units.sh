@@ -140,7 +140,7 @@ units() {
         say states-error "$(printf '%s' "$unread" | head -n 1)"
         return 1
     fi
-    restarting | while read -r unit; do say failed "$unit"; done
+    failing | while read -r unit; do say failed "$unit"; done
     printf '%s\n' "$states" | awk "$idle_units" - noted=1 "${1:-/dev/null}"
 }
 

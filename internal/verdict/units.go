@@ -98,7 +98,7 @@ func Compare(before, after host.Units) Damage {
 	}
 	for _, u := range after {
 		was := earlier[u.Name]
-		if u.Active == "inactive" && u.Done && !u.Queued && !u.Triggered && was.Busy && was.Run != u.Run {
+		if !running(u) && u.Active != "failed" && u.Done && !u.Triggered && was.Busy && was.Run != u.Run {
 			d.Ended = append(d.Ended, u.Name)
 		}
 	}

@@ -29,6 +29,7 @@ const memoryFlake = `{
       first = mkToplevel { name = "first"; };
       touchy = node "touchy" "/usr/bin/test ! -e /root/bad" { };
       bad = node "bad" "/bin/false" { };
+      lingers = node "lingers" "/bin/false\nType=exec\nRemainAfterExit=no\nExecStopPost=/bin/sh -c 'until [ -e /run/go ]; do sleep 0.2; done'" { };
       stays = node "stays" "/bin/true" (steps false);
       returns = node "returns" "/bin/true" (steps true);
     };
@@ -50,6 +51,12 @@ func TestHostRemembersAFailure(t *testing.T) {
 	deploy(".#touchy", 0)
 	deploy(".#returns", 1, returned)
 	deploy(".#touchy", 0, `"verdict":"unchanged"`)
+
+	// systemd still cleans up after the crash.
+	deploy(".#lingers", 4, "failed units: app.service")
+	deploy(".#lingers", 4, "failed units: app.service")
+	want(t, "its state", w.sh(t, w1, "systemctl -P ActiveState show app; touch /run/go; await 'systemctl is-failed app' >/dev/null"), "deactivating")
+	deploy(".#touchy", 0)
 
 	// The way back breaks a unit.
 	w.sh(t, w1, "touch /root/bad")
