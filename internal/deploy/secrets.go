@@ -70,6 +70,15 @@ func (d *deployment) takeSecrets(set *placement.Set) {
 // placesSecrets reports whether the deploy deals with secrets.
 func (d *deployment) placesSecrets() bool { return d.placing.set != nil }
 
+// brokenBySecrets are the units that still count against a deploy with --no-secrets. Other deploys restart and judge them, and a
+// rollback must not be held up.
+func (d *deployment) brokenBySecrets() []string {
+	if !d.fleet.NoSecrets || d.fleet.Rollback != nil || d.fleet.AcceptDegraded {
+		return nil
+	}
+	return verdict.BrokenBySecrets(d.host, d.node.Ignores)
+}
+
 // secretsDue reports whether there is something to do about the host's secrets.
 func (d *deployment) secretsDue() bool {
 	return d.placesSecrets() && (d.needs(verdict.ActSecrets) || d.fleet.Force && len(d.node.Secrets) > 0)

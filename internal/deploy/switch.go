@@ -33,7 +33,11 @@ func (d *deployment) dryActivate(ctx context.Context) outcome {
 }
 
 func (d *deployment) activate(ctx context.Context) (ended outcome) {
+	broken := d.brokenBySecrets()
 	if !d.needs(verdict.ActActivate) {
+		if len(broken) > 0 {
+			return outcome{end: &verdict.Decision{Verdict: verdict.Degraded, Reason: "still fails with the secrets of an earlier deploy: " + strings.Join(broken, ", "), Units: broken}}
+		}
 		return outcome{detail: "nothing to activate"}
 	}
 	if ctx.Err() != nil {
@@ -90,6 +94,7 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		// The host noted these right before the switch.
 		before.FailedUnits = o.Host.Unproven.FailedBefore
 	}
+	before.FailedUnits = slices.DeleteFunc(slices.Clone(before.FailedUnits), func(unit string) bool { return slices.Contains(broken, unit) })
 	decision := verdict.Activation(verdict.Activated{
 		Wanted: d.toRun(), Before: before, Switch: o.Switch, After: o.Host, Seen: o.Seen, Ignore: d.node.Ignores, Damage: verdict.DamageOf(o.Host),
 		TakenBack: d.takenBack(o.Host),

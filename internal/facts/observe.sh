@@ -247,6 +247,9 @@ observe_rest() {
         done
     fi
     secret_states
+    # Units that have restarted for a change of secrets that has not ended well; see package placement.
+    restarted=$root/run/deploy-ssh-secrets/.old/restarted
+    [ ! -r "$restarted" ] || sed 's/ .*//' "$restarted" | sort -u | while read -r unit; do say secret-unit "$unit"; done
     boot_entry
     first_line /run/deploy-ssh/unmade-entry unmade-entry
 }

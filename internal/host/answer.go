@@ -89,6 +89,7 @@ var table = []fact{
 	}},
 	{"secret", many(parseSecret), nil},
 	{"secrets-open", yes(func(h *Host) *bool { return &h.SecretsOpen }), nil},
+	{"secret-unit", list(func(h *Host) *[]string { return &h.SecretUnits }), nil},
 	{"baseline", once(func(h *Host, value string) error {
 		before, systems, _ := strings.Cut(value, " ")
 		h.unproven().Before, h.Unproven.Systems = before, strings.Fields(systems)

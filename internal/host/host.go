@@ -145,6 +145,9 @@ type Host struct {
 	// last one that did; nil when there is none.
 	Unproven *Activation `json:"-"`
 
+	// SecretUnits have restarted for a change of secrets that has not ended well.
+	SecretUnits []string `json:"-"`
+
 	// UnitsUnread is why the failed units could not be listed; empty when they were.
 	UnitsUnread string `json:"unitsError,omitempty"`
 	// Compared says that Units and UnitsBefore were read: the units that don't run now, and how they

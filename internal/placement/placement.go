@@ -223,7 +223,7 @@ func (s *Set) Tidy(ctx context.Context, h Host) error {
 // Foreign reports whether [Set.Tidy] has removed nothing, because the host has other secrets than ours.
 func Foreign(err error) bool {
 	exit, ok := errors.AsType[*remote.ExitError](err)
-	return ok && exit.Status == 75
+	return ok && exit.Status == 76
 }
 
 func (s *Set) run(ctx context.Context, h Host, script remote.Script) error {

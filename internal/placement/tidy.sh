@@ -7,7 +7,7 @@ while read -r name owner group mode digest length _; do
     known="$known$name "
     # Another deploy may have placed others since, and need what it has kept. Or the owner has changed it.
     [ -z "$name" ] || [ -e ./.old/again ] || case $(secret_state "./$name") in
-    changed | missing) echo "another deploy, or its owner, has changed the secret $name meanwhile" >&2 && exit 75 ;;
+    changed | missing) echo "another deploy, or its owner, has changed the secret $name meanwhile" >&2 && exit 76 ;;
     esac
 done <<END
 $secrets

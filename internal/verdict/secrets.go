@@ -37,6 +37,11 @@ func SecretsReplaced(h host.Host) string {
 	return named("somebody has removed or changed secrets again: ", append(secretsIn(h.Secrets, host.SecretMissing), secretsIn(h.Secrets, host.SecretChanged)...))
 }
 
+// BrokenBySecrets names the units that have failed with an earlier deploy's secrets. Their failure is not an old one.
+func BrokenBySecrets(h host.Host, ignore func(unit string) bool) []string {
+	return filter(intersect(h.FailedUnits, h.SecretUnits), func(unit string) bool { return !ignore(unit) })
+}
+
 // Renewed is what we know about a host whose units have restarted because their secrets have changed.
 type Renewed struct {
 	// Wanted is the system that the host should run.

@@ -64,6 +64,9 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	apart := w.sh(t, w1, runs)
 	deploy("shop", 4, "active active failed inactive")
 	deploy("shop", 4, "active active failed inactive")
+	// The host needs its boot entry again.
+	w.sh(t, w1, "nix-env -p /nix/var/nix/profiles/system --rollback")
+	has(t, w.call(t, ".#nodes --settle 0s --no-secrets --json", 4, "").Stdout, "still fails with the secrets of an earlier deploy: shop.service")
 	deploy("good", 0, well)
 	want(t, "starts of a finished job, and of what needs only that", w.sh(t, w1, runs), apart)
 
@@ -85,6 +88,10 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	deploy("refused", 4, well)
 	w.sh(t, w1, "rm -r /run/systemd/system/db.service.d; systemctl daemon-reload")
 	deploy("refused", 0, well)
+
+	deploy("shop", 4, "active active failed inactive")
+	has(t, w.call(t, ".#nodes --settle 0s --no-secrets --force --json", 4, "").Stdout, "failed units: shop.service")
+	deploy("good", 0, well)
 
 	// An old failure is old only until it has been repaired.
 	w.sh(t, w1, "systemctl start job || :")
