@@ -16,12 +16,10 @@ const dependentsFlake = `{
         wantedBy = [ "multi-user.target" ];
         text = "[Unit]\nRequires=${needs}\nAfter=${needs}\n[Service]\nExecStartPre=/bin/grep -qv ${name} /run/deploy-ssh-secrets/pw\nExecStart=/bin/sleep infinity\n${more}";
       };
-    in {
-      first = mkToplevel { name = "first"; };
-      nodes = [ {
+      node = name: [ {
         name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = [ "db.service" ]; };
         toplevel = mkToplevel {
-          name = "second";
+          inherit name;
           units = {
             "db.service" = service "db" "" "ExecStartPost=/bin/sh -c '! grep -q job /run/deploy-ssh-secrets/pw || systemctl start job || :'";
             "api.service" = service "api" "db.service" "";
@@ -41,7 +39,7 @@ const dependentsFlake = `{
           };
         };
       } ];
-    };
+    in { first = mkToplevel { name = "first"; }; nodes = node "second"; third = node "third"; };
 }
 `
 
@@ -90,7 +88,7 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 	deploy("refused", 0, well)
 
 	deploy("shop", 4, "active active failed inactive")
-	has(t, w.call(t, ".#nodes --settle 0s --no-secrets --force --json", 4, "").Stdout, "failed units: shop.service")
+	has(t, w.call(t, ".#third --settle 0s --no-secrets --json", 4, "").Stdout, "failed units: shop.service")
 	deploy("good", 0, well)
 
 	// An old failure is old only until it has been repaired.
