@@ -26,7 +26,7 @@ type placer interface {
 	Settle(ctx context.Context, h placement.Host, how placement.Settling) (placement.Settled, error)
 	Restore(ctx context.Context, h placement.Host, next string) error
 	RestoreScript(h placement.Host, next string) string
-	Tidy(ctx context.Context, h placement.Host) error
+	Tidy(ctx context.Context, h placement.Host, back bool) error
 }
 
 // placing is what a deploy knows about the secrets of its node, and what it has done.
@@ -302,7 +302,7 @@ func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decis
 	wentBack := decision.Verdict == verdict.WentBack || decision.Verdict == verdict.RolledBack
 	switch {
 	case decision.Verdict.Good() && d.placing.proven:
-		if err := d.onHost(ctx, func() error { return d.placing.set.Tidy(ctx, d.remote) }); placement.Foreign(err) {
+		if err := d.onHost(ctx, func() error { return d.placing.set.Tidy(ctx, d.remote, false) }); placement.Foreign(err) {
 			return d.secretsReplaced(decision, err.Error())
 		} else if err != nil {
 			decision.Notes = append(decision.Notes, "the host still has old secrets, and any that the map no longer has; the next deploy removes them: "+err.Error())
@@ -350,7 +350,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 		settled, err = d.settledSecrets(ctx, running, d.host.FailedUnits, false)
 	}
 	if err == nil {
-		err = d.onHost(ctx, func() error { return set.Tidy(ctx, d.remote) })
+		err = d.onHost(ctx, func() error { return set.Tidy(ctx, d.remote, true) })
 	}
 	if err != nil && !placement.Foreign(err) { // the old ones are foreign to this deploy
 		decision.Reason = strings.TrimSuffix("NOT RESTORED: the old secrets of the host: "+err.Error()+"\n"+decision.Reason, "\n")

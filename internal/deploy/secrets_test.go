@@ -94,7 +94,7 @@ func (s drawer) Restore(ctx context.Context, _ placement.Host, next string) erro
 	return ctx.Err()
 }
 
-func (s drawer) Tidy(ctx context.Context, _ placement.Host) error {
+func (s drawer) Tidy(ctx context.Context, _ placement.Host, _ bool) error {
 	if err := s.begin("tidy"); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@
 #   .old/text      what the secrets were before
 #   .old/system    the system that ran then
 #   .old/units     "UNIT RUN" for each that uses a changed secret: its last start before the change, or - if it was down
+#   .old/running   the RUN of each unit that ran at the change
 #   .old/restarted "UNIT STATE RUN" for each that we have restarted since, with those that systemd stops with them
 #   .old/failed    the units that had failed before the first of these restarts, and at each try since
 #   .old/again     as .old/units, after the old secrets came back

@@ -215,9 +215,11 @@ func (s *Set) RestoreScript(h Host, next string) string {
 	return s.script(facts.SecretFunctions, restoreScript, shell.Vars{"secrets_folder": s.root + Folder, "next": next}, h)
 }
 
-// Tidy removes the old secrets and those that are not declared any more.
-func (s *Set) Tidy(ctx context.Context, h Host) error {
-	return s.run(ctx, h, remote.Script{Doing: "removing the old secrets", Text: s.script(facts.SecretFunctions, tidyScript, s.vars(), h)})
+// Tidy removes the old secrets and, unless the host is back on its old system, those that are not declared any more.
+func (s *Set) Tidy(ctx context.Context, h Host, back bool) error {
+	vars := s.vars()
+	vars["back"] = back
+	return s.run(ctx, h, remote.Script{Doing: "removing the old secrets", Text: s.script(facts.SecretFunctions, tidyScript, vars, h)})
 }
 
 // Foreign reports whether [Set.Tidy] has removed nothing, because the host has other secrets than ours.

@@ -111,11 +111,11 @@ func TestTidyAfterAnotherDeploy(t *testing.T) {
 	ours, theirs := h.wants(map[string]string{"a": "ours"}), h.wants(map[string]string{"a": "theirs"})
 	h.place(t, ours)
 	h.place(t, theirs)
-	if err := ours.Tidy(t.Context(), h); !Foreign(err) {
+	if err := ours.Tidy(t.Context(), h, false); !Foreign(err) {
 		t.Errorf("got %v, want to hear that nothing was removed", err)
 	}
 	h.sees(t, theirs, "same a, open")
-	if err := theirs.Tidy(t.Context(), h); err != nil {
+	if err := theirs.Tidy(t.Context(), h, false); err != nil {
 		t.Fatal(err)
 	}
 	h.sees(t, theirs, "same a")
@@ -140,7 +140,7 @@ func TestRestoreBeforeTheChange(t *testing.T) {
 	h := newHost(t)
 	s := h.wants(map[string]string{"a": "a"})
 	h.place(t, s)
-	if err := s.Tidy(t.Context(), h); err != nil {
+	if err := s.Tidy(t.Context(), h, false); err != nil {
 		t.Fatal(err)
 	}
 	kept := filepath.Join(h.folder(), ".old/text")
@@ -229,7 +229,7 @@ func TestPlace(t *testing.T) {
 	if text, err := os.ReadFile(filepath.Join(h.folder(), "a")); err != nil || string(text) != all {
 		t.Errorf("%q, %v", text, err)
 	}
-	if err := first.Tidy(t.Context(), h); err != nil {
+	if err := first.Tidy(t.Context(), h, false); err != nil {
 		t.Fatal(err)
 	}
 	h.sees(t, first, "same a, same b, late c")
@@ -244,7 +244,7 @@ func TestPlace(t *testing.T) {
 		}
 		h.sees(t, first, "same a, same b, late c, open")
 	}
-	if err := second.Tidy(t.Context(), h); err != nil {
+	if err := second.Tidy(t.Context(), h, false); err != nil {
 		t.Fatal(err)
 	}
 	h.sees(t, first, "same a, same b, late c")
@@ -254,12 +254,12 @@ func TestPlace(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.sees(t, second, "same a, same b, extra c, open")
-	if err := second.Tidy(t.Context(), h); err != nil {
+	if err := second.Tidy(t.Context(), h, false); err != nil {
 		t.Fatal(err)
 	}
 	h.sees(t, second, "same a, same b")
 	none := h.wants(nil)
-	if err := none.Tidy(t.Context(), h); err != nil {
+	if err := none.Tidy(t.Context(), h, false); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(h.folder()); !os.IsNotExist(err) {

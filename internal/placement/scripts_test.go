@@ -23,7 +23,7 @@ func TestScripts(t *testing.T) {
 		"settle":  s.script(facts.Functions+facts.UnitFunctions, settleScript, with(shell.Vars{"toplevel": "/nix/store/x", "settle": 10, "compares": false, "seen_failed": ""}), h),
 		"restore": s.RestoreScript(h, "/nix/store/x"),
 		"own":     s.ownText(),
-		"tidy":    s.script(facts.SecretFunctions, tidyScript, s.vars(), h),
+		"tidy":    s.script(facts.SecretFunctions, tidyScript, with(shell.Vars{"back": false}), h),
 	} {
 		tooltest.CheckScript(t, name, text)
 	}

@@ -83,6 +83,22 @@ wanted_dependents() {
     done
 }
 
+# left_behind: prints "UNIT STATE RUN" for the wanted dependents that run since before the change, although their unit has started
+# since, as in a switch. systemd passes on only a restart.
+left_behind() {
+    [ -e "$memo/running" ] && [ ! -e "$memo/again" ] || return 0
+    listed=$(names_of "$due" | tr '\n' ' ')
+    set --
+    for unit in $(names_of "$all" "$runs|done|ended"); do
+        ! has "$uses" "$unit" || has "$listed" "$unit" || set -- "$@" "$unit"
+    done
+    # shellcheck disable=SC2046 # a list of names
+    needy=$(dependents "$runs" "$@") && needy=$(describe_uses $(names_of "$needy")) || return
+    [ -z "$needy" ] || printf '%s\n' "$needy" | while read -r unit state run; do
+        has "$listed" "$unit" || ! grep -qxF -e "$run" "$memo/running" || ! is_wanted "$unit" || printf '%s %s %s\n' "$unit" "$state" "$run"
+    done
+}
+
 # run_jobs VERB UNIT...: has systemd do that, and waits until no unit of $names has a job, or until $last. systemctl itself
 # wouldn't wait for the dependents.
 run_jobs() {
@@ -140,6 +156,8 @@ done) || exit
     inactive) is_due "$unit" "$state" "$run" || ! is_wanted "$unit" || say stopped "$unit" ;;
     esac
 done || exit
+needy=$(left_behind) || exit
+due=$due${due:+${needy:+$newline}}$needy
 if [ -e "$memo/failed" ]; then
     printf '%s\n' "$seen_failed" | grep -vxF -e '' -f "$memo/failed" | while read -r unit; do say broken "$unit"; done
     # A unit that has been repaired once has no old failure any more.

@@ -1,5 +1,5 @@
-# Removes what place.sh has kept, and the secrets that are not wanted any more. If the old secrets are back, their
-# system perhaps uses what the new one doesn't.
+# Removes what place.sh has kept, and the secrets that are not wanted any more. If $back is 1, the host is on its old
+# system, which perhaps uses what the new one doesn't.
 [ -e "$secrets_folder" ] || exit 0
 enter there && one_at_a_time || exit
 known=' '
@@ -12,7 +12,7 @@ while read -r name owner group mode digest length _; do
 done <<END
 $secrets
 END
-[ -e ./.old/again ] || for name in *; do
+[ "$back" = 1 ] || [ -e ./.old/again ] || for name in *; do
     case $known in *" $name "*) ;; *) rm -rf "./$name" || exit ;; esac
 done
 rm -rf ./.new ./.old ./.own || exit

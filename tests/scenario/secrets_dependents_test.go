@@ -124,16 +124,14 @@ const kindsFlake = `{
         "blocked.service" = daemon "[Unit]\nRequires=pre.service\nAfter=pre.service";
         "quits.service" = wanted "[Service]\nExecStart=/bin/sh -c 'grep -qsv quits ${pw} || exit 0; exec sleep infinity'";
         "stopped.service" = wanted "[Service]\nExecStart=/bin/sh -c 'trap \"exit 0\" TERM; while :; do sleep 1; done'";
-        "render.service".text = "[Service]\nType=oneshot\nExecStart=/bin/cp ${pw} /run/rendered";
+        "render.service" = wanted "[Service]\nType=oneshot\nExecStart=/bin/cp ${pw} /run/rendered";
         "script.service" = wanted "[Service]\nExecStart=-/bin/cp ${pw} /run/copied";
         "nightly.service".text = "[Service]\nType=oneshot\nExecStart=/bin/touch /run/nightly";
       };
-    in {
-      first = mkToplevel { name = "first"; };
-      nodes = [ {
+      node = name: {
         name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = builtins.attrNames units; };
         after = [ { name = "health"; check.run = "! grep -s sick /run/rendered"; always = true; } { name = "rival"; run = "[ ! -e /run/rival ] || echo other >${pw}"; always = true; } ];
-        toplevel = mkToplevel { name = "second"; units = units // {
+        toplevel = mkToplevel { inherit name; units = units // {
           "user.service" = daemon "[Unit]\nRequires=render.service\nAfter=render.service";
           "once.service" = wanted "[Unit]\nRequires=asserts.service\nAfter=asserts.service\nConditionPathExists=!/root/once\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /root/once";
           "pre.service".text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/test -e ${pw}";
@@ -141,7 +139,12 @@ const kindsFlake = `{
           "worker.service" = daemon "[Unit]\nRequires=script.service";
           "nightly.timer" = wanted "[Timer]\nOnActiveSec=1d";
         }; };
-      } ];
+      };
+    in {
+      first = mkToplevel { name = "first"; };
+      nodes = [ (node "second") ];
+      third = [ (node "third") ];
+      rejected = [ (node "rejected" // { secrets = { }; after = [ { name = "health"; check.run = "false"; goBack = true; } ]; }) ];
     };
 }
 `
@@ -186,4 +189,16 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	}
 	w.sh(t, w1, "await 'systemctl is-failed render'")
 	deploy("good", 0, "active active active active active")
+
+	// The switch starts the job, which restarts none of its dependents.
+	const dependent = "systemctl -P InvocationID show user"
+	run = w.sh(t, w1, dependent)
+	w.sh(t, r.Deployer, "echo password-new >/root/pw")
+	w.call(t, ".#third --settle 500ms", 0, "")
+	if w.sh(t, w1, dependent) == run {
+		t.Error("user.service runs on with what the job had made of the old secret")
+	}
+
+	has(t, w.call(t, ".#rejected --settle 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
+	want(t, "a secret that only the rejected system has dropped", w.sh(t, w1, "cat /run/deploy-ssh-secrets/pw"), "password-new")
 }
