@@ -154,6 +154,9 @@ func (a *access) probe(ctx context.Context) outcome {
 		// Its machine id stays out of account: it belongs to another node, whose fault this is not.
 		return end(verdict.WrongHost, why)
 	}
+	if why := a.notPlanned(h); why != "" {
+		return end(verdict.Stale, why)
+	}
 	if h.MachineID != "" {
 		a.fleet.machines.answered(h.MachineID, a.candidate())
 	}
@@ -164,8 +167,8 @@ func (a *access) probe(ctx context.Context) outcome {
 // guess secrets: the result then only says who it is.
 func (a *access) readExpected(ctx context.Context, script remote.Script) (host.Host, error) {
 	confides := a.remote.HasPassword() || len(a.node.Secrets) > 0
-	if confides && (a.node.Expect != (nodemap.Expect{}) || !a.node.Taken.Empty()) {
-		if h, err := a.meet(ctx, identifying); err != nil || a.notMeant(h) != "" {
+	if confides && (a.node.Expect != (nodemap.Expect{}) || !a.node.Taken.Empty() || a.plannedMachine() != "") {
+		if h, err := a.meet(ctx, identifying); err != nil || a.notMeant(h) != "" || a.notPlanned(h) != "" {
 			return h, err
 		}
 	}

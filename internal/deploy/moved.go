@@ -32,6 +32,24 @@ func (d *deployment) movedSincePlan(probed outcome) string {
 	return verdict.Moved(host.Host{State: planned.Now.State, Identity: planned.Now.Identity}, d.host)
 }
 
+// plannedMachine is the machine id that the applied plan has for the node; empty if there is none.
+func (a *access) plannedMachine() string {
+	if then := a.fleet.Planned[a.node.Name].Now; then != nil {
+		return then.MachineID
+	}
+	return ""
+}
+
+// notPlanned says so if the host shows another machine id than in the applied plan. It needs only what the login user can
+// read, so it can decide before the host gets a password.
+func (a *access) notPlanned(h host.Host) string {
+	then := a.plannedMachine()
+	if then == "" || h.MachineID == "" {
+		return ""
+	}
+	return verdict.Moved(host.Host{Identity: host.Identity{MachineID: then}}, host.Host{Identity: host.Identity{MachineID: h.MachineID}})
+}
+
 // secretsMoved says which secrets of the host differ in another way than in the plan. Those that are as wanted by now stay.
 func secretsMoved(then, now []report.PlannedSecret) string {
 	was := map[string]host.SecretState{}

@@ -250,6 +250,13 @@ func (w rootWorld) refusals(t *testing.T) {
 	w.as(t, "alice", `"sudo"`, ".#stranger --json"+byWrongFile).read(t).want(t, "web1", verdict.WrongHost)
 	want(t, "passwords that the wrong host got", w.failures(t, w.web1), "0")
 
+	has(t, w.as(t, "alice", `"sudo"`, "plan .#one --out /root/one.plan"+byFile).Stdout, "web1")
+	w.sh(t, w.web1, "cp /etc/machine-id /root/own-id && printf '%032d\\n' 7 >/etc/machine-id")
+	o = w.as(t, "alice", `"sudo"`, "apply --plan /root/one.plan --json"+byWrongFile)
+	w.sh(t, w.web1, "cat /root/own-id >/etc/machine-id")
+	o.read(t).want(t, "web1", verdict.Stale, "its machine id is 000")
+	want(t, "passwords that a machine got which is not the plan's", w.failures(t, w.web1), "0")
+
 	w.as(t, "alice", `"sudo"`, ".#changes --confirm 0 --json --settle 0s"+byFile).read(t).want(t, "web1", verdict.NoLogin, "worked earlier in this run")
 	want(t, "tries of the old password", w.failures(t, w.web1), "1")
 }
