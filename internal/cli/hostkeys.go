@@ -100,17 +100,18 @@ func pinEntry(n nodemap.Node, id *ssh.Identity, keys []string) string {
 	} else {
 		printLine(&b, "# %s, known to ssh as %s. Compare with the keys in /etc/ssh on the host:", n.Name, id.Effective.KnownAs())
 	}
+	isPinned := func(key string) bool { return slices.Contains(id.Settings.HostKeys, key) }
 	for _, key := range keys {
 		pinned := ""
-		if id.Pinned {
+		if isPinned(key) {
+			pinned = "  (pinned)"
+		} else if id.Pinned {
 			pinned = "  (not pinned)"
-			for _, pin := range id.Settings.HostKeys {
-				if pin == key {
-					pinned = "  (pinned)"
-				}
-			}
 		}
 		printLine(&b, "#   %s%s", hostkeys.Fingerprint(key), pinned)
+	}
+	if id.Pinned && !slices.ContainsFunc(keys, isPinned) {
+		printLine(&b, "# WARNING: the node's pin has none of these keys. This may be another machine.")
 	}
 	b.WriteString("ssh.hostKey = ''\n")
 	for _, key := range keys {

@@ -159,7 +159,11 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 			say(p.Stderr, "writing the plan to %s: %v", f.out, err)
 			return exitCode(verdict.ExitFailed)
 		}
-		say(p.Stderr, "wrote the plan to %s; to apply it, run: deploy-ssh apply --plan %s", f.out, shell.Line(f.out))
+		next := "to apply it"
+		if code != verdict.ExitGood {
+			next = "it has nodes that would fail, so fix them and plan again. To apply it as it is"
+		}
+		say(p.Stderr, "wrote the plan to %s; %s, run: deploy-ssh apply --plan %s", f.out, next, shell.Line(f.out))
 	}
 	return out.exit(code)
 }

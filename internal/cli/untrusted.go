@@ -206,6 +206,6 @@ func useLines(use review.Use, where string) string {
 func refusalHints(r *review.Refusal) []string {
 	return []string{
 		"to leave these nodes out, add --exclude " + strings.Join(r.Nodes, ","),
-		"or put your own options in their place, such as Port=22 for a host that you reach directly. Unset this before you deploy:\n  export " + settings.KeyOverlay + `='{"nodes":{"` + r.Nodes[0] + `":{"options":["Port=22"]}}}'`,
+		"or put your own options in their place, such as Port=22 for a host that you reach directly. That hides the options above from check and explain, and they count again when you unset it:\n  export " + settings.KeyOverlay + `='{"nodes":{"` + r.Nodes[0] + `":{"options":["Port=22"]}}}'`,
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -46,6 +47,12 @@ func showsHostKeys(t *testing.T, w *identities) {
 	text := w.program(t, `DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, "hostkeys .#both web1")
 	if want := "ssh.hostKey = ''\n  " + strings.Join(keys, "\n  ") + "\n'';\n"; !strings.HasSuffix(text.Stdout, want) || text.Code != 0 {
 		t.Errorf("exit code %d, the text is\n%s\nwant it to end in\n%s\n%s", text.Code, text.Stdout, want, text.Stderr)
+	}
+	for pin, warns := range map[string]bool{keys[0]: false, w.key2: true} {
+		env := "DEPLOY_SSH_NODES=" + shell.Quote(pinned("web1", pin, fmt.Sprintf("Port=%d", port), "ProxyJump=gw:2222"))
+		if o := w.program(t, env, "hostkeys .#web1"); o.Code != 0 || strings.Contains(o.Stdout, "pin has none of these keys") != warns {
+			t.Errorf("want a warning about the pin: %v; exit code %d\n%s%s", warns, o.Code, o.Stdout, o.Stderr)
+		}
 	}
 	w.write(t, w.rig.Deployer, "/root/.ssh/known_hosts", "@revoked * "+keys[0]+"\n", 0o600)
 	o = w.program(t, `DEPLOY_SSH_NODES="$(cat /root/settings.json)"`, "hostkeys .#web1")

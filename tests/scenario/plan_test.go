@@ -232,7 +232,7 @@ func (w *planner) describes(t *testing.T) {
 			t.Errorf("longer than 80 columns: %q", line)
 		}
 	}
-	has(t, text.Stderr, "deploy-ssh apply --plan all.plan")
+	has(t, text.Stderr, "plan again", "deploy-ssh apply --plan all.plan")
 	if left := w.sh(t, w.r.Deployer, "cd "+rigworld.Flake+" && stat -c %a all.plan && ls -A | grep -c plan"); left != "600\n1" {
 		t.Errorf("the file's mode and what is beside it: %q", left)
 	}
