@@ -168,7 +168,8 @@ func (a *access) probe(ctx context.Context) outcome {
 func (a *access) readExpected(ctx context.Context, script remote.Script) (host.Host, error) {
 	confides := a.remote.HasPassword() || len(a.node.Secrets) > 0
 	if confides && (a.node.Expect != (nodemap.Expect{}) || !a.node.Taken.Empty() || a.plannedMachine() != "") {
-		if h, err := a.meet(ctx, identifying); err != nil || a.notMeant(h) != "" || a.notPlanned(h) != "" {
+		h, err := a.meet(ctx, identifying)
+		if err != nil && !onlyRootKnows(a.remote, err) || a.notMeant(h) != "" || a.notPlanned(h) != "" {
 			return h, err
 		}
 	}

@@ -52,10 +52,16 @@ func (a *access) vet(ctx context.Context, r *remote.Runner) error {
 		return nil
 	}
 	_, err := a.readOver(ctx, r, identifying)
-	if other, ok := errors.AsType[*otherMachineError](err); ok && other.now == "" && r.Elevates() { // perhaps only root may read it
+	if onlyRootKnows(r, err) {
 		_, err = a.readOver(ctx, r, identifyingRoot)
 	}
 	return err
+}
+
+// onlyRootKnows reports whether err says no more than that the login user saw no machine id. Perhaps only root may read it.
+func onlyRootKnows(r *remote.Runner, err error) bool {
+	other, ok := errors.AsType[*otherMachineError](err)
+	return ok && other.now == "" && r.Elevates()
 }
 
 // identifying is a script that asks a host who it is, and little else.

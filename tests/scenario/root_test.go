@@ -257,6 +257,11 @@ func (w rootWorld) refusals(t *testing.T) {
 	o.read(t).want(t, "web1", verdict.Stale, "its machine id is 000")
 	want(t, "passwords that a machine got which is not the plan's", w.failures(t, w.web1), "0")
 
+	// Only root can read the id, and the plan's probe is repeated.
+	w.as(t, "alice", `"sudo"`, "plan .#both --out /root/both.plan"+byFile)
+	w.sh(t, w.rig.Host("web2"), "chmod 600 /etc/machine-id")
+	w.as(t, "alice", `"sudo"`, "apply --plan /root/both.plan --json --settle 0s --probe-age 1ms"+byFile).read(t).want(t, "web2", verdict.Switched)
+
 	w.as(t, "alice", `"sudo"`, ".#changes --confirm 0 --json --settle 0s"+byFile).read(t).want(t, "web1", verdict.NoLogin, "worked earlier in this run")
 	want(t, "tries of the old password", w.failures(t, w.web1), "1")
 }
