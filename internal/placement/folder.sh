@@ -5,7 +5,7 @@
 #   .old/text      what the secrets were before
 #   .old/system    the system that ran then
 #   .old/units     "UNIT RUN" for each that uses a changed secret: its last start before the change, or - if it was down
-#   .old/running   the RUN of each unit that ran at the change
+#   .old/running   the RUN of each unit that ran at the change, or when the old secrets came back
 #   .old/restarted "UNIT STATE RUN" for each that we have restarted since, with those that systemd stops with them
 #   .old/failed    the units that had failed before the first of these restarts, and at each try since
 #   .old/again     as .old/units, after the old secrets came back
@@ -102,3 +102,6 @@ describe_uses() {
         }
     }
 }
+
+# note_running: notes which starts of units precede a change of the secrets.
+note_running() { find /run/systemd/units -name 'invocation:*' -printf '%l\n' >./.old/running 2>/dev/null; }

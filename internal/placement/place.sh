@@ -76,6 +76,6 @@ done
     down=" $(printf '%s\n' "$before" | sed -n -E 's/ (inactive|skipped|absent) .*//p' | tr '\n' ' ') "
     note_units $before || exit
     for name in $new; do mv -fT "./.new/$name" "./$name" || exit; done
-    find /run/systemd/units -name 'invocation:*' -printf '%l\n' >./.old/running 2>/dev/null
+    note_running
     ! after=$(describe_uses $uses) || note_units $after
 }

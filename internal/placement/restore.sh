@@ -5,6 +5,7 @@ enter there && one_at_a_time || exit
 if [ ! -d ./.old/text ] || [ "$(cat ./.old/system)" != "${next:-$(readlink -f "$root/run/current-system")}" ]; then exit 0; fi
 # A unit that has started since the change has the new secret.
 if [ ! -e ./.old/again ]; then
+    note_running
     # shellcheck disable=SC2046 # a list of names
     describe_uses $(sed 's/ .*//' ./.old/units 2>/dev/null) | while read -r unit _ run; do
         grep -qxF "$unit $run" ./.old/units || echo "$unit $run"

@@ -86,7 +86,7 @@ wanted_dependents() {
 # left_behind: prints "UNIT STATE RUN" for the wanted dependents that run since before the change, although their unit has started
 # since, as in a switch. systemd passes on only a restart.
 left_behind() {
-    [ -e "$memo/running" ] && [ ! -e "$memo/again" ] || return 0
+    [ -e "$memo/running" ] || return 0
     listed=$(names_of "$due" | tr '\n' ' ')
     set --
     for unit in $(names_of "$all" "$runs|done|ended"); do

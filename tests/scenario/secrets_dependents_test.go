@@ -132,7 +132,7 @@ const kindsFlake = `{
         name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = builtins.attrNames units; };
         after = [ { name = "health"; check.run = "! grep -s sick /run/rendered"; always = true; } { name = "rival"; run = "[ ! -e /run/rival ] || echo other >${pw}"; always = true; } ];
         toplevel = mkToplevel { inherit name; units = units // {
-          "user.service" = daemon "[Unit]\nRequires=render.service\nAfter=render.service";
+          "user.service" = daemon "[Unit]\nRequires=render.service\nAfter=render.service\n[Service]\nExecStartPre=/bin/cp /run/rendered /run/user-has";
           "once.service" = wanted "[Unit]\nRequires=asserts.service\nAfter=asserts.service\nConditionPathExists=!/root/once\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /root/once";
           "pre.service".text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/test -e ${pw}";
           "fussy.service" = daemon "[Unit]\nRequires=asserts.service\n[Service]\nExecCondition=/bin/grep -qv fussy ${pw}";
@@ -140,11 +140,13 @@ const kindsFlake = `{
           "nightly.timer" = wanted "[Timer]\nOnActiveSec=1d";
         }; };
       };
+      after = [ { name = "health"; check.run = "false"; goBack = true; } ];
     in {
       first = mkToplevel { name = "first"; };
       nodes = [ (node "second") ];
       third = [ (node "third") ];
-      rejected = [ (node "rejected" // { secrets = { }; after = [ { name = "health"; check.run = "false"; goBack = true; } ]; }) ];
+      rejected = [ (node "rejected" // { secrets = { }; inherit after; }) ];
+      bad = [ (node "bad" // { inherit after; }) ];
     };
 }
 `
@@ -201,4 +203,8 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 
 	has(t, w.call(t, ".#rejected --settle 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
 	want(t, "a secret that only the rejected system has dropped", w.sh(t, w1, "cat /run/deploy-ssh-secrets/pw"), "password-new")
+
+	w.sh(t, r.Deployer, "echo password-bad >/root/pw")
+	has(t, w.call(t, ".#bad --settle 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
+	want(t, "what a dependent has after the way back", w.sh(t, w1, "cat /run/user-has"), "password-new")
 }
