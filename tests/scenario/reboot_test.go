@@ -145,7 +145,9 @@ func TestBadBoots(t *testing.T) {
 	unseen(".#missing", "test ! -e /run/current-system")
 	deploy(".#repaired --reboot", 0, "switched")
 
-	for system, waits := range map[string]string{".#stuck": "multi-user.target", ".#late": "app.service"} {
+	// In this order, because the next part switches to .#stuck.
+	for _, boot := range [][2]string{{".#stuck", "multi-user.target"}, {".#late", "app.service"}} {
+		system, waits := boot[0], boot[1]
 		unseen(system, hangs)
 		deploy(system+" --reboot", 4, "the boot has not finished; still waiting: "+waits)
 		w.sh(t, r.Host("w1"), "touch /run/go; systemctl --wait is-system-running || :")
