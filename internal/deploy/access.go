@@ -169,7 +169,9 @@ func (a *access) readExpected(ctx context.Context, script remote.Script) (host.H
 	confides := a.remote.HasPassword() || len(a.node.Secrets) > 0
 	if confides && (a.node.Expect != (nodemap.Expect{}) || !a.node.Taken.Empty() || a.plannedMachine() != "") {
 		h, err := a.meet(ctx, identifying)
-		if err != nil && !onlyRootKnows(a.remote, err) || a.notMeant(h) != "" || a.notPlanned(h) != "" {
+		// Before the first full answer, the known id is one that the login user has seen.
+		hidden := a.answered && onlyRootKnows(a.remote, err)
+		if err != nil && !hidden || a.notMeant(h) != "" || a.notPlanned(h) != "" {
 			return h, err
 		}
 	}

@@ -169,6 +169,24 @@ func (r asRoot) Session(ctx context.Context, _ remote.Connection, s remote.Sessi
 
 func (asRoot) HasPassword() bool { return false }
 
+// A probe that is tried anew runs on a connection that nobody has vetted.
+func TestMachineThatNoLongerShowsItsID(t *testing.T) {
+	login := &remotetest.Host{OnScript: func(_ context.Context, _ string, out io.Writer) (int, error) {
+		_, err := io.WriteString(out, "hostname a\n"+(&machine{}).identity())
+		return 0, err
+	}}
+	root := &remotetest.Host{OnScript: func(context.Context, string, io.Writer) (int, error) {
+		t.Error("the other machine got a script for root")
+		return 1, nil
+	}}
+	a := &access{fleet: &Fleet{}, machine: "ours", remote: remote.New(login, remote.Settings{Elevator: asRoot{root}})}
+	a.node.Expect.HostName, a.node.Secrets = "a", map[string]nodemap.Secret{"pw": {}}
+	_, err := a.readExpected(t.Context(), reading(observes))
+	if _, other := errors.AsType[*otherMachineError](err); !other {
+		t.Errorf("got %v, want another machine", err)
+	}
+}
+
 func TestMachineIDThatOnlyRootReads(t *testing.T) {
 	for _, tt := range []struct {
 		login, root string
