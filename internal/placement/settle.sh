@@ -11,6 +11,9 @@ has() { case " $1 " in *" $2 "*) ;; *) return 1 ;; esac; }
 # is_outdated UNIT RUN: whether that start of the unit had not got its present secret.
 is_outdated() { has "$barred" "$1" || has "$old" "$1,$2"; }
 
+# ran_at_change RUN: whether that start of a unit precedes the last change of the secrets.
+ran_at_change() { grep -qsxF -e "$1" "$memo/running"; }
+
 # is_due UNIT STATE RUN: whether we have yet to see the unit work with its present secret. An inactive one stays down, unless an earlier
 # try of ours has left it so, or the boot could not start it. A finished job that nothing wants reads its secret when it runs next.
 is_due() {
@@ -95,7 +98,7 @@ left_behind() {
     # shellcheck disable=SC2046 # a list of names
     needy=$(dependents "$runs" "$@") && needy=$(describe_uses $(names_of "$needy")) || return
     [ -z "$needy" ] || printf '%s\n' "$needy" | while read -r unit state run; do
-        has "$listed" "$unit" || ! grep -qxF -e "$run" "$memo/running" || ! is_wanted "$unit" || printf '%s %s %s\n' "$unit" "$state" "$run"
+        has "$listed" "$unit" || ! ran_at_change "$run" || ! is_wanted "$unit" || printf '%s %s %s\n' "$unit" "$state" "$run"
     done
 }
 
@@ -146,7 +149,7 @@ all=$(describe_uses $(printf '%s\n' $uses $waiting $tried | sort -u)) || exit
 due=$([ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state run; do
     is_due "$unit" "$state" "$run" || continue
     # Another restart would begin a slow start anew, so we only wait for it.
-    [ "$state" != activating ] || is_outdated "$unit" "$run" || state=starting run=-
+    [ "$state" != activating ] || is_outdated "$unit" "$run" || ran_at_change "$run" || state=starting run=-
     printf '%s %s %s\n' "$unit" "$state" "$run"
 done) || exit
 [ -z "$all" ] || printf '%s\n' "$all" | while read -r unit state run; do

@@ -132,7 +132,7 @@ const kindsFlake = `{
         name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = builtins.attrNames units; };
         after = [ { name = "health"; check.run = "! grep -s sick /run/rendered"; always = true; } { name = "rival"; run = "[ ! -e /run/rival ] || echo other >${pw}"; always = true; } ];
         toplevel = mkToplevel { inherit name; units = units // {
-          "user.service" = daemon "[Unit]\nRequires=render.service\nAfter=render.service\n[Service]\nExecStartPre=/bin/cp /run/rendered /run/user-has";
+          "user.service" = daemon "[Unit]\nRequires=render.service\nAfter=render.service\n[Service]\nExecStartPre=/bin/cp /run/rendered /run/user-has\nExecStartPre=/bin/sh -c '! rm /run/slow || exec sleep 80'";
           "once.service" = wanted "[Unit]\nRequires=asserts.service\nAfter=asserts.service\nConditionPathExists=!/root/once\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /root/once";
           "pre.service".text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/test -e ${pw}";
           "fussy.service" = daemon "[Unit]\nRequires=asserts.service\n[Service]\nExecCondition=/bin/grep -qv fussy ${pw}";
@@ -147,6 +147,7 @@ const kindsFlake = `{
       third = [ (node "third") ];
       rejected = [ (node "rejected" // { secrets = { }; inherit after; }) ];
       bad = [ (node "bad" // { inherit after; }) ];
+      slow = [ (node "slow" // { after = [ { name = "slow start"; run = "touch /run/slow; systemctl restart --no-block user; while [ -e /run/slow ]; do sleep 0.1; done"; } ] ++ after; }) ];
     };
 }
 `
@@ -207,4 +208,6 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	w.sh(t, r.Deployer, "echo password-bad >/root/pw")
 	has(t, w.call(t, ".#bad --settle 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
 	want(t, "what a dependent has after the way back", w.sh(t, w1, "cat /run/user-has"), "password-new")
+	has(t, w.call(t, ".#slow --settle 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
+	want(t, "what a dependent has that was still starting", w.sh(t, w1, "cat /run/user-has"), "password-new")
 }
