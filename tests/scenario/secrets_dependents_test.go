@@ -132,7 +132,7 @@ const kindsFlake = `{
         name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = builtins.attrNames units; };
         after = [ { name = "health"; check.run = "! grep -s sick /run/rendered"; always = true; } { name = "rival"; run = "[ ! -e /run/rival ] || echo other >${pw}"; always = true; } ];
         toplevel = mkToplevel { inherit name; units = units // {
-          "user.service" = daemon "[Unit]\nRequires=render.service\nAfter=render.service\n[Service]\nExecStartPre=/bin/cp /run/rendered /run/user-has\nExecStartPre=/bin/sh -c '! rm /run/slow || exec sleep 80'";
+          "user.service" = daemon "[Unit]\nDefaultDependencies=no\nRequires=render.service\nAfter=render.service\n[Service]\nExecStartPre=/bin/cp /run/rendered /run/user-has\nExecStartPre=/bin/sh -c '! rm /run/slow || exec sleep 80'";
           "once.service" = wanted "[Unit]\nRequires=asserts.service\nAfter=asserts.service\nConditionPathExists=!/root/once\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /root/once";
           "pre.service".text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/test -e ${pw}";
           "fussy.service" = daemon "[Unit]\nRequires=asserts.service\n[Service]\nExecCondition=/bin/grep -qv fussy ${pw}";
