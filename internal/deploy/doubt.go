@@ -21,7 +21,7 @@ func (d *deployment) doubt(ctx context.Context, decision verdict.Decision) verdi
 	case d.beforeReboot != nil && (now.Running == wanted || now.Running == d.toRun()):
 		// No switch leads back across a reboot. This also keeps a specialisation that is still to be activated.
 		r.Old, failedBefore = d.toRun(), activate.BootBaseline(*d.beforeReboot)
-	case d.beforeSwitch != nil && now.Running == d.toRun() && (boots || !d.boots()) && d.untaken() != "" && len(d.open()) == 0:
+	case d.beforeSwitch != nil && now.Running == d.toRun() && (boots || !d.boots()) && (d.stepping.harmed || d.untaken() != "" && len(d.open()) == 0):
 		r.Old, failedBefore = verdict.LastGood(*d.beforeSwitch, ""), d.beforeSwitch.FailedUnits
 	default:
 		return decision

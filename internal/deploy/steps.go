@@ -48,6 +48,9 @@ type stepping struct {
 	taken []steps.Taken
 	// ceded says that another deploy is at work on the host, and has the steps now.
 	ceded bool
+	// watched is the host before the steps that [deployment.review] judges; nil if there are none. harmed says that it found fault.
+	watched *host.Host
+	harmed  bool
 	// printed is the end of what the last command printed, until a record has it.
 	printed child.Tail
 }

@@ -20,6 +20,7 @@ import (
 // takeStep deals with one step of the node.
 func (d *deployment) takeStep(ctx context.Context, part steps.Part, step nodemap.Step) outcome {
 	taken := steps.Taken{Name: step.Name, Module: step.Module, Part: part, State: steps.Failed}
+	d.watch(part)
 	err := d.attempt(ctx, part, step, &taken)
 	if err != nil {
 		taken.Saw = err.Error()
