@@ -2,8 +2,8 @@ package deploy
 
 import (
 	"cmp"
-	"context"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -17,25 +17,24 @@ func (d *deployment) watch(part steps.Part) {
 	}
 }
 
-// review ends a good deploy by comparing the host with what [deployment.watch] has noted. It waits for the last
-// step, which may repair what an earlier one has broken.
-func (d *deployment) review(ctx context.Context, decision verdict.Decision) verdict.Decision {
-	if !decision.Verdict.Good() || decision.Verdict == verdict.Unchanged || d.stepping.watched == nil {
-		return decision
-	}
-	now, end := d.lookAfter(ctx, "all steps succeeded")
-	if end != nil {
-		end.Notes = decision.Notes
-		return *end
-	}
+// reviewDue reports whether the last step is done and the host may have changed since [deployment.watch]. An earlier
+// step is not judged, because a later one may repair what it has broken.
+func (d *deployment) reviewDue() bool {
+	return d.stepping.watched != nil && d.untaken() == "" && (d.worked() || d.work() != steps.Nothing)
+}
+
+// review compares the host after the last step with what [deployment.watch] has noted.
+func (d *deployment) review(now host.Host) outcome {
 	harm := verdict.DuringSteps(*d.stepping.watched, now, d.node.Ignores)
 	switch {
 	case harm == nil:
+		return outcome{}
 	case harm.Verdict == verdict.Degraded && d.fleet.AcceptDegraded:
-		decision.Notes = append(decision.Notes, "accepted: "+harm.Reason)
-	default:
-		d.stepping.harmed, harm.Notes = true, decision.Notes
-		return *harm
+		return outcome{notes: []string{"accepted: " + harm.Reason}}
 	}
-	return decision
+	if boots, _ := now.Boots(d.node.Toplevel.String()); boots {
+		harm.Reason += "; the host boots this system"
+	}
+	d.stepping.harmed = true
+	return outcome{end: harm}
 }

@@ -29,15 +29,20 @@ func (d *deployment) takeStep(ctx context.Context, part steps.Part, step nodemap
 	if err != nil {
 		return d.stepFailed(ctx, part, step, err)
 	}
-	if part == steps.After && (d.reboots() || !d.boots() || taken.Changed && d.work() == steps.Nothing) {
+	var result outcome
+	if d.reviewDue() || part == steps.After && (d.reboots() || !d.boots() || taken.Changed && d.work() == steps.Nothing) {
 		// No boot entry follows, with which the host would be seen again.
-		if _, end := d.lookAfter(ctx, fmt.Sprintf("the step %q succeeded", step.Name)); end != nil {
-			return outcome{end: end}
+		now, gone := d.lookAfter(ctx, fmt.Sprintf("the step %q succeeded", step.Name))
+		if gone != nil {
+			return outcome{end: gone}
 		}
 		if taken.Changed {
 			if why := d.lockedOut(ctx); why != "" {
 				return end(verdict.NoLogin, why)
 			}
+		}
+		if d.reviewDue() {
+			result = d.review(now)
 		}
 	}
 	detail := step.Name + ": " + string(taken.State)
@@ -47,7 +52,8 @@ func (d *deployment) takeStep(ctx context.Context, part steps.Part, step nodemap
 	if taken.Saw != "" {
 		detail += ": " + taken.Saw
 	}
-	return outcome{detail: detail}
+	result.detail = detail
+	return result
 }
 
 // attempt takes a step. Without an error its end was seen, and its check holds if it has one. taken says what

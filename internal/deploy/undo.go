@@ -24,7 +24,6 @@ import (
 // a time of its own.
 func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verdict.Decision {
 	ctx = context.WithoutCancel(ctx)
-	decision = d.review(ctx, decision)
 	decision = d.concludeSecrets(ctx, decision) // a host that returns to its pool needs those of its system
 	decision = d.doubt(ctx, decision)
 	open := d.open()

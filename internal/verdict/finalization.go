@@ -71,7 +71,6 @@ func Late(activated, finalized host.Host, ignore func(unit string) bool) []strin
 
 // DuringSteps judges a host that runs the wanted system before its steps and after them. It returns nil if the host is no worse.
 func DuringSteps(before, after host.Host, ignore func(unit string) bool) *Decision {
-	const rest = "; the rest of the deploy is done"
 	late := Late(before, after, ignore)
 	var failed []string
 	if len(late) > 0 {
@@ -80,12 +79,12 @@ func DuringSteps(before, after host.Host, ignore func(unit string) bool) *Decisi
 	switch {
 	case after.BootID != before.BootID:
 		reasons := append([]string{"the host rebooted during the steps and may have lost their work"}, failed...)
-		return &Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; ") + rest, Units: late}
+		return &Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; "), Units: late}
 	case before.UnitsUnread != "": // any failure may be an old one
 	case after.UnitsUnread != "":
 		return &Decision{Verdict: Unknown, Reason: "all steps succeeded, but the units could not be listed: " + after.UnitsUnread}
 	case len(late) > 0:
-		return &Decision{Verdict: Degraded, Reason: failed[0] + rest, Units: late}
+		return &Decision{Verdict: Degraded, Reason: failed[0], Units: late}
 	}
 	return nil
 }
