@@ -34,6 +34,10 @@ type Actor struct {
 	Earlier []host.OpenStep
 	// OldSystem is what the host ran when it was probed.
 	OldSystem string
+	// Variant, if not empty, is what the host runs after the activation in place of the node's system: a specialisation.
+	Variant string
+	// FailedBefore are the units whose failure is older than the steps. The host keeps them while a step is open.
+	FailedBefore []string
 	// Copied says that the host's store has the node's system, so that no command must ask again.
 	Copied bool
 	// Force writes files anew that are as wanted.

@@ -12,5 +12,5 @@ if [ -n "$others" ]; then
     printf '%s' "$others" >"$state/steps.new" && replace_notes
     exit
 fi
-rm -rf "$state/steps" "$state/steps.new" "$state/old" && sync "${state%/*}"
+rm -rf "$state/steps" "$state/steps.new" "$state/failed" "$state/old" && sync "${state%/*}"
 rmdir "$state" 2>/dev/null || :

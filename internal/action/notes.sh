@@ -1,5 +1,5 @@
-# The folder of the open steps: "steps" has a line "RUN PART SYSTEM NAME" for each, and "old" the files that
-# steps have replaced. It survives a reboot, since a drained host stays drained.
+# The folder of the open steps: "steps" has a line "RUN PART SYSTEM NAME" for each, "failed" the units that had failed
+# before them, if any, and "old" the files that steps have replaced. It survives a reboot, since a drained host stays drained.
 state=$root/nix/var/deploy-ssh
 
 # undisturbed LINE: fails with status 75 and a reason if another deploy is at work here, so that $step must not be begun. It
@@ -26,6 +26,9 @@ undisturbed() {
 note() {
     [ -z "$1" ] || undisturbed "$1" || return
     [ -f "$state/steps" ] || { mkdir -p "$state" && chmod 700 "$state"; } || return
+    if [ -n "$1" ] && { [ -n "$failed" ] || [ -e "$state/failed" ]; }; then
+        printf '%s\n' "$failed" >"$state/failed" && sync "$state/failed" || return # a torn list only excuses fewer units
+    fi
     {
         if [ -f "$state/steps" ]; then
             while IFS= read -r other || [ -n "$other" ]; do

@@ -1,6 +1,7 @@
 package action
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"slices"
@@ -39,7 +40,7 @@ var (
 
 // script is a static script with its variables in front.
 func (a *Actor) script(text string, step nodemap.Step, vars shell.Vars) string {
-	vars["known"], vars["system"] = "", ""
+	vars["known"], vars["system"], vars["failed"] = "", "", strings.Join(a.FailedBefore, "\n")
 	if line, _ := vars["line"].(string); line != "" {
 		var known []string
 		for _, step := range a.Earlier {
@@ -77,7 +78,7 @@ func (a *Actor) runs(step nodemap.Step) string {
 	if a.isBefore(step) {
 		return a.OldSystem
 	}
-	return a.Node.Toplevel.String()
+	return cmp.Or(a.Variant, a.Node.Toplevel.String())
 }
 
 // line is a text on one line.

@@ -125,6 +125,10 @@ var byCause = map[cause.Kind]row{
 	cause.NoSpecialisation: {"", "Choose one with --specialisation NAME, or the base system with --no-specialisation.", nil},
 	// A builder can print Nix's words, so this never advises to turn the sandbox off.
 	cause.NoSandbox: {"", "--untrusted builds only in Nix's sandbox. Add --no-build, or review on a machine where the sandbox works.", nil},
+	cause.HarmfulSteps: {"",
+		"Fix these units or the step that broke them, then run again. To finish anyway, add --accept-degraded.",
+		[]command{journal, goBack, again}},
+	cause.LostWork: {"", "Run again to restore what the host has lost.", []command{again}},
 	cause.NewSecrets: {"",
 		"Fix these units or their secrets, then run again.",
 		[]command{journal, again}},

@@ -32,6 +32,8 @@ const (
 	LocalReboot
 	ContainerBoot // the container's manager
 	NewSecrets
+	HarmfulSteps
+	LostWork
 	NoSpecialisation
 	NoSandbox
 	KeyRevoked

@@ -32,9 +32,10 @@ type deployment struct {
 	// wanted is what the wanted system says about itself; empty until the system is built.
 	wanted closure.System
 	// supply is how the node gets its closure.
-	supply   supply
-	stepping stepping
-	placing  placing
+	supply    supply
+	stepping  stepping
+	reviewing reviewing
+	placing   placing
 	// written is the most that the phases so far may have changed on the host.
 	written writes
 	// after is the host as last seen after a write; nil if it was not.
@@ -105,6 +106,9 @@ func (d *deployment) enterInTurn(ctx context.Context) []performed {
 func (d *deployment) accomplished() verdict.Decision {
 	if step := d.untaken(); step != "" {
 		return verdict.Decision{Verdict: verdict.AfterFailed, Reason: fmt.Sprintf("no phase failed, but the step %q was not taken", step), Notes: d.notes}
+	}
+	if d.finishesSteps() && d.reviewDue() {
+		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not seen the host work after the steps", Notes: d.notes}
 	}
 	if (d.secretsDue() || d.placing.begun) && !d.placing.proven {
 		return verdict.Decision{Verdict: verdict.Degraded, Reason: "no phase failed, but deploy-ssh has not seen that the host works with its secrets", Notes: d.notes}

@@ -18,10 +18,13 @@ func (d *deployment) doubt(ctx context.Context, decision verdict.Decision) verdi
 	r := activate.Run{Toplevel: now.Running}
 	var failedBefore []string
 	switch {
+	case d.reviewing.harmed && len(d.open()) > 0:
+		// The open steps tell it. Another activation would fail before the steps that can repair the host.
+		return decision
 	case d.beforeReboot != nil && (now.Running == wanted || now.Running == d.toRun()):
 		// No switch leads back across a reboot. This also keeps a specialisation that is still to be activated.
 		r.Old, failedBefore = d.toRun(), activate.BootBaseline(*d.beforeReboot)
-	case d.beforeSwitch != nil && now.Running == d.toRun() && (boots || !d.boots()) && (d.stepping.harmed || d.untaken() != "" && len(d.open()) == 0):
+	case d.beforeSwitch != nil && now.Running == d.toRun() && len(d.open()) == 0 && (d.reviewDue() || d.untaken() != "") && (boots || !d.boots() || d.reviewing.harmed):
 		r.Old, failedBefore = verdict.LastGood(*d.beforeSwitch, ""), d.beforeSwitch.FailedUnits
 	default:
 		return decision

@@ -83,17 +83,17 @@ func (d *deployment) judgeHost() outcome {
 	}
 	notes = append(notes, d.variantNotes()...)
 	detail := d.upToDate()
-	if detail == "" {
-		return outcome{detail: d.describeDifference(), notes: notes}
-	}
-	d.after = d.before()
-	if len(host.FailedUnits) > 0 {
+	if len(host.FailedUnits) > 0 && (detail != "" || !d.needs(verdict.ActActivate)) { // an activation names them itself
 		what := "failed units: "
-		if d.secretsDue() { // they may repair them
+		if d.secretsDue() || detail == "" { // secrets and steps may repair them
 			what = "failed before this deploy: "
 		}
 		notes = append(notes, what+strings.Join(host.FailedUnits, ", "))
 	}
+	if detail == "" {
+		return outcome{detail: d.describeDifference(), notes: notes}
+	}
+	d.after = d.before()
 	notes = append(notes, d.rebootNote(host)...)
 	if d.secretsDue() {
 		return outcome{detail: detail + ", but " + d.secretsDetail(), notes: notes}

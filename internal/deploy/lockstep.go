@@ -137,7 +137,7 @@ func (r *Run) takePhase(ctx context.Context, going []*deployment, p phase, atOnc
 		switch {
 		case !takes:
 			conclusions[i] = func() *verdict.Decision { return nil }
-		case why != "" && !d.idle(own):
+		case why != "" && !d.idle(own) && own.stoppable():
 			halted := d.haltedBefore(p, why)
 			conclusions[i] = func() *verdict.Decision { return &halted }
 		default:
@@ -174,6 +174,9 @@ func (r *Run) finishAll(ctx context.Context, nodes []*deployment, end func(*depl
 	}
 	return on
 }
+
+// stoppable reports whether a stop rule keeps a node from the phase. A review only judges what is done.
+func (p phase) stoppable() bool { return p.name != report.Review }
 
 // haltedBefore is how a node ends if a stop rule keeps it from this phase.
 func (d *deployment) haltedBefore(p phase, why string) verdict.Decision {

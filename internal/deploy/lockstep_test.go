@@ -216,6 +216,9 @@ func TestHaltedBefore(t *testing.T) {
 			d := &deployment{access: access{fleet: &Fleet{}}}
 			d.fleet.rebootWith(goal, reboot)
 			for _, p := range phasesOf(d) {
+				if !p.stoppable() {
+					continue
+				}
 				halted := d.haltedBefore(p, "a rule")
 				unchanged := halted.Verdict.Row().HostChanged == verdict.No
 				if halted.Verdict == "" || halted.Verdict.Good() || unchanged != (d.written < toSystem) || !strings.HasPrefix(halted.Reason, "a rule; the ") {

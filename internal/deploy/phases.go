@@ -70,6 +70,7 @@ var phases = []phase{
 		name: report.After, writes: toSystem, applies: (*deployment).staysUp, part: steps.After, action: verdict.ActSteps,
 		without: verdict.Decision{Verdict: verdict.Unfinalized, Reason: "the steps after the activation were not taken, and the boot entry was not made"},
 	},
+	{name: report.Review, taken: (*deployment).finishesSteps, applies: (*deployment).staysUp, run: (*deployment).review},
 	{
 		name: report.Finalize, writes: toSystem, taken: (*deployment).boots, action: verdict.ActBootEntry, run: (*deployment).finalize,
 		without: verdict.Decision{Verdict: verdict.Unfinalized, Reason: "the boot entry was not made"},
@@ -86,6 +87,7 @@ var phases = []phase{
 		name: report.After, writes: toSystem, taken: (*deployment).mayReboot, applies: (*deployment).reboots, rebooted: true, part: steps.After,
 		without: verdict.Decision{Verdict: verdict.Degraded, Reason: "the steps after the reboot were not taken"},
 	},
+	{name: report.Review, taken: (*deployment).finishesSteps, applies: (*deployment).reboots, run: (*deployment).review},
 	{name: report.Tidy, writes: toSystem, taken: (*deployment).tidies, due: (*deployment).tidyDue, run: (*deployment).tidy},
 }
 
@@ -131,6 +133,8 @@ func (d *deployment) idle(p phase) bool {
 		return true
 	case p.name == report.Finalize && d.fleet.InstallBootloader:
 		return false
+	case p.name == report.Review:
+		return !d.reviewDue()
 	case p.due != nil:
 		return d.answered && !d.probesFirst() && !p.due(d)
 	case p.step != "":

@@ -2,39 +2,126 @@ package deploy
 
 import (
 	"cmp"
+	"context"
+	"slices"
+	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// watch notes the host before a step, unless an activation or the boot entry after one will judge what the step leaves.
-func (d *deployment) watch(part steps.Part) {
-	judged := d.beforeSwitch != nil && d.boots() && !d.reboots()
-	if d.stepping.watched == nil && !judged && (part == steps.After || d.work() == steps.Nothing) {
-		before := *cmp.Or(d.after, &d.host)
-		d.stepping.watched = &before
+// reviewing is what a deploy needs to judge the host after its last step. An earlier step is not judged, because a
+// later one may repair what it has broken.
+type reviewing struct {
+	// part is the last one that was watched; empty if none was.
+	part     steps.Part
+	baseline verdict.Baseline
+	// passed and harmed say how the review has ended; neither is set if it saw nothing.
+	passed, harmed bool
+}
+
+// started reports whether this run has activated or booted the system, and judged the units after that.
+func (d *deployment) started() bool { return d.beforeSwitch != nil || d.beforeReboot != nil }
+
+// watch updates the baseline before the first step of a part.
+func (d *deployment) watch(ctx context.Context, part steps.Part) error {
+	r := &d.reviewing
+	if r.part == part {
+		return nil
 	}
-}
-
-// reviewDue reports whether the last step is done and the host may have changed since [deployment.watch]. An earlier
-// step is not judged, because a later one may repair what it has broken.
-func (d *deployment) reviewDue() bool {
-	return d.stepping.watched != nil && d.untaken() == "" && (d.worked() || d.work() != steps.Nothing)
-}
-
-// review compares the host after the last step with what [deployment.watch] has noted.
-func (d *deployment) review(now host.Host) outcome {
-	harm := verdict.DuringSteps(*d.stepping.watched, now, d.node.Ignores)
+	var now host.Host
+	if d.started() {
+		now, r.baseline.BootID = *d.after, d.after.BootID
+	} else {
+		// The probe may be old, and misses a service in a crash loop while that runs.
+		var err error
+		if now, err = d.readSteady(ctx, 0); err != nil {
+			return err
+		}
+		r.baseline.BootID = cmp.Or(r.baseline.BootID, d.host.BootID)
+	}
 	switch {
+	case r.part != "":
+		r.baseline.Failed = verdict.StillFailed(r.baseline.Failed, now)
+	case len(d.host.OpenSteps) > 0:
+		r.baseline.Failed = verdict.StillFailed(d.host.FailedBeforeSteps, now)
+	default:
+		r.baseline.Failed = now.FailedUnits
+	}
+	r.part = part
+	return nil
+}
+
+// readSteady reads the host when its services are steady, or at once if settle is 0.
+func (d *deployment) readSteady(ctx context.Context, settle time.Duration) (now host.Host, err error) {
+	script := remote.Script{Doing: "reading the host's units", Text: facts.ObserveSteady(d.node.Toplevel.String(), settle), Timeout: 2*time.Minute + settle}
+	err = d.retry(ctx, func() (err error) {
+		now, err = d.read(ctx, script)
+		return err
+	})
+	return now, err
+}
+
+// finishesSteps reports whether the deploy can finish steps, also those that the map no longer has.
+func (d *deployment) finishesSteps() bool { return !d.fleet.NoSteps && d.makesRun() }
+
+// reviewDue reports whether steps have acted or taken time since the host was last judged.
+func (d *deployment) reviewDue() bool {
+	r := d.reviewing
+	return !r.passed && (len(d.open()) > 0 || d.worked() && r.part != "" || r.part == steps.After && d.work() != steps.Nothing)
+}
+
+// review judges the host after the last step.
+func (d *deployment) review(ctx context.Context) outcome {
+	const why = "all steps succeeded"
+	d.meter(report.Review, "waiting until the services are steady")
+	var now host.Host
+	err := d.watch(ctx, steps.After)
+	if err == nil {
+		now, err = d.readSteady(ctx, d.settings().SettleTime())
+	}
+	if err == nil {
+		if gone := d.found(now, d.toRunNow(), why); gone != nil {
+			return outcome{end: gone}
+		}
+		if why := d.lockedOut(ctx); why != "" {
+			return end(verdict.NoLogin, "after the steps: "+why)
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return end(verdict.Unknown, "interrupted before deploy-ssh saw the host work after the steps")
+	case err != nil:
+		return end(verdict.Unknown, why+"; "+err.Error()+"; the host ran the wanted system when it was last seen")
+	}
+	var notes []string
+	switch harm := verdict.DuringSteps(d.reviewing.baseline, now, d.node.Ignores); {
 	case harm == nil:
-		return outcome{}
 	case harm.Verdict == verdict.Degraded && d.fleet.AcceptDegraded:
-		return outcome{notes: []string{"accepted: " + harm.Reason}}
+		notes = []string{"accepted: " + harm.Reason}
+	default:
+		if boots, _ := now.Boots(d.node.Toplevel.String()); boots {
+			harm.Reason += "; the host boots this system"
+		}
+		d.reviewing.harmed = true
+		return outcome{end: harm}
 	}
-	if boots, _ := now.Boots(d.node.Toplevel.String()); boots {
-		harm.Reason += "; the host boots this system"
+	d.reviewing.passed = true
+	return outcome{notes: notes}
+}
+
+// lockedOut says why nobody can log in any more after a step that has acted on the host since the last fresh login.
+// Such a step can restart sshd or change the network.
+func (d *deployment) lockedOut(ctx context.Context) string {
+	if !slices.ContainsFunc(d.stepping.taken, func(t steps.Taken) bool {
+		step, _ := d.stepNamed(t.Name)
+		return (t.Part == steps.After || !d.started()) && t.Changed && step.Get == nil && !step.OnDeployer()
+	}) {
+		return ""
 	}
-	d.stepping.harmed = true
-	return outcome{end: harm}
+	return d.loginFails(ctx)
 }

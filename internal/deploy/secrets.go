@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -338,7 +339,7 @@ func (d *deployment) secretsReplaced(decision verdict.Decision, why string) verd
 		decision.Notes = append(decision.Notes, "accepted: "+why)
 		return decision
 	}
-	return verdict.Decision{Verdict: verdict.Degraded, Reason: why + "; the rest of the deploy is done", Notes: decision.Notes}
+	return verdict.Decision{Verdict: verdict.Degraded, Cause: cause.Cause{Kind: cause.LostWork}, Reason: why + "; the rest of the deploy is done", Notes: decision.Notes}
 }
 
 // restoreSecrets brings back the secrets of the old system, which the host runs.

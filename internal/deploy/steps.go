@@ -48,9 +48,6 @@ type stepping struct {
 	taken []steps.Taken
 	// ceded says that another deploy is at work on the host, and has the steps now.
 	ceded bool
-	// watched is the host before the steps that [deployment.review] judges; nil if there are none. harmed says that it found fault.
-	watched *host.Host
-	harmed  bool
 	// printed is the end of what the last command printed, until a record has it.
 	printed child.Tail
 }
@@ -66,7 +63,7 @@ func (d *deployment) reading() moment { return moment{time.Now(), d.fleet.acted.
 // hasSteps reports whether the deploy deals with steps: it has to change what the host runs, and the
 // map has some.
 func (d *deployment) hasSteps() bool {
-	return !d.fleet.NoSteps && d.makesRun() && len(d.node.Before)+len(d.node.After) > 0
+	return d.finishesSteps() && len(d.node.Before)+len(d.node.After) > 0
 }
 
 // work is what the deploy has to do on the host, as far as its steps depend on it.
@@ -185,7 +182,10 @@ func (d *deployment) counts(step string) bool {
 }
 
 func (d *deployment) actor() actor {
-	return d.access.actor(action.Actor{RunID: d.runID, Force: d.fleet.Force, Earlier: d.host.OpenSteps, Copied: d.stepping.copied})
+	return d.access.actor(action.Actor{
+		RunID: d.runID, Force: d.fleet.Force, Earlier: d.host.OpenSteps, Copied: d.stepping.copied,
+		Variant: d.toRun(), FailedBefore: d.reviewing.baseline.Failed,
+	})
 }
 
 // actor adds to what a deploy knows of itself.

@@ -13,7 +13,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -251,9 +250,6 @@ func (d *deployment) finalize(ctx context.Context) outcome {
 		}
 		return end(verdict.Unfinalized, "interrupted before the boot entry was made")
 	}
-	if why := d.lockedOut(ctx); why != "" {
-		return end(verdict.NoLogin, why)
-	}
 	r := d.runOf(activate.Boot)
 	r.Running = before.Running
 	r.Deadline = d.fleet.Limits.Finalize
@@ -274,7 +270,7 @@ func (d *deployment) finalize(ctx context.Context) outcome {
 	if r.InstallBootloader {
 		detail, d.maintained = "installed the boot loader; "+detail, true
 	}
-	if late := verdict.Late(before, o.Host, d.node.Ignores); len(late) > 0 {
+	if late := verdict.Late(before.FailedUnits, o.Host, d.node.Ignores); len(late) > 0 {
 		why := "failed after the activation: " + strings.Join(late, ", ")
 		if d.beforeSwitch != nil && !d.fleet.AcceptDegraded {
 			return outcome{detail: detail, notes: notes, end: d.degradedLate(ctx, r, why, late)}
@@ -282,18 +278,6 @@ func (d *deployment) finalize(ctx context.Context) outcome {
 		notes = append(notes, why)
 	}
 	return outcome{detail: detail, notes: notes}
-}
-
-// lockedOut says why nobody can log in any more after a step that has acted on the host since the fresh login that
-// follows an activation. Such a step can restart sshd or change the network.
-func (d *deployment) lockedOut(ctx context.Context) string {
-	if !slices.ContainsFunc(d.stepping.taken, func(t steps.Taken) bool {
-		step, _ := d.stepNamed(t.Name)
-		return t.Part == steps.After && t.Changed && step.Get == nil && !step.OnDeployer()
-	}) {
-		return ""
-	}
-	return prefixed("after the steps: ", d.loginFails(ctx))
 }
 
 // degradedLate is the decision about a system whose units failed while its boot entry was made. The next

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -20,7 +21,6 @@ import (
 // takeStep deals with one step of the node.
 func (d *deployment) takeStep(ctx context.Context, part steps.Part, step nodemap.Step) outcome {
 	taken := steps.Taken{Name: step.Name, Module: step.Module, Part: part, State: steps.Failed}
-	d.watch(part)
 	err := d.attempt(ctx, part, step, &taken)
 	if err != nil {
 		taken.Saw = err.Error()
@@ -29,22 +29,6 @@ func (d *deployment) takeStep(ctx context.Context, part steps.Part, step nodemap
 	if err != nil {
 		return d.stepFailed(ctx, part, step, err)
 	}
-	var result outcome
-	if d.reviewDue() || part == steps.After && (d.reboots() || !d.boots() || taken.Changed && d.work() == steps.Nothing) {
-		// No boot entry follows, with which the host would be seen again.
-		now, gone := d.lookAfter(ctx, fmt.Sprintf("the step %q succeeded", step.Name))
-		if gone != nil {
-			return outcome{end: gone}
-		}
-		if taken.Changed {
-			if why := d.lockedOut(ctx); why != "" {
-				return end(verdict.NoLogin, why)
-			}
-		}
-		if d.reviewDue() {
-			result = d.review(now)
-		}
-	}
 	detail := step.Name + ": " + string(taken.State)
 	if taken.State == steps.Holds && step.Acts() {
 		detail += " already"
@@ -52,8 +36,7 @@ func (d *deployment) takeStep(ctx context.Context, part steps.Part, step nodemap
 	if taken.Saw != "" {
 		detail += ": " + taken.Saw
 	}
-	result.detail = detail
-	return result
+	return outcome{detail: detail}
 }
 
 // attempt takes a step. Without an error its end was seen, and its check holds if it has one. taken says what
@@ -78,7 +61,12 @@ func (d *deployment) attempt(ctx context.Context, part steps.Part, step nodemap.
 			return nil
 		}
 	}
-	checked := step.Check != nil || step.Put != nil
+	if part == steps.After || step.Acts() {
+		if err := d.watch(ctx, part); err != nil {
+			return err
+		}
+	}
+	checked := steps.Checked(step)
 	if checked {
 		answer, err := d.answerNow(ctx, part, step, seen.Check)
 		switch {
@@ -208,10 +196,6 @@ func (d *deployment) lookAfter(ctx context.Context, why string) (now host.Host, 
 
 // lookFor reads a host that should run this system, which name describes. Otherwise the deploy ends.
 func (d *deployment) lookFor(ctx context.Context, system, name, why string) (now host.Host, end *verdict.Decision) {
-	before := d.host
-	if d.after != nil {
-		before = *d.after
-	}
 	ctx = context.WithoutCancel(ctx)
 	err := d.retry(ctx, func() (err error) {
 		now, err = d.read(ctx, reading(facts.Observe(d.node.Toplevel.String())))
@@ -220,14 +204,20 @@ func (d *deployment) lookFor(ctx context.Context, system, name, why string) (now
 	if err != nil {
 		return now, &verdict.Decision{Verdict: verdict.Unknown, Reason: why + "; the host ran " + name + " when it was last seen"}
 	}
+	return now, d.found(now, system, why)
+}
+
+// found keeps a new reading of a host that should run this system. Otherwise the deploy ends.
+func (d *deployment) found(now host.Host, system, why string) *verdict.Decision {
+	before := cmp.Or(d.after, &d.host)
 	d.after = &now
 	switch {
 	case now.Running == system:
-		return now, nil
+		return nil
 	case now.BootID != before.BootID:
-		return now, &verdict.Decision{Verdict: verdict.Rebooted, Reason: why + "; meanwhile the host has rebooted, and it runs " + orUnreadable(now.Running)}
+		return &verdict.Decision{Verdict: verdict.Rebooted, Reason: why + "; meanwhile the host has rebooted, and it runs " + orUnreadable(now.Running)}
 	}
-	return now, &verdict.Decision{Verdict: verdict.Superseded, Reason: why + "; meanwhile somebody has switched the host to " + orUnreadable(now.Running)}
+	return &verdict.Decision{Verdict: verdict.Superseded, Reason: why + "; meanwhile somebody has switched the host to " + orUnreadable(now.Running)}
 }
 
 // oldSystem is what the host returns to if a step fails: the system that ran before this run or, if an

@@ -35,6 +35,9 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 		last = d.after.Running
 	}
 	switch {
+	case d.complete(decision, last) && d.reviewDue():
+		decision.Notes = append(decision.Notes, "the steps ran, but stay open until a deploy sees the host work after them: "+quoted(open))
+		return decision
 	case d.complete(decision, last):
 		return d.forget(ctx, decision, open)
 	case d.stepping.ceded: // an undo would bring a host back that the other deploy has taken out
@@ -101,9 +104,9 @@ func (d *deployment) open() []string {
 	return open
 }
 
-// complete reports whether nothing is left to do about the node's steps.
+// complete reports whether the host runs the wanted system, and all due steps were taken.
 func (d *deployment) complete(decision verdict.Decision, last string) bool {
-	if d.fleet.NoSteps || !d.makesRun() || decision.Verdict.Row().Class == verdict.Open {
+	if !d.finishesSteps() || decision.Verdict.Row().Class == verdict.Open {
 		return false
 	}
 	if cmp.Or(last, d.host.Running) != d.toRun() {

@@ -30,6 +30,8 @@ var (
 	historyFunction string
 	//go:embed booted.sh
 	bootedScript string
+	//go:embed settled.sh
+	settledScript string
 
 	//go:embed units.sh
 	unitFunctions string
@@ -94,4 +96,9 @@ func BootEntry(root string) string {
 // services are steady, which one that says nothing about itself is after the time settle.
 func ObserveBooted(toplevel string, settle time.Duration) string {
 	return shell.Assign(shell.Vars{"toplevel": toplevel, "settle": settle.Milliseconds()}) + Functions + UnitFunctions + bootedScript
+}
+
+// ObserveSteady is [Observe] when services are steady, or at once if settle is 0. Services in a crash loop count as failed.
+func ObserveSteady(toplevel string, settle time.Duration) string {
+	return shell.Assign(shell.Vars{"toplevel": toplevel, "settle": settle.Milliseconds()}) + Functions + UnitFunctions + settledScript
 }

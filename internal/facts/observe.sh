@@ -245,6 +245,9 @@ observe_rest() {
         head -c 20000 "$root/nix/var/deploy-ssh/steps" | tr -d '\000' | while IFS= read -r step || [ -n "$step" ]; do
             [ -n "$step" ] && say open-step "$step"
         done
+        [ ! -f "$root/nix/var/deploy-ssh/failed" ] || head -n 10000 "$root/nix/var/deploy-ssh/failed" | tr -d '\000' | while read -r unit; do
+            [ -n "$unit" ] && say failed-before-steps "$unit"
+        done
     fi
     secret_states
     # Units that have restarted for a change of secrets that has not ended well; see package placement.

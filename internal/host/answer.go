@@ -87,6 +87,7 @@ var table = []fact{
 		}
 		return named("open steps: ", steps)
 	}},
+	{"failed-before-steps", list(func(h *Host) *[]string { return &h.FailedBeforeSteps }), nil},
 	{"secret", many(parseSecret), nil},
 	{"secrets-open", yes(func(h *Host) *bool { return &h.SecretsOpen }), nil},
 	{"secret-unit", list(func(h *Host) *[]string { return &h.SecretUnits }), nil},

@@ -145,6 +145,8 @@ type Host struct {
 	// last one that did; nil when there is none.
 	Unproven *Activation `json:"-"`
 
+	// FailedBeforeSteps are the units whose failure is older than the open steps.
+	FailedBeforeSteps []string `json:"-"`
 	// SecretUnits have restarted for a change of secrets that has not ended well.
 	SecretUnits []string `json:"-"`
 

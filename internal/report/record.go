@@ -98,10 +98,12 @@ const (
 	Probe       PhaseName = "probe"
 	Copy        PhaseName = "copy"
 	DryActivate PhaseName = "dry-activate"
-	// Checks reads what the steps depend on, Before and After take one step, and Undo reverts one.
+	// Checks reads what the steps depend on, Before and After take one step, Review judges the host after the last
+	// one, and Undo reverts one.
 	Checks PhaseName = "checks"
 	Before PhaseName = "before"
 	After  PhaseName = "after"
+	Review PhaseName = "review"
 	Undo   PhaseName = "undo"
 	// Secrets places the node's secrets, and Restart restarts the units that use changed ones.
 	Secrets  PhaseName = "secrets"

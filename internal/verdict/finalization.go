@@ -62,31 +62,11 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 	return Decision{Verdict: Switched, Notes: notes}
 }
 
-// Late names units that have failed since the activation was judged, while the boot entry was made.
+// Late names units that have failed since the host was last judged, when those of old had failed.
 // ignore says whose failure does not count; nil ignores none.
-func Late(activated, finalized host.Host, ignore func(unit string) bool) []string {
+func Late(old []string, now host.Host, ignore func(unit string) bool) []string {
 	counts := func(unit string) bool { return !belongsToUser(unit) && (ignore == nil || !ignore(unit)) }
-	return minus(filter(finalized.FailedUnits, counts), activated.FailedUnits)
-}
-
-// DuringSteps judges a host that runs the wanted system before its steps and after them. It returns nil if the host is no worse.
-func DuringSteps(before, after host.Host, ignore func(unit string) bool) *Decision {
-	late := Late(before, after, ignore)
-	var failed []string
-	if len(late) > 0 {
-		failed = []string{"failed during the steps: " + strings.Join(late, ", ")}
-	}
-	switch {
-	case after.BootID != before.BootID:
-		reasons := append([]string{"the host rebooted during the steps and may have lost their work"}, failed...)
-		return &Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; "), Units: late}
-	case before.UnitsUnread != "": // any failure may be an old one
-	case after.UnitsUnread != "":
-		return &Decision{Verdict: Unknown, Reason: "all steps succeeded, but the units could not be listed: " + after.UnitsUnread}
-	case len(late) > 0:
-		return &Decision{Verdict: Degraded, Reason: failed[0], Units: late}
-	}
-	return nil
+	return minus(filter(now.FailedUnits, counts), old)
 }
 
 // spent explains an entry that systemd-boot skips because its boots failed. Its file name keeps

@@ -99,7 +99,7 @@ func Renewal(r Renewed) Decision {
 		}
 	}
 	add("does not run with its new secrets: ", down)
-	others := minus(Late(before, after, r.Ignore), restarted)
+	others := minus(Late(before.FailedUnits, after, r.Ignore), restarted)
 	add("failed when units restarted with new secrets: ", others)
 	add("the host does not have the owner or group of these secrets, so they belong to root: ", secretsIn(after.Secrets, host.SecretLate))
 	if why := SecretsReplaced(after); why != "" {

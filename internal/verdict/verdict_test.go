@@ -213,7 +213,7 @@ func TestFinalization(t *testing.T) {
 func TestLate(t *testing.T) {
 	activated := aHost(wanted, failed("old.service"))
 	finalized := aHost(wanted, failed("ignored.service", "late.service", "old.service", "user@1000.service"))
-	got := Late(activated, finalized, func(unit string) bool { return unit == "ignored.service" })
+	got := Late(activated.FailedUnits, finalized, func(unit string) bool { return unit == "ignored.service" })
 	if want := []string{"late.service"}; !slices.Equal(got, want) {
 		t.Errorf("Late = %q, want %q", got, want)
 	}

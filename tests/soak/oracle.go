@@ -130,7 +130,7 @@ func (d *deploy) judge() (broken []string) {
 
 // admits reports whether the result says that steps or secrets are left half done.
 func (d *deploy) admits() bool {
-	for _, words := range []string{"NOT UNDONE", "NOT RESTORED", "neither finished nor undone", "the host still has"} {
+	for _, words := range []string{"NOT UNDONE", "NOT RESTORED", "neither finished nor undone", "but stay open", "the host still has"} {
 		if strings.Contains(d.said(), words) {
 			return true
 		}
