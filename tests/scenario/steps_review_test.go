@@ -13,20 +13,22 @@ const reviewFlake = `{
     let
       inherit (import ./toplevels { }) mkToplevel;
       step = name: { inherit name; always = true; run = "sh /root/${name}"; };
+      service = text: { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nStartLimitIntervalSec=0\n[Service]\n${text}"; };
+      units."app.service" = service "Type=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/test ! -e /run/broken";
+      units."late.service" = service "ExecStart=/bin/sh -c 'test -e /run/late || exec sleep infinity; sleep 3; exit 1'";
       node = name: steps: [ ({
         name = "w1"; host = "w1";
-        toplevel = mkToplevel { inherit name; units."app.service" = {
-          wantedBy = [ "multi-user.target" ];
-          text = "[Unit]\nStartLimitIntervalSec=0\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/usr/bin/test ! -e /run/broken";
-        }; };
+        toplevel = mkToplevel { inherit name units; specialisation.other = mkToplevel { name = "other"; inherit units; }; };
       } // steps) ];
       after = [ (step "first") (step "second") ];
     in {
       first = mkToplevel { name = "first"; };
       nodes = node "second" { inherit after; };
+      none = node "second" { };
       before = node "second" { before = after; };
-      waits = node "second" { after = [ { name = "wait"; on = "deployer"; always = true; run = "touch /root/waits; while [ -e /root/waits ]; do sleep 0.1; done"; } ]; };
+      waits = node "second" { after = [ (step "first") { name = "wait"; on = "deployer"; always = true; run = "touch /root/waits; while [ -e /root/waits ]; do sleep 0.1; done"; } ]; };
       third = node "third" { inherit after; };
+      fourth = node "fourth" { before = after; };
     };
 }
 `
@@ -37,30 +39,66 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
 	const (
 		breaks  = "touch /run/broken; systemctl restart app || :"
-		repairs = "rm -f /run/broken; systemctl restart app"
+		repairs = "rm -f /run/broken /run/late; systemctl restart app late"
 		named   = "failed during the steps: app.service"
 	)
-	deploy := func(args, first, second string, code int, words ...string) {
+	deploy := func(t *testing.T, args, first, second string, code int, words ...string) {
 		t.Helper()
 		w.sh(t, w1, "echo '"+first+"' >/root/first; echo '"+second+"' >/root/second")
-		has(t, w.call(t, args+" --settle 0s --json", code, "").Stdout, words...)
+		has(t, w.call(t, "apply --settle 0s --json "+args, code, "").Stdout, words...)
 	}
-	deploy(".#nodes", ":", ":", 0, `"verdict":"switched"`)
-	deploy(".#nodes", breaks, ":", 4, named)
-	deploy(".#nodes", ":", ":", 0, `"verdict":"updated"`, "failed units: app.service")
-	w.sh(t, w1, repairs)
-	deploy(".#nodes", breaks, repairs, 0, `"verdict":"updated"`)
-	deploy(".#nodes --accept-degraded", ":", breaks, 0, "accepted: "+named)
-	w.sh(t, w1, repairs)
-	deploy(".#before", ":", breaks, 4, named)
-
-	w.sh(t, r.Deployer, "(deploy-ssh /root/fleet#waits --json; echo code $?) </dev/null >/root/out 2>&1 & await 'test -e /root/waits'")
-	if err := w1.Reboot(t.Context()); err != nil {
-		t.Fatal(err)
+	// waiting begins a deploy that stays in its second step.
+	waiting := func(t *testing.T, first string) {
+		t.Helper()
+		w.sh(t, w1, "echo '"+first+"' >/root/first")
+		w.sh(t, r.Deployer, "(deploy-ssh /root/fleet#waits --settle 0s --json & echo $! >/root/pid; wait $! || echo code $?) </dev/null >/root/out 2>&1 & await 'test -e /root/waits'")
 	}
-	has(t, w.sh(t, r.Deployer, "rm /root/waits; await 'grep -q ^code /root/out'; cat /root/out"), "the host rebooted during the steps", "code 4")
+	play := func(name string, f func(*testing.T)) {
+		t.Run(name, f)
+		w.sh(t, w1, repairs)
+	}
+	deploy(t, ".#nodes", ":", ":", 0, `"verdict":"switched"`)
 
-	// After an activation, the failure doesn't become an old one.
-	deploy(".#third --goal test", breaks, ":", 4, named)
-	deploy(".#third --goal test", ":", ":", 4, "app.service")
+	play("until it is repaired", func(t *testing.T) {
+		deploy(t, ".#nodes", breaks, ":", 4, named)
+		deploy(t, ".#none", ":", ":", 4, named)
+		deploy(t, ".#nodes", breaks, repairs, 0)
+	})
+	play("accepted, and old since then", func(t *testing.T) {
+		deploy(t, ".#nodes --accept-degraded", ":", breaks, 0, "accepted: "+named)
+		deploy(t, ".#nodes", ":", "false", 1, `"verdict":"after-failed"`)
+		deploy(t, ".#nodes", ":", ":", 0, "failed before this deploy: app.service")
+		w.sh(t, w1, "test ! -e /nix/var/deploy-ssh")
+	})
+	play("a moment after its restart", func(t *testing.T) {
+		deploy(t, ".#before --settle 6s", ":", "touch /run/late; systemctl restart late", 4, "failed during the steps: late.service")
+	})
+	play("deployer killed", func(t *testing.T) {
+		waiting(t, breaks)
+		w.sh(t, r.Deployer, "kill -KILL $(cat /root/pid); await 'grep -q ^code /root/out'; rm /root/waits")
+		deploy(t, ".#nodes", ":", ":", 4, named)
+	})
+	play("power cut", func(t *testing.T) {
+		waiting(t, ":")
+		if err := w1.Reboot(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		has(t, w.sh(t, r.Deployer, "rm /root/waits; await 'grep -q ^code /root/out'; cat /root/out"), "the host rebooted during the steps", "code 4")
+	})
+	play("ahead of a switch", func(t *testing.T) {
+		deploy(t, ".#fourth", breaks, ":", 4, named)
+		has(t, w.sh(t, w1, "readlink -f /nix/var/nix/profiles/system"), "-second")
+	})
+	play("no boot entry at the retry", func(t *testing.T) {
+		deploy(t, ".#third --goal test", breaks, ":", 4, named)
+		deploy(t, ".#third", ":", ":", 4, named)
+		has(t, w.sh(t, w1, "readlink -f /nix/var/nix/profiles/system"), "-second")
+	})
+	play("after a reboot", func(t *testing.T) {
+		deploy(t, ".#third --reboot", breaks, ":", 4, named, `"rebooted":true`)
+		deploy(t, ".#third", repairs, ":", 0)
+	})
+	play("in a specialisation", func(t *testing.T) {
+		deploy(t, ".#third --specialisation other", ":", ":", 0, `"verdict":"switched"`)
+	})
 }
