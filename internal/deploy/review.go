@@ -89,7 +89,7 @@ func (d *deployment) review(ctx context.Context) outcome {
 			return outcome{end: gone}
 		}
 		if why := d.lockedOut(ctx); why != "" {
-			return end(verdict.NoLogin, "after the steps: "+why)
+			return end(verdict.NoLogin, why)
 		}
 	}
 	switch {
@@ -123,5 +123,5 @@ func (d *deployment) lockedOut(ctx context.Context) string {
 	}) {
 		return ""
 	}
-	return d.loginFails(ctx)
+	return prefixed("after the steps: ", d.loginFails(ctx))
 }

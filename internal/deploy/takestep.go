@@ -29,6 +29,17 @@ func (d *deployment) takeStep(ctx context.Context, part steps.Part, step nodemap
 	if err != nil {
 		return d.stepFailed(ctx, part, step, err)
 	}
+	if part == steps.After && d.untaken() != "" && (d.reboots() || !d.boots() || taken.Changed && d.work() == steps.Nothing) {
+		// The next step may return the host to its pool. After the last one, the review asks the same.
+		if _, gone := d.lookAfter(ctx, fmt.Sprintf("the step %q succeeded", step.Name)); gone != nil {
+			return outcome{end: gone}
+		}
+		if taken.Changed {
+			if why := d.lockedOut(ctx); why != "" {
+				return end(verdict.NoLogin, why)
+			}
+		}
+	}
 	detail := step.Name + ": " + string(taken.State)
 	if taken.State == steps.Holds && step.Acts() {
 		detail += " already"
