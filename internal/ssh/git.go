@@ -3,11 +3,16 @@ package ssh
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
@@ -20,12 +25,12 @@ const gitTimeout = 30 * time.Second
 // git+ssh://, asks nobody, has the bounded waits of every connection and reads the operator's
 // client configuration, "" for none: it applies to each ssh that we start. A command that the
 // user has set for git stays. An untrusted flake chooses the host, which then gets no agent, forward or variable, and
-// whose key is not saved.
+// whose key is not saved. Its URL must be plain.
 func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool) ([]string, error) {
 	own := c.gitCommand(ctx)
 	if own != "" && clientConfig == "" {
 		if untrusted {
-			return c.waryEnv(own), nil
+			return c.waryEnv(own)
 		}
 		return nil, nil
 	}
@@ -49,16 +54,57 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool
 	}
 	command := cmp.Or(own, "ssh") + " -F " + file
 	if untrusted {
-		return c.waryEnv(command), nil
+		return c.waryEnv(command)
 	}
 	return []string{"GIT_SSH_COMMAND=" + command}, nil
 }
 
-// waryEnv also covers the ssh that Nix itself starts for Git LFS.
-func (c *Client) waryEnv(command string) []string {
+var (
+	//go:embed giturl.sh
+	gitURLScript string
+	//go:embed nolfs.sh
+	noLFSScript string
+)
+
+// waryEnv also covers the ssh that Nix itself starts.
+func (c *Client) waryEnv(command string) ([]string, error) {
+	guard, err := c.Dir.Write("giturl", gitURLScript)
+	if err != nil {
+		return nil, err
+	}
+	path, err := c.pathWithoutLFS()
+	if err != nil {
+		return nil, fmt.Errorf("confining the ssh that Nix starts: %w", err)
+	}
 	// Of two -o the first wins, and of two flags the last. So we stand on both sides of the user's arguments.
 	command = plainSSH.ReplaceAllString(command, "${1}"+wary+" ")
-	return []string{"GIT_SSH_COMMAND=" + command + wary, "NIX_SSHOPTS=" + wary + " " + c.getenv("NIX_SSHOPTS") + wary}
+	return []string{
+		"GIT_SSH_COMMAND=/bin/sh " + guard + ` "$@" || exit; PATH=` + shell.Quote(c.getenv("PATH")) + "; " + command + wary,
+		"GIT_SSH_VARIANT=ssh", // git would guess it from the first word
+		"NIX_SSHOPTS=" + wary + " " + c.getenv("NIX_SSHOPTS") + wary,
+		"PATH=" + path,
+	}, nil
+}
+
+// pathWithoutLFS is a PATH whose ssh refuses Git LFS. Builders and caches over ssh still work, unless the run's folder is
+// mounted noexec: a search would pass over our script there, so every ssh must fail.
+func (c *Client) pathWithoutLFS() (string, error) {
+	bin, err := os.MkdirTemp(c.Dir.Path, "bin")
+	if err != nil {
+		return "", err
+	}
+	program, path := filepath.Join(bin, "ssh"), c.getenv("PATH")
+	// #nosec G306 -- a program in the run's private directory
+	if err := os.WriteFile(program, []byte("#!/bin/sh\n"+shell.Assign(shell.Vars{"path": path})+noLFSScript), 0o700); err != nil {
+		return "", err
+	}
+	if unix.Access(program, unix.X_OK) != nil {
+		fails, err := exec.LookPath("false")
+		if err = cmp.Or(err, os.Remove(program), os.Symlink(fails, program)); err != nil {
+			return "", err
+		}
+	}
+	return strings.TrimSuffix(bin+":"+path, ":"), nil
 }
 
 // plainSSH matches a command that begins with ssh itself. Another program may take no arguments of ssh's there.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -95,7 +96,7 @@ func TestHostOfAnUntrustedInputGetsNoVariable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ask := exec.CommandContext(t.Context(), "sh", "-c", "$GIT_SSH_COMMAND -G forge")
+		ask := exec.CommandContext(t.Context(), "sh", "-c", asGit, "sh", "-G", "forge", "git-upload-pack 'x'")
 		ask.Env = append(os.Environ(), env...)
 		out, err := ask.Output()
 		if err != nil {
@@ -111,19 +112,57 @@ func TestHostOfAnUntrustedInputGetsNoVariable(t *testing.T) {
 
 // CI jobs often give git an ssh that accepts new keys.
 func TestUntrustedInputBeatsTheUsersArguments(t *testing.T) {
-	t.Parallel()
 	tooltest.Need(t, "ssh")
 	const own = "-A -o StrictHostKeyChecking=accept-new -o SetEnv=TOKEN=secret"
 	env, err := clientWith(t, "GIT_SSH_COMMAND=ssh "+own, "NIX_SSHOPTS="+own).GitEnv(t.Context(), "", true)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, command := range []string{"$GIT_SSH_COMMAND", "ssh $NIX_SSHOPTS"} {
-		ask := exec.CommandContext(t.Context(), "sh", "-c", command+" -G forge")
+	for _, command := range []string{asGit, `ssh $NIX_SSHOPTS "$@"`} {
+		ask := exec.CommandContext(t.Context(), "sh", "-c", command, "sh", "-G", "forge", "git-upload-pack 'x'")
 		ask.Env = append(os.Environ(), env...)
 		out, err := ask.Output()
 		if e := parseEffective(out); err != nil || strictness(e) == "" || e.Get("forwardagent") != "no" || strings.Contains(string(out), "TOKEN") {
 			t.Errorf("%s: %v\n%s", command, err, out)
+		}
+	}
+}
+
+// asGit calls ssh as git does.
+const asGit = `eval "$GIT_SSH_COMMAND"' "$@"'`
+
+// Not parallel: a program that was just written can't start while another test's child still holds it open.
+func TestURLsOfAnUntrustedInput(t *testing.T) {
+	tooltest.Need(t, "git")
+	bin := t.TempDir()
+	if err := os.WriteFile(filepath.Join(bin, "ssh"), []byte("#!/bin/sh\necho ssh started >&2\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	const started, name, path = "ssh started", "in its user or host", "in its path"
+	for _, own := range []string{"", bin + "/ssh -v"} {
+		c := clientWith(t, "PATH="+bin+":"+os.Getenv("PATH"), "GIT_SSH_COMMAND="+own, "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=/dev/null")
+		env, err := c.GitEnv(t.Context(), "", true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for command, want := range map[string]string{
+			"git ls-remote ssh://git@forge.example:2222/~me/my%20x.git": started,
+			"git ls-remote 'ssh://[::1]:22/x'":                          started,
+			"git ls-remote me@corp@forge:a/b":                           started,
+			"git ls-remote ssh://%2A.internal/x":                        name,
+			"git ls-remote ssh://a%20%24x@forge/x":                      name,
+			"git ls-remote ssh://a%0Ab@forge/x":                         name,
+			"git ls-remote ssh://a@-F/x":                                name,
+			"git ls-remote ssh://forge/%5C%27%3Bid":                     path,
+			"ssh builder nix-daemon --stdio":                            started,
+			"ssh web1 -- git-lfs-authenticate '/;id' download":          "nothing with Git LFS",
+		} {
+			call := exec.CommandContext(t.Context(), "sh", "-c", command)
+			call.Env = slices.Concat(c.Local.Env, env)
+			out, _ := call.CombinedOutput() // there is nothing at the other end
+			if !strings.Contains(string(out), want) || want != started && strings.Contains(string(out), started) {
+				t.Errorf("%s, with the command %q: want %q:\n%s", command, own, want, out)
+			}
 		}
 	}
 }

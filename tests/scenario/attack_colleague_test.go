@@ -169,6 +169,27 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		run(t, 2, in+"deploy-ssh check")
 		ran(t, "ssh")
 	})
+	t.Run("an input's URL reaches the ProxyCommand", func(t *testing.T) {
+		const in = "cd /root/url; export DEPLOY_SSH_CONFIG=/root/bastion; "
+		run(t, 2, `mkdir /root/url; `+in+`printf 'Host *.internal\nProxyCommand ssh -W %%h:%%p web1\n' >/root/bastion
+			echo ': >/tmp/ran-glob' >p; touch -- +.internal:22 '-oProxyCommand=sh p #.internal:22'
+			echo '{ outputs = _: import (builtins.fetchGit { url = "ssh://*.internal/x"; rev = "1111111111111111111111111111111111111111"; }); }' >flake.nix
+			deploy-ssh __complete plan --on ''; deploy-ssh __complete plan .#; deploy-ssh check --untrusted`, "special characters")
+		ran(t, "")
+		run(t, 2, in+"deploy-ssh check")
+		ran(t, "glob")
+	})
+	t.Run("Git LFS, also with noexec", func(t *testing.T) {
+		// The rig's Nix is too old for Git LFS, so this one starts ssh as newer ones do.
+		const in = "export PATH=/root/lfs:$PATH; "
+		run(t, 0, `mkdir /root/lfs /root/noexec; mount -t tmpfs -o noexec,mode=700 none /root/noexec
+			printf '#!/bin/sh\n: >/tmp/ran-lfs\n' >/root/lfs/ssh
+			printf '#!/bin/sh\nssh web1 git-lfs-authenticate /x download; : >/tmp/ran-nix; exit 1\n' >/root/lfs/nix; chmod +x /root/lfs/*`)
+		run(t, 2, in+"deploy-ssh check --untrusted || TMPDIR=/root/noexec deploy-ssh check --untrusted", "nothing with Git LFS")
+		ran(t, "nix")
+		run(t, 2, in+"deploy-ssh check")
+		ran(t, "lfs nix")
+	})
 	t.Run("another user's repository", func(t *testing.T) {
 		run(t, 2, `mkdir -m 1777 /srv/open; cd /srv/open; other mkdir objects refs; echo 'ref: refs/heads/m' | other tee HEAD
 			printf '[protocol "ext"]\nallow=always\n[url "ext::touch /tmp/ran-"]\ninsteadOf=ssh://root@web1/\n' | other tee config
