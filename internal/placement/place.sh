@@ -57,6 +57,7 @@ running=$(readlink -f "$root/run/current-system")
 if [ -e ./.old/again ]; then
     mv ./.old/again ./.old/units && rm -f ./.old/system || exit
 fi
+[ ! -e ./.old/units ] || : >./.old/mixed || exit
 if [ -d ./.old/text ] && [ "$(cat ./.old/system 2>/dev/null)" != "$running" ]; then
     rm -rf ./.old/text || exit
 fi

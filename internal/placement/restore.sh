@@ -3,12 +3,12 @@
 [ -e "$secrets_folder" ] || exit 0
 enter there && one_at_a_time || exit
 if [ ! -d ./.old/text ] || [ "$(cat ./.old/system)" != "${next:-$(readlink -f "$root/run/current-system")}" ]; then exit 0; fi
-# A unit that has started since the change has the new secret.
+# A unit that has started since the change has the new secret. After several changes, any unit can have a wrong one.
 if [ ! -e ./.old/again ]; then
     note_running
     # shellcheck disable=SC2046 # a list of names
     describe_uses $(sed 's/ .*//' ./.old/units 2>/dev/null) | while read -r unit _ run; do
-        grep -qxF "$unit $run" ./.old/units || echo "$unit $run"
+        if [ -e ./.old/mixed ] || ! grep -qxF "$unit $run" ./.old/units; then echo "$unit $run"; fi
     done >./.old/again.new && mv ./.old/again.new ./.old/again || exit
 fi
 rm -f ./.late

@@ -146,6 +146,7 @@ const kindsFlake = `{
       nodes = [ (node "second") ];
       third = [ (node "third") ];
       rejected = [ (node "rejected" // { secrets = { }; inherit after; }) ];
+      early = [ (node "early" // { before = [ { name = "fails"; run = "false"; } ]; }) ];
       bad = [ (node "bad" // { inherit after; }) ];
       slow = [ (node "slow" // { after = [ { name = "slow start"; run = "touch /run/slow; systemctl restart --no-block user; while [ -e /run/slow ]; do sleep 0.1; done"; } ] ++ after; }) ];
     };
@@ -210,4 +211,11 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	want(t, "what a dependent has after the way back", w.sh(t, w1, "cat /run/user-has"), "password-new")
 	has(t, w.call(t, ".#slow --settle 500ms --json", 1, "").Stdout, `"verdict":"returned"`)
 	want(t, "what a dependent has that was still starting", w.sh(t, w1, "cat /run/user-has"), "password-new")
+
+	// One change fails after the restart, and the next one before it.
+	w.sh(t, r.Deployer, "echo password-picky >/root/pw")
+	w.call(t, ".#third --settle 500ms", 4, "")
+	w.sh(t, r.Deployer, "echo password-other >/root/pw")
+	has(t, w.call(t, ".#early --settle 500ms --json", 1, "").Stdout, "the host has its old secrets again")
+	want(t, "the secret and a dependent after two changes", w.sh(t, w1, "cat /run/deploy-ssh-secrets/pw /run/user-has | xargs"), "password-new password-new")
 }
