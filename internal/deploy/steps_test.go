@@ -168,7 +168,7 @@ func TestSteps(t *testing.T) {
 		{"always, as it is already", "drain!/", "motd?!*", "motd", asWanted, "unchanged", "n ask motd", ""},
 		{"no drift", "drain!/", "answers? enable?!", "answers enable", asWanted, "unchanged", "n ask answers,enable", ""},
 		{"drift", "drain!/ dataset?!", "answers? enable?! motd?!", "answers motd", asWanted, "updated",
-			"n ask answers,enable,motd, n do enable, n ask enable, n close", ""},
+			"n ask answers,enable,motd, n do enable, n ask enable, n ask motd, n close", ""},
 		{"drift on a sick host", "drain!/", "answers? enable?!", "", asWanted, `after-failed: the step "answers": does not hold: no`,
 			"n ask answers,enable, n ask answers", ""},
 		{"a requirement alone is no drift to close", "disk?", "answers?", "", asWanted, "unchanged", "", ""},

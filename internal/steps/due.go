@@ -27,25 +27,29 @@ const (
 //
 // On a host that is as wanted, a deploy closes drift: it takes the steps after the activation that have an action, and
 // a check that doesn't hold. The requirements before such a step are due, too, because a sick server must not return to
-// its pool. Steps before the activation belong to a change of the system.
+// its pool. An action can change what any later check finds, so those steps are due as well. Steps before the activation
+// belong to a change of the system.
 func Due(node nodemap.Node, part Part, work Work, seen map[string]Seen) []nodemap.Step {
-	var due []nodemap.Step
-	closes := false // whether a later step closes drift
-	for _, step := range slices.Backward(part.Of(node)) {
-		takes := step.Always || work == Change || work != Nothing && part == After
-		if !takes && part == After && Checked(step) {
-			if step.Acts() {
-				takes = !seen[step.Name].settled()
-				closes = closes || takes
-			} else {
-				takes = closes
+	acts := func(step nodemap.Step) bool { return step.Acts() && !seen[step.Name].settled() }
+	acted := slices.ContainsFunc(node.Before, func(step nodemap.Step) bool { return step.Always && acts(step) })
+	all := part.Of(node)
+	takes := make([]bool, len(all))
+	last := -1 // the last step that may close drift
+	for i, step := range all {
+		takes[i] = step.Always || work == Change || work != Nothing && part == After
+		if !takes[i] && part == After && Checked(step) && (acted || acts(step)) {
+			if takes[i] = true; step.Acts() {
+				last = i
 			}
 		}
-		if takes {
+		acted = acted || takes[i] && acts(step)
+	}
+	var due []nodemap.Step
+	for i, step := range all {
+		if takes[i] || i < last && !step.Acts() {
 			due = append(due, step)
 		}
 	}
-	slices.Reverse(due)
 	return due
 }
 

@@ -206,6 +206,8 @@ func foresee(part Part, step nodemap.Step, seen Seen, first string) Planned {
 	case check.Err != nil:
 		p.Refuses = part == Before
 		return is(Unanswered, check.Err.Error())
+	case check.Holds && part == After && first != "":
+		return is(Later, first)
 	case check.Holds:
 		return is(Holds, check.Saw)
 	case step.Acts():
