@@ -112,7 +112,7 @@ steady_limit() { echo $(($1 / 1000 + 20)); }
 
 # await_steady SETTLE: waits until all services of $toplevel are steady. One that systemd restarts again and again
 # never is, so this ends after 20 s more than others need. It doesn't wait for those that did so before the
-# activation. $scope can name other units to look at than the changed ones; see unit_states.
+# activation, or that the file $excused names. $scope can name other units to look at than the changed ones; see unit_states.
 await_steady() {
     if ! command -v awk >/dev/null; then
         rest "$1"
@@ -121,13 +121,13 @@ await_steady() {
     clock
     last=$((now + $(steady_limit "$1")))
     while [ "$now" -lt $last ] && look "${scope:-changed}"; do
-        left=$(unsteady_services "$1" /run/deploy-ssh/failed-before)
+        left=$(unsteady_services "$1" "${excused:-/run/deploy-ssh/failed-before}")
         [ -n "$left" ] || return 0
         left=$(printf '%s\n' "$left" | sort -n | tail -n 1) most=$(((last - now) * 1000))
         left=${left%% *}
         rest $((left < most ? left : most))
         clock
-        leads_to /run/current-system "$toplevel" || break
+        leads_to /run/current-system "$toplevel" || specialises /run/current-system "$toplevel" || break
     done
     states=
 }

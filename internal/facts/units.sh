@@ -6,7 +6,7 @@ units_note=/run/deploy-ssh/failed-before
 #
 # Describing a unit takes systemd as long as listing them all. So most units have only what the list says. WHICH names
 # those that are described:
-#   recent    services that have just started, or that start or stop now, and units that wait for their start
+#   recent    services that have just started (or in the last $recent minutes), or that start or stop now, and units that wait for their start
 #   changed   also what an activation may have touched since the note of baseline, see choose_units
 #   all       each unit
 unit_states() {
@@ -21,7 +21,7 @@ unit_states() {
     chosen=$(
         # systemd lists its units while we look at files.
         { list_units 2>/dev/null && echo complete; } | {
-            find -H /run/systemd/units $systems -maxdepth 2 -name 'invocation:*' -mmin -0.2 -printf 'new %f %l\n' -o \
+            find -H /run/systemd/units $systems -maxdepth 2 -name 'invocation:*' -mmin "-${recent:-0.2}" -printf 'new %f %l\n' -o \
                 -name 'invocation:*' -printf 'run %f %l\n' -o -type l -printf 'file %P %l\n' -o -type f -printf 'file %P %i\n' 2>/dev/null
             [ "$1" != changed ] || reloaded
             echo 'list follows'
@@ -86,7 +86,8 @@ describe() {
 # choose_units is an awk program. It prints the names of the units to describe on one line, and a line for each of the
 # others behind a =. It reads the note of baseline, the log of the switch, links and files, and what systemctl lists.
 # Of the units that don't run, these may be damaged: those that ran before, and those whose files the new system has
-# changed.
+# changed. A running service without a link has started between our two looks. That is common in a crash loop, because our
+# question wakes systemd, which then runs its timers that are due.
 choose_units='
 BEGIN {
     while ((getline line < ENVIRON["NOTE"]) > 0) if (split(line, word) > 1 && line ~ / ActiveState=/) {
@@ -118,7 +119,7 @@ $2 == "not-found" || $1 ~ /[.](device|scope|slice)$/ && $3 != "failed" { next }
     template = $1; sub(/@.*[.]/, "@.", template)
     if (ENVIRON["WHICH"] == "all" || $3 == "failed") chosen = 1 # What needs a failed unit may be down because of that.
     else if ($3 == "inactive" && $5 == "start") chosen = 1 # Its job waits.
-    else if ($3 != "inactive") chosen = $1 ~ /[.]service$/ && ($3 != "active" || $1 in fresh && $1 !~ /^deploy-ssh-/ ||
+    else if ($3 != "inactive") chosen = $1 ~ /[.]service$/ && ($3 != "active" || ($1 in fresh || !($1 in run)) && $1 !~ /^deploy-ssh-/ ||
         ENVIRON["WHICH"] == "changed" && ($1 in named || !($1 in run) || run[$1] != noted[$1]))
     else chosen = ENVIRON["WHICH"] == "changed" && (before[$1] != "inactive" || $1 in differs || template in differs)
     if (chosen) names = names " " $1

@@ -17,6 +17,7 @@ const listed = `app.service          loaded    active   running App
 other.service        loaded    active   running Other
 x-y\x2dz@a.service   loaded    active   running Instance
 named.service        loaded    active   running Reloaded
+unlinked.service     loaded    active   running Restarted after the look at the links
 slow.service         loaded    activating start Starts
 stopped.service      loaded    inactive dead    Ran before
 same.service         loaded    inactive dead    As before
@@ -41,7 +42,7 @@ same.service LoadState=loaded ActiveState=inactive SubState=dead
 edited@b.service LoadState=loaded ActiveState=inactive SubState=dead
 multi-user.target LoadState=loaded ActiveState=active SubState=active
 `
-		all = "app.service other.service x-y\\x2dz@a.service named.service slow.service stopped.service same.service edited@b.service failed.service multi-user.target"
+		all = "app.service other.service x-y\\x2dz@a.service named.service unlinked.service slow.service stopped.service same.service edited@b.service failed.service multi-user.target"
 	)
 	dir := t.TempDir()
 	files := map[string]string{
@@ -81,11 +82,11 @@ multi-user.target LoadState=loaded ActiveState=active SubState=active
 	}
 	functions := strings.NewReplacer("/run/deploy-ssh/", dir+"/", "/run/systemd/units", links, "/run/log/journal", dir+"/journal", "/etc/machine-id", dir+"/machine-id").Replace(Functions + UnitFunctions)
 	for _, tt := range []struct{ name, which, note, needy, want string }{
-		{"those that have just started", "recent", note, "", `x-y\x2dz@a.service slow.service failed.service`},
-		{"after an activation", "changed", strings.ReplaceAll(note, "/", dir+"/"), "", `app.service other.service x-y\x2dz@a.service named.service slow.service stopped.service edited@b.service failed.service`},
+		{"those that have just started", "recent", note, "", `x-y\x2dz@a.service unlinked.service slow.service failed.service`},
+		{"after an activation", "changed", strings.ReplaceAll(note, "/", dir+"/"), "", `app.service other.service x-y\x2dz@a.service named.service unlinked.service slow.service stopped.service edited@b.service failed.service`},
 		{"without a note", "changed", "", "", strings.ReplaceAll(all, " multi-user.target", "")},
 		{"all", "all", note, "", all},
-		{"what needs them, too", "recent", note, "app.service", `x-y\x2dz@a.service slow.service failed.service app.service`},
+		{"what needs them, too", "recent", note, "app.service", `x-y\x2dz@a.service unlinked.service slow.service failed.service app.service`},
 	} {
 		if err := os.WriteFile(filepath.Join(dir, "failed-before"), []byte(tt.note), 0o600); err != nil {
 			t.Fatal(err)
