@@ -113,6 +113,11 @@ func (a *Actor) Undo(ctx context.Context, step nodemap.Step, output io.Writer) e
 	return a.note(ctx, "forgetting the step", step, "")
 }
 
+// Remember updates FailedBefore on a host that has open steps. Each action does so by itself.
+func (a *Actor) Remember(ctx context.Context) error {
+	return a.Host.Run(ctx, remote.Script{Doing: "noting the failed units", Text: a.script(rememberScript, nodemap.Step{}, shell.Vars{}), Timeout: a.bound(0)})
+}
+
 // Close has the host forget the steps of this deploy and of earlier ones, because they are done or undone. Only keep stay open,
 // as an earlier deploy had noted them.
 func (a *Actor) Close(ctx context.Context, keep ...host.OpenStep) error {

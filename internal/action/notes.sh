@@ -26,9 +26,7 @@ undisturbed() {
 note() {
     [ -z "$1" ] || undisturbed "$1" || return
     [ -f "$state/steps" ] || { mkdir -p "$state" && chmod 700 "$state"; } || return
-    if [ -n "$1" ] && { [ -n "$failed" ] || [ -e "$state/failed" ]; }; then
-        printf '%s\n' "$failed" >"$state/failed" && sync "$state/failed" || return # a torn list only excuses fewer units
-    fi
+    [ -z "$1" ] || note_failed || return
     {
         if [ -f "$state/steps" ]; then
             while IFS= read -r other || [ -n "$other" ]; do
@@ -37,6 +35,12 @@ note() {
         fi
         [ -z "$1" ] || printf '%s\n' "$1"
     } >"$state/steps.new" && replace_notes
+}
+
+# note_failed: keeps the units of $failed. A torn list only excuses fewer of them.
+note_failed() {
+    [ -n "$failed" ] || [ -e "$state/failed" ] || return 0
+    printf '%s\n' "$failed" >"$state/failed" && sync "$state/failed"
 }
 
 # replace_notes: puts the file steps.new in the place of the notes, at once and for good.

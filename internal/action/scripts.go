@@ -20,6 +20,8 @@ var (
 	notes string
 	//go:embed note.sh
 	noteScript string
+	//go:embed remember.sh
+	rememberScript string
 	//go:embed close.sh
 	closeScript string
 	//go:embed run.sh

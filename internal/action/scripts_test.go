@@ -24,8 +24,9 @@ func TestScripts(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"note": a.script(noteScript, step, shell.Vars{"line": "x"}), "close": a.script(closeScript, step, shell.Vars{"runs": "x", "kept": ""}),
-		"run": command.Functions + "attended() { attended=$!; }\n" + a.script(runScript, step, run),
-		"put": a.script(placeFunctions+putScript, step, put), "restore": a.script(placeFunctions+restoreScript, step, place()),
+		"remember": a.script(rememberScript, step, shell.Vars{}),
+		"run":      command.Functions + "attended() { attended=$!; }\n" + a.script(runScript, step, run),
+		"put":      a.script(placeFunctions+putScript, step, put), "restore": a.script(placeFunctions+restoreScript, step, place()),
 		"show": "files='' most=1\n" + showScript, "get": shell.Assign(place()) + "limit=3\n" + placeFunctions + getScript, "here": hereScript,
 	} {
 		tooltest.CheckScript(t, name, text)

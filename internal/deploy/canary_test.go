@@ -452,3 +452,5 @@ func (d parrotDrawer) Restore(ctx context.Context, h placement.Host, next string
 func (p parrot) Try(ctx context.Context, step nodemap.Step, output io.Writer) error {
 	return p.Do(ctx, step, output)
 }
+
+func (parrot) Remember(context.Context) error { return nil }

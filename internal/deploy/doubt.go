@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -24,7 +25,9 @@ func (d *deployment) doubt(ctx context.Context, decision verdict.Decision) verdi
 	case d.beforeReboot != nil && (now.Running == wanted || now.Running == d.toRun()):
 		// No switch leads back across a reboot. This also keeps a specialisation that is still to be activated.
 		r.Old, failedBefore = d.toRun(), activate.BootBaseline(*d.beforeReboot)
-	case d.beforeSwitch != nil && now.Running == d.toRun() && len(d.open()) == 0 && (d.reviewDue() || d.untaken() != "") && (boots || !d.boots() || d.reviewing.harmed):
+	case d.reviewing.harmed && d.work() != steps.Nothing:
+		r.Old, failedBefore = verdict.LastGood(d.host, d.toRun()), d.reviewing.baseline.Failed
+	case d.beforeSwitch != nil && now.Running == d.toRun() && len(d.open()) == 0 && (d.reviewDue() || d.untaken() != "") && (boots || !d.boots()):
 		r.Old, failedBefore = verdict.LastGood(*d.beforeSwitch, ""), d.beforeSwitch.FailedUnits
 	default:
 		return decision

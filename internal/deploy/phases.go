@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -70,7 +71,7 @@ var phases = []phase{
 		name: report.After, writes: toSystem, applies: (*deployment).staysUp, part: steps.After, action: verdict.ActSteps,
 		without: verdict.Decision{Verdict: verdict.Unfinalized, Reason: "the steps after the activation were not taken, and the boot entry was not made"},
 	},
-	{name: report.Review, taken: (*deployment).finishesSteps, applies: (*deployment).staysUp, run: (*deployment).review},
+	{name: report.Review, taken: (*deployment).finishesSteps, applies: (*deployment).reviewsEarly, run: (*deployment).review},
 	{
 		name: report.Finalize, writes: toSystem, taken: (*deployment).boots, action: verdict.ActBootEntry, run: (*deployment).finalize,
 		without: verdict.Decision{Verdict: verdict.Unfinalized, Reason: "the boot entry was not made"},
@@ -87,7 +88,7 @@ var phases = []phase{
 		name: report.After, writes: toSystem, taken: (*deployment).mayReboot, applies: (*deployment).reboots, rebooted: true, part: steps.After,
 		without: verdict.Decision{Verdict: verdict.Degraded, Reason: "the steps after the reboot were not taken"},
 	},
-	{name: report.Review, taken: (*deployment).finishesSteps, applies: (*deployment).reboots, run: (*deployment).review},
+	{name: report.Review, taken: (*deployment).finishesSteps, applies: (*deployment).reviewsLate, run: (*deployment).review},
 	{name: report.Tidy, writes: toSystem, taken: (*deployment).tidies, due: (*deployment).tidyDue, run: (*deployment).tidy},
 }
 
@@ -304,7 +305,7 @@ func (d *deployment) conclude(p performed) *verdict.Decision {
 		record.Output = d.takePrinted()
 	}
 	d.notes = append(d.notes, p.notes...)
-	d.detail = p.detail
+	d.detail = cmp.Or(p.detail, d.detail)
 	d.seconds += p.seconds
 	d.emit(report.Record{Phase: record})
 	if p.end != nil {

@@ -18,7 +18,10 @@ import (
 // later one may repair what it has broken.
 type reviewing struct {
 	// part is the last one that was watched; empty if none was.
-	part     steps.Part
+	part steps.Part
+	// began is when that was, and failing are the units that were failed then.
+	began    time.Time
+	failing  []string
 	baseline verdict.Baseline
 	// passed and harmed say how the review has ended; neither is set if it saw nothing.
 	passed, harmed bool
@@ -33,6 +36,7 @@ func (d *deployment) watch(ctx context.Context, part steps.Part) error {
 	if r.part == part {
 		return nil
 	}
+	r.began = time.Now()
 	var now host.Host
 	if d.started() {
 		now, r.baseline.BootID = *d.after, d.after.BootID
@@ -44,21 +48,24 @@ func (d *deployment) watch(ctx context.Context, part steps.Part) error {
 		}
 		r.baseline.BootID = cmp.Or(r.baseline.BootID, d.host.BootID)
 	}
+	old := now.FailedUnits
 	switch {
 	case r.part != "":
-		r.baseline.Failed = verdict.StillFailed(r.baseline.Failed, now)
+		old = r.baseline.Failed
 	case len(d.host.OpenSteps) > 0:
-		r.baseline.Failed = verdict.StillFailed(d.host.FailedBeforeSteps, now)
-	default:
-		r.baseline.Failed = now.FailedUnits
+		old = d.host.FailedBeforeSteps
 	}
-	r.part = part
-	return nil
+	r.part, r.failing, r.baseline.Failed = part, now.FailedUnits, verdict.StillFailed(old, now)
+	if len(r.baseline.Failed) == len(old) {
+		return nil
+	}
+	return d.retry(ctx, func() error { return d.actor().Remember(ctx) })
 }
 
 // readSteady reads the host when its services are steady, or at once if settle is 0.
 func (d *deployment) readSteady(ctx context.Context, settle time.Duration) (now host.Host, err error) {
-	script := remote.Script{Doing: "reading the host's units", Text: facts.ObserveSteady(d.node.Toplevel.String(), settle), Timeout: 2*time.Minute + settle}
+	text := facts.ObserveSteady(d.node.Toplevel.String(), settle, time.Since(d.reviewing.began))
+	script := remote.Script{Doing: "reading the host's units", Text: text, Timeout: 2*time.Minute + settle}
 	err = d.retry(ctx, func() (err error) {
 		now, err = d.read(ctx, script)
 		return err
@@ -68,6 +75,11 @@ func (d *deployment) readSteady(ctx context.Context, settle time.Duration) (now 
 
 // finishesSteps reports whether the deploy can finish steps, also those that the map no longer has.
 func (d *deployment) finishesSteps() bool { return !d.fleet.NoSteps && d.makesRun() }
+
+// reviewsEarly reports whether the review comes before the boot entry, and reviewsLate whether it doesn't. No failed unit
+// may leave the system that a rollback rejects as the one that boots.
+func (d *deployment) reviewsEarly() bool { return !d.reviewsLate() }
+func (d *deployment) reviewsLate() bool  { return d.reboots() || d.fleet.Rollback != nil }
 
 // reviewDue reports whether steps have acted or taken time since the host was last judged.
 func (d *deployment) reviewDue() bool {
@@ -98,17 +110,20 @@ func (d *deployment) review(ctx context.Context) outcome {
 	case err != nil:
 		return end(verdict.Unknown, why+"; "+err.Error()+"; the host ran the wanted system when it was last seen")
 	}
-	var notes []string
+	notes := verdict.Repaired(d.reviewing.failing, now)
 	switch harm := verdict.DuringSteps(d.reviewing.baseline, now, d.node.Ignores); {
 	case harm == nil:
 	case harm.Verdict == verdict.Degraded && d.fleet.AcceptDegraded:
-		notes = []string{"accepted: " + harm.Reason}
+		notes = append(notes, "accepted: "+harm.Reason)
 	default:
+		if len(harm.Units) > 0 && len(d.host.OpenSteps) > 0 {
+			notes = append(notes, "an earlier deploy has left steps open, so each failure since then counts")
+		}
 		if boots, _ := now.Boots(d.node.Toplevel.String()); boots {
 			harm.Reason += "; the host boots this system"
 		}
 		d.reviewing.harmed = true
-		return outcome{end: harm}
+		return outcome{notes: notes, end: harm}
 	}
 	d.reviewing.passed = true
 	return outcome{notes: notes}

@@ -32,6 +32,7 @@ type actor interface {
 	Do(context.Context, nodemap.Step, io.Writer) error
 	Try(context.Context, nodemap.Step, io.Writer) error
 	Undo(context.Context, nodemap.Step, io.Writer) error
+	Remember(context.Context) error
 	Close(context.Context, ...host.OpenStep) error
 	Contents(context.Context, []nodemap.Put) ([]action.Content, error)
 }

@@ -208,6 +208,11 @@ func (h hand) Contents(_ context.Context, files []nodemap.Put) ([]action.Content
 	return all, nil
 }
 
+func (h hand) Remember(ctx context.Context) error {
+	h.site.saw(h.name, "remember")
+	return ctx.Err()
+}
+
 func (h hand) Close(ctx context.Context, keep ...host.OpenStep) error {
 	h.site.saw(h.name, "close")
 	h.mu.Lock()

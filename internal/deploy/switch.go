@@ -58,8 +58,8 @@ func (d *deployment) activate(ctx context.Context) (ended outcome) {
 		}
 		r.Window += r.Confirm // nobody may reach the host until it is on its way back
 	}
-	// A step or, in lockstep, a stop rule may keep the node from its boot entry.
-	d.accepts = d.resumed == nil && d.takes(report.Finalize) && !d.takes(report.After) && d.fleet.Rollout.Chosen() != rollout.Lockstep
+	// A step, the review or, in lockstep, a stop rule may keep the node from its boot entry.
+	d.accepts = d.resumed == nil && d.takes(report.Finalize) && !d.takes(report.After) && !d.reviewDue() && d.fleet.Rollout.Chosen() != rollout.Lockstep
 	if r.Entry, r.Generation = d.accepts && !d.secretsDue(), d.host.ChosenGeneration; r.Entry {
 		defer func() {
 			if ended.end != nil && d.remote.Alive() {

@@ -43,6 +43,8 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 	case d.stepping.ceded: // an undo would bring a host back that the other deploy has taken out
 	case (d.worked() || decision.Verdict == verdict.WentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, len(d.host.OpenSteps) > 0):
 		return d.undo(ctx, decision, open, d.owed(last))
+	case decision.Verdict == verdict.Degraded && len(d.host.OpenSteps) > 0 && len(d.due(steps.After)) > 0 && d.reviewing.part != steps.After:
+		decision.Notes = append(decision.Notes, "this deploy ended ahead of the steps in after; if they repair these units, add --accept-degraded")
 	}
 	return d.leave(decision, open)
 }

@@ -4,6 +4,7 @@ package facts
 
 import (
 	_ "embed"
+	"fmt"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
@@ -99,6 +100,8 @@ func ObserveBooted(toplevel string, settle time.Duration) string {
 }
 
 // ObserveSteady is [Observe] when services are steady, or at once if settle is 0. Services in a crash loop count as failed.
-func ObserveSteady(toplevel string, settle time.Duration) string {
-	return shell.Assign(shell.Vars{"toplevel": toplevel, "settle": settle.Milliseconds()}) + Functions + UnitFunctions + settledScript
+// It also waits for those whose slow start began in the time since.
+func ObserveSteady(toplevel string, settle, since time.Duration) string {
+	recent := fmt.Sprintf("%.2f", (since + settle + 12*time.Second).Minutes())
+	return shell.Assign(shell.Vars{"toplevel": toplevel, "settle": settle.Milliseconds(), "recent": recent}) + Functions + UnitFunctions + settledScript
 }

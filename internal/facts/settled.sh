@@ -1,6 +1,6 @@
-# Reads the host on its way to $toplevel when its services are steady; at once if $settle is 0.
-# systemd takes seconds to describe hundreds of units. Only a wait for longer than a service is recent needs that.
-[ "$settle" -gt 10000 ] || scope=recent
+# Reads the host on its way to $toplevel when the services are steady that have begun to start in the last $recent
+# minutes; at once if $settle is 0.
+scope=recent excused=/nix/var/deploy-ssh/failed
 [ "$settle" = 0 ] || await_steady "$settle" >/dev/null
 units
 observe "$toplevel"

@@ -22,6 +22,14 @@ func StillFailed(old []string, now host.Host) []string {
 	return intersect(old, now.FailedUnits)
 }
 
+// Repaired is a note about the units that had failed ahead of the steps, and don't after them.
+func Repaired(failed []string, after host.Host) []string {
+	if units := minus(failed, StillFailed(failed, after)); len(units) > 0 {
+		return []string{named("no longer failed after the steps: ", units)}
+	}
+	return nil
+}
+
 // DuringSteps judges a host that runs the wanted system after its last step. It returns nil if the host is no worse.
 func DuringSteps(before Baseline, after host.Host, ignore func(unit string) bool) *Decision {
 	d := Decision{Verdict: Degraded, Units: Late(before.Failed, after, ignore)}

@@ -27,6 +27,12 @@ const reviewFlake = `{
       none = node "second" { };
       before = node "second" { before = after; };
       waits = node "second" { after = [ (step "first") { name = "wait"; on = "deployer"; always = true; run = "touch /root/waits; while [ -e /root/waits ]; do sleep 0.1; done"; } ]; };
+      drifts = node "second" { after = [
+        { name = "config"; put = { path = "/run/conf"; text = "new"; }; }
+        { name = "load"; check.run = "cmp /run/conf /run/loaded"; run = "cp /run/conf /run/loaded"; }
+        { name = "health"; check.run = "sh /root/first"; } ]; };
+      checks = node "checks" { before = [ (step "first") ]; after = [ { name = "health"; check.run = "sh /root/second"; } ]; };
+      looks = node "looks" { after = [ { name = "health"; check.run = "sh /root/second"; within = "20s"; } ]; };
       third = node "third" { inherit after; };
       fourth = node "fourth" { before = after; };
     };
@@ -62,7 +68,7 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 	play("until it is repaired", func(t *testing.T) {
 		deploy(t, ".#nodes", breaks, ":", 4, named)
 		deploy(t, ".#none", ":", ":", 4, named)
-		deploy(t, ".#nodes", breaks, repairs, 0)
+		deploy(t, ".#nodes", breaks, repairs, 0, "no longer failed after the steps: app.service")
 	})
 	play("accepted, and old since then", func(t *testing.T) {
 		deploy(t, ".#nodes --accept-degraded", ":", breaks, 0, "accepted: "+named)
@@ -72,6 +78,13 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 	})
 	play("a moment after its restart", func(t *testing.T) {
 		deploy(t, ".#before --settle 6s", ":", "touch /run/late; systemctl restart late", 4, "failed during the steps: late.service")
+	})
+	play("checks behind an action", func(t *testing.T) {
+		deploy(t, ".#nodes", ":", ":", 0)
+		w.sh(t, w1, "printf old | tee /run/conf /run/loaded")
+		deploy(t, ".#drifts", "grep old /run/loaded", ":", 1, `"verdict":"after-failed"`)
+		deploy(t, ".#drifts", ":", ":", 0)
+		deploy(t, ".#drifts", "false", ":", 0, `"verdict":"unchanged"`)
 	})
 	play("deployer killed", func(t *testing.T) {
 		waiting(t, breaks)
@@ -97,6 +110,18 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 	play("after a reboot", func(t *testing.T) {
 		deploy(t, ".#third --reboot", breaks, ":", 4, named, `"rebooted":true`)
 		deploy(t, ".#third", repairs, ":", 0)
+	})
+	play("repaired by the switch, and broken again", func(t *testing.T) {
+		w.sh(t, w1, breaks)
+		deploy(t, ".#checks", "rm /run/broken", breaks, 4, named)
+		deploy(t, ".#checks", ":", ":", 4, named)
+		has(t, w.call(t, "rollback --to 2 --settle 0s --json", 4, "").Stdout, named+"; the host boots this system")
+	})
+	play("during checks alone", func(t *testing.T) {
+		deploy(t, ".#looks --goal test", ":", ":", 0)
+		// The check fails at the first two readings, which can come ahead of the steps.
+		deploy(t, ".#looks", ":", "echo >>/run/asked; [ $(wc -l </run/asked) -gt 2 ] || exit; "+breaks, 4, named)
+		deploy(t, ".#looks", ":", ":", 4, "app.service")
 	})
 	play("in a specialisation", func(t *testing.T) {
 		deploy(t, ".#third --specialisation other", ":", ":", 0, `"verdict":"switched"`)

@@ -1,0 +1,1 @@
+one_at_a_time && { [ ! -f "$state/steps" ] || note_failed; }
