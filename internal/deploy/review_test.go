@@ -52,3 +52,26 @@ func TestLockoutWithoutAnActivation(t *testing.T) {
 		}
 	})
 }
+
+// A step that acts against the first reading of its check makes the later checks due, too.
+func TestUnforeseenAction(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		const after = "slow?* conf?!* health?"
+		s := stepsSite("a", "", after, "")
+		s.runSteps(t.Context(), toplevel, "a", "", "", nil)
+		holds := s.nodes["a"].holds
+		holds["slow"], holds["conf"], holds["health"] = true, true, true
+		got := s.runSteps(t.Context(), toplevel, "a", "", after, func(f *Fleet) {
+			f.Emit = func(r report.Record) {
+				if r.Phase != nil && r.Phase.Step == "slow" {
+					holds["conf"], holds["health"] = false, false
+					f.acted.Add(1) // as by another node
+				}
+			}
+		})
+		if got.verdicts() != "a after-failed" {
+			t.Error(got.verdicts())
+		}
+	})
+}

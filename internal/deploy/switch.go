@@ -270,7 +270,8 @@ func (d *deployment) finalize(ctx context.Context) outcome {
 	if r.InstallBootloader {
 		detail, d.maintained = "installed the boot loader; "+detail, true
 	}
-	if late := verdict.Late(before.FailedUnits, o.Host, d.node.Ignores); len(late) > 0 {
+	reviewed := d.finishesSteps() && d.staysUp() && d.reviewDue() // as next in a rollback
+	if late := verdict.Late(before.FailedUnits, o.Host, d.node.Ignores); len(late) > 0 && !reviewed {
 		why := "failed after the activation: " + strings.Join(late, ", ")
 		if d.beforeSwitch != nil && !d.fleet.AcceptDegraded {
 			return outcome{detail: detail, notes: notes, end: d.degradedLate(ctx, r, why, late)}

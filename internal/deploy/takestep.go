@@ -90,6 +90,9 @@ func (d *deployment) attempt(ctx context.Context, part steps.Part, step nodemap.
 			return nil
 		case !step.Acts():
 			return fmt.Errorf("does not hold%s%s", within(step), prefixed(": ", answer.Saw))
+		case step.Always: // it may have held a moment ago, and its action makes later steps due
+			seen.Check = &answer
+			d.stepping.seen[step.Name] = seen
 		}
 	}
 	if !d.remote.Alive() {

@@ -9,7 +9,7 @@
 #   .old/restarted "UNIT STATE RUN" for each that we have restarted since, with those that systemd stops with them
 #   .old/failed    the units that had failed before the first of these restarts, and at each try since
 #   .old/again     as .old/units, after the old secrets came back
-#   .old/mixed     exists if a change has followed one that had not ended well
+#   .old/mixed     exists if a change has followed one that had not ended well, or a cut-off try of its own
 # Only root can change anything in it.
 
 # enter: goes to the folder, and makes it if $1 is make. It is in memory that is never swapped, where a host may

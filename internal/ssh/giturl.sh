@@ -8,5 +8,6 @@ refuse() {
 }
 shift $(($# - 2)) || exit
 case @$1 in *[!A-Za-z0-9_.:@-]* | *@[.-]*) refuse 'user or host' ;; esac
+case $2 in "git-upload-pack '"*"'") ;; *) refuse command ;; esac
 path=${2#"git-upload-pack '"}
 case ${path%"'"} in -* | *[!A-Za-z0-9_./~+@%\ -]*) refuse path ;; esac

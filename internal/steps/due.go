@@ -31,23 +31,15 @@ const (
 // belong to a change of the system.
 func Due(node nodemap.Node, part Part, work Work, seen map[string]Seen) []nodemap.Step {
 	acts := func(step nodemap.Step) bool { return step.Acts() && !seen[step.Name].settled() }
-	acted := slices.ContainsFunc(node.Before, func(step nodemap.Step) bool { return step.Always && acts(step) })
-	all := part.Of(node)
-	takes := make([]bool, len(all))
-	last := -1 // the last step that may close drift
-	for i, step := range all {
-		takes[i] = step.Always || work == Change || work != Nothing && part == After
-		if !takes[i] && part == After && Checked(step) && (acted || acts(step)) {
-			if takes[i] = true; step.Acts() {
-				last = i
-			}
-		}
-		acted = acted || takes[i] && acts(step)
-	}
+	closes := func(step nodemap.Step) bool { return !step.Always && Checked(step) && acts(step) }
+	changes := func(step nodemap.Step) bool { return acts(step) && step.Get == nil }
+	changed := slices.ContainsFunc(node.Before, func(step nodemap.Step) bool { return step.Always && changes(step) })
 	var due []nodemap.Step
+	all := part.Of(node)
 	for i, step := range all {
-		if takes[i] || i < last && !step.Acts() {
-			due = append(due, step)
+		drift := closes(step) || Checked(step) && changed || !step.Acts() && slices.ContainsFunc(all[i:], closes)
+		if step.Always || work == Change || part == After && (work != Nothing || drift) {
+			due, changed = append(due, step), changed || changes(step)
 		}
 	}
 	return due

@@ -104,6 +104,8 @@ type Planned struct {
 	State State `json:"state"`
 	// Saw explains the state: what the check found, the guard that doesn't hold, or what happens first.
 	Saw string `json:"saw,omitempty"`
+	// Again is set if the check holds, but is read again after the action of an earlier step.
+	Again bool `json:"again,omitempty"`
 	// Why is the map's reason for the step.
 	Why string `json:"why,omitempty"`
 	// Command is the action.
@@ -124,6 +126,9 @@ func (p Planned) Title() string {
 func (p Planned) String() string {
 	switch p.State {
 	case Holds:
+		if p.Again {
+			return "holds now, and is checked again"
+		}
 		return "holds already"
 	case Runs:
 		return "will run"
@@ -160,6 +165,7 @@ func Foresee(node nodemap.Node, work Work, seen map[string]Seen) []Planned {
 		}
 		for _, step := range Due(node, part, work, seen) {
 			p := foresee(part, step, seen[step.Name], first)
+			p.Again = p.State == Holds && part == After && slices.ContainsFunc(all, func(earlier Planned) bool { return earlier.State == Runs })
 			// The activation stays the first thing to happen.
 			if first == "" && (p.State == Runs || p.State == Later) && step.Acts() {
 				first = fmt.Sprintf("%q", step.Name)
@@ -206,8 +212,6 @@ func foresee(part Part, step nodemap.Step, seen Seen, first string) Planned {
 	case check.Err != nil:
 		p.Refuses = part == Before
 		return is(Unanswered, check.Err.Error())
-	case check.Holds && part == After && first != "":
-		return is(Later, first)
 	case check.Holds:
 		return is(Holds, check.Saw)
 	case step.Acts():

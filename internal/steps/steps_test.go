@@ -75,19 +75,23 @@ func TestForesee(t *testing.T) {
 		{"a check whose program is missing yet", "c", "", Change, nil, nil, "c: checked after " + unread},
 		{"after the activation", "", "r c cr", Change, nil, nil, "r: will run, c: checked after activation, cr: checked after activation"},
 		{"a broken host can be repaired", "", "c", Change, nil, no, "c: checked after activation"},
-		{"finishing an earlier deploy", "r c", "r1 c1 cr", Finish, nil, yes, `r1: will run, c1: checked after "r1", cr: checked after "r1"`},
+		{"finishing an earlier deploy", "r c", "r1 c1 cr", Finish, nil, yes, "r1: will run, c1: holds now, and is checked again, cr: holds now, and is checked again"},
 		{"finishing on a broken host", "", "c", Finish, nil, no, "c: does not hold: exit status 1"},
 		{"an unchanged host", "r c", "r", Nothing, nil, no, ""},
-		{"always", "ra", "r car", Nothing, nil, yes, "ra: will run, car: holds already"},
+		{"always", "ra", "r car", Nothing, nil, yes, "ra: will run, car: holds now, and is checked again"},
 		{"drift", "cr1 r1 c1", "r c cr c2", Nothing, nil, no, `c: does not hold: exit status 1, cr: will run, c2: checked after "cr"`},
-		{"drift by an earlier action", "", "cr1 c ra r cr2", Nothing, nil, yes, `c: holds already, ra: will run, cr2: checked after "ra"`},
+		{"drift by an earlier action", "", "cr1 c ra r cr2", Nothing, nil, yes, "ra: will run, cr2: holds now, and is checked again"},
 		{"no drift", "cr1 r1 c1", "r c cr c2", Nothing, nil, yes, ""},
 		{"drift or not", "", "c cr", Nothing, nil, broken, "c: no answer: no program zfs, cr: no answer: no program zfs"},
 		{"drift that is not wanted here", "", "c wcr", Nothing, no, nil, ""},
 	} {
 		seen, n := map[string]Seen{}, node(tt.before, tt.after)
 		for _, s := range slices.Concat(n.Before, n.After) {
-			seen[s.Name] = Seen{Guard: tt.guard, Check: tt.check}
+			known := Seen{Guard: tt.guard}
+			if Checked(s) {
+				known.Check = tt.check
+			}
+			seen[s.Name] = known
 		}
 		planned := Foresee(n, tt.work, seen)
 		var got []string

@@ -117,6 +117,11 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		deploy(t, ".#checks", ":", ":", 4, named)
 		has(t, w.call(t, "rollback --to 2 --settle 0s --json", 4, "").Stdout, named+"; the host boots this system")
 	})
+	play("in a rollback", func(t *testing.T) {
+		w.sh(t, w1, "echo '"+breaks+"' >/root/first; : >/root/second")
+		has(t, w.call(t, "rollback --to 3 --settle 0s --json", 4, "").Stdout, named+"; the host boots this system")
+		deploy(t, ".#third", repairs, ":", 0)
+	})
 	play("during checks alone", func(t *testing.T) {
 		deploy(t, ".#looks --goal test", ":", ":", 0)
 		// The check fails at the first two readings, which can come ahead of the steps.
