@@ -6,7 +6,6 @@ import (
 	_ "embed"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -62,8 +61,8 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool
 var (
 	//go:embed giturl.sh
 	gitURLScript string
-	//go:embed nolfs.sh
-	noLFSScript string
+	//go:embed fetcher.sh
+	fetcherScript string
 )
 
 // waryEnv also covers the ssh that Nix itself starts.
@@ -72,36 +71,37 @@ func (c *Client) waryEnv(command string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	path, err := c.pathWithoutLFS()
+	path, err := c.waryPath()
 	if err != nil {
-		return nil, fmt.Errorf("confining the ssh that Nix starts: %w", err)
+		return nil, fmt.Errorf("confining the git and ssh that Nix starts for an untrusted flake: %w", err)
 	}
 	// Of two -o the first wins, and of two flags the last. So we stand on both sides of the user's arguments.
 	command = plainSSH.ReplaceAllString(command, "${1}"+wary+" ")
 	return []string{
-		"GIT_SSH_COMMAND=/bin/sh " + guard + ` "$@" || exit; PATH=` + shell.Quote(c.getenv("PATH")) + "; " + command + wary,
-		"GIT_SSH_VARIANT=ssh", // git would guess it from the first word
+		"GIT_SSH_COMMAND=/bin/sh " + guard + ` "$@" || exit; ` + command + wary,
+		"GIT_SSH_VARIANT=ssh",                        // git would guess it from the first word
+		"GIT_ALLOW_PROTOCOL=file:git:http:https:ssh", // a remote helper starts what it likes
 		"NIX_SSHOPTS=" + wary + " " + c.getenv("NIX_SSHOPTS") + wary,
 		"PATH=" + path,
 	}, nil
 }
 
-// pathWithoutLFS is a PATH whose ssh refuses Git LFS. Builders and caches over ssh still work, unless the run's folder is
-// mounted noexec: a search would pass over our script there, so every ssh must fail.
-func (c *Client) pathWithoutLFS() (string, error) {
+// waryPath is a PATH in which fetcher.sh stands before git and ssh.
+func (c *Client) waryPath() (string, error) {
 	bin, err := os.MkdirTemp(c.Dir.Path, "bin")
 	if err != nil {
 		return "", err
 	}
-	program, path := filepath.Join(bin, "ssh"), c.getenv("PATH")
-	// #nosec G306 -- a program in the run's private directory
-	if err := os.WriteFile(program, []byte("#!/bin/sh\n"+shell.Assign(shell.Vars{"path": path})+noLFSScript), 0o700); err != nil {
-		return "", err
-	}
-	if unix.Access(program, unix.X_OK) != nil {
-		fails, err := exec.LookPath("false")
-		if err = cmp.Or(err, os.Remove(program), os.Symlink(fails, program)); err != nil {
+	path := c.getenv("PATH")
+	for _, name := range []string{"git", "ssh"} {
+		file, text := filepath.Join(bin, name), "#!/bin/sh\n"+shell.Assign(shell.Vars{"program": name, "path": path})+fetcherScript
+		// #nosec G306 -- a program in the run's private directory
+		if err := os.WriteFile(file, []byte(text), 0o700); err != nil {
 			return "", err
+		}
+		// A search would pass over a program that can't run.
+		if err := unix.Access(file, unix.X_OK); err != nil {
+			return "", fmt.Errorf("no program can run in %s (%w); set TMPDIR to a folder that isn't mounted noexec", filepath.Dir(c.Dir.Path), err)
 		}
 	}
 	return strings.TrimSuffix(bin+":"+path, ":"), nil

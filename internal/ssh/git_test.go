@@ -138,6 +138,11 @@ func TestURLsOfAnUntrustedInput(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(bin, "ssh"), []byte("#!/bin/sh\necho ssh started >&2\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+	plant := exec.CommandContext(t.Context(), "sh", "-ec", "git init -q nix/store/x; git init -q mine; ln -s nix/store/x link; cp ssh git-remote-helper")
+	plant.Dir = bin
+	if out, err := plant.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
 	const started, name, path = "ssh started", "in its user or host", "in its path"
 	for _, own := range []string{"", bin + "/ssh -v"} {
 		c := clientWith(t, "PATH="+bin+":"+os.Getenv("PATH"), "GIT_SSH_COMMAND="+own, "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=/dev/null")
@@ -154,11 +159,16 @@ func TestURLsOfAnUntrustedInput(t *testing.T) {
 			"git ls-remote ssh://a%0Ab@forge/x":                         name,
 			"git ls-remote ssh://a@-F/x":                                name,
 			"git ls-remote ssh://forge/%5C%27%3Bid":                     path,
+			"git ls-remote helper::x":                                   "not allowed",
+			"git -C mine rev-parse --is-inside-work-tree":               "true",
+			"git -C nix/store/x status":                                 "in the Nix store",
+			"git -C link status":                                        "in the Nix store",
+			"git ls-remote file://$PWD/link":                            "in the Nix store",
 			"ssh builder nix-daemon --stdio":                            started,
 			"ssh web1 -- git-lfs-authenticate '/;id' download":          "nothing with Git LFS",
 		} {
 			call := exec.CommandContext(t.Context(), "sh", "-c", command)
-			call.Env = slices.Concat(c.Local.Env, env)
+			call.Dir, call.Env = bin, slices.Concat(c.Local.Env, env, []string{"LC_ALL=C"})
 			out, _ := call.CombinedOutput() // there is nothing at the other end
 			if !strings.Contains(string(out), want) || want != started && strings.Contains(string(out), started) {
 				t.Errorf("%s, with the command %q: want %q:\n%s", command, own, want, out)

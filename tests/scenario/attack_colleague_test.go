@@ -185,7 +185,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		run(t, 0, `mkdir /root/lfs /root/noexec; mount -t tmpfs -o noexec,mode=700 none /root/noexec
 			printf '#!/bin/sh\n: >/tmp/ran-lfs\n' >/root/lfs/ssh
 			printf '#!/bin/sh\nssh web1 git-lfs-authenticate /x download; : >/tmp/ran-nix; exit 1\n' >/root/lfs/nix; chmod +x /root/lfs/*`)
-		run(t, 2, in+"deploy-ssh check --untrusted || TMPDIR=/root/noexec deploy-ssh check --untrusted", "nothing with Git LFS")
+		run(t, 2, in+"deploy-ssh check --untrusted || TMPDIR=/root/noexec deploy-ssh check --untrusted", "nothing with Git LFS", "set TMPDIR")
 		ran(t, "nix")
 		run(t, 2, in+"deploy-ssh check")
 		ran(t, "lfs nix")
