@@ -31,6 +31,12 @@ function silent(unit) {
     return is(unit, "Type") ~ /^(simple|exec|idle)$/ || is(unit, "Before") ~ /(^| )network(-pre|-online)?[.]target( |$)/
 }
 
+# starting: whether a service is not up yet. systemd has no start time of its main process during ExecStartPre. A oneshot is
+# up when that process runs.
+function starting(unit) {
+    return is(unit, "SubState") ~ (is(unit, "Type") == "oneshot" ? "^(condition|start-pre)" : "^(condition|start)")
+}
+
 function unsteady(unit, since, patience, why) {
     if (since > now) since = now
     if (since + patience > now) print since + patience - now, unit, why
@@ -54,7 +60,7 @@ END {
         since = when(unit, "StateChangeTimestampMonotonic")
         if (shaken[unit] > since) since = shaken[unit]
         if (is(unit, "NRestarts") > 0 && !(unit in failed))
-            unsteady(unit, when(unit, "ExecMainStartTimestampMonotonic"), 10000, "restarted")
+            unsteady(unit, starting(unit) ? now : when(unit, "ExecMainStartTimestampMonotonic"), 10000, "restarted")
         if (state == "deactivating" && is(unit, "Result") != "" && !(unit in failed)) print 1000, unit, "crashed"
         else if (state != "active" && since + settle > now) print 1000, unit, state # It may be ready at any moment.
         if (state == "active" && silent(unit)) unsteady(unit, since, settle, "silent")

@@ -79,6 +79,12 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 	play("a moment after its restart", func(t *testing.T) {
 		deploy(t, ".#before --settle 6s", ":", "touch /run/late; systemctl restart late", 4, "failed during the steps: late.service")
 	})
+	play("a crash loop in its preStart", func(t *testing.T) {
+		const loop = `systemd-run --no-block -u loop -p Restart=always -p ExecStartPre="sh /root/pre" false; until [ -e /run/again ]; do sleep 0.1; done`
+		w.sh(t, w1, "echo 'mkdir /run/once || { touch /run/again; sleep 80; }' >/root/pre")
+		defer w.sh(t, w1, "systemctl stop loop; systemctl reset-failed")
+		deploy(t, ".#nodes", loop, ":", 4, "failed during the steps: loop.service")
+	})
 	play("checks behind an action", func(t *testing.T) {
 		deploy(t, ".#nodes", ":", ":", 0)
 		w.sh(t, w1, "printf old | tee /run/conf /run/loaded")
