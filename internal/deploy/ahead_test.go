@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -181,14 +182,22 @@ func TestPlannedProbesAgain(t *testing.T) {
 						now.Systems = host.Systems{Running: "/old", Profile: "/old", BootEntry: "/old", Generation: 7}
 						f.Planned[name] = report.Planned{Now: &now}
 					}
-					emit := f.Emit
-					f.Emit = func(r report.Record) {
-						emit(r)
-						if r.Phase != nil && r.Phase.Node == tt.node && r.Phase.Name == tt.phase {
+					move := func(node string, phase report.PhaseName) {
+						if node == tt.node && phase == tt.phase {
 							b.mu.Lock()
 							defer b.mu.Unlock()
 							b.runs = "/other"
 						}
+					}
+					f.Emit = func(r report.Record) {
+						if r.Phase != nil {
+							move(r.Phase.Node, r.Phase.Name)
+						}
+					}
+					// The record of an early copy can follow the next probe.
+					f.copy = func(ctx context.Context, node string, h closure.Host, job closure.Job) (closure.Sent, error) {
+						defer move(node, report.Copy)
+						return s.copy(ctx, node, h, job)
 					}
 				})
 				if got.verdicts() != tt.want {
