@@ -56,6 +56,9 @@ func hints(cmd *cobra.Command, err error) []string {
 		}
 		return []string{"the word after # names a node map; to select a node, write\n  " + line}
 	case errors.As(err, &unread) && cmd.Flags().Lookup("no-secrets") != nil:
+		if given, _ := cmd.Flags().GetBool("no-secrets"); given {
+			return []string{"--no-secrets doesn't cover the secrets of steps and passwords; apply and rollback leave steps out with --no-steps"}
+		}
 		return []string{"--no-secrets leaves the secrets on the hosts as they are"}
 	case errors.As(err, &program) && program.Killed():
 		return []string{"this machine has probably run out of memory. " + advice.FreeMemory}
