@@ -129,6 +129,7 @@ await_steady() {
     while [ "$now" -lt $last ] && look "${scope:-changed}"; do
         left=$(unsteady_services "$1" "${excused:-/run/deploy-ssh/failed-before}")
         [ -n "$left" ] || return 0
+        awaited="${awaited:-} $(printf '%s\n' "$left" | cut -d ' ' -f 2)"
         left=$(printf '%s\n' "$left" | sort -n | tail -n 1) most=$(((last - now) * 1000))
         left=${left%% *}
         rest $((left < most ? left : most))

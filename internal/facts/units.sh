@@ -6,7 +6,7 @@ units_note=/run/deploy-ssh/failed-before
 #
 # Describing a unit takes systemd as long as listing them all. So most units have only what the list says. WHICH names
 # those that are described:
-#   recent    services that have just started (or in the last $recent minutes), or that start or stop now, and units that wait for their start
+#   recent    services that have just started or reloaded (or in the last $recent minutes), or that start or stop now, and units that wait for their start
 #   changed   also what an activation may have touched since the note of baseline, see choose_units
 #   all       each unit
 unit_states() {
@@ -23,7 +23,7 @@ unit_states() {
         { list_units 2>/dev/null && echo complete; } | {
             find -H /run/systemd/units $systems -maxdepth 2 -name 'invocation:*' -mmin "-${recent:-0.2}" -printf 'new %f %l\n' -o \
                 -name 'invocation:*' -printf 'run %f %l\n' -o -type l -printf 'file %P %l\n' -o -type f -printf 'file %P %i\n' 2>/dev/null
-            [ "$1" != changed ] || reloaded
+            stirred
             echo 'list follows'
             cat
         } | WHICH=$1 NOTE=$note LOG=${log:-/dev/null} awk "$choose_units"
@@ -59,13 +59,16 @@ END
 
 list_units() { timeout 60 systemctl --all --plain --no-legend --no-pager --full list-units; }
 
-# reloaded: prints the units whose reload has ended a moment ago, each as "reloaded UNIT". Nothing else tells those that
-# another unit has reloaded from the others. Reading only the newest file of the journal takes 15 ms.
-reloaded() {
+# stirred: prints the units that were reloaded, or restarted by systemd, a moment ago, each as "stirred UNIT". Neither a reload
+# nor a restart with RestartMode=direct renews a unit's link. Reading only the newest file of the journal takes 15 ms.
+# The journal can lose lines, so those count, too, that await_steady has waited for.
+stirred() {
+    for unit in ${awaited:-}; do printf 'stirred %s\n' "$unit"; done
     read -r machine </etc/machine-id || return 0
     for journal in /run/log/journal /var/log/journal; do
         [ ! -e "$journal/$machine/system.journal" ] || timeout 10 journalctl -q --file="$journal/$machine/system.journal" --since=-1min \
-            -o cat --output-fields=UNIT _PID=1 MESSAGE_ID=7b05ebc668384222baa8881179cfda54 2>/dev/null | sed 's/^/reloaded /'
+            -o cat --output-fields=UNIT _PID=1 MESSAGE_ID=7b05ebc668384222baa8881179cfda54 MESSAGE_ID=5eb03494b6584870a536b337290809b3 2>/dev/null |
+            sed 's/^/stirred /'
     done
 }
 
@@ -111,7 +114,7 @@ BEGIN {
     else once[$2, $3]
     next
 }
-!listing && $1 == "reloaded" { named[$2]; next }
+!listing && $1 == "stirred" { fresh[$2]; next }
 !listing { unit = substr($2, 12); run[unit] = $3; if ($1 == "new") fresh[unit]; next }
 $1 == "complete" { complete = 1; next }
 $2 == "not-found" || $1 ~ /[.](device|scope|slice)$/ && $3 != "failed" { next }

@@ -82,11 +82,11 @@ multi-user.target LoadState=loaded ActiveState=active SubState=active
 	}
 	functions := strings.NewReplacer("/run/deploy-ssh/", dir+"/", "/run/systemd/units", links, "/run/log/journal", dir+"/journal", "/etc/machine-id", dir+"/machine-id").Replace(Functions + UnitFunctions)
 	for _, tt := range []struct{ name, which, note, needy, want string }{
-		{"those that have just started", "recent", note, "", `x-y\x2dz@a.service unlinked.service slow.service failed.service`},
+		{"those that have just started", "recent", note, "", `app.service x-y\x2dz@a.service unlinked.service slow.service failed.service`},
 		{"after an activation", "changed", strings.ReplaceAll(note, "/", dir+"/"), "", `app.service other.service x-y\x2dz@a.service named.service unlinked.service slow.service stopped.service edited@b.service failed.service`},
 		{"without a note", "changed", "", "", strings.ReplaceAll(all, " multi-user.target", "")},
 		{"all", "all", note, "", all},
-		{"what needs them, too", "recent", note, "app.service", `x-y\x2dz@a.service unlinked.service slow.service failed.service app.service`},
+		{"what needs them, too", "recent", note, "other.service", `app.service x-y\x2dz@a.service unlinked.service slow.service failed.service other.service`},
 	} {
 		if err := os.WriteFile(filepath.Join(dir, "failed-before"), []byte(tt.note), 0o600); err != nil {
 			t.Fatal(err)

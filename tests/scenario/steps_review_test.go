@@ -85,6 +85,13 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		defer w.sh(t, w1, "systemctl stop loop; systemctl reset-failed")
 		deploy(t, ".#nodes", loop, ":", 4, "failed during the steps: loop.service")
 	})
+	play("a crash loop that never stops the unit", func(t *testing.T) {
+		// It runs for long, and then lives a few seconds after each restart. systemd keeps the link of its first start.
+		w.sh(t, w1, `systemd-run -u direct -p Restart=always -p RestartMode=direct sh -c 'mkdir /run/direct && exec sleep infinity; sleep 8; exit 1'
+			await 'test -e /run/direct'; touch -h -d '1 hour ago' /run/systemd/units/invocation:direct.service`)
+		defer w.sh(t, w1, "systemctl stop direct; systemctl reset-failed")
+		deploy(t, ".#nodes", "systemctl kill -s KILL direct; sleep 1", ":", 4, "failed during the steps: direct.service")
+	})
 	play("checks behind an action", func(t *testing.T) {
 		deploy(t, ".#nodes", ":", ":", 0)
 		w.sh(t, w1, "printf old | tee /run/conf /run/loaded")
