@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
@@ -43,6 +44,15 @@ func (a *access) retry(ctx context.Context, read func() error) error {
 		}
 	}
 	return err
+}
+
+// reread reads the host, over a new connection if this one is lost.
+func (a *access) reread(ctx context.Context, script remote.Script) (now host.Host, err error) {
+	err = a.retry(ctx, func() (err error) {
+		now, err = a.read(ctx, script)
+		return err
+	})
+	return now, err
 }
 
 // vet makes sure that a later connection leads to the machine that was probed. Two machines can share an address and a

@@ -63,14 +63,10 @@ func (d *deployment) watch(ctx context.Context, part steps.Part) error {
 }
 
 // readSteady reads the host when its services are steady, or at once if settle is 0.
-func (d *deployment) readSteady(ctx context.Context, settle time.Duration) (now host.Host, err error) {
+func (d *deployment) readSteady(ctx context.Context, settle time.Duration) (host.Host, error) {
 	text := facts.ObserveSteady(d.node.Toplevel.String(), settle, time.Since(d.reviewing.began))
 	script := remote.Script{Doing: "reading the host's units", Text: text, Timeout: 2*time.Minute + settle}
-	err = d.retry(ctx, func() (err error) {
-		now, err = d.read(ctx, script)
-		return err
-	})
-	return now, err
+	return d.reread(ctx, script)
 }
 
 // finishesSteps reports whether the deploy can finish steps, also those that the map no longer has.

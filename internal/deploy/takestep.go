@@ -211,10 +211,7 @@ func (d *deployment) lookAfter(ctx context.Context, why string) (now host.Host, 
 // lookFor reads a host that should run this system, which name describes. Otherwise the deploy ends.
 func (d *deployment) lookFor(ctx context.Context, system, name, why string) (now host.Host, end *verdict.Decision) {
 	ctx = context.WithoutCancel(ctx)
-	err := d.retry(ctx, func() (err error) {
-		now, err = d.read(ctx, reading(facts.Observe(d.node.Toplevel.String())))
-		return err
-	})
+	now, err := d.reread(ctx, reading(facts.Observe(d.node.Toplevel.String())))
 	if err != nil {
 		return now, &verdict.Decision{Verdict: verdict.Unknown, Reason: why + "; the host ran " + name + " when it was last seen"}
 	}
