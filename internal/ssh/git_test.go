@@ -138,7 +138,7 @@ func TestURLsOfAnUntrustedInput(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(bin, "ssh"), []byte("#!/bin/sh\necho ssh started >&2\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	plant := exec.CommandContext(t.Context(), "sh", "-ec", "git init -q nix/store/x; git init -q mine; ln -s nix/store/x link; cp ssh git-remote-helper")
+	plant := exec.CommandContext(t.Context(), "sh", "-ec", "git init -q nix/store/x; git init -q --bare nix/store/y.git; echo gitdir: y.git >nix/store/z; git init -q mine; ln -s nix/store/x link; cp ssh git-remote-helper")
 	plant.Dir = bin
 	if out, err := plant.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -164,6 +164,10 @@ func TestURLsOfAnUntrustedInput(t *testing.T) {
 			"git -C nix/store/x status":                                 "in the Nix store",
 			"git -C link status":                                        "in the Nix store",
 			"git ls-remote file://$PWD/link":                            "in the Nix store",
+			"git ls-remote file://host$PWD/link":                        "in the Nix store",
+			"git ls-remote file://$PWD/nix/store/y/":                    "in the Nix store",
+			"git ls-remote file://$PWD/nix/store/z":                     "in the Nix store",
+			"git ls-remote file://$PWD/%6cink":                          "file URL with %",
 			"ssh builder nix-daemon --stdio":                            started,
 			"ssh web1 -- git-lfs-authenticate '/;id' download":          "nothing with Git LFS",
 		} {
