@@ -34,12 +34,20 @@ func Due(node nodemap.Node, part Part, work Work, seen map[string]Seen) []nodema
 	closes := func(step nodemap.Step) bool { return !step.Always && Checked(step) && acts(step) }
 	changes := func(step nodemap.Step) bool { return acts(step) && step.Get == nil }
 	changed := slices.ContainsFunc(node.Before, func(step nodemap.Step) bool { return step.Always && changes(step) })
-	var due []nodemap.Step
 	all := part.Of(node)
+	isDue, lastCloser := make([]bool, len(all)), -1
 	for i, step := range all {
-		drift := closes(step) || Checked(step) && changed || !step.Acts() && slices.ContainsFunc(all[i:], closes)
-		if step.Always || work == Change || part == After && (work != Nothing || drift) {
-			due, changed = append(due, step), changed || changes(step)
+		drift := closes(step) || Checked(step) && changed
+		if drift && step.Acts() && !step.Always && !seen[step.Name].skipped() {
+			lastCloser = i
+		}
+		isDue[i] = step.Always || work == Change || part == After && (work != Nothing || drift)
+		changed = changed || isDue[i] && changes(step)
+	}
+	var due []nodemap.Step
+	for i, step := range all {
+		if isDue[i] || part == After && i < lastCloser && !step.Acts() {
+			due = append(due, step)
 		}
 	}
 	return due
@@ -49,7 +57,6 @@ func Due(node nodemap.Node, part Part, work Work, seen map[string]Seen) []nodema
 func Checked(step nodemap.Step) bool { return step.Check != nil || step.Put != nil }
 
 // settled reports whether it is known that a step has nothing to do.
-func (s Seen) settled() bool {
-	skipped := s.Guard != nil && s.Guard.Err == nil && !s.Guard.Holds
-	return skipped || s.Check != nil && s.Check.Holds
-}
+func (s Seen) settled() bool { return s.skipped() || s.Check != nil && s.Check.Holds }
+
+func (s Seen) skipped() bool { return s.Guard != nil && s.Guard.Err == nil && !s.Guard.Holds }

@@ -80,7 +80,7 @@ func TestForesee(t *testing.T) {
 		{"an unchanged host", "r c", "r", Nothing, nil, no, ""},
 		{"always", "ra", "r car", Nothing, nil, yes, "ra: will run, car: holds now, and is checked again"},
 		{"drift", "cr1 r1 c1", "r c cr c2", Nothing, nil, no, `c: does not hold: exit status 1, cr: will run, c2: checked after "cr"`},
-		{"drift by an earlier action", "", "cr1 c ra r cr2", Nothing, nil, yes, "ra: will run, cr2: holds now, and is checked again"},
+		{"drift by an earlier action", "", "cr1 c ra r cr2", Nothing, nil, yes, "c: holds already, ra: will run, cr2: holds now, and is checked again"},
 		{"no drift", "cr1 r1 c1", "r c cr c2", Nothing, nil, yes, ""},
 		{"drift or not", "", "c cr", Nothing, nil, broken, "c: no answer: no program zfs, cr: no answer: no program zfs"},
 		{"drift that is not wanted here", "", "c wcr", Nothing, no, nil, ""},
