@@ -10,7 +10,7 @@ import (
 const (
 	// anchorLength is how many letters and digits a text is searched for.
 	anchorLength = 4
-	// A text of more than longLine bytes has pieces of pieceLength bytes. Others are found only as a whole.
+	// A text has pieces of pieceLength bytes. Up to longLine it is also a piece as a whole, and in base64 only that.
 	longLine, pieceLength = 48, 24
 )
 
@@ -65,10 +65,12 @@ func pieces(text string, encode func(string) []piece) []piece {
 
 // cut makes pieces of a part of a form.
 func cut(of *form, from, to int) []piece {
-	if to-from <= longLine {
-		return []piece{newPiece(of, from, to)}
-	}
 	var all []piece
+	if to-from <= longLine {
+		if all = append(all, newPiece(of, from, to)); to-from <= pieceLength || of.code {
+			return all
+		}
+	}
 	for at := from; ; at += pieceLength {
 		end := min(at+pieceLength, to)
 		at = end - pieceLength // the last one overlaps

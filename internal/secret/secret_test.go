@@ -263,3 +263,14 @@ func TestRepetition(t *testing.T) {
 		}
 	}
 }
+
+// ps and others cut a line without a mark.
+func TestEndsOfAToken(t *testing.T) {
+	const token = "demo_9fQ2mZx7Lp0aVt4RbN8cYw3KdE6hJs1UgT5oXiAq"
+	r := NewRedactor(New(token))
+	for n := 24; n <= len(token); n++ {
+		if got := r.Text(token[:n] + " " + token[len(token)-n:]); got != Mark+" "+Mark {
+			t.Errorf("%d characters: %s", n, got)
+		}
+	}
+}
