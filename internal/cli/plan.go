@@ -192,7 +192,7 @@ func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []s
 		plan.SealedBy = seals.Name()
 	}
 	for i, n := range m.nodes {
-		planned := planfile.Redact(p.hidden.redactor(), all[i], p.hidden.public())
+		planned := p.hidden.planned(all[i])
 		plan.Nodes = append(plan.Nodes, planfile.Node{Node: n, Planned: planned, Revision: source.Revisions[n.Name], Seals: seals.Seals(n, secrets.Get, files[n.Name])})
 	}
 	return plan, nil

@@ -106,7 +106,7 @@ func (f *rollbackFlags) openVault(ctx context.Context, p Process, nodes []nodema
 	}
 	secrets, err := f.secrets.openVault(ctx, p, needed, !f.noSteps)
 	if err == nil && !f.secrets.none {
-		p.hidden.add(vault.AtHand(ctx, p.local(), nodes), nodes)
+		p.hidden.addVault(vault.AtHand(ctx, p.local(), nodes), nodes)
 	}
 	return secrets, err
 }

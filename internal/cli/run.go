@@ -13,7 +13,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -72,7 +71,7 @@ func (o *output) emit(r report.Record) {
 		r.Result.Log = o.kept.EndLog(r.Result.Node)
 	}
 	if r.Output == nil { // exec shows what a command printed as it is
-		r = secret.In(o.hidden.redactor(), r, o.hidden.public())
+		r = o.hidden.record(r)
 		report.Shorten(r) // which is a copy by now
 	}
 	if o.kept != nil {

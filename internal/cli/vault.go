@@ -14,6 +14,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
@@ -52,7 +54,7 @@ func (f *secretFlags) openVault(ctx context.Context, p Process, nodes []nodemap.
 	if err != nil {
 		return nil, err
 	}
-	p.hidden.add(secrets.Secrets(), nodes)
+	p.hidden.addVault(secrets, nodes)
 	return secrets, nil
 }
 
@@ -95,6 +97,8 @@ type hidden struct {
 	all   []secret.Secret
 	known secret.Redactor
 	names map[string]bool
+	// given are the secrets that each node's host gets.
+	given map[string][]secret.Secret
 }
 
 // add hides more secrets. The names of nodes stay as they are.
@@ -109,6 +113,55 @@ func (h *hidden) add(secrets []secret.Secret, nodes []nodemap.Node) {
 	for _, node := range nodes {
 		h.names[node.Name] = true
 	}
+}
+
+// addVault is add for the secrets of these nodes.
+func (h *hidden) addVault(secrets *vault.Vault, nodes []nodemap.Node) {
+	if h == nil {
+		return
+	}
+	h.add(secrets.Secrets(), nodes)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.given == nil {
+		h.given = map[string][]secret.Secret{}
+	}
+	for _, node := range nodes {
+		for _, source := range node.HostSources() {
+			if text, err := secrets.Get(source); err == nil {
+				h.given[node.Name] = append(h.given[node.Name], text)
+			}
+		}
+	}
+}
+
+// redactorFor is for words of a node's host that go back there. A mark in them would confirm the host's guess, so it hides only
+// what the host has anyway.
+func (h *hidden) redactorFor(node string) secret.Redactor {
+	if h == nil {
+		return secret.Redactor{}
+	}
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	return secret.NewRedactor(h.given[node]...)
+}
+
+// record returns a copy without secrets.
+func (h *hidden) record(r report.Record) report.Record {
+	clean := secret.In(h.redactor(), r, h.public())
+	if r.Result != nil && len(r.Result.Commands) > 0 {
+		clean.Result.Commands = secret.In(h.redactorFor(r.Result.Node), r.Result.Commands, h.public())
+	}
+	return clean
+}
+
+// planned returns a copy without secrets for a plan file. The host sees whether an apply accepts its list of secrets.
+func (h *hidden) planned(p report.Planned) report.Planned {
+	clean := planfile.Redact(h.redactor(), p, h.public())
+	if len(p.Secrets) > 0 {
+		clean.Secrets = secret.In(h.redactorFor(p.Node), p.Secrets, h.public())
+	}
+	return clean
 }
 
 func (h *hidden) redactor() secret.Redactor {

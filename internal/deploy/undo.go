@@ -50,12 +50,13 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 }
 
 // owed are the steps that the deploy of the running system has left open. Nobody has found that system healthy, so the
-// failure of another one must not put the host back into its pool, or forget them.
+// failure of another one must not put the host back into its pool, or forget them. Steps that only the host vouches for stay, too.
 func (d *deployment) owed(last string) []host.OpenStep {
 	running := cmp.Or(last, d.host.Running)
 	var owed []host.OpenStep
 	for _, step := range d.host.OpenSteps {
-		if step.Run == "" || step.System != running && step.System != d.host.BaseOf(running) {
+		ofRunning := step.Run != "" && (step.System == running || step.System == d.host.BaseOf(running))
+		if !ofRunning && !d.barred(step.Name) {
 			continue
 		}
 		if slices.ContainsFunc(d.stepping.taken, func(t steps.Taken) bool { return t.Name == step.Name && t.Changed }) {
@@ -64,6 +65,14 @@ func (d *deployment) owed(last string) []host.OpenStep {
 		owed = append(owed, step)
 	}
 	return owed
+}
+
+// barred reports whether a guard on the deployer keeps this node from a step with an undo. A host can invent an open step,
+// and the undo would run a command or give it a secret that is meant for other nodes.
+func (d *deployment) barred(name string) bool {
+	step, _ := d.stepNamed(name)
+	guard := d.stepping.seen[name].Guard
+	return !step.Undo.IsZero() && step.GuardedByDeployer() && (guard == nil || guard.Err != nil || !guard.Holds)
 }
 
 // leave names the steps that stay open.

@@ -203,3 +203,9 @@ func (n Node) Sources() []Source {
 	slices.SortStableFunc(all, func(a, b Source) int { return strings.Compare(a.Key(), b.Key()) })
 	return slices.CompactFunc(all, func(a, b Source) bool { return a.Key() == b.Key() })
 }
+
+// HostSources are those whose secrets the node's host can get without the deployer's say.
+func (n Node) HostSources() []Source {
+	onHost := slices.DeleteFunc(slices.Concat(n.Before, n.After), func(s Step) bool { return s.OnDeployer() || s.GuardedByDeployer() })
+	return Node{Secrets: n.Secrets, Before: onHost}.Sources()
+}

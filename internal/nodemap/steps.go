@@ -67,6 +67,9 @@ type Place struct {
 // OnDeployer reports whether the command runs on the deployer.
 func (p Place) OnDeployer() bool { return p.On == "deployer" }
 
+// GuardedByDeployer reports whether the step has a guard that its host doesn't answer.
+func (s Step) GuardedByDeployer() bool { return s.When != nil && s.When.OnDeployer() }
+
 // Over is where a check with this place reads a fact that has a place of its own.
 func (p Place) Over(own Place) Place {
 	p.On, p.As, p.Programs = cmp.Or(p.On, own.On), cmp.Or(p.As, own.As), slices.Concat(p.Programs, own.Programs)

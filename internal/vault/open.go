@@ -100,7 +100,7 @@ func open(ctx context.Context, local child.Local, nodes []nodemap.Node, limit ti
 
 // AtHand returns those secrets of the nodes that regular files have and that can be read now. It is for a run that needs none,
 // but should hide them: so it starts no command, and reports no error.
-func AtHand(ctx context.Context, local child.Local, nodes []nodemap.Node) []secret.Secret {
+func AtHand(ctx context.Context, local child.Local, nodes []nodemap.Node) *Vault {
 	var sources []nodemap.Source
 	for _, p := range problems(nodes) {
 		file := cmp.Or(p.Source.Age, p.Source.File)
@@ -113,7 +113,13 @@ func AtHand(ctx context.Context, local child.Local, nodes []nodemap.Node) []secr
 	}
 	guard()
 	texts, _ := readAll(ctx, local, sources, handLimit, readRegular)
-	return slices.DeleteFunc(texts, secret.Secret.IsZero)
+	found := map[string]secret.Secret{}
+	for i, text := range texts {
+		if !text.IsZero() {
+			found[sources[i].Key()] = text
+		}
+	}
+	return New(found)
 }
 
 // readAll returns for each source its text, or why it can't be read within the limit. readKey reads a file of private keys.

@@ -27,6 +27,13 @@ const takenFlake = `{
       large = mkToplevel { name = "large"; payload.incompressible = 12000000; };
       nodes = [ (node "taken" first) (node "good" first) ];
       new = [ (node "taken" large) (node "good" private) ];
+      guarded = [ (node "taken" first // { before = [
+        { name = "restore"; on = "deployer"; always = true; when = { on = "deployer"; run = "test -e /root/allowed"; }; run = ":"; undo = "touch /root/restored"; }
+        { name = "fails"; always = true; run = "false"; } ]; toplevel = mkToplevel { name = "guarded"; }; }) ];
+      secrets = map (name: node name first // {
+        secrets.password.file = "/root/password-${name}";
+        after = [ { name = "script"; always = true; run = "[ ! -e /root/script ] || sh /root/script"; } ];
+      }) [ "taken" "good" ];
       small = [ (node "taken" (mkToplevel { name = "small"; payload.incompressible = 600000; })) ];
     };
 }
@@ -104,6 +111,30 @@ func TestHostTakenOver(t *testing.T) {
 			t.Errorf("%s: %s\n%s", got.Verdict, got.Reason, o.Stderr)
 		}
 		gotNothing(t)
+	})
+
+	t.Run("it invents an open step", func(t *testing.T) {
+		lie(t)
+		w.sh(t, taken, "mkdir -p /nix/var/deploy-ssh; echo 20260101T000000-00000000 before "+private+" restore >/nix/var/deploy-ssh/steps")
+		has(t, w.program(t, "", "apply .#guarded --json").Stdout, "neither finished nor undone")
+		w.sh(t, r.Deployer, "[ ! -e /root/restored ] && touch /root/allowed")
+		w.program(t, "", "apply .#guarded --json").read(t).want(t, "taken", verdict.BeforeFailed)
+		w.sh(t, r.Deployer, "[ -e /root/restored ]")
+	})
+
+	t.Run("it guesses another node's secret", func(t *testing.T) {
+		lie(t)
+		w.sh(t, r.Deployer, "printf swordfish >/root/password-taken; printf hunter2024 >/root/password-good")
+		w.program(t, "", "apply .#secrets --json").read(t).want(t, "taken", verdict.Updated)
+		w.sh(t, taken, "cd /run/deploy-ssh-secrets; touch hunter2024 hunte…")
+		w.program(t, "", "plan .#secrets --out /root/guessed")
+		w.program(t, "", "apply --plan /root/guessed --json").read(t).want(t, "taken", verdict.Updated)
+
+		w.write(t, taken, "/root/script", "for unit in hunter2024 swordfish; do systemd-run --wait -u $unit false; done; :", 0o644)
+		defer w.sh(t, taken, "systemctl reset-failed; rm -r /root/script /nix/var/deploy-ssh")
+		got := w.program(t, "", "apply .#secrets --json").read(t).results["taken"]
+		has(t, fmt.Sprint(got.Commands), "-u hunter2024 -u xxxxx")
+		has(t, got.Reason, "xxxxx.service, xxxxx.service")
 	})
 
 	t.Run("odd answers", func(t *testing.T) {
