@@ -80,7 +80,8 @@ set_profile() {
 keep_observation() {
     own_run=$dir/$name
     {
-        [ -s "$dir/started" ] && restarted_since <"$dir/started" | while read -r unit; do say failed "$unit"; done &
+        # shellcheck disable=SC2046 # one word for each service
+        [ -s "$dir/started" ] && restarted $(cat "$dir/started") | while read -r unit; do say failed "$unit"; done &
         seen=$(observe "$toplevel")
         wait
         printf '%s\n' "$seen"

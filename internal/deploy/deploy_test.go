@@ -194,7 +194,7 @@ func (m *machine) script(_ context.Context, text string, output io.Writer) (int,
 	case strings.Contains(text, "systemctl --wait is-system-running"):
 		m.calls = append(m.calls, "booted")
 		answer = m.observation(toplevel, strings.Contains(text, "salt='"))
-	case strings.Contains(text, observes):
+	case strings.Contains(text, observes), strings.Contains(text, "\nunits\nfailures\n"):
 		m.calls = append(m.calls, "probe")
 		answer = m.observation(toplevel, strings.Contains(text, "salt='"))
 	case strings.Contains(text, "for file in nixos-version"):

@@ -94,6 +94,9 @@ func (d *deployment) judgeHost() outcome {
 		return outcome{detail: d.describeDifference(), notes: notes}
 	}
 	d.after = d.before()
+	if len(host.Restarting) > 0 {
+		notes = append(notes, host.Restarts())
+	}
 	notes = append(notes, d.rebootNote(host)...)
 	if d.secretsDue() {
 		return outcome{detail: detail + ", but " + d.secretsDetail(), notes: notes}

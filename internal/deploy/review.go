@@ -19,7 +19,7 @@ import (
 type reviewing struct {
 	// part is the last one that was watched; empty if none was.
 	part steps.Part
-	// began is when that was, and failing are the units that were failed then.
+	// began is when the steps began that nothing has judged yet, and failing are the units that were failed before the part.
 	began    time.Time
 	failing  []string
 	baseline verdict.Baseline
@@ -36,14 +36,15 @@ func (d *deployment) watch(ctx context.Context, part steps.Part) error {
 	if r.part == part {
 		return nil
 	}
-	r.began = time.Now()
+	if r.part == "" || d.started() {
+		r.began = time.Now()
+	}
 	var now host.Host
 	if d.started() {
 		now, r.baseline.BootID = *d.after, d.after.BootID
 	} else {
-		// The probe may be old, and misses a service in a crash loop while that runs.
 		var err error
-		if now, err = d.readSteady(ctx, 0); err != nil {
+		if now, err = d.failuresNow(ctx); err != nil {
 			return err
 		}
 		r.baseline.BootID = cmp.Or(r.baseline.BootID, d.host.BootID)
@@ -62,8 +63,18 @@ func (d *deployment) watch(ctx context.Context, part steps.Part) error {
 	return d.retry(ctx, func() error { return d.actor().Remember(ctx) })
 }
 
-// readSteady reads the host when its services are steady, or at once if settle is 0.
-func (d *deployment) readSteady(ctx context.Context, settle time.Duration) (host.Host, error) {
+// failuresNow reads the failed units, unless no step has acted since a recent probe that found all of them well.
+func (d *deployment) failuresNow(ctx context.Context) (host.Host, error) {
+	well := len(d.host.FailedUnits)+len(d.host.Restarting) == 0 && d.host.UnitsUnread == ""
+	if well && d.reviewing.part == "" && !d.lost && time.Since(d.triedAt) <= longSupply {
+		return d.host, nil
+	}
+	return d.reread(ctx, remote.Script{Doing: "reading the host's units", Text: facts.Failures, Timeout: 2 * time.Minute})
+}
+
+// readSteady reads the host when its services are steady.
+func (d *deployment) readSteady(ctx context.Context) (host.Host, error) {
+	settle := d.settings().SettleTime()
 	text := facts.ObserveSteady(d.node.Toplevel.String(), settle, time.Since(d.reviewing.began))
 	script := remote.Script{Doing: "reading the host's units", Text: text, Timeout: 2*time.Minute + settle}
 	return d.reread(ctx, script)
@@ -90,7 +101,7 @@ func (d *deployment) review(ctx context.Context) outcome {
 	var now host.Host
 	err := d.watch(ctx, steps.After)
 	if err == nil {
-		now, err = d.readSteady(ctx, d.settings().SettleTime())
+		now, err = d.readSteady(ctx)
 	}
 	if err == nil {
 		if gone := d.found(now, d.toRunNow(), why); gone != nil {

@@ -212,7 +212,10 @@ func (d *deployment) renew(ctx context.Context) outcome {
 	if d.after != nil {
 		before = *d.after
 	}
-	settled, err := d.settledSecrets(ctx, d.node.Toplevel.String(), before.FailedUnits, d.beforeReboot != nil)
+	settled, err := d.settledSecrets(ctx, placement.Settling{
+		Toplevel: d.node.Toplevel.String(), Failed: before.FailedUnits, Compares: d.beforeReboot != nil,
+		Steady: d.beforeSwitch != nil && d.beforeReboot == nil && len(before.FailedUnits) == 0,
+	})
 	if err != nil {
 		return d.renewalFailed(ctx, err)
 	}
@@ -241,10 +244,11 @@ func (d *deployment) renew(ctx context.Context) outcome {
 }
 
 // settledSecrets sets late owners and restarts units. It may be repeated after a lost connection.
-func (d *deployment) settledSecrets(ctx context.Context, toplevel string, failed []string, compares bool) (settled placement.Settled, err error) {
-	how := placement.Settling{Toplevel: toplevel, Time: d.settings().SettleTime(), Compares: compares, Failed: failed}
+func (d *deployment) settledSecrets(ctx context.Context, how placement.Settling) (settled placement.Settled, err error) {
+	how.Time = d.settings().SettleTime()
 	err = d.onHost(ctx, func() (err error) {
 		settled, err = d.placing.set.Settle(ctx, d.remote, how)
+		how.Steady = false // this try may have restarted units
 		return err
 	})
 	return settled, err
@@ -348,7 +352,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	var settled placement.Settled
 	err := d.onHost(ctx, func() error { return set.Restore(ctx, d.remote, "") })
 	if err == nil {
-		settled, err = d.settledSecrets(ctx, running, d.host.FailedUnits, false)
+		settled, err = d.settledSecrets(ctx, placement.Settling{Toplevel: running, Failed: d.host.FailedUnits})
 	}
 	if err == nil {
 		err = d.onHost(ctx, func() error { return set.Tidy(ctx, d.remote, true) })

@@ -17,6 +17,8 @@ var (
 	lockFunctions string
 	//go:embed observe.sh
 	observeFunctions string
+	//go:embed restarts.sh
+	restartFunctions string
 	//go:embed origin.sh
 	originFunctions string
 	//go:embed secrets.sh
@@ -52,7 +54,7 @@ var (
 // Functions is shell text that defines observe, clock and what they need. UnitFunctions needs it,
 // and defines unit_states, unit_changes and await_steady.
 var (
-	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + originFunctions + secretFunctions + bootEntryFunctions + specialisationFunctions)
+	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + restartFunctions + originFunctions + secretFunctions + bootEntryFunctions + specialisationFunctions)
 	UnitFunctions = shell.WithoutComments(unitFunctions + steadyFunctions)
 	// SecretFunctions is the part of Functions that compares secrets.
 	SecretFunctions = shell.WithoutComments(secretFunctions)
@@ -60,7 +62,7 @@ var (
 
 // Observe is a script that reads a host on its way to toplevel.
 func Observe(toplevel string) string {
-	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + "observe \"$toplevel\"\n"
+	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + "restarts &\nobserve \"$toplevel\"\n"
 }
 
 // ObserveUnits is [Observe] with the units that don't run.
@@ -76,14 +78,14 @@ func ObserveChanges(toplevel string) string {
 
 // ObserveAll is [Observe] with the generations of the system profile.
 func ObserveAll(toplevel string) string {
-	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + historyFunction + "observe \"$toplevel\"\nhistory\n"
+	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + historyFunction + "restarts &\nobserve \"$toplevel\"\nhistory\n"
 }
 
 // ObserveEarlier is a script that chooses an earlier generation of the host, 0 for the one
 // before, and reads the host on its way to that.
 func ObserveEarlier(generation int) string {
 	return shell.Assign(shell.Vars{"generation": generation, "chosen": ""}) + Functions + generationFunction +
-		"choose_generation \"$generation\"\nobserve \"$chosen\"\n"
+		"choose_generation \"$generation\"\nrestarts &\nobserve \"$chosen\"\n"
 }
 
 // BootEntry is a script that reads the default boot entry from the loaders' files in any tree
@@ -98,6 +100,9 @@ func BootEntry(root string) string {
 func ObserveBooted(toplevel string, settle time.Duration) string {
 	return shell.Assign(shell.Vars{"toplevel": toplevel, "settle": settle.Milliseconds()}) + Functions + UnitFunctions + bootedScript
 }
+
+// Failures is a script that reads only who a host is and which units have failed. Services in a crash loop count as failed.
+var Failures = Functions + UnitFunctions + "scope=recent\nunits\nfailures\n" + Identify
 
 // ObserveSteady is [Observe] when services are steady, or at once if settle is 0. Services in a crash loop count as failed.
 // It also waits for those whose slow start began in the time since.

@@ -140,18 +140,12 @@ await_steady() {
 }
 
 # started_services: prints the services in $states that run and have started since the note of baseline, except those
-# that systemd has restarted by itself already.
+# that systemd has restarted by itself already. It never restarts one that stays active without a process.
 started_services() {
     printf '%s\n' "$states" | awk '
         !/ InvocationID=/ || !/^[^ ]*\.service / { next }
         { run = $0; sub(/.* InvocationID=/, "", run); sub(/ .*/, "", run) }
         !now { before[run]; next }
-        / ActiveState=active/ && !/ NRestarts=/ && !(run in before) { print $1 }
+        / ActiveState=active/ && !/ NRestarts=| SubState=exited/ && !(run in before) && $1 !~ /^deploy-ssh-.*-(test|boot|back)[.]/ { print $1 }
     ' /run/deploy-ssh/failed-before now=1 -
-}
-
-# restarted_since: prints which of the services that standard input names have been restarted by systemd.
-restarted_since() {
-    # shellcheck disable=SC2046 # one word for each service
-    printf '%s\n' "$(describe Id,NRestarts $(cat))" | sed -n -e '/./{H;$!d;}' -e 'x;/NRestarts=0/d;s/.*Id=\([^\n]*\).*/\1/p'
 }

@@ -95,14 +95,14 @@ a.socket ActiveState=active InvocationID=6`
 }
 
 // What systemctl says when it fails is no unit.
-func TestRestartedSince(t *testing.T) {
+func TestRestarted(t *testing.T) {
 	for shown, want := range map[string]string{
 		"Id=a.service\nNRestarts=0\n\nNRestarts=10\nId=b.service\n\nId=c.service\nNRestarts=1\n": "b.service\nc.service\n",
 		"Failed to connect to system scope bus: Connection refused\n":                            "",
 		"": "",
 	} {
 		for _, sh := range tooltest.Shells(t) {
-			out, err := exec.Command(sh, "-c", UnitFunctions+"\ndescribe() { printf '%s' '"+shown+"'; }\nrestarted_since </dev/null").CombinedOutput()
+			out, err := exec.Command(sh, "-c", Functions+"\ntimeout() { printf '%s' '"+shown+"'; }\nrestarted a b c").CombinedOutput()
 			if string(out) != want || err != nil {
 				t.Errorf("%q in %s: %q, %v; want %q", shown, sh, out, err, want)
 			}

@@ -59,17 +59,11 @@ END
 
 list_units() { timeout 60 systemctl --all --plain --no-legend --no-pager --full list-units; }
 
-# stirred: prints the units that were reloaded, or restarted by systemd, a moment ago, each as "stirred UNIT". Neither a reload
-# nor a restart with RestartMode=direct renews a unit's link. Reading only the newest file of the journal takes 15 ms.
-# The journal can lose lines, so those count, too, that await_steady has waited for.
+# stirred: prints the units that were reloaded, or restarted by systemd, a moment ago. Neither a reload nor a restart with
+# RestartMode=direct renews a unit's link. The journal can lose lines, so those count, too, that await_steady has waited for.
 stirred() {
-    for unit in ${awaited:-}; do printf 'stirred %s\n' "$unit"; done
-    read -r machine </etc/machine-id || return 0
-    for journal in /run/log/journal /var/log/journal; do
-        [ ! -e "$journal/$machine/system.journal" ] || timeout 10 journalctl -q --file="$journal/$machine/system.journal" --since=-1min \
-            -o cat --output-fields=UNIT _PID=1 MESSAGE_ID=7b05ebc668384222baa8881179cfda54 MESSAGE_ID=5eb03494b6584870a536b337290809b3 2>/dev/null |
-            sed 's/^/stirred /'
-    done
+    for unit in ${awaited:-}; do printf '%s\n' "$unit"; done
+    logged_units 1 $restart_message $reload_message
 }
 
 # describe_states UNIT...: what unit_states says of these units, as systemctl prints it.
@@ -87,7 +81,7 @@ describe() {
 }
 
 # choose_units is an awk program. It prints the names of the units to describe on one line, and a line for each of the
-# others behind a =. It reads the note of baseline, the log of the switch, links and files, and what systemctl lists.
+# others behind a =. It reads the note of baseline, the log of the switch, links and files, stirred units, and what systemctl lists.
 # Of the units that don't run, these may be damaged: those that ran before, and those whose files the new system has
 # changed. A running service without a link has started between our two looks. That is common in a crash loop, because our
 # question wakes systemd, which then runs its timers that are due.
@@ -114,7 +108,7 @@ BEGIN {
     else once[$2, $3]
     next
 }
-!listing && $1 == "stirred" { fresh[$2]; next }
+!listing && NF == 1 { fresh[$1]; next }
 !listing { unit = substr($2, 12); run[unit] = $3; if ($1 == "new") fresh[unit]; next }
 $1 == "complete" { complete = 1; next }
 $2 == "not-found" || $1 ~ /[.](device|scope|slice)$/ && $3 != "failed" { next }

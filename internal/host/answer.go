@@ -62,6 +62,7 @@ var table = []fact{
 	{"failed", list(func(h *Host) *[]string { return &h.FailedUnits }), func(h Host) string {
 		return named("failed units: ", h.FailedUnits)
 	}},
+	{"restarting", list(func(h *Host) *[]string { return &h.Restarting }), Host.Restarts},
 	{"units-error", text(func(h *Host) *string { return &h.UnitsUnread }), func(h Host) string {
 		return prefixed("failed units: unknown; the host could not list them: ", h.UnitsUnread)
 	}},
@@ -170,7 +171,17 @@ func Parse(answer []byte) (Host, error) {
 	h.nameRunning()
 	slices.Sort(h.FailedUnits)
 	h.FailedUnits = slices.Compact(h.FailedUnits)
+	slices.Sort(h.Restarting)
+	h.Restarting = slices.DeleteFunc(h.Restarting, func(unit string) bool {
+		_, failed := slices.BinarySearch(h.FailedUnits, unit)
+		return failed
+	})
 	return h, nil
+}
+
+// Restarts names the services that may be in a crash loop; empty if there are none.
+func (s State) Restarts() string {
+	return named("restarted by systemd in the last 5 minutes: ", s.Restarting)
 }
 
 // mostLines bounds the lines of one fact, because decisions compare such lists with each other.

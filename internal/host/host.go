@@ -36,6 +36,8 @@ type State struct {
 	// FailedUnits are the units that have failed, or that wait for their next restart after
 	// a failure, sorted.
 	FailedUnits []string `json:"failedUnits"`
+	// Restarting are the other services that systemd has restarted by itself in the last five minutes, as in a crash loop, sorted.
+	Restarting []string `json:"restarting,omitempty"`
 	// Lists are the files in /run/nixos that an unfinished switch left, such as "start-list".
 	Lists []string `json:"lists"`
 	// LockHolder is who holds the lock of switch-to-configuration; empty when nobody does.

@@ -185,6 +185,8 @@ type Settling struct {
 	Time time.Duration
 	// Compares has the reading describe all units that don't run.
 	Compares bool
+	// Steady says that an activation has just found all services steady, and none failed.
+	Steady bool
 	// Failed are the units that had failed when the host was last seen. The host keeps the list of the first try.
 	Failed []string
 }
@@ -195,7 +197,7 @@ type Settling struct {
 func (s *Set) Settle(ctx context.Context, h Host, how Settling) (Settled, error) {
 	vars := s.vars()
 	vars["toplevel"], vars["settle"], vars["compares"] = how.Toplevel, how.Time.Milliseconds(), how.Compares
-	vars["seen_failed"] = strings.Join(how.Failed, "\n")
+	vars["seen_failed"], vars["steady"] = strings.Join(how.Failed, "\n"), how.Steady
 	var out bytes.Buffer
 	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script(facts.Functions+facts.UnitFunctions, settleScript, vars, h), Output: &out, Timeout: 10 * time.Minute})
 	if err != nil {

@@ -3,7 +3,7 @@
 # "restarted UNIT BEFORE AFTER", and those that should use a changed secret and can't run as "absent UNIT", or
 # as "stopped UNIT" if somebody has stopped them, or a dependent's condition.
 # $seen_failed has the units that the deployer has seen failed, one a line. "broken UNIT" is one of them that had not failed
-# before the first restart.
+# before the first restart. $steady is 1 if an activation has just found all services steady.
 
 # has LIST WORD: whether the list has this word.
 has() { case " $1 " in *" $2 "*) ;; *) return 1 ;; esac; }
@@ -39,7 +39,10 @@ related() {
         echo "systemd does not name the dependencies of $*" >&2
         return 1
     }
-    printf '%s\n' "$named" | sed 's/"//g; s/\\\\/\\/g'
+    case $named in
+    *\\*) printf '%s\n' "$named" | sed 's/"//g; s/\\\\/\\/g' ;;
+    *) printf '%s\n' "$named" ;;
+    esac
 }
 
 # dependents STATES UNIT...: prints "UNIT STATE -" for those that systemd stops with these, also by way of others. It passes only
@@ -56,6 +59,7 @@ dependents() {
             case $unit in sysinit.target | basic.target | *.scope | *.slice | *.device) continue ;; esac
             has "$known" "$unit" || { known="$known $unit" && set -- "$@" "$unit"; }
         done
+        [ $# -gt 0 ] || break
         needy=$(describe_uses "$@") || return
         printf '%s\n' "$needy" | grep -E " ($pattern)" | sed 's/[^ ]*$/-/'
         # shellcheck disable=SC2046 # a list of names
@@ -64,7 +68,7 @@ dependents() {
 }
 
 # names_of LINES [STATES]: prints the units of lines "UNIT STATE RUN", or those whose state matches the pattern.
-names_of() { printf '%s\n' "$1" | grep -E " (${2:-.})" | sed 's/ .*//'; }
+names_of() { [ -z "$1" ] || printf '%s\n' "$1" | sed -nE "/ (${2:-.})/s/ .*//p"; }
 
 # is_wanted UNIT: whether an active unit pulls it in; ends the shell if systemd doesn't say. multi-user.target counts in any
 # state, because a unit that fails can take it down.
@@ -90,7 +94,7 @@ wanted_dependents() {
 # since, as in a switch. systemd passes on only a restart.
 left_behind() {
     [ -e "$memo/running" ] || return 0
-    listed=$(names_of "$due" | tr '\n' ' ')
+    listed=${due:+$(names_of "$due" | tr '\n' ' ')}
     set --
     for unit in $(names_of "$all" "$runs|done|ended"); do
         ! has "$uses" "$unit" || has "$listed" "$unit" || set -- "$@" "$unit"
@@ -186,6 +190,11 @@ if [ -n "$due" ]; then
     run_jobs start $(names_of "$all" inactive) $(names_of "$needy" skipped)
 fi
 exec 9>&-
+# Mostly the activation has restarted the units already, and has waited for them.
+if [ "$steady" = 1 ] && [ -z "$due$barred$waiting" ]; then
+    observe "$toplevel"
+    exit
+fi
 # Without an activation's note every unit counts as changed, and systemd takes seconds to describe hundreds. Only a
 # comparison of units needs that, or a wait for longer than a service is recent.
 [ "$compares" = 1 ] || [ "$settle" -gt 10000 ] || scope=recent

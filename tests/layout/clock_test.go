@@ -19,6 +19,7 @@ var byTheClock = map[string]string{
 	"closure/keep.sh":       "-mtime +7",
 	"closure/needs.sh":      "-mtime +7",
 	"activate/supervise.sh": "find $copied/last -prune -mtime +0",
+	"facts/restarts.sh":     "-mmin -0.2",
 	"facts/units.sh":        `-mmin "-${recent:-0.2}"`,
 	"facts/bootentry.sh":    `[ "$2" -nt "$file" ]`,
 }

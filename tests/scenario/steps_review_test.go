@@ -92,6 +92,16 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		defer w.sh(t, w1, "systemctl stop direct; systemctl reset-failed")
 		deploy(t, ".#nodes", "systemctl kill -s KILL direct; sleep 1", ":", 4, "failed during the steps: direct.service")
 	})
+	play("an old crash loop, while its service runs", func(t *testing.T) {
+		deploy(t, ".#nodes", ":", ":", 0)
+		w.sh(t, w1, `systemd-run -u old -p Restart=always -p RestartSec=0 sh -c 'mkdir /run/old || sleep 8; exit 1'
+			await '[ $(systemctl -P NRestarts show old) -gt 0 ]'`)
+		defer w.sh(t, w1, "systemctl stop old; systemctl reset-failed")
+		for _, verb := range []string{"status", "plan", "apply"} {
+			has(t, w.sh(t, r.Deployer, "deploy-ssh "+verb+" /root/fleet#none 2>&1 || :"), "old.service")
+		}
+		deploy(t, ".#nodes", ":", ":", 0)
+	})
 	play("checks behind an action", func(t *testing.T) {
 		deploy(t, ".#nodes", ":", ":", 0)
 		w.sh(t, w1, "printf old | tee /run/conf /run/loaded")
