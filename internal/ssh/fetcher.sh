@@ -7,7 +7,7 @@ refuse() {
 outside_the_store() {
     name=$1
     while [ "$name" != "${name%/}" ]; do name=${name%/}; done
-    for folder in "$1" "$name.git"; do
+    for folder in "$name" "$name.git"; do
         [ ! -f "$folder" ] || folder=$(dirname -- "$(readlink -f -- "$folder")") # such a file can name a repository
         [ -d "$folder" ] || continue
         case $(cd -P -- "$folder" && pwd -P || echo unknown)/ in
@@ -19,7 +19,9 @@ for word; do
     case $program:$word in
     # Nix gives ssh the repository's URL unchecked, and the host's shell gets its path without quotes.
     ssh:git-lfs-authenticate) refuse 'with Git LFS over ssh' ;;
-    git:file://*%*) refuse 'from a file URL with %' ;; # git would decode it
+    git:file://*%* | git:file://*\[* | git:\~*) refuse 'from a file URL with % or [, or from a path with ~,' ;; # git would rewrite it
+    # git's own children don't come here. Without our variable, git would refuse local submodules itself.
+    git:submodule) GIT_ALLOW_PROTOCOL=${GIT_ALLOW_PROTOCOL#file:} ;;
     git:file://*) outside_the_store "/${word#file://*/}" ;; # git ignores the host
     git:*) outside_the_store "$word" ;;
     esac

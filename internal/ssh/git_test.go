@@ -168,6 +168,10 @@ func TestURLsOfAnUntrustedInput(t *testing.T) {
 			"git ls-remote file://$PWD/nix/store/y/":                    "in the Nix store",
 			"git ls-remote file://$PWD/nix/store/z":                     "in the Nix store",
 			"git ls-remote file://$PWD/%6cink":                          "file URL with %",
+			"git ls-remote file://$PWD/nix/store/z/":                    "in the Nix store",
+			"git ls-remote file://[a/b]$PWD/link":                       "file URL with %",
+			"git ls-remote '~root/..'$PWD/link":                         "path with ~",
+			"git -C mine submodule add file://$PWD/mine sub":            "not allowed",
 			"ssh builder nix-daemon --stdio":                            started,
 			"ssh web1 -- git-lfs-authenticate '/;id' download":          "nothing with Git LFS",
 		} {
