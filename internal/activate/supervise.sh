@@ -71,7 +71,7 @@ follow_log() {
         # The order matters: when the result is there, the log is complete.
         ended=no
         [ -e "$dir/$name.result" ] && ended=yes
-        size=$(stat -c %s "$log" 2>/dev/null) || size=0
+        { [ -s "$log" ] && size=$(stat -c %s "$log" 2>/dev/null); } || size=0
         while [ "$position" -lt "$size" ]; do
             # Copied first, so that exactly as many bytes follow as are announced.
             dd if="$log" iflag=skip_bytes skip="$position" bs=64K count=1 status=none >"$dir/chunk.$$" 2>/dev/null
@@ -122,7 +122,9 @@ follow_log() {
                 [ "$state" = running ] && say job "$type $job"
             done
         fi
-        nap 0.5 "$dir/$name.wake"
+        # A long run may mean a busy host. Its end wakes us.
+        if [ $((now - began)) -lt 2 ] || [ -e "$dir/$name.good" ]; then pause=0.5; else pause=1; fi
+        [ -e "$dir/$name.result" ] || nap $pause "$dir/$name.wake"
     done
 }
 

@@ -53,7 +53,7 @@ func Programs(c nodemap.Command) []string {
 			break
 		}
 		for _, word := range called(statement) {
-			if name := word.Lit(); !strings.Contains(c.Script[:word.Pos().Offset()], name) {
+			if name := word.Lit(); !builtIn.MatchString(name) && !strings.Contains(c.Script[:word.Pos().Offset()], name) {
 				add(name)
 			}
 		}
@@ -64,6 +64,8 @@ func Programs(c nodemap.Command) []string {
 var (
 	// programName is a name without a slash that means itself to a shell.
 	programName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_+.-]*$`)
+	// builtIn are common commands of every sh. Asking a host for them would cost a round trip.
+	builtIn = regexp.MustCompile(`^(cd|command|echo|export|false|read|set|test|trap|true|umask|unset|wait)$`)
 	// doubts are words behind which nobody knows what a script calls: it may have ended, go on after a failure, or
 	// find other programs.
 	doubts = regexp.MustCompile(`^((\.|source|eval|exec|exit|return|\+[a-z]+|PATH)$|PATH=)`)

@@ -148,7 +148,7 @@ func TestWrongSteps(t *testing.T) {
 func TestPrograms(t *testing.T) {
 	for _, tt := range []struct{ script, want string }{
 		{"pg_dumpall >/var/backup/all.sql", "pg_dumpall"},
-		{"set -eu\n# all of it\nLC_ALL=C pg_dumpall | zstd -q >/all\nsync", "set pg_dumpall zstd sync"},
+		{"set -eu\n# all of it\nLC_ALL=C pg_dumpall | zstd -q >/all\nsync", "pg_dumpall zstd sync"},
 		{"/opt/dump; ./dump; $dump; \"dump\"; \\dump; [ -e x ]", ""},
 		{"if a; then b; fi; c && d; e || f; ! g; h & for i in 1; do j; done; k", "k"},
 		{"[ -e /dev/zfs ] || exit 0\nzfs list", ""},
@@ -160,7 +160,7 @@ func TestPrograms(t *testing.T) {
 		{"PATH=/opt/bin a", ""},
 		{"a; b() { c; }; b", "a"},
 		{"a; . /etc/profile; b", "a"},
-		{"cd /srv; curl -o b http://x/b; alias d=ls; b; d; é; f", "cd curl alias f"},
+		{"cd /srv; curl -o b http://x/b; alias d=ls; b; d; é; f", "curl alias f"},
 		{"a; set +e; b", "a"},
 		{"a 'x", ""},
 	} {

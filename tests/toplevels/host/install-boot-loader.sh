@@ -66,6 +66,11 @@ systemd_boot() {
   mkdir -p "$boot/loader/entries" "$boot/EFI/nixos"
   [ "$LOADER" = systemd-boot ] || counter=+3
   # This runs in each deploy of the tests, so it starts few processes.
+  local -A hashes=()
+  for entry in "$boot/loader/entries"/nixos-*.conf; do
+    [[ -s $entry && $entry =~ /nixos-([0-9a-f]+)[.]conf$ ]] || continue
+    IFS= read -rd '' text <"$entry" || hashes[$text]=${BASH_REMATCH[1]}
+  done
   mapfile -t links < <(systems)
   if [ ${#links[@]} -gt 0 ]; then
     mapfile -t targets < <(readlink -f "${links[@]}" "${links[@]/%//kernel}" "${links[@]/%//initrd}")
@@ -89,7 +94,7 @@ initrd /EFI/nixos/$initrd
 options init=$toplevel/init $(<"$toplevel/kernel-params")
 machine-id $(</etc/machine-id)
 sort-key nixos"
-    hash=$(printf %s "$text" | sha256sum)
+    hash=${hashes[$text]:-$(printf %s "$text" | sha256sum)}
     entry=nixos-${hash%% *}
     [ "$toplevel" != "$default" ] || chosen=$entry.conf
     # What is left of an entry's tries stays.
