@@ -23,6 +23,8 @@ type reviewing struct {
 	began    time.Time
 	failing  []string
 	baseline verdict.Baseline
+	// late are the units that the run of the boot entry has seen fail, if that came first. They may run again by now.
+	late []string
 	// passed and harmed say how the review has ended; neither is set if it saw nothing.
 	passed, harmed bool
 }
@@ -117,6 +119,7 @@ func (d *deployment) review(ctx context.Context) outcome {
 	case err != nil:
 		return end(verdict.Unknown, why+"; "+err.Error()+"; the host ran the wanted system when it was last seen")
 	}
+	now.FailedUnits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(now.FailedUnits, d.reviewing.late))))
 	notes := verdict.Repaired(d.reviewing.failing, now)
 	switch harm := verdict.DuringSteps(d.reviewing.baseline, now, d.node.Ignores); {
 	case harm == nil:

@@ -2,11 +2,14 @@ package deploy
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
 )
 
 // A node that has taken all its steps finishes them, although another node breaks a stop rule.
@@ -74,4 +77,45 @@ func TestUnforeseenAction(t *testing.T) {
 			t.Error(got.verdicts())
 		}
 	})
+}
+
+// A requirement whose turn has passed still stands before a step that an unforeseen action makes due.
+func TestRequirementBeforeAnUnforeseenAction(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		const after = "health? slow?* conf?!* pool?!"
+		s := stepsSite("a", "", after, "")
+		s.runSteps(t.Context(), toplevel, "a", "", "", nil)
+		holds := s.nodes["a"].holds
+		got := s.runSteps(t.Context(), toplevel, "a", "", after, func(f *Fleet) {
+			f.Emit = func(r report.Record) {
+				if r.Phase != nil && r.Phase.Step == "slow" {
+					holds["health"], holds["conf"], holds["pool"] = false, false, false
+					f.acted.Add(1) // as by another node
+				}
+			}
+		})
+		if got.verdicts() != "a after-failed" || holds["pool"] {
+			t.Errorf("%s; in the pool: %t", got.verdicts(), holds["pool"])
+		}
+	})
+}
+
+// A deploy that finishes another one takes no step in before, but their guards decide about the undo.
+func TestGuardOfAnInheritedStep(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, pooled := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := stepsSite("a", "", "health?<", "a.health")
+			s.runSteps(t.Context(), toplevel, "a", "", "", nil)
+			m := s.nodes["a"]
+			m.open, m.profile, m.boots, m.holds["pooled"] = []string{"drain"}, "/old", "/old", pooled
+			node := nodemap.Node{Name: "a", Toplevel: storepath.MustParse(toplevel), Before: stepsOf("pooled:drain!/>"), After: stepsOf("health?<")}
+			node.Before[0].When.On = "deployer"
+			got := s.runNodes(t.Context(), []nodemap.Node{node}, nil)
+			if undone := slices.Contains(got.results[0].Notes, `undone: "drain"`); got.verdicts() != "a returned" || undone != pooled {
+				t.Errorf("the guard holds: %t; %s, %q", pooled, got.verdicts(), got.results[0].Notes)
+			}
+		})
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -214,7 +215,7 @@ func (d *deployment) renew(ctx context.Context) outcome {
 	}
 	settled, err := d.settledSecrets(ctx, placement.Settling{
 		Toplevel: d.node.Toplevel.String(), Failed: before.FailedUnits, Compares: d.beforeReboot != nil,
-		Steady: d.beforeSwitch != nil && d.beforeReboot == nil && len(before.FailedUnits) == 0,
+		Steady: d.beforeSwitch != nil && d.beforeReboot == nil && len(before.FailedUnits) == 0 && d.fleet.Rollout.Chosen() != rollout.Lockstep,
 	})
 	if err != nil {
 		return d.renewalFailed(ctx, err)

@@ -270,8 +270,10 @@ func (d *deployment) finalize(ctx context.Context) outcome {
 	if r.InstallBootloader {
 		detail, d.maintained = "installed the boot loader; "+detail, true
 	}
-	reviewed := d.finishesSteps() && d.staysUp() && d.reviewDue() // as next in a rollback
-	if late := verdict.Late(before.FailedUnits, o.Host, d.node.Ignores); len(late) > 0 && !reviewed {
+	late := verdict.Late(before.FailedUnits, o.Host, d.node.Ignores)
+	if d.finishesSteps() && d.staysUp() && d.reviewDue() { // as next in a rollback
+		d.reviewing.late = late
+	} else if len(late) > 0 {
 		why := "failed after the activation: " + strings.Join(late, ", ")
 		if d.beforeSwitch != nil && !d.fleet.AcceptDegraded {
 			return outcome{detail: detail, notes: notes, end: d.degradedLate(ctx, r, why, late)}

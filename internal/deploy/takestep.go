@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
@@ -20,6 +21,18 @@ import (
 
 // takeStep deals with one step of the node.
 func (d *deployment) takeStep(ctx context.Context, part steps.Part, step nodemap.Step) outcome {
+	// An action that nobody foresaw can make a requirement due whose turn has passed.
+	for _, earlier := range d.due(part) {
+		if earlier.Name == step.Name {
+			break
+		}
+		if earlier.Acts() || slices.ContainsFunc(d.stepping.taken, func(t steps.Taken) bool { return t.Name == earlier.Name }) {
+			continue
+		}
+		if o := d.takeStep(ctx, part, earlier); o.end != nil {
+			return o
+		}
+	}
 	taken := steps.Taken{Name: step.Name, Module: step.Module, Part: part, State: steps.Failed}
 	err := d.attempt(ctx, part, step, &taken)
 	if err != nil {

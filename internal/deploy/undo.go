@@ -42,6 +42,7 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 		return d.forget(ctx, decision, open)
 	case d.stepping.ceded: // an undo would bring a host back that the other deploy has taken out
 	case (d.worked() || decision.Verdict == verdict.WentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, len(d.host.OpenSteps) > 0):
+		d.askGuards(ctx)
 		return d.undo(ctx, decision, open, d.owed(last))
 	case decision.Verdict == verdict.Degraded && len(d.host.OpenSteps) > 0 && len(d.due(steps.After)) > 0 && d.reviewing.part != steps.After:
 		decision.Notes = append(decision.Notes, "this deploy ended ahead of the steps in after; if they repair these units, add --accept-degraded")
@@ -73,6 +74,15 @@ func (d *deployment) barred(name string) bool {
 	step, _ := d.stepNamed(name)
 	guard := d.stepping.seen[name].Guard
 	return !step.Undo.IsZero() && step.GuardedByDeployer() && (guard == nil || guard.Err != nil || !guard.Holds)
+}
+
+// askGuards asks the guards that bar open steps only because these were not due in this run.
+func (d *deployment) askGuards(ctx context.Context) {
+	open := d.open()
+	guarded := slices.DeleteFunc(slices.Concat(d.node.Before, d.node.After), func(s nodemap.Step) bool {
+		return !slices.Contains(open, s.Name) || !d.barred(s.Name)
+	})
+	_ = d.inquire(ctx, d.stepping.seen, agenda{guards: guarded, copied: true}) // without an answer, the step stays open
 }
 
 // leave names the steps that stay open.
@@ -280,7 +290,11 @@ func (d *deployment) leftOpen(open []string) string {
 	var commands []string
 	for _, name := range slices.Backward(open) {
 		if step, ok := d.stepNamed(name); ok && !step.Undo.IsZero() {
-			commands = append(commands, d.byHand(step))
+			doubt := ""
+			if d.barred(name) {
+				doubt = fmt.Sprintf("if %q was really begun, which only the host says, then ", name)
+			}
+			commands = append(commands, doubt+d.byHand(step))
 		}
 	}
 	if d.fleet.NoSteps {

@@ -146,7 +146,8 @@ END
     [ ! -e ./.old/restarted ] || tried=$(sed -E '/ (done|ended) /d; s/ .*//' ./.old/restarted | tr '\n' ' ')
 fi
 # The module for NixOS lists there what waits for secrets.
-waiting=$(related Wants deploy-ssh-secrets.target) || exit
+waiting=
+[ ! -e /etc/systemd/system/deploy-ssh-secrets.target ] || waiting=$(related Wants deploy-ssh-secrets.target) || exit
 
 # shellcheck disable=SC2046,SC2086 # lists of names
 all=$(describe_uses $(printf '%s\n' $uses $waiting $tried | sort -u)) || exit
@@ -191,7 +192,8 @@ if [ -n "$due" ]; then
 fi
 exec 9>&-
 # Mostly the activation has restarted the units already, and has waited for them.
-if [ "$steady" = 1 ] && [ -z "$due$barred$waiting" ]; then
+case $all in *' restarting '* | *' activating '*) steady=0 ;; esac
+if [ "$steady" = 1 ] && [ "$settle" -gt 0 ] && [ -z "$due$barred$waiting" ]; then
     observe "$toplevel"
     exit
 fi

@@ -33,6 +33,7 @@ const reviewFlake = `{
         { name = "health"; check.run = "sh /root/first"; } ]; };
       checks = node "checks" { before = [ (step "first") ]; after = [ { name = "health"; check.run = "sh /root/second"; } ]; };
       looks = node "looks" { after = [ { name = "health"; check.run = "sh /root/second"; within = "20s"; } ]; };
+      flaky = node "flaky" { inherit after; toplevel = mkToplevel { name = "flaky"; units = units // { "flaky.service" = service "Restart=always\nExecStart=/bin/sleep infinity"; }; }; };
       third = node "third" { inherit after; };
       fourth = node "fourth" { before = after; };
     };
@@ -150,6 +151,12 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		// The check fails at the first two readings, which can come ahead of the steps.
 		deploy(t, ".#looks", ":", "echo >>/run/asked; [ $(wc -l </run/asked) -gt 2 ] || exit; "+breaks, 4, named)
 		deploy(t, ".#looks", ":", ":", 4, "app.service")
+	})
+	play("one crash in a rollback", func(t *testing.T) {
+		deploy(t, ".#flaky", ":", ":", 0)
+		deploy(t, ".#third", ":", ":", 0)
+		w.sh(t, w1, "echo 'systemctl kill -s KILL flaky; sleep 1' >/root/first")
+		has(t, w.call(t, "rollback --settle 1s --json", 4, "").Stdout, "failed during the steps: flaky.service")
 	})
 	play("in a specialisation", func(t *testing.T) {
 		deploy(t, ".#third --specialisation other", ":", ":", 0, `"verdict":"switched"`)
