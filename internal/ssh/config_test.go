@@ -155,6 +155,9 @@ func TestRunDir(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dead, "lock"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Mkdir(dead+"-before-its-lock", 0o700); err != nil {
+		t.Fatal(err)
+	}
 	second, err := NewRunDir(func(name string) string { return env[name] })
 	if err != nil {
 		t.Fatal(err)

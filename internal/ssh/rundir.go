@@ -19,11 +19,10 @@ import (
 // 108 bytes in sockaddr_un, of which ssh takes 17 for a temporary name.
 const maxBase = 40
 
-const (
-	runDirPrefix = "deploy-ssh."
-	// unlockedPrefix is that of a directory that is being made.
-	unlockedPrefix = "deploy-ssh-new."
-)
+const runDirPrefix = "deploy-ssh."
+
+// mostSweeps is how many other runs may remove our new directory before it is locked.
+const mostSweeps = 100
 
 // RunDir is the private directory of one run: generated configuration, pinned
 // keys and control sockets. Its path can be pasted anywhere (see [pasteable]).
@@ -70,7 +69,12 @@ func runDirIn(base string, state bool) (*RunDir, error) {
 		return nil, err
 	}
 	sweep(base)
-	return makeRunDir(base)
+	for try := 0; ; try++ {
+		made, err := makeRunDir(base)
+		if swept := errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.EWOULDBLOCK); !swept || try == mostSweeps {
+			return made, err
+		}
+	}
 }
 
 // room is what a run of some hundred nodes writes into its directory.
@@ -95,10 +99,9 @@ func usable(dir string, file *os.File) error {
 	return os.Remove(trial + ".linked")
 }
 
-// makeRunDir makes a directory that is locked before it has the name by which a
-// sweep finds it: another run may be sweeping at this moment.
+// makeRunDir makes a locked directory. It fails if another run takes that for a dead run's before it is locked.
 func makeRunDir(base string) (*RunDir, error) {
-	path, err := os.MkdirTemp(base, unlockedPrefix)
+	path, err := os.MkdirTemp(base, runDirPrefix)
 	if err != nil {
 		return nil, err
 	}
@@ -109,17 +112,12 @@ func makeRunDir(base string) (*RunDir, error) {
 	if err == nil {
 		err = usable(path, lock)
 	}
-	final := filepath.Join(base, runDirPrefix+strings.TrimPrefix(filepath.Base(path), unlockedPrefix))
-	if err == nil {
-		// A lock goes with the open file, so it outlives the new name. Renaming onto
-		// another run's directory fails, since that is not empty.
-		err = os.Rename(path, final)
-	}
 	if err != nil {
 		_ = os.RemoveAll(path)
+		_ = lock.Close()
 		return nil, err
 	}
-	d := &RunDir{Path: final, lock: lock}
+	d := &RunDir{Path: path, lock: lock}
 	living.Store(d, nil)
 	return d, nil
 }
@@ -178,19 +176,13 @@ func (d *RunDir) Close() error {
 }
 
 // sweep removes directories of runs that are dead: those whose lock is free, and
-// what is an hour old and was never locked.
+// those without a lock that are empty or an hour old.
 func sweep(base string) {
 	ours := func(info fs.FileInfo) bool {
 		stat, ok := info.Sys().(*syscall.Stat_t)
 		return ok && int(stat.Uid) == os.Getuid()
 	}
 	left, _ := filepath.Glob(filepath.Join(base, runDirPrefix+"*"))
-	unlocked, _ := filepath.Glob(filepath.Join(base, unlockedPrefix+"*"))
-	for _, dir := range unlocked {
-		if info, err := os.Lstat(dir); err == nil && info.IsDir() && ours(info) && time.Since(info.ModTime()) > time.Hour {
-			_ = os.RemoveAll(dir)
-		}
-	}
 	for _, dir := range left {
 		info, err := os.Lstat(dir)
 		if err != nil || !info.IsDir() || !ours(info) {
@@ -198,6 +190,7 @@ func sweep(base string) {
 		}
 		lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_RDWR, 0)
 		if err != nil {
+			_ = unix.Rmdir(dir)
 			if errors.Is(err, fs.ErrNotExist) && time.Since(info.ModTime()) > time.Hour {
 				_ = os.RemoveAll(dir)
 			}

@@ -332,7 +332,7 @@ kill -INT -$tofu; wait $tofu; echo "exit code $?"; cat /root/cut`)
 	}
 	w.want("calls", w.sh("cat /root/calls 2>/dev/null; true"), "")
 	w.want("the hosts run", w.runs(), "n1-slow n2-two")
-	if left := w.sh("ls -d /tmp/deploy-ssh.* /tmp/deploy-ssh-new.* 2>/dev/null; true"); left != "" {
+	if left := w.sh("ls -d /tmp/deploy-ssh.* 2>/dev/null; true"); left != "" {
 		t.Errorf("left on the deployer: %s", left)
 	}
 }
