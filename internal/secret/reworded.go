@@ -62,19 +62,44 @@ func allPieces(text string) (all []piece) {
 	return all
 }
 
-// reworded returns what programs make of a secret: a shell's read and its words change blanks, and we write the JSON of a
-// fact anew.
+// reworded returns what programs make of a secret: a shell's read and its words change blanks, dash quotes apostrophes
+// together, and we write the JSON of a fact anew, or compare its values one by one.
 func reworded(text string) []string {
 	line, _ := strings.CutSuffix(text, "\n")
 	others := []string{strings.Trim(line, " \t"), strings.Join(strings.Fields(text), " ")}
+	if strings.Contains(line, "''") || strings.HasSuffix(line, "'") {
+		others = append(others, strings.TrimSuffix(apostrophes.ReplaceAllString(line, `'"$0"'`), "'"))
+	}
 	var value any
 	if json.Unmarshal([]byte(text), &value) == nil {
+		others = append(others, longTexts(value)...)
 		if _, object := value.(map[string]any); object {
 			sorted, _ := json.Marshal(value)
 			others = append(others, string(sorted))
 		}
 	}
 	return besides(line, others...)
+}
+
+var apostrophes = regexp.MustCompile(`'+`)
+
+// longTexts returns the texts in a JSON value. Short ones are mostly common words.
+func longTexts(value any) (all []string) {
+	switch value := value.(type) {
+	case string:
+		if len(value) >= 2*longEnough {
+			return []string{value}
+		}
+	case []any:
+		for _, inner := range value {
+			all = append(all, longTexts(inner)...)
+		}
+	case map[string]any:
+		for _, inner := range value {
+			all = append(all, longTexts(inner)...)
+		}
+	}
+	return all
 }
 
 // cleaned returns what becomes of a secret in output that is made fit for people. Nobody encodes that afterwards. Whoever

@@ -49,3 +49,21 @@ func TestEscapedAndCut(t *testing.T) {
 		}
 	}
 }
+
+func TestQuotesOfDash(t *testing.T) {
+	tooltest.Need(t, "dash")
+	for _, text := range []string{"Canary''Tail", "Canary'", "''Canary", "'Can'ary'''Tail''"} {
+		printed, err := exec.CommandContext(t.Context(), "dash", "-c", `PW=$0; set | grep ^PW=`, text).Output()
+		if got := NewRedactor(New(text)).Text(string(printed)); err != nil || strings.Contains(got, "ary") || strings.Contains(got, "Tail") {
+			t.Errorf("%s is shown as %q: %v", text, got, err)
+		}
+	}
+}
+
+// A check reports each value of a fact that differs.
+func TestValuesOfAJSONSecret(t *testing.T) {
+	r := NewRedactor(New(`{"user":"app","dsn":"Canary12","more":[{"z":"Canary\u00e9x"}]}`))
+	if got, want := r.Text("user: app; dsn: Canary12; z: Canaryéx"), "user: app; dsn: xxxxx; z: xxxxx"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
