@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -118,4 +119,16 @@ func TestGuardOfAnInheritedStep(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOpenStepsAreNotSkippedSilently(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := stepsSite("a", "", "", "")
+		s.nodes["a"].open, s.nodes["a"].holds["pooled"] = []string{"drain"}, false
+		got := s.runSteps(t.Context(), toplevel, "a", "pooled:drain!/", "pooled:enable!", nil)
+		if notes := strings.Join(got.results[0].Notes, "\n"); !strings.Contains(notes, `began "drain", and this one skipped "drain", "enable"`) {
+			t.Errorf("%s: %s", got.verdicts(), notes)
+		}
+	})
 }

@@ -155,8 +155,29 @@ func (d *deployment) forget(ctx context.Context, decision verdict.Decision, open
 		decision.Notes = append(decision.Notes, "all steps are done, but the host still has them noted as open, so the next deploy takes those after the activation again: "+err.Error())
 		return decision
 	}
+	decision.Notes = append(decision.Notes, d.skippedNote()...)
 	decision.Notes = append(decision.Notes, d.goneNote(open)...)
 	return decision
+}
+
+// skippedNote warns that the host forgets an earlier deploy's steps, although guards have skipped some now. One of those may have
+// been meant to return the host to its pool.
+func (d *deployment) skippedNote() []string {
+	var begun, skipped []string
+	for _, open := range d.host.OpenSteps {
+		if step, _ := d.stepNamed(open.Name); !step.Undo.IsZero() && !slices.Contains(begun, step.Name) {
+			begun = append(begun, step.Name)
+		}
+	}
+	for _, t := range d.stepping.taken {
+		if t.State == steps.Skipped {
+			skipped = append(skipped, t.Name)
+		}
+	}
+	if len(begun) == 0 || len(skipped) == 0 {
+		return nil
+	}
+	return []string{"an earlier deploy began " + quoted(begun) + ", and this one skipped " + quoted(skipped) + "; nothing was undone, so check what the steps have left"}
 }
 
 // goneNote names open steps that the map no longer has. The host forgets them with its other steps, so this may be the last that
@@ -292,7 +313,7 @@ func (d *deployment) leftOpen(open []string) string {
 		if step, ok := d.stepNamed(name); ok && !step.Undo.IsZero() {
 			doubt := ""
 			if d.barred(name) {
-				doubt = fmt.Sprintf("if %q was really begun, which only the host says, then ", name)
+				doubt = fmt.Sprintf("if you know that %q ran (the host claims so, but its when may exclude this node), then ", name)
 			}
 			commands = append(commands, doubt+d.byHand(step))
 		}

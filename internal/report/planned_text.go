@@ -157,7 +157,7 @@ func (p *page) changing(n Planned) {
 
 // remarks shows the problems of a node that is as wanted.
 func (p *page) remarks(n Planned) {
-	if n.Verdict == verdict.Unchanged && len(n.LeftOut) == 0 && len(n.NeedsReboot) == 0 && len(n.Warnings) == 0 && len(n.Steps) == 0 && (n.Now == nil || len(n.Now.FailedUnits)+len(n.Now.Restarting) == 0) {
+	if n.Verdict == verdict.Unchanged && len(n.LeftOut) == 0 && len(n.NeedsReboot) == 0 && len(n.Warnings) == 0 && len(n.Steps) == 0 && (n.Now == nil || len(n.Now.FailedUnits) == 0) {
 		return
 	}
 	what := "as wanted"
@@ -252,9 +252,6 @@ func (p *page) state(n Planned) {
 	if n.Now != nil {
 		if len(n.Now.FailedUnits) > 0 {
 			p.line("failed now", "%s", strings.Join(n.Now.FailedUnits, ", "))
-		}
-		if len(n.Now.Restarting) > 0 {
-			p.line("unsteady", "%s", n.Now.Restarts())
 		}
 		if n.Now.LockHolder != "" {
 			p.line("lock", "held by %s", n.Now.LockHolder)
