@@ -70,9 +70,9 @@ func reworded(text string) []string {
 	if strings.Contains(line, "''") || strings.HasSuffix(line, "'") {
 		others = append(others, strings.TrimSuffix(apostrophes.ReplaceAllString(line, `'"$0"'`), "'"))
 	}
+	others = append(others, jsonValues(text)...)
 	var value any
 	if json.Unmarshal([]byte(text), &value) == nil {
-		others = append(others, longTexts(value)...)
 		if _, object := value.(map[string]any); object {
 			sorted, _ := json.Marshal(value)
 			others = append(others, string(sorted))
@@ -83,20 +83,24 @@ func reworded(text string) []string {
 
 var apostrophes = regexp.MustCompile(`'+`)
 
-// longTexts returns the texts in a JSON value. Short ones are mostly common words.
-func longTexts(value any) (all []string) {
-	switch value := value.(type) {
-	case string:
-		if len(value) >= 2*longEnough {
-			return []string{value}
-		}
-	case []any:
-		for _, inner := range value {
-			all = append(all, longTexts(inner)...)
-		}
-	case map[string]any:
-		for _, inner := range value {
-			all = append(all, longTexts(inner)...)
+// jsonStart matches a text that begins like JSON. jsonText matches a string there, with the colon of a key.
+var (
+	jsonStart = regexp.MustCompile(`^\x{FEFF}?\s*[{["]`)
+	jsonText  = regexp.MustCompile(`("((?:[^"\\]|\\.)*)")(\s*:)?`)
+)
+
+// jsonValues returns the texts in JSON, as written and as meant. It doesn't parse the whole, because other programs accept more
+// than Go does. Short texts are mostly common words.
+func jsonValues(text string) (all []string) {
+	if !jsonStart.MatchString(text) {
+		return nil
+	}
+	for _, found := range jsonText.FindAllStringSubmatch(text, -1) {
+		quoted, written, colon := found[1], found[2], found[3]
+		meant := written
+		_ = json.Unmarshal([]byte(quoted), &meant)
+		if colon == "" && len(meant) >= 2*longEnough {
+			all = append(append(all, written, meant), cleaned(meant)...)
 		}
 	}
 	return all

@@ -66,4 +66,16 @@ func TestValuesOfAJSONSecret(t *testing.T) {
 	if got, want := r.Text("user: app; dsn: Canary12; z: Canaryéx"), "user: app; dsn: xxxxx; z: xxxxx"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
+	for text, printed := range map[string]string{
+		"\uFEFF" + `{"p":"Canary12"}`: "Canary12",
+		`{"n":1e999,"p":"Canary12"}`:  "Canary12",
+		`{"p":"Canary12","p":"x"}`:    "Canary12",
+		"{}\n" + `{"p":"Canary12"}`:   "Canary12",
+		"[\"Can\xe4ry12\"]":           Plain("Can\xe4ry12"),
+		`["Cana\try12"]`:              OneLine("Cana\try12"),
+	} {
+		if got := NewRedactor(New(text)).Text(printed); got != Mark {
+			t.Errorf("of %q, %q is shown", text, got)
+		}
+	}
 }
