@@ -45,14 +45,23 @@ func echo(text string) string {
 	})
 }
 
-// allPieces are those of a secret and of all that becomes of it before a redactor sees it.
-func allPieces(text string) (all []piece) {
+// allPieces are those of a secret and of the values in it. Programs print a value alone, and so does a check that compares a fact.
+func allPieces(text string) []piece {
+	all := printedPieces(text)
+	for _, value := range besides(text, slices.Concat(assigned(text), assigned(echo(text)), jsonValues(text))...) {
+		all = append(all, printedPieces(value)...)
+	}
+	return all
+}
+
+// printedPieces are those of a text and of all that becomes of it before a redactor sees it.
+func printedPieces(text string) (all []piece) {
 	texts := []string{text}
 	if echoed := echo(text); echoed != text && len(echoed) >= longEnough && utf8.ValidString(text) {
 		texts = append(texts, echoed)
 	}
 	for _, text := range texts {
-		for _, printed := range slices.Concat([]string{text}, assigned(text), reworded(text)) {
+		for _, printed := range append([]string{text}, reworded(text)...) {
 			all = append(all, pieces(printed, encoded)...)
 		}
 		for _, shown := range cleaned(text) {
@@ -63,14 +72,13 @@ func allPieces(text string) (all []piece) {
 }
 
 // reworded returns what programs make of a secret: a shell's read and its words change blanks, dash quotes apostrophes
-// together, and we write the JSON of a fact anew, or compare its values one by one.
+// together, and we write the JSON of a fact anew.
 func reworded(text string) []string {
 	line, _ := strings.CutSuffix(text, "\n")
 	others := []string{strings.Trim(line, " \t"), strings.Join(strings.Fields(text), " ")}
 	if strings.Contains(line, "''") || strings.HasSuffix(line, "'") {
 		others = append(others, strings.TrimSuffix(apostrophes.ReplaceAllString(line, `'"$0"'`), "'"))
 	}
-	others = append(others, jsonValues(text)...)
 	var value any
 	if json.Unmarshal([]byte(text), &value) == nil {
 		if _, object := value.(map[string]any); object {
@@ -100,7 +108,7 @@ func jsonValues(text string) (all []string) {
 		meant := written
 		_ = json.Unmarshal([]byte(quoted), &meant)
 		if colon == "" && len(meant) >= 2*longEnough {
-			all = append(append(all, written, meant), cleaned(meant)...)
+			all = append(all, written, meant)
 		}
 	}
 	return all

@@ -72,6 +72,8 @@ func TestValuesOfAJSONSecret(t *testing.T) {
 		`{"p":"Canary12","p":"x"}`:    "Canary12",
 		"{}\n" + `{"p":"Canary12"}`:   "Canary12",
 		"[\"Can\xe4ry12\"]":           Plain("Can\xe4ry12"),
+		`["Cana  ry12"]`:              "Cana ry12",
+		`["Cana\\\\ry12\\a!"]`:        "Cana\\ry12\a!",
 		`["Cana\try12"]`:              OneLine("Cana\try12"),
 	} {
 		if got := NewRedactor(New(text)).Text(printed); got != Mark {
