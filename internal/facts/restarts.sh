@@ -1,7 +1,7 @@
 # Finds services that systemd restarts. One in a crash loop looks healthy for most of the time.
 
-# Two of systemd's messages, as the journal's fields.
-restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3 reload_message=MESSAGE_ID=7b05ebc668384222baa8881179cfda54
+# systemd's message about a restart, as a field of the journal.
+restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3
 
 # logged_units MINUTES MESSAGE...: prints the units about which systemd has logged one of these in the last minutes.
 # Reading only the newest file of the journal takes 15 ms.

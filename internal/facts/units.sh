@@ -63,7 +63,7 @@ list_units() { timeout 60 systemctl --all --plain --no-legend --no-pager --full 
 # RestartMode=direct renews a unit's link. The journal can lose lines, so those count, too, that await_steady has waited for.
 stirred() {
     for unit in ${awaited:-}; do printf '%s\n' "$unit"; done
-    logged_units 1 "$restart_message" "$reload_message"
+    logged_units 1 "$restart_message" MESSAGE_ID=7b05ebc668384222baa8881179cfda54
 }
 
 # describe_states UNIT...: what unit_states says of these units, as systemctl prints it.

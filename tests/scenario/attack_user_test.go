@@ -148,7 +148,7 @@ exit-status 0
 		// The user of a service writes to the system's journal.
 		got := w.sh(t, w.web1, string(functions)+`systemctl reload ssh
 printf 'MESSAGE=Reloaded\nMESSAGE_ID=7b05ebc668384222baa8881179cfda54\nUNIT=forged.service\n' | runuser -u daemon -- logger --journald
-await 'journalctl -q UNIT=forged.service | grep -q .'; logged_units 1 $reload_message`)
+await 'journalctl -q UNIT=forged.service | grep -q .'; logged_units 1 MESSAGE_ID=7b05ebc668384222baa8881179cfda54`)
 		if has(t, got, "ssh.service"); strings.Contains(got, "forged") {
 			t.Errorf("her line counts:\n%s", got)
 		}
