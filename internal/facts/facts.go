@@ -102,7 +102,7 @@ func ObserveBooted(toplevel string, settle time.Duration) string {
 }
 
 // Failures is a script that reads only who a host is and which units have failed. Services in a crash loop count as failed.
-var Failures = Functions + UnitFunctions + "scope=recent\nunits\nfailures\n" + Identify
+var Failures = Functions + UnitFunctions + "scope=recent toplevel=\nunits\nfailures\n" + Identify
 
 // ObserveSteady is [Observe] when services are steady, or at once if settle is 0. Services in a crash loop count as failed.
 // It also waits for those whose slow start began in the time since.
