@@ -57,6 +57,21 @@ func TestLockoutWithoutAnActivation(t *testing.T) {
 	})
 }
 
+// breakAfter makes these checks fail when a step has ended, as the action of another node can.
+func breakAfter(step string, holds map[string]bool, checks ...string) func(*Fleet) {
+	return func(f *Fleet) {
+		f.Emit = func(r report.Record) {
+			if r.Phase == nil || r.Phase.Step != step {
+				return
+			}
+			for _, check := range checks {
+				holds[check] = false
+			}
+			f.acted.Add(1)
+		}
+	}
+}
+
 // A step that acts against the first reading of its check makes the later checks due, too.
 func TestUnforeseenAction(t *testing.T) {
 	toplevel := system(t, "new")
@@ -66,14 +81,7 @@ func TestUnforeseenAction(t *testing.T) {
 		s.runSteps(t.Context(), toplevel, "a", "", "", nil)
 		holds := s.nodes["a"].holds
 		holds["slow"], holds["conf"], holds["health"] = true, true, true
-		got := s.runSteps(t.Context(), toplevel, "a", "", after, func(f *Fleet) {
-			f.Emit = func(r report.Record) {
-				if r.Phase != nil && r.Phase.Step == "slow" {
-					holds["conf"], holds["health"] = false, false
-					f.acted.Add(1) // as by another node
-				}
-			}
-		})
+		got := s.runSteps(t.Context(), toplevel, "a", "", after, breakAfter("slow", holds, "conf", "health"))
 		if got.verdicts() != "a after-failed" {
 			t.Error(got.verdicts())
 		}
@@ -88,14 +96,7 @@ func TestRequirementBeforeAnUnforeseenAction(t *testing.T) {
 		s := stepsSite("a", "", after, "")
 		s.runSteps(t.Context(), toplevel, "a", "", "", nil)
 		holds := s.nodes["a"].holds
-		got := s.runSteps(t.Context(), toplevel, "a", "", after, func(f *Fleet) {
-			f.Emit = func(r report.Record) {
-				if r.Phase != nil && r.Phase.Step == "slow" {
-					holds["health"], holds["conf"], holds["pool"] = false, false, false
-					f.acted.Add(1) // as by another node
-				}
-			}
-		})
+		got := s.runSteps(t.Context(), toplevel, "a", "", after, breakAfter("slow", holds, "health", "conf", "pool"))
 		if got.verdicts() != "a after-failed" || holds["pool"] {
 			t.Errorf("%s; in the pool: %t", got.verdicts(), holds["pool"])
 		}

@@ -1,11 +1,11 @@
 package scenario_test
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/diagnosis"
+	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -141,14 +141,10 @@ exit-status 0
 	})
 
 	t.Run("logs as systemd does", func(t *testing.T) {
-		functions, err := os.ReadFile("../../internal/facts/restarts.sh")
-		if err != nil {
-			t.Fatal(err)
-		}
 		// The user of a service writes to the system's journal.
-		got := w.sh(t, w.web1, string(functions)+`systemctl reload ssh
+		got := w.sh(t, w.web1, facts.Functions+facts.UnitFunctions+`systemctl reload ssh
 printf 'MESSAGE=Reloaded\nMESSAGE_ID=7b05ebc668384222baa8881179cfda54\nUNIT=forged.service\n' | runuser -u daemon -- logger --journald
-await 'journalctl -q UNIT=forged.service | grep -q .'; logged_units 1 MESSAGE_ID=7b05ebc668384222baa8881179cfda54`)
+await 'journalctl -q UNIT=forged.service | grep -q .'; stirred`)
 		if has(t, got, "ssh.service"); strings.Contains(got, "forged") {
 			t.Errorf("her line counts:\n%s", got)
 		}
