@@ -131,6 +131,9 @@ func boot(t *testing.T, w *world) {
 		if got := h.current(t); got != "init-script" {
 			t.Errorf("runs %s after a reboot, want init-script", got)
 		}
+		if h.do(t, "systemctl is-active nginx").Code == 0 {
+			t.Error("nginx runs after a reboot, although only the previous system wanted it")
+		}
 	})
 
 	t.Run("no boot entry", func(t *testing.T) {

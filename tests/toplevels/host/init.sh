@@ -9,6 +9,12 @@ echo "booting system configuration $systemConfig"
 ln -sfn "$systemConfig" /run/booted-system
 mkdir -p /nix/var/nix/gcroots
 ln -sfn /run/booted-system /nix/var/nix/gcroots/booted-system
+shopt -s nullglob
+wanted=(/etc/static/systemd/system/*.wants/*)
 NIXOS_ACTION=boot "$systemConfig/activate" "$systemConfig"
+# systemd has queued what the previous system wanted, and would start Debian's unit of such a name.
+for link in "${wanted[@]}"; do
+  [ -L "$link" ] || systemctl stop --no-block "${link##*/}"
+done
 systemctl daemon-reload
 [ "${1:-}" = no-start ] || systemctl start --no-block multi-user.target default.target
