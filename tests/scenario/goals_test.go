@@ -66,6 +66,13 @@ echo 'asked ALL=(ALL) ALL' >/etc/sudoers.d/asked; chmod 440 /etc/sudoers.d/*`); 
 		t.Fatal(err)
 	}
 	login := on(r.Deployer, "(ssh -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -p 2201 plain@web1 sleep 1000 >/dev/null 2>&1 </dev/null &)")
+	// logind ends the previous row's user ten seconds after the logout. During a switch, that would cause a second try.
+	loginAlone := func(ctx context.Context) error {
+		if err := login(ctx); err != nil {
+			return err
+		}
+		return sh("await '! loginctl show-user sudoer'; await 'pgrep -u plain sleep'")(ctx)
+	}
 	const crash = "u=user@$(id -u plain).service; await \"systemctl is-active $u\"; systemctl kill --kill-whom=main -s KILL $u; " +
 		"await \"systemctl is-failed $u\""
 	play(t, w, web1, []row{
@@ -84,7 +91,7 @@ echo 'asked ALL=(ALL) ALL' >/etc/sudoers.d/asked; chmod 440 /etc/sudoers.d/*`); 
 			}
 			return nil
 		}},
-		{fault: "a user's systemd crashes after the activation", attribute: "good", flags: "--settle 6s", before: login, at: "^restarting sysinit-reactivation", during: on(web1, "sleep 2; "+crash),
+		{fault: "a user's systemd crashes after the activation", attribute: "good", flags: "--settle 6s", before: loginAlone, at: "^restarting sysinit-reactivation", during: on(web1, "sleep 2; "+crash),
 			want: verdict.Switched, note: "user@"},
 		{fault: "a user's systemd has crashed, and he is logged in", attribute: "other", want: verdict.Switched, note: "own systemd does not run: plain"},
 	})
