@@ -143,8 +143,12 @@ func (r Redactor) find(text string) []span {
 			}
 		}
 	}
+	mayBeForeign := len(r.others) > 0 && strings.ContainsFunc(text, func(c rune) bool { return c >= utf8.RuneSelf || strings.ContainsRune(`\%&`, c) })
 	for _, i := range r.others {
 		p := &r.pieces[i]
+		if !mayBeForeign && p.from < p.to && p.of.text[p.from] >= utf8.RuneSelf {
+			continue // a word in another script would be tried at each place
+		}
 		anchor := p.of.text[p.anchor : p.anchor+p.anchored]
 		for at := 0; at <= len(text); at++ {
 			next := strings.Index(text[at:], anchor) // an empty one is everywhere

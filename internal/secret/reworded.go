@@ -48,8 +48,22 @@ func echo(text string) string {
 // allPieces are those of a secret and of the values in it. Programs print a value alone, and so does a check that compares a fact.
 func allPieces(text string) []piece {
 	all := printedPieces(text)
-	for _, value := range besides(text, slices.Concat(assigned(text), assigned(echo(text)), jsonValues(text))...) {
+	for _, value := range besides(text, valuesIn(text, deepestJSON)...) {
 		all = append(all, printedPieces(value)...)
+	}
+	return all
+}
+
+// deepestJSON is how many levels of JSON within the strings of JSON count. Secret managers wrap what they keep.
+const deepestJSON = 3
+
+// valuesIn returns the parts of a text that are secrets of their own.
+func valuesIn(text string, levels int) []string {
+	all := append(assigned(text), assigned(echo(text))...)
+	if levels > 0 {
+		for _, value := range besides(text, jsonValues(text)...) {
+			all = append(append(all, value), valuesIn(value, levels-1)...)
+		}
 	}
 	return all
 }
@@ -91,10 +105,12 @@ func reworded(text string) []string {
 
 var apostrophes = regexp.MustCompile(`'+`)
 
-// jsonStart matches a text that begins like JSON. jsonText matches a string there, with the colon of a key.
+// jsonStart matches a text that begins like JSON. jsonText matches a string there, with the colon of a key, or a comment.
+// commonWord matches values such as "postgres", which also stand in the names of units and in commands to paste.
 var (
-	jsonStart = regexp.MustCompile(`^\x{FEFF}?\s*[{["]`)
-	jsonText  = regexp.MustCompile(`("((?:[^"\\]|\\.)*)")(\s*:)?`)
+	jsonStart  = regexp.MustCompile(`^\x{FEFF}?\s*(?:[{["]|/[/*])`)
+	jsonText   = regexp.MustCompile(`("((?:[^"\\]|\\.)*)")(\s*:)?|//.*|/\*(?s:.*?)\*/`)
+	commonWord = regexp.MustCompile(`^[a-z]{0,12}$`)
 )
 
 // jsonValues returns the texts in JSON, as written and as meant. It doesn't parse the whole, because other programs accept more
@@ -107,7 +123,7 @@ func jsonValues(text string) (all []string) {
 		quoted, written, colon := found[1], found[2], found[3]
 		meant := written
 		_ = json.Unmarshal([]byte(quoted), &meant)
-		if colon == "" && len(meant) >= 2*longEnough {
+		if colon == "" && len(strings.TrimSpace(meant)) >= 2*longEnough && !commonWord.MatchString(meant) {
 			all = append(all, written, meant)
 		}
 	}

@@ -67,17 +67,30 @@ func TestValuesOfAJSONSecret(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 	for text, printed := range map[string]string{
-		"\uFEFF" + `{"p":"Canary12"}`: "Canary12",
-		`{"n":1e999,"p":"Canary12"}`:  "Canary12",
-		`{"p":"Canary12","p":"x"}`:    "Canary12",
-		"{}\n" + `{"p":"Canary12"}`:   "Canary12",
-		"[\"Can\xe4ry12\"]":           Plain("Can\xe4ry12"),
-		`["Cana  ry12"]`:              "Cana ry12",
-		`["Cana\\\\ry12\\a!"]`:        "Cana\\ry12\a!",
-		`["Cana\try12"]`:              OneLine("Cana\try12"),
+		"\uFEFF" + `{"p":"Canary12"}`:               "Canary12",
+		`{"SecretString":"{\"p\":\"Canary12\"}"}`:   "Canary12",
+		`{"dsn":"postgres:\/\/app:Canary12@db\/x"}`: "Canary12",
+		"// 5\" disk\n" + `{/* " */"p":"Canary12"}`: "Canary12",
+		`{"password":"swordfish"}`:                  "swordfish",
+		`["correcthorsebattery"]`:                   "correcthorsebattery",
+		`["Иван"]`:                                  "%D0%98%D0%B2%D0%B0%D0%BD",
+		`{"n":1e999,"p":"Canary12"}`:                "Canary12",
+		`{"p":"Canary12","p":"x"}`:                  "Canary12",
+		"{}\n" + `{"p":"Canary12"}`:                 "Canary12",
+		"[\"Can\xe4ry12\"]":                         Plain("Can\xe4ry12"),
+		`["Cana  ry12"]`:                            "Cana ry12",
+		`["Cana\\\\ry12\\a!"]`:                      "Cana\\ry12\a!",
+		`["Cana\try12"]`:                            OneLine("Cana\try12"),
 	} {
 		if got := NewRedactor(New(text)).Text(printed); got != Mark {
 			t.Errorf("of %q, %q is shown", text, got)
 		}
+	}
+}
+
+func TestCommonWordsOfAJSONSecretStay(t *testing.T) {
+	const text = "postgresql.service: exit 1; deploy-ssh /srv/production#nodes"
+	if got := NewRedactor(New(`{"user":"postgres","stage":"production","n":"       1"}`)).Text(text); got != text {
+		t.Errorf("%s, want %s", got, text)
 	}
 }
