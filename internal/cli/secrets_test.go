@@ -15,7 +15,11 @@ import (
 	"filippo.io/age"
 	"github.com/sourcegraph/conc"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
@@ -299,5 +303,20 @@ func TestRollbackHidesSecrets(t *testing.T) {
 	}
 	if got := p.hidden.redactor().Text("from stdin, asked"); got != "xxxxx, asked" {
 		t.Errorf("the log shows %q", got)
+	}
+}
+
+// A secret's values can be parts of names. An apply would call a plan with other names stale.
+func TestPlanKeepsTheNamesOfTheMap(t *testing.T) {
+	own := []secret.Secret{secret.New(`{"database":"shop-prod"}`)}
+	h := hidden{given: map[string][]secret.Secret{"web": own}}
+	h.add(own, []nodemap.Node{{Name: "web", Before: []nodemap.Step{{Name: "dump shop-prod"}}, Secrets: map[string]nodemap.Secret{"shop-prod.json": {}}}})
+	h.add([]secret.Secret{secret.New("a password for sudo")}, []nodemap.Node{{Name: "web"}})
+	got := h.planned(report.Planned{
+		Node: "web", BuildHost: "shop-prod-builder", Reason: "no shop-prod", Steps: []steps.Planned{{Name: "dump shop-prod"}},
+		Secrets: []report.PlannedSecret{{Secret: host.Secret{Name: "shop-prod.json"}}},
+	})
+	if got.Steps[0].Name != "dump shop-prod" || got.Secrets[0].Name != "shop-prod.json" || got.BuildHost != "shop-prod-builder" || got.Reason != "no xxxxx" {
+		t.Errorf("the plan has %+v", got)
 	}
 }

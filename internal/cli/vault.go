@@ -101,7 +101,7 @@ type hidden struct {
 	given map[string][]secret.Secret
 }
 
-// add hides more secrets. The names of nodes stay as they are.
+// add hides more secrets. The names of nodes, steps and secrets stay as they are: programs and plans go by them.
 func (h *hidden) add(secrets []secret.Secret, nodes []nodemap.Node) {
 	if h == nil || len(secrets) == 0 {
 		return
@@ -109,10 +109,18 @@ func (h *hidden) add(secrets []secret.Secret, nodes []nodemap.Node) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.all = append(h.all, secrets...)
-	h.known, h.names = secret.NewRedactor(h.all...), map[string]bool{}
+	names := map[string]bool{} // readers keep the old map without the lock
+	maps.Copy(names, h.names)
 	for _, node := range nodes {
-		h.names[node.Name] = true
+		names[node.Name] = true
+		for name := range node.Secrets {
+			names[name] = true
+		}
+		for _, step := range slices.Concat(node.Before, node.After, node.DuringReboot) {
+			names[step.Name] = true
+		}
 	}
+	h.known, h.names = secret.NewRedactor(h.all...), names
 }
 
 // addVault is add for the secrets of these nodes.

@@ -25,10 +25,11 @@ func Fits(p report.Planned) error {
 	return err
 }
 
-// Redact is [secret.In] for a record. It keeps the ids and systems with which an apply compares the host: a weak secret
-// can be a part of one by chance.
+// Redact is [secret.In] for a record. It keeps the build host, and the ids and systems with which an apply compares the host: a weak
+// secret can be a part of one by chance.
 func Redact(r secret.Redactor, p report.Planned, names map[string]bool) report.Planned {
 	clean := secret.In(r, p, names)
+	clean.BuildHost = p.BuildHost
 	if now := clean.Now; now != nil {
 		now.Identity, now.Running, now.Profile, now.BootEntry = p.Now.Identity, p.Now.Running, p.Now.Profile, p.Now.BootEntry
 	}
