@@ -253,6 +253,9 @@ func (p *page) state(n Planned) {
 		if len(n.Now.FailedUnits) > 0 {
 			p.line("failed now", "%s", strings.Join(n.Now.FailedUnits, ", "))
 		}
+		if len(n.Now.Restarting) > 0 && !slices.Contains(n.Warnings, n.Now.Restarts()) {
+			p.line("warning", "%s", n.Now.Restarts())
+		}
 		if n.Now.LockHolder != "" {
 			p.line("lock", "held by %s", n.Now.LockHolder)
 		}

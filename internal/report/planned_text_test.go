@@ -96,3 +96,16 @@ func TestPlannedPatches(t *testing.T) {
 		}
 	}
 }
+
+// The probe warns only about a host that is as wanted.
+func TestPlanNamesRestartsOnce(t *testing.T) {
+	now := &PlannedHost{State: host.State{Restarting: []string{"loop.service"}}}
+	for _, n := range []Planned{
+		{Node: "a", Now: now, Actions: []verdict.Action{verdict.ActActivate}},
+		{Node: "a", Now: now, Verdict: verdict.Unchanged, Warnings: []string{now.Restarts()}},
+	} {
+		if text := plannedText([]Planned{n}, Summary{}, screen{}); strings.Count(text, "loop.service") != 1 {
+			t.Errorf("want the service once:\n%s", text)
+		}
+	}
+}
