@@ -65,10 +65,13 @@ func (d *deployment) watch(ctx context.Context, part steps.Part) error {
 	return d.retry(ctx, func() error { return d.actor().Remember(ctx) })
 }
 
+// recentProbe is how long a probe serves as the baseline of the steps. A unit that fails meanwhile counts against them.
+const recentProbe = 10 * time.Second
+
 // failuresNow reads the failed units, unless no step has acted since a recent probe that found all of them well.
 func (d *deployment) failuresNow(ctx context.Context) (host.Host, error) {
 	well := len(d.host.FailedUnits)+len(d.host.Restarting) == 0 && d.host.UnitsUnread == ""
-	if well && d.reviewing.part == "" && !d.lost && time.Since(d.triedAt) <= longSupply {
+	if well && d.reviewing.part == "" && !d.lost && time.Since(d.triedAt) <= recentProbe {
 		return d.host, nil
 	}
 	return d.reread(ctx, remote.Script{Doing: "reading the host's units", Text: facts.Failures, Timeout: 2 * time.Minute})

@@ -124,12 +124,19 @@ func TestGuardOfAnInheritedStep(t *testing.T) {
 
 func TestOpenStepsAreNotSkippedSilently(t *testing.T) {
 	toplevel := system(t, "new")
-	synctest.Test(t, func(t *testing.T) {
-		s := stepsSite("a", "", "", "")
-		s.nodes["a"].open, s.nodes["a"].holds["pooled"] = []string{"drain"}, false
-		got := s.runSteps(t.Context(), toplevel, "a", "pooled:drain!/", "pooled:enable!", nil)
-		if notes := strings.Join(got.results[0].Notes, "\n"); !strings.Contains(notes, `began "drain", and this one skipped "drain", "enable"`) {
-			t.Errorf("%s: %s", got.verdicts(), notes)
-		}
-	})
+	for _, tt := range []struct{ before, after, want string }{
+		{"pooled:drain!/", "pooled:enable!", `"drain", "enable"`},
+		{"pooled:drain!", "pooled:enable!", `"drain", "enable"`},
+		{"pooled:snapshot! drain!/", "enable!", ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := stepsSite("a", "", "", "")
+			s.nodes["a"].open, s.nodes["a"].holds["pooled"] = []string{"drain"}, false
+			got := s.runSteps(t.Context(), toplevel, "a", tt.before, tt.after, nil)
+			_, note, _ := strings.Cut(strings.Join(got.results[0].Notes, "\n"), `began "drain", and this one skipped `)
+			if skipped, _, _ := strings.Cut(note, ";"); skipped != tt.want {
+				t.Errorf("%+v: %s: %q", tt, got.verdicts(), got.results[0].Notes)
+			}
+		})
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
@@ -26,7 +25,7 @@ func (d *deployment) takeStep(ctx context.Context, part steps.Part, step nodemap
 		if earlier.Name == step.Name {
 			break
 		}
-		if earlier.Acts() || slices.ContainsFunc(d.stepping.taken, func(t steps.Taken) bool { return t.Name == earlier.Name }) {
+		if earlier.Acts() || d.takenStep(earlier.Name) != nil {
 			continue
 		}
 		if o := d.takeStep(ctx, part, earlier); o.end != nil {

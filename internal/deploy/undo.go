@@ -136,12 +136,20 @@ func (d *deployment) complete(decision verdict.Decision, last string) bool {
 	return d.untaken() == ""
 }
 
+// takenStep is this deploy's record of a step; nil if it has not come to that step.
+func (d *deployment) takenStep(name string) *steps.Taken {
+	i := slices.IndexFunc(d.stepping.taken, func(t steps.Taken) bool { return t.Name == name })
+	if i < 0 {
+		return nil
+	}
+	return &d.stepping.taken[i]
+}
+
 // untaken is a step that is due and not done; empty if all are.
 func (d *deployment) untaken() string {
 	for _, part := range steps.Parts {
 		for _, step := range d.due(part) {
-			i := slices.IndexFunc(d.stepping.taken, func(t steps.Taken) bool { return t.Name == step.Name })
-			if i < 0 || d.stepping.taken[i].State == steps.Failed {
+			if t := d.takenStep(step.Name); t == nil || t.State == steps.Failed {
 				return step.Name
 			}
 		}
@@ -165,12 +173,12 @@ func (d *deployment) forget(ctx context.Context, decision verdict.Decision, open
 func (d *deployment) skippedNote() []string {
 	var begun, skipped []string
 	for _, open := range d.host.OpenSteps {
-		if step, _ := d.stepNamed(open.Name); !step.Undo.IsZero() && !slices.Contains(begun, step.Name) {
-			begun = append(begun, step.Name)
+		if d.inMap(open.Name) && !slices.Contains(begun, open.Name) {
+			begun = append(begun, open.Name)
 		}
 	}
 	for _, t := range d.stepping.taken {
-		if t.State == steps.Skipped {
+		if t.State == steps.Skipped && (t.Part == steps.After || slices.Contains(begun, t.Name)) {
 			skipped = append(skipped, t.Name)
 		}
 	}
@@ -267,12 +275,10 @@ func (d *deployment) undoStep(ctx context.Context, step nodemap.Step) error {
 	}
 	d.seconds += took
 	d.emit(report.Record{Phase: record})
-	i := slices.IndexFunc(d.stepping.taken, func(t steps.Taken) bool { return t.Name == step.Name })
-	if i < 0 {
+	if d.takenStep(step.Name) == nil {
 		d.stepping.taken = append(d.stepping.taken, steps.Taken{Name: step.Name, Module: step.Module, Changed: true})
-		i = len(d.stepping.taken) - 1
 	}
-	d.stepping.taken[i].State = state
+	d.takenStep(step.Name).State = state
 	return err
 }
 
