@@ -105,12 +105,16 @@ func reworded(text string) []string {
 
 var apostrophes = regexp.MustCompile(`'+`)
 
-// jsonStart matches a text that begins like JSON. jsonText matches a string there, with the colon of a key, or a comment.
-// commonWord matches values such as "postgres", which also stand in the names of units and in commands to paste.
+// jsonString matches a string, with the colon of a key.
+const jsonString = `("((?:[^"\\]|\\.)*)")(\s*:)?`
+
 var (
-	jsonStart  = regexp.MustCompile(`^\x{FEFF}?\s*(?:[{["]|/[/*])`)
-	jsonText   = regexp.MustCompile(`("((?:[^"\\]|\\.)*)")(\s*:)?|//.*|/\*(?s:.*?)\*/`)
-	commonWord = regexp.MustCompile(`^[a-z]{0,12}$`)
+	// jsonStart matches a text that begins like JSON.
+	jsonStart = regexp.MustCompile(`^\x{FEFF}?\s*(?:[{["]|/[/*])`)
+	// A comment can have a lone quote, and what looks like one can have values. So we read both ways.
+	jsonReadings = []*regexp.Regexp{regexp.MustCompile(jsonString), regexp.MustCompile(jsonString + `|//.*|/\*(?s:.*?)\*/`)}
+	// commonWord matches members such as "user": "postgres", whose value also stands in units and in commands to paste.
+	commonWord = regexp.MustCompile(`"(?:user|username|name|database|dbname|host|engine|type|env|environment|stage)"\s*:\s*"[a-z]{1,12}"`)
 )
 
 // jsonValues returns the texts in JSON, as written and as meant. It doesn't parse the whole, because other programs accept more
@@ -119,12 +123,15 @@ func jsonValues(text string) (all []string) {
 	if !jsonStart.MatchString(text) {
 		return nil
 	}
-	for _, found := range jsonText.FindAllStringSubmatch(text, -1) {
-		quoted, written, colon := found[1], found[2], found[3]
-		meant := written
-		_ = json.Unmarshal([]byte(quoted), &meant)
-		if colon == "" && len(strings.TrimSpace(meant)) >= 2*longEnough && !commonWord.MatchString(meant) {
-			all = append(all, written, meant)
+	text = commonWord.ReplaceAllString(text, `""`)
+	for _, reading := range jsonReadings {
+		for _, found := range reading.FindAllStringSubmatch(text, -1) {
+			quoted, written, colon := found[1], found[2], found[3]
+			meant := written
+			_ = json.Unmarshal([]byte(quoted), &meant)
+			if colon == "" && len(meant) >= 2*longEnough && len(strings.TrimSpace(meant)) >= longEnough {
+				all = append(all, written, meant)
+			}
 		}
 	}
 	return all
