@@ -127,6 +127,7 @@ func TestOpenStepsAreNotSkippedSilently(t *testing.T) {
 	for _, tt := range []struct{ before, after, want string }{
 		{"pooled:drain!/", "pooled:enable!", `"drain", "enable"`},
 		{"pooled:drain!", "pooled:enable!", `"drain", "enable"`},
+		{"drain!/ pooled:enable!", "", `"enable"`},
 		{"pooled:snapshot! drain!/", "enable!", ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {

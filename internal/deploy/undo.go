@@ -177,8 +177,10 @@ func (d *deployment) skippedNote() []string {
 			begun = append(begun, open.Name)
 		}
 	}
+	reached := false // an earlier step can't finish what these began
 	for _, t := range d.stepping.taken {
-		if t.State == steps.Skipped && (t.Part == steps.After || slices.Contains(begun, t.Name)) {
+		reached = reached || t.Part == steps.After || slices.Contains(begun, t.Name)
+		if reached && t.State == steps.Skipped && t.Part != steps.DuringReboot {
 			skipped = append(skipped, t.Name)
 		}
 	}
