@@ -163,7 +163,7 @@ func TestSecrets(t *testing.T) {
 		{"the system is as wanted", "db:changed key:same", "", "", asWanted, "updated", "n place db, n settle, n tidy", "", false},
 		{"only one that nobody declares", "old:extra", "", "", asWanted, "updated", "n settle, n tidy", "", false},
 		{"an owner came late", "db:late", "", "", asWanted, "updated", "n place db, n settle, n tidy", "", false},
-		{"an owner that never comes", "nobody", "", "", nil, "degraded: the host does not have the owner or group of these secrets, so they belong to root: nobody", "n copy, n place nobody, n test, n settle", "nobody:late", true},
+		{"an owner that never comes", "nobody", "", "", nil, "degraded: the host lacks the owner or group of these secrets, or somebody has changed their permissions: nobody", "n copy, n place nobody, n test, n settle", "nobody:late", true},
 		{"a unit dies of its secret", "dies:changed", "", "", nil, "degraded: does not run with its new secrets: dies.service (failed)", "n copy, n place dies, n test, n settle", "", true},
 		{"and the system is as wanted", "dies:changed", "", "", asWanted, "degraded: does not run with its new secrets: dies.service (failed)", "n place dies, n settle", "", true},
 		{"again", "dies:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); m.keeps = statesOf("dies:changed") }, "degraded: does not run with its new secrets: dies.service (failed)", "n settle", "", true},

@@ -101,7 +101,7 @@ func Renewal(r Renewed) Decision {
 	add("does not run with its new secrets: ", down)
 	others := minus(Late(before.FailedUnits, after, r.Ignore), restarted)
 	add("failed when units restarted with new secrets: ", others)
-	add("the host does not have the owner or group of these secrets, so they belong to root: ", secretsIn(after.Secrets, host.SecretLate))
+	add("the host lacks the owner or group of these secrets, or somebody has changed their permissions: ", secretsIn(after.Secrets, host.SecretLate))
 	if why := SecretsReplaced(after); why != "" {
 		reasons = append(reasons, why)
 	}
