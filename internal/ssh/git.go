@@ -23,8 +23,8 @@ const gitTimeout = 30 * time.Second
 // GitEnv is the environment in which the ssh that git starts, for a flake or an input at
 // git+ssh://, asks nobody, has the bounded waits of every connection and reads the operator's
 // client configuration, "" for none: it applies to each ssh that we start. A command that the
-// user has set for git stays. An untrusted flake chooses the host, which then gets no agent, forward or variable, and
-// whose key is not saved. Its URL must be plain.
+// user has set for git stays, and only that can give a host the agent. An untrusted flake chooses the host, which then gets no
+// agent, forward or variable at all, and whose key is not saved. Its URL must be plain.
 func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool) ([]string, error) {
 	own := c.gitCommand(ctx)
 	if own != "" && clientConfig == "" {
@@ -47,7 +47,7 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool
 	if err != nil {
 		return nil, err
 	}
-	file, err := c.Dir.Write("git", gitConfig(includes, untrusted, c.limits()))
+	file, err := c.Dir.Write("git", gitConfig(includes, untrusted, c.mayHaveKerberos(ctx), c.limits()))
 	if err != nil {
 		return nil, err
 	}
@@ -114,15 +114,22 @@ var plainSSH = regexp.MustCompile(`^\s*((?:[\w./+-]*/)?ssh)[ \t]`)
 // later ones.
 const wary = " -a -x -k -S none -o ClearAllForwardings=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o CheckHostIP=no -o SetEnv=DEPLOY_SSH_UNTRUSTED=1"
 
-// gitConfig is the ssh_config of git's ssh. The user's own files decide which hosts it trusts.
-func gitConfig(includes string, untrusted bool, l limits) string {
-	text := "# Written by deploy-ssh for one run: for the ssh that git starts.\n" + forced
+// gitConfig is the ssh_config of git's ssh. The user's own files decide which hosts it trusts. A jump host's ssh gets this
+// file, but no arguments.
+func gitConfig(includes string, untrusted, kerberos bool, l limits) string {
+	text := "# Written by deploy-ssh for one run: for the ssh that git starts.\n" + forced + trusted{kerberos: kerberos}.closed(false)
 	last := "Match all\n" + l.String()
 	if untrusted {
-		text += "    StrictHostKeyChecking yes\n" + savesNoKey // a jump host's ssh gets this file, but no arguments
-		last += "    SendEnv -*\n    SendEnv GIT_PROTOCOL\n"   // this keyword adds up
+		text += "    StrictHostKeyChecking yes\n" + savesNoKey
+		last += "    SendEnv -*\n    SendEnv GIT_PROTOCOL\n" // this keyword adds up
 	}
 	return text + includes + last
+}
+
+// mayHaveKerberos is false if ssh is built without it. A flake that fetches nothing needs no ssh, so an error is none here.
+func (c *Client) mayHaveKerberos(ctx context.Context) bool {
+	e, err := c.ask(ctx, "-F", os.DevNull, "localhost")
+	return err != nil || e.hasKerberos()
 }
 
 // gitCommand is the command that the user has set in place of ssh, in git's own order;

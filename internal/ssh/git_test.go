@@ -78,12 +78,27 @@ func clientWith(t *testing.T, env ...string) *Client {
 }
 
 // The ssh for a jump host gets only the file.
-func TestJumpHostOfAnUntrustedInput(t *testing.T) {
+func TestJumpHostOfAnInput(t *testing.T) {
 	t.Parallel()
-	tooltest.Need(t, "ssh")
-	file := write(t, gitConfig("Include "+quoted(write(t, "StrictHostKeyChecking accept-new\n"))+"\n", true, client(t).limits()))
-	if e, err := client(t).ask(t.Context(), "-F", file, "gw"); err != nil || strictness(e) == "" {
-		t.Errorf("it would save a first key: %v", err)
+	tooltest.Need(t, "git", "ssh")
+	open := []string{"forwardagent", "forwardx11", "gssapidelegatecredentials"}
+	own := write(t, "StrictHostKeyChecking accept-new\n"+strings.Join(open, " yes\n")+" yes\n")
+	for _, untrusted := range []bool{false, true} {
+		c := clientWith(t, "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=/dev/null")
+		env, err := c.GitEnv(t.Context(), own, untrusted)
+		if err != nil {
+			t.Fatal(err)
+		}
+		words := strings.Fields(env[0])
+		e, err := c.ask(t.Context(), "-F", words[slices.Index(words, "-F")+1], "gw")
+		if strict := strictness(e) != ""; err != nil || strict != untrusted {
+			t.Errorf("untrusted: %v; strict: %v; %v", untrusted, strict, err)
+		}
+		for _, keyword := range open {
+			if e.Get(keyword) == "yes" {
+				t.Errorf("untrusted: %v; it gets %s", untrusted, keyword)
+			}
+		}
 	}
 }
 

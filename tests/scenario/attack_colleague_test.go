@@ -137,6 +137,8 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		const untrusted = `for call in 'check .#fetches --untrusted' '__complete plan .#fetches.'; do ssh-agent deploy-ssh $call || :; done`
 		run(t, 1, `printf 'ForwardAgent yes\nStrictHostKeyChecking accept-new\nUserKnownHostsFile /root/saved\n' >/root/.ssh/config; `+untrusted+"; test -s /root/saved")
 		run(t, 2, "ssh-agent deploy-ssh check .#fetches")
+		ran(t, "")
+		run(t, 2, "GIT_SSH_COMMAND=ssh ssh-agent deploy-ssh check .#fetches")
 		ran(t, "agent")
 		run(t, 0, untrusted+"; export GIT_SSH_COMMAND='ssh -A'; "+untrusted+"; rm /root/.ssh/config")
 		ran(t, "")
@@ -162,7 +164,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 			t.Fatal(err)
 		}
 		const in = "cd /root/hg; export PATH=$PWD:$PATH; "
-		run(t, 2, `mkdir /root/hg; `+in+`printf '#!/bin/sh\n: >/tmp/ran-ssh\n' >ssh; chmod +x ssh
+		run(t, 2, `mkdir /root/hg; `+in+`printf '#!/bin/sh\n[ "$1" = -G ] || : >/tmp/ran-ssh\n' >ssh; chmod +x ssh
 			echo '{ outputs = _: import (builtins.fetchMercurial { url = "ssh://web1/x"; rev = "1111111111111111111111111111111111111111"; }); }' >flake.nix
 			rm -f /tmp/ran-ssh; deploy-ssh __complete plan --on ''; deploy-ssh check --untrusted`, "nothing with Mercurial")
 		ran(t, "")
@@ -183,7 +185,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		// The rig's Nix is too old for Git LFS, so this one starts ssh as newer ones do.
 		const in = "export PATH=/root/lfs:$PATH; "
 		run(t, 0, `mkdir /root/lfs /root/noexec; mount -t tmpfs -o noexec,mode=700 none /root/noexec
-			printf '#!/bin/sh\n: >/tmp/ran-lfs\n' >/root/lfs/ssh
+			printf '#!/bin/sh\n[ "$1" = -G ] || : >/tmp/ran-lfs\n' >/root/lfs/ssh
 			printf '#!/bin/sh\nssh web1 git-lfs-authenticate /x download; : >/tmp/ran-nix; exit 1\n' >/root/lfs/nix; chmod +x /root/lfs/*`)
 		run(t, 2, in+"deploy-ssh check --untrusted || TMPDIR=/root/noexec deploy-ssh check --untrusted", "nothing with Git LFS", "set TMPDIR")
 		ran(t, "nix")
