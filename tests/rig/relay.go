@@ -265,9 +265,9 @@ func (l *lane) carry(ctx context.Context, to, from *net.TCPConn, frozen <-chan s
 			to.Close()
 			return
 		}
-		n, err := to.Write(p.bytes)
-		l.bytes.Add(int64(n))
-		if err != nil {
+		l.bytes.Add(int64(len(p.bytes))) // first, because their reader may look at the count
+		if n, err := to.Write(p.bytes); err != nil {
+			l.bytes.Add(int64(n - len(p.bytes)))
 			from.SetLinger(0)
 			from.Close() // which also ends the sender
 			return
