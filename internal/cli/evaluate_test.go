@@ -101,7 +101,7 @@ func TestExplainAsksAboutTheNamedNodesOnly(t *testing.T) {
 		return len(lines)
 	}
 	one, all := asked("explain", ref, "node-7"), asked("explain", ref)
-	if one > 5 || all < 40 {
+	if one > 6 || all < 40 { // four for each node, and two for the run
 		t.Errorf("ssh is run %d times for one node of 40, %d times for all", one, all)
 	}
 }
