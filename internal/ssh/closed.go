@@ -19,8 +19,6 @@ func (t trusted) closed(keepForwards bool) string {
 	return text
 }
 
-func (e Effective) hasKerberos() bool { return e.Get("gssapidelegatecredentials") != "" }
-
 // forwards reports whether a node's option asks for something that ClearAllForwardings would remove.
 func forwards(item string) bool {
 	item = strings.ToLower(item)

@@ -47,7 +47,10 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool
 	if err != nil {
 		return nil, err
 	}
-	file, err := c.Dir.Write("git", gitConfig(includes, untrusted, c.mayHaveKerberos(ctx), c.limits()))
+	// A flake that fetches nothing needs no ssh. So if ssh fails, we go on and forbid the delegation anyway.
+	known, err := c.knows(ctx, "GSSAPIDelegateCredentials", "no")
+	kerberos := known || err != nil
+	file, err := c.Dir.Write("git", gitConfig(includes, untrusted, kerberos, c.limits()))
 	if err != nil {
 		return nil, err
 	}
@@ -124,12 +127,6 @@ func gitConfig(includes string, untrusted, kerberos bool, l limits) string {
 		last += "    SendEnv -*\n    SendEnv GIT_PROTOCOL\n" // this keyword adds up
 	}
 	return text + includes + last
-}
-
-// mayHaveKerberos is false if ssh is built without it. A flake that fetches nothing needs no ssh, so an error is none here.
-func (c *Client) mayHaveKerberos(ctx context.Context) bool {
-	e, err := c.ask(ctx, "-F", os.DevNull, "localhost")
-	return err != nil || e.hasKerberos()
 }
 
 // gitCommand is the command that the user has set in place of ssh, in git's own order;

@@ -187,7 +187,7 @@ func (id *Identity) trusted() (trusted, error) {
 	// A Match line or DNS can give the connection a jump host that we have not seen. It has no files, so no key passes.
 	t := trusted{rest: saved{known: true}, foreseen: true, jumps: len(id.Hops) > 0, substitutes: id.substitutes}
 	t.node.held = id.Pinned && weakened(id.Effective, id.Settings, id.files) == nil
-	t.kerberos = id.Effective.hasKerberos()
+	t.kerberos = id.Effective.Get("gssapidelegatecredentials") != ""
 	for _, host := range slices.Sorted(maps.Keys(id.lists)) {
 		list, plainErr := id.plain([]string{id.lists[host]})
 		if plainErr != nil {
