@@ -136,7 +136,7 @@ func (d *deployment) complete(decision verdict.Decision, last string) bool {
 	return d.untaken() == ""
 }
 
-// takenStep is this deploy's record of a step; nil if it has not come to that step.
+// takenStep returns the record of a step, or nil if this deploy has not reached the step.
 func (d *deployment) takenStep(name string) *steps.Taken {
 	i := slices.IndexFunc(d.stepping.taken, func(t steps.Taken) bool { return t.Name == name })
 	if i < 0 {
@@ -177,7 +177,7 @@ func (d *deployment) skippedNote() []string {
 			begun = append(begun, open.Name)
 		}
 	}
-	reached := false // an earlier step can't finish what these began
+	reached := false // skipped steps before the first open one don't matter
 	for _, t := range d.stepping.taken {
 		reached = reached || t.Part == steps.After || slices.Contains(begun, t.Name)
 		if reached && t.State == steps.Skipped && t.Part != steps.DuringReboot {

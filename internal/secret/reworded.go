@@ -54,7 +54,7 @@ func allPieces(text string) []piece {
 	return all
 }
 
-// deepestJSON is how many levels of JSON within the strings of JSON count. Secret managers wrap what they keep.
+// deepestJSON limits the search for JSON inside JSON strings. Secret managers nest secrets that way.
 const deepestJSON = 3
 
 // valuesIn returns the parts of a text that are secrets of their own.
