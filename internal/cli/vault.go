@@ -17,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
@@ -75,11 +76,15 @@ func buildSources(ctx context.Context, p Process, nodes []nodemap.Node, needsOf 
 		return nil
 	}
 	say(p.Stderr, "building what reads the secrets of %s", some(names(lacking)))
-	roots, err := os.MkdirTemp("", "deploy-ssh-secrets-")
+	dir, err := ssh.NewRunDir(p.getenv)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(roots) }()
+	defer func() { _ = dir.Close() }()
+	roots, err := os.MkdirTemp(dir.Path, "roots")
+	if err != nil {
+		return err
+	}
 	failed, err := flake.Builder{Runner: p.local(), Roots: roots}.Build(ctx, lacking)
 	if err != nil {
 		return err

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/tempdir"
 )
 
 // maxBase keeps a control socket's path within what a Unix socket allows:
@@ -35,7 +37,7 @@ type RunDir struct {
 // and removes what runs that are dead have left there. Temporary folders come before the
 // user's state directory.
 func NewRunDir(getenv func(string) string) (*RunDir, error) {
-	bases := []string{getenv("TMPDIR"), getenv("XDG_RUNTIME_DIR"), "/tmp", fmt.Sprintf("/run/user/%d", os.Getuid()), "/dev/shm", "/var/tmp"}
+	bases := tempdir.Candidates(getenv)
 	temporary := len(bases)
 	bases = append(bases, filepath.Join(getenv("XDG_STATE_HOME"), "deploy-ssh"), filepath.Join(getenv("HOME"), ".local/state/deploy-ssh"))
 	var why []string
@@ -65,7 +67,7 @@ func runDirIn(base string, state bool) (*RunDir, error) {
 			return nil, err
 		}
 	}
-	if err := checkBase(base); err != nil {
+	if err := tempdir.Check(base); err != nil {
 		return nil, err
 	}
 	sweep(base)
