@@ -47,7 +47,7 @@ func (d *desk) process(editor string) Process {
 	d.stderr.Reset()
 	return Process{
 		Dir: d.dir, Stdout: &d.stderr, Stderr: &d.stderr, Stdin: strings.NewReader("from stdin"),
-		Env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + d.dir, "DEPLOY_SSH_AGE_KEY_FILE=keys", "EDITOR=" + editor, "DIR=" + d.dir},
+		Env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + d.dir, "DEPLOY_SSH_AGE_KEY_FILE=keys", "EDITOR=" + editor, "DIR=" + d.dir, "TMPDIR=" + d.dir},
 	}
 }
 
@@ -93,7 +93,6 @@ func TestEditSecret(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			d := newDesk(t)
-			t.Setenv("TMPDIR", t.TempDir())
 			for name, text := range map[string]string{"db.age": tt.before, "other.age": "other"} {
 				p := d.process("")
 				p.Stdin = strings.NewReader(text)
@@ -275,6 +274,46 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %q", name, err, says)
 		}
+	}
+}
+
+// A merge brings a link while the editor is open.
+func TestEditFollowsNoNewLink(t *testing.T) {
+	for _, name := range []string{"repo/secrets/new.age", "repo/secrets/deep/new.age"} {
+		d := newDesk(t)
+		open := t.TempDir()
+		if err := errors.Join(os.MkdirAll(d.dir+"/repo/.git", 0o700), os.Mkdir(d.dir+"/outside", 0o700), os.Chmod(open, 0o777)); err != nil {
+			t.Fatal(err)
+		}
+		p := d.process(`sh -c 'ln -s ../outside repo/secrets; printf new >"$1"' x`)
+		p.Env[len(p.Env)-1] = "TMPDIR=" + open
+		err := editSecret(t.Context(), p, name, d.recipients, false)
+		if made, _ := os.ReadDir(d.dir + "/outside"); err == nil || len(made) > 0 {
+			t.Fatalf("%s: %v; outside the checkout: %v", name, err, made)
+		}
+		_, rescued, found := strings.Cut(err.Error(), "your text is encrypted in ")
+		if !found || strings.HasPrefix(rescued, open) || d.text(rescued) != "new" {
+			t.Errorf("%s: the text is in no safe place: %v", name, err)
+		}
+		_ = os.Remove(rescued)
+	}
+}
+
+// Each user who can read a folder can lock it.
+func TestEditInALockedFolder(t *testing.T) {
+	d := newDesk(t)
+	dir, err := os.Open(d.dir)
+	if err == nil {
+		err = syscall.Flock(int(dir.Fd()), syscall.LOCK_SH)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = dir.Close() }()
+	release := time.AfterFunc(time.Minute, func() { _ = dir.Close() })
+	err = editSecret(t.Context(), d.process(""), "db.age", d.recipients, true)
+	if held := release.Stop(); err != nil || !held || d.text("db.age") != "from stdin" {
+		t.Errorf("%v; ended while the lock was held: %t", err, held)
 	}
 }
 

@@ -10,11 +10,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/tempdir"
 )
 
 // File is an age file whose text somebody changes.
@@ -26,6 +28,7 @@ type File struct {
 	// Text is what the file had when it was opened.
 	Text secret.Secret
 
+	getenv func(string) string
 	keys   keyring
 	before []byte // the encrypted text
 }
@@ -37,19 +40,14 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if real, err := filepath.EvalSymlinks(here); err == nil {
-		here = real // links on the way here are the user's own
-	}
 	if path = filepath.Clean(path); !filepath.IsAbs(path) {
-		path = filepath.Join(here, path)
+		path = filepath.Join(resolved(here), path) // links on the way here are the user's own
 	}
 	if err := staysInCheckout(path); err != nil {
 		return nil, err
 	}
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		path = real
-	}
-	f := &File{Path: path}
+	path = resolved(path)
+	f := &File{Path: path, getenv: func(name string) string { return child.Getenv(local.Env, name) }}
 	if err := f.writable(); err != nil {
 		return nil, err
 	}
@@ -75,6 +73,14 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	}
 	f.Text = secret.New(string(text))
 	return f, nil
+}
+
+// resolved follows the links of an absolute path, as far as it exists.
+func resolved(path string) string {
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		return real
+	}
+	return filepath.Join(resolved(filepath.Dir(path)), filepath.Base(path))
 }
 
 // staysInCheckout refuses a path on which a link leads out of its checkout, or into another one inside it. A colleague can commit such a link, and
@@ -194,18 +200,38 @@ func (f *File) Write(text secret.Secret, recipients Recipients) error {
 		return nil
 	}
 	err = fmt.Errorf("writing %s: %w", f.Path, err)
-	rescued, failed := os.CreateTemp("", "deploy-ssh-*.age")
+	rescued, failed := tempdir.Save(f.getenv, "deploy-ssh-*.age", encrypted)
 	if failed != nil {
-		return err
+		return fmt.Errorf("%w; no temporary folder took your text either: %w", err, failed)
 	}
-	_, failed = rescued.Write(encrypted)
-	if errors.Join(failed, rescued.Close()) != nil {
-		return err
+	return fmt.Errorf("%w; your text is encrypted in %s", err, rescued)
+}
+
+// stillInPlace refuses a link that has come into the path since [OpenFile], as a merge can bring one during an edit.
+func (f *File) stillInPlace() error {
+	if now := resolved(f.Path); now != f.Path {
+		return fmt.Errorf("a new link leads it to %q", now)
 	}
-	return fmt.Errorf("%w; your text is encrypted in %s", err, rescued.Name())
+	return nil
+}
+
+// lockWait is far longer than a writer holds the lock of a folder.
+const lockWait = 3 * time.Second
+
+// lock keeps two that write at once from both seeing the old file. It gives up without an error: not every file system
+// has locks, and each user who can read the folder can hold this one for ever.
+func lock(dir *os.File) {
+	for end := time.Now().Add(lockWait); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		if err := unix.Flock(int(dir.Fd()), unix.LOCK_EX|unix.LOCK_NB); !errors.Is(err, unix.EWOULDBLOCK) {
+			return
+		}
+	}
 }
 
 func (f *File) replace(text []byte) error {
+	if err := f.stillInPlace(); err != nil {
+		return err
+	}
 	// #nosec G301 -- a folder of the checkout for encrypted files, so the umask decides about the group
 	if err := os.MkdirAll(filepath.Dir(f.Path), 0o775); err != nil {
 		return err
@@ -215,8 +241,10 @@ func (f *File) replace(text []byte) error {
 		return err
 	}
 	defer func() { _ = dir.Close() }()
-	// Two that write at once must not both see the old file. Not every file system has locks.
-	_ = unix.Flock(int(dir.Fd()), unix.LOCK_EX)
+	lock(dir)
+	if err := f.stillInPlace(); err != nil { // again, after that wait
+		return err
+	}
 	mode := fs.FileMode(0o644) // everybody may read it: it is encrypted
 	now, err := readRegular(f.Path)
 	switch {
