@@ -110,8 +110,15 @@ func looseFiles(ctx context.Context, p Process, n nodemap.Node) map[string]strin
 
 // fixedInStore reports whether the store's path fixes a file's content. A link on the way can lead out of the store, and back.
 func fixedInStore(path string) bool {
-	resolved, err := filepath.EvalSymlinks(path)
-	return strings.HasPrefix(filepath.Clean(path), "/nix/store/") && (err != nil || resolved == filepath.Clean(path))
+	if !strings.HasPrefix(filepath.Clean(path), "/nix/store/") {
+		return false
+	}
+	for part := path; part != ""; part = part[:strings.LastIndex(part, "/")] {
+		if _, err := os.Readlink(part); err == nil {
+			return false
+		}
+	}
+	return true
 }
 
 // brokenSeals says, by node, why the plan doesn't hold for its secrets or files.

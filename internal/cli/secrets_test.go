@@ -245,7 +245,8 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 		ln -s ../other/prod.age out.age; ln -s out.age chain.age; ln -s ../other folder; ln -s /dev/zero zero.age; mkfifo pipe.age; truncate -s 1G large.age
 		cd ..; mkdir -p repo/.git repo/prod; touch repo/prod/flake.nix; cp mine/db.age repo; ln -s ../db.age repo/prod; ln -s ../mine repo/here; ln -s .git repo/git
 		mkdir -p repo/nested/.git; cp mine/db.age repo/nested; ln -s nested/db.age repo/nested.age
-		mkdir -p repo/hg/.hg repo/jj/.jj repo/bare/objects; touch repo/bare/HEAD; for r in hg jj bare; do cp mine/db.age repo/$r; ln -s $r/db.age repo/$r.age; done`)
+		mkdir -p repo/hg/.hg repo/jj/.jj repo/bare/objects; touch repo/bare/HEAD; for r in hg jj bare; do cp mine/db.age repo/$r; ln -s $r/db.age repo/$r.age; done
+		cd repo; for _ in $(seq 16); do deep=$deep$(printf %0254d 0)/ up=../$up; done; mkdir -p $deep; ln -s $up../other ${deep}l; ln -s ${deep}l deep; ln -s ../gone gone.age`)
 	lay.Dir = d.dir
 	if out, err := lay.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -258,6 +259,9 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 	if err := os.WriteFile(d.dir+"/mine/long.age", long.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	if err := editSecret(t.Context(), d.process(""), "alias/more/new.age", d.recipients, true); err != nil {
+		t.Errorf("a new file behind the user's own link: %v", err)
+	}
 	linked := d.process("")
 	linked.Dir, linked.Env = d.dir+"/repo/here", append(linked.Env, "DEPLOY_SSH_AGE_KEY_FILE="+d.dir+"/keys")
 	if err := rekey(linked, []string{"db.age"}, d.recipients); err != nil {
@@ -266,6 +270,7 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 	for name, says := range map[string]string{
 		"mine/same.age": "", "alias/db.age": "", "other/prod.age": "", "repo/prod/db.age": "", "mine/long.age": "long.age: the secret is longer",
 		"mine/out.age": "leads out of", "alias/chain.age": "leads out of", "mine/folder/prod.age": "leads out of", "mine/folder/new.age": "leads out of",
+		"repo/deep/prod.age": "name too long", "repo/deep/new.age": "name too long", "repo/gone.age": "following the links",
 		"repo/nested.age": "leads out of", "repo/nested/db.age": "",
 		"repo/hg.age": "leads out of", "repo/jj.age": "leads out of", "repo/bare.age": "leads out of", "repo/hg/db.age": "",
 		"repo/git/new.age": "leads out of", "mine/zero.age": "leads out of", "mine/pipe.age": "not a regular file", "mine/large.age": "longer than 1 MiB",
@@ -291,7 +296,7 @@ func TestEditFollowsNoNewLink(t *testing.T) {
 		if made, _ := os.ReadDir(d.dir + "/outside"); err == nil || len(made) > 0 {
 			t.Fatalf("%s: %v; outside the checkout: %v", name, err, made)
 		}
-		_, rescued, found := strings.Cut(err.Error(), "your text is encrypted in ")
+		_, rescued, found := strings.Cut(err.Error(), "deploy-ssh secrets edit ")
 		if !found || strings.HasPrefix(rescued, open) || d.text(rescued) != "new" {
 			t.Errorf("%s: the text is in no safe place: %v", name, err)
 		}
@@ -314,6 +319,14 @@ func TestEditInALockedFolder(t *testing.T) {
 	err = editSecret(t.Context(), d.process(""), "db.age", d.recipients, true)
 	if held := release.Stop(); err != nil || !held || d.text("db.age") != "from stdin" {
 		t.Errorf("%v; ended while the lock was held: %t", err, held)
+	}
+	file, err := vault.OpenFile(d.process("").local(), "new.age")
+	if err != nil {
+		t.Fatal(err)
+	}
+	time.AfterFunc(200*time.Millisecond, func() { _, _ = os.Symlink("gone", d.dir+"/new.age"), dir.Close() })
+	if file.Write(secret.New("new"), d.recipients) == nil {
+		t.Error("it wrote, although the lock's holder had changed the path")
 	}
 }
 

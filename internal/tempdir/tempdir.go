@@ -21,13 +21,27 @@ func Candidates(getenv func(string) string) []string {
 // Save writes a private file that outlives the run, in the first safe folder that has room, and returns its path.
 // The pattern is that of [os.CreateTemp].
 func Save(getenv func(string) string, pattern string, text []byte) (string, error) {
+	return inFirst(getenv, func(dir string) (string, error) { return saveIn(dir, pattern, text) })
+}
+
+// Make is [os.MkdirTemp] in the first safe folder.
+func Make(getenv func(string) string, pattern string) (string, error) {
+	return inFirst(getenv, func(dir string) (string, error) { return os.MkdirTemp(dir, pattern) })
+}
+
+// inFirst creates something in the first safe folder where that works. The error is about the best folder.
+func inFirst(getenv func(string) string, create func(dir string) (string, error)) (string, error) {
 	var why []error
 	// A logout empties the runtime folders, so they come last.
 	for _, dir := range append([]string{getenv("TMPDIR"), "/tmp", "/var/tmp"}, Candidates(getenv)...) {
 		if !filepath.IsAbs(dir) {
 			continue
 		}
-		path, err := saveIn(dir, pattern, text)
+		if err := Check(dir); err != nil {
+			why = append(why, err)
+			continue
+		}
+		path, err := create(dir)
 		if err == nil {
 			return path, nil
 		}
@@ -37,9 +51,6 @@ func Save(getenv func(string) string, pattern string, text []byte) (string, erro
 }
 
 func saveIn(dir, pattern string, text []byte) (string, error) {
-	if err := Check(dir); err != nil {
-		return "", err
-	}
 	file, err := os.CreateTemp(dir, pattern)
 	if err != nil {
 		return "", err

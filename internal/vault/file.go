@@ -16,6 +16,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/tempdir"
 )
 
@@ -41,12 +42,17 @@ func OpenFile(local child.Local, path string) (*File, error) {
 		return nil, err
 	}
 	if path = filepath.Clean(path); !filepath.IsAbs(path) {
-		path = filepath.Join(resolved(here), path) // links on the way here are the user's own
+		if here, err = resolve(here); err != nil { // links on the way here are the user's own
+			return nil, err
+		}
+		path = filepath.Join(here, path)
 	}
 	if err := staysInCheckout(path); err != nil {
 		return nil, err
 	}
-	path = resolved(path)
+	if path, err = resolve(path); err != nil {
+		return nil, err
+	}
 	f := &File{Path: path, getenv: func(name string) string { return child.Getenv(local.Env, name) }}
 	if err := f.writable(); err != nil {
 		return nil, err
@@ -75,23 +81,29 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	return f, nil
 }
 
-// resolved follows the links of an absolute path, as far as it exists.
-func resolved(path string) string {
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		return real
+// resolve follows the links of an absolute path, of which the end may be missing. It refuses each link that it can't follow,
+// because the kernel may: through a path longer than PATH_MAX, or to a removed file in /proc.
+func resolve(path string) (string, error) {
+	real, err := filepath.EvalSymlinks(path)
+	switch {
+	case err == nil:
+		return real, nil
+	case !errors.Is(err, fs.ErrNotExist) || exists(path):
+		return "", fmt.Errorf("following the links of %q: %w", path, cmp.Or(errors.Unwrap(err), err))
 	}
-	return filepath.Join(resolved(filepath.Dir(path)), filepath.Base(path))
+	dir, err := resolve(filepath.Dir(path))
+	return filepath.Join(dir, filepath.Base(path)), err
 }
 
 // staysInCheckout refuses a path on which a link leads out of its checkout, or into another one inside it. A colleague can commit such a link, and
 // would become a recipient of another project's secret.
 func staysInCheckout(path string) error {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
-		target, err := filepath.EvalSymlinks(path)
+		target, err := resolve(path)
 		if err != nil {
-			continue // it is made with the file
+			return err
 		}
-		dir, err := filepath.EvalSymlinks(filepath.Dir(path))
+		dir, err := resolve(filepath.Dir(path))
 		if err != nil {
 			return err
 		}
@@ -192,27 +204,35 @@ func (f *File) Write(text secret.Secret, recipients Recipients) error {
 		return fmt.Errorf("writing %s: %w", f.Path, errTooLong)
 	}
 	encrypted, err := recipients.encrypt(text.Reveal(), len(f.before) == 0 || isArmored(f.before))
-	if err != nil {
-		return err
-	}
-	err = f.replace(encrypted)
 	if err == nil {
-		return nil
+		err = f.replace(encrypted)
 	}
-	err = fmt.Errorf("writing %s: %w", f.Path, err)
-	rescued, failed := tempdir.Save(f.getenv, "deploy-ssh-*.age", encrypted)
-	if failed != nil {
-		return fmt.Errorf("%w; no temporary folder took your text either: %w", err, failed)
+	if err != nil {
+		return fmt.Errorf("writing %s: %w; %s", f.Path, err, f.rescue(text, recipients))
 	}
-	return fmt.Errorf("%w; your text is encrypted in %s", err, rescued)
+	return nil
+}
+
+// rescue saves a text that could not be written, and says how to get it back. It starts no plugin, which may be what failed.
+func (f *File) rescue(text secret.Secret, recipients Recipients) string {
+	encrypted, err := recipients.withoutPlugins().encrypt(text.Reveal(), true)
+	var path string
+	if err == nil {
+		path, err = tempdir.Save(f.getenv, "deploy-ssh-*.age", encrypted)
+	}
+	if err != nil {
+		return "saving a copy of your text failed, too: " + err.Error()
+	}
+	return "your text is encrypted in a copy\nopen it with: " + shell.Line("deploy-ssh", "secrets", "edit", path)
 }
 
 // stillInPlace refuses a link that has come into the path since [OpenFile], as a merge can bring one during an edit.
 func (f *File) stillInPlace() error {
-	if now := resolved(f.Path); now != f.Path {
-		return fmt.Errorf("a new link leads it to %q", now)
+	now, err := resolve(f.Path)
+	if err == nil && now != f.Path {
+		return fmt.Errorf("a link has appeared meanwhile, and the path now leads to %q", now)
 	}
-	return nil
+	return err
 }
 
 // lockWait is far longer than a writer holds the lock of a folder.

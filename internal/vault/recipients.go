@@ -10,7 +10,6 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 	"filippo.io/age/armor"
-	"filippo.io/age/plugin"
 	"filippo.io/age/tag"
 )
 
@@ -44,13 +43,7 @@ func parseRecipient(key string) (age.Recipient, error) {
 	case strings.HasPrefix(key, "age1pq1"):
 		return age.ParseHybridRecipient(key)
 	case strings.HasPrefix(key, "age1") && strings.Count(key, "1") > 1:
-		// The plugin has nothing to ask to encrypt something.
-		refused := errors.New("deploy-ssh answers no questions of plugins")
-		return plugin.NewRecipient(key, &plugin.ClientUI{
-			DisplayMessage: func(string, string) error { return nil },
-			RequestValue:   func(string, string, bool) (string, error) { return "", refused },
-			Confirm:        func(string, string, string, string) (bool, error) { return false, refused },
-		})
+		return parsePlugin(key)
 	case strings.HasPrefix(key, "age1"):
 		return age.ParseX25519Recipient(key)
 	case kind == "ssh-ed25519", kind == "ssh-rsa":
