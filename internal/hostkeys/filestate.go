@@ -8,10 +8,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/tempdir"
 )
 
 // Find finds the places on this machine. It creates nothing.
@@ -33,7 +36,12 @@ func Find(o Origin) Places {
 			}
 		}
 	}
-	p := Choose(o, inspect)
+	p := Choose(o, func(path string) FileState {
+		if base := filepath.Dir(filepath.Dir(path)); slices.Contains(o.temporary(), path) && tempdir.Check(base) != nil {
+			return Untrusted
+		}
+		return inspect(path)
+	})
 	p.Links = all
 	return p
 }

@@ -180,3 +180,15 @@ func TestPlaces(t *testing.T) {
 		t.Errorf("the folder in the state directory: %v, %v; want mode 0700", info, err)
 	}
 }
+
+func TestNoKeysInASharedTempDir(t *testing.T) {
+	o := Origin{Temp: t.TempDir()}
+	for mode, used := range map[os.FileMode]bool{0o700: true, 0o777: false} {
+		if err := os.Chmod(o.Temp, mode); err != nil {
+			t.Fatal(err)
+		}
+		if all := Find(o).All(); slices.Contains(all, o.temporary()[0]) != used {
+			t.Errorf("mode %o: %q", mode, all)
+		}
+	}
+}
