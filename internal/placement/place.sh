@@ -36,6 +36,7 @@ while read -r name owner group mode digest length units; do
     tail -c "+$at" ./.new/.all | head -c "$length" >"./.new/$name" || exit
     at=$((at + length))
     case $(secret_state "./$name") in same | late) ;; *) uses="$uses $units" ;; esac
+    [ -e "./$name" ] || echo "$name $units" >>./.new/.lacked || exit
     own "./.new/$name" || exit
     new="$new $name"
 done <<END
@@ -64,6 +65,7 @@ fi
 if [ ! -d ./.old/text ]; then
     mkdir -p ./.old/text && printf '%s\n' "$running" >./.old/system || exit
 fi
+[ ! -e ./.new/.lacked ] || mv ./.new/.lacked ./.old/lacked || exit
 for name in $new; do
     if [ -e "./$name" ] && [ ! -e "./.old/text/$name" ]; then
         ln "./$name" "./.old/text/$name" || exit
