@@ -197,8 +197,7 @@ const lostByReboot = "the host has rebooted and lost its secrets; deploy-ssh sec
 
 // lostSecretsNote says what helps a host that has none of its secrets, as after a reboot.
 func lostSecretsNote(h host.Host) []string {
-	missing := func(s host.Secret) bool { return s.State == host.SecretMissing }
-	if len(h.Secrets) == 0 || slices.ContainsFunc(h.Secrets, func(s host.Secret) bool { return !missing(s) }) {
+	if !allMissing(h.Secrets) {
 		return nil
 	}
 	return []string{"the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy"}
@@ -299,6 +298,9 @@ func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decis
 		if decision.Verdict.Good() && d.placesSecrets() && len(d.node.Secrets) > 0 && len(d.stepping.taken) > 0 {
 			return d.compareSecretsAgain(ctx, decision)
 		}
+		if d.lostSecrets() {
+			decision.Notes = append(decision.Notes, lostByReboot)
+		}
 		return decision
 	}
 	last := d.host.Running
@@ -319,6 +321,16 @@ func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decis
 		decision.Notes = append(decision.Notes, "the host may have new secrets; it keeps the old ones until a deploy ends well")
 	}
 	return decision
+}
+
+// lostSecrets reports whether a reboot that the deploy has not asked for has emptied the folder of the node's secrets.
+func (d *deployment) lostSecrets() bool {
+	return len(d.node.Secrets) > 0 && d.beforeReboot == nil && d.after != nil && d.after.BootID != d.host.BootID
+}
+
+// allMissing reports whether a host should have secrets, and has none.
+func allMissing(secrets []host.Secret) bool {
+	return len(secrets) > 0 && !slices.ContainsFunc(secrets, func(s host.Secret) bool { return s.State != host.SecretMissing })
 }
 
 // compareSecretsAgain ends a good deploy that has found its secrets in place. Steps can take long, and keep no other deploy from the secrets.
@@ -344,7 +356,7 @@ func (d *deployment) secretsReplaced(decision verdict.Decision, why string) verd
 		decision.Notes = append(decision.Notes, "accepted: "+why)
 		return decision
 	}
-	return verdict.Decision{Verdict: verdict.Degraded, Cause: cause.Cause{Kind: cause.LostWork}, Reason: why + "; the rest of the deploy is done", Notes: decision.Notes}
+	return verdict.Decision{Verdict: verdict.Degraded, Cause: cause.Cause{Kind: cause.LostWork}, Reason: why + "; the rest of the deploy is done, also any boot entry", Notes: decision.Notes}
 }
 
 // restoreSecrets brings back the secrets of the old system, which the host runs.

@@ -51,7 +51,7 @@ func Activation(a Activated) Decision {
 	case s.StillRunning:
 		return Decision{Verdict: TimedOut, Reason: fmt.Sprintf("unit %s still runs after its limit", s.Unit)}
 	case !s.Ended && s.Gone && !moved:
-		return Decision{Verdict: ActivationFailed, Reason: fmt.Sprintf("the switch is over and left no result, as if all its processes were killed (unit %s), and the host runs %s", s.Unit, show(after.Running)) + journal(s)}
+		return Decision{Verdict: ActivationFailed, Reason: fmt.Sprintf("the switch is over and left no result, as if all its processes were killed (unit %s), and the host runs %s", s.Unit, show(after.Running)) + journal(s) + left(after.Lists)}
 	case !s.Ended && s.Gone:
 		return Decision{Verdict: Partial, Reason: fmt.Sprintf("the switch is over and left no result, as if all its processes were killed (unit %s)", s.Unit) + journal(s) + left(after.Lists)}
 	case !s.Ended:
@@ -83,7 +83,7 @@ func Activation(a Activated) Decision {
 		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("%s, and the host runs %s, which is neither the wanted system nor the one before", s.ending(), after.Running)}
 	case !moved:
 		return Decision{Verdict: ActivationFailed,
-			Reason: cmp.Or(s.snippets(), "the host did not switch to the new system\n") + fmt.Sprintf("%s, and the host runs %s", s.ending(), show(after.Running))}
+			Reason: cmp.Or(s.snippets(), "the host did not switch to the new system\n") + fmt.Sprintf("%s, and the host runs %s", s.ending(), show(after.Running)) + left(after.Lists)}
 	case exited && (code == 2 || s.Messages.ActivateFailed):
 		return Decision{Verdict: ActivationFailed, Reason: s.snippets() + s.ending() + named("; failed units: ", newly)}
 	case exited && s.Unloaded:

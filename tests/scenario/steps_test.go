@@ -1,6 +1,7 @@
 package scenario_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -44,6 +45,7 @@ const stepsFlake = `{
       # A database that notes how it finds its password, and dies of one.
       database = name: toplevels.mkToplevel {
         inherit name;
+        faults = if name == "slow" then { activateSeconds = 30; } else { };
         units."db.service" = { wantedBy = [ "multi-user.target" ]; text = ''
           [Service]
           ExecStartPre=/bin/sh -c 'cd /run/deploy-ssh-secrets && echo $(stat -c "%%U %%a" password) $(cat password) >>/root/started && ! grep -q deadly password'
@@ -73,6 +75,8 @@ const stepsFlake = `{
       dumped = web (system "fourth") { before = [ drain { name = "dump"; as = "nobody"; run = "dumpall | cat"; } ]; };
       lockstep = web (system "fifth") { before = [ drain ]; after = [ enable ]; };
       one = map (node: node // { secrets = password; }) (rolling (database "sixth"));
+      slow = map (node: node // { secrets = password; }) (rolling (database "slow"));
+      unready = db (database "slow") { secrets = password; before = [ drain { name = "fails"; run = "false"; } ]; };
       other = map (node: node // { secrets = password; }) (rolling (database "seventh"));
     };
 }
@@ -125,6 +129,8 @@ func TestSteps(t *testing.T) {
 	t.Run("lockstep", w.lockstep)
 	t.Run("secrets", w.secrets)
 	t.Run("killed", w.killed)
+	t.Run("half switched", w.halfSwitched)
+	t.Run("first secret", w.firstSecret)
 }
 
 // want compares what was seen with what should be.
@@ -319,4 +325,49 @@ func (w *stepsWorld) killed(t *testing.T) {
 		want(t, "the database runs with", w.database(t), fmt.Sprint("active nobody 440 password-", i))
 		took = max(time.Second, time.Since(began)/2)
 	}
+}
+
+// A host whose switch breaks off still runs its old system, but not its services. It stays out of the pool until they run.
+func (w *stepsWorld) halfSwitched(t *testing.T) {
+	w1 := w.r.Host("w1")
+	w.password(t, "half")
+	w.apply(t, ".#one --on w1", 0)
+	for why, strike := range map[string]func(){
+		"a switch was not finished": func() { w.sh(t, w1, "systemctl kill -s KILL 'deploy-ssh-*-test.service' || :") },
+		"the host lacks its secrets": func() {
+			if err := errors.Join(w1.Kill(t.Context()), w1.Boot(t.Context())); err != nil {
+				t.Fatal(err)
+			}
+		},
+	} {
+		pid, err := start(t.Context(), w.r, "slow --on w1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.sh(t, w.r.Deployer, "await 'grep -q \"setting up /etc\" /root/run.log'")
+		strike()
+		has(t, w.sh(t, w.r.Deployer, "await '! kill -0 "+pid+" 2>/dev/null'; tr -s '[:space:]' ' ' </root/run.log"), why)
+		want(t, why+": out of the pool", w.drained(t), "w1")
+		w.apply(t, ".#unready", verdict.ExitFailed)
+		if strings.Contains(why, "secrets") { // that deploy has placed them
+			want(t, "the database after another failure", w.database(t), "active nobody 440 half")
+		} else {
+			want(t, "out of the pool after another failure", w.drained(t), "w1")
+		}
+		w.apply(t, ".#one --on w1", 0)
+		want(t, why+": out of the pool after a good deploy", w.drained(t), "")
+		want(t, why+": the database", w.database(t), "active nobody 440 half")
+	}
+}
+
+// A deploy brings a secret that the running database has never read, and fails. The next one must still restart the database.
+func (w *stepsWorld) firstSecret(t *testing.T) {
+	w.password(t, "old")
+	w.apply(t, ".#one --on w1", 0)
+	w.sh(t, w.r.Host("w1"), "rm /run/deploy-ssh-secrets/password")
+	w.password(t, "new")
+	w.apply(t, ".#unready", verdict.ExitFailed)
+	want(t, "the database after the failure", w.database(t), "active nobody 440 old")
+	w.apply(t, ".#one --on w1", 0)
+	want(t, "the database after a good deploy", w.database(t), "active nobody 440 new")
 }

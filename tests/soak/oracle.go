@@ -102,6 +102,9 @@ func (d *deploy) judge() (broken []string) {
 	if d.result.HostChanged == verdict.No && alone && !before.Open {
 		must(after.InPool == before.InPool && after.Dumped == before.Dumped && after.Secret == before.Secret, "a step or a secret has changed the host, and the result denies it")
 	}
+	if v == verdict.ActivationFailed && alone && before.Active {
+		must(after.Active || !after.InPool, "the host is back in the pool without its service")
+	}
 	back := v == verdict.WentBack || v == verdict.RolledBack
 	if (back || v.Row().HostChanged == verdict.No) && alone && !before.Open && !d.admits() {
 		must(after.InPool == before.InPool, "the steps are not undone, and the result doesn't say so")
