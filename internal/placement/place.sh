@@ -23,7 +23,7 @@ if [ "$(salted_digest "$size" ./.new/.all)" != "$total  -" ]; then
     echo "only $(stat -c %s ./.new/.all) of $size bytes have arrived, or others than were announced" >&2
     exit 1
 fi
-at=1 new='' uses=''
+at=1 new='' uses='' lacking=''
 while read -r name owner group mode digest length units; do
     [ -n "$name" ] || continue
     if [ -d "./$name" ]; then
@@ -36,7 +36,7 @@ while read -r name owner group mode digest length units; do
     tail -c "+$at" ./.new/.all | head -c "$length" >"./.new/$name" || exit
     at=$((at + length))
     case $(secret_state "./$name") in same | late) ;; *) uses="$uses $units" ;; esac
-    [ -e "./$name" ] || echo "$name $units" >>./.new/.lacked || exit
+    [ -e "./$name" ] || lacking="$lacking $units"
     own "./.new/$name" || exit
     new="$new $name"
 done <<END
@@ -65,7 +65,6 @@ fi
 if [ ! -d ./.old/text ]; then
     mkdir -p ./.old/text && printf '%s\n' "$running" >./.old/system || exit
 fi
-[ ! -e ./.new/.lacked ] || mv ./.new/.lacked ./.old/lacked || exit
 for name in $new; do
     if [ -e "./$name" ] && [ ! -e "./.old/text/$name" ]; then
         ln "./$name" "./.old/text/$name" || exit
@@ -78,6 +77,7 @@ done
 {
     down=" $(printf '%s\n' "$before" | sed -n -E 's/ (inactive|skipped|absent) .*//p' | tr '\n' ' ') "
     note_units $before || exit
+    [ -z "$lacking" ] || printf '%s\n' $lacking >>./.old/lacking || exit
     for name in $new; do mv -fT "./.new/$name" "./$name" || exit; done
     note_running
     ! after=$(describe_uses $uses) || note_units $after

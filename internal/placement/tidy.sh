@@ -15,7 +15,11 @@ END
 [ "$back" = 1 ] || [ -e ./.old/again ] || for name in *; do
     case $known in *" $name "*) ;; *) rm -rf "./$name" || exit ;; esac
 done
-rm -rf ./.new ./.old ./.own || exit
+if [ "$back" = 1 ] && [ -e ./.old/owed ]; then
+    find ./.old -mindepth 1 ! -path ./.old/owed -delete && rm -rf ./.new ./.own || exit
+else
+    rm -rf ./.new ./.old ./.own || exit
+fi
 # Without a secret nothing of ours stays, unless somebody still is in the folder.
 if [ -z "$secrets" ] && [ -z "$(ls -A)" ] && cd /; then
     umount "$secrets_folder" 2>/dev/null

@@ -38,7 +38,7 @@ func (r pluginRecipient) WrapWithLabels(fileKey []byte) ([]*age.Stanza, []string
 	if err != nil {
 		return nil, nil, fmt.Errorf("making a folder for age-plugin-%s: %w", r.key.Name(), err)
 	}
-	before := os.Getenv("TMPDIR")
+	before := os.TempDir()
 	defer func() { _, _ = os.Setenv("TMPDIR", before), os.RemoveAll(dir) }()
 	if err := os.Setenv("TMPDIR", dir); err != nil {
 		return nil, nil, err

@@ -348,12 +348,11 @@ func (w *stepsWorld) halfSwitched(t *testing.T) {
 		strike()
 		has(t, w.sh(t, w.r.Deployer, "await '! kill -0 "+pid+" 2>/dev/null'; tr -s '[:space:]' ' ' </root/run.log"), why)
 		want(t, why+": out of the pool", w.drained(t), "w1")
+		w.password(t, "deadly")
 		w.apply(t, ".#unready", verdict.ExitFailed)
-		if strings.Contains(why, "secrets") { // that deploy has placed them
-			want(t, "the database after another failure", w.database(t), "active nobody 440 half")
-		} else {
-			want(t, "out of the pool after another failure", w.drained(t), "w1")
-		}
+		want(t, why+": out of the pool after another failure", w.drained(t), "w1")
+		w.apply(t, ".#one --on w1", verdict.ExitDegraded)
+		w.password(t, "half")
 		w.apply(t, ".#one --on w1", 0)
 		want(t, why+": out of the pool after a good deploy", w.drained(t), "")
 		want(t, why+": the database", w.database(t), "active nobody 440 half")
@@ -370,4 +369,10 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 	want(t, "the database after the failure", w.database(t), "active nobody 440 old")
 	w.apply(t, ".#one --on w1", 0)
 	want(t, "the database after a good deploy", w.database(t), "active nobody 440 new")
+	w.call(t, "status .#one --on w1", 0)
+
+	w.sh(t, w.r.Host("w1"), "umount /run/deploy-ssh-secrets; rm -r /run/deploy-ssh-secrets; systemctl reset-failed; ! systemctl restart db")
+	w.apply(t, ".#unready", verdict.ExitFailed)
+	want(t, "a database that was down without its secret", w.database(t), "active nobody 440 new")
+	want(t, "out of the pool", w.drained(t), "")
 }
