@@ -43,8 +43,6 @@ type placing struct {
 	proven bool
 	// asBefore says that the host was seen to have just the secrets again that the probe found.
 	asBefore bool
-	// down are the units that don't run with the restored secrets.
-	down []string
 }
 
 // secretsOf are the secrets that a deploy brings to the node's host; nil if it leaves them alone.
@@ -367,7 +365,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	var settled placement.Settled
 	err := d.onHost(ctx, func() error { return set.Restore(ctx, d.remote, "") })
 	if err == nil {
-		settled, err = d.settledSecrets(ctx, placement.Settling{Toplevel: running, Failed: d.host.FailedUnits, Back: true})
+		settled, err = d.settledSecrets(ctx, placement.Settling{Toplevel: running, Failed: d.host.FailedUnits})
 	}
 	if err == nil {
 		err = d.onHost(ctx, func() error { return set.Tidy(ctx, d.remote, true) })
@@ -392,7 +390,6 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	for _, u := range settled.Units {
 		if !verdict.Restarted(u).Works(settled.Host) && !d.node.Ignores(u.Name) {
 			note += fmt.Sprintf("; %s does not run with them (%s)", u.Name, u.After)
-			d.placing.down = append(d.placing.down, u.Name)
 		}
 	}
 	decision.Notes = append(decision.Notes, note)

@@ -64,11 +64,6 @@ func (d *deployment) unfit(end verdict.Verdict) string {
 	case d.lostSecrets() && (inherited || !allMissing(d.host.Secrets)), inherited && !d.placing.begun && allMissing(d.host.Secrets):
 		return "the host lacks its secrets"
 	}
-	for _, unit := range d.placing.down {
-		if inherited || !slices.Contains(d.host.FailedUnits, unit) {
-			return unit + " does not run with its secrets"
-		}
-	}
 	return ""
 }
 

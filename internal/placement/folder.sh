@@ -3,8 +3,6 @@
 #   .late          "NAME OWNER GROUP MODE" for those whose owner or group the host doesn't have yet; see nix/secrets.nix
 #   .own           what gives those their owners
 #   .old/text      what the secrets were before
-#   .old/lacking   the units of secrets that were not there before
-#   .old/owed      as .old/units, for those after a way back; it outlasts the failed deploy, as their secrets do
 #   .old/system    the system that ran then
 #   .old/units     "UNIT RUN" for each that uses a changed secret: its last start before the change, or - if it was down
 #   .old/running   the RUN of each unit that ran at the change, or when the old secrets came back

@@ -23,7 +23,7 @@ if [ "$(salted_digest "$size" ./.new/.all)" != "$total  -" ]; then
     echo "only $(stat -c %s ./.new/.all) of $size bytes have arrived, or others than were announced" >&2
     exit 1
 fi
-at=1 new='' uses='' lacking=''
+at=1 new='' uses=''
 while read -r name owner group mode digest length units; do
     [ -n "$name" ] || continue
     if [ -d "./$name" ]; then
@@ -36,7 +36,6 @@ while read -r name owner group mode digest length units; do
     tail -c "+$at" ./.new/.all | head -c "$length" >"./.new/$name" || exit
     at=$((at + length))
     case $(secret_state "./$name") in same | late) ;; *) uses="$uses $units" ;; esac
-    [ -e "./$name" ] || lacking="$lacking $units"
     own "./.new/$name" || exit
     new="$new $name"
 done <<END
@@ -77,7 +76,6 @@ done
 {
     down=" $(printf '%s\n' "$before" | sed -n -E 's/ (inactive|skipped|absent) .*//p' | tr '\n' ' ') "
     note_units $before || exit
-    [ -z "$lacking" ] || printf '%s\n' $lacking >>./.old/lacking || exit
     for name in $new; do mv -fT "./.new/$name" "./$name" || exit; done
     note_running
     ! after=$(describe_uses $uses) || note_units $after

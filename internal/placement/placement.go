@@ -187,8 +187,6 @@ type Settling struct {
 	Compares bool
 	// Steady says that an activation has just found all services steady, and none failed.
 	Steady bool
-	// Back says that the deploy has failed. It then leaves restarts for new secrets to the next one.
-	Back bool
 	// Failed are the units that had failed when the host was last seen. The host keeps the list of the first try.
 	Failed []string
 }
@@ -199,7 +197,7 @@ type Settling struct {
 func (s *Set) Settle(ctx context.Context, h Host, how Settling) (Settled, error) {
 	vars := s.vars()
 	vars["toplevel"], vars["settle"], vars["compares"] = how.Toplevel, how.Time.Milliseconds(), how.Compares
-	vars["seen_failed"], vars["steady"], vars["back"] = strings.Join(how.Failed, "\n"), how.Steady, how.Back
+	vars["seen_failed"], vars["steady"] = strings.Join(how.Failed, "\n"), how.Steady
 	var out bytes.Buffer
 	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script(facts.Functions+facts.UnitFunctions, settleScript, vars, h), Output: &out, Timeout: 10 * time.Minute})
 	if err != nil {

@@ -7,12 +7,7 @@ if [ ! -d ./.old/text ] || [ "$(cat ./.old/system)" != "${next:-$(readlink -f "$
 if [ ! -e ./.old/again ]; then
     note_running
     # shellcheck disable=SC2046 # a list of names
-    describe_uses $(sed 's/ .*//' ./.old/units 2>/dev/null) | while read -r unit state run; do
-        # The next deploy must see a unit work with a secret that stays. One that is down without it starts now.
-        if [ "$state" != absent ] && grep -qsxF -e "$unit" ./.old/lacking; then
-            printf '%s\n' "$unit $run" >>./.old/owed || exit
-            case $state in failed | skipped) echo "$unit $run" && continue ;; esac
-        fi
+    describe_uses $(sed 's/ .*//' ./.old/units 2>/dev/null) | while read -r unit _ run; do
         if [ -e ./.old/mixed ] || ! grep -qxF "$unit $run" ./.old/units; then echo "$unit $run"; fi
     done >./.old/again.new && mv ./.old/again.new ./.old/again || exit
 fi

@@ -20,7 +20,7 @@ func TestScripts(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"place":   s.script(facts.SecretFunctions, placeScript, with(shell.Vars{"due": "db", "size": 3, "limit": 1, "own_script": "x", "total": "x"}), h),
-		"settle":  s.script(facts.Functions+facts.UnitFunctions, settleScript, with(shell.Vars{"toplevel": "/nix/store/x", "settle": 10, "compares": false, "seen_failed": "", "back": false}), h),
+		"settle":  s.script(facts.Functions+facts.UnitFunctions, settleScript, with(shell.Vars{"toplevel": "/nix/store/x", "settle": 10, "compares": false, "seen_failed": ""}), h),
 		"restore": s.RestoreScript(h, "/nix/store/x"),
 		"own":     s.ownText(),
 		"tidy":    s.script(facts.SecretFunctions, tidyScript, with(shell.Vars{"back": false}), h),

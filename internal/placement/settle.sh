@@ -3,7 +3,7 @@
 # "restarted UNIT BEFORE AFTER", and those that should use a changed secret and can't run as "absent UNIT", or
 # as "stopped UNIT" if somebody has stopped them, or a dependent's condition.
 # $seen_failed has the units that the deployer has seen failed, one a line. "broken UNIT" is one of them that had not failed
-# before the first restart. $steady is 1 if an activation has just found all services steady, $back if the deploy has failed.
+# before the first restart. $steady is 1 if an activation has just found all services steady.
 
 # has LIST WORD: whether the list has this word.
 has() { case " $1 " in *" $2 "*) ;; *) return 1 ;; esac; }
@@ -140,12 +140,9 @@ $secrets
 END
         [ -n "$late" ] || [ ! -e ./.late ] || rm -f ./.late
     fi
-    [ "$back" = 1 ] || notes="$notes ./.old/owed"
-    for note in $notes; do
-        [ ! -e "$note" ] || while read -r unit run; do
-            uses="$uses $unit" old="$old $unit,$run"
-        done <"$note"
-    done
+    [ ! -e "$notes" ] || while read -r unit run; do
+        uses="$uses $unit" old="$old $unit,$run"
+    done <"$notes"
     [ ! -e ./.old/restarted ] || tried=$(sed -E '/ (done|ended) /d; s/ .*//' ./.old/restarted | tr '\n' ' ')
 fi
 # The module for NixOS lists there what waits for secrets.

@@ -15,11 +15,7 @@ END
 [ "$back" = 1 ] || [ -e ./.old/again ] || for name in *; do
     case $known in *" $name "*) ;; *) rm -rf "./$name" || exit ;; esac
 done
-if [ "$back" = 1 ] && [ -e ./.old/owed ]; then
-    find ./.old -mindepth 1 ! -path ./.old/owed -delete && rm -rf ./.new ./.own || exit
-else
-    rm -rf ./.new ./.old ./.own || exit
-fi
+rm -rf ./.new ./.old ./.own || exit
 # Without a secret nothing of ours stays, unless somebody still is in the folder.
 if [ -z "$secrets" ] && [ -z "$(ls -A)" ] && cd /; then
     umount "$secrets_folder" 2>/dev/null
