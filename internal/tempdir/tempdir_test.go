@@ -10,7 +10,7 @@ import (
 func TestSaveAvoidsFoldersOfOthers(t *testing.T) {
 	top := t.TempDir()
 	if err := Check(top); err != nil {
-		t.Skip(err)
+		t.Fatalf("this test needs a safe TMPDIR: %v", err)
 	}
 	lay := exec.CommandContext(t.Context(), "sh", "-ec", `umask 022; mkdir own own/deep; mkdir -m 777 open; mkdir -m 1777 sticky; mkdir open/own
 		ln -s own relative; ln -s "$PWD/own" absolute; ln -s own/deep deep; ln -s open to-open
