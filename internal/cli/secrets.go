@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,19 +38,19 @@ use another editor for secrets. An unchanged text writes nothing.`,
 		Example: `  deploy-ssh secrets edit secrets/db.age
   pass show db | deploy-ssh secrets edit --stdin secrets/db.age`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if files, _, _ := filesAndMap(cmd, p, args); len(files) != 1 {
+			files, _, err := filesAndMap(cmd, p, args)
+			if err == nil && len(files) != 1 {
 				return usageError{fmt.Errorf("write one file, not %d", len(files))}
 			}
-			return nil
+			return err
 		},
 		ValidArgsFunction: files,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			files, ref, nixArgs := filesAndMap(cmd, p, args)
-			recipients, err := readRecipients(cmd.Context(), p, ref, nixArgs)
+			files, to, err := filesAndAudience(cmd, p, args)
 			if err != nil {
 				return err
 			}
-			return editSecret(cmd.Context(), p, files[0], recipients, fromStdin)
+			return editSecret(cmd.Context(), p, files[0], to, fromStdin)
 		},
 	}
 	cmd.Flags().BoolVar(&fromStdin, "stdin", false, "take the new text from standard input instead of an editor")
@@ -64,19 +66,19 @@ name another one. Somebody who is no recipient any more can still read old copie
 those in git: change the secrets, too.`,
 		Example: `  deploy-ssh secrets rekey secrets/*.age`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if files, _, _ := filesAndMap(cmd, p, args); len(files) == 0 {
+			files, _, err := filesAndMap(cmd, p, args)
+			if err == nil && len(files) == 0 {
 				return usageError{errors.New("name the files to encrypt again, such as secrets/*.age")}
 			}
-			return nil
+			return err
 		},
 		ValidArgsFunction: files,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			files, ref, nixArgs := filesAndMap(cmd, p, args)
-			recipients, err := readRecipients(cmd.Context(), p, ref, nixArgs)
+			files, to, err := filesAndAudience(cmd, p, args)
 			if err != nil {
 				return err
 			}
-			return rekey(p, files, recipients)
+			return rekey(p, files, to)
 		},
 	}
 }
@@ -86,50 +88,72 @@ func files(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective
 	return nil, cobra.ShellCompDirectiveDefault
 }
 
-// filesAndMap splits the arguments into files, the map and arguments for Nix. The map has a # in it.
-func filesAndMap(cmd *cobra.Command, p Process, args []string) (files []string, ref string, nixArgs []string) {
-	ref = ".#nodes"
-	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-		args, nixArgs = args[:dash], args[dash:]
+// filesAndMap splits the arguments into files, the map and arguments for Nix. The map has a # in it. Colleagues choose the
+// names of files, and a glob makes arguments of them. So no name of a file may decide who gets the secrets.
+func filesAndMap(cmd *cobra.Command, p Process, args []string) (files []string, request flake.Request, err error) {
+	mayBeFile := func(arg string) bool {
+		_, err := os.Lstat(p.path(arg))
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	args, request.Args = atDash(cmd, args)
+	if cmd.ArgsLenAtDash() >= 0 && mayBeFile("--") {
+		return nil, request, usageError{errors.New(`"--" is a file here, and also begins the arguments for Nix; rename or remove the file`)}
 	}
 	for _, arg := range args {
-		if _, err := os.Lstat(p.path(arg)); err != nil && strings.Contains(arg, "#") {
-			ref = arg
-		} else {
+		switch {
+		case !strings.Contains(arg, "#"):
 			files = append(files, arg)
+		case mayBeFile(arg):
+			return nil, request, usageError{fmt.Errorf("%q can be a file here, or the node map with the recipients; rename or remove the file", arg)}
+		case request.Ref != "":
+			return nil, request, usageError{fmt.Errorf("write one node map, not %q and %q", request.Ref, arg)}
+		default:
+			request.Ref = arg
 		}
 	}
-	return files, ref, nixArgs
+	request.Ref = cmp.Or(request.Ref, ".#nodes")
+	return files, request, nil
 }
 
-// readRecipients returns those of a map.
-func readRecipients(ctx context.Context, p Process, ref string, nixArgs []string) (vault.Recipients, error) {
+// audience is who gets to read the secrets: the recipients of the map ref.
+type audience struct {
+	ref        string
+	recipients vault.Recipients
+}
+
+func (a audience) String() string { return counted(len(a.recipients), "recipient") + " of " + a.ref }
+
+// filesAndAudience returns the files among the arguments, and reads the recipients of the map.
+func filesAndAudience(cmd *cobra.Command, p Process, args []string) ([]string, audience, error) {
+	files, request, err := filesAndMap(cmd, p, args)
+	if err != nil {
+		return nil, audience{}, err
+	}
 	f := &mapFlags{}
 	f.add(unsorted(), "") // for the limits
-	evaluator, dir, err := f.evaluator(ctx, p, ref)
+	evaluator, dir, err := f.evaluator(cmd.Context(), p, request.Ref)
 	if err != nil {
-		return nil, err
+		return nil, audience{}, err
 	}
 	defer func() { _ = dir.Close() }()
-	request := flake.Request{Ref: ref, Args: nixArgs}
-	keys, err := evaluator.Recipients(ctx, request)
+	keys, err := evaluator.Recipients(cmd.Context(), request)
 	if err != nil {
-		return nil, err
+		return nil, audience{}, err
 	}
 	recipients, err := vault.ParseRecipients(keys)
 	if err != nil {
-		return nil, fmt.Errorf("the recipients of %s:\n%w", ref, err)
+		return nil, audience{}, fmt.Errorf("the recipients of %s:\n%w", request.Ref, err)
 	}
-	return recipients, nil
+	return files, audience{request.Ref, recipients}, nil
 }
 
 // editSecret lets the operator change a secret.
-func editSecret(ctx context.Context, p Process, name string, recipients vault.Recipients, fromStdin bool) error {
+func editSecret(ctx context.Context, p Process, name string, to audience, fromStdin bool) error {
 	file, err := vault.OpenFile(p.local(), name)
 	if err != nil {
 		return err
 	}
-	if err := file.Check(recipients); err != nil {
+	if err := file.Check(to.recipients); err != nil {
 		return err
 	}
 	old := file.Text.Reveal()
@@ -154,11 +178,11 @@ func editSecret(ctx context.Context, p Process, name string, recipients vault.Re
 	}
 	was := file.Readers()
 	created := file.New
-	if err := file.Write(secret.New(text), recipients); err != nil {
+	if err := file.Write(secret.New(text), to.recipients); err != nil {
 		return err
 	}
-	say(p.Stderr, "wrote %s, which %s can read", name, counted(len(recipients), "recipient"))
-	if was > len(recipients) {
+	say(p.Stderr, "wrote %s, which %s can read", name, to)
+	if was > len(to.recipients) {
 		say(p.Stderr, "note: %s could read it before; are all of them in the map's recipients?", counted(was, "key"))
 	}
 	if created && !fromStdin && strings.Count(text, "\n") == 1 {
@@ -194,7 +218,7 @@ func noteUntracked(ctx context.Context, p Process, path, name string) {
 }
 
 // rekey encrypts files for other recipients. It writes none if one of them can't be read.
-func rekey(p Process, names []string, recipients vault.Recipients) error {
+func rekey(p Process, names []string, to audience) error {
 	var files []*vault.File
 	var problems []error
 	for i, name := range names {
@@ -202,8 +226,11 @@ func rekey(p Process, names []string, recipients vault.Recipients) error {
 		if err == nil && file.New {
 			err = fmt.Errorf("%s: no such file", name)
 		}
+		if err == nil && file.Text.Reveal() == "" {
+			err = fmt.Errorf("%s is empty; write a secret with deploy-ssh secrets edit %s", name, shell.Line(name))
+		}
 		if err == nil && i == 0 {
-			err = file.Check(recipients)
+			err = file.Check(to.recipients)
 		}
 		if err != nil {
 			problems = append(problems, err)
@@ -215,10 +242,10 @@ func rekey(p Process, names []string, recipients vault.Recipients) error {
 		return fmt.Errorf("no file was changed:\n%w", errors.Join(problems...))
 	}
 	for i, file := range files {
-		if err := file.Write(file.Text, recipients); err != nil {
+		if err := file.Write(file.Text, to.recipients); err != nil {
 			return fmt.Errorf("%w\n%d of %s were encrypted again", err, i, counted(len(files), "file"))
 		}
 	}
-	say(p.Stderr, "encrypted %s again, for %s", counted(len(files), "file"), counted(len(recipients), "recipient"))
+	say(p.Stderr, "encrypted %s again, for %s", counted(len(files), "file"), to)
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -43,6 +44,8 @@ func newDesk(t *testing.T) *desk {
 	return d
 }
 
+func (d *desk) audience() audience { return audience{".#nodes", d.recipients} }
+
 func (d *desk) process(editor string) Process {
 	d.stderr.Reset()
 	return Process{
@@ -77,7 +80,7 @@ func TestEditSecret(t *testing.T) {
 		want                 string // the secret afterwards
 		says                 string
 	}{
-		{"a new file", `printf '%s' "hunter2" >`, "", "hunter2", "wrote db.age, which 1 recipient can read"},
+		{"a new file", `printf '%s' "hunter2" >`, "", "hunter2", "wrote db.age, which 1 recipient of .#nodes can read"},
 		{"a line end of the editor", `echo hunter2 >`, "", "hunter2\n", "ends with the line end that editors add"},
 		{"arguments and quotes", `sh -c 'echo "three  four" >>"$1"' --wait`, first, first + "three  four\n", "wrote db.age"},
 		{"unchanged", "cat", first, first, "db.age is as it was"},
@@ -97,13 +100,13 @@ func TestEditSecret(t *testing.T) {
 				p := d.process("")
 				p.Stdin = strings.NewReader(text)
 				if text != "" {
-					if err := editSecret(t.Context(), p, name, d.recipients, true); err != nil {
+					if err := editSecret(t.Context(), p, name, d.audience(), true); err != nil {
 						t.Fatal(err)
 					}
 				}
 			}
 			p := d.process(tt.editor)
-			if err := editSecret(t.Context(), p, "db.age", d.recipients, false); err != nil {
+			if err := editSecret(t.Context(), p, "db.age", d.audience(), false); err != nil {
 				d.stderr.WriteString(err.Error())
 			}
 			said := d.stderr.String()
@@ -136,7 +139,7 @@ func TestEditInterrupted(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 	})
-	err := editSecret(ctx, d.process(`sh -c 'echo hunter2 >"$1"; touch "$DIR/started"; exec sleep 100' x`), "db.age", d.recipients, false)
+	err := editSecret(ctx, d.process(`sh -c 'echo hunter2 >"$1"; touch "$DIR/started"; exec sleep 100' x`), "db.age", d.audience(), false)
 	if err == nil || d.left() != nil {
 		t.Errorf("error %v; left in memory: %s", err, d.left())
 	}
@@ -148,7 +151,7 @@ func TestEditInterrupted(t *testing.T) {
 // Ctrl-\ reaches the editor and this process. It ends only the editor.
 func TestEditQuit(t *testing.T) {
 	d := newDesk(t)
-	err := editSecret(t.Context(), d.process(`sh -c 'echo hunter2 >"$1"; kill -QUIT $PPID; sleep 0.2; exit 131' x`), "db.age", d.recipients, false)
+	err := editSecret(t.Context(), d.process(`sh -c 'echo hunter2 >"$1"; kill -QUIT $PPID; sleep 0.2; exit 131' x`), "db.age", d.audience(), false)
 	if err == nil || d.left() != nil {
 		t.Errorf("error %v; left in memory: %s", err, d.left())
 	}
@@ -173,7 +176,7 @@ func TestRefusedEdits(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(d.dir, "plain"), []byte("hunter2"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		err := editSecret(t.Context(), d.process(`touch "$DIR/started"; cat`), tt.file, tt.recipients, false)
+		err := editSecret(t.Context(), d.process(`touch "$DIR/started"; cat`), tt.file, audience{recipients: tt.recipients}, false)
 		if err == nil || !strings.Contains(err.Error(), tt.says) || strings.Contains(err.Error(), "hunter") {
 			t.Errorf("%s: %v", tt.name, err)
 		}
@@ -189,18 +192,24 @@ func TestRekey(t *testing.T) {
 	if out, err := git.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	if err := editSecret(t.Context(), d.process(""), "db.age", d.recipients, true); err != nil {
+	if err := editSecret(t.Context(), d.process(""), "db.age", d.audience(), true); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(d.stderr.String(), "git add db.age") {
 		t.Errorf("no word of git add: %s", &d.stderr)
 	}
-	both := append(d.recipients, colleague.recipients...)
+	both := audience{".#team", append(d.recipients, colleague.recipients...)}
 	if err := rekey(d.process(""), []string{"db.age", "none.age"}, both); err == nil || !strings.Contains(err.Error(), "none.age: no such file") {
 		t.Errorf("a missing file: %v", err)
 	}
-	if err := rekey(d.process(""), []string{"db.age"}, both); err != nil {
+	if err := os.WriteFile(filepath.Join(d.dir, "empty.age"), nil, 0o600); err != nil {
 		t.Fatal(err)
+	}
+	if err := rekey(d.process(""), []string{"empty.age"}, both); err == nil || !strings.Contains(err.Error(), "empty.age is empty") {
+		t.Errorf("an empty file: %v", err)
+	}
+	if err := rekey(d.process(""), []string{"db.age"}, both); err != nil || !strings.Contains(d.stderr.String(), "for 2 recipients of .#team") {
+		t.Fatalf("%v: %s", err, &d.stderr)
 	}
 	text, err := os.ReadFile(filepath.Join(d.dir, "db.age"))
 	if err != nil {
@@ -214,21 +223,31 @@ func TestRekey(t *testing.T) {
 	}
 }
 
-func TestFilesAndMap(t *testing.T) {
-	d := newDesk(t)
-	for line, want := range map[string]string{
-		"a.age":                        "[a.age] .#nodes []",
-		"a.age b.age ../x#fleet":       "[a.age b.age] ../x#fleet []",
-		"a.age .#n -- --impure --x":    "[a.age] .#n [--impure --x]",
-		"a.age -- --override-input x#": "[a.age] .#nodes [--override-input x#]",
+// A colleague can commit a file of any name, and a glob can make an argument of it.
+func TestNoFileChoosesTheRecipients(t *testing.T) {
+	for _, tt := range []struct{ committed, line, want string }{
+		{"a.age", "a.age", "[a.age] .#nodes []"},
+		{"a.age", "a.age b.age ../x#fleet", "[a.age b.age] ../x#fleet []"},
+		{"a.age", "a.age .#n -- --impure --x", "[a.age] .#n [--impure --x]"},
+		{"a.age", "a.age -- --override-input x#", "[a.age] .#nodes [--override-input x#]"},
+		{"a.age", "a.age .#prod .#test", `write one node map, not ".#prod" and ".#test"`},
+		{".#prod", "a.age .#prod", `".#prod" can be a file here`},
+		{"evil#x.age", "a.age evil#x.age", `"evil#x.age" can be a file here`},
+		{"a.age", "a.age " + strings.Repeat("deep/", 1000) + "evil#x.age", "can be a file here"},
+		{"--", "a.age -- --file evil", `"--" is a file here`},
 	} {
+		d := newDesk(t)
 		cmd := newSecretsRekey(d.process(""))
-		if err := cmd.ParseFlags(strings.Fields(line)); err != nil {
+		if err := errors.Join(os.WriteFile(filepath.Join(d.dir, tt.committed), nil, 0o600), cmd.ParseFlags(strings.Fields(tt.line))); err != nil {
 			t.Fatal(err)
 		}
-		files, ref, nixArgs := filesAndMap(cmd, d.process(""), cmd.Flags().Args())
-		if got := strings.Join([]string{"[" + strings.Join(files, " ") + "]", ref, "[" + strings.Join(nixArgs, " ") + "]"}, " "); got != want {
-			t.Errorf("%s: %s, want %s", line, got, want)
+		files, request, err := filesAndMap(cmd, d.process(""), cmd.Flags().Args())
+		got := fmt.Sprint(files, " ", request.Ref, " ", request.Args)
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, tt.want) {
+			t.Errorf("%.80s: %s, want %s", tt.line, got, tt.want)
 		}
 	}
 }
@@ -237,7 +256,7 @@ func TestFilesAndMap(t *testing.T) {
 func TestRekeyFollowsNoLinkOut(t *testing.T) {
 	d := newDesk(t)
 	for _, name := range []string{"other/prod.age", "mine/db.age"} {
-		if err := editSecret(t.Context(), d.process(""), name, d.recipients, true); err != nil {
+		if err := editSecret(t.Context(), d.process(""), name, d.audience(), true); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -259,12 +278,12 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 	if err := os.WriteFile(d.dir+"/mine/long.age", long.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := editSecret(t.Context(), d.process(""), "alias/more/new.age", d.recipients, true); err != nil {
+	if err := editSecret(t.Context(), d.process(""), "alias/more/new.age", d.audience(), true); err != nil {
 		t.Errorf("a new file behind the user's own link: %v", err)
 	}
 	linked := d.process("")
 	linked.Dir, linked.Env = d.dir+"/repo/here", append(linked.Env, "DEPLOY_SSH_AGE_KEY_FILE="+d.dir+"/keys")
-	if err := rekey(linked, []string{"db.age"}, d.recipients); err != nil {
+	if err := rekey(linked, []string{"db.age"}, d.audience()); err != nil {
 		t.Errorf("in a linked working directory: %v", err)
 	}
 	for name, says := range map[string]string{
@@ -292,7 +311,7 @@ func TestEditFollowsNoNewLink(t *testing.T) {
 		}
 		p := d.process(`sh -c 'ln -s ../outside repo/secrets; printf new >"$1"' x`)
 		p.Env[len(p.Env)-1] = "TMPDIR=" + open
-		err := editSecret(t.Context(), p, name, d.recipients, false)
+		err := editSecret(t.Context(), p, name, d.audience(), false)
 		if made, _ := os.ReadDir(d.dir + "/outside"); err == nil || len(made) > 0 {
 			t.Fatalf("%s: %v; outside the checkout: %v", name, err, made)
 		}
@@ -316,7 +335,7 @@ func TestEditInALockedFolder(t *testing.T) {
 	}
 	defer func() { _ = dir.Close() }()
 	release := time.AfterFunc(time.Minute, func() { _ = dir.Close() })
-	err = editSecret(t.Context(), d.process(""), "db.age", d.recipients, true)
+	err = editSecret(t.Context(), d.process(""), "db.age", d.audience(), true)
 	if held := release.Stop(); err != nil || !held || d.text("db.age") != "from stdin" {
 		t.Errorf("%v; ended while the lock was held: %t", err, held)
 	}
@@ -333,7 +352,7 @@ func TestEditInALockedFolder(t *testing.T) {
 // A unit of the old system may log a secret. But no secret that is out of reach stops a rollback.
 func TestRollbackHidesSecrets(t *testing.T) {
 	d := newDesk(t)
-	if err := editSecret(t.Context(), d.process(""), "db.age", d.recipients, true); err != nil {
+	if err := editSecret(t.Context(), d.process(""), "db.age", d.audience(), true); err != nil {
 		t.Fatal(err)
 	}
 	if err := syscall.Mkfifo(filepath.Join(d.dir, "pipe"), 0o600); err != nil {
