@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"filippo.io/age"
 	"filippo.io/age/plugin"
@@ -13,7 +14,13 @@ import (
 )
 
 // pluginRecipient is a key for which another program encrypts.
-type pluginRecipient struct{ key *plugin.Recipient }
+type pluginRecipient struct {
+	key   *plugin.Recipient
+	limit time.Duration
+}
+
+// pluginLimit is ample: to encrypt, a plugin needs neither a person nor a token.
+const pluginLimit = 30 * time.Second
 
 func parsePlugin(text string) (age.Recipient, error) {
 	// The plugin has nothing to ask to encrypt something.
@@ -23,7 +30,7 @@ func parsePlugin(text string) (age.Recipient, error) {
 		RequestValue:   func(string, string, bool) (string, error) { return "", refused },
 		Confirm:        func(string, string, string, string) (bool, error) { return false, refused },
 	})
-	return pluginRecipient{key}, err
+	return pluginRecipient{key, pluginLimit}, err
 }
 
 func (r pluginRecipient) Wrap(fileKey []byte) ([]*age.Stanza, error) {
@@ -43,7 +50,28 @@ func (r pluginRecipient) WrapWithLabels(fileKey []byte) ([]*age.Stanza, []string
 	if err := os.Setenv("TMPDIR", dir); err != nil {
 		return nil, nil, err
 	}
-	return r.key.WrapWithLabels(fileKey)
+	return r.ask(fileKey)
+}
+
+// ask waits for the plugin within its limit. age can't stop one, so after that the goroutine and the plugin's pipes last
+// until the program exits, which the error leads to.
+func (r pluginRecipient) ask(fileKey []byte) ([]*age.Stanza, []string, error) {
+	type answer struct {
+		stanzas []*age.Stanza
+		labels  []string
+		err     error
+	}
+	answered := make(chan answer, 1)
+	go func() {
+		stanzas, labels, err := r.key.WrapWithLabels(fileKey)
+		answered <- answer{stanzas, labels, err}
+	}()
+	select {
+	case a := <-answered:
+		return a.stanzas, a.labels, a.err
+	case <-time.After(r.limit):
+		return nil, nil, fmt.Errorf("age-plugin-%s has not answered within %v", r.key.Name(), r.limit)
+	}
 }
 
 // withoutPlugins are the recipients that need no other program. The operator is one of them; see [File.Check].

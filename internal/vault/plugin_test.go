@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"filippo.io/age/plugin"
 
@@ -40,5 +41,18 @@ func TestPluginRunsApartAndLosesNoText(t *testing.T) {
 	}
 	if saw, _ := os.ReadFile(dir + "/age-plugin-fails.saw"); string(saw) != "700\n" || os.TempDir() != dir {
 		t.Errorf("the plugin saw %q, and TMPDIR is %s", saw, os.TempDir())
+	}
+}
+
+func TestSilentPlugin(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	key, err := plugin.NewRecipient(plugin.EncodeRecipient("silent", []byte("public")), &plugin.ClientUI{})
+	if err := errors.Join(err, os.WriteFile(dir+"/age-plugin-silent", []byte("#!/bin/sh\nwhile read -r _; do :; done\n"), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	_, err = Recipients{pluginRecipient{key, time.Second}}.encrypt("x", false)
+	if err == nil || !strings.Contains(err.Error(), "age-plugin-silent has not answered within 1s") {
+		t.Errorf("got %v", err)
 	}
 }
