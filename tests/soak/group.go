@@ -274,8 +274,7 @@ func (g *group) look(ctx context.Context, deploys []*deploy) error {
 		}
 		err := read(ctx)
 		d.after = t.seen
-		// A killed run's last command may not have started its step or its switch yet.
-		t.seen.Busy = t.seen.Busy || d.result == nil && d.fault.signal == "KILL"
+		t.seen.Busy = t.seen.Busy || d.abandoned()
 		if err == nil && d.fault.set != "" {
 			_, err = t.Sh(ctx, repair)
 		}

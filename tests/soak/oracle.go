@@ -19,8 +19,8 @@ type state struct {
 	// start, and the number that it read then. Dumped is the system for which the step on the host last ran,
 	// and Pooled ends with that of the last step on the deployer.
 	Secret, Started, Dumped, Pooled string
-	// Active is about the service, Open about steps and old secrets that the host keeps, Busy about a switch
-	// or a way back. InPool is what the steps on the deployer have left.
+	// Active is about the service, Open about steps and old secrets that the host keeps, Busy about a switch,
+	// a boot entry or a way back. InPool is what the steps on the deployer have left.
 	Active, Open, Busy, InPool bool
 }
 
@@ -42,6 +42,12 @@ type deploy struct {
 
 func (d *deploy) good() bool     { return d.result != nil && d.result.Verdict.Good() }
 func (d *deploy) definite() bool { return d.result != nil && d.result.Verdict != verdict.Unknown }
+
+// abandoned reports whether a signal has ended the run while a command was on its way. That command may start its step, its
+// switch or its boot entry only after the oracle's look.
+func (d *deploy) abandoned() bool {
+	return d.fault.signal == "KILL" && d.result == nil || d.fault.signal != "" && d.result != nil && !d.definite()
+}
 
 // hit reports whether the fault came before the result.
 func (d *deploy) hit() bool {

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Prints the state of a host as JSON, without any of the program's code. A unit that waits for a deployer to release
-# the boot entry changes nothing, so it counts as busy only while it holds the lock.
+# the boot entry changes nothing, so it counts as busy only once it has its script.
 last() {
 	line=
 	[ ! -e "$1" ] || while read -r next; do line=$next; done <"$1"
@@ -8,6 +8,10 @@ last() {
 busy=false active=false open=false serial='' boots=''
 for unit in /run/systemd/units/invocation:deploy-ssh-*-test.service /run/systemd/units/invocation:deploy-ssh-*-back.service; do
 	[ ! -L "$unit" ] || busy=true
+done
+for unit in /run/systemd/units/invocation:deploy-ssh-*-boot.service; do
+	id=${unit#*:deploy-ssh-}
+	[ ! -e "/run/deploy-ssh/${id%-boot.service}/boot.sh" ] || busy=true
 done
 if [ -e /run/deploy-ssh/lock ] && ! flock -n /run/deploy-ssh/lock true; then busy=true; fi
 [ ! -L /run/systemd/units/invocation:shop.service ] || active=true
