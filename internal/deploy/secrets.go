@@ -43,6 +43,8 @@ type placing struct {
 	proven bool
 	// asBefore says that the host was seen to have just the secrets again that the probe found.
 	asBefore bool
+	// down are the units that don't run with the restored secrets.
+	down []string
 }
 
 // secretsOf are the secrets that a deploy brings to the node's host; nil if it leaves them alone.
@@ -197,7 +199,7 @@ const lostByReboot = "the host has rebooted and lost its secrets; deploy-ssh sec
 
 // lostSecretsNote says what helps a host that has none of its secrets, as after a reboot.
 func lostSecretsNote(h host.Host) []string {
-	if !allMissing(h.Secrets) {
+	if !h.LacksSecrets() {
 		return nil
 	}
 	return []string{"the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy"}
@@ -328,11 +330,6 @@ func (d *deployment) lostSecrets() bool {
 	return len(d.node.Secrets) > 0 && d.beforeReboot == nil && d.after != nil && d.after.BootID != d.host.BootID
 }
 
-// allMissing reports whether a host should have secrets, and has none.
-func allMissing(secrets []host.Secret) bool {
-	return len(secrets) > 0 && !slices.ContainsFunc(secrets, func(s host.Secret) bool { return s.State != host.SecretMissing })
-}
-
 // compareSecretsAgain ends a good deploy that has found its secrets in place. Steps can take long, and keep no other deploy from the secrets.
 func (d *deployment) compareSecretsAgain(ctx context.Context, decision verdict.Decision) verdict.Decision {
 	var now host.Host
@@ -390,9 +387,13 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	for _, u := range settled.Units {
 		if !verdict.Restarted(u).Works(settled.Host) && !d.node.Ignores(u.Name) {
 			note += fmt.Sprintf("; %s does not run with them (%s)", u.Name, u.After)
+			d.placing.down = append(d.placing.down, u.Name)
 		}
 	}
 	decision.Notes = append(decision.Notes, note)
+	if settled.Host.SecretsUnproven {
+		decision.Notes = append(decision.Notes, "units may not use the secrets that stay; the next deploy, or deploy-ssh secrets, restarts them")
+	}
 	return decision
 }
 

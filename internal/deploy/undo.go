@@ -42,7 +42,8 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 		return d.forget(ctx, decision, open)
 	case d.stepping.ceded: // an undo would bring a host back that the other deploy has taken out
 	case (d.worked() || decision.Verdict == verdict.WentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, len(d.host.OpenSteps) > 0):
-		if why := d.unfit(decision.Verdict); why != "" {
+		back := steps.Back{End: decision.Verdict, Before: d.host, Last: *cmp.Or(d.after, &d.host), LostSecrets: d.lostSecrets(), Down: d.placing.down}
+		if why := back.Unfit(); why != "" {
 			decision.Notes = append(decision.Notes, "no step was undone, because services may be down: "+why)
 			break
 		}
@@ -52,19 +53,6 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 		decision.Notes = append(decision.Notes, "this deploy ended ahead of the steps in after; if they repair these units, add --accept-degraded")
 	}
 	return d.leave(decision, open)
-}
-
-// unfit says why a host must stay out of its pool although it runs its old system; empty if it needn't.
-func (d *deployment) unfit(end verdict.Verdict) string {
-	// What this deploy has not caused counts only if an earlier one has left the host out of the pool.
-	inherited := len(d.host.OpenSteps) > 0
-	switch {
-	case len(cmp.Or(d.after, &d.host).Lists) > 0 && (inherited || end.Row().HostChanged != verdict.No):
-		return "a switch was not finished"
-	case d.lostSecrets() && (inherited || !allMissing(d.host.Secrets)), inherited && !d.placing.begun && allMissing(d.host.Secrets):
-		return "the host lacks its secrets"
-	}
-	return ""
 }
 
 // owed are the steps that the deploy of the running system has left open. Nobody has found that system healthy, so the

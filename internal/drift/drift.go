@@ -172,6 +172,8 @@ func secret(name string, state host.SecretState) Item {
 		return is(Differs, "another content")
 	case host.SecretLate:
 		return is(Differs, "another owner, group or mode")
+	case host.SecretUnproven:
+		return is(Differs, "a failed deploy left it, so its units may not use it")
 	case host.SecretMissing:
 		return is(Missing, "")
 	case host.SecretExtra:

@@ -13,13 +13,21 @@ salted_digest() {
 # as_wanted FILE: whether it has $owner, $group and $mode. The first two are names or numbers.
 as_wanted() { case $(stat -c ',%U,%u,:,%G,%g,:%a' "$1") in *",$owner,"*:*",$group,"*":$mode") ;; *) return 1 ;; esac; }
 
-# secret_state FILE: prints how it differs from what is wanted. It is late if only its owner, group or mode are not as
-# wanted yet.
+# is_listed FILE LIST...: whether one of the lists has the file's inode. Package placement writes them.
+is_listed() {
+    inode=$(stat -c %i "$1" 2>/dev/null) && shift && grep -qsxF -e "$inode" "$@"
+}
+
+# secret_state FILE: prints how it differs from what is wanted. It is unproven if a failed deploy has left it, and late if
+# only its owner, group or mode are not as wanted yet.
+# shellcheck disable=SC2154 # the variables are optional
 secret_state() {
     if [ ! -f "$1" ] || [ -L "$1" ]; then
         echo missing
     elif [ "$(salted_digest "$length" "$1")" != "$digest  -" ]; then
         echo changed
+    elif [ -e "$secrets_folder/.unproven" ] && is_listed "$1" "$secrets_folder/.unproven"; then
+        echo unproven
     elif as_wanted "$1"; then
         echo same
     else
@@ -28,7 +36,8 @@ secret_state() {
 }
 
 # secret_states: prints each secret as "secret STATE NAME", those that are not wanted as extra. An earlier deploy that
-# has not ended well leaves old secrets behind, or units that have not restarted with new ones.
+# has not ended well leaves old secrets behind, or units that have not restarted with new ones. secrets-unproven is
+# about what a way back would leave: the old file of each secret or, without one, the present one.
 # shellcheck disable=SC2154 # the variables are optional
 secret_states() {
     [ -n "${salt:-}" ] || return 0
@@ -45,4 +54,12 @@ END
         if [ -e "$file" ] || [ -L "$file" ]; then say secret "extra ${file##*/}"; fi
     done
     if [ -e "$secrets_folder/.old" ] || [ -e "$secrets_folder/.new" ]; then say secrets-open yes; fi
+    [ -e "$secrets_folder/.unproven" ] || [ -e "$secrets_folder/.old/placed" ] || return 0
+    for file in "$secrets_folder"/*; do
+        [ ! -e "$secrets_folder/.old/text/${file##*/}" ] || file=$secrets_folder/.old/text/${file##*/}
+        if is_listed "$file" "$secrets_folder/.unproven" "$secrets_folder/.old/placed"; then
+            say secrets-unproven yes
+            break
+        fi
+    done
 }

@@ -91,6 +91,7 @@ var table = []fact{
 	{"failed-before-steps", list(func(h *Host) *[]string { return &h.FailedBeforeSteps }), nil},
 	{"secret", many(parseSecret), nil},
 	{"secrets-open", yes(func(h *Host) *bool { return &h.SecretsOpen }), nil},
+	{"secrets-unproven", yes(func(h *Host) *bool { return &h.SecretsUnproven }), nil},
 	{"secret-unit", list(func(h *Host) *[]string { return &h.SecretUnits }), nil},
 	{"baseline", once(func(h *Host, value string) error {
 		before, systems, _ := strings.Cut(value, " ")
@@ -293,7 +294,7 @@ func parseOpenStep(h *Host, value string) error {
 func parseSecret(h *Host, value string) error {
 	state, name, _ := strings.Cut(value, " ")
 	switch s := SecretState(state); s {
-	case SecretSame, SecretChanged, SecretMissing, SecretLate, SecretExtra:
+	case SecretSame, SecretChanged, SecretMissing, SecretLate, SecretUnproven, SecretExtra:
 		h.Secrets = append(h.Secrets, Secret{Name: name, State: s})
 		return nil
 	}

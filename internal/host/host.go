@@ -128,6 +128,8 @@ type Host struct {
 	// SecretsOpen says that a deploy has placed secrets and not ended well since: the host keeps the old
 	// ones, and units may still use them.
 	SecretsOpen bool `json:"-"`
+	// SecretsUnproven says that a way back would leave a secret with which no deploy has ended well.
+	SecretsUnproven bool `json:"-"`
 
 	// Runs are the host's records of deploys since it booted.
 	Runs []Run `json:"-"`
@@ -185,6 +187,11 @@ type Secret struct {
 	State SecretState `json:"state"`
 }
 
+// LacksSecrets reports whether the host should have secrets and has none, as after a reboot.
+func (h Host) LacksSecrets() bool {
+	return len(h.Secrets) > 0 && !slices.ContainsFunc(h.Secrets, func(s Secret) bool { return s.State != SecretMissing })
+}
+
 // SecretState is how a host's secret differs from the wanted one.
 type SecretState string
 
@@ -195,6 +202,8 @@ const (
 	SecretMissing SecretState = "missing"
 	// SecretLate has the wanted text, but its owner, group or mode are not as wanted yet.
 	SecretLate SecretState = "late"
+	// SecretUnproven has the wanted text, but a failed deploy has left it, so its units may not use it.
+	SecretUnproven SecretState = "unproven"
 	// SecretExtra is one that is not declared any more.
 	SecretExtra SecretState = "extra"
 )

@@ -2,6 +2,8 @@
 #   .new           files that are not whole yet
 #   .late          "NAME OWNER GROUP MODE" for those whose owner or group the host doesn't have yet; see nix/secrets.nix
 #   .own           what gives those their owners
+#   .unproven      the inodes of secrets that a failed deploy has left; each stays listed until its file is replaced
+#   .old/placed    the inodes of the files that we have placed
 #   .old/text      what the secrets were before
 #   .old/system    the system that ran then
 #   .old/units     "UNIT RUN" for each that uses a changed secret: its last start before the change, or - if it was down
@@ -106,3 +108,13 @@ describe_uses() {
 
 # note_running: notes which starts of units precede a change of the secrets.
 note_running() { find /run/systemd/units -name 'invocation:*' -printf '%l\n' >./.old/running 2>/dev/null; }
+
+# prune_unproven: leaves only the secrets that are still there in the list of unproven ones.
+prune_unproven() {
+    [ -e ./.unproven ] || return 0
+    if stat -c %i ./* 2>/dev/null | grep -xF -f ./.unproven >./.unproven.new; then
+        mv ./.unproven.new ./.unproven
+    else
+        [ $? = 1 ] && rm ./.unproven.new ./.unproven
+    fi
+}

@@ -68,6 +68,7 @@ for name in $new; do
     if [ -e "./$name" ] && [ ! -e "./.old/text/$name" ]; then
         ln "./$name" "./.old/text/$name" || exit
     fi
+    stat -c %i "./.new/$name" >>./.old/placed || exit
 done
 
 # A unit that starts while the files are replaced counts as one that has the old secret, unless it was down: then

@@ -69,8 +69,8 @@ func (h here) wants(texts map[string]string) *Set {
 	return s
 }
 
-// states are what a probe sees, as "STATE NAME".
-func (h here) states(t *testing.T, s *Set) []host.Secret {
+// observe is what a probe sees.
+func (h here) observe(t *testing.T, s *Set) host.Host {
 	t.Helper()
 	var out bytes.Buffer
 	if err := h.Run(t.Context(), remote.Script{Text: s.Ask() + facts.Observe(system), Output: &out}); err != nil {
@@ -80,6 +80,13 @@ func (h here) states(t *testing.T, s *Set) []host.Secret {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return seen
+}
+
+// states are the secrets that a probe sees, and one without a name if they are open.
+func (h here) states(t *testing.T, s *Set) []host.Secret {
+	t.Helper()
+	seen := h.observe(t, s)
 	if seen.SecretsOpen {
 		seen.Secrets = append(seen.Secrets, host.Secret{Name: "", State: "open"})
 	}
@@ -131,7 +138,61 @@ func TestRestoreAfterAReboot(t *testing.T) {
 	if err := second.Restore(t.Context(), h, ""); err != nil {
 		t.Fatal(err)
 	}
-	h.sees(t, first, "same a, same b, open")
+	h.sees(t, first, "unproven a, unproven b, open")
+}
+
+// A secret without a proven text to go back to stays unproven through each failure, until a deploy ends well with it.
+func TestUnproven(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	end := func(s *Set, back bool) {
+		t.Helper()
+		if back {
+			if err := s.Restore(t.Context(), h, ""); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := s.Tidy(t.Context(), h, back); err != nil {
+			t.Fatal(err)
+		}
+	}
+	doubts := func(s *Set, want bool) {
+		t.Helper()
+		if got := h.observe(t, s).SecretsUnproven; got != want {
+			t.Errorf("a way back would leave an unproven secret: %t, want %t", got, want)
+		}
+	}
+	one, two := h.wants(map[string]string{"a": "a"}), h.wants(map[string]string{"a": "a", "b": "b"})
+	other := h.wants(map[string]string{"a": "A", "b": "B"})
+	h.place(t, one)
+	doubts(one, true)
+	end(one, false)
+	h.place(t, h.wants(map[string]string{"a": "A"}))
+	doubts(one, false)
+	end(one, true)
+	for _, failed := range []*Set{two, two, other} {
+		h.place(t, failed)
+		end(failed, true)
+		h.sees(t, two, "same a, unproven b")
+		doubts(other, true)
+	}
+	h.place(t, two)
+	h.sees(t, two, "same a, same b, open")
+	end(two, false)
+	h.sees(t, two, "same a, same b")
+	doubts(two, false)
+
+	// The texts of the old system are gone when a second change follows on the new one.
+	h.place(t, h.wants(map[string]string{"a": "A", "b": "b"}))
+	h.runs(t, "new")
+	h.place(t, other)
+	end(other, true)
+	h.sees(t, h.wants(map[string]string{"a": "A", "b": "b"}), "unproven a, same b")
+
+	end(h.wants(nil), false)
+	if _, err := os.Stat(h.folder()); !os.IsNotExist(err) {
+		t.Errorf("the folder outlasts its secrets: %v", err)
+	}
 }
 
 // A deploy can be cut off when the old secrets are kept, and none is replaced yet.
@@ -253,7 +314,8 @@ func TestPlace(t *testing.T) {
 	if err := second.Restore(t.Context(), h, ""); err != nil {
 		t.Fatal(err)
 	}
-	h.sees(t, second, "same a, same b, extra c, open")
+	h.sees(t, second, "unproven a, unproven b, extra c, open")
+	h.place(t, second)
 	if err := second.Tidy(t.Context(), h, false); err != nil {
 		t.Fatal(err)
 	}

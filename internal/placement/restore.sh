@@ -1,7 +1,9 @@
 # Brings back the secrets that place.sh has kept, if the host runs the system that used them, or is about to: then that
 # is $next. Secrets that were not there stay: a reboot has perhaps removed them, and units of the old system use them by now.
+# Each placed secret that stays is unproven, so the next deploy places it again and restarts its units.
 [ -e "$secrets_folder" ] || exit 0
 enter there && one_at_a_time || exit
+[ ! -e ./.old/placed ] || cat ./.old/placed >>./.unproven || exit
 if [ ! -d ./.old/text ] || [ "$(cat ./.old/system)" != "${next:-$(readlink -f "$root/run/current-system")}" ]; then exit 0; fi
 # A unit that has started since the change has the new secret. After several changes, any unit can have a wrong one.
 if [ ! -e ./.old/again ]; then
@@ -21,3 +23,4 @@ for name in ./.old/text/*; do
         mv -fT "$name" "./${name##*/}" || exit
     fi
 done
+prune_unproven

@@ -15,7 +15,7 @@ END
 [ "$back" = 1 ] || [ -e ./.old/again ] || for name in *; do
     case $known in *" $name "*) ;; *) rm -rf "./$name" || exit ;; esac
 done
-rm -rf ./.new ./.old ./.own || exit
+rm -rf ./.new ./.old ./.own && prune_unproven || exit
 # Without a secret nothing of ours stays, unless somebody still is in the folder.
 if [ -z "$secrets" ] && [ -z "$(ls -A)" ] && cd /; then
     umount "$secrets_folder" 2>/dev/null

@@ -228,7 +228,8 @@ func (p *page) secrets(n Planned) {
 		words string
 		state host.SecretState
 	}{
-		{"place", host.SecretMissing}, {"change", host.SecretChanged}, {"set the owner and mode of", host.SecretLate}, {"remove", host.SecretExtra},
+		{"place", host.SecretMissing}, {"change", host.SecretChanged}, {"set the owner and mode of", host.SecretLate},
+		{"again place", host.SecretUnproven}, {"remove", host.SecretExtra},
 	} {
 		var names []string
 		for _, s := range n.Secrets {

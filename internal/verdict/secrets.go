@@ -9,7 +9,7 @@ import (
 )
 
 // secretStates are those of secrets that are not as wanted.
-var secretStates = []host.SecretState{host.SecretMissing, host.SecretChanged, host.SecretLate, host.SecretExtra}
+var secretStates = []host.SecretState{host.SecretMissing, host.SecretChanged, host.SecretLate, host.SecretUnproven, host.SecretExtra}
 
 // secretsByState names the secrets that are not as wanted, such as "missing: db, key; extra: old".
 func secretsByState(all []host.Secret) string {
@@ -22,10 +22,10 @@ func secretsByState(all []host.Secret) string {
 	return strings.Join(parts, "; ")
 }
 
-func secretsIn(all []host.Secret, state host.SecretState) []string {
+func secretsIn(all []host.Secret, states ...host.SecretState) []string {
 	var names []string
 	for _, s := range all {
-		if s.State == state {
+		if slices.Contains(states, s.State) {
 			names = append(names, s.Name)
 		}
 	}
@@ -34,7 +34,7 @@ func secretsIn(all []host.Secret, state host.SecretState) []string {
 
 // SecretsReplaced says which secrets a host has lost that had them all; empty if none.
 func SecretsReplaced(h host.Host) string {
-	return named("somebody has removed or changed secrets again: ", append(secretsIn(h.Secrets, host.SecretMissing), secretsIn(h.Secrets, host.SecretChanged)...))
+	return named("somebody has removed or changed secrets again: ", secretsIn(h.Secrets, host.SecretMissing, host.SecretChanged, host.SecretUnproven))
 }
 
 // BrokenBySecrets names the units that have failed with an earlier deploy's secrets. Their failure is not an old one.

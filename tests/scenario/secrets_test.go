@@ -63,3 +63,39 @@ func (w *stepsWorld) secrets(t *testing.T) {
 	deploys(".#third --on w1", "w1 switched", 0)
 	want(t, "files that nobody declares", files(), "")
 }
+
+// A deploy brings a secret that the host lacks, and fails. The secret stays, and the next deploy must restart its units.
+func (w *stepsWorld) firstSecret(t *testing.T) {
+	w1 := w.r.Host("w1")
+	fails := func(password, harm string) {
+		t.Helper()
+		w.sh(t, w1, "umount /run/deploy-ssh-secrets; rm -r /run/deploy-ssh-secrets; "+harm)
+		w.password(t, password)
+		before := w.database(t)
+		for range 2 {
+			_, by := w.apply(t, ".#unready", verdict.ExitFailed)
+			has(t, strings.Join(by["w1"].Notes, "\n"), "units may not use the secrets that stay")
+			want(t, "the database after a failure", w.database(t), before)
+			want(t, "out of the pool", w.drained(t), "")
+		}
+	}
+	w.password(t, "old")
+	w.apply(t, ".#one --on w1", 0)
+
+	fails("new", ":")
+	has(t, w.call(t, "status .#one --on w1", verdict.ExitDrift).Stdout, "a failed deploy left it")
+	has(t, w.call(t, "plan .#one --on w1", 0).Stdout, "db.service")
+	w.apply(t, ".#one --on w1", 0)
+	want(t, "a database that ran without the secret", w.database(t), "active nobody 440 new")
+	w.call(t, "status .#one --on w1", 0)
+
+	fails("deadly", "systemctl reset-failed; ! systemctl restart db")
+	w.apply(t, ".#one --on w1", verdict.ExitDegraded)
+	w.password(t, "newer")
+	w.apply(t, "secrets .#one --on w1", 0)
+
+	fails("newest", "systemctl reset-failed; ! systemctl restart db")
+	w.apply(t, "secrets .#one --on w1", 0)
+	want(t, "a database that had failed without the secret", w.database(t), "active nobody 440 newest")
+	want(t, "files", w.sh(t, w1, "ls -A /run/deploy-ssh-secrets"), "password")
+}

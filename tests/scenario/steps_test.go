@@ -130,6 +130,7 @@ func TestSteps(t *testing.T) {
 	t.Run("secrets", w.secrets)
 	t.Run("killed", w.killed)
 	t.Run("half switched", w.halfSwitched)
+	t.Run("first secret", w.firstSecret)
 }
 
 // want compares what was seen with what should be.
@@ -326,7 +327,7 @@ func (w *stepsWorld) killed(t *testing.T) {
 	}
 }
 
-// A host whose switch breaks off still runs its old system, but not its services. It stays out of the pool.
+// A host whose switch breaks off still runs its old system, but not its services. It stays out of the pool until they run.
 func (w *stepsWorld) halfSwitched(t *testing.T) {
 	w1 := w.r.Host("w1")
 	w.password(t, "half")
@@ -347,10 +348,12 @@ func (w *stepsWorld) halfSwitched(t *testing.T) {
 		strike()
 		has(t, w.sh(t, w.r.Deployer, "await '! kill -0 "+pid+" 2>/dev/null'; tr -s '[:space:]' ' ' </root/run.log"), why)
 		want(t, why+": out of the pool", w.drained(t), "w1")
-		if !strings.Contains(why, "secrets") { // see the known bug in docs/steps.md
+		for _, password := range []string{"half", "deadly"} {
+			w.password(t, password)
 			w.apply(t, ".#unready", verdict.ExitFailed)
-			want(t, why+": out of the pool after another failure", w.drained(t), "w1")
+			want(t, why+": out of the pool after a failure with "+password, w.drained(t), "w1")
 		}
+		w.password(t, "half")
 		w.apply(t, ".#one --on w1", 0)
 		want(t, why+": out of the pool after a good deploy", w.drained(t), "")
 		want(t, why+": the database", w.database(t), "active nobody 440 half")

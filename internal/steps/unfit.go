@@ -1,0 +1,39 @@
+package steps
+
+import (
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Back is a host that runs its old system after a failed deploy; see [Reverts].
+type Back struct {
+	End verdict.Verdict
+	// Before is the host at the probe, Last when it was last seen.
+	Before, Last host.Host
+	// LostSecrets says that an unexpected reboot has removed the node's secrets.
+	LostSecrets bool
+	// Down are the units that don't run with the restored secrets.
+	Down []string
+}
+
+// Unfit says why services may be down on the host; empty if nothing suggests that. An undo would return such a host to
+// its pool. Harm that is older than this deploy counts only if an earlier one has left the host out of the pool.
+func (b Back) Unfit() string {
+	inherited := len(b.Before.OpenSteps) > 0
+	switch {
+	case len(b.Last.Lists) > 0 && (inherited || b.End.Row().HostChanged != verdict.No):
+		return "a switch was not finished"
+	case b.LostSecrets && (inherited || !b.Before.LacksSecrets()):
+		return "the host lacks its secrets"
+	case inherited && (b.Before.LacksSecrets() || b.Before.SecretsUnproven):
+		return "no deploy has seen the host work with its secrets"
+	}
+	for _, unit := range b.Down {
+		if inherited || !slices.Contains(b.Before.FailedUnits, unit) {
+			return unit + " does not run with its secrets"
+		}
+	}
+	return ""
+}

@@ -1,0 +1,51 @@
+package steps
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func TestUnfit(t *testing.T) {
+	const (
+		halfWay  = "a switch was not finished"
+		lacks    = "the host lacks its secrets"
+		unproven = "no deploy has seen the host work with its secrets"
+		down     = "db.service does not run with its secrets"
+	)
+	secrets := func(states ...host.SecretState) (h host.Host) {
+		for _, state := range states {
+			h.Secrets = append(h.Secrets, host.Secret{State: state})
+		}
+		return h
+	}
+	var lists, dbFailed host.Host
+	db := []string{"db.service"}
+	lists.Lists, dbFailed.FailedUnits = []string{"start-list"}, db
+	for name, tt := range map[string]struct {
+		back Back
+		// The answers for a host that was in its pool, and for one that an earlier deploy has left out of it.
+		inPool, outOfPool string
+	}{
+		"well":                    {Back{Before: secrets(host.SecretChanged)}, "", ""},
+		"one more secret":         {Back{Before: secrets(host.SecretSame, host.SecretMissing)}, "", ""},
+		"our switch broke off":    {Back{End: verdict.ActivationFailed, Last: lists}, halfWay, halfWay},
+		"an older switch did":     {Back{Last: lists}, "", halfWay},
+		"a reboot took secrets":   {Back{Before: secrets(host.SecretSame), LostSecrets: true}, lacks, lacks},
+		"a reboot took new ones":  {Back{Before: secrets(host.SecretMissing), LostSecrets: true}, "", lacks},
+		"an older reboot did":     {Back{Before: secrets(host.SecretMissing)}, "", unproven},
+		"a failure left secrets":  {Back{Before: host.Host{SecretsUnproven: true}}, "", unproven},
+		"the way back broke db":   {Back{Down: db}, down, down},
+		"db had failed before it": {Back{Before: dbFailed, Down: db}, "", down},
+	} {
+		if tt.back.End == "" {
+			tt.back.End = verdict.BeforeFailed
+		}
+		inPool := tt.back.Unfit()
+		tt.back.Before.OpenSteps = []host.OpenStep{{Name: "drain"}}
+		if outOfPool := tt.back.Unfit(); inPool != tt.inPool || outOfPool != tt.outOfPool {
+			t.Errorf("%s: %q and %q, want %q and %q", name, inPool, outOfPool, tt.inPool, tt.outOfPool)
+		}
+	}
+}
