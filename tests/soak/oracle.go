@@ -88,7 +88,9 @@ func (d *deploy) judge() (broken []string) {
 	must(after.Boots != "" || after.Busy, "the default boot entry starts no system")
 	must(!d.wanted(after.Boots) || started, "the host boots a system whose service has never started")
 	must(!d.wanted(after.Runs) || d.wanted(after.Dumped), "the system runs without the step before it")
-	must(d.good() || d.hit(), "the deploy failed without a fault")
+	// The way back of an interrupted deploy can begin before this one has confirmed the system.
+	overtaken := before.Busy && d.result != nil && d.result.Verdict == verdict.Superseded
+	must(d.good() || d.hit() || overtaken, "the deploy failed without a fault")
 	if d.result == nil {
 		must(d.fault.signal == "KILL" || d.fault.signal != "" && (!alone || after == before), "the result is lost")
 		return broken
