@@ -15,7 +15,7 @@ func newCheck(p Process) *cobra.Command {
 		Short: "Check the map, the settings and the key files; contact no host",
 		Long: `Evaluates each node's system, combines its layers of settings, and has OpenSSH check
 the options, key files and jump hosts. It shows all problems of all nodes at once.
-It builds nothing and contacts no host, so run it before a commit and in CI.
+It builds nothing, reads no secret and contacts no host, so run it before a commit and in CI.
 It also lists what the map can run, read and write on this machine.`,
 		Example: `  deploy-ssh check
   deploy-ssh check web --json`,

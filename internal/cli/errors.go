@@ -46,6 +46,9 @@ func hints(cmd *cobra.Command, err error) []string {
 		if name == nodemap.Attribute {
 			return []string{"leave out #" + name + " to take the flake's " + nodemap.Configurations}
 		}
+		if cmd.Flags().Lookup("on") == nil {
+			return nil
+		}
 		words := []string{flake, "--on", name}
 		if or(flake, nodemap.DefaultFlake) == nodemap.DefaultFlake {
 			words = words[1:]

@@ -40,7 +40,7 @@ use another editor for secrets. An unchanged text writes nothing.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			files, _, err := filesAndMap(cmd, p, args)
 			if err == nil && len(files) != 1 {
-				return usageError{fmt.Errorf("write one file, not %d", len(files))}
+				return usageError{fmt.Errorf("write one file, not %d; an argument with a # names the node map", len(files))}
 			}
 			return err
 		},
@@ -97,14 +97,14 @@ func filesAndMap(cmd *cobra.Command, p Process, args []string) (files []string, 
 	}
 	args, request.Args = atDash(cmd, args)
 	if cmd.ArgsLenAtDash() >= 0 && mayBeFile("--") {
-		return nil, request, usageError{errors.New(`"--" is a file here, and also begins the arguments for Nix; rename or remove the file`)}
+		return nil, request, usageError{errors.New(`"--" is a file here, and also begins the arguments for Nix; rename the file`)}
 	}
 	for _, arg := range args {
 		switch {
 		case !strings.Contains(arg, "#"):
 			files = append(files, arg)
 		case mayBeFile(arg):
-			return nil, request, usageError{fmt.Errorf("%q can be a file here, or the node map with the recipients; rename or remove the file", arg)}
+			return nil, request, usageError{fmt.Errorf("%q has a #, so it names the node map, but it can also be a file here; rename the file", arg)}
 		case request.Ref != "":
 			return nil, request, usageError{fmt.Errorf("write one node map, not %q and %q", request.Ref, arg)}
 		default:

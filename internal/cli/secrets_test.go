@@ -231,9 +231,9 @@ func TestNoFileChoosesTheRecipients(t *testing.T) {
 		{"a.age", "a.age .#n -- --impure --x", "[a.age] .#n [--impure --x]"},
 		{"a.age", "a.age -- --override-input x#", "[a.age] .#nodes [--override-input x#]"},
 		{"a.age", "a.age .#prod .#test", `write one node map, not ".#prod" and ".#test"`},
-		{".#prod", "a.age .#prod", `".#prod" can be a file here`},
-		{"evil#x.age", "a.age evil#x.age", `"evil#x.age" can be a file here`},
-		{"a.age", "a.age " + strings.Repeat("deep/", 1000) + "evil#x.age", "can be a file here"},
+		{".#prod", "a.age .#prod", `".#prod" has a #`},
+		{"evil#x.age", "a.age evil#x.age", `"evil#x.age" has a #`},
+		{"a.age", "a.age " + strings.Repeat("deep/", 1000) + "evil#x.age", "can also be a file here"},
 		{"--", "a.age -- --file evil", `"--" is a file here`},
 	} {
 		d := newDesk(t)

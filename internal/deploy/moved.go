@@ -58,7 +58,10 @@ func secretsMoved(then, now []report.PlannedSecret) string {
 	}
 	var moved []string
 	for _, s := range now {
-		if state := cmp.Or(was[s.Name], host.SecretSame); state != s.State {
+		state := cmp.Or(was[s.Name], host.SecretSame)
+		// A failed apply of this plan leaves such a secret, and the plan has shown the restarts that it needs.
+		retried := s.State == host.SecretUnproven && (state == host.SecretMissing || state == host.SecretChanged)
+		if state != s.State && !retried {
 			moved = append(moved, fmt.Sprintf("the secret %s is %s (in the plan: %s)", s.Name, s.State, state))
 		}
 	}

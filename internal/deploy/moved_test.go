@@ -41,3 +41,27 @@ func TestStale(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretsMoved(t *testing.T) {
+	as := func(state host.SecretState) []report.PlannedSecret {
+		if state == host.SecretSame {
+			return nil
+		}
+		return []report.PlannedSecret{{Secret: host.Secret{Name: "db", State: state}}}
+	}
+	for _, tt := range []struct {
+		then, now host.SecretState
+		moved     bool
+	}{
+		{host.SecretMissing, host.SecretSame, false},
+		{host.SecretMissing, host.SecretUnproven, false},
+		{host.SecretChanged, host.SecretUnproven, false},
+		{host.SecretSame, host.SecretUnproven, true},
+		{host.SecretLate, host.SecretUnproven, true},
+		{host.SecretMissing, host.SecretChanged, true},
+	} {
+		if got := secretsMoved(as(tt.then), as(tt.now)); (got != "") != tt.moved {
+			t.Errorf("%s, then %s: %q", tt.then, tt.now, got)
+		}
+	}
+}

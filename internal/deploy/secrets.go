@@ -43,8 +43,11 @@ type placing struct {
 	proven bool
 	// asBefore says that the host was seen to have just the secrets again that the probe found.
 	asBefore bool
-	// down are the units that don't run with the restored secrets.
-	down []string
+	// unrestored says that the old secrets could not be brought back.
+	unrestored bool
+	// restored is the host after the way back of its secrets, and down are the units that didn't start with them.
+	restored *host.Host
+	down     []string
 }
 
 // secretsOf are the secrets that a deploy brings to the node's host; nil if it leaves them alone.
@@ -327,7 +330,20 @@ func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decis
 
 // lostSecrets reports whether a reboot that the deploy has not asked for has emptied the folder of the node's secrets.
 func (d *deployment) lostSecrets() bool {
-	return len(d.node.Secrets) > 0 && d.beforeReboot == nil && d.after != nil && d.after.BootID != d.host.BootID
+	return len(d.node.Secrets) > 0 && d.beforeReboot == nil && d.lastSeen().BootID != d.host.BootID
+}
+
+// downWithSecrets are the units that use the node's secrets and don't run.
+func (d *deployment) downWithSecrets() []string {
+	down := slices.Clone(d.placing.down)
+	for _, unit := range d.lastSeen().FailedUnits {
+		for _, s := range d.node.Secrets {
+			if slices.Contains(s.Restart, unit) && !d.node.Ignores(unit) {
+				down = append(down, unit)
+			}
+		}
+	}
+	return down
 }
 
 // compareSecretsAgain ends a good deploy that has found its secrets in place. Steps can take long, and keep no other deploy from the secrets.
@@ -365,19 +381,18 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 		settled, err = d.settledSecrets(ctx, placement.Settling{Toplevel: running, Failed: d.host.FailedUnits})
 	}
 	if err == nil {
+		d.placing.restored = &settled.Host
 		err = d.onHost(ctx, func() error { return set.Tidy(ctx, d.remote, true) })
 	}
 	if err != nil && !placement.Foreign(err) { // the old ones are foreign to this deploy
-		decision.Reason = strings.TrimSuffix("NOT RESTORED: the old secrets of the host: "+err.Error()+"\n"+decision.Reason, "\n")
-		return decision
+		return d.notRestored(decision, "the old secrets of the host: "+err.Error())
 	}
 	switch {
 	case settled.Host.BootID != d.host.BootID:
 		decision.Notes = append(decision.Notes, lostByReboot)
 		return decision
 	case !d.host.SecretsOpen && !hasAgain(settled.Host.Secrets, d.host.Secrets):
-		decision.Reason = strings.TrimSuffix("NOT RESTORED: the host has other secrets than before the deploy\n"+decision.Reason, "\n")
-		return decision
+		return d.notRestored(decision, "the host has other secrets than before the deploy")
 	}
 	d.placing.asBefore = !slices.ContainsFunc(settled.Host.Secrets, func(s host.Secret) bool { return !slices.Contains(d.host.Secrets, s) })
 	note := "the host has its old secrets again"
@@ -391,9 +406,14 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 		}
 	}
 	decision.Notes = append(decision.Notes, note)
-	if settled.Host.SecretsUnproven {
-		decision.Notes = append(decision.Notes, "units may not use the secrets that stay; the next deploy, or deploy-ssh secrets, restarts them")
-	}
+	decision.Notes = append(decision.Notes, verdict.UnprovenNote(settled.Host)...)
+	return decision
+}
+
+// notRestored puts first in the result that the host lacks its old secrets.
+func (d *deployment) notRestored(decision verdict.Decision, what string) verdict.Decision {
+	d.placing.unrestored = true
+	decision.Reason = strings.TrimSuffix("NOT RESTORED: "+what+"\n"+decision.Reason, "\n")
 	return decision
 }
 

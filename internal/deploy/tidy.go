@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -35,12 +36,7 @@ func (d *deployment) surplus(present int) []int {
 }
 
 // lastSeen is the host after the last write, or else as probed.
-func (d *deployment) lastSeen() host.Host {
-	if d.after != nil {
-		return *d.after
-	}
-	return d.host
-}
+func (d *deployment) lastSeen() host.Host { return *cmp.Or(d.placing.restored, d.after, &d.host) }
 
 func (d *deployment) tidyDue() bool { return len(d.surplus(d.lastSeen().Generation)) > 0 }
 

@@ -42,7 +42,10 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 		return d.forget(ctx, decision, open)
 	case d.stepping.ceded: // an undo would bring a host back that the other deploy has taken out
 	case (d.worked() || decision.Verdict == verdict.WentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, len(d.host.OpenSteps) > 0):
-		back := steps.Back{End: decision.Verdict, Before: d.host, Last: *cmp.Or(d.after, &d.host), LostSecrets: d.lostSecrets(), Down: d.placing.down}
+		back := steps.Back{
+			End: decision.Verdict, Before: d.host, Last: d.lastSeen(),
+			LostSecrets: d.lostSecrets(), Unrestored: d.placing.unrestored, Down: d.downWithSecrets(),
+		}
 		if why := back.Unfit(); why != "" {
 			decision.Notes = append(decision.Notes, "no step was undone, because services may be down: "+why)
 			break

@@ -173,7 +173,7 @@ func secret(name string, state host.SecretState) Item {
 	case host.SecretLate:
 		return is(Differs, "another owner, group or mode")
 	case host.SecretUnproven:
-		return is(Differs, "a failed deploy left it, so its units may not use it")
+		return is(Differs, "unproven, left by a failed deploy")
 	case host.SecretMissing:
 		return is(Missing, "")
 	case host.SecretExtra:

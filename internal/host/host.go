@@ -183,7 +183,9 @@ type Activation struct {
 
 // Secret is a secret as a host has it. The host compares it with the wanted one, and nothing of its text comes back.
 type Secret struct {
-	Name  string      `json:"name"`
+	Name string `json:"name"`
+	// State is "same", "changed", "missing", "late" if only owner, group or mode differ, "unproven" if a failed deploy has left
+	// it, or "extra" if the map doesn't have it.
 	State SecretState `json:"state"`
 }
 
@@ -202,7 +204,7 @@ const (
 	SecretMissing SecretState = "missing"
 	// SecretLate has the wanted text, but its owner, group or mode are not as wanted yet.
 	SecretLate SecretState = "late"
-	// SecretUnproven has the wanted text, but a failed deploy has left it, so its units may not use it.
+	// SecretUnproven has the wanted text, but a failed deploy has left it, so its units might not use it.
 	SecretUnproven SecretState = "unproven"
 	// SecretExtra is one that is not declared any more.
 	SecretExtra SecretState = "extra"

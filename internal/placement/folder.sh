@@ -109,12 +109,16 @@ describe_uses() {
 # note_running: notes which starts of units precede a change of the secrets.
 note_running() { find /run/systemd/units -name 'invocation:*' -printf '%l\n' >./.old/running 2>/dev/null; }
 
-# prune_unproven: leaves only the secrets that are still there in the list of unproven ones.
+# doubt_placed: lists the files that we have placed as unproven.
+doubt_placed() { [ ! -e ./.old/placed ] || cat ./.old/placed >>./.unproven; }
+
+# prune_unproven: leaves only the secrets that are still there in that list.
 prune_unproven() {
     [ -e ./.unproven ] || return 0
-    if stat -c %i ./* 2>/dev/null | grep -xF -f ./.unproven >./.unproven.new; then
-        mv ./.unproven.new ./.unproven
-    else
-        [ $? = 1 ] && rm ./.unproven.new ./.unproven
-    fi
+    left=$(stat -c %i ./* 2>/dev/null | grep -xF -f ./.unproven)
+    case $? in
+    0) printf '%s\n' "$left" >./.unproven.new && mv ./.unproven.new ./.unproven ;;
+    1) rm ./.unproven ;;
+    *) false ;;
+    esac
 }

@@ -128,6 +128,25 @@ func TestTidyAfterAnotherDeploy(t *testing.T) {
 	h.sees(t, theirs, "same a")
 }
 
+// A deploy goes back while another one brings the same text. Neither leaves the other with a false success.
+func TestWayBackBesideAnotherDeploy(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	s := h.wants(map[string]string{"a": "a"})
+	h.place(t, s)
+	if err := s.Restore(t.Context(), h, ""); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Tidy(t.Context(), h, false); !Foreign(err) {
+		t.Errorf("a good end after the other's way back: %v, want to hear of it", err)
+	}
+	h.place(t, s)
+	if err := s.Tidy(t.Context(), h, true); err != nil {
+		t.Fatal(err)
+	}
+	h.sees(t, s, "unproven a")
+}
+
 // A reboot removes the secrets. Whoever places them again, and then goes back, must not take them from the old system.
 func TestRestoreAfterAReboot(t *testing.T) {
 	t.Parallel()
@@ -305,7 +324,7 @@ func TestPlace(t *testing.T) {
 		}
 		h.sees(t, first, "same a, same b, late c, open")
 	}
-	if err := second.Tidy(t.Context(), h, false); err != nil {
+	if err := second.Tidy(t.Context(), h, true); err != nil {
 		t.Fatal(err)
 	}
 	h.sees(t, first, "same a, same b, late c")

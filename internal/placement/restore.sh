@@ -2,8 +2,7 @@
 # is $next. Secrets that were not there stay: a reboot has perhaps removed them, and units of the old system use them by now.
 # Each placed secret that stays is unproven, so the next deploy places it again and restarts its units.
 [ -e "$secrets_folder" ] || exit 0
-enter there && one_at_a_time || exit
-[ ! -e ./.old/placed ] || cat ./.old/placed >>./.unproven || exit
+enter there && one_at_a_time && doubt_placed || exit
 if [ ! -d ./.old/text ] || [ "$(cat ./.old/system)" != "${next:-$(readlink -f "$root/run/current-system")}" ]; then exit 0; fi
 # A unit that has started since the change has the new secret. After several changes, any unit can have a wrong one.
 if [ ! -e ./.old/again ]; then

@@ -5,9 +5,11 @@ enter there && one_at_a_time || exit
 known=' '
 while read -r name owner group mode digest length _; do
     known="$known$name "
-    # Another deploy may have placed others since, and need what it has kept. Or the owner has changed it.
-    [ -z "$name" ] || [ -e ./.old/again ] || case $(secret_state "./$name") in
-    changed | missing) echo "another deploy, or its owner, has changed the secret $name meanwhile" >&2 && exit 76 ;;
+    [ -n "$name" ] || continue
+    if [ "$back" = 1 ] && [ -e ./.old/again ]; then continue; fi # The old secrets are not those of this deploy.
+    # Another deploy may have placed or restored others since, and need what it has kept. Or the owner has changed it.
+    case $back,$(secret_state "./$name") in
+    *,changed | *,missing | 0,unproven) echo "another deploy, or its owner, has changed the secret $name meanwhile" >&2 && exit 76 ;;
     esac
 done <<END
 $secrets
@@ -15,6 +17,8 @@ END
 [ "$back" = 1 ] || [ -e ./.old/again ] || for name in *; do
     case $known in *" $name "*) ;; *) rm -rf "./$name" || exit ;; esac
 done
+# Another deploy may have placed the same texts since our way back, and loses its notes now.
+[ "$back" = 0 ] || doubt_placed || exit
 rm -rf ./.new ./.old ./.own && prune_unproven || exit
 # Without a secret nothing of ours stays, unless somebody still is in the folder.
 if [ -z "$secrets" ] && [ -z "$(ls -A)" ] && cd /; then

@@ -229,7 +229,7 @@ func (p *page) secrets(n Planned) {
 		state host.SecretState
 	}{
 		{"place", host.SecretMissing}, {"change", host.SecretChanged}, {"set the owner and mode of", host.SecretLate},
-		{"again place", host.SecretUnproven}, {"remove", host.SecretExtra},
+		{"replace the unproven", host.SecretUnproven}, {"remove", host.SecretExtra},
 	} {
 		var names []string
 		for _, s := range n.Secrets {

@@ -55,7 +55,7 @@ func TestUpdatesOfAWantedSystem(t *testing.T) {
 	secrets := Planned{Node: "c", Host: "c", Verdict: verdict.Updated, Actions: []verdict.Action{verdict.ActSecrets}}
 	for _, s := range []struct {
 		name, state, unit string
-	}{{"db-password", "changed", "postgresql.service"}, {"token", "missing", "web.service"}, {"key", "missing", "web.service"}, {"old-token", "extra", ""}, {"late", "late", ""}} {
+	}{{"db-password", "changed", "postgresql.service"}, {"token", "missing", "web.service"}, {"key", "missing", "web.service"}, {"old-token", "extra", ""}, {"late", "late", ""}, {"left", "unproven", ""}} {
 		planned := PlannedSecret{Secret: host.Secret{Name: s.name, State: host.SecretState(s.state)}}
 		if s.unit != "" {
 			planned.Restart = []string{s.unit}
@@ -72,6 +72,7 @@ c (c): place secrets; the system is as wanted
   secrets     would place token, key
   secrets     would change db-password
   secrets     would set the owner and mode of late
+  secrets     would replace the unproven left
   secrets     would remove old-token
   secrets     would restart, if active: postgresql.service, web.service
 

@@ -14,19 +14,23 @@ type Back struct {
 	Before, Last host.Host
 	// LostSecrets says that an unexpected reboot has removed the node's secrets.
 	LostSecrets bool
-	// Down are the units that don't run with the restored secrets.
+	// Unrestored says that the old secrets could not be brought back.
+	Unrestored bool
+	// Down are the units that use the node's secrets and don't run.
 	Down []string
 }
 
 // Unfit says why services may be down on the host; empty if nothing suggests that. An undo would return such a host to
 // its pool. Harm that is older than this deploy counts only if an earlier one has left the host out of the pool.
 func (b Back) Unfit() string {
-	inherited := len(b.Before.OpenSteps) > 0
+	inherited, switched := len(b.Before.OpenSteps) > 0, b.End.Row().HostChanged != verdict.No
 	switch {
-	case len(b.Last.Lists) > 0 && (inherited || b.End.Row().HostChanged != verdict.No):
+	case len(b.Last.Lists) > 0 && (inherited || switched):
 		return "a switch was not finished"
 	case b.LostSecrets && (inherited || !b.Before.LacksSecrets()):
 		return "the host lacks its secrets"
+	case b.Unrestored && (inherited || switched):
+		return "the host has not got its old secrets back"
 	case inherited && (b.Before.LacksSecrets() || b.Before.SecretsUnproven):
 		return "no deploy has seen the host work with its secrets"
 	}

@@ -12,6 +12,7 @@ func TestUnfit(t *testing.T) {
 		halfWay  = "a switch was not finished"
 		lacks    = "the host lacks its secrets"
 		unproven = "no deploy has seen the host work with its secrets"
+		rejected = "the host has not got its old secrets back"
 		down     = "db.service does not run with its secrets"
 	)
 	secrets := func(states ...host.SecretState) (h host.Host) {
@@ -36,6 +37,8 @@ func TestUnfit(t *testing.T) {
 		"a reboot took new ones":  {Back{Before: secrets(host.SecretMissing), LostSecrets: true}, "", lacks},
 		"an older reboot did":     {Back{Before: secrets(host.SecretMissing)}, "", unproven},
 		"a failure left secrets":  {Back{Before: host.Host{SecretsUnproven: true}}, "", unproven},
+		"new secrets are in use":  {Back{End: verdict.ActivationFailed, Unrestored: true}, rejected, rejected},
+		"new secrets are unused":  {Back{Unrestored: true}, "", rejected},
 		"the way back broke db":   {Back{Down: db}, down, down},
 		"db had failed before it": {Back{Before: dbFailed, Down: db}, "", down},
 	} {

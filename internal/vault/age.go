@@ -31,7 +31,7 @@ func isAge(text []byte) bool {
 func (k keyring) decrypt(file string, text []byte) ([]byte, error) {
 	switch {
 	case len(bytes.TrimSpace(text)) == 0:
-		return nil, fmt.Errorf("it is empty; write a secret with deploy-ssh secrets edit %s", shell.Line(file))
+		return nil, fmt.Errorf("it is empty; write a secret with deploy-ssh secrets edit %s", editable(file))
 	case !isAge(text):
 		return nil, fmt.Errorf("it is not an age file%s", whatElse(file, text))
 	}
@@ -47,6 +47,14 @@ func (k keyring) decrypt(file string, text []byte) ([]byte, error) {
 		return nil, fmt.Errorf("it is damaged: %w", err)
 	}
 	return all, nil
+}
+
+// editable names a file for `secrets edit`. A map gives only the copy that Nix has made of it.
+func editable(file string) string {
+	if strings.HasPrefix(file, "/nix/store/") {
+		return "FILE, where FILE is its original in your flake"
+	}
+	return shell.Line(file)
 }
 
 func unarmored(text []byte) io.Reader {

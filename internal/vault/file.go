@@ -16,6 +16,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/tempdir"
 )
@@ -191,7 +192,7 @@ func (f *File) Check(recipients Recipients) error {
 	if len(f.keys.public) == 0 {
 		return errors.New("you have no key, so you could not read the secret again; make one with ssh-keygen -t ed25519, and add the public key to the map's recipients")
 	}
-	return fmt.Errorf("none of the map's recipients is you, so you could not read the secret again; add one of your public keys to them:\n  %s", strings.Join(f.keys.public, "\n  "))
+	return fmt.Errorf("none of the map's recipients is you, so you could not read the secret again; name the file with your key for this map in %s, or add one of your public keys to the recipients:\n  %s", settings.KeyAge, strings.Join(f.keys.public, "\n  "))
 }
 
 // Readers are how many keys can read the file as it was.

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,7 +35,19 @@ func secretsIn(all []host.Secret, states ...host.SecretState) []string {
 
 // SecretsReplaced says which secrets a host has lost that had them all; empty if none.
 func SecretsReplaced(h host.Host) string {
-	return named("somebody has removed or changed secrets again: ", secretsIn(h.Secrets, host.SecretMissing, host.SecretChanged, host.SecretUnproven))
+	return cmp.Or(
+		named("somebody has removed or changed secrets again: ", secretsIn(h.Secrets, host.SecretMissing, host.SecretChanged)),
+		named("another deploy has failed meanwhile, so units might not use these secrets: ", secretsIn(h.Secrets, host.SecretUnproven)),
+	)
+}
+
+// UnprovenNote names the secrets that a failed deploy leaves on a host, and says what helps.
+func UnprovenNote(h host.Host) []string {
+	text := named("unproven secrets stay on the host: ", secretsIn(h.Secrets, host.SecretUnproven))
+	if text == "" {
+		return nil
+	}
+	return []string{text + "; the next deploy, or deploy-ssh secrets, restarts their units"}
 }
 
 // BrokenBySecrets names the units that have failed with an earlier deploy's secrets. Their failure is not an old one.

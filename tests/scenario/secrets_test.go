@@ -74,7 +74,7 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 		before := w.database(t)
 		for range 2 {
 			_, by := w.apply(t, ".#unready", verdict.ExitFailed)
-			has(t, strings.Join(by["w1"].Notes, "\n"), "units may not use the secrets that stay")
+			has(t, strings.Join(by["w1"].Notes, "\n"), "unproven secrets stay on the host: password;")
 			want(t, "the database after a failure", w.database(t), before)
 			want(t, "out of the pool", w.drained(t), "")
 		}
@@ -83,7 +83,7 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 	w.apply(t, ".#one --on w1", 0)
 
 	fails("new", ":")
-	has(t, w.call(t, "status .#one --on w1", verdict.ExitDrift).Stdout, "a failed deploy left it")
+	has(t, w.call(t, "status .#one --on w1", verdict.ExitDrift).Stdout, "unproven, left by a failed deploy")
 	has(t, w.call(t, "plan .#one --on w1", 0).Stdout, "db.service")
 	w.apply(t, ".#one --on w1", 0)
 	want(t, "a database that ran without the secret", w.database(t), "active nobody 440 new")
@@ -98,4 +98,19 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 	w.apply(t, "secrets .#one --on w1", 0)
 	want(t, "a database that had failed without the secret", w.database(t), "active nobody 440 newest")
 	want(t, "files", w.sh(t, w1, "ls -A /run/deploy-ssh-secrets"), "password")
+}
+
+// The database fails on the way back with its old secret. The host stays out of the pool, also after the next failure.
+func (w *stepsWorld) brokenByTheWayBack(t *testing.T) {
+	w1 := w.r.Host("w1")
+	w.password(t, "good")
+	w.apply(t, ".#one --on w1", 0)
+	w.sh(t, w1, "echo deadly >/run/deploy-ssh-secrets/password")
+	for _, nodes := range []string{".#restarts", ".#unready", ".#unready --no-secrets"} {
+		_, by := w.apply(t, nodes, verdict.ExitFailed)
+		has(t, strings.Join(by["w1"].Notes, "\n"), "db.service does not run with its secrets")
+		want(t, "out of the pool after "+nodes, w.drained(t), "w1")
+	}
+	w.apply(t, ".#one --on w1", 0)
+	want(t, "out of the pool after a good deploy", w.drained(t), "")
 }

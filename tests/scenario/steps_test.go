@@ -77,6 +77,7 @@ const stepsFlake = `{
       one = map (node: node // { secrets = password; }) (rolling (database "sixth"));
       slow = map (node: node // { secrets = password; }) (rolling (database "slow"));
       unready = db (database "slow") { secrets = password; before = [ drain { name = "fails"; run = "false"; } ]; };
+      restarts = db (database "slow") { secrets = password; before = [ drain { name = "fails"; run = "systemctl restart db; false"; } ]; };
       other = map (node: node // { secrets = password; }) (rolling (database "seventh"));
     };
 }
@@ -131,6 +132,7 @@ func TestSteps(t *testing.T) {
 	t.Run("killed", w.killed)
 	t.Run("half switched", w.halfSwitched)
 	t.Run("first secret", w.firstSecret)
+	t.Run("broken by the way back", w.brokenByTheWayBack)
 }
 
 // want compares what was seen with what should be.

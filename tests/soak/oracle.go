@@ -46,7 +46,7 @@ func (d *deploy) definite() bool { return d.result != nil && d.result.Verdict !=
 // abandoned reports whether a signal has ended the run while a command was on its way. That command may start its step, its
 // switch or its boot entry only after the oracle's look.
 func (d *deploy) abandoned() bool {
-	return d.fault.signal == "KILL" && d.result == nil || d.fault.signal != "" && d.result != nil && !d.definite()
+	return d.fault.signal == "KILL" && d.result == nil || d.fault.signal != "" && !d.definite() && strings.Contains(d.said(), "left the switch running")
 }
 
 // hit reports whether the fault came before the result.
@@ -89,7 +89,7 @@ func (d *deploy) judge() (broken []string) {
 	must(!d.wanted(after.Boots) || started, "the host boots a system whose service has never started")
 	must(!d.wanted(after.Runs) || d.wanted(after.Dumped), "the system runs without the step before it")
 	// The way back of an interrupted deploy can begin before this one has confirmed the system.
-	overtaken := before.Busy && d.result != nil && d.result.Verdict == verdict.Superseded
+	overtaken := before.Busy && d.result != nil && d.result.Verdict == verdict.Superseded && strings.Contains(d.said(), "nobody confirmed an earlier deploy")
 	must(d.good() || d.hit() || overtaken, "the deploy failed without a fault")
 	if d.result == nil {
 		must(d.fault.signal == "KILL" || d.fault.signal != "" && (!alone || after == before), "the result is lost")

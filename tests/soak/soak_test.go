@@ -16,6 +16,9 @@ func TestOracle(t *testing.T) {
 	const old, next = "system-round-1", "system-round-2"
 	before := state{Boot: "a", Runs: old, Boots: old, Profile: old, Secret: "s1", Started: "1 s1", Dumped: old, Active: true, InPool: true}
 	done := state{Boot: "a", Runs: next, Boots: next, Profile: next, Secret: "s2", Started: "2 s2", Dumped: next, Pooled: next, Active: true, InPool: true}
+	overtaken := func(d *deploy) {
+		d.struck, d.before.Busy, d.result.Reason = time.Time{}, true, "nobody confirmed an earlier deploy in time"
+	}
 	for _, tt := range []struct {
 		verdict verdict.Verdict
 		after   state
@@ -40,9 +43,10 @@ func TestOracle(t *testing.T) {
 		{verdict.BeforeFailed, before, func(d *deploy) { d.after.Dumped, d.result.HostChanged = next, verdict.No }, "denies it"},
 		{verdict.BeforeFailed, before, func(d *deploy) { d.after.Dumped, d.result.HostChanged = next, verdict.Maybe }, ""},
 		{verdict.WentBack, before, func(d *deploy) { d.after.Started = "1 s2" }, "old secret"},
-		{verdict.Superseded, before, func(d *deploy) { d.struck = time.Time{} }, "without a fault"},
-		{verdict.Superseded, before, func(d *deploy) { d.struck, d.before.Busy = time.Time{}, true }, ""},
-		{verdict.Superseded, done, func(d *deploy) { d.struck, d.before.Busy = time.Time{}, true }, "runs the wanted"},
+		{verdict.Superseded, before, func(d *deploy) { overtaken(d); d.before.Busy = false }, "without a fault"},
+		{verdict.Superseded, before, overtaken, ""},
+		{verdict.Superseded, before, func(d *deploy) { overtaken(d); d.result.Reason = "somebody else" }, "without a fault"},
+		{verdict.Superseded, done, overtaken, "runs the wanted"},
 		{verdict.RolledBack, done, nil, "runs the wanted"},
 		{verdict.Degraded, before, nil, "doesn't run the wanted"},
 		{verdict.Degraded, done, nil, "nothing has broken it"},
