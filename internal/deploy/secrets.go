@@ -45,9 +45,9 @@ type placing struct {
 	asBefore bool
 	// unrestored says that the old secrets could not be brought back.
 	unrestored bool
-	// restored is the host after the way back of its secrets, and down are the units that didn't start with them.
-	restored *host.Host
-	down     []string
+	// restored is the host after the way back of its secrets, and restarted are the units that it has restarted.
+	restored  *host.Host
+	restarted []string
 }
 
 // secretsOf are the secrets that a deploy brings to the node's host; nil if it leaves them alone.
@@ -333,17 +333,13 @@ func (d *deployment) lostSecrets() bool {
 	return len(d.node.Secrets) > 0 && d.beforeReboot == nil && d.lastSeen().BootID != d.host.BootID
 }
 
-// downWithSecrets are the units that use the node's secrets and don't run.
-func (d *deployment) downWithSecrets() []string {
-	down := slices.Clone(d.placing.down)
-	for _, unit := range d.lastSeen().FailedUnits {
-		for _, s := range d.node.Secrets {
-			if slices.Contains(s.Restart, unit) && !d.node.Ignores(unit) {
-				down = append(down, unit)
-			}
-		}
+// secretUnits are the units that use the node's secrets, and those that the way back has restarted with them.
+func (d *deployment) secretUnits() []string {
+	units := slices.Clone(d.placing.restarted)
+	for _, s := range d.node.Secrets {
+		units = append(units, s.Restart...)
 	}
-	return down
+	return slices.DeleteFunc(units, d.node.Ignores)
 }
 
 // compareSecretsAgain ends a good deploy that has found its secrets in place. Steps can take long, and keep no other deploy from the secrets.
@@ -400,9 +396,9 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 		note += ", and keeps those that it lacked"
 	}
 	for _, u := range settled.Units {
+		d.placing.restarted = append(d.placing.restarted, u.Name)
 		if !verdict.Restarted(u).Works(settled.Host) && !d.node.Ignores(u.Name) {
 			note += fmt.Sprintf("; %s does not run with them (%s)", u.Name, u.After)
-			d.placing.down = append(d.placing.down, u.Name)
 		}
 	}
 	decision.Notes = append(decision.Notes, note)

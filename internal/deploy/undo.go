@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -42,11 +43,7 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 		return d.forget(ctx, decision, open)
 	case d.stepping.ceded: // an undo would bring a host back that the other deploy has taken out
 	case (d.worked() || decision.Verdict == verdict.WentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, len(d.host.OpenSteps) > 0):
-		back := steps.Back{
-			End: decision.Verdict, Before: d.host, Last: d.lastSeen(),
-			LostSecrets: d.lostSecrets(), Unrestored: d.placing.unrestored, Down: d.downWithSecrets(),
-		}
-		if why := back.Unfit(); why != "" {
+		if why := d.back(decision.Verdict).Unfit(); why != "" {
 			decision.Notes = append(decision.Notes, "no step was undone, because services may be down: "+why)
 			break
 		}
@@ -56,6 +53,27 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 		decision.Notes = append(decision.Notes, "this deploy ended ahead of the steps in after; if they repair these units, add --accept-degraded")
 	}
 	return d.leave(decision, open)
+}
+
+// back describes a host that runs its old system after this deploy has failed.
+func (d *deployment) back(end verdict.Verdict) steps.Back {
+	return steps.Back{End: end, Before: d.host, Last: d.lastSeen(), LostSecrets: d.lostSecrets(), Unrestored: d.placing.unrestored}
+}
+
+// stillDown are the failed units that keep a host out of its pool. If there were any, it asks again: an undo may have repaired them.
+func (d *deployment) stillDown(ctx context.Context, end verdict.Verdict) []string {
+	back, units := d.back(end), d.secretUnits()
+	if len(back.Down(units)) == 0 {
+		return nil
+	}
+	_ = d.onHost(ctx, func() error { // without an answer, the last one counts
+		now, err := d.read(ctx, reading(facts.Observe(d.node.Toplevel.String())))
+		if err == nil && now.UnitsUnread == "" {
+			back.Last = now
+		}
+		return err
+	})
+	return back.Down(units)
 }
 
 // owed are the steps that the deploy of the running system has left open. Nobody has found that system healthy, so the
@@ -232,7 +250,7 @@ func (d *deployment) onHost(ctx context.Context, do func() error) error {
 
 // undo reverts the steps that are open and not owed, the last one first. The result says first what could not be undone.
 func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open []string, owed []host.OpenStep) verdict.Decision {
-	var failures, undone, stay []string
+	var failures, undone, stay, down []string
 	for _, step := range owed {
 		stay = append(stay, step.Name)
 	}
@@ -240,6 +258,11 @@ func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open [
 	for _, step := range slices.Backward(slices.Concat(d.node.Before, d.node.After)) {
 		if !slices.Contains(open, step.Name) || step.Undo.IsZero() && step.Put == nil {
 			continue
+		}
+		if step.OnDeployer() {
+			if down = d.stillDown(ctx, decision.Verdict); len(down) > 0 {
+				break
+			}
 		}
 		err := d.undoStep(ctx, step)
 		if err != nil {
@@ -252,12 +275,19 @@ func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open [
 	if len(undone) > 0 {
 		decision.Notes = append(decision.Notes, "undone: "+quoted(undone))
 	}
+	if len(down) > 0 {
+		decision.Notes = append(decision.Notes, "the undo stopped ahead of a step on the deployer, because units that need the node's secrets have failed: "+strings.Join(down, ", "))
+		stay = append(stay, slices.DeleteFunc(open, func(name string) bool { return slices.Contains(undone, name) })...)
+	}
 	decision = d.leave(decision, stay)
 	if len(failures) > 0 {
 		decision.Reason = strings.Join(append(failures, decision.Reason), "\n")
 		if decision.Verdict.Row().Class != verdict.Failed {
 			decision.Verdict = verdict.BeforeFailed
 		}
+		return decision
+	}
+	if len(down) > 0 {
 		return decision
 	}
 	if err := d.onHost(ctx, func() error { return d.actor().Close(ctx, owed...) }); err != nil {

@@ -2,6 +2,7 @@ package placement
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -145,6 +146,22 @@ func TestWayBackBesideAnotherDeploy(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.sees(t, s, "unproven a")
+}
+
+// A host that goes back by itself doesn't tidy up. The next good deploy does, also if it places nothing.
+func TestTidyAfterTheHostWentBack(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	one, two := h.wants(map[string]string{"a": "a"}), h.wants(map[string]string{"a": "a", "b": "b"})
+	h.place(t, one)
+	if err := one.Tidy(t.Context(), h, false); err != nil {
+		t.Fatal(err)
+	}
+	h.place(t, two)
+	if err := errors.Join(two.Restore(t.Context(), h, ""), one.Tidy(t.Context(), h, false)); err != nil {
+		t.Fatal(err)
+	}
+	h.sees(t, one, "same a")
 }
 
 // A reboot removes the secrets. Whoever places them again, and then goes back, must not take them from the old system.

@@ -79,15 +79,29 @@ is_wanted() {
     printf '%s\n' "$1 " "$wishes" | grep -qE "^multi-user[.]target | ($runs)"
 }
 
+# wanted_beside LINES MORE: prints the lines of MORE whose units are wanted, and not among those of LINES.
+wanted_beside() {
+    listed=$(names_of "$1" | tr '\n' ' ')
+    [ -z "$2" ] || printf '%s\n' "$2" | while read -r unit rest; do
+        has "$listed" "$unit" || ! is_wanted "$unit" || printf '%s %s\n' "$unit" "$rest"
+    done
+}
+
 # wanted_dependents LINES: prints the wanted dependents of these units that run or are skipped, or that are down with one of
 # them. A failed restart leaves the first kind down, and a good one doesn't start the second.
 wanted_dependents() {
     # shellcheck disable=SC2046 # lists of names
     needy=$(dependents "$runs|skipped" $(names_of "$1") && dependents inactive $(names_of "$1" 'failed|skipped|inactive')) || return
-    listed=$(names_of "$1" | tr '\n' ' ')
-    [ -z "$needy" ] || printf '%s\n' "$needy" | while read -r unit rest; do
-        has "$listed" "$unit" || ! is_wanted "$unit" || printf '%s %s\n' "$unit" "$rest"
-    done
+    wanted_beside "$1" "$needy"
+}
+
+# failed_dependents: prints the wanted dependents that have failed, if this deploy follows one that has left unproven secrets. These
+# may be the cause, and the notes of that deploy are gone.
+failed_dependents() {
+    [ -e "$secrets_folder/.unproven" ] && [ ! -e "$memo/again" ] || return 0
+    # shellcheck disable=SC2086 # a list of names
+    needy=$(dependents "$runs|failed" $uses) || return
+    wanted_beside "$due" "$(printf '%s\n' "$needy" | grep ' failed ')"
 }
 
 # left_behind: prints "UNIT STATE RUN" for the wanted dependents that run since before the change, although their unit has started
@@ -164,8 +178,10 @@ done) || exit
     inactive) is_due "$unit" "$state" "$run" || ! is_wanted "$unit" || say stopped "$unit" ;;
     esac
 done || exit
-needy=$(left_behind) || exit
-due=$due${due:+${needy:+$newline}}$needy
+for more in left_behind failed_dependents; do
+    needy=$($more) || exit
+    due=$due${due:+${needy:+$newline}}$needy
+done
 if [ -e "$memo/failed" ]; then
     printf '%s\n' "$seen_failed" | grep -vxF -e '' -f "$memo/failed" | while read -r unit; do say broken "$unit"; done
     # A unit that has been repaired once has no old failure any more.

@@ -14,7 +14,7 @@ while read -r name owner group mode digest length _; do
 done <<END
 $secrets
 END
-[ "$back" = 1 ] || [ -e ./.old/again ] || for name in *; do
+[ "$back" = 1 ] || for name in *; do
     case $known in *" $name "*) ;; *) rm -rf "./$name" || exit ;; esac
 done
 # Another deploy may have placed the same texts since our way back, and loses its notes now.

@@ -16,8 +16,6 @@ type Back struct {
 	LostSecrets bool
 	// Unrestored says that the old secrets could not be brought back.
 	Unrestored bool
-	// Down are the units that use the node's secrets and don't run.
-	Down []string
 }
 
 // Unfit says why services may be down on the host; empty if nothing suggests that. An undo would return such a host to
@@ -34,10 +32,13 @@ func (b Back) Unfit() string {
 	case inherited && (b.Before.LacksSecrets() || b.Before.SecretsUnproven):
 		return "no deploy has seen the host work with its secrets"
 	}
-	for _, unit := range b.Down {
-		if inherited || !slices.Contains(b.Before.FailedUnits, unit) {
-			return unit + " does not run with its secrets"
-		}
-	}
 	return ""
+}
+
+// Down are those of the units whose failure keeps the host out of its pool; as for [Back.Unfit], an older one may not. An undo
+// on the host can repair them, so they hold back only the undos on the deployer.
+func (b Back) Down(units []string) []string {
+	return slices.DeleteFunc(slices.Clone(b.Last.FailedUnits), func(unit string) bool {
+		return !slices.Contains(units, unit) || len(b.Before.OpenSteps) == 0 && slices.Contains(b.Before.FailedUnits, unit)
+	})
 }

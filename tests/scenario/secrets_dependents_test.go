@@ -39,7 +39,8 @@ const dependentsFlake = `{
           };
         };
       } ];
-    in { first = mkToplevel { name = "first"; }; nodes = node "second"; third = node "third"; };
+    in { first = mkToplevel { name = "first"; }; nodes = node "second"; third = node "third";
+      early = map (n: n // { secrets = n.secrets // { more.file = "/root/pw"; }; before = [ { name = "fails"; run = "false"; } ]; }) (node "third"); };
 }
 `
 
@@ -107,6 +108,11 @@ func TestServicesThatNeedARestartedOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.sh(t, w1, "await 'systemctl is-failed db'")
+	// A dependent rejects the first secret after the reboot, and a way back removes the host's notes of that.
+	deploy("shop", 4, "active active failed inactive")
+	w.call(t, ".#early --settle 0s", 1, "")
+	deploy("shop", 4, "active active failed inactive")
+	w.call(t, ".#early --settle 0s", 1, "")
 	deploy("good", 0, well)
 }
 

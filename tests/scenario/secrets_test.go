@@ -105,10 +105,16 @@ func (w *stepsWorld) brokenByTheWayBack(t *testing.T) {
 	w1 := w.r.Host("w1")
 	w.password(t, "good")
 	w.apply(t, ".#one --on w1", 0)
+	// An undo that repairs the database still runs, and so does the one after it.
+	w.password(t, "better")
+	w.apply(t, ".#repairs", verdict.ExitFailed)
+	want(t, "the database after its repair", w.database(t), "active nobody 440 good")
+	want(t, "out of the pool after the repair", w.drained(t), "")
+
 	w.sh(t, w1, "echo deadly >/run/deploy-ssh-secrets/password")
 	for _, nodes := range []string{".#restarts", ".#unready", ".#unready --no-secrets"} {
 		_, by := w.apply(t, nodes, verdict.ExitFailed)
-		has(t, strings.Join(by["w1"].Notes, "\n"), "db.service does not run with its secrets")
+		has(t, strings.Join(by["w1"].Notes, "\n"), "secrets have failed: db.service")
 		want(t, "out of the pool after "+nodes, w.drained(t), "w1")
 	}
 	w.apply(t, ".#one --on w1", 0)
