@@ -77,10 +77,10 @@ func (d *deployment) failuresNow(ctx context.Context) (host.Host, error) {
 	return d.reread(ctx, remote.Script{Doing: "reading the host's units", Text: facts.Failures, Timeout: 2 * time.Minute})
 }
 
-// readSteady reads the host when its services are steady.
-func (d *deployment) readSteady(ctx context.Context) (host.Host, error) {
+// readSteady reads the host when the services of the system are steady.
+func (d *deployment) readSteady(ctx context.Context, system string) (host.Host, error) {
 	settle := d.settings().SettleTime()
-	text := facts.ObserveSteady(d.node.Toplevel.String(), settle, time.Since(d.reviewing.began))
+	text := facts.ObserveSteady(system, settle, time.Since(cmp.Or(d.reviewing.began, time.Now())))
 	script := remote.Script{Doing: "reading the host's units", Text: text, Timeout: 2*time.Minute + settle}
 	return d.reread(ctx, script)
 }
@@ -106,7 +106,7 @@ func (d *deployment) review(ctx context.Context) outcome {
 	var now host.Host
 	err := d.watch(ctx, steps.After)
 	if err == nil {
-		now, err = d.readSteady(ctx)
+		now, err = d.readSteady(ctx, d.node.Toplevel.String())
 	}
 	if err == nil {
 		if gone := d.found(now, d.toRunNow(), why); gone != nil {

@@ -45,9 +45,9 @@ type placing struct {
 	asBefore bool
 	// unrestored says that the old secrets could not be brought back.
 	unrestored bool
-	// restored is the host after the way back of its secrets, and restarted are the units that it has restarted.
+	// restored is the host after the way back of its secrets, and unstarted are the units that didn't work then.
 	restored  *host.Host
-	restarted []string
+	unstarted []string
 }
 
 // secretsOf are the secrets that a deploy brings to the node's host; nil if it leaves them alone.
@@ -333,15 +333,6 @@ func (d *deployment) lostSecrets() bool {
 	return len(d.node.Secrets) > 0 && d.beforeReboot == nil && d.lastSeen().BootID != d.host.BootID
 }
 
-// secretUnits are the units that use the node's secrets, and those that the way back has restarted with them.
-func (d *deployment) secretUnits() []string {
-	units := slices.Clone(d.placing.restarted)
-	for _, s := range d.node.Secrets {
-		units = append(units, s.Restart...)
-	}
-	return slices.DeleteFunc(units, d.node.Ignores)
-}
-
 // compareSecretsAgain ends a good deploy that has found its secrets in place. Steps can take long, and keep no other deploy from the secrets.
 func (d *deployment) compareSecretsAgain(ctx context.Context, decision verdict.Decision) verdict.Decision {
 	var now host.Host
@@ -396,9 +387,9 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 		note += ", and keeps those that it lacked"
 	}
 	for _, u := range settled.Units {
-		d.placing.restarted = append(d.placing.restarted, u.Name)
 		if !verdict.Restarted(u).Works(settled.Host) && !d.node.Ignores(u.Name) {
 			note += fmt.Sprintf("; %s does not run with them (%s)", u.Name, u.After)
+			d.placing.unstarted = append(d.placing.unstarted, u.Name)
 		}
 	}
 	decision.Notes = append(decision.Notes, note)

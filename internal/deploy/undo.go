@@ -11,7 +11,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/command"
-	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -57,23 +56,26 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 
 // back describes a host that runs its old system after this deploy has failed.
 func (d *deployment) back(end verdict.Verdict) steps.Back {
-	return steps.Back{End: end, Before: d.host, Last: d.lastSeen(), LostSecrets: d.lostSecrets(), Unrestored: d.placing.unrestored}
+	units := slices.Clone(d.placing.unstarted)
+	for _, s := range d.node.Secrets {
+		units = append(units, s.Restart...)
+	}
+	return steps.Back{
+		End: end, Before: d.host, Last: d.lastSeen(), LostSecrets: d.lostSecrets(), Unrestored: d.placing.unrestored,
+		Units: slices.DeleteFunc(units, d.node.Ignores), Unstarted: d.placing.unstarted,
+	}
 }
 
-// stillDown are the failed units that keep a host out of its pool. If there were any, it asks again: an undo may have repaired them.
-func (d *deployment) stillDown(ctx context.Context, end verdict.Verdict) []string {
-	back, units := d.back(end), d.secretUnits()
-	if len(back.Down(units)) == 0 {
-		return nil
-	}
-	_ = d.onHost(ctx, func() error { // without an answer, the last one counts
-		now, err := d.read(ctx, reading(facts.Observe(d.node.Toplevel.String())))
-		if err == nil && now.UnitsUnread == "" {
+// keepsOut says why the host must not return to its pool now; see [steps.Back.Doubt]. Steps and undos can break or repair
+// units, so it reads these again. Without a connection or an answer, the last reading counts.
+func (d *deployment) keepsOut(ctx context.Context, end verdict.Verdict) string {
+	back := d.back(end)
+	if len(back.Units) > 0 && d.remote != nil && d.remote.Alive() {
+		if now, err := d.readSteady(ctx, cmp.Or(back.Last.Running, d.host.Running)); err == nil && now.UnitsUnread == "" {
 			back.Last = now
 		}
-		return err
-	})
-	return back.Down(units)
+	}
+	return back.Doubt()
 }
 
 // owed are the steps that the deploy of the running system has left open. Nobody has found that system healthy, so the
@@ -250,34 +252,30 @@ func (d *deployment) onHost(ctx context.Context, do func() error) error {
 
 // undo reverts the steps that are open and not owed, the last one first. The result says first what could not be undone.
 func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open []string, owed []host.OpenStep) verdict.Decision {
-	var failures, undone, stay, down []string
+	var failures, undone, stay []string
 	for _, step := range owed {
 		stay = append(stay, step.Name)
 	}
 	open = slices.DeleteFunc(slices.Clone(open), func(name string) bool { return slices.Contains(stay, name) })
+	var due []nodemap.Step
 	for _, step := range slices.Backward(slices.Concat(d.node.Before, d.node.After)) {
-		if !slices.Contains(open, step.Name) || step.Undo.IsZero() && step.Put == nil {
-			continue
+		if slices.Contains(open, step.Name) && (!step.Undo.IsZero() || step.Put != nil) {
+			due = append(due, step)
 		}
-		if step.OnDeployer() {
-			if down = d.stillDown(ctx, decision.Verdict); len(down) > 0 {
-				break
-			}
-		}
-		err := d.undoStep(ctx, step)
-		if err != nil {
-			failure := fmt.Sprintf("NOT UNDONE: the step %q: %v", step.Name, err)
-			failures = append(failures, failure+"; undo it by hand "+d.byHand(step))
-			continue
-		}
-		undone = append(undone, step.Name)
 	}
+	held, why := steps.Undo(due, func() string { return d.keepsOut(ctx, decision.Verdict) }, func(step nodemap.Step) {
+		if err := d.undoStep(ctx, step); err != nil {
+			failures = append(failures, fmt.Sprintf("NOT UNDONE: the step %q: %v; undo it by hand %s", step.Name, err, d.byHand(step)))
+		} else {
+			undone = append(undone, step.Name)
+		}
+	})
 	if len(undone) > 0 {
 		decision.Notes = append(decision.Notes, "undone: "+quoted(undone))
 	}
-	if len(down) > 0 {
-		decision.Notes = append(decision.Notes, "the undo stopped ahead of a step on the deployer, because units that need the node's secrets have failed: "+strings.Join(down, ", "))
-		stay = append(stay, slices.DeleteFunc(open, func(name string) bool { return slices.Contains(undone, name) })...)
+	if len(held) > 0 {
+		decision.Notes = append(decision.Notes, "steps on the deployer were not undone, because "+why)
+		stay = append(stay, held...)
 	}
 	decision = d.leave(decision, stay)
 	if len(failures) > 0 {
@@ -287,7 +285,7 @@ func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open [
 		}
 		return decision
 	}
-	if len(down) > 0 {
+	if len(held) > 0 {
 		return decision
 	}
 	if err := d.onHost(ctx, func() error { return d.actor().Close(ctx, owed...) }); err != nil {

@@ -95,13 +95,13 @@ wanted_dependents() {
     wanted_beside "$1" "$needy"
 }
 
-# failed_dependents: prints the wanted dependents that have failed, if this deploy follows one that has left unproven secrets. These
-# may be the cause, and the notes of that deploy are gone.
-failed_dependents() {
+# casualties STATE: prints the wanted dependents in this state, if a failed deploy has left unproven secrets. That deploy may have
+# brought them down, and its notes are gone.
+casualties() {
     [ -e "$secrets_folder/.unproven" ] && [ ! -e "$memo/again" ] || return 0
     # shellcheck disable=SC2086 # a list of names
-    needy=$(dependents "$runs|failed" $uses) || return
-    wanted_beside "$due" "$(printf '%s\n' "$needy" | grep ' failed ')"
+    needy=$(dependents "$runs|failed|$1" $uses) || return
+    wanted_beside "$due" "$(printf '%s\n' "$needy" | grep " $1 ")"
 }
 
 # left_behind: prints "UNIT STATE RUN" for the wanted dependents that run since before the change, although their unit has started
@@ -178,10 +178,10 @@ done) || exit
     inactive) is_due "$unit" "$state" "$run" || ! is_wanted "$unit" || say stopped "$unit" ;;
     esac
 done || exit
-for more in left_behind failed_dependents; do
-    needy=$($more) || exit
-    due=$due${due:+${needy:+$newline}}$needy
-done
+needy=$(left_behind) || exit
+due=$due${due:+${needy:+$newline}}$needy
+needy=$(casualties failed) || exit
+due=$due${due:+${needy:+$newline}}$needy
 if [ -e "$memo/failed" ]; then
     printf '%s\n' "$seen_failed" | grep -vxF -e '' -f "$memo/failed" | while read -r unit; do say broken "$unit"; done
     # A unit that has been repaired once has no old failure any more.
@@ -206,6 +206,9 @@ if [ -n "$due" ]; then
     all=$(describe_uses $names) || exit
     run_jobs start $(names_of "$all" inactive) $(names_of "$needy" skipped)
 fi
+# Somebody may have stopped these on purpose, so they get only a note.
+needy=$(casualties inactive) || exit
+for unit in $(names_of "$needy"); do say stopped "$unit"; done
 exec 9>&-
 # Mostly the activation has restarted the units already, and has waited for them.
 case $all in *' restarting '* | *' activating '*) steady=0 ;; esac

@@ -105,7 +105,7 @@ func (w *stepsWorld) brokenByTheWayBack(t *testing.T) {
 	w1 := w.r.Host("w1")
 	w.password(t, "good")
 	w.apply(t, ".#one --on w1", 0)
-	// An undo that repairs the database still runs, and so does the one after it.
+	// An undo that repairs the database still runs, and so do those on the deployer before and after it.
 	w.password(t, "better")
 	w.apply(t, ".#repairs", verdict.ExitFailed)
 	want(t, "the database after its repair", w.database(t), "active nobody 440 good")
@@ -114,7 +114,7 @@ func (w *stepsWorld) brokenByTheWayBack(t *testing.T) {
 	w.sh(t, w1, "echo deadly >/run/deploy-ssh-secrets/password")
 	for _, nodes := range []string{".#restarts", ".#unready", ".#unready --no-secrets"} {
 		_, by := w.apply(t, nodes, verdict.ExitFailed)
-		has(t, strings.Join(by["w1"].Notes, "\n"), "secrets have failed: db.service")
+		has(t, strings.Join(by["w1"].Notes, "\n"), "secrets and don't run: db.service")
 		want(t, "out of the pool after "+nodes, w.drained(t), "w1")
 	}
 	w.apply(t, ".#one --on w1", 0)

@@ -80,9 +80,9 @@ const stepsFlake = `{
       restarts = db (database "slow") { secrets = password; before = [ drain { name = "fails"; run = "systemctl restart db; false"; } ]; };
       repairs = db (database "slow") { secrets = password; before = [ drain {
         name = "bad config";
-        run = "mkdir -p /run/systemd/system/db.service.d; cd /run/systemd/system/db.service.d; printf '[Service]\\nExecStartPre=/bin/false' >bad.conf; systemctl daemon-reload; systemctl restart db";
+        run = "mkdir -p /run/systemd/system/db.service.d; cd /run/systemd/system/db.service.d; printf '[Service]\\nExecStartPre=/bin/false' >bad.conf; systemctl daemon-reload; systemctl restart db || :";
         undo = "rm -r /run/systemd/system/db.service.d; systemctl daemon-reload; systemctl reset-failed; systemctl restart db";
-      } ]; };
+      } { name = "silence"; on = "deployer"; run = "true"; undo = "true"; } { name = "fails"; run = "false"; } ]; };
       other = map (node: node // { secrets = password; }) (rolling (database "seventh"));
     };
 }

@@ -1,0 +1,96 @@
+package steps
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Back is a host that runs its old system after a failed deploy; see [Reverts]. An undo would return it to its pool,
+// even if its services are down. Harm that is older than this deploy counts only if an earlier one has left steps open.
+type Back struct {
+	End verdict.Verdict
+	// Before is the host at the probe, Last when it was last seen.
+	Before, Last host.Host
+	// LostSecrets says that an unexpected reboot has removed the node's secrets.
+	LostSecrets bool
+	// Unrestored says that the old secrets could not be brought back.
+	Unrestored bool
+	// Units use the node's secrets, and Unstarted are those that the way back could not start.
+	Units, Unstarted []string
+}
+
+func (b Back) inherited() bool { return len(b.Before.OpenSteps) > 0 }
+
+// Unfit says why no step may be undone; empty if they may. No undo repairs such a host.
+func (b Back) Unfit() string {
+	switch {
+	case len(b.Last.Lists) > 0 && (b.inherited() || b.End.Row().HostChanged != verdict.No):
+		return "a switch was not finished"
+	case b.LostSecrets && (b.inherited() || !b.Before.LacksSecrets()):
+		return "the host lacks its secrets"
+	}
+	return ""
+}
+
+// Doubt says why no step on the deployer may be undone; empty if they may. The undos on the host still run, because
+// one of them may repair a service.
+func (b Back) Doubt() string {
+	switch down := b.down(); {
+	case len(down) > 0:
+		return "these units need the node's secrets and don't run: " + strings.Join(down, ", ")
+	case b.Unrestored && (b.inherited() || b.End.Row().HostChanged != verdict.No):
+		return "the host has not got its old secrets back"
+	case b.inherited() && (b.Before.LacksSecrets() || b.Before.SecretsUnproven):
+		return "no deploy has seen the host work with its secrets"
+	}
+	return ""
+}
+
+// down are the units that have failed, or that the way back has left down.
+func (b Back) down() []string {
+	idle := b.Last.Units.ByName()
+	var down []string
+	for _, name := range b.Units {
+		unit, isIdle := idle[name]
+		stayedDown := isIdle && unit.Active == "inactive" && !unit.Done && !unit.Skipped && slices.Contains(b.Unstarted, name)
+		old := !b.inherited() && (slices.Contains(b.Before.FailedUnits, name) || slices.Contains(b.Before.Restarting, name))
+		if !old && (stayedDown || slices.Contains(b.Last.FailedUnits, name)) {
+			down = append(down, name)
+		}
+	}
+	slices.Sort(down)
+	return slices.Compact(down)
+}
+
+// Undo has the steps undone in their order, but those on the deployer only while doubt is empty. A step that doubt holds back
+// gets a second chance after the undos on the host. It returns the steps that stay, in the order in which they were taken, and why.
+func Undo(due []nodemap.Step, doubt func() string, undo func(nodemap.Step)) (held []string, why string) {
+	var waiting []nodemap.Step
+	outdated := true // the host may have changed since doubt was asked
+	for _, step := range due {
+		if step.OnDeployer() && outdated && why == "" {
+			why, outdated = doubt(), false
+		}
+		if step.OnDeployer() && why != "" {
+			waiting = append(waiting, step)
+			continue
+		}
+		undo(step)
+		outdated = outdated || !step.OnDeployer()
+	}
+	if len(waiting) > 0 && outdated {
+		why = doubt()
+	}
+	for _, step := range waiting {
+		if why == "" {
+			undo(step)
+		} else {
+			held = slices.Insert(held, 0, step.Name)
+		}
+	}
+	return held, why
+}
