@@ -45,9 +45,9 @@ type placing struct {
 	asBefore bool
 	// unrestored says that the old secrets could not be brought back.
 	unrestored bool
-	// restored is the host after the way back of its secrets, and unstarted are the units that didn't work then.
-	restored  *host.Host
-	unstarted []string
+	// restored is the host after the way back of its secrets, and broken are the units that didn't work then.
+	restored *host.Host
+	broken   []placement.Unit
 }
 
 // secretsOf are the secrets that a deploy brings to the node's host; nil if it leaves them alone.
@@ -372,14 +372,16 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 		err = d.onHost(ctx, func() error { return set.Tidy(ctx, d.remote, true) })
 	}
 	if err != nil && !placement.Foreign(err) { // the old ones are foreign to this deploy
-		return d.notRestored(decision, "the old secrets of the host: "+err.Error())
+		d.placing.unrestored = d.placing.restored == nil // otherwise only their copies are left
+		return notRestored(decision, "the old secrets of the host: "+err.Error())
 	}
 	switch {
 	case settled.Host.BootID != d.host.BootID:
 		decision.Notes = append(decision.Notes, lostByReboot)
 		return decision
 	case !d.host.SecretsOpen && !hasAgain(settled.Host.Secrets, d.host.Secrets):
-		return d.notRestored(decision, "the host has other secrets than before the deploy")
+		d.placing.unrestored = true
+		return notRestored(decision, "the host has other secrets than before the deploy")
 	}
 	d.placing.asBefore = !slices.ContainsFunc(settled.Host.Secrets, func(s host.Secret) bool { return !slices.Contains(d.host.Secrets, s) })
 	note := "the host has its old secrets again"
@@ -389,7 +391,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	for _, u := range settled.Units {
 		if !verdict.Restarted(u).Works(settled.Host) && !d.node.Ignores(u.Name) {
 			note += fmt.Sprintf("; %s does not run with them (%s)", u.Name, u.After)
-			d.placing.unstarted = append(d.placing.unstarted, u.Name)
+			d.placing.broken = append(d.placing.broken, u)
 		}
 	}
 	decision.Notes = append(decision.Notes, note)
@@ -398,8 +400,7 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 }
 
 // notRestored puts first in the result that the host lacks its old secrets.
-func (d *deployment) notRestored(decision verdict.Decision, what string) verdict.Decision {
-	d.placing.unrestored = true
+func notRestored(decision verdict.Decision, what string) verdict.Decision {
 	decision.Reason = strings.TrimSuffix("NOT RESTORED: "+what+"\n"+decision.Reason, "\n")
 	return decision
 }

@@ -42,12 +42,13 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 		return d.forget(ctx, decision, open)
 	case d.stepping.ceded: // an undo would bring a host back that the other deploy has taken out
 	case (d.worked() || decision.Verdict == verdict.WentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, len(d.host.OpenSteps) > 0):
-		if why := d.back(decision.Verdict).Unfit(); why != "" {
+		back := d.back(decision.Verdict)
+		if why := back.Unfit(); why != "" {
 			decision.Notes = append(decision.Notes, "no step was undone, because services may be down: "+why)
 			break
 		}
 		d.askGuards(ctx)
-		return d.undo(ctx, decision, open, d.owed(last))
+		return d.undo(ctx, decision, back, open, d.owed(last))
 	case decision.Verdict == verdict.Degraded && len(d.host.OpenSteps) > 0 && len(d.due(steps.After)) > 0 && d.reviewing.part != steps.After:
 		decision.Notes = append(decision.Notes, "this deploy ended ahead of the steps in after; if they repair these units, add --accept-degraded")
 	}
@@ -56,20 +57,23 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 
 // back describes a host that runs its old system after this deploy has failed.
 func (d *deployment) back(end verdict.Verdict) steps.Back {
-	units := slices.Clone(d.placing.unstarted)
+	back := steps.Back{End: end, Before: d.host, Last: d.lastSeen(), LostSecrets: d.lostSecrets(), Unrestored: d.placing.unrestored}
 	for _, s := range d.node.Secrets {
-		units = append(units, s.Restart...)
+		back.Units = append(back.Units, s.Restart...)
 	}
-	return steps.Back{
-		End: end, Before: d.host, Last: d.lastSeen(), LostSecrets: d.lostSecrets(), Unrestored: d.placing.unrestored,
-		Units: slices.DeleteFunc(units, d.node.Ignores), Unstarted: d.placing.unstarted,
+	for _, u := range d.placing.broken {
+		back.Units = append(back.Units, u.Name)
+		if u.After == "inactive" {
+			back.Unstarted = append(back.Unstarted, u.Name)
+		}
 	}
+	back.Units = slices.DeleteFunc(back.Units, d.node.Ignores)
+	return back
 }
 
 // keepsOut says why the host must not return to its pool now; see [steps.Back.Doubt]. Steps and undos can break or repair
-// units, so it reads these again. Without a connection or an answer, the last reading counts.
-func (d *deployment) keepsOut(ctx context.Context, end verdict.Verdict) string {
-	back := d.back(end)
+// units, so it updates back. Without a connection or an answer, the last reading counts.
+func (d *deployment) keepsOut(ctx context.Context, back *steps.Back) string {
 	if len(back.Units) > 0 && d.remote != nil && d.remote.Alive() {
 		if now, err := d.readSteady(ctx, cmp.Or(back.Last.Running, d.host.Running)); err == nil && now.UnitsUnread == "" {
 			back.Last = now
@@ -251,7 +255,7 @@ func (d *deployment) onHost(ctx context.Context, do func() error) error {
 }
 
 // undo reverts the steps that are open and not owed, the last one first. The result says first what could not be undone.
-func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open []string, owed []host.OpenStep) verdict.Decision {
+func (d *deployment) undo(ctx context.Context, decision verdict.Decision, back steps.Back, open []string, owed []host.OpenStep) verdict.Decision {
 	var failures, undone, stay []string
 	for _, step := range owed {
 		stay = append(stay, step.Name)
@@ -263,7 +267,7 @@ func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open [
 			due = append(due, step)
 		}
 	}
-	held, why := steps.Undo(due, func() string { return d.keepsOut(ctx, decision.Verdict) }, func(step nodemap.Step) {
+	held, why := steps.Undo(due, func() string { return d.keepsOut(ctx, &back) }, func(step nodemap.Step) {
 		if err := d.undoStep(ctx, step); err != nil {
 			failures = append(failures, fmt.Sprintf("NOT UNDONE: the step %q: %v; undo it by hand %s", step.Name, err, d.byHand(step)))
 		} else {
@@ -285,8 +289,8 @@ func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open [
 		}
 		return decision
 	}
-	if len(held) > 0 {
-		return decision
+	for _, name := range held {
+		owed = append(owed, d.asNoted(name))
 	}
 	if err := d.onHost(ctx, func() error { return d.actor().Close(ctx, owed...) }); err != nil {
 		decision.Notes = append(decision.Notes, "the host still has the steps noted as open: "+err.Error())
@@ -294,6 +298,14 @@ func (d *deployment) undo(ctx context.Context, decision verdict.Decision, open [
 	}
 	decision.Notes = append(decision.Notes, d.goneNote(open)...)
 	return decision
+}
+
+// asNoted is the host's note of an open step: that of this deploy if it has taken the step, or else the earlier one.
+func (d *deployment) asNoted(name string) host.OpenStep {
+	if t := d.takenStep(name); t != nil && t.Changed {
+		return host.OpenStep{Name: name, Part: string(t.Part), Run: d.runID, System: d.node.Toplevel.String()}
+	}
+	return d.host.OpenSteps[slices.IndexFunc(d.host.OpenSteps, func(s host.OpenStep) bool { return s.Name == name })]
 }
 
 // undoStep reverts one step and makes its record.

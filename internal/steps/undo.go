@@ -19,7 +19,7 @@ type Back struct {
 	LostSecrets bool
 	// Unrestored says that the old secrets could not be brought back.
 	Unrestored bool
-	// Units use the node's secrets, and Unstarted are those that the way back could not start.
+	// Units use the node's secrets, and Unstarted are those that stayed inactive when the way back started them.
 	Units, Unstarted []string
 }
 
@@ -32,6 +32,8 @@ func (b Back) Unfit() string {
 		return "a switch was not finished"
 	case b.LostSecrets && (b.inherited() || !b.Before.LacksSecrets()):
 		return "the host lacks its secrets"
+	case b.inherited() && b.Before.LacksSecrets():
+		return "the host had no secrets before this deploy"
 	}
 	return ""
 }
@@ -44,7 +46,7 @@ func (b Back) Doubt() string {
 		return "these units need the node's secrets and don't run: " + strings.Join(down, ", ")
 	case b.Unrestored && (b.inherited() || b.End.Row().HostChanged != verdict.No):
 		return "the host has not got its old secrets back"
-	case b.inherited() && (b.Before.LacksSecrets() || b.Before.SecretsUnproven):
+	case b.inherited() && b.Before.SecretsUnproven:
 		return "no deploy has seen the host work with its secrets"
 	}
 	return ""
@@ -55,8 +57,7 @@ func (b Back) down() []string {
 	idle := b.Last.Units.ByName()
 	var down []string
 	for _, name := range b.Units {
-		unit, isIdle := idle[name]
-		stayedDown := isIdle && unit.Active == "inactive" && !unit.Done && !unit.Skipped && slices.Contains(b.Unstarted, name)
+		stayedDown := idle[name].Active == "inactive" && slices.Contains(b.Unstarted, name)
 		old := !b.inherited() && (slices.Contains(b.Before.FailedUnits, name) || slices.Contains(b.Before.Restarting, name))
 		if !old && (stayedDown || slices.Contains(b.Last.FailedUnits, name)) {
 			down = append(down, name)
@@ -66,7 +67,7 @@ func (b Back) down() []string {
 	return slices.Compact(down)
 }
 
-// Undo has the steps undone in their order, but those on the deployer only while doubt is empty. A step that doubt holds back
+// Undo undoes the steps in the given order, but those on the deployer only while doubt is empty. A step that doubt holds back
 // gets a second chance after the undos on the host. It returns the steps that stay, in the order in which they were taken, and why.
 func Undo(due []nodemap.Step, doubt func() string, undo func(nodemap.Step)) (held []string, why string) {
 	var waiting []nodemap.Step

@@ -37,7 +37,6 @@ func TestBack(t *testing.T) {
 	var lists, failed, looping host.Host
 	lists.Lists, failed.FailedUnits, looping.Restarting = []string{"start-list"}, db, db
 	stopped := host.Host{Units: host.Units{{Name: "db", Active: "inactive"}}}
-	done := host.Host{Units: host.Units{{Name: "db", Active: "inactive", Done: true}}}
 	for name, tt := range map[string]struct {
 		back Back
 		// The answers for a host that was in its pool, and for one that an earlier deploy has left out of it.
@@ -49,7 +48,7 @@ func TestBack(t *testing.T) {
 		"an older switch did":    {Back{Last: lists}, "", halfWay},
 		"a reboot took secrets":  {Back{Before: secrets(host.SecretSame), LostSecrets: true}, lacks, lacks},
 		"a reboot took new ones": {Back{Before: secrets(host.SecretMissing), LostSecrets: true}, "", lacks},
-		"an older reboot did":    {Back{Before: secrets(host.SecretMissing)}, "", unproven},
+		"an older reboot did":    {Back{Before: secrets(host.SecretMissing)}, "", "unfit: the host had no secrets before this deploy"},
 		"a failure left secrets": {Back{Before: host.Host{SecretsUnproven: true}}, "", unproven},
 		"new secrets are in use": {Back{End: verdict.ActivationFailed, Unrestored: true}, rejected, rejected},
 		"new secrets are unused": {Back{Unrestored: true}, "", rejected},
@@ -60,7 +59,6 @@ func TestBack(t *testing.T) {
 		"db was stopped":         {Back{Last: stopped, Units: db}, "", ""},
 		"db could not start":     {Back{Last: stopped, Units: db, Unstarted: db}, down, down},
 		"an undo has started db": {Back{Before: failed, Units: db, Unstarted: db}, "", ""},
-		"an undo has run a job":  {Back{Last: done, Units: db, Unstarted: db}, "", ""},
 	} {
 		tt.back.End = cmp.Or(tt.back.End, verdict.BeforeFailed)
 		inPool := judge(tt.back)

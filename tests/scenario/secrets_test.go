@@ -116,6 +116,7 @@ func (w *stepsWorld) brokenByTheWayBack(t *testing.T) {
 		_, by := w.apply(t, nodes, verdict.ExitFailed)
 		has(t, strings.Join(by["w1"].Notes, "\n"), "secrets and don't run: db.service")
 		want(t, "out of the pool after "+nodes, w.drained(t), "w1")
+		want(t, "open steps after "+nodes, w.sh(t, w1, "cut -d ' ' -f 2,4- /nix/var/deploy-ssh/steps"), "before out of the pool")
 	}
 	w.apply(t, ".#one --on w1", 0)
 	want(t, "out of the pool after a good deploy", w.drained(t), "")
