@@ -344,7 +344,7 @@ func (d *deployment) compareSecretsAgain(ctx context.Context, decision verdict.D
 		decision.Notes = append(decision.Notes, "the secrets were as wanted before the steps, but could not be compared again: "+err.Error())
 		return decision
 	}
-	if why := verdict.SecretsReplaced(now); why != "" {
+	if why := verdict.SecretsAmiss(now); why != "" {
 		return d.secretsReplaced(decision, why)
 	}
 	return decision
@@ -385,7 +385,10 @@ func (d *deployment) restoreSecrets(ctx context.Context, decision verdict.Decisi
 	}
 	d.placing.asBefore = !slices.ContainsFunc(settled.Host.Secrets, func(s host.Secret) bool { return !slices.Contains(d.host.Secrets, s) })
 	note := "the host has its old secrets again"
-	if !d.placing.asBefore && !d.host.SecretsOpen {
+	switch {
+	case d.host.SecretsOpen:
+		note += "; that can also take back the changes of an earlier deploy that did not end well"
+	case !d.placing.asBefore:
 		note += ", and keeps those that it lacked"
 	}
 	for _, u := range settled.Units {

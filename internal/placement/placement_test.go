@@ -148,6 +148,20 @@ func TestWayBackBesideAnotherDeploy(t *testing.T) {
 	h.sees(t, s, "unproven a")
 }
 
+// The owner of a secret opens it to everybody after the restarts.
+func TestTidyAfterAChangeOfMode(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	s := h.wants(map[string]string{"a": "a"})
+	h.place(t, s)
+	if err := os.Chmod(filepath.Join(h.folder(), "a"), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Tidy(t.Context(), h, false); !Foreign(err) {
+		t.Errorf("got %v, want to hear of it", err)
+	}
+}
+
 // A host that goes back by itself doesn't tidy up. The next good deploy does, also if it places nothing.
 func TestTidyAfterTheHostWentBack(t *testing.T) {
 	t.Parallel()

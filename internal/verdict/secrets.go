@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,12 +32,14 @@ func secretsIn(all []host.Secret, states ...host.SecretState) []string {
 	return names
 }
 
-// SecretsReplaced says which secrets a host has lost that had them all; empty if none.
-func SecretsReplaced(h host.Host) string {
-	return cmp.Or(
+// SecretsAmiss says which secrets are not as wanted on a host that should have them all by now; empty if none.
+func SecretsAmiss(h host.Host) string {
+	reasons := []string{
+		named("the host lacks the owner or group of these secrets, or somebody has changed their permissions: ", secretsIn(h.Secrets, host.SecretLate)),
 		named("somebody has removed or changed secrets again: ", secretsIn(h.Secrets, host.SecretMissing, host.SecretChanged)),
 		named("another deploy has failed meanwhile, so units might not use these secrets: ", secretsIn(h.Secrets, host.SecretUnproven)),
-	)
+	}
+	return strings.Join(slices.DeleteFunc(reasons, func(reason string) bool { return reason == "" }), "; ")
 }
 
 // UnprovenNote names the secrets that a failed deploy leaves on a host, and says what helps.
@@ -114,8 +115,7 @@ func Renewal(r Renewed) Decision {
 	add("does not run with its new secrets: ", down)
 	others := minus(Late(before.FailedUnits, after, r.Ignore), restarted)
 	add("failed when units restarted with new secrets: ", others)
-	add("the host lacks the owner or group of these secrets, or somebody has changed their permissions: ", secretsIn(after.Secrets, host.SecretLate))
-	if why := SecretsReplaced(after); why != "" {
+	if why := SecretsAmiss(after); why != "" {
 		reasons = append(reasons, why)
 	}
 	if len(r.Absent) > 0 {

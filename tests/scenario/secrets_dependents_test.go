@@ -136,7 +136,7 @@ const kindsFlake = `{
       };
       node = name: {
         name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = builtins.attrNames units; };
-        after = [ { name = "health"; check.run = "! grep -s sick /run/rendered"; always = true; } { name = "rival"; run = "[ ! -e /run/rival ] || echo other >${pw}"; always = true; } ];
+        after = [ { name = "health"; check.run = "! grep -s sick /run/rendered"; always = true; } { name = "rival"; run = "[ ! -e /run/rival ] || sh /run/rival ${pw}"; always = true; } ];
         toplevel = mkToplevel { inherit name; units = units // {
           "user.service" = daemon "[Unit]\nDefaultDependencies=no\nRequires=render.service\nAfter=render.service\n[Service]\nExecStartPre=/bin/cp /run/rendered /run/user-has\nExecStartPre=/bin/sh -c '! rm /run/slow || exec sleep 80'";
           "once.service" = wanted "[Unit]\nRequires=asserts.service\nAfter=asserts.service\nConditionPathExists=!/root/once\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /root/once";
@@ -189,8 +189,13 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	deploy("good", 0, "active active active active inactive")
 	w.sh(t, w1, "systemctl is-active fussy")
 
-	// Somebody replaces the secret during a step: when it was in place, and when the deploy has placed it.
-	w.sh(t, w1, "touch /run/rival")
+	// Somebody changes the mode or the text of the secret during a step: when it was in place, and when the deploy has placed it.
+	w.sh(t, w1, `echo 'chmod 666 $1' >/run/rival`)
+	deploy("good", 4, "active active active active inactive", "has changed their permissions: pw")
+	deploy("good", 4, "active active active active inactive", "has changed the permissions of the secret pw meanwhile")
+	w.sh(t, w1, "rm /run/rival")
+	deploy("good", 0, "active active active active inactive")
+	w.sh(t, w1, `echo 'echo other >$1' >/run/rival`)
 	deploy("good", 4, "active active active active inactive", "somebody has removed or changed secrets again: pw")
 	deploy("good", 4, "active active active active inactive", "has changed the secret pw meanwhile")
 
@@ -222,6 +227,6 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	w.sh(t, r.Deployer, "echo password-picky >/root/pw")
 	w.call(t, ".#third --settle 500ms", 4, "")
 	w.sh(t, r.Deployer, "echo password-other >/root/pw")
-	has(t, w.call(t, ".#early --settle 500ms --json", 1, "").Stdout, "the host has its old secrets again")
+	has(t, w.call(t, ".#early --settle 500ms --json", 1, "").Stdout, "the host has its old secrets again; that can also take back the changes of an earlier deploy")
 	want(t, "the secret and a dependent after two changes", w.sh(t, w1, "cat /run/deploy-ssh-secrets/pw /run/user-has | xargs"), "password-new password-new")
 }
