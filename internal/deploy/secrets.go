@@ -300,7 +300,7 @@ func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decis
 		return decision
 	}
 	if !d.placing.begun && !d.secretsDue() {
-		if decision.Verdict.Good() && d.placesSecrets() && len(d.node.Secrets) > 0 && len(d.stepping.taken) > 0 {
+		if decision.Verdict.Good() && d.placesSecrets() && len(d.node.Secrets) > 0 && (len(d.stepping.taken) > 0 || d.started()) {
 			return d.compareSecretsAgain(ctx, decision)
 		}
 		if d.lostSecrets() {
@@ -333,7 +333,8 @@ func (d *deployment) lostSecrets() bool {
 	return len(d.node.Secrets) > 0 && d.beforeReboot == nil && d.lastSeen().BootID != d.host.BootID
 }
 
-// compareSecretsAgain ends a good deploy that has found its secrets in place. Steps can take long, and keep no other deploy from the secrets.
+// compareSecretsAgain ends a good deploy that has found its secrets in place. Steps and the activation can change them,
+// and keep nobody else from doing so.
 func (d *deployment) compareSecretsAgain(ctx context.Context, decision verdict.Decision) verdict.Decision {
 	var now host.Host
 	err := d.onHost(ctx, func() (err error) {
@@ -341,7 +342,7 @@ func (d *deployment) compareSecretsAgain(ctx context.Context, decision verdict.D
 		return err
 	})
 	if err != nil {
-		decision.Notes = append(decision.Notes, "the secrets were as wanted before the steps, but could not be compared again: "+err.Error())
+		decision.Notes = append(decision.Notes, "the secrets were as wanted at the probe, but could not be compared again: "+err.Error())
 		return decision
 	}
 	if why := verdict.SecretsAmiss(now); why != "" {

@@ -17,7 +17,9 @@ const awaitedSecretFlake = `{
         wantedBy = [ "multi-user.target" ];
         text = "[Unit]\nConditionPathExists=/run/deploy-ssh-secrets/password\n[Service]\nExecStart=/bin/sleep infinity";
       };
+      spoiler."spoil.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nExecStart=/bin/rm /run/deploy-ssh-secrets/password"; };
     in {
+      spoils = [ { name = "w1"; toplevel = mkToplevel { name = "spoils"; units = units // spoiler; }; secrets.password.file = "/root/password"; } ];
       first = mkToplevel { name = "first"; };
       nodes = [ { name = "w1"; toplevel = mkToplevel { name = "shop"; inherit units; }; secrets.password.file = "/root/password"; } ];
     };
@@ -33,4 +35,7 @@ func TestServiceThatWaitsForItsSecret(t *testing.T) {
 	w.sh(t, r.Host("w1"), "! systemctl is-active shop")
 	w.call(t, "apply .#nodes --settle 0s --json", 0, "")
 	w.sh(t, r.Host("w1"), "systemctl is-active shop")
+
+	// An activation removes a secret that was in place.
+	has(t, w.call(t, "apply .#spoils --settle 0s --json", 4, "").Stdout, "somebody has removed or changed secrets again: password")
 }
