@@ -290,6 +290,7 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 		"mine/same.age": "", "alias/db.age": "", "other/prod.age": "", "repo/prod/db.age": "", "mine/long.age": "long.age: the secret is longer",
 		"mine/out.age": "leads out of", "alias/chain.age": "leads out of", "mine/folder/prod.age": "leads out of", "mine/folder/new.age": "leads out of",
 		"repo/deep/prod.age": "name too long", "repo/deep/new.age": "name too long", "repo/gone.age": "following the links",
+		"repo/here/../db.age": "is ambiguous", "repo/here/more/../../db.age": "is ambiguous", "repo/prod/../db.age": "", "alias/more/../db.age": "",
 		"repo/nested.age": "leads out of", "repo/nested/db.age": "",
 		"repo/hg.age": "leads out of", "repo/jj.age": "leads out of", "repo/bare.age": "leads out of", "repo/hg/db.age": "",
 		"repo/git/new.age": "leads out of", "mine/zero.age": "leads out of", "mine/pipe.age": "not a regular file", "mine/large.age": "longer than 1 MiB",

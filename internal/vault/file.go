@@ -42,11 +42,14 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if path = filepath.Clean(path); !filepath.IsAbs(path) {
+	if !filepath.IsAbs(path) {
 		if here, err = resolve(here); err != nil { // links on the way here are the user's own
 			return nil, err
 		}
-		path = filepath.Join(here, path)
+		path = here + "/" + path
+	}
+	if path, err = clean(path); err != nil {
+		return nil, err
 	}
 	if err := staysInCheckout(path); err != nil {
 		return nil, err
@@ -80,6 +83,18 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	}
 	f.Text = secret.New(string(text))
 	return f, nil
+}
+
+// clean is [filepath.Clean] for an absolute path. It refuses .. after a link, where Nix and the kernel mean different files.
+func clean(path string) (string, error) {
+	cleaned := "/"
+	for name := range strings.SplitSeq(path, "/") {
+		if _, err := os.Readlink(cleaned); err == nil && name == ".." {
+			return "", fmt.Errorf("%q is a link, so the .. after it is ambiguous; name the file without it", cleaned)
+		}
+		cleaned = filepath.Join(cleaned, name)
+	}
+	return cleaned, nil
 }
 
 // resolve follows the links of an absolute path, of which the end may be missing. It refuses each link that it can't follow,
