@@ -143,6 +143,9 @@ func (m *machine) script(_ context.Context, text string, output io.Writer) (int,
 		m.calls = append(m.calls, "probe")
 		m.valid[earlier] = true
 		answer = "chosen 3 " + earlier + "\n" + m.observation(earlier, false)
+	case strings.HasSuffix(text, facts.Secrets):
+		m.calls = append(m.calls, "probe")
+		answer = m.observation("", true)
 	case text == facts.Identify:
 		m.calls = append(m.calls, "identify")
 		answer = "uid 0\n" + m.identity()

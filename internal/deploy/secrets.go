@@ -315,11 +315,7 @@ func (d *deployment) concludeSecrets(ctx context.Context, decision verdict.Decis
 	wentBack := decision.Verdict == verdict.WentBack || decision.Verdict == verdict.RolledBack
 	switch {
 	case decision.Verdict.Good() && d.placing.proven:
-		if err := d.onHost(ctx, func() error { return d.placing.set.Tidy(ctx, d.remote, false) }); placement.Foreign(err) {
-			return d.secretsReplaced(decision, err.Error())
-		} else if err != nil {
-			decision.Notes = append(decision.Notes, "the host still has old secrets, and any that the map no longer has; the next deploy removes them: "+err.Error())
-		}
+		return d.tidySecrets(ctx, decision)
 	case (d.placing.begun || wentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, d.host.SecretsOpen):
 		return d.restoreSecrets(ctx, decision, last)
 	case d.placing.begun && decision.Verdict.Row().Class == verdict.Open:
@@ -333,22 +329,46 @@ func (d *deployment) lostSecrets() bool {
 	return len(d.node.Secrets) > 0 && d.beforeReboot == nil && d.lastSeen().BootID != d.host.BootID
 }
 
-// compareSecretsAgain ends a good deploy that has found its secrets in place. Steps and the activation can change them,
-// and keep nobody else from doing so.
+// tidySecrets ends a good deploy that has changed secrets. The host compares them before it removes the old ones.
+func (d *deployment) tidySecrets(ctx context.Context, decision verdict.Decision) verdict.Decision {
+	err := d.onHost(ctx, func() error { return d.placing.set.Tidy(ctx, d.remote, false) })
+	declared := len(d.node.Secrets) > 0
+	switch {
+	case err == nil:
+		return decision
+	case placement.Foreign(err):
+		return d.secretsReplaced(decision, err.Error())
+	case declared && remote.IsLost(err):
+		return secretsUnseen(decision, err)
+	}
+	decision.Notes = append(decision.Notes, "the host still has old secrets, and any that the map no longer has; the next deploy removes them: "+err.Error())
+	if !declared {
+		return decision
+	}
+	return d.compareSecretsAgain(ctx, decision) // the script may have failed before its comparison
+}
+
+// compareSecretsAgain ends a good deploy. Steps and the activation can change secrets, and keep nobody else from doing so.
 func (d *deployment) compareSecretsAgain(ctx context.Context, decision verdict.Decision) verdict.Decision {
 	var now host.Host
 	err := d.onHost(ctx, func() (err error) {
-		now, err = d.read(ctx, reading(d.placing.ask+facts.Observe(d.node.Toplevel.String())))
+		now, err = d.read(ctx, remote.Script{Doing: "comparing the secrets", Text: d.placing.ask + facts.Secrets})
 		return err
 	})
 	if err != nil {
-		decision.Notes = append(decision.Notes, "the secrets were as wanted at the probe, but could not be compared again: "+err.Error())
-		return decision
+		return secretsUnseen(decision, err)
 	}
 	if why := verdict.SecretsAmiss(now); why != "" {
 		return d.secretsReplaced(decision, why)
 	}
 	return decision
+}
+
+const restIsDone = "; the rest of the deploy is done, also any boot entry"
+
+// secretsUnseen ends a deploy that was good until the last comparison of its secrets got no answer.
+func secretsUnseen(decision verdict.Decision, err error) verdict.Decision {
+	return verdict.Decision{Verdict: verdict.Unknown, Reason: "the last check of the secrets got no answer: " + err.Error() + restIsDone, Notes: decision.Notes}
 }
 
 // secretsReplaced ends a deploy that was good until somebody changed its secrets.
@@ -357,7 +377,7 @@ func (d *deployment) secretsReplaced(decision verdict.Decision, why string) verd
 		decision.Notes = append(decision.Notes, "accepted: "+why)
 		return decision
 	}
-	return verdict.Decision{Verdict: verdict.Degraded, Cause: cause.Cause{Kind: cause.LostWork}, Reason: why + "; the rest of the deploy is done, also any boot entry", Notes: decision.Notes}
+	return verdict.Decision{Verdict: verdict.Degraded, Cause: cause.Cause{Kind: cause.LostWork}, Reason: why + restIsDone, Notes: decision.Notes}
 }
 
 // restoreSecrets brings back the secrets of the old system, which the host runs.

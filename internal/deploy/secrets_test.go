@@ -217,6 +217,29 @@ func TestSecrets(t *testing.T) {
 	}
 }
 
+// Nobody can hide a change of a secret by keeping the host from its last answer.
+func TestSecretsUnseenAtTheEnd(t *testing.T) {
+	toplevel := system(t, "new")
+	for secrets, want := range map[string]verdict.Verdict{"db:same": verdict.Unknown, "db:changed": verdict.Unknown, "old:extra": verdict.Switched, "": verdict.Switched} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &site{}
+			m := s.add("n")
+			m.secrets = statesOf(secrets)
+			node, v := withSecrets(toplevel, m.secrets)
+			f := s.secretFleet(v, func(r report.Record) {
+				if r.Phase != nil && r.Phase.Name == report.Finalize {
+					m.mu.Lock()
+					defer m.mu.Unlock()
+					m.dead, m.gone = true, true
+				}
+			})
+			if r := f.Run(t.Context(), []nodemap.Node{node}, nil)[0]; r.Verdict != want {
+				t.Errorf("%q: got %s (%s), want %s", secrets, r.Verdict, r.Reason, want)
+			}
+		})
+	}
+}
+
 // "Host not changed" needs the very secrets that the host had.
 func TestSecretsThatStay(t *testing.T) {
 	toplevel := system(t, "new")

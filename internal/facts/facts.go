@@ -104,6 +104,9 @@ func ObserveBooted(toplevel string, settle time.Duration) string {
 // Failures is a script that reads only who a host is and which units have failed. Services in a crash loop count as failed.
 var Failures = Functions + UnitFunctions + "scope=recent toplevel=\nunits\nfailures\n" + Identify
 
+// Secrets is a script that reads only who a host is, and compares the secrets that the variables in front of it describe.
+var Secrets = Functions + "secret_states\n" + Identify
+
 // ObserveSteady is [Observe] when services are steady, or at once if settle is 0. Services in a crash loop count as failed.
 // It also waits for those whose slow start began in the time since.
 func ObserveSteady(toplevel string, settle, since time.Duration) string {

@@ -1,6 +1,10 @@
 # Removes what place.sh has kept, and the secrets that are not wanted any more. If $back is 1, the host is on its old
 # system, which perhaps uses what the new one doesn't.
-[ -e "$secrets_folder" ] || exit 0
+if [ ! -e "$secrets_folder" ]; then
+    if [ "$back" = 1 ] || [ -z "$secrets" ]; then exit 0; fi
+    echo "the host has lost all its secrets meanwhile, as in a reboot" >&2
+    exit 76
+fi
 enter there && one_at_a_time || exit
 known=' '
 while read -r name owner group mode digest length _; do
