@@ -16,7 +16,8 @@ type fault struct {
 	blinds, fails bool
 }
 
-const repair = "rm -rf /run/soak; while umount -l /boot 2>/dev/null; do :; done"
+const repair = `[ ! -e /run/soak/loop ] || { rm /run/soak/loop; systemctl stop worker; systemctl reset-failed worker || :; }
+rm -rf /run/soak; while umount -l /boot 2>/dev/null; do :; done`
 
 var faults = []fault{
 	{name: "connection reset", strike: func(_ context.Context, t *target) error { t.relay.Cut(false); return nil }},
@@ -33,6 +34,7 @@ var faults = []fault{
 	{name: "Ctrl-C", signal: "INT", blinds: true},
 	{name: "step fails", set: "mkdir -p /run/soak; touch /run/soak/step", fails: true},
 	{name: "service fails", set: "mkdir -p /run/soak; touch /run/soak/service", fails: true},
+	{name: "crash loop", set: "mkdir -p /run/soak; touch /run/soak/loop", fails: true},
 	{name: "health check fails", set: "mkdir -p /run/soak; touch /run/soak/check", fails: true},
 	{name: "/boot is read-only", set: "mount --bind -o ro /boot /boot", fails: true},
 }

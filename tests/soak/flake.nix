@@ -1,5 +1,5 @@
 # The fleet of the soak. `.#round-N` brings every host to a system that none has seen before. A file in /run/soak on a
-# host makes a step or the service fail there.
+# host makes a step or a service fail there.
 {
   outputs = { self }:
     let
@@ -22,6 +22,32 @@
             RemainAfterExit=yes
             Environment=ROUND=${toString n}
             ExecStart=/bin/sh -ec '[ ! -e /run/soak/service ]; read -r serial _ </run/deploy-ssh-secrets/password; echo "$ROUND $serial" >>/var/lib/shop'
+          '';
+        };
+        # It stops with the shop. No switch restarts it for its own sake, and the secret's restart doesn't name it.
+        units."front.service" = {
+          wantedBy = [ "multi-user.target" ];
+          text = ''
+            [Unit]
+            Requires=shop.service
+            After=shop.service
+            ConditionPathExists=/run/deploy-ssh-secrets/password
+            [Service]
+            Type=oneshot
+            RemainAfterExit=yes
+            ExecStart=/bin/sh -ec 'read -r serial _ </run/deploy-ssh-secrets/password; echo "$serial" >>/var/lib/front'
+          '';
+        };
+        # It looks healthy most of the time, and systemd never calls it failed.
+        units."worker.service" = {
+          wantedBy = [ "multi-user.target" ];
+          text = ''
+            [Unit]
+            ConditionPathExists=/run/soak/loop
+            StartLimitIntervalSec=0
+            [Service]
+            Restart=always
+            ExecStart=/bin/sh -c 'sleep 2; exit 1'
           '';
         };
       };

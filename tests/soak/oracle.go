@@ -19,6 +19,8 @@ type state struct {
 	// start, and the number that it read then. Dumped is the system for which the step on the host last ran,
 	// and Pooled ends with that of the last step on the deployer.
 	Secret, Started, Dumped, Pooled string
+	// Front is the number that the service's dependent has read; empty if that is down.
+	Front string
 	// Active is about the service, Open about steps and old secrets that the host keeps, Busy about a switch,
 	// a boot entry or a way back. InPool is what the steps on the deployer have left.
 	Active, Open, Busy, InPool bool
@@ -101,6 +103,7 @@ func (d *deploy) judge() (broken []string) {
 		must(!d.fault.fails, "a deploy that must fail ended well")
 		must(d.wanted(after.Runs) && d.wanted(after.Boots) && d.wanted(after.Profile), "the host doesn't run and boot the wanted system")
 		must(rebooted || after.Secret == d.serial && after.Active, "the service doesn't run with its secret")
+		must(rebooted || after.Front == d.serial, "the dependent doesn't run with the secret")
 		must(after.InPool && d.wanted(after.Pooled), "the host is out of the pool, or has never left it")
 		must(!after.Open || d.admits(), "the host keeps open steps or old secrets, and the result doesn't say so")
 	}
@@ -117,6 +120,7 @@ func (d *deploy) judge() (broken []string) {
 	if (back || v.Row().HostChanged == verdict.No) && alone && !before.Open && !d.admits() {
 		must(after.InPool == before.InPool, "the steps are not undone, and the result doesn't say so")
 		must(before.Secret == "" || after.Secret == before.Secret && after.Started == before.Started, "the old secret is not in use, and the result doesn't say so")
+		must(before.Front == "" || after.Front == before.Front, "the dependent doesn't run with the old secret, and the result doesn't say so")
 	}
 	switch v {
 	case verdict.Unknown:

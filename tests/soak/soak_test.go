@@ -14,8 +14,8 @@ import (
 // The oracle accepts true verdicts, and names each kind of false one.
 func TestOracle(t *testing.T) {
 	const old, next = "system-round-1", "system-round-2"
-	before := state{Boot: "a", Runs: old, Boots: old, Profile: old, Secret: "s1", Started: "1 s1", Dumped: old, Active: true, InPool: true}
-	done := state{Boot: "a", Runs: next, Boots: next, Profile: next, Secret: "s2", Started: "2 s2", Dumped: next, Pooled: next, Active: true, InPool: true}
+	before := state{Boot: "a", Runs: old, Boots: old, Profile: old, Secret: "s1", Started: "1 s1", Front: "s1", Dumped: old, Active: true, InPool: true}
+	done := state{Boot: "a", Runs: next, Boots: next, Profile: next, Secret: "s2", Started: "2 s2", Front: "s2", Dumped: next, Pooled: next, Active: true, InPool: true}
 	overtaken := func(d *deploy) {
 		d.struck, d.before.Busy, d.result.Reason = time.Time{}, true, "nobody confirmed an earlier deploy in time"
 	}
@@ -34,6 +34,8 @@ func TestOracle(t *testing.T) {
 		{verdict.Switched, done, func(d *deploy) { d.after.InPool = false }, "out of the pool"},
 		{verdict.Switched, done, func(d *deploy) { d.after.Open = true }, "keeps open steps"},
 		{verdict.Switched, done, func(d *deploy) { d.fault.fails = true }, "must fail"},
+		{verdict.Switched, done, func(d *deploy) { d.after.Front = "s1" }, "the dependent"},
+		{verdict.WentBack, before, func(d *deploy) { d.after.Front = "" }, "the dependent"},
 		{verdict.Unchanged, done, nil, "was changed"},
 		{verdict.Unreachable, before, nil, ""},
 		{verdict.Unreachable, before, func(d *deploy) { d.struck = time.Time{} }, "without a fault"},
@@ -65,6 +67,27 @@ func TestOracle(t *testing.T) {
 		}
 		if got := strings.Join(d.judge(), "; "); !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
 			t.Errorf("the oracle says %q, want %q:\n%v", got, tt.want, d)
+		}
+	}
+}
+
+// An abandoned deploy makes the oracle laxer for the next one, so nothing else may pass for one.
+func TestAbandoned(t *testing.T) {
+	left := &report.Result{Verdict: verdict.Unknown, Reason: "left the switch running"}
+	for _, tt := range []struct {
+		signal string
+		result *report.Result
+		want   bool
+	}{
+		{"KILL", nil, true},
+		{"KILL", &report.Result{Verdict: verdict.Switched}, false},
+		{"INT", left, true},
+		{"INT", nil, false},
+		{"INT", &report.Result{Verdict: verdict.Unknown}, false},
+		{"", left, false},
+	} {
+		if d := (&deploy{fault: fault{signal: tt.signal}, result: tt.result}); d.abandoned() != tt.want {
+			t.Errorf("signal %q, result %s: want %t", tt.signal, d.said(), tt.want)
 		}
 	}
 }

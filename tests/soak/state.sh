@@ -5,7 +5,7 @@ last() {
 	line=
 	[ ! -e "$1" ] || while read -r next; do line=$next; done <"$1"
 }
-busy=false active=false open=false serial='' boots=''
+busy=false active=false open=false serial='' boots='' front=''
 for unit in /run/systemd/units/invocation:deploy-ssh-*-test.service /run/systemd/units/invocation:deploy-ssh-*-back.service; do
 	[ ! -L "$unit" ] || busy=true
 done
@@ -25,5 +25,6 @@ cd -P /nix/var/nix/profiles/system && profile=$PWD
 read -r boot </proc/sys/kernel/random/boot_id
 last /var/lib/shop && started=$line
 last /var/lib/dumps && dumped=$line
+[ ! -L /run/systemd/units/invocation:front.service ] || { last /var/lib/front && front=$line; }
 printf '%s\n' "{\"Boot\": \"$boot\", \"Runs\": \"$runs\", \"Boots\": \"${boots%/init}\", \"Profile\": \"$profile\",
-\"Secret\": \"$serial\", \"Started\": \"$started\", \"Dumped\": \"$dumped\", \"Active\": $active, \"Open\": $open, \"Busy\": $busy}"
+\"Secret\": \"$serial\", \"Started\": \"$started\", \"Front\": \"$front\", \"Dumped\": \"$dumped\", \"Active\": $active, \"Open\": $open, \"Busy\": $busy}"
