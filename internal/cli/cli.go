@@ -8,6 +8,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,7 +68,7 @@ func Run(ctx context.Context, p Process) int {
 	root.SetOut(p.Stdout)
 	root.SetErr(p.Stderr)
 	cmd, _, _ := root.Find(joinOptions(p.Args)) // executing it reports the same error
-	err := strayPassword(cmd, p)
+	err := cmp.Or(strayPassword(cmd, p), flagOrFile(cmd, p))
 	if err == nil {
 		cmd, err = root.ExecuteContextC(ctx)
 	}

@@ -91,19 +91,15 @@ func files(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective
 // filesAndMap splits the arguments into files, the map and arguments for Nix. The map has a # in it. Colleagues choose the
 // names of files, and a glob makes arguments of them. So no name of a file may decide who gets the secrets.
 func filesAndMap(cmd *cobra.Command, p Process, args []string) (files []string, request flake.Request, err error) {
-	mayBeFile := func(arg string) bool {
-		_, err := os.Lstat(p.path(arg))
-		return !errors.Is(err, fs.ErrNotExist)
-	}
 	args, request.Args = atDash(cmd, args)
-	if cmd.ArgsLenAtDash() >= 0 && mayBeFile("--") {
+	if cmd.ArgsLenAtDash() >= 0 && mayBeFile(p, "--") {
 		return nil, request, usageError{errors.New(`"--" is a file here, and also begins the arguments for Nix; rename the file`)}
 	}
 	for _, arg := range args {
 		switch {
 		case !strings.Contains(arg, "#"):
 			files = append(files, arg)
-		case mayBeFile(arg):
+		case mayBeFile(p, arg):
 			return nil, request, usageError{fmt.Errorf("%q has a #, so it names the node map, but it can also be a file here; rename the file", arg)}
 		case request.Ref != "":
 			return nil, request, usageError{fmt.Errorf("write one node map, not %q and %q", request.Ref, arg)}
@@ -113,6 +109,28 @@ func filesAndMap(cmd *cobra.Command, p Process, args []string) (files []string, 
 	}
 	request.Ref = cmp.Or(request.Ref, ".#nodes")
 	return files, request, nil
+}
+
+func mayBeFile(p Process, arg string) bool {
+	_, err := os.Lstat(p.path(arg))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// flagOrFile refuses a flag of edit or rekey that a glob may have made of a file's name. It must precede cobra, which
+// answers -h with exit code 0.
+func flagOrFile(cmd *cobra.Command, p Process) error {
+	if !cmd.HasParent() || cmd.Parent().Name() != "secrets" {
+		return nil
+	}
+	for _, arg := range p.Args {
+		if arg == "--" { // see filesAndMap
+			break
+		}
+		if strings.HasPrefix(arg, "-") && mayBeFile(p, arg) {
+			return usageError{fmt.Errorf("%q looks like a flag, and is also a file here; rename the file", arg)}
+		}
+	}
+	return nil
 }
 
 // audience is who gets to read the secrets: the recipients of the map ref.

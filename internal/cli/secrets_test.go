@@ -252,6 +252,19 @@ func TestNoFileChoosesTheRecipients(t *testing.T) {
 	}
 }
 
+func TestNoFilePassesForAFlag(t *testing.T) {
+	for line, want := range map[string]int{"secrets rekey a.age -h": 2, "secrets edit -h": 2, "secrets rekey --help": 0, "apply -h": 0} {
+		var out strings.Builder
+		p := Process{Args: strings.Fields(line), Dir: t.TempDir(), Stdout: &out, Stderr: &out}
+		if err := os.WriteFile(p.path("-h"), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := Run(t.Context(), p); got != want || strings.Contains(out.String(), "rename the file") != (want != 0) {
+			t.Errorf("%s: exit code %d, want %d:\n%s", line, got, want, &out)
+		}
+	}
+}
+
 // A colleague can commit links and large files among the secrets.
 func TestRekeyFollowsNoLinkOut(t *testing.T) {
 	d := newDesk(t)
