@@ -64,7 +64,7 @@ func ConnectionUses(n nodemap.Node) (all []Use) {
 		if slices.Contains(running, strings.ToLower(keyword)) || inShell.MatchString(item) {
 			kind = Runs
 		}
-		all = append(all, Use{kind, "ssh option " + keyword, value})
+		all = append(all, Use{kind, optionPlace + keyword, value})
 	}
 	return all
 }

@@ -138,3 +138,13 @@ func TestNamesThatRunCommands(t *testing.T) {
 		}
 	}
 }
+
+// A run names only the first uses, so one node's steps must not hide another's ssh option.
+func TestGravest(t *testing.T) {
+	step, file := Use{Kind: Runs, Place: `step "drain"`}, Use{Kind: Reads, Place: "secret db"}
+	agent, proxy := Use{Kind: Sets, Place: "ssh option ForwardAgent"}, Use{Kind: Runs, Place: "ssh option ProxyCommand"}
+	got := slices.SortedStableFunc(slices.Values([]Use{file, step, agent, proxy}), Gravest)
+	if diff := cmp.Diff([]Use{proxy, step, agent, file}, got); diff != "" {
+		t.Error(diff)
+	}
+}

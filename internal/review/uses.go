@@ -34,10 +34,19 @@ type Use struct {
 	What string `json:"what"`
 }
 
-// Gravest compares uses for sorting.
+// optionPlace begins the place of an ssh option.
+const optionPlace = "ssh option "
+
+// Gravest compares uses for sorting. Within a kind, ssh options come first, because every verb that connects gets to them.
 func Gravest(a, b Use) int {
 	order := []Kind{Runs, Sets, Writes, Reads}
-	return slices.Index(order, a.Kind) - slices.Index(order, b.Kind)
+	rank := func(u Use) int {
+		if strings.HasPrefix(u.Place, optionPlace) {
+			return 0
+		}
+		return 1
+	}
+	return cmp.Or(slices.Index(order, a.Kind)-slices.Index(order, b.Kind), rank(a)-rank(b))
 }
 
 // fromMap reports whether a setting is not the operator's own.
