@@ -33,6 +33,7 @@ type Case struct {
 type Advice struct {
 	// Reason is that of the decision, below a line that names the cause.
 	Reason   string
+	Meaning  string
 	Next     string
 	Commands []report.Command
 }
@@ -124,14 +125,25 @@ var byCause = map[cause.Kind]row{
 		[]command{log, again}},
 	cause.NoSpecialisation: {"", "Choose one with --specialisation NAME, or the base system with --no-specialisation.", nil},
 	// A builder can print Nix's words, so this never advises to turn the sandbox off.
-	cause.NoSandbox: {"", "--untrusted builds only in Nix's sandbox. Add --no-build, or review on a machine where the sandbox works.", nil},
+	cause.UntrustedBuild: {"",
+		"--untrusted builds only in Nix's sandbox, which some machines lack and some builders fail in. Keep --untrusted, and add --no-build.", nil},
 	cause.HarmfulSteps: {"",
 		"Fix these units or the step that broke them, then run again. To finish anyway, add --accept-degraded.",
 		[]command{journal, goBack, again}},
 	cause.LostWork: {"", "Run again to restore what the host has lost.", []command{again}},
+	cause.LostSecrets: {"",
+		"A step, the activation, a reboot, a secret's owner or another deploy can do that. Remove the cause, then run again.",
+		[]command{again}},
+	cause.UnseenSecrets: {"", "Run again when the host answers.", []command{status, again}},
 	cause.NewSecrets: {"",
 		"Fix these units or their secrets, then run again.",
 		[]command{journal, again}},
+}
+
+// meanings replace those of the verdicts, which would mislead after these causes.
+var meanings = map[cause.Kind]string{
+	cause.LostSecrets:   "The host's secrets are not as wanted.",
+	cause.UnseenSecrets: "The host's secrets may have changed during the deploy.",
 }
 
 // byVerdict has the commands for failures without a known cause. Other verdicts get only [again].
@@ -154,7 +166,7 @@ var byVerdict = map[verdict.Verdict][]command{
 // For returns the advice for a case.
 func For(c Case) Advice {
 	if c.Verdict.Good() {
-		return Advice{Reason: c.Reason}
+		return Advice{Reason: c.Reason, Meaning: c.Verdict.Row().Meaning}
 	}
 	r, known := byCause[c.Cause.Kind]
 	if !known {
@@ -163,7 +175,7 @@ func For(c Case) Advice {
 		}
 	}
 	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject).Replace
-	a := Advice{Reason: c.Reason, Next: cmp.Or(fill(r.next), c.Verdict.Row().Next)}
+	a := Advice{Reason: c.Reason, Meaning: cmp.Or(meanings[c.Cause.Kind], c.Verdict.Row().Meaning), Next: cmp.Or(fill(r.next), c.Verdict.Row().Next)}
 	if r.headline != "" {
 		a.Reason = fill(r.headline) + "\n" + a.Reason
 	}

@@ -34,8 +34,10 @@ const (
 	NewSecrets
 	HarmfulSteps
 	LostWork
+	LostSecrets
+	UnseenSecrets
 	NoSpecialisation
-	NoSandbox
+	UntrustedBuild
 	KeyRevoked
 	NoAlgorithm
 )

@@ -154,7 +154,7 @@ func (d *deployment) result(decision verdict.Decision) report.Result {
 	}
 	return report.Result{
 		Time: time.Now(), Node: d.node.Name, Verdict: row.Verdict, Class: row.Class,
-		HostChanged: row.HostChanged, Meaning: row.Meaning, Next: advised.Next, Commands: advised.Commands,
+		HostChanged: row.HostChanged, Meaning: advised.Meaning, Next: advised.Next, Commands: advised.Commands,
 		Reason: strings.Join(append(d.journal, advised.Reason), "\n"), Notes: decision.Notes, Toplevel: d.node.Toplevel.String(), Combined: d.node.Combined,
 		From: state(d.before()), To: state(d.after), Steps: d.stepping.taken, RemovedGenerations: d.removed, Seconds: d.seconds,
 		Rebooted: d.after != nil && d.after.BootID != d.host.BootID,

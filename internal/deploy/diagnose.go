@@ -72,8 +72,8 @@ func (d *deployment) causeOf(decision verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: cause.DeployerMemory}
 	case v == verdict.BuildFailed && !d.buildsOnHost() && diagnosis.ForeignPlatform(decision.Reason) != "":
 		return cause.Cause{Kind: cause.NoBuilder, Subject: diagnosis.ForeignPlatform(decision.Reason)}
-	case v == verdict.BuildFailed && len(d.node.LeftOut) > 0 && diagnosis.NoSandbox(decision.Reason):
-		return cause.Cause{Kind: cause.NoSandbox}
+	case v == verdict.BuildFailed && len(d.node.LeftOut) > 0:
+		return cause.Cause{Kind: cause.UntrustedBuild}
 	case v == verdict.Unfinalized && d.host.Container != "":
 		manager, _, _ := strings.Cut(d.host.Container, " ") // the host must not write our advice
 		return cause.Cause{Kind: cause.ContainerBoot, Subject: manager}

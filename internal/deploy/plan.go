@@ -132,7 +132,7 @@ func (d *deployment) refuseUnfit(p *report.Planned, why error) {
 func foresee(p *report.Planned, decision verdict.Decision) {
 	row := decision.Verdict.Row()
 	advised := advice.For(advice.Case{Decision: decision})
-	p.Verdict, p.Meaning, p.Next, p.Reason = row.Verdict, row.Meaning, advised.Next, advised.Reason
+	p.Verdict, p.Meaning, p.Next, p.Reason = row.Verdict, advised.Meaning, advised.Next, advised.Reason
 }
 
 // plan probes the host and lists what the phases that write would do.

@@ -368,7 +368,8 @@ const restIsDone = "; the rest of the deploy is done, also any boot entry"
 
 // secretsUnseen ends a deploy that was good until the last comparison of its secrets got no answer.
 func secretsUnseen(decision verdict.Decision, err error) verdict.Decision {
-	return verdict.Decision{Verdict: verdict.Unknown, Reason: "the last check of the secrets got no answer: " + err.Error() + restIsDone, Notes: decision.Notes}
+	why := "the last check of the secrets got no answer: " + err.Error()
+	return verdict.Decision{Verdict: verdict.Unknown, Cause: cause.Cause{Kind: cause.UnseenSecrets}, Reason: why + restIsDone, Notes: decision.Notes}
 }
 
 // secretsReplaced ends a deploy that was good until somebody changed its secrets.
@@ -377,7 +378,7 @@ func (d *deployment) secretsReplaced(decision verdict.Decision, why string) verd
 		decision.Notes = append(decision.Notes, "accepted: "+why)
 		return decision
 	}
-	return verdict.Decision{Verdict: verdict.Degraded, Cause: cause.Cause{Kind: cause.LostWork}, Reason: why + restIsDone, Notes: decision.Notes}
+	return verdict.Decision{Verdict: verdict.Degraded, Cause: cause.Cause{Kind: cause.LostSecrets}, Reason: why + restIsDone, Notes: decision.Notes}
 }
 
 // restoreSecrets brings back the secrets of the old system, which the host runs.

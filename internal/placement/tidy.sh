@@ -2,7 +2,7 @@
 # system, which perhaps uses what the new one doesn't.
 if [ ! -e "$secrets_folder" ]; then
     if [ "$back" = 1 ] || [ -z "$secrets" ]; then exit 0; fi
-    echo "the host has lost all its secrets meanwhile, as in a reboot" >&2
+    echo "the host has lost all its secrets meanwhile" >&2
     exit 76
 fi
 enter there && one_at_a_time || exit

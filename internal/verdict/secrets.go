@@ -36,7 +36,7 @@ func secretsIn(all []host.Secret, states ...host.SecretState) []string {
 func SecretsAmiss(h host.Host) string {
 	reasons := []string{
 		named("the host lacks the owner or group of these secrets, or somebody has changed their permissions: ", secretsIn(h.Secrets, host.SecretLate)),
-		named("somebody has removed or changed secrets again: ", secretsIn(h.Secrets, host.SecretMissing, host.SecretChanged)),
+		named("these secrets were changed or removed during the deploy: ", secretsIn(h.Secrets, host.SecretMissing, host.SecretChanged)),
 		named("another deploy has failed meanwhile, so units might not use these secrets: ", secretsIn(h.Secrets, host.SecretUnproven)),
 	}
 	return strings.Join(slices.DeleteFunc(reasons, func(reason string) bool { return reason == "" }), "; ")

@@ -86,7 +86,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		run(t, 2, "deploy-ssh plan .#proxy --untrusted", "ProxyCommand", "--exclude web1")
 		run(t, 2, "deploy-ssh check .#proxy --untrusted", "On this machine")
 		run(t, 0, `DEPLOY_SSH_OVERLAY='{"nodes":{"web1":{"options":["Port=22"]}}}' deploy-ssh status .#proxy --untrusted --json`, `"status".*"leftOut"`)
-		run(t, 1, "deploy-ssh plan .#builder --untrusted", "build-failed")
+		run(t, 1, "deploy-ssh plan .#builder --untrusted", "build-failed", "--no-build")
 		for _, call := range []string{".#same", "apply", "apply --plan p", "rollback", "secrets", "secrets rekey x", "exec -- true",
 			"plan --dry-activate", "plan --out p", "plan -- --impure", "status --password-file p", "status --host-key-check accept-new"} {
 			run(t, 2, "DEPLOY_SSH_UNTRUSTED=1 deploy-ssh "+call, "with DEPLOY_SSH_UNTRUSTED")

@@ -196,13 +196,13 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	w.sh(t, w1, "rm /run/rival")
 	deploy("good", 0, "active active active active inactive")
 	w.sh(t, w1, `echo 'echo other >$1' >/run/rival`)
-	deploy("good", 4, "active active active active inactive", "somebody has removed or changed secrets again: pw")
+	deploy("good", 4, "active active active active inactive", "these secrets were changed or removed during the deploy: pw")
 	deploy("good", 4, "active active active active inactive", "has changed the secret pw meanwhile")
 	// The whole folder goes, or the host refuses to tidy it.
 	w.sh(t, w1, `echo 'umount -l ${1%/*}; rm -r ${1%/*}' >/run/rival`)
-	deploy("good", 4, "active active active active inactive", "has lost all its secrets")
+	deploy("good", 4, "active active active active inactive", "has lost all its secrets", "secrets are not as wanted", "Remove the cause")
 	w.sh(t, w1, `echo 'chmod 755 ${1%/*}; echo other >$1' >/run/rival`)
-	deploy("good", 4, "active active active active inactive", "somebody has removed or changed secrets again: pw")
+	deploy("good", 4, "active active active active inactive", "these secrets were changed or removed during the deploy: pw")
 
 	if err := w1.Reboot(t.Context()); err != nil {
 		t.Fatal(err)

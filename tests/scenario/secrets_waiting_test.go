@@ -37,5 +37,5 @@ func TestServiceThatWaitsForItsSecret(t *testing.T) {
 	w.sh(t, r.Host("w1"), "systemctl is-active shop")
 
 	// An activation removes a secret that was in place.
-	has(t, w.call(t, "apply .#spoils --settle 0s --json", 4, "").Stdout, "somebody has removed or changed secrets again: password")
+	has(t, w.call(t, "apply .#spoils --settle 0s --json", 4, "").Stdout, "these secrets were changed or removed during the deploy: password")
 }
