@@ -5,7 +5,12 @@
 #   systemd.services.app.serviceConfig.LoadCredential = "password:${config.deploy-ssh.secrets.db-password.path}";
 #
 # The node map says where the secret comes from, and who owns its file.
-{ config, lib, ... }:
+{
+  config,
+  lib,
+  pkgs,
+  ...
+}:
 let
   inherit (lib) mkOption types;
   folder = "/run/deploy-ssh-secrets";
@@ -15,7 +20,17 @@ let
   needs = builtins.zipAttrsWith (_: paths: paths) (
     map (secret: lib.genAttrs secret.neededBy (_: secret.path)) (builtins.attrValues cfg)
   );
-  owners = "deploy-ssh-secrets.service";
+  needed = builtins.filter (name: cfg.${name}.neededBy != [ ]) (builtins.attrNames cfg);
+
+  # Not systemd.services: for an instance, that makes a unit file which hides the template.
+  dropIn =
+    service: paths:
+    pkgs.writeTextDir "lib/systemd/system/${service}.d/deploy-ssh-secrets.conf" ''
+      [Unit]
+      Wants=deploy-ssh-secrets.service
+      After=deploy-ssh-secrets.service
+      ${builtins.concatStringsSep "\n" (map (path: "ConditionPathExists=${path}") paths)}
+    '';
 in
 {
   options.deploy-ssh.secrets = mkOption {
@@ -32,6 +47,7 @@ in
                 skips them while it is missing, as after a reboot, and neither the boot nor a switch
                 waits for them. `deploy-ssh secrets` and each deploy place the secret and start
                 those that were skipped. A service that needs one of these is not skipped: name it, too.
+                A template, such as `worker@.service`, stands for all its instances.
               '';
             };
             path = mkOption {
@@ -49,33 +65,29 @@ in
   };
 
   config = lib.mkIf (needs != { }) {
-    systemd.services =
-      lib.mapAttrs' (
-        service: paths:
-        lib.nameValuePair (lib.removeSuffix ".service" service) {
-          unitConfig.ConditionPathExists = paths;
-          wants = [ owners ];
-          after = [ owners ];
-        }
-      ) needs
-      // {
-        # The activation creates users, after the secrets were placed and before services start.
-        ${lib.removeSuffix ".service" owners} = {
-          description = "Owners of the secrets from deploy-ssh";
-          unitConfig.ConditionPathExists = "${folder}/.late";
-          after = [
-            "systemd-sysusers.service"
-            "userborn.service"
-          ];
-          serviceConfig.Type = "oneshot";
-          script = ''
-            cd ${folder}
-            while read -r name owner group mode; do
-              chown "$owner:$group" "./$name" && chmod "$mode" "./$name" || true
-            done <.late
-          '';
-        };
+    systemd.packages = lib.mapAttrsToList dropIn needs;
+    # deploy-ssh compares these names with the node map, and with the host's secrets.
+    environment.etc.deploy-ssh-secrets.text = "${toString needed}\n";
+
+    # The activation creates users, after the secrets were placed and before services start.
+    systemd.services.deploy-ssh-secrets = {
+      description = "Owners of the secrets from deploy-ssh";
+      unitConfig = {
+        ConditionPathExists = "${folder}/.late";
+        DefaultDependencies = false; # A service before sysinit.target would be in an ordering cycle.
       };
+      after = [
+        "systemd-sysusers.service"
+        "userborn.service"
+      ];
+      serviceConfig.Type = "oneshot";
+      script = ''
+        cd ${folder}
+        while read -r name owner group mode; do
+          chown "$owner:$group" "./$name" && chmod "$mode" "./$name" || true
+        done <.late
+      '';
+    };
     # Nothing starts it. It names the services for deploy-ssh.
     systemd.targets.deploy-ssh-secrets = {
       description = "Services that need secrets from deploy-ssh";

@@ -36,6 +36,7 @@ let
     let
       set = (import module) {
         inherit lib;
+        pkgs = { };
         config = throw "an option depends on the configuration";
         self = throw "an option depends on the flake";
       };
