@@ -221,7 +221,7 @@ func (s *Set) RestoreScript(h Host, next string) string {
 func (s *Set) Tidy(ctx context.Context, h Host, back bool) error {
 	vars := s.vars()
 	vars["back"] = back
-	return s.run(ctx, h, remote.Script{Doing: "removing the old secrets", Text: s.script(facts.SecretFunctions, tidyScript, vars, h)})
+	return s.run(ctx, h, remote.Script{Doing: "checking the secrets and removing old ones", Text: s.script(facts.SecretFunctions, tidyScript, vars, h)})
 }
 
 // Foreign reports whether [Set.Tidy] has removed nothing, because the host has other secrets than ours.

@@ -120,6 +120,33 @@ left_behind() {
     done
 }
 
+# waiting_units: prints the services that wait for secrets; see nix/secrets.nix. Of a template, systemd lists an instance with the
+# target's name, and this prints the loaded instances.
+waiting_units() {
+    listed=$(related Wants deploy-ssh-secrets.target) || return
+    for unit in $listed; do
+        case $unit in
+        *@deploy-ssh-secrets.service)
+            loaded=$(list_units) || return
+            printf '%s\n' "$loaded" | while read -r instance _; do
+                case $instance in "${unit%%@*}"@*.service) printf '%s\n' "$instance" ;; esac
+            done
+            ;;
+        *) printf '%s\n' "$unit" ;;
+        esac
+    done
+}
+
+# failed_triggers: prints the failed sockets and path units of due services that are down. systemd gives up on one whose
+# service doesn't start.
+failed_triggers() {
+    down=$(names_of "$due" 'skipped|failed')
+    [ -n "$down" ] || return 0
+    # shellcheck disable=SC2086 # lists of names
+    triggers=$(related TriggeredBy $down) && triggers=$(describe_uses $triggers) || return
+    wanted_beside "$due" "$(printf '%s\n' "$triggers" | grep ' failed ')"
+}
+
 # run_jobs VERB UNIT...: has systemd do that, and waits until no unit of $names has a job, or until $last. systemctl itself
 # wouldn't wait for the dependents.
 run_jobs() {
@@ -159,9 +186,8 @@ END
     done <"$notes"
     [ ! -e ./.old/restarted ] || tried=$(sed -E '/ (done|ended) /d; s/ .*//' ./.old/restarted | tr '\n' ' ')
 fi
-# The module for NixOS lists there what waits for secrets.
 waiting=
-[ ! -e /etc/systemd/system/deploy-ssh-secrets.target ] || waiting=$(related Wants deploy-ssh-secrets.target) || exit
+[ ! -e /etc/systemd/system/deploy-ssh-secrets.target ] || waiting=$(waiting_units) || exit
 
 # shellcheck disable=SC2046,SC2086 # lists of names
 all=$(describe_uses $(printf '%s\n' $uses $waiting $tried | sort -u)) || exit
@@ -182,6 +208,8 @@ needy=$(left_behind) || exit
 due=$due${due:+${needy:+$newline}}$needy
 needy=$(casualties failed) || exit
 due=$due${due:+${needy:+$newline}}$needy
+needy=$(failed_triggers) || exit
+due=$due${needy:+$newline$needy}
 if [ -e "$memo/failed" ]; then
     printf '%s\n' "$seen_failed" | grep -vxF -e '' -f "$memo/failed" | while read -r unit; do say broken "$unit"; done
     # A unit that has been repaired once has no old failure any more.
@@ -201,8 +229,8 @@ if [ -n "$due" ]; then
     [ -z "$failing" ] || timeout 30 systemctl reset-failed -- $failing
     clock
     last=$((now + 300))
-    # systemd restarts their dependents itself, once and in the right order.
-    run_jobs restart $stale
+    # systemd restarts their dependents itself, once and in the right order. It starts no socket whose service runs.
+    run_jobs restart $(printf '%s\n' $stale | grep '[.]socket$') $(printf '%s\n' $stale | grep -v '[.]socket$')
     all=$(describe_uses $names) || exit
     run_jobs start $(names_of "$all" inactive) $(names_of "$needy" skipped)
 fi
