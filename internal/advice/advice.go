@@ -135,6 +135,10 @@ var byCause = map[cause.Kind]row{
 		"A step, the activation, a reboot, a secret's owner or another deploy can do that. Remove the cause, then run again.",
 		[]command{again}},
 	cause.UnseenSecrets: {"", "Run again when the host answers.", []command{status, again}},
+	cause.UndeclaredSecrets: {"",
+		"Add them to the node's secrets, or correct deploy-ssh.secrets in the system, then run again.",
+		[]command{again}},
+	cause.AwaitedSecrets: {"", "Make sure that the node map has these secrets, then place them with deploy-ssh secrets.", nil},
 	cause.NewSecrets: {"",
 		"Fix these units or their secrets, then run again.",
 		[]command{journal, again}},
@@ -142,8 +146,9 @@ var byCause = map[cause.Kind]row{
 
 // meanings replace those of the verdicts, which would mislead after these causes.
 var meanings = map[cause.Kind]string{
-	cause.LostSecrets:   "The host's secrets are not as wanted.",
-	cause.UnseenSecrets: "The host's secrets may have changed during the deploy.",
+	cause.LostSecrets:    "The host's secrets are not as wanted.",
+	cause.AwaitedSecrets: "systemd skips these services, so they don't show as failed.",
+	cause.UnseenSecrets:  "The host's secrets may have changed during the deploy.",
 }
 
 // byVerdict has the commands for failures without a known cause. Other verdicts get only [again].

@@ -36,6 +36,8 @@ const (
 	LostWork
 	LostSecrets
 	UnseenSecrets
+	UndeclaredSecrets
+	AwaitedSecrets
 	NoSpecialisation
 	UntrustedBuild
 	KeyRevoked

@@ -28,6 +28,8 @@ type System struct {
 	Boot host.BootParts
 	// Label is its nixos-version.
 	Label string
+	// Secrets are those that its services need, separated by blanks; see nix/secrets.nix.
+	Secrets string
 	// Specialisations are its specialisations by name. Only these have a Toplevel.
 	Specialisations map[string]System
 	Toplevel        string
@@ -103,7 +105,10 @@ func FileOf(toplevel, file string) string {
 const mostFile = 64 << 10
 
 func describe(read func(file string) string) System {
-	return System{Platform: read("system"), Interface: read("init-interface-version"), Inhibitors: read("switch-inhibitors"), Label: read("nixos-version")}
+	return System{
+		Platform: read("system"), Interface: read("init-interface-version"), Inhibitors: read("switch-inhibitors"),
+		Label: read("nixos-version"), Secrets: read("etc/deploy-ssh-secrets"),
+	}
 }
 
 // lacks is the error of a path that is not a system.

@@ -337,7 +337,7 @@ func (d *deployment) tidySecrets(ctx context.Context, decision verdict.Decision)
 	case err == nil:
 		return decision
 	case placement.Foreign(err):
-		return d.secretsReplaced(decision, err.Error())
+		return d.degradedBySecrets(decision, cause.LostSecrets, err.Error())
 	case declared && remote.IsLost(err):
 		return secretsUnseen(decision, err)
 	}
@@ -359,12 +359,12 @@ func (d *deployment) compareSecretsAgain(ctx context.Context, decision verdict.D
 		return secretsUnseen(decision, err)
 	}
 	if why := verdict.SecretsAmiss(now); why != "" {
-		return d.secretsReplaced(decision, why)
+		return d.degradedBySecrets(decision, cause.LostSecrets, why)
 	}
 	return decision
 }
 
-const restIsDone = "; the rest of the deploy is done, also any boot entry"
+const restIsDone = "; the rest of the deploy is done"
 
 // secretsUnseen ends a deploy that was good until the last comparison of its secrets got no answer.
 func secretsUnseen(decision verdict.Decision, err error) verdict.Decision {
@@ -372,13 +372,13 @@ func secretsUnseen(decision verdict.Decision, err error) verdict.Decision {
 	return verdict.Decision{Verdict: verdict.Unknown, Cause: cause.Cause{Kind: cause.UnseenSecrets}, Reason: why + restIsDone, Notes: decision.Notes}
 }
 
-// secretsReplaced ends a deploy that was good until somebody changed its secrets.
-func (d *deployment) secretsReplaced(decision verdict.Decision, why string) verdict.Decision {
+// degradedBySecrets ends a deploy that is good but for its secrets.
+func (d *deployment) degradedBySecrets(decision verdict.Decision, kind cause.Kind, why string) verdict.Decision {
 	if d.fleet.AcceptDegraded {
 		decision.Notes = append(decision.Notes, "accepted: "+why)
 		return decision
 	}
-	return verdict.Decision{Verdict: verdict.Degraded, Cause: cause.Cause{Kind: cause.LostSecrets}, Reason: why + restIsDone, Notes: decision.Notes}
+	return verdict.Decision{Verdict: verdict.Degraded, Cause: cause.Cause{Kind: kind}, Reason: why + restIsDone, Notes: decision.Notes}
 }
 
 // restoreSecrets brings back the secrets of the old system, which the host runs.

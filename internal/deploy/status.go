@@ -88,6 +88,7 @@ func (a *access) status(ctx context.Context) report.Status {
 		} else {
 			describe(&s, a.host, a.fleet.Deploy.Over(a.node.Deploy).Specialisation)
 			s.Notes = append(s.Notes, lostSecretsNote(a.host)...)
+			s.Drift = append(s.Drift, a.driftOfNeeds()...)
 			s.Beside = a.beside(ctx)
 			for _, item := range drift.Differing(s.Beside) {
 				s.Drift = append(s.Drift, item.Sentence())

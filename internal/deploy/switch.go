@@ -273,23 +273,26 @@ func (d *deployment) finalize(ctx context.Context) outcome {
 	late := verdict.Late(before.FailedUnits, o.Host, d.node.Ignores)
 	if d.finishesSteps() && d.staysUp() && d.reviewDue() { // as next in a rollback
 		d.reviewing.late = late
+	} else if d.beforeSwitch != nil && o.Host.UnitsUnread != "" {
+		why := "the units could not be listed: " + o.Host.UnitsUnread
+		return outcome{detail: detail, notes: notes, end: d.endLate(ctx, r, verdict.Decision{Verdict: verdict.Unknown, Reason: why})}
 	} else if len(late) > 0 {
 		why := "failed after the activation: " + strings.Join(late, ", ")
 		if d.beforeSwitch != nil && !d.fleet.AcceptDegraded {
-			return outcome{detail: detail, notes: notes, end: d.degradedLate(ctx, r, why, late)}
+			return outcome{detail: detail, notes: notes, end: d.endLate(ctx, r, verdict.Decision{Verdict: verdict.Degraded, Reason: why, Units: late})}
 		}
 		notes = append(notes, why)
 	}
 	return outcome{detail: detail, notes: notes}
 }
 
-// degradedLate is the decision about a system whose units failed while its boot entry was made. The next
+// endLate ends a deploy whose units have failed, or may have, while its boot entry was made. The next
 // deploy must not take them for old failures.
-func (d *deployment) degradedLate(ctx context.Context, r activate.Run, why string, units []string) *verdict.Decision {
+func (d *deployment) endLate(ctx context.Context, r activate.Run, decision verdict.Decision) *verdict.Decision {
 	r.Toplevel, r.Old = d.toRun(), d.beforeSwitch.Running
-	decision := verdict.Decision{Verdict: verdict.Degraded, Reason: why + "; the boot entry was made before that", Units: units}
+	decision.Reason += "; the boot entry was made before that"
 	if err := activate.Doubt(ctx, d.remote, r, d.beforeSwitch.FailedUnits); err != nil {
-		decision.Notes = []string{"the next deploy takes these for old failures, because the host did not take note of them: " + err.Error()}
+		decision.Notes = []string{"the next deploy takes failed units for old failures, because the host did not take note of them: " + err.Error()}
 	}
 	return &decision
 }

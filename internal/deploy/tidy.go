@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
@@ -84,6 +85,12 @@ func (d *deployment) tidy(ctx context.Context) outcome {
 	}
 	if len(left) > 0 {
 		s.notes = append(s.notes, "could not remove "+report.Generations(left)+prefixed(": ", decision.Reason))
+	}
+	if late := verdict.Late(before.FailedUnits, now, d.node.Ignores); len(late) > 0 {
+		s.notes = append(s.notes, "failed after the boot entry was made: "+strings.Join(late, ", "))
+	}
+	if now.BootID != before.BootID {
+		d.after, s.notes = &now, append(s.notes, rebootedLate)
 	}
 	return s
 }

@@ -19,13 +19,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// settle ends the steps of a deploy: it undoes them if the host is on its old system, and has the host
-// forget them if all are done. Every node comes here, however it ends. An interrupt doesn't end this: it has
-// a time of its own.
-func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verdict.Decision {
-	ctx = context.WithoutCancel(ctx)
-	decision = d.concludeSecrets(ctx, decision) // a host that returns to its pool needs those of its system
-	decision = d.doubt(ctx, decision)
+// concludeSteps undoes the steps if the host is on its old system, and has the host forget them if all are done. ended is
+// the verdict of the phases: later doubts about secrets don't make the steps unfinished.
+func (d *deployment) concludeSteps(ctx context.Context, ended verdict.Verdict, decision verdict.Decision) verdict.Decision {
 	open := d.open()
 	if len(open) == 0 || !d.answered {
 		return decision
@@ -35,10 +31,10 @@ func (d *deployment) settle(ctx context.Context, decision verdict.Decision) verd
 		last = d.after.Running
 	}
 	switch {
-	case d.complete(decision, last) && d.reviewDue():
+	case d.complete(ended, last) && d.reviewDue():
 		decision.Notes = append(decision.Notes, "the steps ran, but stay open until a deploy sees the host work after them: "+quoted(open))
 		return decision
-	case d.complete(decision, last):
+	case d.complete(ended, last):
 		return d.forget(ctx, decision, open)
 	case d.stepping.ceded: // an undo would bring a host back that the other deploy has taken out
 	case (d.worked() || decision.Verdict == verdict.WentBack) && steps.Reverts(decision.Verdict, d.toRun(), d.host.Running, last, len(d.host.OpenSteps) > 0):
@@ -158,8 +154,8 @@ func (d *deployment) open() []string {
 }
 
 // complete reports whether the host runs the wanted system, and all due steps were taken.
-func (d *deployment) complete(decision verdict.Decision, last string) bool {
-	if !d.finishesSteps() || decision.Verdict.Row().Class == verdict.Open {
+func (d *deployment) complete(ended verdict.Verdict, last string) bool {
+	if !d.finishesSteps() || ended.Row().Class == verdict.Open {
 		return false
 	}
 	if cmp.Or(last, d.host.Running) != d.toRun() {

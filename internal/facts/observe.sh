@@ -208,6 +208,15 @@ compatibility() {
     fi
 }
 
+# awaited_secrets: prints the missing secrets that the running system needs; see nix/secrets.nix.
+awaited_secrets() {
+    [ -r "$root/run/current-system/etc/deploy-ssh-secrets" ] || return 0
+    read -r needed <"$root/run/current-system/etc/deploy-ssh-secrets"
+    for name in $needed; do
+        [ -e "$root/run/deploy-ssh-secrets/$name" ] || say secret-awaited "$name"
+    done
+}
+
 observe_rest() {
     while read -r key _ effective _; do
         [ "$key" = Uid: ] && say uid "$effective" && break
@@ -250,6 +259,7 @@ observe_rest() {
         done
     fi
     secret_states
+    awaited_secrets
     # Units that have restarted for a change of secrets that has not ended well; see package placement.
     restarted=$root/run/deploy-ssh-secrets/.old/restarted
     [ ! -r "$restarted" ] || sed 's/ .*//' "$restarted" | sort -u | while read -r unit; do say secret-unit "$unit"; done

@@ -153,6 +153,8 @@ type Host struct {
 	FailedBeforeSteps []string `json:"-"`
 	// SecretUnits have restarted for a change of secrets that has not ended well.
 	SecretUnits []string `json:"-"`
+	// SecretsAwaited are needed by services of the running system, and missing.
+	SecretsAwaited []string `json:"-"`
 
 	// UnitsUnread is why the failed units could not be listed; empty when they were.
 	UnitsUnread string `json:"unitsError,omitempty"`

@@ -7,21 +7,30 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
-// The target is that of nix/secrets.nix. The map doesn't name the service.
+// The target, the conditions and the file in /etc are those of nix/secrets.nix. The map names no service.
 const awaitedSecretFlake = `{
   outputs = { self }:
     let
       inherit (import ./toplevels { }) mkToplevel;
-      units."deploy-ssh-secrets.target".text = "[Unit]\nWants=shop.service";
-      units."shop.service" = {
-        wantedBy = [ "multi-user.target" ];
-        text = "[Unit]\nConditionPathExists=/run/deploy-ssh-secrets/password\n[Service]\nExecStart=/bin/sleep infinity";
+      wanted = text: { wantedBy = [ "multi-user.target" ]; inherit text; };
+      waits = "[Unit]\nConditionPathExists=/run/deploy-ssh-secrets/password\n[Service]\nExecStart=/bin/sleep infinity";
+      units = {
+        "deploy-ssh-secrets.target".text = "[Unit]\nWants=shop.service worker@.service api.service";
+        "shop.service" = wanted waits;
+        "worker@.service".text = waits;
+        "workers.target" = wanted "[Unit]\nWants=worker@a.service";
+        "api.service".text = waits;
+        "api.socket" = wanted "[Socket]\nListenStream=127.0.0.1:8000\nTriggerLimitBurst=3";
       };
-      spoiler."spoil.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nExecStart=/bin/rm /run/deploy-ssh-secrets/password"; };
-    in {
+      etc.deploy-ssh-secrets = "password\n";
+      shop = mkToplevel { name = "shop"; inherit units etc; };
+      spoiler."spoil.service" = wanted "[Service]\nType=oneshot\nExecStart=/bin/rm /run/deploy-ssh-secrets/password";
+    in rec {
       spoils = [ { name = "w1"; toplevel = mkToplevel { name = "spoils"; units = units // spoiler; }; secrets.password.file = "/root/password"; } ];
       first = mkToplevel { name = "first"; };
-      nodes = [ { name = "w1"; toplevel = mkToplevel { name = "shop"; inherit units; }; secrets.password.file = "/root/password"; } ];
+      nodes = [ { name = "w1"; toplevel = shop; secrets.password.file = "/root/password"; } ];
+      forgetful = [ { name = "w1"; toplevel = shop; } ];
+      plain = [ { name = "w1"; toplevel = first; } ];
     };
 }
 `
@@ -29,13 +38,31 @@ const awaitedSecretFlake = `{
 func TestServiceThatWaitsForItsSecret(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, awaitedSecretFlake)
-	w := &stepsWorld{planner{r: r}}
+	w, w1 := &stepsWorld{planner{r: r}}, r.Host("w1")
+	const lacks = "the host lacks these secrets: password"
+	call := func(args string, code int, words ...string) {
+		t.Helper()
+		has(t, w.call(t, args+" --json", code, "").Stdout, words...)
+	}
+	for _, how := range []string{"plan", "apply", "apply --goal boot", "apply --build-on-target"} {
+		call(how+" .#forgetful", 1, `"verdict":"refused"`, "secrets that the node doesn't have: password")
+	}
 	w.sh(t, r.Deployer, "echo swordfish >/root/password")
-	w.call(t, "apply .#nodes --settle 0s --json --no-secrets", 0, "")
-	w.sh(t, r.Host("w1"), "! systemctl is-active shop")
-	w.call(t, "apply .#nodes --settle 0s --json", 0, "")
-	w.sh(t, r.Host("w1"), "systemctl is-active shop")
+	call("apply .#nodes --settle 0s --no-secrets", 0, lacks)
+	call("status .#forgetful", 5, lacks)
+	call("secrets .#forgetful", 4, lacks)
+
+	// A client comes while the services wait, and systemd gives up on the socket.
+	w.sh(t, w1, "bash -c 'echo >/dev/tcp/127.0.0.1/8000'; await 'systemctl is-failed api.socket'; ! systemctl is-active shop worker@a")
+	call("apply .#nodes --settle 0s", 0)
+	want(t, "units", w.sh(t, w1, "systemctl is-active shop worker@a api.socket | xargs"), "active active active")
+
+	// A rollback leads to a system whose secret is gone.
+	call("apply .#plain --settle 0s", 0)
+	call("rollback .#plain --settle 0s", 4, lacks)
+	call("secrets .#nodes --settle 0s", 0)
+	w.sh(t, w1, "systemctl is-active shop")
 
 	// An activation removes a secret that was in place.
-	has(t, w.call(t, "apply .#spoils --settle 0s --json", 4, "").Stdout, "these secrets were changed or removed during the deploy: password")
+	call("apply .#spoils --settle 0s", 4, "these secrets were changed or removed during the deploy: password")
 }

@@ -47,7 +47,7 @@
             StartLimitIntervalSec=0
             [Service]
             Restart=always
-            ExecStart=/bin/sh -c 'sleep 2; exit 1'
+            ExecStart=/bin/sh -c 'sleep 1; exit 1'
           '';
         };
       };
