@@ -26,5 +26,7 @@ for word; do
     git:*) outside_the_store "$word" ;;
     esac
 done
+# The flake chooses the server. A helper may give a token to any, and saves or erases logins as the URL and the server say.
+[ "$program" != git ] || set -- -c credential.helper= -c http.extraHeader= "$@"
 export PATH="$path"
 exec "$program" "$@"

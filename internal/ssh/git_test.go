@@ -1,11 +1,15 @@
 package ssh
 
 import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
@@ -195,6 +199,47 @@ func TestURLsOfAnUntrustedInput(t *testing.T) {
 			out, _ := call.CombinedOutput() // there is nothing at the other end
 			if !strings.Contains(string(out), want) || want != started && strings.Contains(string(out), started) {
 				t.Errorf("%s, with the command %q: want %q:\n%s", command, own, want, out)
+			}
+		}
+	}
+}
+
+// The flake chooses the server, and can put a login into the URL, which git would save.
+func TestUntrustedInputAndGitCredentials(t *testing.T) {
+	tooltest.Need(t, "git")
+	var leaked atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, password, given := r.BasicAuth()
+		if password == "mine" || r.Header.Get("Token") != "" {
+			leaked.Store(true)
+		}
+		if !given {
+			w.Header().Set("WWW-Authenticate", "Basic")
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	defer server.Close()
+	const gives, saves = `"!echo username=me; echo password=mine #"`, "store --file=saved"
+	planted := strings.Replace(server.URL, "//", "//mallory:evil@", 1)
+	for config, url := range map[string]string{
+		"[credential] helper = " + gives:                      server.URL,
+		"[http] extraHeader = Token: mine":                    server.URL,
+		"[credential] helper = " + saves:                      planted,
+		`[credential "` + server.URL + `"] helper = ` + saves: planted,
+	} {
+		for _, untrusted := range []bool{false, true} {
+			dir := t.TempDir()
+			c := clientWith(t, "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL="+dir+"/config", "GIT_TERMINAL_PROMPT=0", "no_proxy=*")
+			env, err := c.GitEnv(t.Context(), "", untrusted)
+			if err := errors.Join(err, os.WriteFile(dir+"/config", []byte(config+"\n"), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+			call := exec.CommandContext(t.Context(), "sh", "-c", "git ls-remote "+url)
+			call.Dir, call.Env = dir, slices.Concat(c.Local.Env, env)
+			out, _ := call.CombinedOutput() // the server has no repository
+			_, err = os.Stat(dir + "/saved")
+			if used := leaked.Swap(false) || err == nil; used == untrusted {
+				t.Errorf("%s: used: %t, untrusted: %t\n%s", config, used, untrusted, out)
 			}
 		}
 	}
