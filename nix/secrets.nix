@@ -20,12 +20,17 @@ let
   needs = builtins.zipAttrsWith (_: paths: paths) (
     map (secret: lib.genAttrs secret.neededBy (_: secret.path)) (builtins.attrValues cfg)
   );
-  needed = builtins.filter (name: cfg.${name}.neededBy != [ ]) (builtins.attrNames cfg);
+  enabled = service: config.systemd.units.${service}.enable or true;
+  needed = builtins.filter (name: builtins.any enabled cfg.${name}.neededBy) (builtins.attrNames cfg);
 
-  # Not systemd.services: for an instance, that makes a unit file which hides the template.
+  # Not systemd.services: for an instance, that makes a unit file which hides the template. A drop-in of the
+  # same name would hide the template's, too.
   dropIn =
     service: paths:
-    pkgs.writeTextDir "lib/systemd/system/${service}.d/deploy-ssh-secrets.conf" ''
+    let
+      suffix = lib.optionalString (lib.hasSuffix "@.service" service) "-template";
+    in
+    pkgs.writeTextDir "lib/systemd/system/${service}.d/deploy-ssh-secrets${suffix}.conf" ''
       [Unit]
       Wants=deploy-ssh-secrets.service
       After=deploy-ssh-secrets.service
@@ -47,7 +52,7 @@ in
                 skips them while it is missing, as after a reboot, and neither the boot nor a switch
                 waits for them. `deploy-ssh secrets` and each deploy place the secret and start
                 those that were skipped. A service that needs one of these is not skipped: name it, too.
-                A template, such as `worker@.service`, stands for all its instances.
+                A template, such as `worker@.service`, makes all its instances wait; deploy-ssh starts those that a unit wants.
               '';
             };
             path = mkOption {
