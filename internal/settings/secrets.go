@@ -25,6 +25,9 @@ func (c *stepChecks) resolve(n *nodemap.Node) {
 			if unit == "" {
 				c.add(at+".restart"+schema.Index(i), "the unit has no name")
 			}
+			if strings.Contains(unit, "@.") {
+				c.add(at+".restart"+schema.Index(i), "%s is a template; name its instances, such as %s", unit, strings.Replace(unit, "@.", "@NAME.", 1))
+			}
 		}
 		n.Secrets[name] = secret
 	}
