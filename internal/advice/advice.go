@@ -126,7 +126,7 @@ var byCause = map[cause.Kind]row{
 	cause.NoSpecialisation: {"", "Choose one with --specialisation NAME, or the base system with --no-specialisation.", nil},
 	// A builder can print Nix's words, so this never advises to turn the sandbox off.
 	cause.UntrustedBuild: {"",
-		"--untrusted builds only in Nix's sandbox, which some machines lack and some builders fail in. Keep --untrusted, and add --no-build.", nil},
+		"--untrusted builds only in Nix's sandbox, which some machines lack and some builders fail in. To review without a build, keep --untrusted and add --no-build.", nil},
 	cause.HarmfulSteps: {"",
 		"Fix these units or the step that broke them, then run again. To finish anyway, add --accept-degraded.",
 		[]command{journal, goBack, again}},
@@ -139,6 +139,9 @@ var byCause = map[cause.Kind]row{
 		"Add them to the node's secrets, or correct deploy-ssh.secrets in the system, then run again.",
 		[]command{again}},
 	cause.AwaitedSecrets: {"", "Make sure that the node map has these secrets, then place them with deploy-ssh secrets.", nil},
+	cause.RollbackSecrets: {"",
+		"Place them with deploy-ssh secrets and a map that has them, then run again. To go back without them, add --no-secrets.",
+		[]command{again}},
 	cause.NewSecrets: {"",
 		"Fix these units or their secrets, then run again.",
 		[]command{journal, again}},

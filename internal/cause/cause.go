@@ -38,6 +38,7 @@ const (
 	UnseenSecrets
 	UndeclaredSecrets
 	AwaitedSecrets
+	RollbackSecrets
 	NoSpecialisation
 	UntrustedBuild
 	KeyRevoked

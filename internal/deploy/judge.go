@@ -133,8 +133,8 @@ func (d *deployment) incompatible() outcome {
 	if !host.CanRun(d.wanted.Platform) {
 		return end(verdict.Refused, fmt.Sprintf("the system is for %s, the host is %s", d.wanted.Platform, host.Machine))
 	}
-	if why := d.unmetNeeds(); why != "" {
-		return end(verdict.Refused, why).because(cause.Cause{Kind: cause.UndeclaredSecrets})
+	if s := d.unmetNeeds(); s.end != nil {
+		return s
 	}
 	if why := d.unresumable(); why != "" {
 		return end(verdict.Refused, why)

@@ -20,13 +20,28 @@ func undeclared(node nodemap.Node, secrets []string) []string {
 	})
 }
 
-// unmetNeeds says why the wanted system's services would not start with the node's secrets; empty if they would.
-func (d *deployment) unmetNeeds() string {
-	if d.fleet.NoSecrets || !d.startsSystem() && !d.boots() {
-		return ""
+// unmetNeeds refuses a deploy that would take a service's secret away, or bring a system without its secrets.
+func (d *deployment) unmetNeeds() outcome {
+	needed := strings.Fields(d.toActivate().Secrets)
+	switch {
+	case d.fleet.NoSecrets:
+		return outcome{}
+	case d.fleet.Goal == GoalSecrets: // one that is missing already must not hold back the others
+		needed = slices.DeleteFunc(slices.Clone(d.host.Needs.All), func(name string) bool { return slices.Contains(d.host.Needs.Missing, name) })
+	case !d.startsSystem() && !d.boots():
+		return outcome{}
+	case d.fleet.Rollback != nil && d.activates() && d.staysUp(): // it places no secrets
+		if why := lacking(d.host.ChosenNeeds.Missing); why != "" {
+			return end(verdict.Refused, "in that generation, "+why).because(cause.Cause{Kind: cause.RollbackSecrets})
+		}
+	case d.fleet.Rollback != nil:
+		needed = d.host.ChosenNeeds.All
 	}
-	names := undeclared(d.node, strings.Fields(d.toActivate().Secrets))
-	return prefixed("the system's services need secrets that the node doesn't have: ", strings.Join(names, ", "))
+	if names := undeclared(d.node, needed); len(names) > 0 {
+		why := "the system's services need secrets that the node map doesn't declare: " + strings.Join(names, ", ")
+		return end(verdict.Refused, why).because(cause.Cause{Kind: cause.UndeclaredSecrets})
+	}
+	return outcome{}
 }
 
 // lacking describes needed secrets that are missing; empty if there are none.
@@ -36,16 +51,16 @@ func lacking(names []string) string {
 
 // driftOfNeeds is what a status adds to the comparison of the node's own secrets.
 func (a *access) driftOfNeeds() []string {
-	if why := lacking(undeclared(a.node, a.host.SecretsAwaited)); why != "" && !a.fleet.NoSecrets {
+	if why := lacking(undeclared(a.node, a.host.Needs.Missing)); why != "" && !a.fleet.NoSecrets {
 		return []string{why}
 	}
 	return nil
 }
 
-// judgeNeeds ends a good deploy by what the running system needs. unmetNeeds doesn't know that in a rollback, or in a
-// deploy of secrets alone.
+// judgeNeeds ends a good deploy by what the running system needs. unmetNeeds lets a deploy of secrets alone place those that
+// it has, and doesn't know the specialisations of an earlier generation.
 func (d *deployment) judgeNeeds(decision verdict.Decision) verdict.Decision {
-	why := lacking(d.lastSeen().SecretsAwaited)
+	why := lacking(d.lastSeen().Needs.Missing)
 	switch {
 	case why == "" || !decision.Verdict.Good():
 		return decision

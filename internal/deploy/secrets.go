@@ -106,6 +106,9 @@ func (d *deployment) judgeSecrets() outcome {
 		return end(verdict.Locked, "another deploy of this host is under way")
 	}
 	d.node.Toplevel = running
+	if s := d.unmetNeeds(); s.end != nil {
+		return s
+	}
 	if d.secretsDue() {
 		return outcome{detail: d.secretsDetail()}
 	}

@@ -206,14 +206,12 @@ compatibility() {
         while IFS= read -r line || [ -n "$line" ]; do all=$all$line; done <"$1/switch-inhibitors"
         say "${2}inhibitors" "$all"
     fi
-}
-
-# awaited_secrets: prints the missing secrets that the running system needs; see nix/secrets.nix.
-awaited_secrets() {
-    [ -r "$root/run/current-system/etc/deploy-ssh-secrets" ] || return 0
-    read -r needed <"$root/run/current-system/etc/deploy-ssh-secrets"
-    for name in $needed; do
-        [ -e "$root/run/deploy-ssh-secrets/$name" ] || say secret-awaited "$name"
+    # The secrets that its services need; see nix/secrets.nix.
+    [ -r "$1/etc/deploy-ssh-secrets" ] || return 0
+    read -r all <"$1/etc/deploy-ssh-secrets"
+    for needed in $all; do
+        say "${2}needs-secret" "$needed"
+        [ -e "/run/deploy-ssh-secrets/$needed" ] || say "${2}lacks-secret" "$needed"
     done
 }
 
@@ -259,7 +257,6 @@ observe_rest() {
         done
     fi
     secret_states
-    awaited_secrets
     # Units that have restarted for a change of secrets that has not ended well; see package placement.
     restarted=$root/run/deploy-ssh-secrets/.old/restarted
     [ ! -r "$restarted" ] || sed 's/ .*//' "$restarted" | sort -u | while read -r unit; do say secret-unit "$unit"; done

@@ -92,7 +92,10 @@ var table = []fact{
 	{"secret", many(parseSecret), nil},
 	{"secrets-open", yes(func(h *Host) *bool { return &h.SecretsOpen }), nil},
 	{"secrets-unproven", yes(func(h *Host) *bool { return &h.SecretsUnproven }), nil},
-	{"secret-awaited", list(func(h *Host) *[]string { return &h.SecretsAwaited }), nil},
+	{"needs-secret", list(func(h *Host) *[]string { return &h.Needs.All }), nil},
+	{"lacks-secret", list(func(h *Host) *[]string { return &h.Needs.Missing }), nil},
+	{"chosen-needs-secret", list(func(h *Host) *[]string { return &h.ChosenNeeds.All }), nil},
+	{"chosen-lacks-secret", list(func(h *Host) *[]string { return &h.ChosenNeeds.Missing }), nil},
 	{"secret-unit", list(func(h *Host) *[]string { return &h.SecretUnits }), nil},
 	{"baseline", once(func(h *Host, value string) error {
 		before, systems, _ := strings.Cut(value, " ")

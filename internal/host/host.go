@@ -153,8 +153,8 @@ type Host struct {
 	FailedBeforeSteps []string `json:"-"`
 	// SecretUnits have restarted for a change of secrets that has not ended well.
 	SecretUnits []string `json:"-"`
-	// SecretsAwaited are needed by services of the running system, and missing.
-	SecretsAwaited []string `json:"-"`
+	// Needs are those of the running system, and ChosenNeeds those of Chosen.
+	Needs, ChosenNeeds Needs `json:"-"`
 
 	// UnitsUnread is why the failed units could not be listed; empty when they were.
 	UnitsUnread string `json:"unitsError,omitempty"`
@@ -308,3 +308,6 @@ type BootLog struct {
 	// Missing says that the journal lacks the line before the activation.
 	Missing bool
 }
+
+// Needs are the secrets without which services of a system don't start, and those of them that the host lacks.
+type Needs struct{ All, Missing []string }

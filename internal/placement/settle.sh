@@ -137,14 +137,14 @@ waiting_units() {
     done
 }
 
-# failed_triggers: prints the failed sockets and path units of due services that are down. systemd gives up on one whose
-# service doesn't start.
-failed_triggers() {
+# idle_triggers: prints the wanted sockets, paths and timers that are down with a due service. systemd gives up on one whose
+# service doesn't start. A stopped socket counts as failed, because it can't start once we have started its service.
+idle_triggers() {
     down=$(names_of "$due" 'skipped|failed')
     [ -n "$down" ] || return 0
     # shellcheck disable=SC2086 # lists of names
     triggers=$(related TriggeredBy $down) && triggers=$(describe_uses $triggers) || return
-    wanted_beside "$due" "$(printf '%s\n' "$triggers" | grep ' failed ')"
+    wanted_beside "$due" "$(printf '%s\n' "$triggers" | sed -nE 's/[.]socket inactive /.socket failed /; / (failed|inactive) /p')"
 }
 
 # run_jobs VERB UNIT...: has systemd do that, and waits until no unit of $names has a job, or until $last. systemctl itself
@@ -208,7 +208,9 @@ needy=$(left_behind) || exit
 due=$due${due:+${needy:+$newline}}$needy
 needy=$(casualties failed) || exit
 due=$due${due:+${needy:+$newline}}$needy
-needy=$(failed_triggers) || exit
+needy=$(idle_triggers) || exit
+for unit in $(names_of "$needy" inactive); do say stopped "$unit"; done
+needy=${needy:+$(printf '%s\n' "$needy" | grep ' failed ')}
 due=$due${needy:+$newline$needy}
 if [ -e "$memo/failed" ]; then
     printf '%s\n' "$seen_failed" | grep -vxF -e '' -f "$memo/failed" | while read -r unit; do say broken "$unit"; done

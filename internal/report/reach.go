@@ -43,7 +43,7 @@ func (t *Text) reach(r Reach) error {
 	if more := len(places) - fewUses; more > 0 {
 		places = append(places[:fewUses], fmt.Sprintf("%d more", more))
 	}
-	return t.say("", "the map can %s this machine (see deploy-ssh check)\nthrough: %s; --untrusted allows none of this", does, strings.Join(places, ", "))
+	return t.say("", "the map can %s this machine (see deploy-ssh check)\nthrough: %s\n--untrusted allows none of this", does, strings.Join(places, ", "))
 }
 
 // sameSystem takes the place of "as wanted" where only the system was compared.

@@ -30,6 +30,7 @@ const awaitedSecretFlake = `{
       first = mkToplevel { name = "first"; };
       nodes = [ { name = "w1"; toplevel = shop; secrets.password.file = "/root/password"; } ];
       forgetful = [ { name = "w1"; toplevel = shop; } ];
+      template = [ { name = "w1"; toplevel = shop; secrets.password = { file = "/root/password"; restart = [ "worker@.service" ]; }; } ];
       plain = [ { name = "w1"; toplevel = first; } ];
     };
 }
@@ -44,8 +45,9 @@ func TestServiceThatWaitsForItsSecret(t *testing.T) {
 		t.Helper()
 		has(t, w.call(t, args+" --json", code, "").Stdout, words...)
 	}
+	has(t, w.call(t, "check .#template", 2, "").Stderr, "worker@NAME.service")
 	for _, how := range []string{"plan", "apply", "apply --goal boot", "apply --build-on-target"} {
-		call(how+" .#forgetful", 1, `"verdict":"refused"`, "secrets that the node doesn't have: password")
+		call(how+" .#forgetful", 1, `"verdict":"refused"`, "secrets that the node map doesn't declare: password")
 	}
 	w.sh(t, r.Deployer, "echo swordfish >/root/password")
 	call("apply .#nodes --settle 0s --no-secrets", 0, lacks)
@@ -57,11 +59,17 @@ func TestServiceThatWaitsForItsSecret(t *testing.T) {
 	call("apply .#nodes --settle 0s", 0)
 	want(t, "units", w.sh(t, w1, "systemctl is-active shop worker@a api.socket | xargs"), "active active active")
 
+	call("secrets .#forgetful", 1, "doesn't declare: password")
+	w.sh(t, w1, "test -e /run/deploy-ssh-secrets/password")
+
 	// A rollback leads to a system whose secret is gone.
 	call("apply .#plain --settle 0s", 0)
-	call("rollback .#plain --settle 0s", 4, lacks)
+	call("rollback .#plain", 1, `"verdict":"refused"`, lacks)
+	call("rollback .#plain --reboot", 1, "doesn't declare: password")
+	call("rollback .#plain --settle 0s --no-secrets", 0, lacks)
+	w.sh(t, w1, "systemctl start api; systemctl stop api.socket")
 	call("secrets .#nodes --settle 0s", 0)
-	w.sh(t, w1, "systemctl is-active shop")
+	want(t, "units", w.sh(t, w1, "systemctl is-active shop api.socket | xargs"), "active active")
 
 	// An activation removes a secret that was in place.
 	call("apply .#spoils --settle 0s", 4, "these secrets were changed or removed during the deploy: password")
