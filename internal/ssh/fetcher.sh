@@ -26,7 +26,16 @@ for word; do
     git:*) outside_the_store "$word" ;;
     esac
 done
-# The flake chooses the server. A helper may give a token to any, and saves or erases logins as the URL and the server say.
-[ "$program" != git ] || set -- -c credential.helper= -c http.extraHeader= "$@"
 export PATH="$path"
+# The flake chooses the server. A helper may give a token to any, and saves or erases logins as the URL and the server say. Headers
+# follow a redirect, and only a setting for the same URL clears them.
+if [ "$program" = git ]; then
+    while IFS= read -r key; do
+        [ -z "$key" ] || set -- -c "$key=" "$@"
+    done <<END
+credential.helper
+http.extraHeader
+$(git -C / config --name-only --get-regexp '^http[.].*[.]extraheader$' </dev/null)
+END
+fi
 exec "$program" "$@"

@@ -222,10 +222,11 @@ func TestUntrustedInputAndGitCredentials(t *testing.T) {
 	const gives, saves = `"!echo username=me; echo password=mine #"`, "store --file=saved"
 	planted := strings.Replace(server.URL, "//", "//mallory:evil@", 1)
 	for config, url := range map[string]string{
-		"[credential] helper = " + gives:                      server.URL,
-		"[http] extraHeader = Token: mine":                    server.URL,
-		"[credential] helper = " + saves:                      planted,
-		`[credential "` + server.URL + `"] helper = ` + saves: planted,
+		"[credential] helper = " + gives:                        server.URL,
+		"[http] extraHeader = Token: mine":                      server.URL,
+		`[http "` + server.URL + `"] extraHeader = Token: mine`: server.URL, // it would follow a redirect
+		"[credential] helper = " + saves:                        planted,
+		`[credential "` + server.URL + `"] helper = ` + saves:   planted,
 	} {
 		for _, untrusted := range []bool{false, true} {
 			dir := t.TempDir()
