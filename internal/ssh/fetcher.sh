@@ -27,15 +27,29 @@ for word; do
     esac
 done
 export PATH="$path"
+# header_keys ARG...: prints the settings for extra headers that git reads with these arguments, also those of a repository.
+header_keys() {
+    place=options
+    for word; do
+        shift
+        case $place:$word in
+        options:-C | options:-c | options:--git-dir | options:--work-tree) place=value ;;
+        options:-* | value:*) place=options ;;
+        *) place=rest && continue ;;
+        esac
+        set -- "$@" "$word"
+    done
+    git "$@" config --name-only --get-regexp '^http[.].*[.]extraheader$' </dev/null 2>/dev/null
+}
 # The flake chooses the server. A helper may give a token to any, and saves or erases logins as the URL and the server say. Headers
-# follow a redirect, and only a setting for the same URL clears them.
+# follow a redirect, and only a setting for the same URL clears them. -c would split that URL at a =.
 if [ "$program" = git ]; then
+    export EMPTY=
     while IFS= read -r key; do
-        [ -z "$key" ] || set -- -c "$key=" "$@"
+        case $key in http.*) set -- "--config-env=$key=EMPTY" "$@" ;; esac
     done <<END
-credential.helper
-http.extraHeader
-$(git -C / config --name-only --get-regexp '^http[.].*[.]extraheader$' </dev/null)
+$(header_keys "$@")
 END
+    set -- -c credential.helper= -c http.extraHeader= "$@"
 fi
 exec "$program" "$@"

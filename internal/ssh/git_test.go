@@ -1,7 +1,6 @@
 package ssh
 
 import (
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -207,8 +206,9 @@ func TestURLsOfAnUntrustedInput(t *testing.T) {
 // The flake chooses the server, and can put a login into the URL, which git would save.
 func TestUntrustedInputAndGitCredentials(t *testing.T) {
 	tooltest.Need(t, "git")
-	var leaked atomic.Bool
+	var asked, leaked atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		asked.Store(true)
 		_, password, given := r.BasicAuth()
 		if password == "mine" || r.Header.Get("Token") != "" {
 			leaked.Store(true)
@@ -222,25 +222,30 @@ func TestUntrustedInputAndGitCredentials(t *testing.T) {
 	const gives, saves = `"!echo username=me; echo password=mine #"`, "store --file=saved"
 	planted := strings.Replace(server.URL, "//", "//mallory:evil@", 1)
 	for config, url := range map[string]string{
-		"[credential] helper = " + gives:                        server.URL,
-		"[http] extraHeader = Token: mine":                      server.URL,
-		`[http "` + server.URL + `"] extraHeader = Token: mine`: server.URL, // it would follow a redirect
-		"[credential] helper = " + saves:                        planted,
-		`[credential "` + server.URL + `"] helper = ` + saves:   planted,
+		"[credential] helper = " + gives:                            server.URL,
+		"[http] extraHeader = Token: mine":                          server.URL,
+		`[http "` + server.URL + `/a=b"] extraHeader = Token: mine`: server.URL + "/a=b", // it would follow a redirect
+		"[credential] helper = " + saves:                            planted,
+		`[credential "` + server.URL + `"] helper = ` + saves:       planted,
 	} {
 		for _, untrusted := range []bool{false, true} {
-			dir := t.TempDir()
-			c := clientWith(t, "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL="+dir+"/config", "GIT_TERMINAL_PROMPT=0", "no_proxy=*")
+			c := clientWith(t, "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=/dev/null", "GIT_TERMINAL_PROMPT=0", "no_proxy=*")
 			env, err := c.GitEnv(t.Context(), "", untrusted)
-			if err := errors.Join(err, os.WriteFile(dir+"/config", []byte(config+"\n"), 0o600)); err != nil {
+			if err != nil {
 				t.Fatal(err)
 			}
-			call := exec.CommandContext(t.Context(), "sh", "-c", "git ls-remote "+url)
-			call.Dir, call.Env = dir, slices.Concat(c.Local.Env, env)
-			out, _ := call.CombinedOutput() // the server has no repository
-			_, err = os.Stat(dir + "/saved")
-			if used := leaked.Swap(false) || err == nil; used == untrusted {
-				t.Errorf("%s: used: %t, untrusted: %t\n%s", config, used, untrusted, out)
+			for _, git := range []string{
+				`echo "$0" >config; GIT_CONFIG_GLOBAL=$PWD/config git`,
+				`git init -q; echo "$0" >>.git/config; git`,
+				`git init -q --bare; echo "$0" >>config; cd /; git -C "$OLDPWD" --git-dir .`,
+			} {
+				call := exec.CommandContext(t.Context(), "sh", "-c", git+" ls-remote "+url, config)
+				call.Dir, call.Env = t.TempDir(), slices.Concat(c.Local.Env, env)
+				out, _ := call.CombinedOutput() // the server has no repository
+				_, err = os.Stat(call.Dir + "/saved")
+				if used := leaked.Swap(false) || err == nil; used == untrusted || !asked.Swap(false) {
+					t.Errorf("%s in %s: used: %t, untrusted: %t\n%s", config, git, used, untrusted, out)
+				}
 			}
 		}
 	}
