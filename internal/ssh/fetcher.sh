@@ -39,7 +39,7 @@ header_keys() {
         esac
         set -- "$@" "$word"
     done
-    git "$@" config --name-only --get-regexp '^http[.].*[.]extraheader$' </dev/null 2>/dev/null
+    LC_ALL=C git "$@" config --name-only --get-regexp '^http[.].*[.]extraheader$' </dev/null 2>/dev/null
 }
 # The flake chooses the server. A helper may give a token to any, and saves or erases logins as the URL and the server say. Headers
 # follow a redirect, and only a setting for the same URL clears them. -c would split that URL at a =.

@@ -222,14 +222,14 @@ func TestUntrustedInputAndGitCredentials(t *testing.T) {
 	const gives, saves = `"!echo username=me; echo password=mine #"`, "store --file=saved"
 	planted := strings.Replace(server.URL, "//", "//mallory:evil@", 1)
 	for config, url := range map[string]string{
-		"[credential] helper = " + gives:                            server.URL,
-		"[http] extraHeader = Token: mine":                          server.URL,
-		`[http "` + server.URL + `/a=b"] extraHeader = Token: mine`: server.URL + "/a=b", // it would follow a redirect
-		"[credential] helper = " + saves:                            planted,
-		`[credential "` + server.URL + `"] helper = ` + saves:       planted,
+		"[credential] helper = " + gives:                                server.URL,
+		"[http] extraHeader = Token: mine":                              server.URL,
+		`[http "` + server.URL + "/a=\xe4\"] extraHeader = Token: mine": server.URL + "/a=%E4", // it would follow a redirect
+		"[credential] helper = " + saves:                                planted,
+		`[credential "` + server.URL + `"] helper = ` + saves:           planted,
 	} {
 		for _, untrusted := range []bool{false, true} {
-			c := clientWith(t, "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=/dev/null", "GIT_TERMINAL_PROMPT=0", "no_proxy=*")
+			c := clientWith(t, "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=/dev/null", "GIT_TERMINAL_PROMPT=0", "no_proxy=*", "LC_ALL=C.UTF-8")
 			env, err := c.GitEnv(t.Context(), "", untrusted)
 			if err != nil {
 				t.Fatal(err)
