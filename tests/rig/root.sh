@@ -41,13 +41,8 @@ rm -f etc/ssh/ssh_host_* etc/hostname etc/resolv.conf
 : >etc/machine-id
 
 mkdir -p etc/ssh/sshd_config.d
-{
-	# Tests read the server's side of each connection from the journal.
-	echo 'LogLevel DEBUG1'
-	# A test that is refused on purpose must not lock out the next one.
-	# OpenSSH before 9.8 has no such penalties, and refuses the word.
-	if grep -q PerSourcePenalties usr/sbin/sshd; then echo 'PerSourcePenalties no'; fi
-} >etc/ssh/sshd_config.d/90-rig.conf
+# Tests read the server's side of each connection from the journal. All else keeps sshd's defaults.
+echo 'LogLevel DEBUG1' >etc/ssh/sshd_config.d/90-rig.conf
 
 mkdir -p usr/lib/systemd/journald.conf.d
 cat >usr/lib/systemd/journald.conf.d/rig.conf <<'END'
