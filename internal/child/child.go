@@ -127,7 +127,13 @@ type Local struct {
 	Env []string
 	// Dir is the working directory of children that name none.
 	Dir string
+	// AgeKeys lets children inherit the private keys in [AgeKeyVariable]. It is for the user's own commands, which may
+	// call sops.
+	AgeKeys bool
 }
+
+// AgeKeyVariable is the variable in which sops looks for private keys of age.
+const AgeKeyVariable = "SOPS_AGE_KEY"
 
 // never are the variables that keep ssh and git from asking anybody anything.
 // An inherited askpass program would open a window on somebody's screen.
