@@ -6,7 +6,7 @@
 # Its result has three parts, and forces nothing that the reader doesn't ask for:
 # - `map`, the contract: names, order and settings. It forces no system.
 # - `systems`, by node. The map's `combined`, one system of all nodes, has the name "".
-# - `files`, which writes systems as texts, for --write-to.
+# - `announce`, which prints systems one by one while Nix evaluates them.
 #
 # It promises three things:
 # - It builds nothing. Only files that steps put on hosts are copied to the store.
@@ -31,6 +31,7 @@ let
     elem
     elemAt
     filter
+    foldl'
     fromJSON
     genList
     getContext
@@ -48,13 +49,16 @@ let
     pathExists
     removeAttrs
     replaceStrings
+    seq
     storeDir
     stringLength
     substring
     tail
     toJSON
+    trace
     tryEval
     typeOf
+    unsafeDiscardOutputDependency
     unsafeDiscardStringContext
     ;
 
@@ -344,7 +348,11 @@ let
     substring 0 (stringLength storeDir + 1) text == "${storeDir}/"
     && match "[0-9abcdfghijklmnpqrsvwxyz]{32}-[0-9a-zA-Z+._?=-]+" (substring (stringLength storeDir + 1) (-1) text) != null;
 
+  # Determinate Nix writes derivations in the background. A look at one waits until the store has it.
+  write = drv: pathExists (unsafeDiscardOutputDependency drv.drvPath);
+
   readDerivation = drv: {
+    written = write drv;
     toplevel = unsafeDiscardStringContext drv.outPath;
     drvPath = unsafeDiscardStringContext drv.drvPath;
     system = plain (drv.system or null);
@@ -360,6 +368,8 @@ let
       toplevel = unsafeDiscardStringContext text;
       drvPath = if length origins == 1 then unsafeDiscardStringContext (elemAt origins 0) else null;
       system = null;
+      # A text can't be asked for its derivation, but the store has that before any other that needs it.
+      written = origins == [ ] || write (derivation { name = "deploy-ssh"; system = "none"; builder = text; });
     };
   readToplevel =
     v:
@@ -404,7 +414,8 @@ let
 
   # Nodes that share one system need none of their own.
   hasCombined = isMap && hasNodes && value ? combined;
-  systems =
+  systems = mapAttrs (_: system: removeAttrs system [ "written" ]) unwritten;
+  unwritten =
     listToAttrs (
       map (entry: {
         inherit (entry) name;
@@ -494,29 +505,24 @@ in
         ++ unique (modules.shared.problems ++ concatMap (entry: entry.modules.problems) sound);
     };
 
-  # One text for each name: the system as JSON, or null if it throws. Nix writes each file when its
-  # system is evaluated. tryEval catches throw and assert, but not abort and type errors. A single
-  # system is not caught, so that its error is Nix's own.
-  files =
-    names:
-    listToAttrs (
-      genList (
-        i:
-        let
-          system = systems.${elemAt names i};
-          attempt = tryEval (deepSeq system system);
-        in
-        {
-          name = toString i;
-          value = toJSON (
-            if length names == 1 then
-              system
-            else if attempt.success then
-              attempt.value
-            else
-              null
-          );
-        }
-      ) (length names)
-    );
+  # Evaluates the named systems in their order, and traces a line for each: the mark, its index, and
+  # the system as JSON, or null if it throws. tryEval catches throw and assert, but not abort and
+  # type errors. A single system is not caught, so that its error is Nix's own.
+  announce =
+    mark: names:
+    foldl' (
+      i: name:
+      let
+        system = deepSeq systems.${name} (seq (unwritten.${name}.written or true) systems.${name});
+        attempt = tryEval system;
+        answer =
+          if length names == 1 then
+            system
+          else if attempt.success then
+            attempt.value
+          else
+            null;
+      in
+      trace "${mark} ${toString i} ${toJSON answer}" (i + 1)
+    ) 0 names;
 }

@@ -176,7 +176,7 @@ func TestMkNodesSettingsForceNoSystem(t *testing.T) {
 	  nixosConfigurations = { web = { options = abort "web"; config = abort "web"; }; db = throw "db"; x = system "x"; };
 	  nodes.web = { ssh.options = [ "Port=2222" ]; tags = [ "t" ]; };
 	  nodes.x.toplevel = system "x"; })`
-	for part, forced := range map[string]bool{"map": false, `files [ "x" ]`: true} {
+	for part, forced := range map[string]bool{"map": false, "systems.x": true} {
 		out, err := eval(t, store, "(contract "+nodes+")."+part)
 		if err != nil {
 			t.Errorf("%s: %v", part, err)

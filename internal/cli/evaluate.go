@@ -148,7 +148,7 @@ func (f *mapFlags) evaluator(ctx context.Context, p Process, ref string) (flake.
 		return flake.Evaluator{}, nil, err
 	}
 	runner.Env = slices.Concat(runner.Env, env)
-	return flake.Evaluator{Runner: runner, Exact: exact, Limit: f.evalTimeout, Cache: f.evalCache(p), Processes: f.evalProcesses, Dir: dir.Path}, dir, nil
+	return flake.Evaluator{Runner: runner, Exact: exact, Limit: f.evalTimeout, Cache: f.evalCache(p), Processes: f.evalProcesses}, dir, nil
 }
 
 // fetchEnv is for the programs that Nix starts to fetch inputs.

@@ -27,8 +27,6 @@ type Evaluator struct {
 	// Processes is how many runs of Nix may evaluate systems at once; 0 means as many as this machine
 	// has processors and free memory for.
 	Processes int
-	// Dir is an existing directory for temporary files; "" means that of the system.
-	Dir string
 }
 
 // ForNix is a reference as Nix gets it.

@@ -17,10 +17,10 @@ var contract = sync.OnceValue(func() string {
 // mapExpression is the text for --apply that returns the map without its systems.
 func mapExpression() string { return "value: (" + contract() + " value).map" }
 
-// systemsExpression is the text for --apply that returns files with the named systems.
-func systemsExpression(names []string) string {
+// systemsExpression is the text for --apply that traces the named systems, each behind the mark.
+func systemsExpression(mark string, names []string) string {
 	var b strings.Builder
-	b.WriteString("value: (" + contract() + " value).files [ ")
+	b.WriteString("value: (" + contract() + " value).announce " + nixString(mark) + " [ ")
 	for _, name := range names {
 		b.WriteString(nixString(name) + " ")
 	}

@@ -3,10 +3,8 @@ package flake
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
+	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -25,11 +23,11 @@ type scripted struct {
 	calls []child.Command
 }
 
-// step is an answer: standard output or, for systems, the files that Nix writes.
+// step is an answer: standard output or, for systems, what Nix traces.
 type step struct {
-	stdout string
-	files  []string
-	err    error
+	stdout  string
+	systems []string
+	err     error
 }
 
 func (s *scripted) Run(ctx context.Context, c child.Command) (child.Result, error) {
@@ -38,17 +36,24 @@ func (s *scripted) Run(ctx context.Context, c child.Command) (child.Result, erro
 		s.t.Fatalf("one call too many: %s %q", c.Name, c.Args)
 	}
 	next := s.steps[len(s.calls)-1]
-	if i := slices.Index(c.Args, "--write-to"); i >= 0 {
-		if err := os.Mkdir(c.Args[i+1], 0o700); err != nil {
-			s.t.Error(err)
-		}
-		for n, text := range next.files {
-			if err := os.WriteFile(filepath.Join(c.Args[i+1], strconv.Itoa(n)), []byte(text), 0o600); err != nil {
-				s.t.Error(err)
-			}
-		}
-	}
+	announce(c, next.systems)
 	return child.Result{Stdout: []byte(next.stdout)}, next.err
+}
+
+// asked returns the mark and the quoted names of a command that asks for systems.
+func asked(c child.Command) (mark string, names []string) {
+	_, rest, _ := strings.Cut(strings.Join(c.Args, " "), `.announce "`)
+	mark, rest, _ = strings.Cut(rest, `" [`)
+	list, _, _ := strings.Cut(rest, "]")
+	return mark, strings.Fields(list)
+}
+
+// announce prints answers about systems as Nix does.
+func announce(c child.Command, answers []string) {
+	mark, _ := asked(c)
+	for i, answer := range answers {
+		fmt.Fprintf(c.Stderr, "trace: %s %d %s\n", mark, i, answer)
+	}
 }
 
 const head = `"version":1,"ordered":true,"problems":[],"defaults":{}`
@@ -63,17 +68,18 @@ func said(stderr string) error {
 }
 
 func TestEvaluateCommandLines(t *testing.T) {
-	run := &scripted{t: t, steps: []step{{stdout: `{` + head + `,"nodes":[{"name":"web"}]}`}, {files: []string{answerFor("web")}}}}
-	_, err := Evaluator{Runner: run, Dir: t.TempDir()}.Evaluate(context.Background(), Request{
+	run := &scripted{t: t, steps: []step{{stdout: `{` + head + `,"nodes":[{"name":"web"}]}`}, {systems: []string{answerFor("web")}}}}
+	_, err := Evaluator{Runner: run}.Evaluate(context.Background(), Request{
 		Ref: ".#nodes", Impure: true, ShowTrace: true,
 		Options: [][2]string{{"cores", "1"}}, Args: []string{"--override-input", "a", "b"},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	mark, _ := asked(run.calls[1])
 	for i, own := range [][]string{
 		{"--json", "--apply", mapExpression()},
-		{"--write-to", run.calls[1].Args[10], "--apply", systemsExpression([]string{"web"})},
+		{"--json", "--apply", systemsExpression(mark, []string{"web"})},
 	} {
 		want := slices.Concat([]string{
 			"eval", "--no-eval-cache", "--extra-experimental-features", "nix-command flakes",
@@ -89,10 +95,10 @@ func TestEvaluateCommandLines(t *testing.T) {
 func TestAnswersBeforeAnError(t *testing.T) {
 	run := &scripted{t: t, steps: []step{
 		{stdout: `{` + head + `,"nodes":[{"name":"a"},{"name":"b"},{"name":"c"},{"name":"d"},{"name":"e"}]}`},
-		{files: []string{answerFor("a"), `{"toplevel":`}, err: said("error: aborted")},
+		{systems: []string{answerFor("a"), `{"toplevel":`}, err: said("error: aborted")},
 		{err: said("error: b aborted")},
-		{files: []string{answerFor("c")}},
-		{files: []string{answerFor("d"), "null"}},
+		{systems: []string{answerFor("c")}},
+		{systems: []string{answerFor("d"), "null"}},
 		{err: said("error: e throws")},
 	}}
 	m, err := Evaluator{Runner: run, Processes: 1}.Evaluate(context.Background(), Request{Ref: ".#nodes"})
@@ -119,12 +125,10 @@ type small struct {
 }
 
 func (s *small) Run(ctx context.Context, c child.Command) (child.Result, error) {
-	i := slices.Index(c.Args, "--write-to")
-	if i < 0 {
+	mark, names := asked(c)
+	if mark == "" {
 		return child.Result{Stdout: []byte(`{` + head + `,"nodes":[{"name":"a"},{"name":"b"},{"name":"c"},{"name":"d"}]}`)}, nil
 	}
-	_, list, _ := strings.Cut(c.Args[slices.Index(c.Args, "--apply")+1], ".files [ ")
-	names := strings.Fields(strings.TrimSuffix(list, "]"))
 	s.mu.Lock()
 	s.using += len(names)
 	fits := s.using <= s.fits && !slices.Contains(names, s.huge)
@@ -143,14 +147,11 @@ func (s *small) Run(ctx context.Context, c child.Command) (child.Result, error) 
 	if !fits {
 		return child.Local{}.Run(ctx, child.Command{Name: "/bin/sh", Args: []string{"-c", "kill -9 $$"}, Subject: c.Subject})
 	}
-	if err := os.Mkdir(c.Args[i+1], 0o700); err != nil {
-		return child.Result{}, err
+	var answers []string
+	for _, name := range names {
+		answers = append(answers, answerFor(strings.Trim(name, `"`)))
 	}
-	for n, name := range names {
-		if err := os.WriteFile(filepath.Join(c.Args[i+1], strconv.Itoa(n)), []byte(answerFor(strings.Trim(name, `"`))), 0o600); err != nil {
-			return child.Result{}, err
-		}
-	}
+	announce(c, answers)
 	return child.Result{}, nil
 }
 
@@ -205,7 +206,7 @@ func TestEvaluateErrors(t *testing.T) {
 		{
 			"no answer about a system", ".#nodes",
 			[]step{{stdout: `{` + head + `,"nodes":[{"name":"wbe"}]}`}, {}},
-			"evaluating .#nodes: nix eval wrote no answer about the system of wbe",
+			"evaluating .#nodes: nix eval gave no answer about the system of wbe",
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -12,13 +12,12 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
-// An interrupted evaluation ends all its processes and leaves no file behind.
+// An interrupted evaluation ends all its processes.
 func TestInterruptedEvaluation(t *testing.T) {
 	store := nixtest.New(t)
 	ref := store.Flake(t, `{ nodes = let slow = name: { inherit name; toplevel = system (builtins.readFile (system "slow" { PATH = "/bin:/usr/bin"; args = [ "-c" "sleep 600" ]; })) { }; };
 	  in [ { name = "a"; toplevel = system "a" { }; } (slow "b") (slow "c") (slow "d") ]; }`) + "#nodes"
-	dir := t.TempDir()
-	s, err := Evaluator{Runner: store.Runner, Processes: 2, Dir: dir}.Open(t.Context(), Request{Ref: ref})
+	s, err := Evaluator{Runner: store.Runner, Processes: 2}.Open(t.Context(), Request{Ref: ref})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,9 +26,6 @@ func TestInterruptedEvaluation(t *testing.T) {
 	defer interrupt()
 	if err := s.Systems(ctx, func(nodemap.Node) { interrupt() }); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
-	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("left %v, %v", left, err)
 	}
 	commands, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {

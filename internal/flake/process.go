@@ -5,9 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -17,21 +14,19 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 )
 
-// process is one run of nix eval that evaluates some systems, one after the other. Nix writes a file
-// with each answer as soon as it has it (--write-to), so none is lost if the process doesn't finish.
+// process is one run of nix eval that evaluates some systems, one after the other. Nix prints each
+// answer as soon as it has it, so none is lost if the process doesn't finish.
 type process struct {
 	session *Session
-	// dir is where the files go; it doesn't exist yet.
-	dir    string
-	share  share
-	memory int64
+	share   share
+	memory  int64
 }
 
 // end is how a process ended.
 type end struct {
 	how   ending
 	share share
-	// left are the systems without an answer.
+	// left are the systems without an answer; Nix was at the first of them.
 	left []string
 	// good are the answers that can be saved.
 	good   map[string]json.RawMessage
@@ -64,18 +59,17 @@ func (p process) run(ctx context.Context, events chan<- event) {
 	var result child.Result
 	var err error
 	ended := make(chan struct{})
+	traces := newTraces(p.session.Runner)
+	asking := Session{Evaluator: p.session.Evaluator, request: p.session.request}
+	asking.Runner = traces
 	var running conc.WaitGroup
 	running.Go(func() {
 		defer close(ended)
-		result, err = p.session.eval(ctx, child.Command{Started: func(id int) { pid.Store(int64(id)) }},
-			"--write-to", p.dir, "--apply", systemsExpression(p.share.names))
+		result, err = asking.eval(ctx, child.Command{Started: func(id int) { pid.Store(int64(id)) }},
+			"--json", "--apply", systemsExpression(traces.mark, p.share.names))
 	})
-	e := end{share: p.share, good: map[string]json.RawMessage{}}
-	left := map[int]bool{}
-	for i := range p.share.names {
-		left[i] = true
-	}
-	heap, first, began := heap{limit: p.memory}, true, time.Now()
+	e := end{share: p.share, left: p.share.names, good: map[string]json.RawMessage{}}
+	heap, began := heap{limit: p.memory}, time.Now()
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for again := true; again; {
@@ -84,17 +78,17 @@ func (p process) run(ctx context.Context, events chan<- event) {
 			again = false
 		case <-ticker.C:
 		}
-		found := p.read(left)
-		for i, answer := range found {
-			delete(left, i)
+		found := traces.between(len(p.share.names)-len(e.left), len(p.share.names))
+		for _, answer := range found {
+			name := e.left[0]
+			e.left = e.left[1:]
 			if string(answer) != "null" {
-				e.good[p.share.names[i]] = answer
+				e.good[name] = answer
 			}
-			events <- event{first: first, name: p.share.names[i], answer: answer}
-			first = false
+			events <- event{name: name, answer: answer}
 		}
 		switch {
-		case !again || len(found) == 0 || len(left) == 0:
+		case !again || len(found) == 0 || len(e.left) == 0:
 		case len(e.good) == 0 && time.Since(began) > slow:
 			stop(errThrew)
 		case heap.full(residentMemory(ctx, p.session.Runner, int(pid.Load()))):
@@ -102,33 +96,9 @@ func (p process) run(ctx context.Context, events chan<- event) {
 		}
 	}
 	running.Wait()
-	for i, name := range p.share.names {
-		if left[i] {
-			e.left = append(e.left, name)
-		}
-	}
 	e.stderr = result.Stderr
 	e.judge(err)
-	events <- event{first: first, end: &e}
-}
-
-// read returns the new answers. Nix may still be writing one of them.
-func (p process) read(left map[int]bool) map[int]json.RawMessage {
-	entries, err := os.ReadDir(p.dir)
-	if err != nil {
-		return nil
-	}
-	found := map[int]json.RawMessage{}
-	for _, entry := range entries {
-		i, err := strconv.Atoi(entry.Name())
-		if err != nil || !left[i] {
-			continue
-		}
-		if text, err := os.ReadFile(filepath.Join(p.dir, entry.Name())); err == nil && json.Valid(text) {
-			found[i] = text
-		}
-	}
-	return found
+	events <- event{end: &e}
 }
 
 // judge says how the process ended, from its error.
@@ -138,7 +108,7 @@ func (e *end) judge(err error) {
 	case len(e.left) == 0:
 		// An error after the last answer changes nothing.
 	case err == nil:
-		e.broken = fmt.Errorf("nix eval wrote no answer about the system of %s", e.left[0])
+		e.broken = fmt.Errorf("nix eval gave no answer about the system of %s", e.left[0])
 	case errors.Is(err, errFull):
 		e.how = full
 	case errors.Is(err, errThrew):

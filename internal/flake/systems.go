@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
 	"github.com/sourcegraph/conc"
@@ -92,8 +91,6 @@ func (s *systems) evaluate(ctx context.Context) error {
 
 // event is news from a process: the answer about one system, or its end.
 type event struct {
-	// first is set for the first news of the process: it has read the flake by now.
-	first  bool
 	name   string
 	answer json.RawMessage
 	end    *end
@@ -101,11 +98,6 @@ type event struct {
 
 // run evaluates the systems that are waiting, in several processes.
 func (s *systems) run(ctx context.Context) error {
-	dir, err := os.MkdirTemp(s.Dir, "deploy-ssh-systems-")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(dir) }()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	limits := machineLimits(s.Processes)
@@ -114,27 +106,25 @@ func (s *systems) run(ctx context.Context) error {
 	var processes conc.WaitGroup
 	defer processes.Wait()
 	var broken error
-	for started := 0; ; {
+	for {
 		for broken == nil {
 			share := s.queue.next()
 			if len(share.names) == 0 {
 				break
 			}
-			started++
 			s.evaluations++
-			p := process{session: s.Session, dir: fmt.Sprintf("%s/%d", dir, started), share: share, memory: limits.memory}
+			p := process{session: s.Session, share: share, memory: limits.memory}
 			processes.Go(func() { p.run(ctx, events) })
 		}
 		if s.queue.running == 0 {
 			return broken
 		}
 		e := <-events
+		var err error
 		if e.end == nil {
 			err = s.answer(e.name, e.answer)
-		} else {
-			err = s.ended(*e.end)
-		}
-		if err == nil && broken == nil && e.first {
+		} else if err = s.ended(*e.end); err == nil && broken == nil {
+			// Only at its end has a process read the flake: newer Nix reads each file in the tree when it needs it.
 			err = s.sameFlake(ctx)
 		}
 		if err != nil && broken == nil {
@@ -198,7 +188,7 @@ func (s *systems) progress(name string) {
 // ended takes the end of a process. The error says nothing about its systems.
 func (s *systems) ended(e end) error {
 	if s.answers != nil {
-		s.answers.AddSystems(systemsExpression(nil), e.good, e.stderr)
+		s.answers.AddSystems(systemsExpression("", nil), e.good, e.stderr)
 	}
 	if e.broken != nil {
 		s.queue.running--
@@ -221,7 +211,7 @@ func (s *systems) saved(ctx context.Context, wanted []string) []string {
 	if s.answers == nil {
 		return wanted
 	}
-	parts, err := s.answers.SavedSystems(systemsExpression(nil))
+	parts, err := s.answers.SavedSystems(systemsExpression("", nil))
 	if err != nil {
 		s.warn("a saved evaluation is not used: %v", err)
 	}
