@@ -24,6 +24,7 @@ const (
 	DeployerMemory
 	HostMemory
 	OthersWork      // the flake's repository on the deployer, if there is one
+	OthersMachine   // the node whose machine it is
 	BuildHostMemory // the build host
 	BuildHostFails  // the build host
 	NoBuilder       // the platform

@@ -35,6 +35,7 @@ type applyFlags struct {
 func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.mapFlags.add(flags, "print the records of the run as JSON lines instead of the table")
 	f.addStorePath(flags)
+	f.addReplace(flags)
 	f.switchFlags.add(flags)
 	f.addLogin(flags)
 	f.secrets.add(flags, "leave the secrets on the hosts as they are, as when you have no key at hand")
@@ -131,7 +132,7 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 		return err
 	}
 	fleet := f.copyingFleet(p, out, m, secrets)
-	fleet.Source = source
+	fleet.Source, fleet.Owners = source, f.owners(p, m.loaded, ref, nixArgs)
 	fleet.BuildThere = &closure.Build{Limit: f.buildTimeout, Logs: f.logs}
 	fleet.Offline = m.offline
 	release, err := f.buildElsewhere(ctx, p, &f.connections, m, fleet, buildHostOf(f.overrides()))

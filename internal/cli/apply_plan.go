@@ -25,7 +25,7 @@ import (
 
 // decidedByPlan are the flags of apply that make no sense with --plan.
 var decidedByPlan = []string{"on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target",
-	"build-host", "specialisation", "no-specialisation", "keep", "keep-days"}
+	"build-host", "specialisation", "no-specialisation", "keep", "keep-days", "replace"}
 
 // refOrPlan is [refAndNixArgs], but accepts no reference beside --plan.
 func refOrPlan(cmd *cobra.Command, args []string) error {

@@ -41,7 +41,7 @@ var flagGroups = []struct {
 		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite"}},
+	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace"}},
 	{"Generations", []string{"specialisation", "no-specialisation", "keep", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"require-pins", "host-key-check", "ssh-config"}},
@@ -65,7 +65,7 @@ type mapFlags struct {
 	json, noProgress                         bool
 	impure, showTrace, noEvalCache, combined bool
 	nixOptionItems                           []string
-	on, exclude, storePaths                  []string
+	on, exclude, storePaths, replace         []string
 	sshConfig                                string
 	evalTimeout                              time.Duration
 	evalProcesses                            int // 0 for as many as fit

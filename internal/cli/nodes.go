@@ -182,6 +182,9 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 	if nodeMap, err = settings.Complete(nodeMap, env); err != nil {
 		return m, err
 	}
+	if err := f.checkReplace(nodeMap); err != nil {
+		return m, err
+	}
 	m.nodes, m.leftOut = nodeMap.Chosen()
 	m.buildHost = func(name string) (nodemap.Node, error) { return settings.BuildHost(nodeMap, env, name) }
 	taken := nodeMap.Taken()

@@ -47,6 +47,7 @@ deploy-ssh reads all secrets before it contacts a host.`,
 	verboseVar(flags, &f.verbose, "show each phase and all that hosts print")
 	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
 	f.addLogin(flags)
+	f.addReplace(flags)
 	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that was restarted must run before it counts as working, if it doesn't tell systemd when it is ready")
 	parallelVar(flags, &f.parallel, "work on")
 	return cmd
@@ -70,6 +71,7 @@ func (f *placeFlags) run(ctx context.Context, p Process, r flake.Request) error 
 	fleet := deploy.Fleet{
 		Identities: m.identities, RequirePins: f.requirePins, Limits: limits, Goal: deploy.GoalSecrets, Vault: secrets, Force: f.force,
 		Local: p.local(), Rollout: rollout.Policy{Parallel: f.parallel}, Emit: out.emit, Call: callOf(p, f.set, "secrets", r.Ref, r.Args),
+		Owners: f.owners(p, m.loaded, r.Ref, r.Args),
 		Deploy: nodemap.Deploy{Settle: ifGiven(f.given("settle"), nodemap.Duration(f.settle))},
 	}
 	return out.deploy(ctx, func() []report.Result { return fleet.Run(ctx, m.nodes, nil) })

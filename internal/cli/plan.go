@@ -59,6 +59,7 @@ its host does not answer or would refuse the system, or a requirement does not h
 	flags := cmd.Flags()
 	f.mapFlags.add(flags, "print each node's plan as a JSON line")
 	f.addStorePath(flags)
+	f.addReplace(flags)
 	f.buildFlags.add(flags)
 	flags.BoolVar(&f.noBuild, "no-build", false, "build nothing; the plan shows only the path of a system that is not built")
 	flags.BoolVar(&f.dryActivate, "dry-activate", false, "ask hosts that already have the new system which units a switch would stop, restart and start (this briefly takes the host's switch lock)")
@@ -129,7 +130,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	fleet.Copier = newEngine(p, binarycache.DefaultCompression)
 	fleet.Copier.Runner, fleet.Copier.Options = p.local(), m.options
 	fleet.Deploy = f.generations.over(overrides)
-	fleet.Offline = m.offline
+	fleet.Offline, fleet.Owners = m.offline, f.owners(p, m.loaded, ref, nixArgs)
 	fleet.Source, fleet.Deploy.Overwrite = source, ifGiven(f.set.Changed("overwrite"), f.overwrite)
 	if !f.noBuild {
 		release, err := f.buildElsewhere(ctx, p, &f.connections, m, &fleet, buildHostOf(overrides))

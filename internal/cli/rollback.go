@@ -46,6 +46,7 @@ With --retry-failed, each host goes to the generation that its failed rollback c
 	f.mapFlags.add(cmd.Flags(), "print the records of the run as JSON lines instead of the table")
 	f.switchFlags.add(cmd.Flags())
 	f.addLogin(cmd.Flags())
+	f.addReplace(cmd.Flags())
 	f.secrets.add(cmd.Flags(), "don't place the secrets that a host loses by a reboot, as when you have no key at hand")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
 	countVar(cmd.Flags(), &f.to, "to", "", 0, "return to the `GENERATION` of this number (default: the one before)")
@@ -86,7 +87,7 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 	fleet.Local, fleet.Copier = p.local(), newEngine(p, binarycache.DefaultCompression)
 	fleet.Copier.Runner, fleet.Copier.Options = p.local(), m.options
 	fleet.Vault, fleet.NoSecrets = secrets, f.secrets.none
-	fleet.Source = m.origin(ctx, p)
+	fleet.Source, fleet.Owners = m.origin(ctx, p), f.owners(p, m.loaded, ref, nixArgs)
 	fleet.Rollback = &deploy.Rollback{To: f.to, Retried: map[string]int{}}
 	for _, n := range m.nodes {
 		fleet.Rollback.Retried[n.Name] = history.Target(f.retried, n.Name)

@@ -28,6 +28,8 @@ type System struct {
 	Boot host.BootParts
 	// Label is its nixos-version.
 	Label string
+	// HostName is the one that it sets; empty if it sets none.
+	HostName string
 	// Secrets are those that its services need, separated by blanks; see nix/secrets.nix.
 	Secrets string
 	// Specialisations are its specialisations by name. Only these have a Toplevel.
@@ -107,7 +109,7 @@ const mostFile = 64 << 10
 func describe(read func(file string) string) System {
 	return System{
 		Platform: read("system"), Interface: read("init-interface-version"), Inhibitors: read("switch-inhibitors"),
-		Label: read("nixos-version"), Secrets: read("etc/deploy-ssh-secrets"),
+		Label: read("nixos-version"), HostName: read("etc/hostname"), Secrets: read("etc/deploy-ssh-secrets"),
 	}
 }
 

@@ -5,7 +5,7 @@
 in_store() { case $(readlink -e "$1") in "${toplevel%/*}"/*) ;; *) return 1 ;; esac; }
 
 describe() {
-    for file in system init-interface-version switch-inhibitors nixos-version etc/deploy-ssh-secrets; do
+    for file in system init-interface-version switch-inhibitors nixos-version etc/hostname etc/deploy-ssh-secrets; do
         in_store "$1/$file" && printf '%s %s\n' $file "$(tr '\n' ' ' <"$1/$file")"
     done
 }

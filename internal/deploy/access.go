@@ -157,6 +157,9 @@ func (a *access) probe(ctx context.Context) outcome {
 	if why := a.notPlanned(h); why != "" {
 		return end(verdict.Stale, why)
 	}
+	if o := a.claimed(ctx, h); o.end != nil {
+		return o
+	}
 	if h.MachineID != "" {
 		a.fleet.machines.answered(h.MachineID, a.candidate())
 	}

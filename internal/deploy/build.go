@@ -58,7 +58,7 @@ func (d *deployment) buildOnHost(ctx context.Context) outcome {
 	if s := d.incompatible(); s.end != nil {
 		return s
 	}
-	return outcome{detail: detail}
+	return outcome{detail: detail, notes: d.renamingNote()}
 }
 
 // buildFailure judges an error of a build on the host. Nothing was activated there.

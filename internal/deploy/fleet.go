@@ -68,6 +68,8 @@ type Fleet struct {
 	Rollback *Rollback
 	// Source is what hosts remember of this run, and what the guard compares; nil for neither.
 	Source *Source
+	// Owners, if not nil, refuses a host that is another node's machine.
+	Owners *Owners
 	// Planned, if not nil, is the applied plan, by node. A host that has changed since it was made
 	// is left alone.
 	Planned map[string]report.Planned

@@ -81,7 +81,7 @@ func (d *deployment) judgeHost() outcome {
 		s.notes = notes
 		return s
 	}
-	notes = append(notes, d.variantNotes()...)
+	notes = slices.Concat(notes, d.renamingNote(), d.variantNotes())
 	detail := d.upToDate()
 	if len(host.FailedUnits) > 0 && (detail != "" || !d.needs(verdict.ActActivate)) { // an activation names them itself
 		what := "failed units: "
@@ -107,6 +107,14 @@ func (d *deployment) judgeHost() outcome {
 	s := end(verdict.Unchanged, "")
 	s.detail, s.notes = detail, notes
 	return s
+}
+
+// renamingNote warns that the wanted system gives the host another name.
+func (d *deployment) renamingNote() []string {
+	if note := verdict.Renaming(d.host, d.wanted.HostName); note != "" {
+		return []string{note}
+	}
+	return nil
 }
 
 // wentBackNote reports that the host returned to its old system because nobody confirmed a new one.

@@ -87,6 +87,15 @@ func (m *machines) answered(id string, c candidate) {
 	m.answers = addCandidate(m.answers, id, c)
 }
 
+// withdraw forgets what a node's host has answered, so that the node keeps no other one from that machine.
+func (m *machines) withdraw(node string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id, nodes := range m.answers {
+		m.answers[id] = slices.DeleteFunc(nodes, func(c candidate) bool { return c.node == node })
+	}
+}
+
 func addCandidate(all map[string][]candidate, id string, c candidate) map[string][]candidate {
 	if all == nil {
 		all = map[string][]candidate{}

@@ -23,7 +23,7 @@ func (d *deployment) stamp() string {
 	if source == nil || d.upToDate() != "" { // --keep and --install-bootloader alone bring no system
 		return ""
 	}
-	s := host.Stamp{Deployer: source.Deployer, Time: time.Now().UTC().Truncate(time.Second)}
+	s := host.Stamp{Deployer: source.Deployer, Node: d.node.Name, Time: time.Now().UTC().Truncate(time.Second)}
 	if d.fleet.Rollback == nil {
 		s.Revision = source.Revisions[d.node.Name]
 	} else if s.Left = []string{d.host.Running}; d.host.Profile != d.host.Running {

@@ -221,6 +221,7 @@ observe_rest() {
     done </proc/self/status
     names=$(uname -nm)
     say hostname "${names% *}"
+    first_line /run/current-system/etc/hostname system-hostname
     say machine "${names##* }"
     first_line /proc/sys/kernel/random/boot_id boot-id
     first_line /etc/machine-id machine-id

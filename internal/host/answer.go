@@ -25,6 +25,7 @@ type fact struct {
 // and its row here.
 var table = []fact{
 	{"hostname", text(func(h *Host) *string { return &h.HostName }), nil},
+	{"system-hostname", text(func(h *Host) *string { return &h.SystemHostName }), nil},
 	{"uid", number(func(h *Host) *int { return &h.UID }), nil},
 	{"machine", text(func(h *Host) *string { return &h.Machine }), nil},
 	{"boot-id", text(func(h *Host) *string { return &h.BootID }), nil},

@@ -85,6 +85,8 @@ type Host struct {
 
 	// HostName is the host's own name for itself.
 	HostName string `json:"-"`
+	// SystemHostName is the one that the running system sets, which the kernel may learn only at the next boot; empty if it sets none.
+	SystemHostName string `json:"-"`
 	// UID is the login user's id on the host.
 	UID int `json:"-"`
 	// Machine is the kernel's machine name, such as "x86_64"; see uname(2).

@@ -25,6 +25,8 @@ type Origin struct {
 // Stamp is what a deploy or a rollback says about itself. It has no flake URL, which can contain a password.
 type Stamp struct {
 	Deployer
+	// Node is the node as which the host was deployed; empty in a stamp that is older than this field.
+	Node string `json:"node,omitempty"`
 	// Time is when it switched the host, by the deployer's clock.
 	Time time.Time `json:"time"`
 	// Revision is that of the flake; nil without git, for a store path and for a rollback.
@@ -69,6 +71,16 @@ func (d Deployer) String() string {
 		return d.User + "@" + d.Machine
 	}
 	return d.Author + " (" + d.User + "@" + d.Machine + ")"
+}
+
+// Node is the node as which the host last got this system; empty if nobody has noted that.
+func (o Origin) Node() string {
+	for _, s := range []*Stamp{o.RolledBack, o.Deployed} {
+		if s != nil && s.Node != "" {
+			return s.Node
+		}
+	}
+	return ""
 }
 
 // String continues "the system was".
@@ -163,6 +175,7 @@ func parseStamp(text string) *Stamp {
 		return nil
 	}
 	s.Deployer = Deployer{PlainName(s.User), PlainName(s.Machine), PlainName(s.Author)}
+	s.Node = PlainName(s.Node)
 	s.Left = slices.DeleteFunc(s.Left, func(system string) bool { return !plain.MatchString(system) })
 	if !s.Revision.Valid() {
 		s.Revision = nil

@@ -1,0 +1,68 @@
+package verdict
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
+)
+
+// Claim is a sign that a host is the machine of another node than the one whose address has led to it.
+type Claim struct {
+	// Node is that other node, and Reason the sign.
+	Node, Reason string
+	// byName says that nothing but the host name of the running system points to the node.
+	byName bool
+}
+
+// unnamedHost is the default of networking.hostName. Images have it, whatever nodes a map has.
+const unnamedHost = "nixos"
+
+// ClaimOn returns the claim of another node on a host; nil if there is none, or if the host also shows a sign of the
+// node itself. systems has all nodes of the map, each with its toplevel if that is known.
+func ClaimOn(h host.Host, node string, systems map[string]storepath.Path) *Claim {
+	has := func(name string) bool {
+		system := systems[name].String()
+		return system != "" && (system == h.BaseOf(h.Running) || system == h.Running || system == h.Profile)
+	}
+	other := func(name string) bool {
+		_, known := systems[name]
+		return known && name != node
+	}
+	if has(node) || slices.ContainsFunc(h.Origins, func(o host.Origin) bool { return o.Node() == node }) {
+		return nil
+	}
+	for _, o := range h.Origins {
+		if other(o.Node()) {
+			return &Claim{Node: o.Node(), Reason: "this is the host of node " + o.Node() + ": " + h.Story(o)}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(systems)) {
+		if has(name) {
+			return &Claim{Node: name, Reason: "the host has the system of node " + name}
+		}
+	}
+	if name := h.SystemHostName; other(name) && name != unnamedHost {
+		return &Claim{Node: name, Reason: "the host's system has the host name of node " + name, byName: true}
+	}
+	return nil
+}
+
+// Holds reports whether the claim stands, given the toplevels of the node and of the claiming one; a zero path is one
+// that did not evaluate. Nodes that share a system may share a machine, and a name can't tell equally named systems apart.
+func (c Claim) Holds(ours, theirs storepath.Path) bool {
+	if ours.IsZero() || theirs.IsZero() {
+		return true
+	}
+	return ours != theirs && (!c.byName || ours.Name() != theirs.Name())
+}
+
+// Renaming warns that a system gives a host another name; empty if it doesn't.
+func Renaming(h host.Host, wanted string) string {
+	if now := cmp.Or(h.SystemHostName, h.HostName); wanted != "" && now != "" && wanted != now {
+		return "the host name changes from " + host.PlainName(now) + " to " + host.PlainName(wanted)
+	}
+	return ""
+}

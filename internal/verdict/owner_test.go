@@ -1,0 +1,73 @@
+package verdict
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
+)
+
+func systemNamed(hash, name string) storepath.Path {
+	return storepath.MustParse("/nix/store/" + strings.Repeat(hash, 32) + "-nixos-system-" + name + "-26.05")
+}
+
+func TestClaimOn(t *testing.T) {
+	db, web, old := systemNamed("a", "db"), systemNamed("b", "web"), systemNamed("c", "old").String()
+	systems := map[string]storepath.Path{"db": db, "web": web, "mail": {}, "nixos": {}}
+	deployedAs := func(node string) host.Origin { return host.Origin{System: old, Deployed: &host.Stamp{Node: node}} }
+	restoredAs := func(node string, o host.Origin) host.Origin {
+		o.RolledBack = &host.Stamp{Node: node}
+		return o
+	}
+	for _, c := range []struct {
+		name, running, hostName string
+		origins                 []host.Origin
+		want                    string
+	}{
+		{name: "a fresh image", running: old, hostName: "nixos"},
+		{name: "a name of no node", running: old, hostName: "old"},
+		{name: "its own stamp", running: old, hostName: "web", origins: []host.Origin{deployedAs("db")}},
+		{name: "a stamp of a node that has left the map", running: old, origins: []host.Origin{deployedAs("gone")}},
+		{name: "a stamp without a node", running: old, origins: []host.Origin{deployedAs("")}},
+		{name: "another's stamp on its own system", running: db.String(), origins: []host.Origin{deployedAs("web")}},
+		{name: "its own rollback to another's system", running: old, origins: []host.Origin{restoredAs("db", deployedAs("web"))}},
+		{name: "its own next boot", running: old, origins: []host.Origin{deployedAs("web"), deployedAs("db")}},
+		{name: "another's stamp", running: old, origins: []host.Origin{deployedAs("web")}, want: "web"},
+		{name: "the stamp of a node that is not selected", running: old, origins: []host.Origin{deployedAs("mail")}, want: "mail"},
+		{name: "another's rollback", running: old, origins: []host.Origin{restoredAs("web", deployedAs("db"))}, want: "web"},
+		{name: "another's system", running: web.String(), want: "web"},
+		{name: "another's name", running: old, hostName: "mail", want: "mail"},
+	} {
+		h := host.Host{SystemHostName: c.hostName}
+		h.Running, h.Profile, h.Origins = c.running, c.running, c.origins
+		got := ""
+		if claim := ClaimOn(h, "db", systems); claim != nil {
+			got = claim.Node
+		}
+		if got != c.want {
+			t.Errorf("%s: claimed by %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+func TestClaimHolds(t *testing.T) {
+	web, twin, db := systemNamed("a", "web"), systemNamed("b", "web"), systemNamed("c", "db")
+	for _, c := range []struct {
+		name         string
+		byName       bool
+		ours, theirs storepath.Path
+		want         bool
+	}{
+		{"one system", false, web, web, false},
+		{"two systems", false, db, web, true},
+		{"a stamp tells twins apart", false, twin, web, true},
+		{"a name doesn't", true, twin, web, false},
+		{"two names", true, db, web, true},
+		{"neither evaluates", false, storepath.Path{}, storepath.Path{}, true},
+	} {
+		if got := (Claim{byName: c.byName}).Holds(c.ours, c.theirs); got != c.want {
+			t.Errorf("%s: holds is %v", c.name, got)
+		}
+	}
+}
