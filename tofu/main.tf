@@ -1,4 +1,4 @@
-# One NixOS host, brought to a system by deploy-ssh: docs/opentofu.md is the guide.
+# One NixOS host, brought to a system by deploy-ssh: docs/automation.md is the guide.
 
 locals {
   # The node's entry. A field that is null is left out and inherits: from the operator's own

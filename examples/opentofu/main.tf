@@ -1,4 +1,4 @@
-# Hosts that are deployed by OpenTofu, one deploy-ssh each: docs/opentofu.md.
+# Hosts that are deployed by OpenTofu, one deploy-ssh each: docs/automation.md.
 
 variable "toplevels" {
   description = "The store path of each node's system, by the node's name; see toplevels.sh."

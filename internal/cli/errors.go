@@ -116,7 +116,7 @@ var guessedVerbs = map[string]string{
 	"nodes": listsNodes, "list": listsNodes, "ls": listsNodes,
 	"diff": "write deploy-ssh plan", "log": "write deploy-ssh report", "logs": "write deploy-ssh report", "keys": "write deploy-ssh secrets",
 	"reboot": "write deploy-ssh apply --on NODE --reboot --force, which also deploys", "gc": "write deploy-ssh exec --on NODE --root -- nix-store --gc",
-	"init": "write nix flake init -t github:deploy-ssh/deploy-ssh", "ssh": "write deploy-ssh exec --on NODE -- COMMAND",
+	"init": "write nix flake init -t SOURCE, with the checkout or git URL of deploy-ssh", "ssh": "write deploy-ssh exec --on NODE -- COMMAND",
 }
 
 // flagError explains an error about flags. For an unknown flag it names the nearest one, or

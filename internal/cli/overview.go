@@ -38,9 +38,9 @@ func withoutVerb(cmd *cobra.Command, args []string) error {
 
 const firstSteps = `deploy-ssh updates NixOS hosts over SSH. There is no flake in this folder.
 
-  nix flake init -t github:deploy-ssh/deploy-ssh   start one
-  deploy-ssh plan FLAKE                            see what another would change
-  deploy-ssh --help                                list all commands
+  nix flake init -t SOURCE   start one; SOURCE is deploy-ssh's checkout or URL
+  deploy-ssh plan FLAKE      see what another would change
+  deploy-ssh --help          list all commands
 `
 
 // overview shows the nodes of the flake in the working directory, and the commands that come next.
@@ -53,7 +53,7 @@ func overview(ctx context.Context, p Process) error {
 	if _, err := os.Stat(filepath.Join(flakeRoot(real(dir)), "flake.nix")); err != nil {
 		text := firstSteps
 		if _, err := os.Stat(p.path("hive.nix")); err == nil {
-			text += "\nTo move hive.nix from colmena, see\n  " + peers.Colmena.Guide() + "\n"
+			text += "\nTo move hive.nix from colmena, see deploy-ssh's manual:\n  " + peers.Colmena.Guide() + "\n"
 		}
 		_, err := io.WriteString(p.Stdout, text)
 		return err

@@ -1,5 +1,5 @@
 // Package docs generates documentation from the program: man pages and the reference from the
-// commands and tables, and the tables of the migration guides from package peers.
+// commands and tables, and the tables of the migration guide from package peers.
 //
 // The generated files are committed, so that people can read them in the repository. A test
 // checks that they are up to date.
@@ -33,15 +33,10 @@ var Owned = []string{"docs/man/*.1", "docs/reference/*.md"}
 func Generate(project fs.FS) (map[string]string, error) {
 	root := cli.Root()
 	files := map[string]string{
-		"docs/man/" + Name + ".1":       overview(root),
-		"docs/reference/commands.md":    commands(root),
-		"docs/reference/environment.md": environment(),
-		"docs/reference/exit-codes.md":  exitCodes(),
-		"docs/reference/verdicts.md":    verdicts(),
-		"docs/reference/facts.md":       facts(),
-		"docs/reference/node-map.md":    nodeMap(),
-		"docs/reference/other-tools.md": otherTools(),
-		"docs/reference/ssh-refused.md": refusedOptions(),
+		"docs/man/" + Name + ".1":    overview(root),
+		"docs/reference/commands.md": commands(root) + environment(),
+		"docs/reference/verdicts.md": verdicts() + exitCodes(),
+		"docs/reference/node-map.md": nodeMap() + refusedOptions() + facts(),
 	}
 	stream, err := records(project)
 	if err != nil {

@@ -66,8 +66,8 @@ func TestManPagesAreClean(t *testing.T) {
 func TestFill(t *testing.T) {
 	for _, tt := range []struct{ text, want, err string }{
 		{"nothing\n", "nothing\n", ""},
-		{begin + "colmena verbs -->\nold\n" + end + "after\n", begin + "colmena verbs -->\n" + parts["colmena verbs"]() + end + "after\n", ""},
-		{begin + "colmena verbs -->\nold\n", "", "has no end"},
+		{begin + "other tools -->\nold\n" + end + "after\n", begin + "other tools -->\n" + parts["other tools"]() + end + "after\n", ""},
+		{begin + "other tools -->\nold\n", "", "has no end"},
 		{begin + "colmena nouns -->\n" + end, "", "no part"},
 	} {
 		got, err := fill(tt.text)

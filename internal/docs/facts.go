@@ -7,35 +7,33 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/question/builtin"
 )
 
-const factsIntro = notice + `# Facts
+const factsIntro = `
+## Built-in facts
 
-` + "`deploy-ssh facts .#nodes` shows what these facts are on your hosts, and a check of a [step](../steps.md) can require it:" + `
+A check of a [step](../steps.md#facts) can require these. A field that doesn't apply is missing, such as the home of a user who doesn't exist.
 
-` + "```nix" + `
-check = { fact = "disk"; args.path = "/var"; matches.properties.usedPercent.maximum = 90; };
-` + "```" + `
-
-Each answer has the fields in the table. A field that doesn't apply is missing, such as the home of a user who doesn't exist.
 `
 
 // facts makes the reference of the built-in facts.
 func facts() string {
-	var b strings.Builder
-	b.WriteString(factsIntro)
+	var rows [][]string
 	for _, fact := range builtin.Facts {
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n", fact.Name, plain(sentence(fact.Text)))
+		var args, fields []string
 		for _, arg := range fact.Args {
-			byDefault := ""
+			text := code(arg.Name) + ": " + plain(arg.Text)
 			if arg.Default != "" {
-				byDefault = "; without it, " + code(arg.Default)
+				text += "; without it, " + code(arg.Default)
 			}
-			fmt.Fprintf(&b, "\nArgument %s: %s%s.\n", code(arg.Name), plain(arg.Text), byDefault)
+			args = append(args, text)
 		}
-		var rows [][]string
 		for _, field := range fact.Fields {
-			rows = append(rows, []string{code(field.Name), string(field.Kind), plain(field.Text)})
+			text := fmt.Sprintf("%s (%s)", code(field.Name), field.Kind)
+			if field.Text != "" {
+				text += ": " + plain(field.Text)
+			}
+			fields = append(fields, text)
 		}
-		b.WriteString("\n" + table([]string{"field", "value", ""}, rows))
+		rows = append(rows, []string{code(fact.Name) + ": " + plain(fact.Text), strings.Join(args, "<br>"), strings.Join(fields, "<br>")})
 	}
-	return b.String()
+	return factsIntro + table([]string{"fact", "arguments", "fields"}, rows)
 }

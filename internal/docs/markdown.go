@@ -81,43 +81,79 @@ func sentence(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:] + "."
 }
 
+// commands describes each verb. A flag that several verbs have with one meaning stands once.
 func commands(root *cobra.Command) string {
 	var b strings.Builder
-	b.WriteString(notice + "# Commands\n\nWithout a verb, deploy-ssh runs `apply`. Arguments after `--` are for Nix.\n\n")
+	b.WriteString(notice + "# Commands\n\nWith a flake and no verb, deploy-ssh runs `apply`. Arguments after `--` are for Nix. " +
+		"The [flags](#flags) and [variables](#environment) follow the verbs.\n")
 	for _, cmd := range verbs(root) {
-		fmt.Fprintf(&b, "- [`%s`](#%s): %s\n", cmd.CommandPath(), page(cmd), plain(cmd.Short))
-	}
-	for _, cmd := range verbs(root) {
-		fmt.Fprintf(&b, "\n<a id=%q></a>\n\n## %s\n\n%s.\n\n```\n%s\n```\n", page(cmd), cmd.CommandPath(), plain(cmd.Short), cmd.UseLine())
+		fmt.Fprintf(&b, "\n## %s\n\n%s: %s.\n", verb(cmd), code(cmd.UseLine()), plain(cmd.Short))
 		if cmd.Long != "" {
 			fmt.Fprintf(&b, "\n%s\n", prose(cmd.Long))
 		}
 		if cmd.Example != "" {
 			fmt.Fprintf(&b, "\n```console\n%s```\n", examples(cmd, "$ "))
 		}
-		groups := cli.FlagGroups(cmd.LocalFlags())
-		for _, group := range groups {
+		if groups := cli.FlagGroups(cmd.LocalFlags()); len(groups) == 1 {
 			var rows [][]string
-			for _, f := range visible(group.Flags) {
-				meaning := plain(f.meaning)
-				if f.byDefault != "" {
-					meaning += " (default " + code(f.byDefault) + ")"
-				}
-				rows = append(rows, []string{code(f.spelling()), meaning})
+			for _, f := range visible(groups[0].Flags) {
+				rows = append(rows, []string{code(f.spelling()), f.explained()})
 			}
 			if len(rows) > 0 {
-				title := "flag"
-				if len(groups) > 1 {
-					title = strings.ToLower(group.Title)
-				}
-				b.WriteString("\n" + table([]string{title, ""}, rows))
+				b.WriteString("\n" + table([]string{"flag", ""}, rows))
 			}
 		}
-		if cli.ContactsHosts(cmd) {
-			b.WriteString("\nSee the [exit codes](exit-codes.md).\n")
+	}
+	return b.String() + sharedFlags(root)
+}
+
+// verb is a command's name without that of the program.
+func verb(cmd *cobra.Command) string { return strings.TrimPrefix(cmd.CommandPath(), Name+" ") }
+
+// sharedFlags lists the flags of the verbs that read a node map, by group, each with its verbs.
+func sharedFlags(root *cobra.Command) string {
+	var titles, all []string
+	flags, takers := map[string][]flag{}, map[flag][]string{}
+	for _, cmd := range verbs(root) {
+		groups := cli.FlagGroups(cmd.LocalFlags())
+		if len(groups) == 1 {
+			continue
+		}
+		all = append(all, verb(cmd))
+		for _, group := range groups {
+			for _, f := range visible(group.Flags) {
+				if flags[group.Title] == nil {
+					titles = append(titles, group.Title)
+				}
+				if takers[f] == nil {
+					flags[group.Title] = append(flags[group.Title], f)
+				}
+				takers[f] = append(takers[f], verb(cmd))
+			}
 		}
 	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n## Flags\n\n*All* means %s.\n", strings.Join(all, ", "))
+	for _, title := range titles {
+		var rows [][]string
+		for _, f := range flags[title] {
+			rows = append(rows, []string{code(f.spelling()), f.explained(), among(all, takers[f])})
+		}
+		fmt.Fprintf(&b, "\n### %s\n\n%s", title, table([]string{"flag", "", "verbs"}, rows))
+	}
 	return b.String()
+}
+
+// among names some of all verbs, in the shorter way.
+func among(all, some []string) string {
+	others := slices.DeleteFunc(slices.Clone(all), func(v string) bool { return slices.Contains(some, v) })
+	switch {
+	case len(others) == 0:
+		return "all"
+	case len(others) < len(some):
+		return "all but " + strings.Join(others, ", ")
+	}
+	return strings.Join(some, ", ")
 }
 
 // examples lists a command's examples, each after a prefix and followed by its explanation.
@@ -162,6 +198,14 @@ func (f flag) spelling() string {
 	return text
 }
 
+// explained is the meaning and the default, in Markdown.
+func (f flag) explained() string {
+	if f.byDefault == "" {
+		return plain(f.meaning)
+	}
+	return plain(f.meaning) + " (default " + code(f.byDefault) + ")"
+}
+
 // visible returns the flags of a set without --help, which every command has.
 func visible(set *pflag.FlagSet) []flag {
 	var flags []flag
@@ -194,7 +238,8 @@ func environment() string {
 	for _, k := range settings.Keys {
 		rows = append(rows, []string{code(k.Name + "=" + k.Value), plain(k.Meaning)})
 	}
-	return notice + `# Environment variables
+	return `
+## Environment
 
 deploy-ssh reads these variables. Any other variable that begins with ` + "`DEPLOY_SSH_`" + ` is an error,
 which names the nearest one. An empty variable counts as unset.
@@ -204,7 +249,7 @@ which names the nearest one. An empty variable counts as unset.
 ` + "`DEPLOY_SSH_NODES`" + ` overrides the map field by field: its ` + "`defaults`" + ` those of the map, and each node
 the node of that name. Its form is the [environment map](node-map.md#environment-map).
 ` + "`DEPLOY_SSH_OVERLAY`" + ` overrides that in the same way. It is for programs that call deploy-ssh, such as
-the [OpenTofu module](../opentofu.md): the operator's own map, with its pinned host keys, still applies.
+the [OpenTofu module](../automation.md#opentofu): the operator's own map, with its pinned host keys, still applies.
 ` + "`deploy-ssh explain`" + ` shows where each setting comes from.
 
 ` + "`NO_COLOR`, `TERM`, `CI`, `GITHUB_ACTIONS`, `GITLAB_CI`, `TF_BUILD` and `TEAMCITY_VERSION`" + ` decide [what you see](../deploying.md#what-you-see).
@@ -216,21 +261,19 @@ func exitCodes() string {
 	for _, e := range verdict.Exits() {
 		rows = append(rows, []string{fmt.Sprint(e.Code), sentence(e.Meaning)})
 	}
-	return notice + `# Exit codes
+	return `
+## Exit codes
 
 ` + table([]string{"code", ""}, rows) + `
 An interrupted run always exits with 130. Otherwise a failed node (1) outweighs one whose result
-is unknown (3), which outweighs one that is ` + "[`degraded`](verdicts.md)" + ` (4). A node that was not
+is unknown (3), which outweighs one that is ` + "`degraded`" + ` (4). A node that was not
 started counts as failed.
-
-After exit code 2 no host has changed: deploy-ssh checks the command line, the environment, the
-node map and every node's settings before it connects to the first host.
 `
 }
 
 func verdicts() string {
 	var b strings.Builder
-	b.WriteString(notice + `# Verdicts
+	b.WriteString(notice + `# Verdicts and exit codes
 
 Each node ends with one verdict. deploy-ssh reads it from the host (the recorded result of the
 switch, the links, the units, the boot entry), never from the exit status of ssh alone.
@@ -254,8 +297,7 @@ switch, the links, the units, the boot entry), never from the exit status of ssh
 		fmt.Fprintf(&b, "## %s\n\n%s\n", group.title, table([]string{"verdict", "meaning", "host changed", "what to do"}, rows))
 	}
 	b.WriteString("*Host changed* says whether the host runs or boots something else; copied store paths don't count.\n" +
-		"A result says `maybe` instead of `no` if a step has acted and is not undone, or if a new secret stays.\n" +
-		"[Exit codes](exit-codes.md) explains how the verdicts decide the program's exit code.\n")
+		"A result says `maybe` instead of `no` if a step has acted and is not undone, or if a new secret stays.\n")
 	return b.String()
 }
 
@@ -266,7 +308,8 @@ func refusedOptions() string {
 		rows = append(rows, []string{code(keyword), plain(reason)})
 	}
 	slices.SortFunc(rows, func(a, b []string) int { return strings.Compare(a[0], b[0]) })
-	return notice + `# Options of ssh that are refused
+	return `
+## Refused options of ssh
 
 ` + "`ssh.options`" + ` accepts every keyword of ssh_config(5) except these, regardless of case:
 

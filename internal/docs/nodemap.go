@@ -2,7 +2,6 @@ package docs
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -44,7 +43,6 @@ func (o *object) UnmarshalJSON(data []byte) error {
 type shape struct {
 	Title       string `json:"title"`
 	Description string `json:"description"`
-	Pattern     string `json:"pattern"`
 	Ref         string `json:"$ref"`
 	Type        any    `json:"type"`
 	ReadOnly    bool   `json:"readOnly"`
@@ -98,28 +96,14 @@ const nodeMapIntro = notice + `# The node map
   defaults.ssh = { user = "deploy"; key = "/home/ann/.ssh/deploy"; };
   defaults.elevate = "sudo";
   nodes = [
-    {
-      name = "db";
-      host = "10.0.0.2";
-      toplevel = self.nixosConfigurations.db;
-      tags = [ "eu" "data" ];
-      ssh.hostKey = builtins.readFile ./db.pub;
-      expect.hostName = "db";
-    }
-    {
-      name = "web";
-      host = "web.example.org";
-      toplevel = self.nixosConfigurations.web;
-      tags = [ "eu" ];
-      ssh.options = [ "Port=2222" "ProxyJump=gw.example.org" ];
-      ignoreUnits = [ "backup-*" ];
-    }
+    { name = "db"; host = "10.0.0.2"; toplevel = self.nixosConfigurations.db; ssh.hostKey = builtins.readFile ./db.pub; }
+    { name = "web"; toplevel = self.nixosConfigurations.web; tags = [ "eu" ]; ignoreUnits = [ "backup-*" ]; }
   ];
 }
 ` + "```" + `
 
 A node's entry overrides ` + "`defaults`" + `, which override the built-in values.
-` + "[`DEPLOY_SSH_NODES`](environment.md)" + ` overrides all of them. A field that is absent, null or empty
+` + "[`DEPLOY_SSH_NODES`](commands.md#environment)" + ` overrides all of them. A field that is absent, null or empty
 overrides nothing. An unknown field is an error that names the nearest one. ` + "`deploy-ssh schema`" + ` prints
 the JSON Schema of the map, and ` + "`deploy-ssh explain`" + ` each value with its origin.
 `
@@ -139,8 +123,7 @@ func nodeMap() string {
 	section("The map", "contract", "")
 	fmt.Fprintf(&b, "\n## defaults\n\n%s", fieldTable(defs, readShape(defs["contract"].Properties.values["defaults"]).Properties))
 	section("A node", "node", "In an attribute set, a node may also be a NixOS configuration itself.")
-	section("ssh of a node", "entry", "")
-	section("ssh of defaults", "shared", "Each node has its own host key, so `defaults` can't have one.")
+	section("ssh", "entry", "`defaults` takes these, too, except `host` and `hostKey`.")
 	section("A stage", "stage", "One program of `elevate`. [Becoming root](../becoming-root.md) explains them.")
 	section("A step during a reboot", "rebootStep", "The deployer repeats it until it succeeds or the host is back. See [reboots](../reboots.md).")
 	section("A password", "password", "It has one of these fields.")
@@ -151,30 +134,31 @@ func nodeMap() string {
 	section("A check", "check", "It asks one thing: `run`, `unit`, `port`, `url` or `fact`.")
 	section("put", "put", "")
 	section("get", "get", "")
-	section("A fact", "fact", "A command of your own that reads something from a host and changes nothing there. The built-in facts need no entry: see [facts](facts.md).")
+	section("A fact", "fact", "A command of your own that reads something from a host and changes nothing there. The built-in facts need no entry: see [facts](#built-in-facts).")
 	section("A secret", "secret", "A file in `/run/deploy-ssh-secrets` on the host. It has one of `age`, `command`, `file` and `secret`.")
-	section("A secret in a text", "source", "Wherever a text may have secrets, and in configurations of modules.")
+	b.WriteString("\nA secret in a text, or in the configuration of a module, is a set with only one of the first four.\n")
 	b.WriteString(aModule)
-	section("Environment map", "environment", "The value of `DEPLOY_SSH_NODES`, as JSON: the fields of `ssh` without `ssh` around them, and `elevate`.")
-	section("Environment defaults", "environmentDefaults", "")
-	section("Environment entry", "environmentEntry", "")
+	b.WriteString(environmentMap)
 
-	b.WriteString("\n## Values\n")
+	var rows [][]string
 	for _, name := range names {
-		def := defs[name]
-		if def.Properties.keys != nil || def.Items != nil || def.Description == "" || name == "text" || name == "oneSource" || entriesOf[name] != "" {
-			continue
-		}
-		fmt.Fprintf(&b, "\n### %s\n\n%s\n", name, plain(sentence(def.Description)))
-		if name == "option" {
-			b.WriteString("\ndeploy-ssh refuses some keywords: see [refused options](ssh-refused.md).\n")
-		}
-		if p := def.Pattern; p != "" && len(p) < 80 && !strings.ContainsFunc(p, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-			fmt.Fprintf(&b, "\n```\n%s\n```\n", p)
+		if def := defs[name]; strings.Contains(b.String(), valueLink(name)) {
+			rows = append(rows, []string{name, plain(sentence(def.Description))})
 		}
 	}
-	return b.String()
+	return b.String() + "\n## Values\n\n" + table([]string{"value", ""}, rows)
 }
+
+// valueLink leads to the description of a kind of value.
+func valueLink(name string) string { return "[" + name + "](#values)" }
+
+const environmentMap = `
+## Environment map
+
+` + "`DEPLOY_SSH_NODES` and `DEPLOY_SSH_OVERLAY` are JSON with `defaults` and `nodes` by name. Each entry has the fields of\n" +
+	"[`ssh`](#ssh), and `elevate` among them:\n\n```json" + `
+{"defaults": {"user": "deploy", "elevate": "sudo"}, "nodes": {"web": {"host": "10.0.0.9", "options": ["Port=2222"]}}}
+` + "```\n"
 
 // aModule is about what people write. The schema has what Nix makes of it.
 const aModule = `
@@ -203,10 +187,9 @@ Steps, facts and secrets with a configuration. ` + "`deploy-ssh.lib.mkModule { â
 
 // places has the sections of the entries that are objects.
 var places = map[string]string{
-	"entry": "ssh-of-a-node", "shared": "ssh-of-defaults", "expect": "expect", "deploy": "deploy", "rollout": "rollout", "node": "a-node", "environment": "environment-map",
-	"environmentDefaults": "environment-defaults", "environmentEntry": "environment-entry",
+	"entry": "ssh", "shared": "ssh", "expect": "expect", "deploy": "deploy", "rollout": "rollout", "node": "a-node",
 	"step": "a-step", "rebootStep": "a-step-during-a-reboot", "check": "a-check", "put": "put", "get": "get", "fact": "a-fact", "password": "a-password",
-	"secret": "a-secret", "source": "a-secret-in-a-text", "module": "a-module",
+	"secret": "a-secret", "source": "a-secret", "module": "a-module",
 }
 
 // entriesOf has what the entries of sets by name are.
@@ -236,7 +219,7 @@ func kindOf(defs map[string]shape, name string, s shape) string {
 	case isObject:
 		return fmt.Sprintf("[set](#%s)", place)
 	case ref != "":
-		return fmt.Sprintf("[%s](#%s)", ref, strings.ToLower(ref))
+		return valueLink(ref)
 	case s.Items != nil && s.Items.refers() == "node":
 		return "[nodes](#a-node)"
 	case s.Items != nil:
@@ -244,7 +227,10 @@ func kindOf(defs map[string]shape, name string, s shape) string {
 		if item == "text" { // nobody has to read more about it
 			return "list of texts"
 		}
-		return fmt.Sprintf("list of [%s](#%s)", item, cmp.Or(places[item], strings.ToLower(item)))
+		if places[item] == "" {
+			return "list of " + valueLink(item)
+		}
+		return fmt.Sprintf("list of [%s](#%s)", item, places[item])
 	case name == "defaults":
 		return "[set](#defaults)"
 	case name == "toplevel":

@@ -128,7 +128,5 @@ type Output struct {
 // Outputs are those of the tools that have a guide.
 var Outputs = []Output{{DeployRS, "deploy.nodes"}, {Colmena, "colmena"}, {Colmena, "colmenaHive"}}
 
-// Guide is the address of the guide for a tool's users.
-func (t Tool) Guide() string {
-	return "https://github.com/deploy-ssh/deploy-ssh/blob/main/docs/from-" + string(t) + ".md"
-}
+// Guide is the place in the manual for a tool's users.
+func (t Tool) Guide() string { return "docs/migrating.md#from-" + string(t) }

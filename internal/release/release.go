@@ -14,6 +14,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -103,7 +104,15 @@ func (d Dist) Make(ctx context.Context) (string, error) {
 // shared returns the files that every archive has.
 func (d Dist) shared(ctx context.Context) ([]File, error) {
 	var files []File
-	for _, name := range []string{"LICENSE", "README.md", "CHANGELOG.md"} {
+	names := []string{"LICENSE", "README.md", "CHANGELOG.md"}
+	for _, pattern := range []string{"docs/*.md", "docs/reference/*.md"} {
+		pages, err := fs.Glob(os.DirFS(d.Source), pattern)
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, pages...)
+	}
+	for _, name := range names {
 		data, err := os.ReadFile(filepath.Join(d.Source, name))
 		if err != nil {
 			return nil, err

@@ -189,7 +189,7 @@ func TestDist(t *testing.T) {
 	if said, err := exec.CommandContext(t.Context(), "tar", "-xzf", filepath.Join(out, name+".tar.gz"), "-C", out).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v\n%s", err, said)
 	}
-	for _, file := range []string{"LICENSE", "README.md", "CHANGELOG.md", "share/man/man1/deploy-ssh.1", "share/man/man1/deploy-ssh-apply.1",
+	for _, file := range []string{"LICENSE", "README.md", "CHANGELOG.md", "docs/migrating.md", "docs/reference/node-map.md", "share/man/man1/deploy-ssh.1", "share/man/man1/deploy-ssh-apply.1",
 		"share/bash-completion/completions/deploy-ssh", "share/zsh/site-functions/_deploy-ssh", "share/fish/vendor_completions.d/deploy-ssh.fish"} {
 		if info, err := os.Stat(filepath.Join(out, name, file)); err != nil || info.Size() == 0 {
 			t.Errorf("%s: %v", file, err)

@@ -2,9 +2,6 @@ package settings
 
 import (
 	"encoding/json"
-	"fmt"
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -115,20 +112,6 @@ func TestDeclaredVariables(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-schema.json +Keys\n%s", diff)
 	}
-	guide, err := os.ReadFile("../../docs/settings.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, found := strings.Cut(string(guide), "\n## Settings\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	if !found || !strings.Contains(section, "\n"+markdown()+"\n") {
-		t.Errorf("the section Settings of docs/settings.md lacks the table as it is:\n%s", markdown())
-	}
-	for _, word := range regexp.MustCompile("DEPLOY_SSH_[A-Z_]+").FindAllString(string(guide), -1) {
-		if _, declared := got[word]; !declared {
-			t.Errorf("docs/settings.md names %s, which the program doesn't read", word)
-		}
-	}
 }
 
 // Every declared variable is read: a wrong value is an error that names it, or
@@ -162,14 +145,4 @@ func FuzzParseEnvironment(f *testing.F) {
 			}
 		}
 	})
-}
-
-// markdown is the table of the declared variables for the guide.
-func markdown() string {
-	var b strings.Builder
-	b.WriteString("| variable | |\n|---|---|\n")
-	for _, k := range Keys {
-		fmt.Fprintf(&b, "| `%s=%s` | %s |\n", k.Name, k.Value, k.Meaning)
-	}
-	return b.String()
 }

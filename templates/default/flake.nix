@@ -3,7 +3,7 @@
 
   inputs = {
     nixpkgs.url = "github:NixOS/nixpkgs/nixos-26.05";
-    deploy-ssh.url = "github:deploy-ssh/deploy-ssh";
+    deploy-ssh.url = "git+file:///path/to/deploy-ssh"; # your checkout, or its git URL
     deploy-ssh.inputs.nixpkgs.follows = "nixpkgs";
   };
 

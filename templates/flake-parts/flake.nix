@@ -5,7 +5,7 @@
     nixpkgs.url = "github:NixOS/nixpkgs/nixos-26.05";
     flake-parts.url = "github:hercules-ci/flake-parts";
     flake-parts.inputs.nixpkgs-lib.follows = "nixpkgs";
-    deploy-ssh.url = "github:deploy-ssh/deploy-ssh";
+    deploy-ssh.url = "git+file:///path/to/deploy-ssh"; # your checkout, or its git URL
     deploy-ssh.inputs.nixpkgs.follows = "nixpkgs";
   };
 

@@ -11,7 +11,7 @@
 //
 // A comment `<!-- commands: … -->` at the head of a document says it for all blocks
 // that don't say it themselves, and `<!-- example: examples/nixos -->` which flake
-// those of the rig belong to.
+// the blocks after it belong to.
 package guide
 
 import (
@@ -35,10 +35,8 @@ const (
 
 // Document is a document with its blocks of commands, in order.
 type Document struct {
-	Name string
-	// Example is the folder of the flake that it is about; may be empty.
-	Example string
-	Blocks  []Block
+	Name   string
+	Blocks []Block
 }
 
 // Block is a fenced block of commands.
@@ -48,6 +46,8 @@ type Block struct {
 	Mode Mode
 	// Why is a reason or the name of a test, as the mode has it.
 	Why string
+	// Example is the folder of the flake that it is about; may be empty.
+	Example string
 	// Commands are what a shell is given, one after the other.
 	Commands []string
 }
@@ -66,7 +66,7 @@ func Parse(name, text string) (Document, error) {
 		common = &Block{Mode: Own, Why: test}
 	}
 	var open *Block
-	fence, script, comment := "", false, false
+	fence, example, script, comment := "", "", false, false
 	for i, line := range strings.Split(text, "\n") {
 		at := fmt.Sprintf("%s:%d", name, i+1)
 		trimmed := strings.TrimSpace(line)
@@ -88,7 +88,7 @@ func Parse(name, text string) (Document, error) {
 			language, _, _ := strings.Cut(strings.TrimPrefix(trimmed, "```"), " ")
 			script = language == "sh" || language == "bash"
 			if script || language == "console" {
-				open = &Block{Line: i + 1}
+				open = &Block{Line: i + 1, Example: example}
 				switch {
 				case above != nil:
 					open.Mode, open.Why = above.Mode, above.Why
@@ -100,7 +100,7 @@ func Parse(name, text string) (Document, error) {
 			}
 			above = nil
 		case strings.HasPrefix(trimmed, "<!-- example: "):
-			d.Example = strings.TrimSuffix(strings.TrimPrefix(trimmed, "<!-- example: "), " -->")
+			example = strings.TrimSuffix(strings.TrimPrefix(trimmed, "<!-- example: "), " -->")
 		case directive.MatchString(trimmed):
 			m := directive.FindStringSubmatch(trimmed)
 			found := &Block{Mode: Mode(m[2]), Why: m[3]}
@@ -149,7 +149,7 @@ func (b *Block) add(line string, script bool) {
 }
 
 // Calls returns the arguments of every call of deploy-ssh in a shell command, also
-// as `nix run github:deploy-ssh/deploy-ssh --`.
+// as `nix run …/deploy-ssh --`.
 func Calls(command string) ([][]string, error) {
 	simple, err := split(command)
 	if err != nil {
@@ -157,7 +157,7 @@ func Calls(command string) ([][]string, error) {
 	}
 	var calls [][]string
 	for _, words := range simple {
-		for len(words) > 0 && (assignment.MatchString(words[0]) || words[0] == "sudo" || words[0] == "export") {
+		for len(words) > 0 && (assignment.MatchString(words[0]) || words[0] == "sudo" || words[0] == "time" || words[0] == "export") {
 			words = words[1:]
 		}
 		switch {
@@ -165,7 +165,7 @@ func Calls(command string) ([][]string, error) {
 			calls = append(calls, words[1:])
 		case len(words) > 1 && words[0] == "nix" && words[1] == "run":
 			own := slices.Index(words, "--")
-			if own > 2 && strings.HasPrefix(words[own-1], "github:deploy-ssh/") {
+			if own > 2 && strings.HasSuffix(words[own-1], "deploy-ssh") {
 				calls = append(calls, words[own+1:])
 			}
 		}

@@ -2,6 +2,7 @@ package guide
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cli"
+	"github.com/deploy-ssh/deploy-ssh/internal/peers"
 )
 
 const project = "../.."
@@ -54,7 +56,7 @@ func TestCommandsOfDocuments(t *testing.T) {
 			if b.Mode == Own && !tests[b.Why] {
 				t.Errorf("%s is run by %s, but there is no such test", at, b.Why)
 			}
-			if b.Mode == Rig && d.Example == "" {
+			if b.Mode == Rig && b.Example == "" {
 				t.Errorf("%s is run in the rig, but the document names no example: <!-- example: examples/… -->", at)
 			}
 			for _, command := range b.Commands {
@@ -68,6 +70,42 @@ func TestCommandsOfDocuments(t *testing.T) {
 					}
 				}
 			}
+		}
+	}
+}
+
+// Calls within sentences and tables name only flags and verbs that exist, too.
+func TestCommandsInText(t *testing.T) {
+	inline := regexp.MustCompile("`(deploy-ssh [^`\n]+)`")
+	for name, text := range documents(t) {
+		for _, m := range inline.FindAllStringSubmatch(text, -1) {
+			calls, err := Calls(strings.ReplaceAll(m[1], "FLAKE", "."))
+			for _, args := range calls {
+				err = errors.Join(err, cli.Parse(args))
+			}
+			if err != nil {
+				t.Errorf("%s: %s: %v", name, m[1], err)
+			}
+		}
+	}
+}
+
+// The pages that the program, its comments and its templates name are there.
+func TestPagesThatCodeNames(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), "git", "-C", project, "grep", "-oE", `docs/[a-z/-]+\.md`, "--", ":!*.md").Output()
+	if err != nil {
+		t.Skip("not a Git checkout")
+	}
+	for line := range strings.FieldsSeq(string(out)) {
+		file, page, _ := strings.Cut(line, ":")
+		if _, err := os.Stat(filepath.Join(project, page)); err != nil {
+			t.Errorf("%s names %s, which is not there", file, page)
+		}
+	}
+	for _, other := range peers.Outputs {
+		page, anchor, _ := strings.Cut(other.Tool.Guide(), "#")
+		if !headings(documents(t)[page])[anchor] {
+			t.Errorf("%s leads to no heading", other.Tool.Guide())
 		}
 	}
 }
@@ -95,14 +133,9 @@ func goTests(t *testing.T) map[string]bool {
 	return names
 }
 
-// Commands that need no host are run in the project's folder.
+// Commands that need no host are run in the project's folder. The first one installs the program.
 func TestCommandsInCheckout(t *testing.T) {
 	bin := t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "build", "-C", project, "-trimpath", "-o", bin, "./cmd/deploy-ssh")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
 	ran := 0
 	for name, text := range documents(t) {
 		d, err := Parse(name, text)
@@ -117,7 +150,7 @@ func TestCommandsInCheckout(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 				shell := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", command)
 				shell.Dir = project
-				shell.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
+				shell.Env = append(os.Environ(), "GOBIN="+bin, "PATH="+bin+":"+os.Getenv("PATH"), "CGO_ENABLED=0", "GOFLAGS=-trimpath "+os.Getenv("GOFLAGS"))
 				if out, err := shell.CombinedOutput(); err != nil {
 					t.Errorf("%s:%d: %s: %v\n%s", name, b.Line, command, err, out)
 				}
@@ -135,7 +168,7 @@ func TestCommandsInCheckout(t *testing.T) {
 func TestLinks(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	texts := documents(t)
-	for _, pattern := range []string{"docs/reference/*.md", "ARCHITECTURE.md", "CHANGELOG.md", "tofu/*.md", "examples/*/*.md"} {
+	for _, pattern := range []string{"docs/reference/*.md", "*.md", "*/README.md", "*/*/README.md", "examples/*/*.md"} {
 		paths, err := filepath.Glob(filepath.Join(project, pattern))
 		if err != nil {
 			t.Fatal(err)
@@ -196,9 +229,9 @@ func TestParse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Document{Name: "a.md", Example: "examples/a", Blocks: []Block{
-		{Line: 5, Mode: Rig, Commands: []string{"one \\\n  more", "two"}},
-		{Line: 13, Mode: Unrun, Why: "needs a moon", Commands: []string{"three\nfour"}},
+	want := Document{Name: "a.md", Blocks: []Block{
+		{Line: 5, Mode: Rig, Example: "examples/a", Commands: []string{"one \\\n  more", "two"}},
+		{Line: 13, Mode: Unrun, Why: "needs a moon", Example: "examples/a", Commands: []string{"three\nfour"}},
 	}}
 	if diff := cmp.Diff(want, d); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
@@ -223,11 +256,11 @@ func TestCalls(t *testing.T) {
 		"deploy-ssh .#nodes --on web,@eu   # only these":  {{".#nodes", "--on", "web,@eu"}},
 		"A=1 B='x y' deploy-ssh apply \\\n --json | jq .": {{"apply", "--json"}},
 		`cd x && deploy-ssh "a b" >out; deploy-ssh c`:     {{"a b"}, {"c"}},
-		"echo deploy-ssh": nil,
-		"nix run github:deploy-ssh/deploy-ssh -- .#nodes":      {{".#nodes"}},
-		"nix run --impure github:deploy-ssh/deploy-ssh -- .#n": {{".#n"}},
-		"nix run nixpkgs#hello -- x":                           nil,
-		`deploy-ssh exec .#n -- echo $(a | b) 'c;d'`:           {{"exec", ".#n", "--", "echo", "$(a | b)", "c;d"}},
+		"echo deploy-ssh":                            nil,
+		"nix run ~/deploy-ssh -- .#nodes":            {{".#nodes"}},
+		"nix run --impure ~/deploy-ssh -- .#n":       {{".#n"}},
+		"nix run nixpkgs#hello -- x":                 nil,
+		`deploy-ssh exec .#n -- echo $(a | b) 'c;d'`: {{"exec", ".#n", "--", "echo", "$(a | b)", "c;d"}},
 	} {
 		got, err := Calls(command)
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {

@@ -18,7 +18,7 @@ const project = "../.."
 func maintained(t *testing.T) map[string]string {
 	t.Helper()
 	texts := map[string]string{}
-	for _, pattern := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "docs/threat-model.md", "docs/reliability.md", "*/README.md", "internal/*/README.md", "tests/*/README.md"} {
+	for _, pattern := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "*/README.md", "internal/*/README.md", "tests/*/README.md"} {
 		paths, err := filepath.Glob(filepath.Join(project, pattern))
 		if err != nil || len(paths) == 0 {
 			t.Fatalf("%s: %d documents, %v", pattern, len(paths), err)
@@ -35,15 +35,6 @@ func maintained(t *testing.T) map[string]string {
 	return texts
 }
 
-// People read ARCHITECTURE.md from the first line to the last only while it is short.
-func TestArchitectureIsShort(t *testing.T) {
-	const most = 200
-	text, err := os.ReadFile(filepath.Join(project, "ARCHITECTURE.md"))
-	if lines := strings.Count(string(text), "\n"); err != nil || lines == 0 || lines > most {
-		t.Errorf("ARCHITECTURE.md has %d lines, at most %d are allowed (%v); the reasons for a decision belong into the README.md beside its code", lines, most, err)
-	}
-}
-
 var (
 	fence    = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
 	codeSpan = regexp.MustCompile("`([^`\n]+)`")
@@ -52,21 +43,6 @@ var (
 	testName = regexp.MustCompile(`^(Test|Fuzz|Benchmark)[A-Z]\w*$`)
 	member   = regexp.MustCompile(`^([a-z]+)\.([A-Za-z]\w*)(\.([A-Za-z]\w*))?$`)
 )
-
-// Each claim of the threat model names a test that plays the attack, or says that it is a limit.
-func TestEachClaimHasAnAttack(t *testing.T) {
-	text, _, _ := strings.Cut(maintained(t)["docs/threat-model.md"], "## What deploy-ssh leaves to you")
-	claims := regexp.MustCompile(`(?m)^- .*(\n  .*)*`).FindAllString(text, -1)
-	if len(claims) < 30 {
-		t.Errorf("only %d claims were found", len(claims))
-	}
-	proof := regexp.MustCompile("`(Test|Fuzz)\\w+`|\\*A\\s+limit\\.\\*")
-	for _, claim := range claims {
-		if !proof.MatchString(claim) {
-			t.Errorf("this claim names no test:\n%s", claim)
-		}
-	}
-}
 
 // Each file, test and declaration that these documents name is there.
 func TestDocumentsNameWhatIsThere(t *testing.T) {

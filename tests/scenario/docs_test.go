@@ -89,7 +89,7 @@ func TestDocuments(t *testing.T) {
 			}
 			t.Run(fmt.Sprintf("%s:%d", document.Name, block.Line), func(t *testing.T) {
 				for _, command := range block.Commands {
-					call(t, document.Example, command)
+					call(t, block.Example, command)
 					ran++
 				}
 			})
@@ -101,7 +101,7 @@ func TestDocuments(t *testing.T) {
 	t.Run("newcomer", func(t *testing.T) { newcomer(t, r.Deployer, r.Host("db")) })
 }
 
-// A newcomer starts from the template, edits one line and deploys, without any flag or variable.
+// A newcomer starts from the template, edits two lines and deploys, without any flag or variable.
 func newcomer(t *testing.T, deployer, host *rig.Host) {
 	sh := func(h *rig.Host, script string) string {
 		t.Helper()
@@ -114,7 +114,8 @@ func newcomer(t *testing.T, deployer, host *rig.Host) {
 	const systems = "readlink -f /run/current-system /nix/var/nix/profiles/system"
 	before := sh(host, systems)
 	screen := sh(deployer, `mkdir /root/newcomer && cd /root/newcomer &&
-nix flake init -t github:deploy-ssh/deploy-ssh &&
+nix flake init -t /root/deploy-ssh &&
+sed -i s,/path/to,/root, flake.nix &&
 sed -i s/web.example.org/`+host.Addr+`/ nodes.nix &&
 deploy-ssh apply`)
 	has(t, screen, "switched")

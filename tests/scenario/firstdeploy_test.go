@@ -17,8 +17,8 @@ import (
 // A new user's path: every command and file of docs/first-deploy.md, word for word,
 // on a deployer that has nothing of deploy-ssh, to a host that was never deployed to.
 //
-// What stands in: for github.com, a web server on the deployer, with this repository's
-// own files; for nixpkgs, one whose nixosSystem makes a system of NixOS's shape
+// What stands in: for the checkout, this repository's Nix files; for github.com, a web
+// server on the deployer; for nixpkgs, one whose nixosSystem makes a system of NixOS's shape
 // (testdata/github); for the build of the program, a copy of the one that is tried;
 // for the first system's users, those that the module describes, made by hand. The
 // host's key takes the place of `ssh-ed25519 AAAA…`.
@@ -134,8 +134,8 @@ func blocks(t *testing.T, guide string) []block {
 	return found
 }
 
-// standInForGitHub lets a host find this repository, and a stand-in for nixpkgs, at
-// github.com: a web server of its own that it takes for that and for api.github.com.
+// standInForGitHub gives a host a checkout of this repository in /root/deploy-ssh, and a stand-in for
+// nixpkgs at github.com: a web server of its own that it takes for that and for api.github.com.
 func standInForGitHub(ctx context.Context, h *rig.Host) error {
 	const at = "/root/github"
 	for directory, files := range map[string]fs.FS{
@@ -158,15 +158,11 @@ func standInForGitHub(ctx context.Context, h *rig.Host) error {
 			return err
 		}
 	}
-	var locations strings.Builder
-	// Nix takes one revision for one source, wherever it comes from.
-	for repository, digit := range map[string]string{"deploy-ssh/deploy-ssh": "1", "NixOS/nixpkgs": "2"} {
-		revision := strings.Repeat(digit, 40)
-		_, name, _ := strings.Cut(repository, "/")
-		fmt.Fprintf(&locations, "location /repos/%s/commits/ { return 200 '{\"sha\":\"%s\",\"commit\":{\"tree\":{\"sha\":\"%[2]s\"}}}'; }\n", repository, revision)
-		fmt.Fprintf(&locations, "location = /%s/archive/%s.tar.gz { alias %s/%s.tar.gz; }\n", repository, revision, at, name)
-	}
-	server := fmt.Sprintf("user root; pid %s/pid; events { }\nhttp { access_log %[1]s/log; server { listen 443 ssl; ssl_certificate %[1]s/cert.pem; ssl_certificate_key %[1]s/key.pem;\n%s} }\n", at, locations.String())
+	revision := strings.Repeat("2", 40)
+	locations := fmt.Sprintf(`location /repos/NixOS/nixpkgs/commits/ { return 200 '{"sha":"%s","commit":{"tree":{"sha":"%[1]s"}}}'; }
+location = /NixOS/nixpkgs/archive/%[1]s.tar.gz { alias %s/nixpkgs.tar.gz; }
+`, revision, at)
+	server := fmt.Sprintf("user root; pid %s/pid; events { }\nhttp { access_log %[1]s/log; server { listen 443 ssl; ssl_certificate %[1]s/cert.pem; ssl_certificate_key %[1]s/key.pem;\n%s} }\n", at, locations)
 	if err := h.WriteFile(ctx, at+"/nginx.conf", []byte(server), 0o644); err != nil {
 		return err
 	}
@@ -176,6 +172,7 @@ cat cert.pem >>/etc/ssl/certs/ca-certificates.crt
 echo '127.0.0.1 github.com api.github.com' >>/etc/hosts
 nginx -c `+at+`/nginx.conf
 # The lock file pins the real nixpkgs; this one pins the stand-in.
-nix flake lock path:`+at+`/deploy-ssh && tar czf deploy-ssh.tar.gz deploy-ssh`)
+nix flake lock path:`+at+`/deploy-ssh && mv deploy-ssh /root && cd /root/deploy-ssh &&
+git init -q && git add . && git -c user.name=x -c user.email=x commit -qm x`)
 	return err
 }

@@ -35,7 +35,7 @@ func TestModules(t *testing.T) {
 	in := "cd /root/guide && export EDITOR=/root/editor DEPLOY_SSH_AGE_KEY_FILE=/root/.ssh/id_alice && "
 	w.sh(t, r.Deployer, in+"deploy-ssh secrets edit secrets/pool-token.age && git add secrets")
 	here, there := w.watch(t, r.Deployer, "correct horse"), w.watch(t, web1, "correct horse")
-	for _, name := range []string{"docs/secrets.md", "docs/modules.md"} {
+	for _, name := range []string{"docs/secrets.md", "docs/steps.md"} {
 		text, err := os.ReadFile("../../" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -45,8 +45,11 @@ func TestModules(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, block := range document.Blocks {
+			if block.Why != "TestModules" {
+				continue
+			}
 			for _, command := range block.Commands {
-				if strings.HasPrefix(command, "deploy-ssh secrets .#nodes") { // as after a reboot
+				if command == "deploy-ssh secrets" { // as after a reboot
 					w.sh(t, web1, "umount /run/deploy-ssh-secrets; rm -rf /run/deploy-ssh-secrets")
 				}
 				said := w.sh(t, r.Deployer, in+command+" 2>&1")

@@ -158,11 +158,14 @@ func (w *stepsWorld) guide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.r.Deployer.CopyTree(t.Context(), os.DirFS("../../"+document.Example), "/root/guide"); err != nil {
+	if err := w.r.Deployer.CopyTree(t.Context(), os.DirFS("../../"+document.Blocks[0].Example), "/root/guide"); err != nil {
 		t.Fatal(err)
 	}
 	w.sh(t, w.r.Deployer, "rm /root/guide/toplevels && cp -r "+rigworld.Flake+"/toplevels /root/guide")
 	for _, block := range document.Blocks {
+		if block.Why != "TestSteps" {
+			continue
+		}
 		for _, command := range block.Commands {
 			w.sh(t, w.r.Deployer, `cd /root/guide && export DEPLOY_SSH_NODES='{"nodes":{"web1":{"host":"w1"},"web2":{"host":"w2"},"web3":{"host":"w3"}}}' && `+command)
 		}

@@ -162,7 +162,7 @@ echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann && chmod 440 /etc/sudoers
 }
 
 // contract checks what a front-end reads of a run for one node: each record by its
-// name, in order, and the fields of docs/json.md that it can rely on.
+// name, in order, and the fields of docs/reference/records.md that it can rely on.
 func contract(t *testing.T, o outcome) {
 	t.Helper()
 	var kinds []string

@@ -1,6 +1,6 @@
 // Soak deploys to real hosts again and again, with faults at random moments. An oracle reads each host
 // without the program and compares it with the verdict. A census before and after finds what has leaked.
-// docs/reliability.md has the figures.
+// docs/benchmarks.md has the figures.
 package main
 
 import (

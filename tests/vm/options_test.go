@@ -23,65 +23,30 @@ type option struct {
 	ReadOnly bool
 }
 
-const optionsHead = `# Options for the module system
+const optionsHead = `# The flake's library and modules
 
-<!-- Made from nix/types.nix, nix/target.nix, nix/secrets.nix and nix/flake-module.nix by
+<!-- Made from nix/target.nix, nix/secrets.nix and nix/flake-module.nix by
      go test ./tests/vm -run TestOptionsReference -update -->
 
-Four things are for the module system of nixpkgs: two modules for hosts, a module for
-[flake-parts](https://flake.parts), and option types for those who make a node map with
-modules of their own. All take what the program takes, refuse what it refuses, and have one
-source for both, [nix/schema.json](../nix/schema.json).
-`
+A node map is plain data, and needs none of this. With deploy-ssh [as an input](install.md#with-nix), you also get:
 
-// sections are the parts of the reference, in order. An option whose name begins with
-// one of below is described elsewhere in it.
-var sections = []struct{ key, text, below string }{
-	{"target", `
-## Hosts: ` + "`nixosModules.target`" + `
+` + "| output | |\n|---|---|\n" +
+	"| `packages`, `apps`, `overlays.default` | the program |\n" +
+	"| `lib.mkNodes { inherit (self) nixosConfigurations; }` | a node map of all configurations; it also takes `nodes`, `defaults`, `rollout`, `order`, `combined` and `recipients` |\n" +
+	"| `checks = deploy-ssh.lib.checks self.nodes;` | makes `nix flake check` refuse a map that the program would refuse |\n" +
+	"| `lib.mkModule` | makes a [module](steps.md#modules) of steps, facts and secrets |\n" +
+	"| `lib.types { inherit lib; }` | option types for the [node map](reference/node-map.md): `nodeMap`, and for its parts `node`, `listedNode` (with `name`), `nodeWith` (with a module of yours), `mapDefaults`, `entry`, `shared`, `expect` and `environmentMap` |\n" +
+	"| `templates.default`, `templates.flake-parts` | flakes to [start from](first-deploy.md) |\n"
 
-A login user for deploy-ssh on a host, and what it may do.
-
-The rule for sudo or doas names the one program that deploy-ssh starts as root: ` + "`/bin/sh`" + `, which
-reads its scripts from standard input. **It is not
-less than root:** who may start a shell as root may do everything. What it gives is a user
-of its own, keys that open no terminal and no agent, and nothing
-for anybody else on the host. A narrower rule would be a false promise: a user who may activate
-a system of his choice is root, whatever the programs are called.
-`, "deploy-ssh.target.node."},
-	{"secrets", `
-## Hosts: ` + "`nixosModules.secrets`" + `
-
-Lets services of a host wait for secrets that deploy-ssh places. The node map says in ` + "`secrets`" + ` where they come
-from and who owns them. ` + "`LoadCredential=`" + ` of systemd gives a service its copy of one, whoever owns the file:
-
-` + "```nix" + `
-deploy-ssh.secrets.db-password.neededBy = [ "app.service" ];
-systemd.services.app.serviceConfig.LoadCredential = "password:${config.deploy-ssh.secrets.db-password.path}";
-` + "```" + `
-`, ""},
-	{"parts", `
-## flake-parts: ` + "`flakeModules.default`" + `
-
-The fields of a node are those of [a node](#a-node) below.
-`, "deploy-ssh.nodes."},
-	{"map", `
-## Types: ` + "`lib.types { inherit lib; }`" + `
-
-` + "`nodeMap`" + ` is the type of a whole node map. There are types of its parts, too: ` + "`node`, `listedNode`" + `
-(with ` + "`name`), `nodeWith` (a node with a module of your own), `mapDefaults`, `entry`, `shared`,\n`expect`, `environmentMap`" + ` (` + "`DEPLOY_SSH_NODES`" + `), and of the texts.
-
-### A node map
-`, "nodes."},
-	{"node", `
-### A node
-
-The fields of a step are the same everywhere and stand below ` + "`before`, those of a check below `check`" + `.
-`, ""},
+// sections are the parts of the reference, in order.
+var sections = []struct{ key, text string }{
+	{"target", "\n## Hosts: `nixosModules.target`\n\nMakes [a user for deploys](becoming-root.md#a-user-for-deploys).\n"},
+	{"secrets", "\n## Hosts: `nixosModules.secrets`\n\nLets services [wait for their secrets](secrets.md#after-a-reboot).\n"},
+	{"parts", "\n## flake-parts: `flakeModules.default`\n\nBelow `deploy-ssh`, write the fields of the [node map](reference/node-map.md#the-map): `deploy-ssh.nodes.web.host = \"…\";`. Beside them:\n"},
 }
 
-// sameSteps finds the fields of steps, checks and facts that stand elsewhere in the reference.
-var sameSteps = regexp.MustCompile(`^(.*[.])?(defaults[.](before|after|facts|secrets)|after|when)[.]`)
+// ofTheMap finds the options that are fields of the node map, which has a reference of its own.
+var ofTheMap = regexp.MustCompile(`^deploy-ssh[.](target[.]node[.]|(defaults|nodes|rollout|order|combined|recipients)\b)`)
 
 // The reference is what the modules say, read by Nix.
 func TestOptionsReference(t *testing.T) {
@@ -104,13 +69,16 @@ func TestOptionsReference(t *testing.T) {
 	for _, section := range sections {
 		text.WriteString(section.text)
 		for _, o := range lists[section.key] {
-			if section.below != "" && strings.HasPrefix(o.Name, section.below) || sameSteps.MatchString(o.Name) {
-				continue
+			if !ofTheMap.MatchString(o.Name) {
+				text.WriteString(entry(o))
 			}
+		}
+	}
+	for _, list := range lists {
+		for _, o := range list {
 			if o.Description == "" {
 				t.Errorf("%s has no description", o.Name)
 			}
-			text.WriteString(entry(o))
 		}
 	}
 	const file = "../../docs/options.md"
