@@ -5,6 +5,8 @@
 // its standard input is /dev/null unless the caller gives one,
 // and git and ssh are told to never ask (see [Local]).
 // What needs a person therefore fails at once instead of waiting for ever.
+//
+// Children don't outlive this process, even if it is killed (see [watchdog]).
 package child
 
 import (
@@ -61,6 +63,8 @@ type Command struct {
 	// Sealed keeps from the child the descriptors that this process has inherited. Others get them, because an argument
 	// can be <(…).
 	Sealed bool
+	// EndsWithStreams says that the child ends in order when its streams close. It gets no signal if this process dies.
+	EndsWithStreams bool
 	// Started is called with the child's process id, which is valid until Run returns; nil means
 	// that nobody asks.
 	Started func(pid int)
@@ -144,11 +148,20 @@ var never = []string{
 	"SSH_ASKPASS_REQUIRE=never",
 }
 
+// Process is a child that has started.
+type Process struct{ *exec.Cmd }
+
+// Wait is [exec.Cmd.Wait].
+func (p *Process) Wait() error {
+	defer orphans.forget(p.Process.Pid)
+	return p.Cmd.Wait()
+}
+
 // Start begins a command and returns without waiting for it.
 // The caller must call Wait on the returned command once;
 // when ctx ends first, the child's process group gets SIGTERM and,
 // after [Grace], SIGKILL.
-func (l Local) Start(ctx context.Context, c Command) (*exec.Cmd, error) {
+func (l Local) Start(ctx context.Context, c Command) (*Process, error) {
 	program, err := l.Find(c.Name)
 	if err != nil {
 		return nil, &Error{Subject: c.subject(), ExitCode: -1, Cause: err}
@@ -163,9 +176,9 @@ func (l Local) Start(ctx context.Context, c Command) (*exec.Cmd, error) {
 	cmd.Stdin = c.Stdin
 	cmd.Stdout = c.Stdout
 	cmd.Stderr = c.Stderr
-	cmd.SysProcAttr = sysProcAttr()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if c.Sealed {
-		cmd.ExtraFiles = make([]*os.File, max(lastInherited()-2, 0)) // nil closes one
+		seal(cmd)
 	}
 	cmd.Cancel = func() error {
 		// The whole group: a build tool's own children must hear it too.
@@ -174,17 +187,32 @@ func (l Local) Start(ctx context.Context, c Command) (*exec.Cmd, error) {
 	// WaitDelay also bounds the wait for pipes that a grandchild,
 	// such as a ProxyCommand, has inherited and keeps open.
 	cmd.WaitDelay = Grace
+	orphans.prepare()
 	if err := cmd.Start(); err != nil {
 		return nil, &Error{Subject: c.subject(), ExitCode: -1, Cause: err}
 	}
-	return cmd, nil
+	if !c.EndsWithStreams {
+		orphans.watch(cmd.Process.Pid)
+	}
+	return &Process{cmd}, nil
+}
+
+// seal keeps from a child the descriptors that this process has inherited.
+func seal(cmd *exec.Cmd) {
+	cmd.ExtraFiles = make([]*os.File, max(lastInherited()-2, 0)) // nil closes one
 }
 
 // lastInherited is the highest descriptor that a child would inherit. Go opens its own with O_CLOEXEC.
 func lastInherited() (last int) {
-	open, _ := os.ReadDir("/dev/fd")
-	for _, entry := range open {
-		fd, _ := strconv.Atoi(entry.Name())
+	dir, err := os.Open("/dev/fd")
+	if err != nil {
+		return 0
+	}
+	defer func() { _ = dir.Close() }()
+	// Not ReadDir, because it asks for the type where a folder doesn't tell it, and stops at a descriptor that has none.
+	open, _ := dir.Readdirnames(0)
+	for _, name := range open {
+		fd, _ := strconv.Atoi(name)
 		if flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0); err == nil && flags&unix.FD_CLOEXEC == 0 { // #nosec G115 -- a descriptor
 			last = max(last, fd)
 		}

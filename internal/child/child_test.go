@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -26,7 +27,7 @@ func TestRun(t *testing.T) {
 		{name: "no words", script: "exit 7", err: "sh: exit status 7", code: 7},
 		{name: "killed", script: "kill -KILL $$", err: "sh: signal: killed", code: -1},
 		{name: "nobody is asked", script: `printf '%s %s' "$SSH_ASKPASS" "$GIT_TERMINAL_PROMPT"; cat`, stdout: " 0"},
-		{name: "no terminal", script: "echo x >/dev/tty", err: "/dev/tty", code: 2},
+		{name: "no terminal", script: "(echo x >/dev/tty) || exit 2", err: "/dev/tty", code: 2},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got, err := local.Run(t.Context(), Command{Name: "sh", Args: []string{"-c", tt.script}})
@@ -75,23 +76,28 @@ func TestCancel(t *testing.T) {
 	}
 	text, _ := os.ReadFile(pids)
 	for _, pid := range strings.Fields(string(text)) {
-		n, err := strconv.Atoi(pid)
-		if err != nil {
-			t.Fatal(err)
-		}
-		gone := false
-		for range 100 {
-			// One that only waits to be reaped by the machine's init is gone too.
-			stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", n))
-			if gone = err != nil || strings.Contains(string(stat), ") Z "); gone {
-				break
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
-		if !gone {
-			t.Errorf("process %d is still there", n)
-		}
+		awaitEnd(t, pid)
 	}
+}
+
+// lives reports whether a process runs. One that only waits to be reaped by the machine's init doesn't.
+func lives(pid string) bool {
+	if stat, err := os.ReadFile("/proc/" + pid + "/stat"); err == nil {
+		return !strings.Contains(string(stat), ") Z ")
+	}
+	n, _ := strconv.Atoi(pid)
+	return syscall.Kill(n, 0) == nil
+}
+
+func awaitEnd(t *testing.T, pid string) {
+	t.Helper()
+	for range 1000 {
+		if !lives(pid) {
+			return
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	t.Errorf("process %s is still there", pid)
 }
 
 func TestTail(t *testing.T) {

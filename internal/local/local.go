@@ -62,6 +62,7 @@ func (c Connection) Session(ctx context.Context, s remote.Session) (status int, 
 	ours[0], theirs[0] = theirs[0], ours[0]
 	cmd, err := c.shell.Start(context.WithoutCancel(ctx), child.Command{
 		Name: "/bin/sh", Args: []string{"-c", s.Command}, Stdin: theirs[0], Stdout: theirs[1], Stderr: theirs[2], Sealed: true,
+		EndsWithStreams: true,
 	})
 	if err != nil {
 		return remote.NoStatus, err
