@@ -169,7 +169,7 @@ func (s *Cache) nar(storePath string, size uint64) http.HandlerFunc {
 			send = s.whole
 		}
 		var read int64
-		pack := func(w io.Writer) error { return nar.Write(tally{w, &read, &s.read}, s.root+storePath) }
+		pack := func(w io.Writer) error { return nar.Write(tally{w, &read, &s.read}, s.root+storePath, size) }
 		if err := send(r.Context(), w, pack); err != nil {
 			s.read.Add(-read)
 			panic(http.ErrAbortHandler)

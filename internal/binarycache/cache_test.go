@@ -296,7 +296,7 @@ func TestNixTakesNothingFromAnAttacker(t *testing.T) {
 			if strings.Contains(path, "/nar/") {
 				encoder, _ := zstd.NewWriter(nil)
 				var other bytes.Buffer
-				_ = nar.Write(&other, s.root+nartest.Other)
+				_ = nar.Write(&other, s.root+nartest.Other, 0)
 				return encoder.EncodeAll(other.Bytes(), nil)
 			}
 			return body

@@ -176,7 +176,7 @@ func addToStore(w *bytes.Buffer, root string, paths []narinfo.NarInfo) error {
 	for _, p := range paths {
 		announce(w, p)
 		before := w.Len()
-		if err := nar.Write(w, root+p.StorePath); err != nil {
+		if err := nar.Write(w, root+p.StorePath, p.NarSize); err != nil {
 			return err
 		}
 		// #nosec G115 -- the buffer only grows

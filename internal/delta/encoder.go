@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nar"
 )
@@ -24,9 +25,9 @@ type encoder struct {
 
 // patch packs parts of a bundle, and has keep store each.
 func (e *encoder) patch(ctx context.Context, root string, b Bundle, parts []Part, keep func(Part, []byte) (Frame, error)) (Patch, error) {
-	fresh := archives(ctx, root, b, func(p Pair) string { return p.New.StorePath })
+	fresh := archives(ctx, root, b, func(p Pair) narinfo.NarInfo { return p.New })
 	defer fresh.close()
-	old := archives(ctx, root, b, func(p Pair) string { return p.Old.StorePath })
+	old := archives(ctx, root, b, func(p Pair) narinfo.NarInfo { return p.Old })
 	defer old.close()
 	var patch Patch
 	e.window = e.window[:0]
@@ -107,18 +108,18 @@ type stream struct {
 }
 
 // archives streams those of one side of a bundle, until ctx ends.
-func archives(ctx context.Context, root string, b Bundle, side func(Pair) string) *stream {
+func archives(ctx context.Context, root string, b Bundle, side func(Pair) narinfo.NarInfo) *stream {
 	r, w := io.Pipe()
 	stop := context.AfterFunc(ctx, func() { w.CloseWithError(context.Cause(ctx)) })
 	var writing sync.WaitGroup
 	writing.Go(func() {
 		for _, p := range b {
-			if err := nar.Write(w, root+side(p)); err != nil {
+			if err := nar.Write(w, root+side(p).StorePath, side(p).NarSize); err != nil {
 				w.CloseWithError(err)
 				return
 			}
 		}
-		w.CloseWithError(fmt.Errorf("packing %s: it is shorter than this machine's store says", side(b[len(b)-1])))
+		w.CloseWithError(fmt.Errorf("packing %s: it is shorter than this machine's store says", side(b[len(b)-1]).StorePath))
 	})
 	return &stream{r: r, close: func() { stop(); _ = r.Close(); writing.Wait() }}
 }

@@ -48,7 +48,7 @@ func (s store) pair(t *testing.T, fresh, old []byte) Pair {
 	add := func(content []byte) narinfo.NarInfo {
 		p := info("a", fmt.Sprint("p-", len(s.archives)), 0)
 		var archive bytes.Buffer
-		if err := errors.Join(os.WriteFile(s.root+p.StorePath, content, 0o644), nar.Write(&archive, s.root+p.StorePath)); err != nil {
+		if err := errors.Join(os.WriteFile(s.root+p.StorePath, content, 0o644), nar.Write(&archive, s.root+p.StorePath, 0)); err != nil {
 			t.Fatal(err)
 		}
 		s.archives[p.StorePath], p.NarSize = archive.Bytes(), uint64(archive.Len())

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/nix-community/go-nix/pkg/wire"
 )
@@ -17,8 +18,14 @@ const copyBuffer = 64 << 10
 // Write writes the tree at path as a NAR, Nix's archive format. The writer of go-nix takes
 // headers instead of a tree and rejects a file called "..a" as a step up, so this package
 // uses only its wire format.
-func Write(w io.Writer, path string) error {
-	a := &archiver{w: bufio.NewWriterSize(w, copyBuffer)}
+//
+// size is that of the archive as the store has recorded it. It decides whether names have Nix's case hack; see [caseHack].
+func Write(w io.Writer, path string, size uint64) error {
+	hacked := sync.OnceValue(func() bool { return hasCaseHack(path, size) })
+	return (&archiver{w: bufio.NewWriterSize(w, copyBuffer), hacked: hacked}).archive(path)
+}
+
+func (a *archiver) archive(path string) error {
 	a.strings("nix-archive-1")
 	if err := a.node(path); err != nil {
 		return fmt.Errorf("packing %s: %w", path, err)
@@ -33,6 +40,8 @@ func Write(w io.Writer, path string) error {
 type archiver struct {
 	w   *bufio.Writer
 	err error
+	// hacked says whether the tree has the case hack. It is asked only at a name that looks like it.
+	hacked func() bool
 }
 
 func (a *archiver) strings(words ...string) {
@@ -61,13 +70,13 @@ func (a *archiver) node(path string) error {
 		}
 	case mode.IsDir():
 		a.strings("directory")
-		entries, err := os.ReadDir(path) // sorted by name, as a NAR wants it
+		entries, err := a.entries(path)
 		if err != nil {
 			return err
 		}
 		for _, entry := range entries {
-			a.strings("entry", "(", "name", entry.Name(), "node")
-			if err := a.node(filepath.Join(path, entry.Name())); err != nil {
+			a.strings("entry", "(", "name", entry.name, "node")
+			if err := a.node(filepath.Join(path, entry.onDisk)); err != nil {
 				return err
 			}
 			a.strings(")")

@@ -151,6 +151,7 @@ systemd-run --unit=nix-daemon nix-daemon`)
 	for _, tt := range []identityTest{
 		{"they arrive", func(t *testing.T, w *identities) { w.pushPatches(t, "").patched(t, w) }},
 		{"plan", patchesInAPlan},
+		{"the store of a Mac", copyWithCaseHack},
 		{"bash, behind the daemon", func(t *testing.T, w *identities) {
 			meanwhile(t, w, w.web1, "cp -P /bin/sh /root/sh; ln -sf bash /bin/sh", "mv /root/sh /bin/sh")
 			port := w.ownSSHD(t, w.web1, "SetEnv NIX_REMOTE=daemon\n")

@@ -35,7 +35,8 @@ const copyFlake = `{
         args = [ "-c" ''
           PATH=/usr/bin:/bin
           junk() { openssl enc -aes-256-ctr -nosalt -pbkdf2 -iter 1 -pass pass:$1 </dev/zero 2>/dev/null | head -c $2; }
-          mkdir $out
+          mkdir $out $out/E $out/e $out/e2
+          touch $out/e/Eterm $out/e/eterm
           { junk ${name} ${toString half}; junk $name ${toString own}; echo $out ${toString refers}; junk ${name}2 ${toString half}; } >$out/data
         '' ];
       };
@@ -52,6 +53,7 @@ const copyFlake = `{
       # Versions of one system, for patches. With its zeros, large is enough for --delta auto.
       version = builtins.listToAttrs (builtins.genList (n: { name = toString n; value = [ (node (versioned "x86_64-linux" n { })) ]; }) 3) // {
         large = [ (node (versioned "x86_64-linux" 1 { payload.compressible = 17000000; })) ];
+        tiny = [ (node (versioned "x86_64-linux" 0 { etc.tiny.source = package "tiny" 0 1 1 [ ]; })) ];
         arm = [ (node (versioned "aarch64-linux" 1 { })) ];
       };
       first = toplevels.mkToplevel { name = "first"; };

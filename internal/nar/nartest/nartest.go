@@ -50,7 +50,7 @@ func New(t *testing.T) (root string, paths []narinfo.NarInfo) {
 	}
 	for _, path := range []string{Small, Large} {
 		var packed bytes.Buffer
-		if err := nar.Write(&packed, root+path); err != nil {
+		if err := nar.Write(&packed, root+path, 0); err != nil {
 			t.Fatal(err)
 		}
 		sum := sha256.Sum256(packed.Bytes())
