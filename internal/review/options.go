@@ -2,6 +2,7 @@ package review
 
 import (
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -72,12 +73,23 @@ func ConnectionUses(n nodemap.Node) (all []Use) {
 // What Nix gets for an untrusted flake.
 var (
 	// BuildOptions hold for evaluations, too, which can build.
-	BuildOptions = [][2]string{{"sandbox", "true"}, {"sandbox-fallback", "false"}}
+	BuildOptions = buildOptions(runtime.GOOS)
 	// EvalOptions keep the flake's nixConfig from counting, which could allow builtins.exec or name a hook.
 	EvalOptions = [][2]string{{"accept-flake-config", "false"}, {"allow-unsafe-native-code-during-evaluation", "false"}, {"pure-eval", "true"}}
 	// EvalArgs refuse an input that is not locked, which can be any folder of the deployer.
 	EvalArgs = []string{"--no-update-lock-file"}
 )
+
+// buildOptions keep a flake's builders from running outside a sandbox. On macOS, Nix's daemon has none by default, and takes
+// the request for one only from its trusted users. It takes max-jobs from all, so there only remote builders build, which a
+// Linux system needs anyway. See ClientSettings in Nix's libstore/daemon.cc.
+func buildOptions(goos string) [][2]string {
+	options := [][2]string{{"sandbox", "true"}, {"sandbox-fallback", "false"}}
+	if goos == "darwin" {
+		options = append(options, [2]string{"max-jobs", "0"})
+	}
+	return options
+}
 
 // forNix matches the variables that Nix, and the git and ssh that it starts, need to work.
 var forNix = regexp.MustCompile(`^(PATH|HOME|USER|LOGNAME|TMPDIR|TZ|TERM|LANG|LOCALE_ARCHIVE|SSH_AUTH_SOCK|CURL_CA_BUNDLE|LD_LIBRARY_PATH|` +
