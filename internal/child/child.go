@@ -63,6 +63,8 @@ type Command struct {
 	// Sealed keeps from the child the descriptors that this process has inherited. Others get them, because an argument
 	// can be <(…).
 	Sealed bool
+	// AgeKeys is [Local.AgeKeys] for this child alone.
+	AgeKeys bool
 	// EndsWithStreams says that the child ends in order when its streams close. It gets no signal if this process dies.
 	EndsWithStreams bool
 	// Started is called with the child's process id, which is valid until Run returns; nil means
@@ -139,6 +141,12 @@ type Local struct {
 // AgeKeyVariable is the variable in which sops looks for private keys of age.
 const AgeKeyVariable = "SOPS_AGE_KEY"
 
+// WithoutAgeKeys returns an environment without [AgeKeyVariable]. A derivation can ask Nix for any variable, and ssh can
+// send any to a host.
+func WithoutAgeKeys(env []string) []string {
+	return slices.DeleteFunc(slices.Clone(env), func(entry string) bool { return strings.HasPrefix(entry, AgeKeyVariable+"=") })
+}
+
 // never are the variables that keep ssh and git from asking anybody anything.
 // An inherited askpass program would open a window on somebody's screen.
 var never = []string{
@@ -168,7 +176,10 @@ func (l Local) Start(ctx context.Context, c Command) (*Process, error) {
 	}
 	// #nosec G204 -- starting programs is this package's job; no shell is added
 	cmd := exec.CommandContext(ctx, program, c.Args...)
-	cmd.Env = append(append(append([]string{}, l.Env...), never...), c.Env...)
+	if !l.AgeKeys && !c.AgeKeys {
+		l.Env = WithoutAgeKeys(l.Env)
+	}
+	cmd.Env = slices.Concat(l.Env, never, c.Env)
 	cmd.Dir = c.Dir
 	if cmd.Dir == "" {
 		cmd.Dir = l.Dir

@@ -22,6 +22,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -62,6 +63,7 @@ func (p Process) path(name string) string {
 // remote commands stop, but a switch that has begun continues.
 func Run(ctx context.Context, p Process) int {
 	p.hidden = &hidden{}
+	p.hidden.add(vault.KeysIn(p.Env), nil)
 	p = p.withDisplay(ctx)
 	root := newRoot(p)
 	root.SetArgs(joinOptions(p.Args))

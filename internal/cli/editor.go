@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
 // editText lets the operator change a text in their editor. It is in a private folder in memory, where the editor's own
@@ -23,15 +22,14 @@ func editText(ctx context.Context, p Process, name, text string) (string, error)
 	if err != nil {
 		return "", err
 	}
-	dir, err := memoryDir(p)
+	own, remove, err := memoryDir(ctx, p)
 	if err != nil {
 		return "", err
 	}
-	defer func() { _ = dir.Close() }()
-	own := filepath.Join(dir.Path, "edit") // any name is free there
+	defer remove()
 	// Editors choose the colours by the name.
 	path := filepath.Join(own, strings.TrimSuffix(name, ".age"))
-	if err := errors.Join(os.Mkdir(own, 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		return "", err
 	}
 	began := time.Now()
@@ -63,19 +61,6 @@ func editorOf(p Process) (string, error) {
 	return "", errors.New("there is no editor; name one in EDITOR, or use --stdin")
 }
 
-// memoryDir makes a private folder that is on no disk.
-func memoryDir(p Process) (*ssh.RunDir, error) {
-	var why []error
-	for _, base := range memoryDirs(p.getenv) {
-		dir, err := ssh.NewRunDirIn(base)
-		if err == nil {
-			return dir, nil
-		}
-		why = append(why, fmt.Errorf("%s: %w", base, err))
-	}
-	return nil, fmt.Errorf("there is no folder in memory for the text; use --stdin, or name one in XDG_RUNTIME_DIR\n%w", errors.Join(why...))
-}
-
 // runEditor starts an editor and waits for its end.
 func runEditor(ctx context.Context, p Process, editor, path string) error {
 	// An interrupt is the editor's: in Emacs it is a key like any other. It comes to this process, too, which must not
@@ -86,7 +71,7 @@ func runEditor(ctx context.Context, p Process, editor, path string) error {
 	// begin with variables of its own.
 	// #nosec G204 -- the user's own editor is shell text; the path is an argument
 	cmd := exec.CommandContext(ctx, "sh", append([]string{"-c", `exec env ` + editor + ` "$@"`, editor}, append(discreet(p, editor), path)...)...)
-	cmd.Env, cmd.Dir = p.Env, p.Dir
+	cmd.Env, cmd.Dir = child.WithoutAgeKeys(p.Env), p.Dir
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.Stdin, p.direct().Stdout, p.direct().Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = child.Grace

@@ -7,6 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// needsRAMDisk says that [memoryDirs] are on a disk.
+const needsRAMDisk = false
+
 // memoryDirs are folders whose files are in memory.
 func memoryDirs(getenv func(string) string) []string {
 	var found []string

@@ -33,8 +33,8 @@ func newSecretsEdit(p Process) *cobra.Command {
 		Short: "Edit an encrypted file in your editor",
 		Long: `Opens the text of an age file in $VISUAL or $EDITOR and encrypts it for the recipients of
 the node map, which is .#nodes unless you name another one. The file may be a new one.
-deploy-ssh keeps the text in memory alone, but VS Code saves a history of files on disk:
-use another editor for secrets. An unchanged text writes nothing.`,
+deploy-ssh keeps the text in memory alone, on macOS on a RAM disk. But VS Code saves a
+history of files on disk: use another editor for secrets. An unchanged text writes nothing.`,
 		Example: `  deploy-ssh secrets edit secrets/db.age
   pass show db | deploy-ssh secrets edit --stdin secrets/db.age`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -78,7 +78,7 @@ those in git: change the secrets, too.`,
 			if err != nil {
 				return err
 			}
-			return rekey(p, files, to)
+			return rekey(cmd.Context(), p, files, to)
 		},
 	}
 }
@@ -167,7 +167,7 @@ func filesAndAudience(cmd *cobra.Command, p Process, args []string) ([]string, a
 
 // editSecret lets the operator change a secret.
 func editSecret(ctx context.Context, p Process, name string, to audience, fromStdin bool) error {
-	file, err := vault.OpenFile(p.local(), name)
+	file, err := vault.OpenFile(vault.NewKeys(ctx, p.local()), name)
 	if err != nil {
 		return err
 	}
@@ -236,11 +236,12 @@ func noteUntracked(ctx context.Context, p Process, path, name string) {
 }
 
 // rekey encrypts files for other recipients. It writes none if one of them can't be read.
-func rekey(p Process, names []string, to audience) error {
+func rekey(ctx context.Context, p Process, names []string, to audience) error {
 	var files []*vault.File
 	var problems []error
+	keys := vault.NewKeys(ctx, p.local())
 	for i, name := range names {
-		file, err := vault.OpenFile(p.local(), name)
+		file, err := vault.OpenFile(keys, name)
 		if err == nil && file.New {
 			err = fmt.Errorf("%s: no such file", name)
 		}

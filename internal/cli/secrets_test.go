@@ -57,7 +57,7 @@ func (d *desk) process(editor string) Process {
 // text is the secret of a file.
 func (d *desk) text(name string) string {
 	d.t.Helper()
-	file, err := vault.OpenFile(d.process("").local(), name)
+	file, err := vault.OpenFile(vault.NewKeys(d.t.Context(), d.process("").local()), name)
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -89,9 +89,10 @@ func TestEditSecret(t *testing.T) {
 		{"an editor that fails", `sh -c 'echo new >"$1"; exit 3' x`, first, first, "exit status 3; nothing was changed"},
 		{"an editor that isn't there", "no-such-editor", first, first, "nothing was changed"},
 		{"a removed text", "rm", first, first, "nothing was changed"},
-		{"an emptied text", "truncate -s 0", first, first, "the text is empty, so db.age was not written"},
+		{"an emptied text", "cp /dev/null", first, first, "the text is empty, so db.age was not written"},
 		{"two at once", `sh -c 'cp "$DIR/other.age" "$DIR/db.age"; echo new >"$1"' x`, first, "other", "somebody else has changed it meanwhile; your text is encrypted in"},
-		{"private", `sh -c 'stat -c %a "$1" "$(dirname "$1")" "$(dirname "$(dirname "$1")")" >"$1".modes; mv "$1".modes "$1"' x`, first, "600\n700\n700\n", "wrote"},
+		{"private", `sh -c 'ls -ld "$1" "$(dirname "$1")" "$(dirname "$(dirname "$1")")" | cut -c -10 >"$1".modes; mv "$1".modes "$1"' x`, first, "drwx------\ndrwx------\n-rw-------\n", "wrote"},
+		{"no keys", `sh -c 'echo "keys: $SOPS_AGE_KEY" >"$1"' x`, first, "keys: \n", "wrote"},
 		{"no core dumps", `A=b sh -c 'ulimit -c >"$1"' x`, first, "0\n", "wrote"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -106,6 +107,7 @@ func TestEditSecret(t *testing.T) {
 				}
 			}
 			p := d.process(tt.editor)
+			p.Env = append(p.Env, "SOPS_AGE_KEY=key")
 			if err := editSecret(t.Context(), p, "db.age", d.audience(), false); err != nil {
 				d.stderr.WriteString(err.Error())
 			}
@@ -120,6 +122,18 @@ func TestEditSecret(t *testing.T) {
 				t.Errorf("left in memory: %s", left)
 			}
 		})
+	}
+}
+
+func TestKeyOfSopsIsHidden(t *testing.T) {
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	Run(t.Context(), Process{Args: []string{"apply", "--goal", key.String()}, Env: []string{"SOPS_AGE_KEY=" + key.String()}, Stdout: &out, Stderr: &out})
+	if said := out.String(); !strings.Contains(said, "AGE-SECRET-KEY-1xxxxx") {
+		t.Errorf("it said %q", said)
 	}
 }
 
@@ -199,16 +213,16 @@ func TestRekey(t *testing.T) {
 		t.Errorf("no word of git add: %s", &d.stderr)
 	}
 	both := audience{".#team", append(d.recipients, colleague.recipients...)}
-	if err := rekey(d.process(""), []string{"db.age", "none.age"}, both); err == nil || !strings.Contains(err.Error(), "none.age: no such file") {
+	if err := rekey(t.Context(), d.process(""), []string{"db.age", "none.age"}, both); err == nil || !strings.Contains(err.Error(), "none.age: no such file") {
 		t.Errorf("a missing file: %v", err)
 	}
 	if err := os.WriteFile(filepath.Join(d.dir, "empty.age"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := rekey(d.process(""), []string{"empty.age"}, both); err == nil || !strings.Contains(err.Error(), "empty.age is empty") {
+	if err := rekey(t.Context(), d.process(""), []string{"empty.age"}, both); err == nil || !strings.Contains(err.Error(), "empty.age is empty") {
 		t.Errorf("an empty file: %v", err)
 	}
-	if err := rekey(d.process(""), []string{"db.age"}, both); err != nil || !strings.Contains(d.stderr.String(), "for 2 recipients of .#team") {
+	if err := rekey(t.Context(), d.process(""), []string{"db.age"}, both); err != nil || !strings.Contains(d.stderr.String(), "for 2 recipients of .#team") {
 		t.Fatalf("%v: %s", err, &d.stderr)
 	}
 	text, err := os.ReadFile(filepath.Join(d.dir, "db.age"))
@@ -296,7 +310,7 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 	}
 	linked := d.process("")
 	linked.Dir, linked.Env = d.dir+"/repo/here", append(linked.Env, "DEPLOY_SSH_AGE_KEY_FILE="+d.dir+"/keys")
-	if err := rekey(linked, []string{"db.age"}, d.audience()); err != nil {
+	if err := rekey(t.Context(), linked, []string{"db.age"}, d.audience()); err != nil {
 		t.Errorf("in a linked working directory: %v", err)
 	}
 	for name, says := range map[string]string{
@@ -308,7 +322,7 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 		"repo/hg.age": "leads out of", "repo/jj.age": "leads out of", "repo/bare.age": "leads out of", "repo/hg/db.age": "",
 		"repo/git/new.age": "leads out of", "mine/zero.age": "leads out of", "mine/pipe.age": "not a regular file", "mine/large.age": "longer than 1 MiB",
 	} {
-		_, err := vault.OpenFile(d.process("").local(), name)
+		_, err := vault.OpenFile(vault.NewKeys(d.t.Context(), d.process("").local()), name)
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %q", name, err, says)
 		}
@@ -353,7 +367,7 @@ func TestEditInALockedFolder(t *testing.T) {
 	if held := release.Stop(); err != nil || !held || d.text("db.age") != "from stdin" {
 		t.Errorf("%v; ended while the lock was held: %t", err, held)
 	}
-	file, err := vault.OpenFile(d.process("").local(), "new.age")
+	file, err := vault.OpenFile(vault.NewKeys(d.t.Context(), d.process("").local()), "new.age")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -37,6 +37,9 @@ func (k keyring) decrypt(file string, text []byte) ([]byte, error) {
 	}
 	plain, err := age.Decrypt(unarmored(text), append([]age.Identity{&header{}}, k.usable...)...) // without any it fails in another way
 	if none := (*age.NoIdentityMatchError)(nil); errors.As(err, &none) {
+		if len(k.more) > 0 {
+			return k.widened().decrypt(file, text)
+		}
 		return nil, k.noKey(text)
 	}
 	var all []byte

@@ -36,8 +36,9 @@ type File struct {
 }
 
 // OpenFile reads an age file that is going to be written. There may be none yet.
-func OpenFile(local child.Local, path string) (*File, error) {
+func OpenFile(keys Keys, path string) (*File, error) {
 	guard()
+	local := keys.local
 	here, err := filepath.Abs(local.Dir)
 	if err != nil {
 		return nil, err
@@ -61,7 +62,7 @@ func OpenFile(local child.Local, path string) (*File, error) {
 	if err := f.writable(); err != nil {
 		return nil, err
 	}
-	if f.keys, err = readKeys(local, os.ReadFile); err != nil {
+	if f.keys, err = keys.ring(); err != nil {
 		return nil, err
 	}
 	f.before, err = readRegular(path)
@@ -201,13 +202,21 @@ func (f *File) Check(recipients Recipients) error {
 	if err != nil {
 		return err
 	}
-	if _, err := f.keys.decrypt(f.Path, trial); err == nil || f.keys.opens(trial) {
+	if _, err := f.keys.decrypt(f.Path, trial); err == nil {
 		return nil
 	}
-	if len(f.keys.public) == 0 {
-		return errors.New("you have no key, so you could not read the secret again; make one with ssh-keygen -t ed25519, and add the public key to the map's recipients")
+	keys := f.keys
+	for len(keys.more) > 0 {
+		keys = keys.widened()
 	}
-	return fmt.Errorf("none of the map's recipients is you, so you could not read the secret again; name the file with your key for this map in %s, or add one of your public keys to the recipients:\n  %s", settings.KeyAge, strings.Join(f.keys.public, "\n  "))
+	if keys.opens(trial) {
+		return nil
+	}
+	unused := strings.Join(append([]string{""}, keys.unused...), "; ")
+	if len(keys.public) == 0 {
+		return errors.New("you have no key, so you could not read the secret again" + unused + "; make one with ssh-keygen -t ed25519, and add the public key to the map's recipients")
+	}
+	return fmt.Errorf("none of the map's recipients is you, so you could not read the secret again%s; name the file with your key for this map in %s, or add one of your public keys to the recipients:\n  %s", unused, settings.KeyAge, strings.Join(keys.public, "\n  "))
 }
 
 // Readers are how many keys can read the file as it was.

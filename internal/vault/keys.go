@@ -2,12 +2,15 @@ package vault
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
@@ -28,6 +31,40 @@ type keyring struct {
 	public []string
 	// files are those that have keys.
 	files []string
+	// more get further keys, each once. They count only if the keys so far don't open a file.
+	more []func() keyring
+}
+
+// widened returns the keys with the next of those that are still to get.
+func (k keyring) widened() keyring {
+	next := k.more[0]()
+	return keyring{
+		usable: slices.Concat(k.usable, next.usable), locked: slices.Concat(k.locked, next.locked),
+		unused: slices.Concat(k.unused, next.unused), public: slices.Concat(k.public, next.public),
+		files: slices.Concat(k.files, next.files), more: k.more[1:],
+	}
+}
+
+// Keys are the private keys of the person at the deployer. They are read when a file first needs them, and only once.
+type Keys struct {
+	local child.Local
+	ring  func() (keyring, error)
+}
+
+// NewKeys returns the keys that the environment of local leads to. The end of ctx stops a command that prints some.
+func NewKeys(ctx context.Context, local child.Local) Keys { return newKeys(ctx, local, false) }
+
+// newKeys with atHand leaves out the keys for which it would have to wait: those in pipes, and those of commands.
+func newKeys(ctx context.Context, local child.Local, atHand bool) Keys {
+	return Keys{local, sync.OnceValues(func() (keyring, error) {
+		read := os.ReadFile
+		if atHand {
+			read = readRegular
+		}
+		ring, err := readKeys(local, read)
+		ring.more = sopsKeys(ctx, local, atHand)
+		return ring, err
+	})}
 }
 
 // lockedKey is an ssh key with a passphrase. The private part is not needed to know which files it opens.
@@ -53,7 +90,7 @@ func usualFiles(env []string) []string {
 	}
 }
 
-// readKeys reads all private keys that there are.
+// readKeys reads the private keys in our own variable's file and in the usual ones.
 func readKeys(local child.Local, read func(string) ([]byte, error)) (keyring, error) {
 	var ring keyring
 	env, err := settings.ParseEnvironment(local.Env)
@@ -102,27 +139,39 @@ func (k *keyring) add(file string, text []byte) error {
 			continue
 		}
 		found = true
-		if name, isPlugin := strings.CutPrefix(line, "AGE-PLUGIN-"); isPlugin {
-			if end := strings.LastIndex(name, "-1"); end >= 0 {
-				name = name[:end]
+		for word := range strings.FieldsSeq(line) { // a variable may have several keys in a line
+			if strings.HasPrefix(word, "#") {
+				break
 			}
-			k.unused = append(k.unused, fmt.Sprintf("the key in line %d of %s needs the program age-plugin-%s, which a run doesn't start", i+1, file, strings.ToLower(name)))
-			continue
-		}
-		keys, err := age.ParseIdentities(strings.NewReader(line))
-		if err != nil {
-			return fmt.Errorf("line %d of %s is no private key of age", i+1, file)
-		}
-		k.usable = append(k.usable, keys...)
-		switch key := keys[0].(type) {
-		case *age.X25519Identity:
-			k.public = append(k.public, key.Recipient().String())
-		case *age.HybridIdentity:
-			k.public = append(k.public, key.Recipient().String())
+			if err := k.addAge(fmt.Sprintf("line %d of %s", i+1, file), word); err != nil {
+				return err
+			}
 		}
 	}
 	if !found {
 		return fmt.Errorf("%s has no key", file)
+	}
+	return nil
+}
+
+func (k *keyring) addAge(place, word string) error {
+	if name, isPlugin := strings.CutPrefix(word, "AGE-PLUGIN-"); isPlugin {
+		if end := strings.LastIndex(name, "-1"); end >= 0 {
+			name = name[:end]
+		}
+		k.unused = append(k.unused, fmt.Sprintf("the key in %s needs the program age-plugin-%s, which a run doesn't start", place, strings.ToLower(name)))
+		return nil
+	}
+	keys, err := age.ParseIdentities(strings.NewReader(word))
+	if err != nil {
+		return fmt.Errorf("%s is no private key of age", place)
+	}
+	k.usable = append(k.usable, keys...)
+	switch key := keys[0].(type) {
+	case *age.X25519Identity:
+		k.public = append(k.public, key.Recipient().String())
+	case *age.HybridIdentity:
+		k.public = append(k.public, key.Recipient().String())
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/sourcegraph/conc/pool"
@@ -81,7 +80,7 @@ func open(ctx context.Context, local child.Local, nodes []nodemap.Node, limit ti
 	for i, p := range wanted {
 		sources[i] = p.Source
 	}
-	texts, failures := readAll(ctx, local, sources, limit, os.ReadFile)
+	texts, failures := readAll(ctx, local, sources, limit, NewKeys(ctx, local))
 	if err := ctx.Err(); err != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -112,7 +111,7 @@ func AtHand(ctx context.Context, local child.Local, nodes []nodemap.Node) *Vault
 		return nil
 	}
 	guard()
-	texts, _ := readAll(ctx, local, sources, handLimit, readRegular)
+	texts, _ := readAll(ctx, local, sources, handLimit, newKeys(ctx, local, true))
 	found := map[string]secret.Secret{}
 	for i, text := range texts {
 		if !text.IsZero() {
@@ -122,18 +121,16 @@ func AtHand(ctx context.Context, local child.Local, nodes []nodemap.Node) *Vault
 	return New(found)
 }
 
-// readAll returns for each source its text, or why it can't be read within the limit. readKey reads a file of private keys.
-func readAll(ctx context.Context, local child.Local, sources []nodemap.Source, limit time.Duration, readKey func(string) ([]byte, error)) (texts []secret.Secret, failures []error) {
+// readAll returns for each source its text, or why it can't be read within the limit.
+func readAll(ctx context.Context, local child.Local, sources []nodemap.Source, limit time.Duration, keys Keys) (texts []secret.Secret, failures []error) {
 	if slices.ContainsFunc(sources, func(s nodemap.Source) bool { return len(s.Command) > 0 }) {
-		dumpable(1) // password managers look at the program that has started them
-		defer dumpable(0)
+		defer showToChildren()()
 	}
-	keys := sync.OnceValues(func() (keyring, error) { return readKeys(local, readKey) })
 	texts, failures = make([]secret.Secret, len(sources)), make([]error, len(sources))
 	read := func(i int) {
 		limited, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %v", limit))
 		defer cancel()
-		texts[i], failures[i] = reader{local, keys}.read(limited, sources[i])
+		texts[i], failures[i] = reader{local, keys.ring}.read(limited, sources[i])
 	}
 	// A password manager that is locked asks for each secret by itself if all are read at once. So each program has to
 	// answer once before it is asked for more.

@@ -131,6 +131,7 @@ func TestOpen(t *testing.T) {
 	const keysFile = ".config/sops/age/keys.txt"
 	ageFile := func(text string) map[string]string { return map[string]string{"x.age": text} }
 	with := func(files map[string]string, name, text string) map[string]string { files[name] = text; return files }
+	forMine := func() map[string]string { return ageFile(encrypted(t, text, false, mine.Recipient())) }
 	x := nodemap.Source{Age: "x.age"}
 	sh := func(script string) nodemap.Source { return nodemap.Source{Command: []string{"sh", "-c", script}} }
 
@@ -154,6 +155,18 @@ func TestOpen(t *testing.T) {
 		{"a key of a plugin", with(ageFile(encrypted(t, text, false, mine.Recipient())), keysFile, "AGE-PLUGIN-YUBIKEY-1QYQSQQ\n"), x, "", "line 1 of HOME/.config/sops/age/keys.txt needs the program age-plugin-yubikey"},
 		{"no key file where one is named", ageFile(encrypted(t, text, false, mine.Recipient())), x, "DEPLOY_SSH_AGE_KEY_FILE=/nowhere", "DEPLOY_SSH_AGE_KEY_FILE: open /nowhere: no such file"},
 		{"a damaged key", with(ageFile(encrypted(t, text, false, mine.Recipient())), "k", "\nAGE-SECRET-KEY-1HUNTER2"), x, "DEPLOY_SSH_AGE_KEY_FILE=k", "line 2 of HOME/k is no private key"},
+		{"sops: keys in a line", forMine(), x, "SOPS_AGE_KEY=# mine\n" + other.String() + " " + mine.String(), ""},
+		{"sops: a file", with(forMine(), "k", keys), x, "SOPS_AGE_KEY_FILE=k", ""},
+		{"sops: a command", with(forMine(), "my $k", keys), x, `SOPS_AGE_KEY_CMD=cat "my $k"`, ""},
+		{"sops: an ssh key", with(ageFile(encrypted(t, text, false, forSSH)), "k", sshKey), x, "SOPS_AGE_SSH_PRIVATE_KEY_FILE=k", ""},
+		{"sops: an ssh key of a command", with(ageFile(encrypted(t, text, false, forSSH)), "k", sshKey), x, "SOPS_AGE_SSH_PRIVATE_KEY_CMD=cat k", ""},
+		{"sops: a missing file that isn't needed", with(forMine(), keysFile, keys), x, "SOPS_AGE_KEY_FILE=/nowhere", ""},
+		{"sops: the wrong key", forMine(), x, "SOPS_AGE_KEY=" + other.String(), "none of your keys opens it ($SOPS_AGE_KEY)"},
+		{"sops: a damaged key", forMine(), x, "SOPS_AGE_KEY=AGE-SECRET-KEY-1HUNTER2", "line 1 of $SOPS_AGE_KEY is no private key"},
+		{"sops: a key for a file", forMine(), x, "SOPS_AGE_KEY_FILE=AGE-SECRET-KEY-1HUNTER2", "$SOPS_AGE_KEY_FILE gives no key: no such file"},
+		{"sops: a key for a command", forMine(), x, "SOPS_AGE_KEY_CMD=AGE-SECRET-KEY-1HUNTER2", "its first word is no program"},
+		{"sops: a command that fails", forMine(), x, "SOPS_AGE_KEY_CMD=sh -c 'echo hunter2 >&2; exit 3'", "$SOPS_AGE_KEY_CMD gives no key: it ended with exit code 3"},
+		{"sops: a command of the map gets the keys", nil, sh(`printf %s "$SOPS_AGE_KEY"`), "SOPS_AGE_KEY=" + text, ""},
 		{"an encrypted key file", with(ageFile(encrypted(t, text, false, mine.Recipient())), "k", encrypted(t, mine.String(), true, passphrase)), x, "DEPLOY_SSH_AGE_KEY_FILE=k", "k is encrypted with a passphrase"},
 		{"a passphrase", with(ageFile(encrypted(t, text, false, passphrase)), keysFile, keys), x, "", "it is encrypted with a passphrase"},
 		{"cut off", with(ageFile(encrypted(t, text, false, mine.Recipient())[:210]), keysFile, keys), x, "", "it is damaged"},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"unicode"
@@ -69,7 +68,7 @@ func Passwords(ctx context.Context, local child.Local, logins []Login, operator 
 			stored, sources = append(stored, w), append(sources, w.source)
 		}
 	}
-	texts, failures := readAll(ctx, local, sources, commandLimit, os.ReadFile)
+	texts, failures := readAll(ctx, local, sources, commandLimit, NewKeys(ctx, local))
 	var problems []string
 	for i, w := range stored {
 		if err = failures[i]; err == nil || w.optional && errors.Is(err, errEmpty) {

@@ -10,6 +10,7 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/plugin"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/tempdir"
 )
 
@@ -49,6 +50,12 @@ func (r pluginRecipient) WrapWithLabels(fileKey []byte) ([]*age.Stanza, []string
 	defer func() { _, _ = os.Setenv("TMPDIR", before), os.RemoveAll(dir) }()
 	if err := os.Setenv("TMPDIR", dir); err != nil {
 		return nil, nil, err
+	}
+	if keys, set := os.LookupEnv(child.AgeKeyVariable); set { // to encrypt, it needs no private key
+		defer func() { _ = os.Setenv(child.AgeKeyVariable, keys) }()
+		if err := os.Unsetenv(child.AgeKeyVariable); err != nil {
+			return nil, nil, err
+		}
 	}
 	return r.ask(fileKey)
 }

@@ -19,15 +19,16 @@ func TestPluginRunsApartAndLosesNoText(t *testing.T) {
 	dir, key := t.TempDir(), newKey(t)
 	t.Setenv("TMPDIR", dir)
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	t.Setenv("SOPS_AGE_KEY", key.String())
 	recipients, err := ParseRecipients([]string{plugin.EncodeRecipient("fails", []byte("public")), key.Recipient().String()})
 	if err := errors.Join(err,
-		os.WriteFile(dir+"/age-plugin-fails", []byte("#!/bin/sh\n{ stat -c %a .; ls; } >\"$0.saw\"\n"), 0o700),
+		os.WriteFile(dir+"/age-plugin-fails", []byte("#!/bin/sh\n{ ls -ld . | cut -c -10; ls; printenv SOPS_AGE_KEY; } >\"$0.saw\"\n"), 0o700),
 		os.WriteFile(dir+"/keys", []byte(key.String()), 0o600),
 	); err != nil {
 		t.Fatal(err)
 	}
 	local := child.Local{Dir: dir, Env: []string{"HOME=" + dir, "TMPDIR=" + dir, "DEPLOY_SSH_AGE_KEY_FILE=keys"}}
-	file, err := OpenFile(local, "db.age")
+	file, err := OpenFile(NewKeys(t.Context(), local), "db.age")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,10 +37,10 @@ func TestPluginRunsApartAndLosesNoText(t *testing.T) {
 	if err == nil || exists(file.Path) || len(left) != 1 || !strings.Contains(err.Error(), left[0]) {
 		t.Fatalf("%v; left: %s", err, left)
 	}
-	if rescued, err := OpenFile(local, left[0]); err != nil || rescued.Text.Reveal() != "typed" {
+	if rescued, err := OpenFile(NewKeys(t.Context(), local), left[0]); err != nil || rescued.Text.Reveal() != "typed" {
 		t.Errorf("the text is lost: %v", err)
 	}
-	if saw, _ := os.ReadFile(dir + "/age-plugin-fails.saw"); string(saw) != "700\n" || os.TempDir() != dir {
+	if saw, _ := os.ReadFile(dir + "/age-plugin-fails.saw"); string(saw) != "drwx------\n" || os.TempDir() != dir {
 		t.Errorf("the plugin saw %q, and TMPDIR is %s", saw, os.TempDir())
 	}
 }
