@@ -115,6 +115,25 @@ func TestRun(t *testing.T) {
 	}
 }
 
+// What a failed command has left behind would act against its undo.
+func TestFailedCommandLeavesNothing(t *testing.T) {
+	t.Parallel()
+	a, fifo := actor(t), shell.Quote(filepath.Join(t.TempDir(), "fifo"))
+	// Opening a FIFO waits for its other end, so the process that stays behind can't end by itself before the undo.
+	step := nodemap.Step{
+		Name: "dump", Place: places["on the host"],
+		Run:  nodemap.Command{Script: "mkfifo " + fifo + "; (exec >/dev/null 2>&1; echo still here >" + fifo + ") & exit 1"},
+		Undo: nodemap.Command{Script: "timeout 1 cat " + fifo + " || :"},
+	}
+	var output bytes.Buffer
+	if err := a.Do(t.Context(), step, &output); err == nil {
+		t.Error("the command did not fail")
+	}
+	if err := a.Undo(t.Context(), step, &output); err != nil || output.Len() > 0 {
+		t.Errorf("the undo met %q, %v", &output, err)
+	}
+}
+
 // A load balancer that wants a token to drain a server wants one to enable it, too.
 func TestUndoHasTheInput(t *testing.T) {
 	for where, place := range places {

@@ -33,6 +33,6 @@ attended given "$limit" "$user" "$programs" "$@" 2>/dev/null
 status=$?
 # What a failed command has left behind would act against its undo.
 # shellcheck disable=SC2154 # attended.sh sets it
-[ "$status" -eq 0 ] || kill -KILL -- "-$attended" 2>/dev/null
+[ "$status" -eq 0 ] || kill -s KILL -- "-$attended" 2>/dev/null
 [ "$status" -ne 0 ] || [ -n "$line" ] || note ''
 exit "$status"
