@@ -54,10 +54,10 @@ type BuildHost struct {
 	// Relay, if not empty, is why no host may log in there.
 	Relay string
 
-	id, folder, daemon string
-	zstd               bool
-	sessions           chan struct{}
-	copies             []string // the names of the gc roots that Supply has made
+	id, folder string
+	zstd       bool
+	sessions   chan struct{}
+	copies     []string // the names of the gc roots that Supply has made
 
 	describing sync.Mutex
 	roots      []string
@@ -71,7 +71,7 @@ func (b *BuildHost) Begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.folder, b.daemon, b.zstd = said["folder"], said["nix-daemon"], said["zstd"] != ""
+	b.folder, b.zstd = said["folder"], said["zstd"] != ""
 	if len(b.HostKeys) == 0 && said["host-key"] != "" {
 		b.HostKeys = strings.Split(said["host-key"], "\n")
 	}
@@ -212,7 +212,7 @@ func (e Engine) Supply(ctx context.Context, b *BuildHost, h Host, needs []nodema
 		return Sent{}, nil
 	}
 	e.Via, e.NoSubstitute = nil, false // these are about the way to the nodes
-	job.Daemon, job.inputs = b.daemon, Job{Needs: needs, Derivations: true}.roots()
+	job.inputs = Job{Needs: needs, Derivations: true}.roots()
 	slices.Sort(job.inputs)
 	job.inputs = slices.Compact(job.inputs)
 	b.copies = append(b.copies, path.Base(job.inputs[0]))

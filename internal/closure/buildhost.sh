@@ -17,7 +17,7 @@ begin() {
     (umask 077 && mkdir -p "$folder") || exit
     find "$base" -mindepth 1 -maxdepth 1 -type d -name 'build-*' -mtime +1 -exec rm -rf {} + # an expiry
     printf 'folder %s\n' "$folder"
-    for tool in nix-daemon zstd; do printf '%s %s\n' $tool "$(command -v $tool)"; done
+    printf 'zstd %s\n' "$(command -v zstd)"
     for type in ed25519 ecdsa rsa; do
         sed 's/^/host-key /' /etc/ssh/ssh_host_${type}_key.pub 2>/dev/null
     done
@@ -65,8 +65,8 @@ send() {
     case $said in *error:*) fail "$said" ;; esac
 }
 
-# offer ID KEY REQUESTS PACK: lets the owner of a key log in for ten minutes. The first login gets what send
-# prints, and no login gets anything else. See AUTHORIZED_KEYS FILE FORMAT in sshd(8).
+# offer ID KEY REQUESTS PACK: lets the owner of a key log in for ten minutes. The first login gets a line
+# for receive.sh and what send prints, and no login gets anything else. See AUTHORIZED_KEYS FILE FORMAT in sshd(8).
 offer() {
     umask 077
     [ ! -L "$keys" ] || fail "$keys is a link, so another program manages it"
@@ -77,7 +77,7 @@ offer() {
     printf '%s\n' "$PATH" "$4" >"$folder/$1.settings" || exit
     cat >"$folder/$1" <<'END' || exit
 { read -r PATH && read -r pack; } <"$0.settings" && export PATH && rm "$0.settings" &&
-    nix-store --serve <"$0.requests" | $pack
+    printf '\ndeploy-ssh archives\n' && nix-store --serve <"$0.requests" | $pack
 END
     mkdir -p "${keys%/*}" && lock || exit
     [ -z "$(tail -c 1 "$keys" 2>/dev/null)" ] || echo >>"$keys" || exit

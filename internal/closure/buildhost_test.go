@@ -52,7 +52,7 @@ func TestOffer(t *testing.T) {
 	if forced == nil {
 		t.Fatalf("no restricted key in\n%s", keys)
 	}
-	if out, err := sh(forced[1]); err != nil || len(out) != 16 {
+	if out, err := sh(forced[1]); err != nil || len(strings.TrimPrefix(out, "\ndeploy-ssh archives\n")) != 16 {
 		t.Errorf("the first login got %q, %v; want the store's greeting", out, err)
 	}
 	if _, err := sh(forced[1]); err == nil {

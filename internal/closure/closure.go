@@ -71,10 +71,8 @@ type Host interface {
 	Reopen(context.Context) error
 	MakeRoom() bool
 	Over(remote.Connection) *remote.Runner
-	Elevates() bool
-	Attach(ctx context.Context, command string, peer io.ReadWriteCloser)
+	Attach(ctx context.Context, command string, peer io.ReadWriteCloser) (words string)
 	Forward(ctx context.Context, socket string) (port int, end func(), err error)
-	NixStore(daemon string) (url string, env []string)
 	Dir() string
 	User() string
 	Compressed(context.Context) (*ssh.Connection, error)
@@ -92,8 +90,6 @@ type Job struct {
 	Runs string
 	// Derivations is whether the host builds the needs itself.
 	Derivations bool
-	// Daemon is the path of nix-daemon on the host; empty means that it is on the PATH.
-	Daemon string
 	// Boots is whether the host will boot this system, so that /boot needs room for its kernel.
 	Boots bool
 	// Progress receives one line at a time about the copy. It must not be nil.

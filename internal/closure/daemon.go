@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/sourcegraph/conc"
 
@@ -13,11 +14,12 @@ import (
 )
 
 // attacher is [remote.Runner.Attach].
-type attacher func(ctx context.Context, command string, peer io.ReadWriteCloser)
+type attacher func(ctx context.Context, command string, peer io.ReadWriteCloser) (words string)
 
-// serveDaemon makes root's nix-daemon on the host a store for Nix on the deployer, by a socket in the private
-// directory dir. Nix's own ssh could not give sudo a password.
-func serveDaemon(ctx context.Context, attach attacher, dir string) (url string, stop func(), err error) {
+// serveDaemon makes nix-daemon on the host a store for Nix on the deployer, by a socket in the private
+// directory dir. Nix's own ssh could not give sudo a password, and would take what a login prints for the daemon's
+// answer. stop returns what a daemon has written to standard error.
+func serveDaemon(ctx context.Context, attach attacher, dir string) (url string, stop func() (words string), err error) {
 	socket := filepath.Join(dir, "nix")
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
@@ -25,6 +27,8 @@ func serveDaemon(ctx context.Context, attach attacher, dir string) (url string, 
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var serving conc.WaitGroup
+	var said atomic.Value
+	said.Store("")
 	serving.Go(func() {
 		for {
 			nix, err := listener.Accept()
@@ -33,13 +37,16 @@ func serveDaemon(ctx context.Context, attach attacher, dir string) (url string, 
 			}
 			serving.Go(func() {
 				defer context.AfterFunc(ctx, func() { _ = nix.Close() })()
-				attach(ctx, "nix-daemon --stdio", nix)
+				if words := attach(ctx, "nix-daemon --stdio", nix); words != "" {
+					said.Store(words)
+				}
 			})
 		}
 	})
-	return ssh.SocketStore(socket), func() {
+	return ssh.SocketStore(socket), func() string {
 		_ = listener.Close()
 		cancel()
 		serving.Wait()
+		return said.Load().(string)
 	}, nil
 }

@@ -27,26 +27,20 @@ func (e Engine) options() []string {
 // it skips the signature check: the paths come from the deployer's own store over an authenticated
 // connection, and what was built there has no signature.
 func (e Engine) nixCopy(ctx context.Context, h Host, job Job, trusted bool) error {
-	h.MakeRoom() // Nix opens sessions of its own
-	store, run, attach := h.NixStore, h.Run, h.Attach
+	h.MakeRoom() // for the daemon's session
+	run, attach := h.Run, h.Attach
 	if e.Compress.Level > 0 {
-		// On a shared connection the store URL's own compress parameter has no effect.
 		compressed, err := h.Compressed(ctx)
 		if err != nil {
 			return err
 		}
 		second := h.Over(compressed)
 		defer second.Close()
-		store, run, attach = compressed.NixStore, second.Run, second.Attach
+		run, attach = second.Run, second.Attach
 	}
-	url, env := store(job.Daemon)
-	var err error
-	if h.Elevates() {
-		var stop func()
-		if url, stop, err = serveDaemon(ctx, attach, h.Dir()); err != nil {
-			return err
-		}
-		defer stop()
+	url, stop, err := serveDaemon(ctx, attach, h.Dir())
+	if err != nil {
+		return err
 	}
 	args := append([]string{"--extra-experimental-features", "nix-command"}, e.options()...)
 	args = append(args, "copy", "--to", url)
@@ -58,9 +52,10 @@ func (e Engine) nixCopy(ctx context.Context, h Host, job Job, trusted bool) erro
 	}
 	for _, what := range installables(job.roots()) {
 		if err == nil {
-			_, err = e.Runner.Run(ctx, child.Command{Name: "nix", Args: slices.Concat(args, what), Env: env, Subject: "nix copy"})
+			_, err = e.Runner.Run(ctx, child.Command{Name: "nix", Args: slices.Concat(args, what), Subject: "nix copy"})
 		}
 	}
+	said := stop()
 	var failed *child.Error
 	switch {
 	case errors.As(err, &failed) && failed.Cause == nil:
@@ -69,7 +64,7 @@ func (e Engine) nixCopy(ctx context.Context, h Host, job Job, trusted bool) erro
 		if gone := run(ctx, remote.Script{Doing: "nix copy", Text: ":"}); errors.As(gone, &lost) {
 			return gone
 		}
-		return signatureHint("nix copy: " + errorLines(failed.Stderr))
+		return signatureHint("nix copy: " + errorLines(failed.Stderr+"\n"+said))
 	case err != nil:
 		return err
 	}

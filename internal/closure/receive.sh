@@ -27,6 +27,12 @@ login() {
         -o ConnectTimeout=5 -o ServerAliveInterval=10 -p "$2" -l "$user" -- "$1" false
 }
 
+# Drops what the build host's login prints before the command of the key: see offer in buildhost.sh.
+greeted() {
+    # shellcheck disable=SC2016 # the inner shell expands it
+    timeout 60 sh -c 'while read -r line; do [ "$line" != "deploy-ssh archives" ] || exit 0; done; exit 1'
+}
+
 # Each piece follows a line with its size. The limit frees the store's locks when the deployer is gone.
 relayed() {
     # shellcheck disable=SC2016 # the inner shell expands it
@@ -46,7 +52,7 @@ headed() {
 
 printf '%s\n' "$heads" >"$scratch/heads" || exit
 {
-    if [ -n "$address" ]; then fetched; else relayed; fi | $unpack 2>/dev/null | headed |
+    if [ -n "$address" ]; then fetched; else relayed; fi | { { [ -z "$address" ] || greeted; } && $unpack 2>/dev/null; } | headed |
         nix-store --serve --write >/dev/null || killed $? >&2
 } 4>&1
 arrived

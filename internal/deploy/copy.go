@@ -32,8 +32,7 @@ func (d *deployment) copy(ctx context.Context) outcome {
 	}
 	sent, err := d.copyClosure(ctx, closure.Job{
 		Toplevel: toplevel, Runs: runs, Needs: d.stepNeeds(), Derivations: d.buildsOnHost(), From: d.buildHost(),
-		Daemon: d.host.Tools["nix-daemon"],
-		Boots:  d.fleet.Goal.boots() && !d.buildsOnHost(),
+		Boots: d.fleet.Goal.boots() && !d.buildsOnHost(),
 		Meter: func(text string) {
 			if !d.supply.silent.Load() {
 				d.meter(report.Copy, text)

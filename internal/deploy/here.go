@@ -51,7 +51,6 @@ var errNoSSH = errors.New("there is no ssh connection to this machine")
 
 func (t hereTarget) Dir() string                                       { return t.dir }
 func (hereTarget) User() string                                        { return "" }
-func (hereTarget) NixStore(string) (string, []string)                  { return "daemon", nil }
 func (hereTarget) Compressed(context.Context) (*ssh.Connection, error) { return nil, errNoSSH }
 func (hereTarget) Forward(context.Context, string) (int, func(), error) {
 	return 0, nil, errNoSSH

@@ -254,7 +254,7 @@ func TestLogins(t *testing.T) {
 	t.Parallel()
 	for login, want := range map[string]string{
 		"exec 2>&1; ": "", "exec 2>/dev/null; ": "", "export line=x; ": "",
-		"echo hello; ":                  `the login prints on standard output: "hello"`,
+		"echo hello; ": "", "printf hello; ": "", "printf hello >&2; ": "", "echo hello; exec 2>&1; ": "",
 		"echo no shell >&2; exit 127; ": "the login shell can't run /bin/sh (exit status 127): no shell",
 	} {
 		m := newMachine(t, map[string]string{"sudo": asksThrice})
@@ -265,6 +265,20 @@ func TestLogins(t *testing.T) {
 		if r.Close(); want == "" && (err != nil || out.String() != "ran\n") || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: %v, %q", login, err, out.String())
 		}
+	}
+}
+
+// What a login prints is neither a question for a password, nor a part of a refusal, and doesn't hide one.
+func TestRefusalAfterAGreeting(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, map[string]string{"sudo": `needs; sleep 0.5; no 'not now'`})
+	m.login = "printf hello; printf hello >&2; "
+	e := m.elevator(right, "sudo")
+	r := remote.New(m, remote.Settings{Elevator: e})
+	defer r.Close()
+	err := r.Run(t.Context(), remote.Script{Text: ":"})
+	if err == nil || !strings.Contains(err.Error(), "sudo refused alice: not now") || !e.HasPassword() {
+		t.Errorf("got %v; the password is left: %v", err, e.HasPassword())
 	}
 }
 

@@ -102,6 +102,7 @@ if [ "$2" = terminal ]; then
 fi
 
 read -r machine 2>/dev/null </etc/machine-id
+echo "$mark greeted" >&2
 echo "$mark begun $machine"
 if [ "$program" = su ]; then
     : # it has no way to run without asking

@@ -16,7 +16,8 @@ import (
 type sign string
 
 const (
-	// begun: a stage's script runs, on the machine whose id follows. What came before the first one is the login's output.
+	// begun: a stage's script runs, on the machine whose id follows. On standard error it prints "greeted" instead.
+	// What comes before the first sign of a stream is the login's output.
 	begun sign = "begun"
 	// listening: the next line of input goes to the program, which may ask for a password.
 	listening sign = "listening"
@@ -40,7 +41,6 @@ type transcript struct {
 	news chan struct{}
 
 	mu     sync.Mutex
-	begun  bool
 	unread []string
 }
 
@@ -51,6 +51,8 @@ type stream struct {
 	// end is the sign that ends a stage here, and left is how many of them are still to come.
 	end  sign
 	left int
+	// begun says that the login's output is over.
+	begun bool
 	// said is the output of the present stage, without signs.
 	said  []byte
 	total int
@@ -97,9 +99,9 @@ func (s *stream) take(p []byte) (rest []byte) {
 		found := string(bytes.TrimSuffix(word, []byte("\r")))
 		if s == &s.out {
 			s.unread = append(s.unread, found)
-			if !s.begun {
-				s.begun, rest, before = true, append(rest, before...), nil
-			}
+		}
+		if !s.begun {
+			s.begun, rest, before = true, append(rest, before...), nil
 		}
 		if sign(found) == s.end {
 			s.left, before = s.left-1, nil
@@ -123,12 +125,15 @@ func (t *transcript) signs() []string {
 func (t *transcript) words() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.out.begun && !t.err.begun { // the streams don't arrive in step
+		return string(t.out.said)
+	}
 	return string(t.out.said) + string(t.err.said)
 }
 
 // flush passes on what a login has printed that never started a stage. Call it when the session has ended.
 func (t *transcript) flush() {
-	if !t.begun {
+	if !t.out.begun {
 		_, _ = t.out.to.Write(t.out.said)
 		_, _ = t.err.to.Write(t.err.said)
 	}

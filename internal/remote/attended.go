@@ -8,6 +8,8 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 //go:embed attended.sh
@@ -15,7 +17,7 @@ var attendedFunction string
 
 // attendedScript defines the function attended for a script.
 func attendedScript(patience time.Duration) string {
-	return fmt.Sprintf("patience=%.0f\n%s", math.Ceil(patience.Seconds()), attendedFunction)
+	return fmt.Sprintf("patience=%.0f\n%s", math.Ceil(patience.Seconds()), shell.WithoutComments(attendedFunction))
 }
 
 // attendance is the standard input of an attended script: its text, then its input, and then one

@@ -39,7 +39,7 @@ const linger = time.Second
 func (r *Runner) Exec(ctx context.Context, cmd Command) (status int, err error) {
 	for began := time.Now(); ; {
 		marker := NewMarker()
-		out, errs := newFrame(marker, cmd.Stdout), newFrame(marker, cmd.Stderr)
+		out, errs := newFrame(marker, cmd.Stdout), newFrame(ofErrors(marker), cmd.Stderr)
 		sessionStatus, err := r.runCommand(ctx, cmd.Root, wrapCommand(marker, cmd.Args), out, errs)
 		if r.refused(ctx, err, began) {
 			continue
@@ -70,38 +70,42 @@ func (r *Runner) runCommand(ctx context.Context, root bool, text string, out, er
 	out.onEnd, errs.onEnd = ended, ended
 	var writer conc.WaitGroup
 	writer.Go(func() { _, _ = io.WriteString(input, text) }) // a failure shows in the answer
-	status, err = r.open(ctx, root, Session{Command: "exec /bin/sh", Stdin: in, Stdout: out, Stderr: errs})
+	status, err = r.open(ctx, root, Session{Command: "exec /bin/sh -c '" + commandShell + "'", Stdin: in, Stdout: out, Stderr: errs})
 	_ = input.Close()
 	writer.Wait()
 	return status, err
 }
 
 // commandPath is the login's PATH with the usual folders behind it.
-const commandPath = `PATH=${PATH:+$PATH:}/run/wrappers/bin:/run/current-system/sw/bin:/nix/var/nix/profiles/default/bin:/usr/bin:/bin
-export PATH
-`
+const commandPath = `PATH=${PATH:+$PATH:}/run/wrappers/bin:/run/current-system/sw/bin:/nix/var/nix/profiles/default/bin:/usr/bin:/bin; export PATH; `
+
+// commandShell starts the sh that reads a command as the leader of a new process group. The group of the login can
+// have other members: with Tailscale SSH, the server itself. As a child, setsid leads no group and so doesn't fork.
+// Like [CleanShell], the text has no single quote and no newline.
+const commandShell = commandPath + `command -v setsid >/dev/null || exec /bin/sh; setsid /bin/sh; exit`
 
 // wrapCommand makes of a command what is sent to sh's standard input, framed on both
 // streams. A watcher beside the command reads the same input: when that ends before the command
-// does, the watcher ends the command and all its children. The command stays in the foreground,
+// does, the watcher ends the command and all its children. It names the group by the shell's id, not by 0:
+// where the shell leads none, that reaches nobody. The command stays in the foreground,
 // because a shell ignores SIGINT for background jobs. The shell's own message about a command
 // that a signal ended is dropped. The environment is the login's, where a function may have
 // replaced printf.
 func wrapCommand(marker string, args []string) string {
-	return "{\n" + commandPath +
+	return "{\n" +
 		"exec 3<&0 </dev/null\n" +
 		"trap : TERM\n" +
-		"( trap : TERM; read -r _ <&3; kill -TERM 0; sleep 5; kill -KILL 0 ) >/dev/null 2>&1 &\n" +
+		"( trap : TERM; read -r _ <&3; kill -s TERM -- -$$; sleep 5; kill -s KILL -- -$$ ) >/dev/null 2>&1 &\n" +
 		"watcher=$!\n" +
 		"exec 3<&-\n" +
+		"command printf '\\n%s begin\\n' " + ofErrors(marker) + " >&2\n" +
 		"command printf '\\n%s begin\\n' " + marker + "\n" +
-		"command printf '\\n%s begin\\n' " + marker + " >&2\n" +
 		"exec 4>&2 2>/dev/null\n" +
 		"( exec " + shell.Words(args...) + " ) 2>&4 4>&-\n" +
 		"status=$?\n" +
 		"kill -KILL \"$watcher\"\n" +
 		"wait \"$watcher\"\n" +
 		"command printf '%s end %s\\n' " + marker + " \"$status\"\n" +
-		"command printf '%s end %s\\n' " + marker + " \"$status\" >&4\n" +
+		"command printf '%s end %s\\n' " + ofErrors(marker) + " \"$status\" >&4\n" +
 		"exit 0\n}\n"
 }

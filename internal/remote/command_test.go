@@ -34,7 +34,7 @@ func commanded(t *testing.T, sh, text string, hangUp func(end func())) (stdout, 
 	end := func() { _ = line.Close() }
 	defer end()
 	var body, words bytes.Buffer
-	out, errs = newFrame(marker, &body), newFrame(marker, &words)
+	out, errs = newFrame(marker, &body), newFrame(ofErrors(marker), &words)
 	cmd := exec.Command(sh)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, errs
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}

@@ -3,9 +3,6 @@ package remote
 import (
 	"context"
 	"errors"
-	"io"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 // Elevator makes a login user root.
@@ -42,10 +39,4 @@ func refusal(err error) *Error {
 		return failed
 	}
 	return nil
-}
-
-// Attach runs a command of ours like a script, but with a peer as its input and output, and closes the peer. The
-// output has no frame, so only the peer's protocol shows how the command ended.
-func (r *Runner) Attach(ctx context.Context, command string, peer io.ReadWriteCloser) {
-	_, _ = r.open(ctx, true, Session{Command: scriptShell + shell.Argument("exec "+command), Stdin: peer, Stdout: peer, Stderr: io.Discard})
 }

@@ -19,7 +19,7 @@ const (
 	LoginRefused
 	// ElevationRefused: the login works, but becoming root does not.
 	ElevationRefused
-	// Noise: the login works, but something else than our script writes to its output.
+	// Noise: the login works, but it runs no script, or the answer can't be read.
 	Noise
 	// Lost: the connection was open and has ended or fallen silent.
 	Lost

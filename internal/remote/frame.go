@@ -22,13 +22,24 @@ func NewMarker() string {
 	return "deploy-ssh-" + hex.EncodeToString(b)
 }
 
+// ofErrors is the marker for standard error. It begins first and ends last, so that it stands outside the answer where
+// a login joins both streams.
+func ofErrors(marker string) string { return marker + "-errors" }
+
+// afterLogin is standard error without what the login has printed before the script began.
+func afterLogin(marker, words string) string {
+	if _, after, begun := strings.Cut(words, "\n"+ofErrors(marker)+" begin\n"); begun {
+		return after
+	}
+	return words
+}
+
 // wrap makes of a script what is sent to sh's standard input. The braces make
 // sh read all of it before it runs any, so a script that was cut short on its
 // way does nothing. The script itself runs in a subshell without our input, where
 // redirections don't keep it.
 func wrap(marker, script, redirections string) string {
-	return "{\n" +
-		"printf '\\n%s begin\\n' " + marker + "\n" +
+	return "{\n" + begins(marker) +
 		"(\n" + script + "\n) " + redirections + "</dev/null\n" +
 		"printf '%s end %s\\n' " + marker + " \"$?\"\n" +
 		"exit 0\n}\n"
@@ -39,7 +50,7 @@ const maxNoise = 4096
 
 // frame reads framed output and passes the body on as it comes.
 type frame struct {
-	begin, end []byte
+	begin, end []byte // without an end, all after the begin is the body, and nothing is held back
 	body       io.Writer
 	most       int64  // bytes of the body that are taken; 0 or less means all
 	onBegin    func() // called when the frame begins; may be nil
@@ -84,7 +95,7 @@ func (f *frame) Write(p []byte) (int, error) {
 			f.onBegin()
 		}
 	}
-	if i := bytes.Index(f.pending, f.end); i >= 0 {
+	if i := bytes.Index(f.pending, f.end); f.end != nil && i >= 0 {
 		rest := f.pending[i+len(f.end):]
 		line, _, whole := bytes.Cut(rest, []byte("\n"))
 		if !whole && len(rest) < 16 {
@@ -157,9 +168,9 @@ func (f *frame) before() string {
 	return string(f.noise) + string(f.pending)
 }
 
-// noisyLine is the first line of noise before the frame; empty when there was none.
+// noisyLine is the first line that came in the place of the frame; empty when there was none.
 func (f *frame) noisyLine() string {
-	if f.reused {
+	if f.reused || f.begun {
 		return ""
 	}
 	for line := range strings.Lines(f.before()) {

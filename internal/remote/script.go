@@ -178,16 +178,15 @@ func (r *Runner) answerFrame(marker string, s Script) *frame {
 // judge returns the error of a framed script; nil when it succeeded. The answer decides.
 // Where that is not whole, the words beside it, the session's status and its error do.
 func (r *Runner) judge(ctx context.Context, doing string, answer *frame, words string, status int, err error) error {
-	said := withoutBlankLines(strings.ToValidUTF8(words, "�"))
-	switch noise := answer.noisyLine(); {
+	said := withoutBlankLines(strings.ToValidUTF8(afterLogin(answer.marker(), words), "�"))
+	noise := answer.noisyLine()
+	switch {
 	case answer.begun && answer.failed != nil:
 		return fmt.Errorf("%s: %w", doing, answer.failed)
-	case noise != "" && (answer.begun || context.Cause(ctx) == nil && r.Alive()):
-		if strings.Contains(noise, answer.marker()) {
-			return &Error{Kind: Noise, Doing: doing, Words: "something on the host changes its output: lines come back with other line ends"}
-		}
-		return &Error{Kind: Noise, Doing: doing,
-			Words: fmt.Sprintf("the login prints on standard output: %q (a login shell's start-up files must be silent for a command)", noise)}
+	case !answer.begun && strings.Contains(answer.before(), answer.marker()+" begin\r"):
+		return &Error{Kind: Noise, Doing: doing, Words: "something on the host changes its output: lines come back with other line ends"}
+	case answer.failed != nil:
+		return &Error{Kind: Noise, Doing: doing, Words: fmt.Sprintf("the login prints on standard output without end: %q", noise)}
 	case answer.ended && answer.status != 0:
 		return &ExitError{Doing: doing, Status: answer.status, Words: strings.TrimSpace(said)}
 	case answer.ended:
@@ -203,6 +202,9 @@ func (r *Runner) judge(ctx context.Context, doing string, answer *frame, words s
 	if !answer.begun && r.Alive() && (status == 126 || status == 127) {
 		// With these a shell reports that it can't run a command.
 		return &Error{Kind: Noise, Doing: doing, Words: fmt.Sprintf("the login shell can't run /bin/sh (exit status %d): %s", status, cmp.Or(said, "it says nothing"))}
+	}
+	if noise != "" && r.Alive() && status != NoStatus {
+		return &Error{Kind: Noise, Doing: doing, Words: strings.TrimSpace(fmt.Sprintf("the login runs no command; it prints %q\n%s", noise, said))}
 	}
 	return &Error{Kind: Lost, Doing: doing, Words: cmp.Or(said, "the connection ended before the answer was whole")}
 }

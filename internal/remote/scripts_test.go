@@ -1,6 +1,11 @@
 package remote
 
 import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,8 +17,26 @@ func TestScripts(t *testing.T) {
 	for name, text := range map[string]string{
 		"attended":        wrap("marker", attendedScript(time.Minute)+"attended true\n", "3<&0 "),
 		"a shell session": scripts, "its script": framed("marker", "true") + lastLine,
-		"a command": wrapCommand("marker", []string{"echo", "it's"}), "the clean shell": CleanShell,
+		"a command": wrapCommand("marker", []string{"echo", "it's"}), "its shell": commandShell, "the clean shell": CleanShell,
 	} {
 		tooltest.CheckScript(t, name, text)
+	}
+}
+
+// No script of any package signals the process group that it finds itself in, or processes by their name.
+func TestScriptsSignalByID(t *testing.T) {
+	broad := regexp.MustCompile(`\bkill( -s \w+| -\w+)?( --)? (0|-1)\b|\b(pkill|killall)\b`)
+	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+		if ext := filepath.Ext(path); err != nil || ext != ".sh" && ext != ".go" || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		if found := broad.Find(text); found != nil {
+			t.Errorf("%s has %q", path, found)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -43,14 +43,19 @@ const leaveTimeout = 2 * time.Second
 
 const lastLine = "# whole"
 
-// framed is a script between its marks, in a subshell without our input. Standard error
-// has none at its begin: where it comes on standard output that would stand in the answer.
+// begins prints the begin on both streams.
+func begins(marker string) string {
+	return "printf '\\n%s begin\\n' " + ofErrors(marker) + " >&2\n" +
+		"printf '\\n%s begin\\n' " + marker + "\n"
+}
+
+// framed is a script between its marks, in a subshell without our input.
 func framed(marker, script string) string {
-	return "printf '\\n%s begin\\n' " + marker + "\n" +
+	return begins(marker) +
 		"(\n" + script + "\n) </dev/null\n" +
 		"status=$?\n" +
 		"printf '%s end %s\\n' " + marker + " $status\n" +
-		"printf '%s end %s\\n' " + marker + " $status >&2\n"
+		"printf '%s end %s\\n' " + ofErrors(marker) + " $status >&2\n"
 }
 
 // numbered is a script as a shell session takes it.
@@ -232,7 +237,7 @@ func (r *Runner) refused(ctx context.Context, err error, began time.Time) (again
 func (r *Runner) runInShell(ctx context.Context, s Script) error {
 	for began := time.Now(); ; {
 		marker, words := NewMarker(), &child.Tail{Limit: maxWords}
-		answer, errs := r.answerFrame(marker, s), newFrame(marker, words)
+		answer, errs := r.answerFrame(marker, s), newFrame(ofErrors(marker), words)
 		errs.begun = true
 		sh := r.takeShell()
 		if answer.reused = sh != nil; sh == nil {

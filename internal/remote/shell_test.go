@@ -252,7 +252,7 @@ func (d *dying) Session(ctx context.Context, s Session) (int, error) {
 	_ = cmd.Wait()
 	if d.begins != "" {
 		text := string(b[:n])
-		mark, _, _ := strings.Cut(text[strings.Index(text, "deploy-ssh-"):], "\n")
+		mark, _, _ := strings.Cut(text[strings.Index(text, "deploy-ssh-"):], "-errors")
 		_, _ = io.WriteString(s.Stdout, strings.Replace(d.begins, "M", mark, 1))
 	}
 	return 137, nil

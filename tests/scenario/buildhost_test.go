@@ -39,7 +39,7 @@ const buildHostFlake = `{
     };
 }`
 
-// The build host is no NixOS, and its user is neither root nor trusted by Nix.
+// The build host is no NixOS, and its user is neither root nor trusted by Nix, and has a login shell that prints.
 func TestBuildHost(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{
@@ -49,8 +49,9 @@ func TestBuildHost(t *testing.T) {
 	if err := r.Host("board").PoseAsARM(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	w.sh(t, big, `useradd -m nixer && cp -r /root/.ssh /home/nixer/ && chown -R nixer /home/nixer
+	w.sh(t, big, `useradd -m -s /bin/bash nixer && cp -r /root/.ssh /home/nixer/ && chown -R nixer /home/nixer
 nix-store --init && systemd-run -q --unit=nix-daemon nix-daemon`)
+	w.write(t, big, "/home/nixer/.bashrc", greeting, 0o644)
 	pushed := func(o outcome, by string) *report.Copied {
 		t.Helper()
 		o.want(t, "web1", verdict.Staged)

@@ -126,6 +126,8 @@ func ended(ctx context.Context, err error) (status int, _ error) {
 // run answers one framed text.
 func (h *Host) run(ctx context.Context, text string, s remote.Session) error {
 	_, framed, _ := strings.Cut(text, beginMark)
+	ofErrors, framed, _ := strings.Cut(framed, " >&2\n")
+	_, framed, _ = strings.Cut(framed, beginMark)
 	marker, framed, _ := strings.Cut(framed, "\n")
 	if _, rest, ok := strings.Cut("\n"+framed, commandBegin); ok && !strings.HasPrefix(framed, scriptBegin[1:]) {
 		command, _, _ := strings.Cut(rest, commandEnd)
@@ -133,9 +135,9 @@ func (h *Host) run(ctx context.Context, text string, s remote.Session) error {
 			return fmt.Errorf("the test's host runs no commands: %s", command)
 		}
 		_, _ = fmt.Fprintf(s.Stdout, "\n%s begin\n", marker)
-		_, _ = fmt.Fprintf(s.Stderr, "\n%s begin\n", marker)
+		_, _ = fmt.Fprintf(s.Stderr, "\n%s begin\n", ofErrors)
 		status, err := h.OnCommand(ctx, command, s.Stdout, s.Stderr)
-		return end(marker, status, err, s.Stdout, s.Stderr)
+		return end(s.Stderr, ofErrors, status, end(s.Stdout, marker, status, err))
 	}
 	script, ok := strings.CutPrefix(framed, scriptBegin[1:])
 	last := strings.LastIndex(script, scriptEnd)
@@ -149,18 +151,16 @@ func (h *Host) run(ctx context.Context, text string, s remote.Session) error {
 	}
 	_, _ = fmt.Fprintf(s.Stdout, "\n%s begin\n", marker)
 	status, err := h.OnScript(ctx, script, s.Stdout)
-	if !strings.Contains(after, ">&2") {
-		return end(marker, status, err, s.Stdout)
+	if err = end(s.Stdout, marker, status, err); !strings.Contains(after, ">&2") {
+		return err
 	}
-	return end(marker, status, err, s.Stdout, s.Stderr)
+	return end(s.Stderr, ofErrors, status, err)
 }
 
-// end writes the mark that ends a script on its streams, unless the connection was lost.
-func end(marker string, status int, err error, streams ...io.Writer) error {
-	for _, w := range streams {
-		if err == nil {
-			_, err = fmt.Fprintf(w, "%s end %d\n", marker, status)
-		}
+// end writes the mark that ends a script on a stream, unless the connection was lost.
+func end(stream io.Writer, marker string, status int, err error) error {
+	if err == nil {
+		_, err = fmt.Fprintf(stream, "%s end %d\n", marker, status)
 	}
 	return err
 }

@@ -1,0 +1,20 @@
+package remote
+
+import (
+	"context"
+	"io"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+)
+
+// Attach runs a command of ours like a script, but with a peer as its input and output, and closes the peer. The peer
+// gets nothing of what the login prints. It returns what the command has written to standard error. The output has
+// no mark at its end, so only the peer's protocol shows how the command ended.
+func (r *Runner) Attach(ctx context.Context, command string, peer io.ReadWriteCloser) (words string) {
+	marker, said := NewMarker(), &child.Tail{Limit: maxWords}
+	out := newFrame(marker, peer)
+	out.end = nil
+	_, _ = r.open(ctx, true, Session{Command: scriptShell + shell.Argument(begins(marker)+"exec "+command), Stdin: peer, Stdout: out, Stderr: said})
+	return withoutBlankLines(afterLogin(marker, string(said.Bytes())))
+}
