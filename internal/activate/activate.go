@@ -240,6 +240,8 @@ const (
 	GoesBack Answer = "back"
 	// TakenBack means that it goes back because of another deploy.
 	TakenBack Answer = "taken-back"
+	// unheard means that the login has confirmed nothing, because its input did not arrive.
+	unheard Answer = "unheard"
 )
 
 // Accept tells the host that the activation went well: units that failed before it no longer matter to
@@ -267,7 +269,7 @@ func Confirm(ctx context.Context, login FreshLogin, r Run) (Answer, error) {
 		ctx, cancel = context.WithTimeoutCause(ctx, r.Confirm, fmt.Errorf("none succeeded within %v of the activation", r.Confirm))
 		defer cancel()
 	}
-	script := remote.Script{Doing: "trying a fresh login", Text: confirmScript(r)}
+	script := remote.Script{Doing: "trying a fresh login", Text: confirmScript(r), Attended: true}
 	var failed error
 	for try := 0; try < 2 || r.goesBack(); try++ {
 		if try > 0 {
@@ -281,10 +283,17 @@ func Confirm(ctx context.Context, login FreshLogin, r Run) (Answer, error) {
 			return "", failed
 		}
 		var out bytes.Buffer
-		script.Output = &out
+		script.Input, script.Output = strings.NewReader("\n"), &out
 		err := login.RunAfterLogin(ctx, script)
 		if err == nil {
-			return Answer(strings.TrimSpace(out.String())), nil
+			switch answer := Answer(strings.TrimSpace(out.String())); answer {
+			case Confirmed, GoesBack, TakenBack:
+				return answer, nil
+			case unheard:
+				err = fmt.Errorf("%s: it succeeds, but its shell passes no standard input to commands", script.Doing)
+			default:
+				err = fmt.Errorf("%s: something else writes into its answer: %.80q", script.Doing, answer)
+			}
 		}
 		if way := (*remote.Error)(nil); errors.As(err, &way) && way.Final {
 			return "", err

@@ -322,6 +322,8 @@ func TestConfirm(t *testing.T) {
 		{"at the second try", plain, logins{answer: "confirmed", refused: 1}, Confirmed, 2, 2 * time.Second, ""},
 		{"twice in vain", plain, logins{refused: 9, hangs: 15 * time.Second}, "", 2, 32 * time.Second, "Connection timed out"},
 		{"at the third try, while the host waits", waits, logins{answer: "confirmed", refused: 2, hangs: 15 * time.Second}, Confirmed, 3, 49 * time.Second, ""},
+		{"an answer with other words in it", plain, logins{answer: "hello\nback"}, "", 2, 2 * time.Second, `its answer: "hello\nback"`},
+		{"no input", plain, logins{answer: "unheard"}, "", 2, 2 * time.Second, "no standard input"},
 		{"too late", waits, logins{answer: "back", refused: 1}, GoesBack, 2, 2 * time.Second, ""},
 		{"in vain, while the host waits", waits, logins{refused: 99, hangs: 15 * time.Second}, "", 4, time.Minute, "Connection timed out"},
 		{"one login that hangs", waits, logins{refused: 99, hangs: time.Hour}, "", 1, time.Minute, "none succeeded within 1m0s"},

@@ -8,6 +8,12 @@ if [ "$boot" != "$boot_id" ]; then
     echo 'the login reached another machine, or the host has rebooted' >&2
     exit 1
 fi
+# The deployer sends a line when it has read the begin of this answer. A login that can't get that far runs no
+# other script either, and must not keep the host on this system.
+if ! timeout 30 sh -c 'read -r _' <&3; then
+    echo unheard
+    exit 0
+fi
 own=/run/deploy-ssh/$id/ answer=confirmed
 for run in /run/deploy-ssh/*/; do
     [ -e "${run}back.sh" ] || continue

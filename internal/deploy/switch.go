@@ -182,7 +182,7 @@ func (d *deployment) confirm(ctx context.Context, r activate.Run, o activate.Out
 	if returned.Verdict == verdict.Switched {
 		// A login has confirmed the system, but its answer was lost, or it was somebody else's.
 		if why := d.loginFails(ctx); why != "" {
-			return verdict.Decision{Verdict: verdict.NoLogin, Reason: why + judged, Notes: decision.Notes}
+			return verdict.Decision{Verdict: verdict.NoLogin, Reason: why + judged + "; an earlier login has confirmed the new system, so the host does not go back", Notes: decision.Notes}
 		}
 		return decision
 	}
