@@ -9,13 +9,18 @@ RELEASE = $(GO) run ./internal/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick vet test demo faults soak boots bench bench-delta bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs errors fmt lint fuzz
+.PHONY: build quick unit vet test demo faults soak boots bench bench-delta bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs errors fmt lint fuzz
 
 build: ## compiles the program into bin/
 	$(PLAIN) build -trimpath -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
 
 quick: vet ## format, vet and unit tests in less than a minute, for each change: no real hosts, no race detector
 	$(GO) test -short ./...
+
+# Without ./tests, whose rig compiles only for Linux.
+unit: ## vet and unit tests of the program alone; works on macOS too
+	$(PLAIN) vet ./cmd/... ./internal/...
+	$(PLAIN) test -short ./cmd/... ./internal/...
 
 vet:
 	@out=$$(gofmt -l .); [ -z "$$out" ] || { echo "not gofmt-ed: $$out"; exit 1; }

@@ -24,6 +24,21 @@ jobs:
           persist-credentials: false
       - run: .ci/run
 
+  # A Mac as the deployer. Tests that need Linux say so and skip.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          # With its security fixes; go.mod names the oldest Go that works.
+          go-version: 1.26.x
+          check-latest: true
+      - run: make unit
+
   lint:
     runs-on: ubuntu-24.04
     timeout-minutes: 20

@@ -21,6 +21,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 )
 
@@ -281,6 +282,7 @@ func TestNoFilePassesForAFlag(t *testing.T) {
 
 // A colleague can commit links and large files among the secrets.
 func TestRekeyFollowsNoLinkOut(t *testing.T) {
+	tooltest.Linux(t, "it makes a path of 4,080 bytes")
 	d := newDesk(t)
 	for _, name := range []string{"other/prod.age", "mine/db.age"} {
 		if err := editSecret(t.Context(), d.process(""), name, d.audience(), true); err != nil {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
 )
 
 // A map chooses the words of Nix's error, and must not add a line that passes for one of ours.
@@ -33,6 +35,7 @@ func TestWidthAndColours(t *testing.T) {
 	if got := widthOf(null); got != 0 {
 		t.Errorf("%s is %d wide", os.DevNull, got)
 	}
+	tooltest.Linux(t, "only there /dev/ptmx is a terminal by itself")
 	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {
 		t.Skipf("no terminal to be had: %v", err)
