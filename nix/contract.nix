@@ -3,8 +3,10 @@
 # This is the text of `nix eval REF --apply`, so it stands alone: it uses builtins of Nix 2.8 and
 # later, and no import, since --apply can't read files.
 #
-# Its result has three parts, and forces nothing that the reader doesn't ask for:
-# - `map`, the contract: names, order and settings. It forces no system.
+# Its result has four parts, and forces nothing that the reader doesn't ask for:
+# - `answer`, the contract: names, order and settings. It forces no system. Its texts remember what
+#   they refer to, because newer Nix copies a flake to the store only for such a text.
+# - `map`, the same with texts that are nothing but texts.
 # - `systems`, by node. The map's `combined`, one system of all nodes, has the name "".
 # - `announce`, which prints systems one by one while Nix evaluates them.
 #
@@ -170,7 +172,7 @@ let
     else
       plain v;
 
-  # Fields whose texts are nothing but texts, with what their steps, facts, secrets and passwords refer to.
+  # Fields, with what their steps, facts, secrets and passwords refer to.
   withNeeds =
     settings:
     let
@@ -195,7 +197,7 @@ let
           [ { inherit path; } ]
       ) (attrNames context);
     in
-    fromJSON (unsafeDiscardStringContext (toJSON settings)) // (if needs == [ ] then { } else { inherit needs; });
+    settings // (if needs == [ ] then { } else { inherit needs; });
 
   # Problems are { path, text }, the path as `nodes.web.toplevel`.
   problem = path: text: { inherit path text; };
@@ -466,20 +468,9 @@ let
           filter (name: hasAttr name entry.node) nodeResults
         )
     );
-in
-{
-  inherit systems;
-  # For modules.
-  inherit
-    fields
-    isSource
-    kind
-    relative
-    scalar
-    ;
 
   # Unknown fields, by name.
-  map =
+  answer =
     (if isMap && hasNodes then mapAttrs (_: _: null) (removeAttrs value (attrNames definitions.contract.properties)) else { })
     // {
       version = 1;
@@ -504,6 +495,19 @@ in
         ++ concatMap settingsProblems sound
         ++ unique (modules.shared.problems ++ concatMap (entry: entry.modules.problems) sound);
     };
+in
+{
+  inherit answer systems;
+  # For modules.
+  inherit
+    fields
+    isSource
+    kind
+    relative
+    scalar
+    ;
+
+  map = fromJSON (unsafeDiscardStringContext (toJSON answer));
 
   # Evaluates the named systems in their order, and traces a line for each: the mark, its index, and
   # the system as JSON, or null if it throws. tryEval catches throw and assert, but not abort and

@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"github.com/sourcegraph/conc"
+	"github.com/tidwall/gjson"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/evalcache"
@@ -64,7 +65,7 @@ type Answers struct {
 	// options are settings as arguments.
 	options []string
 	source  source
-	// content is our own hash of the files of local Git trees, and written changes when somebody writes
+	// content is our own hash of the files of local sources, and written changes when somebody writes
 	// to one of the files that Nix reads.
 	content, written [sha256.Size]byte
 	// parts are all that an answer depends on except the attribute and the expression.
@@ -84,8 +85,8 @@ type Answer struct {
 	Stderr string          `json:"stderr"`
 }
 
-// UntrustedError says that other users could have written to the cache.
-type UntrustedError struct{ error }
+// ChoiceError says which argument or setting of the operator keeps answers from being reused.
+type ChoiceError struct{ error }
 
 // Open finds out what the answers to a question depend on. The error says why that isn't known.
 func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers, error) {
@@ -111,10 +112,10 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 		*q.Revision = readRevision(metadata)
 	}
 	if err == nil {
-		a.source, err = readSource(metadata)
+		a.source, err = readSource(metadata, cmp.Or(child.Getenv(c.Env, "NIX_STORE_DIR"), "/nix/store"))
 	}
 	if err != nil {
-		return nil, cmp.Or(a.off, err)
+		return nil, err
 	}
 	a.source.addCommitted()
 	if a.before, err = stateOf(ctx, a.source.trees); err != nil {
@@ -125,20 +126,8 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 		return nil, err
 	}
 	a.parts = append(a.parts, metadata, a.content[:], nix.Schema)
-	for _, path := range a.source.flakes {
-		if a.off != nil {
-			break
-		}
-		text, err := os.ReadFile(path)
-		if err == nil {
-			err = checkFlake(string(text))
-		}
-		a.off = err
-	}
 	if a.off == nil {
-		if a.cache, err = evalcache.Open(c.Base); err != nil {
-			a.off = UntrustedError{err}
-		}
+		a.cache, a.off = evalcache.Open(c.Base)
 	}
 	return a, nil
 }
@@ -147,15 +136,15 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 func (c Cache) settle(ctx context.Context, a *Answers, q Question) error {
 	switch {
 	case c.Off != "":
-		return errors.New(c.Off)
+		return ChoiceError{errors.New(c.Off)}
 	case slices.Contains(q.Flags, "--impure"):
-		return errors.New("evaluation isn't pure (--impure)")
+		return ChoiceError{errors.New("evaluation isn't pure (--impure)")}
 	case c.Base == "":
-		return errors.New("there is no cache directory: neither XDG_CACHE_HOME nor HOME is set")
+		return ChoiceError{errors.New("there is no cache directory: neither XDG_CACHE_HOME nor HOME is set")}
 	}
 	options, err := settingsIn(q.Args)
 	if err != nil {
-		return err
+		return ChoiceError{err}
 	}
 	a.options = slices.Concat(options, q.Options)
 	program, err := identity(c.Nix)
@@ -181,7 +170,10 @@ func (c Cache) settle(ctx context.Context, a *Answers, q Question) error {
 		return err
 	}
 	a.parts = [][]byte{version, program, settings, answered, nixEnvironment(c.Env), arguments}
-	return checkSettings(settings)
+	if err := checkSettings(settings); err != nil {
+		return ChoiceError{err}
+	}
+	return nil
 }
 
 // About turns to another attribute of the same flake. The answers so far are still saved.
@@ -299,7 +291,7 @@ func (a *Answers) sameContent(ctx context.Context) (written [sha256.Size]byte, e
 
 // files looks at the files that Nix reads: those that Git tracks, and all of other trees.
 func (a *Answers) files(ctx context.Context) (content, written [sha256.Size]byte, err error) {
-	content, tracked, err := contentOf(ctx, a.run, a.source.repositories)
+	content, tracked, err := contentOf(ctx, a.run, a.source.repositories, a.source.unhashed)
 	if err != nil {
 		return content, written, err
 	}
@@ -320,6 +312,14 @@ func (a *Answers) Add(expression string, result child.Result) {
 func (a *Answers) Save(ctx context.Context) error {
 	if a.cache == nil || len(a.fresh) == 0 && len(a.freshSystems) == 0 {
 		return nil
+	}
+	// Asked here and not before each use, since the key of a saved answer stands for the same flake.nix.
+	text, err := a.flakeText(ctx)
+	if err != nil {
+		return err
+	}
+	if err := checkFlake(string(text)); err != nil {
+		return ChoiceError{err}
 	}
 	if _, err := a.sameContent(ctx); err != nil {
 		return err
@@ -347,6 +347,26 @@ func (a *Answers) Save(ctx context.Context) error {
 	}
 	return nil
 }
+
+// flakeText returns the flake.nix that Nix reads.
+func (a *Answers) flakeText(ctx context.Context) ([]byte, error) {
+	var all []byte
+	for _, path := range a.source.flakes {
+		text, _ := os.ReadFile(path) // newer Nix makes no copy
+		all = append(all, text...)
+	}
+	if len(all) > 0 {
+		return all, nil
+	}
+	return a.ask(ctx, child.Command{
+		Name: "nix", Subject: "reading flake.nix", Env: []string{"LOCKED_FLAKE=" + gjson.GetBytes(a.source.document, "locked").Raw},
+		Args: slices.Concat([]string{"eval", "--raw", "--impure"}, Features, a.options, []string{"--expr", readFlake}),
+	}, nil)
+}
+
+// readFlake reads flake.nix from a locked source, and evaluates nothing of it.
+const readFlake = `with builtins; let locked = fromJSON (getEnv "LOCKED_FLAKE"); in
+  readFile "${fetchTree (removeAttrs locked [ "dir" "__final" ])}/${locked.dir or "."}/flake.nix"`
 
 // progressWords begin the lines in which Nix reports its own work during an evaluation.
 // Other lines come from what is evaluated, such as warnings and traces.

@@ -1,6 +1,7 @@
 package evaluation
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -95,12 +96,12 @@ func worktree(file string) (string, error) {
 	return place, nil
 }
 
-// contentOf is a hash of the files that Git tracks, as they are in the trees. Nix has a hash of
-// its own, but newer versions (seen with 2.34) remember it by revision when Git calls a tree
-// clean. They still evaluate the files in the tree, which differ from the revision when one is
-// marked as assume-unchanged or skip-worktree, or when a submodule has another commit. state is a
+// contentOf is a hash of all files in the folders, and of those that Git tracks, as they are in the
+// trees. Nix has a hash of its own, but newer versions (seen with 2.34) remember it by revision when
+// Git calls a tree clean. They still evaluate the files in the tree, which differ from the revision when
+// one is marked as assume-unchanged or skip-worktree, or when a submodule has another commit. state is a
 // fingerprint like that of [stateOf], but of these files only.
-func contentOf(ctx context.Context, run child.Runner, repositories []string) (content, state [sha256.Size]byte, err error) {
+func contentOf(ctx context.Context, run child.Runner, repositories, folders []string) (content, state [sha256.Size]byte, err error) {
 	h, states := sha256.New(), sha256.New()
 	for _, tree := range repositories {
 		result, err := run.Run(ctx, child.Command{
@@ -116,6 +117,21 @@ func contentOf(ctx context.Context, run child.Runner, repositories []string) (co
 			if err := hashFile(h, states, tree, name); err != nil {
 				return content, state, err
 			}
+		}
+	}
+	for _, folder := range folders {
+		root, err := filepath.EvalSymlinks(folder)
+		if err != nil {
+			return content, state, err
+		}
+		err = filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
+			if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+				return err
+			}
+			return hashFile(h, states, root, strings.TrimPrefix(path, root))
+		})
+		if err != nil {
+			return content, state, err
 		}
 	}
 	return [sha256.Size]byte(h.Sum(nil)), [sha256.Size]byte(states.Sum(nil)), nil

@@ -111,7 +111,7 @@ func TestContentOf(t *testing.T) {
 	tr.must(os.Symlink("a", filepath.Join(tr.dir, "link")))
 	content := func() [32]byte {
 		t.Helper()
-		h, _, err := contentOf(t.Context(), listing{files}, []string{tr.dir})
+		h, _, err := contentOf(t.Context(), listing{files}, []string{tr.dir}, nil)
 		tr.must(err)
 		return h
 	}
@@ -139,7 +139,7 @@ func TestContentOf(t *testing.T) {
 			t.Errorf("%s: seen %v, want %v", test.what, got, test.seen)
 		}
 	}
-	if _, _, err := contentOf(t.Context(), child.Local{Env: []string{"PATH=" + os.Getenv("PATH")}}, []string{t.TempDir()}); err == nil || !strings.Contains(err.Error(), "git ls-files") {
+	if _, _, err := contentOf(t.Context(), child.Local{Env: []string{"PATH=" + os.Getenv("PATH")}}, []string{t.TempDir()}, nil); err == nil || !strings.Contains(err.Error(), "git ls-files") {
 		t.Errorf("what is no repository: %v", err)
 	}
 }
@@ -159,7 +159,7 @@ func TestContentOfRunsNoMonitor(t *testing.T) {
 	tr, run := tree{t, t.TempDir()}, child.Local{Env: os.Environ()}
 	_, err := run.Run(t.Context(), child.Command{Name: "sh", Dir: tr.dir, Args: []string{"-ec", "git init -q; touch a; git add a; git config core.fsmonitor 'touch ran #'"}})
 	tr.must(err)
-	_, _, err = contentOf(t.Context(), run, []string{tr.dir})
+	_, _, err = contentOf(t.Context(), run, []string{tr.dir}, nil)
 	tr.must(err)
 	if _, err := os.Stat(filepath.Join(tr.dir, "ran")); err == nil {
 		t.Error("git ran the repository's command")

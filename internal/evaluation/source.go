@@ -14,19 +14,21 @@ import (
 
 // source is what Nix says of a flake's source: `nix flake metadata --json`.
 type source struct {
-	// document is the whole answer. It identifies the content of the flake and of all its inputs,
-	// and has the other things that an evaluation can see of them, such as revisions.
+	// document is the whole answer. With our hash of local files it identifies the content of the flake
+	// and of all its inputs. It has the other things that an evaluation can see of them, such as revisions.
 	document []byte
 	// trees are the local files and folders that the flake and its inputs are read
 	// from, outside the store, where they can change.
 	trees []string
 	// repositories are the trees whose files Git tracks.
 	repositories []string
+	// unhashed are the other trees for which Nix names no hash, as Determinate Nix doesn't.
+	unhashed []string
 	// committed are the local repositories of inputs that have a revision. Newer versions of
 	// Nix (seen with 2.34) still read such an input from its tree if it was not locked before.
 	committed []string
-	// flakes are where flake.nix is: in the copy of the source in the store, and in a
-	// local source.
+	// flakes are where the flake.nix that Nix reads may be: in the copy of the source in the store,
+	// and in a local source that is read as it is.
 	flakes []string
 	// store is the directory of the store.
 	store string
@@ -34,17 +36,17 @@ type source struct {
 
 // lockedRef is a flake reference that Nix has locked.
 type lockedRef struct {
-	Type, URL, Path, Dir, Rev, NarHash string
+	Type, URL, Path, Dir, Ref, Rev, NarHash string
 }
 
-// readSource reads Nix's answer. The error names a source without a content hash: nothing would
-// show that it has changed.
-func readSource(answer []byte) (source, error) {
+// readSource reads Nix's answer. The error names a source of which nothing would show that it has
+// changed.
+func readSource(answer []byte, store string) (source, error) {
 	var doc struct {
-		// Path is the copy of the source in the store.
-		Path   string
-		Locked lockedRef
-		Locks  struct {
+		// Path is the copy of the source in the store. Newer Nix doesn't make it, and may not name it.
+		Path             string
+		Locked, Resolved lockedRef
+		Locks            struct {
 			Root  string
 			Nodes map[string]struct {
 				Locked lockedRef
@@ -56,36 +58,39 @@ func readSource(answer []byte) (source, error) {
 	if err := json.Unmarshal(answer, &doc); err != nil {
 		return source{}, fmt.Errorf("the answer of nix flake metadata: %w", err)
 	}
-	if doc.Locked.NarHash == "" {
+	if !doc.Locked.recognisable() {
 		return source{}, errors.New("no content hash of the flake in the answer of Nix")
 	}
 	if _, ok := doc.Locks.Nodes[doc.Locks.Root]; !ok {
 		return source{}, errors.New("no locked inputs of the flake in the answer of Nix")
 	}
-	if !filepath.IsAbs(doc.Path) {
-		return source{}, errors.New("no copy of the flake in the store in the answer of Nix")
+	s := source{document: answer, store: store}
+	if filepath.IsAbs(doc.Path) {
+		s.flakes = append(s.flakes, filepath.Join(doc.Path, doc.Locked.Dir, "flake.nix"))
 	}
-	s := source{document: answer, store: filepath.Dir(doc.Path), flakes: []string{filepath.Join(doc.Path, doc.Locked.Dir, "flake.nix")}}
 	place, local := doc.Locked.local()
 	switch {
 	case !local:
 	case doc.Locked.Type != "git" && doc.Locked.Type != "path":
 		return source{}, fmt.Errorf("the flake is a local source of the type %s", doc.Locked.Type)
 	default:
-		s.flakes = append(s.flakes, filepath.Join(place, doc.Locked.Dir, "flake.nix"))
 		s.add(place, doc.Locked)
+		// Newer Nix reads a clean tree, too, unless the reference chooses a commit.
+		if doc.Resolved.Ref == "" && doc.Resolved.Rev == "" {
+			s.flakes = append(s.flakes, filepath.Join(place, doc.Locked.Dir, "flake.nix"))
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(doc.Locks.Nodes)) {
 		input := doc.Locks.Nodes[name]
 		if name == doc.Locks.Root || input.Locked.isRelative() && input.Parent != nil {
 			continue
 		}
-		if input.Locked.NarHash == "" {
+		if !input.Locked.recognisable() {
 			return source{}, fmt.Errorf("no content hash of the input %s in the answer of Nix", name)
 		}
 		switch place, local := input.Locked.local(); {
 		case !local:
-		case input.Locked.Rev != "":
+		case input.Locked.Rev != "" && input.Locked.Type != "path":
 			s.committed = append(s.committed, place)
 		default:
 			s.add(place, input.Locked)
@@ -102,6 +107,12 @@ func (s *source) addCommitted() {
 			s.add(place, lockedRef{Type: "git"})
 		}
 	}
+}
+
+// recognisable reports whether a change of the source shows: in Nix's hash, in its revision, or in the files here.
+func (r lockedRef) recognisable() bool {
+	_, local := r.local()
+	return r.NarHash != "" || r.Rev != "" || local && (r.Type == "git" || r.Type == "path")
 }
 
 func (r lockedRef) isRelative() bool { return r.Type == "path" && !filepath.IsAbs(r.Path) }
@@ -127,5 +138,7 @@ func (s *source) add(place string, r lockedRef) {
 	s.trees = append(s.trees, place)
 	if r.Type == "git" {
 		s.repositories = append(s.repositories, place)
+	} else if r.NarHash == "" {
+		s.unhashed = append(s.unhashed, place)
 	}
 }

@@ -41,14 +41,18 @@ func TestReadSource(t *testing.T) {
 			[]string{"/f", "/b"}, []int{1}, "",
 		},
 		{"Mercurial", `{"locked":{"narHash":"sha256-x","type":"hg","url":"file:///f"},"locks":{"nodes":{"root":{}},"root":"root"},` + path + `}`, nil, nil, "a local source of the type hg"},
-		{"no hash", `{"locked":{"type":"git","url":"file:///f"},"locks":{"nodes":{"root":{}},"root":"root"},` + path + `}`, nil, nil, "no content hash of the flake"},
-		{"an input without hash", `{"locked":{"narHash":"sha256-x","type":"path","path":"/f"},"locks":{"nodes":{"root":{},"lazy":{"locked":{"type":"git","url":"file:///g"}}},"root":"root"},` + path + `}`, nil, nil, "no content hash of the input lazy"},
+		{"no hash", `{"locked":{"type":"tarball","url":"https://example.org/f"},"locks":{"nodes":{"root":{}},"root":"root"},` + path + `}`, nil, nil, "no content hash of the flake"},
+		{"an input without hash", `{"locked":{"narHash":"sha256-x","type":"path","path":"/f"},"locks":{"nodes":{"root":{},"lazy":{"locked":{"type":"tarball","url":"file:///g"}}},"root":"root"},` + path + `}`, nil, nil, "no content hash of the input lazy"},
 		{"a path input without parent", `{"locked":{"narHash":"sha256-x","type":"path","path":"/f"},"locks":{"nodes":{"root":{},"sub":{"locked":{"type":"path","path":"./sub"}}},"root":"root"},` + path + `}`, nil, nil, "no content hash of the input sub"},
 		{"no locks", `{"locked":{"narHash":"sha256-x","type":"path","path":"/f"},` + path + `}`, nil, nil, "no locked inputs"},
-		{"not in the store", `{"locked":{"narHash":"sha256-x","type":"path","path":"/f"},"locks":{"nodes":{"root":{}},"root":"root"}}`, nil, nil, "no copy of the flake in the store"},
+		{
+			"Determinate Nix with lazy trees and locks",
+			`{"locked":{"type":"git","url":"file:///f"},"locks":{"nodes":{"root":{},"a":{"locked":{"rev":"ab","type":"github"}},"b":{"locked":{"type":"path","path":"/b"}}},"root":"root"}}`,
+			[]string{"/f", "/b"}, []int{0}, "",
+		},
 		{"no JSON", `warning: x`, nil, nil, "nix flake metadata"},
 	} {
-		got, err := readSource([]byte(test.answer))
+		got, err := readSource([]byte(test.answer), "/nix/store")
 		if test.err != "" {
 			if err == nil || !strings.Contains(err.Error(), test.err) {
 				t.Errorf("%s: got %v, want %s", test.name, err, test.err)
@@ -118,8 +122,8 @@ func TestSettingsIn(t *testing.T) {
 func FuzzReadSource(f *testing.F) {
 	f.Add([]byte(`{"locked":{"narHash":"sha256-x","type":"git","url":"file:///f"},"locks":{"nodes":{"root":{},"a":{"locked":{"type":"path","path":"./a"},"parent":[]}},"root":"root"},"path":"/nix/store/x"}`))
 	f.Fuzz(func(t *testing.T, answer []byte) {
-		s, err := readSource(answer)
-		if err == nil && (len(s.document) == 0 || !strings.HasPrefix(s.store, "/") || len(s.flakes) == 0) {
+		s, err := readSource(answer, "/nix/store")
+		if err == nil && len(s.document) == 0 {
 			t.Errorf("%q was read as %+v", answer, s)
 		}
 		for _, tree := range s.trees {

@@ -29,7 +29,7 @@ type counting struct {
 }
 
 func (c *counting) Run(ctx context.Context, command child.Command) (child.Result, error) {
-	if command.Name == "nix" && command.Args[0] == "eval" {
+	if command.Name == "nix" && slices.Contains(command.Args, "--apply") {
 		c.mu.Lock()
 		c.evaluations++
 		if c.before != nil {

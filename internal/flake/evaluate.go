@@ -113,19 +113,19 @@ func (s *Session) openCache(ctx context.Context) {
 	r := s.request
 	q := evaluation.Question{Ref: s.ForNix(r.Ref), Flags: r.flags(), Args: r.Args, Options: r.options(), Stderr: r.stderr(), Revision: &s.Revision}
 	var err error
-	if s.answers, err = s.Cache.Open(ctx, s.Runner, q); err == nil {
-		err = s.answers.Off()
-	}
-	if err != nil {
+	if s.answers, err = s.Cache.Open(ctx, s.Runner, q); err != nil {
+		s.Map.Evaluation.Uncached = firstLine(err)
+		s.warn("the evaluation is not cached, and an edit during the evaluation goes unnoticed: %s", firstLine(err))
+	} else if err := s.answers.Off(); err != nil {
 		s.uncached(err)
 	}
 }
 
-// uncached notes why nothing is reused or saved.
+// uncached notes why nothing is reused or saved. It warns unless the operator's own choice or edit is the reason.
 func (s *Session) uncached(err error) {
 	s.Map.Evaluation.Uncached = firstLine(err)
-	if errors.As(err, new(evaluation.UntrustedError)) {
-		s.warn("the evaluation cache is not used: %v", err)
+	if !errors.As(err, new(evaluation.ChoiceError)) && !errors.Is(err, evaluation.ErrChanged) {
+		s.warn("the evaluation cache is not used: %s", firstLine(err))
 	}
 }
 
@@ -149,7 +149,7 @@ func (s *Session) save(ctx context.Context) {
 		return
 	}
 	if err := s.answers.Save(ctx); err != nil {
-		s.Map.Evaluation.Uncached = firstLine(err)
+		s.uncached(err)
 	}
 }
 
@@ -160,7 +160,7 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 		answer, err := s.answers.Saved(mapExpression())
 		if err == nil && answer != nil {
 			var doc document
-			if doc, err = decode(r, answer.Stdout); err == nil && s.has(ctx, doc) && doc.locate() == nil {
+			if doc, err = decode(r, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && doc.locate() == nil {
 				_, _ = io.WriteString(r.stderr(), answer.Stderr)
 				return doc, nil
 			}

@@ -15,7 +15,7 @@ var contract = sync.OnceValue(func() string {
 })
 
 // mapExpression is the text for --apply that returns the map without its systems.
-func mapExpression() string { return "value: (" + contract() + " value).map" }
+func mapExpression() string { return "value: (" + contract() + " value).answer" }
 
 // systemsExpression is the text for --apply that traces the named systems, each behind the mark.
 func systemsExpression(mark string, names []string) string {

@@ -25,8 +25,17 @@ func (d document) needs() []*nodemap.Need {
 	return all
 }
 
+// sourceCopy matches the copy of a flake in the store. Any setting may name a file in it, and newer Nix makes it only
+// when it evaluates the map.
+var sourceCopy = regexp.MustCompile(`(?:/[\w.+-]+)+/[0-9a-z]{32}-source\b`)
+
 // has reports whether the store still has what a saved answer refers to.
-func (s *Session) has(ctx context.Context, d document) bool {
+func (s *Session) has(ctx context.Context, d document, answer []byte) bool {
+	for _, source := range sourceCopy.FindAll(answer, -1) {
+		if _, err := os.Lstat(string(source)); err != nil {
+			return false
+		}
+	}
 	var paths []string
 	for _, need := range d.needs() {
 		paths = append(paths, cmp.Or(need.DrvPath, need.Path).String())
