@@ -350,12 +350,16 @@ let
     substring 0 (stringLength storeDir + 1) text == "${storeDir}/"
     && match "[0-9abcdfghijklmnpqrsvwxyz]{32}-[0-9a-zA-Z+._?=-]+" (substring (stringLength storeDir + 1) (-1) text) != null;
 
+  # What is content-addressed, or has such a part, has a placeholder until its build shows its path.
+  isPlaceholder = text: match "/[0-9a-z]{52}" text != null && getContext text != { };
+  knownPath = text: if isPlaceholder text then null else unsafeDiscardStringContext text;
+
   # Determinate Nix writes derivations in the background. A look at one waits until the store has it.
   write = drv: pathExists (unsafeDiscardOutputDependency drv.drvPath);
 
   readDerivation = drv: {
     written = write drv;
-    toplevel = unsafeDiscardStringContext drv.outPath;
+    toplevel = knownPath "${drv.outPath}";
     drvPath = unsafeDiscardStringContext drv.drvPath;
     system = plain (drv.system or null);
   };
@@ -367,7 +371,7 @@ let
       origins = filter (path: context.${path} ? outputs) (attrNames context);
     in
     {
-      toplevel = unsafeDiscardStringContext text;
+      toplevel = knownPath text;
       drvPath = if length origins == 1 then unsafeDiscardStringContext (elemAt origins 0) else null;
       system = null;
       # A text can't be asked for its derivation, but the store has that before any other that needs it.
@@ -384,7 +388,7 @@ let
         readDerivation v.config.system.build.toplevel
       else
         { problem = "config.system.build.toplevel is ${kind v.config.system.build.toplevel}; wanted a derivation"; }
-    else if isString v && isStorePath v then
+    else if isString v && (isStorePath v || isPlaceholder v) then
       readText v
     else
       {

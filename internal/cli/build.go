@@ -46,6 +46,12 @@ func (f *buildFlags) startBuilds(ctx context.Context, p Process, out *output, m 
 	builder.Meter = func(text string) {
 		out.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: report.Build, Text: text, Meter: true}})
 	}
+	if m.mapping != nil {
+		// With lines of its own, since both may build at once.
+		early, lines := builder, out.lines(report.Build)
+		defer lines.Flush()
+		early.Stderr, m.mapping.Builder = lines, &early
+	}
 	// Whoever fails first stops the other.
 	ctx, stop := context.WithCancelCause(ctx)
 	running, ended := context.WithCancel(ctx)

@@ -20,7 +20,7 @@ type Evaluator struct {
 	Runner child.Runner
 	// Exact, if not empty, is what Nix gets in place of the flake that a reference names.
 	Exact string
-	// Limit bounds one evaluation as a whole; 0 means [EvaluationLimit].
+	// Limit bounds the evaluation of the map, and that of each system; 0 means [EvaluationLimit].
 	Limit time.Duration
 	// Cache saves the answers of Nix, and knows whether the flake changes meanwhile; nil for neither.
 	Cache *evaluation.Cache
@@ -44,9 +44,10 @@ type Session struct {
 	Revision evaluation.Revision
 	// Progress is called when one of the systems is evaluated; nil means that nobody asks.
 	Progress func(done, total int)
+	// Builder builds the systems whose paths only their builds show; nil means that nothing may be built.
+	Builder *Builder
 
 	request Request
-	ends    time.Time
 	// answers is nil if it isn't known what they depend on.
 	answers *evaluation.Answers
 	// evaluations counts the runs of nix eval.
@@ -77,7 +78,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	}
 	s := &Session{Evaluator: e, request: r}
 	s.request.Ref = nodemap.WithAttribute(r.Ref)
-	ctx, cancel := s.begin(ctx)
+	ctx, cancel := s.limited(ctx)
 	defer cancel()
 	s.openCache(ctx)
 	doc, err := s.findMap(ctx, r.Ref)
@@ -92,17 +93,11 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	return s, nil
 }
 
-// begin starts the time that the session has.
-func (s *Session) begin(ctx context.Context) (context.Context, context.CancelFunc) {
-	if s.Limit == 0 {
-		s.Limit = EvaluationLimit
-	}
-	s.ends = time.Now().Add(s.Limit)
-	return s.limited(ctx)
-}
+// limit is how long one question to Nix may take.
+func (e Evaluator) limit() time.Duration { return cmp.Or(e.Limit, EvaluationLimit) }
 
-func (s *Session) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithDeadlineCause(ctx, s.ends, fmt.Errorf("evaluation took longer than %v", s.Limit))
+func (e Evaluator) limited(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, e.limit(), fmt.Errorf("evaluation took longer than %v", e.limit()))
 }
 
 // openCache opens the cache, if there is one to use.
@@ -148,6 +143,8 @@ func (s *Session) save(ctx context.Context) {
 	if s.answers == nil {
 		return
 	}
+	ctx, cancel := s.limited(ctx)
+	defer cancel()
 	if err := s.answers.Save(ctx); err != nil {
 		s.uncached(err)
 	}

@@ -1,6 +1,7 @@
 package flake
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -42,6 +43,9 @@ type end struct {
 // one for Nix's own words.
 const slow = 2 * time.Second
 
+// long is after how long we say which system Nix is at.
+const long = time.Minute
+
 // interval is how often we look for new answers.
 const interval = 50 * time.Millisecond
 
@@ -49,6 +53,7 @@ const interval = 50 * time.Millisecond
 var (
 	errFull  = errors.New("no memory for another system")
 	errThrew = errors.New("all systems throw")
+	errStuck = errors.New("a system takes too long")
 )
 
 // run runs the process, and sends each answer and then the end.
@@ -70,6 +75,7 @@ func (p process) run(ctx context.Context, events chan<- event) {
 	})
 	e := end{share: p.share, left: p.share.names, good: map[string]json.RawMessage{}}
 	heap, began := heap{limit: p.memory}, time.Now()
+	since, said := began, false // of the system that Nix is at
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for again := true; again; {
@@ -86,9 +92,18 @@ func (p process) run(ctx context.Context, events chan<- event) {
 				e.good[name] = answer
 			}
 			events <- event{name: name, answer: answer}
+			since, said = time.Now(), false
 		}
 		switch {
-		case !again || len(found) == 0 || len(e.left) == 0:
+		case !again:
+		case time.Since(since) > p.session.limit():
+			stop(errStuck)
+		case len(e.left) == 0:
+		case len(found) == 0:
+			if !said && time.Since(since) > long {
+				said = true
+				fmt.Fprintf(p.session.request.stderr(), "still evaluating %s\n", cmp.Or(e.left[0], "the combined system"))
+			}
 		case len(e.good) == 0 && time.Since(began) > slow:
 			stop(errThrew)
 		case heap.full(residentMemory(ctx, p.session.Runner, int(pid.Load()))):
@@ -97,12 +112,12 @@ func (p process) run(ctx context.Context, events chan<- event) {
 	}
 	running.Wait()
 	e.stderr = result.Stderr
-	e.judge(err)
+	e.judge(err, p.session.limit())
 	events <- event{end: &e}
 }
 
 // judge says how the process ended, from its error.
-func (e *end) judge(err error) {
+func (e *end) judge(err error, limit time.Duration) {
 	var nix *child.Error
 	switch {
 	case len(e.left) == 0:
@@ -111,6 +126,8 @@ func (e *end) judge(err error) {
 		e.broken = fmt.Errorf("nix eval gave no answer about the system of %s", e.left[0])
 	case errors.Is(err, errFull):
 		e.how = full
+	case errors.Is(err, errStuck):
+		e.how, e.words = stuck, fmt.Sprintf("the evaluation of the system took longer than %v (--eval-timeout)", limit)
 	case errors.Is(err, errThrew):
 		e.how = failed
 	case outOfMemory(err):

@@ -31,6 +31,8 @@ const (
 	failed
 	// killed: there was not enough memory.
 	killed
+	// stuck: we stopped it because the first system that is left took too long.
+	stuck
 )
 
 // maxNames bounds the text of the names in a share, since Linux takes 128 KiB for one argument
@@ -66,8 +68,8 @@ func (q *queue) take(from *[]string, n int) share {
 	return share{names, q.most == 1}
 }
 
-// ended takes back what a process has left, and reports whether that is hopeless: a single system for
-// which there is no answer, and no other way to try.
+// ended takes back what a process has left, and reports whether the first of those systems is hopeless:
+// there is no answer for it, and no other way to try.
 func (q *queue) ended(how ending, of share, left []string) (hopeless bool) {
 	q.running--
 	switch how {
@@ -84,7 +86,9 @@ func (q *queue) ended(how ending, of share, left []string) (hopeless bool) {
 		if len(of.names) == 1 && of.alone {
 			return true
 		}
+	case stuck:
+		hopeless, left = true, left[1:]
 	}
 	q.waiting = append(left[:len(left):len(left)], q.waiting...)
-	return false
+	return hopeless
 }

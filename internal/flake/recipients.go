@@ -12,7 +12,7 @@ import (
 // yet. The error is a [*MapError].
 func (e Evaluator) Recipients(ctx context.Context, r Request) ([]string, error) {
 	s := &Session{Evaluator: e, request: r}
-	ctx, cancel := s.begin(ctx)
+	ctx, cancel := s.limited(ctx)
 	defer cancel()
 	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", "map: map.recipients or [ ]")
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/sourcegraph/conc"
 
@@ -39,6 +40,11 @@ type systems struct {
 	problems map[int]settings.Problem
 	// short is set once the memory has run out.
 	short bool
+	// stuck are the systems that took too long, and answered says whether any other has not.
+	stuck    []string
+	answered bool
+	// floating are the places of the systems whose paths only their builds show.
+	floating []int
 }
 
 // Systems evaluates the systems of the selected nodes and adds them to the map; those that fail get
@@ -46,8 +52,6 @@ type systems struct {
 // error is a [*MapError] when the map is not usable after all; it wraps the context's error if that
 // ended first.
 func (s *Session) Systems(ctx context.Context, each func(nodemap.Node)) error {
-	ctx, cancel := s.limited(ctx)
-	defer cancel()
 	all := &systems{Session: s, each: each, places: map[string]int{}, problems: map[int]settings.Problem{}}
 	if !s.request.SettingsOnly {
 		if err := all.evaluate(ctx); err != nil {
@@ -86,6 +90,9 @@ func (s *systems) evaluate(ctx context.Context) error {
 		}
 		return bad
 	}
+	if err := s.locate(ctx); err != nil {
+		return &MapError{Ref: s.request.Ref, Cause: err}
+	}
 	return nil
 }
 
@@ -122,6 +129,7 @@ func (s *systems) run(ctx context.Context) error {
 		e := <-events
 		var err error
 		if e.end == nil {
+			s.answered = true
 			err = s.answer(e.name, e.answer)
 		} else if err = s.ended(*e.end); err == nil && broken == nil {
 			// Only at its end has a process read the flake: newer Nix reads each file in the tree when it needs it.
@@ -140,6 +148,8 @@ func (s *systems) sameFlake(ctx context.Context) error {
 	if s.answers == nil {
 		return nil
 	}
+	ctx, cancel := s.limited(ctx)
+	defer cancel()
 	err := s.answers.Unchanged(ctx)
 	if errors.Is(err, evaluation.ErrChanged) {
 		return fmt.Errorf("%w, so its systems would not belong together; run the command again", err)
@@ -165,6 +175,9 @@ func (s *systems) answer(name string, text json.RawMessage) error {
 	switch {
 	case answer.Problem != nil:
 		s.problems[i] = answer.Problem.of(s.request.Ref)
+	case answer.Toplevel.IsZero() && !answer.DrvPath.IsZero():
+		node.DrvPath, node.System = answer.DrvPath, answer.System
+		s.floating = append(s.floating, i)
 	case answer.Toplevel.IsZero():
 		s.problems[i] = noCombined(s.request.Ref)
 	default:
@@ -203,14 +216,25 @@ func (s *systems) ended(e end) error {
 		s.Map.Nodes[s.places[name]].EvalError = e.words
 		s.progress(name)
 	}
+	if e.how == stuck {
+		s.stuck = append(s.stuck, e.left[0])
+		if !s.answered && len(s.stuck) >= maxStuck && len(s.queue.waiting) > 0 {
+			return fmt.Errorf("no system is evaluated, and those of %s took longer than %v each (--eval-timeout)", strings.Join(s.stuck, ", "), s.limit())
+		}
+	}
 	return nil
 }
+
+// maxStuck is after how many systems that took too long, and none that didn't, we take the cause for one that all share.
+const maxStuck = 3
 
 // saved takes the saved answers about systems, and returns the names of the others.
 func (s *systems) saved(ctx context.Context, wanted []string) []string {
 	if s.answers == nil {
 		return wanted
 	}
+	ctx, cancel := s.limited(ctx)
+	defer cancel()
 	parts, err := s.answers.SavedSystems(systemsExpression("", nil))
 	if err != nil {
 		s.warn("a saved evaluation is not used: %v", err)

@@ -1,0 +1,85 @@
+package flake
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/evaluation"
+	"github.com/deploy-ssh/deploy-ssh/internal/nixlog"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
+)
+
+// errUnbuilt is about a content-addressed system in a run that builds nothing.
+var errUnbuilt = errors.New("the system is content-addressed, so only its build shows its path; build it first, with --goal build")
+
+// locate finds the paths of the systems that are content-addressed, or have such a part. Each then is a bare store path
+// that is copied from here: a build elsewhere might end at another path.
+func (s *systems) locate(ctx context.Context) error {
+	slices.Sort(s.floating)
+	for _, i := range s.floating {
+		node := &s.Map.Nodes[i]
+		var path storepath.Path
+		var err error
+		if s.Builder != nil {
+			path, err = s.Builder.locate(ctx, fmt.Sprintf("located-%d", i), *node)
+		} else {
+			path, err = s.builtAs(ctx, node.DrvPath)
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if node.Toplevel, node.DrvPath = path, (storepath.Path{}); err != nil {
+			node.EvalError = words(err)
+		} else if s.each != nil {
+			s.each(*node)
+		}
+	}
+	return nil
+}
+
+// locate builds a node's derivation and returns the path of the result.
+func (b Builder) locate(ctx context.Context, link string, n nodemap.Node) (storepath.Path, error) {
+	limit := cmp.Or(b.Limit, BuildLimit)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("building took longer than %v", limit))
+	defer cancel()
+	if b.Stderr != nil {
+		fmt.Fprintf(b.Stderr, "%s is content-addressed: building it here to learn its path\n", n.Name)
+	}
+	links, err := b.realise(ctx, link, []string{n.SystemNeed().Target()}, nixlog.Watcher{Messages: b.Stderr, Logs: b.Logs, Meter: b.Meter})
+	if err != nil {
+		return storepath.Path{}, err
+	}
+	if len(links) != 1 {
+		return storepath.Path{}, fmt.Errorf("building %v: nix-store named no result", n.DrvPath)
+	}
+	path, err := b.resolve(ctx, links[0])
+	if err != nil {
+		return storepath.Path{}, err
+	}
+	return storepath.Parse(path)
+}
+
+// builtAs returns the result of a derivation that has been built.
+func (s *Session) builtAs(ctx context.Context, derivation storepath.Path) (storepath.Path, error) {
+	ctx, cancel := s.limited(ctx)
+	defer cancel()
+	// Before Nix 2.13 a derivation stands for its outputs, and later for itself.
+	for _, name := range []string{derivation.String() + "^out", derivation.String()} {
+		result, err := s.Runner.Run(ctx, child.Command{
+			Name: "nix", Subject: "nix path-info", Args: slices.Concat([]string{"path-info"}, evaluation.Features, s.request.options(), []string{name}),
+		})
+		if stopped(err) {
+			return storepath.Path{}, err
+		}
+		if path, bad := storepath.Parse(strings.TrimSpace(string(result.Stdout))); err == nil && bad == nil && !path.IsZero() && path != derivation {
+			return path, nil
+		}
+	}
+	return storepath.Path{}, errUnbuilt
+}
