@@ -85,6 +85,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	r = s.request // with the attribute that was taken
 	if err != nil {
 		s.Close()
+		s.explainPaths(ctx, err)
 		return nil, s.explain(ctx, r, err)
 	}
 	s.Map.Ref, s.Map.Ordered, s.Map.Defaults, s.Map.Elevate = r.Ref, doc.Ordered, doc.Defaults.SSH, doc.Defaults.Elevate
@@ -203,9 +204,7 @@ func (s *Session) eval(ctx context.Context, c child.Command, args ...string) (ch
 			// The operator has seen what Nix printed before its error.
 			failed.Stderr = fromError(failed.Stderr)
 		}
-		if advice := s.untracked(ctx, failed.Stderr); advice != "" {
-			failed.Stderr = advice
-		}
+		failed.Stderr = s.withHidden(ctx, failed.Stderr)
 	}
 	return result, err
 }

@@ -2,7 +2,9 @@ package flake
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -23,10 +25,9 @@ type limits struct {
 	memory int64
 }
 
-// machineLimits returns the limits for a number of processes; 0 means as many as this machine has
-// processors and free memory for.
-func machineLimits(processes int) limits {
-	free := freeMemory()
+// machineLimits returns the limits for some free memory and a number of processes; 0 means as many as
+// there are processors and memory for.
+func machineLimits(free int64, processes int) limits {
 	if processes == 0 {
 		processes = int(max(1, min(int64(runtime.GOMAXPROCS(0)), free/processMemory)))
 	}
@@ -35,8 +36,11 @@ func machineLimits(processes int) limits {
 
 // freeMemory is how much memory new processes can have. It is that of the machine or, in a container
 // with a limit of its own, what is left of that.
-func freeMemory() int64 {
-	free := int64(4 * processMemory) // a guess for systems without /proc, such as Darwin
+func freeMemory(ctx context.Context, run child.Runner, system string) int64 {
+	free := int64(2 * processMemory) // where the system doesn't say
+	if system == "darwin" {
+		return cmp.Or(freeOnMac(ctx, run), free)
+	}
 	if text, err := os.ReadFile("/proc/meminfo"); err == nil {
 		for line := range strings.Lines(string(text)) {
 			if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "MemAvailable:" {
@@ -58,6 +62,17 @@ func freeMemory() int64 {
 		}
 	}
 	return free
+}
+
+// freeOnMac is the share of the memory that macOS can give without pressure, which memory_pressure(1) calls free; 0 if
+// that isn't known. Not the free pages, because macOS keeps nearly none.
+func freeOnMac(ctx context.Context, run child.Runner) int64 {
+	result, _ := run.Run(ctx, child.Command{Name: "/usr/sbin/sysctl", Args: []string{"-n", "hw.memsize", "kern.memorystatus_level"}})
+	var total, percent int64
+	if _, err := fmt.Sscan(string(result.Stdout), &total, &percent); err != nil {
+		return 0
+	}
+	return total * max(1, percent) / 100
 }
 
 // cached is how much of a group's memory the kernel takes back when it is needed.

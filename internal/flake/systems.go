@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/sourcegraph/conc"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
@@ -107,7 +109,7 @@ type event struct {
 func (s *systems) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	limits := machineLimits(s.Processes)
+	limits := machineLimits(freeMemory(ctx, child.Local{}, runtime.GOOS), s.Processes)
 	s.queue.most = limits.processes
 	events := make(chan event)
 	var processes conc.WaitGroup
