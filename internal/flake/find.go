@@ -62,7 +62,7 @@ func (s *Session) refuseOtherMaps(ctx context.Context, ref string) error {
 			continue
 		}
 		return fmt.Errorf("the flake has no node map, and deploy-ssh can't read the addresses and users in %s's `%s`\n"+
-			"To write a map, see\n  %s\nIf each configuration's name is its host, choose them yourself:\n  %s",
+			"To write a map, see deploy-ssh's manual:\n  %s\nIf each configuration's name is its host, choose them yourself:\n  %s",
 			other.Tool, other.Attribute, other.Tool.Guide(), shell.Line("deploy-ssh", "plan", ref+"#"+nodemap.Configurations, "--on", "NAME"))
 	}
 	return nil
