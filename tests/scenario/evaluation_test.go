@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
@@ -86,4 +87,44 @@ func (o outcome) cache() string {
 		}
 	}
 	return "not in the records"
+}
+
+const unusualFlake = `{
+  outputs = { self }:
+    let
+      toplevel = (import ./toplevels { }).mkToplevel { name = "addressed"; };
+      addressed = { __contentAddressed = true; outputHashMode = "recursive"; outputHashAlgo = "sha256"; };
+      many = builtins.genList (i: i) 100000;
+      each = f: builtins.foldl' (_: f) 0 many;
+    in
+    {
+      nodes = [
+        { name = "endless"; toplevel = each (_: each (_: each (i: i))); }
+        {
+          name = "web1";
+          toplevel = derivation (toplevel.drvAttrs // addressed);
+          secrets.word.command = [ "cat" "${self}/word" ];
+          after = [ { name = "own file"; run = [ "cp" "${self}/word" "/run/word" ]; } ];
+        }
+      ];
+    };
+}
+`
+
+// TestUnusualSystems deploys a content-addressed system, with a file of the flake itself, beside one that never evaluates.
+func TestUnusualSystems(t *testing.T) {
+	t.Parallel()
+	w := copyWorld(t, "trixie")
+	d := w.rig.Deployer
+	w.sh(t, d, "mkdir /root/unusual && cp -r "+rigworld.Flake+"/toplevels /root/unusual && echo hello >/root/unusual/word")
+	w.write(t, d, "/root/unusual/flake.nix", unusualFlake, 0o644)
+	const flake = "/root/unusual#nodes --json --option extra-experimental-features ca-derivations "
+	o := w.program(t, "", flake+"--settle 0s --overwrite --eval-processes 1 --eval-timeout 10s").read(t)
+	o.want(t, "endless", verdict.EvalFailed, "took longer than 10s")
+	o.want(t, "web1", verdict.Switched)
+	system := o.results["web1"].Toplevel
+	if got := w.sh(t, w.web1, "readlink /run/current-system; cat /run/word /run/deploy-ssh-secrets/word"); got != system+"\nhello\nhello\n" {
+		t.Errorf("the host has %q, want %s", got, system)
+	}
+	w.program(t, "", flake+"--on web1").read(t).want(t, "web1", verdict.Unchanged)
 }
