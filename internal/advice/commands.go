@@ -157,6 +157,10 @@ func unlock(c Case) report.Command {
 	return report.Command{Purpose: "unlock", Line: shell.Line("ssh-add", c.Cause.Subject)}
 }
 
+func protect(c Case) report.Command {
+	return report.Command{Purpose: "protect", Line: shell.Line("chmod", "600", c.Cause.Subject)}
+}
+
 func onHost(purpose string, args ...string) command {
 	return func(c Case) report.Command {
 		more := []string{"--"}

@@ -44,6 +44,18 @@ const (
 	UntrustedBuild
 	KeyRevoked
 	NoAlgorithm
+	TurnedAway    // the host and its port
+	JumpRefuses   // the jump host
+	JumpKeyLocked // the key file
+	OpenKey       // the key file
+	NoKey
+	TooManyKeys
+	NoSignature
+	KeyOrPassword
+	LoginPrompts
+	LoginHeld
+	LoginEnded
+	SessionHangs
 )
 
 // Cause is why a node failed.
@@ -63,11 +75,17 @@ type marked struct {
 func (m marked) Unwrap() error { return m.error }
 func (m marked) Why() Cause    { return m.cause }
 
-// Of returns the cause of the first error in the chain that has a method Why.
+// Of returns the first cause that a method Why in the error's chain names.
 func Of(err error) Cause {
-	var known interface{ Why() Cause }
-	if errors.As(err, &known) {
-		return known.Why()
+	var known interface {
+		error
+		Why() Cause
 	}
-	return Cause{}
+	switch {
+	case !errors.As(err, &known):
+		return Cause{}
+	case known.Why().Kind == 0:
+		return Of(errors.Unwrap(known))
+	}
+	return known.Why()
 }

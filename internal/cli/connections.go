@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
@@ -39,6 +40,7 @@ func (f *connectionFlags) prepare(ctx context.Context, p Process, dir *ssh.RunDi
 			continue
 		}
 		s := f.sshSettings(n, clientConfig)
+		s.Waiting = trace.waiting(n.Name)
 		if traces(f.set) {
 			s.Remote.Trace = trace.of(n.Name)
 		}
@@ -66,6 +68,16 @@ func (f *connectionFlags) prepare(ctx context.Context, p Process, dir *ssh.RunDi
 	}
 	noteSameAddress(nodes, byName)
 	return byName, settings.Err(problems)
+}
+
+// waiting shows the banner of a node's login. It is no record: it goes to standard error with every verb and in every
+// format, because the login can't go on until somebody has read it, and its link is of no use in a report.
+func (t *tracer) waiting(node string) func(text string) {
+	return func(text string) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		_, _ = fmt.Fprintf(t.p.Stderr, "%s: %s\n", report.Printable(node), t.p.hidden.redactor().Text(text))
+	}
 }
 
 // sshSettings converts a node's settings.

@@ -148,6 +148,8 @@ func whoAnswered(err error) (who string, final bool) {
 	case !errors.As(err, &way):
 	case way.Kind == remote.HostKeyRefused:
 		return "an sshd with another host key answered, as in an initrd", false
+	case way.Kind == remote.LoginRefused:
+		return "an sshd answered and refused the login: " + way.Words, false
 	case way.Kind == remote.ElevationRefused:
 		return "the login works, but " + way.Words, way.Final
 	}

@@ -32,7 +32,7 @@ func (id *Identity) prepareFallbacks(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		id.Fallbacks = append(id.Fallbacks, other)
+		other.first, id.Fallbacks = id, append(id.Fallbacks, other)
 		id.Weakened, id.Notes = union(id.Weakened, other.Weakened), union(id.Notes, other.Notes)
 	}
 	return errors.Join(id.shareRevoked(ctx), id.shareStrictness(ctx))

@@ -1,12 +1,16 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 )
@@ -14,7 +18,12 @@ import (
 // whyUnreachable reads ssh's first sentence about a connection on which the node has shown no key. The subject comes
 // from the configuration, never from the message.
 func (id *Identity) whyUnreachable(m messages) cause.Cause {
-	if len(m.known) == 0 || id.sawKey() {
+	switch {
+	case id.sawKey() && m.silence():
+		return cause.Cause{Kind: cause.LoginHeld}
+	case id.sawKey() && !m.disagree():
+		return cause.Cause{Kind: cause.LoginEnded}
+	case len(m.known) == 0 || id.sawKey():
 		return cause.Cause{}
 	}
 	first, name, proxy := m.known[0], id.Effective.Get("hostname"), id.Effective.Get("proxycommand")
@@ -23,6 +32,8 @@ func (id *Identity) whyUnreachable(m messages) cause.Cause {
 	switch {
 	case strings.HasPrefix(first, "Unable to negotiate "):
 		return cause.Cause{Kind: cause.NoAlgorithm}
+	case id.seesKeys() && turnedAway.MatchString(first):
+		return cause.Cause{Kind: cause.TurnedAway, Subject: address}
 	case len(id.shown()) > 0, !unresolved && !unconnected && first != "Connection timed out during banner exchange":
 		return cause.Cause{}
 	case len(id.Hops) > 0: // this machine connects only to the first one
@@ -35,6 +46,76 @@ func (id *Identity) whyUnreachable(m messages) cause.Cause {
 		return cause.Cause{Kind: cause.PortClosed, Subject: address}
 	}
 	return cause.Cause{Kind: cause.NoAnswer, Subject: address}
+}
+
+// turnedAway begins ssh's messages about a connection that is closed before sshd has named its version.
+var turnedAway = regexp.MustCompile(`^(?:kex_exchange_identification: |Connection (?:closed|reset) by )`)
+
+// denied is ssh's last word about a login. It lists the methods that the host would still take.
+var denied = regexp.MustCompile(`(?m)([\w.+-]+@[\w.:%][\w.:%-]*): Permission denied \(([a-z0-9@.,-]*)\)\.\r?$`)
+
+// whyRefused finds the cause of a refused login.
+func (id *Identity) whyRefused(ctx context.Context, m messages) cause.Cause {
+	// The node's ssh outlives that of a jump host, and then misses the connection.
+	if len(id.Hops) > 0 && !id.sawKey() && turnedAway.MatchString(m.last) {
+		hop := id.Hops[min(max(len(id.shown()), 1), len(id.Hops))-1]
+		if locked := id.lockedAt(ctx, hop); locked.Kind != 0 {
+			return cause.Cause{Kind: cause.JumpKeyLocked, Subject: locked.Subject}
+		}
+		return cause.Cause{Kind: cause.JumpRefuses, Subject: hop.Host}
+	}
+	return id.client.whyRefused(ctx, id.Effective, m)
+}
+
+// lockedAt finds a locked key among those for a jump host.
+func (id *Identity) lockedAt(ctx context.Context, hop Hop) cause.Cause {
+	e, _ := id.client.ask(ctx, append([]string{"-F", id.file("config")}, hop.args()...)...) // without an answer no key is known
+	return id.client.lockedKey(ctx, e)
+}
+
+// whyRefused reads the messages of an ssh with this configuration, and the key files that it names.
+func (c *Client) whyRefused(ctx context.Context, e Effective, m messages) cause.Cause {
+	own := strings.Join(m.known, "\n")
+	var methods []string
+	if all := denied.FindAllStringSubmatch(own, -1); all != nil {
+		methods = strings.Split(all[len(all)-1][2], ",")
+	}
+	prompts := slices.Contains(methods, "password") || slices.Contains(methods, "keyboard-interactive")
+	switch {
+	case prompts && !slices.Contains(methods, "publickey"):
+		// ssh says the same whether or not the host has accepted a key as the first factor.
+		return cause.Cause{Kind: cause.LoginPrompts}
+	case strings.Contains(own, "Too many authentication failures"):
+		return cause.Cause{Kind: cause.TooManyKeys}
+	case slices.ContainsFunc(m.others, func(line string) bool { return strings.HasPrefix(line, "sign_and_send_pubkey: signing failed ") }):
+		return cause.Cause{Kind: cause.NoSignature}
+	}
+	if skipped := cmp.Or(c.lockedKey(ctx, e), c.openKey(e)); skipped.Kind != 0 {
+		return skipped
+	}
+	switch {
+	case c.nothingToShow(ctx, e):
+		return cause.Cause{Kind: cause.NoKey}
+	case prompts:
+		return cause.Cause{Kind: cause.KeyOrPassword}
+	}
+	return cause.Cause{}
+}
+
+// openKey finds a key file that ssh has ignored, because it is the user's and others may read it (sshkey_perm_ok in
+// authfile.c).
+func (c *Client) openKey(e Effective) cause.Cause {
+	for _, file := range e["identityfile"] {
+		path := c.absolute(c.home(file))
+		var info unix.Stat_t
+		if unix.Stat(path, &info) != nil || info.Mode&unix.S_IFMT != unix.S_IFREG || int(info.Uid) != os.Getuid() || info.Mode&0o077 == 0 {
+			continue
+		}
+		if text, _ := os.ReadFile(path); strings.Contains(string(text), "PRIVATE KEY-----") {
+			return cause.Cause{Kind: cause.OpenKey, Subject: path}
+		}
+	}
+	return cause.Cause{}
 }
 
 // lockedKey finds a key file that ssh has skipped in silence, because it has a passphrase and no agent holds it.

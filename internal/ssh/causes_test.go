@@ -41,3 +41,30 @@ func TestLockedKey(t *testing.T) {
 		}
 	}
 }
+
+func TestWhyRefused(t *testing.T) {
+	good, open, locked := privateKey(t, ""), privateKey(t, ""), privateKey(t, "secret")
+	if err := os.Chmod(open, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c := Client{Local: child.Local{Env: os.Environ()}}
+	denial := func(methods string) string { return "root@web1: Permission denied (" + methods + ").\r\n" }
+	for _, tt := range []struct {
+		words, key string
+		want       cause.Kind
+	}{
+		{denial("publickey"), good, 0},
+		{denial("publickey"), good + ".pub", 0},
+		{denial("publickey"), open, cause.OpenKey},
+		{denial("publickey"), "/missing", cause.NoKey},
+		{denial("publickey,password"), good, cause.KeyOrPassword},
+		{denial("publickey,password"), locked, cause.LockedKey},
+		{denial("keyboard-interactive"), locked, cause.LoginPrompts},
+		{denial("password") + denial("publickey"), good, 0}, // the first one is a banner
+		{`sign_and_send_pubkey: signing failed for ED25519 "k" from agent: agent refused operation` + "\r\n" + denial("publickey"), good, cause.NoSignature},
+	} {
+		if got := c.whyRefused(t.Context(), Effective{"identityfile": {tt.key}, "identityagent": {"none"}}, readMessages(tt.words)); got.Kind != tt.want {
+			t.Errorf("%+v: got %v", tt, got)
+		}
+	}
+}

@@ -32,6 +32,9 @@ type Client struct {
 	keys  sync.Map // the checks of key files
 	gates sync.Map // by the name of the sshd where logins begin
 
+	penalties sync.Map // by the name of the sshd
+	scouts    sync.Map // by the jump hosts
+
 	system struct { // the system's configuration, see [anchored]
 		once sync.Once
 		path string

@@ -41,6 +41,8 @@ type Settings struct {
 	Options []string
 	// ClientConfig is the client configuration that the operator gave; empty when none.
 	ClientConfig string
+	// Waiting, if not nil, gets a text of several lines with the banner of a login that waits, from several goroutines.
+	Waiting func(text string) `json:"-"`
 	// Remote is how scripts and commands run on the node's host.
 	Remote remote.Settings
 }

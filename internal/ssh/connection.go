@@ -8,13 +8,11 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
@@ -52,6 +50,8 @@ type master struct {
 	done chan struct{} // closed when the process has ended
 	// words is its standard error; read only after done is closed.
 	words *child.Tail
+	// served says that the host has opened a session.
+	served atomic.Bool
 }
 
 // riderHost is the destination of everything that uses the master. It is made up, so that
@@ -112,61 +112,6 @@ func (c *Connection) openOne(ctx context.Context, urgent bool) error {
 		}
 	}
 	return err
-}
-
-var errNoLogin = errors.New("no login")
-
-// dial starts the master and waits until it takes sessions.
-func (c *Connection) dial(ctx context.Context) error {
-	began := time.Now()
-	doing := "connecting to " + c.destination
-	limit := cmp.Or(c.client.LoginTimeout, defaultLoginTimeout)
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within %v", errNoLogin, limit))
-	defer cancel()
-
-	_ = os.Remove(hostkeys.Record(c.identity.files.witness))
-	// A master that was killed leaves its socket behind, which would pass for the new one's.
-	_ = os.Remove(c.controlPath)
-	// The master lives as long as the connection, not as long as this call.
-	life, end := context.WithCancel(context.WithoutCancel(ctx))
-	words := &child.Tail{Limit: 64 << 10} // read only after done is closed
-	args, stderr, flush := c.identity.logging(words)
-	cmd, err := c.client.Local.Start(life, child.Command{
-		Name:   "ssh",
-		Args:   slices.Concat(args, []string{"-o", "ControlMaster=yes"}, c.options, []string{"-N", "--", c.destination}),
-		Env:    hostkeys.Login(),
-		Stderr: stderr,
-	})
-	if err != nil {
-		end()
-		return &remote.Error{Kind: remote.Unreachable, Doing: doing, Cause: err}
-	}
-	done := make(chan struct{})
-	go func() {
-		_ = cmd.Wait()
-		flush()
-		close(done)
-	}()
-	c.master.Store(&master{end: end, done: done, words: words})
-
-	// ssh binds the socket under another name and moves it into place when it
-	// listens, after the login; so its presence is the sign. We look less often during a slow login, which delays it by 2 %.
-	for {
-		select {
-		case <-done:
-			end()
-			return c.refused(ctx, doing, words.Text())
-		case <-ctx.Done():
-			end()
-			<-done
-			return &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: readMessages(words.Text()).unrefused(), Cause: context.Cause(ctx), Awake: c.identity.sawKey()}
-		case <-time.After(min(max(time.Since(began)/50, 5*time.Millisecond), 200*time.Millisecond)):
-			if _, err := os.Stat(c.controlPath); err == nil {
-				c.LoginTime = time.Since(began)
-				return nil
-			}
-		}
-	}
 }
 
 // Reopen makes a new master from the same configuration after the old one was lost.

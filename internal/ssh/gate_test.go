@@ -113,13 +113,13 @@ func TestGateway(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name string
-		id   Identity
+		id   *Identity
 		want string
 	}{
-		{"the host", Identity{Effective: Effective{"hostname": {"web1"}, "port": {"2201"}}}, "web1:2201"},
-		{"the first jump host", Identity{Effective: Effective{"hostname": {"web1"}, "port": {"22"}}, Hops: []Hop{{Host: "a", Port: 2}, {Host: "b"}}}, "a:2"},
-		{"a proxy's command", Identity{Effective: Effective{"hostname": {"web1"}, "port": {"22"}, "proxycommand": {"tunnel %h"}}}, "tunnel %h"},
-		{"no proxy's command", Identity{Effective: Effective{"hostname": {"::1"}, "port": {"22"}, "proxycommand": {"none"}}}, "[::1]:22"},
+		{"the host", &Identity{Effective: Effective{"hostname": {"web1"}, "port": {"2201"}}}, "web1:2201"},
+		{"the first jump host", &Identity{Effective: Effective{"hostname": {"web1"}, "port": {"22"}}, Hops: []Hop{{Host: "a", Port: 2}, {Host: "b"}}}, "a:2"},
+		{"a proxy's command", &Identity{Effective: Effective{"hostname": {"web1"}, "port": {"22"}, "proxycommand": {"tunnel %h"}}}, "tunnel %h"},
+		{"no proxy's command", &Identity{Effective: Effective{"hostname": {"::1"}, "port": {"22"}, "proxycommand": {"none"}}}, "[::1]:22"},
 	} {
 		if got := tt.id.gateway(); got != tt.want {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
@@ -48,6 +49,13 @@ type Identity struct {
 	// local node is another one.
 	Here    remote.Connection
 	NotHere string
+
+	// first is the node at its first address; nil if this is that one.
+	first *Identity
+	// refusal is the first one since the last login; nil if there is none.
+	refusal atomic.Pointer[remote.Error]
+	// shownBanner is the last text for [Settings.Waiting].
+	shownBanner atomic.Pointer[string]
 
 	client *Client
 	dir    string

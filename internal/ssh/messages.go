@@ -23,7 +23,7 @@ var sentences = sync.OnceValue(func() []said {
 	return []said{
 		{sentence(`Host key verification failed\.`), remote.HostKeyRefused},
 		{sentence(`Host key [A-Z0-9-]+ SHA256:[\w+/]{43} revoked by file [\w./-]+`), remote.HostKeyRefused},
-		{sentence(`NAME: Permission denied \([a-z,-]+\)\.`), remote.LoginRefused},
+		{sentence(`NAME: Permission denied \([a-z0-9@.,-]*\)\.`), remote.LoginRefused},
 		{sentence(`Received disconnect from NAME port \d+:2: Too many authentication failures`), remote.LoginRefused},
 		{sentence(`Received disconnect from NAME port \d+:\d+: No supported authentication methods available`), remote.LoginRefused},
 		{sentence(`ssh: connect to host NAME port \d+: ERRNO`), remote.Unreachable},
@@ -72,6 +72,8 @@ type messages struct {
 	// known are these sentences. others is the rest, which any host or program on the way may
 	// have written.
 	known, others []string
+	// last is the last line of either kind.
+	last string
 }
 
 // readMessages reads ssh's messages.
@@ -93,7 +95,7 @@ func readMessages(words string) messages {
 		} else {
 			m.others = append(m.others, line)
 		}
-		theirs = theirs || foreign.MatchString(line)
+		m.last, theirs = line, theirs || foreign.MatchString(line)
 	}
 	return m
 }
@@ -109,9 +111,23 @@ func (m messages) disagree() bool {
 	})
 }
 
+// silence reports whether ssh's last message says that the host has stopped answering, in the login or after it.
+func (m messages) silence() bool {
+	// The end of the line, because a banner may lack a line end.
+	return strings.HasSuffix(m.last, " timed out") || strings.HasSuffix(m.last, " not responding.")
+}
+
 // noise reports whether a line has nothing to do with a failure.
 func noise(line string) bool {
-	return strings.TrimSpace(line) == "" || strings.HasPrefix(line, "Warning: Permanently added") || strings.HasPrefix(line, "@@@")
+	return strings.TrimSpace(line) == "" || strings.HasPrefix(line, "Warning: Permanently added") || strings.HasPrefix(line, "@@@") ||
+		slices.Contains(notPostQuantum, strings.TrimSpace(line))
+}
+
+// notPostQuantum is ssh's own warning about an older server, since OpenSSH 10.1 (warn_nonpq_kex in sshconnect.c).
+var notPostQuantum = []string{
+	"** WARNING: connection is not using a post-quantum key exchange algorithm.",
+	`** This session may be vulnerable to "store now, decrypt later" attacks.`,
+	"** The server may need to be upgraded. See https://openssh.com/pq.html",
 }
 
 // String shows ssh's own sentences as they are, and the rest as a quotation. ssh ends with its refusal, so a

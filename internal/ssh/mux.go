@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
@@ -104,8 +105,8 @@ func (m muxClient) session(line string, files [3]*os.File) error {
 }
 
 // exit reads on until the session has ended and returns its exit status,
-// [remote.NoStatus] when the host reported none.
-func (m muxClient) exit() (status int, err error) {
+// [remote.NoStatus] when the host reported none. It sets served when the host opens the session.
+func (m muxClient) exit(served *atomic.Bool) (status int, err error) {
 	status = remote.NoStatus
 	opened := false
 	for {
@@ -119,6 +120,7 @@ func (m muxClient) exit() (status int, err error) {
 		switch kind {
 		case muxSessionOpened:
 			opened = true
+			served.Store(true)
 		case muxExit:
 			// It follows the session's number.
 			if _, rest, ok := number(body); ok {

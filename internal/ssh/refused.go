@@ -67,8 +67,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 			e.Kind, e.Words = remote.Unreachable, m.unrefused()
 			break
 		}
-		e.Known = c.client.lockedKey(ctx, c.identity.Effective)
-		if c.client.nothingToShow(ctx, c.identity.Effective) {
+		if e.Known = c.identity.whyRefused(ctx, m); e.Known.Kind == cause.NoKey {
 			e.Words += "\nthere was nothing to log in with: no key file is set (key, or DEPLOY_SSH_KEY), no agent has a key, and none of ssh's default key files is there"
 		}
 	}

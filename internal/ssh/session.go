@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/sourcegraph/conc"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
@@ -70,7 +72,7 @@ func (c *Connection) Session(ctx context.Context, s remote.Session) (status int,
 			}
 		})
 	}
-	status, err = control.exit()
+	status, err = control.exit(&m.served)
 	if err != nil {
 		hangUp()
 	}
@@ -96,10 +98,13 @@ func (c *Connection) Session(ctx context.Context, s remote.Session) (status int,
 func (m *master) gone(err error) error {
 	select {
 	case <-m.done:
-		if words := readMessages(m.words.Text()).unrefused(); words != "" {
-			return errors.New(words)
+		said := readMessages(m.words.Text())
+		err := errors.New(cmp.Or(said.unrefused(), "the connection has ended"))
+		if said.silence() && !m.served.Load() {
+			// sshd answers nothing, not even a keepalive, while PAM opens the session.
+			return cause.Cause{Kind: cause.SessionHangs}.Mark(err)
 		}
-		return errors.New("the connection has ended")
+		return err
 	case <-time.After(lastWords):
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
@@ -58,8 +59,23 @@ func (id *Identity) ShowHostKeys(ctx context.Context) ([]string, error) {
 	return keys, nil
 }
 
-func (id *Identity) showHostKey(ctx context.Context, types string) (string, error) {
+func (id *Identity) showHostKey(ctx context.Context, types string) (key string, err error) {
 	doing := "asking " + id.Settings.Host + " for its host key"
+	failed := id.scouted(ctx, doing, func() *remote.Error {
+		return id.paced(ctx, doing, func() (failed *remote.Error) {
+			key, failed = id.askForKey(ctx, doing, types)
+			return failed
+		})
+	})
+	if failed != nil {
+		return "", failed
+	}
+	node, _ := id.penalties()
+	node.add(time.Now(), noAuth)
+	return key, nil
+}
+
+func (id *Identity) askForKey(ctx context.Context, doing, types string) (string, *remote.Error) {
 	limit := cmp.Or(id.client.LoginTimeout, defaultLoginTimeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %v", limit))
 	defer cancel()
@@ -94,7 +110,7 @@ func (id *Identity) showHostKey(ctx context.Context, types string) (string, erro
 	if errors.As(err, &failed) && failed.Cause != nil {
 		return "", &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: m.unrefused(), Cause: failed.Cause}
 	}
-	if m.kind == remote.HostKeyRefused { // that of a jump host, or its banner says so
+	if m.kind != remote.Unreachable { // the refusal of a jump host, or its banner says so
 		return "", (&Connection{client: id.client, identity: id}).refused(ctx, doing, words.Text())
 	}
 	return "", &remote.Error{Kind: m.kind, Doing: doing, Words: cmp.Or(m.String(), "it showed no key"), Awake: m.disagree()}
