@@ -52,7 +52,7 @@ func (c *Client) checkKey(ctx context.Context, path, agent string) error {
 	case !errors.As(err, &failed) || failed.Cause != nil:
 		return fmt.Errorf("reading the key file %s: %w", path, err)
 	case strings.Contains(failed.Stderr, "incorrect passphrase"):
-		if err := c.protectedKey(ctx, path, text, agent); err != nil {
+		if err := c.protectedKey(ctx, path, text, agent); err != nil && !c.hasKeychain(ctx) {
 			return fmt.Errorf("the key file %s has a passphrase, which deploy-ssh never asks for, and %w (%s adds it to an agent)", path, err, shell.Line("ssh-add", path))
 		}
 		return nil
@@ -61,6 +61,13 @@ func (c *Client) checkKey(ctx context.Context, path, agent string) error {
 			path, info.Mode().Perm(), shell.Line("chmod", "600", path))
 	}
 	return fmt.Errorf("the key file %s has no private key that ssh can read: %s", path, failed.Stderr)
+}
+
+// hasKeychain reports whether this is Apple's ssh, which can take a passphrase from the keychain without asking anybody.
+// Only a login shows whether it does: `ssh -G` doesn't print UseKeychain, and no other program may read the entry.
+func (c *Client) hasKeychain(ctx context.Context) bool {
+	known, _ := c.knows(ctx, "UseKeychain", "yes") // an ssh that fails has none
+	return known
 }
 
 // protectedKey asks the agent for a key whose file has a passphrase.

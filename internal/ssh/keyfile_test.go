@@ -96,7 +96,11 @@ func TestCheckKey(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			err := client(t).checkKey(t.Context(), tt.path, tt.agent)
+			c := client(t)
+			if strings.HasPrefix(tt.name, "a passphrase") && c.hasKeychain(t.Context()) {
+				t.Skip("with Apple's ssh the login decides")
+			}
+			err := c.checkKey(t.Context(), tt.path, tt.agent)
 			switch {
 			case tt.want == "" && err != nil:
 				t.Errorf("refused: %v", err)
@@ -104,5 +108,18 @@ func TestCheckKey(t *testing.T) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}
 		})
+	}
+}
+
+// Apple's ssh knows UseKeychain, and may find the passphrase there.
+func TestKeyInTheKeychain(t *testing.T) {
+	t.Parallel()
+	c, bin := client(t), t.TempDir()
+	if err := os.WriteFile(bin+"/ssh", []byte("#!/bin/sh\ncase $* in *UseKeychain=*) ;; *) exit 255 ;; esac\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	c.Local.Env = append(c.Local.Env, "PATH="+bin+":"+os.Getenv("PATH"))
+	if err := c.checkKey(t.Context(), privateKey(t, "secret"), ""); err != nil {
+		t.Error(err)
 	}
 }
