@@ -93,12 +93,13 @@ func (m loaded) evaluate(ctx context.Context, each func(nodemap.Node)) error {
 			node.Toplevel, node.DrvPath, node.System = evaluated.Toplevel, evaluated.DrvPath, evaluated.System
 			each(*node)
 		})
+		fetch := &m.mapping.out.fetch
 		if err != nil {
-			return err
+			return fetch.explain(ctx, err)
 		}
 		for _, n := range m.mapping.Map.Nodes {
 			if n.Selected {
-				m.nodes[places[n.Name]].EvalError = n.EvalError
+				m.nodes[places[n.Name]].EvalError = n.EvalError + fetch.advice(ctx, n.EvalError)
 			}
 		}
 	}
@@ -111,6 +112,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 	defer func() {
 		if err != nil {
 			m.close()
+			err = out.fetch.explain(ctx, err)
 		}
 	}()
 	if out.lockouts == nil { // a deploy has named its folder for reports already
@@ -138,6 +140,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 	if m.clientConfig, err = f.readableConfig(p); err != nil {
 		return m, err
 	}
+	out.fetch.client, out.fetch.clientConfig = f.connections.client(p, nil), m.clientConfig
 	systems, err := f.givenSystems(ctx, p)
 	if err != nil {
 		return m, err

@@ -30,6 +30,8 @@ type output struct {
 	// answers is set for verbs that change nothing: what they print is all that they are
 	// for, so a run whose output is lost has failed.
 	answers bool
+	// fetch hears what Nix prints.
+	fetch refusedFetch
 
 	mu      sync.Mutex
 	handler report.Handler
@@ -116,6 +118,7 @@ func (o *output) deploy(ctx context.Context, run func() []report.Result) error {
 // lines returns a writer that emits each line of a local program as progress.
 func (o *output) lines(phase report.PhaseName) *report.Lines {
 	return &report.Lines{Line: func(text string) {
+		o.fetch.hear(text)
 		if strings.TrimSpace(text) != "" {
 			o.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: phase, Text: text}})
 		}
