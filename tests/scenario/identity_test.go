@@ -36,6 +36,7 @@ const identityFlake = `{
       big = [ (node "web2" (toplevels.mkToplevel { name = "big"; payload.incompressible = 4000000; })) ];
       kills-sessions = [ (node "web1" (toplevels.mkToplevel { name = "kills"; faults.killSessions = true; })) ];
       slow = [ (node "web1" (toplevels.mkToplevel { name = "slow"; faults.activateSeconds = 8; })) ];
+      drops-key = [ (node "web1" (toplevels.mkToplevel { name = "drops-key"; ` + locksOut + ` })) ];
       roaming = [ (node "web1" (fresh 20) // { local = true; host = "web2"; fallbackHosts = [ "web1" ]; }) ];
       some = genList (n: node "k${toString n}" first) 8;
       many = genList (n: node "k${toString n}" first) 40;
@@ -294,7 +295,7 @@ func (w *identities) ownSSHD(t *testing.T, h *rig.Host, lines string) int {
 	}
 	name := fmt.Sprintf("/root/sshd-%d", port)
 	w.write(t, h, name, fmt.Sprintf("%sPort %d\n%sUsePAM yes\nLogLevel DEBUG1\nPidFile %s.pid\n", lines, port, hostKey, name), 0o600)
-	w.sh(t, h, fmt.Sprintf("if grep -q PerSourcePenalties /usr/sbin/sshd; then sed -i '1iPerSourcePenalties no' %[1]s; fi; /usr/sbin/sshd -f %[1]s -E %[1]s.log && await '[ -s %[1]s.pid ]'", name))
+	w.sh(t, h, fmt.Sprintf("/usr/sbin/sshd -f %[1]s -E %[1]s.log && await '[ -s %[1]s.pid ]'", name))
 	t.Cleanup(func() {
 		_, _ = h.Sh(context.Background(), fmt.Sprintf("kill -CONT $(cat %[1]s.pid); kill $(cat %[1]s.pid)", name))
 	})
