@@ -126,18 +126,24 @@ func Decode(text []byte, now time.Time) (Plan, error) {
 		return Plan{}, errors.New("it is not a plan of deploy-ssh")
 	case e.Version > version:
 		return Plan{}, fmt.Errorf("its version is %d, made by a newer deploy-ssh; this one reads version %d", e.Version, version)
-	case e.Version < version:
-		return Plan{}, fmt.Errorf("its version %d is too old for this deploy-ssh, which reads version %d; plan again", e.Version, version)
+	case e.Version < 1:
+		return Plan{}, fmt.Errorf("its version is %d, which no deploy-ssh writes", e.Version)
 	}
 	var body bytes.Buffer
 	if err := json.Compact(&body, e.Plan); err != nil || sum(body.Bytes()) != e.Sum {
 		return Plan{}, errors.New("it was changed after it was made, or is damaged: its checksum is wrong; plan again")
 	}
 	var p Plan
-	if err := one(body.Bytes(), &p, true); err != nil {
-		return Plan{}, fmt.Errorf("its content is invalid: %w", err)
+	var err error
+	if e.Version == 1 {
+		p, err = fromVersion1(body.Bytes())
+	} else {
+		err = one(body.Bytes(), &p, true)
 	}
-	if err := p.check(); err != nil {
+	if err == nil {
+		err = p.check()
+	}
+	if err != nil {
 		return Plan{}, fmt.Errorf("its content is invalid: %w", err)
 	}
 	switch age := now.Sub(p.Created); {
