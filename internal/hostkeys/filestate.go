@@ -8,20 +8,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/tempdir"
 )
 
 // Find finds the places on this machine. It creates nothing.
 func Find(o Origin) Places {
-	if !exists(o.Home) {
-		o.Home = "" // such as /nonexistent, which root could make
-	}
+	o = o.checked()
 	var all []Link
 	for _, state := range o.states() {
 		index := filepath.Join(filepath.Dir(state), indexName)
@@ -36,12 +31,7 @@ func Find(o Origin) Places {
 			}
 		}
 	}
-	p := Choose(o, func(path string) FileState {
-		if base := filepath.Dir(filepath.Dir(path)); slices.Contains(o.temporary(), path) && tempdir.Check(base) != nil {
-			return Untrusted
-		}
-		return inspect(path)
-	})
+	p := Choose(o, o.inspect)
 	p.Links = all
 	return p
 }

@@ -85,10 +85,12 @@ type pin struct {
 
 // places finds where to save first keys of a node with this key file.
 func (c *Client) places(key string) hostkeys.Places {
-	return hostkeys.Find(hostkeys.Origin{
+	origin := hostkeys.Origin{
 		KeyFile: key, StateHome: c.getenv("XDG_STATE_HOME"), Home: c.getenv("HOME"), OwnHome: filepath.Dir(c.home("~/x")),
 		Temp: c.getenv("TMPDIR"), UID: os.Getuid(),
-	})
+	}
+	hostkeys.Rescue(origin)
+	return hostkeys.Find(origin)
 }
 
 // undecided is the name of a file that is never there. It stands in the first
