@@ -49,7 +49,7 @@ With --retry-failed, each host goes to the generation that its failed rollback c
 	f.addReplace(cmd.Flags())
 	f.secrets.add(cmd.Flags(), "don't place the secrets that a host loses by a reboot, as when you have no key at hand")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
-	countVar(cmd.Flags(), &f.to, "to", "", 0, "return to the `GENERATION` of this number (default: the one before)")
+	cmd.Flags().Var(count{&f.to, 0}, "to", "return to the `GENERATION` of this number (default: the one before)")
 	return cmd
 }
 

@@ -1,6 +1,9 @@
 package nodemap
 
-import "errors"
+import (
+	"errors"
+	"strconv"
+)
 
 // Reboot says when a deploy reboots a host.
 type Reboot string
@@ -16,6 +19,14 @@ const (
 
 // Set implements pflag.Value.
 func (r *Reboot) Set(text string) error {
+	if yes, err := strconv.ParseBool(text); err == nil { // scripts write --reboot=false
+		text = string(map[bool]Reboot{true: RebootAlways, false: RebootNever}[yes])
+	}
+	return r.UnmarshalText([]byte(text))
+}
+
+// UnmarshalText refuses other words than the three.
+func (r *Reboot) UnmarshalText(text []byte) error {
 	switch mode := Reboot(text); mode {
 	case RebootNever, RebootNeeded, RebootAlways:
 		*r = mode
@@ -23,9 +34,6 @@ func (r *Reboot) Set(text string) error {
 	}
 	return errors.New("write always, needed or never")
 }
-
-// UnmarshalText refuses other words than the three.
-func (r *Reboot) UnmarshalText(text []byte) error { return r.Set(string(text)) }
 
 // String implements pflag.Value.
 func (r *Reboot) String() string { return string(*r) }
