@@ -11,6 +11,9 @@ locals {
     hostKey = var.host_key
     options = var.options
   } : field => value if value != null }
+
+  # OpenTofu decides what is tried again. With --retry-failed, a call for a new system could succeed without a deploy.
+  flags = [for flag in var.flags : flag if split("=", flag)[0] != "--retry-failed"]
 }
 
 resource "terraform_data" "deploy" {
@@ -26,7 +29,7 @@ resource "terraform_data" "deploy" {
 
   provisioner "local-exec" {
     # No shell: the command is the last argument of the program.
-    interpreter = concat([var.program, "apply", "--on", var.name, "--goal", var.goal], var.flags, ["--store-path"])
+    interpreter = concat([var.program, "apply", "--on", var.name, "--goal", var.goal], local.flags, ["--store-path"])
     command     = "${var.name}=${var.toplevel}"
     environment = {
       DEPLOY_SSH_OVERLAY = jsonencode({ nodes = { (var.name) = local.entry } })

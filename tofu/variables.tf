@@ -72,8 +72,8 @@ variable "flags" {
   default     = []
 
   validation {
-    condition     = !can(regex(" --(skip-offline|retry-failed)(=[1tT]| )", " ${join(" ", var.flags)} "))
-    error_message = "With --skip-offline or --retry-failed a call can succeed without a deploy, and OpenTofu would never try again."
+    condition     = !can(regex(" --skip-offline(=[1tT]| )", " ${join(" ", var.flags)} "))
+    error_message = "With --skip-offline a call can succeed without a deploy, and OpenTofu would never try again."
   }
 }
 
