@@ -13,7 +13,7 @@
       # The program is built for it, but nobody has deployed from one yet.
       darwin = [ "aarch64-darwin" ];
       each = systems: f: nixpkgs.lib.genAttrs systems (system: f nixpkgs.legacyPackages.${system});
-      programs = pkgs: pkgs.callPackages ./package.nix { };
+      programs = pkgs: pkgs.callPackages ./package.nix { sourceCommit = self.shortRev or self.dirtyShortRev or ""; };
     in
     {
       # mkNodes: a node map from nixosConfigurations. checks: a flake's checks of one.

@@ -6,6 +6,8 @@
   installShellFiles,
   buildGoModule,
   buildGo126Module ? buildGoModule,
+  # The short hash that `deploy-ssh version` names; "" where the sources have none.
+  sourceCommit ? "",
 }:
 let
   inherit (lib) fileset;
@@ -49,6 +51,7 @@ in
       "-s"
       "-w"
       "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=${common.version}"
+      "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Commit=${sourceCommit}"
     ];
     nativeBuildInputs = [ installShellFiles ];
     # The man pages are those of the sources, which a test compares with the program.

@@ -26,9 +26,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// Version is set by the linker in a release.
-var Version = "0.1.0-dev"
-
 // Process is the program's environment.
 type Process struct {
 	// Args are the arguments after the program's name.
@@ -157,7 +154,7 @@ and --untrusted runs none.`,
 			return apply.RunE(cmd, args)
 		},
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error { return checkTrust(p, cmd, args) },
-		Version:           Version,
+		Version:           fullVersion(),
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 	}

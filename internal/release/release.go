@@ -54,7 +54,8 @@ func (t Target) name(version string) string {
 type Dist struct {
 	// Source is the project's folder. Out is the folder for the archives; Make creates it.
 	Source, Out string
-	Version     string
+	// Commit is the short hash of the sources; empty without git.
+	Version, Commit string
 	// Time is the time of every file in the archives.
 	Time    time.Time
 	Targets []Target
@@ -149,7 +150,8 @@ func (d Dist) build(ctx context.Context, t Target) ([]byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, 20*time.Minute, fmt.Errorf("building for %s/%s took longer than 20 minutes", t.OS, t.Arch))
 	defer cancel()
 	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false",
-		"-ldflags", "-s -w -buildid= -X github.com/deploy-ssh/deploy-ssh/internal/cli.Version="+d.Version,
+		"-ldflags", "-s -w -buildid= -X github.com/deploy-ssh/deploy-ssh/internal/cli.Version="+d.Version+
+			" -X github.com/deploy-ssh/deploy-ssh/internal/cli.Commit="+d.Commit,
 		"-o", out, "./cmd/deploy-ssh")
 	build.Dir = d.Source
 	build.Env = append(append(os.Environ(), d.Env...), "CGO_ENABLED=0", "GOOS="+t.OS, "GOARCH="+t.Arch)

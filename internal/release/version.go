@@ -45,6 +45,12 @@ func Stamp(ctx context.Context, dir string) (version string, when time.Time, err
 	return version, when, nil
 }
 
+// Commit is the short hash of the sources in a folder; empty without git.
+func Commit(ctx context.Context, dir string) string {
+	hash, _ := git(ctx, dir, "rev-parse", "--short=7", "HEAD")
+	return hash
+}
+
 // stamped combines the file's version with the output of git describe: TAG-N-gHASH, with N
 // commits since the tag, or HASH alone if there is no tag.
 func stamped(file, described string) string {

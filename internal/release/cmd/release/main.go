@@ -47,7 +47,7 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	dist := release.Dist{Source: ".", Out: "dist", Version: version, Time: when, Targets: release.Targets()}
+	dist := release.Dist{Source: ".", Out: "dist", Version: version, Commit: release.Commit(ctx, "."), Time: when, Targets: release.Targets()}
 	switch args[0] {
 	case "version":
 		fmt.Println(version)
