@@ -4,6 +4,7 @@
 #   action, toplevel   what switch-to-configuration is asked to do, and of which system
 #   running            what ran when the deployer decided on this run
 #   generation         the generation of the system profile that leads to $toplevel, or 0
+#   state_version      the version of what deploy-ssh leaves on a host
 #   stamp, rollback    what the host remembers of this deploy; 1 if it is a rollback
 #   install, surplus   1 to install the boot loader itself anew; generations to remove, see generations.sh
 #   attempts interval  how often to try the lock, and how many seconds apart

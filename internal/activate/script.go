@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
@@ -126,7 +127,7 @@ func (r Run) wayBack() Run {
 // runVariables are those of run.sh.
 func runVariables(r Run, name string) string {
 	return shell.Assign(shell.Vars{
-		"stamp": r.Stamp, "rollback": r.Rollback,
+		"state_version": host.StateVersion, "stamp": r.Stamp, "rollback": r.Rollback,
 		"id": r.ID, "dir": r.dir(), "name": name, "action": r.Action, "toplevel": r.Toplevel, "running": r.Running,
 		"generation": r.Generation, "attempts": r.Attempts, "interval": seconds(r.Interval), "no_check": r.NoCheck, "fresh": r.FreshBaseline, "retracts": r.Retracts,
 		"confirm": wholeSeconds(r.Confirm), "test_unit": r.unit(), "undone": r.Old,

@@ -3,6 +3,7 @@
 leave_stamp() (
     [ -n "$stamp" ] || exit 0
     umask 022 # a status needs no root
+    [ -s /nix/var/deploy-ssh-version ] || echo "$state_version" >/nix/var/deploy-ssh-version
     if [ ! -d "$origins" ]; then
         mkdir -p "$origins" || exit 1
         readlink -e /run/current-system /nix/var/nix/profiles/system-*-link | while read -r system; do

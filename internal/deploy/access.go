@@ -204,6 +204,9 @@ func (a *access) readOver(ctx context.Context, r *remote.Runner, script remote.S
 		return host.Host{}, err
 	}
 	h, err := host.Parse(out.Bytes())
+	if newer, ok := errors.AsType[*host.NewerStateError](err); ok {
+		return host.Host{}, newer
+	}
 	if err != nil {
 		return host.Host{}, &remote.Error{Kind: remote.Noise, Doing: script.Doing, Words: err.Error()}
 	}
@@ -275,7 +278,7 @@ func verdictOf(err error) verdict.Verdict {
 	}
 	var exit *remote.ExitError
 	var limit *remote.LimitError
-	if errors.As(err, &exit) || way == nil && errors.As(err, &limit) {
+	if errors.As(err, &exit) || errors.As(err, new(*host.NewerStateError)) || way == nil && errors.As(err, &limit) {
 		return verdict.Unusable
 	}
 	return verdict.Unreachable

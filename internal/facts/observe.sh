@@ -183,6 +183,8 @@ params() {
 # observe TOPLEVEL: prints all facts of this host on its way to a system, each as "NAME VALUE".
 observe() {
     root='' current='' in_profile=''
+    # It comes first: after a newer version, the deployer reads no further.
+    first_line /nix/var/deploy-ssh-version state-version
     links "$1"
     # Nix, systemd and /proc/locks take longer than all the rest, which waits in a variable so that no line is torn.
     # An interrupted copy leaves a path, too. Only the store's database knows whether it is whole.

@@ -24,6 +24,7 @@ type fact struct {
 // table has every fact. To add one, print its line in a script, and add its field to [Host]
 // and its row here.
 var table = []fact{
+	{"state-version", once(parseStateVersion), nil},
 	{"hostname", text(func(h *Host) *string { return &h.HostName }), nil},
 	{"system-hostname", text(func(h *Host) *string { return &h.SystemHostName }), nil},
 	{"uid", number(func(h *Host) *int { return &h.UID }), nil},

@@ -1,0 +1,42 @@
+package host
+
+import (
+	"fmt"
+	"strconv"
+)
+
+// StateVersion is the version of all that deploy-ssh leaves on a host. It grows when an older program would misread
+// that state. A host without a note of the version has version 1.
+const StateVersion = 1
+
+// Kept is something that deploy-ssh leaves on a host. A * in its path stands for any text.
+type Kept struct{ Path, Meaning string }
+
+// KeptOnHosts lists the state on a host. Nothing is installed there, and a reboot clears /run.
+var KeptOnHosts = []Kept{
+	{"/nix/var/deploy-ssh-version", "the version of all this; a program that meets a newer one touches nothing"},
+	{"/nix/var/deploy-ssh-origins", "a stamp for each system: who deployed it, when, from which revision and as which node"},
+	{"/nix/var/deploy-ssh", "open steps, the units that had failed before them, and the files that they replaced; removed when the steps are done or undone"},
+	{"/nix/var/deploy-ssh-reboot", "the units that were failed or down before a reboot, until a deploy has seen how it ended"},
+	{"/nix/var/deploy-ssh-patches.*", "scratch of patches"},
+	{"/nix/var/nix/gcroots/deploy-ssh-*", "roots for a copied system until the profile leads to it, and for a week for what steps need"},
+	{"/nix/var/nix/profiles/deploy-ssh-removed-*", "links of removed generations, until the boot menu is rid of them"},
+	{"/run/deploy-ssh", "a folder for each run with its scripts, log and result; the lock; notes about an activation or boot entry that has not ended well"},
+	{"/run/deploy-ssh-secrets", "the node's secrets, and the old ones until a deploy ends well"},
+	{"/run/deploy-ssh-copy.*", "scratch of a copy"},
+	{"/run/deploy-ssh-question.*", "scratch of checks and facts"},
+}
+
+// NewerStateError says that a newer program has left state on a host that this one would misread.
+type NewerStateError struct{ Version string }
+
+func (e *NewerStateError) Error() string {
+	return fmt.Sprintf("a newer deploy-ssh has left state of version %q on the host, and this one reads version %d; update deploy-ssh", PlainName(e.Version), StateVersion)
+}
+
+func parseStateVersion(_ *Host, value string) error {
+	if version, err := strconv.Atoi(value); err != nil || version > StateVersion {
+		return &NewerStateError{value}
+	}
+	return nil
+}
