@@ -111,11 +111,14 @@ func read(path string, records bool) (Run, error) {
 	if err != nil {
 		return run, fmt.Errorf("reading a report: %w", err)
 	}
-	if !own(info) || info.Size() > MaxBytes {
+	if !own(info) {
 		return run, fmt.Errorf("reading the report %s: %w", run.Name, errNotReport)
 	}
+	if records && info.Size() > MaxBytes {
+		return run, fmt.Errorf("reading the report %s: it has %d bytes, but a report has at most %d", path, info.Size(), MaxBytes)
+	}
 	run.Running = running(file)
-	if err := run.parse(file, records); err != nil {
+	if err := run.parse(io.LimitReader(file, MaxBytes), records); err != nil {
 		return run, fmt.Errorf("reading the report %s: %w", run.Name, err)
 	}
 	return run, nil
