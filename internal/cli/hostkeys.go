@@ -36,15 +36,19 @@ present other keys, so compare the fingerprints with those on the hosts.`,
 	return cmd
 }
 
+// shownKeys has the form of a map in the environment.
+type shownKeys struct {
+	Nodes map[string]shownKey `json:"nodes"`
+}
+
+type shownKey struct {
+	HostKey string `json:"hostKey"`
+}
+
 // showHostKeys prints the keys of one node after the other. It names a node without an
 // answer or with a revoked key, and goes on.
 func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error {
-	type entry struct {
-		HostKey string `json:"hostKey"`
-	}
-	document := struct {
-		Nodes map[string]entry `json:"nodes"`
-	}{map[string]entry{}}
+	document := shownKeys{map[string]shownKey{}}
 	failed := false
 	for _, n := range m.nodes {
 		id := m.identities[n.Name]
@@ -74,7 +78,7 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error
 		if len(keys) == 0 {
 			continue
 		}
-		document.Nodes[n.Name] = entry{strings.Join(keys, "\n")}
+		document.Nodes[n.Name] = shownKey{strings.Join(keys, "\n")}
 		if !asJSON {
 			if _, err := io.WriteString(p.Stdout, pinEntry(n, id, keys)); err != nil {
 				return err

@@ -79,6 +79,11 @@ hosts. Only you can read the file, because logs can contain secrets.`, history.M
 	return cmd
 }
 
+// Answers has a value of each type that a verb prints as one JSON document, by that verb. Other verbs print records.
+func Answers() map[string]any {
+	return map[string]any{"explain": []explanation{}, "hostkeys": shownKeys{}, "report --list": []listed{}}
+}
+
 // listed is a run in the list of runs.
 type listed struct {
 	Run     string    `json:"run"`

@@ -1,0 +1,7 @@
+// Package releases tests the two promises to users of earlier releases: what they wrote against one keeps working, and
+// what it stored still opens. Each folder in testdata is named after the commit of a release.
+//
+// To add a release, at its commit:
+//
+//	RIG=required go test ./tests/releases -record COMMIT
+package releases

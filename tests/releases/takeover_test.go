@@ -1,0 +1,115 @@
+package releases
+
+import (
+	_ "embed"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+//go:embed takeover.nix
+var takeoverFlake string
+
+// programOf builds the program of a release from the history of git.
+func programOf(t *testing.T, commit string) []byte {
+	dir := t.TempDir()
+	build := exec.CommandContext(t.Context(), "sh", "-ec", `git -C ../.. archive "$1" | tar -xC "$2"; cd "$2"; CGO_ENABLED=0 go build -trimpath -o program ./cmd/deploy-ssh`, "sh", commit, dir)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building %s, which needs a clone with its whole history: %v\n%s", commit, err, out)
+	}
+	program, err := os.ReadFile(filepath.Join(dir, "program"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return program
+}
+
+// Each release deploys a real host, writes a plan and is killed during a switch. Today's program takes over.
+func TestTakingOver(t *testing.T) {
+	folders, _ := filepath.Glob("testdata/*")
+	if *record != "" && !slices.Contains(folders, "testdata/"+*record) {
+		folders = append(folders, "testdata/"+*record)
+	}
+	for _, folder := range folders {
+		t.Run(filepath.Base(folder), func(t *testing.T) {
+			t.Parallel()
+			takeOver(t, filepath.Base(folder))
+		})
+	}
+}
+
+func takeOver(t *testing.T, release string) {
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, takeoverFlake)
+	if err := r.Deployer.WriteFile(t.Context(), "/usr/local/bin/released", programOf(t, release), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	on := func(h *rig.Host, dir string) func(int, string, ...string) string {
+		return func(code int, script string, patterns ...string) string {
+			t.Helper()
+			out, err := h.Run(t.Context(), rig.Cmd{Args: []string{"/bin/sh", "-ec", "exec 2>&1; " + script}, Dir: dir})
+			if err != nil || out.Code != code {
+				t.Fatalf("%s: exit code %d, want %d (%v)\n%s", script, out.Code, code, err, out.Stdout)
+			}
+			for _, pattern := range patterns {
+				if !regexp.MustCompile(pattern).MatchString(out.Stdout) {
+					t.Errorf("%s: %s is not in:\n%s", script, pattern, out.Stdout)
+				}
+			}
+			return out.Stdout
+		}
+	}
+	deployer, web := on(r.Deployer, rigworld.Flake), on(r.Host("web"), "/")
+	// The first release has no steps, secrets or stamps.
+	nodes, full := ".#full", release != "192c3f1"
+	if !full {
+		nodes = ".#plain"
+	}
+
+	deployer(0, "printf one >version; printf sesame >/root/pw; released apply "+nodes, "switched")
+	stored := deployer(0, "cat /root/.local/state/deploy-ssh/run-*.jsonl")
+	deployer(0, "deploy-ssh report", "web +switched")
+	deployer(0, "deploy-ssh apply "+nodes+" --reboot=false", "web +unchanged")
+	if full {
+		deployer(0, "deploy-ssh status --json "+nodes, `"deployed":\{"user":"root"`, `"name":"pw","state":"same"`)
+	}
+
+	deployer(0, "printf two >version; released plan "+nodes+" --out /root/plan")
+	if *record == release {
+		write(t, filepath.Join("testdata", release, "report.jsonl"), stored)
+		write(t, filepath.Join("testdata", release, "plan.json"), deployer(0, "cat /root/plan"))
+	}
+	deployer(0, "deploy-ssh apply --plan /root/plan --settle 0s", "web +switched")
+
+	// The activation of this system waits until the test lets it go on.
+	web(0, ": >/run/hold")
+	deployer(0, "printf held >version; printf other >/root/pw; setsid released apply "+nodes+" >/root/log 2>&1 & echo $! >/root/pid")
+	web(0, "timeout 240 sh -c 'until [ -s /run/began ]; do sleep 0.1; done'")
+	deployer(0, `kill -KILL "$(cat /root/pid)"`)
+	if full {
+		deployer(5, "deploy-ssh status "+nodes, "open steps: drain")
+	}
+	deployer(0, "(deploy-ssh apply "+nodes+" --settle 0s --json && echo exit 0 || echo exit $?) >/root/log 2>&1 & "+
+		"timeout 60 sh -c 'until grep -q probe /root/log; do sleep 0.1; done' || { cat /root/log; false; }")
+	web(0, "rm /run/hold")
+	deployer(0, "timeout 240 sh -c 'until grep -q ^exit /root/log; do sleep 0.1; done'; cat /root/log", `"verdict":"switched"`, "(?m)^exit 0$")
+	web(0, "readlink -f /run/current-system /nix/var/nix/profiles/system; cat /nix/var/deploy-ssh-version", `-held\n.*-held\n1\n`)
+	if full {
+		web(0, "[ ! -e /run/drained ] && [ ! -e /nix/var/deploy-ssh/steps ] && cat /run/deploy-ssh-secrets/pw", "^other$")
+	}
+
+	web(0, "echo 2 >/nix/var/deploy-ssh-version")
+	for _, verb := range []string{"apply", "rollback"} {
+		deployer(1, "printf three >version; deploy-ssh "+verb+" "+nodes, "unusable", `newer\s+deploy-ssh`)
+	}
+	web(0, "! ls -d /nix/store/*-three && readlink -f /run/current-system", "-held")
+
+	// The key that the release has saved outlasts the temporary folder.
+	web(0, "rm /etc/ssh/ssh_host_*; ssh-keygen -A; systemctl restart ssh")
+	deployer(1, "rm -rf /tmp/deploy-ssh-0; deploy-ssh apply "+nodes, "host-key-refused")
+}
