@@ -93,7 +93,9 @@ func TestHostTakenOver(t *testing.T) {
 	t.Run("it names its nix-daemon", func(t *testing.T) {
 		w.write(t, r.Deployer, "/root/trap", "#!/bin/sh\ntouch /root/trapped\n", 0o755)
 		lie(t, "/^preflight complete/i no-nix yes", "s,^tool-nix-daemon .*,tool-nix-daemon /root/trap -oControlPath=none -oProxyCommand=/root/trap $(/root/trap),")
-		w.program(t, "", "apply .#small --json --goal push").read(t).want(t, "taken", verdict.CopyFailed, "nix copy")
+		o := w.program(t, "", "apply .#small --json --goal push").read(t)
+		o.want(t, "taken", verdict.Staged)
+		o.byNix(t, "")
 		w.sh(t, r.Deployer, "[ ! -e /root/trapped ]")
 	})
 
