@@ -146,13 +146,14 @@ func TestModuleContext(t *testing.T) {
 		  nodes = {
 		    a.toplevel = abort "a"; b = { toplevel = abort "b"; host = "h"; ssh.user = "bob"; tags = [ "eu" "db" ]; };
 		    c = { options = { }; config = abort "c"; };
+		    d = { toplevel = abort "d"; host = "a@corp@::1"; }; e = { toplevel = abort "e"; host = "ssh://a%40corp@h:22"; };
 		    far.toplevel = { options = { }; config.system.nixos.release = "26.05"; pkgs.stdenv.hostPlatform.system = "riscv64-linux"; };
 		  };
 		}).map.nodes`)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(`["a a ann ","b h bob eu db","c c ann ","riscv64-linux 26.05"]`, text); diff != "" {
+	if diff := cmp.Diff(`["a a ann ","b h bob eu db","c c ann ","d ::1 a@corp ","e h a@corp ","riscv64-linux 26.05"]`, text); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
 }

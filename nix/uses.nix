@@ -100,6 +100,23 @@ let
           };
       };
 
+  # The parts of USER@HOST or ssh://USER@HOST:PORT. The schema reports a value that is no text.
+  destinationOf =
+    text:
+    let
+      url = builtins.match "ssh://((.*)@)?([[][^@/]*[]]|[^@/:]*)(:[0-9]+)?/?" text;
+      plain = builtins.match "((.*)@)?([^@]*)" text;
+      parts = if url != null then url else plain;
+      user = builtins.elemAt parts 1;
+    in
+    if !builtins.isString text then
+      { host = text; user = null; }
+    else
+      {
+        host = builtins.elemAt parts 2;
+        user = if url != null && user != null then builtins.replaceStrings [ "%40" "%5C" "%20" "+" ] [ "@" "\\" " " " " ] user else user;
+      };
+
   # What a module may know of its node. Only `system` and `toplevel` force a NixOS system.
   contextOf =
     entry:
@@ -108,12 +125,13 @@ let
       sshOf = v: if isAttrs (v.ssh or null) then v.ssh else { };
       first = texts: head (filter (text: text != null && text != "") texts);
       toplevel = if isConfiguration entry.node then entry.node else node.toplevel or null;
+      destination = destinationOf (first [ ((sshOf node).host or null) (node.host or null) entry.name ]);
     in
     {
       inherit (entry) name;
       inherit toplevel;
-      host = first [ ((sshOf node).host or null) (node.host or null) entry.name ];
-      user = first [ ((sshOf node).user or null) ((sshOf defaults).user or null) "root" ];
+      inherit (destination) host;
+      user = first [ ((sshOf node).user or null) destination.user ((sshOf defaults).user or null) "root" ];
       tags = if (node.tags or null) == null then [ ] else node.tags;
       system = toplevel.pkgs.stdenv.hostPlatform.system or systems.${entry.name}.system;
     };

@@ -10,6 +10,8 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 )
 
 // collect walks the tree of causes to its leaves, each of which is a problem. The causes come from a place in the
@@ -55,6 +57,10 @@ func collect(e *jsonschema.ValidationError, root any, above []string, problems [
 	case *kind.Pattern, *kind.Not:
 		p.Value = found
 		p.Text = Shown(rule, found) + "wanted " + Description(rule)
+		text, _ := found.(string)
+		if err := Padded(rule, text); err != nil {
+			p.Text = err.Error()
+		}
 	case *kind.Required:
 		p.Text = fmt.Sprintf("the field %s is missing", strings.Join(k.Missing, ", "))
 	case *kind.Const:
@@ -71,6 +77,25 @@ func collect(e *jsonschema.ValidationError, root any, above []string, problems [
 		p.Text = aboutElevate(p.Path[inElevate+1:], found, describedAt(e.SchemaURL), p.Text)
 	}
 	return append(problems, p)
+}
+
+// Padded refuses a text that a rule would take without what is around it, which people can't see. builtins.readFile keeps
+// the line end of a file.
+func Padded(rule, text string) error {
+	bare, pattern := input.Value(text), patterns()[rule]
+	if bare == text || bare == "" || pattern == nil || !pattern.MatchString(bare) {
+		return nil
+	}
+	what := "blanks around it; remove them"
+	switch {
+	case strings.HasPrefix(text, "\ufeff"):
+		what = "a byte order mark in front; save its file as UTF-8 without one"
+	case strings.Contains(text, "\r"):
+		what = "a line end of Windows; take the text of a file with lib.trim"
+	case strings.Contains(text, "\n"):
+		what = "a line end; take the text of a file with lib.trim"
+	}
+	return fmt.Errorf("%shas %s", Shown(rule, text), what)
 }
 
 // placeOf is where an object with a wrong name is. The library overwrites that place with later ones.

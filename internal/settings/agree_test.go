@@ -71,7 +71,7 @@ func FuzzFieldsAgreeWithSchema(f *testing.F) {
 	for _, text := range []string{"web", "[::1]", "a b", "-x", "fe80::1%eth0", `DOM\user`, "a$b", "/k e/y", `a"b`, "root@web", "web:22", "ssh://web", "a\x00b"} {
 		f.Add(text)
 	}
-	checks := map[string]func(string) error{"host": CheckHost, "user": CheckUser, "key": CheckKey}
+	checks := map[string]func(string) error{"host": CheckDestination, "user": CheckUser, "key": CheckKey}
 	f.Fuzz(func(t *testing.T, text string) {
 		if !utf8.ValidString(text) {
 			t.Skip("JSON can't carry it")
@@ -84,10 +84,10 @@ func FuzzFieldsAgreeWithSchema(f *testing.F) {
 		if CheckHost(text) == nil && (strings.HasPrefix(text, "-") || strings.ContainsAny(text, "*?!,@/ \"'`$;&|<>(){}\\\r\n\t\x00")) {
 			t.Errorf("the host %q was admitted", text)
 		}
-		if CheckUser(text) == nil && (strings.HasPrefix(text, "-") || strings.ContainsAny(text, "@ \"'`;&|<>(){}%\r\n\t\x00")) {
+		if CheckUser(text) == nil && (strings.HasPrefix(text, "-") || strings.ContainsAny(text, "\"'`;&|<>(){}\r\n\t\x00")) {
 			t.Errorf("the user %q was admitted", text)
 		}
-		if strings.ContainsAny(text, `\[]:%`) || strings.ContainsFunc(text, func(r rune) bool { return r > 0x7f }) || schema.IsPrivateKey(text) {
+		if strings.ContainsAny(text, `\[]:%@/`) || likeIPv4.MatchString(text) || strings.ContainsFunc(text, func(r rune) bool { return r > 0x7f }) || schema.IsPrivateKey(text) {
 			return
 		}
 		for field, check := range checks {

@@ -14,11 +14,9 @@ import (
 
 // ParseBuildHost reads [USER@]HOST.
 func ParseBuildHost(text string) (user, host string, err error) {
-	user, host, both := strings.Cut(text, "@")
-	if !both {
-		user, host = "", text
-	}
-	if host == "" || both && user == "" || strings.Contains(host, "/") || !schema.Matches("user", user) || !schema.Matches("host", host) ||
+	at := strings.LastIndexByte(text, '@')
+	user, host = text[:max(at, 0)], text[at+1:]
+	if host == "" || at == 0 || strings.Contains(text, "/") || strings.Contains(user, ":") || !schema.Matches("host", host) ||
 		cmp.Or(CheckUser(user), CheckHost(host)) != nil {
 		// The text may be a URL with a password, so the error doesn't repeat it.
 		return "", "", errors.New("write a node's name or a host, with or without USER@; a port belongs in the node's ssh.options or in your ssh_config")

@@ -21,7 +21,7 @@ func TestBuildHost(t *testing.T) {
 	for name, want := range map[string]string{
 		"big": "ops 10.0.0.9 [Port=2]", "me@big": "me 10.0.0.9 [Port=2]", "other": "ops other []", "me@[::1]": "me ::1 []",
 		"pinned": "ops 10.0.0.7 []", "10.0.0.7": "", "VPN": "", "10.0.0.8": "ops 10.0.0.8 []",
-		"@big": "", "me@": "", "a@b@c": "", "-oProxyCommand=x": "", "ssh://big": "", "big:22": "",
+		"@big": "", "me@": "", "a@b@c": "a@b c []", "ssh://me:hunter2@big": "", "-oProxyCommand=x": "", "ssh://big": "", "big:22": "",
 	} {
 		got := ""
 		if n, err := BuildHost(m, Environment{}, name); err == nil {

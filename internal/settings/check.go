@@ -1,12 +1,14 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"strings"
-	"unicode"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/schema"
 )
@@ -23,6 +25,9 @@ func CheckOption(item string) error {
 	case found && keyword != "" && strings.Trim(value, " ") == "":
 		return fmt.Errorf("%shas no value; wanted %s", shown, wanted)
 	case !schema.Matches("option", item) || hasControl(item):
+		if err := schema.Padded("option", item); err != nil && bareForm(item) == "" {
+			return fmt.Errorf("%w; wanted %s", err, wanted)
+		}
 		return fmt.Errorf("%swanted %s%s", shown, wanted, bareForm(item))
 	}
 	if why, found := schema.RefusedKeywords()[strings.ToLower(keyword)]; found {
@@ -55,33 +60,54 @@ func bareForm(item string) string {
 	return fmt.Sprintf("; write %q", text)
 }
 
-// CheckHost says what is wrong with a host; empty is right.
+// CheckHost says what is wrong with a host without user and port; empty is right. It takes what ssh_valid_hostname in
+// OpenSSH's readconf.c takes, except patterns, what a Match line can't hold, and what can only be a mistaken address.
 func CheckHost(host string) error {
 	bare := unbracket(host)
 	shown := schema.Shown("host", host)
 	if _, rest, found := strings.Cut(host, "://"); found {
 		rest, _, _ = strings.Cut(rest, "/")
-		return fmt.Errorf("%sis a URL; write the host alone%s, and a user and a port in their own places: user = \"…\", options = [ \"Port=…\" ]",
-			shown, suggestion(rest[strings.LastIndex(rest, "@")+1:]))
+		return fmt.Errorf("it is a URL; write the host alone%s, and a user and a port in their own places: user = \"…\", options = [ \"Port=…\" ]",
+			suggestion(rest[strings.LastIndex(rest, "@")+1:]))
 	}
-	if user, name, found := strings.Cut(host, "@"); found && CheckUser(user) == nil && user != "" {
-		return fmt.Errorf("%shas a user in front; write the host alone%s, and the user in its own place: user = %q", shown, suggestion(name), user)
+	if err := schema.Padded("host", host); err != nil {
+		return err
+	}
+	if at := strings.LastIndexByte(host, '@'); at > 0 && CheckUser(host[:at]) == nil {
+		return fmt.Errorf("%shas a user in front; write the host alone%s, and the user in its own place: user = %q", shown, suggestion(host[at+1:]), host[:at])
 	}
 	if name, port, found := cutPort(host); found {
 		return fmt.Errorf("%shas a port; write the host alone%s, and the port as an option: options = [ \"Port=%s\" ]", shown, suggestion(name), port)
 	}
 	// The schema's patterns can't express a backslash.
-	if !schema.Matches("host", bare) || strings.ContainsAny(bare, `\[]`) || hasBlank(bare) || hasControl(bare) {
+	if !schema.Matches("host", bare) || strings.ContainsAny(bare, `\[]@`) || hasBlank(bare) || hasControl(bare) {
 		return fmt.Errorf("%swanted %s", shown, schema.Description("host"))
 	}
-	switch _, err := netip.ParseAddr(bare); {
-	case strings.Contains(bare, ":") && err != nil:
-		return fmt.Errorf("%sis not an IPv6 address, and no name has a colon", shown)
-	case strings.Contains(bare, "%") && err != nil:
-		// ssh expands % in the commands that it makes of a host.
-		return fmt.Errorf("%shas a %%, which only the zone of an IPv6 address has, as in fe80::1%%eth0", shown)
+	if network := withNetmask.FindStringSubmatch(bare); network != nil && isAddress(network[1]) {
+		return fmt.Errorf("%shas the size of a network behind the address; write the host alone%s", shown, suggestion(network[1]))
+	}
+	switch {
+	case isAddress(bare):
+	case likeIPv4.MatchString(bare) && !isOctal(bare):
+		return fmt.Errorf("%sis not an IPv4 address, which has four numbers from 0 to 255", shown)
+	case likeIPv6.MatchString(bare) || bare != host:
+		return fmt.Errorf("%sis not an IPv6 address", shown)
 	}
 	return nil
+}
+
+var (
+	withNetmask = regexp.MustCompile(`^(.*)/([0-9]*|255[.][0-9.]+)$`)
+	likeIPv4    = regexp.MustCompile(`^[0-9]*([.][0-9]*){3,}$`)
+	// Another name with a colon can be an alias, such as lxc:web.
+	likeIPv6 = regexp.MustCompile(`^:|::|:$|^[[:xdigit:]]*(:[[:xdigit:]]*){2,}(%.*)?$`)
+	// isOctal finds a number with a zero in front. ssh takes that, and the C library decides what it means.
+	isOctal = regexp.MustCompile(`(^|[.])0[0-9]`).MatchString
+)
+
+func isAddress(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return err == nil
 }
 
 // suggestion is `, as "web"`, when that is a host.
@@ -107,15 +133,14 @@ func cutPort(host string) (name, port string, found bool) {
 	return name, port, digits && (!strings.Contains(name, ":") || unbracket(name) != name)
 }
 
-// CheckUser says what is wrong with a login name; empty is right.
+// CheckUser says what is wrong with a login name; empty is right. It takes what ssh_valid_ruser in OpenSSH's readconf.c takes,
+// such as ann@corp.example and `CORP\Ann Lee`.
 func CheckUser(user string) error {
-	shown := schema.Shown("user", user)
-	if name, host, found := strings.Cut(user, "@"); found && name != "" && schema.Matches("user", name) && !hasBlank(host) && !hasControl(host) {
-		return fmt.Errorf("%shas a host behind the `@`; write the user alone, as %q", shown, name)
+	if err := schema.Padded("user", user); err != nil {
+		return err
 	}
-	// ssh refuses a backslash at the end and turns two into one. A single one separates domain and user.
-	if !schema.Matches("user", user) || strings.HasSuffix(user, `\`) || strings.Contains(user, `\\`) || hasBlank(user) || hasControl(user) {
-		return fmt.Errorf("%swanted %s", shown, schema.Description("user"))
+	if !schema.Matches("user", user) || strings.HasSuffix(user, `\`) || hasControl(user) {
+		return fmt.Errorf("%swanted %s", schema.Shown("user", user), schema.Description("user"))
 	}
 	return nil
 }
@@ -127,7 +152,7 @@ func CheckKey(path string) error {
 	case schema.IsPrivateKey(path):
 		return errors.New("this is a private key itself; wanted the path of its file (and take a new key: this one has been in plain sight)")
 	case !schema.Matches("key", path) || hasControl(path):
-		return fmt.Errorf("wanted %s", schema.Description("key"))
+		return cmp.Or(schema.Padded("key", path), fmt.Errorf("wanted %s", schema.Description("key")))
 	}
 	return nil
 }
@@ -142,7 +167,7 @@ func unbracket(host string) string {
 	return host
 }
 
-func hasBlank(s string) bool { return strings.ContainsFunc(s, unicode.IsSpace) }
+func hasBlank(s string) bool { return strings.ContainsFunc(s, input.Invisible) }
 
 // hasControl also finds the NUL byte, which neither Nix nor the schema's patterns can express.
 func hasControl(s string) bool {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/schema"
 )
@@ -127,6 +128,15 @@ func (env Environment) Names() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
+// Value returns what a variable means. One of ours loses what is around it: a file of variables from Windows leaves a CR,
+// and $(cat FILE) a byte order mark.
+func Value(name, value string) string {
+	if strings.HasPrefix(name, keyPrefix) {
+		return input.Value(value)
+	}
+	return value
+}
+
 // ParseEnvironment reads the declared variables from an environment as of
 // [os.Environ]. The error is an [*Error] with all problems at once.
 func ParseEnvironment(environ []string) (Environment, error) {
@@ -138,7 +148,7 @@ func ParseEnvironment(environ []string) (Environment, error) {
 	values := map[string]string{}
 	for _, entry := range environ {
 		if name, value, _ := strings.Cut(entry, "="); strings.HasPrefix(name, keyPrefix) {
-			values[name] = value
+			values[name] = Value(name, value)
 		}
 	}
 	var env Environment
@@ -174,9 +184,6 @@ func problem(source string, err error) []Problem {
 // readMap reads the node map that the variable named source holds.
 func readMap(source string) func(*Environment, string) []Problem {
 	return func(env *Environment, text string) []Problem {
-		if strings.TrimSpace(text) == "" {
-			return nil
-		}
 		found, err := schema.Check(schema.Environment, []byte(text))
 		if err != nil && !strings.Contains(text, "{") {
 			return problem(source, errors.New("this is not JSON; wanted the map itself, {…}, not the name of a file"))
@@ -223,7 +230,7 @@ func checkRule(rule, value string) error {
 	case "option":
 		return CheckOption(value)
 	case "host":
-		return CheckHost(value)
+		return CheckDestination(value)
 	case "user":
 		return CheckUser(value)
 	case "key":

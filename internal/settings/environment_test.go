@@ -47,7 +47,7 @@ func TestParseEnvironmentProblems(t *testing.T) {
 		{"a key as a field", `DEPLOY_SSH_NODES={"nodes":{"w":{"BEGIN PRIVATE KEY hunter2":1}}}`, "DEPLOY_SSH_NODES nodes.w.(a private key): unknown field (known:"},
 		{"a key as a host", `DEPLOY_SSH_NODES={"nodes":{"w":{"host":"BEGIN PRIVATE KEY\nhunter2"}}}`, "DEPLOY_SSH_NODES nodes.w.host: wanted a host name"},
 		{"a key as a name", `DEPLOY_SSH_NODES={"nodes":{"BEGIN PRIVATE KEY\nhunter2":{}}}`, "DEPLOY_SSH_NODES nodes.(a private key): wanted a name of letters"},
-		{"bad user", "DEPLOY_SSH_USER=a b", `DEPLOY_SSH_USER: "a b": wanted a user name`},
+		{"bad user", "DEPLOY_SSH_USER=a;b", `DEPLOY_SSH_USER: "a;b": wanted a user name`},
 		{"pasted key of age", "DEPLOY_SSH_AGE_KEY_FILE=AGE-SECRET-KEY-1hunter2", "DEPLOY_SSH_AGE_KEY_FILE: this is a private key itself; wanted the path of its file"},
 		{"pasted key", "DEPLOY_SSH_KEY=-----BEGIN OPENSSH PRIVATE KEY-----\nhunter2", "DEPLOY_SSH_KEY: this is a private key itself; wanted the path of its file"},
 		{"no JSON", "DEPLOY_SSH_NODES={\n  \"nodes\": }", "DEPLOY_SSH_NODES: line 2, column 12: not JSON: invalid character '}'"},

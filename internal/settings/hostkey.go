@@ -25,7 +25,7 @@ func ParseHostKeys(text string) ([]string, error) {
 	var keys, problems []string
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		line = strings.Trim(line, blanks)
+		line = strings.Trim(strings.TrimPrefix(line, "\ufeff"), blanks) // as the schema has it
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}

@@ -7,6 +7,7 @@
 package settings
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -119,6 +120,8 @@ type layer struct {
 	Entry
 	// deploy is empty in the layers of the environment.
 	deploy nodemap.Deploy
+	// port is the one that the layer's host names; empty for none.
+	port string
 }
 
 // complete combines all layers of one node. The shared ones are already checked.
@@ -129,8 +132,18 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 		own = append(own, layer{source: m.Source, path: place, above: place, Entry: m.Nodes[node.Name]})
 	}
 	problems := check(source, node)
-	for _, l := range own {
+	for i, l := range own {
 		problems = append(problems, l.check()...)
+		host := l.Host
+		if i == 0 {
+			host = cmp.Or(host, node.Host)
+		}
+		if d, err := parseDestination(host); err == nil {
+			if err := d.contradicts(l.SSH); err != nil {
+				problems = append(problems, Problem{Source: l.source, Path: l.path, Text: err.Error()})
+			}
+			own[i].User, own[i].port = cmp.Or(d.user, l.User), d.port
+		}
 	}
 
 	node.SSH, node.Elevate = nodemap.SSH{User: "root"}, nil
@@ -138,14 +151,25 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 	if node.Host == "" {
 		node.Host, node.Origins["host"] = node.Name, nodemap.OriginNodeName
 	}
+	// The port of a destination holds until a layer names another one, also if a layer replaces the options.
+	var ported layer
 	for _, l := range slices.Concat(shared, own) {
 		l.over(&node)
+		if l.port != "" || slices.ContainsFunc(l.Options, isPort) {
+			ported = l
+		}
+	}
+	if ported.port != "" {
+		node.SSH.Options = withPort(node.SSH.Options, ported.port)
+		node.Origins["ssh.options"] = cmp.Or(node.Origins["ssh.options"], ported.origin(ported.path))
 	}
 	if node.SSH.Host != "" {
 		node.Host, node.Origins["host"] = node.SSH.Host, node.Origins["ssh.host"]
 		node.SSH.Host = ""
 	}
-	node.Host = unbracket(node.Host)
+	if d, err := parseDestination(node.Host); err == nil {
+		node.Host = unbracket(d.host)
+	}
 	node.FallbackHosts = fallbacks(node)
 	// A host from the environment may be another machine, such as a copy for tests.
 	if slices.ContainsFunc(env.Maps, func(m Map) bool { return strings.HasPrefix(node.Origins["host"], m.Source) }) {
@@ -207,7 +231,7 @@ func check(source string, n nodemap.Node) []Problem {
 			problems = append(problems, Problem{Source: source, Path: schema.Location(path), Text: err.Error()})
 		}
 	}
-	add(CheckHost(n.Host), "host")
+	add(CheckDestination(n.Host), "host")
 	for i, host := range n.FallbackHosts {
 		add(CheckHost(host), "fallbackHosts", schema.Index(i))
 	}
@@ -225,7 +249,7 @@ func (l layer) check() []Problem {
 			problems = append(problems, Problem{Source: l.source, Path: l.path + "." + field, Text: err.Error()})
 		}
 	}
-	add("host", CheckHost(l.Host))
+	add("host", CheckDestination(l.Host))
 	add("user", CheckUser(l.User))
 	add("key", CheckKey(l.Key))
 	_, err := ParseHostKeys(l.HostKey)
