@@ -8,7 +8,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/question"
@@ -181,14 +181,15 @@ func readPlan(p Process, name string, now time.Time) (planfile.Plan, error) {
 		return bad(fmt.Errorf("users other than its owner can write it (mode %04o); plan again, or check its content and run chmod 600", info.Mode().Perm()))
 	case known && int(owner.Uid) != os.Geteuid() && owner.Uid != 0:
 		return bad(fmt.Errorf("it belongs to another user (uid %d)", owner.Uid))
-	case info.Size() > planfile.MaxSize:
-		return bad(fmt.Errorf("it has %d bytes, but a plan has at most %d", info.Size(), planfile.MaxSize))
 	}
-	text, err := io.ReadAll(io.LimitReader(file, planfile.MaxSize+1))
+	if err := input.Plan.Check(info.Size()); err != nil {
+		return bad(err)
+	}
+	text, err := input.Plan.Read(file)
 	if err != nil {
 		return bad(err)
 	}
-	plan, err := planfile.Decode(text, now)
+	plan, err := planfile.Decode(input.Decode(text), now)
 	if err != nil {
 		return bad(err)
 	}

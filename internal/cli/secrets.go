@@ -15,6 +15,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
@@ -214,7 +215,7 @@ func readAll(from io.Reader) (string, error) {
 	if from == nil {
 		return "", nil
 	}
-	text, err := io.ReadAll(from)
+	text, err := input.Secret.Read(from)
 	if err != nil {
 		return "", fmt.Errorf("reading standard input: %w", err)
 	}

@@ -316,13 +316,13 @@ func TestRekeyFollowsNoLinkOut(t *testing.T) {
 		t.Errorf("in a linked working directory: %v", err)
 	}
 	for name, says := range map[string]string{
-		"mine/same.age": "", "alias/db.age": "", "other/prod.age": "", "repo/prod/db.age": "", "mine/long.age": "long.age: the secret is longer",
+		"mine/same.age": "", "alias/db.age": "", "other/prod.age": "", "repo/prod/db.age": "", "mine/long.age": "long.age: it has 1048578 bytes, but the limit for a secret",
 		"mine/out.age": "leads out of", "alias/chain.age": "leads out of", "mine/folder/prod.age": "leads out of", "mine/folder/new.age": "leads out of",
 		"repo/deep/prod.age": "name too long", "repo/deep/new.age": "name too long", "repo/gone.age": "following the links",
 		"repo/here/../db.age": "is ambiguous", "repo/here/more/../../db.age": "is ambiguous", "repo/prod/../db.age": "", "alias/more/../db.age": "",
 		"repo/nested.age": "leads out of", "repo/nested/db.age": "",
 		"repo/hg.age": "leads out of", "repo/jj.age": "leads out of", "repo/bare.age": "leads out of", "repo/hg/db.age": "",
-		"repo/git/new.age": "leads out of", "mine/zero.age": "leads out of", "mine/pipe.age": "not a regular file", "mine/large.age": "longer than 1 MiB",
+		"repo/git/new.age": "leads out of", "mine/zero.age": "leads out of", "mine/pipe.age": "not a regular file", "mine/large.age": "it has 1073741824 bytes, but the limit for an encrypted secret is 2 MiB",
 	} {
 		_, err := vault.OpenFile(vault.NewKeys(d.t.Context(), d.process("").local()), name)
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {

@@ -12,16 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
-const (
-	// stdinLimit is how long to wait for names on standard input. The program that writes
-	// them may need a while.
-	stdinLimit = 5 * time.Minute
-	// stdinSize is more than Nix accepts as arguments.
-	stdinSize = 1 << 20
-)
+// stdinLimit is how long to wait for names on standard input. The program that writes
+// them may need a while.
+const stdinLimit = 5 * time.Minute
 
 // selection converts --on and --exclude to selectors.
 func (f *mapFlags) selection(ctx context.Context, p Process, r *flake.Request) error {
@@ -37,7 +34,7 @@ func (f *mapFlags) selection(ctx context.Context, p Process, r *flake.Request) e
 		for _, text := range s.texts {
 			var items []string
 			for _, item := range strings.Split(text, ",") {
-				if strings.TrimSpace(item) != "-" {
+				if item = input.Value(item); item != "-" {
 					items = append(items, item)
 					continue
 				}
@@ -93,14 +90,11 @@ func namesFromStdin(ctx context.Context, stdin io.Reader) ([]string, error) {
 		defer cancel()
 		stdin = pollReader{ctx, file}
 	}
-	text, err := io.ReadAll(io.LimitReader(stdin, stdinSize+1))
+	text, err := input.Names.Read(stdin)
 	if err != nil {
 		return nil, fmt.Errorf("reading names from standard input: %w", err)
 	}
-	if len(text) > stdinSize {
-		return nil, fmt.Errorf("standard input has more than %d KiB", stdinSize>>10)
-	}
-	return strings.Fields(string(text)), nil
+	return strings.Fields(input.Lines(string(text))), nil
 }
 
 // isTerminal reports whether a person would have to type what the file contains.

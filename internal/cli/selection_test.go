@@ -11,7 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
 )
 
 func TestSelection(t *testing.T) {
@@ -34,7 +36,9 @@ func TestSelection(t *testing.T) {
 		{name: "twice in one", on: []string{"-,-"}, stdin: "web", err: "reads standard input already"},
 		{name: "no name", on: []string{"-"}, stdin: "web we/b", err: `--on "-": "we/b": no node name or tag has the character '/'`},
 		{name: "empty flag", on: []string{""}, err: `--on "": "" selects nothing`},
-		{name: "too much", on: []string{"-"}, stdin: strings.Repeat("a ", stdinSize), err: "more than 1024 KiB"},
+		{name: "too much", on: []string{"-"}, stdin: strings.Repeat("a ", int(input.Names.Bytes)), err: "the limit for a list of nodes is 1 MiB"},
+		{name: "from Notepad", on: []string{"-"}, stdin: "\ufeffweb\r\ndb", wantOn: "web,db"},
+		{name: "from PowerShell", exclude: []string{"-"}, stdin: "\xff\xfed\x00b\x00\r\x00\n\x00", wantExclude: "db"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := mapFlags{on: tt.on, exclude: tt.exclude}
@@ -99,6 +103,7 @@ func TestNamesFromStdinEnd(t *testing.T) {
 	if names, err := namesFromStdin(t.Context(), null); err != nil || len(names) > 0 {
 		t.Errorf("got %q, %v", names, err)
 	}
+	tooltest.Linux(t, "only there /dev/ptmx is a terminal by itself")
 	terminal, err := os.Open("/dev/ptmx")
 	if err != nil {
 		t.Skip("no terminal here: ", err)

@@ -11,6 +11,7 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
@@ -19,7 +20,7 @@ import (
 const ageIntro = "age-encryption.org/v1"
 
 func isArmored(text []byte) bool {
-	return bytes.HasPrefix(bytes.TrimSpace(text), []byte(armor.Header))
+	return bytes.HasPrefix(bytes.TrimSpace(input.Decode(text)), []byte(armor.Header))
 }
 
 // isAge reports whether a text is an age file.
@@ -32,6 +33,8 @@ func (k keyring) decrypt(file string, text []byte) ([]byte, error) {
 	switch {
 	case len(bytes.TrimSpace(text)) == 0:
 		return nil, fmt.Errorf("it is empty; write a secret with deploy-ssh secrets edit %s", editable(file))
+	case bytes.HasPrefix(text, []byte(ageIntro+"\r")):
+		return nil, errors.New("it is damaged: it has got the line ends of Windows; write `*.age binary` into .gitattributes, and check it out again")
 	case !isAge(text):
 		return nil, fmt.Errorf("it is not an age file%s", whatElse(file, text))
 	}
@@ -44,10 +47,13 @@ func (k keyring) decrypt(file string, text []byte) ([]byte, error) {
 	}
 	var all []byte
 	if err == nil {
-		all, err = io.ReadAll(io.LimitReader(plain, mostBytes+1))
+		all, err = io.ReadAll(plain) // it is no longer than the file
 	}
 	if err != nil {
 		return nil, fmt.Errorf("it is damaged: %w", err)
+	}
+	if err := input.Secret.Check(int64(len(all))); err != nil {
+		return nil, err
 	}
 	return all, nil
 }
@@ -62,7 +68,7 @@ func editable(file string) string {
 
 func unarmored(text []byte) io.Reader {
 	if isArmored(text) {
-		return armor.NewReader(bytes.NewReader(text))
+		return armor.NewReader(strings.NewReader(input.Lines(string(text))))
 	}
 	return bytes.NewReader(text)
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
@@ -78,9 +79,6 @@ func OpenFile(keys Keys, path string) (*File, error) {
 	text, err := f.keys.decrypt(path, f.before)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	if len(text) > mostBytes { // decrypt has cut it
-		return nil, fmt.Errorf("%s: %w", path, errTooLong)
 	}
 	f.Text = secret.New(string(text))
 	return f, nil
@@ -167,8 +165,8 @@ func readRegular(path string) ([]byte, error) {
 		return nil, err
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file", path)
-	case info.Size() > mostEncrypted:
-		return nil, fmt.Errorf("%s: %w", path, errTooLong)
+	case info.Size() > input.SecretFile.Bytes:
+		return nil, fmt.Errorf("%s: %w", path, input.SecretFile.Check(info.Size()))
 	}
 	return os.ReadFile(path)
 }
@@ -225,8 +223,8 @@ func (f *File) Readers() int { return len(stanzas(f.before)) }
 // Write encrypts a text and puts it in the place of the file. A file that somebody else has changed meanwhile is left
 // as it is. If the file can't be written, the error says where the encrypted text is.
 func (f *File) Write(text secret.Secret, recipients Recipients) error {
-	if len(text.Reveal()) > mostBytes {
-		return fmt.Errorf("writing %s: %w", f.Path, errTooLong)
+	if err := input.Secret.Check(int64(len(text.Reveal()))); err != nil {
+		return fmt.Errorf("writing %s: %w", f.Path, err)
 	}
 	encrypted, err := recipients.encrypt(text.Reveal(), len(f.before) == 0 || isArmored(f.before))
 	if err == nil {

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 )
 
@@ -124,17 +125,16 @@ func readKeys(local child.Local, read func(string) ([]byte, error)) (keyring, er
 
 // add adds the keys of a file. The error names the file, and never has a part of a key.
 func (k *keyring) add(file string, text []byte) error {
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	if isAge(text) {
 		return fmt.Errorf("%s is encrypted with a passphrase, and a run never asks for one; name a file with the decrypted key in %s", file, settings.KeyAge)
 	}
-	k.files = append(k.files, file)
+	clean, _ := input.Key(string(text))
+	text, k.files = []byte(clean), append(k.files, file)
 	if bytes.Contains(text, []byte("-----BEGIN")) {
 		return k.addSSH(file, text)
 	}
 	found := false
 	for i, line := range strings.Split(string(text), "\n") {
-		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
@@ -192,7 +192,7 @@ func (k *keyring) addSSH(file string, text []byte) error {
 	public := locked.PublicKey
 	if public == nil { // an older format, which has it encrypted
 		line, _ := os.ReadFile(file + ".pub")
-		public, _, _, _, _ = ssh.ParseAuthorizedKey(line)
+		public, _, _, _, _ = ssh.ParseAuthorizedKey(input.Decode(line))
 	}
 	if public == nil {
 		return fmt.Errorf("the key %s has a passphrase, and a run never asks for one", file)

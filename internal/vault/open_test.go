@@ -19,6 +19,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -188,7 +189,7 @@ func TestOpen(t *testing.T) {
 
 		{"a file", map[string]string{"plain": text}, nodemap.Source{File: "plain"}, "", ""},
 		{"an encrypted file as plain text", ageFile(encrypted(t, text, false, mine.Recipient())), nodemap.Source{File: "x.age"}, "", "write age instead of file"},
-		{"too long", map[string]string{"plain": strings.Repeat("x", mostBytes+1)}, nodemap.Source{File: "plain"}, "", "longer than 1 MiB"},
+		{"too long", map[string]string{"plain": strings.Repeat("x", int(input.Secret.Bytes)+1)}, nodemap.Source{File: "plain"}, "", "it has 1048577 bytes, but the limit for a secret is 1 MiB"},
 		{"not resolved", nil, nodemap.Source{Secret: "other"}, "", "doesn't say where"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 )
@@ -149,20 +150,17 @@ func (w *wish) question() string {
 	return fmt.Sprintf("password%s of %s on %s", name, w.account, few(w.nodes))
 }
 
-// mostPassword is how many bytes of a password PAM reads (PAM_MAX_RESP_SIZE, without the NUL).
-const mostPassword = 511
-
 // grant gives the password to its places, without the end of its line.
 func (w *wish) grant(text secret.Secret) error {
-	line := strings.TrimSuffix(strings.TrimSuffix(text.Reveal(), "\n"), "\r")
-	line = strings.TrimPrefix(line, "\uFEFF") // editors on Windows write it
+	line := strings.TrimSuffix(strings.TrimSuffix(string(input.Decode([]byte(text.Reveal()))), "\n"), "\r")
 	switch {
 	case strings.ContainsAny(line, "\r\n"):
 		return errors.New("the password has a newline, and a host would take each line for another try; give one line, as `head -n 1` does")
 	case strings.ContainsFunc(line, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }):
 		return errors.New("the password has a control character, which a host would not read as part of it")
-	case len(line) > mostPassword:
-		return fmt.Errorf("the password is longer than the %d bytes that a host reads", mostPassword)
+	}
+	if err := input.Password.Check(int64(len(line))); err != nil {
+		return err
 	}
 	for _, place := range w.places {
 		*place = Password{secret.New(line), w.from}

@@ -17,7 +17,8 @@ func TestPasswords(t *testing.T) {
 	local := child.Local{Env: os.Environ(), Dir: t.TempDir()}
 	for name, text := range map[string]string{
 		"own": "own\n", "shared": " a'b\" %s \n", "windows": "\uFEFFpw\r\n", "lines": "hunter2\nuser: alice\n", "control": "hunter2\x15", "empty": "\n",
-		"long": strings.Repeat("hunter2", 80),
+		"utf16": "\xff\xfep\x00\xe4\x00\r\x00\n\x00",
+		"long":  strings.Repeat("hunter2", 80),
 	} {
 		if err := os.WriteFile(filepath.Join(local.Dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -51,7 +52,8 @@ func TestPasswords(t *testing.T) {
 		{Operator{File: "shared"}, []Login{a, lab}, "", "a and lab need different ones"},
 		{Operator{File: "lines", FileFrom: "the flag"}, []Login{a, b}, "", "a, b: the flag: the password has a newline"},
 		{Operator{File: "control"}, []Login{a}, "", "control character"},
-		{Operator{File: "long"}, []Login{a}, "", "longer than"},
+		{Operator{File: "utf16"}, []Login{a}, "pä|", ""},
+		{Operator{File: "long"}, []Login{a}, "", "the limit for a password is 511 bytes"},
 		{Operator{File: "empty"}, []Login{a}, "", "empty"},
 		{ask, []Login{a, sudo("x", nodemap.Password{File: "gone"})}, "", "x: the file gone: no such file"},
 	} {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -15,17 +14,12 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 )
 
-// How long a secret may be, and its age file.
-const mostBytes, mostEncrypted = 1 << 20, 2 << 20
-
-var (
-	errEmpty   = errors.New("the secret is empty")
-	errTooLong = fmt.Errorf("the secret is longer than %d MiB", mostBytes>>20)
-)
+var errEmpty = errors.New("the secret is empty")
 
 // reader reads single secrets.
 type reader struct {
@@ -53,14 +47,15 @@ func (r reader) read(ctx context.Context, source nodemap.Source) (secret.Secret,
 		return secret.Secret{}, err
 	case len(bytes.TrimSpace(text)) == 0:
 		return secret.Secret{}, errEmpty
-	case len(text) > mostBytes:
-		return secret.Secret{}, errTooLong
+	}
+	if err := input.Secret.Check(int64(len(text))); err != nil {
+		return secret.Secret{}, err
 	}
 	return secret.New(string(text)), nil
 }
 
 func (r reader) readAge(ctx context.Context, file string) ([]byte, error) {
-	text, err := r.readFile(ctx, file)
+	text, err := r.readFile(ctx, file, input.SecretFile)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +70,7 @@ func (r reader) readPlain(ctx context.Context, file string) ([]byte, error) {
 	if real, err := filepath.EvalSymlinks(r.path(file)); err == nil && strings.HasPrefix(real, "/nix/store/") {
 		return nil, fmt.Errorf("it leads to %s, and everybody on this machine can read the Nix store; encrypt the secret with deploy-ssh secrets edit, and write age = FILE", real)
 	}
-	text, err := r.readFile(ctx, file)
+	text, err := r.readFile(ctx, file, input.Secret)
 	if err == nil && isAge(text) {
 		return nil, errors.New("it is encrypted; write age instead of file")
 	}
@@ -110,7 +105,7 @@ func openFile(path string) (*os.File, error) {
 }
 
 // readFile reads a file, which may be a pipe that nobody writes to.
-func (r reader) readFile(ctx context.Context, file string) ([]byte, error) {
+func (r reader) readFile(ctx context.Context, file string, limit input.Limit) ([]byte, error) {
 	type result struct {
 		text []byte
 		err  error
@@ -124,7 +119,7 @@ func (r reader) readFile(ctx context.Context, file string) ([]byte, error) {
 			return
 		}
 		defer func() { _ = opened.Close() }()
-		text, err := io.ReadAll(io.LimitReader(opened, mostEncrypted))
+		text, err := limit.Read(opened)
 		done <- result{text, err}
 	}()
 	select {

@@ -5,39 +5,66 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 	"filippo.io/age/armor"
 	"filippo.io/age/tag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/schema"
 )
 
 // Recipients are those for whom secrets are encrypted.
 type Recipients []age.Recipient
 
-// ParseRecipients reads public keys of age and ssh. The error names all that are none.
-func ParseRecipients(keys []string) (Recipients, error) {
+// ParseRecipients reads public keys of age and ssh. A text may be a whole file: a key in each line, but for empty lines and
+// comments. The error names all that are none.
+func ParseRecipients(texts []string) (Recipients, error) {
 	var all Recipients
 	var problems []error
-	for i, key := range keys {
-		recipient, err := parseRecipient(strings.TrimSpace(key))
-		switch {
-		case err == nil:
-			all = append(all, recipient)
-		case strings.Contains(strings.ToUpper(key), "SECRET-KEY") || strings.Contains(key, "PRIVATE KEY"):
+	for i, text := range texts {
+		if strings.Contains(strings.ToUpper(text), "SECRET-KEY") || schema.IsPrivateKey(text) {
 			// Whoever reads this error must not get the key.
 			problems = append(problems, fmt.Errorf("recipient %d is a private key: make a new one, because everybody who can read the map has this one now", i+1))
-		default:
-			problems = append(problems, fmt.Errorf("recipient %d, %q: %w", i+1, key, err))
+			continue
+		}
+		lines, empty := slices.Collect(strings.Lines(input.Lines(text))), true
+		for n, line := range lines {
+			if line = strings.Join(strings.Fields(line), " "); line == "" || line[0] == '#' {
+				continue
+			}
+			empty = false
+			switch recipient, err := parseRecipient(line); {
+			case err == nil:
+				all = append(all, recipient)
+			case len(lines) > 1:
+				problems = append(problems, fmt.Errorf("recipient %d, line %d, %q: %w", i+1, n+1, line, err))
+			default:
+				problems = append(problems, fmt.Errorf("recipient %d, %q: %w", i+1, line, err))
+			}
+		}
+		if empty {
+			problems = append(problems, fmt.Errorf("recipient %d has no key: %w", i+1, errNoRecipient))
 		}
 	}
 	return all, errors.Join(problems...)
 }
 
+var errNoRecipient = errors.New("wanted a public key such as age1… or ssh-ed25519 AAAA…")
+
+// publicKey finds the beginning of one anywhere: cat joins the lines of files that have no final newline.
+var publicKey = regexp.MustCompile(`(ssh-[a-z0-9]+|nistp[0-9]+|openssh[.]com) AAAA|age1[0-9a-z]{50}`)
+
 func parseRecipient(key string) (age.Recipient, error) {
 	kind, _, _ := strings.Cut(key, " ")
+	uncommented, _, _ := strings.Cut(key, " #")
 	switch {
+	case strings.Contains(key, " ") && len(publicKey.FindAllString(uncommented, 2)) > 1: // the second would pass as a comment
+		return nil, errors.New("the line has several keys; give each a line of its own")
 	case strings.HasPrefix(key, "age1tag1"), strings.HasPrefix(key, "age1tagpq1"):
 		return tag.ParseRecipient(key)
 	case strings.HasPrefix(key, "age1pq1"):
@@ -51,7 +78,7 @@ func parseRecipient(key string) (age.Recipient, error) {
 	case strings.HasPrefix(kind, "ecdsa-"), strings.HasPrefix(kind, "sk-"), strings.HasPrefix(kind, "ssh-"):
 		return nil, fmt.Errorf("age can't encrypt for keys of the type %s, only for ssh-ed25519 and ssh-rsa", kind)
 	}
-	return nil, errors.New("wanted a public key such as age1… or ssh-ed25519 AAAA…")
+	return nil, errNoRecipient
 }
 
 // encrypt returns a text encrypted for the recipients.

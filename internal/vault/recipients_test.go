@@ -1,11 +1,18 @@
 package vault
 
 import (
+	"bytes"
+	"crypto/ed25519"
 	"strings"
 	"testing"
 
 	"filippo.io/age"
+	"filippo.io/age/agessh"
 	"filippo.io/age/plugin"
+	"golang.org/x/crypto/ssh"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/input/inputtest"
+	"github.com/deploy-ssh/deploy-ssh/internal/schema"
 )
 
 func TestParseRecipients(t *testing.T) {
@@ -84,4 +91,43 @@ func FuzzDecrypt(f *testing.F) {
 			t.Errorf("the error has the text: %v", err)
 		}
 	})
+}
+
+// Everybody in a file of keys can read the secret.
+func TestFileOfRecipients(t *testing.T) {
+	var keys []age.Identity
+	var lines []string
+	for range 2 {
+		public, private, _ := ed25519.GenerateKey(nil)
+		key, _ := agessh.NewEd25519Identity(private)
+		sshKey, _ := ssh.NewPublicKey(public)
+		keys, lines = append(keys, key), append(lines, strings.TrimSpace(string(ssh.MarshalAuthorizedKey(sshKey)))+" me@laptop")
+	}
+	third := newKey(t)
+	keys = append(keys, third)
+	for form, text := range inputtest.Strings(lines[0] + "\n\n# the others\n" + lines[1] + "\n" + third.Recipient().String() + "\n") {
+		all, err := ParseRecipients([]string{text})
+		if err != nil || !schema.Matches("recipient", text) {
+			t.Fatalf("%s is refused: %v", form, err)
+		}
+		encrypted, err := all.encrypt("hunter2", false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, key := range keys {
+			if _, err := age.Decrypt(bytes.NewReader(encrypted), key); err != nil {
+				t.Errorf("%s: key %d: %v", form, i+1, err)
+			}
+		}
+	}
+	for text, want := range map[string]string{
+		lines[0] + lines[1]:                         "the line has several keys",
+		lines[0] + " " + third.Recipient().String(): "the line has several keys",
+		lines[0] + "\necdsa-sha2-nistp256 AAAA\n":   "recipient 1, line 2",
+		"# nobody\n": "recipient 1 has no key",
+	} {
+		if _, err := ParseRecipients([]string{text}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
 }

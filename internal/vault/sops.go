@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/secret"
 )
 
@@ -30,7 +31,7 @@ var sopsVariables = []struct {
 // another key fits.
 func sopsKeys(ctx context.Context, local child.Local, atHand bool) (ways []func() keyring) {
 	for _, variable := range sopsVariables {
-		value := child.Getenv(local.Env, variable.name)
+		value := input.Value(child.Getenv(local.Env, variable.name))
 		if value == "" {
 			continue
 		}
@@ -60,7 +61,7 @@ func keysInFile(ctx context.Context, r reader, path string, atHand bool) ([]byte
 	if info, err := os.Stat(r.path(path)); atHand && err == nil && !info.Mode().IsRegular() {
 		return nil, errors.New("this run reads no pipe")
 	}
-	return r.readFile(ctx, path)
+	return r.readFile(ctx, path, input.Secret)
 }
 
 func keysOfCommand(ctx context.Context, r reader, line string, atHand bool) ([]byte, error) {
