@@ -1,26 +1,53 @@
 # boot_entry: prints which boot loader starts this host and which system it starts, as "loader NAME"
-# and "boot-entry TOPLEVEL". It reads the files under $root, which can be any tree that has a /boot;
-# empty is the host itself. Scripts in nixpkgs write these files, under
-# nixos/modules/system/boot/loader. When several loaders have left files, the newest ones count,
-# because each run writes them again.
+# and "boot-entry TOPLEVEL", or nothing where we can't judge that. It reads the files under $root, which can
+# be any tree; empty is the host itself. Scripts in nixpkgs write these files, under
+# nixos/modules/system/boot/loader.
+#
+# The system in the profile, $in_profile, says which loader it installs and where. Only those files can show
+# that another system starts. Not the newest files, because any loader that the host once had has left some.
 boot_entry() {
-    reader='' file=''
-    # shellcheck disable=SC3013 # every sh knows -nt
-    candidate() { [ -r "$2" ] && { [ -z "$file" ] || [ "$2" -nt "$file" ]; } && reader=$1 file=$2; }
-    for esp in "$root/boot" "$root/efi" "$root/boot/efi"; do
-        candidate systemd_boot "$esp/loader/loader.conf"
-        # Nobody reads these. They only keep us from believing older files of another loader.
-        candidate : "$esp/limine/limine.conf"
-        candidate : "$esp/EFI/refind/refind.conf"
+    places=$(installed_loaders "$in_profile")
+    if [ -n "$places" ]; then
+        # With mirrors the firmware may start any, so one that leads elsewhere decides.
+        printf '%s\n' "$places" | {
+            proof='' doubt=''
+            while IFS='|' read -r reader folder entries; do
+                read_loader "$reader" "$root$folder" "$root$entries"
+                if [ -z "$answer" ]; then doubt=1
+                elif leads_to_profile; then proof=$answer
+                else proof=$answer doubt='' && break
+                fi
+            done
+            [ -n "$doubt" ] || printf '%s\n' "$proof"
+        }
+        return 0
+    fi
+    # An installer that we don't know may still write the usual files. Those that start its system are no leftovers.
+    for esp in /boot /efi /boot/efi; do
+        proves systemd_boot $esp /boot && return
+        [ $esp = /boot ] || ! proves systemd_boot $esp $esp || return 0
     done
-    candidate grub "$root/boot/grub/grub.cfg"
-    candidate extlinux "$root/boot/extlinux/extlinux.conf"
-    # On other hosts this is a program.
-    start=
-    [ -r "$root/sbin/init" ] && IFS= read -r start <"$root/sbin/init"
-    case $start in '#!'*) candidate init_script "$root/sbin/init" ;; esac
-    [ -n "$reader" ] || return 0
-    $reader "$file"
+    proves grub /boot || proves extlinux /boot || proves init_script /sbin || :
+}
+
+proves() { read_loader "$1" "$root$2" "$root${3:-}" && leads_to_profile && printf '%s\n' "$answer"; }
+
+# read_loader READER FOLDER ENTRIES: sets answer to what one of the functions below says of the loader's file in FOLDER.
+read_loader() {
+    case $1 in
+    systemd_boot) file=$2/loader/loader.conf ;;
+    grub) file=$2/grub/grub.cfg ;;
+    extlinux) file=$2/extlinux/extlinux.conf ;;
+    limine) file=$2/limine/limine.conf ;;
+    init_script) file=$2/init ;;
+    esac
+    answer=
+    [ ! -r "$file" ] || answer=$("$1" "$file" "$3")
+}
+
+leads_to_profile() {
+    case $answer in *"boot-entry $in_profile" | *"boot-entry $in_profile"[[:space:]]*) return 0 ;; esac
+    return 1
 }
 
 # system_of is an awk function for all loaders: in a kernel command line the toplevel stands before
@@ -37,16 +64,22 @@ efi_variable() {
     if [ -r "$value" ]; then value=$(tail -c +5 "$value" | tr -d '\0'); else value=; fi
 }
 
-# systemd_boot LOADER.CONF: chooses like systemd-boot 262 (src/boot/boot.c). Each choice is a pattern
+# systemd_boot LOADER.CONF XBOOTLDR: chooses like systemd-boot 262 (src/boot/boot.c). Each choice is a pattern
 # for an entry's ID, which is its file's name without the boot counter. Of the entries that fit, the
 # first one in the menu starts. "preferred" skips entries without tries left. An entry without its
 # kernel is not in the menu, and one without its initrd starts nothing. Unified kernel images can be
 # entries, too, and so can systems that the loader finds by itself, such as Windows. We can't read what
-# these start, so this prints nothing when the choice could be one of them.
+# these start, so this prints nothing when the choice could be one of them. An entry
+# that starts an EFI program leads to the system whose command line is built into it, as Xen's has it
+# (xen-boot-builder.sh).
 systemd_boot() {
-    esp=${1%/loader/loader.conf}
+    esp=${1%/loader/loader.conf} xbootldr=$2
     set -- "$1" "$esp"/loader/entries/*.conf "$esp"/EFI/Linux/*.efi
-    [ "$esp" = "$root/boot" ] || set -- "$@" "$root"/boot/loader/entries/*.conf "$root"/boot/EFI/Linux/*.efi
+    if [ "$esp" != "$xbootldr" ]; then
+        # It may not be mounted, or not be ours to read.
+        [ -r "$xbootldr/loader/entries" ] || return 0
+        set -- "$@" "$xbootldr"/loader/entries/*.conf "$xbootldr"/EFI/Linux/*.efi
+    fi
     efi_variable LoaderEntryOneShot && once=$value
     efi_variable LoaderEntryPreferred && preferred=$value
     efi_variable LoaderEntryDefault && default=$value
@@ -120,7 +153,7 @@ systemd_boot() {
             n = ++entries; path[n] = ARGV[i]; image[n] = name ~ /\.efi$/
             spent[n] = name ~ /\+0+(-[0-9]+)?\.(conf|efi)$/
             if (match(name, /\+[0-9]+(-[0-9]+)?\.(conf|efi)$/)) name = substr(name, 1, RSTART - 1) (image[n] ? ".efi" : ".conf")
-            id[n] = name; key[n] = machine[n] = version[n] = options[n] = kernel = initrds = ""
+            id[n] = name; key[n] = machine[n] = version[n] = options[n] = program[n] = kernel = initrds = ""
             if (image[n]) continue
             while ((getline line < ARGV[i]) > 0) {
                 sub(/[ \t\r]+$/, "", line); split(line, word)
@@ -129,10 +162,12 @@ systemd_boot() {
                 if (word[1] == "machine-id") machine[n] = value
                 if (word[1] == "version") version[n] = value
                 if (word[1] == "options") options[n] = options[n] " " value
-                if (word[1] == "linux") kernel = value
+                if (word[1] == "linux" || word[1] == "efi") kernel = value
+                if (word[1] == "efi") program[n] = value
                 if (word[1] == "initrd") initrds = initrds "\n" value
             }
             partition = ARGV[i]; sub(/loader\/entries\/[^\/]*$/, "", partition)
+            if (program[n] != "") program[n] = partition program[n]
             if (kernel != "" && (getline line < (partition kernel)) < 0) entries--
             # It stays in the menu without its initrd, and starts nothing.
             for (k = split(initrds, initrd, "\n"); k > 1; k--) if ((getline line < (partition initrd[k])) < 0) options[n] = ""
@@ -142,8 +177,15 @@ systemd_boot() {
         if (unknown) exit
         print "loader systemd-boot"
         if (chosen && (toplevel = system_of(options[chosen])) != "") print "boot-entry " toplevel
+        else if (program[chosen] != "") print "program " program[chosen]
         if (passed != "") print "boot-spent " passed
-    }' "$@"
+    }' "$@" | while read -r fact found; do
+        if [ "$fact" = program ]; then
+            LC_ALL=C tr -c '[:graph:]' '\n' <"$found" | sed -n '/^init=\(.*\)\/init$/{s//boot-entry \1/p;q;}'
+        else
+            say "$fact" "$found"
+        fi
+    done
 }
 
 # grub GRUB.CFG: the default is a number or a title, with ">" between submenus and their entries. When
@@ -199,8 +241,49 @@ extlinux() {
     $1 == "APPEND" && label == wish && system_of($0) != "" { print "boot-entry " system_of($0); exit }' "$1"
 }
 
+# limine LIMINE.CONF: default_entry counts the lines of the menu, folders too, but not what closed folders
+# hold or what this firmware can't start (common/menu.c). A folder starts nothing. Of an option the first
+# value counts. This prints nothing where limine looks at another file first (common/lib/config.c), where its
+# versions choose differently (by the firmware's variables, by a path), and for Xen as an EFI program.
+limine() {
+    esp=${1%/limine/limine.conf} foreign=efi
+    for first in efi/limine efi/boot boot/limine boot; do
+        [ ! -e "$esp/$first/limine.conf" ] || return 0
+    done
+    efi_variable LoaderEntryOneShot && [ -z "$value" ] && efi_variable LoaderEntryDefault && [ -z "$value" ] || return 0
+    [ ! -d "$root/sys/firmware/efi" ] || foreign=bios
+    ESP=$esp FOREIGN=$foreign LC_ALL=C awk "$system_of"'
+    BEGIN { n = 0 }
+    { sub(/^[ \t]+/, ""); sub(/[ \t\r]+$/, "") }
+    match($0, /^\/+/) { depth[++n] = RLENGTH; open[n] = substr($0, RLENGTH + 1, 1) == "+"; next }
+    match($0, /^[A-Za-z_]+:/) {
+        key = tolower(substr($0, 1, RLENGTH - 1)); value = substr($0, RLENGTH + 1); sub(/^[ \t]+/, "", value)
+        if (!((n, key) in option)) option[n, key] = value
+        if (key ~ /^(kernel_)?cmdline$|^module_string$/ && starts[n] == "") starts[n] = system_of(value)
+        if (key ~ /^(kernel_|module_)?path$/ && sub(/^boot\(\):/, "", value)) { sub(/#.*/, "", value); files[n] = files[n] "\n" value }
+    }
+    END {
+        wish = option[0, "default_entry"]
+        if (wish !~ /^[0-9]*$/ || (tolower(option[0, "remember_last_entry"]) == "yes" && ENVIRON["FOREIGN"] == "bios")) exit
+        for (i = 1; i <= n; i++) {
+            if (closed && depth[i] > closed) continue
+            folder[i] = i < n && depth[i + 1] > depth[i]
+            closed = folder[i] && !open[i] ? depth[i] : 0
+            if (folder[i] || option[i, "protocol"] !~ ("^u?" ENVIRON["FOREIGN"])) menu[++lines] = i
+        }
+        chosen = menu[wish + 0 >= 1 && wish + 0 <= lines ? wish + 0 : 1]
+        if (starts[chosen] == "" && files[chosen] ~ /\n\/limine\/xen\//) exit
+        print "loader limine"
+        for (i = split(files[chosen], file, "\n"); i > 1; i--) if ((getline line < (ENVIRON["ESP"] file[i])) < 0) exit
+        if (!folder[chosen] && starts[chosen] != "") print "boot-entry " starts[chosen]
+    }' "$1"
+}
+
 # init_script INIT: this script ends by starting the init of the system; see init-script-builder.sh.
 init_script() {
+    # On other hosts this is a program.
+    IFS= read -r start <"$1"
+    case $start in '#!'*) ;; *) return 0 ;; esac
     system=$(sed -n 's/^exec \(.*\)\/init$/\1/p' "$1")
     [ -n "$system" ] || return 0
     say loader init-script

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 	"unicode/utf16"
 
 	"github.com/google/go-cmp/cmp"
@@ -115,14 +114,15 @@ func efi(name, value string) (file, content string) {
 	return "sys/firmware/efi/efivars/" + name + "-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f", b.String()
 }
 
+func boots(loader, system string) string {
+	return "loader " + loader + "\nboot-entry /nix/store/" + system + "\n"
+}
+
 func TestBootEntry(t *testing.T) {
 	counting := loaderConf("preferred nixos-0b77e2.conf\ndefault nixos-*")
 	with := func(files map[string]string, file, content string) map[string]string {
 		files[file] = content
 		return files
-	}
-	boots := func(loader, system string) string {
-		return "loader " + loader + "\nboot-entry /nix/store/" + system + "\n"
 	}
 	for _, tt := range []struct {
 		name  string
@@ -190,6 +190,7 @@ func TestBootEntry(t *testing.T) {
 		{"systemd-boot without entries", map[string]string{"boot/loader/loader.conf": loaderConf("default nixos-*")}, "loader systemd-boot\n"},
 		{"systemd-boot, another system's entry", map[string]string{
 			"boot/loader/loader.conf": loaderConf("default windows.conf"), sdNew: entry(7, "new"), "boot/loader/entries/windows.conf": "title Windows\nefi /EFI/Microsoft/bootmgfw.efi\n",
+			"boot/EFI/Microsoft/bootmgfw.efi": "MZ\x00\xff",
 		}, "loader systemd-boot\n"},
 		{"systemd-boot, an image fits as well", map[string]string{
 			"boot/loader/loader.conf": loaderConf("default nixos-*"), sdOld: entry(6, "old"), "boot/EFI/Linux/nixos-generation-7.efi": "MZ",
@@ -229,7 +230,7 @@ func TestBootEntry(t *testing.T) {
 		{"init is a program", map[string]string{"sbin/init": "\x7fELF\x00\nexec /nix/store/new/init\n"}, ""},
 		{"init is somebody's script", map[string]string{"sbin/init": "#!/bin/sh\nexec /lib/systemd/systemd\n"}, ""},
 	} {
-		t.Run(tt.name, func(t *testing.T) { wantBootEntry(t, tt.files, tt.want) })
+		t.Run(tt.name, func(t *testing.T) { t.Parallel(); wantBootEntry(t, tt.files, tt.want) })
 	}
 	// What the firmware has saved comes before loader.conf.
 	files := func() map[string]string {
@@ -263,20 +264,29 @@ func TestBootEntry(t *testing.T) {
 	}
 }
 
-// wantBootEntry writes files under a root and has each shell and each awk at hand read them.
+// wantBootEntry writes files under a root and has each shell and each awk at hand read them. The
+// profile has the system new, which installs the loader whose files these are.
 func wantBootEntry(t *testing.T, files map[string]string, want string) {
 	t.Helper()
+	wantBootEntryBy(t, installerOf(files), files, want)
+}
+
+func wantBootEntryBy(t *testing.T, installer, files map[string]string, want string) {
+	t.Helper()
 	root := t.TempDir()
+	for name, text := range installer {
+		write(t, root, name, text)
+	}
 	for _, image := range images {
-		write(t, root, image, "MZ", 0)
+		write(t, root, image, "MZ")
 	}
 	for name, text := range files {
-		write(t, root, name, text, 0)
+		write(t, root, name, text)
 	}
 	want = strings.ReplaceAll(want, "ROOT", root)
 	check := func(what, sh, path string) {
 		t.Helper()
-		cmd := exec.Command(sh, "-c", BootEntry(root))
+		cmd := exec.Command(sh, "-c", BootEntry(root, "/nix/store/new"))
 		cmd.Env = append(os.Environ(), "PATH="+path+":"+os.Getenv("PATH"))
 		out, err := cmd.CombinedOutput()
 		if diff := cmp.Diff(want, string(out)); diff != "" || err != nil {
@@ -297,7 +307,7 @@ func wantBootEntry(t *testing.T, files map[string]string, want string) {
 	}
 }
 
-func write(t *testing.T, root, name, text string, age time.Duration) {
+func write(t *testing.T, root, name, text string) {
 	t.Helper()
 	path := filepath.Join(root, name)
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -306,49 +316,14 @@ func write(t *testing.T, root, name, text string, age time.Duration) {
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	when := time.Now().Add(-age)
-	if err := os.Chtimes(path, when, when); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// Of several loaders' files the newest ones count.
-func TestBootEntryOfSeveralLoaders(t *testing.T) {
-	files := map[string]string{
-		"boot/loader/loader.conf": loaderConf("default nixos-3f1c0a.conf"), sdOld: entry(6, "systemd-boot"),
-		"boot/grub/grub.cfg":          grubConf("0", grubEntry("NixOS", "", "grub")),
-		"boot/extlinux/extlinux.conf": strings.ReplaceAll(fmt.Sprintf(extlinux, "nixos-default"), "/new/", "/extlinux/"),
-		"sbin/init":                   "#!/bin/sh\nexec /nix/store/init-script/init\n",
-	}
-	root := t.TempDir()
-	for _, image := range images {
-		write(t, root, image, "MZ", time.Hour)
-	}
-	for name, text := range files {
-		write(t, root, name, text, time.Hour)
-	}
-	for newest, loader := range map[string]string{
-		"boot/loader/loader.conf": "systemd-boot", "boot/grub/grub.cfg": "grub", "boot/extlinux/extlinux.conf": "extlinux", "sbin/init": "init-script",
-	} {
-		write(t, root, newest, files[newest], 0)
-		out, err := exec.Command("sh", "-c", BootEntry(root)).CombinedOutput()
-		if want := "loader " + loader + "\nboot-entry /nix/store/" + loader + "\n"; err != nil || string(out) != want {
-			t.Errorf("%s is the newest, but: %s%v", newest, out, err)
-		}
-		write(t, root, newest, files[newest], time.Minute)
-	}
-	write(t, root, "boot/limine/limine.conf", "default_entry: 2\n", 0)
-	if out, err := exec.Command("sh", "-c", BootEntry(root)).CombinedOutput(); err != nil || len(out) != 0 {
-		t.Errorf("a loader that is not read is the newest, but: %s%v", out, err)
-	}
 }
 
 // A host without awk has no loader that is known, rather than one that starts nothing.
 func TestBootEntryWithoutAwk(t *testing.T) {
 	for _, file := range []string{"boot/grub/grub.cfg", "boot/loader/loader.conf", "boot/extlinux/extlinux.conf"} {
 		root := t.TempDir()
-		write(t, root, file, "default x\n", 0)
-		cmd := exec.Command("/bin/sh", "-c", BootEntry(root))
+		write(t, root, file, "default x\n")
+		cmd := exec.Command("/bin/sh", "-c", BootEntry(root, "/nix/store/new"))
 		cmd.Env = []string{"PATH=" + t.TempDir()}
 		if out, _ := cmd.Output(); len(out) != 0 {
 			t.Errorf("%s: %s", file, out)

@@ -25,6 +25,8 @@ var (
 	secretFunctions string
 	//go:embed bootentry.sh
 	bootEntryFunctions string
+	//go:embed installer.sh
+	installerFunction string
 	//go:embed specialisations.sh
 	specialisationFunctions string
 	//go:embed generation.sh
@@ -54,7 +56,7 @@ var (
 // Functions is shell text that defines observe, clock and what they need. UnitFunctions needs it,
 // and defines unit_states, unit_changes and await_steady.
 var (
-	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + restartFunctions + originFunctions + secretFunctions + bootEntryFunctions + specialisationFunctions)
+	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + restartFunctions + originFunctions + secretFunctions + installerFunction + bootEntryFunctions + specialisationFunctions)
 	UnitFunctions = shell.WithoutComments(unitFunctions + steadyFunctions)
 	// SecretFunctions is the part of Functions that compares secrets.
 	SecretFunctions = shell.WithoutComments(secretFunctions)
@@ -89,10 +91,10 @@ func ObserveEarlier(generation int) string {
 }
 
 // BootEntry is a script that reads the default boot entry from the loaders' files in any tree
-// that has a /boot; an empty root is the host itself. It prints "loader NAME" and "boot-entry
-// TOPLEVEL", as an observation has them, and nothing where it knows no loader.
-func BootEntry(root string) string {
-	return shell.Assign(shell.Vars{"root": root}) + Functions + "boot_entry\n"
+// whose profile has the given system; an empty root is the host itself. It prints "loader NAME" and
+// "boot-entry TOPLEVEL", as an observation has them, and nothing where it can't judge.
+func BootEntry(root, profile string) string {
+	return shell.Assign(shell.Vars{"root": root, "in_profile": profile}) + Functions + "boot_entry\n"
 }
 
 // ObserveBooted is [ObserveUnits] after a reboot: it first waits for the end of the boot, and then until

@@ -125,7 +125,7 @@ func says(t *testing.T, m *machine) string {
 	if err := m.showVariables(); err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command("sh", "-c", facts.BootEntry(m.root)).CombinedOutput()
+	out, err := exec.Command("sh", "-c", facts.BootEntry(m.root, m.profile)).CombinedOutput()
 	if err != nil {
 		t.Fatalf("reading the boot entry: %v\n%s", err, out)
 	}

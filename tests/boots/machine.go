@@ -36,6 +36,15 @@ type machine struct {
 	layout string
 	// systems leads from a system's name, such as "3" or "3 quiet", to its toplevel.
 	systems map[string]string
+	// profile is the toplevel that the loader was last installed for.
+	profile string
+}
+
+// places are the lines by which nixpkgs' installers name the folder that they write, by the first word of a layout.
+var places = map[string]string{
+	"grub":     "<attr name=\"bootPath\">\n<string value=\"/boot\" />\n",
+	"extlinux": "/extlinux-conf-builder.sh -d '/boot'\n",
+	"systemd":  "EFI_SYS_MOUNT_POINT = Path(\"/boot\")\nBOOT_MOUNT_POINT = Path(\"/boot\")\n",
 }
 
 // newMachine makes one without any generation. An EFI machine gets the loader's file.
@@ -113,7 +122,7 @@ func (m *machine) system(name string, specialisations []string) error {
 			return err
 		}
 	}
-	if err := os.MkdirAll(in(toplevel+"/specialisation"), 0o755); err != nil {
+	if err := errors.Join(os.MkdirAll(in(toplevel+"/specialisation"), 0o755), os.MkdirAll(in(toplevel+"/bin"), 0o755)); err != nil {
 		return err
 	}
 	type spec = map[string]any
@@ -136,7 +145,9 @@ func (m *machine) system(name string, specialisations []string) error {
 	if err != nil {
 		return err
 	}
+	loader, _, _ := strings.Cut(m.layout, "-")
 	for file, text := range map[string]string{
+		"bin/switch-to-configuration": "export INSTALL_BOOTLOADER='" + toplevel + "/bin/install'\n", "bin/install": places[loader],
 		"init": "#!/bin/sh\n", "kernel-params": strings.Join(params, " "), "nixos-version": version, "boot.json": string(bootSpec),
 	} {
 		if err := os.WriteFile(in(toplevel+"/"+file), []byte(text), 0o755); err != nil {
@@ -151,6 +162,7 @@ func (m *machine) system(name string, specialisations []string) error {
 // The script of the stand-in systems does it, or the program that the environment's
 // INSTALL_BOOT_LOADER names: nixpkgs' own, say. Both find /nix and /boot where a host has them.
 func (m *machine) installBootLoader(ctx context.Context, name string) error {
+	m.profile = m.systems[name]
 	script := filepath.Join(filepath.Dir(m.root), "install-boot-loader")
 	if other := os.Getenv("INSTALL_BOOT_LOADER"); other != "" {
 		script = other

@@ -21,7 +21,6 @@ var byTheClock = map[string]string{
 	"activate/supervise.sh": "find $copied/last -prune -mtime +0",
 	"facts/restarts.sh":     "-mmin -0.2",
 	"facts/units.sh":        `-mmin "-${recent:-0.2}"`,
-	"facts/bootentry.sh":    `[ "$2" -nt "$file" ]`,
 }
 
 // The time of day can jump while a script waits on a host, as when a new system sets it for

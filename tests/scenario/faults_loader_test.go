@@ -64,7 +64,8 @@ func TestBootLoaders(t *testing.T) {
 		{fault: "loader writes nothing", attribute: "loader-no-entry", want: verdict.Unfinalized, code: 1, reason: "boots /nix/store/", check: leads("loader-no-entry", "counting")},
 
 		// Where the files can't be read, the host remembers how the loader's run ended.
-		{fault: "unknown loader", attribute: "external", flags: boot, before: on(web1, "rm -r /boot/*; rm /sbin/init"), want: verdict.Staged, note: "isn't proven"},
+		// What the loaders before it have left says nothing.
+		{fault: "unknown loader", attribute: "external", flags: boot, want: verdict.Staged, note: "isn't proven"},
 		{fault: "unknown loader fails", attribute: "externalFails", want: verdict.Unfinalized, code: 1, reason: "Failed to install bootloader", check: call("status .#externalFails", 5, "the boot loader's last run did not end well")},
 		{fault: "unknown loader fails again", attribute: "externalFails", flags: boot, want: verdict.Unfinalized, code: 1, reason: "Failed to install bootloader", check: leads("external-fails", "external")},
 		{fault: "unknown loader is well again", attribute: "external", want: verdict.Switched, note: "isn't proven", check: call("status .#external", 0, "as wanted")},

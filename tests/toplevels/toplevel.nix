@@ -130,6 +130,15 @@ let
     // argument "preSwitchChecks" [ "set" ] { }
     // (if faults.preSwitchCheck then { fault = "echo 'this check fails, as asked for'; false"; } else { });
 
+  # The lines by which nixpkgs' installers name the folder that they write. They stand behind exec, to be read only.
+  placeOfLoader = rec {
+    systemd-boot = "EFI_SYS_MOUNT_POINT = Path(\"/boot\")\nBOOT_MOUNT_POINT = Path(\"/boot\")";
+    systemd-boot-counting = systemd-boot;
+    grub = "<attr name=\"bootPath\">\n<string value=\"/boot\" />";
+    extlinux = "/extlinux-conf-builder.sh -d '/boot'";
+    init-script = "/init-script-builder.sh";
+  };
+
   installBootLoader =
     if container then
       "/bin/true"
@@ -139,6 +148,7 @@ let
           #!/bin/sh
           export LOADER='${loader}' LOADER_FAULT='${toString faults.loader}' LOADER_SECONDS='${toString faults.loaderSeconds}'
           exec /bin/bash ${build.host}/install-boot-loader.sh "$@"
+          ${placeOfLoader.${loader} or ""}
         '';
       }}/install";
 
