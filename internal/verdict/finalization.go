@@ -55,7 +55,7 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 		return Decision{Verdict: Superseded, Reason: "another deploy has meanwhile set the system profile to " + show(after.Profile)}
 	case !boots:
 		return Decision{Verdict: Unfinalized,
-			Reason: fmt.Sprintf("the boot loader still starts another system%s\nswitch-to-configuration ended with exit code 0, but the default entry of %s boots %s", quoted(s.LastLines), after.Loader, show(after.BootEntry)) + spent(after.SpentEntry)}
+			Reason: fmt.Sprintf("the boot loader still starts another system%s\nswitch-to-configuration ended with exit code 0, but the default entry of %s boots %s", quoted(s.LastLines), after.Loader, show(after.BootEntry)) + spent(after.SpentEntry) + newestOnly(after.Loader)}
 	case !proven:
 		notes = append(notes, "deploy-ssh can't read the boot entry on this host (unknown boot loader, or a default that is chosen at boot), so it isn't proven; the profile is set")
 	}
@@ -76,6 +76,15 @@ func spent(entry string) string {
 		return ""
 	}
 	return "; it passes over " + entry + ", whose boots all failed. Deploy a system that comes up, or take the counter out of that file's name"
+}
+
+// newestOnly explains limine after a rollback: its installer takes the last generation for the
+// default, whichever the profile has (limine-install.py). Running it again doesn't help.
+func newestOnly(loader string) string {
+	if loader != "limine" {
+		return ""
+	}
+	return "; NixOS makes limine start the newest generation. After a rollback, remove the newer ones (nix-env -p /nix/var/nix/profiles/system --delete-generations NUMBER) and apply the system that runs"
 }
 
 // since says what another deploy changed after the end of this one, whose result stands.
