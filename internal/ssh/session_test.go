@@ -197,7 +197,7 @@ func TestSession(t *testing.T) {
 			}{"KILL", false, "", ""}))
 			_ = a.channel.Close()
 		}, want: "testing: the connection ended before the answer was whole", kind: remote.Lost},
-		{name: "noise", does: func(a asked) { _, _ = a.channel.Write([]byte("welcome\n")); serve(a) }, want: `testing: the login prints on standard output: "welcome" (a login shell's start-up files must be silent for a command)`, kind: remote.Noise},
+		{name: "noise", does: func(a asked) { _, _ = a.channel.Write([]byte("welcome\n")); serve(a) }, script: "echo here", want: "here\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()

@@ -158,8 +158,8 @@ case $(printf '%s' "$SSH_ORIGINAL_COMMAND" | sed "s/'[^']*'//g") in *[a-zA-Z]=[!
 		want            verdict.Verdict
 		reason          string
 	}{
-		{"a greeting", "ForceCommand /root/welcome\n", "", verdict.Unusable, `"Welcome to web1"`},
-		{"locale warnings", "ForceCommand /root/locale\n", "", verdict.Unusable, "cannot change locale (1)"},
+		{"a greeting", "ForceCommand /root/welcome\n", "", verdict.Unchanged, ""},
+		{"locale warnings", "ForceCommand /root/locale\n", "", verdict.Unchanged, ""},
 		{"a banner", "Banner /root/banner\n", "", verdict.Unchanged, ""},
 		{"carriage returns", "ForceCommand /root/returns\n", "", verdict.Unusable, "line ends"},
 		{"no login", "ForceCommand /root/barred\n", "", verdict.Unusable, "This account is currently not available."},

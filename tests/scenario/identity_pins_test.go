@@ -57,14 +57,27 @@ var loosest = []string{
 
 // manyNodes gives the nodes k0, k1, … of the map one keyword each, and a wrong pin.
 // The first half is reached at the host's own address, the second at 127.0.0.1 or localhost.
-func manyNodes(w *identities, relay *rig.Relay) (settings, config string, nodes []string) {
+// Each ten have an sshd of their own, at one of ports: a single one would block the deployer.
+func manyNodes(t *testing.T, w *identities) (settings, config string, nodes []string, ports []int) {
+	var relay *rig.Relay
 	all := strings.Join(loosest, "\n    ")
 	lines := append(append([]string{}, loosest...), all)
 	var entries []string
 	for i := range 40 {
 		line := lines[i%20%len(lines)]
 		name := fmt.Sprintf("k%d", i)
-		host, port := w.web1.Addr, 2201
+		if i%10 == 0 {
+			ports = append(ports, w.ownSSHD(t, w.web1, ""))
+		}
+		host, port := w.web1.Addr, ports[i/10]
+		if i >= 20 && i%10 == 0 {
+			next, err := w.rig.Relay(t.Context(), w.web1, port, rig.LinkSpec{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { next.Close() })
+			relay = next
+		}
 		if i >= 20 {
 			host, port = relay.Addr, relay.Port
 			if i%2 == 1 {
@@ -75,7 +88,7 @@ func manyNodes(w *identities, relay *rig.Relay) (settings, config string, nodes 
 		config += fmt.Sprintf("Host %s\n    HostName %s\n    Port %d\n    %s\n", name, host, port, line)
 		nodes = append(nodes, name)
 	}
-	return `{"nodes": {` + strings.Join(entries, ", ") + `}}`, config, nodes
+	return `{"nodes": {` + strings.Join(entries, ", ") + `}}`, config, nodes, ports
 }
 
 // otherKey is a public key that no host has.
@@ -83,23 +96,21 @@ const otherKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ1ZbXpGmEmQxZxXg5sQ1oFyqF
 
 // Whatever the user's own ~/.ssh/config says, there is no login on a wrong pin.
 func looseUserConfiguration(t *testing.T, w *identities) {
-	relay, err := w.rig.Relay(t.Context(), w.web1, 2201, rig.LinkSpec{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer relay.Close()
 	w.write(t, w.rig.Deployer, "/root/real", "* "+w.key1+"\n", 0o644)
-	settings, config, nodes := manyNodes(w, relay)
+	settings, config, nodes, ports := manyNodes(t, w)
 	w.write(t, w.rig.Deployer, "/root/.ssh/config", config, 0o600)
-	since := w.now(t, w.web1)
 	o := w.deploy(t, "many", settings)
 	for _, node := range nodes {
 		o.want(t, node, verdict.HostKeyRefused, "expected: ED25519 SHA256:", "DEPLOY_SSH_NODES nodes."+node+".hostKey", "shown:    ED25519 ")
 	}
-	if n := w.authRequests(t, w.web1, since); n != 0 {
+	log := ""
+	for _, port := range ports {
+		log += w.sshdLog(t, w.web1, port)
+	}
+	if n := strings.Count(log, "userauth-request for user"); n != 0 {
 		t.Errorf("sshd saw %d login requests, want none", n)
 	}
-	if n := w.logged(t, w.web1, since, "Connection from"); n != len(nodes) {
+	if n := strings.Count(log, "Connection from"); n != len(nodes) {
 		t.Errorf("sshd saw %d connections, want %d: the refusals prove nothing", n, len(nodes))
 	}
 }
