@@ -7,14 +7,13 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"golang.org/x/crypto/ssh"
-	"golang.org/x/sys/unix"
 )
 
 // Entry is a line of a known_hosts file that applies to a host.
@@ -22,7 +21,7 @@ type Entry struct {
 	File string
 	// Line counts from 1. It is 0 if File names another source than a file.
 	Line int
-	// Text is the line as it stands in the file.
+	// Text is the line of the file, in its clean form.
 	Text string
 	// Marker is "cert-authority", "revoked", or empty for a plain host key.
 	Marker string
@@ -81,16 +80,21 @@ func (e Entry) String() string {
 const lookUpTimeout = 30 * time.Second
 
 // LookUp returns the entries that a known_hosts file has for a name, as ssh-keygen(1)
-// finds them: hashed names, patterns and markers are read by OpenSSH itself.
-// A file that is missing or unreadable has none.
+// finds them in its clean form: hashed names, patterns and markers are read by OpenSSH itself.
+// ssh may not see them all, see [Entry.Hidden]. A file that is missing or unreadable has none.
 func LookUp(ctx context.Context, runner child.Runner, file, name string) ([]Entry, error) {
-	if info, err := os.Stat(file); err != nil || info.IsDir() || info.Size() == 0 || !access(file, unix.R_OK) {
+	return search(ctx, runner, file, input.Lines(read(file)), name)
+}
+
+// search looks a name up in a text that stands for the file.
+func search(ctx context.Context, runner child.Runner, file, text, name string) ([]Entry, error) {
+	if strings.TrimSpace(text) == "" {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, lookUpTimeout, fmt.Errorf("no answer within %v", lookUpTimeout))
 	defer cancel()
 	result, err := runner.Run(ctx, child.Command{
-		Name: "ssh-keygen", Args: []string{"-F", name, "-f", file}, Subject: "looking " + name + " up in " + file,
+		Name: "ssh-keygen", Args: []string{"-F", name, "-f", "/dev/stdin"}, Stdin: strings.NewReader(text), Subject: "looking " + name + " up in " + file,
 	})
 	var failed *child.Error
 	if errors.As(err, &failed) && failed.ExitCode == 1 && failed.Cause == nil {
@@ -104,13 +108,9 @@ func LookUp(ctx context.Context, runner child.Runner, file, name string) ([]Entr
 
 // RevokedIn returns the entries of a known_hosts file that revoke a key, for any host. A file that can't be read has none.
 func RevokedIn(file string) []Entry {
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-		return nil
-	}
-	text, _ := os.ReadFile(file)
 	var all []Entry
 	number := 0
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(input.Lines(read(file))) {
 		number++
 		if !strings.Contains(line, "@revoked") {
 			continue

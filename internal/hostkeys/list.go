@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 )
 
 // krlMagic begins a key revocation list in OpenSSH's binary format.
@@ -30,7 +31,7 @@ func Listed(ctx context.Context, runner child.Runner, file string, keys []string
 				return nil, err
 			}
 		} else {
-			e.Line = lineOf(string(text), e.Key)
+			e.Line = lineOf(input.Lines(string(text)), e.Key)
 			ok = e.Line > 0
 		}
 		if ok {

@@ -43,7 +43,7 @@ const pinItsKey = "pin the key from the host's /etc/ssh in the node's hostKey"
 // nothing then, and would take any other key at that port for a first one. It reports whether it has saved one.
 func (id *Identity) saveForPort(ctx context.Context, h *checked) bool {
 	host, _, err := net.SplitHostPort(h.name)
-	if err != nil {
+	if err != nil || h.name[0] != '[' { // an alias may have a colon
 		return false
 	}
 	portless, _ := id.client.lookUp(ctx, h.files, host)
@@ -93,6 +93,11 @@ func (id *Identity) saveKey(ctx context.Context, h *checked, e hostkeys.Entry) e
 // prepareSaving makes the folder for first keys, unless an option chose other files. The note
 // says why keys can't be saved; after the error no connection may be made.
 func (id *Identity) prepareSaving() (note string, err error) {
+	for _, h := range id.checked {
+		if h.known() == nil && h.savesIn != "" && !h.knownOnly && h.strictBy() == "" {
+			_ = hostkeys.EndLine(id.client.absolute(h.savesIn)) // then ssh can't write there either, which keepFirstKeys reports
+		}
+	}
 	if !slices.ContainsFunc(id.checked, func(h *checked) bool { return h.ours }) {
 		return "", nil
 	}

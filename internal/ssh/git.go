@@ -35,11 +35,11 @@ func (c *Client) GitEnv(ctx context.Context, clientConfig string, untrusted bool
 	}
 	var client string
 	if clientConfig != "" {
-		text, err := os.ReadFile(clientConfig)
+		text, err := readConfig(clientConfig)
 		if err != nil {
-			return nil, fmt.Errorf("reading the client configuration: %w", err)
+			return nil, err
 		}
-		if client, err = c.Dir.Write("git-client", string(text)); err != nil {
+		if client, err = c.Dir.Write("git-client", text); err != nil {
 			return nil, err
 		}
 	}

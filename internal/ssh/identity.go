@@ -170,7 +170,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 		}
 	}
 	if s.Key != "" {
-		if err := c.checkKeyOnce(ctx, c.absolute(s.Key), c.agentSocket(id.Effective)); err != nil {
+		if err := c.checkOwnKey(ctx, s.Key, c.agentSocket(id.Effective)); err != nil {
 			problems = append(problems, Problem{Field: "key", Text: err.Error()})
 		}
 	}
@@ -261,18 +261,21 @@ func (id *Identity) write(ctx context.Context) error {
 	var err error
 	f := files{controlPath: id.file("ctl")}
 	if s.Key != "" {
-		if f.key, err = sub.Plain(c.absolute(s.Key), "id", ".pub", "-cert.pub"); err != nil {
+		if f.key, err = c.keyFor(s.Key); err != nil {
+			return err
+		}
+		if f.key, err = sub.Plain(f.key, "id", ".pub", "-cert.pub"); err != nil {
 			return err
 		}
 	}
 	if s.ClientConfig != "" {
 		// A copy, because Include globs its path, ignores a missing file and refuses
 		// foreign owners, all of which -F does not.
-		text, err := os.ReadFile(s.ClientConfig)
+		text, err := readConfig(s.ClientConfig)
 		if err != nil {
-			return fmt.Errorf("reading the client configuration: %w", err)
+			return err
 		}
-		if f.clientConfig, err = sub.Write("client", string(text)); err != nil {
+		if f.clientConfig, err = sub.Write("client", text); err != nil {
 			return err
 		}
 	}
@@ -346,7 +349,7 @@ func (id *Identity) refusedOptions(ctx context.Context, err error) []Problem {
 	if strings.Contains(words, jumpLoop) {
 		return []Problem{{Field: "options", Index: -1, Text: loopText(words, id.Settings.Host)}}
 	}
-	return []Problem{{Text: "ssh refuses the configuration: " + strings.ReplaceAll(words, id.file("config"), "the generated file")}}
+	return []Problem{{Text: "ssh refuses the configuration: " + strings.ReplaceAll(words, id.file("config"), "the generated file") + aboutMarks(words)}}
 }
 
 // refusedOption asks ssh about one item alone.

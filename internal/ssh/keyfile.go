@@ -60,7 +60,7 @@ func (c *Client) checkKey(ctx context.Context, path, agent string) error {
 		return fmt.Errorf("ssh ignores the key file %s: its permissions %04o are too open; others must not be able to read it (%s)",
 			path, info.Mode().Perm(), shell.Line("chmod", "600", path))
 	}
-	return fmt.Errorf("the key file %s has no private key that ssh can read: %s", path, failed.Stderr)
+	return fmt.Errorf("the key file %s has no private key that ssh can read: %w", path, noKey(string(text), failed.Stderr))
 }
 
 // hasKeychain reports whether this is Apple's ssh, which can take a passphrase from the keychain without asking anybody.

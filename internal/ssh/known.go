@@ -278,7 +278,7 @@ func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) 
 	if h.known() == nil {
 		h.noFirst = v.strictElsewhere
 	}
-	return h, nil
+	return h, id.misread(ctx, h)
 }
 
 // findKnown looks for a key of the host in its files, under its name or else under one of the others.
@@ -432,7 +432,7 @@ func (c *Client) fill(ctx context.Context, s *source, names []string) (err error
 		if s.entries[name], err = hostkeys.LookUp(ctx, c.Local, s.path, name); err != nil {
 			return err
 		}
-		if host, _, portless := net.SplitHostPort(name); portless == nil {
+		if host, _, portless := net.SplitHostPort(name); portless == nil && name[0] == '[' {
 			more, err := hostkeys.LookUp(ctx, c.Local, s.path, host)
 			if err != nil {
 				return err

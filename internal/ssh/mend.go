@@ -1,0 +1,123 @@
+package ssh
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
+)
+
+// This file is about the files that ssh reads, where people have saved them in a form that it misreads.
+
+// keyFor returns the file that ssh gets for the key file of the settings. That is a private copy in the clean form if the file
+// has another one, as most have that a CI system makes of a variable. A file that ssh would refuse for its permissions gets no copy.
+func (c *Client) keyFor(key string) (string, error) {
+	// All nodes with this key share the copy, and so its check.
+	type mended string
+	path := c.absolute(key)
+	once, _ := c.keys.LoadOrStore(mended(path), sync.OnceValues(func() (string, error) { return c.mend(path) }))
+	return once.(func() (string, error))()
+}
+
+func (c *Client) mend(path string) (string, error) {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() || tooOpen(info) {
+		return path, nil // checkKey says why
+	}
+	raw, _ := os.ReadFile(path)
+	clean, flaw := input.Key(string(raw))
+	if flaw == "" || !strings.Contains(clean, "-----BEGIN") && !strings.Contains(clean, " AAAA") {
+		return path, nil
+	}
+	name := fmt.Sprintf("key-%.8x", sha256.Sum256([]byte(path)))
+	for _, ending := range []string{".pub", "-cert.pub"} {
+		if beside, err := os.ReadFile(path + ending); err == nil {
+			if _, err := c.Dir.Write(name+ending, input.Lines(string(beside))); err != nil {
+				return "", err
+			}
+		}
+	}
+	return c.Dir.Write(name, clean)
+}
+
+// checkOwnKey checks the key file of the settings as ssh gets it. The error names the user's file.
+func (c *Client) checkOwnKey(ctx context.Context, key, agent string) error {
+	path, err := c.keyFor(key)
+	if err != nil {
+		return err
+	}
+	if err = c.checkKeyOnce(ctx, path, agent); err == nil || path == c.absolute(key) {
+		return err
+	}
+	return errors.New(strings.ReplaceAll(err.Error(), path, c.absolute(key)))
+}
+
+// tooOpen is the rule of sshkey_perm_ok in OpenSSH's authfile.c.
+func tooOpen(info fs.FileInfo) bool {
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	return !ok || int(stat.Uid) == os.Getuid() && info.Mode().Perm()&0o077 != 0
+}
+
+// noKey says why ssh finds no key in a text, where its own words are "error in libcrypto" or "invalid format".
+func noKey(text, words string) error {
+	clean, flaw := input.Key(text)
+	switch {
+	case strings.TrimSpace(clean) == "":
+		return errors.New("it is empty; if it comes from a variable, this job may not get that")
+	case strings.HasPrefix(clean, "PuTTY-User-Key-File"):
+		return errors.New("it is a key of PuTTY; convert it with puttygen -O private-openssh")
+	case !strings.Contains(clean, "-----BEGIN"):
+		return errors.New("it has no line -----BEGIN … PRIVATE KEY-----")
+	case !strings.Contains(clean, "-----END"):
+		return errors.New("it is cut off before the line -----END … PRIVATE KEY-----")
+	case flaw != "":
+		return fmt.Errorf("it has %s; mend the file, or name it in `key`, which reads such a file", flaw)
+	}
+	return errors.New(words)
+}
+
+// readConfig reads the operator's client configuration. ssh would take a byte order mark for a part of the first keyword.
+func readConfig(path string) (string, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return "", fmt.Errorf("reading the client configuration: %w", err)
+	}
+	return string(input.Decode(text)), nil
+}
+
+// aboutMarks explains the bytes of a byte order mark in ssh's words about a file that it reads itself; empty if there are none.
+func aboutMarks(words string) string {
+	for _, mark := range []string{`\357\273\277`, `\377\376`, `\376\377`} {
+		if strings.Contains(words, mark) {
+			return "\n" + mark + " is a byte order mark; save the file as UTF-8 without one"
+		}
+	}
+	return ""
+}
+
+// misread refuses a host that ssh would take for a new one, although one of its files has a line for it.
+func (id *Identity) misread(ctx context.Context, h *checked) error {
+	switch known := h.known(); {
+	case h.unchecked:
+	case known == nil && h.strictBy() == "" && !h.knownOnly:
+		for _, file := range h.files {
+			if err := hostkeys.Damaged(ctx, id.client.Local, file, h.name); err != nil {
+				return err
+			}
+		}
+	case known != nil && !h.ours: // otherwise ssh gets the entries from us, see [Identity.give]
+		if !slices.ContainsFunc(h.entries, func(e hostkeys.Entry) bool { return e.Trusts() && e.Hidden() == nil }) {
+			return known.Hidden()
+		}
+	}
+	return nil
+}
