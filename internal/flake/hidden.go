@@ -19,7 +19,7 @@ import (
 // What Nix says about a file that it doesn't see.
 var (
 	// missingInCopy has the file, below the top of the flake's source.
-	missingInCopy = regexp.MustCompile(`error: [^\n']*'(?:[^\n']*/[0-9a-z]{32}-source|«[^\n»]*»)/([^\n]+)'(?: does not exist|: No such file or directory)`)
+	missingInCopy = regexp.MustCompile(`error: [^\n']*'(?:[^\n']*/[0-9a-z]{32}-source|«[^\n»]*»)/([^\n]+?)'(?: is forbidden| does not exist|: No such file or directory)`)
 	// missingInTree has the file and the repository. Newer Nix says so, and advises git add whatever the cause.
 	missingInTree = regexp.MustCompile(`error: Path '([^\n]+)' in the repository "([^\n]+)" is not tracked by Git`)
 	// unreachable has any path.
@@ -27,6 +27,8 @@ var (
 	// missingInMap is what nix/contract.nix says: the file, and a guess at the cause.
 	missingInMap = regexp.MustCompile(`the path (.+), where Nix finds no file \(([^)]*)\)`)
 )
+
+const leadsOut = " is a link that leads out of the flake, where Nix does not follow it; move its target into the flake, or make that an input"
 
 // withHidden returns Nix's error or, if that is about a file that is in the flake's folder, why Nix doesn't see it.
 func (s *Session) withHidden(ctx context.Context, words string) string {
@@ -46,7 +48,7 @@ func (s *Session) withHidden(ctx context.Context, words string) string {
 	default:
 		// Nix names only where a link leads, so its own words stay.
 		if link := f.linkTo(ctx, target[1]); link != "" {
-			return words + "\n" + link + " is a link that leads out of the flake, where Nix does not follow it; move its target into the flake, or make that an input"
+			return words + "\n" + link + leadsOut
 		}
 	}
 	return words
@@ -109,7 +111,7 @@ func (f folder) ask(ctx context.Context, dir string, args ...string) (string, bo
 // hides says why Nix doesn't see a file below the top, and what helps. It is empty if there is no such file, or no
 // known cause.
 func (f folder) hides(ctx context.Context, file string) string {
-	if _, err := os.Lstat(filepath.Join(f.top, file)); err != nil || !f.git || !filepath.IsLocal(file) {
+	if _, err := os.Lstat(filepath.Join(f.top, file)); err != nil || !filepath.IsLocal(file) {
 		return ""
 	}
 	// Messages name files as seen from the flake's directory.
@@ -117,15 +119,20 @@ func (f folder) hides(ctx context.Context, file string) string {
 		name, _ := filepath.Rel(cmp.Or(f.prefix, "."), file)
 		return name
 	}
+	for name := path.Clean(file); name != "."; name = path.Dir(name) {
+		if target, err := os.Readlink(filepath.Join(f.top, name)); err == nil && (path.IsAbs(target) || !filepath.IsLocal(path.Join(path.Dir(name), target))) {
+			return shown(name) + leadsOut
+		}
+	}
+	if !f.git {
+		return ""
+	}
 	lists := func(file string, flags ...string) string {
 		out, _ := f.ask(ctx, f.top, append(append([]string{"ls-files", "-z"}, flags...), "--", file)...)
 		return out
 	}
 	for dir := path.Clean(file); dir != "."; dir = path.Dir(dir) {
 		if _, err := os.Lstat(filepath.Join(f.top, dir, ".git")); err != nil {
-			continue
-		}
-		if info, err := os.Lstat(filepath.Join(f.top, dir)); err != nil || !info.IsDir() {
 			continue
 		}
 		switch {

@@ -77,6 +77,8 @@ func TestHiddenFiles(t *testing.T) {
 	for words, want := range map[string]string{
 		// Only some versions of Nix heed export-ignore.
 		"error: path '/nix/store/00000000000000000000000000000000-source/packed.nix' does not exist": "export-ignore",
+		// Lix names the link, not its target.
+		"error: access to absolute path '/nix/store/00000000000000000000000000000000-source/link/a.nix' is forbidden in pure eval mode": "link is a link",
 		// Newer ones advise git add, which doesn't help here.
 		"error: Path 'module/a.nix' in the repository \"" + dir + "\" is not tracked by Git.": "?submodules=1",
 		"error: Path 'module/a.nix' in the repository \"/input\" is not tracked by Git.":      "\"/input\" is not tracked",

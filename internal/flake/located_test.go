@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
@@ -12,6 +13,9 @@ import (
 func TestContentAddressedSystems(t *testing.T) {
 	t.Parallel()
 	store := nixtest.New(t)
+	if version, _ := store.Runner.Run(t.Context(), child.Command{Name: "nix", Args: []string{"--version"}}); strings.Contains(string(version.Stdout), "Lix") {
+		t.Skip("Lix has no content-addressed derivations")
+	}
 	options := [][2]string{{"extra-experimental-features", "ca-derivations"}}
 	ref := store.Flake(t, `let ca = { __contentAddressed = true; outputHashMode = "recursive"; outputHashAlgo = "sha256"; }; in { nodes = {
 	  broken.toplevel = system "broken" (ca // { args = [ "-c" "echo the reason; exit 3" ]; });
