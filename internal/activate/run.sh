@@ -53,7 +53,7 @@ profile_set=no
 [ -z "$surplus" ] || profile_set=yes # by the run before
 set_profile() {
     profile=/nix/var/nix/profiles/system
-    target=$(readlink -f $profile)
+    target=$(system_of $profile)
     if [ "$(readlink -e /run/current-system)" != "$running" ] || { [ $profile_set = yes ] && [ "$target" != "$toplevel" ]; }; then
         echo 'Error: somebody else has switched the host or set its system profile meanwhile'
         say superseded yes >"$dir/$name.why"
@@ -64,7 +64,7 @@ set_profile() {
     profile_set=yes
     if [ "$target" = "$toplevel" ]; then
         return 0
-    elif [ "$generation" -gt 0 ] && [ "$(readlink -f "$profile-$generation-link")" = "$toplevel" ]; then
+    elif [ "$generation" -gt 0 ] && [ "$(system_of "$profile-$generation-link")" = "$toplevel" ]; then
         set -- --switch-generation "$generation"
     else
         set -- --set "$toplevel"

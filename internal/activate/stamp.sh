@@ -7,6 +7,7 @@ leave_stamp() (
     if [ ! -d "$origins" ]; then
         mkdir -p "$origins" || exit 1
         readlink -e /run/current-system /nix/var/nix/profiles/system-*-link | while read -r system; do
+            unwrap "$system" && system=$unwrapped
             true >>"$origins/${system##*/}"
         done
     fi

@@ -201,7 +201,7 @@ follow_run() {
     # The record of a good run stays until the next good one. The profile must lead to the system
     # before the root goes that protects it from the garbage collector.
     if [ "$action" = boot ] && [ "$status" = 0 ] &&
-        leads_to /nix/var/nix/profiles/system "$toplevel"; then
+        unwrap /nix/var/nix/profiles/system && leads_to "$unwrapped" "$toplevel"; then
         remove_old_runs
     fi
 }
@@ -214,7 +214,7 @@ report_host() {
     case $kept in
     *"${newline}observed yes$newline"*)
         for link in running:/run/current-system profile:/nix/var/nix/profiles/system; do
-            now_at="${link%%:*} $(readlink -f "${link#*:}")"
+            now_at="${link%%:*} $(system_of "${link#*:}")"
             case $kept in *"$newline$now_at$newline"*) ;; *) say since "$now_at" ;; esac
         done
         say observation follows

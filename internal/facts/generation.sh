@@ -9,8 +9,8 @@ choose_generation() {
     if specialises "$running" $profile; then
         left=$running
         [ ! -r /run/deploy-ssh/failed-before ] || read -r left _ </run/deploy-ssh/failed-before
-        if [ "$left" = "$running" ] || ! { leads_to $profile "$left" || specialises "$left" $profile; }; then
-            running=$(readlink -f $profile)
+        if [ "$left" = "$running" ] || ! { leads_to "$(system_of $profile)" "$left" || specialises "$left" $profile; }; then
+            running=$(system_of $profile)
         fi
     fi
     present=$(readlink $profile) present=${present##*system-} present=${present%-link}
@@ -20,10 +20,10 @@ choose_generation() {
         case $n in '' | *[!0-9]*) continue ;; esac
         if [ "$1" -gt 0 ]; then
             [ "$n" = "$1" ] && best=$n
-        elif [ "$n" -le "${present:-0}" ] && [ "$n" -gt "$best" ] && [ "$(readlink -f "$link")" != "$running" ]; then
+        elif [ "$n" -le "${present:-0}" ] && [ "$n" -gt "$best" ] && [ "$(system_of "$link")" != "$running" ]; then
             best=$n
         fi
     done
-    [ "$best" -gt 0 ] && chosen=$(readlink -f "$profile-$best-link") && say chosen "$best $chosen" &&
+    [ "$best" -gt 0 ] && chosen=$(system_of "$profile-$best-link") && say chosen "$best $chosen" &&
         compatibility "$chosen" chosen-
 }

@@ -6,7 +6,7 @@ history() {
     for link in $(ls -d /nix/var/nix/profiles/system-*-link 2>/dev/null | sort -V); do
         n=${link##*system-} n=${n%-link}
         case $n in '' | *[!0-9]*) continue ;; esac
-        past=$(readlink -f "$link") version=
+        past=$(system_of "$link") version=
         [ -r "$past/nixos-version" ] && IFS= read -r version <"$past/nixos-version"
         say past "$n $(stat -c %Y "$link") $past $version"
     done

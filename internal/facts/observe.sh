@@ -23,6 +23,16 @@ first_line() {
 # shellcheck disable=SC3013 # every sh knows -ef
 leads_to() { [ "$1" -ef "$2" ]; }
 
+# unwrap LINK: sets $unwrapped to a path that leads to the system of a generation. deploy-rs makes generations of a wrapper, in which
+# the system's files are links.
+unwrap() {
+    unwrapped=$1
+    [ ! -e "$1/deploy-rs-activate" ] || [ ! -L "$1/nixos-version" ] || { unwrapped=$(readlink -f "$1/nixos-version") && unwrapped=${unwrapped%/*}; }
+}
+
+# system_of LINK: prints the system of a generation.
+system_of() { unwrap "$1" && readlink -f "$unwrapped"; }
+
 # unseen_boot: succeeds if a deploy has rebooted the host into the running system, and none has seen how that ended.
 unseen_boot() {
     [ -r /nix/var/deploy-ssh-reboot ] && read -r _ rebooted_into </nix/var/deploy-ssh-reboot &&
@@ -36,7 +46,9 @@ links() {
     add_link() { [ -e "$2" ] && names="$names $1" paths="$paths $2"; }
     add_link running "$root/run/current-system"
     add_link booted "$root/run/booted-system"
-    add_link profile "$root/nix/var/nix/profiles/system"
+    unwrap "$root/nix/var/nix/profiles/system"
+    add_link profile "$unwrapped"
+    [ "$unwrapped" = "$root/nix/var/nix/profiles/system" ] || say wrapped yes
     parts=
     # Who has booted a specialisation of the wanted system has chosen its kernel.
     if [ -e "$root/run/booted-system/kernel" ] && ! specialises "$root/run/booted-system" "$1"; then

@@ -22,13 +22,15 @@ specialisations_of() {
 # specialisations TOPLEVEL: prints those of the profile's system, of the wanted one, and of the bases of what runs
 # and what was booted. After --goal test only our own root leads to the base.
 specialisations() {
-    specialisations_of /nix/var/nix/profiles/system
-    [ -z "$1" ] || leads_to /nix/var/nix/profiles/system "$1" || specialisations_of "$1"
+    unwrap /nix/var/nix/profiles/system
+    present_system=$unwrapped
+    specialisations_of "$present_system"
+    [ -z "$1" ] || leads_to "$present_system" "$1" || specialisations_of "$1"
     for used in /run/current-system /run/booted-system; do
-        leads_to $used /nix/var/nix/profiles/system || specialises $used /nix/var/nix/profiles/system && continue
+        leads_to $used "$present_system" || specialises $used "$present_system" && continue
         for parent in /nix/var/nix/profiles/system-*-link /nix/var/nix/gcroots/deploy-ssh-*; do
             specialises $used "$parent" || continue
-            specialisations_of "$parent"
+            specialisations_of "$(system_of "$parent")"
             break
         done
     done

@@ -44,6 +44,7 @@ var table = []fact{
 	{"running", path(func(h *Host) *string { return &h.Running }), nil},
 	{"booted", path(func(h *Host) *string { return &h.Booted }), nil},
 	{"profile", path(func(h *Host) *string { return &h.Profile }), nil},
+	{"wrapped", yes(func(h *Host) *bool { return &h.Wrapped }), nil},
 	{"generation", once(func(h *Host, value string) error {
 		h.Generation, _ = strconv.Atoi(value) // a profile that isn't a generation's link has no number
 		return nil

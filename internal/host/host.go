@@ -115,6 +115,9 @@ type Host struct {
 	// status asks for them.
 	RebootPending []string `json:"needsReboot"`
 
+	// Wrapped says that the profile leads to deploy-rs's wrapper. Profile is then the system inside it.
+	Wrapped bool `json:"-"`
+
 	// Loader names the boot loader whose default entry was read, such as "systemd-boot";
 	// empty when none was recognised.
 	Loader string `json:"-"`
