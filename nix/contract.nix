@@ -379,7 +379,9 @@ let
     };
   readToplevel =
     v:
-    if isDerivation v then
+    if v ? "$refused" then # by a reader of another tool's map
+      { refused = v."$refused"; }
+    else if isDerivation v then
       readDerivation v
     else if isConfiguration v then
       if !(v.config ? system.build.toplevel) then

@@ -20,3 +20,15 @@ var Uses string
 //
 //go:embed schema.json
 var Schema []byte
+
+// Readers is a Nix function that stands in front of Contract, and reads other tools' maps with the other three.
+var (
+	//go:embed readers/default.nix
+	Readers string
+	//go:embed readers/deploy-rs.nix
+	DeployRS string
+	//go:embed readers/colmena.nix
+	Colmena string
+	//go:embed readers/hive.nix
+	Hive string
+)

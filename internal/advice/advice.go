@@ -162,6 +162,7 @@ var byCause = map[cause.Kind]row{
 	cause.ContainerBoot: {"",
 		"This host is a container (SUBJECT), whose boot its manager decides. Deploy a container of Incus with tf-incus; in others, fix what the reason names, then run again.",
 		[]command{log, again}},
+	cause.Unhonoured:       {"", "Do what the reason says, or leave the node out with --exclude.", nil},
 	cause.NoSpecialisation: {"", "Choose one with --specialisation NAME, or the base system with --no-specialisation.", nil},
 	// A builder can print Nix's words, so this never advises to turn the sandbox off.
 	cause.UntrustedBuild: {"",
@@ -188,6 +189,7 @@ var byCause = map[cause.Kind]row{
 
 // meanings replace those of the verdicts, which would mislead after these causes.
 var meanings = map[cause.Kind]string{
+	cause.Unhonoured:     "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
 	cause.JumpRefuses:    "The node itself was not reached.",
 	cause.JumpKeyLocked:  "The node itself was not reached.",
 	cause.LoginHeld:      "The host is up, and nothing was changed on it.",

@@ -31,7 +31,7 @@ type Flag struct {
 
 var (
 	// mapFlags decide which host a node means, and loginFlags how we get in.
-	mapFlags      = []string{"impure", "ssh-config", "host-key-check"}
+	mapFlags      = []string{"impure", "ssh-config", "host-key-check", "target-host", "sudo", "override-input", "accept-flake-config", "offline"}
 	passwordFlags = []string{"ask-password", "password-file"}
 	loginFlags    = slices.Concat(mapFlags, passwordFlags, []string{"require-pins", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout"})
 )

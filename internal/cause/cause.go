@@ -42,6 +42,7 @@ const (
 	RollbackSecrets
 	NoSpecialisation
 	UntrustedBuild
+	Unhonoured
 	KeyRevoked
 	NoAlgorithm
 	TurnedAway    // the host and its port

@@ -53,8 +53,7 @@ func (f *applyFlags) check() error {
 	return cmp.Or(f.results.check(f.goal), f.copy.check(), f.checkBuildHost(), f.switchFlags.check())
 }
 
-func newApply(p Process) *cobra.Command {
-	f := &applyFlags{}
+func newApply(p Process, f *applyFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "apply [GOAL] [FLAKE] [flags] [-- NIX ARGS]",
 		Short: "Deploy the nodes of a map",
@@ -77,7 +76,7 @@ to its old system two minutes after the switch (--confirm).`,
   deploy-ssh apply --reboot=needed
   deploy-ssh apply ../fleet#staging --json
   deploy-ssh apply --plan fleet.plan
-  deploy-ssh apply --option cores 4 -- --refresh`,
+  deploy-ssh apply --on web --target-host ann@10.0.0.2 --sudo`,
 		Args: refOrPlan,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a := argumentsOf(cmd, args)

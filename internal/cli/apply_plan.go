@@ -80,6 +80,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	out := f.begin(p, &f.mapFlags, "apply", plan.Source.Ref, plan.Source.Dir, nixArgs)
 	defer out.close()
 	out.call.Reaches = out.call.Reaches && !plan.Source.Combined && plan.Source.Impure == f.impure
+	f.secrets.none = f.secrets.none || plan.NoSecrets
 	again, err := f.replan(ctx, p, out, plan, nixArgs)
 	if err != nil {
 		return err
@@ -95,7 +96,6 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 		return err
 	}
 	defer func() { _ = m.dir.Close() }()
-	f.secrets.none = f.secrets.none || plan.NoSecrets
 	secrets, err := f.openVault(ctx, there, m.nodes)
 	if err != nil {
 		return err

@@ -70,7 +70,9 @@ func sortArguments(own, nix []string, systemsGiven bool) arguments {
 	return a
 }
 
-func isRef(word string) bool { return strings.Contains(word, "#") || nodemap.IsFlake(word) }
+func isRef(word string) bool {
+	return strings.Contains(word, "#") || nodemap.IsFlake(word) || nodemap.IsHive(word)
+}
 
 // refAndNodes accepts a flake reference or none, any number of nodes and, after `--`, arguments for Nix.
 func refAndNodes(cmd *cobra.Command, args []string) error {

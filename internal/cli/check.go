@@ -1,11 +1,16 @@
 package cli
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 func newCheck(p Process) *cobra.Command {
@@ -28,10 +33,11 @@ It also lists what the map can run, read and write on this machine.`,
 					}
 				}
 				all := explanations(m)
+				problems := undeployable(m.nodes)
 				if f.json {
-					return printJSON(p.Stdout, all)
+					return cmp.Or(printJSON(p.Stdout, all), problems)
 				}
-				return showChecked(p, m.loaded, all)
+				return showChecked(p, m.loaded, all, problems)
 			})
 		},
 	}
@@ -40,8 +46,24 @@ It also lists what the map can run, read and write on this machine.`,
 	return cmd
 }
 
-// showChecked lists the nodes, in whose settings nothing is wrong.
-func showChecked(p Process, m loaded, all []explanation) error {
+// undeployable names the nodes that a deploy would refuse without a look at their hosts; nil if there are none. A manual
+// node is in nobody's way.
+func undeployable(nodes []nodemap.Node) error {
+	var problems []error
+	for _, n := range nodes {
+		why := n.Refusal(true)
+		if why == "" && !n.Toplevel.IsZero() {
+			why = closure.PlainlyNoSystem(n.Toplevel)
+		}
+		if why != "" && (!n.Manual || n.Theirs == nil || len(nodes) == 1) {
+			problems = append(problems, fmt.Errorf("node %s: %s", n.Name, why))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// showChecked lists the nodes, whose connections are in order, and ends with the problems, if there are any.
+func showChecked(p Process, m loaded, all []explanation, problems error) error {
 	table := tabwriter.NewWriter(p.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "NODE\tLOGIN\tPORT\tVIA\tHOST KEY")
 	notes := 0
@@ -59,6 +81,9 @@ func showChecked(p Process, m loaded, all []explanation) error {
 		return err
 	}
 	m.showUses(p.Stdout)
+	if problems != nil {
+		return problems
+	}
 	end := counted(len(all), "node") + " checked, no problems"
 	if notes > 0 {
 		end += ", " + counted(notes, "note")

@@ -20,6 +20,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
@@ -97,15 +98,15 @@ func Run(ctx context.Context, p Process) int {
 	return verdict.ExitUsage
 }
 
-// joinOptions makes one argument of Nix's --option NAME VALUE, which people are used to.
+// joinOptions makes one argument of Nix's --option NAME VALUE and --override-input INPUT FLAKE, which people are used to.
 func joinOptions(args []string) []string {
 	out := []string{} // for nil, cobra would read os.Args
 	for i := 0; i < len(args); i++ {
 		if args[i] == "--" {
 			return append(out, args[i:]...)
 		}
-		if args[i] == "--option" && i+2 < len(args) && !strings.Contains(args[i+1], "=") {
-			out = append(out, "--option="+args[i+1]+"="+args[i+2])
+		if (args[i] == "--option" || args[i] == "--override-input") && i+2 < len(args) && !strings.Contains(args[i+1], "=") {
+			out = append(out, args[i]+"="+args[i+1]+"="+args[i+2])
 			i += 2
 			continue
 		}
@@ -127,7 +128,8 @@ type exitCode int
 func (e exitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
 func newRoot(p Process) *cobra.Command {
-	apply := newApply(p)
+	flags := &applyFlags{}
+	apply := newApply(p, flags)
 	root := &cobra.Command{
 		Use:   "deploy-ssh [FLAKE [flags] [-- NIX ARGS]]",
 		Short: "Update NixOS hosts over SSH",
@@ -136,8 +138,9 @@ closure over SSH, switches the host to it, makes the boot entry, and reports the
 result that it reads on the host. It deploys one node at a time, in list order.
 
 FLAKE is a path or URL; without one, commands take the flake in this folder. The node map
-is the flake's attribute nodes, unless you write FLAKE#NODES. In a flake without a map,
-the nodes are its nixosConfigurations, and each name is a host.
+is the flake's attribute nodes, unless you write FLAKE#NODES. Without one, deploy-ssh reads
+the flake's map for colmena or deploy-rs, or else its nixosConfigurations, where each name
+is a host. FLAKE may also be colmena's hive.nix.
 
 A map can run commands on this machine, also for plan and status. check lists them,
 and --untrusted runs none.`,
@@ -149,9 +152,14 @@ and --untrusted runs none.`,
 		Args: withoutVerb,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if bare(cmd, args) {
-				return overview(cmd.Context(), p)
+				return overview(cmd.Context(), p, nodemap.DefaultFlake)
 			}
-			return apply.RunE(cmd, args)
+			flags.withoutVerb = !cmd.Flags().Changed("plan")
+			err := apply.RunE(cmd, args)
+			if errors.Is(err, errNeedsVerb) && len(args) == 1 && cmd.Flags().NFlag() == 0 {
+				return overview(cmd.Context(), p, args[0])
+			}
+			return err
 		},
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error { return checkTrust(p, cmd, args) },
 		Version:           fullVersion(),

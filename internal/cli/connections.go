@@ -85,7 +85,7 @@ func (f *connectionFlags) sshSettings(n nodemap.Node, clientConfig string) ssh.S
 	return ssh.Settings{
 		Host: n.Host, User: n.SSH.User, DefaultUser: n.Origin("ssh.user") == nodemap.OriginBuiltIn, Key: n.SSH.Key,
 		HostKeys: n.SSH.HostKeys(), PinOrigin: origin(n.Origin("ssh.hostKey"), "hostKey"), Taken: n.Taken.Keys,
-		Options: n.SSH.Options, ClientConfig: clientConfig, Fallbacks: n.FallbackHosts, Check: f.hostKeys, Untrusted: f.untrusted,
+		Options: n.SSH.Options, SpareKeys: n.Theirs != nil, ClientConfig: clientConfig, Fallbacks: n.FallbackHosts, Check: f.hostKeys, Untrusted: f.untrusted,
 		Remote: remote.Settings{Timeout: f.command, LoginTimeout: f.login, Patience: f.keepalive},
 		OtherPins: func(yield func(ssh.Settings) bool) {
 			for _, other := range n.Taken.Pinned {

@@ -154,5 +154,11 @@ func flagError(cmd *cobra.Command, err error) error {
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
-	return usageError{fmt.Errorf("%w%s", err, nearest.Hint("--"+name, names))}
+	hint := nearest.Hint("--"+name, names)
+	if cmd.Flags().Lookup("nix-arg") != nil {
+		hint += "\n  a flag of Nix: --nix-arg=" + shell.Line("--"+name) + "; a setting of Nix: --option NAME VALUE"
+	} else if cmd.Flags().Lookup("option") != nil {
+		hint += "\n  a flag of Nix goes after --; for builds, write --option NAME VALUE"
+	}
+	return usageError{fmt.Errorf("%w%s", err, hint)}
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -29,6 +30,22 @@ type mapping struct {
 
 // open evaluates the node map of a flake without its systems. The caller must close it.
 func (f *mapFlags) open(ctx context.Context, p Process, out *output, r flake.Request) (*mapping, error) {
+	mayBeHive := r.Ref == nodemap.DefaultFlake && hasHive(p)
+	if !mayBeHive || hasFlake(p) {
+		m, err := f.openExactly(ctx, p, out, r)
+		if !mayBeHive || !errors.Is(err, flake.ErrNoNodes) {
+			return m, err
+		}
+	}
+	r.Ref = "./" + nodemap.Hive
+	return f.openExactly(ctx, p, out, r)
+}
+
+// openExactly is [mapFlags.open] without a look for hive.nix.
+func (f *mapFlags) openExactly(ctx context.Context, p Process, out *output, r flake.Request) (*mapping, error) {
+	if nodemap.IsHive(r.Ref) && f.untrusted {
+		return nil, fmt.Errorf("--untrusted can't evaluate %s: %s", r.Ref, needTrust["--file"])
+	}
 	m := &mapping{began: time.Now(), flags: f, out: out}
 	evaluator, dir, err := f.evaluator(ctx, p, r.Ref)
 	if err != nil {
@@ -169,7 +186,7 @@ func (f *mapFlags) fetchEnv(ctx context.Context, p Process, dir *ssh.RunDir) ([]
 
 // nixOptions returns the names and values of --option.
 func (f *mapFlags) nixOptions() ([][2]string, error) {
-	var pairs [][2]string
+	pairs := f.nix.options()
 	for _, item := range f.nixOptionItems {
 		name, value, ok := cut(item)
 		if !ok {

@@ -89,6 +89,8 @@ type explanation struct {
 	KnownHosts []string `json:"knownHosts"`
 	SavedKeys  string   `json:"savedKeys,omitempty"`
 	Notes      []string `json:"notes"`
+	// Refusals say which settings of another tool keep the node from a deploy.
+	Refusals []string `json:"refusals,omitempty"`
 	// Config is the generated ssh_config.
 	Config string `json:"config"`
 }
@@ -138,6 +140,9 @@ func explain(n nodemap.Node, clientConfig string, id *ssh.Identity) explanation 
 	}
 	for _, at := range id.Fallbacks {
 		e.Fallbacks = append(e.Fallbacks, explain(n, clientConfig, at).destination())
+	}
+	for _, u := range n.Unhonoured {
+		e.Refusals = append(e.Refusals, u.Reason)
 	}
 	if id.NotHere != "" {
 		e.Notes = append(e.Notes, id.NotHere)
@@ -222,6 +227,9 @@ func (e explanation) print(w io.Writer) error {
 	}
 	if e.SavedKeys != "" {
 		printLine(&b, "  saves new host keys, also those of jump hosts, in %s", e.SavedKeys)
+	}
+	for _, why := range e.Refusals {
+		printLine(&b, "  refused: %s", why)
 	}
 	for _, note := range e.Notes {
 		printLine(&b, "  note: %s", note)

@@ -19,7 +19,7 @@ func (s namedSettings) rows(prefix string, row func(name, value, origin string))
 }
 
 func explainDeploy(n nodemap.Node) namedSettings {
-	return withGenerations(n, namedSettings{
+	all := withGenerations(n, namedSettings{
 		"overwrite":     {n.Deploy.Overwrites(), n.Origin("deploy.overwrite")},
 		"confirm":       {n.Deploy.ConfirmTime().String(), n.Origin("deploy.confirm")},
 		"reboot":        {n.Deploy.RebootWhen(), n.Origin("deploy.reboot")},
@@ -29,6 +29,10 @@ func explainDeploy(n nodemap.Node) namedSettings {
 		"delta":         {n.Deploy.DeltaWhen(), n.Origin("deploy.delta")},
 		"substitute":    {n.Deploy.Substitutes(), n.Origin("deploy.substitute")},
 	})
+	if limit := n.Deploy.SwitchLimit(); limit > 0 {
+		all["switchTimeout"] = setting[any]{limit.String(), n.Origin("deploy.switchTimeout")}
+	}
+	return all
 }
 
 func explainRollout(r nodemap.Rollout, source string) namedSettings {

@@ -36,6 +36,7 @@ var flagGroups = []struct {
 	{"Evaluation and build", []string{
 		"untrusted", "plan", "store-path", "no-eval", "no-build", "build-host", "build-on-target", "keep-result", "print-build-logs",
 		"option", "nix-arg", "impure", "show-trace", "no-eval-cache", "eval-processes",
+		"override-input", "accept-flake-config", "refresh", "offline", "max-jobs", "cores", "builders",
 	}},
 	{"Copy", []string{
 		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
@@ -44,8 +45,8 @@ var flagGroups = []struct {
 	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace"}},
 	{"Generations", []string{"specialisation", "no-specialisation", "keep", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
-	{"Connection", []string{"require-pins", "host-key-check", "ssh-config"}},
-	{"Becoming root", []string{"ask-password", "password-file", "password-fd"}},
+	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config"}},
+	{"Becoming root", []string{"sudo", "ask-password", "password-file", "password-fd"}},
 	{"Output", []string{"json", "out", "verbose", "no-progress", "report", "no-report"}},
 	{"Limits", []string{
 		"eval-timeout", "build-timeout", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout",
@@ -70,6 +71,10 @@ type mapFlags struct {
 	evalTimeout                              time.Duration
 	evalProcesses                            int // 0 for as many as fit
 	connections                              connectionFlags
+	nix                                      nixFlags
+	target                                   targetFlags
+	// withoutVerb says that the command line has no verb, which only a map of ours may lack.
+	withoutVerb bool
 	// set has all flags of the verb.
 	set *pflag.FlagSet
 	// passwords are added by the verbs that log in to hosts.
@@ -110,6 +115,8 @@ func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
 	flags.StringVarP(&f.sshConfig, "ssh-config", "F", "", "use the ssh client configuration in `FILE` for every connection, instead of "+settings.KeyConfig)
 	limitVar(flags, &f.evalTimeout, "eval-timeout", flake.EvaluationLimit, positive, "how long the evaluation may take")
 	f.connections.add(flags)
+	f.nix.add(flags)
+	f.target.add(flags)
 }
 
 // addStorePath adds the flag of the verbs that need the nodes' systems.
@@ -253,17 +260,17 @@ func (f *viaFlags) check() error {
 
 // switchFlags are the flags of the verbs that switch hosts.
 type switchFlags struct {
-	reports                 reportFlags
-	verbose, requirePins    bool
-	limits                  deploy.Limits
-	goal                    deploy.Goal
-	reboot                  nodemap.Reboot
-	noCheck, acceptDegraded bool
-	noSteps                 bool
-	confirm, settle         time.Duration
-	rollout                 rollout.Policy
-	generations             generationFlags
-	installBootloader       bool
+	reports                        reportFlags
+	verbose, requirePins           bool
+	limits                         deploy.Limits
+	goal                           deploy.Goal
+	reboot                         nodemap.Reboot
+	noCheck, acceptDegraded        bool
+	noSteps                        bool
+	confirm, settle, switchTimeout time.Duration
+	rollout                        rollout.Policy
+	generations                    generationFlags
+	installBootloader              bool
 	// to is the generation of rollback --to.
 	to int
 	// given reports whether the operator wrote a flag. Only then it wins over the map.
@@ -289,7 +296,7 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how often to try to take the host's switch lock while another switch holds it")
 	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between these tries")
 	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that the switch has started must run before it counts as working, if it doesn't tell systemd when it is ready (Type=simple, exec or idle)")
-	limitVar(flags, &l.Switch, "switch-timeout", 0, 0, "how long the activation may run, and steps wait for that of another deploy (default: no limit; in a container "+deploy.ContainerSwitchLimit.String()+")")
+	limitVar(flags, &f.switchTimeout, "switch-timeout", 0, 0, "how long the activation may run, and steps wait for that of another deploy (default: no limit; in a container "+deploy.ContainerSwitchLimit.String()+")")
 	limitVar(flags, &l.Finalize, "boot-timeout", l.Finalize, positive, "how long making the boot entry may take")
 	limitVar(flags, &l.Reboot, "reboot-timeout", l.Reboot, positive, "how long a host may take to answer again after a reboot")
 	limitVar(flags, &l.ProbeAge, "probe-age", l.ProbeAge, positive, "how old the facts about a host may be when the first write begins; older ones are read again")

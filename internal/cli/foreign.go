@@ -10,12 +10,17 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 // refuseForeign refuses a flake that another user may have put in the operator's way. For a reference that is a path,
 // Nix looks for flake.nix and .git in the folders above it, too, and anybody can write to /tmp. A checkout that a team
 // shares is fine. If Nix would look for .git in such a folder, exact names the flake so that Nix looks for nothing.
 func refuseForeign(p Process, ref string) (exact string, err error) {
+	if nodemap.IsHive(ref) { // Nix looks for nothing
+		return "", nil
+	}
 	flake, _, _ := strings.Cut(ref, "#")
 	path, _, _ := strings.Cut(flake, "?")
 	here, err := filepath.Abs(p.path("."))

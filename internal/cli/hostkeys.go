@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -54,7 +55,9 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error
 		id := m.identities[n.Name]
 		var keys []string
 		var err error
-		if id.Here == nil {
+		if why := n.Refusal(false); why != "" {
+			err = errors.New(why)
+		} else if id.Here == nil {
 			keys, err = id.ShowHostKeys(ctx)
 		} else if keys = local.This().HostKeys; len(keys) == 0 {
 			say(p.Stderr, "%s: this machine has no host key in /etc/ssh, and needs none", n.Name)

@@ -48,9 +48,11 @@ type loaded struct {
 	plan report.Plan
 }
 
-// evaluated returns the nodes whose systems evaluate.
+// evaluated returns the nodes that have a system, or may get one.
 func (m loaded) evaluated() []nodemap.Node {
-	return slices.DeleteFunc(slices.Clone(m.nodes), func(n nodemap.Node) bool { return n.EvalError != "" })
+	return slices.DeleteFunc(slices.Clone(m.nodes), func(n nodemap.Node) bool {
+		return n.EvalError != "" || n.Toplevel.IsZero() && n.Refusal(true) != ""
+	})
 }
 
 // close ends the evaluation.
@@ -99,7 +101,8 @@ func (m loaded) evaluate(ctx context.Context, each func(nodemap.Node)) error {
 		}
 		for _, n := range m.mapping.Map.Nodes {
 			if n.Selected {
-				m.nodes[places[n.Name]].EvalError = n.EvalError + fetch.advice(ctx, n.EvalError)
+				node := &m.nodes[places[n.Name]]
+				node.EvalError, node.Unhonoured = n.EvalError+fetch.advice(ctx, n.EvalError), append(node.Unhonoured, n.Unhonoured...)
 			}
 		}
 	}
@@ -145,7 +148,12 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 	if err != nil {
 		return m, err
 	}
-	r.Options, r.Impure, r.ShowTrace = m.options, f.impure, f.showTrace
+	args, err := f.nix.args()
+	if err != nil {
+		return m, err
+	}
+	r.Args, r.Options, r.Impure, r.ShowTrace = slices.Concat(args, r.Args), m.options, f.impure, f.showTrace
+	r.Operator, r.AllSettings = operator(env), f.set.Changed("build-host")
 	if f.untrusted = f.untrusted || env.Untrusted; f.untrusted {
 		confineNix(&r)
 	}
@@ -176,12 +184,21 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 		if m.mapping, err = f.open(ctx, p, out, r); err == nil {
 			nodeMap = m.mapping.Map
 			nodeMap.Nodes = slices.Clone(nodeMap.Nodes)
+			m.options = slices.Concat(m.mapping.Config, m.options)
+			if f.withoutVerb && nodeMap.Tool != "" {
+				return m, errNeedsVerb
+			}
 			err = cmp.Or(f.checkGoalWord(nodeMap), f.checkChosen(nodeMap, r), useGivenSystems(nodeMap, systems))
 		}
 	}
 	if err != nil {
 		return m, err
 	}
+	layers, err := f.target.layers(p, nodeMap)
+	if err != nil {
+		return m, err
+	}
+	env.Maps = append(env.Maps, layers...)
 	if nodeMap, err = settings.Complete(nodeMap, env); err != nil {
 		return m, err
 	}
@@ -189,6 +206,9 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 		return m, err
 	}
 	m.nodes, m.leftOut = nodeMap.Chosen()
+	if err := f.honour(p, &m, nodeMap); err != nil {
+		return m, err
+	}
 	m.buildHost = func(name string) (nodemap.Node, error) { return settings.BuildHost(nodeMap, env, name) }
 	taken := nodeMap.Taken()
 	for i, n := range m.nodes {
@@ -196,7 +216,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 		m.nodes[i].MaySkip, m.nodes[i].Deploy.BuildHost = f.maySkip(n, asked) && (f.skipOffline || !out.cutOff(n.Name)), m.unlessHere(n.Deploy.BuildHost)
 	}
 	m.rollout, m.source = nodeMap.Rollout, nodeMap.Ref
-	m.plan = report.Plan{Nodes: names(m.nodes), Notes: slices.Concat(f.notes, unusedSystems(nodeMap, systems), nodeMap.Notes(), nodemap.WithheldNote(nodeMap.Nodes))}
+	m.plan = report.Plan{Nodes: names(m.nodes), Notes: slices.Concat(f.notes, nodeMap.Remarks, unusedSystems(nodeMap, systems), nodeMap.Notes(), nodemap.WithheldNote(nodeMap.Nodes))}
 	err = f.review(&m, env, out)
 	return m, err
 }

@@ -22,6 +22,8 @@ func (f *switchFlags) overrides() nodemap.Deploy {
 		Confirm: ifGiven(f.given("confirm"), nodemap.Duration(f.confirm)),
 		Reboot:  ifGiven(f.reboot != "", f.reboot),
 		Settle:  ifGiven(f.given("settle"), nodemap.Duration(f.settle)),
+
+		SwitchTimeout: ifGiven(f.given("switch-timeout"), nodemap.Duration(f.switchTimeout)),
 	})
 }
 

@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -14,8 +13,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/peers"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 // bare reports whether the command line is the program's name alone.
@@ -43,19 +42,11 @@ const firstSteps = `deploy-ssh updates NixOS hosts over SSH. There is no flake i
   deploy-ssh --help          list all commands
 `
 
-// overview shows the nodes of the flake in the working directory, and the commands that come next.
+// overview shows the nodes of a map, and the commands that come next.
 // It evaluates no system and contacts no host.
-func overview(ctx context.Context, p Process) error {
-	dir, err := filepath.Abs(p.path("."))
-	if err != nil {
-		return err
-	}
-	if _, err := os.Stat(filepath.Join(flakeRoot(real(dir)), "flake.nix")); err != nil {
-		text := firstSteps
-		if _, err := os.Stat(p.path("hive.nix")); err == nil {
-			text += "\nTo move hive.nix from colmena, see deploy-ssh's manual:\n  " + peers.Colmena.Guide() + "\n"
-		}
-		_, err := io.WriteString(p.Stdout, text)
+func overview(ctx context.Context, p Process, ref string) error {
+	if ref == nodemap.DefaultFlake && !hasFlake(p) && !hasHive(p) {
+		_, err := io.WriteString(p.Stdout, firstSteps)
 		return err
 	}
 	f := &mapFlags{}
@@ -64,7 +55,7 @@ func overview(ctx context.Context, p Process) error {
 	quiet.Stdout = io.Discard
 	out := newOutput(quiet, false, false, false)
 	defer out.close()
-	m, err := f.load(ctx, p, out, flake.Request{Ref: nodemap.DefaultFlake, SettingsOnly: true})
+	m, err := f.load(ctx, p, out, flake.Request{Ref: ref, SettingsOnly: true})
 	if err != nil {
 		return err
 	}
@@ -73,19 +64,28 @@ func overview(ctx context.Context, p Process) error {
 		return err
 	}
 	out.close()
-	return showOverview(p.Stdout, m.mapping.Map, m.nodes)
+	for _, remark := range m.mapping.Map.Remarks {
+		say(p.Stderr, "%s", remark)
+	}
+	return showOverview(p.Stdout, ref, m.mapping.Map, m.nodes)
 }
 
-func showOverview(w io.Writer, m nodemap.Map, nodes []nodemap.Node) error {
+func showOverview(w io.Writer, ref string, m nodemap.Map, nodes []nodemap.Node) error {
 	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	fmt.Fprintf(table, "%s has %s:\n\n", m.Ref, counted(len(nodes), "node"))
 	for _, n := range nodes {
-		about := append([]string{n.SSH.User + "@" + n.Host}, n.Tags...)
+		about := append([]string{strings.TrimPrefix(n.SSH.User+"@"+n.Host, "@")}, n.Tags...)
 		fmt.Fprintf(table, "  %s\t%s\n", n.Name, report.Printable(strings.Join(append([]string{strings.Join(about, "  @")}, traits(n)...), "  ")))
 	}
 	on := ""
+	if ref != nodemap.DefaultFlake {
+		on = " " + shell.Line(ref)
+	}
 	if m.Implied || m.Rollout.Explicit() {
-		on = " --on NAME"
+		on += " --on NAME"
+	}
+	if slices.ContainsFunc(nodes, func(n nodemap.Node) bool { return n.Refusal(true) != "" }) {
+		fmt.Fprint(table, "\ndeploy-ssh check says why a node is refused.\n")
 	}
 	if m.Implied {
 		fmt.Fprint(table, "\nThe flake has no node map, so each configuration's name is its host.\n")
@@ -110,6 +110,9 @@ func traits(n nodemap.Node) (words []string) {
 	}
 	if n.Manual {
 		words = append(words, "manual")
+	}
+	if n.Refusal(true) != "" {
+		words = append(words, "refused")
 	}
 	if len(n.DependsOn) > 0 {
 		words = append(words, "after "+strings.Join(n.DependsOn, ", "))

@@ -16,8 +16,8 @@ import (
 
 func TestFlagsOfOthers(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
-		{".#nodes --target-host root@web", "unknown flag: --target-host, as in nixos-rebuild; write host; it belongs in the node's entry"},
-		{".#nodes --use-remote-sudo", `write elevate = "sudo"; it belongs in the node's entry`},
+		{".#nodes --use-remote-sudo", "unknown flag: --use-remote-sudo, as in nixos-rebuild; write --sudo"},
+		{"plan --keep-going", "a flag of Nix goes after --"},
 		{".#nodes --no-substitutes", "write --no-substitute"},
 		{".#nodes --magic-rollback false", "write --confirm 2m"},
 		{"status .#nodes --magic-rollback", "write --confirm 2m"},

@@ -8,11 +8,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
 )
 
 // System is what a toplevel says about itself.
@@ -71,6 +73,20 @@ func Inspect(toplevel string) (System, error) {
 	}
 	system.Boot = host.BootParts{Kernel: target("kernel"), Initrd: target("initrd"), Modules: target("kernel-modules"), Params: FileOf(toplevel, "kernel-params")}
 	return system, nil
+}
+
+// otherThing matches the names of packages with a version, and of what people mistake for a system.
+var otherThing = regexp.MustCompile(`^(activatable-|darwin-system-|home-manager-generation)|-[0-9]+[.][0-9]`)
+
+// PlainlyNoSystem says why a store path is no NixOS system, as far as that shows without a build; empty if it may be one.
+func PlainlyNoSystem(toplevel storepath.Path) string {
+	if name := toplevel.Name(); strings.HasPrefix(name, "nixos-system-") || !otherThing.MatchString(name) {
+		return ""
+	}
+	if _, err := Inspect(toplevel.String()); err == nil {
+		return ""
+	}
+	return "its toplevel is " + toplevel.Name() + ", not a NixOS system; write a NixOS configuration, such as self.nixosConfigurations.NAME"
 }
 
 func filesIn(toplevel string) func(file string) string {

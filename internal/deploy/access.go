@@ -76,6 +76,9 @@ func (a *access) connect(ctx context.Context) outcome {
 	defer func() { a.triedAt = time.Now() }()
 	a.trial.Do(func() {})
 	a.scouting.Do(func() {})
+	if why := a.node.Refusal(false); why != "" {
+		return end(verdict.Refused, why).because(cause.Cause{Kind: cause.Unhonoured})
+	}
 	if a.requires != nil {
 		if err := a.requires(); err != nil {
 			return end(verdict.Refused, err.Error())

@@ -16,9 +16,6 @@ type Limits struct {
 	// which another switch may hold.
 	LockAttempts int
 	LockInterval time.Duration
-	// Switch limits the activation. 0 means no limit on a machine, where a person can look, and
-	// [ContainerSwitchLimit] in a container.
-	Switch time.Duration
 	// Finalize is how long to wait for the boot entry.
 	Finalize time.Duration
 	// Reconnect is how long to try to connect again when the connection is lost during a switch.

@@ -120,7 +120,7 @@ func (f *Fleet) deployment(ctx context.Context, position int, node nodemap.Node)
 	d.prepare(ctx, f, position, node, reading(ask+f.question(node)))
 	d.takeSecrets(secrets)
 	d.requires = func() (err error) {
-		if unknown == nil && f.Rollback == nil && f.Goal != GoalSecrets && !d.buildsOnHost() {
+		if unknown == nil && f.bringsSystems() && !d.buildsOnHost() {
 			d.wanted, err = d.inspect()
 		}
 		return cmp.Or(unknown, err)
@@ -146,6 +146,8 @@ func (f *Fleet) decided(node nodemap.Node, unbuilt error) *verdict.Decision {
 	switch e := f.elsewhere[node.Name]; {
 	case node.EvalError != "":
 		return &verdict.Decision{Verdict: verdict.EvalFailed, Reason: node.EvalError}
+	case node.Refusal(f.bringsSystems()) != "" && (f.Goal != GoalBuild || node.Toplevel.IsZero()):
+		return &verdict.Decision{Verdict: verdict.Refused, Reason: node.Refusal(f.bringsSystems()), Cause: cause.Cause{Kind: cause.Unhonoured}}
 	case unbuilt != nil:
 		return &verdict.Decision{Verdict: verdict.BuildFailed, Reason: unbuilt.Error()}
 	case f.Offline[node.Name] != "":
@@ -163,6 +165,9 @@ func (f *Fleet) decided(node nodemap.Node, unbuilt error) *verdict.Decision {
 	}
 	return nil
 }
+
+// bringsSystems reports whether the run takes the nodes' systems from the map.
+func (f *Fleet) bringsSystems() bool { return f.Rollback == nil && f.Goal != GoalSecrets }
 
 // takenAddress refuses a node that has the address of an earlier one if several go at once: chance
 // would decide which of them gets the machine. One at a time, the first of the list has it.

@@ -21,6 +21,9 @@ func (a *access) login() (user, host string) {
 	if a.isHere() {
 		return a.identity().Effective.Get("user"), "localhost"
 	}
+	if id := a.identity(); id != nil && a.node.SSH.User == "" {
+		return id.Effective.Get("user"), a.node.Host
+	}
 	return a.node.SSH.User, a.node.Host
 }
 

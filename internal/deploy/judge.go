@@ -90,6 +90,9 @@ func (d *deployment) judgeHost() outcome {
 		}
 		notes = append(notes, what+strings.Join(host.FailedUnits, ", "))
 	}
+	if detail == "" && host.Wrapped && d.boots() && d.fleet.Rollback == nil {
+		notes = append(notes, "deploy-rs can't roll back to a system that deploy-ssh has deployed; if you return to deploy-rs, let it first deploy that same system")
+	}
 	if detail == "" {
 		return outcome{detail: d.describeDifference(), notes: notes}
 	}

@@ -80,6 +80,8 @@ func (a *access) status(ctx context.Context) report.Status {
 	s := newStatus(a.node)
 	if a.node.EvalError != "" {
 		s.Verdict, s.Reason = verdict.EvalFailed, a.node.EvalError
+	} else if why := a.node.Refusal(true); why != "" && a.node.Toplevel.IsZero() {
+		s.Verdict, s.Reason = verdict.Refused, why
 	} else {
 		a.connectAndProbe(ctx)
 		s.Notes = slices.Concat(a.early.connected.notes, a.early.probed.notes, a.weakenedPinNote())

@@ -240,7 +240,7 @@ const activationWait = 10 * time.Minute
 // runs then, and a dump must not be made meanwhile.
 func (d *deployment) awaitActivation(ctx context.Context) *verdict.Decision {
 	limit := activationWait
-	if own := d.fleet.Limits.Switch; own > 0 {
+	if own := d.settings().SwitchLimit(); own > 0 {
 		limit = min(limit, own)
 	}
 	until := time.Now().Add(limit)

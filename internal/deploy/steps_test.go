@@ -139,7 +139,9 @@ func TestSteps(t *testing.T) {
 		{"another deploy activates the system", "drain!/ dump!", "enable!", "", func(_ *Fleet, m *member) {
 			m.open, m.busy, m.busyWith = []string{"run-1 before " + toplevel + " drain"}, 4, toplevel
 		}, "switched", "n copy, n do enable, n finalize, n close", ""},
-		{"another deploy takes longer than ours may", "drain!/", "", "", func(f *Fleet, m *member) { f.Limits.Switch, m.busy, m.busyWith = time.Minute, 100, toplevel },
+		{"another deploy takes longer than ours may", "drain!/", "", "", func(f *Fleet, m *member) {
+			f.Deploy.SwitchTimeout, m.busy, m.busyWith = new(nodemap.Duration(time.Minute)), 100, toplevel
+		},
 			"locked: waited 1m0s for run run-1, which activates " + toplevel, "", ""},
 		{"another deploy begins", "", "migrate& enable!", "", nil, `after-failed: the step "migrate": dump: another deploy`, "n copy, n test, n do migrate", ""},
 		{"the host vanishes before the activation", "drain!/> dump#", "", "", nil,

@@ -300,7 +300,7 @@ func (d *deployment) endLate(ctx context.Context, r activate.Run, decision verdi
 // switchLimit is how long an activation may run; 0 means no limit. A machine has none, because
 // a person can look at it. A container has one, because its manager may stop it half-way otherwise.
 func (d *deployment) switchLimit() time.Duration {
-	if limit := d.fleet.Limits.Switch; limit != 0 || d.host.Container == "" {
+	if limit := d.settings().SwitchLimit(); limit != 0 || d.host.Container == "" {
 		return limit
 	}
 	return ContainerSwitchLimit

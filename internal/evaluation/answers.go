@@ -314,11 +314,11 @@ func (a *Answers) Save(ctx context.Context) error {
 		return nil
 	}
 	// Asked here and not before each use, since the key of a saved answer stands for the same flake.nix.
-	text, err := a.flakeText(ctx)
+	texts, err := a.flakeTexts(ctx)
 	if err != nil {
 		return err
 	}
-	if err := checkFlake(string(text)); err != nil {
+	if err := checkFlake(strings.Join(texts, "")); err != nil {
 		return ChoiceError{err}
 	}
 	if _, err := a.sameContent(ctx); err != nil {
@@ -348,20 +348,21 @@ func (a *Answers) Save(ctx context.Context) error {
 	return nil
 }
 
-// flakeText returns the flake.nix that Nix reads.
-func (a *Answers) flakeText(ctx context.Context) ([]byte, error) {
-	var all []byte
+// flakeTexts returns the flake.nix that Nix reads, from each place where it may do so.
+func (a *Answers) flakeTexts(ctx context.Context) (all []string, err error) {
 	for _, path := range a.source.flakes {
-		text, _ := os.ReadFile(path) // newer Nix makes no copy
-		all = append(all, text...)
+		if text, err := os.ReadFile(path); err == nil { // newer Nix makes no copy
+			all = append(all, string(text))
+		}
 	}
 	if len(all) > 0 {
 		return all, nil
 	}
-	return a.ask(ctx, child.Command{
+	text, err := a.ask(ctx, child.Command{
 		Name: "nix", Subject: "reading flake.nix", Env: []string{"LOCKED_FLAKE=" + gjson.GetBytes(a.source.document, "locked").Raw},
 		Args: slices.Concat([]string{"eval", "--raw", "--impure"}, Features, a.options, []string{"--expr", readFlake}),
 	}, nil)
+	return []string{string(text)}, err
 }
 
 // readFlake reads flake.nix from a locked source, and evaluates nothing of it.

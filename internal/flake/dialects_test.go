@@ -186,7 +186,7 @@ func TestFilesOfTheFlakeItself(t *testing.T) {
 	} {
 		k.ref = "path:" + k.dir + "#" + attribute
 		answer, err := k.store.Runner.Run(t.Context(), child.Command{Name: "nix", Args: []string{
-			"eval", k.ref, "--apply", "value: builtins.hasContext (builtins.toJSON ((" + mapExpression() + ") value))",
+			"eval", k.ref, "--apply", "value: builtins.hasContext (builtins.toJSON ((" + Request{}.mapExpression() + ") value))",
 		}})
 		if got := strings.TrimSpace(string(answer.Stdout)); got != "true" {
 			t.Errorf("%s: the answer refers to the flake: %s, %v", attribute, got, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/othertools"
 	"github.com/deploy-ssh/deploy-ssh/internal/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 )
@@ -29,6 +30,7 @@ type document struct {
 	// Combined is nil where the map has none.
 	Combined *struct{}
 	Problems []problem
+	Theirs   othertools.Found
 }
 
 // problem is what nix/contract.nix says is wrong, and where.
@@ -85,7 +87,7 @@ func decode(r Request, answer []byte) (document, error) {
 		problems = append(problems, settings.Problem{Source: ref, Text: strings.Join(why, "; ")})
 	}
 	if len(problems) > 0 {
-		return document{}, &MapError{Ref: ref, Problems: problems}
+		return document{Theirs: doc.Theirs}, &MapError{Ref: ref, Problems: problems}
 	}
 	return doc, nil
 }
@@ -94,6 +96,7 @@ func decode(r Request, answer []byte) (document, error) {
 // shape ends the reading of the rest.
 func readable(answer []byte) document {
 	var doc document
+	doc.Theirs.Unrelated, doc.Theirs.Tool = gjson.GetBytes(answer, "theirs.unrelated").String(), gjson.GetBytes(answer, "theirs.tool").String()
 	gjson.GetBytes(answer, "problems").ForEach(func(_, p gjson.Result) bool {
 		doc.Problems = append(doc.Problems, problem{p.Get("path").String(), p.Get("text").String()})
 		return true

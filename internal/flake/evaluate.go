@@ -42,6 +42,8 @@ type Session struct {
 	Map nodemap.Map
 	// Revision is that of the flake; zero without [Evaluator.Cache].
 	Revision evaluation.Revision
+	// Config is the flake's nixConfig, if the operator has accepted that.
+	Config [][2]string
 	// Progress is called when one of the systems is evaluated; nil means that nobody asks.
 	Progress func(done, total int)
 	// Builder builds the systems whose paths only their builds show; nil means that nothing may be built.
@@ -91,6 +93,14 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	s.Map.Ref, s.Map.Ordered, s.Map.Defaults, s.Map.Elevate = r.Ref, doc.Ordered, doc.Defaults.SSH, doc.Defaults.Elevate
 	s.Map.Steps, s.Map.Nodes, s.Map.Combined = doc.Defaults.Steps, doc.Nodes, r.Combined
 	s.Map.Recipients, s.Map.Deploy, s.Map.Rollout = doc.Recipients, doc.Defaults.Deploy, doc.Rollout
+	err = doc.Theirs.Translate(&s.Map, r.Operator)
+	if err == nil && s.answers != nil && slices.Contains(r.Args, "--accept-flake-config") {
+		s.Config, err = s.answers.FlakeConfig(ctx)
+	}
+	if err != nil {
+		s.Close()
+		return nil, &MapError{Ref: r.Ref, Cause: err}
+	}
 	return s, nil
 }
 
@@ -107,6 +117,10 @@ func (s *Session) openCache(ctx context.Context) {
 		return
 	}
 	r := s.request
+	if nodemap.IsHive(r.Ref) {
+		s.Map.Evaluation.Uncached = "the evaluation of a hive.nix isn't pure"
+		return
+	}
 	q := evaluation.Question{Ref: s.ForNix(r.Ref), Flags: r.flags(), Args: r.Args, Options: r.options(), Stderr: r.stderr(), Revision: &s.Revision}
 	var err error
 	if s.answers, err = s.Cache.Open(ctx, s.Runner, q); err != nil {
@@ -155,7 +169,7 @@ func (s *Session) save(ctx context.Context) {
 func (s *Session) readMap(ctx context.Context) (document, error) {
 	r := s.request
 	if s.answers != nil {
-		answer, err := s.answers.Saved(mapExpression())
+		answer, err := s.answers.Saved(r.mapExpression())
 		if err == nil && answer != nil {
 			var doc document
 			if doc, err = decode(r, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && doc.locate() == nil {
@@ -171,7 +185,7 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 		}
 	}
 	s.evaluations++
-	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", mapExpression())
+	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", r.mapExpression())
 	if err != nil {
 		return document{}, &MapError{Ref: r.Ref, Cause: err}
 	}
@@ -182,7 +196,7 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 		}
 	}
 	if err == nil && s.answers != nil {
-		s.answers.Add(mapExpression(), result)
+		s.answers.Add(r.mapExpression(), result)
 	}
 	return doc, err
 }
@@ -192,6 +206,9 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 func (s *Session) eval(ctx context.Context, c child.Command, args ...string) (child.Result, error) {
 	r := s.request
 	c.Name, c.Subject, c.Stderr = "nix", "nix eval", r.stderr()
+	if nodemap.IsHive(r.Ref) {
+		args = append(args, "--file")
+	}
 	// Nix's own cache doesn't help here, and makes processes wait for one another.
 	c.Args = slices.Concat([]string{"eval", "--no-eval-cache"}, evaluation.Features, r.flags(), args, []string{s.ForNix(r.Ref)}, r.Args)
 	result, err := s.Runner.Run(ctx, c)

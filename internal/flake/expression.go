@@ -2,30 +2,61 @@ package flake
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/schema"
 	"github.com/deploy-ssh/deploy-ssh/nix"
 )
 
-// contract is the function that reads a map; see the head of nix/contract.nix.
-var contract = sync.OnceValue(func() string {
-	return fmt.Sprintf("(%s) { definitions = builtins.fromJSON %s; uses = %s; }", nix.Contract, nixString(schema.Fields()), nix.Uses)
+// front is the function that reads a map of ours or of another tool; see the heads of nix/readers/default.nix and nix/contract.nix.
+var front = sync.OnceValue(func() string {
+	return fmt.Sprintf("let definitions = builtins.fromJSON %s; in (%s) { inherit definitions; contract = (%s) { inherit definitions; uses = %s; }; deployRs = %s; colmena = %s; hive = %s; }",
+		nixString(schema.Fields()), nix.Readers, nix.Contract, nix.Uses, nix.DeployRS, nix.Colmena, nix.Hive)
 })
 
+// reading is the beginning of a text for --apply.
+func (r Request) reading() string {
+	_, attribute, _ := strings.Cut(r.Ref, "#")
+	return fmt.Sprintf("value: ((%s) %t value)", front(), nodemap.IsHive(r.Ref) || strings.TrimPrefix(attribute, ".") == rawHive)
+}
+
 // mapExpression is the text for --apply that returns the map without its systems.
-func mapExpression() string { return "value: (" + contract() + " value).answer" }
+func (r Request) mapExpression() string {
+	patterns := "null"
+	if names := r.namePatterns(); names != nil {
+		patterns = nixList(names)
+	}
+	return r.reading() + ".answer " + patterns
+}
+
+// namePatterns are regular expressions for the names of all nodes that the request can select; nil if it needs the
+// settings of all nodes, as for a tag.
+func (r Request) namePatterns() (patterns []string) {
+	for _, selector := range slices.Concat(r.Include, r.Exclude) {
+		if r.AllSettings || slices.ContainsFunc(selector.Terms, func(t nodemap.Term) bool { return t.Kind == nodemap.TagPattern }) {
+			return nil
+		}
+	}
+	for _, selector := range r.Include {
+		patterns = append(patterns, selector.Terms[0].Value) // a dot in an exact name only matches more
+	}
+	return patterns
+}
 
 // systemsExpression is the text for --apply that traces the named systems, each behind the mark.
-func systemsExpression(mark string, names []string) string {
+func (r Request) systemsExpression(mark string, names []string) string {
+	return r.reading() + ".announce " + nixString(mark) + " " + nixList(names)
+}
+
+func nixList(texts []string) string {
 	var b strings.Builder
-	b.WriteString("value: (" + contract() + " value).announce " + nixString(mark) + " [ ")
-	for _, name := range names {
-		b.WriteString(nixString(name) + " ")
+	for _, text := range texts {
+		b.WriteString(nixString(text) + " ")
 	}
-	b.WriteString("]")
-	return b.String()
+	return "[ " + b.String() + "]"
 }
 
 // nixString writes a text as a Nix string literal. Nix strings hold no NUL

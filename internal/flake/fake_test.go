@@ -78,8 +78,8 @@ func TestEvaluateCommandLines(t *testing.T) {
 	}
 	mark, _ := asked(run.calls[1])
 	for i, own := range [][]string{
-		{"--json", "--apply", mapExpression()},
-		{"--json", "--apply", systemsExpression(mark, []string{"web"})},
+		{"--json", "--apply", Request{}.mapExpression()},
+		{"--json", "--apply", Request{}.systemsExpression(mark, []string{"web"})},
 	} {
 		want := slices.Concat([]string{
 			"eval", "--no-eval-cache", "--extra-experimental-features", "nix-command flakes",

@@ -2,70 +2,156 @@ package flake
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
 	"strings"
 
+	"github.com/sourcegraph/conc/iter"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/peers"
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 // ErrNoNodes says that a flake has nothing to deploy.
-var ErrNoNodes = fmt.Errorf("the flake has neither `%s` nor `%s`", nodemap.Attribute, nodemap.Configurations)
+var ErrNoNodes = fmt.Errorf("the flake has neither `%s` nor `%s`, and no map of colmena or deploy-rs", nodemap.Attribute, nodemap.Configurations)
 
-// absent is the question under which the cache remembers that a flake lacks an attribute.
-const absent = "is the attribute absent?"
+// otherMaps are the outputs from which other tools read their hosts, in the order in which we take them. Each has the
+// attribute that shows that it is one.
+var otherMaps = []otherMap{{"colmenaHive", "colmenaHive"}, {rawHive, rawHive}, {"deploy", "deploy.nodes"}}
 
-// findMap reads the map that a reference leads to. If that names only a flake, and the flake has no
-// map, the session continues with its configurations. A map that fails to evaluate is an error: its
-// names may lead to other hosts than the same names do without it.
+type otherMap struct{ output, sign string }
+
+// rawHive is colmena's output for a hive that it has not evaluated.
+const rawHive = "colmena"
+
+// findMap reads the map that a reference leads to. If that names only a flake, and the flake has no map of ours, the
+// session continues with another tool's, or else with the flake's configurations. A map that fails to evaluate is an
+// error: its names may lead to other hosts than the same names do without it.
 func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
-	if !nodemap.IsFlake(ref) {
+	flake, attribute, _ := strings.Cut(ref, "#")
+	switch {
+	case nodemap.IsHive(ref):
 		return s.readMap(ctx)
+	case attribute == "deploy.nodes":
+		doc, err := s.readMap(ctx)
+		if err != nil { // for deploy-rs, the settings beside `nodes` count, too
+			if whole, err := s.readOutput(ctx, flake, "deploy"); whole.Theirs.Tool != "" {
+				return whole, err
+			}
+		}
+		return doc, err
+	case attribute == nodemap.Configurations:
+		if others, _ := s.otherOutputs(ctx, flake); len(others) > 0 {
+			s.remark("%s ignores the addresses and users in %s#%s; to use them, leave out #%s", ref, flake, others[0], attribute)
+		}
+		return s.readMap(ctx)
+	case !nodemap.IsFlake(ref):
+		return s.readOutput(ctx, flake, attribute)
 	}
-	if !s.knownAbsent() {
-		if doc, err := s.readMap(ctx); !lacks(err, nodemap.Attribute) {
+
+	var unrelated error
+	if s.recalled(absent) == nil {
+		doc, err := s.readMap(ctx)
+		if doc.Theirs.Unrelated != "" {
+			unrelated = err
+		} else if !lacks(err, nodemap.Attribute) {
 			return doc, err
-		}
-		if err := s.refuseOtherMaps(ctx, ref); err != nil {
-			return document{}, err
-		}
-		if s.answers != nil {
-			s.answers.Add(absent, child.Result{Stdout: []byte("true")})
+		} else {
+			s.remember(absent, true)
 		}
 	}
-	s.request.Ref, s.Map.Implied = ref+"#"+nodemap.Configurations, true
-	if s.answers != nil {
-		s.answers.About(nodemap.Configurations)
+	others, err := s.otherOutputs(ctx, flake)
+	switch {
+	case err != nil:
+		return document{}, err
+	case len(others) > 0:
+		if unrelated != nil {
+			s.remark("the flake's `%s` is no node map", nodemap.Attribute)
+		}
+		s.remark("taking %s#%s; to take another map, name it, as in %[1]s#%[3]s", flake, others[0], alternative(others))
+		return s.readOutput(ctx, flake, others[0])
+	case unrelated != nil:
+		return document{}, unrelated
 	}
-	doc, err := s.readMap(ctx)
+	s.Map.Implied = true
+	doc, err := s.readOutput(ctx, flake, nodemap.Configurations)
 	if lacks(err, nodemap.Configurations) {
 		err = &MapError{Ref: nodemap.WithAttribute(ref), Cause: ErrNoNodes}
 	}
 	return doc, err
 }
 
-// refuseOtherMaps keeps us from taking names as hosts if the flake gives them addresses for another tool.
-func (s *Session) refuseOtherMaps(ctx context.Context, ref string) error {
-	for _, other := range peers.Outputs {
-		asking := Session{Evaluator: s.Evaluator, request: s.request}
-		asking.request.Ref, asking.request.Stderr = ref+"#"+other.Attribute, nil
-		// Nix also finds a package of that name.
-		answer, err := asking.eval(ctx, child.Command{}, "--apply", "found: found ? drvPath")
-		switch {
-		case stopped(err):
-			return &MapError{Ref: asking.request.Ref, Cause: err}
-		case lacks(err, other.Attribute), strings.TrimSpace(string(answer.Stdout)) == "true":
-			continue
-		}
-		return fmt.Errorf("the flake has no node map, and deploy-ssh can't read the addresses and users in %s's `%s`\n"+
-			"To write a map, see deploy-ssh's manual:\n  %s\nIf each configuration's name is its host, choose them yourself:\n  %s",
-			other.Tool, other.Attribute, other.Tool.Guide(), shell.Line("deploy-ssh", "plan", ref+"#"+nodemap.Configurations, "--on", "NAME"))
+// alternative is the output that an operator may have meant in place of the first one.
+func alternative(others []string) string {
+	if last := others[len(others)-1]; last != others[0] && last != rawHive {
+		return last
 	}
-	return nil
+	return nodemap.Configurations
+}
+
+func (s *Session) remark(format string, args ...any) {
+	s.Map.Remarks = append(s.Map.Remarks, fmt.Sprintf(format, args...))
+}
+
+// readOutput reads the map in an attribute of a flake. Nix prefers a package of that name, and flakes often have the
+// packages `deploy` and `colmena`. Since Nix 2.19 a dot in front means the output itself.
+func (s *Session) readOutput(ctx context.Context, flake, attribute string) (document, error) {
+	if attribute == "" { // the reference is an attribute of a file or an expression
+		return s.readMap(ctx)
+	}
+	read := func(attribute string) (document, error) {
+		s.request.Ref = flake + "#" + attribute
+		if s.answers != nil {
+			s.answers.About(attribute)
+		}
+		return s.readMap(ctx)
+	}
+	doc, err := read(attribute)
+	if doc.Theirs.Unrelated == "package" && (attribute == "deploy" || attribute == rawHive) {
+		if exact, other := read("." + attribute); !lacks(other, "") {
+			return exact, other
+		}
+		s.request.Ref = flake + "#" + attribute
+	}
+	return doc, err
+}
+
+// otherOutputs returns those of [otherMaps] that the flake has. One that fails to evaluate counts.
+func (s *Session) otherOutputs(ctx context.Context, flake string) (found []string, err error) {
+	const question = "which maps of other tools are there?"
+	if text := s.recalled(question); text != nil && json.Unmarshal(text, &found) == nil {
+		return found, nil
+	}
+	has, err := iter.Mapper[otherMap, bool]{MaxGoroutines: len(otherMaps)}.MapErr(otherMaps, func(other *otherMap) (bool, error) {
+		isPackage, err := s.isPackage(ctx, flake, other.sign)
+		if isPackage {
+			isPackage, err = s.isPackage(ctx, flake, "."+other.sign)
+		}
+		if stopped(err) {
+			return false, &MapError{Ref: flake + "#" + other.sign, Cause: err}
+		}
+		return !isPackage && !lacks(err, ""), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, other := range otherMaps {
+		if has[i] {
+			found = append(found, other.output)
+		}
+	}
+	s.remember(question, found)
+	return found, nil
+}
+
+// isPackage asks Nix silently whether an attribute of the flake leads to a package.
+func (s *Session) isPackage(ctx context.Context, flake, attribute string) (bool, error) {
+	asking := Session{Evaluator: s.Evaluator, request: s.request}
+	asking.request.Ref, asking.request.Stderr = flake+"#"+attribute, nil
+	answer, err := asking.eval(ctx, child.Command{}, "--apply", "found: found ? drvPath")
+	return strings.TrimSpace(string(answer.Stdout)) == "true", err
 }
 
 // Misplaced describes fields of a map that the flake has as outputs, where nothing reads them. Each question costs a
@@ -78,32 +164,41 @@ func (s *Session) Misplaced(ctx context.Context) (notes []string) {
 		return nil
 	}
 	for _, field := range []string{"defaults", "rollout"} {
-		asking := Session{Evaluator: s.Evaluator, request: s.request}
-		asking.request.Ref, asking.request.Stderr = flake+"#"+field, nil
-		if answer, _ := asking.eval(ctx, child.Command{}, "--apply", "found: found ? drvPath"); strings.TrimSpace(string(answer.Stdout)) == "false" {
+		if isPackage, err := s.isPackage(ctx, flake, field); !isPackage && err == nil {
 			notes = append(notes, fmt.Sprintf("deploy-ssh doesn't read the flake's output `%s`; in the map it is nodes = { %[1]s = …; nodes = …; }", field))
 		}
 	}
 	return notes
 }
 
-func (s *Session) knownAbsent() bool {
-	if s.answers == nil {
-		return false
+// absent is the question under which the cache remembers that a flake lacks an attribute.
+const absent = "is the attribute absent?"
+
+// recalled is the saved answer to a question about the flake; nil without one.
+func (s *Session) recalled(question string) []byte {
+	if s.answers != nil {
+		if answer, err := s.answers.Saved(question); err == nil && answer != nil {
+			return answer.Stdout
+		}
 	}
-	answer, err := s.answers.Saved(absent)
-	return err == nil && answer != nil
+	return nil
+}
+
+func (s *Session) remember(question string, answer any) {
+	if text, err := json.Marshal(answer); err == nil && s.answers != nil {
+		s.answers.Add(question, child.Result{Stdout: text})
+	}
 }
 
 // notProvided is how Nix's error begins when a flake has no output of a name.
-var notProvided = regexp.MustCompile(`^error: flake '.*' does not provide attribute 'packages\..*' or '([\w.]+)'`)
+var notProvided = regexp.MustCompile(`^error: flake '.*' does not provide attribute (?:'packages\..*' or )?'([\w.]+)'`)
 
-// lacks reports whether Nix failed because the flake has no such attribute.
+// lacks reports whether Nix failed because the flake has no such attribute; an empty one stands for any.
 func lacks(err error, attribute string) bool {
 	var failed *child.Error
 	if !errors.As(err, &failed) || failed.Cause != nil {
 		return false
 	}
 	found := notProvided.FindStringSubmatch(fromError(failed.Stderr))
-	return found != nil && found[1] == attribute
+	return found != nil && (attribute == "" || found[1] == attribute)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/othertools"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 )
 
@@ -26,7 +27,7 @@ const linkLimit = 5 * time.Minute
 // Request says what to evaluate.
 type Request struct {
 	// Ref is the flake reference, such as .#nodes. Without an attribute it means the flake's nodes,
-	// or else its nixosConfigurations.
+	// or else another tool's map, or else its nixosConfigurations. It may also be the path of a hive.nix.
 	Ref string
 	// Include and Exclude select nodes; Include nil selects all.
 	Include, Exclude []nodemap.Selector
@@ -40,6 +41,10 @@ type Request struct {
 	Combined bool
 	// SettingsOnly evaluates no system, which is fast: no node has a toplevel or an EvalError.
 	SettingsOnly bool
+	// AllSettings reads the settings of nodes that are not selected even where that is slow.
+	AllSettings bool
+	// Operator logs in where another tool's map takes the operator's own name.
+	Operator othertools.Login
 	// Args are further arguments for Nix, those after `--`.
 	Args []string
 	// Options are settings of Nix, each a name and a value.

@@ -71,7 +71,7 @@ func (p process) run(ctx context.Context, events chan<- event) {
 	running.Go(func() {
 		defer close(ended)
 		result, err = asking.eval(ctx, child.Command{Started: func(id int) { pid.Store(int64(id)) }},
-			"--json", "--apply", systemsExpression(traces.mark, p.share.names))
+			"--json", "--apply", p.session.request.systemsExpression(traces.mark, p.share.names))
 	})
 	e := end{share: p.share, left: p.share.names, good: map[string]json.RawMessage{}}
 	heap, began := heap{limit: p.memory}, time.Now()

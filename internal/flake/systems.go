@@ -27,6 +27,8 @@ type system struct {
 	Toplevel, DrvPath storepath.Path
 	System            string
 	Problem           *problem
+	// Refused is why another tool's node has no system that we can deploy.
+	Refused string
 }
 
 // systems is one call of [Session.Systems].
@@ -177,6 +179,8 @@ func (s *systems) answer(name string, text json.RawMessage) error {
 	switch {
 	case answer.Problem != nil:
 		s.problems[i] = answer.Problem.of(s.request.Ref)
+	case answer.Refused != "":
+		node.Unhonoured = append(node.Unhonoured, nodemap.Unhonoured{Reason: answer.Refused, OnlyDeploy: true})
 	case answer.Toplevel.IsZero() && !answer.DrvPath.IsZero():
 		node.DrvPath, node.System = answer.DrvPath, answer.System
 		s.floating = append(s.floating, i)
@@ -203,7 +207,7 @@ func (s *systems) progress(name string) {
 // ended takes the end of a process. The error says nothing about its systems.
 func (s *systems) ended(e end) error {
 	if s.answers != nil {
-		s.answers.AddSystems(systemsExpression("", nil), e.good, e.stderr)
+		s.answers.AddSystems(s.request.systemsExpression("", nil), e.good, e.stderr)
 	}
 	if e.broken != nil {
 		s.queue.running--
@@ -237,7 +241,7 @@ func (s *systems) saved(ctx context.Context, wanted []string) []string {
 	}
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
-	parts, err := s.answers.SavedSystems(systemsExpression("", nil))
+	parts, err := s.answers.SavedSystems(s.request.systemsExpression("", nil))
 	if err != nil {
 		s.warn("a saved evaluation is not used: %v", err)
 	}

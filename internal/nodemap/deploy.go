@@ -20,6 +20,7 @@ type Deploy struct {
 	Confirm       *Duration `json:"confirm,omitzero"`
 	Reboot        *Reboot   `json:"reboot,omitzero"`
 	Settle        *Duration `json:"settle,omitzero"`
+	SwitchTimeout *Duration `json:"switchTimeout,omitzero"`
 	BuildOnTarget *bool     `json:"buildOnTarget,omitzero"`
 	BuildHost     *string   `json:"buildHost,omitzero"`
 	Substitute    *bool     `json:"substitute,omitzero"`
@@ -53,6 +54,9 @@ func (d Deploy) Overwrites() bool { return d.Overwrite != nil && *d.Overwrite }
 // SettleTime is how long a started service must run if it doesn't say itself that it is ready. The
 // switch watches units for a quarter of a second only.
 func (d Deploy) SettleTime() time.Duration { return timeOr(d.Settle, DefaultSettle) }
+
+// SwitchLimit is how long the activation may run; 0 means that nobody has set a limit.
+func (d Deploy) SwitchLimit() time.Duration { return timeOr(d.SwitchTimeout, 0) }
 
 // OnTarget reports whether the host should build its own system.
 func (d Deploy) OnTarget() bool { return d.BuildOnTarget != nil && *d.BuildOnTarget }

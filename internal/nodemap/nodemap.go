@@ -21,6 +21,12 @@ type Map struct {
 	Ref string
 	// Implied says that the flake has no map, so that its [Configurations] are the nodes.
 	Implied bool
+	// Tool is the other tool whose map this is; empty for one of ours.
+	Tool string
+	// Builders is the value of Nix's setting `builders` that such a map asks for; empty for none.
+	Builders string
+	// Remarks say how the map was found, and what of another tool's map works differently here.
+	Remarks []string
 	// Ordered is false when the nodes came from an attribute set without
 	// `order`; they are sorted by name then.
 	Ordered bool
@@ -94,6 +100,11 @@ type Node struct {
 	Secrets map[string]Secret `json:"secrets,omitzero"`
 	// Modules are those whose steps, facts and secrets the node has, in their order.
 	Modules []Module `json:"modules,omitzero"`
+
+	// Theirs is what another tool's map says about the node; nil in one of ours.
+	Theirs *Theirs `json:"-"`
+	// Unhonoured are the settings of that tool that refuse the node; see [Node.Refusal].
+	Unhonoured []Unhonoured `json:"-"`
 
 	// Selected is false when the node was left out. It has no system then.
 	Selected bool `json:"selected,omitzero"`
@@ -213,7 +224,7 @@ func (m Map) Notes() []string {
 		return []string{m.combination(nodes[0].Name)}
 	case m.Implied:
 		return []string{"the flake has no node map; taking " + m.Ref + ", with each name as its host"}
-	case !m.Ordered && len(nodes) > 1 && !slices.ContainsFunc(m.Nodes, func(n Node) bool { return len(n.DependsOn) > 0 }):
+	case !m.Ordered && m.Tool == "" && len(nodes) > 1 && !slices.ContainsFunc(m.Nodes, func(n Node) bool { return len(n.DependsOn) > 0 }):
 		return []string{m.Ref + " is an attribute set without `order`: the nodes go by name"}
 	}
 	return nil

@@ -9,13 +9,20 @@ const (
 	Attribute = "nodes"
 	// Configurations is the attribute that stands in for a missing map.
 	Configurations = "nixosConfigurations"
+	// Hive is the file in which colmena looks for its hosts where there is no flake.
+	Hive = "hive.nix"
 )
+
+// IsHive reports whether a word is the path of a file with a hive of colmena.
+func IsHive(word string) bool {
+	return strings.HasSuffix(word, Hive) && !strings.ContainsAny(word, ":#")
+}
 
 // IsFlake reports whether a word is the path or URL of a flake, without an attribute. No verb, node
 // or fact has such a name.
 func IsFlake(word string) bool {
 	place, _, _ := strings.Cut(word, "?")
-	return !strings.Contains(word, "#") && (place == "." || place == ".." || strings.ContainsAny(place, "/:"))
+	return !strings.Contains(word, "#") && !IsHive(word) && (place == "." || place == ".." || strings.ContainsAny(place, "/:"))
 }
 
 // WithAttribute completes a reference that names only a flake: . becomes .#nodes.

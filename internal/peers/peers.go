@@ -118,15 +118,3 @@ func Of(tool Tool, kinds ...Kind) []Row {
 
 // Table returns all rows. The caller owns the slice.
 func Table() []Row { return slices.Clone(table) }
-
-// Output is an output of a flake from which another tool reads its hosts.
-type Output struct {
-	Tool      Tool
-	Attribute string
-}
-
-// Outputs are those of the tools that have a guide.
-var Outputs = []Output{{DeployRS, "deploy.nodes"}, {Colmena, "colmena"}, {Colmena, "colmenaHive"}}
-
-// Guide is the place in the manual for a tool's users.
-func (t Tool) Guide() string { return "docs/migrating.md#from-" + string(t) }

@@ -48,7 +48,7 @@ func refused(n nodemap.Node) (all []string) {
 			all = append(all, fmt.Sprintf("node %s: the host %q is not a plain name", n.Name, host))
 		}
 	}
-	if fromMap(n, "ssh.user") && !word.MatchString(n.SSH.User) {
+	if fromMap(n, "ssh.user") && n.SSH.User != "" && !word.MatchString(n.SSH.User) {
 		all = append(all, fmt.Sprintf("%s: the user %q is not a plain name", n.Origin("ssh.user"), n.SSH.User))
 	}
 	return all
@@ -60,7 +60,7 @@ func confine(n nodemap.Node, key string) nodemap.Node {
 		Name: n.Name, Host: n.Host, FallbackHosts: n.FallbackHosts, Local: n.Local, SSH: n.SSH, Expect: n.Expect,
 		Tags: n.Tags, Optional: n.Optional, Manual: n.Manual, DependsOn: n.DependsOn, Deploy: n.Deploy, IgnoreUnits: n.IgnoreUnits,
 		Selected: n.Selected, Withheld: n.Withheld, MaySkip: n.MaySkip, Taken: n.Taken, Awaits: n.Awaits, Origins: map[string]string{},
-		Toplevel: n.Toplevel, DrvPath: n.DrvPath, System: n.System, EvalError: n.EvalError, Combined: n.Combined,
+		Toplevel: n.Toplevel, DrvPath: n.DrvPath, System: n.System, EvalError: n.EvalError, Combined: n.Combined, Unhonoured: n.Unhonoured,
 	}
 	for setting, origin := range n.Origins {
 		if setting != "deploy.buildHost" && (setting != "ssh.key" || !fromMap(n, setting)) {

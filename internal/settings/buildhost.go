@@ -33,7 +33,9 @@ func BuildHost(m nodemap.Map, env Environment, name string) (nodemap.Node, error
 	}
 	var n nodemap.Node
 	if i := slices.IndexFunc(m.Nodes, func(n nodemap.Node) bool { return n.Name == host }); i >= 0 {
-		n = m.Nodes[i]
+		if n = m.Nodes[i]; n.Refusal(false) != "" {
+			return n, fmt.Errorf("the build host %s: %s", host, n.Refusal(false))
+		}
 	} else {
 		n, _ = complete(m.Ref, nodemap.Node{Name: host, SSH: nodemap.SSH{Host: host}}, env, sharedLayers(m, env)) // all is checked
 		// That node's machine would be refused for its key, so only a stranger could get the login.

@@ -122,12 +122,18 @@ type layer struct {
 	deploy nodemap.Deploy
 	// port is the one that the layer's host names; empty for none.
 	port string
+	// origins, if not nil, name the origin of each setting.
+	origins map[string]string
 }
 
 // complete combines all layers of one node. The shared ones are already checked.
 func complete(source string, node nodemap.Node, env Environment, shared []layer) (nodemap.Node, []Problem) {
 	place := schema.Location([]string{"nodes", node.Name})
 	own := []layer{{source: source, path: place + ".ssh", above: place, Entry: Entry{SSH: node.SSH, Elevate: node.Elevate}, deploy: node.Deploy}}
+	if node.Theirs != nil {
+		own[0].besideTheirs(node.Theirs)
+		shared = append(slices.Clip(shared), theirLayer(node))
+	}
 	for _, m := range env.Maps {
 		own = append(own, layer{source: m.Source, path: place, above: place, Entry: m.Nodes[node.Name]})
 	}
@@ -170,6 +176,13 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 	if d, err := parseDestination(node.Host); err == nil {
 		node.Host = unbracket(d.host)
 	}
+	if node.SSH.User == nodemap.UserOfSSH {
+		node.SSH.User = ""
+	}
+	if t := node.Theirs; t != nil {
+		node.Unhonoured = unhonoured(node, own)
+		node.Local = node.Local || t.LocalOnly && node.Origin("host") == nodemap.OriginNodeName
+	}
 	node.FallbackHosts = fallbacks(node)
 	// A host from the environment may be another machine, such as a copy for tests.
 	if slices.ContainsFunc(env.Maps, func(m Map) bool { return strings.HasPrefix(node.Origins["host"], m.Source) }) {
@@ -199,6 +212,11 @@ func (l layer) over(node *nodemap.Node) {
 		node.Elevate = l.Elevate
 		node.Origins["elevate"] = l.origin(l.above + ".elevate")
 	}
+	for setting, origin := range l.origins {
+		if setting != "ssh.host" || l.Host != "" {
+			node.Origins[setting] = origin
+		}
+	}
 }
 
 // override copies the fields of a struct that are not empty, and calls copied with the name of each.
@@ -219,7 +237,7 @@ func (l layer) origin(place string) string {
 	if place == "" {
 		return l.source
 	}
-	return l.source + " " + place
+	return strings.TrimSpace(l.source + " " + place)
 }
 
 // check reports what is wrong with a node apart from its SSH settings.

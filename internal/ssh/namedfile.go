@@ -17,7 +17,9 @@ import (
 func (id *Identity) namedFiles(ctx context.Context) []Problem {
 	var problems []Problem
 	for i, item := range id.Settings.Options {
-		if err := id.namedFile(ctx, item); err != nil {
+		if err := id.namedFile(ctx, item); err != nil && id.Settings.SpareKeys {
+			id.Notes = append(id.Notes, fmt.Sprintf("ssh passes over %s: %s", optionKey(item), err))
+		} else if err != nil {
 			problems = append(problems, Problem{Field: "options", Index: i, Text: fmt.Sprintf("%q: %s", item, err)})
 		}
 	}

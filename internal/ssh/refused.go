@@ -256,7 +256,7 @@ func (id *Identity) introduce(r hostkeys.Shown, host *checked) string {
 		for _, option := range id.Settings.Options {
 			command = append(command, "-o", option)
 		}
-		command = append(command, "-l", id.Settings.User, "--", host.host)
+		command = append(command, "-l", id.Effective.Get("user"), "--", host.host)
 	} else {
 		for _, hop := range id.Hops {
 			if hop.Host == host.host {

@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/pflag"
+)
+
+// nixFlags are the common flags of Nix, which people type as they do there.
+type nixFlags struct {
+	inputs                         []string
+	acceptConfig, refresh, offline bool
+	maxJobs, cores, builders       string
+	given                          func(flag string) bool
+}
+
+func (f *nixFlags) add(flags *pflag.FlagSet) {
+	f.given = flags.Changed
+	flags.StringArrayVar(&f.inputs, "override-input", nil, "use another flake for an input: `INPUT FLAKE` (as nix), or INPUT=FLAKE; may be repeated")
+	flags.BoolVar(&f.acceptConfig, "accept-flake-config", false, "use the flake's nixConfig for the evaluation and the build (as nix)")
+	flags.BoolVar(&f.refresh, "refresh", false, "download the flake anew (as nix)")
+	flags.BoolVar(&f.offline, "offline", false, "download nothing on this machine (as nix)")
+	flags.StringVarP(&f.maxJobs, "max-jobs", "j", "", "run `N` builds at once on this machine (as nix)")
+	flags.StringVar(&f.cores, "cores", "", "let each build use `N` processors (as nix)")
+	flags.StringVar(&f.builders, "builders", "", "build on these `MACHINES` (as nix)")
+}
+
+// args are the flags that only an evaluation takes.
+func (f *nixFlags) args() (args []string, err error) {
+	for _, item := range f.inputs {
+		input, flake, ok := cut(item)
+		if !ok {
+			return nil, usageError{fmt.Errorf("--override-input %q: write an input and a flake", item)}
+		}
+		args = append(args, "--override-input", input, flake)
+	}
+	for _, flag := range []struct {
+		name string
+		on   bool
+	}{{"--accept-flake-config", f.acceptConfig}, {"--refresh", f.refresh}, {"--offline", f.offline}} {
+		if flag.on {
+			args = append(args, flag.name)
+		}
+	}
+	return args, nil
+}
+
+// options are the flags that are settings of Nix, which builds take, too.
+func (f *nixFlags) options() (all [][2]string) {
+	for _, o := range [][2]string{{"max-jobs", f.maxJobs}, {"cores", f.cores}, {"builders", f.builders}} {
+		if f.given != nil && f.given(o[0]) {
+			all = append(all, o)
+		}
+	}
+	if f.offline {
+		all = append(all, [2]string{"substitute", "false"})
+	}
+	return all
+}

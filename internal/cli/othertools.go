@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/local"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/othertools"
+	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+)
+
+// errNeedsVerb ends a command line without a verb at another tool's map. Somebody who tries us must not deploy by accident.
+var errNeedsVerb = usageError{errors.New("the command is missing; to deploy another tool's map, write deploy-ssh apply with these arguments")}
+
+// operator is who logs in where another tool takes the operator's own name.
+func operator(env settings.Environment) othertools.Login {
+	if env.User != "" {
+		return othertools.Login{User: env.User, Origin: settings.KeyUser}
+	}
+	return othertools.Login{User: local.User()}
+}
+
+// hasFlake reports whether the working directory belongs to a flake.
+func hasFlake(p Process) bool {
+	dir, _ := filepath.Abs(p.path("."))
+	_, err := os.Stat(filepath.Join(flakeRoot(real(dir)), "flake.nix"))
+	return err == nil
+}
+
+// hasHive reports whether the working directory has a hive.nix.
+func hasHive(p Process) bool {
+	_, err := os.Stat(p.path(nodemap.Hive))
+	return err == nil
+}
+
+// honour applies what another tool's map says about the whole run.
+func (f *mapFlags) honour(p Process, m *loaded, of nodemap.Map) error {
+	if of.Builders != "" && !f.untrusted {
+		m.options = slices.Insert(m.options, 0, [2]string{"builders", of.Builders}) // the operator's own come later, and so win
+	}
+	if of.Tool == "colmena" && m.clientConfig == "" {
+		var err error
+		if m.clientConfig, err = (&mapFlags{sshConfig: p.getenv("SSH_CONFIG_FILE")}).readableConfig(p); err != nil {
+			return err
+		}
+	}
+	given := func(flag string) bool {
+		found := f.set.Lookup(strings.TrimPrefix(flag, "--"))
+		return flag == "--ssh-config" && m.clientConfig != "" || found != nil && found.Value.String() == "true"
+	}
+	for i, n := range m.nodes {
+		m.nodes[i].Unhonoured = slices.DeleteFunc(n.Unhonoured, func(u nodemap.Unhonoured) bool { return given(u.Unless) })
+		if n.Theirs == nil || !n.Theirs.LocalOnly || !n.Local {
+			continue
+		}
+		if why := local.This().Differs(n); why != "" {
+			m.nodes[i].Unhonoured = append(m.nodes[i].Unhonoured, nodemap.Unhonoured{
+				Reason: "deployment.targetHost is null, and this machine is not the node: " + why + "; run deploy-ssh there, or use --target-host",
+			})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,149 @@
+package cli
+
+import (
+	"bytes"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+)
+
+// Maps of other tools and flakes without a map, with the real Nix and ssh. A try to connect leaves a file and fails.
+func TestOtherTools(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh")
+	store := nixtest.New(t)
+	root := store.Runner.Dir
+	contacted, config := filepath.Join(root, "contacted"), filepath.Join(root, "config")
+	write := func(path, text string) {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(config, "ProxyCommand touch "+contacted+"\nHost alias\n User bob\n")
+	modules, err := os.ReadFile("../../tests/vm/stand-in/modules.nix")
+	if err != nil {
+		t.Fatal(err)
+	}
+	folder := func(file, text string) string {
+		dir, err := os.MkdirTemp(root, "map-")
+		if err == nil {
+			err = os.CopyFS(dir, os.DirFS("testdata/othertools"))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(filepath.Join(dir, "nixpkgs/modules.nix"), string(modules))
+		write(filepath.Join(dir, file), text)
+		return dir
+	}
+	flake := func(outputs string) string {
+		return folder("flake.nix", `{ outputs = _: with import ./shapes.nix; { nixosConfigurations.web.config.system.build.toplevel = system "web"; `+outputs+` }; }`)
+	}
+	rs, hive, plain := flake("deploy = deploy;"), flake("colmenaHive = hive; colmena = throw \"read\";"), flake("")
+	lazy := flake(`colmenaHive = hive // { nodes = hive.nodes // { broken = throw "its settings are read"; }; };`)
+	file := folder("hive.nix", "(import ./shapes.nix).raw")
+
+	for _, tt := range []struct {
+		dir, args string
+		code      int
+		want      []string // regular expressions
+	}{
+		{rs, "", 0, []string{`taking .#deploy`, `web +ann@10.0.0.2 +optional`, `db +root@db.example`, `home +ann@laptop +manual`, `tunnel .* refused`, "autoRollback", `home, web: leaving out .* home`}},
+		{rs, "explain web", 0, []string{
+			`10.0.0.2 port 2222 as ann`, `user +ann +deploy.sshUser`, `elevate +doas +deploy.nodes.web.sudo`, `confirm +45s`, `substitute +false`, `ConnectTimeout=7`,
+			`switchTimeout +10m0s +deploy.nodes.web.profiles.system.activationTimeout`, `Compression=yes`, `ForwardAgent=yes`, `IdentityFile="/keys/my key"`, `(?s)shared.*own`, "ssh's -t left out",
+		}},
+		{rs, "explain .#deploy.nodes db", 0, []string{`db.example port 2200 as root`, `confirm +0s +deploy.nodes.db.magicRollback`, `elevate +- `}},
+		{rs, "check web db", 0, []string{"2 nodes checked, no problems"}},
+		{rs, "check", 2, []string{`node custom: .* activation of its own`, `node tunnel: .* no option for -L`}},
+		{rs, "apply --on tunnel,home,custom --no-report", 1, []string{`tunnel +refused`, `home +refused`, `custom +refused`, `no profile for the NixOS system`}},
+		{rs, "exec --on tunnel -- true", 1, []string{"no option for -L"}},
+		{rs, ".#deploy", 0, []string{"has 5 nodes", `deploy-ssh apply '?.#deploy`}},
+		{rs, ". --on web", 2, []string{"write deploy-ssh apply"}},
+		{rs, "explain .#nixosConfigurations", 0, []string{`ignores the addresses and users in .#deploy`, "web port 22 as root"}},
+
+		{hive, "check web alias", 0, []string{`web +ann@10.0.0.3 +2022`, `alias +bob@alias +22`, `env:prod`}},
+		{hive, "explain @eu", 0, []string{`elevate +sudo +deployment.privilegeEscalationCommand`, `Port=2022 +deployment.targetPort`}},
+		{hive, "apply", 2, []string{"--on NAME or --all"}},
+		{hive, "plan --on vault,laptop --no-build", 1, []string{`deployment.keys \(token\)`, `this machine is not the node`}},
+		{lazy, "check w*", 0, []string{"1 node checked"}},
+		{lazy, "check @eu", 2, []string{"its settings are read"}},
+		{flake("colmena = raw;"), "check", 0, []string{`web +root@web.example.org +2201`, `db +root@db.example.net +2200`}},
+		{file, "", 0, []string{`hive.nix has 2 nodes`, `db +root@db.example.net +@data`}},
+		{file, "check hive.nix web", 0, []string{"1 node checked"}},
+		{file, "check --untrusted", 2, []string{"can't evaluate"}},
+
+		{flake(`deploy = deploy; nodes.own.toplevel = system "own";`), "", 0, []string{".#nodes has 1 node"}},
+		{flake(`deploy = deploy; nodes = { a = "10.0.0.1"; b.ip = "10.0.0.2"; };`), "", 0, []string{"`nodes` is no node map", ".#deploy has 5 nodes"}},
+		{flake(`deploy = deploy; nodes.own.host = "10.0.0.1";`), "", 2, []string{"no `toplevel`"}},
+		{flake(`deploy = deploy; nodes.own.toplvel = system "own";`), "", 2, []string{"toplvel"}},
+		{flake(`deploy = deploy; nodes.own = throw "a slip";`), "", 2, []string{"a slip"}},
+		{flake(`nodes.a = "10.0.0.1";`), "", 2, []string{"found a string"}},
+		{flake(`colmena.own.toplevel = system "own";`), "check .#colmena", 0, []string{`own +root@own`}},
+
+		{plain, "explain web --target-host ann@10.0.0.9 --sudo", 0, []string{"10.0.0.9 port 2345 as ann", `elevate +sudo +--sudo`}},
+		{hive, "explain --target-host 10.0.0.9", 2, []string{"4 are selected"}},
+		{flake(`nodes.alias = { toplevel = system "a"; ssh.user = "@ssh-config"; };`), "check", 0, []string{"bob@alias"}},
+		{flake(`nodes.web.toplevel = package "hello-2.12";`), "check", 2, []string{"hello-2.12, not a NixOS system"}},
+	} {
+		var out bytes.Buffer
+		env := append([]string{"DEPLOY_SSH_CONFIG=" + config, "NIX_SSHOPTS=-p 2345"}, store.Runner.Env...)
+		code := Run(t.Context(), Process{Args: strings.Fields(tt.args), Env: env, Dir: tt.dir, Stdout: &out, Stderr: &out})
+		for _, want := range tt.want {
+			if code != tt.code || !regexp.MustCompile(want).Match(out.Bytes()) {
+				t.Errorf("deploy-ssh %s: exit code %d, want %d and %s:\n%s", tt.args, code, tt.code, want, &out)
+				break
+			}
+		}
+	}
+	if _, err := os.Stat(contacted); err == nil {
+		t.Error("a host was contacted")
+	}
+	saved := 0
+	err = filepath.WalkDir(filepath.Join(root, "home"), func(path string, d fs.DirEntry, err error) error {
+		if text, _ := os.ReadFile(path); bytes.Contains(text, []byte("the text of a key")) {
+			t.Errorf("%s has the text of a key", path)
+		} else if bytes.Contains(text, []byte("token")) {
+			saved++
+		}
+		return err
+	})
+	if err != nil || saved == 0 {
+		t.Errorf("%d saved evaluations name the key (%v)", saved, err)
+	}
+}
+
+// Nix's common flags reach the evaluation and the build.
+func TestFlagsOfNix(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "ssh")
+	store := nixtest.New(t)
+	input := func(name string) string { return store.Flake(t, `{ name = "`+name+`"; }`) }
+	dir := strings.TrimPrefix(input(""), "path:")
+	text := `{ nixConfig.cores = 3; inputs.other.url = "` + input("first") + `"; outputs = { other, ... }: { nodes.web.toplevel = derivation {
+		name = "web"; system = "` + nixtest.Platform() + `"; builder = "/bin/sh"; args = [ "-c" "echo ${other.name} on $NIX_BUILD_CORES; exit 1" ]; }; }; }`
+	if err := os.WriteFile(filepath.Join(dir, "flake.nix"), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := store.Runner.Run(t.Context(), child.Command{Name: "nix", Args: []string{"flake", "lock", "path:" + dir}}); err != nil {
+		t.Fatal(err)
+	}
+	for args, want := range map[string]string{
+		"--accept-flake-config --offline":                             "first on 3",
+		"--accept-flake-config --cores 5 --refresh -j 1 --builders=":  "first on 5",
+		"--cores 1 --override-input other " + input("second") + " -v": "second on 1",
+	} {
+		var out bytes.Buffer
+		Run(t.Context(), Process{Args: strings.Fields("apply build " + args), Env: store.Runner.Env, Dir: dir, Stdout: &out, Stderr: &out})
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%s: want %s in:\n%s", args, want, &out)
+		}
+	}
+}

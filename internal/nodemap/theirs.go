@@ -1,0 +1,40 @@
+package nodemap
+
+// UserOfSSH as a node's user leaves the choice to the ssh configuration. In complete settings that user is empty.
+const UserOfSSH = "@ssh-config"
+
+// Theirs is what another tool's map says about a node, in our terms; see package othertools. The node's own fields
+// win over it.
+type Theirs struct {
+	// Place is where that map has the node's own fields.
+	Place   string
+	SSH     SSH
+	Elevate Elevation
+	Deploy  Deploy
+	// LocalOnly says that the node has no address: only its own host can deploy it.
+	LocalOnly bool
+	// Origins name each value in the other tool's words, by our name for it, as [Node.Origins] do.
+	Origins map[string]string
+	// Unhonoured are the settings that we can't honour.
+	Unhonoured []Unhonoured
+}
+
+// Unhonoured is a setting of another tool that refuses its node.
+type Unhonoured struct {
+	// Reason names the setting and the way out.
+	Reason string
+	// Unless names what makes it irrelevant: one of our settings, such as "elevate", or a flag; empty if nothing does.
+	Unless string
+	// OnlyDeploy says that it doesn't matter for the way to the host, so that the node can still be looked at.
+	OnlyDeploy bool
+}
+
+// Refusal is why a node can't be contacted or, if deploys is set, can't get its system; empty if it can.
+func (n Node) Refusal(deploys bool) string {
+	for _, u := range n.Unhonoured {
+		if deploys || !u.OnlyDeploy {
+			return u.Reason
+		}
+	}
+	return ""
+}
