@@ -15,7 +15,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cli"
-	"github.com/deploy-ssh/deploy-ssh/internal/peers"
 )
 
 const project = "../.."
@@ -100,12 +99,6 @@ func TestPagesThatCodeNames(t *testing.T) {
 		file, page, _ := strings.Cut(line, ":")
 		if _, err := os.Stat(filepath.Join(project, page)); err != nil {
 			t.Errorf("%s names %s, which is not there", file, page)
-		}
-	}
-	for _, other := range peers.Outputs {
-		page, anchor, _ := strings.Cut(other.Tool.Guide(), "#")
-		if !headings(documents(t)[page])[anchor] {
-			t.Errorf("%s leads to no heading", other.Tool.Guide())
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"testing"
 
@@ -49,22 +48,7 @@ func takeOver(t *testing.T, release string) {
 	if err := r.Deployer.WriteFile(t.Context(), "/usr/local/bin/released", programOf(t, release), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	on := func(h *rig.Host, dir string) func(int, string, ...string) string {
-		return func(code int, script string, patterns ...string) string {
-			t.Helper()
-			out, err := h.Run(t.Context(), rig.Cmd{Args: []string{"/bin/sh", "-ec", "exec 2>&1; " + script}, Dir: dir})
-			if err != nil || out.Code != code {
-				t.Fatalf("%s: exit code %d, want %d (%v)\n%s", script, out.Code, code, err, out.Stdout)
-			}
-			for _, pattern := range patterns {
-				if !regexp.MustCompile(pattern).MatchString(out.Stdout) {
-					t.Errorf("%s: %s is not in:\n%s", script, pattern, out.Stdout)
-				}
-			}
-			return out.Stdout
-		}
-	}
-	deployer, web := on(r.Deployer, rigworld.Flake), on(r.Host("web"), "/")
+	deployer, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
 	// The first release has no steps, secrets or stamps.
 	nodes, full := ".#full", release != "192c3f1"
 	if !full {

@@ -1,7 +1,6 @@
 package scenario_test
 
 import (
-	"regexp"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -29,33 +28,21 @@ const slipFlake = `{
 func TestSlipInAnAddress(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("one", 22), rigworld.Target("two", 22)}}, slipFlake)
-	run := func(code int, script string, patterns ...string) {
-		t.Helper()
-		out, err := r.Deployer.Run(t.Context(), rig.Cmd{Args: []string{"/bin/sh", "-ec", "exec 2>&1; " + script}, Dir: rigworld.Flake})
-		if err != nil || out.Code != code {
-			t.Fatalf("%s: exit code %d, want %d (%v)\n%s", script, out.Code, code, err, out.Stdout)
-		}
-		for _, pattern := range patterns {
-			if !regexp.MustCompile(pattern).MatchString(out.Stdout) {
-				t.Errorf("%s: %s is not in:\n%s", script, pattern, out.Stdout)
-			}
-		}
-	}
-	two := func(script string) { t.Helper(); (&identities{rig: r}).sh(t, r.Host("two"), script) }
+	run, two := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("two"), "/")
 
 	run(0, "printf 1 >release; deploy-ssh apply -p 2", "host name changes from two to web")
 	run(1, "deploy-ssh apply .#slip --on db", "wrong-host", "this is the host of node web", "--replace web")
 	run(1, "deploy-ssh plan .#slip --on db", "wrong-host")
 	run(1, "deploy-ssh rollback .#slip --on db", "wrong-host")
 	run(1, "printf 2 >release; deploy-ssh apply .#slip", `db +wrong-host`, `web +switched`)
-	two("! ls -d /nix/store/*-nixos-system-db-*")
+	two(0, "! ls -d /nix/store/*-nixos-system-db-*")
 
 	run(0, "printf 3 >release; deploy-ssh plan .#shared --on web-vpn")
 	run(0, "deploy-ssh plan .#renamed --on www", "host name changes from web to www")
 	run(0, "ssh-keyscan -t ed25519 two | sed -n 's/^two //p' >two.pub; deploy-ssh plan .#pinned --on db")
 
 	// Another tool leaves no stamps.
-	two("rm -r /nix/var/deploy-ssh-origins")
+	two(0, "rm -r /nix/var/deploy-ssh-origins")
 	run(1, "deploy-ssh apply .#slip --on db", "wrong-host", "host name of node web")
 	run(0, "deploy-ssh apply .#slip --on db --replace web", "switched")
 	run(0, "printf 4 >release; deploy-ssh plan .#slip --on db")

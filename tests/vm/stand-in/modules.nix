@@ -274,6 +274,9 @@ let
   types = rec {
     int = scalar "int" "signed integer" builtins.isInt;
     bool = scalar "bool" "boolean" isBool;
+    ints.unsigned = scalar "unsignedInt" "unsigned integer" (v: builtins.isInt v && v >= 0);
+    path = scalar "path" "absolute path" (v: builtins.substring 0 1 (toString v) == "/");
+    enum = values: scalar "enum" "one of ${toString values}" (v: elem v values);
     str = scalar "str" "string" isString;
     strMatching =
       pattern:
@@ -376,6 +379,7 @@ let
       types
       ;
     mkOption = option: option // { _type = "option"; };
+    mkBefore = value: value;
     mkForce = override 50;
     mkDefault = override 1000;
     evalModules =
