@@ -37,8 +37,8 @@ func TestAfterDeployRS(t *testing.T) {
 
 	run(0, "printf first >version; deploy-ssh plan; deploy-ssh status; deploy-ssh apply", "web +unchanged")
 	run(0, "printf second >version; deploy-ssh plan", `deploy-rs\s+can't\s+roll\s+back`)
-	run(0, "deploy-ssh apply", "generation 2 → 3")
-	run(0, "deploy-ssh rollback", "generation 3 → 2")
+	run(0, "deploy-ssh apply", "2 → 3")
+	run(0, "deploy-ssh rollback", "3 → 2")
 	web(0, "readlink -f /run/current-system "+profile, first+`\n.*-activatable\n`)
 	run(0, "printf first >version; deploy-ssh status")
 }
