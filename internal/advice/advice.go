@@ -139,7 +139,7 @@ var byCause = map[cause.Kind]row{
 		"Repair the build host or the way there, or build on this machine with --build-host ''.",
 		[]command{again}},
 	cause.NoBuilder: {"no builder for SUBJECT; add deploy.buildOnTarget = true;",
-		"There are three ways: the host builds its own system (--build-on-target), another SUBJECT machine does (--build-host NAME), or Nix gets a SUBJECT builder (builders in nix.conf; on a Mac, nix-darwin's nix.linux-builder.enable).",
+		"There are three ways: the host builds its own system (--build-on-target), another SUBJECT machine does (--build-host NAME), or Nix gets a builder for SUBJECT (builders in nix.conf; on a Mac, nix-darwin's nix.linux-builder.enable).",
 		[]command{again}},
 	cause.HostMemory: {"Nix was killed on the host, probably for lack of memory",
 		"Free memory or add swap on the host, then run again.",
