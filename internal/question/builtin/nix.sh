@@ -1,6 +1,7 @@
 # Nix and its settings for the host. Its command for them has a new name since 2.20.
 version=$(nix-store --version) || exit
-say version "${version##* }"
+# Lix prints more lines after it.
+say version "$(printf '%s\n' "$version" | sed -n '1s/.* //p')"
 settings() { nix --extra-experimental-features nix-command "$@"; }
 shown=$(settings config show 2>/dev/null) || shown=$(settings show-config) || exit
 set -f
