@@ -209,6 +209,9 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	} else if note != "" {
 		id.Notes = append(id.Notes, note)
 	}
+	if s.Key == "" {
+		id.Notes = append(id.Notes, c.misreadKeys(ctx, id.Effective)...)
+	}
 	if id.Effective.Get("serveraliveinterval") == "0" {
 		id.Notes = append(id.Notes, fmt.Sprintf("the keepalive is off (ServerAliveInterval 0, %s): a connection that is cut off looks open for ever", setterOf(s, "ServerAliveInterval")))
 	}

@@ -80,9 +80,29 @@ func noKey(text, words string) error {
 	case !strings.Contains(clean, "-----END"):
 		return errors.New("it is cut off before the line -----END … PRIVATE KEY-----")
 	case flaw != "":
-		return fmt.Errorf("it has %s; mend the file, or name it in `key`, which reads such a file", flaw)
+		return fmt.Errorf("it has %s; %w", flaw, errMend)
 	}
 	return errors.New(words)
+}
+
+var errMend = errors.New("mend the file, or name it in `key` or DEPLOY_SSH_KEY, which read such a file")
+
+// misreadKeys are notes about the key files that ssh finds by itself, and passes over for their form. Another key may do.
+func (c *Client) misreadKeys(ctx context.Context, e Effective) (notes []string) {
+	for _, file := range e["identityfile"] {
+		path := c.absolute(file)
+		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		raw, _ := os.ReadFile(path)
+		if _, flaw := input.Key(string(raw)); flaw == "" {
+			continue
+		}
+		if err := c.checkKeyOnce(ctx, path, c.agentSocket(e)); errors.Is(err, errMend) {
+			notes = append(notes, err.Error())
+		}
+	}
+	return notes
 }
 
 // readConfig reads the operator's client configuration. ssh would take a byte order mark for a part of the first keyword.

@@ -71,6 +71,10 @@ func TestKeyFromAVariable(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
+	id := prepared(t, Settings{Host: "web1", ClientConfig: write(t, "IdentityFile "+quoted(unended))})
+	if notes := strings.Join(id.Notes, "\n"); !strings.Contains(notes, unended+" has no private key that ssh can read: it has no newline at its end") {
+		t.Errorf("a key of ssh's own configuration: the notes are %q", notes)
+	}
 }
 
 func TestClientConfigurationWithAMark(t *testing.T) {
