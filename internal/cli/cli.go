@@ -22,6 +22,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/review"
+	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -45,7 +46,7 @@ type Process struct {
 	hidden  *hidden
 }
 
-func (p Process) getenv(name string) string { return child.Getenv(p.Env, name) }
+func (p Process) getenv(name string) string { return settings.Value(name, child.Getenv(p.Env, name)) }
 
 func (p Process) local() child.Local { return child.Local{Env: p.Env, Dir: p.Dir} }
 

@@ -35,3 +35,10 @@ func TestPlanAsPeopleSaveIt(t *testing.T) {
 		t.Errorf("past the limit: %v", err)
 	}
 }
+
+func TestVariableFromWindows(t *testing.T) {
+	path, err := (&mapFlags{}).readableConfig(Process{Env: []string{"DEPLOY_SSH_CONFIG=" + os.DevNull + "\r"}})
+	if err != nil || path != os.DevNull {
+		t.Errorf("got %q, %v", path, err)
+	}
+}

@@ -21,13 +21,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 // A directory keeps the newest reports, up to these limits.
 const (
 	MaxRuns  = 50
-	MaxBytes = 64 << 20
+	MaxBytes = input.ReportBytes
 )
 
 const (

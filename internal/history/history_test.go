@@ -232,6 +232,21 @@ func TestForeignFiles(t *testing.T) {
 }
 
 // An unknown verdict, as of a later version, never counts as good.
+func TestLargeReportIsRefusedByItsSize(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, Head{}, records()).Close()
+	if err := os.Truncate(file(t, dir), MaxBytes+1); err != nil {
+		t.Fatal(err)
+	}
+	heads, err := Heads(dir)
+	if err != nil || len(heads) != 1 {
+		t.Fatalf("%d reports, %v; want one", len(heads), err)
+	}
+	if _, err := Load(dir, heads...); err == nil || !strings.Contains(err.Error(), "it has 67108865 bytes, but the limit for a report is 64 MiB") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestForeignVerdict(t *testing.T) {
 	var run Run
 	run.add(report.Record{Result: &report.Result{Node: "a", Verdict: "sublimated", Class: verdict.Failed}})

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -114,8 +115,8 @@ func read(path string, records bool) (Run, error) {
 	if !own(info) {
 		return run, fmt.Errorf("reading the report %s: %w", run.Name, errNotReport)
 	}
-	if records && info.Size() > MaxBytes {
-		return run, fmt.Errorf("reading the report %s: it has %d bytes, but a report has at most %d", path, info.Size(), MaxBytes)
+	if err := input.Report.Check(info.Size()); err != nil && records {
+		return run, fmt.Errorf("reading the report %s: %w", path, err)
 	}
 	run.Running = running(file)
 	if err := run.parse(io.LimitReader(file, MaxBytes), records); err != nil {

@@ -13,6 +13,9 @@ type Limit struct {
 	Bytes int64
 }
 
+// ReportBytes is the size of [Report], for constants that follow from it.
+const ReportBytes = 64 << 20
+
 // The limits on what people give the program.
 var (
 	// Password is what PAM reads: PAM_MAX_RESP_SIZE, without the NUL.
@@ -22,7 +25,7 @@ var (
 	SecretFile = Limit{"an encrypted secret", 2 << 20}
 	// Names is more than Nix accepts as arguments.
 	Names  = Limit{"a list of nodes", 1 << 20}
-	Report = Limit{"a report", 64 << 20}
+	Report = Limit{"a report", ReportBytes}
 	Plan   = Limit{"a plan", 256 << 20}
 )
 
