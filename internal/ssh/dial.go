@@ -41,7 +41,7 @@ func (c *Connection) logIn(ctx context.Context, doing string) *remote.Error {
 	failed := c.start(ctx, doing, nil, func(b *banner) error {
 		lines := b.take(heldAfter)
 		// Each login has its own link. So nobody gets one that ssh would soon give up.
-		if patience != nil && strings.Contains(strings.Join(lines, " "), "https://") && c.identity.sawKey() {
+		if patience != nil && strings.Contains(strings.Join(lines, " "), "://") && c.identity.sawKey() {
 			return errHeld
 		}
 		c.identity.show(lines)

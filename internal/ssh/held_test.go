@@ -51,14 +51,14 @@ func TestLoginThatWaitsForAPerson(t *testing.T) {
 	var logins, followed, shown atomic.Int32
 	id := guarded(t, c, Settings{Waiting: func(text string) {
 		n := logins.Load()
-		if want := fmt.Sprintf("the login waits; a host or program on the way says:\n  \"# visit https://login.example/a/%d\"", n); text != want {
+		if want := fmt.Sprintf("the login waits; a host or program on the way says:\n  \"# visit http://login.example/a/%d\"", n); text != want {
 			t.Errorf("shown:\n%s\nwant:\n%s", text, want)
 		}
 		shown.Add(1)
 		time.AfterFunc(c.Keepalive, func() { followed.Store(n) })
 	}}, func(say func(string)) error {
 		n := logins.Add(1)
-		say(fmt.Sprintf("# visit https://login.example/a/%d\n", n))
+		say(fmt.Sprintf("# visit http://login.example/a/%d\n", n))
 		for followed.Load() < n && t.Context().Err() == nil {
 			time.Sleep(50 * time.Millisecond)
 		}
