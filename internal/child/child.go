@@ -63,8 +63,6 @@ type Command struct {
 	// Sealed keeps from the child the descriptors that this process has inherited. Others get them, because an argument
 	// can be <(…).
 	Sealed bool
-	// AgeKeys is [Local.AgeKeys] for this child alone.
-	AgeKeys bool
 	// EndsWithStreams says that the child ends in order when its streams close. It gets no signal if this process dies.
 	EndsWithStreams bool
 	// Started is called with the child's process id, which is valid until Run returns; nil means
@@ -133,18 +131,6 @@ type Local struct {
 	Env []string
 	// Dir is the working directory of children that name none.
 	Dir string
-	// AgeKeys lets children inherit the private keys in [AgeKeyVariable]. It is for the user's own commands, which may
-	// call sops.
-	AgeKeys bool
-}
-
-// AgeKeyVariable is the variable in which sops looks for private keys of age.
-const AgeKeyVariable = "SOPS_AGE_KEY"
-
-// WithoutAgeKeys returns an environment without [AgeKeyVariable]. A derivation can ask Nix for any variable, and ssh can
-// send any to a host.
-func WithoutAgeKeys(env []string) []string {
-	return slices.DeleteFunc(slices.Clone(env), func(entry string) bool { return strings.HasPrefix(entry, AgeKeyVariable+"=") })
 }
 
 // never are the variables that keep ssh and git from asking anybody anything.
@@ -176,9 +162,6 @@ func (l Local) Start(ctx context.Context, c Command) (*Process, error) {
 	}
 	// #nosec G204 -- starting programs is this package's job; no shell is added
 	cmd := exec.CommandContext(ctx, program, c.Args...)
-	if !l.AgeKeys && !c.AgeKeys {
-		l.Env = WithoutAgeKeys(l.Env)
-	}
 	cmd.Env = slices.Concat(l.Env, never, c.Env)
 	cmd.Dir = c.Dir
 	if cmd.Dir == "" {

@@ -47,19 +47,6 @@ func TestRun(t *testing.T) {
 	}
 }
 
-func TestOnlyTheUsersCommandsGetAgeKeys(t *testing.T) {
-	for _, tt := range []struct {
-		runner, command bool
-		want            string
-	}{{false, false, " file"}, {true, false, "key file"}, {false, true, "key file"}} {
-		l := Local{Env: append([]string{"SOPS_AGE_KEY=key", "SOPS_AGE_KEY_FILE=file"}, local.Env...), AgeKeys: tt.runner}
-		got, err := l.Run(t.Context(), Command{Name: "sh", Args: []string{"-c", `printf %s "$SOPS_AGE_KEY $SOPS_AGE_KEY_FILE"`}, AgeKeys: tt.command})
-		if err != nil || string(got.Stdout) != tt.want {
-			t.Errorf("%+v: %q, %v", tt, got.Stdout, err)
-		}
-	}
-}
-
 func TestNotFound(t *testing.T) {
 	for _, env := range [][]string{{"PATH=/nowhere"}, {"PATH="}, nil, {"PATH=."}} {
 		_, err := Local{Env: env, Dir: "/bin"}.Run(t.Context(), Command{Name: "sh"})

@@ -71,7 +71,7 @@ func runEditor(ctx context.Context, p Process, editor, path string) error {
 	// begin with variables of its own.
 	// #nosec G204 -- the user's own editor is shell text; the path is an argument
 	cmd := exec.CommandContext(ctx, "sh", append([]string{"-c", `exec env ` + editor + ` "$@"`, editor}, append(discreet(p, editor), path)...)...)
-	cmd.Env, cmd.Dir = child.WithoutAgeKeys(p.Env), p.Dir
+	cmd.Env, cmd.Dir = p.Env, p.Dir
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.Stdin, p.direct().Stdout, p.direct().Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = child.Grace

@@ -93,7 +93,6 @@ func TestEditSecret(t *testing.T) {
 		{"an emptied text", "cp /dev/null", first, first, "the text is empty, so db.age was not written"},
 		{"two at once", `sh -c 'cp "$DIR/other.age" "$DIR/db.age"; echo new >"$1"' x`, first, "other", "somebody else has changed it meanwhile; your text is encrypted in"},
 		{"private", `sh -c 'ls -ld "$1" "$(dirname "$1")" "$(dirname "$(dirname "$1")")" | cut -c -10 >"$1".modes; mv "$1".modes "$1"' x`, first, "drwx------\ndrwx------\n-rw-------\n", "wrote"},
-		{"no keys", `sh -c 'echo "keys: $SOPS_AGE_KEY" >"$1"' x`, first, "keys: \n", "wrote"},
 		{"no core dumps", `A=b sh -c 'ulimit -c >"$1"' x`, first, "0\n", "wrote"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -108,7 +107,6 @@ func TestEditSecret(t *testing.T) {
 				}
 			}
 			p := d.process(tt.editor)
-			p.Env = append(p.Env, "SOPS_AGE_KEY=key")
 			if err := editSecret(t.Context(), p, "db.age", d.audience(), false); err != nil {
 				d.stderr.WriteString(err.Error())
 			}

@@ -137,7 +137,7 @@ func (e Engine) pushPath(ctx context.Context, path string, report func(string)) 
 	progress := &pushProgress{to: v.To.String(), report: report}
 	c := child.Command{Subject: "pushing to " + v.To.String(), Stderr: progress}
 	if len(v.Push) > 0 {
-		c.Name, c.Args, c.AgeKeys = v.Push[0], append(slices.Clone(v.Push[1:]), path), true
+		c.Name, c.Args = v.Push[0], append(slices.Clone(v.Push[1:]), path)
 	} else {
 		// The address may contain a password, and every user of the machine can read arguments. So
 		// the environment makes the cache the default store, and "auto" is this machine's.

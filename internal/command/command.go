@@ -97,7 +97,6 @@ func OnDeployer(ctx context.Context, l child.Local, p nodemap.Place, vars shell.
 		return l, err
 	}
 	l.Env = slices.Clone(l.Env)
-	l.AgeKeys = true // the command may call sops
 	for name, value := range vars {
 		l.Env = append(l.Env, fmt.Sprintf("%s=%v", name, value))
 	}

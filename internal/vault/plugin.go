@@ -10,7 +10,6 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/plugin"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/tempdir"
 )
 
@@ -50,12 +49,6 @@ func (r pluginRecipient) WrapWithLabels(fileKey []byte) ([]*age.Stanza, []string
 	defer func() { _, _ = os.Setenv("TMPDIR", before), os.RemoveAll(dir) }()
 	if err := os.Setenv("TMPDIR", dir); err != nil {
 		return nil, nil, err
-	}
-	if keys, set := os.LookupEnv(child.AgeKeyVariable); set { // to encrypt, it needs no private key
-		defer func() { _ = os.Setenv(child.AgeKeyVariable, keys) }()
-		if err := os.Unsetenv(child.AgeKeyVariable); err != nil {
-			return nil, nil, err
-		}
 	}
 	return r.ask(fileKey)
 }

@@ -19,10 +19,9 @@ func TestPluginRunsApartAndLosesNoText(t *testing.T) {
 	dir, key := t.TempDir(), newKey(t)
 	t.Setenv("TMPDIR", dir)
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	t.Setenv("SOPS_AGE_KEY", key.String())
 	recipients, err := ParseRecipients([]string{plugin.EncodeRecipient("fails", []byte("public")), key.Recipient().String()})
 	if err := errors.Join(err,
-		os.WriteFile(dir+"/age-plugin-fails", []byte("#!/bin/sh\n{ ls -ld . | cut -c -10; ls; printenv SOPS_AGE_KEY; } >\"$0.saw\"\n"), 0o700),
+		os.WriteFile(dir+"/age-plugin-fails", []byte("#!/bin/sh\n{ ls -ld . | cut -c -10; ls; } >\"$0.saw\"\n"), 0o700),
 		os.WriteFile(dir+"/keys", []byte(key.String()), 0o600),
 	); err != nil {
 		t.Fatal(err)

@@ -143,7 +143,7 @@ func (r reader) run(ctx context.Context, words []string) ([]byte, error) {
 		return nil, fmt.Errorf("there is no program %s in PATH", words[0])
 	}
 	result, err := r.local.Run(ctx, child.Command{
-		Name: words[0], Args: words[1:], Subject: "it", AgeKeys: true,
+		Name: words[0], Args: words[1:], Subject: "it",
 		// GnuPG's agent asks on the terminal that this names.
 		Env: []string{"GPG_TTY="},
 	})

@@ -20,7 +20,7 @@ var sopsVariables = []struct {
 	// get returns the text with the keys. Its error never quotes the value, which may be a key.
 	get func(ctx context.Context, r reader, value string, atHand bool) ([]byte, error)
 }{
-	{child.AgeKeyVariable, keysInValue},
+	{"SOPS_AGE_KEY", keysInValue},
 	{"SOPS_AGE_KEY_FILE", keysInFile},
 	{"SOPS_AGE_SSH_PRIVATE_KEY_FILE", keysInFile},
 	{"SOPS_AGE_KEY_CMD", keysOfCommand},
