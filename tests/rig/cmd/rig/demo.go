@@ -41,20 +41,11 @@ func playDemo(ctx context.Context, c *cobra.Command) error {
 	if err := takeDown(ctx, demoRig, c); err != nil {
 		return err
 	}
-	fmt.Fprintln(log, "demo: building deploy-ssh")
-	program, err := rigworld.BuildProgram(ctx, false)
+	r, err := upForDeploys(ctx, rig.Config{Name: demoRig, Log: log}, demoHosts, string(flake))
 	if err != nil {
 		return err
 	}
-	var targets []rig.Target
-	for _, name := range demoHosts {
-		targets = append(targets, rigworld.Target(name, 22))
-	}
-	r, err := rig.Up(ctx, rig.Config{Name: demoRig, Log: log, Targets: targets})
-	if err != nil {
-		return err
-	}
-	if err := deployDemo(ctx, c, r, program, string(flake)); err != nil {
+	if err := deployDemo(ctx, c, r); err != nil {
 		return errors.Join(err, r.Down(context.WithoutCancel(ctx)))
 	}
 	if err := r.Detach(ctx); err != nil {
@@ -96,24 +87,13 @@ func takeDown(ctx context.Context, name string, c *cobra.Command) error {
 	return r.Down(ctx)
 }
 
-func deployDemo(ctx context.Context, c *cobra.Command, r *rig.Rig, program []byte, flake string) error {
+func deployDemo(ctx context.Context, c *cobra.Command, r *rig.Rig) error {
 	out, log := c.OutOrStdout(), c.ErrOrStderr()
-	if err := rigworld.Prepare(ctx, r, program, flake); err != nil {
-		return err
-	}
 	pool, err := os.ReadFile(filepath.Join(demoExample, "pool"))
 	if err != nil {
 		return err
 	}
 	if err := r.Deployer.WriteFile(ctx, rigworld.Flake+"/pool", pool, 0o755); err != nil {
-		return err
-	}
-	fmt.Fprintln(log, "demo: giving the hosts a first system")
-	first, err := rigworld.BuildToplevel(ctx, r, "path:"+rigworld.Flake+"/toplevels#nodes.one")
-	if err != nil {
-		return err
-	}
-	if err := rigworld.Install(ctx, r, first, r.Targets...); err != nil {
 		return err
 	}
 	for _, command := range []string{

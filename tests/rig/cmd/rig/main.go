@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
 func main() {
@@ -78,11 +79,12 @@ func up() *cobra.Command {
 		Short: "Make a rig that runs until it is taken down",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			var names []string
 			for i := range targets {
-				config.Targets = append(config.Targets, rig.Target{Name: fmt.Sprintf("target%d", i+1)})
+				names = append(names, fmt.Sprintf("target%d", i+1))
 			}
 			config.Log = c.ErrOrStderr()
-			r, err := rig.Up(c.Context(), config)
+			r, err := upForDeploys(c.Context(), config, names, flakeOf(names))
 			if err != nil {
 				return err
 			}
@@ -108,6 +110,7 @@ func describe(w io.Writer, r *rig.Rig) {
 	for _, h := range r.Hosts() {
 		fmt.Fprintf(w, "  %-12s %-12s %-10s ssh port %d\n", h.Name, h.Addr, h.Addr6, h.SSHPort)
 	}
+	fmt.Fprintf(w, "deploy:        %s shell deployer --rig %s deploy-ssh apply %s\n", me, r.Name, rigworld.Flake)
 	fmt.Fprintf(w, "look inside:   %s shell deployer --rig %s\ntake it down:  %s down %s\n", me, r.Name, me, r.Name)
 }
 
