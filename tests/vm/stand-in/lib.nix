@@ -16,6 +16,8 @@ import ./modules.nix
   nameValuePair = name: value: { inherit name value; };
   genAttrs = names: f: listToAttrs (map (name: nameValuePair name (f name)) names);
   mapAttrs' = f: set: listToAttrs (map (name: f name set.${name}) (attrNames set));
+  mapAttrsToList = f: set: map (name: f name set.${name}) (attrNames set);
+  hasSuffix = suffix: text: removeSuffix suffix text != text;
   removeSuffix =
     suffix: text:
     let
