@@ -22,6 +22,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+          fetch-depth: 0 # tests/releases builds each release
       - run: .ci/run
 
   # A Mac as the deployer. Tests that need Linux say so and skip.

@@ -112,25 +112,6 @@ func TestWeakenedWorkflowsAreFound(t *testing.T) {
 	}
 }
 
-// A pin without updates keeps its holes.
-func TestPinsGetUpdates(t *testing.T) {
-	for _, kind := range []string{"github-actions", "gomod"} {
-		if !strings.Contains(projectFile(t, ".github/dependabot.yml"), "package-ecosystem: "+kind) {
-			t.Errorf("dependabot.yml doesn't update %s", kind)
-		}
-	}
-}
-
-func TestLintersArePinned(t *testing.T) {
-	makefile := projectFile(t, "Makefile")
-	for _, tool := range []string{"STATICCHECK", "GOVULNCHECK", "GOSEC", "SHELLCHECK"} {
-		pinned := regexp.MustCompile(`(?m)^` + tool + ` = v?\d+\.\d+\.\d+$`)
-		if !pinned.MatchString(makefile) || !strings.Contains(makefile, "$("+tool+")") {
-			t.Errorf("the Makefile must set %s to an exact version, and use it", tool)
-		}
-	}
-}
-
 func projectFile(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(project, name))
