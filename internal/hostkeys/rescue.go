@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/tempdir"
 )
 
@@ -45,24 +46,27 @@ func move(from, to string, keep bool) error {
 		return err
 	}
 	had, _ := os.ReadFile(to)
-	there, missing := strings.Split(string(had), "\n"), ""
-	for line := range strings.SplitSeq(string(text), "\n") {
-		if line != "" && !slices.Contains(there, line) {
-			missing += line + "\n"
-		}
+	there := strings.Split(input.Lines(string(had)), "\n")
+	missing := slices.DeleteFunc(strings.Split(input.Lines(string(text)), "\n"), func(line string) bool { return line == "" || slices.Contains(there, line) })
+	if len(missing) > 0 {
+		err = appendLines(to, missing)
 	}
-	if missing != "" && there[len(there)-1] != "" {
-		missing = "\n" + missing
-	}
-	target, err := os.OpenFile(to, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = target.WriteString(missing)
-	if err = errors.Join(err, target.Sync(), target.Close()); err != nil || keep {
+	if err != nil || keep {
 		return err
 	}
 	return os.Remove(from)
+}
+
+// appendLines returns when the lines are on the disk.
+func appendLines(path string, lines []string) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	if err = EndLine(path); err == nil {
+		_, err = file.WriteString(strings.Join(lines, "\n") + "\n")
+	}
+	return errors.Join(err, file.Sync(), file.Close())
 }
 
 // checked leaves out a home that is not there, such as /nonexistent, which root could make.

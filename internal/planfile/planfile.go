@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
@@ -32,10 +33,6 @@ const MaxAge = 7 * 24 * time.Hour
 
 // skew is how far another machine's clock may be ahead.
 const skew = 10 * time.Minute
-
-// MaxSize is how many bytes a plan file may have. A plan for a thousand nodes in which every
-// package changes has about ten million.
-const MaxSize = 256 << 20
 
 const indent = "  "
 
@@ -103,8 +100,8 @@ func Encode(p Plan) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(text) >= MaxSize {
-		return nil, fmt.Errorf("it would have %d bytes, but a plan has at most %d; plan fewer nodes with --on", len(text)+1, MaxSize)
+	if err := input.Plan.Check(int64(len(text) + 1)); err != nil {
+		return nil, fmt.Errorf("%w; plan fewer nodes with --on", err)
 	}
 	return append(text, '\n'), nil
 }
