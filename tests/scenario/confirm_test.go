@@ -134,7 +134,7 @@ func settingsInTheMap(t *testing.T, w scenario.World) {
 			`buildOnTarget +false +.#layered nodes.own.deploy`, `settle +3s +built-in`, `maxFailures +0 +.#layered rollout`}, "rollout.batch"},
 		{"deploy-ssh plan .#layered --on web1 --json", 0, []string{`"built":false`}, `"verdict"`},
 		{"deploy-ssh .#layered --on web1 --settle 0 --json", 0, []string{"built on the host", "goes back in 7m0s"}, "goes back in 2m0s"},
-		{"deploy-ssh plan .#layered --on own --out /root/plan && deploy-ssh apply --plan /root/plan --settle 0 --json", 0, []string{`"switched"`}, "goes back"},
+		{"deploy-ssh plan .#layered --on own --replace web1 --out /root/plan && deploy-ssh apply --plan /root/plan --settle 0 --json", 0, []string{`"switched"`}, "goes back"},
 		{"DEPLOY_SSH_USER=nobody deploy-ssh rollback .#layered --json", 1, []string{`"not-started".*max-failures 0`}, `"switched"`},
 	} {
 		out, err := w.Deployer.Run(t.Context(), "cd "+w.Flake+" && "+tt.call)

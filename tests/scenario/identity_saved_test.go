@@ -270,6 +270,9 @@ func changedKeys(t *testing.T, w *identities) {
 				t.Errorf("sshd saw %d login requests, want none", n)
 			}
 			for _, file := range tt.saved {
+				if file == tempKeys {
+					file = stateKeys // its keys have moved
+				}
 				if !strings.Contains(o.results["web1"].Reason, "("+file+" line ") {
 					t.Errorf("%s is not named", file)
 				}
