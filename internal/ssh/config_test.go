@@ -114,16 +114,6 @@ func TestEffectiveConfiguration(t *testing.T) {
 	}
 }
 
-// What rides on the master can't dial, whatever is configured elsewhere.
-func TestRiderDoesNotDial(t *testing.T) {
-	t.Parallel()
-	id := prepared(t, Settings{Host: "web1", User: "root"})
-	got := effective(t, id.file("rider"), riderHost)
-	if got["proxycommand"] != "false" || got["controlpath"] != id.files.controlPath || got["controlmaster"] != "false" {
-		t.Errorf("rider: proxycommand %q, controlpath %q, controlmaster %q", got["proxycommand"], got["controlpath"], got["controlmaster"])
-	}
-}
-
 func TestRunDir(t *testing.T) {
 	t.Parallel()
 	// A long or odd TMPDIR is passed over; ssh could not use it.

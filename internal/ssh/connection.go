@@ -21,7 +21,6 @@ type Connection struct {
 	client *Client
 	// destination is what ssh is told to connect to.
 	destination string
-	rider       string
 	controlPath string
 	identity    *Identity
 	// options are arguments of the master beside those that every master has.
@@ -54,9 +53,7 @@ type master struct {
 	served atomic.Bool
 }
 
-// riderHost is the destination of everything that uses the master. It is made up, so that
-// what Nix makes of brackets, zones, odd users and a host called localhost in its store
-// URL doesn't matter.
+// riderHost is a made-up destination, for questions to ssh that concern no node.
 const riderHost = "deploy-ssh-node"
 
 // Connect opens the node's master connection.
@@ -70,7 +67,7 @@ func (id *Identity) Connect(ctx context.Context) (*Connection, error) {
 	}
 	c := &Connection{
 		client: id.client, identity: id, destination: id.Settings.Host,
-		rider: id.file("rider"), controlPath: id.files.controlPath,
+		controlPath: id.files.controlPath,
 	}
 	if err := c.open(ctx, false); err != nil {
 		return nil, err
@@ -154,8 +151,7 @@ func (id *Identity) apart(options ...string) (*Connection, error) {
 	}
 	c := &Connection{client: id.client, identity: id, destination: id.Settings.Host, dir: dir, controlPath: filepath.Join(dir, "ctl")}
 	c.options = append([]string{"-o", "ControlPath=" + c.controlPath}, options...)
-	c.rider, err = (&RunDir{Path: dir}).Write("rider", riderConfig(c.controlPath))
-	return c, err
+	return c, nil
 }
 
 // Alive reports whether the master's process still runs. A connection can be
@@ -175,23 +171,6 @@ func (c *Connection) Dir() string { return filepath.Dir(c.controlPath) }
 // User is the login user, at the address that answered last.
 func (c *Connection) User() string {
 	return cmp.Or(c.answered.Load(), c.identity).Effective.Get("user")
-}
-
-// NixStore returns the store URL of the node for Nix on the deployer, and the environment
-// that makes Nix use this connection. program is the path of nix-daemon on the
-// host; empty leaves it to the PATH.
-func (c *Connection) NixStore(program string) (store string, env []string) {
-	return storeURL(program), []string{"NIX_SSHOPTS=-F " + c.rider}
-}
-
-// storeURL names the host's store. A host has named program, so it counts only as an absolute path: anything else
-// could be an option of ssh.
-func storeURL(program string) string {
-	store := "ssh-ng://" + riderHost
-	if !strings.HasPrefix(program, "/") {
-		return store
-	}
-	return store + "?remote-program=" + parameter(program)
 }
 
 // SocketStore names the store of a daemon behind a socket on the deployer. For localhost Nix starts no ssh, but a

@@ -302,9 +302,6 @@ func (id *Identity) write(ctx context.Context) error {
 	if id.substitutes, err = c.substitutes(ctx); err != nil {
 		return err
 	}
-	if _, err = sub.Write("rider", riderConfig(f.controlPath)); err != nil {
-		return err
-	}
 	return id.writeConfig(ctx)
 }
 

@@ -5,24 +5,16 @@ import (
 	"testing"
 )
 
+// A socket's path is one value in the store's URL, whatever it contains.
 func TestStoreURL(t *testing.T) {
 	t.Parallel()
-	if got := storeURL("-oProxyCommand=touch /tmp/x;#"); got != storeURL("") {
-		t.Errorf("an option of ssh became the program: %s", got)
-	}
-	for _, program := range []string{
-		"",
-		"/run/current-system/sw/bin/nix-daemon",
-		"/opt/my nix/nix-daemon",
-		"/bin/nix-daemon&trusted=1&max-connections=9#x?y=+%20",
-	} {
-		store, err := url.Parse(storeURL(program))
+	for _, socket := range []string{"/tmp/deploy-ssh.1/nix", "/my tmp/nix", "/nix&trusted=1&max-connections=9#x?y=+%20"} {
+		store, err := url.Parse(SocketStore(socket))
 		if err != nil {
 			t.Fatal(err)
 		}
-		query := store.Query()
-		if got := query.Get("remote-program"); got != program || len(query) > 1 || store.Fragment != "" {
-			t.Errorf("storeURL(%q) is %s", program, store)
+		if query := store.Query(); query.Get("remote-store") != "unix://"+socket || len(query) > 1 || store.Fragment != "" {
+			t.Errorf("SocketStore(%q) is %s", socket, store)
 		}
 	}
 }
