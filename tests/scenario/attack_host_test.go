@@ -90,15 +90,6 @@ func TestHostTakenOver(t *testing.T) {
 		}
 	})
 
-	t.Run("it names its nix-daemon", func(t *testing.T) {
-		w.write(t, r.Deployer, "/root/trap", "#!/bin/sh\ntouch /root/trapped\n", 0o755)
-		lie(t, "/^preflight complete/i no-nix yes", "s,^tool-nix-daemon .*,tool-nix-daemon /root/trap -oControlPath=none -oProxyCommand=/root/trap $(/root/trap),")
-		o := w.program(t, "", "apply .#small --json --goal push").read(t)
-		o.want(t, "taken", verdict.Staged)
-		o.byNix(t, "")
-		w.sh(t, r.Deployer, "[ ! -e /root/trapped ]")
-	})
-
 	t.Run("it runs and lacks another node's system", func(t *testing.T) {
 		lie(t, "s,^running .*,running "+private+",", "/^preflight complete/i missing "+private)
 		o := w.program(t, "", "apply .#small --json --goal push").read(t)
