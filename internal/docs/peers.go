@@ -1,13 +1,14 @@
 package docs
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/peers"
 )
 
 // parts makes the generated parts of files that people write, by name.
-var parts = map[string]func() string{"other tools": otherTools}
+var parts = map[string]func() string{"other tools": otherTools, "kept on hosts": keptOnHosts}
 
 // theirs is a name as the users of the other tool write it.
 func theirs(r peers.Row) string {
@@ -15,6 +16,11 @@ func theirs(r peers.Row) string {
 		return "--" + r.Theirs
 	}
 	return r.Full()
+}
+
+// read reports whether a row is a field that only tools have whose maps deploy-ssh reads.
+func read(r peers.Row) bool {
+	return r.Kind == peers.Field && !slices.ContainsFunc(r.Tools, func(t peers.Tool) bool { return t != peers.Colmena && t != peers.DeployRS })
 }
 
 // otherTools makes the tables of package peers.
@@ -28,7 +34,7 @@ func otherTools() string {
 	} {
 		var rows [][]string
 		for _, r := range peers.Table() {
-			if r.Kind == group.kind {
+			if r.Kind == group.kind && !read(r) {
 				rows = append(rows, []string{code(theirs(r)), r.Names(), code(r.Ours), plain(r.Note)})
 			}
 		}
