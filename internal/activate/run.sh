@@ -69,7 +69,8 @@ set_profile() {
     else
         set -- --set "$toplevel"
     fi
-    words=$(timeout 300 nix-env -p $profile "$@" 2>&1 9>&-) && return 0
+    # Without NIX_REMOTE, Lix takes even root to its daemon, which may be broken.
+    words=$(NIX_REMOTE=${NIX_REMOTE:-local} timeout 300 nix-env -p $profile "$@" 2>&1 9>&-) && return 0
     printf 'Error: setting the system profile: %s\n' "$words"
     say profile-error "${words:-nix-env failed without a message}" >"$dir/$name.why"
     return 1

@@ -7,4 +7,6 @@ private_cache() {
     trap 'exit 1' HUP PIPE
     XDG_CACHE_HOME=$scratch
     export XDG_CACHE_HOME
+    # Lix takes even root to its daemon, which has a cache of its own, and which this copy may be meant to repair.
+    [ ! -w /nix/var/nix/db ] || export NIX_REMOTE="${NIX_REMOTE:-local}"
 }

@@ -203,7 +203,9 @@ observe() {
     if [ "$1" = "$current" ]; then
         say valid yes
     elif [ -e "$1" ]; then
-        timeout 60 nix-store --check-validity "$1" 2>/dev/null && say valid yes &
+        # Lix takes even root to its daemon, which a rollback may be meant to repair.
+        [ -w /nix/var/nix/db ] && store_kind=local || store_kind=auto
+        NIX_REMOTE=${NIX_REMOTE:-$store_kind} timeout 60 nix-store --check-validity "$1" 2>/dev/null && say valid yes &
     fi
     failures &
     switches &
