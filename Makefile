@@ -9,7 +9,7 @@ RELEASE = $(GO) run ./internal/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick unit vet test demo faults soak boots bench bench-delta bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs errors fmt lint fuzz
+.PHONY: build quick unit vet test test-slow demo faults soak boots bench bench-delta bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs errors fmt lint fuzz
 
 build: ## compiles the program into bin/
 	$(PLAIN) build -trimpath -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
@@ -26,12 +26,22 @@ vet:
 	@out=$$(gofmt -l .); [ -z "$$out" ] || { echo "not gofmt-ed: $$out"; exit 1; }
 	$(PLAIN) vet -trimpath ./...
 
+# test skips these tests and test-slow runs only them, so a new test is in the first until it stands here.
+SLOW = TestTakingOver
+empty :=
+IS_SLOW = '^($(subst $(empty) ,|,$(strip $(SLOW))))$$'
+
 # The tests with real hosts take longest and often wait, so they begin first, and the others run beside them. Of a package's
 # parallel tests, Go starts those in the last files first: a long one belongs there. Go prints in the order of the packages.
 # Without Go's test cache, which doesn't see the sources of what tests build with `go build`.
-test: ## everything: format, vet, unit tests, real hosts
+SUITE = RIG=required $(GO) test -race -vet=off -count=1 -p 3 -parallel 6 -timeout 60m $(TESTFLAGS)
+
+test: ## format, vet, unit tests and the main scenarios on real hosts, within ten minutes on two cores
 	$(MAKE) --jobs=2 --output-sync deps vet
-	RIG=required $(GO) test -race -vet=off -count=1 -p 3 -parallel 6 -timeout 60m ./tests/... ./...
+	$(SUITE) -skip $(IS_SLOW) ./tests/... ./...
+
+test-slow: deps ## all other tests
+	$(SUITE) -run $(IS_SLOW) ./tests/... ./...
 
 demo: deps ## makes three real hosts, updates them one after the other and leaves them running
 	$(RIG) demo
@@ -103,7 +113,7 @@ SHELLCHECK = 0.9.0
 LINTER = GOFLAGS="$$($(GO) env GOFLAGS) -trimpath" $(PLAIN) run
 .PHONY: shellcheck staticcheck gosec govulncheck
 
-lint: ## runs four linters, each a target of its own; they need the network, and so are not in the test run
+lint: ## runs four linters, each a target of its own; they need the network
 	@$(MAKE) --keep-going --no-print-directory shellcheck staticcheck gosec govulncheck
 
 shellcheck:

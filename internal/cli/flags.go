@@ -113,7 +113,7 @@ func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
 	flags.BoolVar(&f.showTrace, "show-trace", false, "show Nix's trace of evaluation errors (as nix)")
 	flags.StringArrayVar(&f.nixOptionItems, "option", nil, "set the Nix option `NAME VALUE` (as nix), or NAME=VALUE; may be repeated")
 	flags.StringVarP(&f.sshConfig, "ssh-config", "F", "", "use the ssh client configuration in `FILE` for every connection, instead of "+settings.KeyConfig)
-	limitVar(flags, &f.evalTimeout, "eval-timeout", flake.EvaluationLimit, positive, "how long the evaluation may take")
+	limitVar(flags, &f.evalTimeout, "eval-timeout", flake.EvaluationLimit, positive, "how long the map, and each system, may take to evaluate")
 	f.connections.add(flags)
 	f.nix.add(flags)
 	f.target.add(flags)
