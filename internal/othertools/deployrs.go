@@ -12,6 +12,7 @@ import (
 // deployRS is a node of deploy-rs. The defaults and the rules are those of its src/lib.rs and src/deploy.rs.
 type deployRS struct {
 	Hostname      string
+	LacksSystem   bool
 	OtherProfiles []string
 	// Layers are the system profile, the node and the whole map. The first value wins.
 	Layers []layer
@@ -68,6 +69,10 @@ func (n *deployRS) translate(t *translation) {
 		set(t, &t.Deploy.SwitchTimeout, "switchTimeout", seconds(limit), origin)
 	}
 
+	if n.LacksSystem {
+		t.note("no profile for the NixOS system, and deploy-ssh deploys no other")
+		return
+	}
 	if auto, _ := value(n, "autoRollback", func(l layer) *bool { return l.AutoRollback }, true); auto {
 		t.notes = append(t.notes, note{text: "unlike with autoRollback, a host whose units fail stays on the new system and keeps its old boot entry; deploy-ssh rollback takes it back"})
 	}

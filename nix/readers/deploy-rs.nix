@@ -43,7 +43,8 @@ let
     place: path:
     let
       parts = (path.override (old: { passthru.parts = old.paths; })).parts;
-      refuse = why: { "$refused" = "${place}.path ${why}; to deploy a NixOS system to it, name that: deploy-ssh.toplevel = self.nixosConfigurations.NAME"; };
+      # Not the configuration itself: deploy-rs turns all of `deploy` into JSON.
+      refuse = why: { "$refused" = "${place}.path ${why}; to deploy a NixOS system to it, name that: deploy-ssh.toplevel = self.nixosConfigurations.NAME.config.system.build.toplevel"; };
     in
     if !(path ? override) || match "activatable-.*" (path.name or "") == null then
       refuse "is not made by deploy-rs's activate functions"
@@ -78,6 +79,7 @@ in
           systemIn "${place}.profiles.${system}" profiles.${system}.path;
       fields = if lacksSystem then { manual = true; } else { };
       settings = {
+        inherit lacksSystem;
         hostname = node.hostname or null;
         otherProfiles = filter (profile: systems == [ ] || profile != system) (attrNames profiles);
         # The innermost comes first.
