@@ -152,13 +152,13 @@ and --untrusted runs none.`,
   deploy-ssh apply --goal boot      only make the boot entries`,
 		Args: withoutVerb,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if bare(cmd, args) {
-				return overview(cmd.Context(), p, nodemap.DefaultFlake)
+			if lists(cmd, args) {
+				return overview(cmd.Context(), p, nodemap.DefaultFlake, flags.nix)
 			}
 			flags.withoutVerb = !cmd.Flags().Changed("plan")
 			err := apply.RunE(cmd, args)
-			if errors.Is(err, errNeedsVerb) && len(args) == 1 && cmd.Flags().NFlag() == 0 {
-				return overview(cmd.Context(), p, args[0])
+			if errors.Is(err, errNeedsVerb) && len(args) == 1 && onlyNixFlags(cmd.Flags()) {
+				return overview(cmd.Context(), p, args[0], flags.nix)
 			}
 			return err
 		},

@@ -25,6 +25,25 @@ func (f *nixFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.builders, "builders", "", "build on these `MACHINES` (as nix)")
 }
 
+// onlyNixFlags reports whether the operator has written no other flags than these.
+func onlyNixFlags(given *pflag.FlagSet) bool {
+	ofNix, only := pflag.NewFlagSet("", pflag.ContinueOnError), true
+	new(nixFlags).add(ofNix)
+	given.Visit(func(f *pflag.Flag) { only = only && ofNix.Lookup(f.Name) != nil })
+	return only
+}
+
+// typed are the flags as a suggested command repeats them.
+func (f *nixFlags) typed() (words []string) {
+	for _, o := range f.options() {
+		if f.given(o[0]) {
+			words = append(words, "--"+o[0], o[1])
+		}
+	}
+	args, _ := f.args() // the evaluation has reported a mistake
+	return append(words, args...)
+}
+
 // args are the flags that only an evaluation takes.
 func (f *nixFlags) args() (args []string, err error) {
 	for _, item := range f.inputs {

@@ -55,14 +55,17 @@ func TestOtherTools(t *testing.T) {
 		code      int
 		want      []string // regular expressions
 	}{
-		{rs, "", 0, []string{`taking .#deploy`, `web +ann@10.0.0.2 +optional`, `db +root@db.example`, `home +ann@laptop +manual`, `tunnel .* refused`, "autoRollback", `home, web: leaving out .* home`}},
+		{rs, "", 0, []string{`taking .#deploy`, `web +ann@10.0.0.2:2222 +optional`, `db +root@db.example:2200\n`, `home +ann@laptop:2200 +manual`, `tunnel .* refused`, "autoRollback", `: web: leaving out .* home`, `home: no profile for the NixOS system`}},
+		{rs, "--accept-flake-config", 0, []string{"has 5 nodes", "deploy-ssh plan --accept-flake-config "}},
+		{rs, ".#deploy --offline -j 2", 0, []string{"has 5 nodes", `deploy-ssh plan '?.#deploy'? --max-jobs 2 --offline `}},
+		{rs, "--offline --all", 2, []string{"the command is missing"}},
 		{rs, "explain web", 0, []string{
 			`10.0.0.2 port 2222 as ann`, `user +ann +deploy.sshUser`, `elevate +doas +deploy.nodes.web.sudo`, `confirm +45s`, `substitute +false`, `ConnectTimeout=7`,
 			`switchTimeout +10m0s +deploy.nodes.web.profiles.system.activationTimeout`, `Compression=yes`, `ForwardAgent=yes`, `IdentityFile="/keys/my key"`, `(?s)shared.*own`, "ssh's -t left out",
 		}},
 		{rs, "explain .#deploy.nodes db", 0, []string{`db.example port 2200 as root`, `confirm +0s +deploy.nodes.db.magicRollback`, `elevate +- `}},
 		{rs, "check web db", 0, []string{"2 nodes checked, no problems"}},
-		{rs, "check", 2, []string{`node custom: .* activation of its own`, `node tunnel: .* no option for -L`}},
+		{rs, "check", 2, []string{`node custom: .* activation of its own.*NAME.config.system.build.toplevel`, `node tunnel: .* no option for -L`}},
 		{rs, "apply --on tunnel,home,custom --no-report", 1, []string{`tunnel +refused`, `home +refused`, `custom +refused`, `no profile for the NixOS system`}},
 		{rs, "exec --on tunnel -- true", 1, []string{"no option for -L"}},
 		{rs, ".#deploy", 0, []string{"has 5 nodes", `deploy-ssh apply '?.#deploy`}},
@@ -76,7 +79,7 @@ func TestOtherTools(t *testing.T) {
 		{lazy, "check w*", 0, []string{"1 node checked"}},
 		{lazy, "check @eu", 2, []string{"its settings are read"}},
 		{flake("colmena = raw;"), "check", 0, []string{`web +root@web.example.org +2201`, `db +root@db.example.net +2200`}},
-		{file, "", 0, []string{`hive.nix has 2 nodes`, `db +root@db.example.net +@data`}},
+		{file, "", 0, []string{`hive.nix has 2 nodes`, `db +root@db.example.net:2200 +@data`}},
 		{file, "check hive.nix web", 0, []string{"1 node checked"}},
 		{file, "check --untrusted", 2, []string{"can't evaluate"}},
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -20,13 +21,18 @@ import (
 // bare reports whether the command line is the program's name alone.
 func bare(cmd *cobra.Command, args []string) bool { return len(args) == 0 && cmd.Flags().NFlag() == 0 }
 
+// lists reports whether the command line asks for the overview: Nix's flags say how to read a flake, not what to do with it.
+func lists(cmd *cobra.Command, args []string) bool {
+	return len(args) == 0 && onlyNixFlags(cmd.Flags())
+}
+
 // withoutVerb accepts the arguments of apply if they name what to deploy. Flags alone deploy
 // nothing: somebody who types -v may want the version.
 func withoutVerb(cmd *cobra.Command, args []string) error {
 	if err := refOrPlan(cmd, args); err != nil {
 		return err
 	}
-	if a := argumentsOf(cmd, args); bare(cmd, args) || a.named || a.ref == "" || cmd.Flags().Changed("plan") {
+	if a := argumentsOf(cmd, args); lists(cmd, args) || a.named || a.ref == "" || cmd.Flags().Changed("plan") {
 		return nil
 	}
 	if on, _ := cmd.Flags().GetBool("untrusted"); on {
@@ -44,13 +50,14 @@ const firstSteps = `deploy-ssh updates NixOS hosts over SSH. There is no flake i
 
 // overview shows the nodes of a map, and the commands that come next.
 // It evaluates no system and contacts no host.
-func overview(ctx context.Context, p Process, ref string) error {
+func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 	if ref == nodemap.DefaultFlake && !hasFlake(p) && !hasHive(p) {
 		_, err := io.WriteString(p.Stdout, firstSteps)
 		return err
 	}
 	f := &mapFlags{}
 	f.add(unsorted(), "") // for the limits
+	f.nix = nix
 	quiet := p
 	quiet.Stdout = io.Discard
 	out := newOutput(quiet, false, false, false)
@@ -67,19 +74,22 @@ func overview(ctx context.Context, p Process, ref string) error {
 	for _, remark := range m.mapping.Map.Remarks {
 		say(p.Stderr, "%s", remark)
 	}
-	return showOverview(p.Stdout, ref, m.mapping.Map, m.nodes)
+	return showOverview(p.Stdout, ref, nix.typed(), m.mapping.Map, m.nodes)
 }
 
-func showOverview(w io.Writer, ref string, m nodemap.Map, nodes []nodemap.Node) error {
+func showOverview(w io.Writer, ref string, flags []string, m nodemap.Map, nodes []nodemap.Node) error {
 	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	fmt.Fprintf(table, "%s has %s:\n\n", m.Ref, counted(len(nodes), "node"))
 	for _, n := range nodes {
-		about := append([]string{strings.TrimPrefix(n.SSH.User+"@"+n.Host, "@")}, n.Tags...)
+		about := append([]string{destination(n)}, n.Tags...)
 		fmt.Fprintf(table, "  %s\t%s\n", n.Name, report.Printable(strings.Join(append([]string{strings.Join(about, "  @")}, traits(n)...), "  ")))
 	}
 	on := ""
 	if ref != nodemap.DefaultFlake {
 		on = " " + shell.Line(ref)
+	}
+	if len(flags) > 0 {
+		on += " " + shell.Line(flags...)
 	}
 	if m.Implied || m.Rollout.Explicit() {
 		on += " --on NAME"
@@ -98,6 +108,18 @@ No host was contacted. Next:
   deploy-ssh status%[1]s	show what the hosts run
 `, on)
 	return table.Flush()
+}
+
+// destination is [USER@]HOST[:PORT], as far as the map names them.
+func destination(n nodemap.Node) string {
+	host := n.Host
+	for _, option := range n.SSH.Options {
+		if port, found := strings.CutPrefix(strings.ToLower(option), "port="); found {
+			host = net.JoinHostPort(host, port)
+			break
+		}
+	}
+	return strings.TrimPrefix(n.SSH.User+"@"+host, "@")
 }
 
 // traits say when and how a run takes the node.
