@@ -6,7 +6,11 @@ import (
 	"errors"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
+
+// ownOutput is the way to recipients without a node map. An output `nodes` would take the place of another tool's map.
+const ownOutput = "give the flake an output such as keys.recipients = [ … ], and name it: deploy-ssh secrets edit FILE .#keys"
 
 // Recipients returns the map's recipients without evaluating anything else of it: it may name secrets that don't exist
 // yet. The error is a [*MapError].
@@ -15,6 +19,9 @@ func (e Evaluator) Recipients(ctx context.Context, r Request) ([]string, error) 
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
 	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", "map: map.recipients or [ ]")
+	if lacks(err, nodemap.Attribute) {
+		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the flake has no node map to take recipients from; " + ownOutput)}
+	}
 	if err != nil {
 		return nil, &MapError{Ref: r.Ref, Cause: err}
 	}
@@ -23,7 +30,7 @@ func (e Evaluator) Recipients(ctx context.Context, r Request) ([]string, error) 
 		return nil, &MapError{Ref: r.Ref, Cause: errors.New("`recipients` is not a list of public keys")}
 	}
 	if len(keys) == 0 {
-		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the map has no `recipients`; write the public keys of those who may read its secrets beside its `nodes`: { recipients = [ \"ssh-ed25519 AAAA… alice\" ]; nodes = …; }")}
+		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the map has no `recipients`; write the public keys of those who may read its secrets beside its `nodes`: { recipients = [ \"ssh-ed25519 AAAA… alice\" ]; nodes = …; }\nWith another tool's map, " + ownOutput)}
 	}
 	return keys, nil
 }
