@@ -183,7 +183,7 @@ func (f *applyFlags) replan(ctx context.Context, p Process, out *output, plan pl
 	p.Dir = plan.Source.Dir
 	var names []string
 	for _, n := range plan.Nodes {
-		names = append(names, n.Name)
+		names, again.allSettings = append(names, n.Name), again.allSettings || n.Planned.BuildHost != ""
 		if plan.Source.Ref == "" {
 			again.storePaths = append(again.storePaths, n.Name+"="+n.Toplevel.String())
 		}

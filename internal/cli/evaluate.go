@@ -30,11 +30,22 @@ type mapping struct {
 
 // open evaluates the node map of a flake without its systems. The caller must close it.
 func (f *mapFlags) open(ctx context.Context, p Process, out *output, r flake.Request) (*mapping, error) {
-	mayBeHive := r.Ref == nodemap.DefaultFlake && hasHive(p)
-	if !mayBeHive || hasFlake(p) {
-		m, err := f.openExactly(ctx, p, out, r)
-		if !mayBeHive || !errors.Is(err, flake.ErrNoNodes) {
-			return m, err
+	if r.Ref != nodemap.DefaultFlake || !hasFile(p, nodemap.Hive) {
+		return f.openExactly(ctx, p, out, r)
+	}
+	// As for colmena, the nearer file counts. But a node map of ours always does.
+	if hasFlake(p) {
+		switch m, err := f.openExactly(ctx, p, out, r); {
+		case errors.Is(err, flake.ErrNoNodes):
+		case err != nil:
+			return nil, err
+		case m.Map.Implied && hasFile(p, "flake.nix"):
+			m.Map.Remarks = append(m.Map.Remarks, "ignoring the addresses and users in hive.nix; to use them, name ./hive.nix")
+			return m, nil
+		case !m.Map.Implied && (m.Map.Tool == "" || hasFile(p, "flake.nix")):
+			return m, nil
+		default:
+			m.Close()
 		}
 	}
 	r.Ref = "./" + nodemap.Hive

@@ -73,6 +73,8 @@ type mapFlags struct {
 	connections                              connectionFlags
 	nix                                      nixFlags
 	target                                   targetFlags
+	// allSettings says that the run needs the settings of nodes that are not selected, as for a build host.
+	allSettings bool
 	// withoutVerb says that the command line has no verb, which only a map of ours may lack.
 	withoutVerb bool
 	// set has all flags of the verb.

@@ -153,7 +153,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 		return m, err
 	}
 	r.Args, r.Options, r.Impure, r.ShowTrace = slices.Concat(args, r.Args), m.options, f.impure, f.showTrace
-	r.Operator, r.AllSettings = operator(env), f.set.Changed("build-host")
+	r.Operator, r.AllSettings = operator(env), f.allSettings || f.set.Changed("build-host")
 	if f.untrusted = f.untrusted || env.Untrusted; f.untrusted {
 		confineNix(&r)
 	}
@@ -198,7 +198,13 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 	if err != nil {
 		return m, err
 	}
-	env.Maps = append(env.Maps, layers...)
+	if nodeMap.Tool == "colmena" && m.clientConfig == "" {
+		if m.clientConfig, err = (&mapFlags{sshConfig: p.getenv(colmenaConfig)}).readableConfig(p); err != nil {
+			return m, err
+		}
+	}
+	env.Maps, env.Config = append(env.Maps, layers...), m.clientConfig
+	env.NoSecrets, _ = f.set.GetBool("no-secrets") // not every verb has it
 	if nodeMap, err = settings.Complete(nodeMap, env); err != nil {
 		return m, err
 	}
@@ -206,9 +212,7 @@ func (f *mapFlags) load(ctx context.Context, p Process, out *output, r flake.Req
 		return m, err
 	}
 	m.nodes, m.leftOut = nodeMap.Chosen()
-	if err := f.honour(p, &m, nodeMap); err != nil {
-		return m, err
-	}
+	f.honour(&m, nodeMap)
 	m.buildHost = func(name string) (nodemap.Node, error) { return settings.BuildHost(nodeMap, env, name) }
 	taken := nodeMap.Taken()
 	for i, n := range m.nodes {

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -31,29 +30,21 @@ func hasFlake(p Process) bool {
 	return err == nil
 }
 
-// hasHive reports whether the working directory has a hive.nix.
-func hasHive(p Process) bool {
-	_, err := os.Stat(p.path(nodemap.Hive))
+// hasFile reports whether the working directory has a file.
+func hasFile(p Process, name string) bool {
+	_, err := os.Stat(p.path(name))
 	return err == nil
 }
 
+// colmenaConfig is colmena's variable for an ssh configuration.
+const colmenaConfig = "SSH_CONFIG_FILE"
+
 // honour applies what another tool's map says about the whole run.
-func (f *mapFlags) honour(p Process, m *loaded, of nodemap.Map) error {
+func (f *mapFlags) honour(m *loaded, of nodemap.Map) {
 	if of.Builders != "" && !f.untrusted {
 		m.options = slices.Insert(m.options, 0, [2]string{"builders", of.Builders}) // the operator's own come later, and so win
 	}
-	if of.Tool == "colmena" && m.clientConfig == "" {
-		var err error
-		if m.clientConfig, err = (&mapFlags{sshConfig: p.getenv("SSH_CONFIG_FILE")}).readableConfig(p); err != nil {
-			return err
-		}
-	}
-	given := func(flag string) bool {
-		found := f.set.Lookup(strings.TrimPrefix(flag, "--"))
-		return flag == "--ssh-config" && m.clientConfig != "" || found != nil && found.Value.String() == "true"
-	}
 	for i, n := range m.nodes {
-		m.nodes[i].Unhonoured = slices.DeleteFunc(n.Unhonoured, func(u nodemap.Unhonoured) bool { return given(u.Unless) })
 		if n.Theirs == nil || !n.Theirs.LocalOnly || !n.Local {
 			continue
 		}
@@ -63,5 +54,4 @@ func (f *mapFlags) honour(p Process, m *loaded, of nodemap.Map) error {
 			})
 		}
 	}
-	return nil
 }

@@ -49,6 +49,11 @@ func TestOtherTools(t *testing.T) {
 	rs, hive, plain := flake("deploy = deploy;"), flake("colmenaHive = hive; colmena = throw \"read\";"), flake("")
 	lazy := flake(`colmenaHive = hive // { nodes = hive.nodes // { broken = throw "its settings are read"; }; };`)
 	file := folder("hive.nix", "(import ./shapes.nix).raw")
+	configured := flake(`deploy.nodes = builtins.mapAttrs (name: _: {
+		hostname = name; sshUser = "root"; sshOpts = [ "-F" "${name}.conf" ]; profiles.system.path = nixos name; }) { a = 0; b = 0; };`)
+	write(filepath.Join(configured, "a.conf"), "")
+	below := filepath.Join(flake(""), "nixpkgs")
+	write(filepath.Join(below, "hive.nix"), "(import ../shapes.nix).raw")
 
 	for _, tt := range []struct {
 		dir, args string
@@ -69,6 +74,8 @@ func TestOtherTools(t *testing.T) {
 		{rs, "apply --on tunnel,home,custom --no-report", 1, []string{`tunnel +refused`, `home +refused`, `custom +refused`, `no profile for the NixOS system`}},
 		{rs, "exec --on tunnel -- true", 1, []string{"no option for -L"}},
 		{rs, ".#deploy", 0, []string{"has 5 nodes", `deploy-ssh apply '?.#deploy`}},
+		{configured, "check a --ssh-config ./a.conf", 0, []string{"no problems"}},
+		{configured, "check --ssh-config ./a.conf", 2, []string{`node b: .* --ssh-config b.conf`}},
 		{rs, ". --on web", 2, []string{"write deploy-ssh apply"}},
 		{rs, "explain .#nixosConfigurations", 0, []string{`ignores the addresses and users in .#deploy`, "web port 22 as root"}},
 
@@ -92,12 +99,14 @@ func TestOtherTools(t *testing.T) {
 		{flake(`colmena.own.toplevel = system "own";`), "check .#colmena", 0, []string{`own +root@own`}},
 
 		{plain, "explain web --target-host ann@10.0.0.9 --sudo", 0, []string{"10.0.0.9 port 2345 as ann", `elevate +sudo +--sudo`}},
+		{hive, "explain web --target-host 10.0.0.9", 0, []string{"Compression=yes", "port 2345", "Port=2022"}},
+		{below, "", 0, []string{"hive.nix has 2 nodes"}},
 		{hive, "explain --target-host 10.0.0.9", 2, []string{"4 are selected"}},
 		{flake(`nodes.alias = { toplevel = system "a"; ssh.user = "@ssh-config"; };`), "check", 0, []string{"bob@alias"}},
 		{flake(`nodes.web.toplevel = package "hello-2.12";`), "check", 2, []string{"hello-2.12, not a NixOS system"}},
 	} {
 		var out bytes.Buffer
-		env := append([]string{"DEPLOY_SSH_CONFIG=" + config, "NIX_SSHOPTS=-p 2345"}, store.Runner.Env...)
+		env := append([]string{"DEPLOY_SSH_CONFIG=" + config, "NIX_SSHOPTS=-C -p 2345"}, store.Runner.Env...)
 		code := Run(t.Context(), Process{Args: strings.Fields(tt.args), Env: env, Dir: tt.dir, Stdout: &out, Stderr: &out})
 		for _, want := range tt.want {
 			if code != tt.code || !regexp.MustCompile(want).Match(out.Bytes()) {

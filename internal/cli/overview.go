@@ -51,7 +51,7 @@ const firstSteps = `deploy-ssh updates NixOS hosts over SSH. There is no flake i
 // overview shows the nodes of a map, and the commands that come next.
 // It evaluates no system and contacts no host.
 func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
-	if ref == nodemap.DefaultFlake && !hasFlake(p) && !hasHive(p) {
+	if ref == nodemap.DefaultFlake && !hasFlake(p) && !hasFile(p, nodemap.Hive) {
 		_, err := io.WriteString(p.Stdout, firstSteps)
 		return err
 	}

@@ -164,7 +164,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 		if code != verdict.ExitGood {
 			next = "it has nodes that would fail, so fix them and plan again. To apply it as it is"
 		}
-		say(p.Stderr, "wrote the plan to %s; %s, run: deploy-ssh apply --plan %s", f.out, next, shell.Line(f.out))
+		say(p.Stderr, "wrote the plan to %s; %s, run: deploy-ssh apply --plan %s", f.out, next, shell.Line(append([]string{f.out}, f.target.words()...)...))
 	}
 	return out.exit(code)
 }

@@ -26,11 +26,22 @@ func (f *targetFlags) add(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.sudo, "sudo", false, "become root with sudo on the selected nodes (as nixos-rebuild)")
 }
 
+// words give these flags again.
+func (f *targetFlags) words() (all []string) {
+	if f.host != "" {
+		all = append(all, "--target-host", f.host)
+	}
+	if f.sudo {
+		all = append(all, "--sudo")
+	}
+	return all
+}
+
 // layers are the settings of these flags, which win over all others.
 func (f *targetFlags) layers(p Process, m nodemap.Map) (all []settings.Map, err error) {
 	selected, _ := m.Chosen()
 	layer := func(flag string, entry settings.Entry) {
-		l := settings.Map{Source: flag, Nodes: map[string]settings.Entry{}}
+		l := settings.Map{Source: flag, Adds: true, Nodes: map[string]settings.Entry{}}
 		for _, n := range selected {
 			l.Nodes[n.Name] = entry
 		}

@@ -70,7 +70,7 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 		if unrelated != nil {
 			s.remark("the flake's `%s` is no node map", nodemap.Attribute)
 		}
-		s.remark("taking %s#%s; to take another map, name it, as in %[1]s#%[3]s", flake, others[0], alternative(others))
+		s.remark("taking %s#%s; to take another map, name it: %[1]s#%[3]s", flake, others[0], alternative(others))
 		return s.readOutput(ctx, flake, others[0])
 	case unrelated != nil:
 		return document{}, unrelated
@@ -88,7 +88,7 @@ func alternative(others []string) string {
 	if last := others[len(others)-1]; last != others[0] && last != rawHive {
 		return last
 	}
-	return nodemap.Configurations
+	return "ATTRIBUTE"
 }
 
 func (s *Session) remark(format string, args ...any) {

@@ -34,8 +34,8 @@ func move(from, to string, keep bool) error {
 		return err
 	}
 	defer func() { _ = source.Close() }()
-	// Two runs that move at once would each add the lines.
-	if err := unix.Flock(int(source.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil { // #nosec G115 -- a descriptor is C's int
+	// Who looks for keys during a move might find them in neither file. Only we can open this one, and hold it for a moment.
+	if err := unix.Flock(int(source.Fd()), unix.LOCK_EX); err != nil { // #nosec G115 -- a descriptor is C's int
 		return err
 	}
 	text, err := os.ReadFile(from)

@@ -23,11 +23,25 @@ type Theirs struct {
 type Unhonoured struct {
 	// Reason names the setting and the way out.
 	Reason string
-	// Unless names what makes it irrelevant: one of our settings, such as "elevate", or a flag; empty if nothing does.
-	Unless string
+	// Unless is what the operator can give in its place. Config is the file for [SameConfig].
+	Unless WayOut
+	Config string
 	// OnlyDeploy says that it doesn't matter for the way to the host, so that the node can still be looked at.
 	OnlyDeploy bool
 }
+
+// WayOut is what makes a setting of another tool irrelevant. The zero value is nothing.
+type WayOut int
+
+// A node's own host, user, elevation or options; --no-secrets; an --ssh-config with the file that the setting names.
+const (
+	OwnHost WayOut = iota + 1
+	OwnUser
+	OwnElevate
+	OwnOptions
+	NoSecrets
+	SameConfig
+)
 
 // Refusal is why a node can't be contacted or, if deploys is set, can't get its system; empty if it can.
 func (n Node) Refusal(deploys bool) string {

@@ -39,7 +39,7 @@ func (n *colmena) translate(t *translation) {
 	case n.AllowLocalDeployment:
 		t.LocalOnly = true
 	default:
-		t.refuse("host", "deployment.targetHost is null; give the node an address, or use --target-host")
+		t.refuse(nodemap.OwnHost, "deployment.targetHost is null; give the node an address, or use --target-host")
 	}
 
 	if n.TargetUser != nil || user == "" {
@@ -52,11 +52,16 @@ func (n *colmena) translate(t *translation) {
 
 	set(t, &t.Deploy.BuildOnTarget, "buildOnTarget", n.BuildOnTarget, "deployment.buildOnTarget")
 	set(t, &t.Deploy.Overwrite, "overwrite", n.ReplaceUnknownProfiles, "deployment.replaceUnknownProfiles")
+	if !n.ReplaceUnknownProfiles {
+		t.note("replaceUnknownProfiles = false protects only hosts that deploy-ssh has deployed before, by git's history")
+	}
 
 	if len(n.Keys) > 0 {
 		keys := nodemap.Unhonoured{Reason: "deploy-ssh doesn't upload deployment.keys (" + some(n.Keys) + "); use colmena for this node", OnlyDeploy: true}
-		if n.KeyUnits {
-			keys.Reason, keys.Unless = keys.Reason+", or run colmena upload-keys and add --no-secrets", "--no-secrets"
+		if !n.KeyUnits {
+			keys.Reason += ", or give the flake the output colmenaHive, which has the units for keys"
+		} else {
+			keys.Reason, keys.Unless = keys.Reason+", or run colmena upload-keys and add --no-secrets", nodemap.NoSecrets
 		}
 		t.Unhonoured = append(t.Unhonoured, keys)
 	}

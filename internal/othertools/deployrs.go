@@ -74,10 +74,10 @@ func (n *deployRS) translate(t *translation) {
 		return
 	}
 	if auto, _ := value(n, "autoRollback", func(l layer) *bool { return l.AutoRollback }, true); auto {
-		t.notes = append(t.notes, note{text: "unlike with autoRollback, a host whose units fail stays on the new system and keeps its old boot entry; deploy-ssh rollback takes it back"})
+		t.notes = append(t.notes, note{text: "unlike with autoRollback, a host whose units fail doesn't go back by itself; it keeps its old boot entry"})
 	}
 	if len(n.OtherProfiles) > 0 {
-		t.note("leaving out the profiles that are no NixOS system: %s", strings.Join(n.OtherProfiles, ", "))
+		t.note("leaving out all profiles but the system: %s", strings.Join(n.OtherProfiles, ", "))
 	}
 }
 
@@ -93,7 +93,7 @@ func (n *deployRS) login(t *translation) {
 	switch {
 	case owner != nodemap.Root:
 		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{
-			Reason: origin + ": the profile belongs to " + owner + ", but a NixOS system needs root; set user = \"root\"", Unless: "elevate", OnlyDeploy: true,
+			Reason: origin + ": the profile belongs to " + owner + ", but a NixOS system needs root; set user = \"root\"", Unless: nodemap.OwnElevate, OnlyDeploy: true,
 		})
 	case login != nodemap.Root:
 		sudo, origin := value(n, "sudo", func(l layer) *string { return l.Sudo }, "sudo -u")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 )
 
 // Found is what a reader adds to the contract.
@@ -97,13 +98,13 @@ func (t *translation) note(format string, args ...any) {
 }
 
 // refuse refuses the way to the host, unless the operator gives a setting of ours or a flag in its place.
-func (t *translation) refuse(unless, format string, args ...any) {
+func (t *translation) refuse(unless nodemap.WayOut, format string, args ...any) {
 	t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Reason: fmt.Sprintf(format, args...), Unless: unless})
 }
 
 func (t *translation) host(host, origin string) {
 	if err := settings.CheckHost(host); err != nil || host == "" {
-		t.refuse("host", "%s: %q is no host name or address; correct it, or add %s.host", origin, host, t.Place)
+		t.refuse(nodemap.OwnHost, "%s: %q is no host name or address; correct it, or add %s.host", origin, host, t.Place)
 		return
 	}
 	t.SSH.Host, t.Origins["ssh.host"] = host, origin
@@ -111,7 +112,7 @@ func (t *translation) host(host, origin string) {
 
 func (t *translation) user(user, origin string) {
 	if err := settings.CheckUser(user); err != nil {
-		t.refuse("ssh.user", "%s: %v; correct it, or add %s.ssh.user", origin, err, t.Place)
+		t.refuse(nodemap.OwnUser, "%s: %v; correct it, or add %s.ssh.user", origin, err, t.Place)
 		return
 	}
 	t.SSH.User, t.Origins["ssh.user"] = user, origin
@@ -124,10 +125,13 @@ func (t *translation) flags(words []string, origin string) (user string) {
 		t.note("ssh's %s left out: deploy-ssh decides that itself", strings.Join(read.Ours, " "))
 	}
 	if read.Config != "" {
-		t.refuse("--ssh-config", "%s names the ssh configuration %s; give it to the whole run with --ssh-config FILE", origin, read.Config)
+		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{
+			Reason: origin + " names an ssh configuration; give it to the whole run: --ssh-config " + shell.Line(read.Config), Unless: nodemap.SameConfig, Config: read.Config,
+		})
 	}
 	if read.Unknown != "" {
-		t.refuse("ssh.options", "%s: deploy-ssh has no option for %s; write what the node needs in %s.ssh.options, as Key=Value", origin, read.Unknown, t.Place)
+		t.note("ssh's %s left out: deploy-ssh has no option for it", read.Unknown)
+		t.refuse(nodemap.OwnOptions, "%s: deploy-ssh has no option for %s; write what the node needs in %s.ssh.options, as Key=Value", origin, read.Unknown, t.Place)
 	}
 	if len(read.Options) > 0 {
 		t.SSH.Options, t.Origins["ssh.options"] = read.Options, origin
@@ -141,7 +145,7 @@ func (t *translation) elevate(command []string, origin string) {
 		t.Elevate, t.Origins["elevate"] = nodemap.Elevation{{Program: program}}, origin
 		return
 	}
-	t.refuse("elevate", "%s: deploy-ssh can't become root with %q; add %s.elevate = \"sudo\" (or doas, su, run0)", origin, strings.Join(command, " "), t.Place)
+	t.refuse(nodemap.OwnElevate, "%s: deploy-ssh can't become root with %q; add %s.elevate = \"sudo\" (or doas, su, run0)", origin, strings.Join(command, " "), t.Place)
 }
 
 // set stores a setting of how to deploy, and its origin.

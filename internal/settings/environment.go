@@ -105,6 +105,8 @@ type Environment struct {
 	EvalProcesses int
 	// Untrusted says that the operator doesn't trust the map.
 	Untrusted bool
+	// NoSecrets says that the run leaves secrets alone. A flag sets it.
+	NoSecrets bool
 	// Maps are the node maps of the environment, each over the one before.
 	Maps []Map
 }
@@ -115,6 +117,8 @@ type Map struct {
 	Source   string
 	Defaults Entry
 	Nodes    map[string]Entry // may be nil
+	// Adds says that the options of its nodes add to those below.
+	Adds bool
 }
 
 // Names are the nodes that the environment's maps name, sorted.

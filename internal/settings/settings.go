@@ -122,6 +122,8 @@ type layer struct {
 	deploy nodemap.Deploy
 	// port is the one that the layer's host names; empty for none.
 	port string
+	// adds puts its options in front of those below, not in their place: a lost port may lead to another machine.
+	adds bool
 	// origins, if not nil, name the origin of each setting.
 	origins map[string]string
 }
@@ -131,11 +133,11 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 	place := schema.Location([]string{"nodes", node.Name})
 	own := []layer{{source: source, path: place + ".ssh", above: place, Entry: Entry{SSH: node.SSH, Elevate: node.Elevate}, deploy: node.Deploy}}
 	if node.Theirs != nil {
-		own[0].besideTheirs(node.Theirs)
+		own[0].source, own[0].path, own[0].above, own[0].adds = "", node.Theirs.Place+".ssh", node.Theirs.Place, true
 		shared = append(slices.Clip(shared), theirLayer(node))
 	}
 	for _, m := range env.Maps {
-		own = append(own, layer{source: m.Source, path: place, above: place, Entry: m.Nodes[node.Name]})
+		own = append(own, layer{source: m.Source, path: place, above: place, Entry: m.Nodes[node.Name], adds: m.Adds})
 	}
 	problems := check(source, node)
 	for i, l := range own {
@@ -180,7 +182,7 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 		node.SSH.User = ""
 	}
 	if t := node.Theirs; t != nil {
-		node.Unhonoured = unhonoured(node, own)
+		node.Unhonoured = unhonoured(node, own, env)
 		node.Local = node.Local || t.LocalOnly && node.Origin("host") == nodemap.OriginNodeName
 	}
 	node.FallbackHosts = fallbacks(node)
@@ -205,6 +207,9 @@ func fallbacks(node nodemap.Node) (all []string) {
 func (l layer) over(node *nodemap.Node) {
 	if keys, err := ParseHostKeys(l.HostKey); err == nil {
 		l.HostKey = strings.Join(keys, "\n")
+	}
+	if l.adds && len(l.Options) > 0 {
+		l.Options = slices.Concat(l.Options, node.SSH.Options)
 	}
 	override(&node.SSH, l.SSH, func(field string) { node.Origins["ssh."+field] = l.origin(l.path) })
 	override(&node.Deploy, l.deploy.Explicit(), func(field string) { node.Origins["deploy."+field] = l.origin(l.above + ".deploy") })

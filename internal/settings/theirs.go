@@ -1,7 +1,9 @@
 package settings
 
 import (
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
@@ -16,23 +18,24 @@ func theirLayer(node nodemap.Node) layer {
 	return l
 }
 
-// besideTheirs makes a node's own layer one that adds to another tool's map. Its options come before that tool's, and don't
-// replace them: a lost port may lead to another machine.
-func (l *layer) besideTheirs(t *nodemap.Theirs) {
-	l.source, l.path, l.above = "", t.Place+".ssh", t.Place
-	if len(l.Options) > 0 {
-		l.Options = slices.Concat(l.Options, t.SSH.Options)
-	}
-}
-
-// unhonoured returns the settings of another tool that still refuse a complete node: those that no setting of ours replaces.
-func unhonoured(node nodemap.Node, own []layer) []nodemap.Unhonoured {
+// unhonoured returns the settings of another tool that still refuse a complete node. own are the layers of this one
+// node, the map's first.
+func unhonoured(node nodemap.Node, own []layer, env Environment) []nodemap.Unhonoured {
 	return slices.DeleteFunc(slices.Clone(node.Theirs.Unhonoured), func(u nodemap.Unhonoured) bool {
-		if u.Unless == "host" {
+		switch u.Unless {
+		case nodemap.OwnHost:
 			return node.Origin("host") != nodemap.OriginNodeName
+		case nodemap.OwnUser:
+			return slices.ContainsFunc(own, func(l layer) bool { return l.User != "" })
+		case nodemap.OwnElevate:
+			return slices.ContainsFunc(own, func(l layer) bool { return len(l.Elevate) > 0 })
+		case nodemap.OwnOptions:
+			return len(own[0].Options) > 0
+		case nodemap.NoSecrets:
+			return env.NoSecrets
+		case nodemap.SameConfig: // a path can be written from the flake's folder or from the home
+			return strings.HasSuffix("/"+filepath.Clean(env.Config), filepath.Clean("/"+strings.TrimPrefix(u.Config, "~")))
 		}
-		return slices.ContainsFunc(own, func(l layer) bool {
-			return u.Unless == "ssh.user" && l.User != "" || u.Unless == "ssh.options" && len(l.Options) > 0 || u.Unless == "elevate" && len(l.Elevate) > 0
-		})
+		return false
 	})
 }

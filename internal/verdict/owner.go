@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
@@ -13,8 +14,8 @@ import (
 type Claim struct {
 	// Node is that other node, and Reason the sign.
 	Node, Reason string
-	// byName says that nothing but the host name of the running system points to the node.
-	byName bool
+	// against is the node that the claim is made against, if nothing but the host name of the running system points to Node.
+	against string
 }
 
 // unnamedHost is the default of networking.hostName. Images have it, whatever nodes a map has.
@@ -45,18 +46,19 @@ func ClaimOn(h host.Host, node string, systems map[string]storepath.Path) *Claim
 		}
 	}
 	if name := h.SystemHostName; other(name) && name != unnamedHost {
-		return &Claim{Node: name, Reason: "the host's system has the host name of node " + name, byName: true}
+		return &Claim{Node: name, Reason: "the host's system has the host name of node " + name, against: node}
 	}
 	return nil
 }
 
 // Holds reports whether the claim stands, given the toplevels of the node and of the claiming one; a zero path is one
-// that did not evaluate. Nodes that share a system may share a machine, and a name can't tell equally named systems apart.
+// that did not evaluate. Nodes that share a system may share a machine, and a host name can't tell nodes apart that both have it.
 func (c Claim) Holds(ours, theirs storepath.Path) bool {
 	if ours.IsZero() || theirs.IsZero() {
 		return true
 	}
-	return ours != theirs && (!c.byName || ours.Name() != theirs.Name())
+	named := func(host string) bool { return strings.HasPrefix(ours.Name(), "nixos-system-"+host+"-") }
+	return ours != theirs && (c.against == "" || !named(c.Node) || named(c.against))
 }
 
 // Renaming warns that a system gives a host another name; empty if it doesn't.

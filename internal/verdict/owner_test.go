@@ -55,18 +55,19 @@ func TestClaimHolds(t *testing.T) {
 	web, twin, db := systemNamed("a", "web"), systemNamed("b", "web"), systemNamed("c", "db")
 	for _, c := range []struct {
 		name         string
-		byName       bool
+		against      string
 		ours, theirs storepath.Path
 		want         bool
 	}{
-		{"one system", false, web, web, false},
-		{"two systems", false, db, web, true},
-		{"a stamp tells twins apart", false, twin, web, true},
-		{"a name doesn't", true, twin, web, false},
-		{"two names", true, db, web, true},
-		{"neither evaluates", false, storepath.Path{}, storepath.Path{}, true},
+		{"one system", "", web, web, false},
+		{"two systems", "", db, web, true},
+		{"a stamp tells twins apart", "", twin, web, true},
+		{"a name doesn't", "web-staging", twin, web, false},
+		{"two names", "db", db, web, true},
+		{"a name that begins with the other", "web-2", systemNamed("d", "web-2"), web, true},
+		{"neither evaluates", "", storepath.Path{}, storepath.Path{}, true},
 	} {
-		if got := (Claim{byName: c.byName}).Holds(c.ours, c.theirs); got != c.want {
+		if got := (Claim{Node: "web", against: c.against}).Holds(c.ours, c.theirs); got != c.want {
 			t.Errorf("%s: holds is %v", c.name, got)
 		}
 	}

@@ -24,7 +24,8 @@ let
   # The lines that activate.nixos writes into its script. Any other line does something that we would leave out.
   switch = "[$]PROFILE/bin/switch-to-configuration switch";
   usual = [
-    "(#.*|set -.*|if .*|elif .*|then|else|fi|cd /tmp)?"
+    "(#.*|set -euo pipefail|then|else|fi|cd /tmp)?"
+    "(el)?if [[][[] \"[$][{](DRY_ACTIVATE|BOOT):-[}]\" == \"1\" []][]]"
     "echo [^ ]*-activate"
     "[$]PROFILE/bin/switch-to-configuration (switch|boot|dry-activate)"
     "sed -i '/\\^default /d' [^ ]*/loader/loader.conf"

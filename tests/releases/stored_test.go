@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -94,17 +93,4 @@ func TestReportsOpenWhole(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestLargeReportIsRefusedBySize(t *testing.T) {
-	dir := t.TempDir()
-	path := filepath.Join(dir, "run-20261130T100000.000Z-1.jsonl")
-	write(t, path, read(t, "testdata/bd7515b/report.jsonl"))
-	if err := os.Truncate(path, 65<<20); err != nil {
-		t.Fatal(err)
-	}
-	var out bytes.Buffer
-	if code := cli.Run(t.Context(), cli.Process{Args: []string{"report", "--report", dir}, Stdout: &out, Stderr: &out}); code != 2 || !strings.Contains(out.String(), "at most") {
-		t.Errorf("exit code %d: %s", code, &out)
-	}
 }

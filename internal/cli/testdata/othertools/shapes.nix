@@ -13,7 +13,16 @@ rec {
       name = "activatable-${base.name}";
       paths = [ base { text = "#!/bin/sh\nset -euo pipefail\n${script}\n"; } (throw "deploy-rs's program is evaluated") ];
     };
-  nixos = name: activate (system name) "  cd /tmp\n  $PROFILE/bin/switch-to-configuration switch\n  sed -i '/^default /d' /boot/loader/loader.conf";
+  nixos = name: activate (system name) ''
+    if [[ "''${BOOT:-}" == "1" ]]
+    then
+      $PROFILE/bin/switch-to-configuration boot
+    else
+      cd /tmp
+      $PROFILE/bin/switch-to-configuration switch
+      sed -i '/^default /d' /boot/loader/loader.conf
+    fi
+  '';
 
   deploy = {
     sshUser = "ann";
@@ -35,7 +44,7 @@ rec {
       db = { hostname = "db.example"; magicRollback = false; profiles.system = { sshUser = "root"; path = nixos "db"; }; };
       home = { hostname = "laptop"; profiles.home.path = throw "another profile is evaluated"; };
       tunnel = { hostname = "tunnel"; sshOpts = [ "-L" "80:localhost:80" ]; profiles.system.path = nixos "tunnel"; };
-      custom = { hostname = "custom"; profiles.system.path = activate (system "custom") "$PROFILE/bin/switch-to-configuration switch\nreboot"; };
+      custom = { hostname = "custom"; profiles.system.path = activate (system "custom") "if [ -e /x ]; then migrate; fi\n$PROFILE/bin/switch-to-configuration switch"; };
     };
   };
 
