@@ -16,7 +16,6 @@ import (
 
 // Maps of other tools and flakes without a map, with the real Nix and ssh. A try to connect leaves a file and fails.
 func TestOtherTools(t *testing.T) {
-	t.Parallel()
 	tooltest.Need(t, "ssh")
 	store := nixtest.New(t)
 	root := store.Runner.Dir
@@ -134,7 +133,6 @@ func TestOtherTools(t *testing.T) {
 
 // Nix's common flags reach the evaluation and the build.
 func TestFlagsOfNix(t *testing.T) {
-	t.Parallel()
 	tooltest.Need(t, "ssh")
 	store := nixtest.New(t)
 	input := func(name string) string { return store.Flake(t, `{ name = "`+name+`"; }`) }

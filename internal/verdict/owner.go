@@ -41,7 +41,7 @@ func ClaimOn(h host.Host, node string, systems map[string]storepath.Path) *Claim
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(systems)) {
-		if has(name) {
+		if has(name) && (!isImage(h) || isNamed(systems[name], name)) {
 			return &Claim{Node: name, Reason: "the host has the system of node " + name}
 		}
 	}
@@ -51,14 +51,24 @@ func ClaimOn(h host.Host, node string, systems map[string]storepath.Path) *Claim
 	return nil
 }
 
+// isImage reports whether a host is as it was installed, from a system that names no machine. Many hosts can have that
+// one, and a node may still want it.
+func isImage(h host.Host) bool {
+	return h.Generation <= 1 && len(h.Origins) == 0 && cmp.Or(h.SystemHostName, unnamedHost) == unnamedHost
+}
+
+// isNamed reports whether a system may be that of a host with this name.
+func isNamed(system storepath.Path, name string) bool {
+	return strings.HasPrefix(system.Name(), "nixos-system-"+name+"-")
+}
+
 // Holds reports whether the claim stands, given the toplevels of the node and of the claiming one; a zero path is one
 // that did not evaluate. Nodes that share a system may share a machine, and a host name can't tell nodes apart that both have it.
 func (c Claim) Holds(ours, theirs storepath.Path) bool {
 	if ours.IsZero() || theirs.IsZero() {
 		return true
 	}
-	named := func(host string) bool { return strings.HasPrefix(ours.Name(), "nixos-system-"+host+"-") }
-	return ours != theirs && (c.against == "" || !named(c.Node) || named(c.against))
+	return ours != theirs && (c.against == "" || !isNamed(ours, c.Node) || isNamed(ours, c.against))
 }
 
 // Renaming warns that a system gives a host another name; empty if it doesn't.

@@ -14,7 +14,8 @@ func systemNamed(hash, name string) storepath.Path {
 
 func TestClaimOn(t *testing.T) {
 	db, web, old := systemNamed("a", "db"), systemNamed("b", "web"), systemNamed("c", "old").String()
-	systems := map[string]storepath.Path{"db": db, "web": web, "mail": {}, "nixos": {}}
+	image := systemNamed("d", "image")
+	systems := map[string]storepath.Path{"db": db, "web": web, "mail": {}, "nixos": {}, "new": image}
 	deployedAs := func(node string) host.Origin { return host.Origin{System: old, Deployed: &host.Stamp{Node: node}} }
 	restoredAs := func(node string, o host.Origin) host.Origin {
 		o.RolledBack = &host.Stamp{Node: node}
@@ -26,6 +27,8 @@ func TestClaimOn(t *testing.T) {
 		want                    string
 	}{
 		{name: "a fresh image", running: old, hostName: "nixos"},
+		{name: "a fresh image that another node still wants", running: image.String()},
+		{name: "another's system with a name of its own", running: image.String(), hostName: "new01", want: "new"},
 		{name: "a name of no node", running: old, hostName: "old"},
 		{name: "its own stamp", running: old, hostName: "web", origins: []host.Origin{deployedAs("db")}},
 		{name: "a stamp of a node that has left the map", running: old, origins: []host.Origin{deployedAs("gone")}},
