@@ -27,7 +27,12 @@ vet:
 	$(PLAIN) vet -trimpath ./...
 
 # test skips these tests and test-slow runs only them, so a new test is in the first until it stands here.
-SLOW = TestTakingOver
+SLOW = TestAttacksOnTheDeployer TestAttacksOnTheWay TestBadBoots TestBecomingRoot TestBootLoaders TestBuildHost TestBuildLog \
+  TestCensus TestConnections TestCopyCut TestCopyDisturbed TestCopyFrozen TestCopyPatches TestCopySuites TestDeployerKilled \
+  TestErrorsDocument TestFaultsAtTheEnd TestFaultsOfSystemd TestFaultsOfTheSystem TestFaultsOfTwoDeploys TestFaultsOfUsers \
+  TestFaultsThatHide TestHostRemembersAFailure TestHostTakenOver TestKindsOfUnitsWithASecret TestLogins TestMixedFleet \
+  TestOnADeployer TestOrdinaryUser TestRebootWithALockedDisk TestReports TestServicesThatNeedARestartedOne TestSteps \
+  TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths
 empty :=
 IS_SLOW = '^($(subst $(empty) ,|,$(strip $(SLOW))))$$'
 

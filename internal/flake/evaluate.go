@@ -168,8 +168,13 @@ func (s *Session) save(ctx context.Context) {
 // readMap returns the map without its systems, from the cache or from Nix.
 func (s *Session) readMap(ctx context.Context) (document, error) {
 	r := s.request
+	// An answer with the settings of all nodes serves every selection.
+	question, whole := r.mapExpression(), Request{Ref: r.Ref}.mapExpression()
 	if s.answers != nil {
-		answer, err := s.answers.Saved(r.mapExpression())
+		answer, err := s.answers.Saved(whole)
+		if err == nil && answer == nil && question != whole {
+			answer, err = s.answers.Saved(question)
+		}
 		if err == nil && answer != nil {
 			var doc document
 			if doc, err = decode(r, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && doc.locate() == nil {
@@ -185,7 +190,7 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 		}
 	}
 	s.evaluations++
-	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", r.mapExpression())
+	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", question)
 	if err != nil {
 		return document{}, &MapError{Ref: r.Ref, Cause: err}
 	}
@@ -196,7 +201,10 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 		}
 	}
 	if err == nil && s.answers != nil {
-		s.answers.Add(r.mapExpression(), result)
+		if doc.Theirs.Tool == "" {
+			question = whole
+		}
+		s.answers.Add(question, result)
 	}
 	return doc, err
 }

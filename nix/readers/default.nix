@@ -62,7 +62,8 @@ let
   unrelated =
     isDerivation value
     ||
-      members value != [ ]
+      !isSystem value
+      && members value != [ ]
       && !has definitions.contract value
       && !any (entry: isSystem entry || has definitions.node entry || any isSystem (members entry)) (members value);
 
