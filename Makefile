@@ -27,11 +27,13 @@ vet:
 	$(PLAIN) vet -trimpath ./...
 
 # test skips these tests and test-slow runs only them, so a new test is in the first until it stands here.
-SLOW = TestAttacksOnTheDeployer TestAttacksOnTheWay TestBadBoots TestBecomingRoot TestBootLoaders TestBuildHost TestBuildLog \
-  TestCensus TestConnections TestCopyCut TestCopyDisturbed TestCopyFrozen TestCopyPatches TestCopySuites TestDeployerKilled \
-  TestErrorsDocument TestFaultsAtTheEnd TestFaultsOfSystemd TestFaultsOfTheSystem TestFaultsOfTwoDeploys TestFaultsOfUsers \
-  TestFaultsThatHide TestHostRemembersAFailure TestHostTakenOver TestKindsOfUnitsWithASecret TestLogins TestMixedFleet \
-  TestOnADeployer TestOrdinaryUser TestRebootWithALockedDisk TestReports TestServicesThatNeedARestartedOne TestSteps \
+SLOW = TestAnswerAboutManyPaths TestAttacksOnTheDeployer TestAttacksOnTheWay TestBadBoots TestBecomingRoot TestBootLoaders \
+  TestBuildHost TestBuildLog TestCanary TestCensus TestConnections TestCopyCut TestCopyDisturbed TestCopyFrozen TestCopyPatches \
+  TestCopySuites TestDeployerKilled TestDist TestErrorsDocument TestEstimate TestExpensiveComparisons TestFaultsAtTheEnd \
+  TestFaultsOfSystemd TestFaultsOfTheSystem TestFaultsOfTwoDeploys TestFaultsOfUsers TestFaultsThatHide TestFits \
+  TestHostRemembersAFailure TestHostTakenOver TestHostsCannotFillAReport TestKindsOfUnitsWithASecret TestLogins \
+  TestLongTextsOfAHost TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser \
+  TestPlanOfAHostThatSaysTooMuch TestRebootWithALockedDisk TestRepetition TestReports TestServicesThatNeedARestartedOne TestSteps \
   TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths
 empty :=
 IS_SLOW = '^($(subst $(empty) ,|,$(strip $(SLOW))))$$'
