@@ -154,8 +154,13 @@ func (l *log) event(e gjson.Result) {
 		}
 		if a.kind == actBuild {
 			a.derivation, a.output.Limit = e.Get("fields.0").Str, tailBytes
-			l.builds = keep(l.builds, a)
-			l.started++
+			// Determinate Nix starts a build again after it has waited for a free slot. Only the last start has the output.
+			if earlier := slices.IndexFunc(l.builds, func(b *activity) bool { return b.derivation == a.derivation }); earlier >= 0 {
+				l.builds[earlier] = a
+			} else {
+				l.builds = keep(l.builds, a)
+				l.started++
+			}
 		}
 		l.running = keep(l.running, a)
 	case action == "stop" && i >= 0:

@@ -25,6 +25,10 @@ const (
 @nix {"action":"result","fields":[1000,5000,0,0],"id":4,"type":105}
 @nix {"action":"result","fields":[2000,5000,0,0],"id":4,"type":105}
 `
+	// Determinate Nix starts a build, stops it while no slot is free, and starts it again.
+	postponed = `@nix {"action":"start","fields":["/nix/store/a-linux-6.12.drv","",1,1],"id":9,"level":3,"type":105}
+@nix {"action":"stop","id":9}
+`
 	failure = "error: Cannot build '/nix/store/a-linux-6.12.drv'."
 	failing = building + `@nix {"action":"stop","id":1}` + "\n" + `@nix {"action":"msg","level":0,"msg":"` + failure
 )
@@ -40,6 +44,8 @@ func TestWatch(t *testing.T) {
 		{name: "download", log: fetching, meter: "fetching 2 of 4: 2.0 kB of 9.0 kB"},
 		{name: "lock", log: `@nix {"action":"start","id":1,"level":1,"text":"waiting for lock","type":111}` + "\n", meter: "| waiting for lock"},
 		{name: "failure", log: failing + `"}`, messages: failed, words: failure + "\n       last 1 log lines:\n       > why\n       For full logs, run:\n         nix log /nix/store/a-linux-6.12.drv"},
+		{name: "postponed build", log: postponed + building, meter: "building 1 of 2: linux-6.12, 25s | why"},
+		{name: "postponed failure", log: postponed + failing + `"}`, messages: failed, words: failure + "\n       last 1 log lines:\n       > why\n       For full logs, run:\n         nix log /nix/store/a-linux-6.12.drv"},
 		{name: "a daemon's failure", log: failing + `\n Last 1 log lines:\n > why"}`, messages: failed, words: failure + "\n Last 1 log lines:\n > why"},
 		{name: "with logs", log: failing + `"}`, logs: true, messages: "linux-6.12> why\n" + failed, words: failure},
 		{name: "other text", log: "Killed", messages: "Killed\n", words: "Killed"},
