@@ -14,6 +14,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -105,7 +106,7 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 	var metadata []byte
 	var err error
 	var asked conc.WaitGroup
-	asked.Go(func() { metadata, err = a.ask(ctx, a.metadata, q.Stderr) })
+	asked.Go(func() { metadata, err = a.lock(ctx, q.Stderr) })
 	a.off = c.settle(ctx, a, q)
 	asked.Wait()
 	if err == nil && q.Revision != nil {
@@ -131,6 +132,20 @@ func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers
 	}
 	return a, nil
 }
+
+// lock returns the flake's metadata, for which Nix writes the lock file if it must. Nix 2.35 then describes the flake
+// as it was without that change, so we ask again.
+func (a *Answers) lock(ctx context.Context, stderr io.Writer) ([]byte, error) {
+	c := a.metadata
+	c.Stderr = stderr
+	result, err := a.run.Run(ctx, c)
+	if err == nil && wroteLock.Match(result.Stderr) {
+		return a.ask(ctx, a.metadata, nil)
+	}
+	return result.Stdout, err
+}
+
+var wroteLock = regexp.MustCompile(`(creating|updating) lock file`)
 
 // settle finds out what answers depend on apart from the flake. The error says why none can be reused.
 func (c Cache) settle(ctx context.Context, a *Answers, q Question) error {

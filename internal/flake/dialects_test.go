@@ -202,3 +202,23 @@ func TestFilesOfTheFlakeItself(t *testing.T) {
 		}
 	}
 }
+
+// beforeTheLock is the real Nix, but the metadata that writes a lock file has another hash than the flake has afterwards,
+// as in Nix 2.35.
+type beforeTheLock struct{ child.Runner }
+
+func (b beforeTheLock) Run(ctx context.Context, c child.Command) (child.Result, error) {
+	result, err := b.Runner.Run(ctx, c)
+	if slices.Contains(c.Args, "metadata") && strings.Contains(string(result.Stderr), "creating lock file") {
+		result.Stdout = []byte(strings.ReplaceAll(string(result.Stdout), "sha256-", "sha256-earlier"))
+	}
+	return result, err
+}
+
+func TestTheRunThatLocksIsKept(t *testing.T) {
+	t.Parallel()
+	k := inputs(t)
+	k.run.Runner = beforeTheLock{k.store.Runner}
+	k.expect("the first run", true, "xone", nil)
+	k.expect("the same again", false, "xone", nil)
+}
