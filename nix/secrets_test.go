@@ -13,8 +13,9 @@ import (
 func TestUnitsOfSecrets(t *testing.T) {
 	dir := dirOf(t)
 	text, err := eval(t, nixtest.New(t), `let
-		configure = secrets: ((import `+dir+`/../tests/vm/stand-in/lib.nix).evalModules {
-			specialArgs.pkgs.writeTextDir = name: value: { inherit name value; };
+		lib = import `+dir+`/../tests/vm/stand-in/lib.nix;
+		configure = secrets: (lib.evalModules {
+			specialArgs = { inherit lib; pkgs.writeTextDir = name: value: { inherit name value; }; };
 			modules = [ `+dir+`/secrets.nix { _module.freeformType = null; deploy-ssh = { inherit secrets; }; systemd.units."off.service".enable = false; } ];
 		}).config;
 		config = configure {

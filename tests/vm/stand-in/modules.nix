@@ -217,10 +217,11 @@ let
     let
       # As in nixpkgs: with a free form, options need not be declared.
       strict = !(any (module: module.config ? _module.freeformType) collected);
-      args = specialArgs // {
+      args = {
         inherit lib extendModules;
         inherit (result) config options;
-      };
+      }
+      // specialArgs;
       collected = concatMap (collect args) modules;
       extendModules =
         more:
