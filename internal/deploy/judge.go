@@ -58,7 +58,7 @@ func (d *deployment) judgeHost() outcome {
 		case host.Chosen == "":
 			return end(verdict.Refused, "the host has no earlier generation to go back to")
 		case !host.Valid:
-			return end(verdict.Refused, fmt.Sprintf("generation %d of the host, %s, is incomplete in its store", host.ChosenGeneration, host.Chosen))
+			return end(verdict.Refused, fmt.Sprintf("the host's store lacks a part of generation %d, %s, or gave no answer", host.ChosenGeneration, host.Chosen))
 		}
 		chosen, err := storepath.Parse(host.Chosen)
 		if err != nil {
