@@ -206,7 +206,8 @@ func TestOpenTofu(t *testing.T) {
 		t.Errorf("not everything is as it was:\n%s", out)
 	}
 
-	// One system changes.
+	// One system changes. A flag that would select no node, after a run without failures, doesn't keep it from its host.
+	w.sh(`printf 'module "node" {\n  flags = ["--settle", "2s", "--retry-failed"]\n}\n' >` + infrastructure + "/flags_override.tf")
 	var written struct{ Toplevels map[string]string }
 	if err := json.Unmarshal([]byte(w.sh("cat "+infrastructure+"/toplevels.auto.tfvars.json")), &written); err != nil {
 		t.Fatal(err)
@@ -221,6 +222,7 @@ func TestOpenTofu(t *testing.T) {
 	_, calls = w.apply(0, "")
 	w.want("calls", calls, "[n2]")
 	w.want("the hosts run", w.runs(), "n1-two n2-one")
+	w.sh("rm " + infrastructure + "/flags_override.tf")
 
 	// A setting changes: a call, and a host that is as wanted already.
 	nodes["n1"]["options"] = []string{"ConnectTimeout=9"}
