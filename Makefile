@@ -3,7 +3,7 @@ GO ?= go
 # As a release is compiled, so that the cache needs each package only once more, for the race detector.
 PLAIN = CGO_ENABLED=0 $(GO)
 RIG = $(PLAIN) run -trimpath ./tests/rig/cmd/rig
-RELEASE = $(GO) run ./internal/release/cmd/release
+RELEASE = $(GO) run ./tools/release/cmd/release
 
 # A command fails when any part of its pipe does.
 SHELL = bash
@@ -19,8 +19,8 @@ quick: vet ## format, vet and unit tests in less than a minute, for each change:
 
 # Without ./tests, whose rig compiles only for Linux. The usual TMPDIR of macOS is too long for the sockets of tests.
 unit: ## vet and unit tests of the program alone; works on macOS too
-	$(PLAIN) vet ./cmd/... ./internal/...
-	TMPDIR=/tmp $(PLAIN) test -short ./cmd/... ./internal/...
+	$(PLAIN) vet ./cmd/... ./internal/... ./tools/...
+	TMPDIR=/tmp $(PLAIN) test -short ./cmd/... ./internal/... ./tools/...
 
 vet:
 	@out=$$(gofmt -l .); [ -z "$$out" ] || { echo "not gofmt-ed: $$out"; exit 1; }
@@ -104,7 +104,7 @@ notes: ## writes what CHANGELOG.md says about VERSION to dist/notes.md
 	$(RELEASE) notes "$(VERSION)" >dist/notes.md
 
 docs: ## writes the man pages, the reference and the tables of the guides from the program
-	$(GO) run ./internal/docs/cmd/docs
+	$(GO) run ./tools/docs/cmd/docs
 
 errors: ## writes docs/errors.md from failures on a real host
 	RIG=required $(GO) test ./tests/scenario -run TestErrorsDocument -update-errors

@@ -25,6 +25,7 @@ let
         ./internal
         ./nix
         ./tests
+        ./tools
         ./CHANGELOG.md
         ./LICENSE
         ./README.md
@@ -87,13 +88,13 @@ in
     pname = "deploy-ssh-check";
     buildPhase = ''
       runHook preBuild
-      unformatted=$(gofmt -l cmd internal nix tests)
+      unformatted=$(gofmt -l cmd internal tools nix tests)
       if [ -n "$unformatted" ]; then
         echo "gofmt would change: $unformatted" >&2
         exit 1
       fi
       go vet ./...
-      go test ./cmd/... ./internal/... ./nix/...
+      go test ./cmd/... ./internal/... ./tools/... ./nix/...
       runHook postBuild
     '';
     doCheck = false;

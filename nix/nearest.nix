@@ -1,4 +1,4 @@
-# Finds the word that somebody probably meant to write, like internal/nearest. Builtins only.
+# Finds the word that somebody probably meant to write, like internal/util/nearest. Builtins only.
 let
   inherit (builtins)
     elemAt

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
-	"github.com/deploy-ssh/deploy-ssh/internal/schema"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/nix"
 	"github.com/dlclark/regexp2"
 	"github.com/google/go-cmp/cmp"
@@ -220,6 +220,6 @@ func TestRefusedKeywordsHaveReasons(t *testing.T) {
 		t.Errorf("-with a reason +refused by the pattern\n%s", diff)
 	}
 	if diff := cmp.Diff(option.Refused, schema.RefusedKeywords()); diff != "" {
-		t.Errorf("-schema.json +internal/schema\n%s", diff)
+		t.Errorf("-schema.json +internal/nodemap/schema\n%s", diff)
 	}
 }

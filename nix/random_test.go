@@ -10,9 +10,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 )
 
 // A node as a map may have it, and pieces that people put into wrong places.

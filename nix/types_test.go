@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
-	"github.com/deploy-ssh/deploy-ssh/internal/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 )
 
 // nixpkgsLib is what has the module system: nixpkgs' lib in NIXPKGS_LIB, else the

@@ -9,14 +9,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/delta"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 )
 
 type applyFlags struct {
@@ -98,7 +98,7 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 	if err := f.check(); err != nil {
 		return err
 	}
-	f.changesHosts = f.goal != deploy.GoalBuild
+	f.changesHosts = f.goal != fleet.GoalBuild
 	out := f.begin(p, &f.mapFlags, "apply", ref, p.Dir, nixArgs)
 	defer out.close()
 
@@ -156,7 +156,7 @@ func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []s
 }
 
 // copyingFleet returns a fleet that copies closures to its hosts.
-func (f *applyFlags) copyingFleet(p Process, out *output, m prepared, secrets *vault.Vault) *deploy.Fleet {
+func (f *applyFlags) copyingFleet(p Process, out *output, m prepared, secrets *vault.Vault) *fleet.Fleet {
 	fleet := f.fleet(m.identities, f.connections.command, out)
 	fleet.Copier, fleet.Local, fleet.Force = f.copy.engine(p), p.local(), f.force
 	fleet.Vault, fleet.NoSecrets = secrets, f.secrets.none
@@ -168,7 +168,7 @@ func (f *applyFlags) copyingFleet(p Process, out *output, m prepared, secrets *v
 // openVault reads the secrets that the run needs. A run that activates nothing needs none.
 func (f *applyFlags) openVault(ctx context.Context, p Process, nodes []nodemap.Node) (*vault.Vault, error) {
 	f.secrets.reboots = mayReboot(f.goal, f.overrides())
-	if f.reboot != nodemap.RebootAlways && f.goal != deploy.GoalSwitch && f.goal != deploy.GoalTest {
+	if f.reboot != nodemap.RebootAlways && f.goal != fleet.GoalSwitch && f.goal != fleet.GoalTest {
 		return nil, nil
 	}
 	return f.secrets.openVault(ctx, p, nodes, !f.noSteps)

@@ -13,13 +13,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
-	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -50,7 +50,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 	if err := cmp.Or(f.check(), f.passwords.check(p)); err != nil {
 		return err
 	}
-	if f.goal == deploy.GoalBuild {
+	if f.goal == fleet.GoalBuild {
 		return usageError{fmt.Errorf("--goal build with --plan: the plan's systems are built already")}
 	}
 	plan, err := readPlan(p, f.planFile, time.Now())
@@ -68,7 +68,7 @@ func (f *applyFlags) applyPlan(ctx context.Context, p Process, nixArgs []string)
 		return usageError{fmt.Errorf("--impure: the plan %s was made without it", f.planFile)}
 	}
 	f.combined, f.generations.planned = plan.Source.Combined, plan.Generations
-	if f.reboot == "" && f.goal == deploy.GoalSwitch {
+	if f.reboot == "" && f.goal == fleet.GoalSwitch {
 		f.reboot = plan.Reboot
 	}
 	if err := f.checkReboot(); err != nil {

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/peers"
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // arguments are the words of a command line that are neither its verb nor flags.

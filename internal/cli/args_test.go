@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
-	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 func TestPasswordIsNeverRepeated(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 )
 
 // thousand is a map with a thousand nodes that use every field.

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
@@ -61,20 +61,20 @@ func buildHostOf(overrides nodemap.Deploy) func(nodemap.Node) string {
 
 // buildElsewhere has the build hosts build the systems that of names them for. The caller must call release when
 // the fleet is done.
-func (f *buildFlags) buildElsewhere(ctx context.Context, p Process, c *connectionFlags, m prepared, fleet *deploy.Fleet, of func(nodemap.Node) string) (release func(), err error) {
-	var hosts []deploy.BuildHost
+func (f *buildFlags) buildElsewhere(ctx context.Context, p Process, c *connectionFlags, m prepared, run *fleet.Fleet, of func(nodemap.Node) string) (release func(), err error) {
+	var hosts []fleet.BuildHost
 	for _, n := range m.online() {
 		name := of(n)
 		if name == "" {
 			continue
 		}
-		i := slices.IndexFunc(hosts, func(h deploy.BuildHost) bool { return h.Node.Name == name })
+		i := slices.IndexFunc(hosts, func(h fleet.BuildHost) bool { return h.Node.Name == name })
 		if i < 0 {
 			way, err := m.buildHost(name)
 			if err != nil {
 				return nil, fmt.Errorf("the build host of node %s: %w", n.Name, err)
 			}
-			i, hosts = len(hosts), append(hosts, deploy.BuildHost{Node: way, Relay: f.buildHost.relay})
+			i, hosts = len(hosts), append(hosts, fleet.BuildHost{Node: way, Relay: f.buildHost.relay})
 		}
 		hosts[i].For = append(hosts[i].For, n)
 	}
@@ -92,7 +92,7 @@ func (f *buildFlags) buildElsewhere(ctx context.Context, p Process, c *connectio
 			return nil, fmt.Errorf("the ssh settings of the build host %s: %w", h.Node.Name, err)
 		}
 	}
-	end := fleet.BuildOn(ctx, hosts, closure.Build{Limit: f.buildTimeout, Logs: f.logs})
+	end := run.BuildOn(ctx, hosts, closure.Build{Limit: f.buildTimeout, Logs: f.logs})
 	release = func() {
 		if err := end(); err != nil {
 			say(p.Stderr, "%s", err)

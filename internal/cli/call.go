@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // bareFlag is an argument for Nix that can't contain a secret, such as --refresh.
@@ -22,7 +22,7 @@ var plainOption = regexp.MustCompile(`^[a-z-]+=(\d{1,4}|true|false)$`)
 // callOf describes a call for the commands that its results suggest. These go into logs and reports, so they repeat no
 // value that may be a secret. A command that would need one is left out.
 func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string) advice.Call {
-	private := func(text string) bool { return secret.Redactor{}.Text(text) != text }
+	private := func(text string) bool { return redact.Redactor{}.Text(text) != text }
 	if private(ref) || slices.ContainsFunc(nixArgs, func(arg string) bool { return !bareFlag.MatchString(arg) }) {
 		return advice.Call{}
 	}

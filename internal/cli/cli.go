@@ -18,13 +18,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/review"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -85,7 +85,7 @@ func Run(ctx context.Context, p Process) int {
 		return verdict.ExitInterrupted
 	}
 	text := p.hidden.redactor().Text(err.Error())
-	if !errors.As(err, new(*review.Refusal)) { // it quotes the map's commands, and suggests none
+	if !errors.As(err, new(*trust.Refusal)) { // it quotes the map's commands, and suggests none
 		text = keepDistrust(p, cmd, text)
 	}
 	say(p.Stderr, "%s", text)

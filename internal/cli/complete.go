@@ -13,11 +13,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/review"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // completionLimit is how long completion waits for Nix. Tests wait longer, because their
@@ -86,12 +86,12 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 
 // goalWords are the goals, each with what it adds to the one before.
 func goalWords() []string {
-	meanings := map[deploy.Goal]string{
-		deploy.GoalBuild: "contacts no host", deploy.GoalPush: "copies", deploy.GoalDryActivate: "shows what a switch would do",
-		deploy.GoalTest: "activates, no boot entry", deploy.GoalBoot: "boot entry, no activation", deploy.GoalSwitch: "activates and makes the boot entry",
+	meanings := map[fleet.Goal]string{
+		fleet.GoalBuild: "contacts no host", fleet.GoalPush: "copies", fleet.GoalDryActivate: "shows what a switch would do",
+		fleet.GoalTest: "activates, no boot entry", fleet.GoalBoot: "boot entry, no activation", fleet.GoalSwitch: "activates and makes the boot entry",
 	}
 	var words []string
-	for _, goal := range deploy.Goals() {
+	for _, goal := range fleet.Goals() {
 		words = append(words, string(goal)+"\t"+meanings[goal])
 	}
 	return words
@@ -216,10 +216,10 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 	ctx, cancel := context.WithTimeout(ctx, completionLimit)
 	defer cancel()
 	args := []string{"--extra-experimental-features", "nix-command flakes", "eval"}
-	for _, o := range slices.Concat(review.BuildOptions, review.EvalOptions) {
+	for _, o := range slices.Concat(trust.BuildOptions, trust.EvalOptions) {
 		args = append(args, "--option", o[0], o[1])
 	}
-	args = slices.Concat(args, review.EvalArgs, []string{evaluator.ForNix(ask)})
+	args = slices.Concat(args, trust.EvalArgs, []string{evaluator.ForNix(ask)})
 	result, err := evaluator.Runner.Run(ctx, child.Command{
 		Name: "nix", Args: args, Env: []string{fmt.Sprintf("NIX_GET_COMPLETIONS=%d", len(args))},
 	})

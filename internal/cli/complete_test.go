@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
-	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 const completedFlake = `{

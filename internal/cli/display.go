@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/live"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/live"
 )
 
 // display is where somebody watches a run: a terminal with a live view, the log of a CI service or, as the zero

@@ -9,15 +9,15 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/advice"
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/peers"
-	"github.com/deploy-ssh/deploy-ssh/internal/review"
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // usageError is a mistake on the command line.
@@ -33,7 +33,7 @@ func hints(cmd *cobra.Command, err error) []string {
 	var unusable *flake.MapError
 	var unread *vault.Error
 	var program *child.Error
-	var refusal *review.Refusal
+	var refusal *trust.Refusal
 	switch {
 	case errors.As(err, &refusal):
 		return refusalHints(refusal)

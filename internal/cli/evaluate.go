@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/review"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
@@ -189,7 +189,7 @@ func (f *mapFlags) fetchEnv(ctx context.Context, p Process, dir *ssh.RunDir) ([]
 	if err != nil || !f.untrusted {
 		return env, err
 	}
-	hgrc, err := dir.Write("hgrc", review.NoMercurial)
+	hgrc, err := dir.Write("hgrc", trust.NoMercurial)
 	// Nix believes what a lock file says about a commit's content, and remembers that for all later flakes.
 	cache := filepath.Join(dir.Path, "cache")
 	return append(env, "HGRCPATH="+hgrc, "XDG_CACHE_HOME="+cache, "NIX_CACHE_HOME="+filepath.Join(cache, "nix")), err

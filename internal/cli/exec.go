@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -76,8 +76,8 @@ func (f *execFlags) run(ctx context.Context, p Process, ref string, command []st
 		return err
 	}
 	defer m.close()
-	fleet := deploy.Fleet{Identities: m.identities, RequirePins: f.requirePins, Emit: out.emit}
-	all := fleet.Exec(ctx, m.nodes, deploy.Command{Args: command, Root: f.root, Limit: f.limit, Parallel: f.parallel})
+	hosts := fleet.Fleet{Identities: m.identities, RequirePins: f.requirePins, Emit: out.emit}
+	all := hosts.Exec(ctx, m.nodes, fleet.Command{Args: command, Root: f.root, Limit: f.limit, Parallel: f.parallel})
 	code := summarize(ctx, out, all)
 	missing := slices.ContainsFunc(all, func(e report.Exec) bool { return e.Status != nil && *e.Status == 127 })
 	if missing && len(command) == 1 && strings.ContainsAny(command[0], " |;&<>$") {

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/review"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
 )
 
 func newExplain(p Process) *cobra.Command {
@@ -68,8 +68,8 @@ type explanation struct {
 	Secrets []explainedSecret `json:"secrets"`
 	Modules []explainedModule `json:"modules"`
 	// Uses are what the map can do on the deployer for this node, and LeftOut what --untrusted has left out.
-	Uses    []review.Use `json:"uses,omitempty"`
-	LeftOut []string     `json:"leftOut,omitempty"`
+	Uses    []trust.Use `json:"uses,omitempty"`
+	LeftOut []string    `json:"leftOut,omitempty"`
 	// Address, Port and User are where ssh will connect to with these settings.
 	Address string `json:"address"`
 	Port    string `json:"port"`

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/question"
-	"github.com/deploy-ssh/deploy-ssh/internal/question/builtin"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 )
 
 type factsFlags struct {
@@ -57,7 +57,7 @@ The exit code is 0 if all facts were read, and else 1.`,
 // factList names the built-in facts with their arguments.
 func factList() string {
 	var lines []string
-	for _, fact := range builtin.Facts {
+	for _, fact := range facts.Facts {
 		line := "  " + fact.Name
 		for _, arg := range fact.Args {
 			if arg.Default != "" {
@@ -111,13 +111,13 @@ func (f *factsFlags) run(ctx context.Context, p Process, r flake.Request, wanted
 	}
 	defer m.close()
 	for _, w := range wanted {
-		check := func(n nodemap.Node) error { return builtin.Check(n.Facts, w.Name, w.Args) }
+		check := func(n nodemap.Node) error { return facts.Check(n.Facts, w.Name, w.Args) }
 		// Where only some nodes know a fact, the others say so.
 		if len(m.nodes) > 0 && !slices.ContainsFunc(m.nodes, func(n nodemap.Node) bool { return check(n) == nil }) {
 			return usageError{check(m.nodes[0])}
 		}
 	}
-	fleet := deploy.Fleet{Identities: m.identities, RequirePins: f.requirePins, Local: p.local(), Emit: out.emit}
+	fleet := fleet.Fleet{Identities: m.identities, RequirePins: f.requirePins, Local: p.local(), Emit: out.emit}
 	return out.exit(summarize(ctx, out, fleet.Facts(ctx, m.nodes, func(n nodemap.Node) []question.Wanted {
 		if len(wanted) == 0 {
 			return question.WithoutArgs(n)

@@ -11,14 +11,14 @@ import (
 	"github.com/nix-community/go-nix/pkg/narinfo/signature"
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
@@ -172,9 +172,9 @@ func (f *resultFlags) add(flags *pflag.FlagSet) {
 	flags.Lookup("keep-result").NoOptDefVal = "."
 }
 
-func (f *resultFlags) check(goal deploy.Goal) error {
+func (f *resultFlags) check(goal fleet.Goal) error {
 	switch {
-	case f.onTarget && goal == deploy.GoalBuild:
+	case f.onTarget && goal == fleet.GoalBuild:
 		return usageError{errors.New("--build-on-target with --goal build: that goal contacts no host; --goal push builds on the hosts and activates nothing")}
 	case f.onTarget && f.keepIn != "":
 		return usageError{errors.New("--keep-result with --build-on-target: the hosts build the systems, and their system profiles keep them")}
@@ -264,8 +264,8 @@ func (f *viaFlags) check() error {
 type switchFlags struct {
 	reports                        reportFlags
 	verbose, requirePins           bool
-	limits                         deploy.Limits
-	goal                           deploy.Goal
+	limits                         fleet.Limits
+	goal                           fleet.Goal
 	reboot                         nodemap.Reboot
 	noCheck, acceptDegraded        bool
 	noSteps                        bool
@@ -280,7 +280,7 @@ type switchFlags struct {
 }
 
 func (f *switchFlags) add(flags *pflag.FlagSet) {
-	f.goal, f.given = deploy.GoalSwitch, flags.Changed
+	f.goal, f.given = fleet.GoalSwitch, flags.Changed
 	f.reports.add(flags)
 	flags.Var(&f.goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
 	rebootVar(flags, &f.reboot, "boot the new system instead of switching to it, and wait for the host; `WHEN` is always, needed (only for what a switch can't bring, such as a kernel) or never")
@@ -294,11 +294,11 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	f.generations.add(flags)
 
 	l := &f.limits
-	*l = deploy.DefaultLimits()
+	*l = fleet.DefaultLimits()
 	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how often to try to take the host's switch lock while another switch holds it")
 	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between these tries")
 	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that the switch has started must run before it counts as working, if it doesn't tell systemd when it is ready (Type=simple, exec or idle)")
-	limitVar(flags, &f.switchTimeout, "switch-timeout", 0, 0, "how long the activation may run, and steps wait for that of another deploy (default: no limit; in a container "+deploy.ContainerSwitchLimit.String()+")")
+	limitVar(flags, &f.switchTimeout, "switch-timeout", 0, 0, "how long the activation may run, and steps wait for that of another deploy (default: no limit; in a container "+fleet.ContainerSwitchLimit.String()+")")
 	limitVar(flags, &l.Finalize, "boot-timeout", l.Finalize, positive, "how long making the boot entry may take")
 	limitVar(flags, &l.Reboot, "reboot-timeout", l.Reboot, positive, "how long a host may take to answer again after a reboot")
 	limitVar(flags, &l.ProbeAge, "probe-age", l.ProbeAge, positive, "how old the facts about a host may be when the first write begins; older ones are read again")
@@ -318,16 +318,16 @@ func (f *switchFlags) check() error {
 		return err
 	}
 	switch {
-	case f.given("confirm") && f.confirm > 0 && f.goal != deploy.GoalTest && f.goal != deploy.GoalSwitch:
+	case f.given("confirm") && f.confirm > 0 && f.goal != fleet.GoalTest && f.goal != fleet.GoalSwitch:
 		return usageError{fmt.Errorf("--confirm with --goal %s: only test and switch activate anything", f.goal)}
 	}
-	if f.installBootloader && !f.goal.Covers(deploy.GoalBoot) {
+	if f.installBootloader && !f.goal.Covers(fleet.GoalBoot) {
 		return usageError{fmt.Errorf("--install-bootloader with --goal %s: only boot and switch run the boot loader's installer", f.goal)}
 	}
 	if err := f.generations.check(f.goal); err != nil {
 		return err
 	}
-	if f.goal == deploy.GoalBuild {
+	if f.goal == fleet.GoalBuild {
 		p := f.rollout
 		for _, flag := range []struct {
 			name  string

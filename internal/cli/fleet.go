@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
-	"github.com/deploy-ssh/deploy-ssh/internal/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 
@@ -13,7 +13,7 @@ import (
 // references start from dir. The caller must close the output.
 func (f *switchFlags) begin(p Process, m *mapFlags, verb, ref, dir string, nixArgs []string) *output {
 	out := newOutput(p, m.json, m.noProgress, f.verbose)
-	m.passwords.needed = f.goal != deploy.GoalBuild
+	m.passwords.needed = f.goal != fleet.GoalBuild
 	// The reference of a plan from another folder may mean another flake here.
 	if here, _ := filepath.Abs(p.path(".")); dir == p.Dir || dir == here {
 		out.call = callOf(p, m.set, verb, ref, nixArgs)
@@ -32,10 +32,10 @@ func (f *switchFlags) begin(p Process, m *mapFlags, verb, ref, dir string, nixAr
 }
 
 // fleet returns a fleet that deploys as the flags say. command limits a remote command.
-func (f *switchFlags) fleet(identities map[string]*ssh.Identity, command time.Duration, out *output) *deploy.Fleet {
+func (f *switchFlags) fleet(identities map[string]*ssh.Identity, command time.Duration, out *output) *fleet.Fleet {
 	// A command that follows a switch runs for longer, but reports something now and then.
 	f.limits.Silence = command + 10*time.Second
-	return &deploy.Fleet{
+	return &fleet.Fleet{
 		Identities:     identities,
 		RequirePins:    f.requirePins,
 		Limits:         f.limits,

@@ -3,14 +3,14 @@ package cli
 import (
 	"fmt"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
-	"github.com/deploy-ssh/deploy-ssh/internal/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 )
 
 // forecast says how many hosts a deploy will change, if they are more than last time. It asks the kept reports, because
 // it speaks before the systems are built and the hosts are read.
-func (o *output) forecast(goal deploy.Goal, nodes []nodemap.Node) []string {
+func (o *output) forecast(goal fleet.Goal, nodes []nodemap.Node) []string {
 	if len(nodes) < 2 || effect(string(goal)) != changes {
 		return nil
 	}

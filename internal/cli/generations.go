@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -36,7 +36,7 @@ func (f *generationFlags) addKeep(flags *pflag.FlagSet) {
 
 func (f *generationFlags) given(flag string) bool { return f.set != nil && f.set.Changed(flag) }
 
-func (f *generationFlags) check(goal deploy.Goal) error {
+func (f *generationFlags) check(goal fleet.Goal) error {
 	switch named := f.given("specialisation"); {
 	case named && f.base:
 		return usageError{errors.New("--specialisation with --no-specialisation: choose one of them")}
@@ -44,7 +44,7 @@ func (f *generationFlags) check(goal deploy.Goal) error {
 		return usageError{errors.New("--specialisation without a name: for the base system write --no-specialisation")}
 	case strings.ContainsFunc(f.name, func(r rune) bool { return r == '/' || unicode.IsControl(r) }):
 		return usageError{fmt.Errorf("--specialisation %q: write the NAME of specialisation.NAME, which has no slash and no control character", f.name)}
-	case f.keep > 0 && !goal.Covers(deploy.GoalBoot):
+	case f.keep > 0 && !goal.Covers(fleet.GoalBoot):
 		return usageError{fmt.Errorf("--keep with --goal %s: only boot and switch make a generation", goal)}
 	}
 	return nil

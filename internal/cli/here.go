@@ -3,8 +3,8 @@ package cli
 import (
 	"context"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 )
 

@@ -14,12 +14,12 @@ import (
 	"github.com/sourcegraph/conc"
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/review"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -43,7 +43,7 @@ type loaded struct {
 	// buildHost returns the way to a build host, which may be a node that is not selected.
 	buildHost func(name string) (nodemap.Node, error)
 	// uses are what the map can do on this machine, by node.
-	uses map[string][]review.Use
+	uses map[string][]trust.Use
 	// plan is the record of the nodes.
 	plan report.Plan
 }
@@ -234,7 +234,7 @@ type prepared struct {
 	// dir is the run's private directory.
 	dir *ssh.RunDir
 	// offline is nil until [prepared.onlineSystems] has looked.
-	offline deploy.Offline
+	offline fleet.Offline
 }
 
 // close ends the evaluation and removes the directory.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
-	"github.com/deploy-ssh/deploy-ssh/internal/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -36,12 +36,12 @@ func (f *mapFlags) maySkip(n nodemap.Node, asked []nodemap.Selector) bool {
 func skippable(n nodemap.Node) bool { return n.MaySkip }
 
 // onlineSystems is [prepared.evaluate], but finds the offline hosts meanwhile, and doesn't call each with their nodes.
-func (m *prepared) onlineSystems(ctx context.Context, out *output, goal deploy.Goal, requirePins bool, each func(nodemap.Node)) error {
+func (m *prepared) onlineSystems(ctx context.Context, out *output, goal fleet.Goal, requirePins bool, each func(nodemap.Node)) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	fleet := deploy.Fleet{Identities: m.identities, Goal: goal, RequirePins: requirePins, Emit: out.emit}
-	found := make(chan deploy.Offline, 1)
-	go func(nodes []nodemap.Node) { found <- fleet.FindOffline(ctx, nodes) }(slices.Clone(m.nodes))
+	hosts := fleet.Fleet{Identities: m.identities, Goal: goal, RequirePins: requirePins, Emit: out.emit}
+	found := make(chan fleet.Offline, 1)
+	go func(nodes []nodemap.Node) { found <- hosts.FindOffline(ctx, nodes) }(slices.Clone(m.nodes))
 	var held []nodemap.Node
 	err := m.evaluate(ctx, func(n nodemap.Node) {
 		if n.MaySkip {

@@ -3,15 +3,15 @@ package cli
 import (
 	"context"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/checkout"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
 // origin says who deploys the nodes, and from which revision. Call it before their systems are evaluated: a node
 // that has one by then got it from --store-path.
-func (m loaded) origin(ctx context.Context, p Process) *deploy.Source {
-	s := &deploy.Source{Checkout: &checkout.Checkout{Local: p.local()}, Revisions: map[string]*host.Revision{}}
+func (m loaded) origin(ctx context.Context, p Process) *fleet.Source {
+	s := &fleet.Source{Checkout: &checkout.Checkout{Local: p.local()}, Revisions: map[string]*host.Revision{}}
 	if m.mapping != nil {
 		s.Checkout.Dir = m.mapping.Revision.Repository
 		revision := s.Checkout.Complete(ctx, m.mapping.Revision.Revision)

@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
-	"github.com/deploy-ssh/deploy-ssh/internal/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -44,7 +44,7 @@ func TestOutputHasNoPassword(t *testing.T) {
 // A plan file keeps why a node did not evaluate.
 func TestPlanFileHasNoPassword(t *testing.T) {
 	m := prepared{loaded: loaded{nodes: []nodemap.Node{{Name: "web"}}}}
-	plan, err := (&planFlags{}).planFile(time.Now(), Process{}, ".#nodes", nil, m, &deploy.Source{}, nil, nil, []report.Planned{{Reason: "error: unable to download 'https://me:t0ps@git.example'"}})
+	plan, err := (&planFlags{}).planFile(time.Now(), Process{}, ".#nodes", nil, m, &fleet.Source{}, nil, nil, []report.Planned{{Reason: "error: unable to download 'https://me:t0ps@git.example'"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func TestCommandOutputStaysAsItIs(t *testing.T) {
 func TestRecordsHaveNoSecret(t *testing.T) {
 	const key = "-----BEGIN KEY-----\nb3BlbnNzaC1rZXktdjEAAAAA\nhunter2 \"quoted\"\n-----END KEY-----\n"
 	source := nodemap.Source{File: "/x"}
-	secrets := vault.New(map[string]secret.Secret{source.Key(): secret.New(key), "web": secret.New("web")})
+	secrets := vault.New(map[string]redact.Secret{source.Key(): redact.New(key), "web": redact.New("web")})
 	now, name := time.Now(), "web"
 	records := []report.Record{
 		{Announce: &report.Announce{Node: name}},

@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -31,7 +31,7 @@ func (f *switchFlags) overrides() nodemap.Deploy {
 func (f *applyFlags) overrides() nodemap.Deploy {
 	values := f.switchFlags.overrides()
 	values.Overwrite = ifGiven(f.given("overwrite"), f.overwrite)
-	values.BuildOnTarget = ifGiven(f.given("build-on-target") || f.goal == deploy.GoalBuild, f.results.onTarget)
+	values.BuildOnTarget = ifGiven(f.given("build-on-target") || f.goal == fleet.GoalBuild, f.results.onTarget)
 	values.Delta = ifGiven(f.copy.delta != "", f.copy.delta)
 	values.BuildHost = f.buildHost.name
 	values.Substitute = ifGiven(f.given("no-substitute") || f.given("substitute-on-destination"), f.copy.substitute && !f.copy.noSubstitute)
@@ -41,9 +41,9 @@ func (f *applyFlags) overrides() nodemap.Deploy {
 // inherit completes the flags of the rollout with the map's values.
 func (f *switchFlags) inherit(m nodemap.Rollout) error {
 	switch f.goal {
-	case deploy.GoalBuild:
+	case fleet.GoalBuild:
 		return nil
-	case deploy.GoalPush, deploy.GoalDryActivate:
+	case fleet.GoalPush, fleet.GoalDryActivate:
 		m.Pause = 0 // nothing changes that somebody could watch meanwhile
 	}
 	f.rollout = f.rollout.Over(m.Policy(), f.given)

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // addReplace adds the flag of the verbs that refuse another node's machine.
@@ -32,11 +32,11 @@ func (f *mapFlags) checkReplace(m nodemap.Map) error {
 
 // owners tells the machines of a map's nodes apart; nil where all nodes mean one machine. Call it when the systems
 // that the run needs are evaluated.
-func (f *mapFlags) owners(p Process, m loaded, ref string, nixArgs []string) *deploy.Owners {
+func (f *mapFlags) owners(p Process, m loaded, ref string, nixArgs []string) *fleet.Owners {
 	if f.combined {
 		return nil
 	}
-	o := &deploy.Owners{Systems: map[string]storepath.Path{}, Replaced: f.replace}
+	o := &fleet.Owners{Systems: map[string]storepath.Path{}, Replaced: f.replace}
 	for _, name := range m.leftOut {
 		o.Systems[name] = storepath.Path{}
 	}

@@ -14,12 +14,12 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/elevate"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/elevate"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -123,7 +123,7 @@ func (f *passwordFlags) elevate(ctx context.Context, p Process, nodes []nodemap.
 	if err != nil {
 		return err
 	}
-	var all []secret.Secret
+	var all []redact.Secret
 	for _, l := range logins {
 		identities[l.Node].Settings.Remote.Elevator = elevate.New(l.Elevate, l.User, passwords[l.Node])
 		for _, password := range passwords[l.Node] {
@@ -154,17 +154,17 @@ func (f *passwordFlags) operator() vault.Operator {
 }
 
 // askPassword asks on the terminal, so that standard input and output may be pipes.
-func askPassword(ctx context.Context, question string) (secret.Secret, error) {
+func askPassword(ctx context.Context, question string) (redact.Secret, error) {
 	tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
 	if err != nil {
-		return secret.Secret{}, fmt.Errorf("there is no terminal; use --password-file, --password-fd or %s", settings.KeyPasswordCommand)
+		return redact.Secret{}, fmt.Errorf("there is no terminal; use --password-file, --password-fd or %s", settings.KeyPasswordCommand)
 	}
 	defer func() { _ = tty.Close() }()
 	fd := int(tty.Fd())
 	// In raw mode no key stops or kills the program while the echo is off.
 	before, err := term.MakeRaw(fd)
 	if err != nil {
-		return secret.Secret{}, err
+		return redact.Secret{}, err
 	}
 	defer func() { _ = term.Restore(fd, before) }()
 	fmt.Fprintf(tty, "deploy-ssh: %s: ", question)
@@ -179,10 +179,10 @@ func askPassword(ctx context.Context, question string) (secret.Secret, error) {
 	select {
 	case err := <-done:
 		if err == nil {
-			return secret.New(typed), nil
+			return redact.New(typed), nil
 		}
 	case <-ctx.Done():
 	}
 	fmt.Fprint(tty, "\r\n")
-	return secret.Secret{}, exitCode(verdict.ExitInterrupted) // Ctrl-C or Ctrl-D
+	return redact.Secret{}, exitCode(verdict.ExitInterrupted) // Ctrl-C or Ctrl-D
 }

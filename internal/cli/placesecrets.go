@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
 )
 
 type placeFlags struct {
@@ -55,7 +55,7 @@ deploy-ssh reads all secrets before it contacts a host.`,
 
 func (f *placeFlags) run(ctx context.Context, p Process, r flake.Request) error {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
-	out.start(r.Ref, string(deploy.GoalSecrets))
+	out.start(r.Ref, string(fleet.GoalSecrets))
 	f.changesHosts = true
 	m, err := f.prepare(ctx, p, out, r)
 	if err != nil {
@@ -66,10 +66,10 @@ func (f *placeFlags) run(ctx context.Context, p Process, r flake.Request) error 
 	if err != nil {
 		return err
 	}
-	limits := deploy.DefaultLimits()
+	limits := fleet.DefaultLimits()
 	limits.Silence = f.connections.command + 10*time.Second
-	fleet := deploy.Fleet{
-		Identities: m.identities, RequirePins: f.requirePins, Limits: limits, Goal: deploy.GoalSecrets, Vault: secrets, Force: f.force,
+	fleet := fleet.Fleet{
+		Identities: m.identities, RequirePins: f.requirePins, Limits: limits, Goal: fleet.GoalSecrets, Vault: secrets, Force: f.force,
 		Local: p.local(), Rollout: rollout.Policy{Parallel: f.parallel}, Emit: out.emit, Call: callOf(p, f.set, "secrets", r.Ref, r.Args),
 		Owners: f.owners(p, m.loaded, r.Ref, r.Args),
 		Deploy: nodemap.Deploy{Settle: ifGiven(f.given("settle"), nodemap.Duration(f.settle))},

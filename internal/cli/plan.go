@@ -8,14 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -81,7 +81,7 @@ func (f *planFlags) check() error {
 	if f.noBuild && f.out != "" {
 		return usageError{errors.New("--out with --no-build: apply --plan needs systems that are built")}
 	}
-	return f.generations.check(deploy.GoalSwitch)
+	return f.generations.check(fleet.GoalSwitch)
 }
 
 func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []string) error {
@@ -105,7 +105,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 	f.secrets.none = f.secrets.none || f.untrusted
 	f.buildHost.name = m.unlessHere(f.buildHost.name)
 	reboot := ifGiven(f.reboot != "", f.reboot)
-	f.secrets.reboots = mayReboot(deploy.GoalSwitch, nodemap.Deploy{Reboot: reboot})
+	f.secrets.reboots = mayReboot(fleet.GoalSwitch, nodemap.Deploy{Reboot: reboot})
 	source := m.origin(ctx, p)
 	secrets, err := f.secrets.openVault(ctx, p, m.nodes, true)
 	if err != nil {
@@ -120,26 +120,26 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 		err = m.systems(ctx, out)
 	} else {
 		buildErrors, err = f.build(ctx, p, out, m, func(ctx context.Context, build func(nodemap.Node)) error {
-			return m.announce(out, m.onlineSystems(ctx, out, deploy.GoalSwitch, f.requirePins, here(overrides, false, build)))
+			return m.announce(out, m.onlineSystems(ctx, out, fleet.GoalSwitch, f.requirePins, here(overrides, false, build)))
 		})
 	}
 	if err != nil {
 		return err
 	}
-	fleet := deploy.Fleet{Identities: m.identities, RequirePins: f.requirePins, Limits: deploy.DefaultLimits(), Vault: secrets, NoSecrets: f.secrets.none, Local: p.local(), Emit: out.emit}
-	fleet.Copier = newEngine(p, binarycache.DefaultCompression)
-	fleet.Copier.Runner, fleet.Copier.Options = p.local(), m.options
-	fleet.Deploy = f.generations.over(overrides)
-	fleet.Offline, fleet.Owners = m.offline, f.owners(p, m.loaded, ref, nixArgs)
-	fleet.Source, fleet.Deploy.Overwrite = source, ifGiven(f.set.Changed("overwrite"), f.overwrite)
+	hosts := fleet.Fleet{Identities: m.identities, RequirePins: f.requirePins, Limits: fleet.DefaultLimits(), Vault: secrets, NoSecrets: f.secrets.none, Local: p.local(), Emit: out.emit}
+	hosts.Copier = newEngine(p, binarycache.DefaultCompression)
+	hosts.Copier.Runner, hosts.Copier.Options = p.local(), m.options
+	hosts.Deploy = f.generations.over(overrides)
+	hosts.Offline, hosts.Owners = m.offline, f.owners(p, m.loaded, ref, nixArgs)
+	hosts.Source, hosts.Deploy.Overwrite = source, ifGiven(f.set.Changed("overwrite"), f.overwrite)
 	if !f.noBuild {
-		release, err := f.buildElsewhere(ctx, p, &f.connections, m, &fleet, buildHostOf(overrides))
+		release, err := f.buildElsewhere(ctx, p, &f.connections, m, &hosts, buildHostOf(overrides))
 		if err != nil {
 			return err
 		}
 		defer release()
 	}
-	options := deploy.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild}
+	options := fleet.PlanOptions{DryActivate: f.dryActivate, NotBuilt: f.noBuild}
 	files := map[string]map[string]string{}
 	if file != nil {
 		options.Fits = planfile.Fits
@@ -149,7 +149,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 			}
 		}
 	}
-	all := fleet.Plan(ctx, m.nodes, buildErrors, options)
+	all := hosts.Plan(ctx, m.nodes, buildErrors, options)
 	code := summarize(ctx, out, all)
 	if file != nil && ctx.Err() == nil {
 		plan, err := f.planFile(out.began, p, ref, nixArgs, m, source, secrets, files, all)
@@ -170,7 +170,7 @@ func (f *planFlags) run(ctx context.Context, p Process, ref string, nixArgs []st
 }
 
 // planFile is the content of the plan file. files has the [looseFiles] of the nodes that have any.
-func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []string, m prepared, source *deploy.Source, secrets *vault.Vault, files map[string]map[string]string, all []report.Planned) (planfile.Plan, error) {
+func (f *planFlags) planFile(began time.Time, p Process, ref string, nixArgs []string, m prepared, source *fleet.Source, secrets *vault.Vault, files map[string]map[string]string, all []report.Planned) (planfile.Plan, error) {
 	dir, err := filepath.Abs(or(p.Dir, "."))
 	if err != nil {
 		return planfile.Plan{}, err

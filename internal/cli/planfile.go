@@ -16,12 +16,12 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
-	"github.com/deploy-ssh/deploy-ssh/internal/question"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -30,7 +30,7 @@ func (f *planFlags) createFile(p Process, ref string) (*newFile, error) {
 	if f.out == "" {
 		return nil, nil
 	}
-	if secret.InURL(ref) {
+	if redact.InURL(ref) {
 		return nil, usageError{fmt.Errorf("--out %s: the flake reference contains a password or token, which a plan file must not contain; give it to Nix with access-tokens or a netrc file", f.out)}
 	}
 	file, err := createFile(p.path(f.out))

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/review"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // nix runs a Nix that evaluates or builds what a flake says.
 func (p Process) nix(untrusted bool) child.Local {
 	if untrusted {
-		p.Env = review.NixEnv(p.Env)
+		p.Env = trust.NixEnv(p.Env)
 	}
 	return p.local()
 }

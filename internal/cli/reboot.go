@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -19,9 +19,9 @@ func rebootVar(flags *pflag.FlagSet, value *nodemap.Reboot, usage string) {
 func (f *switchFlags) checkReboot() error {
 	always := f.reboot == nodemap.RebootAlways
 	switch {
-	case always && f.goal != deploy.GoalBoot && f.goal != deploy.GoalSwitch:
+	case always && f.goal != fleet.GoalBoot && f.goal != fleet.GoalSwitch:
 		return usageError{fmt.Errorf("--reboot with --goal %s: only boot and switch make the boot entry that a reboot would start", f.goal)}
-	case f.reboot == nodemap.RebootNeeded && f.goal != deploy.GoalSwitch:
+	case f.reboot == nodemap.RebootNeeded && f.goal != fleet.GoalSwitch:
 		return usageError{fmt.Errorf("--reboot=needed with --goal %s: it switches the hosts that need no reboot, so leave the goal out", f.goal)}
 	case always && !f.given("goal") && f.given("confirm") && f.confirm > 0:
 		return usageError{errors.New("--confirm with --reboot: a host can't go back from a reboot; add --goal switch to activate the system first")}
@@ -30,6 +30,6 @@ func (f *switchFlags) checkReboot() error {
 }
 
 // mayReboot returns a function that reports whether a run may reboot the host of a node.
-func mayReboot(goal deploy.Goal, flags nodemap.Deploy) func(nodemap.Node) bool {
-	return func(n nodemap.Node) bool { return deploy.RebootMode(goal, flags, n) != nodemap.RebootNever }
+func mayReboot(goal fleet.Goal, flags nodemap.Deploy) func(nodemap.Node) bool {
+	return func(n nodemap.Node) bool { return fleet.RebootMode(goal, flags, n) != nodemap.RebootNever }
 }

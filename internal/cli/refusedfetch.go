@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"sync"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // refusedFetch explains an evaluation that fails because git's ssh got no login. ssh says so in a line of Nix's output.

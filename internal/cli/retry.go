@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 )
 
 // nothingToRetry ends a run with success before it contacts a host.
@@ -71,8 +71,8 @@ func covers(run, next history.Head) bool {
 		return true // its hosts run and boot their systems, and have booted them
 	}
 	// Without the flag the map may ask for any reboot, but only of a switch.
-	none := next.Reboot == string(nodemap.RebootNever) || next.Reboot == "" && !deploy.Goal(next.Goal).Covers(deploy.GoalSwitch)
-	return deploy.Goal(run.Goal).Covers(deploy.Goal(next.Goal)) && (none || run.Reboot == next.Reboot)
+	none := next.Reboot == string(nodemap.RebootNever) || next.Reboot == "" && !fleet.Goal(next.Goal).Covers(fleet.GoalSwitch)
+	return fleet.Goal(run.Goal).Covers(fleet.Goal(next.Goal)) && (none || run.Reboot == next.Reboot)
 }
 
 // changes is the effect of the goals that change hosts. Such a run has built and pushed, too.
@@ -81,7 +81,7 @@ const changes = "change"
 // effect groups goals. A run that changed nothing on the hosts can't show whether they are
 // as wanted, so its goal is a group of its own.
 func effect(goal string) string {
-	if !deploy.Goal(goal).ChangesHosts() {
+	if !fleet.Goal(goal).ChangesHosts() {
 		return goal
 	}
 	return changes

@@ -8,13 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 )
 
 type rollbackFlags struct {
@@ -57,7 +57,7 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 	if err := f.switchFlags.check(); err != nil {
 		return err
 	}
-	if f.goal == deploy.GoalBuild || f.goal == deploy.GoalPush {
+	if f.goal == fleet.GoalBuild || f.goal == fleet.GoalPush {
 		return usageError{fmt.Errorf("--goal %s: an earlier generation is on the host already", f.goal)}
 	}
 	f.changesHosts = true
@@ -83,16 +83,16 @@ func (f *rollbackFlags) run(ctx context.Context, p Process, ref string, nixArgs 
 	if err != nil {
 		return err
 	}
-	fleet := f.fleet(m.identities, f.connections.command, out)
-	fleet.Local, fleet.Copier = p.local(), newEngine(p, binarycache.DefaultCompression)
-	fleet.Copier.Runner, fleet.Copier.Options = p.local(), m.options
-	fleet.Vault, fleet.NoSecrets = secrets, f.secrets.none
-	fleet.Source, fleet.Owners = m.origin(ctx, p), f.owners(p, m.loaded, ref, nixArgs)
-	fleet.Rollback = &deploy.Rollback{To: f.to, Retried: map[string]int{}}
+	hosts := f.fleet(m.identities, f.connections.command, out)
+	hosts.Local, hosts.Copier = p.local(), newEngine(p, binarycache.DefaultCompression)
+	hosts.Copier.Runner, hosts.Copier.Options = p.local(), m.options
+	hosts.Vault, hosts.NoSecrets = secrets, f.secrets.none
+	hosts.Source, hosts.Owners = m.origin(ctx, p), f.owners(p, m.loaded, ref, nixArgs)
+	hosts.Rollback = &fleet.Rollback{To: f.to, Retried: map[string]int{}}
 	for _, n := range m.nodes {
-		fleet.Rollback.Retried[n.Name] = history.Target(f.retried, n.Name)
+		hosts.Rollback.Retried[n.Name] = history.Target(f.retried, n.Name)
 	}
-	return out.deploy(ctx, func() []report.Result { return fleet.Run(ctx, m.nodes, buildErrors) })
+	return out.deploy(ctx, func() []report.Result { return hosts.Run(ctx, m.nodes, buildErrors) })
 }
 
 // openVault reads the secrets of steps, and those that hosts may lose by a reboot. The others must not keep a host from

@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/input"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 func newSecrets(p Process) *cobra.Command {
@@ -197,7 +197,7 @@ func editSecret(ctx context.Context, p Process, name string, to audience, fromSt
 	}
 	was := file.Readers()
 	created := file.New
-	if err := file.Write(secret.New(text), to.recipients); err != nil {
+	if err := file.Write(redact.New(text), to.recipients); err != nil {
 		return err
 	}
 	say(p.Stderr, "wrote %s, which %s can read", name, to)

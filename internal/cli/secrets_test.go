@@ -19,10 +19,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
-	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // desk is where somebody edits secrets.
@@ -372,7 +372,7 @@ func TestEditInALockedFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	time.AfterFunc(200*time.Millisecond, func() { _, _ = os.Symlink("gone", d.dir+"/new.age"), dir.Close() })
-	if file.Write(secret.New("new"), d.recipients) == nil {
+	if file.Write(redact.New("new"), d.recipients) == nil {
 		t.Error("it wrote, although the lock's holder had changed the path")
 	}
 }
@@ -407,10 +407,10 @@ func TestRollbackHidesSecrets(t *testing.T) {
 
 // A secret's values can be parts of names. An apply would call a plan with other names stale.
 func TestPlanKeepsTheNamesOfTheMap(t *testing.T) {
-	own := []secret.Secret{secret.New(`{"database":"shop-prod"}`)}
-	h := hidden{given: map[string][]secret.Secret{"web": own}}
+	own := []redact.Secret{redact.New(`{"database":"shop-prod"}`)}
+	h := hidden{given: map[string][]redact.Secret{"web": own}}
 	h.add(own, []nodemap.Node{{Name: "web", Before: []nodemap.Step{{Name: "dump shop-prod"}}, Secrets: map[string]nodemap.Secret{"shop-prod.json": {}}}})
-	h.add([]secret.Secret{secret.New("a password for sudo")}, []nodemap.Node{{Name: "web"}})
+	h.add([]redact.Secret{redact.New("a password for sudo")}, []nodemap.Node{{Name: "web"}})
 	got := h.planned(report.Planned{
 		Node: "web", BuildHost: "shop-prod-builder", Reason: "no shop-prod", Steps: []steps.Planned{{Name: "dump shop-prod"}},
 		Secrets: []report.PlannedSecret{{Secret: host.Secret{Name: "shop-prod.json"}}},

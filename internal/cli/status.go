@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 )
 
 type statusFlags struct {
@@ -50,7 +50,7 @@ answer.`,
 }
 
 func (f *statusFlags) run(ctx context.Context, p Process, ref string, nixArgs []string) error {
-	if err := f.generations.check(deploy.GoalSwitch); err != nil {
+	if err := f.generations.check(fleet.GoalSwitch); err != nil {
 		return err
 	}
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
@@ -66,7 +66,7 @@ func (f *statusFlags) run(ctx context.Context, p Process, ref string, nixArgs []
 	if err != nil {
 		return err
 	}
-	fleet := deploy.Fleet{Identities: m.identities, RequirePins: f.requirePins, Vault: secrets, NoSecrets: f.secrets.none, Local: p.local(), Emit: out.emit}
+	fleet := fleet.Fleet{Identities: m.identities, RequirePins: f.requirePins, Vault: secrets, NoSecrets: f.secrets.none, Local: p.local(), Emit: out.emit}
 	fleet.Deploy = f.generations.over(fleet.Deploy)
 	return out.exit(summarize(ctx, out, fleet.Status(ctx, m.nodes)))
 }

@@ -10,13 +10,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 )
 
 // say writes a message, without the passwords and tokens of URLs: errors quote Nix. They also quote
 // the map, so control characters are made visible, and only the first line begins at the margin.
 func say(w io.Writer, format string, args ...any) {
-	text := report.PrintableLines(secret.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format, args...)))
+	text := report.PrintableLines(redact.Redactor{}.Text(fmt.Sprintf("deploy-ssh: "+format, args...)))
 	indent := ""
 	if atMargin.MatchString(text) {
 		indent = "  "

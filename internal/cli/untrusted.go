@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/local"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/review"
-	"github.com/deploy-ssh/deploy-ssh/internal/settings"
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 const untrustedMeaning = "for a branch that you review: run none of the map's commands, here or on hosts, and read none of its secrets; commands that change anything refuse it"
@@ -112,22 +112,22 @@ func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 
 // confineNix makes a request fit for an untrusted flake. The operator's own options come last, and so win.
 func confineNix(r *flake.Request) {
-	r.Options = slices.Concat(review.BuildOptions, review.EvalOptions, r.Options)
-	r.Args = slices.Concat(review.EvalArgs, r.Args)
+	r.Options = slices.Concat(trust.BuildOptions, trust.EvalOptions, r.Options)
+	r.Args = slices.Concat(trust.EvalArgs, r.Args)
 }
 
 // review says what the map can do on this machine, and takes all of it away if the map is untrusted. It must come before
 // anything that acts on the nodes.
 func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) error {
-	m.uses = map[string][]review.Use{}
+	m.uses = map[string][]trust.Use{}
 	builder := ""
 	if flag := f.set.Lookup("build-host"); flag != nil {
 		builder = flag.Value.String()
 	}
 	for _, n := range m.nodes {
-		m.uses[n.Name] = review.Uses(n, n.Local && local.This().Differs(n) == "")
+		m.uses[n.Name] = trust.Uses(n, n.Local && local.This().Differs(n) == "")
 		if way, err := m.buildHost(cmp.Or(builder, n.Deploy.Builder())); err == nil {
-			for _, use := range review.ConnectionUses(way) {
+			for _, use := range trust.ConnectionUses(way) {
 				use.Place += " of build host " + way.Name
 				m.uses[n.Name] = append(m.uses[n.Name], use)
 			}
@@ -139,7 +139,7 @@ func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) erro
 		reach.Uses = append(reach.Uses, report.Use{Kind: string(use.Kind), Place: use.Place, Nodes: nodes[use]})
 	}
 	if f.untrusted {
-		confined, err := review.Confine(m.nodes, env.Key)
+		confined, err := trust.Confine(m.nodes, env.Key)
 		if err != nil {
 			var list strings.Builder
 			if f.listsUses { // one refused option must not hide the rest from a reviewer
@@ -149,7 +149,7 @@ func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) erro
 			return fmt.Errorf("%w%s", err, list.String())
 		}
 		m.nodes, m.untrusted = confined, true
-		m.options = slices.Concat(review.BuildOptions, m.options)
+		m.options = slices.Concat(trust.BuildOptions, m.options)
 		f.passwords.command, f.connections.hostKeys, f.connections.untrusted = "", ssh.Strict, true
 		for _, n := range m.nodes {
 			reach.LeftOut = append(reach.LeftOut, n.LeftOut...)
@@ -164,8 +164,8 @@ func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) erro
 }
 
 // sharedUses returns each use once, with or without its text, and the nodes that have it.
-func (m loaded) sharedUses(texts bool) (uses []review.Use, nodes map[review.Use][]string) {
-	nodes = map[review.Use][]string{}
+func (m loaded) sharedUses(texts bool) (uses []trust.Use, nodes map[trust.Use][]string) {
+	nodes = map[trust.Use][]string{}
 	for _, n := range m.nodes {
 		for _, use := range m.uses[n.Name] {
 			if !texts {
@@ -177,7 +177,7 @@ func (m loaded) sharedUses(texts bool) (uses []review.Use, nodes map[review.Use]
 			nodes[use] = slices.Compact(append(nodes[use], n.Name))
 		}
 	}
-	slices.SortStableFunc(uses, review.Gravest)
+	slices.SortStableFunc(uses, trust.Gravest)
 	return uses, nodes
 }
 
@@ -190,20 +190,20 @@ func (m loaded) showUses(w io.Writer) {
 	for _, use := range uses {
 		fmt.Fprint(w, useLines(use, " ("+some(nodes[use])+")"))
 	}
-	if slices.ContainsFunc(uses, func(use review.Use) bool { return strings.HasSuffix(use.What, " …") }) {
+	if slices.ContainsFunc(uses, func(use trust.Use) bool { return strings.HasSuffix(use.What, " …") }) {
 		fmt.Fprintln(w, "  … hides arguments, which may be secret; read them in the map")
 	}
 }
 
 // useLines quotes the map's text behind a bar, so that none of its lines can pass for ours.
-func useLines(use review.Use, where string) string {
+func useLines(use trust.Use, where string) string {
 	const bar = "\n    | "
 	return report.Printable(fmt.Sprintf("  %s%s %s", use.Place, where, use.Kind)) +
 		bar + strings.ReplaceAll(report.PrintableLines(strings.TrimSpace(use.What)), "\n", bar) + "\n"
 }
 
 // refusalHints say how to go on without the settings that --untrusted refuses.
-func refusalHints(r *review.Refusal) []string {
+func refusalHints(r *trust.Refusal) []string {
 	return []string{
 		"to leave these nodes out, add --exclude " + strings.Join(r.Nodes, ","),
 		"or put your own options in their place, such as Port=22 for a host that you reach directly. That hides the options above from check and explain, and they count again when you unset it:\n  export " + settings.KeyOverlay + `='{"nodes":{"` + r.Nodes[0] + `":{"options":["Port=22"]}}}'`,

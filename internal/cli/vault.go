@@ -11,14 +11,14 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
-	"github.com/deploy-ssh/deploy-ssh/internal/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 )
 
 // secretFlags say whether a verb deals with the secrets of nodes.
@@ -99,15 +99,15 @@ func buildSources(ctx context.Context, p Process, nodes []nodemap.Node, needsOf 
 // hidden is what no output of a run shows. Nothing is hidden by a nil one but passwords and tokens in URLs.
 type hidden struct {
 	mu    sync.RWMutex
-	all   []secret.Secret
-	known secret.Redactor
+	all   []redact.Secret
+	known redact.Redactor
 	names map[string]bool
 	// given are the secrets that each node's host gets.
-	given map[string][]secret.Secret
+	given map[string][]redact.Secret
 }
 
 // add hides more secrets. The names of nodes, steps and secrets stay as they are: programs and plans go by them.
-func (h *hidden) add(secrets []secret.Secret, nodes []nodemap.Node) {
+func (h *hidden) add(secrets []redact.Secret, nodes []nodemap.Node) {
 	if h == nil || len(secrets) == 0 {
 		return
 	}
@@ -125,7 +125,7 @@ func (h *hidden) add(secrets []secret.Secret, nodes []nodemap.Node) {
 			names[step.Name] = true
 		}
 	}
-	h.known, h.names = secret.NewRedactor(h.all...), names
+	h.known, h.names = redact.NewRedactor(h.all...), names
 }
 
 // addVault is add for the secrets of these nodes.
@@ -137,7 +137,7 @@ func (h *hidden) addVault(secrets *vault.Vault, nodes []nodemap.Node) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.given == nil {
-		h.given = map[string][]secret.Secret{}
+		h.given = map[string][]redact.Secret{}
 	}
 	for _, node := range nodes {
 		for _, source := range node.HostSources() {
@@ -150,20 +150,20 @@ func (h *hidden) addVault(secrets *vault.Vault, nodes []nodemap.Node) {
 
 // redactorFor is for words of a node's host that go back there. A mark in them would confirm the host's guess, so it hides only
 // what the host has anyway.
-func (h *hidden) redactorFor(node string) secret.Redactor {
+func (h *hidden) redactorFor(node string) redact.Redactor {
 	if h == nil {
-		return secret.Redactor{}
+		return redact.Redactor{}
 	}
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	return secret.NewRedactor(h.given[node]...)
+	return redact.NewRedactor(h.given[node]...)
 }
 
 // record returns a copy without secrets.
 func (h *hidden) record(r report.Record) report.Record {
-	clean := secret.In(h.redactor(), r, h.public())
+	clean := redact.In(h.redactor(), r, h.public())
 	if r.Result != nil && len(r.Result.Commands) > 0 {
-		clean.Result.Commands = secret.In(h.redactorFor(r.Result.Node), r.Result.Commands, h.public())
+		clean.Result.Commands = redact.In(h.redactorFor(r.Result.Node), r.Result.Commands, h.public())
 	}
 	return clean
 }
@@ -172,14 +172,14 @@ func (h *hidden) record(r report.Record) report.Record {
 func (h *hidden) planned(p report.Planned) report.Planned {
 	clean := planfile.Redact(h.redactor(), p, h.public())
 	if len(p.Secrets) > 0 {
-		clean.Secrets = secret.In(h.redactorFor(p.Node), p.Secrets, h.public())
+		clean.Secrets = redact.In(h.redactorFor(p.Node), p.Secrets, h.public())
 	}
 	return clean
 }
 
-func (h *hidden) redactor() secret.Redactor {
+func (h *hidden) redactor() redact.Redactor {
 	if h == nil {
-		return secret.Redactor{}
+		return redact.Redactor{}
 	}
 	h.mu.RLock()
 	defer h.mu.RUnlock()

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 )
 
 // CacheURL is the address of a binary cache as Nix takes it. It may contain secrets: a user's
 // name and password, or a token among its parameters.
 type CacheURL struct {
-	text secret.Secret
+	text redact.Secret
 	url  *url.URL
 }
 
@@ -56,7 +56,7 @@ func ParseCacheURL(text string) (CacheURL, error) {
 	case u.Scheme != "file" && u.Host == "":
 		return CacheURL{}, fmt.Errorf("a host is wanted after %s://", u.Scheme)
 	}
-	return CacheURL{secret.New(text), u}, nil
+	return CacheURL{redact.New(text), u}, nil
 }
 
 // IsZero reports whether there is no address.
@@ -75,7 +75,7 @@ func (u CacheURL) String() string {
 }
 
 // secrets are the parts of the address that may be secret.
-func (u CacheURL) secrets() []secret.Secret {
+func (u CacheURL) secrets() []redact.Secret {
 	if u.url == nil {
 		return nil
 	}
@@ -96,9 +96,9 @@ func (u CacheURL) secrets() []secret.Secret {
 			texts = append(texts, value)
 		}
 	}
-	var secrets []secret.Secret
+	var secrets []redact.Secret
 	for _, text := range texts {
-		secrets = append(secrets, secret.New(text))
+		secrets = append(secrets, redact.New(text))
 	}
 	return secrets
 }
@@ -117,7 +117,7 @@ func (u CacheURL) forReaders() CacheURL {
 	if len(kept) > 0 {
 		text += "?" + read.RawQuery
 	}
-	return CacheURL{secret.New(text), &read}
+	return CacheURL{redact.New(text), &read}
 }
 
 // pushConfig is the settings of Nix for a push. By default Nix compresses with xz, which is slower

@@ -13,14 +13,14 @@ import (
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/delta"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // DefaultTimeout bounds the copy of one closure.
@@ -329,7 +329,7 @@ func signedBy(p narinfo.NarInfo, keys []string) bool {
 // serve has the host fetch what it lacks, from the deployer's cache and from its own ones. fallback,
 // if not empty, is why the host can't.
 func (e Engine) serve(ctx context.Context, h Host, job Job, c *binarycache.Cache, t *tunnel, host preflight, patches *patcher, sent *Sent) (fallback string, err error) {
-	output := &nixOutput{redactor: secret.NewRedactor(c.Token()), waits: job.Progress}
+	output := &nixOutput{redactor: redact.NewRedactor(c.Token()), waits: job.Progress}
 	asking, done := context.WithCancel(ctx)
 	meter := newMeter(func() counts { return count(c, output, patches) }, *sent, func() string { return lockHolder(asking, h) }, job)
 	defer meter.stop()

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 )
 
 func TestProgressText(t *testing.T) {
@@ -41,7 +41,7 @@ error: some substitutes failed
 and no more`
 	for _, size := range []int{1, 7, len(said)} {
 		var waits []string
-		h := &nixOutput{own: "http://127.0.0.1:4711/", redactor: secret.Redactor{}, waits: func(text string) { waits = append(waits, text) }}
+		h := &nixOutput{own: "http://127.0.0.1:4711/", redactor: redact.Redactor{}, waits: func(text string) { waits = append(waits, text) }}
 		h.begin()
 		for text := said; text != ""; {
 			n := min(size, len(text))

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // nixOutput reads what the host's Nix prints while it fetches.
@@ -15,7 +15,7 @@ type nixOutput struct {
 	// own is where the address of the deployer's cache begins; empty when there is none.
 	own string
 	// redactor takes secrets out of everything before this reads it.
-	redactor secret.Redactor
+	redactor redact.Redactor
 	// caches is how many paths the host has begun to fetch from its own caches.
 	caches atomic.Int64
 	// waits receives what Nix waits for.

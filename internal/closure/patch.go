@@ -17,10 +17,10 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
-	"github.com/deploy-ssh/deploy-ssh/internal/delta"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 //go:embed patch.sh

@@ -8,8 +8,8 @@ import (
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/delta"
-	"github.com/deploy-ssh/deploy-ssh/internal/nar/nartest"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
 )
 
 var (

@@ -14,11 +14,11 @@ import (
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
-	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 var (
@@ -179,7 +179,7 @@ func parsePreflight(output []byte) (preflight, error) {
 		case "cache":
 			p.caches = append(p.caches, value)
 		case "dead-cache":
-			address, why, _ := strings.Cut(secret.Redactor{}.Text(value), " ")
+			address, why, _ := strings.Cut(redact.Redactor{}.Text(value), " ")
 			p.dead = append(p.dead, strings.TrimSuffix(address+": "+why, ": "))
 		case "caches-asked":
 			p.cachesAsked = true

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // Via is a binary cache of the operator's. The deployer pushes each closure there once, and every host
@@ -35,7 +35,7 @@ type Via struct {
 	// NixConfig is the operator's NIX_CONFIG, to which a push adds settings.
 	Store, NixConfig string
 
-	redactor secret.Redactor // of both addresses
+	redactor redact.Redactor // of both addresses
 
 	turn   chan struct{} // has an element while somebody pushes
 	pushed map[string]bool
@@ -44,7 +44,7 @@ type Via struct {
 
 // Ready prepares a Via. It must be called once, before the first copy.
 func (v *Via) Ready() *Via {
-	v.redactor = secret.NewRedactor(append(v.To.secrets(), v.From.secrets()...)...)
+	v.redactor = redact.NewRedactor(append(v.To.secrets(), v.From.secrets()...)...)
 	v.turn, v.pushed = make(chan struct{}, 1), map[string]bool{}
 	return v
 }
@@ -62,7 +62,7 @@ func (v *Via) from() CacheURL {
 
 // SharesPushPassword reports whether hosts would get a secret of the address for pushes, because they have no other.
 func (v *Via) SharesPushPassword() bool {
-	return v.From.IsZero() && len(v.Push) == 0 && secret.InURL(v.from().text.Reveal())
+	return v.From.IsZero() && len(v.Push) == 0 && redact.InURL(v.from().text.Reveal())
 }
 
 // byVia is the name of this way in [Sent.By].

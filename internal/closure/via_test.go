@@ -14,11 +14,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/nar/nartest"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 func TestParseCacheURL(t *testing.T) {
@@ -95,7 +95,7 @@ func TestRedact(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := secret.NewRedactor(u.secrets()...).Text(tt.text); got != tt.want {
+		if got := redact.NewRedactor(u.secrets()...).Text(tt.text); got != tt.want {
 			t.Errorf("%s: %q became %q, want %q", tt.url, tt.text, got, tt.want)
 		}
 	}

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/evaluation"
-	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 )
 
 // counting runs the real Nix and counts its evaluations.

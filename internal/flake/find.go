@@ -10,8 +10,8 @@ import (
 
 	"github.com/sourcegraph/conc/iter"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // ErrNoNodes says that a flake has nothing to deploy.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/nixtest"
-	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // hiding makes a repository with a file behind each thing that hides one from Nix.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // processMemory is how much memory a run of Nix may use for several systems. A real NixOS system

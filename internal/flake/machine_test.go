@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 func TestMachineLimits(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"regexp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // needs returns all store paths that steps and facts of the map refer to.

@@ -1,6 +1,6 @@
 // Package host has the one description of a host, with everything that a probe found.
 //
-// It is pure. The scripts of package facts probe a host, [Parse] reads the answer by one table,
+// It is pure. The scripts of package probe read a host, [Parse] reads the answer by one table,
 // package verdict judges the result, and package report shows parts of it.
 package host
 

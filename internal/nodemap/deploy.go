@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 )
 
 // The values of a [Deploy] that no layer sets.

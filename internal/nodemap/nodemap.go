@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // Map is a node map.
@@ -114,7 +114,7 @@ type Node struct {
 	MaySkip bool `json:"-"`
 	// Taken are the machines of other nodes, which this run must not take for this one.
 	Taken Taken `json:"-"`
-	// LeftOut names what package review has taken from the node of an untrusted map.
+	// LeftOut names what package trust has taken from the node of an untrusted map.
 	LeftOut []string `json:"-"`
 	// Awaits names the nodes that it depends on, also through others, once the settings are complete.
 	Awaits []string `json:"-"`

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nearest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 )
 
 // Unmatched says that a selector matches no node, and what does if a hint is wanted.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // Attach runs a command of ours like a script, but with a peer as its input and output, and closes the peer. The peer

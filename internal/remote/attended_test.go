@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // shells are those that a host's sh may be.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 const marker = "deploy-ssh-00112233445566778899aabbccddeeff"

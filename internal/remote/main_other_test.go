@@ -5,7 +5,7 @@ package remote
 import (
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 func TestMain(*testing.M) { tooltest.SkipHostScripts() }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/google/go-cmp/cmp"
 )
 

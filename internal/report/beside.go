@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 )
 
 // fewDiffLines is how many lines of a diff are shown without --verbose, beside its two titles.

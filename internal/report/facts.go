@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
-	"github.com/deploy-ssh/deploy-ssh/internal/question"
-	"github.com/deploy-ssh/deploy-ssh/internal/question/builtin"
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -168,14 +168,14 @@ func (f Fact) fields() (names []string, texts map[string]string) {
 		return []string{""}, map[string]string{"": cell(f.Value)}
 	}
 	texts = map[string]string{}
-	known, _ := builtin.Find(f.Name)
+	known, _ := facts.Find(f.Name)
 	for _, field := range known.Fields {
 		value, there := object[field.Name]
 		if !there {
 			continue
 		}
 		names, texts[field.Name] = append(names, field.Name), cell(value)
-		if number, isNumber := value.(json.Number); isNumber && field.Kind == builtin.Bytes {
+		if number, isNumber := value.(json.Number); isNumber && field.Kind == facts.Bytes {
 			if n, err := number.Int64(); err == nil {
 				texts[field.Name] = bytesize.Text(n)
 			}
@@ -221,5 +221,5 @@ func cell(value any) string {
 		}
 		text = string(data)
 	}
-	return secret.Shortened(Printable(text), most)
+	return redact.Shortened(Printable(text), most)
 }

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"unicode/utf8"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secret"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 )
 
 // Lines is a writer that calls a function for each line, without its end. It breaks very long
@@ -33,10 +33,10 @@ func (l *Lines) Flush() {
 func (l *Lines) piece(piece []byte, open bool) {
 	text := string(bytes.TrimRight(piece, "\r"))
 	if l.broken {
-		text = secret.Cut + text
+		text = redact.Cut + text
 	}
 	if l.broken = open && len(piece) > maxLine-utf8.UTFMax; l.broken {
-		text += secret.Cut
+		text += redact.Cut
 	}
 	l.Line(text)
 }

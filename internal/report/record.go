@@ -7,9 +7,9 @@ package report
 import (
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 )
 
 const (

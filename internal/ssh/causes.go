@@ -12,7 +12,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/sys/unix"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // whyUnreachable reads ssh's first sentence about a connection on which the node has shown no key. The subject comes

@@ -4,8 +4,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/cause"
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 func TestWhyUnreachable(t *testing.T) {

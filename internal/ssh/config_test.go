@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // effective asks the real ssh what a connection to host would use.

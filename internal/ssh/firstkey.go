@@ -8,9 +8,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // firstLogin logs in where [firstContact] has chosen. That is a new connection, which somebody may lead elsewhere. So

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // IsRefusal reports whether a line is ssh's message about a refused login.

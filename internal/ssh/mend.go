@@ -12,8 +12,8 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
-	"github.com/deploy-ssh/deploy-ssh/internal/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
 
 // This file is about the files that ssh reads, where people have saved them in a form that it misreads.

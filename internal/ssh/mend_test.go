@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/input/inputtest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input/inputtest"
 )
 
 func TestKeyFromAVariable(t *testing.T) {

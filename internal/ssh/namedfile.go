@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"golang.org/x/crypto/ssh"
 )
 

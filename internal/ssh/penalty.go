@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Since OpenSSH 9.8, sshd adds these to the penalty of an address for each connection that ends without a login. The

@@ -12,8 +12,8 @@ import (
 
 	"github.com/sourcegraph/conc"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // lastWords bounds how long a master that dropped a session may take to end.

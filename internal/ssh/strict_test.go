@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // The user's ssh doesn't read our keys, so a lax call of it can save a stranger's. That key must not count where ssh is

@@ -3,7 +3,7 @@ package verdict
 import (
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Decision is a verdict with the sentence that explains it in this case.

@@ -3,8 +3,8 @@ package verdict
 import (
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/cause"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Baseline is what a host is compared with after its steps.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 )
 
 // A start is what is done to a machine and the system that it starts then; want is
@@ -125,7 +125,7 @@ func says(t *testing.T, m *machine) string {
 	if err := m.showVariables(); err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command("sh", "-c", facts.BootEntry(m.root, m.profile)).CombinedOutput()
+	out, err := exec.Command("sh", "-c", probe.BootEntry(m.root, m.profile)).CombinedOutput()
 	if err != nil {
 		t.Fatalf("reading the boot entry: %v\n%s", err, out)
 	}

@@ -108,7 +108,7 @@ func goTests(t *testing.T) map[string]bool {
 	t.Helper()
 	names := map[string]bool{}
 	declared := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
-	for _, pattern := range []string{"tests/*/*_test.go", "internal/*/*_test.go", "nix/*_test.go"} {
+	for _, pattern := range []string{"tests/*/*_test.go", "internal/*/*_test.go", "internal/*/*/*_test.go", "tools/*/*_test.go", "nix/*_test.go"} {
 		paths, err := filepath.Glob(filepath.Join(project, pattern))
 		if err != nil {
 			t.Fatal(err)
@@ -161,7 +161,7 @@ func TestCommandsInCheckout(t *testing.T) {
 func TestLinks(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	texts := documents(t)
-	for _, pattern := range []string{"docs/reference/*.md", "*.md", "*/README.md", "*/*/README.md", "examples/*/*.md"} {
+	for _, pattern := range []string{"docs/reference/*.md", "*.md", "*/README.md", "*/*/README.md", "internal/*/*/README.md", "internal/*/*/*/README.md", "examples/*/*.md"} {
 		paths, err := filepath.Glob(filepath.Join(project, pattern))
 		if err != nil {
 			t.Fatal(err)

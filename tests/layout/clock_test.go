@@ -15,12 +15,12 @@ var wallClock = regexp.MustCompile(`\bdate\b|\bSECONDS\b|-[acm]?newer\b|-[acm](m
 // byTheClock are the exceptions. They compare times over a reboot, which only the time of day outlasts, or only
 // choose which units systemd describes in more detail.
 var byTheClock = map[string]string{
-	"closure/buildhost.sh":  "# an expiry", // sshd lets keys expire by the time of day
-	"closure/keep.sh":       "-mtime +7",
-	"closure/needs.sh":      "-mtime +7",
-	"activate/supervise.sh": "find $copied/last -prune -mtime +0",
-	"facts/restarts.sh":     "-mmin -0.2",
-	"facts/units.sh":        `-mmin "-${recent:-0.2}"`,
+	"closure/buildhost.sh":                "# an expiry", // sshd lets keys expire by the time of day
+	"closure/keep.sh":                     "-mtime +7",
+	"closure/needs.sh":                    "-mtime +7",
+	"profile/nixos/activate/supervise.sh": "find $copied/last -prune -mtime +0",
+	"host/probe/restarts.sh":              "-mmin -0.2",
+	"host/probe/units.sh":                 `-mmin "-${recent:-0.2}"`,
 }
 
 // The time of day can jump while a script waits on a host, as when a new system sets it for

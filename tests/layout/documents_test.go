@@ -18,7 +18,7 @@ const project = "../.."
 func maintained(t *testing.T) map[string]string {
 	t.Helper()
 	texts := map[string]string{}
-	for _, pattern := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "*/README.md", "internal/*/README.md", "tests/*/README.md"} {
+	for _, pattern := range []string{"ARCHITECTURE.md", "CONTRIBUTING.md", "*/README.md", "internal/*/README.md", "internal/*/*/README.md", "internal/*/*/*/README.md", "tests/*/README.md"} {
 		paths, err := filepath.Glob(filepath.Join(project, pattern))
 		if err != nil || len(paths) == 0 {
 			t.Fatalf("%s: %d documents, %v", pattern, len(paths), err)
@@ -48,7 +48,7 @@ var (
 func TestDocumentsNameWhatIsThere(t *testing.T) {
 	sources := map[string]string{} // of each package, by its name
 	tests := ""
-	for _, folder := range []string{"internal", "nix", "tests"} {
+	for _, folder := range []string{"internal", "nix", "tests", "tools"} {
 		err := filepath.WalkDir(filepath.Join(project, folder), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") {
 				return err

@@ -39,26 +39,26 @@ func packages(t *testing.T) map[string]pkg {
 }
 
 // io are imports by which a package reaches the world outside.
-var io = []string{"os", "os/exec", "net", "net/http", "syscall", module + "internal/child", module + "internal/ssh"}
+var io = []string{"os", "os/exec", "net", "net/http", "syscall", module + "internal/util/child", module + "internal/ssh"}
 
 func TestLayers(t *testing.T) {
 	for _, rule := range []struct {
 		of, not []string
 		why     string
 	}{
-		{[]string{"internal/host", "internal/verdict", "internal/cause", "internal/advice", "internal/diagnosis", "internal/nodemap", "internal/settings", "internal/planfile", "internal/schema", "internal/nearest", "internal/peers", "internal/report", "internal/rollout", "internal/bytesize", "internal/storepath", "internal/shell", "internal/secret", "internal/match", "internal/drift", "internal/review", "internal/question/builtin"}, io,
+		{[]string{"internal/host", "internal/verdict", "internal/verdict/cause", "internal/verdict/advice", "internal/verdict/diagnosis", "internal/nodemap", "internal/nodemap/settings", "internal/pipeline/planfile", "internal/nodemap/schema", "internal/util/nearest", "internal/nodemap/peers", "internal/report", "internal/fleet/rollout", "internal/util/bytesize", "internal/util/storepath", "internal/util/shell", "internal/secrets/redact", "internal/steps/match", "internal/steps/drift", "internal/nodemap/trust", "internal/steps/facts"}, io,
 			"decisions are functions of values, so that every case of them is a line in a table"},
-		{[]string{"internal/verdict", "internal/settings", "internal/schema", "internal/nearest", "internal/child"},
-			[]string{module + "internal/deploy", module + "internal/cli", module + "internal/report"},
+		{[]string{"internal/verdict", "internal/nodemap/settings", "internal/nodemap/schema", "internal/util/nearest", "internal/util/child"},
+			[]string{module + "internal/fleet", module + "internal/cli", module + "internal/report"},
 			"data flows one way"},
-		{[]string{"internal/ssh", "internal/hostkeys", "internal/facts", "internal/closure", "internal/activate", "internal/flake", "internal/evaluation"},
-			[]string{module + "internal/deploy", module + "internal/cli", module + "internal/report"},
+		{[]string{"internal/ssh", "internal/ssh/hostkeys", "internal/host/probe", "internal/closure", "internal/profile/nixos/activate", "internal/flake", "internal/flake/evaluation"},
+			[]string{module + "internal/fleet", module + "internal/cli", module + "internal/report"},
 			"a phase does its work and returns values; only deploy knows all phases and makes records"},
-		{[]string{"internal/binarycache", "internal/nar"},
-			[]string{module + "internal/ssh", module + "internal/facts", module + "internal/closure", module + "internal/child"},
+		{[]string{"internal/closure/binarycache", "internal/closure/nar"},
+			[]string{module + "internal/ssh", module + "internal/host/probe", module + "internal/closure", module + "internal/util/child"},
 			"a binary cache knows no host: closure decides who may fetch from it"},
-		{[]string{"internal/delta"},
-			[]string{module + "internal/ssh", module + "internal/remote", module + "internal/closure", module + "internal/child"},
+		{[]string{"internal/closure/delta"},
+			[]string{module + "internal/ssh", module + "internal/remote", module + "internal/closure", module + "internal/util/child"},
 			"a patch knows no host: closure decides who gets it"},
 	} {
 		all := packages(t)
@@ -80,16 +80,16 @@ func TestLayers(t *testing.T) {
 func TestOneUser(t *testing.T) {
 	all := packages(t)
 	for imported, users := range map[string][]string{
-		module + "internal/activate": {"internal/deploy"},
-		module + "internal/facts":    {"internal/deploy", "internal/activate", "internal/placement"},
-		module + "internal/deploy":   {"internal/cli"},
-		module + "internal/history":  {"internal/cli", "tests/soak"},
-		"os/exec":                    {"internal/child", "internal/ssh", "internal/cli", "internal/release", "internal/release/cmd/release"},
-		"github.com/spf13/cobra":     {"internal/cli", "internal/docs", "tests/rig/cmd/rig"},
+		module + "internal/profile/nixos/activate": {"internal/fleet"},
+		module + "internal/host/probe":             {"internal/fleet", "internal/profile/nixos/activate", "internal/secrets/placement"},
+		module + "internal/fleet":                  {"internal/cli"},
+		module + "internal/report/history":         {"internal/cli", "tests/soak"},
+		"os/exec":                                  {"internal/util/child", "internal/ssh", "internal/cli", "tools/release", "tools/release/cmd/release"},
+		"github.com/spf13/cobra":                   {"internal/cli", "tools/docs", "tests/rig/cmd/rig"},
 	} {
 		for name, p := range all {
 			if slices.Contains(p.Imports, imported) && !slices.Contains(users, name) &&
-				!(imported == "os/exec" && strings.HasPrefix(name, "tests/") || name == "internal/tooltest") {
+				!(imported == "os/exec" && strings.HasPrefix(name, "tests/") || name == "internal/util/tooltest") {
 				t.Errorf("%s imports %s; only %v may", name, strings.TrimPrefix(imported, module), users)
 			}
 		}

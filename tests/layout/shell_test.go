@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/tooltest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 // shellText is what hardly any shell script lacks, and no other text has.
@@ -18,10 +18,10 @@ var shellText = regexp.MustCompile(`; (do|then)(\\n|$)|2>/dev/null|>&2\b|\$\([a-
 
 // withShell are the Go files that may contain shell text, with the reason.
 var withShell = map[string]string{
-	"remote/shell.go":   "it stands around each script",
-	"remote/command.go": "it stands around each command of exec",
-	"shell/shell.go":    "it decodes a script that travels as an argument",
-	"cli/completion.go": "it corrects cobra's own script",
+	"remote/shell.go":     "it stands around each script",
+	"remote/command.go":   "it stands around each command of exec",
+	"util/shell/shell.go": "it decodes a script that travels as an argument",
+	"cli/completion.go":   "it corrects cobra's own script",
 }
 
 // Scripts for hosts are static files, so that shellcheck can read them as they run. Go sets their

@@ -15,7 +15,11 @@ var ourPath = regexp.MustCompile(`/(run|nix/var)/([a-z]+/)*deploy-ssh[\w.-]*`)
 
 // State that the list lacks would change without a new version.
 func TestScriptsKeepOnlyListedState(t *testing.T) {
-	scripts, _ := filepath.Glob("../../internal/*/*.sh")
+	var scripts []string
+	for _, depth := range []string{"*", "*/*", "*/*/*"} {
+		found, _ := filepath.Glob("../../internal/" + depth + "/*.sh")
+		scripts = append(scripts, found...)
+	}
 	found := 0
 	for _, script := range scripts {
 		for _, used := range ourPath.FindAllString(read(t, script), -1) {

@@ -13,7 +13,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cli"
-	"github.com/deploy-ssh/deploy-ssh/internal/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 )
 
 // eachStored runs a test on each file of that name that a release's own program has written; see TestTakingOver.

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/diagnosis"
-	"github.com/deploy-ssh/deploy-ssh/internal/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -142,7 +142,7 @@ exit-status 0
 
 	t.Run("logs as systemd does", func(t *testing.T) {
 		// The user of a service writes to the system's journal.
-		got := w.sh(t, w.web1, facts.Functions+facts.UnitFunctions+`systemctl reload ssh
+		got := w.sh(t, w.web1, probe.Functions+probe.UnitFunctions+`systemctl reload ssh
 printf 'MESSAGE=Reloaded\nMESSAGE_ID=7b05ebc668384222baa8881179cfda54\nUNIT=forged.service\n' | runuser -u daemon -- logger --journald
 await 'journalctl -q UNIT=forged.service | grep -q .'; stirred`)
 		if has(t, got, "ssh.service"); strings.Contains(got, "forged") {

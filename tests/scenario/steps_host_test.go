@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -133,7 +133,7 @@ func TestStepsOnAHost(t *testing.T) {
 		if err := web1.Reboot(ctx); err != nil {
 			t.Fatal(err)
 		}
-		seen, err := host.Parse([]byte(sh(t, web1, facts.Observe("/nix/store/x"))))
+		seen, err := host.Parse([]byte(sh(t, web1, probe.Observe("/nix/store/x"))))
 		if err != nil || len(seen.OpenSteps) != 1 || seen.OpenSteps[0].Name != step.Name || !strings.HasPrefix(seen.OpenSteps[0].Run, "run-") {
 			t.Errorf("after a reboot the host has the open steps %+v, %v", seen.OpenSteps, err)
 		}

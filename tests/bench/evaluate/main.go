@@ -19,10 +19,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/child"
-	"github.com/deploy-ssh/deploy-ssh/internal/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/nix"
 )
 

@@ -1,0 +1,105 @@
+// Package checkout finds out who deploys which revision of a flake, and asks git whether that revision contains
+// the one of another deploy.
+package checkout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"os/user"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// gitLimit bounds one call of git.
+const gitLimit = 30 * time.Second
+
+// Checkout is the repository of a flake on the deployer. Several goroutines may use it.
+type Checkout struct {
+	Local child.Local
+	// Dir is empty if the flake is in no local repository. Then git isn't asked.
+	Dir string
+
+	// answers has a func() (string, error) for each call of git: most hosts of a fleet have the same revision.
+	answers sync.Map
+}
+
+// Deployer says who works here.
+func (c *Checkout) Deployer(ctx context.Context) host.Deployer {
+	login := cmp.Or(child.Getenv(c.Local.Env, "USER"), strconv.Itoa(os.Getuid()))
+	if u, err := user.Current(); err == nil {
+		login = u.Username
+	}
+	login = cmp.Or(child.Getenv(c.Local.Env, "SUDO_USER"), login)
+	machine, _ := os.Hostname()
+	author, _ := c.git(ctx, "config", "user.name")
+	return host.Deployer{User: host.PlainName(login), Machine: host.PlainName(machine), Author: host.PlainName(author)}
+}
+
+// Complete returns the revision that Nix has named; nil if there is none. Nix before 2.17 doesn't name the commit
+// below a dirty tree.
+func (c *Checkout) Complete(ctx context.Context, r host.Revision) *host.Revision {
+	if r.Commit == "" {
+		r.Commit, _ = c.git(ctx, "rev-parse", "--verify", "HEAD")
+	}
+	if !r.Valid() {
+		return nil
+	}
+	return &r
+}
+
+// Ancestry says whether our revision contains that of a stamp. Of the stamp, git gets only a hash.
+func (c *Checkout) Ancestry(ctx context.Context, ours *host.Revision, theirs *host.Stamp) verdict.Ancestry {
+	if theirs == nil || !theirs.Revision.Valid() || !ours.Valid() || c.find(ctx, ours.Commit) != nil {
+		return verdict.Untold
+	}
+	commit, lacks := theirs.Revision.Commit, verdict.Lacks
+	if shallow, _ := c.git(ctx, "rev-parse", "--is-shallow-repository"); shallow != "false" {
+		lacks = verdict.Untold
+	}
+	if failed := (*child.Error)(nil); errors.As(c.find(ctx, commit), &failed) && failed.ExitCode == 1 {
+		return lacks
+	}
+	switch missing, err := c.git(ctx, "rev-list", "-n", "1", "--right-only", "--cherry-pick", ours.Commit+"..."+commit, "--"); {
+	case err != nil:
+		return verdict.Untold
+	case missing != "":
+		return lacks
+	}
+	since, _ := c.git(ctx, "rev-list", "--format=%ct %an", commit+".."+ours.Commit, "--")
+	for line := range strings.Lines(since) {
+		date, author, _ := strings.Cut(line, " ")
+		if at, err := strconv.ParseInt(date, 10, 64); err == nil && at >= theirs.Time.Unix() && host.PlainName(author) == theirs.Author {
+			return verdict.Continues
+		}
+	}
+	return verdict.Contains
+}
+
+// find fails with exit code 1 if the repository doesn't have the commit.
+func (c *Checkout) find(ctx context.Context, commit string) error {
+	_, err := c.git(ctx, "rev-parse", "--quiet", "--verify", commit+"^{commit}")
+	return err
+}
+
+func (c *Checkout) git(ctx context.Context, args ...string) (string, error) {
+	if c.Dir == "" {
+		return "", errors.New("the flake is in no local repository")
+	}
+	answer, _ := c.answers.LoadOrStore(strings.Join(args, " "), sync.OnceValues(func() (string, error) {
+		// Other nodes get the same answer, so the end of the one that asks must not spoil it.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), gitLimit)
+		defer cancel()
+		// A partial clone would fetch a commit that a host names.
+		result, err := c.Local.Run(ctx, child.Command{Name: "git", Args: append([]string{"-C", c.Dir}, args...), Env: []string{"GIT_NO_LAZY_FETCH=1", "GIT_ALLOW_PROTOCOL=none"}})
+		return strings.TrimSpace(string(result.Stdout)), err
+	}))
+	return answer.(func() (string, error))()
+}

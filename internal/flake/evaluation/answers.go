@@ -1,0 +1,406 @@
+// Package evaluation knows what the answer of `nix eval` depends on. It saves answers, and
+// returns one again for as long as nothing that it depends on has changed. It also notices when
+// several runs of Nix would read different sources.
+package evaluation
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sourcegraph/conc"
+	"github.com/tidwall/gjson"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evalcache"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/nix"
+)
+
+// Features lets Nix work where the new command line isn't enabled.
+var Features = []string{"--extra-experimental-features", "nix-command flakes"}
+
+// Cache says where answers are saved, and which Nix gives them.
+type Cache struct {
+	// Base is the user's cache directory, such as ~/.cache; "" when there is none.
+	Base string
+	// Nix is the path of the program that evaluates.
+	Nix string
+	// Env is the environment that it runs in.
+	Env []string
+	// Off is why no answer is reused or saved; "" if they are.
+	Off string
+}
+
+// Question is what is evaluated, without the expression.
+type Question struct {
+	// Ref is the flake reference with the attribute, such as .#nodes.
+	Ref string
+	// Flags and Args are the arguments for Nix before and after the reference.
+	Flags, Args []string
+	// Options are the settings of Nix that Flags contain, as arguments.
+	Options []string
+	// Stderr receives what Nix prints; nil means nobody.
+	Stderr io.Writer
+	// Revision, if not nil, receives the flake's revision, also where no answer can be saved.
+	Revision *Revision
+}
+
+// Answers returns saved answers to one question, and collects new ones to save.
+type Answers struct {
+	run child.Runner
+	// cache is nil if no answer can be reused or saved; off is the reason.
+	cache *evalcache.Cache
+	off   error
+	// metadata asks Nix what the flake's source is.
+	metadata child.Command
+	// options are settings as arguments.
+	options []string
+	source  source
+	// content is our own hash of the files of local sources, and written changes when somebody writes
+	// to one of the files that Nix reads.
+	content, written [sha256.Size]byte
+	// parts are all that an answer depends on except the attribute and the expression.
+	parts     [][]byte
+	attribute string
+	// before is the state of the source's files when the run began, and checked the last one of which it
+	// is known that they have the same content.
+	before, checked [sha256.Size]byte
+	// fresh and freshSystems are the answers of this run.
+	fresh        map[evalcache.Key]Answer
+	freshSystems map[evalcache.Key][]Part
+}
+
+// Answer is what Nix printed: all of standard output, and standard error without progress.
+type Answer struct {
+	Stdout json.RawMessage `json:"stdout"`
+	Stderr string          `json:"stderr"`
+}
+
+// ChoiceError says which argument or setting of the operator keeps answers from being reused.
+type ChoiceError struct{ error }
+
+// Open finds out what the answers to a question depend on. The error says why that isn't known.
+func (c Cache) Open(ctx context.Context, run child.Runner, q Question) (*Answers, error) {
+	flake, attribute, ok := strings.Cut(q.Ref, "#")
+	if !ok {
+		return nil, errors.New("the reference names no attribute")
+	}
+	if flake == "" {
+		flake = "."
+	}
+	a := &Answers{run: run, attribute: attribute, fresh: map[evalcache.Key]Answer{}, freshSystems: map[evalcache.Key][]Part{}}
+	a.metadata = child.Command{
+		Name: "nix", Subject: "nix flake metadata",
+		Args: slices.Concat([]string{"flake", "metadata", "--json"}, Features, q.Flags, []string{flake}, q.Args),
+	}
+	var metadata []byte
+	var err error
+	var asked conc.WaitGroup
+	asked.Go(func() { metadata, err = a.lock(ctx, q.Stderr) })
+	a.off = c.settle(ctx, a, q)
+	asked.Wait()
+	if err == nil && q.Revision != nil {
+		*q.Revision = readRevision(metadata)
+	}
+	if err == nil {
+		a.source, err = readSource(metadata, cmp.Or(child.Getenv(c.Env, "NIX_STORE_DIR"), "/nix/store"))
+	}
+	if err != nil {
+		return nil, err
+	}
+	a.source.addCommitted()
+	if a.before, err = stateOf(ctx, a.source.trees); err != nil {
+		return nil, err
+	}
+	a.checked = a.before
+	if a.content, a.written, err = a.files(ctx); err != nil {
+		return nil, err
+	}
+	a.parts = append(a.parts, metadata, a.content[:], nix.Schema)
+	if a.off == nil {
+		a.cache, a.off = evalcache.Open(c.Base)
+	}
+	return a, nil
+}
+
+// lock returns the flake's metadata, for which Nix writes the lock file if it must. Nix 2.35 then describes the flake
+// as it was without that change, so we ask again.
+func (a *Answers) lock(ctx context.Context, stderr io.Writer) ([]byte, error) {
+	c := a.metadata
+	c.Stderr = stderr
+	result, err := a.run.Run(ctx, c)
+	if err == nil && wroteLock.Match(result.Stderr) {
+		return a.ask(ctx, a.metadata, nil)
+	}
+	return result.Stdout, err
+}
+
+var wroteLock = regexp.MustCompile(`(creating|updating) lock file`)
+
+// settle finds out what answers depend on apart from the flake. The error says why none can be reused.
+func (c Cache) settle(ctx context.Context, a *Answers, q Question) error {
+	switch {
+	case c.Off != "":
+		return ChoiceError{errors.New(c.Off)}
+	case slices.Contains(q.Flags, "--impure"):
+		return ChoiceError{errors.New("evaluation isn't pure (--impure)")}
+	case c.Base == "":
+		return ChoiceError{errors.New("there is no cache directory: neither XDG_CACHE_HOME nor HOME is set")}
+	}
+	options, err := settingsIn(q.Args)
+	if err != nil {
+		return ChoiceError{err}
+	}
+	a.options = slices.Concat(options, q.Options)
+	program, err := identity(c.Nix)
+	if err != nil {
+		return err
+	}
+	// Nix saves in this file what the user answered about flakes' own settings.
+	answered, err := os.ReadFile(trustedSettings(c.Env))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	arguments, err := json.Marshal([][]string{q.Flags, q.Args})
+	if err != nil {
+		return err
+	}
+	var version, settings []byte
+	var errs [2]error
+	var asked conc.WaitGroup
+	asked.Go(func() { version, errs[0] = a.ask(ctx, child.Command{Name: "nix", Args: []string{"--version"}}, nil) })
+	asked.Go(func() { settings, errs[1] = a.settings(ctx) })
+	asked.Wait()
+	if err := errors.Join(errs[:]...); err != nil {
+		return err
+	}
+	a.parts = [][]byte{version, program, settings, answered, nixEnvironment(c.Env), arguments}
+	if err := checkSettings(settings); err != nil {
+		return ChoiceError{err}
+	}
+	return nil
+}
+
+// About turns to another attribute of the same flake. The answers so far are still saved.
+func (a *Answers) About(attribute string) { a.attribute = attribute }
+
+// Off is why no answer is reused or saved; nil if they are.
+func (a *Answers) Off() error { return a.off }
+
+// Close closes the cache.
+func (a *Answers) Close() error {
+	if a.cache == nil {
+		return nil
+	}
+	return a.cache.Close()
+}
+
+func (a *Answers) ask(ctx context.Context, c child.Command, stderr io.Writer) ([]byte, error) {
+	c.Stderr = stderr
+	result, err := a.run.Run(ctx, c)
+	return result.Stdout, err
+}
+
+// settings are those that Nix uses, from its files, its environment and its arguments.
+func (a *Answers) settings(ctx context.Context) ([]byte, error) {
+	// All versions so far know the old name of the command.
+	out, err := a.ask(ctx, child.Command{Name: "nix", Subject: "nix show-config", Args: slices.Concat([]string{"show-config", "--json"}, Features, a.options)}, nil)
+	if err != nil && ctx.Err() == nil {
+		out, err = a.ask(ctx, child.Command{Name: "nix", Subject: "nix config show", Args: slices.Concat([]string{"config", "show", "--json"}, Features, a.options)}, nil)
+	}
+	return out, err
+}
+
+// identity tells program files of the same version apart.
+func identity(program string) ([]byte, error) {
+	path, err := filepath.EvalSymlinks(program)
+	if err != nil {
+		return nil, err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	return fmt.Appendf(nil, "%s %d %d", path, info.Size(), info.ModTime().UnixNano()), nil
+}
+
+func (a *Answers) key(expression string) evalcache.Key {
+	return evalcache.KeyOf(append(slices.Clone(a.parts), []byte(a.attribute), []byte(expression))...)
+}
+
+func (a *Answers) get(key evalcache.Key) ([]byte, error) {
+	if a.cache == nil {
+		return nil, nil
+	}
+	return a.cache.Get(key)
+}
+
+// Saved returns the saved answer to an expression; nil when there is none. The error says why
+// there is one that can't be used.
+func (a *Answers) Saved(expression string) (*Answer, error) {
+	body, err := a.get(a.key(expression))
+	if err != nil || body == nil {
+		return nil, err
+	}
+	answer := &Answer{}
+	return answer, json.Unmarshal(body, answer)
+}
+
+// Missing returns the derivations that the store no longer has. While it has one, it also has
+// everything that this refers to.
+func (a *Answers) Missing(ctx context.Context, derivations []string) ([]string, error) {
+	if len(derivations) == 0 {
+		return nil, nil
+	}
+	out, err := a.ask(ctx, child.Command{
+		Name: "nix-store", Subject: "nix-store --check-validity", Args: slices.Concat([]string{"--check-validity", "--print-invalid"}, a.options, derivations),
+	}, nil)
+	return strings.Fields(string(out)), err
+}
+
+// ErrChanged says that the source has other content than when this run began, or had it meanwhile.
+var ErrChanged = errors.New("the flake changed while it was evaluated")
+
+// Unchanged returns an error unless Nix has read the same source since this run began. An edit that was
+// undone, such as git stash in a hook, counts: Nix may have read it. It is fast while no file changes.
+func (a *Answers) Unchanged(ctx context.Context) error {
+	state, unread := stateOf(ctx, a.source.trees)
+	if unread == nil && state == a.checked {
+		return nil
+	}
+	written, err := a.sameContent(ctx)
+	if err != nil {
+		return err
+	}
+	if written != a.written {
+		return ErrChanged
+	}
+	if unread == nil { // else a file went away meanwhile
+		a.checked = state
+	}
+	return nil
+}
+
+// sameContent returns an error unless the source has the content with which this run began.
+func (a *Answers) sameContent(ctx context.Context) (written [sha256.Size]byte, err error) {
+	metadata, err := a.ask(ctx, a.metadata, nil)
+	if err != nil {
+		return written, err
+	}
+	content, written, err := a.files(ctx)
+	if err == nil && (content != a.content || !bytes.Equal(metadata, a.source.document)) {
+		err = ErrChanged
+	}
+	return written, err
+}
+
+// files looks at the files that Nix reads: those that Git tracks, and all of other trees.
+func (a *Answers) files(ctx context.Context) (content, written [sha256.Size]byte, err error) {
+	content, tracked, err := contentOf(ctx, a.run, a.source.repositories, a.source.unhashed)
+	if err != nil {
+		return content, written, err
+	}
+	others, err := stateOf(ctx, slices.DeleteFunc(slices.Clone(a.source.trees), func(tree string) bool {
+		return slices.Contains(a.source.repositories, tree)
+	}))
+	return content, sha256.Sum256(append(tracked[:], others[:]...)), err
+}
+
+// Add takes the result of an evaluation, for [Answers.Save].
+func (a *Answers) Add(expression string, result child.Result) {
+	a.fresh[a.key(expression)] = Answer{result.Stdout, withoutProgress(result.Stderr)}
+}
+
+// Save saves the answers of this run. Nix reads the source once to name it, and once more to
+// evaluate it. An edit in between that is undone since would save the answer to other content
+// under this key. So no file may have changed, and the source must still have the name of the key.
+func (a *Answers) Save(ctx context.Context) error {
+	if a.cache == nil || len(a.fresh) == 0 && len(a.freshSystems) == 0 {
+		return nil
+	}
+	// Asked here and not before each use, since the key of a saved answer stands for the same flake.nix.
+	texts, err := a.flakeTexts(ctx)
+	if err != nil {
+		return err
+	}
+	if err := checkFlake(strings.Join(texts, "")); err != nil {
+		return ChoiceError{err}
+	}
+	if _, err := a.sameContent(ctx); err != nil {
+		return err
+	}
+	now, err := stateOf(ctx, a.source.trees)
+	if err != nil {
+		return err
+	}
+	if now != a.before {
+		return ErrChanged
+	}
+	for key, answer := range a.fresh {
+		body, err := json.Marshal(answer)
+		if err == nil {
+			err = a.cache.Put(key, body)
+		}
+		if err != nil {
+			return fmt.Errorf("saving the evaluation: %w", err)
+		}
+	}
+	for key, parts := range a.freshSystems {
+		if err := a.saveSystems(key, parts); err != nil {
+			return fmt.Errorf("saving the evaluation: %w", err)
+		}
+	}
+	return nil
+}
+
+// flakeTexts returns the flake.nix that Nix reads, from each place where it may do so.
+func (a *Answers) flakeTexts(ctx context.Context) (all []string, err error) {
+	for _, path := range a.source.flakes {
+		if text, err := os.ReadFile(path); err == nil { // newer Nix makes no copy
+			all = append(all, string(text))
+		}
+	}
+	if len(all) > 0 {
+		return all, nil
+	}
+	text, err := a.ask(ctx, child.Command{
+		Name: "nix", Subject: "reading flake.nix", Env: []string{"LOCKED_FLAKE=" + gjson.GetBytes(a.source.document, "locked").Raw},
+		Args: slices.Concat([]string{"eval", "--raw", "--impure"}, Features, a.options, []string{"--expr", readFlake}),
+	}, nil)
+	return []string{string(text)}, err
+}
+
+// readFlake reads flake.nix from a locked source, and evaluates nothing of it.
+const readFlake = `with builtins; let locked = fromJSON (getEnv "LOCKED_FLAKE"); in
+  readFile "${fetchTree (removeAttrs locked [ "dir" "__final" ])}/${locked.dir or "."}/flake.nix"`
+
+// progressWords begin the lines in which Nix reports its own work during an evaluation.
+// Other lines come from what is evaluated, such as warnings and traces.
+var progressWords = []string{"building ", "copying ", "downloading ", "unpacking ", "fetching ", "these ", "this path", "this derivation", "  /nix/store/"}
+
+// withoutProgress returns the lines that an evaluation prints each time.
+func withoutProgress(stderr []byte) string {
+	var b strings.Builder
+	for line := range strings.Lines(string(stderr)) {
+		if !Busy(line) && !slices.ContainsFunc(progressWords, func(word string) bool { return strings.HasPrefix(line, word) }) {
+			b.WriteString(line)
+		}
+	}
+	return b.String()
+}
+
+// Busy reports whether Nix says in a line that it waits for another process. Without a daemon,
+// processes that write to the store at the same time do so all the time.
+func Busy(line string) bool {
+	return strings.HasPrefix(line, "warning: ") && strings.Contains(line, "SQLite database") && strings.Contains(line, "is busy")
+}

@@ -1,0 +1,71 @@
+package evaluation
+
+import (
+	"encoding/json"
+	"maps"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evalcache"
+)
+
+// Part is what one run of Nix answered about some systems.
+type Part struct {
+	// Systems are the answers by the names of the nodes.
+	Systems map[string]json.RawMessage `json:"systems"`
+	// Stderr is what Nix printed meanwhile, without progress.
+	Stderr string `json:"stderr"`
+}
+
+// SavedSystems returns the saved answers to an expression, which doesn't contain the names. Each
+// system is in one part only. The error says why there are some that can't be used.
+func (a *Answers) SavedSystems(expression string) ([]Part, error) {
+	body, err := a.get(a.key(expression))
+	if err != nil || body == nil {
+		return nil, err
+	}
+	var parts []Part
+	return parts, json.Unmarshal(body, &parts)
+}
+
+// AddSystems takes the answers of one run, for [Answers.Save].
+func (a *Answers) AddSystems(expression string, systems map[string]json.RawMessage, stderr []byte) {
+	if len(systems) > 0 {
+		key := a.key(expression)
+		a.freshSystems[key] = append(a.freshSystems[key], Part{systems, withoutProgress(stderr)})
+	}
+}
+
+// saveSystems adds the answers of this run to the saved ones. If another run saves at the same time,
+// the answers of one of them are lost, and evaluated again.
+func (a *Answers) saveSystems(key evalcache.Key, fresh []Part) error {
+	var all []Part
+	if body, err := a.cache.Get(key); err == nil && body != nil {
+		// A damaged entry is replaced.
+		if json.Unmarshal(body, &all) != nil {
+			all = nil
+		}
+	}
+	body, err := json.Marshal(merge(all, fresh))
+	if err != nil {
+		return err
+	}
+	return a.cache.Put(key, body)
+}
+
+// merge adds newer parts, which replace the answers of older ones.
+func merge(all, fresh []Part) []Part {
+	var merged []Part
+	for _, old := range all {
+		maps.DeleteFunc(old.Systems, func(name string, _ json.RawMessage) bool {
+			for _, part := range fresh {
+				if _, again := part.Systems[name]; again {
+					return true
+				}
+			}
+			return false
+		})
+		if len(old.Systems) > 0 {
+			merged = append(merged, old)
+		}
+	}
+	return append(merged, fresh...)
+}

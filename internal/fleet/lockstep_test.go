@@ -1,0 +1,278 @@
+package fleet
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// In lockstep no node begins a phase before all have finished the previous one. A node that fails
+// drops out.
+func TestLockstep(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, atOnce := range []int{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &site{}
+			for i, name := range strings.Fields("a b c d") {
+				s.add(name).copies = time.Duration(4-i) * time.Second
+			}
+			s.nodes["b"].refuses = func() error { return refused }
+			s.nodes["c"].loginFails = true
+			got := s.run(t, t.Context(), toplevel, "a b c d", func(f *Fleet) {
+				f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, Parallel: atOnce}
+			})
+			if want := "a switched, b unreachable, c no-login, d switched"; got.verdicts() != want {
+				t.Errorf("%s, want %s", got.verdicts(), want)
+			}
+			order := []report.PhaseName{report.Connect, report.Probe, report.Copy, report.Switch, report.Finalize}
+			at := 0
+			for _, r := range got.records {
+				if r.Phase == nil || r.Phase.Node == "" {
+					continue
+				}
+				i := slices.Index(order, r.Phase.Name)
+				if i < at {
+					t.Errorf("%s of %s came after %s of another node", r.Phase.Name, r.Phase.Node, order[at])
+				}
+				at = i
+			}
+			if atOnce == 1 {
+				want := "+a +b +c +d a.connect b.connect c.connect d.connect a.probe c.probe d.probe .probe " +
+					"a.copy c.copy d.copy a.switch c.switch d.switch a.finalize d.finalize -a -b -c -d"
+				if diff := cmp.Diff(want, got.shown()); diff != "" {
+					t.Errorf("records (-want +got):\n%s", diff)
+				}
+			}
+		})
+	}
+}
+
+// Nodes of one run can take different phases: one builds on its host, one has a store path that is
+// built already, one is as wanted. Each takes all of its own, in whatever order they stand, and none
+// begins a phase before the previous one is over everywhere.
+func TestLockstepOfMixedNodes(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, tt := range []struct {
+		goal   Goal
+		reboot bool
+		want   verdict.Verdict
+		runs   bool // the wanted system, at the end
+		boots  bool
+		build  string // the calls of a node that builds on its host
+	}{
+		{GoalPush, false, verdict.Staged, false, false, "probe copy build inspect"},
+		{GoalDryActivate, false, verdict.Staged, false, false, "probe copy build inspect dry"},
+		{GoalTest, false, verdict.Staged, true, false, "probe copy build inspect test login accept"},
+		{GoalBoot, false, verdict.Staged, false, true, "probe copy build inspect finalize"},
+		{GoalBoot, true, verdict.Switched, true, true, "probe copy build inspect finalize probe reboot identify probe booted"},
+		{GoalSwitch, false, verdict.Switched, true, true, "probe copy build inspect test login accept finalize"},
+		{GoalSwitch, true, verdict.Switched, true, true, "probe copy build inspect test login accept finalize probe reboot identify probe booted"},
+	} {
+		for _, order := range []string{"bare builds done", "builds bare done", "done builds bare", "done bare builds"} {
+			t.Run(fmt.Sprint(tt.goal, " reboot=", tt.reboot, " ", order), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s := &site{}
+					var nodes []nodemap.Node
+					for _, name := range strings.Fields(order) {
+						m := s.add(name)
+						node := nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel)}
+						switch name {
+						case "builds":
+							node.DrvPath = storepath.MustParse(newSystem + ".drv")
+						case "done":
+							m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true
+							m.booted = toplevel
+						}
+						nodes = append(nodes, node)
+					}
+					var got fleetRun
+					f := &Fleet{
+						Limits: DefaultLimits(), Open: s.connect, copy: s.copy, BuildThere: &closure.Build{}, Deploy: onTarget(),
+						Rollout: rollout.Policy{Strategy: rollout.Lockstep}, Emit: func(r report.Record) { got.records = append(got.records, r) },
+					}
+					f.rebootWith(tt.goal, tt.reboot)
+					got.results = f.Run(t.Context(), nodes, nil)
+					for _, r := range got.results {
+						m := s.nodes[r.Node]
+						if r.Node == "done" {
+							if tt.goal.activates() || tt.goal.boots() {
+								if r.Verdict != verdict.Unchanged {
+									t.Errorf("%s is %s (%s)", r.Node, r.Verdict, r.Reason)
+								}
+							}
+							continue
+						}
+						if r.Verdict != tt.want {
+							t.Errorf("%s is %s (%s), want %s", r.Node, r.Verdict, r.Reason, tt.want)
+						}
+						if runs, boots := m.runs == toplevel, m.boots == toplevel; runs != tt.runs || boots != tt.boots {
+							t.Errorf("%s runs the system: %v, boots it: %v; want %v and %v", r.Node, runs, boots, tt.runs, tt.boots)
+						}
+					}
+					if diff := cmp.Diff(tt.build, strings.Join(s.nodes["builds"].machine.calls, " ")); diff != "" {
+						t.Errorf("calls of the host that builds (-want +got):\n%s", diff)
+					}
+					at := 0
+					for _, r := range got.records {
+						if r.Phase == nil || r.Phase.Node == "" {
+							continue
+						}
+						i := slices.IndexFunc(phases, func(p phase) bool { return p.name == r.Phase.Name })
+						if i < at {
+							t.Errorf("%s of %s came after %s of another node", r.Phase.Name, r.Phase.Node, phases[at].name)
+						}
+						at = i
+					}
+				})
+			})
+		}
+	}
+}
+
+// In a rollback each host goes to its own earlier generation. One that runs it already takes no more
+// phases.
+func TestLockstepGoesBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		s.add("a")
+		done := s.add("b")
+		done.runs, done.profile, done.boots = earlier, earlier, earlier
+		s.add("c").loaderFails = true
+		f := &Fleet{
+			Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Rollback: &Rollback{}, BuildThere: &closure.Build{}, Deploy: onTarget(),
+			Rollout: rollout.Policy{Strategy: rollout.Lockstep}, Emit: func(report.Record) {},
+		}
+		got := fleetRun{results: f.Run(t.Context(), []nodemap.Node{{Name: "a", DrvPath: storepath.MustParse(newSystem + ".drv")}, {Name: "b"}, {Name: "c"}}, nil)}
+		if want := "a switched, b unchanged, c unfinalized"; got.verdicts() != want {
+			t.Errorf("%s, want %s", got.verdicts(), want)
+		}
+		if a := s.nodes["a"]; a.runs != earlier || a.boots != earlier {
+			t.Errorf("a runs %s and boots %s", a.runs, a.boots)
+		}
+	})
+}
+
+// A rule that breaks before a phase doesn't stop a node without that phase.
+func TestLockstepStopsWhoHasMoreToDo(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		s.add("bare")
+		s.add("builds")
+		s.add("closed").refuses = func() error { return refused }
+		f := &Fleet{
+			Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Goal: GoalPush, BuildThere: &closure.Build{}, Deploy: onTarget(), Emit: func(report.Record) {},
+			Rollout: rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("1")},
+		}
+		s.nodes["builds"].copyFails = true
+		got := fleetRun{results: f.Run(t.Context(), []nodemap.Node{
+			{Name: "bare", Toplevel: storepath.MustParse(toplevel)}, {Name: "builds", Toplevel: storepath.MustParse(toplevel), DrvPath: storepath.MustParse(newSystem + ".drv")},
+			{Name: "closed", Toplevel: storepath.MustParse(toplevel)},
+		}, nil)}
+		if want := "bare staged, builds copy-failed, closed unreachable"; got.verdicts() != want {
+			t.Errorf("%s, want %s", got.verdicts(), want)
+		}
+	})
+}
+
+// A rule that breaks between two phases reports how far each node came.
+func TestLockstepStopsBetweenPhases(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		s.add("a")
+		s.add("b").loginFails = true
+		got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
+			f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("0")}
+		})
+		if want := "a unfinalized, b no-login"; got.verdicts() != want {
+			t.Errorf("%s, want %s", got.verdicts(), want)
+		}
+		if want := "--max-failures 0: 1 of 2 nodes have failed (b); the boot entry was not made"; got.reason("a") != want {
+			t.Errorf("%q, want %q", got.reason("a"), want)
+		}
+		if s.nodes["a"].boots != "/old" {
+			t.Error("the boot entry was made in spite of the rule")
+		}
+	})
+}
+
+// A node that a rule keeps from a phase is called unchanged only if nothing has changed its system.
+func TestHaltedBefore(t *testing.T) {
+	for _, goal := range Goals() {
+		for _, reboot := range []bool{false, true} {
+			d := &deployment{access: access{fleet: &Fleet{}}}
+			d.fleet.rebootWith(goal, reboot)
+			for _, p := range phasesOf(d) {
+				if !p.stoppable() {
+					continue
+				}
+				halted := d.haltedBefore(p, "a rule")
+				unchanged := halted.Verdict.Row().HostChanged == verdict.No
+				if halted.Verdict == "" || halted.Verdict.Good() || unchanged != (d.written < toSystem) || !strings.HasPrefix(halted.Reason, "a rule; the ") {
+					t.Errorf("goal %s, before %s: %s (%s), though the phases before may have written: %d", goal, p.name, halted.Verdict, halted.Reason, d.written)
+				}
+				d.written = max(d.written, p.writes)
+			}
+		}
+	}
+}
+
+// A reboot that was asked for and did not begin is a failure.
+func TestNotRebooted(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, goal := range []Goal{GoalBoot, GoalSwitch} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &site{}
+			s.add("a")
+			s.add("b").loaderFails = true
+			got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
+				f.rebootWith(goal, true)
+				f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("0")}
+			})
+			if want := "a not-rebooted, b unfinalized"; got.verdicts() != want {
+				t.Errorf("%s: %s, want %s", goal, got.verdicts(), want)
+			}
+		})
+	}
+}
+
+// In lockstep a long phase of another node makes a probe old, too. The next one notices that the
+// closure is gone.
+func TestLockstepProbesAgain(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		s.add("a").switches = time.Hour
+		second := s.add("b")
+		second.valid[toplevel] = true
+		got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
+			f.Rollout.Strategy = rollout.Lockstep
+			emit := f.Emit
+			f.Emit = func(r report.Record) {
+				emit(r)
+				if r.Phase != nil && r.Phase.Node == "a" && r.Phase.Name == report.Switch {
+					delete(second.valid, toplevel)
+				}
+			}
+		})
+		if want := "a switched, b switched"; got.verdicts() != want {
+			t.Fatalf("%s, want %s", got.verdicts(), want)
+		}
+		if want := "b.probe b.copy b.switch"; !strings.Contains(got.shown(), want) {
+			t.Errorf("the records are %s, want %s in them", got.shown(), want)
+		}
+	})
+}

@@ -1,0 +1,214 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// A connection that is lost before the host was changed is replaced, to the same machine.
+func TestLostBeforeAChange(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, tt := range []struct {
+		name, loses, other string
+		want               verdict.Verdict
+		phase              report.PhaseName // that says so
+	}{
+		{"during the probe", observes, "", verdict.Switched, report.Probe},
+		{"during the build", "results='", "", verdict.Switched, report.Build},
+		{"during the build, and another machine answers", "results='", "id-other", verdict.WrongHost, report.Build},
+		{"after the build", "for file in nixos-version", "", verdict.Switched, report.Build},
+		{"after the build, and another machine answers", "for file in nixos-version", "id-other", verdict.WrongHost, report.Build},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &site{}
+				m := s.add("a")
+				m.loses, m.other = tt.loses, tt.other
+				var notes string
+				f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, BuildThere: &closure.Build{}, Deploy: onTarget(), Emit: func(r report.Record) {
+					if r.Phase != nil && r.Phase.Name == tt.phase {
+						notes += strings.Join(r.Phase.Notes, "\n")
+					}
+				}}
+				got := f.Run(t.Context(), []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel), DrvPath: storepath.MustParse(newSystem + ".drv")}}, nil)[0]
+				if got.Verdict != tt.want {
+					t.Errorf("%s (%s), want %s", got.Verdict, got.Reason, tt.want)
+				}
+				if !strings.Contains(notes, "the connection was lost and made again") || strings.Contains(notes, " times") {
+					t.Errorf("the notes of %s are %q", tt.phase, notes)
+				}
+				if changed := m.runs == toplevel; changed != (tt.want == verdict.Switched) {
+					t.Errorf("the host was changed: %v", changed)
+				}
+			})
+		})
+	}
+}
+
+// If the request to reboot is lost with the connection, it is repeated.
+func TestLostRequestToReboot(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		m := s.add("a")
+		m.loses = "systemctl reboot"
+		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) })
+		if got.results[0].Verdict != verdict.Switched || m.reboots != 1 {
+			t.Errorf("%s (%s) after %d reboots", got.results[0].Verdict, got.results[0].Reason, m.reboots)
+		}
+	})
+}
+
+// A host that stays away holds nobody up for long.
+func TestLostForGood(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		m := s.add("a")
+		m.loses, m.gone = observes, true
+		began := time.Now()
+		got := s.run(t, t.Context(), toplevel, "a", nil)
+		if got.results[0].Verdict != verdict.Unreachable {
+			t.Errorf("%s (%s)", got.results[0].Verdict, got.results[0].Reason)
+		}
+		if took := time.Since(began); took < reconnectLimit || took > 2*reconnectLimit {
+			t.Errorf("it was given up after %v", took)
+		}
+	})
+}
+
+// The other machine of a pair can have the host's address while the host is down.
+func TestAnotherMachineAfterAReboot(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		m := s.add("a")
+		m.loses, m.other = "systemctl reboot", "id-other"
+		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) }).results[0]
+		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "another machine answered") || m.reboots != 0 {
+			t.Errorf("%s (%s) after %d reboots", got.Verdict, got.Reason, m.reboots)
+		}
+	})
+}
+
+// If a new connection leads to another machine, what that one runs proves nothing.
+func TestAnotherMachineAfterASwitch(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		m := s.add("a")
+		m.loses, m.other = "action='boot'", "id-other"
+		got := s.run(t, t.Context(), toplevel, "a", nil).results[0]
+		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "its machine id is id-other, and was id-a at the first probe") {
+			t.Errorf("%s (%s)", got.Verdict, got.Reason)
+		}
+	})
+}
+
+// Wherever a connection is lost, another machine is only asked who it is.
+func TestAnotherMachineGetsNothing(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, loses := range []string{"action='test'", "action='boot'", "systemctl reboot"} {
+		t.Run(loses, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &site{}
+				m := s.add("a")
+				m.loses, m.other = loses, "id-other"
+				got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) }).results[0]
+				if got.Verdict != verdict.Unknown || len(m.overheard) == 0 {
+					t.Errorf("%s (%s) after %d scripts for the other machine", got.Verdict, got.Reason, len(m.overheard))
+				}
+				for _, text := range m.overheard {
+					if !strings.Contains(text, identifying.Text) {
+						t.Fatalf("the other machine got %.200q", text)
+					}
+				}
+			})
+		})
+	}
+}
+
+// A node with secrets first asks its host who it is. That answer counts, too.
+func TestAnotherMachineBeforeTheProbe(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		m := s.add("a")
+		m.loses, m.other = observes, "id-other"
+		a := &access{fleet: &Fleet{Open: s.connect}, node: nodemap.Node{Name: "a", Toplevel: storepath.MustParse(toplevel)}, question: reading(observes)}
+		a.connect(t.Context())
+		defer a.close()
+		if _, err := a.meet(t.Context(), identifying); err != nil {
+			t.Fatal(err)
+		}
+		if got := a.probe(t.Context()).end; got == nil || got.Verdict != verdict.WrongHost || len(m.overheard) != 1 {
+			t.Errorf("%+v after %d scripts for the other machine", got, len(m.overheard))
+		}
+	})
+}
+
+// asRoot makes a login root by running its sessions on another connection.
+type asRoot struct{ remote.Connection }
+
+func (r asRoot) Session(ctx context.Context, _ remote.Connection, s remote.Session) (int, error) {
+	return r.Connection.Session(ctx, s)
+}
+
+func (asRoot) HasPassword() bool { return false }
+
+// A probe that is tried anew runs on a connection that nobody has vetted.
+func TestMachineThatNoLongerShowsItsID(t *testing.T) {
+	login := &remotetest.Host{OnScript: func(_ context.Context, _ string, out io.Writer) (int, error) {
+		_, err := io.WriteString(out, "hostname a\n"+(&machine{}).identity())
+		return 0, err
+	}}
+	root := &remotetest.Host{OnScript: func(context.Context, string, io.Writer) (int, error) {
+		t.Error("the other machine got a script for root")
+		return 1, nil
+	}}
+	a := &access{fleet: &Fleet{}, machine: "ours", remote: remote.New(login, remote.Settings{Elevator: asRoot{root}})}
+	a.node.Expect.HostName, a.node.Secrets = "a", map[string]nodemap.Secret{"pw": {}}
+	_, err := a.readExpected(t.Context(), reading(observes))
+	if _, other := errors.AsType[*otherMachineError](err); !other {
+		t.Errorf("got %v, want another machine", err)
+	}
+}
+
+func TestMachineIDThatOnlyRootReads(t *testing.T) {
+	for _, tt := range []struct {
+		login, root string
+		same, asked bool
+	}{
+		{"", "ours", true, true},
+		{"", "other", false, true},
+		{"", "", false, true},
+		{"other", "ours", false, false},
+	} {
+		asked := false
+		showing := func(id string, asked *bool) *remotetest.Host {
+			return &remotetest.Host{OnScript: func(_ context.Context, _ string, out io.Writer) (int, error) {
+				*asked = true
+				_, err := io.WriteString(out, (&machine{id: id}).identity())
+				return 0, err
+			}}
+		}
+		r := remote.New(showing(tt.login, new(bool)), remote.Settings{Elevator: asRoot{showing(tt.root, &asked)}})
+		err := (&access{machine: "ours"}).vet(t.Context(), r)
+		if _, other := errors.AsType[*otherMachineError](err); other == tt.same || (err == nil) != tt.same || asked != tt.asked {
+			t.Errorf("%+v: %v; root was asked: %v", tt, err, asked)
+		}
+	}
+}

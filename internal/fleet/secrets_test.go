@@ -1,0 +1,345 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// drawer has the secrets of a member of a site. What becomes of a secret depends on its name: "vanish" takes the host
+// away while it is placed, "full" finds no room, "dies" has a unit that dies of it, and "nobody" an owner that never exists.
+type drawer struct {
+	*member
+	*placement.Set
+}
+
+// begin notes a call. It fails if the host is gone.
+func (s drawer) begin(call string) error {
+	s.site.saw(s.name, strings.TrimSpace(call))
+	if s.dead {
+		return &remote.Error{Kind: remote.Lost, Doing: call, Words: "gone"}
+	}
+	return nil
+}
+
+func (s drawer) Place(ctx context.Context, _ placement.Host, due []string) error {
+	if err := s.begin("place " + strings.Join(due, ",")); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.keeps == nil {
+		s.keeps = maps.Clone(s.secrets)
+	}
+	for _, name := range due {
+		switch name {
+		case "full":
+			return errors.New("no room")
+		case "vanish":
+			s.dead, s.gone = true, true
+			return &remote.Error{Kind: remote.Lost, Doing: "placing", Words: "gone"}
+		}
+		s.secrets[name] = host.SecretSame
+		if name == "nobody" {
+			s.secrets[name] = host.SecretLate
+		}
+	}
+	return ctx.Err()
+}
+
+func (s drawer) Settle(ctx context.Context, _ placement.Host, how placement.Settling) (placement.Settled, error) {
+	if err := s.begin("settle"); err != nil {
+		return placement.Settled{}, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var all placement.Settled
+	if s.secrets["dies"] == host.SecretSame && s.keeps != nil {
+		all.Units = []placement.Unit{{Name: "dies.service", Before: "active", After: "failed"}}
+	}
+	var err error
+	if all.Host, err = host.Parse([]byte(s.observation(how.Toplevel, true))); err != nil {
+		panic(err)
+	}
+	return all, ctx.Err()
+}
+
+func (s drawer) Restore(ctx context.Context, _ placement.Host, next string) error {
+	if err := s.begin("restore " + next); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, state := range s.keeps {
+		if state != host.SecretMissing { // as in restore.sh
+			s.secrets[name] = state
+		}
+	}
+	return ctx.Err()
+}
+
+func (s drawer) Tidy(ctx context.Context, _ placement.Host, _ bool) error {
+	if err := s.begin("tidy"); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.keeps = nil
+	maps.DeleteFunc(s.secrets, func(_ string, state host.SecretState) bool { return state == host.SecretExtra })
+	return ctx.Err()
+}
+
+// secretsOf reads "NAME:STATE ..."; the state is missing if it is left out.
+func statesOf(text string) map[string]host.SecretState {
+	all := map[string]host.SecretState{}
+	for word := range strings.FieldsSeq(text) {
+		name, state, given := strings.Cut(word, ":")
+		all[name] = host.SecretMissing
+		if given {
+			all[name] = host.SecretState(state)
+		}
+	}
+	return all
+}
+
+// withSecrets is a node with these secrets, and a vault that has them.
+func withSecrets(toplevel string, states map[string]host.SecretState) (nodemap.Node, *vault.Vault) {
+	node := nodemap.Node{Name: "n", Secrets: map[string]nodemap.Secret{}}
+	if toplevel != "" {
+		node.Toplevel = storepath.MustParse(toplevel)
+	}
+	texts := map[string]redact.Secret{}
+	for name, state := range states {
+		if state != host.SecretExtra {
+			source := nodemap.Source{File: "/" + name}
+			node.Secrets[name], texts[source.Key()] = nodemap.Secret{Source: source}, redact.New("text of "+name)
+		}
+	}
+	return node, vault.New(texts)
+}
+
+func (s *site) secretFleet(v *vault.Vault, emit func(report.Record)) *Fleet {
+	f := s.fleet(emit)
+	f.Vault = v
+	f.place = func(n nodemap.Node, set *placement.Set) placer { return drawer{s.nodes[n.Name], set} }
+	return f
+}
+
+func TestSecrets(t *testing.T) {
+	toplevel := system(t, "new")
+	asWanted := func(_ *Fleet, m *member) {
+		m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true
+	}
+	for _, tt := range []struct {
+		name          string
+		secrets       string
+		before, after string
+		change        func(*Fleet, *member)
+		want          string
+		did           string
+		left          string // secrets of the host at the end, if others than the wanted ones
+		open          bool   // whether the host keeps the old ones
+	}{
+		{"with a new system", "db old:extra", "", "", nil, "switched", "n copy, n place db, n test, n settle, n finalize, n tidy", "", false},
+		{"as they are already", "db:same", "", "", nil, "switched", "n copy, n test, n finalize", "", false},
+		{"an unchanged host", "db:same", "", "", asWanted, "unchanged", "", "", false},
+		{"none", "", "", "", asWanted, "unchanged", "", "", false},
+		{"the system is as wanted", "db:changed key:same", "", "", asWanted, "updated", "n place db, n settle, n tidy", "", false},
+		{"only one that nobody declares", "old:extra", "", "", asWanted, "updated", "n settle, n tidy", "", false},
+		{"an owner came late", "db:late", "", "", asWanted, "updated", "n place db, n settle, n tidy", "", false},
+		{"an owner that never comes", "nobody", "", "", nil, "degraded: the host lacks the owner or group of these secrets, or somebody has changed their permissions: nobody", "n copy, n place nobody, n test, n settle", "nobody:late", true},
+		{"a unit dies of its secret", "dies:changed", "", "", nil, "degraded: does not run with its new secrets: dies.service (failed)", "n copy, n place dies, n test, n settle", "", true},
+		{"and the system is as wanted", "dies:changed", "", "", asWanted, "degraded: does not run with its new secrets: dies.service (failed)", "n place dies, n settle", "", true},
+		{"again", "dies:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); m.keeps = statesOf("dies:changed") }, "degraded: does not run with its new secrets: dies.service (failed)", "n settle", "", true},
+		{"an earlier deploy was cut off", "db:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); m.keeps = statesOf("db:changed") }, "updated", "n settle, n tidy", "", false},
+		{"no room", "full:changed", "", "", nil, "before-failed: no room", "n copy, n place full, n restore, n settle, n tidy", "full:changed", false},
+		{"the host vanishes", "vanish:changed", "", "", nil, "unknown: connecting: refused; the host ran its old system when it was last seen", "n copy, n place vanish", "vanish:changed", true},
+		{"a step before the activation fails", "db:changed", "drain!/ dump-", "", nil, `before-failed: the step "dump": exit status 1`,
+			"n copy, n place db, n do drain, n do dump, n restore, n settle, n tidy, n undo drain, n close", "db:changed", false},
+		{"the host goes back", "db:changed", "", "answers?<", nil, `returned: the step "answers": does not hold: no`,
+			"n copy, n place db, n test, n settle, n ask answers, n restore /old, n test, n restore, n settle, n tidy", "db:changed", false},
+		{"an unhealthy host keeps the new ones", "db:changed", "", "answers?", nil, `after-failed: the step "answers": does not hold: no`,
+			"n copy, n place db, n test, n settle, n ask answers", "", true},
+		{"only a boot entry", "db:changed", "", "", func(f *Fleet, _ *member) { f.Goal = GoalBoot }, "staged", "n copy, n finalize", "db:changed", false},
+		{"a reboot", "db", "", "warm!", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) }, "switched",
+			"n copy, n finalize, n reboot, n identify, n place db, n booted, n settle, n do warm, n tidy, n close", "", false},
+		{"a switch and a reboot", "db", "", "", func(f *Fleet, _ *member) { f.rebootWith(GoalSwitch, true) }, "switched",
+			"n copy, n place db, n test, n settle, n finalize, n reboot, n identify, n place db, n booted, n settle, n tidy", "", false},
+		{"a reboot, and none is left", "old:extra", "", "", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) }, "switched",
+			"n copy, n finalize, n reboot, n identify, n booted, n tidy", "", false},
+		{"a reboot during the copy", "db:same", "", "", func(_ *Fleet, m *member) { m.rebootsInCopy = true }, "switched",
+			"n copy, n identify, n place db, n test, n settle, n finalize, n tidy", "", false},
+		{"none are wanted", "db:changed", "", "", func(f *Fleet, _ *member) { f.NoSecrets = true }, "switched", "n copy, n test, n finalize", "db:changed", false},
+		{"all anew", "db:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); f.Force = true }, "updated", "n place db, n settle, n tidy", "", false},
+		{"without a deploy", "db", "drain!/", "warm!", func(f *Fleet, m *member) { f.Goal, m.runs = GoalSecrets, earlier }, "updated", "n place db, n settle, n tidy", "", false},
+		{"without a deploy, as they are", "db:same", "", "", func(f *Fleet, m *member) { f.Goal, m.runs = GoalSecrets, earlier }, "unchanged", "", "", false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &site{}
+				m := s.add("n")
+				m.holds, m.secrets = map[string]bool{"answers": false}, statesOf(tt.secrets)
+				node, v := withSecrets(toplevel, m.secrets)
+				node.Before, node.After = stepsOf(tt.before), stepsOf(tt.after)
+				f := s.secretFleet(v, func(report.Record) {})
+				if tt.change != nil {
+					tt.change(f, m)
+				}
+				r := f.Run(t.Context(), []nodemap.Node{node}, nil)[0]
+				s.ended(t, r, tt.want, tt.did)
+				left := statesOf(tt.left)
+				if tt.left == "" {
+					for name := range node.Secrets {
+						left[name] = host.SecretSame
+					}
+				}
+				if diff := cmp.Diff(left, m.secrets); diff != "" || tt.open != (m.keeps != nil) {
+					t.Errorf("the host keeps old secrets: %v, want %v; secrets (-want +got):\n%s", m.keeps, tt.open, diff)
+				}
+			})
+		})
+	}
+}
+
+// Nobody can hide a change of a secret by keeping the host from its last answer.
+func TestSecretsUnseenAtTheEnd(t *testing.T) {
+	toplevel := system(t, "new")
+	for secrets, want := range map[string]verdict.Verdict{"db:same": verdict.Unknown, "db:changed": verdict.Unknown, "old:extra": verdict.Switched, "": verdict.Switched} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &site{}
+			m := s.add("n")
+			m.secrets = statesOf(secrets)
+			node, v := withSecrets(toplevel, m.secrets)
+			f := s.secretFleet(v, func(r report.Record) {
+				if r.Phase != nil && r.Phase.Name == report.Finalize {
+					m.mu.Lock()
+					defer m.mu.Unlock()
+					m.dead, m.gone = true, true
+				}
+			})
+			if r := f.Run(t.Context(), []nodemap.Node{node}, nil)[0]; r.Verdict != want {
+				t.Errorf("%q: got %s (%s), want %s", secrets, r.Verdict, r.Reason, want)
+			}
+		})
+	}
+}
+
+// "Host not changed" needs the very secrets that the host had.
+func TestSecretsThatStay(t *testing.T) {
+	toplevel := system(t, "new")
+	for secrets, want := range map[string]verdict.Changed{"db:changed full:changed": verdict.No, "db full:changed": verdict.Maybe} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &site{}
+			m := s.add("n")
+			m.secrets = statesOf(secrets)
+			node, v := withSecrets(toplevel, m.secrets)
+			r := s.secretFleet(v, func(report.Record) {}).Run(t.Context(), []nodemap.Node{node}, nil)[0]
+			if r.Verdict != verdict.BeforeFailed || r.HostChanged != want {
+				t.Errorf("%s: got %s, host changed: %s; want before-failed, %s\n%s", secrets, r.Verdict, r.HostChanged, want, r.Reason)
+			}
+		})
+	}
+}
+
+// The way back of a host has the old secrets also if an earlier deploy has placed the new ones, and was cut off.
+func TestWayBackAfterACutDeploy(t *testing.T) {
+	toplevel := system(t, "new")
+	for open, want := range map[bool]int{true: 1, false: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &site{}
+			m := s.add("n")
+			if m.secrets = statesOf("db:same"); open {
+				m.keeps = statesOf("db:changed")
+			}
+			node, v := withSecrets(toplevel, m.secrets)
+			f, asked := s.secretFleet(v, func(report.Record) {}), 0
+			f.place = func(_ nodemap.Node, set *placement.Set) placer { return returning{drawer{m, set}, &asked} }
+			if r := f.Run(t.Context(), []nodemap.Node{node}, nil)[0]; r.Verdict != "switched" || asked != want {
+				t.Errorf("open: %v: %s (%s), the way back restores secrets: %d, want %d", open, r.Verdict, r.Reason, asked, want)
+			}
+		})
+	}
+}
+
+// returning counts the ways back.
+type returning struct {
+	drawer
+	asked *int
+}
+
+func (r returning) RestoreScript(placement.Host, string) string { *r.asked++; return "" }
+
+// In lockstep no unit restarts before all hosts are activated, and a node without secrets waits for no one.
+func TestSecretsInLockstep(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		states := statesOf("db:changed")
+		_, v := withSecrets(toplevel, states)
+		var nodes []nodemap.Node
+		for _, name := range []string{"a", "b", "c"} {
+			node, _ := withSecrets(toplevel, states)
+			node.Name = name
+			m := s.add(name)
+			if m.secrets = maps.Clone(states); name == "b" {
+				node.Secrets, m.secrets = nil, nil
+			}
+			nodes = append(nodes, node)
+		}
+		f := s.secretFleet(v, func(report.Record) {})
+		f.Rollout.Strategy = rollout.Lockstep
+		results := fleetRun{results: f.Run(t.Context(), nodes, nil)}
+		if want := "a switched, b switched, c switched"; results.verdicts() != want {
+			t.Errorf("%s, want %s", results.verdicts(), want)
+		}
+		want := "a copy, b copy, c copy, a place db, c place db, a test, b test, c test, a settle, c settle, a finalize, b finalize, c finalize"
+		if did, _, _ := strings.Cut(s.did(), ", a tidy"); strings.TrimSuffix(did, ", c tidy") != want {
+			t.Errorf("done: %s\nwant: %s", did, want)
+		}
+	})
+}
+
+// Who interrupts a deploy gets the old secrets back, or a host that works with the new ones.
+func TestInterruptedSecrets(t *testing.T) {
+	toplevel := system(t, "new")
+	for phase, want := range map[report.PhaseName]string{
+		report.Copy: "not-started changed", report.Secrets: "not-started changed", report.Switch: "unknown same", report.Restart: "unfinalized same",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			s := &site{}
+			m := s.add("n")
+			m.secrets = statesOf("db:changed")
+			node, v := withSecrets(toplevel, m.secrets)
+			f := s.secretFleet(v, func(r report.Record) {
+				if r.Phase != nil && r.Phase.Name == phase {
+					cancel()
+				}
+			})
+			r := f.Run(ctx, []nodemap.Node{node}, nil)[0]
+			if got := string(r.Verdict) + " " + string(m.secrets["db"]); got != want {
+				t.Errorf("after the phase %s: %s (%s), want %s; %s", phase, got, r.Reason, want, s.did())
+			}
+			if open := m.keeps != nil; open != (m.secrets["db"] == host.SecretSame) {
+				t.Errorf("after the phase %s: the host keeps old secrets: %v", phase, open)
+			}
+		})
+	}
+}

@@ -1,0 +1,279 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+)
+
+// stepsOf reads steps of a test, such as "drain!/enable dump:x=y", which are separated by blanks:
+//
+//	NAME       a step; its check is "is NAME" if it has one
+//	?          it has a check
+//	!          it has an action, which makes its check hold
+//	-          it has an action that fails
+//	~          it has an action that changes nothing
+//	#          it has an action during which the host vanishes
+//	%          it has an action during which the connection is lost
+//	&          it has an action that isn't begun, because another deploy is at work
+//	@          it has an action during which the host reboots
+//	^          it has an action after which nobody can log in
+//	/          it has an undo
+//	<          it sends the host back
+//	*          it is taken always
+//	>          its commands run on the deployer
+//	GUARD:     comes first: its guard is "is GUARD"
+func stepsOf(text string) []nodemap.Step {
+	var all []nodemap.Step
+	is := func(name string) *nodemap.Check {
+		return &nodemap.Check{Name: name, Run: nodemap.Command{Words: []string{"is", name}}}
+	}
+	for word := range strings.FieldsSeq(text) {
+		guard, rest, guarded := strings.Cut(word, ":")
+		if !guarded {
+			rest = word
+		}
+		name := strings.TrimRight(rest, "?!-~#%&@^/<*>")
+		s := nodemap.Step{Name: name}
+		if guarded {
+			s.When = is(guard)
+		}
+		for _, mark := range rest[len(name):] {
+			switch mark {
+			case '?':
+				s.Check = is(name)
+			case '!':
+				s.Run = nodemap.Command{Words: []string{"do", name}}
+			case '-':
+				s.Run = nodemap.Command{Words: []string{"fail"}}
+			case '~':
+				s.Run = nodemap.Command{Words: []string{"nothing"}}
+			case '#':
+				s.Run = nodemap.Command{Words: []string{"vanish"}}
+			case '&':
+				s.Run = nodemap.Command{Words: []string{"yield"}}
+			case '%':
+				s.Run = nodemap.Command{Words: []string{"lose"}}
+			case '^':
+				s.Run = nodemap.Command{Words: []string{"lock out"}}
+			case '@':
+				s.Run = nodemap.Command{Words: []string{"reboot"}}
+			case '/':
+				s.Undo = nodemap.Command{Words: []string{"undo", name}}
+			case '<':
+				s.GoBack = true
+			case '*':
+				s.Always = true
+			case '>':
+				s.On = "deployer"
+			}
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// hand asks and acts on a member of a site.
+type hand struct {
+	*member
+	node nodemap.Node
+}
+
+// Ask answers "is NAME". What the member has not been told is a question without an answer. It has all programs but
+// those that it "lacks".
+func (h hand) Ask(_ context.Context, checks []nodemap.Check) ([]question.Answer, error) {
+	var asked []string
+	var answers []question.Answer
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.dead {
+		return nil, &remote.Error{Kind: remote.Lost, Doing: "asking", Words: "the connection is dead"}
+	}
+	for _, check := range checks {
+		if check.Fact == "program" {
+			answers = append(answers, question.Answer{Holds: !h.holds["lacks "+check.Args["name"]]})
+			continue
+		}
+		if path := check.Args["path"]; check.Fact == "file" {
+			asked = append(asked, path)
+			answer := question.Answer{Holds: h.holds[path], Differs: []match.Difference{{At: "mode", From: "0600", To: "0644"}, {From: question.OtherContent}}}
+			answers = append(answers, answer)
+			continue
+		}
+		if len(check.Run.Words) != 2 || check.Run.Words[0] != "is" {
+			panic(fmt.Sprintf("the host in memory does not know the check %v", check.Run.Words))
+		}
+		name := check.Run.Words[1]
+		asked = append(asked, name)
+		holds, known := h.holds[name]
+		answer := question.Answer{Holds: holds, Saw: map[bool]string{true: "yes", false: "no"}[holds]}
+		if !known {
+			answer = question.Answer{Err: errors.New("no answer")}
+		}
+		answers = append(answers, answer)
+	}
+	if len(asked) > 0 {
+		h.site.saw(h.name, "ask "+strings.Join(asked, ","))
+	}
+	return answers, nil
+}
+
+func (h hand) Await(ctx context.Context, check nodemap.Check, within time.Duration, progress func(string)) (question.Answer, error) {
+	for began := time.Now(); ; time.Sleep(time.Second) {
+		answers, err := h.Ask(ctx, []nodemap.Check{check})
+		if err != nil {
+			return question.Answer{}, err
+		}
+		if answers[0].Holds || time.Since(began) >= within {
+			return answers[0], err
+		}
+		saw := answers[0].Saw
+		if h.holds["slow"] {
+			saw = fmt.Sprintf("connection refused after %d ms", time.Since(began).Milliseconds())
+		}
+		progress(saw)
+	}
+}
+
+func (h hand) Do(ctx context.Context, step nodemap.Step, output io.Writer) error {
+	h.site.saw(h.name, "do "+step.Name)
+	fmt.Fprintf(output, "doing %s\nwithout an end", step.Name)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if step.Run.Words[0] == "yield" {
+		return &remote.ExitError{Doing: "dump", Status: 75, Words: "another deploy"}
+	}
+	if !slices.Contains(h.open, step.Name) {
+		h.open = append(h.open, step.Name)
+	}
+	switch step.Run.Words[0] {
+	case "do":
+		h.holds[step.Name] = true
+	case "nothing":
+	case "lock out":
+		h.loginFails = true
+	case "reboot":
+		h.runs, h.dead = h.boots, true
+		h.reboots++
+	case "vanish", "lose":
+		h.dead, h.gone = true, step.Run.Words[0] == "vanish"
+		return &remote.Error{Kind: remote.Lost, Doing: "vanish", Words: "gone"}
+	case "fail":
+		return errors.New("exit status 1")
+	default:
+		panic(fmt.Sprintf("the host in memory does not know the action %v", step.Run.Words))
+	}
+	return ctx.Err()
+}
+
+func (h hand) Undo(ctx context.Context, step nodemap.Step, output io.Writer) error {
+	h.site.saw(h.name, "undo "+step.Name)
+	fmt.Fprintln(output, "undoing", step.Name)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if step.Undo.IsZero() {
+		panic("the step " + step.Name + " has no undo")
+	}
+	if h.holds["stuck"] {
+		return errors.New("exit status 2")
+	}
+	h.holds[step.Name] = false
+	return ctx.Err()
+}
+
+func (h hand) Contents(_ context.Context, files []nodemap.Put) ([]action.Content, error) {
+	var paths []string
+	all := make([]action.Content, len(files))
+	for i, put := range files {
+		paths = append(paths, put.Path)
+		all[i] = action.Content{Found: []byte("old\n"), Wanted: []byte(put.Text.String())}
+	}
+	h.site.saw(h.name, "read "+strings.Join(paths, ","))
+	return all, nil
+}
+
+func (h hand) Remember(ctx context.Context) error {
+	h.site.saw(h.name, "remember")
+	return ctx.Err()
+}
+
+func (h hand) Close(ctx context.Context, keep ...host.OpenStep) error {
+	h.site.saw(h.name, "close")
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.open = nil
+	for _, step := range keep {
+		h.open = append(h.open, step.Name)
+	}
+	return ctx.Err()
+}
+
+// runSteps deploys nodes that all have these steps.
+func (s *site) runSteps(ctx context.Context, toplevel, names, before, after string, change func(*Fleet)) fleetRun {
+	var nodes []nodemap.Node
+	for _, name := range strings.Fields(names) {
+		nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel), Before: stepsOf(before), After: stepsOf(after)})
+	}
+	return s.runNodes(ctx, nodes, change)
+}
+
+// fleet is one whose steps are taken in memory.
+func (s *site) fleet(emit func(report.Record)) *Fleet {
+	return &Fleet{
+		Limits: DefaultLimits(), Deploy: noWayBack, Open: s.connect, copy: s.copy, Emit: emit,
+		ask: func(a question.Asker) asker { return hand{s.nodes[a.Node.Name], a.Node} },
+		act: func(a action.Actor) actor { return hand{s.nodes[a.Node.Name], a.Node} },
+	}
+}
+
+func (s *site) runNodes(ctx context.Context, nodes []nodemap.Node, change func(*Fleet)) fleetRun {
+	var out fleetRun
+	f := s.fleet(func(r report.Record) { out.records = append(out.records, r) })
+	if change != nil {
+		change(f)
+	}
+	out.results = f.Run(ctx, nodes, nil)
+	return out
+}
+
+// did are the calls of a run without those that every deploy has.
+func (s *site) did() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	calls := slices.DeleteFunc(slices.Clone(s.calls), func(call string) bool {
+		_, what, _ := strings.Cut(call, " ")
+		return slices.Contains([]string{"connect", "probe", "accept", "doubt", "login", "reopen"}, what)
+	})
+	return strings.ReplaceAll(strings.Join(calls, ", "), "accept finalize", "finalize")
+}
+
+// ended compares how a node has ended, with the reason if one is wanted, and what was done meanwhile.
+func (s *site) ended(t *testing.T, r report.Result, want, did string) {
+	t.Helper()
+	text := string(r.Verdict)
+	if r.Reason != "" && strings.Contains(want, ":") {
+		text += ": " + r.Reason
+	}
+	if text != want {
+		t.Errorf("got %s\nwant %s", text, want)
+	}
+	if diff := cmp.Diff(did, s.did()); diff != "" {
+		t.Errorf("calls (-want +got):\n%s", diff)
+	}
+}

@@ -1,0 +1,420 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Who waits for a check hears what it sees once, however long each try took.
+func TestWaiting(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := stepsSite("n", "", "answers?", "n.answers")
+		s.nodes["n"].holds["slow"] = true
+		after := stepsOf("answers?")
+		after[0].Within = nodemap.Duration(time.Minute)
+		node := nodemap.Node{Name: "n", Toplevel: storepath.MustParse(toplevel), After: after}
+		var said []string
+		for _, r := range s.runNodes(t.Context(), []nodemap.Node{node}, nil).records {
+			if r.Progress != nil && r.Progress.Phase == report.After && !r.Progress.Begins {
+				said = append(said, r.Progress.Text)
+			}
+		}
+		if want := "answers: waiting: connection refused after 0 ms"; strings.Join(said, "\n") != want {
+			t.Errorf("got %q, want %q", said, want)
+		}
+	})
+}
+
+// A step's record has what its own command printed, and no other one.
+func TestOutputOfSteps(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{}
+		s.add("n").holds = map[string]bool{"held": true}
+		got := map[string]string{}
+		for _, r := range s.runSteps(t.Context(), toplevel, "n", "drain!/ held?! broken-", "", func(*Fleet) {}).records {
+			if r.Phase != nil && r.Phase.Step != "" {
+				got[string(r.Phase.Name)+" "+r.Phase.Step] = r.Phase.Output
+			}
+		}
+		want := map[string]string{
+			"before drain": "doing drain\nwithout an end", "before held": "", "before broken": "doing broken\nwithout an end", "undo drain": "undoing drain",
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("outputs (-want +got):\n%s", diff)
+		}
+	})
+}
+
+// "Host not changed" is false if a step has left something, also when the host runs its old system.
+func TestStepsThatStay(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, tt := range []struct {
+		name, before string
+		stuck        bool
+		want         verdict.Changed
+	}{
+		{"all are undone", "drain!/ broken-/", false, verdict.No},
+		{"one has no undo", "migrate! broken-/", false, verdict.Maybe},
+		{"the failed one has none", "drain!/ broken-", false, verdict.Maybe},
+		{"those without one ran on the deployer", "drain!/ notify!> broken->", false, verdict.No},
+		{"an undo on the deployer fails", "drain!/> broken->", true, verdict.Maybe},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &site{}
+				s.add("n").holds = map[string]bool{"stuck": tt.stuck}
+				r := s.runSteps(t.Context(), toplevel, "n", tt.before, "", func(*Fleet) {}).results[0]
+				if r.Verdict != verdict.BeforeFailed || r.HostChanged != tt.want {
+					t.Errorf("got %s, host changed: %s; want before-failed, %s\n%s", r.Verdict, r.HostChanged, tt.want, r.Reason)
+				}
+			})
+		})
+	}
+}
+
+func TestSteps(t *testing.T) {
+	toplevel := system(t, "new")
+	asWanted := func(_ *Fleet, m *member) {
+		m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true
+	}
+	for _, tt := range []struct {
+		name          string
+		before, after string
+		holds         string // the checks that hold
+		change        func(*Fleet, *member)
+		want          string // verdict and reason
+		did           string
+		open          string // steps that the host has noted at the end
+	}{
+		{"all go well", "drain!/ dump!", "answers? enable!", "answers", nil, "switched",
+			"n copy, n do drain, n do dump, n test, n ask answers, n do enable, n finalize, n close", ""},
+		{"a requirement that holds", "disk?", "", "disk", nil, "switched", "n ask disk, n copy, n test, n finalize", ""},
+		{"one that doesn't", "disk?", "", "", nil, `unmet: disk: does not hold: no`, "n ask disk", ""},
+		{"a question without an answer", "odd?!", "", "", func(_ *Fleet, m *member) { delete(m.holds, "odd") }, `unmet: odd: no answer: no answer`, "n ask odd", ""},
+		{"a program is missing", "drain!/ dump!", "", "", func(_ *Fleet, m *member) { m.holds["lacks undo"] = true },
+			"unmet: drain: can't run: the host has no program undo", "", ""},
+		{"one that is missing on the deployer", "drain!/>", "", "", func(_ *Fleet, m *member) { m.holds["lacks undo"] = true },
+			"unmet: drain: can't run: the deployer has no program undo", "", ""},
+		{"one that is not needed", "zfs:pool! dataset?!", "", "dataset", func(_ *Fleet, m *member) { m.holds["lacks do"] = true },
+			"switched", "n ask zfs, n ask dataset, n copy, n test, n finalize", ""},
+		{"one that the new system brings", "", "enable!", "", func(_ *Fleet, m *member) { m.holds["lacks do"] = true },
+			"switched", "n copy, n test, n do enable, n finalize, n close", ""},
+		{"one that is fixed", "dataset?!", "", "", nil, "switched", "n ask dataset, n copy, n do dataset, n ask dataset, n test, n finalize, n close", ""},
+		{"one that is fixed in vain", "drain!/ dataset?~", "", "", nil,
+			`before-failed: the step "dataset": the action succeeded, but the check still does not hold: no`,
+			"n ask dataset, n copy, n do drain, n ask dataset, n do dataset, n ask dataset, n undo drain, n close", ""},
+		{"nothing to fix", "dataset?!", "", "dataset", nil, "switched", "n ask dataset, n copy, n test, n finalize", ""},
+		{"a guard that doesn't hold", "zfs:dataset?!", "", "", nil, "switched", "n ask zfs, n copy, n test, n finalize", ""},
+		{"a guard that does", "zfs:dataset?!", "", "zfs", nil, "switched", "n ask zfs, n ask dataset, n copy, n do dataset, n ask dataset, n test, n finalize, n close", ""},
+		{"a step that fails", "drain!/ dump-", "", "", nil, `before-failed: the step "dump": exit status 1`, "n copy, n do drain, n do dump, n undo drain, n close", ""},
+		{"an unhealthy host stays out of the pool", "drain!/", "answers? enable!", "", nil,
+			`after-failed: the step "answers": does not hold: no`, "n copy, n do drain, n test, n ask answers", "drain"},
+		{"or goes back", "drain!/", "answers?< enable!", "", nil,
+			`returned: the step "answers": does not hold: no`, "n copy, n do drain, n test, n ask answers, n test, n undo drain, n close", ""},
+		{"an undo that fails", "drain!/", "answers?<", "stuck", nil,
+			"returned: NOT UNDONE: the step \"drain\": exit status 2; undo it by hand on the host: export DEPLOY_NODE=n; undo drain\nthe step \"answers\": does not hold: no", "n copy, n do drain, n test, n ask answers, n test, n undo drain", "drain"},
+		{"the switch fails", "drain!/", "enable!", "", func(_ *Fleet, m *member) { m.loginFails = true },
+			"no-login", "n copy, n do drain, n test", "drain"},
+		{"a step keeps people from logging in", "drain!/", "sshd^ enable!", "", nil,
+			"no-login", "n copy, n do drain, n test, n do sshd, n do enable", "drain sshd enable"},
+		{"the host reboots before the fresh login", "drain!/", "enable!", "", func(_ *Fleet, m *member) { m.crashesLater = true },
+			"rebooted", "n copy, n do drain, n test, n undo drain, n close", ""},
+		{"the boot entry fails", "drain!/", "enable!", "", func(_ *Fleet, m *member) { m.loaderFails = true },
+			"unfinalized", "n copy, n do drain, n test, n do enable, n finalize, n close", ""},
+		{"another deploy is at work", "drain!/ dump&", "", "", nil, `locked: the step "dump": dump: another deploy`, "n copy, n do drain, n do dump", "drain"},
+		{"another deploy activates the system", "drain!/ dump!", "enable!", "", func(_ *Fleet, m *member) {
+			m.open, m.busy, m.busyWith = []string{"run-1 before " + toplevel + " drain"}, 4, toplevel
+		}, "switched", "n copy, n do enable, n finalize, n close", ""},
+		{"another deploy takes longer than ours may", "drain!/", "", "", func(f *Fleet, m *member) {
+			f.Deploy.SwitchTimeout, m.busy, m.busyWith = new(nodemap.Duration(time.Minute)), 100, toplevel
+		},
+			"locked: waited 1m0s for run run-1, which activates " + toplevel, "", ""},
+		{"another deploy begins", "", "migrate& enable!", "", nil, `after-failed: the step "migrate": dump: another deploy`, "n copy, n test, n do migrate", ""},
+		{"the host vanishes before the activation", "drain!/> dump#", "", "", nil,
+			`unknown: the step "dump": vanish: gone; the host ran its old system when it was last seen`, "n copy, n do drain, n do dump", "drain dump"},
+		{"the connection is lost before the activation", "drain!/> dump%", "", "", nil,
+			`before-failed: the step "dump": vanish: gone`, "n copy, n do drain, n do dump, n identify, n undo drain, n close", ""},
+		{"the host vanishes after the activation", "drain!/", "migrate#<", "", nil,
+			`unknown: the step "migrate": vanish: gone; the host ran the wanted system when it was last seen`, "n copy, n do drain, n test, n do migrate", "drain migrate"},
+		{"the host reboots after the activation", "drain!/", "warm@ enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalTest },
+			`rebooted: the step "warm" succeeded; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n undo drain, n close", ""},
+		{"it reboots, and a step fails", "drain!/", "warm@ answers?< enable!", "", nil,
+			`rebooted: the step "answers": does not hold: no; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n ask answers, n undo drain, n close", ""},
+		{"only a boot entry", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalBoot }, "staged", "n copy, n finalize", ""},
+		{"only a copy", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalPush }, "staged", "n copy", ""},
+		{"a test", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalTest }, "staged", "n copy, n do drain, n test, n do enable, n close", ""},
+		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) }, "switched",
+			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
+		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) },
+			`degraded: the step "answers": does not hold: no; the host had rebooted into the wanted system, which it boots`,
+			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n ask answers", "drain"},
+		{"none are wanted", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.NoSteps = true }, "switched", "n copy, n test, n finalize", ""},
+		{"a step keeps people from logging in to an unchanged host", "", "sshd^* enable!", "", asWanted, "no-login", "n do sshd", "sshd"},
+		{"or in a test", "", "sshd^ enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalTest }, "no-login", "n copy, n test, n do sshd", "sshd"},
+		{"an unchanged host", "drain!/ disk?", "enable!", "", asWanted, "unchanged", "", ""},
+		{"always", "drain!/ disk?", "enable! motd!*", "", asWanted, "updated", "n do motd, n close", ""},
+		{"always, as it is already", "drain!/", "motd?!*", "motd", asWanted, "unchanged", "n ask motd", ""},
+		{"no drift", "drain!/", "answers? enable?!", "answers enable", asWanted, "unchanged", "n ask answers,enable", ""},
+		{"drift", "drain!/ dataset?!", "answers? enable?! motd?!", "answers motd", asWanted, "updated",
+			"n ask answers,enable,motd, n do enable, n ask enable, n ask motd, n close", ""},
+		{"drift on a sick host", "drain!/", "answers? enable?!", "", asWanted, `after-failed: the step "answers": does not hold: no`,
+			"n ask answers,enable, n ask answers", ""},
+		{"a requirement alone is no drift to close", "disk?", "answers?", "", asWanted, "unchanged", "", ""},
+		{"drift that nobody can read", "", "enable?!", "", func(f *Fleet, m *member) { asWanted(f, m); delete(m.holds, "enable") },
+			`after-failed: the step "enable": no answer`, "n ask enable", ""},
+		{"drift that can't be closed", "", "enable?~", "", asWanted,
+			`after-failed: the step "enable": the action succeeded, but the check still does not hold: no`, "n ask enable, n do enable, n ask enable", "enable"},
+		{"--force", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, m *member) { asWanted(f, m); f.Force = true },
+			"updated", "n ask answers,enable, n do enable, n ask enable, n close", ""},
+		{"--force with a change", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, _ *member) { f.Force = true },
+			"switched", "n ask disk,dataset, n copy, n do dataset, n ask dataset, n test, n ask answers, n ask enable, n do enable, n ask enable, n finalize, n close", ""},
+		{"an earlier deploy ended after the activation", "drain!/", "answers? enable!", "answers", func(f *Fleet, m *member) {
+			asWanted(f, m)
+			m.open = []string{"drain"}
+		}, "switched", "n ask answers, n do enable, n finalize, n close", ""},
+		{"it was unhealthy, and still is", "drain!/", "answers?< enable!", "", func(f *Fleet, m *member) {
+			asWanted(f, m)
+			m.open, m.profile, m.boots = []string{"drain"}, "/old", "/old"
+		}, `returned: the step "answers": does not hold: no`, "n ask answers, n ask answers, n test, n undo drain, n close", ""},
+		{"an earlier activation did not end well", "drain!/ dump!", "answers? enable!", "answers", func(f *Fleet, m *member) {
+			asWanted(f, m)
+			m.open, m.unproven = []string{"drain"}, toplevel
+		}, "switched", "n test, n ask answers, n do enable, n finalize, n close", ""},
+		{"an earlier deploy ended while the host rebooted", "drain!/ dump!", "enable!", "", func(f *Fleet, m *member) {
+			asWanted(f, m)
+			f.rebootWith(GoalBoot, true)
+			m.open = []string{"run-1 before " + toplevel + " drain"}
+		}, "switched", "n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
+		{"a step that is always taken fails on an unhealthy host", "drain!/ renew-*", "answers? enable!", "", func(f *Fleet, m *member) {
+			asWanted(f, m)
+			m.open = []string{"drain"}
+		}, `before-failed: the step "renew": exit status 1`, "n ask answers, n do renew", "drain renew"},
+		{"an earlier deploy ended before the activation", "drain!/", "enable!", "", func(_ *Fleet, m *member) { m.open = []string{"drain"} },
+			"switched", "n copy, n do drain, n test, n do enable, n finalize, n close", ""},
+		{"steps that are gone", "", "", "", func(f *Fleet, m *member) {
+			asWanted(f, m)
+			m.open = []string{"drain"}
+		}, "switched", "n finalize, n close", ""},
+		{"a requirement fails, and steps are gone", "disk?", "", "", func(_ *Fleet, m *member) { m.open = []string{"drain"} },
+			"unmet: disk: does not hold: no", "n ask disk", "drain"},
+		// The copy takes time: one that had failed before the turn would be tried again.
+		{"a copy fails after an earlier deploy", "drain!/", "", "", func(_ *Fleet, m *member) { m.open, m.copyFails, m.copies = []string{"drain"}, true, time.Second },
+			"copy-failed: no room", "n copy, n room", "drain"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &site{}
+				m := s.add("n")
+				m.holds = map[string]bool{}
+				for _, step := range slices.Concat(stepsOf(tt.before), stepsOf(tt.after)) {
+					m.holds[step.Name] = false
+					if step.When != nil {
+						m.holds[step.When.Name] = false
+					}
+				}
+				for name := range strings.FieldsSeq(tt.holds) {
+					m.holds[name] = true
+				}
+				got := s.runSteps(t.Context(), toplevel, "n", tt.before, tt.after, func(f *Fleet) {
+					if tt.change != nil {
+						tt.change(f, m)
+					}
+				})
+				r := got.results[0]
+				s.ended(t, r, tt.want, tt.did)
+				if open := strings.Join(m.open, " "); open != tt.open {
+					t.Errorf("the host has noted %q as open, want %q", open, tt.open)
+				}
+				for name := range strings.FieldsSeq(tt.open) {
+					notes := strings.Join(r.Notes, "\n")
+					if !strings.Contains(notes+r.Reason, `"`+name+`"`) {
+						t.Errorf("the result does not name the open step %s: %s", name, notes)
+					}
+					if !strings.Contains(tt.before+tt.after, name) && strings.Contains(notes, "finishes them") {
+						t.Errorf("no deploy finishes %s, which the map no longer has: %s", name, notes)
+					}
+				}
+			})
+		})
+	}
+}
+
+// stepsSite is a site of nodes on which every check holds, but those that are named as "NODE.CHECK".
+func stepsSite(names, before, after, not string) *site {
+	s := &site{}
+	for name := range strings.FieldsSeq(names) {
+		m := s.add(name)
+		m.holds = map[string]bool{}
+		for _, step := range slices.Concat(stepsOf(before), stepsOf(after)) {
+			m.holds[step.Name] = step.Check != nil && !strings.Contains(not, name+"."+step.Name)
+			if step.When != nil {
+				m.holds[step.When.Name] = !strings.Contains(not, name+"."+step.When.Name)
+			}
+		}
+	}
+	return s
+}
+
+// A rolling update whose second node is unhealthy: it goes back and is enabled again, and the third is not begun.
+func TestRollingUpdate(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		before, after := "drain!/", "healthy?< enable!"
+		s := stepsSite("a b c", before, after, "b.healthy")
+		got := s.runSteps(t.Context(), toplevel, "a b c", before, after, func(f *Fleet) { f.Rollout.MaxFailures = limit("0") })
+		if want := "a switched, b returned, c not-started"; got.verdicts() != want {
+			t.Errorf("%s, want %s", got.verdicts(), want)
+		}
+		for name, m := range s.nodes {
+			if m.holds["drain"] && !m.holds["enable"] || len(m.open) > 0 || m.runs != map[string]string{"a": toplevel, "b": "/old", "c": "/old"}[name] {
+				t.Errorf("%s runs %s, holds %v, open steps %q", name, m.runs, m.holds, m.open)
+			}
+		}
+	})
+}
+
+// Each step is a barrier by its name. A node whose guard doesn't hold, or that lacks the step, waits.
+func TestStepsInLockstep(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := stepsSite("a b c", "zfs:dataset! drain!/ dump!", "enable!", "b.zfs")
+		var nodes []nodemap.Node
+		for name, before := range map[string]string{"a": "zfs:dataset! drain!/ dump!", "b": "zfs:dataset! drain!/", "c": "drain!/ dump!"} {
+			nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel), Before: stepsOf(before), After: stepsOf("enable!")})
+		}
+		slices.SortFunc(nodes, func(a, b nodemap.Node) int { return strings.Compare(a.Name, b.Name) })
+		got := s.runNodes(t.Context(), nodes, func(f *Fleet) { f.Rollout.Strategy = rollout.Lockstep })
+		if want := "a switched, b switched, c switched"; got.verdicts() != want {
+			t.Errorf("%s, want %s", got.verdicts(), want)
+		}
+		did := strings.Join(slices.DeleteFunc(strings.Split(s.did(), ", "), func(call string) bool { return !strings.Contains(call, " do ") }), ", ")
+		if want := "a do dataset, a do drain, b do drain, c do drain, a do dump, c do dump, a do enable, b do enable, c do enable"; did != want {
+			t.Errorf("done: %s\nwant: %s", did, want)
+		}
+	})
+}
+
+// Who interrupts a deploy before the switch gets its steps undone; undoing has a time of its own.
+func TestInterruptedSteps(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, strategy := range []rollout.Strategy{rollout.Serial, rollout.Lockstep} {
+		synctest.Test(t, func(t *testing.T) {
+			s := stepsSite("a b", "drain!/ slow?", "enable!", "a.slow")
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			got := s.runSteps(ctx, toplevel, "a b", "drain!/ slow?", "enable!", func(f *Fleet) {
+				f.Rollout.Strategy = strategy
+				emit := f.Emit
+				f.Emit = func(r report.Record) {
+					if emit(r); r.Phase != nil && r.Phase.Step == "drain" {
+						cancel()
+					}
+				}
+			})
+			if want := "a not-started, b not-started"; got.verdicts() != want {
+				t.Errorf("%s: %s, want %s", strategy, got.verdicts(), want)
+			}
+			for name, m := range s.nodes {
+				if m.holds["drain"] || len(m.open) > 0 {
+					t.Errorf("%s: %s is drained: %v, open steps %q", strategy, name, m.holds["drain"], m.open)
+				}
+			}
+		})
+	}
+}
+
+// What does not hold on several hosts is reported together, before the first is written to, and without
+// waiting for a host that does not answer.
+func TestUnmetTogether(t *testing.T) {
+	toplevel := system(t, "new")
+	for before, want := range map[string]string{
+		"disk?": "b, d: disk: does not hold: no",
+		"dump!": "b, d: dump: can't run: the host has no program do",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := stepsSite("a b c d", before, "", "b.disk d.disk")
+			s.nodes["b"].holds["lacks do"], s.nodes["d"].holds["lacks do"] = true, true
+			s.nodes["c"].connects = time.Hour
+			s.nodes["c"].refuses = func() error { return refused }
+			got := s.runSteps(t.Context(), toplevel, "a b c d", before, "", nil)
+			if want := "a switched, b unmet, c unreachable, d unmet"; got.verdicts() != want {
+				t.Errorf("%s, want %s", got.verdicts(), want)
+			}
+			if first := got.records[0].Phase; first == nil || first.Name != report.Checks || first.Detail != want {
+				t.Errorf("the first record is %+v, want %s", first, want)
+			}
+		})
+	}
+}
+
+// A node costs two exchanges more than one without steps, whatever its guards and checks are, and one
+// without steps costs nothing more.
+func TestExchanges(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		before := "x:a? y:b? z:c? d? e?"
+		s := stepsSite("n", before, "f?", "")
+		s.runSteps(t.Context(), toplevel, "n", before, "", nil)
+		if asked := strings.Count(s.did(), " ask "); asked != 2 {
+			t.Errorf("%d exchanges: %s", asked, s.did())
+		}
+	})
+}
+
+// A plan shows what an apply would do, and a status what no longer holds.
+func TestPlannedSteps(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		before, after := "drain?!/ zfs:dataset?! disk?", "healthy?"
+		s := stepsSite("n", before, after, "n.drain n.dataset n.healthy")
+		node := nodemap.Node{Name: "n", Toplevel: storepath.MustParse(toplevel), Before: stepsOf(before), After: stepsOf(after)}
+		f := s.fleet(func(report.Record) {})
+		f.Copier.Runner = emptyStore{}
+		var got []string
+		for _, p := range f.Plan(t.Context(), []nodemap.Node{node}, nil, PlanOptions{})[0].Steps {
+			got = append(got, p.Name+": "+p.String())
+		}
+		if diff := cmp.Diff([]string{"drain: will run", "dataset: will run", "disk: holds already", "healthy: checked after activation"}, got); diff != "" {
+			t.Errorf("plan (-want +got):\n%s", diff)
+		}
+		f = s.fleet(func(report.Record) {})
+		status := f.Status(t.Context(), []nodemap.Node{node})[0]
+		drift := strings.Join(status.Drift, "\n")
+		if asked := strings.Count(s.did(), " ask "); asked != 4 {
+			t.Errorf("%d exchanges for a plan and a status: %s", asked, s.did())
+		}
+		if !strings.Contains(drift, `"dataset": does not hold`) || !strings.Contains(drift, `"healthy": does not hold`) || strings.Contains(drift, "drain") || strings.Contains(drift, "disk") {
+			t.Errorf("drift:\n%s", drift)
+		}
+		s.nodes["n"].holds["lacks undo"] = true
+		node.Before, node.After = stepsOf("drain!/"), nil
+		planned := s.fleet(func(report.Record) {})
+		planned.Copier.Runner = emptyStore{}
+		if p := planned.Plan(t.Context(), []nodemap.Node{node}, nil, PlanOptions{})[0]; p.Steps[0].String() != "can't run: the host has no program undo" {
+			t.Errorf("a plan for a host that lacks a program: %s", p.Steps[0])
+		}
+	})
+}
+
+func TestUndoByHandSetsItsVariables(t *testing.T) {
+	var d deployment
+	d.node.Name, d.node.Host = "web", "10.0.0.1"
+	const want = "on the host: export DEPLOY_HOST=10.0.0.1 DEPLOY_NODE=web; pool add $DEPLOY_HOST"
+	if got := d.byHand(nodemap.Step{Undo: nodemap.Command{Script: "pool add $DEPLOY_HOST"}}); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,154 @@
+// Package othertools translates the settings of deploy-rs and colmena, which the readers in nix/readers have found, to ours.
+// It is pure.
+//
+// A setting means what it means in the other tool. One that we can't honour refuses its node, and one that only differs
+// gets a note: nothing is dropped silently.
+package othertools
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// Found is what a reader adds to the contract.
+type Found struct {
+	// Unrelated is set for a value that is no map of any tool: "package", or "data".
+	Unrelated string
+	Tool      string
+	Shared    struct {
+		AllowApplyAll *bool
+		MachinesFile  string
+	}
+	// Nodes has the settings of those nodes that were read.
+	Nodes map[string]json.RawMessage
+}
+
+// Login is who logs in where a tool takes the operator's own name, and where that name comes from.
+type Login struct{ User, Origin string }
+
+// Translate adds what was found to the map and its nodes.
+func (f Found) Translate(m *nodemap.Map, operator Login) error {
+	m.Tool = f.Tool
+	if all := f.Shared.AllowApplyAll; all != nil && !*all {
+		m.Rollout.Selection = "explicit"
+	}
+	if f.Shared.MachinesFile != "" {
+		m.Builders = "@" + f.Shared.MachinesFile
+	}
+	noted := map[note][]string{}
+	for i, n := range m.Nodes {
+		text, read := f.Nodes[n.Name]
+		if !read {
+			continue
+		}
+		var tool interface{ translate(*translation) }
+		if tool = new(colmena); f.Tool == "deploy-rs" {
+			tool = &deployRS{name: n.Name, operator: operator}
+		}
+		if err := json.Unmarshal(text, tool); err != nil {
+			return fmt.Errorf("%s's settings of the node %s: %w", f.Tool, n.Name, err)
+		}
+		t := translation{Theirs: nodemap.Theirs{Origins: map[string]string{}}}
+		tool.translate(&t)
+		m.Nodes[i].Theirs = &t.Theirs
+		for _, note := range t.notes {
+			if n.Selected {
+				noted[note] = append(noted[note], n.Name)
+			}
+		}
+	}
+	for _, note := range slices.SortedFunc(maps.Keys(noted), func(a, b note) int { return strings.Compare(a.text, b.text) }) {
+		text := note.text
+		if note.named {
+			text = some(noted[note]) + ": " + text
+		}
+		m.Remarks = append(m.Remarks, text)
+	}
+	return nil
+}
+
+func some(names []string) string {
+	if len(names) > 4 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)
+	}
+	return strings.Join(names, ", ")
+}
+
+// translation collects what one node's settings mean.
+type translation struct {
+	nodemap.Theirs
+	notes []note
+}
+
+// note is said once in a run, with or without the names of the nodes that have it.
+type note struct {
+	text  string
+	named bool
+}
+
+func (t *translation) note(format string, args ...any) {
+	t.notes = append(t.notes, note{fmt.Sprintf(format, args...), true})
+}
+
+// refuse refuses the way to the host, unless the operator gives a setting of ours or a flag in its place.
+func (t *translation) refuse(unless nodemap.WayOut, format string, args ...any) {
+	t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Reason: fmt.Sprintf(format, args...), Unless: unless})
+}
+
+func (t *translation) host(host, origin string) {
+	if err := settings.CheckHost(host); err != nil || host == "" {
+		t.refuse(nodemap.OwnHost, "%s: %q is no host name or address; correct it, or add %s.host", origin, host, t.Place)
+		return
+	}
+	t.SSH.Host, t.Origins["ssh.host"] = host, origin
+}
+
+func (t *translation) user(user, origin string) {
+	if err := settings.CheckUser(user); err != nil {
+		t.refuse(nodemap.OwnUser, "%s: %v; correct it, or add %s.ssh.user", origin, err, t.Place)
+		return
+	}
+	t.SSH.User, t.Origins["ssh.user"] = user, origin
+}
+
+// flags adds the options that flags of ssh stand for, and returns the user that they name, if any.
+func (t *translation) flags(words []string, origin string) (user string) {
+	read := ReadFlags(words)
+	if len(read.Ours) > 0 {
+		t.note("ssh's %s left out: deploy-ssh decides that itself", strings.Join(read.Ours, " "))
+	}
+	if read.Config != "" {
+		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{
+			Reason: origin + " names an ssh configuration; give it to the whole run: --ssh-config " + shell.Line(read.Config), Unless: nodemap.SameConfig, Config: read.Config,
+		})
+	}
+	if read.Unknown != "" {
+		t.note("ssh's %s left out: deploy-ssh has no option for it", read.Unknown)
+		t.refuse(nodemap.OwnOptions, "%s: deploy-ssh has no option for %s; write what the node needs in %s.ssh.options, as Key=Value", origin, read.Unknown, t.Place)
+	}
+	if len(read.Options) > 0 {
+		t.SSH.Options, t.Origins["ssh.options"] = read.Options, origin
+	}
+	return read.User
+}
+
+// elevate takes a command that runs its arguments as root.
+func (t *translation) elevate(command []string, origin string) {
+	if program := elevator(command); program != "" {
+		t.Elevate, t.Origins["elevate"] = nodemap.Elevation{{Program: program}}, origin
+		return
+	}
+	t.refuse(nodemap.OwnElevate, "%s: deploy-ssh can't become root with %q; add %s.elevate = \"sudo\" (or doas, su, run0)", origin, strings.Join(command, " "), t.Place)
+}
+
+// set stores a setting of how to deploy, and its origin.
+func set[T any](t *translation, into **T, name string, value T, origin string) {
+	*into, t.Origins["deploy."+name] = &value, origin
+}

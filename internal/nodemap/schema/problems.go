@@ -1,0 +1,232 @@
+package schema
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/santhosh-tekuri/jsonschema/v6/kind"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+)
+
+// collect walks the tree of causes to its leaves, each of which is a problem. The causes come from a place in the
+// document that is above them, or theirs.
+func collect(e *jsonschema.ValidationError, root any, above []string, problems []Problem) []Problem {
+	if names, ok := e.ErrorKind.(*kind.PropertyNames); ok {
+		path := append(placeOf(e, above), names.Property)
+		return append(problems, Problem{
+			Path: path, Rule: "name", Value: names.Property,
+			Text: Shown("name", names.Property) + "wanted " + Description("name"),
+		})
+	}
+	switch e.ErrorKind.(type) {
+	case *kind.AnyOf, *kind.OneOf:
+		return append(problems, noForm(e, root)...)
+	}
+	if len(e.Causes) > 0 {
+		for _, cause := range e.Causes {
+			problems = collect(cause, root, e.InstanceLocation, problems)
+		}
+		return problems
+	}
+	rule := ruleOf(e.SchemaURL)
+	p := Problem{Path: e.InstanceLocation, Rule: rule}
+	found := At(root, e.InstanceLocation)
+	switch k := e.ErrorKind.(type) {
+	case *kind.AdditionalProperties:
+		if isNote(found) {
+			p.Text = fmt.Sprintf("found %s; wanted %s", describe(found), wantedTypes([]string{"object"}, e.SchemaURL))
+			break
+		}
+		for _, name := range k.Properties {
+			known := properties(rule, e.SchemaURL)
+			problems = append(problems, Problem{
+				Path: append(e.InstanceLocation[:len(e.InstanceLocation):len(e.InstanceLocation)], name),
+				Rule: rule,
+				Text: unknownField(name, known),
+			})
+		}
+		return problems
+	case *kind.Type:
+		p.Text = fmt.Sprintf("found %s; wanted %s", described(e.SchemaURL, found), wantedTypes(k.Want, e.SchemaURL)) + converted(rule, found, k.Want)
+	case *kind.Pattern, *kind.Not:
+		p.Value = found
+		p.Text = Shown(rule, found) + "wanted " + Description(rule)
+		text, _ := found.(string)
+		if err := Padded(rule, text); err != nil {
+			p.Text = err.Error()
+		}
+	case *kind.Required:
+		p.Text = fmt.Sprintf("the field %s is missing", strings.Join(k.Missing, ", "))
+	case *kind.Const:
+		p.Text = fmt.Sprintf("found %s; wanted %v", describe(found), k.Want)
+	default:
+		wanted := describedAt(e.SchemaURL)
+		if wanted == "" {
+			_, reason, _ := strings.Cut(e.Error(), "': ")
+			wanted = "another value: " + reason
+		}
+		p.Text = fmt.Sprintf("found %s; wanted %s", described(e.SchemaURL, found), wanted)
+	}
+	if inElevate := slices.Index(p.Path, "elevate"); inElevate >= 0 {
+		p.Text = aboutElevate(p.Path[inElevate+1:], found, describedAt(e.SchemaURL), p.Text)
+	}
+	return append(problems, p)
+}
+
+// Padded refuses a text that a rule would take without what is around it, which people can't see. builtins.readFile keeps
+// the line end of a file.
+func Padded(rule, text string) error {
+	bare, pattern := input.Value(text), patterns()[rule]
+	if bare == text || bare == "" || pattern == nil || !pattern.MatchString(bare) {
+		return nil
+	}
+	what := "blanks around it; remove them"
+	switch {
+	case strings.HasPrefix(text, "\ufeff"):
+		what = "a byte order mark in front; save its file as UTF-8 without one"
+	case strings.Contains(text, "\r"):
+		what = "a line end of Windows; take the text of a file with lib.trim"
+	case strings.Contains(text, "\n"):
+		what = "a line end; take the text of a file with lib.trim"
+	}
+	return fmt.Errorf("%shas %s", Shown(rule, text), what)
+}
+
+// placeOf is where an object with a wrong name is. The library overwrites that place with later ones.
+func placeOf(e *jsonschema.ValidationError, above []string) []string {
+	place := slices.Clone(above)
+	_, pointer, _ := strings.Cut(e.SchemaURL, "#/")
+	steps := strings.Split(pointer, "/")
+	for i, step := range steps[:len(steps)-1] {
+		if step == "properties" {
+			place = append(place, steps[i+1])
+		}
+	}
+	return place
+}
+
+// ruleOf takes "option" from schema.json#/$defs/option/pattern.
+func ruleOf(url string) string {
+	_, rest, found := strings.Cut(url, "#/$defs/")
+	if !found {
+		return ""
+	}
+	rule, _, _ := strings.Cut(rest, "/")
+	return rule
+}
+
+// at is what the schema has at a URL below an entry of $defs.
+func at(rule, url string) any {
+	_, pointer, _ := strings.Cut(url, "#/$defs/"+rule)
+	def := definitions()[rule]
+	for _, step := range strings.Split(strings.Trim(pointer, "/"), "/") {
+		if step == "" {
+			continue
+		}
+		switch v := def.(type) {
+		case map[string]any:
+			def = v[step]
+		case []any:
+			i, err := strconv.Atoi(step)
+			if err != nil || i < 0 || i >= len(v) {
+				return nil
+			}
+			def = v[i]
+		}
+	}
+	return def
+}
+
+// properties returns the sorted fields that people may write in an object, by the URL of its schema.
+func properties(rule, url string) []string {
+	object, _ := at(rule, url).(map[string]any)
+	fields, _ := object["properties"].(map[string]any)
+	var names []string
+	for name, field := range fields {
+		// Only the program writes these.
+		if f, ok := field.(map[string]any); ok && f["readOnly"] == true {
+			continue
+		}
+		names = append(names, name)
+	}
+	sort.Strings(names)
+	return names
+}
+
+// At returns what a JSON value has at a path of fields and indexes; nil if there is nothing.
+func At(value any, path []string) any {
+	for _, step := range path {
+		switch v := value.(type) {
+		case map[string]any:
+			value = v[step]
+		case []any:
+			i, err := strconv.Atoi(step)
+			if err != nil || i < 0 || i >= len(v) {
+				return nil
+			}
+			value = v[i]
+		}
+	}
+	return value
+}
+
+// describe names a value by its kind, without repeating a long one.
+func describe(value any) string {
+	switch v := value.(type) {
+	case nil:
+		return "null"
+	case string:
+		if IsPrivateKey(v) {
+			return "a private key"
+		}
+		return "the string " + short(v)
+	case bool:
+		return fmt.Sprintf("the boolean %v", v)
+	case json.Number:
+		return "the number " + v.String()
+	case []any:
+		return "a list"
+	case map[string]any:
+		if isNote(v) {
+			return fmt.Sprint(v["$nix"])
+		}
+		return "an object"
+	}
+	return fmt.Sprintf("%v", value)
+}
+
+// isNote recognizes the object by which contract.nix replaces a value that JSON can't express:
+// {"$nix": "a function"}.
+func isNote(value any) bool {
+	object, _ := value.(map[string]any)
+	_, noted := object["$nix"].(string)
+	return noted && len(object) == 1
+}
+
+// wantedTypes names the types that a schema admits.
+func wantedTypes(types []string, url string) string {
+	names := map[string]string{
+		"array": "a list", "object": "an object with fields", "string": "a string",
+		"boolean": "true or false", "integer": "a whole number", "number": "a number",
+	}
+	var words []string
+	for _, t := range types {
+		if t != "null" {
+			words = append(words, names[t])
+		}
+	}
+	text := strings.Join(words, " or ")
+	switch about := describedAt(url); {
+	case isSecret(url), isStored(ruleOf(url)), about == "a text":
+		return about
+	case about != "" && text == "a string":
+		text += ": " + about
+	}
+	return text
+}

@@ -1,0 +1,315 @@
+// Package settings combines the layers of a node's settings and remembers where each value
+// came from. It is pure: it reads no file and asks nobody.
+//
+// Each layer overrides the one before, field by field: built-in values, DEPLOY_SSH_USER and
+// DEPLOY_SSH_KEY, the defaults, and the node's own entry. The last two come from the flake; the
+// maps in DEPLOY_SSH_NODES and then DEPLOY_SSH_OVERLAY override them.
+package settings
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+)
+
+// Entry is what one layer says of a node, or of all nodes: their SSH settings, and how
+// the login user becomes root. An empty field inherits the layer below.
+type Entry struct {
+	nodemap.SSH
+	Elevate nodemap.Elevation `json:"elevate"`
+}
+
+// Problem is one thing wrong with the settings: where, and what.
+type Problem struct {
+	// Source is the layer's name: an environment variable, or the flake attribute.
+	Source string
+	// Path is the place in it, such as nodes.web.options[1]; may be empty.
+	Path string
+	// Text says what is wrong and what is wanted.
+	Text string
+}
+
+// String is the problem on one line.
+func (p Problem) String() string {
+	var b strings.Builder
+	for _, part := range []string{p.Source, p.Path} {
+		if part != "" && b.Len() > 0 {
+			b.WriteByte(' ')
+		}
+		b.WriteString(part)
+	}
+	if b.Len() > 0 {
+		b.WriteString(": ")
+	}
+	b.WriteString(p.Text)
+	return b.String()
+}
+
+// Error is all that is wrong with the settings; no host was contacted.
+type Error struct {
+	Problems []Problem
+}
+
+// Error lists the problems, one a line.
+func (e *Error) Error() string {
+	lines := make([]string, len(e.Problems))
+	for i, p := range e.Problems {
+		lines[i] = p.String()
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Err is nil when there is no problem.
+func Err(problems []Problem) error {
+	if len(problems) == 0 {
+		return nil
+	}
+	return &Error{Problems: problems}
+}
+
+// Complete returns the map with complete settings for all nodes, and with their Origins. It also
+// checks the nodes that are not selected. The error is an [*Error] with all problems at once.
+func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
+	problems := unknownNodes(m, env)
+	shared := sharedLayers(m, env)
+	for _, l := range shared {
+		problems = append(problems, l.check()...)
+	}
+	if err := m.Rollout.Policy().Check(); err != nil {
+		problems = append(problems, Problem{Source: m.Ref, Path: "rollout", Text: "its values don't work together. As flags they mean " + err.Error()})
+	}
+	steps := newStepChecks(m.Ref)
+	nodes := make([]nodemap.Node, len(m.Nodes))
+	for i, node := range m.Nodes {
+		var found []Problem
+		nodes[i], found = complete(m.Ref, node, env, shared)
+		problems = append(problems, found...)
+		steps.combine(m.Steps, &nodes[i])
+		steps.resolve(&nodes[i])
+		steps.node(nodes[i])
+	}
+	nodes, unordered := ordered(m.Ref, nodes)
+	m.Nodes, problems = nodes, slices.Concat(problems, steps.problems, unordered)
+	return m, Err(problems)
+}
+
+// sharedLayers are the layers of all nodes.
+func sharedLayers(m nodemap.Map, env Environment) []layer {
+	shared := []layer{
+		{source: KeyUser, Entry: Entry{SSH: nodemap.SSH{User: env.User}}},
+		{source: KeyKey, Entry: Entry{SSH: nodemap.SSH{Key: env.Key}}},
+		{source: m.Ref, path: "defaults.ssh", above: "defaults", Entry: Entry{SSH: m.Defaults, Elevate: m.Elevate}, deploy: m.Deploy},
+	}
+	for _, e := range env.Maps {
+		shared = append(shared, layer{source: e.Source, path: "defaults", above: "defaults", Entry: e.Defaults})
+	}
+	return shared
+}
+
+// layer is one set of settings and its place.
+type layer struct {
+	// source is the flake attribute or the environment variable.
+	source string
+	// path is the place of the SSH settings in it, above that of elevate and deploy.
+	path, above string
+	Entry
+	// deploy is empty in the layers of the environment.
+	deploy nodemap.Deploy
+	// port is the one that the layer's host names; empty for none.
+	port string
+	// adds puts its options in front of those below, not in their place: a lost port may lead to another machine.
+	adds bool
+	// origins, if not nil, name the origin of each setting.
+	origins map[string]string
+}
+
+// complete combines all layers of one node. The shared ones are already checked.
+func complete(source string, node nodemap.Node, env Environment, shared []layer) (nodemap.Node, []Problem) {
+	place := schema.Location([]string{"nodes", node.Name})
+	own := []layer{{source: source, path: place + ".ssh", above: place, Entry: Entry{SSH: node.SSH, Elevate: node.Elevate}, deploy: node.Deploy}}
+	if node.Theirs != nil {
+		own[0].source, own[0].path, own[0].above, own[0].adds = "", node.Theirs.Place+".ssh", node.Theirs.Place, true
+		shared = append(slices.Clip(shared), theirLayer(node))
+	}
+	for _, m := range env.Maps {
+		own = append(own, layer{source: m.Source, path: place, above: place, Entry: m.Nodes[node.Name], adds: m.Adds})
+	}
+	problems := check(source, node)
+	for i, l := range own {
+		problems = append(problems, l.check()...)
+		host := l.Host
+		if i == 0 {
+			host = cmp.Or(host, node.Host)
+		}
+		if d, err := parseDestination(host); err == nil {
+			if err := d.contradicts(l.SSH); err != nil {
+				problems = append(problems, Problem{Source: l.source, Path: l.path, Text: err.Error()})
+			}
+			own[i].User, own[i].port = cmp.Or(d.user, l.User), d.port
+		}
+	}
+
+	node.SSH, node.Elevate = nodemap.SSH{User: "root"}, nil
+	node.Origins = map[string]string{"host": nodemap.OriginHost}
+	if node.Host == "" {
+		node.Host, node.Origins["host"] = node.Name, nodemap.OriginNodeName
+	}
+	// The port of a destination holds until a layer names another one, also if a layer replaces the options.
+	var ported layer
+	for _, l := range slices.Concat(shared, own) {
+		l.over(&node)
+		if l.port != "" || slices.ContainsFunc(l.Options, isPort) {
+			ported = l
+		}
+	}
+	if ported.port != "" {
+		node.SSH.Options = withPort(node.SSH.Options, ported.port)
+		node.Origins["ssh.options"] = cmp.Or(node.Origins["ssh.options"], ported.origin(ported.path))
+	}
+	if node.SSH.Host != "" {
+		node.Host, node.Origins["host"] = node.SSH.Host, node.Origins["ssh.host"]
+		node.SSH.Host = ""
+	}
+	if d, err := parseDestination(node.Host); err == nil {
+		node.Host = unbracket(d.host)
+	}
+	if node.SSH.User == nodemap.UserOfSSH {
+		node.SSH.User = ""
+	}
+	if t := node.Theirs; t != nil {
+		node.Unhonoured = unhonoured(node, own, env)
+		node.Local = node.Local || t.LocalOnly && node.Origin("host") == nodemap.OriginNodeName
+	}
+	node.FallbackHosts = fallbacks(node)
+	// A host from the environment may be another machine, such as a copy for tests.
+	if slices.ContainsFunc(env.Maps, func(m Map) bool { return strings.HasPrefix(node.Origins["host"], m.Source) }) {
+		node.FallbackHosts, node.Local = nil, false
+	}
+	return node, problems
+}
+
+// fallbacks are the node's further addresses, each once. Empty ones are left out, like every empty setting.
+func fallbacks(node nodemap.Node) (all []string) {
+	for _, host := range node.FallbackHosts {
+		if host = unbracket(host); host != "" && host != node.Host && !slices.Contains(all, host) {
+			all = append(all, host)
+		}
+	}
+	return all
+}
+
+// over applies a layer to the settings of a node: each field that is not empty replaces the node's.
+func (l layer) over(node *nodemap.Node) {
+	if keys, err := ParseHostKeys(l.HostKey); err == nil {
+		l.HostKey = strings.Join(keys, "\n")
+	}
+	if l.adds && len(l.Options) > 0 {
+		l.Options = slices.Concat(l.Options, node.SSH.Options)
+	}
+	override(&node.SSH, l.SSH, func(field string) { node.Origins["ssh."+field] = l.origin(l.path) })
+	override(&node.Deploy, l.deploy.Explicit(), func(field string) { node.Origins["deploy."+field] = l.origin(l.above + ".deploy") })
+	if len(l.Elevate) > 0 {
+		node.Elevate = l.Elevate
+		node.Origins["elevate"] = l.origin(l.above + ".elevate")
+	}
+	for setting, origin := range l.origins {
+		if setting != "ssh.host" || l.Host != "" {
+			node.Origins[setting] = origin
+		}
+	}
+}
+
+// override copies the fields of a struct that are not empty, and calls copied with the name of each.
+func override[T any](below *T, above T, copied func(field string)) {
+	from, to := reflect.ValueOf(above), reflect.ValueOf(below).Elem()
+	for i := range to.NumField() {
+		value := from.Field(i)
+		if value.IsZero() || value.Kind() == reflect.Slice && value.Len() == 0 {
+			continue
+		}
+		to.Field(i).Set(value)
+		copied(nodemap.FieldName(to.Type().Field(i)))
+	}
+}
+
+// origin names a place in the layer. A variable that holds a single value has no places.
+func (l layer) origin(place string) string {
+	if place == "" {
+		return l.source
+	}
+	return strings.TrimSpace(l.source + " " + place)
+}
+
+// check reports what is wrong with a node apart from its SSH settings.
+func check(source string, n nodemap.Node) []Problem {
+	var problems []Problem
+	add := func(err error, path ...string) {
+		if err != nil {
+			path = append([]string{"nodes", n.Name}, path...)
+			problems = append(problems, Problem{Source: source, Path: schema.Location(path), Text: err.Error()})
+		}
+	}
+	add(CheckDestination(n.Host), "host")
+	for i, host := range n.FallbackHosts {
+		add(CheckHost(host), "fallbackHosts", schema.Index(i))
+	}
+	for i, glob := range n.IgnoreUnits {
+		add(CheckUnit(glob), "ignoreUnits", schema.Index(i))
+	}
+	return problems
+}
+
+// check reports what is wrong in a layer that the schema can't find.
+func (l layer) check() []Problem {
+	var problems []Problem
+	add := func(field string, err error) {
+		if err != nil {
+			problems = append(problems, Problem{Source: l.source, Path: l.path + "." + field, Text: err.Error()})
+		}
+	}
+	add("host", CheckDestination(l.Host))
+	add("user", CheckUser(l.User))
+	add("key", CheckKey(l.Key))
+	_, err := ParseHostKeys(l.HostKey)
+	add("hostKey", err)
+	for i, item := range l.Options {
+		add("options"+schema.Index(i), CheckOption(item))
+	}
+	if name := l.deploy.BuildHost; name != nil && *name != "" {
+		if _, _, err := ParseBuildHost(*name); err != nil {
+			problems = append(problems, Problem{Source: l.source, Path: l.above + ".deploy.buildHost", Text: err.Error()})
+		}
+	}
+	if err := checkElevation(l.Elevate); err != nil {
+		problems = append(problems, Problem{Source: l.source, Path: l.above + ".elevate", Text: err.Error()})
+	}
+	return problems
+}
+
+// unknownNodes reports entries of the environment for nodes that the flake doesn't have.
+func unknownNodes(m nodemap.Map, env Environment) []Problem {
+	var names []string
+	known := map[string]bool{}
+	for _, node := range m.Nodes {
+		names = append(names, node.Name)
+		known[node.Name] = true
+	}
+	var problems []Problem
+	hints := hinter{known: names}
+	for _, e := range env.Maps {
+		for _, name := range slices.Sorted(maps.Keys(e.Nodes)) {
+			if !known[name] {
+				problems = append(problems, Problem{
+					Source: e.Source, Path: schema.Location([]string{"nodes", name}),
+					Text: "the flake has no such node" + hints.hint(name),
+				})
+			}
+		}
+	}
+	return problems
+}

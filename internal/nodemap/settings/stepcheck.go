@@ -1,0 +1,203 @@
+package settings
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+)
+
+// stepChecks find what is wrong with steps and facts that the schema can't find.
+type stepChecks struct {
+	source   string
+	problems []Problem
+	// said are the problems, since all nodes have the steps of defaults.
+	said map[Problem]bool
+	// scripts are those that were parsed.
+	scripts map[string]error
+	// configurations are what those of modules must be like, by the schemas of their fields.
+	configurations map[string]*schema.Configuration
+}
+
+func newStepChecks(source string) *stepChecks {
+	return &stepChecks{source: source, said: map[Problem]bool{}, scripts: map[string]error{}, configurations: map[string]*schema.Configuration{}}
+}
+
+func (c *stepChecks) add(path, format string, args ...any) {
+	p := Problem{Source: c.source, Path: path, Text: fmt.Sprintf(format, args...)}
+	if !c.said[p] {
+		c.said[p], c.problems = true, append(c.problems, p)
+	}
+}
+
+func (c *stepChecks) addError(path string, err error) {
+	if err != nil {
+		c.add(path, "%v", err)
+	}
+}
+
+// path is the place in the map that a setting of a node comes from.
+func (c *stepChecks) path(n nodemap.Node, setting string) string {
+	return strings.TrimPrefix(n.Origin(setting), c.source+" ")
+}
+
+// node checks the steps and facts of a node that has those of all nodes already.
+func (c *stepChecks) node(n nodemap.Node) {
+	path := func(setting string) string { return c.path(n, setting) }
+	taken := map[string]string{}
+	for _, part := range []struct {
+		name  string
+		steps []nodemap.Step
+	}{{"before", n.Before}, {"duringReboot", n.DuringReboot}, {"after", n.After}} {
+		for i, step := range part.steps {
+			at := path(part.name + schema.Index(i))
+			if other := taken[step.Name]; other != "" {
+				c.add(at+".name", "%q is taken by %s; each step of a node has its own name", step.Name, other)
+			}
+			taken[step.Name] = cmp.Or(taken[step.Name], at)
+			if step.GoBack && part.name == "before" {
+				c.add(at+".goBack", "the host has its old system still; this is for steps in `after`")
+			}
+			c.step(n, at, step)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(n.Facts)) {
+		c.fact(path("facts."+name)+"."+schema.Location([]string{name}), name, n.Facts[name])
+	}
+}
+
+// step checks a step at a place of the map.
+func (c *stepChecks) step(n nodemap.Node, at string, s nodemap.Step) {
+	var actions []string
+	for _, action := range []struct {
+		name string
+		has  bool
+	}{{"run", !s.Run.IsZero()}, {"put", s.Put != nil}, {"get", s.Get != nil}} {
+		if action.has {
+			actions = append(actions, action.name)
+		}
+	}
+	switch {
+	case len(actions) > 1:
+		c.add(at, "it has %s; a step has one action, so make it two steps", strings.Join(actions, " and "))
+	case len(actions) == 0 && s.Check == nil:
+		c.add(at, "it does nothing; wanted an action (run, put or get) or a check")
+	}
+	for _, wrong := range []struct {
+		field string
+		has   bool
+		why   string
+	}{
+		{"undo", !s.Undo.IsZero() && len(actions) == 0, "there is no action to undo"},
+		{"undo", !s.Undo.IsZero() && s.Put != nil, "`put` brings the old file back by itself; remove this"},
+		{"stdin", s.Stdin != nil && s.Run.IsZero(), "only `run` has a standard input"},
+		{"within", s.Within != 0 && s.Check == nil && s.Put == nil, "there is no check to wait for"},
+		{"as", s.As != "" && s.Run.IsZero() && s.Undo.IsZero(), "only `run` and `undo` run as somebody; a check has an `as` of its own"},
+		{"as", s.As != "" && s.OnDeployer(), "on the deployer, commands run as the user who started deploy-ssh"},
+		{"on", s.OnDeployer() && len(actions) == 0, "only `run` and `undo` run there; a check has an `on` of its own"},
+		{"programs", len(s.Programs) > 0 && s.Run.IsZero() && s.Undo.IsZero(), "only `run` and `undo` find them; a check has `programs` of its own"},
+		{"on", s.OnDeployer() && s.Put != nil, "`put` is for files on the host"},
+		{"on", s.OnDeployer() && s.Get != nil, "`get` is for files on the host"},
+	} {
+		if wrong.has {
+			c.add(at+"."+wrong.field, "%s", wrong.why)
+		}
+	}
+	c.command(at+".run", s.Run)
+	c.command(at+".undo", s.Undo)
+	if p := s.Put; p != nil {
+		contents := 0
+		for _, has := range []bool{p.Text != nil, p.File != "", p.Absent} {
+			if has {
+				contents++
+			}
+		}
+		if contents != 1 {
+			c.add(at+".put", "wanted one of text, file and absent = true")
+		}
+	}
+	c.check(n, at+".when", s.When)
+	c.check(n, at+".check", s.Check)
+}
+
+// check checks a check.
+func (c *stepChecks) check(n nodemap.Node, at string, check *nodemap.Check) {
+	if check == nil {
+		return
+	}
+	var asks []string
+	for _, question := range []struct {
+		name string
+		has  bool
+	}{
+		{"run", !check.Run.IsZero()}, {"unit", check.Unit != ""}, {"port", check.Port != 0}, {"url", check.URL != ""}, {"fact", check.Fact != ""},
+	} {
+		if question.has {
+			asks = append(asks, question.name)
+		}
+	}
+	switch {
+	case len(asks) > 1:
+		c.add(at, "it has %s; a check asks one thing", strings.Join(asks, " and "))
+	case len(asks) == 0:
+		c.add(at, "it asks nothing; wanted run, unit, port, url or fact")
+	}
+	if check.As != "" && check.OnDeployer() {
+		c.add(at+".as", "on the deployer, commands run as the user who started deploy-ssh")
+	}
+	c.command(at+".run", check.Run)
+	switch {
+	case check.Fact == "" && (len(check.Args) > 0 || check.Is != nil || check.Matches != nil):
+		c.add(at, "args, is and matches are about a fact, but it names none")
+	case check.Fact != "" && (check.Is == nil) == (check.Matches == nil):
+		c.add(at, "wanted either `is`, the value that the fact must have, or `matches`, a JSON Schema")
+	}
+	if check.Fact != "" {
+		c.addError(at+".fact", facts.Check(n.Facts, check.Fact, check.Args))
+	}
+	if check.Matches != nil {
+		_, err := match.Like(check.Matches)
+		c.addError(at+".matches", err)
+	}
+}
+
+// fact checks a fact of the map's own.
+func (c *stepChecks) fact(at, name string, f nodemap.Fact) {
+	if _, taken := facts.Find(name); taken {
+		c.add(at, "there is a built-in fact of this name; take another one")
+	}
+	if f.Run.IsZero() {
+		c.add(at+".run", "there is no command")
+	}
+	if f.As != "" && f.OnDeployer() {
+		c.add(at+".as", "on the deployer, commands run as the user who started deploy-ssh")
+	}
+	c.command(at+".run", f.Run)
+	if f.Schema != nil {
+		_, err := match.Schema(f.Schema)
+		c.addError(at+".schema", err)
+	}
+}
+
+// command checks a command, which there may be none.
+func (c *stepChecks) command(at string, command nodemap.Command) {
+	if len(command.Words) > 0 && command.Words[0] == "" {
+		c.addError(at, errors.New("the program has no name"))
+	}
+	if command.Script == "" {
+		return
+	}
+	err, parsed := c.scripts[command.Script]
+	if !parsed {
+		err = CheckScript(command.Script)
+		c.scripts[command.Script] = err
+	}
+	c.addError(at, err)
+}

@@ -1,0 +1,110 @@
+package settings
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
+)
+
+// placed is a step, and where the map has it.
+type placed struct {
+	nodemap.Step
+	place string
+}
+
+func placedIn(place string, steps []nodemap.Step) []placed {
+	all := make([]placed, len(steps))
+	for i, step := range steps {
+		all[i] = placed{step, place + schema.Index(i)}
+	}
+	return all
+}
+
+// combine gives a node the steps, facts and secrets of all nodes and of its modules, beside its own ones.
+//
+// Around the activation, steps are like brackets: what comes first before it comes last after it. So these groups are
+// in this order in `before`, and in the reverse order in `after`: the shared modules, the shared steps, the node's
+// modules, and the node's steps. Steps within a group keep their order.
+func (c *stepChecks) combine(shared nodemap.Steps, node *nodemap.Node) {
+	defaults, own := c.source+" defaults", c.source+" "+schema.Location([]string{"nodes", node.Name})
+	node.Facts = named(node, "facts", shared.Facts, node.Facts, defaults, own)
+	node.Secrets = named(node, "secrets", shared.Secrets, node.Secrets, defaults, own)
+
+	var before, after [4][]placed
+	node.Modules = slices.Clone(node.Modules)
+	for i, m := range node.Modules {
+		place, group := c.source+" "+m.Place, 2
+		if m.Shared {
+			group = 0
+		}
+		node.Origins["modules."+m.Name] = place
+		before[group] = append(before[group], c.ofModule(m, place+".before", m.Before)...)
+		after[group] = slices.Concat(c.ofModule(m, place+".after", m.After), after[group])
+		c.addParts(m, place, node)
+		node.Modules[i] = nodemap.Module{Name: m.Name, Version: m.Version, Config: m.Config}
+	}
+	before[1], before[3] = replace(placedIn(defaults+".before", shared.Before), placedIn(own+".before", node.Before))
+	after[1], after[3] = replace(placedIn(defaults+".after", shared.After), placedIn(own+".after", node.After))
+	node.Before = steps(node, "before", slices.Concat(before[0], before[1], before[2], before[3]))
+	node.After = steps(node, "after", slices.Concat(after[3], after[2], after[1], after[0]))
+	common, rest := replace(placedIn(defaults+".duringReboot", shared.DuringReboot), placedIn(own+".duringReboot", node.DuringReboot))
+	node.DuringReboot = steps(node, "duringReboot", slices.Concat(common, rest))
+	for i := range node.DuringReboot {
+		node.DuringReboot[i].On = "deployer"
+	}
+
+	// A step that the node replaces may need what doesn't build for it.
+	node.Needs = slices.Concat(shared.Needs, node.Needs)
+	node.Needs = unique(node.HostNeeds(), node.DeployerNeeds())
+}
+
+// named returns the entries of a part that all nodes have, and over them the node's own ones. It notes their origins.
+func named[T any](node *nodemap.Node, part string, shared, own map[string]T, above, place string) map[string]T {
+	for name := range shared {
+		node.Origins[part+"."+name] = above + "." + part
+	}
+	for name := range own {
+		node.Origins[part+"."+name] = place + "." + part
+	}
+	if len(shared) == 0 {
+		return own
+	}
+	all := maps.Clone(shared)
+	maps.Copy(all, own)
+	return all
+}
+
+// replace returns the shared steps, in which a node's own one takes the place of one with the same
+// name, and the node's other steps.
+func replace(shared, own []placed) (all, rest []placed) {
+	all, rest = slices.Clone(shared), slices.Clone(own)
+	for i, step := range all {
+		if j := slices.IndexFunc(rest, func(other placed) bool { return other.Name == step.Name }); j >= 0 {
+			all[i] = rest[j]
+			rest = slices.Delete(rest, j, j+1)
+		}
+	}
+	return all, rest
+}
+
+// steps returns the steps of a part of a node, and notes their origins there.
+func steps(node *nodemap.Node, part string, all []placed) []nodemap.Step {
+	var bare []nodemap.Step
+	for i, step := range all {
+		bare = append(bare, step.Step)
+		node.Origins[part+schema.Index(i)] = step.place
+	}
+	return bare
+}
+
+func unique(lists ...[]nodemap.Need) []nodemap.Need {
+	var all []nodemap.Need
+	for _, need := range slices.Concat(lists...) {
+		if !slices.Contains(all, need) {
+			all = append(all, need)
+		}
+	}
+	return all
+}

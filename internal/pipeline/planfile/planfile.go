@@ -1,0 +1,191 @@
+// Package planfile reads and writes plans that are applied later.
+//
+// It is pure: text in, values out. It refuses a file that is incomplete, was edited, or has another
+// kind or version. Before a plan is applied, its hosts are compared with it again.
+package planfile
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+)
+
+// kind and version are in every plan file. A change of the format that an older program could
+// misread needs a new version.
+const (
+	kind    = "deploy-ssh plan"
+	version = 2
+)
+
+// MaxAge is how old a plan may be to be applied.
+const MaxAge = 7 * 24 * time.Hour
+
+// skew is how far another machine's clock may be ahead.
+const skew = 10 * time.Minute
+
+const indent = "  "
+
+// Plan is what a plan file holds. It has no secret.
+type Plan struct {
+	// Program is the version of the program that made it.
+	Program string    `json:"program"`
+	Created time.Time `json:"created"`
+	Source  Source    `json:"source"`
+	// ClientConfig is the SHA-256 of the operator's ssh client configuration; empty without one.
+	ClientConfig string `json:"clientConfig"`
+	// Generations has the flags about specialisations and old generations that the plan was made with.
+	Generations nodemap.Deploy `json:"generations,omitzero"`
+	// SealedBy names the key of the seals; see [Sealer].
+	SealedBy string `json:"sealedBy,omitzero"`
+	// Reboot is the value of --reboot; empty where the map decides.
+	Reboot nodemap.Reboot `json:"reboot,omitzero"`
+	// NoSecrets says that the plan leaves the secrets on hosts alone.
+	NoSecrets bool   `json:"noSecrets,omitzero"`
+	Nodes     []Node `json:"nodes"`
+}
+
+// Source says where the map came from. It doesn't contain the arguments for Nix, which can hold a
+// token, only whether there were any.
+type Source struct {
+	// Ref is the flake reference; empty where the nodes came from the environment.
+	Ref string `json:"ref"`
+	// Dir is the directory to which the reference is relative.
+	Dir string `json:"dir"`
+	// Whole is whether the plan has all nodes of the map.
+	Whole   bool `json:"whole"`
+	NixArgs bool `json:"nixArgs"`
+	// Combined is whether it deploys the one system of all nodes.
+	Combined bool `json:"combined,omitempty"`
+	Impure   bool `json:"impure"`
+}
+
+// Node is one node of a plan, with complete settings.
+type Node struct {
+	nodemap.Node
+	// Planned is what the plan foresees, with the host as it was seen.
+	Planned report.Planned `json:"planned"`
+	// Revision is that of the flake that the system was made from; nil without one.
+	Revision *host.Revision `json:"revision,omitzero"`
+	// Seals are those of the node's secrets and files, by the places that need them.
+	Seals map[string]string `json:"seals,omitzero"`
+}
+
+// envelope is the file: the plan and its checksum, which guards against accidental edits, not
+// against people.
+type envelope struct {
+	Kind    string          `json:"kind"`
+	Version int             `json:"version"`
+	Sum     string          `json:"sha256"`
+	Plan    json.RawMessage `json:"plan"`
+}
+
+// Encode makes the text of a plan file.
+func Encode(p Plan) ([]byte, error) {
+	body, err := json.Marshal(p)
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.MarshalIndent(envelope{kind, version, sum(body), body}, "", indent)
+	if err != nil {
+		return nil, err
+	}
+	if err := input.Plan.Check(int64(len(text) + 1)); err != nil {
+		return nil, fmt.Errorf("%w; plan fewer nodes with --on", err)
+	}
+	return append(text, '\n'), nil
+}
+
+// sum is the checksum of a plan's JSON without white space.
+func sum(body []byte) string {
+	digest := sha256.Sum256(body)
+	return hex.EncodeToString(digest[:])
+}
+
+// Decode reads a plan file. It refuses a plan that is too old at the time now.
+func Decode(text []byte, now time.Time) (Plan, error) {
+	var e envelope
+	if err := one(text, &e, false); err != nil {
+		return Plan{}, fmt.Errorf("it is not a plan of deploy-ssh, or not a complete one: %w", err)
+	}
+	switch {
+	case e.Kind != kind:
+		return Plan{}, errors.New("it is not a plan of deploy-ssh")
+	case e.Version > version:
+		return Plan{}, fmt.Errorf("its version is %d, made by a newer deploy-ssh; this one reads version %d", e.Version, version)
+	case e.Version < 1:
+		return Plan{}, fmt.Errorf("its version is %d, which no deploy-ssh writes", e.Version)
+	}
+	var body bytes.Buffer
+	if err := json.Compact(&body, e.Plan); err != nil || sum(body.Bytes()) != e.Sum {
+		return Plan{}, errors.New("it was changed after it was made, or is damaged: its checksum is wrong; plan again")
+	}
+	var p Plan
+	var err error
+	if e.Version == 1 {
+		p, err = fromVersion1(body.Bytes())
+	} else {
+		err = one(body.Bytes(), &p, true)
+	}
+	if err == nil {
+		err = p.check()
+	}
+	if err != nil {
+		return Plan{}, fmt.Errorf("its content is invalid: %w", err)
+	}
+	switch age := now.Sub(p.Created); {
+	case age > MaxAge:
+		return Plan{}, fmt.Errorf("it was made %s, which is more than %d days ago; plan again", p.Created.Local().Format("2006-01-02 15:04"), MaxAge/(24*time.Hour))
+	case age < -skew:
+		return Plan{}, fmt.Errorf("it was made in the future, %s; check the clocks", p.Created.Local().Format("2006-01-02 15:04"))
+	}
+	return p, nil
+}
+
+// one decodes exactly one value.
+func one(text []byte, into any, strict bool) error {
+	d := json.NewDecoder(bytes.NewReader(text))
+	if strict {
+		d.DisallowUnknownFields()
+	}
+	if err := d.Decode(into); err != nil {
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return errors.New("it ends early")
+		}
+		return err
+	}
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return errors.New("something follows its end")
+	}
+	return nil
+}
+
+// check refuses a plan that this version of the program can't have written.
+func (p Plan) check() error {
+	if len(p.Nodes) == 0 {
+		return errors.New("it has no node")
+	}
+	seen := map[string]bool{}
+	for _, n := range p.Nodes {
+		switch {
+		case n.Name == "" || strings.ContainsAny(n.Name, ", \t\n*?@"):
+			return fmt.Errorf("%q is not a node's name", n.Name)
+		case seen[n.Name]:
+			return fmt.Errorf("the node %s is in it twice", n.Name)
+		case n.Planned.Node != n.Name, n.Planned.Wanted != n.Toplevel.String():
+			return fmt.Errorf("what was planned of the node %s is of another node or system", n.Name)
+		}
+		seen[n.Name] = true
+	}
+	return nil
+}

@@ -1,0 +1,241 @@
+// Package placement brings secrets to a host: it places their files, has the units restart that use them, and goes
+// back to the old files where the host goes back to its old system.
+package placement
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// Folder has the secrets of a host.
+const Folder = "/run/deploy-ssh-secrets"
+
+// timeout bounds each exchange, beside the time that units take to restart.
+const timeout = 2 * time.Minute
+
+// Host runs scripts on a host, as root; see [remote.Runner].
+type Host interface {
+	Run(context.Context, remote.Script) error
+	Patience() time.Duration
+}
+
+// Set has the secrets that a host should have, with their texts. nil is for a run that leaves secrets alone.
+type Set struct {
+	// salt is another one in each set, so that nobody can compare the digests of two runs.
+	salt  string
+	files []file
+	// root stands in front of the folder's path, for tests.
+	root string
+}
+
+// file is a secret as a host should have it.
+type file struct {
+	name, owner, group, mode string
+	units                    []string
+	text                     string
+}
+
+// Names of secrets and of units stand on lines with other words. A name that begins with a dot is one of ours.
+var (
+	nameRule = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@+=:-]{0,199}$`)
+	userRule = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*\$?$`)
+	unitRule = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@:\\-]*\.[a-z]+$`)
+)
+
+// New returns the secrets of a node. The vault has their texts.
+func New(node nodemap.Node, secrets *vault.Vault) (*Set, error) {
+	set := &Set{salt: rand.Text()}
+	var wrong []error
+	for _, name := range slices.Sorted(maps.Keys(node.Secrets)) {
+		f, err := newFile(name, node.Secrets[name], secrets)
+		if err != nil {
+			wrong = append(wrong, fmt.Errorf("the secret %q: %w", name, err))
+		}
+		set.files = append(set.files, f)
+	}
+	return set, errors.Join(wrong...)
+}
+
+func newFile(name string, s nodemap.Secret, secrets *vault.Vault) (file, error) {
+	f := file{name: name, owner: cmp.Or(s.Owner, "root"), group: cmp.Or(s.Group, "root"), units: s.Restart}
+	mode, err := strconv.ParseUint(cmp.Or(s.Mode, "0400"), 8, 12)
+	f.mode = strconv.FormatUint(mode, 8)
+	switch {
+	case !nameRule.MatchString(name):
+		return f, errors.New("the name is not that of a file, or begins with a dot")
+	case err != nil:
+		return f, fmt.Errorf("the mode %q is not an octal number such as 0400", s.Mode)
+	case !userRule.MatchString(f.owner):
+		return f, fmt.Errorf("the owner %q is not the name of a user", s.Owner)
+	case !userRule.MatchString(f.group):
+		return f, fmt.Errorf("%q is not the name of a group", s.Group)
+	}
+	for _, unit := range s.Restart {
+		if !unitRule.MatchString(unit) {
+			return f, fmt.Errorf("restart: %q is not the name of a unit, such as %q", unit, "postgresql.service")
+		}
+	}
+	text, err := secrets.Get(s.Source)
+	f.text = text.Reveal()
+	return f, err
+}
+
+// Ask stands in front of a script of package probe, which then compares the host's secrets with these: see
+// [host.Host.Secrets]. It contains no text of a secret, and digests that mean nothing without the salt of this set.
+func (s *Set) Ask() string {
+	if s == nil {
+		return ""
+	}
+	return shell.Assign(s.vars())
+}
+
+// vars are those of secrets.sh in package probe.
+func (s *Set) vars() shell.Vars {
+	var lines strings.Builder
+	for _, f := range s.files {
+		fmt.Fprintln(&lines, f.name, f.owner, f.group, f.mode, s.digest(f.text), len(f.text), strings.Join(f.units, " "))
+	}
+	return shell.Vars{"salt": s.salt, "secrets": lines.String(), "secrets_folder": s.root + Folder}
+}
+
+func (s *Set) digest(text string) string {
+	sum := sha256.Sum256([]byte(s.salt + text))
+	return hex.EncodeToString(sum[:])
+}
+
+// Due are the names of the secrets that [Set.Place] would write on a host that was seen so: those that are not as
+// wanted, or all if force is true. A new owner gets the text from here, because the old one can change the host's file.
+func (s *Set) Due(seen []host.Secret, force bool) []string {
+	if s == nil {
+		return nil
+	}
+	var due []string
+	for _, f := range s.files {
+		i := slices.IndexFunc(seen, func(h host.Secret) bool { return h.Name == f.name })
+		if force || i < 0 || seen[i].State != host.SecretSame {
+			due = append(due, f.name)
+		}
+	}
+	return due
+}
+
+// Place writes the secrets of these names in one exchange, and keeps the old ones. Those whose owner the host
+// doesn't have yet belong to root. An interrupted one leaves each secret as
+// it was or as wanted.
+func (s *Set) Place(ctx context.Context, h Host, due []string) error {
+	var content bytes.Buffer
+	for _, f := range s.files {
+		if slices.Contains(due, f.name) {
+			content.WriteString(f.text)
+		}
+	}
+	vars := s.vars()
+	vars["due"], vars["size"], vars["total"] = strings.Join(due, " "), content.Len(), s.digest(content.String())
+	vars["limit"], vars["own_script"] = command.Seconds(timeout), s.ownText()
+	return s.run(ctx, h, remote.Script{Doing: "placing the secrets", Text: s.script(probe.SecretFunctions, placeScript, vars, h), Attended: true, Input: &content})
+}
+
+// Settled is what [Set.Settle] has done and seen.
+type Settled struct {
+	// Units are those that were restarted.
+	Units []Unit
+	// Broken are the units that have failed during restarts, also those of an earlier deploy that did not end well.
+	Broken []string
+	// Absent are the names of units that should have restarted, and that the host doesn't have.
+	Absent []string
+	// Stopped are wanted units that stay down, because they were stopped, or are dependents whose condition fails now.
+	Stopped []string
+	// Host is the host afterwards, with the states of its secrets, and the units that don't run.
+	Host host.Host
+}
+
+// Unit is a unit that was restarted because a secret has changed.
+type Unit struct {
+	Name string
+	// Before and After are its state, such as "failed", before the restart and when services were steady again; see folder.sh.
+	Before, After string
+}
+
+// Settling is what [Set.Settle] must know.
+type Settling struct {
+	// Toplevel is the system that the host is on its way to.
+	Toplevel string
+	// Time is how long a service must run that says nothing about itself.
+	Time time.Duration
+	// Compares has the reading describe all units that don't run.
+	Compares bool
+	// Steady says that an activation has just found all services steady, and none failed.
+	Steady bool
+	// Failed are the units that had failed when the host was last seen. The host keeps the list of the first try.
+	Failed []string
+}
+
+// Settle gives late secrets their owners, which the activation has created, and restarts units that use a changed
+// secret, if they run or have failed, and have not started since the secret changed. It knows that from the host, so it can be called again
+// after an interrupted deploy. Then it waits until services are steady, and reads the host.
+func (s *Set) Settle(ctx context.Context, h Host, how Settling) (Settled, error) {
+	vars := s.vars()
+	vars["toplevel"], vars["settle"], vars["compares"] = how.Toplevel, how.Time.Milliseconds(), how.Compares
+	vars["seen_failed"], vars["steady"] = strings.Join(how.Failed, "\n"), how.Steady
+	var out bytes.Buffer
+	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script(probe.Functions+probe.UnitFunctions, settleScript, vars, h), Output: &out, Timeout: 10 * time.Minute})
+	if err != nil {
+		return Settled{}, err
+	}
+	return parseSettled(out.Bytes())
+}
+
+// Restore brings back the secrets as they were before [Set.Place], if the host runs the system that used them or, if next
+// is not empty, is about to switch to that one. Call Settle afterwards, for the units that have started since.
+func (s *Set) Restore(ctx context.Context, h Host, next string) error {
+	return s.run(ctx, h, remote.Script{Doing: "restoring the old secrets", Text: s.RestoreScript(h, next)})
+}
+
+// RestoreScript is the script of [Set.Restore], for a host that goes back by itself. It has no digest.
+func (s *Set) RestoreScript(h Host, next string) string {
+	return s.script(probe.SecretFunctions, restoreScript, shell.Vars{"secrets_folder": s.root + Folder, "next": next}, h)
+}
+
+// Tidy removes the old secrets and, unless the host is back on its old system, those that are not declared any more.
+func (s *Set) Tidy(ctx context.Context, h Host, back bool) error {
+	vars := s.vars()
+	vars["back"] = back
+	return s.run(ctx, h, remote.Script{Doing: "checking the secrets and removing old ones", Text: s.script(probe.SecretFunctions, tidyScript, vars, h)})
+}
+
+// Foreign reports whether [Set.Tidy] has removed nothing, because the host has other secrets than ours.
+func Foreign(err error) bool {
+	exit, ok := errors.AsType[*remote.ExitError](err)
+	return ok && exit.Status == 76
+}
+
+func (s *Set) run(ctx context.Context, h Host, script remote.Script) error {
+	if script.Timeout == 0 {
+		script.Timeout = timeout + orphaned(h)
+	}
+	if script.Output == nil {
+		script.Output = io.Discard
+	}
+	return h.Run(ctx, script)
+}

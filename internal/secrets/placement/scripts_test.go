@@ -1,0 +1,30 @@
+package placement
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+)
+
+func TestScripts(t *testing.T) {
+	h, s := remote.New(&remotetest.Host{}, remote.Settings{}), &Set{salt: "salt", files: []file{{name: "db", owner: "root", group: "root", mode: "400"}}}
+	with := func(more shell.Vars) shell.Vars {
+		for name, value := range s.vars() {
+			more[name] = value
+		}
+		return more
+	}
+	for name, text := range map[string]string{
+		"place":   s.script(probe.SecretFunctions, placeScript, with(shell.Vars{"due": "db", "size": 3, "limit": 1, "own_script": "x", "total": "x"}), h),
+		"settle":  s.script(probe.Functions+probe.UnitFunctions, settleScript, with(shell.Vars{"toplevel": "/nix/store/x", "settle": 10, "compares": false, "seen_failed": ""}), h),
+		"restore": s.RestoreScript(h, "/nix/store/x"),
+		"own":     s.ownText(),
+		"tidy":    s.script(probe.SecretFunctions, tidyScript, with(shell.Vars{"back": false}), h),
+	} {
+		tooltest.CheckScript(t, name, text)
+	}
+}

@@ -1,0 +1,177 @@
+package vault
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+)
+
+var errEmpty = errors.New("the secret is empty")
+
+// reader reads single secrets.
+type reader struct {
+	local child.Local
+	keys  func() (keyring, error)
+}
+
+// read returns the text of a secret, exactly as its source has it.
+func (r reader) read(ctx context.Context, source nodemap.Source) (redact.Secret, error) {
+	var text []byte
+	err := command.Verify(ctx, r.local, append([]string{source.Age}, source.Command...)...)
+	switch {
+	case err != nil:
+	case source.Age != "":
+		text, err = r.readAge(ctx, source.Age)
+	case source.File != "":
+		text, err = r.readPlain(ctx, source.File)
+	case len(source.Command) > 0:
+		text, err = r.run(ctx, source.Command)
+	default:
+		err = errors.New("the map doesn't say where the secret is")
+	}
+	switch {
+	case err != nil:
+		return redact.Secret{}, err
+	case len(bytes.TrimSpace(text)) == 0:
+		return redact.Secret{}, errEmpty
+	}
+	if err := input.Secret.Check(int64(len(text))); err != nil {
+		return redact.Secret{}, err
+	}
+	return redact.New(string(text)), nil
+}
+
+func (r reader) readAge(ctx context.Context, file string) ([]byte, error) {
+	text, err := r.readFile(ctx, file, input.SecretFile)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := r.keys()
+	if err != nil {
+		return nil, err
+	}
+	return keys.decrypt(file, text)
+}
+
+func (r reader) readPlain(ctx context.Context, file string) ([]byte, error) {
+	if real, err := filepath.EvalSymlinks(r.path(file)); err == nil && strings.HasPrefix(real, "/nix/store/") {
+		return nil, fmt.Errorf("it leads to %s, and everybody on this machine can read the Nix store; encrypt the secret with deploy-ssh secrets edit, and write age = FILE", real)
+	}
+	text, err := r.readFile(ctx, file, input.Secret)
+	if err == nil && isAge(text) {
+		return nil, errors.New("it is encrypted; write age instead of file")
+	}
+	return text, err
+}
+
+func (r reader) path(file string) string {
+	if rest, ok := strings.CutPrefix(file, "~/"); ok {
+		return filepath.Join(child.Getenv(r.local.Env, "HOME"), rest)
+	}
+	if filepath.IsAbs(file) {
+		return file
+	}
+	return filepath.Join(r.local.Dir, file)
+}
+
+// Descriptors is the folder in which the open files of this process have their numbers as names.
+const Descriptors = "/dev/fd/"
+
+// openFile opens a file. It uses a descriptor as it is: Linux would open its file anew, which fails for a socket and for
+// a file of another user.
+func openFile(path string) (*os.File, error) {
+	number, is := strings.CutPrefix(path, Descriptors)
+	fd, err := strconv.Atoi(number)
+	if !is || err != nil {
+		return os.Open(path)
+	}
+	if fd, err = unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0); err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), path), nil
+}
+
+// readFile reads a file, which may be a pipe that nobody writes to.
+func (r reader) readFile(ctx context.Context, file string, limit input.Limit) ([]byte, error) {
+	type result struct {
+		text []byte
+		err  error
+	}
+	done := make(chan result, 1)
+	// A pipe can't be closed while it is being opened, so this may stay behind until the program ends.
+	go func() {
+		opened, err := openFile(r.path(file))
+		if err != nil {
+			done <- result{nil, err}
+			return
+		}
+		defer func() { _ = opened.Close() }()
+		text, err := limit.Read(opened)
+		done <- result{text, err}
+	}()
+	select {
+	case got := <-done:
+		var failed *os.PathError
+		if errors.As(got.err, &failed) {
+			return nil, failed.Err // the problem names the file
+		}
+		return got.text, got.err
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// run returns what a command prints. What it prints if it fails is not shown, because it may have the secret in it.
+func (r reader) run(ctx context.Context, words []string) ([]byte, error) {
+	if _, err := r.local.Find(words[0]); err != nil {
+		if strings.Contains(words[0], " ") {
+			return nil, errors.New("there is no such program; write the program and each argument as items of their own")
+		}
+		return nil, fmt.Errorf("there is no program %s in PATH", words[0])
+	}
+	result, err := r.local.Run(ctx, child.Command{
+		Name: words[0], Args: words[1:], Subject: "it",
+		// GnuPG's agent asks on the terminal that this names.
+		Env: []string{"GPG_TTY="},
+	})
+	if err == nil {
+		return result.Stdout, nil
+	}
+	var failed *child.Error
+	if !errors.As(err, &failed) {
+		return nil, err
+	}
+	again := "; what it printed may have secrets in it and is not shown: run it yourself to see that"
+	switch {
+	case asks(failed.Stderr):
+		return nil, errors.New("it wants to ask something on the terminal, which a run never does; unlock it first, by running it yourself")
+	case failed.ExitCode == 127:
+		return nil, errors.New("it calls a program that was not found (exit code 127)")
+	case failed.Cause != nil:
+		return nil, fmt.Errorf("%w%s", failed.Cause, again)
+	}
+	return nil, fmt.Errorf("it ended with exit code %d%s", failed.ExitCode, again)
+}
+
+// asks reports whether an error of a program means that it has no terminal to ask on.
+func asks(words string) bool {
+	for _, known := range []string{"/dev/tty", "Inappropriate ioctl for device", "not a terminal", "not a tty", "No pinentry", "cannot open terminal"} {
+		if strings.Contains(words, known) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,56 @@
+// Package vault has the secrets of a run. It gets them from age files, commands and files on the deployer, before a
+// host is contacted, and keeps them in memory only.
+package vault
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+)
+
+// Vault has the texts of secrets by their sources. A nil Vault has none.
+type Vault struct {
+	texts map[string]redact.Secret
+}
+
+// New returns a vault with these texts, by the keys of their sources; see [nodemap.Source.Key].
+func New(texts map[string]redact.Secret) *Vault { return &Vault{texts} }
+
+// Get returns the text of a secret.
+func (v *Vault) Get(source nodemap.Source) (redact.Secret, error) {
+	if v != nil {
+		if found, ok := v.texts[source.Key()]; ok {
+			return found, nil
+		}
+	}
+	return redact.Secret{}, fmt.Errorf("%s was not read", source)
+}
+
+// Fill returns a text with its secrets.
+func (v *Vault) Fill(text nodemap.Text) (redact.Secret, error) {
+	var all strings.Builder
+	for _, part := range text {
+		if part.Secret == nil {
+			all.WriteString(part.Text)
+			continue
+		}
+		found, err := v.Get(*part.Secret)
+		if err != nil {
+			return redact.Secret{}, err
+		}
+		all.WriteString(found.Reveal())
+	}
+	return redact.New(all.String()), nil
+}
+
+// Secrets are all of them, for redactors.
+func (v *Vault) Secrets() []redact.Secret {
+	if v == nil {
+		return nil
+	}
+	return slices.Collect(maps.Values(v.texts))
+}

@@ -1,0 +1,65 @@
+package action
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// MostGot is how large a file may be that a step gets. A host must not fill the deployer's disk.
+const MostGot = 1 << 30
+
+// get brings a file from the host into TO/NODE/NAME. The host has no say in that path. The file appears
+// there when it is whole, and only the operator can read it.
+func (a *Actor) get(ctx context.Context, step nodemap.Step) error {
+	limit, doing := step.Timeout.Or(Timeout), Describe(step)
+	name := path.Base(path.Clean(step.Get.Path))
+	if !path.IsAbs(step.Get.Path) || name == "/" {
+		return fmt.Errorf("%s: this is not the absolute path of a file", doing)
+	}
+	folder, err := openFolder(a.here(step.Get.To), a.Node.Name)
+	if err != nil {
+		return fmt.Errorf("%s: %w", doing, err)
+	}
+	defer func() { _ = folder.Close() }()
+	part := "." + name + ".part"
+	_ = folder.Remove(part) // of a run that was killed
+	file, err := folder.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return fmt.Errorf("%s: %w", doing, err)
+	}
+	defer func() { _ = folder.Remove(part) }()
+	vars := shell.Vars{"folder": path.Dir(path.Clean(step.Get.Path)), "name": name, "limit": command.Seconds(limit)}
+	err = a.Host.Run(ctx, remote.Script{
+		Doing: doing, Text: shell.Assign(vars) + shell.WithoutComments(placeFunctions+getScript),
+		Output: file, Most: cmp.Or(a.most, MostGot), Timeout: a.bound(limit),
+	})
+	if closed := file.Close(); err != nil || closed != nil {
+		return cmp.Or(err, closed)
+	}
+	return folder.Rename(part, name)
+}
+
+// openFolder opens the folder of a node, and makes it if it isn't there. Nothing leads out of it.
+func openFolder(to, node string) (*os.Root, error) {
+	// #nosec G301 -- the user's folder, so the umask decides about the group; fetched files get 0600
+	if err := os.MkdirAll(to, 0o775); err != nil {
+		return nil, err
+	}
+	all, err := os.OpenRoot(to)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = all.Close() }()
+	if err := all.Mkdir(node, 0o775); err != nil && !os.IsExist(err) {
+		return nil, err
+	}
+	return all.OpenRoot(node)
+}

@@ -1,0 +1,94 @@
+package action
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// lastWords bounds the part of an error that is a command's own output.
+const lastWords = 2 << 10
+
+// runOnHost runs a command on the host. line is what the host notes before; it is empty for
+// an undo, after which the host forgets the step.
+func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Command, stdin string, line string, output io.Writer) error {
+	limit, doing := step.Timeout.Or(Timeout), describe(c, step.Place)
+	vars := command.Variables(a.Node, a.OldSystem)
+	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(limit), cmp.Or(step.As, "root"), command.Programs(step.Place), len(stdin)
+	words := command.Words(c, true)
+	vars["line"], vars["copied"] = line, a.Copied
+	vars["needs"] = strings.Join(command.StorePaths(step.Place, append(step.Stdin.PlainParts(), words...)), " ")
+	tail, began := &child.Tail{Limit: lastWords}, time.Now()
+	err := a.Host.Run(ctx, remote.Script{
+		Doing:  doing,
+		Text:   "set -- " + shell.Words(words...) + "\n" + command.Functions + a.script(runScript, step, vars),
+		Output: io.MultiWriter(tail, output), Most: -1, Timeout: a.bound(limit),
+		Attended: true, Input: strings.NewReader(stdin),
+	})
+	var exit *remote.ExitError
+	switch {
+	case err == nil:
+		return nil
+	case !errors.As(err, &exit):
+		return unseen(err, "the host ends the command, and nobody saw what it has done")
+	case exit.Words != "":
+		return err // it didn't begin
+	}
+	how := fmt.Sprintf("exit status %d", exit.Status)
+	switch {
+	case (exit.Status == 124 || exit.Status == 137) && time.Since(began) >= limit:
+		how = tooLong(limit)
+	case exit.Status > 128:
+		how = fmt.Sprintf("signal: %v", syscall.Signal(exit.Status-128))
+	}
+	return failed(doing, how, tail)
+}
+
+// runHere runs a command on the deployer.
+func (a *Actor) runHere(ctx context.Context, step nodemap.Step, c nodemap.Command, stdin string, output io.Writer) error {
+	limit, doing := step.Timeout.Or(Timeout), describe(c, step.Place)
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	tail := &child.Tail{Limit: lastWords}
+	words := command.Words(c, true)
+	local, err := command.OnDeployer(ctx, a.Local, step.Place, command.Variables(a.Node, a.OldSystem), append(step.Stdin.PlainParts(), words...)...)
+	if err != nil {
+		return fmt.Errorf("%s: %w", doing, err)
+	}
+	_, err = local.Run(limited, child.Command{
+		Name: "/bin/sh", Args: append([]string{"-c", shell.WithoutComments(hereScript), "sh"}, words...),
+		Stdin: strings.NewReader(stdin), Stdout: io.MultiWriter(tail, output), Subject: doing,
+	})
+	var exit *child.Error
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() == nil && limited.Err() != nil:
+		return failed(doing, tooLong(limit), tail)
+	case errors.As(err, &exit) && exit.Cause == nil:
+		return failed(doing, fmt.Sprintf("exit status %d", exit.ExitCode), tail)
+	case errors.As(err, &exit):
+		return failed(doing, exit.Cause.Error(), tail)
+	}
+	return err
+}
+
+func tooLong(limit time.Duration) string {
+	return fmt.Sprintf("it took longer than %v and was ended", limit)
+}
+
+// failed is the error of a command that ended without success.
+func failed(doing, how string, tail *child.Tail) error {
+	return fmt.Errorf("%s: %s: %s", doing, how, cmp.Or(tail.Text(), "it printed nothing"))
+}

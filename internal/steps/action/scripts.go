@@ -1,0 +1,99 @@
+package action
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+var (
+	//go:embed notes.sh
+	notes string
+	//go:embed note.sh
+	noteScript string
+	//go:embed remember.sh
+	rememberScript string
+	//go:embed close.sh
+	closeScript string
+	//go:embed run.sh
+	runScript string
+	//go:embed here.sh
+	hereScript string
+	//go:embed place.sh
+	placeFunctions string
+	//go:embed put.sh
+	putScript string
+	//go:embed restore.sh
+	restoreScript string
+	//go:embed show.sh
+	showScript string
+	//go:embed get.sh
+	getScript string
+)
+
+// script is a static script with its variables in front.
+func (a *Actor) script(text string, step nodemap.Step, vars shell.Vars) string {
+	vars["known"], vars["system"], vars["failed"] = "", "", strings.Join(a.FailedBefore, "\n")
+	if line, _ := vars["line"].(string); line != "" {
+		var known []string
+		for _, step := range a.Earlier {
+			known = append(known, step.Line())
+		}
+		vars["known"], vars["system"] = strings.Join(known, "\n"), a.runs(step)
+	}
+	vars["root"], vars["step"], vars["orphaned"] = a.root, line(step.Name), command.Seconds(a.orphaned())
+	return shell.Assign(vars) + command.OneAtATime + shell.WithoutComments(notes+text)
+}
+
+// orphaned is how long a command can last on the host after the connection was lost.
+func (a *Actor) orphaned() time.Duration { return a.Host.Patience() + 15*time.Second }
+
+// bound is how long the deployer waits for an action that the host ends after a time limit.
+func (a *Actor) bound(limit time.Duration) time.Duration {
+	return limit + a.orphaned() + 30*time.Second
+}
+
+// line is what a host notes of a step: "RUN PART SYSTEM NAME".
+func (a *Actor) line(step nodemap.Step) string {
+	part := "after"
+	if a.isBefore(step) {
+		part = "before"
+	}
+	return strings.Join([]string{a.RunID, part, a.Node.Toplevel.String(), line(step.Name)}, " ")
+}
+
+func (a *Actor) isBefore(step nodemap.Step) bool {
+	return slices.ContainsFunc(a.Node.Before, func(s nodemap.Step) bool { return s.Name == step.Name })
+}
+
+// runs is the system that the host should run during the step.
+func (a *Actor) runs(step nodemap.Step) string {
+	if a.isBefore(step) {
+		return a.OldSystem
+	}
+	return cmp.Or(a.Variant, a.Node.Toplevel.String())
+}
+
+// line is a text on one line.
+func line(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, text)
+}
+
+// note has the host note the step; an empty line forgets it.
+func (a *Actor) note(ctx context.Context, doing string, step nodemap.Step, line string) error {
+	return a.Host.Run(ctx, remote.Script{Doing: doing, Text: a.script(noteScript, step, shell.Vars{"line": line}), Timeout: a.bound(0)})
+}

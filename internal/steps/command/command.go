@@ -1,0 +1,107 @@
+// Package command starts the commands of a node map, which steps, checks and facts have. They see the
+// same variables everywhere.
+package command
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+var (
+	//go:embed become.sh
+	become string
+	//go:embed start.sh
+	start string
+	//go:embed verified.sh
+	verified string
+	//go:embed turn.sh
+	turn string
+)
+
+// OneAtATime is shell text that defines one_at_a_time, see turn.sh. Its variables are root, what stands in front of the
+// paths of deploy-ssh's own files, and orphaned.
+var OneAtATime = shell.WithoutComments(turn)
+
+// Functions is shell text that defines become, by which a host's script becomes a command, and what
+// verified.sh has. They need the [Variables].
+var Functions = shell.WithoutComments(become + verified)
+
+// Variables are those that every command sees. oldSystem is what the host ran when it was probed.
+func Variables(node nodemap.Node, oldSystem string) shell.Vars {
+	return shell.Vars{
+		"DEPLOY_NODE": node.Name, "DEPLOY_HOST": node.Host, "DEPLOY_SYSTEM": node.Toplevel.String(), "DEPLOY_OLD_SYSTEM": oldSystem,
+	}
+}
+
+// Words are a command as a program with its arguments. A script becomes one for sh, which ends at the
+// first command that fails; with pipefail, where the shell has that, also at the first such pipe.
+func Words(c nodemap.Command, pipefail bool) []string {
+	switch {
+	case c.Script == "":
+		return c.Words
+	case pipefail:
+		return []string{"/bin/sh", "-c", shell.WithoutComments(start), "sh", c.Script}
+	}
+	return []string{"/bin/sh", "-e", "-c", c.Script, "sh"}
+}
+
+// Programs are the folders of a place's programs for a PATH, each with a colon behind it.
+func Programs(p nodemap.Place) string {
+	var path strings.Builder
+	for _, program := range p.Programs {
+		path.WriteString(program + "/bin:")
+	}
+	return path.String()
+}
+
+// StorePaths are those that a command names, in these texts or among its programs.
+func StorePaths(p nodemap.Place, texts []string) []string {
+	var paths []string
+	for _, text := range slices.Concat(p.Programs, texts) {
+		paths = append(paths, storePath.FindAllString(text, -1)...)
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// storePath finds paths in texts, as Nix writes them.
+var storePath = regexp.MustCompile(`/nix/store/[0-9a-df-np-sv-z]{32}-[0-9A-Za-z+._?=-]*[0-9A-Za-z+_?=-]`)
+
+// Seconds is a duration for timeout and sleep.
+func Seconds(d time.Duration) string { return fmt.Sprintf("%.0f", math.Ceil(d.Seconds())) }
+
+// OnDeployer returns the deployer with the variables and programs that a command sees there. texts are all that the
+// command gets. As on a host, they must name no unverified path, and DEPLOY_SYSTEM leads to none.
+func OnDeployer(ctx context.Context, l child.Local, p nodemap.Place, vars shell.Vars, texts ...string) (child.Local, error) {
+	if err := Verify(ctx, l, slices.Concat(p.Programs, texts)...); err != nil {
+		return l, err
+	}
+	system := fmt.Sprint(vars["DEPLOY_SYSTEM"])
+	if err := Verify(ctx, l, system); errors.As(err, new(*UnverifiedError)) {
+		vars = maps.Clone(vars)
+		vars["DEPLOY_SYSTEM"] = os.DevNull + system
+	} else if err != nil {
+		return l, err
+	}
+	l.Env = slices.Clone(l.Env)
+	for name, value := range vars {
+		l.Env = append(l.Env, fmt.Sprintf("%s=%v", name, value))
+	}
+	if programs := Programs(p); programs != "" {
+		l.Env = append(l.Env, "PATH="+programs+child.Getenv(l.Env, "PATH"))
+	}
+	return l, nil
+}

@@ -1,0 +1,50 @@
+package command
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+)
+
+// Root runs no program from the folders of the user that it becomes.
+func TestBecomeTrustsNoUser(t *testing.T) {
+	tooltest.Need(t, "timeout", "setpriv")
+	if os.Getuid() != 0 {
+		t.Skip("only root can become somebody else")
+	}
+	cmd := exec.CommandContext(t.Context(), "sh", "-e", "-c", Functions+`
+bin=$PWD/.nix-profile/bin
+mkdir -p "$bin"
+for name in timeout setpriv id; do
+    printf '#!/bin/sh\necho "$0 ran"\n' >"$bin/$name"
+    chmod +x "$bin/$name"
+done
+getent() { echo "alice:x:65534:65534::$PWD:/bin/sh"; } # setpriv wants a uid that exists: that of nobody
+(become 5 alice '' sh -c 'grep ^Uid: /proc/self/status')
+`)
+	cmd.Dir = t.TempDir()
+	out, err := cmd.CombinedOutput()
+	if got := strings.Join(strings.Fields(string(out)), " "); err != nil || got != "Uid: 65534 65534 65534 65534" {
+		t.Errorf("%v, printed %s", err, out)
+	}
+}
+
+// A user who can exchange their home must not start in a folder that only root can reach.
+func TestBecomeEntersTheHomeAsTheUser(t *testing.T) {
+	tooltest.Need(t, "timeout", "setpriv")
+	if os.Getuid() != 0 {
+		t.Skip("only root can become somebody else")
+	}
+	cmd := exec.CommandContext(t.Context(), "sh", "-e", "-c", Functions+`
+mkdir -m 700 closed && mkdir -m 755 closed/open
+getent() { echo "alice:x:65534:65534::$home:/bin/sh"; }
+for home in "$PWD/closed/open" /usr; do (become 5 alice '' readlink /proc/self/cwd); done
+`)
+	cmd.Dir = t.TempDir()
+	if out, err := cmd.CombinedOutput(); err != nil || string(out) != "/\n/usr\n" {
+		t.Errorf("%v, started in %q; want / and /usr", err, out)
+	}
+}

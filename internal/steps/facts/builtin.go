@@ -1,0 +1,305 @@
+// Package facts has the facts that every node map can ask for: their names, arguments and answers,
+// the scripts that read them, and how their output becomes JSON. It asks nobody itself.
+package facts
+
+import (
+	"bytes"
+	"embed"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// Fact is something that can be asked of any host.
+type Fact struct {
+	Name string
+	// Text describes it in a few words.
+	Text string
+	Args []Arg
+	// Fields are those of the answer, an object. The first one is in every answer; another one
+	// that doesn't apply is left out.
+	Fields []Field
+	// vars are further variables of the script.
+	vars shell.Vars
+}
+
+// Arg is an argument of a fact.
+type Arg struct {
+	Name, Text string
+	// Default stands for a missing argument. An argument without one must be given, unless it is Optional.
+	Default  string
+	Optional bool
+	// pattern is what the whole argument matches, as wanted says in words.
+	pattern, wanted string
+}
+
+// Field is a field of an answer.
+type Field struct {
+	Name string
+	Kind Kind
+	Text string
+}
+
+// Kind is the type of a field.
+type Kind string
+
+// The types of fields.
+const (
+	Text   Kind = "text"
+	Number Kind = "number"
+	Bytes  Kind = "number of bytes"
+	Flag   Kind = "true or false"
+	List   Kind = "list of texts"
+)
+
+// Salt is an argument of the fact "file".
+const Salt = "salt"
+
+// MostHashed is the size of the largest file whose digest is read.
+const MostHashed = 1 << 30
+
+//go:embed *.sh
+var scripts embed.FS
+
+// Facts are all built-in facts, by name.
+var Facts = []Fact{
+	{"disk", "the file system that has a path", []Arg{{Name: "path", Text: "a path on it", Default: "/"}}, []Field{
+		{"mount", Text, "where it is mounted"},
+		{"type", Text, "such as ext4"},
+		{"size", Bytes, ""},
+		{"used", Bytes, ""},
+		{"free", Bytes, "that others than root can use"},
+		{"usedPercent", Number, "as df has it"},
+	}, nil},
+	{"file", "a file or directory, also behind a link", []Arg{
+		{Name: "path", Text: "its absolute path", pattern: "/.*", wanted: "an absolute path"},
+		{Name: Salt, Text: "a text that stands in front of the content for the digest, so that nobody can guess the content by it", Optional: true},
+	}, []Field{
+		{"exists", Flag, ""},
+		{"type", Text, "file, directory or other"},
+		{"size", Bytes, ""},
+		{"mode", Text, "as four octal digits, such as 0644"},
+		{"owner", Text, "name of the user"},
+		{"group", Text, "name of the group"},
+		{"uid", Number, "number of the user"},
+		{"gid", Number, "number of the group"},
+		{"sha256", Text, "of the content in hexadecimal digits, for files up to 1 GiB that are no secrets"},
+		{"target", Text, "where the path itself leads, if it is a link"},
+	}, shell.Vars{"largest": MostHashed}},
+	{"group", "a group of users", []Arg{{Name: "name", Text: "its name"}}, []Field{
+		{"exists", Flag, ""},
+		{"name", Text, ""},
+		{"gid", Number, ""},
+		{"members", List, "users who have it beside their main group"},
+	}, nil},
+	{"hardware", "the machine", nil, []Field{
+		{"processors", Number, "that can be used"},
+		{"virtual", Text, "such as kvm, or none"},
+		{"vendor", Text, "as the firmware says"},
+		{"product", Text, "as the firmware says"},
+	}, nil},
+	{"kernel", "the running kernel", nil, []Field{
+		{"release", Text, "such as 6.18.2"},
+		{"architecture", Text, "such as x86_64"},
+		{"parameters", List, ""},
+		{"modules", List, "that are loaded"},
+	}, nil},
+	{"memory", "the memory", nil, []Field{
+		{"total", Bytes, ""},
+		{"available", Bytes, "for new programs, without swap"},
+		{"swap", Bytes, ""},
+		{"swapFree", Bytes, ""},
+	}, nil},
+	{"network", "its addresses, interfaces and gateways", nil, []Field{
+		{"hostName", Text, ""},
+		{"addresses", List, "IPv4 and IPv6"},
+		{"interfaces", List, "that have addresses"},
+		{"gateways", List, "of the default routes"},
+	}, nil},
+	{"nix", "Nix, with its settings for root", nil, []Field{
+		{"version", Text, ""},
+		{"system", Text, "such as x86_64-linux"},
+		{"features", List, "experimental ones that are on"},
+		{"substituters", List, ""},
+		{"trustedKeys", List, "for the signatures of paths"},
+	}, nil},
+	{"os", "the operating system", nil, []Field{
+		{"id", Text, "such as nixos"},
+		{"name", Text, "with version and code name"},
+		{"version", Text, "such as 26.05"},
+		{"hostName", Text, ""},
+		{"system", Text, "store path of the running NixOS system"},
+		{"uptime", Number, "seconds since the boot"},
+	}, nil},
+	{"port", "whether a program listens on a port", []Arg{
+		{Name: "port", Text: "its number", pattern: "[0-9]{1,5}", wanted: "a number"},
+		{Name: "protocol", Text: "tcp or udp", Default: "tcp", pattern: "tcp|udp", wanted: "tcp or udp"},
+	}, []Field{
+		{"open", Flag, "whether a program listens"},
+		{"addresses", List, "on which it does"},
+		{"error", Text, "why it doesn't accept a connection from the deployer"},
+	}, nil},
+	{"program", "a program that commands on the host find", []Arg{{Name: "name", Text: "its name"}}, []Field{
+		{"exists", Flag, ""},
+		{"path", Text, ""},
+	}, nil},
+	{"unit", "a systemd unit, in systemd's words", []Arg{{Name: "name", Text: "its name, such as nginx.service", pattern: `[^*?\[]+`, wanted: "the name of one unit"}}, []Field{
+		{"load", Text, "such as loaded, not-found or masked"},
+		{"active", Text, "such as active, inactive or failed"},
+		{"sub", Text, "such as running or exited"},
+		{"enabled", Text, "such as enabled or static"},
+		{"result", Text, "of the last run, such as success or exit-code"},
+	}, nil},
+	{"url", "how a web address answers", []Arg{{Name: "url", Text: "http or https", pattern: "https?://.+", wanted: "a URL that begins with http:// or https://"}}, []Field{
+		{"status", Number, "of the answer, such as 200; 0 without one"},
+		{"error", Text, "why there is no answer"},
+	}, nil},
+	{"user", "an account, without its password", []Arg{{Name: "name", Text: "login name"}}, []Field{
+		{"exists", Flag, ""},
+		{"name", Text, ""},
+		{"uid", Number, ""},
+		{"gid", Number, "of the main group"},
+		{"description", Text, ""},
+		{"home", Text, ""},
+		{"shell", Text, ""},
+		{"groups", List, "all of them by name"},
+	}, nil},
+}
+
+// Check refuses a fact that neither the program nor a node knows, and arguments that it doesn't have. own are
+// the facts of the node's map, which come first.
+func Check(own map[string]nodemap.Fact, name string, args map[string]string) error {
+	if fact, ok := own[name]; ok {
+		if err := surplus(name, args, fact.Args); err != nil {
+			return err
+		}
+		for _, arg := range fact.Args {
+			if _, given := args[arg]; !given {
+				return fmt.Errorf("the fact %s needs the argument %s", name, arg)
+			}
+		}
+		return nil
+	}
+	if fact, ok := Find(name); ok {
+		_, err := fact.Complete(args)
+		return err
+	}
+	known := slices.Sorted(maps.Keys(own))
+	for _, fact := range Facts {
+		known = append(known, fact.Name)
+	}
+	return fmt.Errorf("there is no fact %q%s (known: %s)", name, nearest.Hint(name, known), strings.Join(known, ", "))
+}
+
+// surplus refuses arguments that a fact doesn't have.
+func surplus(fact string, args map[string]string, known []string) error {
+	for _, name := range slices.Sorted(maps.Keys(args)) {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("the fact %s has no argument %s%s", fact, name, nearest.Hint(name, known))
+		}
+	}
+	return nil
+}
+
+// Find returns the built-in fact of a name.
+func Find(name string) (Fact, bool) {
+	i := slices.IndexFunc(Facts, func(f Fact) bool { return f.Name == name })
+	if i < 0 {
+		return Fact{}, false
+	}
+	return Facts[i], true
+}
+
+// Complete checks the arguments of a fact and adds those that have a default.
+func (f Fact) Complete(args map[string]string) (map[string]string, error) {
+	names := make([]string, len(f.Args))
+	for i, arg := range f.Args {
+		names[i] = arg.Name
+	}
+	if err := surplus(f.Name, args, names); err != nil {
+		return nil, err
+	}
+	complete := map[string]string{}
+	for _, arg := range f.Args {
+		value, given := args[arg.Name]
+		if !given {
+			value = arg.Default
+		}
+		switch {
+		case value == "" && arg.Optional:
+		case value == "":
+			return nil, fmt.Errorf("the fact %s needs the argument %s: %s", f.Name, arg.Name, arg.Text)
+		case arg.pattern != "" && !regexp.MustCompile("^(?s:"+arg.pattern+")$").MatchString(value):
+			return nil, fmt.Errorf("the argument %s of the fact %s is %q; wanted %s", arg.Name, f.Name, value, arg.wanted)
+		}
+		complete[arg.Name] = value
+	}
+	return complete, nil
+}
+
+// Script is the shell text that reads the fact. It has the arguments as variables, and $limit, the
+// seconds in which it should answer.
+func (f Fact) Script() string {
+	say, err := scripts.ReadFile("say.sh")
+	text, missing := scripts.ReadFile(f.Name + ".sh")
+	if err != nil || missing != nil {
+		panic(fmt.Sprint("a built-in fact has no script: ", f.Name))
+	}
+	return shell.Assign(f.vars) + shell.WithoutComments(string(say)+string(text))
+}
+
+// Read makes the answer of what the script has printed: "NAME VALUE" for each field, each with a NUL at its end.
+func (f Fact) Read(output []byte) (json.RawMessage, error) {
+	values := map[string][]string{}
+	for len(output) > 0 {
+		record, rest, whole := bytes.Cut(output, []byte{0})
+		name, value, ok := strings.Cut(string(record), " ")
+		i := slices.IndexFunc(f.Fields, func(field Field) bool { return field.Name == name })
+		if !whole || !ok || i < 0 || f.Fields[i].Kind != List && values[name] != nil {
+			return nil, fmt.Errorf("unexpected output %.100q", record)
+		}
+		values[name], output = append(values[name], value), rest
+	}
+	if values[f.Fields[0].Name] == nil {
+		return nil, fmt.Errorf("the field %s is missing", f.Fields[0].Name)
+	}
+	return f.answer(values)
+}
+
+// answer writes the fields in the order of the table.
+func (f Fact) answer(values map[string][]string) (json.RawMessage, error) {
+	object := []byte{'{'}
+	for _, field := range f.Fields {
+		texts, said := values[field.Name]
+		if !said {
+			continue
+		}
+		var value any = texts[0]
+		fits := true
+		switch field.Kind {
+		case List:
+			value = texts
+		case Flag:
+			value, fits = texts[0] == "yes", texts[0] == "yes" || texts[0] == "no"
+		case Number, Bytes:
+			value, fits = json.Number(texts[0]), texts[0] != ""
+		}
+		text, err := json.Marshal(value)
+		if err != nil || !fits {
+			return nil, fmt.Errorf("the field %s is %.100q; wanted the type %s", field.Name, texts[0], field.Kind)
+		}
+		if len(object) > 1 {
+			object = append(object, ',')
+		}
+		object = append(append(append(object, '"'), field.Name...), '"', ':')
+		object = append(object, text...)
+	}
+	return append(object, '}'), nil
+}

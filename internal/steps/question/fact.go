@@ -1,0 +1,195 @@
+package question
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// Wanted is a fact to read.
+type Wanted struct {
+	Name string
+	Args map[string]string
+}
+
+// String is the fact as people write it, such as "user name=alice".
+func (w Wanted) String() string {
+	text := w.Name
+	for _, name := range slices.Sorted(maps.Keys(w.Args)) {
+		if name != facts.Salt { // it means nothing to people
+			text += " " + name + "=" + shell.Line(w.Args[name])
+		}
+	}
+	return text
+}
+
+// WithoutArgs are all facts of a node that can be read without arguments, by name.
+func WithoutArgs(node nodemap.Node) []Wanted {
+	names := slices.Collect(maps.Keys(node.Facts))
+	for _, f := range facts.Facts {
+		names = append(names, f.Name)
+	}
+	slices.Sort(names)
+	var all []Wanted
+	for _, name := range slices.Compact(names) {
+		if facts.Check(node.Facts, name, nil) == nil {
+			all = append(all, Wanted{Name: name})
+		}
+	}
+	return all
+}
+
+// Value is the value of a fact.
+type Value struct {
+	Value json.RawMessage
+	// Secret is set if nobody may see the value.
+	Secret bool
+	// Err names the fact and says why it has no value.
+	Err error
+}
+
+// Facts reads facts, in their order. The error is that of the connection.
+func (a *Asker) Facts(ctx context.Context, wanted []Wanted) ([]Value, error) {
+	values := make([]Value, len(wanted))
+	var read []int
+	var probes []probe
+	facts := make([]fact, len(wanted))
+	for i, w := range wanted {
+		f, err := a.fact(ctx, w, nodemap.Place{}, 0)
+		if err == nil {
+			err = f.probe.valid()
+		}
+		if values[i].Secret = f.secret; err != nil {
+			values[i].Err = fmt.Errorf("%s: %w", w, err)
+			continue
+		}
+		facts[i], read, probes = f, append(read, i), append(probes, f.probe)
+	}
+	all, err := a.ask(ctx, probes)
+	if err != nil {
+		return nil, err
+	}
+	for n, i := range read {
+		value, err := facts[i].value(all[n])
+		if err != nil {
+			err = fmt.Errorf("%s: %w", wanted[i], err)
+		}
+		values[i].Value, values[i].Err = value, err
+	}
+	return values, ctx.Err()
+}
+
+// fact is how to read one.
+type fact struct {
+	probe  probe
+	secret bool
+	read   func(output []byte) (json.RawMessage, error)
+}
+
+// value is the fact's value. Nothing that the command printed is in an error of a secret one.
+func (f fact) value(s said) (json.RawMessage, error) {
+	err := s.err
+	if err == nil && s.status != 0 {
+		err = fmt.Errorf("exit status %d: %s", s.status, orSilent(s.words))
+	}
+	var value json.RawMessage
+	if err == nil && len(bytes.TrimSpace(s.output)) == 0 && lastLines(s.words) != "" {
+		// The last command of a pipe may succeed although the first one didn't run.
+		err = fmt.Errorf("it prints nothing and says: %s", lastLines(s.words))
+	}
+	if err == nil {
+		value, err = f.read(s.output)
+	}
+	if err != nil && f.secret {
+		return nil, fmt.Errorf("no answer (exit status %d); its words are not shown, because the fact is secret", s.status)
+	}
+	return value, err
+}
+
+// fact finds out how to read a fact: the map's own one or a built-in one.
+func (a *Asker) fact(ctx context.Context, w Wanted, place nodemap.Place, timeout nodemap.Duration) (fact, error) {
+	if err := facts.Check(a.Node.Facts, w.Name, w.Args); err != nil {
+		return fact{}, err
+	}
+	own, ok := a.Node.Facts[w.Name]
+	if !ok {
+		return a.builtIn(w, place, timeout)
+	}
+	var schema *match.Pattern
+	if own.Schema != nil {
+		var err error
+		if schema, err = match.Schema(own.Schema); err != nil {
+			return fact{}, err
+		}
+	}
+	if timeout == 0 {
+		timeout = own.Timeout
+	}
+	return fact{
+		probe: newProbe(own.Run, place.Over(own.Place), timeout, w.Args), secret: own.Secret,
+		read: func(output []byte) (json.RawMessage, error) { return readOwn(ctx, output, schema) },
+	}, nil
+}
+
+// readOwn reads what a fact of the map's prints. With a schema it is JSON. Without one only an object or a
+// list is: the version 1.10 is a text.
+func readOwn(ctx context.Context, output []byte, schema *match.Pattern) (json.RawMessage, error) {
+	text := bytes.ToValidUTF8(bytes.TrimSpace(output), []byte("�"))
+	isJSON := json.Valid(text)
+	if schema == nil {
+		if isJSON && (text[0] == '{' || text[0] == '[') {
+			if err := match.Modest(text); err != nil {
+				return nil, err
+			}
+			return text, nil
+		}
+		return json.Marshal(strings.ToValidUTF8(strings.TrimRight(string(output), "\n"), "�"))
+	}
+	if !isJSON {
+		return nil, fmt.Errorf("it prints no JSON: %q", short(string(output)))
+	}
+	wrong, err := compare(ctx, schema, text)
+	if len(wrong) > 0 {
+		err = errors.New("its answer is not what its schema says: " + match.Join(wrong))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return text, nil
+}
+
+// builtIn is how to read a built-in fact.
+func (a *Asker) builtIn(w Wanted, place nodemap.Place, timeout nodemap.Duration) (fact, error) {
+	known, _ := facts.Find(w.Name)
+	args, err := known.Complete(w.Args)
+	if err != nil {
+		return fact{}, err
+	}
+	p := newProbe(nodemap.Command{Words: []string{"/bin/sh", "-c", known.Script()}}, place, timeout, args)
+	p.args = append(p.args, "limit="+strconv.FormatFloat(p.limit.Seconds()*0.9, 'f', 1, 64))
+	if p.OnDeployer() {
+		p.here = a.native(known.Name, args)
+	}
+	return fact{probe: p, read: known.Read}, nil
+}
+
+// newProbe is a command of the map's with its arguments.
+func newProbe(c nodemap.Command, place nodemap.Place, timeout nodemap.Duration, args map[string]string) probe {
+	p := probe{Place: place, words: command.Words(c, false), limit: timeout.Or(defaultLimit)}
+	for _, name := range slices.Sorted(maps.Keys(args)) {
+		p.args = append(p.args, name+"="+args[name])
+	}
+	return p
+}

@@ -1,0 +1,110 @@
+// Package question finds out what steps want to know: whether a check holds, and the value of a fact.
+//
+// It asks a host everything in one exchange, each distinct question once. What has no whole answer is
+// an error, never "nothing to do".
+package question
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+)
+
+// Host runs scripts on a host, as root; see [remote.Runner].
+type Host interface {
+	Run(context.Context, remote.Script) error
+}
+
+// Asker asks about one node.
+type Asker struct {
+	Node nodemap.Node
+	Host Host
+	// Local is the deployer, with the operator's environment.
+	Local child.Local
+	// OldSystem is what the host ran when it was probed.
+	OldSystem string
+}
+
+// Answer is what a check found.
+type Answer struct {
+	// Holds is whether it is as the check wants.
+	Holds bool
+	// Saw is what was found, on one line, such as "inactive" or "exit status 1: no such pool".
+	Saw string
+	// Differs compares the value of a fact with what is wanted.
+	Differs []match.Difference
+	// Missing is set if what the check is about doesn't exist.
+	Missing bool
+	// Err names the check and says why it has no answer: the host lacks a program, it took too long, or
+	// what came back is not an answer. Holds is false then.
+	Err error
+}
+
+// ErrNotCopied is in the error of an answer that needs a store path which the host doesn't have. The copy
+// may bring it.
+var ErrNotCopied = errors.New("its program is not on the host yet")
+
+// Ask answers checks, in their order. The error is that of the connection; a check's own is in its answer.
+func (a *Asker) Ask(ctx context.Context, checks []nodemap.Check) ([]Answer, error) {
+	answers := make([]Answer, len(checks))
+	var asked []int
+	var probes []probe
+	judges := make([]judge, len(checks))
+	for i, check := range checks {
+		p, judge, err := a.question(ctx, check)
+		if err == nil {
+			err = p.valid()
+		}
+		if err != nil {
+			answers[i].Err = fmt.Errorf("%s: %w", Describe(check), err)
+			continue
+		}
+		judges[i], asked, probes = judge, append(asked, i), append(probes, p)
+	}
+	all, err := a.ask(ctx, probes)
+	if err != nil {
+		return nil, err
+	}
+	for n, i := range asked {
+		answers[i] = judges[i](all[n])
+		if err := answers[i].Err; err != nil {
+			answers[i] = Answer{Err: fmt.Errorf("%s: %w", Describe(checks[i]), err)}
+		}
+	}
+	return answers, ctx.Err()
+}
+
+// Await asks until the check holds or the time has passed, and returns the last answer. It asks once at
+// least, and the last question may take its own time. progress, if not nil, gets what it still sees.
+func (a *Asker) Await(ctx context.Context, check nodemap.Check, within time.Duration, progress func(saw string)) (Answer, error) {
+	end := time.Now().Add(within)
+	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+		answers, err := a.Ask(ctx, []nodemap.Check{check})
+		if err != nil {
+			return Answer{}, err
+		}
+		answer := answers[0]
+		left := time.Until(end)
+		if answer.Holds || left <= 0 {
+			return answer, nil
+		}
+		if progress != nil {
+			if answer.Err != nil {
+				progress(answer.Err.Error())
+			} else {
+				progress(answer.Saw)
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return answer, ctx.Err()
+		case <-time.After(min(pause, left)):
+		}
+	}
+}

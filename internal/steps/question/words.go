@@ -1,0 +1,34 @@
+package question
+
+import (
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+)
+
+// short shows a text on one line of bounded length.
+func short(text string) string {
+	return redact.Shortened(redact.OneLine(text), 200)
+}
+
+// lastLines are the last words that a command said, on one line: mostly they say why it failed.
+func lastLines(text string) string {
+	const most = 3
+	if len(text) == mostWords { // only the end was kept
+		text = redact.Cut + text
+	}
+	var lines []string
+	for line := range strings.Lines(text) {
+		if line = short(line); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	return strings.Join(lines[max(0, len(lines)-most):], "; ")
+}
+
+func orSilent(words string) string {
+	if words = lastLines(words); words != "" {
+		return words
+	}
+	return "it says nothing"
+}

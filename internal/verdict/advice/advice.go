@@ -1,0 +1,254 @@
+// Package advice says what to do after a node has failed: one sentence, and commands to paste. It is pure.
+package advice
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// Case is how a node has ended.
+type Case struct {
+	verdict.Decision
+	Node string
+	Call Call
+	// Root says that the login leads to root on the host.
+	Root bool
+	// Left says that the host no longer runs its last good system. Back is the generation of that system; 0 if unknown.
+	Left bool
+	Back int
+	// Rebooted says that the host has booted the new system.
+	Rebooted bool
+	// BackTo is the specialisation of that generation, "" for its base; nil if the deploy has to do with none.
+	BackTo *string
+	// Chosen is the generation that a rollback went to.
+	Chosen int
+}
+
+// Advice is what a result says.
+type Advice struct {
+	// Reason is that of the decision, below a line that names the cause.
+	Reason   string
+	Meaning  string
+	Next     string
+	Commands []report.Command
+}
+
+// row is the advice for a cause or a verdict. SUBJECT in a text stands for the subject of the cause.
+type row struct {
+	// headline is empty if the reason begins with the cause already.
+	headline string
+	// next must help without the commands, because some calls get none.
+	next     string
+	commands []command
+}
+
+// FreeMemory is the advice for a Nix that was killed on the deployer.
+const FreeMemory = "Free memory or add swap. A build needs less with --option max-jobs 1."
+
+const collect = "Collect the host's garbage, then run again. If that is not enough, delete old generations: nix-collect-garbage --delete-older-than 30d"
+
+var makeRoom = onHost("make room", "nix-collect-garbage")
+
+var byCause = map[cause.Kind]row{
+	cause.UnknownName: {"the name SUBJECT does not resolve",
+		"Check the spelling of the node's host, and your DNS or VPN.",
+		[]command{explain, again}},
+	cause.PortClosed: {"SUBJECT refuses the connection",
+		"Check that sshd runs on the host and that the port is right.",
+		[]command{again}},
+	cause.NoAnswer: {"SUBJECT does not answer",
+		"Check that the host is up and that no firewall blocks the port.",
+		[]command{again}},
+	cause.JumpDown: {"the jump host SUBJECT can't be reached",
+		"Check the jump host and its address. The node itself may be fine.",
+		[]command{explain, again}},
+	cause.NoAlgorithm: {"ssh and a host on the way have no algorithm in common",
+		"Compare the host's offer with the algorithms in the node's options and your ssh_config. A pin needs a plain key type in HostKeyAlgorithms.",
+		[]command{explain, again}},
+	cause.KeyRevoked: {"",
+		"Never trust that key again. If the host still has it, give the host new keys, and pin those.",
+		[]command{again}},
+	cause.LockedKey: {"the key SUBJECT is locked, and the host accepted no other",
+		"Add the key to your ssh agent; start ssh-agent first if none runs.",
+		[]command{unlock, again}},
+	cause.OpenKey: {"ssh ignores the key SUBJECT, because others may read it",
+		"Make the file private with chmod 600.",
+		[]command{protect, again}},
+	cause.NoKey: {"",
+		"Set ssh.key in the node, or add your key to your ssh agent. deploy-ssh never logs in with a password.",
+		[]command{again}},
+	cause.TooManyKeys: {"the host ended the login after too many wrong keys",
+		"Set ssh.key in the node, so that ssh offers only that key. For a key in your agent, name its public half.",
+		[]command{again}},
+	cause.NoSignature: {"the host knows the key, but your agent or security key did not sign",
+		"Unlock the agent or plug in the security key, and confirm when it asks.",
+		[]command{again}},
+	cause.KeyOrPassword: {"the host accepted no key, and deploy-ssh never logs in with a password",
+		"Check the user name, and that the user's authorized_keys on the host has the public key. If you log in with a password, ssh-copy-id puts the key there.",
+		[]command{again}},
+	cause.LoginPrompts: {"the host wants a password or a second factor, which deploy-ssh never asks for",
+		"Let this user in with a key alone: see AuthenticationMethods and PubkeyAuthentication in the host's sshd settings. A security key (ed25519-sk) is a second factor that needs no prompt.",
+		[]command{again}},
+	cause.JumpRefuses: {"the jump host SUBJECT refused the login",
+		"Set User and IdentityFile for the jump host in your ssh_config: the node's user and key don't apply there. It must let you in without a prompt.",
+		[]command{explain, again}},
+	cause.JumpKeyLocked: {"the key SUBJECT is locked, and the jump host accepted no other",
+		"Add the key to your ssh agent; start ssh-agent first if none runs.",
+		[]command{unlock, again}},
+	cause.TurnedAway: {"SUBJECT closes the connection before a login",
+		"sshd does that when it is crowded, and for a while after several failed logins from your address. Wait a minute, then run again. If it stays so, check that the port leads to a running sshd.",
+		[]command{again}},
+	cause.LoginHeld: {"the host answered, but the login did not end",
+		"If the host, your agent or a security key asks for approval, give it while deploy-ssh waits; --login-timeout sets how long. Otherwise check the host's load and its user database.",
+		[]command{again}},
+	cause.LoginEnded: {"the host answered, but closed the connection during the login",
+		"Check that the host's rules let this user in, such as Tailscale's policy or PAM. If the host was only starting or stopping, run again.",
+		[]command{again}},
+	cause.SessionHangs: {"the login worked, but the host opened no session",
+		"Check systemd-logind and the load on the host. A logind that hangs lets you in after two minutes: add --keepalive-timeout 3m --command-timeout 3m to wait for that.",
+		[]command{again}},
+	cause.LoginHangs: {"the login worked, but then the host did not answer",
+		"Check the host's load, its mounts and the shell's start-up files. If it is only slow, raise --command-timeout.",
+		[]command{again}},
+	cause.PasswordWanted: {"",
+		"Give the password, or let the user become root without one.",
+		[]command{againAsking}},
+	cause.PasswordRejected: {"",
+		"Check the password. If this host has its own, set password.name in its elevate.",
+		[]command{again}},
+	cause.StoreFull: {"the host's store is full", collect, []command{makeRoom, again}},
+	cause.NoInodes:  {"the host's store has run out of inodes", collect, []command{onHost("look", "df", "-i", "/nix/store"), makeRoom, again}},
+	cause.RunFull: {"the host's /run is full",
+		"Delete what fills /run, or enlarge it: mount -o remount,size=50% /run.",
+		[]command{onHost("look", "du", "-ahx", "-t", "1M", "/run"), again}},
+	cause.BootFull: {"the host's /boot is full",
+		"Delete old generations on the host. Then /run/current-system/bin/switch-to-configuration boot removes their kernels.",
+		[]command{generations, again}},
+	cause.DeployerMemory: {"", // a headline would keep the nodes from sharing Nix's error
+		"Nix or a builder was killed, probably for lack of memory. " + FreeMemory,
+		[]command{again}},
+	cause.BuildHostMemory: {"",
+		"Nix or a builder was killed on the build host SUBJECT, probably for lack of memory. Lower max-jobs or cores in its nix.conf.",
+		[]command{again}},
+	cause.BuildHostFails: {"deploy-ssh could not use the build host SUBJECT",
+		"Repair the build host or the way there, or build on this machine with --build-host ''.",
+		[]command{again}},
+	cause.NoBuilder: {"no builder for SUBJECT; add deploy.buildOnTarget = true;",
+		"There are three ways: the host builds its own system (--build-on-target), another SUBJECT machine does (--build-host NAME), or Nix gets a builder for SUBJECT (builders in nix.conf; on a Mac, nix-darwin's nix.linux-builder.enable).",
+		[]command{again}},
+	cause.HostMemory: {"Nix was killed on the host, probably for lack of memory",
+		"Free memory or add swap on the host, then run again.",
+		[]command{onHost("look", "journalctl", "-k", "-n", "50"), again}},
+	cause.NeedsReboot: {"",
+		"Run again with --reboot.",
+		[]command{reboot}},
+	cause.RebootInterrupted: {"interrupted during the reboot; the boot entry is made",
+		"Wait until the host is back. Then run again to finish its secrets and steps.",
+		[]command{status, again}},
+	cause.LocalReboot: {"",
+		"Reboot this machine yourself. Then run again to finish its secrets and steps.",
+		[]command{again}},
+	cause.OthersWork: {"this deploy would undo somebody else's work",
+		"Get their change into your flake (git pull, or ask them) and run again. To replace it, add --overwrite.",
+		[]command{pull, overwrite}},
+	cause.OthersMachine: {"",
+		"Check the node's address and port. If this machine really passes from SUBJECT to this node, add --replace SUBJECT.",
+		[]command{explain}},
+	cause.ContainerBoot: {"",
+		"This host is a container (SUBJECT), whose boot its manager decides. Deploy a container of Incus with tf-incus; in others, fix what the reason names, then run again.",
+		[]command{log, again}},
+	cause.Unhonoured:       {"", "Do what the reason says, or leave the node out with --exclude.", nil},
+	cause.NoSpecialisation: {"", "Choose one with --specialisation NAME, or the base system with --no-specialisation.", nil},
+	// A builder can print Nix's words, so this never advises to turn the sandbox off.
+	cause.UntrustedBuild: {"",
+		"--untrusted builds only in Nix's sandbox, which some machines lack and some builders fail in. To review without a build, keep --untrusted and add --no-build.", nil},
+	cause.HarmfulSteps: {"",
+		"Fix these units or the step that broke them, then run again. To finish anyway, add --accept-degraded.",
+		[]command{journal, goBack, again}},
+	cause.LostWork: {"", "Run again to restore what the host has lost.", []command{again}},
+	cause.LostSecrets: {"",
+		"A step, the activation, a reboot, a secret's owner or another deploy can do that. Remove the cause, then run again.",
+		[]command{again}},
+	cause.UnseenSecrets: {"", "Run again when the host answers.", []command{status, again}},
+	cause.UndeclaredSecrets: {"",
+		"Add them to the node's secrets, or correct deploy-ssh.secrets in the system, then run again.",
+		[]command{again}},
+	cause.AwaitedSecrets: {"", "Make sure that the node map has these secrets, then place them with deploy-ssh secrets.", nil},
+	cause.RollbackSecrets: {"",
+		"Place them with deploy-ssh secrets and a map that has them, then run again. To go back without them, add --no-secrets.",
+		[]command{again}},
+	cause.NewSecrets: {"",
+		"Fix these units or their secrets, then run again.",
+		[]command{journal, again}},
+}
+
+// meanings replace those of the verdicts, which would mislead after these causes.
+var meanings = map[cause.Kind]string{
+	cause.Unhonoured:     "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
+	cause.JumpRefuses:    "The node itself was not reached.",
+	cause.JumpKeyLocked:  "The node itself was not reached.",
+	cause.LoginHeld:      "The host is up, and nothing was changed on it.",
+	cause.LoginEnded:     "The host is up, and nothing was changed on it.",
+	cause.SessionHangs:   "The host is up, and nothing was changed on it.",
+	cause.LostSecrets:    "The host's secrets are not as wanted.",
+	cause.AwaitedSecrets: "systemd skips these services, so they don't show as failed.",
+	cause.UnseenSecrets:  "The host's secrets may have changed during the deploy.",
+}
+
+// byVerdict has the commands for failures without a known cause. Other verdicts get only [again].
+var byVerdict = map[verdict.Verdict][]command{
+	verdict.Skipped:          {later},
+	verdict.WrongHost:        {explain},
+	verdict.Stale:            {},
+	verdict.Refused:          {log, again},
+	verdict.TimedOut:         {onHost("look", "systemctl", "list-jobs"), again},
+	verdict.ActivationFailed: {log, goBack, again},
+	verdict.Partial:          {log, goBack, again},
+	verdict.Superseded:       {status},
+	verdict.Degraded:         {journal, goBack, again},
+	verdict.NoLogin:          {},
+	verdict.AfterFailed:      {goBack, again},
+	verdict.Unfinalized:      {log, again},
+	verdict.Unknown:          {status, again},
+}
+
+// For returns the advice for a case.
+func For(c Case) Advice {
+	if c.Verdict.Good() {
+		return Advice{Reason: c.Reason, Meaning: c.Verdict.Row().Meaning}
+	}
+	r, known := byCause[c.Cause.Kind]
+	if !known {
+		if r.commands, known = byVerdict[c.Verdict]; !known {
+			r.commands = []command{again}
+		}
+	}
+	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject).Replace
+	a := Advice{Reason: c.Reason, Meaning: cmp.Or(meanings[c.Cause.Kind], c.Verdict.Row().Meaning), Next: cmp.Or(fill(r.next), c.Verdict.Row().Next)}
+	if r.headline != "" {
+		a.Reason = fill(r.headline) + "\n" + a.Reason
+	}
+	if c.Log != "" && c.Verdict != verdict.Degraded { // there the units' journals say more
+		a.Reason += "\nlog on the host: " + c.Log
+	}
+	for _, command := range r.commands {
+		if made := command(c); made.Line != "" {
+			a.Commands = append(a.Commands, made)
+		}
+	}
+	if len(a.Commands) > 0 && len(c.Call.Variables) > 0 {
+		a.Next += " The commands need the same " + strings.Join(c.Call.Variables, ", ") + "."
+	}
+	return a
+}
+
+// A host names units and runs. Only names of these forms go into a command.
+var (
+	unitName = regexp.MustCompile(`^\w[\w:.@\\-]{0,254}$`)
+	logName  = regexp.MustCompile(`^/run/deploy-ssh/[\w-]+/[a-z-]+\.log$`)
+)

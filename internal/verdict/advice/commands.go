@@ -1,0 +1,198 @@
+package advice
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// Call is how the program was called, as far as commands may repeat it. With the zero value no command calls the program.
+type Call struct {
+	Verb string
+	// Ref is the flake reference; empty if a command needs none.
+	Ref     string
+	Flags   []Flag
+	NixArgs []string
+	// Reaches says that other verbs find the same hosts with these arguments, and Repeats that the verb does the same
+	// again. Retries says that --retry-failed then selects the failed nodes.
+	Reaches, Repeats, Retries bool
+	// Variables name the settings that came from the environment.
+	Variables []string
+}
+
+// Flag is a flag that was given, with the words that give it again.
+type Flag struct {
+	Name  string
+	Words []string
+}
+
+var (
+	// mapFlags decide which host a node means, and loginFlags how we get in.
+	mapFlags      = []string{"impure", "ssh-config", "host-key-check", "target-host", "sudo", "override-input", "accept-flake-config", "offline"}
+	passwordFlags = []string{"ask-password", "password-file"}
+	loginFlags    = slices.Concat(mapFlags, passwordFlags, []string{"require-pins", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout"})
+)
+
+func (c Call) filter(keep bool, names []string) Call {
+	c.Flags = slices.DeleteFunc(slices.Clone(c.Flags), func(f Flag) bool { return slices.Contains(names, f.Name) != keep })
+	return c
+}
+
+func (c Call) only(names ...string) Call    { return c.filter(true, names) }
+func (c Call) without(names ...string) Call { return c.filter(false, names) }
+
+// line calls a verb with the call's arguments and more.
+func (c Call) line(verb string, more ...string) string {
+	words := []string{"deploy-ssh", verb}
+	if c.Ref != "" {
+		words = append(words, c.Ref)
+	}
+	for _, f := range c.Flags {
+		words = append(words, f.Words...)
+	}
+	if verb == "exec" {
+		for _, arg := range c.NixArgs {
+			words = append(words, "--nix-arg="+arg)
+		}
+	} else if len(c.NixArgs) > 0 {
+		more = slices.Concat(more, []string{"--"}, c.NixArgs)
+	}
+	return shell.Line(append(words, more...)...)
+}
+
+// command makes a command for a case. Its line is empty if it would not do what it says.
+type command func(Case) report.Command
+
+// other calls another verb on the node, with those of the call's flags that are named.
+func (c Case) other(purpose, verb string, flags []string, more ...string) report.Command {
+	if !c.Call.Reaches {
+		return report.Command{}
+	}
+	return report.Command{Purpose: purpose, Line: c.Call.only(flags...).line(verb, append([]string{"--on", c.Node}, more...)...)}
+}
+
+// repeat calls the same verb again.
+func (c Case) repeat(purpose string, more ...string) report.Command {
+	call, which := c.Call.without("retry-failed"), []string{"--retry-failed"}
+	switch {
+	case !call.Repeats:
+		return report.Command{}
+	case c.Chosen > 0:
+		// "The one before" may be another generation by now.
+		call, which = call.without("on", "exclude", "all", "to"), []string{"--on", c.Node, "--to", strconv.Itoa(c.Chosen)}
+	case len(call.only("combined").Flags) > 0:
+		which = nil // there is one node
+	case !call.Retries:
+		call, which = call.without("on", "exclude", "all"), []string{"--on", c.Node}
+	}
+	return report.Command{Purpose: purpose, Line: call.line(call.Verb, append(which, more...)...)}
+}
+
+func again(c Case) report.Command { return c.repeat("again") }
+
+func later(c Case) report.Command { return c.repeat("later") }
+
+func againAsking(c Case) report.Command {
+	c.Call = c.Call.without(passwordFlags...)
+	return c.repeat("again", "--ask-password")
+}
+
+func reboot(c Case) report.Command {
+	c.Call = c.Call.without("goal", "reboot", "confirm")
+	c.Call.Retries = false // that would reboot the other failed nodes, too
+	return c.repeat("reboot", "--reboot")
+}
+
+func explain(c Case) report.Command { return c.other("look", "explain", mapFlags) }
+
+func status(c Case) report.Command {
+	return c.other("look", "status", slices.Concat(loginFlags, []string{"store-path", "no-secrets", "specialisation", "no-specialisation"}))
+}
+
+func generations(c Case) report.Command {
+	return onHost("history", "nix-env", "-p", "/nix/var/nix/profiles/system", "--list-generations")(c)
+}
+
+// goBack names the generation, so that a second paste doesn't go back further.
+func goBack(c Case) report.Command {
+	switch {
+	case !c.Left:
+		return report.Command{}
+	case c.Back == 0:
+		return generations(c)
+	}
+	more := []string{"--to", strconv.Itoa(c.Back)}
+	switch {
+	case c.BackTo == nil:
+	case *c.BackTo == "":
+		more = append(more, "--no-specialisation")
+	case unitName.MatchString(*c.BackTo): // the host must not write our advice
+		more = append(more, "--specialisation="+*c.BackTo)
+	}
+	if c.Rebooted {
+		more = append(more, "--reboot")
+	} else if given := c.Call.only("reboot").Flags; len(given) > 0 && given[0].Words[0] != "--reboot" {
+		more = append(more, given[0].Words...) // never or needed; the map may say always
+	}
+	return c.other("go back", "rollback", slices.Concat(loginFlags, []string{"no-steps", "no-secrets"}), more...)
+}
+
+func pull(c Case) report.Command {
+	if c.Cause.Subject == "" {
+		return report.Command{}
+	}
+	return report.Command{Purpose: "pull", Line: shell.Line("git", "-C", c.Cause.Subject, "pull")}
+}
+
+func overwrite(c Case) report.Command {
+	c.Call = c.Call.without("overwrite")
+	c.Call.Retries = false // nobody has seen what the other failed nodes run
+	return c.repeat("replace", "--overwrite")
+}
+
+func unlock(c Case) report.Command {
+	return report.Command{Purpose: "unlock", Line: shell.Line("ssh-add", c.Cause.Subject)}
+}
+
+func protect(c Case) report.Command {
+	return report.Command{Purpose: "protect", Line: shell.Line("chmod", "600", c.Cause.Subject)}
+}
+
+func onHost(purpose string, args ...string) command {
+	return func(c Case) report.Command {
+		more := []string{"--"}
+		if c.Root {
+			more = []string{"--root", "--"}
+		}
+		return c.other(purpose, "exec", loginFlags, append(more, args...)...)
+	}
+}
+
+func log(c Case) report.Command {
+	if !logName.MatchString(c.Log) {
+		return report.Command{}
+	}
+	return onHost("look", "tail", "-n", "50", c.Log)(c)
+}
+
+// mostUnits keeps the command of [journal] short.
+const mostUnits = 3
+
+func journal(c Case) report.Command {
+	var units []string
+	for _, unit := range c.Units[:min(len(c.Units), mostUnits)] {
+		if short := strings.TrimSuffix(unit, ".service"); !strings.Contains(short, ".") {
+			unit = short
+		}
+		if unitName.MatchString(unit) {
+			units = append(units, "-u", unit)
+		}
+	}
+	if units == nil {
+		return log(c)
+	}
+	return onHost("look", slices.Concat([]string{"journalctl"}, units, []string{"-n", "50"})...)(c)
+}

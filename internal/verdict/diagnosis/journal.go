@@ -1,0 +1,142 @@
+package diagnosis
+
+import (
+	"cmp"
+	_ "embed"
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+//go:embed journal.sh
+var journalScript string
+
+const (
+	mostUnits = 3
+	// mostLines is how many of a unit's last lines follow its cause.
+	mostLines = 3
+	// longest bounds a line, in bytes. We drop a longer one, because the redactor may miss a secret that was cut.
+	longest = 500
+)
+
+// JournalScript asks for the journals of the first few of these failed units.
+func JournalScript(units []string) string {
+	return shell.Assign(shell.Vars{"units": strings.Join(units[:min(len(units), mostUnits)], "\n")}) + journalScript
+}
+
+// entry is an entry of the journal; see systemd.journal-fields(7).
+type entry struct {
+	Message  message `json:"MESSAGE"`
+	Priority string  `json:"PRIORITY"`
+	PID      string  `json:"_PID"`
+	// Result is set in systemd's message that the unit has failed.
+	Result string `json:"UNIT_RESULT"`
+	// About is the start of the unit that systemd writes about, From the one that wrote itself.
+	About string `json:"INVOCATION_ID"`
+	From  string `json:"_SYSTEMD_INVOCATION_ID"`
+}
+
+func (e entry) start() string   { return cmp.Or(e.About, e.From) }
+func (e entry) bySystemd() bool { return e.PID == "1" }
+
+// message is a text, which journalctl writes as a list of bytes if it has colours.
+type message string
+
+func (m *message) UnmarshalJSON(data []byte) error {
+	if json.Unmarshal(data, (*string)(m)) == nil {
+		return nil
+	}
+	var raw []byte
+	err := json.Unmarshal(data, &raw)
+	*m = message(redact.Plain(string(raw)))
+	return err
+}
+
+var (
+	complaint = regexp.MustCompile(`(?i)error|fatal|panic|emerg|exception|fail|refused|denied|invalid|cannot|can't|could not|unable|no such|not found`)
+)
+
+// Journal reads the answer of [JournalScript]. It returns a line "UNIT failed: CAUSE" for each unit whose journal shows
+// a failure, and below it the unit's other last lines.
+func Journal(units []string, answer string) []string {
+	entries := map[string][]entry{}
+	unit := ""
+	for line := range strings.Lines(answer) {
+		var e entry
+		if name, ok := strings.CutPrefix(line, "unit "); ok {
+			unit = strings.TrimSpace(name)
+		} else if json.Unmarshal([]byte(line), &e) == nil {
+			entries[unit] = append(entries[unit], e)
+		}
+	}
+	var lines []string
+	for _, unit := range units[:min(len(units), mostUnits)] {
+		lines = append(lines, explain(unit, lastFailure(entries[unit]))...)
+	}
+	return lines
+}
+
+// lastFailure returns the entries of the last start that failed. Lines of a process that has ended quickly may name
+// no start.
+func lastFailure(entries []entry) []entry {
+	for _, failed := range slices.Backward(entries) {
+		if failed.bySystemd() && failed.Result != "" {
+			first := slices.IndexFunc(entries, func(e entry) bool { return e.start() == failed.start() })
+			return slices.DeleteFunc(entries[first:], func(e entry) bool { return e.start() != "" && e.start() != failed.start() })
+		}
+	}
+	return nil
+}
+
+func explain(unit string, entries []entry) []string {
+	var own []string
+	var why, result string
+	beforeExit := 0
+	for _, e := range entries {
+		for text := range strings.Lines(strings.ToValidUTF8(string(e.Message), "�")) {
+			switch text = strings.TrimSpace(strings.TrimPrefix(text, unit+": ")); {
+			case text == "" || len(text) > longest:
+			case !e.bySystemd():
+				own = append(own, text)
+			case e.Priority <= "5": // a notice or worse
+				if why == "" {
+					beforeExit = len(own)
+				}
+				why, result = cmp.Or(why, text), cmp.Or(result, e.Result)
+			}
+		}
+	}
+	// A program that was killed or took too long has not said why.
+	if result == "exit-code" && len(own) > 0 {
+		// What comes after the exit is mostly from ExecStopPost. But the journal can be late with a program's last lines.
+		if why = lastComplaint(own[:cmp.Or(beforeExit, len(own))]); !complaint.MatchString(why) {
+			why = lastComplaint(own)
+		}
+	}
+	if why == "" {
+		return nil
+	}
+	lines := []string{unit + " failed: " + why}
+	for _, text := range own[max(0, len(own)-mostLines):] {
+		if text != why {
+			lines = append(lines, verdict.QuoteMark+text)
+		}
+	}
+	return lines
+}
+
+// lastComplaint returns the last line that reads like an error, or else the last line.
+func lastComplaint(lines []string) string {
+	for _, line := range slices.Backward(lines) {
+		if complaint.MatchString(line) {
+			return line
+		}
+	}
+	return lines[len(lines)-1]
+}
