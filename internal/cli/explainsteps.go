@@ -12,8 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 )
 
 // explainedStep is a step of a node, and where the map has it.
@@ -40,13 +38,13 @@ func explainSteps(n nodemap.Node) []explainedStep {
 		for i, step := range part.Of(n) {
 			e := explainedStep{Part: part, Name: step.Name, Why: step.Why, Origin: n.Origin(string(part) + schema.Index(i))}
 			if step.When != nil {
-				e.When = question.Describe(*step.When)
+				e.When = steps.DescribeCheck(*step.When)
 			}
 			if step.Check != nil {
-				e.Check = question.Describe(*step.Check)
+				e.Check = steps.DescribeCheck(*step.Check)
 			}
 			if step.Acts() {
-				e.Command = action.Describe(step)
+				e.Command = steps.DescribeAction(step)
 			}
 			all = append(all, e)
 		}

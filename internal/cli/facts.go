@@ -12,7 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 )
 
 type factsFlags struct {
@@ -79,15 +78,15 @@ func refAndFacts(cmd *cobra.Command, args []string) error {
 }
 
 // parseFacts reads facts with their arguments from the command line.
-func parseFacts(words []string) ([]question.Wanted, error) {
-	var all []question.Wanted
+func parseFacts(words []string) ([]facts.Wanted, error) {
+	var all []facts.Wanted
 	for _, word := range words {
 		name, value, isArg := cut(word)
 		switch {
 		case !isArg && (word == "" || strings.Contains(word, "=")):
 			return nil, fmt.Errorf("%q is neither a fact nor an argument of one, which is written NAME=VALUE", word)
 		case !isArg:
-			all = append(all, question.Wanted{Name: word, Args: map[string]string{}})
+			all = append(all, facts.Wanted{Name: word, Args: map[string]string{}})
 		case len(all) == 0:
 			return nil, fmt.Errorf("%q: write the name of the fact before its arguments, as in: user name=alice", word)
 		default:
@@ -101,7 +100,7 @@ func parseFacts(words []string) ([]question.Wanted, error) {
 	return all, nil
 }
 
-func (f *factsFlags) run(ctx context.Context, p Process, r flake.Request, wanted []question.Wanted) error {
+func (f *factsFlags) run(ctx context.Context, p Process, r flake.Request, wanted []facts.Wanted) error {
 	out := newOutput(p, f.json, f.noProgress, false)
 	out.answers = true
 	out.start(r.Ref, "")
@@ -118,9 +117,9 @@ func (f *factsFlags) run(ctx context.Context, p Process, r flake.Request, wanted
 		}
 	}
 	fleet := fleet.Fleet{Identities: m.identities, RequirePins: f.requirePins, Local: p.local(), Emit: out.emit}
-	return out.exit(summarize(ctx, out, fleet.Facts(ctx, m.nodes, func(n nodemap.Node) []question.Wanted {
+	return out.exit(summarize(ctx, out, fleet.Facts(ctx, m.nodes, func(n nodemap.Node) []facts.Wanted {
 		if len(wanted) == 0 {
-			return question.WithoutArgs(n)
+			return facts.WithoutArgs(n)
 		}
 		return wanted
 	})))

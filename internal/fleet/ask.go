@@ -23,7 +23,7 @@ type agenda struct {
 // inquire asks for guards and programs, and then for the checks of steps whose guard holds, unless seen has them
 // already.
 func (a *access) inquire(ctx context.Context, seen map[string]steps.Seen, wanted agenda) error {
-	known := func(answers []question.Answer) *question.Answer {
+	known := func(answers []steps.Answer) *steps.Answer {
 		answer := together(answers)
 		if errors.Is(answer.Err, question.ErrNotCopied) && !wanted.copied {
 			return nil
@@ -33,12 +33,12 @@ func (a *access) inquire(ctx context.Context, seen map[string]steps.Seen, wanted
 	var first, second []query
 	for _, step := range wanted.guards {
 		if step.When != nil && seen[step.Name].Guard == nil {
-			first = append(first, query{step.Name, []nodemap.Check{*step.When}, func(s *steps.Seen, answers []question.Answer) { s.Guard = known(answers) }})
+			first = append(first, query{step.Name, []nodemap.Check{*step.When}, func(s *steps.Seen, answers []steps.Answer) { s.Guard = known(answers) }})
 		}
 	}
 	for _, step := range wanted.programs {
 		if checks := programsOf(step); len(checks) > 0 && seen[step.Name].Obstacles == nil {
-			first = append(first, query{step.Name, checks, func(s *steps.Seen, answers []question.Answer) { s.Obstacles = obstacles(checks, answers) }})
+			first = append(first, query{step.Name, checks, func(s *steps.Seen, answers []steps.Answer) { s.Obstacles = obstacles(checks, answers) }})
 		}
 	}
 	if err := a.askAll(ctx, seen, first); err != nil {
@@ -51,10 +51,10 @@ func (a *access) inquire(ctx context.Context, seen map[string]steps.Seen, wanted
 		}
 		checks, err := a.checksOf(ctx, step)
 		if err != nil {
-			s.Check = &question.Answer{Err: err}
+			s.Check = &steps.Answer{Err: err}
 			seen[step.Name] = s
 		} else if len(checks) > 0 {
-			second = append(second, query{step.Name, checks, func(s *steps.Seen, answers []question.Answer) { s.Check = known(answers) }})
+			second = append(second, query{step.Name, checks, func(s *steps.Seen, answers []steps.Answer) { s.Check = known(answers) }})
 		}
 	}
 	return a.askAll(ctx, seen, second)
@@ -76,7 +76,7 @@ func programsOf(step nodemap.Step) []nodemap.Check {
 }
 
 // obstacles are why programs can't be called. The result is never nil.
-func obstacles(programs []nodemap.Check, answers []question.Answer) []string {
+func obstacles(programs []nodemap.Check, answers []steps.Answer) []string {
 	reasons, missing := []string{}, []string(nil)
 	for i, answer := range answers {
 		name := programs[i].Args["name"]
@@ -117,7 +117,7 @@ func (a *access) checksOf(ctx context.Context, step nodemap.Step) ([]nodemap.Che
 type query struct {
 	step   string
 	checks []nodemap.Check
-	note   func(*steps.Seen, []question.Answer)
+	note   func(*steps.Seen, []steps.Answer)
 }
 
 // askAll asks about several steps in one exchange.
@@ -139,7 +139,7 @@ func (a *access) askAll(ctx context.Context, seen map[string]steps.Seen, all []q
 }
 
 // ask asks checks in one exchange.
-func (a *access) ask(ctx context.Context, checks []nodemap.Check) (answers []question.Answer, err error) {
+func (a *access) ask(ctx context.Context, checks []nodemap.Check) (answers []steps.Answer, err error) {
 	if len(checks) == 0 {
 		return nil, nil
 	}
@@ -151,7 +151,7 @@ func (a *access) ask(ctx context.Context, checks []nodemap.Check) (answers []que
 }
 
 // together is the answer to several checks: the first one that doesn't hold, or the last.
-func together(answers []question.Answer) question.Answer {
+func together(answers []steps.Answer) steps.Answer {
 	for _, answer := range answers {
 		if !answer.Holds {
 			return answer

@@ -36,6 +36,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
@@ -378,15 +379,15 @@ func (p parrot) fails(of int) error {
 	return nil
 }
 
-func (p parrot) Ask(_ context.Context, checks []nodemap.Check) ([]question.Answer, error) {
+func (p parrot) Ask(_ context.Context, checks []nodemap.Check) ([]steps.Answer, error) {
 	asked, err := json.Marshal(checks)
 	p.check(err)
 	p.search("a question", asked)
-	answers := make([]question.Answer, len(checks))
+	answers := make([]steps.Answer, len(checks))
 	for i, check := range checks {
-		answers[i] = question.Answer{Holds: check.Fact == "program" || p.random.IntN(2) == 0, Saw: p.says(), Err: p.fails(40)}
+		answers[i] = steps.Answer{Holds: check.Fact == "program" || p.random.IntN(2) == 0, Saw: p.says(), Err: p.fails(40)}
 		if check.Fact == "file" {
-			answers[i].Differs = []match.Difference{{At: "mode", From: p.says(), To: "0600"}, {From: question.OtherContent}}
+			answers[i].Differs = []match.Difference{{At: "mode", From: p.says(), To: "0600"}, {From: steps.OtherContent}}
 		}
 		if answers[i].Err != nil {
 			answers[i].Holds = false
@@ -395,7 +396,7 @@ func (p parrot) Ask(_ context.Context, checks []nodemap.Check) ([]question.Answe
 	return answers, nil
 }
 
-func (p parrot) Await(ctx context.Context, check nodemap.Check, _ time.Duration, progress func(string)) (question.Answer, error) {
+func (p parrot) Await(ctx context.Context, check nodemap.Check, _ time.Duration, progress func(string)) (steps.Answer, error) {
 	progress(p.says())
 	answers, err := p.Ask(ctx, []nodemap.Check{check})
 	answers[0].Holds = answers[0].Err == nil && p.random.IntN(8) > 0

@@ -11,7 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 )
 
 // retryPause is the time between two tries of a step during a reboot.
@@ -40,7 +39,7 @@ func (d *deployment) duringReboot() []nodemap.Step {
 func (d *deployment) foreseenDuringReboot() []steps.Planned {
 	var all []steps.Planned
 	for _, step := range d.duringReboot() {
-		all = append(all, steps.Planned{Name: step.Name, Part: steps.DuringReboot, State: steps.Runs, Why: step.Why, Command: action.Describe(step)})
+		all = append(all, steps.Planned{Name: step.Name, Part: steps.DuringReboot, State: steps.Runs, Why: step.Why, Command: steps.DescribeAction(step)})
 	}
 	return all
 }
@@ -96,7 +95,7 @@ func (w *downtime) conclude(back bool) (lines []string) {
 // it has just shown.
 func (d *deployment) repeat(ctx context.Context, actor actor, step nodemap.Step) steps.Taken {
 	taken := steps.Taken{Name: step.Name, Part: steps.DuringReboot, State: steps.Failed, Changed: true, Saw: "its first try had not ended"}
-	d.progress(report.Reboot, step.Name+": "+action.Describe(step), false)
+	d.progress(report.Reboot, step.Name+": "+steps.DescribeAction(step), false)
 	var shown []string
 	output := &report.Lines{Line: func(text string) {
 		if same := spans.ReplaceAllString(text, ""); !slices.Contains(shown, same) {

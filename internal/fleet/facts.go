@@ -10,13 +10,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Facts reads facts from each node's host, side by side, and changes nothing. There is one record for each
 // node, in order.
-func (f *Fleet) Facts(ctx context.Context, nodes []nodemap.Node, wanted func(nodemap.Node) []question.Wanted) []report.Facts {
+func (f *Fleet) Facts(ctx context.Context, nodes []nodemap.Node, wanted func(nodemap.Node) []facts.Wanted) []report.Facts {
 	all := make([]report.Facts, len(nodes))
 	ways := f.enterAll(ctx, nodes, func(nodemap.Node) remote.Script { return identifyingRoot },
 		func(i int, a *access) { all[i] = a.facts(ctx, wanted(a.node)) })
@@ -34,7 +35,7 @@ func (f *Fleet) Facts(ctx context.Context, nodes []nodemap.Node, wanted func(nod
 }
 
 // facts asks the node's host.
-func (a *access) facts(ctx context.Context, wanted []question.Wanted) report.Facts {
+func (a *access) facts(ctx context.Context, wanted []facts.Wanted) report.Facts {
 	began := time.Now()
 	defer a.release()
 	defer a.close()
@@ -68,7 +69,7 @@ func (a *access) facts(ctx context.Context, wanted []question.Wanted) report.Fac
 }
 
 // factRecord leaves out what is secret.
-func factRecord(wanted question.Wanted, value question.Value) report.Fact {
+func factRecord(wanted facts.Wanted, value question.Value) report.Fact {
 	fact := report.Fact{Name: wanted.Name, Args: wanted.Args, Secret: value.Secret}
 	switch {
 	case value.Err != nil:

@@ -17,7 +17,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -140,7 +139,7 @@ func (a *access) beside(ctx context.Context) []drift.Part {
 	seen, lasting := map[string]steps.Seen{}, drift.Lasting(a.node)
 	if err := a.inquire(ctx, seen, agenda{guards: lasting, checks: lasting, copied: true}); err != nil {
 		for _, step := range lasting {
-			seen[step.Name] = steps.Seen{Check: &question.Answer{Err: fmt.Errorf("its check could not be read: %w", err)}}
+			seen[step.Name] = steps.Seen{Check: &steps.Answer{Err: fmt.Errorf("its check could not be read: %w", err)}}
 		}
 	}
 	node := a.node

@@ -16,15 +16,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // asker answers the questions of steps; see [question.Asker].
 type asker interface {
-	Ask(context.Context, []nodemap.Check) ([]question.Answer, error)
-	Await(ctx context.Context, check nodemap.Check, within time.Duration, progress func(saw string)) (question.Answer, error)
+	Ask(context.Context, []nodemap.Check) ([]steps.Answer, error)
+	Await(ctx context.Context, check nodemap.Check, within time.Duration, progress func(saw string)) (steps.Answer, error)
 }
 
 // actor does what steps say; see [action.Actor].
@@ -121,7 +120,7 @@ func (d *deployment) foreseen() []steps.Planned {
 	for i, p := range all {
 		for _, step := range p.Part.Of(d.node) {
 			if step.Name == p.Name && step.Acts() {
-				all[i].Command = action.Describe(step)
+				all[i].Command = steps.DescribeAction(step)
 			}
 		}
 	}
@@ -168,9 +167,9 @@ func (d *deployment) look(ctx context.Context) error {
 }
 
 // forced is the answer to the checks of a step. With --force, a step that can act does so although they hold.
-func (d *deployment) forced(step nodemap.Step, answer question.Answer) question.Answer {
+func (d *deployment) forced(step nodemap.Step, answer steps.Answer) steps.Answer {
 	if d.fleet.Force && answer.Holds && step.Acts() {
-		return question.Answer{Saw: "as wanted already, and --force was given"}
+		return steps.Answer{Saw: "as wanted already, and --force was given"}
 	}
 	return answer
 }
@@ -345,13 +344,13 @@ func (d *deployment) awaitRequirements(ctx context.Context) error {
 }
 
 // await waits until the checks of a step hold, for as long as the step says.
-func (d *deployment) await(ctx context.Context, part steps.Part, step nodemap.Step) (question.Answer, error) {
+func (d *deployment) await(ctx context.Context, part steps.Part, step nodemap.Step) (steps.Answer, error) {
 	checks, err := d.checksOf(ctx, step)
 	if err != nil {
-		return question.Answer{Err: err}, nil
+		return steps.Answer{Err: err}, nil
 	}
 	until := time.Now().Add(time.Duration(step.Within))
-	answer := question.Answer{Holds: true}
+	answer := steps.Answer{Holds: true}
 	said := ""
 	for _, check := range checks {
 		err := d.retry(ctx, func() (err error) {

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
@@ -97,9 +98,9 @@ type hand struct {
 
 // Ask answers "is NAME". What the member has not been told is a question without an answer. It has all programs but
 // those that it "lacks".
-func (h hand) Ask(_ context.Context, checks []nodemap.Check) ([]question.Answer, error) {
+func (h hand) Ask(_ context.Context, checks []nodemap.Check) ([]steps.Answer, error) {
 	var asked []string
-	var answers []question.Answer
+	var answers []steps.Answer
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.dead {
@@ -107,12 +108,12 @@ func (h hand) Ask(_ context.Context, checks []nodemap.Check) ([]question.Answer,
 	}
 	for _, check := range checks {
 		if check.Fact == "program" {
-			answers = append(answers, question.Answer{Holds: !h.holds["lacks "+check.Args["name"]]})
+			answers = append(answers, steps.Answer{Holds: !h.holds["lacks "+check.Args["name"]]})
 			continue
 		}
 		if path := check.Args["path"]; check.Fact == "file" {
 			asked = append(asked, path)
-			answer := question.Answer{Holds: h.holds[path], Differs: []match.Difference{{At: "mode", From: "0600", To: "0644"}, {From: question.OtherContent}}}
+			answer := steps.Answer{Holds: h.holds[path], Differs: []match.Difference{{At: "mode", From: "0600", To: "0644"}, {From: steps.OtherContent}}}
 			answers = append(answers, answer)
 			continue
 		}
@@ -122,9 +123,9 @@ func (h hand) Ask(_ context.Context, checks []nodemap.Check) ([]question.Answer,
 		name := check.Run.Words[1]
 		asked = append(asked, name)
 		holds, known := h.holds[name]
-		answer := question.Answer{Holds: holds, Saw: map[bool]string{true: "yes", false: "no"}[holds]}
+		answer := steps.Answer{Holds: holds, Saw: map[bool]string{true: "yes", false: "no"}[holds]}
 		if !known {
-			answer = question.Answer{Err: errors.New("no answer")}
+			answer = steps.Answer{Err: errors.New("no answer")}
 		}
 		answers = append(answers, answer)
 	}
@@ -134,11 +135,11 @@ func (h hand) Ask(_ context.Context, checks []nodemap.Check) ([]question.Answer,
 	return answers, nil
 }
 
-func (h hand) Await(ctx context.Context, check nodemap.Check, within time.Duration, progress func(string)) (question.Answer, error) {
+func (h hand) Await(ctx context.Context, check nodemap.Check, within time.Duration, progress func(string)) (steps.Answer, error) {
 	for began := time.Now(); ; time.Sleep(time.Second) {
 		answers, err := h.Ask(ctx, []nodemap.Check{check})
 		if err != nil {
-			return question.Answer{}, err
+			return steps.Answer{}, err
 		}
 		if answers[0].Holds || time.Since(began) >= within {
 			return answers[0], err

@@ -14,7 +14,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -76,11 +75,11 @@ func (d *deployment) attempt(ctx context.Context, part steps.Part, step nodemap.
 	if step.When != nil {
 		switch {
 		case seen.Guard == nil:
-			return fmt.Errorf("nobody has asked for its guard (when %s)", question.Describe(*step.When))
+			return fmt.Errorf("nobody has asked for its guard (when %s)", steps.DescribeCheck(*step.When))
 		case seen.Guard.Err != nil:
 			return fmt.Errorf("when %w", seen.Guard.Err)
 		case !seen.Guard.Holds:
-			taken.State, taken.Saw = steps.Skipped, "when "+question.Describe(*step.When)+" does not hold"
+			taken.State, taken.Saw = steps.Skipped, "when "+steps.DescribeCheck(*step.When)+" does not hold"
 			return nil
 		}
 	}
@@ -117,7 +116,7 @@ func (d *deployment) attempt(ctx context.Context, part steps.Part, step nodemap.
 	if step.Why != "" {
 		name += " (" + step.Why + ")"
 	}
-	d.progress(phaseOf(part), name+prefixed(": ", action.Describe(step)), false)
+	d.progress(phaseOf(part), name+prefixed(": ", steps.DescribeAction(step)), false)
 	d.fleet.acted.Add(1)
 	output := d.stepOutput(phaseOf(part), step)
 	err := d.actor().Do(ctx, step, output)
@@ -146,7 +145,7 @@ func (d *deployment) attempt(ctx context.Context, part steps.Part, step nodemap.
 
 // answerNow reads the checks of a step, unless an earlier answer still counts. A requirement has time to hold;
 // an action need not wait for that.
-func (d *deployment) answerNow(ctx context.Context, part steps.Part, step nodemap.Step, earlier *question.Answer) (question.Answer, error) {
+func (d *deployment) answerNow(ctx context.Context, part steps.Part, step nodemap.Step, earlier *steps.Answer) (steps.Answer, error) {
 	// Nobody may call a host healthy because it was so a while ago.
 	fresh := part == steps.Before || time.Since(d.stepping.read[step.Name].at) <= freshAnswer
 	switch {
@@ -157,11 +156,11 @@ func (d *deployment) answerNow(ctx context.Context, part steps.Part, step nodema
 	}
 	checks, err := d.checksOf(ctx, step)
 	if err != nil {
-		return question.Answer{Err: err}, nil
+		return steps.Answer{Err: err}, nil
 	}
 	answers, err := d.ask(ctx, checks)
 	if err != nil {
-		return question.Answer{}, err
+		return steps.Answer{}, err
 	}
 	return d.forced(step, together(answers)), nil
 }

@@ -13,8 +13,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -67,7 +65,7 @@ func (d *deployment) back(end verdict.Verdict) steps.Back {
 	return back
 }
 
-// keepsOut says why the host must not return to its pool now; see [steps.Back.Doubt]. Steps and undos can break or repair
+// keepsOut says why the host must not return to its pool now; see [steps.Back.Unhealthy]. Steps and undos can break or repair
 // units, so it updates back. Without a connection or an answer, the last reading counts.
 func (d *deployment) keepsOut(ctx context.Context, back *steps.Back) string {
 	if len(back.Units) > 0 && d.remote != nil && d.remote.Alive() {
@@ -75,7 +73,7 @@ func (d *deployment) keepsOut(ctx context.Context, back *steps.Back) string {
 			back.Last = now
 		}
 	}
-	return back.Doubt()
+	return back.Unhealthy()
 }
 
 // owed are the steps that the deploy of the running system has left open. Nobody has found that system healthy, so the
@@ -339,7 +337,7 @@ func (d *deployment) byHand(step nodemap.Step) string {
 		place += " as " + step.As
 	}
 	if step.Undo.IsZero() {
-		return place + ": " + action.DescribeRestore(*step.Put)
+		return place + ": " + steps.DescribeRestore(*step.Put)
 	}
 	if len(step.Stdin) > 0 {
 		place += ", with the step's stdin"
@@ -348,7 +346,7 @@ func (d *deployment) byHand(step nodemap.Step) string {
 	if strings.Contains(line, "\n") {
 		line = shell.Line("sh", "-e", "-c", line) // it must not end the shell of who pastes it
 	}
-	export, variables := "export", command.Variables(d.reached(), d.host.Running)
+	export, variables := "export", steps.Variables(d.reached(), d.host.Running)
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		if name == "DEPLOY_NODE" || strings.Contains(line, name) {
 			export += " " + name + "=" + shell.Line(fmt.Sprint(variables[name]))

@@ -12,7 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -77,7 +77,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 		return all
 	},
 	"facts": func(ctx context.Context, f *Fleet, nodes []nodemap.Node) (all []ending) {
-		for _, r := range f.Facts(ctx, nodes, question.WithoutArgs) {
+		for _, r := range f.Facts(ctx, nodes, facts.WithoutArgs) {
 			if r.Verdict != "" && len(r.Facts) > 0 {
 				all = append(all, ending{"", "facts in spite of its verdict"})
 				continue

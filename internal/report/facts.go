@@ -11,7 +11,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -44,7 +43,7 @@ type Fact struct {
 
 // title is the fact with its arguments, as on the command line.
 func (f Fact) title() string {
-	return question.Wanted{Name: f.Name, Args: f.Args}.String()
+	return facts.Wanted{Name: f.Name, Args: f.Args}.String()
 }
 
 func (f Facts) outcome() (string, int) {

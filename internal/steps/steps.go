@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -89,7 +88,7 @@ const (
 
 // Seen is what the questions of a step found; nil is a question that has not been asked.
 type Seen struct {
-	Guard, Check *question.Answer
+	Guard, Check *Answer
 	// Obstacles say why the action can't be taken, such as a program that the host doesn't have.
 	Obstacles []string
 }
@@ -197,7 +196,7 @@ func foresee(part Part, step nodemap.Step, seen Seen, first string) Planned {
 			p.Refuses = true
 			return is(Unanswered, fmt.Sprintf("when %v", seen.Guard.Err))
 		case !seen.Guard.Holds:
-			return is(Skipped, question.Describe(*step.When))
+			return is(Skipped, DescribeCheck(*step.When))
 		}
 	}
 	if step.Check == nil && step.Put == nil {

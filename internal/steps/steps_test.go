@@ -9,14 +9,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 var (
-	yes    = &question.Answer{Holds: true, Saw: "active"}
-	no     = &question.Answer{Saw: "exit status 1"}
-	broken = &question.Answer{Err: errors.New("no program zfs")}
+	yes    = &Answer{Holds: true, Saw: "active"}
+	no     = &Answer{Saw: "exit status 1"}
+	broken = &Answer{Err: errors.New("no program zfs")}
 )
 
 func run(word string) nodemap.Command { return nodemap.Command{Words: []string{word}} }
@@ -55,7 +54,7 @@ func TestForesee(t *testing.T) {
 	for _, tt := range []struct {
 		name, before, after string
 		work                Work
-		guard, check        *question.Answer
+		guard, check        *Answer
 		want                string // each step as "NAME: text", with a ! if it refuses the node
 	}{
 		{"an action", "r", "", Change, nil, nil, "r: will run"},

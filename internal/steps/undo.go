@@ -38,9 +38,9 @@ func (b Back) Unfit() string {
 	return ""
 }
 
-// Doubt says why no step on the deployer may be undone; empty if they may. The undos on the host still run, because
+// Unhealthy says why no step on the deployer may be undone; empty if they may. The undos on the host still run, because
 // one of them may repair a service.
-func (b Back) Doubt() string {
+func (b Back) Unhealthy() string {
 	switch down := b.down(); {
 	case len(down) > 0:
 		return "these units need the node's secrets and don't run: " + strings.Join(down, ", ")
@@ -67,14 +67,14 @@ func (b Back) down() []string {
 	return slices.Compact(down)
 }
 
-// Undo undoes the steps in the given order, but those on the deployer only while doubt is empty. A step that doubt holds back
+// Undo undoes the steps in the given order, but those on the deployer only while unhealthy is empty. A step that it holds back
 // gets a second chance after the undos on the host. It returns the steps that stay, in the order in which they were taken, and why.
-func Undo(due []nodemap.Step, doubt func() string, undo func(nodemap.Step)) (held []string, why string) {
+func Undo(due []nodemap.Step, unhealthy func() string, undo func(nodemap.Step)) (held []string, why string) {
 	var waiting []nodemap.Step
-	outdated := true // the host may have changed since doubt was asked
+	outdated := true // the host may have changed since unhealthy was asked
 	for _, step := range due {
 		if step.OnDeployer() && outdated && why == "" {
-			why, outdated = doubt(), false
+			why, outdated = unhealthy(), false
 		}
 		if step.OnDeployer() && why != "" {
 			waiting = append(waiting, step)
@@ -84,7 +84,7 @@ func Undo(due []nodemap.Step, doubt func() string, undo func(nodemap.Step)) (hel
 		outdated = outdated || !step.OnDeployer()
 	}
 	if len(waiting) > 0 && outdated {
-		why = doubt()
+		why = unhealthy()
 	}
 	for _, step := range waiting {
 		if why == "" {

@@ -14,9 +14,9 @@ func TestBack(t *testing.T) {
 	const (
 		halfWay  = "unfit: a switch was not finished"
 		lacks    = "unfit: the host lacks its secrets"
-		unproven = "doubt: no deploy has seen the host work with its secrets"
-		rejected = "doubt: the host has not got its old secrets back"
-		down     = "doubt: these units need the node's secrets and don't run: db"
+		unproven = "unhealthy: no deploy has seen the host work with its secrets"
+		rejected = "unhealthy: the host has not got its old secrets back"
+		down     = "unhealthy: these units need the node's secrets and don't run: db"
 	)
 	secrets := func(states ...host.SecretState) (h host.Host) {
 		for _, state := range states {
@@ -28,8 +28,8 @@ func TestBack(t *testing.T) {
 		if why := b.Unfit(); why != "" {
 			return "unfit: " + why
 		}
-		if why := b.Doubt(); why != "" {
-			return "doubt: " + why
+		if why := b.Unhealthy(); why != "" {
+			return "unhealthy: " + why
 		}
 		return ""
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -19,7 +20,7 @@ const MostGot = 1 << 30
 // get brings a file from the host into TO/NODE/NAME. The host has no say in that path. The file appears
 // there when it is whole, and only the operator can read it.
 func (a *Actor) get(ctx context.Context, step nodemap.Step) error {
-	limit, doing := step.Timeout.Or(Timeout), Describe(step)
+	limit, doing := step.Timeout.Or(Timeout), steps.DescribeAction(step)
 	name := path.Base(path.Clean(step.Get.Path))
 	if !path.IsAbs(step.Get.Path) || name == "/" {
 		return fmt.Errorf("%s: this is not the absolute path of a file", doing)

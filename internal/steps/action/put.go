@@ -12,13 +12,14 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 // put makes a file on the host as the step wants it.
 func (a *Actor) put(ctx context.Context, step nodemap.Step) error {
-	put, limit, doing := step.Put.Complete(), step.Timeout.Or(Timeout), Describe(step)
+	put, limit, doing := step.Put.Complete(), step.Timeout.Or(Timeout), steps.DescribeAction(step)
 	vars, err := placed(put)
 	if err != nil {
 		return fmt.Errorf("%s: %w", doing, err)
@@ -49,7 +50,7 @@ func (a *Actor) put(ctx context.Context, step nodemap.Step) error {
 
 // restore undoes put.
 func (a *Actor) restore(ctx context.Context, step nodemap.Step) error {
-	doing := DescribeRestore(*step.Put)
+	doing := steps.DescribeRestore(*step.Put)
 	vars, err := placed(*step.Put)
 	if err != nil {
 		return fmt.Errorf("%s: %w", doing, err)
@@ -65,17 +66,8 @@ func placed(put nodemap.Put) (shell.Vars, error) {
 	if !path.IsAbs(file) || file == "/" || strings.HasSuffix(put.Path, "/") {
 		return nil, fmt.Errorf("%q is not the absolute path of a file", put.Path)
 	}
-	return shell.Vars{"folder": path.Dir(file), "name": path.Base(file), "key": key(put)}, nil
+	return shell.Vars{"folder": path.Dir(file), "name": path.Base(file), "key": steps.Key(put)}, nil
 }
-
-// key is the name of a path in the host's notes.
-func key(put nodemap.Put) string {
-	sum := sha256.Sum256([]byte(path.Clean(put.Path)))
-	return hex.EncodeToString(sum[:16])
-}
-
-// old is the folder on the host that keeps what a file was before a step.
-func old(put nodemap.Put) string { return "/nix/var/deploy-ssh/old/" + key(put) }
 
 // open returns the content of a file to put, with its size and digest. A file that changes meanwhile has
 // another digest when it arrives.

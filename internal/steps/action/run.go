@@ -12,6 +12,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -23,8 +24,8 @@ const lastWords = 2 << 10
 // runOnHost runs a command on the host. line is what the host notes before; it is empty for
 // an undo, after which the host forgets the step.
 func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Command, stdin string, line string, output io.Writer) error {
-	limit, doing := step.Timeout.Or(Timeout), describe(c, step.Place)
-	vars := command.Variables(a.Node, a.OldSystem)
+	limit, doing := step.Timeout.Or(Timeout), steps.DescribeCommand(c, step.Place)
+	vars := steps.Variables(a.Node, a.OldSystem)
 	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(limit), cmp.Or(step.As, "root"), command.Programs(step.Place), len(stdin)
 	words := command.Words(c, true)
 	vars["line"], vars["copied"] = line, a.Copied
@@ -57,12 +58,12 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 
 // runHere runs a command on the deployer.
 func (a *Actor) runHere(ctx context.Context, step nodemap.Step, c nodemap.Command, stdin string, output io.Writer) error {
-	limit, doing := step.Timeout.Or(Timeout), describe(c, step.Place)
+	limit, doing := step.Timeout.Or(Timeout), steps.DescribeCommand(c, step.Place)
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	tail := &child.Tail{Limit: lastWords}
 	words := command.Words(c, true)
-	local, err := command.OnDeployer(ctx, a.Local, step.Place, command.Variables(a.Node, a.OldSystem), append(step.Stdin.PlainParts(), words...)...)
+	local, err := command.OnDeployer(ctx, a.Local, step.Place, steps.Variables(a.Node, a.OldSystem), append(step.Stdin.PlainParts(), words...)...)
 	if err != nil {
 		return fmt.Errorf("%s: %w", doing, err)
 	}

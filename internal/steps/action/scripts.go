@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -50,7 +50,7 @@ func (a *Actor) script(text string, step nodemap.Step, vars shell.Vars) string {
 		}
 		vars["known"], vars["system"] = strings.Join(known, "\n"), a.runs(step)
 	}
-	vars["root"], vars["step"], vars["orphaned"] = a.root, line(step.Name), command.Seconds(a.orphaned())
+	vars["root"], vars["step"], vars["orphaned"] = a.root, steps.Line(step.Name), command.Seconds(a.orphaned())
 	return shell.Assign(vars) + command.OneAtATime + shell.WithoutComments(notes+text)
 }
 
@@ -68,7 +68,7 @@ func (a *Actor) line(step nodemap.Step) string {
 	if a.isBefore(step) {
 		part = "before"
 	}
-	return strings.Join([]string{a.RunID, part, a.Node.Toplevel.String(), line(step.Name)}, " ")
+	return strings.Join([]string{a.RunID, part, a.Node.Toplevel.String(), steps.Line(step.Name)}, " ")
 }
 
 func (a *Actor) isBefore(step nodemap.Step) bool {
@@ -81,16 +81,6 @@ func (a *Actor) runs(step nodemap.Step) string {
 		return a.OldSystem
 	}
 	return cmp.Or(a.Variant, a.Node.Toplevel.String())
-}
-
-// line is a text on one line.
-func line(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return ' '
-		}
-		return r
-	}, text)
 }
 
 // note has the host note the step; an empty line forgets it.

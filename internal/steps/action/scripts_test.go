@@ -6,6 +6,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
@@ -18,7 +19,7 @@ func TestScripts(t *testing.T) {
 	for _, name := range []string{"line", "owner", "group", "mode", "limit", "digest", "size"} {
 		put[name] = "x"
 	}
-	run := command.Variables(a.Node, "")
+	run := steps.Variables(a.Node, "")
 	for _, name := range []string{"line", "user", "programs", "needs", "copied", "limit", "size"} {
 		run[name] = "x"
 	}

@@ -36,15 +36,8 @@ var (
 var OneAtATime = shell.WithoutComments(turn)
 
 // Functions is shell text that defines become, by which a host's script becomes a command, and what
-// verified.sh has. They need the [Variables].
+// verified.sh has. They need the variables of steps.Variables.
 var Functions = shell.WithoutComments(become + verified)
-
-// Variables are those that every command sees. oldSystem is what the host ran when it was probed.
-func Variables(node nodemap.Node, oldSystem string) shell.Vars {
-	return shell.Vars{
-		"DEPLOY_NODE": node.Name, "DEPLOY_HOST": node.Host, "DEPLOY_SYSTEM": node.Toplevel.String(), "DEPLOY_OLD_SYSTEM": oldSystem,
-	}
-}
 
 // Words are a command as a program with its arguments. A script becomes one for sh, which ends at the
 // first command that fails; with pipefail, where the shell has that, also at the first such pipe.

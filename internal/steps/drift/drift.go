@@ -14,7 +14,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 )
 
 // Part has what one module wants, or what the node wants by itself.
@@ -203,7 +202,7 @@ func (i Item) String() string {
 	}
 	var changes []string
 	for _, change := range i.Changes {
-		if i.Diff == "" || change.From != question.OtherContent {
+		if i.Diff == "" || change.From != steps.OtherContent {
 			changes = append(changes, change.Change())
 		}
 	}
@@ -226,7 +225,7 @@ func (i Item) String() string {
 
 // OtherContent reports whether it is a file with another content than the wanted one.
 func (i Item) OtherContent() bool {
-	return i.File != "" && slices.Contains(i.Changes, match.Difference{From: question.OtherContent})
+	return i.File != "" && slices.Contains(i.Changes, match.Difference{From: steps.OtherContent})
 }
 
 // Sentence names the item, too.

@@ -12,7 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 )
 
 var (
@@ -35,23 +34,23 @@ func TestCompare(t *testing.T) {
 		seen   steps.Seen
 		want   string // the state, what is said, and what brings it back
 	}{
-		{motd, false, steps.Seen{Check: &question.Answer{Holds: true, Saw: "as wanted"}}, "same in sync "},
-		{motd, false, steps.Seen{Check: &question.Answer{Saw: "…", Differs: []match.Difference{mode, {From: "another content"}}}},
+		{motd, false, steps.Seen{Check: &steps.Answer{Holds: true, Saw: "as wanted"}}, "same in sync "},
+		{motd, false, steps.Seen{Check: &steps.Answer{Saw: "…", Differs: []match.Difference{mode, {From: "another content"}}}},
 			"differs /etc/motd differs: mode: 0600 → 0644; another content apply"},
-		{motd, false, steps.Seen{Check: &question.Answer{Saw: "file path=/etc/motd doesn't exist", Missing: true}}, "missing /etc/motd is missing apply"},
-		{motd, true, steps.Seen{Check: &question.Answer{Missing: true}}, "missing /etc/motd is missing change"},
-		{old, false, steps.Seen{Check: &question.Answer{Saw: "exists: true (wanted false)"}}, "extra /etc/old is left over apply"},
-		{old, false, steps.Seen{Check: &question.Answer{Holds: true}}, "same in sync "},
-		{pool, false, steps.Seen{Check: &question.Answer{Saw: "inactive"}}, "differs does not hold: inactive apply"},
-		{pool, false, steps.Seen{Check: &question.Answer{Saw: "…", Differs: []match.Difference{mode}}}, "differs mode: 0600 → 0644 apply"},
-		{answers, true, steps.Seen{Check: &question.Answer{Saw: "there is no such unit", Missing: true}}, "missing there is no such unit "},
+		{motd, false, steps.Seen{Check: &steps.Answer{Saw: "file path=/etc/motd doesn't exist", Missing: true}}, "missing /etc/motd is missing apply"},
+		{motd, true, steps.Seen{Check: &steps.Answer{Missing: true}}, "missing /etc/motd is missing change"},
+		{old, false, steps.Seen{Check: &steps.Answer{Saw: "exists: true (wanted false)"}}, "extra /etc/old is left over apply"},
+		{old, false, steps.Seen{Check: &steps.Answer{Holds: true}}, "same in sync "},
+		{pool, false, steps.Seen{Check: &steps.Answer{Saw: "inactive"}}, "differs does not hold: inactive apply"},
+		{pool, false, steps.Seen{Check: &steps.Answer{Saw: "…", Differs: []match.Difference{mode}}}, "differs mode: 0600 → 0644 apply"},
+		{answers, true, steps.Seen{Check: &steps.Answer{Saw: "there is no such unit", Missing: true}}, "missing there is no such unit "},
 		// What nobody could read is not in sync.
 		{answers, false, steps.Seen{}, "unread no answer: nobody has asked for it "},
-		{answers, false, steps.Seen{Check: &question.Answer{Err: errors.New("too slow")}}, "unread no answer: too slow "},
-		{motd, false, steps.Seen{Check: &question.Answer{Err: errors.New("too slow")}}, "unread no answer: too slow apply"},
-		{guarded, false, steps.Seen{Guard: &question.Answer{Err: errors.New("too slow")}}, "unread no answer: when too slow "},
+		{answers, false, steps.Seen{Check: &steps.Answer{Err: errors.New("too slow")}}, "unread no answer: too slow "},
+		{motd, false, steps.Seen{Check: &steps.Answer{Err: errors.New("too slow")}}, "unread no answer: too slow apply"},
+		{guarded, false, steps.Seen{Guard: &steps.Answer{Err: errors.New("too slow")}}, "unread no answer: when too slow "},
 		{guarded, false, steps.Seen{}, "unread no answer: nobody has asked for it "},
-		{guarded, false, steps.Seen{Guard: &question.Answer{}}, ""},
+		{guarded, false, steps.Seen{Guard: &steps.Answer{}}, ""},
 	} {
 		node := nodemap.Node{After: []nodemap.Step{tt.step}}
 		if tt.before {
@@ -71,7 +70,7 @@ func TestCompare(t *testing.T) {
 
 // Where there is a diff, nothing else says that the content differs.
 func TestStringWithDiff(t *testing.T) {
-	content := match.Difference{From: question.OtherContent}
+	content := match.Difference{From: steps.OtherContent}
 	for want, changes := range map[string][]match.Difference{
 		"/f differs":                    {content},
 		"/f differs: mode: 0600 → 0644": {{At: "mode", From: "0600", To: "0644"}, content},

@@ -12,44 +12,11 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
-
-// Wanted is a fact to read.
-type Wanted struct {
-	Name string
-	Args map[string]string
-}
-
-// String is the fact as people write it, such as "user name=alice".
-func (w Wanted) String() string {
-	text := w.Name
-	for _, name := range slices.Sorted(maps.Keys(w.Args)) {
-		if name != facts.Salt { // it means nothing to people
-			text += " " + name + "=" + shell.Line(w.Args[name])
-		}
-	}
-	return text
-}
-
-// WithoutArgs are all facts of a node that can be read without arguments, by name.
-func WithoutArgs(node nodemap.Node) []Wanted {
-	names := slices.Collect(maps.Keys(node.Facts))
-	for _, f := range facts.Facts {
-		names = append(names, f.Name)
-	}
-	slices.Sort(names)
-	var all []Wanted
-	for _, name := range slices.Compact(names) {
-		if facts.Check(node.Facts, name, nil) == nil {
-			all = append(all, Wanted{Name: name})
-		}
-	}
-	return all
-}
 
 // Value is the value of a fact.
 type Value struct {
@@ -61,7 +28,7 @@ type Value struct {
 }
 
 // Facts reads facts, in their order. The error is that of the connection.
-func (a *Asker) Facts(ctx context.Context, wanted []Wanted) ([]Value, error) {
+func (a *Asker) Facts(ctx context.Context, wanted []facts.Wanted) ([]Value, error) {
 	values := make([]Value, len(wanted))
 	var read []int
 	var probes []probe
@@ -119,7 +86,7 @@ func (f fact) value(s said) (json.RawMessage, error) {
 }
 
 // fact finds out how to read a fact: the map's own one or a built-in one.
-func (a *Asker) fact(ctx context.Context, w Wanted, place nodemap.Place, timeout nodemap.Duration) (fact, error) {
+func (a *Asker) fact(ctx context.Context, w facts.Wanted, place nodemap.Place, timeout nodemap.Duration) (fact, error) {
 	if err := facts.Check(a.Node.Facts, w.Name, w.Args); err != nil {
 		return fact{}, err
 	}
@@ -158,7 +125,7 @@ func readOwn(ctx context.Context, output []byte, schema *match.Pattern) (json.Ra
 		return json.Marshal(strings.ToValidUTF8(strings.TrimRight(string(output), "\n"), "�"))
 	}
 	if !isJSON {
-		return nil, fmt.Errorf("it prints no JSON: %q", short(string(output)))
+		return nil, fmt.Errorf("it prints no JSON: %q", steps.Short(string(output)))
 	}
 	wrong, err := compare(ctx, schema, text)
 	if len(wrong) > 0 {
@@ -171,7 +138,7 @@ func readOwn(ctx context.Context, output []byte, schema *match.Pattern) (json.Ra
 }
 
 // builtIn is how to read a built-in fact.
-func (a *Asker) builtIn(w Wanted, place nodemap.Place, timeout nodemap.Duration) (fact, error) {
+func (a *Asker) builtIn(w facts.Wanted, place nodemap.Place, timeout nodemap.Duration) (fact, error) {
 	known, _ := facts.Find(w.Name)
 	args, err := known.Complete(w.Args)
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
@@ -62,12 +64,12 @@ func TestOwnFacts(t *testing.T) {
 		{"unlike", own("echo hunter2", confidential, schema(`{}`)), nil, ``, "unlike: no answer (exit status 0); its words are not shown, because the fact is secret"},
 	}
 	a.Node.Facts = map[string]nodemap.Fact{}
-	var wanted []Wanted
+	var wanted []facts.Wanted
 	for _, tt := range tests {
 		a.Node.Facts[tt.name] = tt.fact
-		wanted = append(wanted, Wanted{tt.name, tt.args})
+		wanted = append(wanted, facts.Wanted{Name: tt.name, Args: tt.args})
 	}
-	values, err := a.Facts(t.Context(), append(wanted, Wanted{Name: "memry"}))
+	values, err := a.Facts(t.Context(), append(wanted, facts.Wanted{Name: "memry"}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,14 +139,14 @@ func TestFileFact(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, _ := asker(t, "sh")
-	var wanted []Wanted
+	var wanted []facts.Wanted
 	var parts [][]string
 	for path, want := range map[string][]string{
 		odd: {file, digest}, link: {file, digest, `"target":` + string(quoted)},
 		dangling: {`"exists":false`, `"target":"nowhere\n"`}, filepath.Join(odd, "below"): {`{"exists":false}`},
 		dir: {`"type":"directory"`},
 	} {
-		wanted, parts = append(wanted, Wanted{"file", map[string]string{"path": path}}), append(parts, want)
+		wanted, parts = append(wanted, facts.Wanted{Name: "file", Args: map[string]string{"path": path}}), append(parts, want)
 	}
 	values, err := a.Facts(t.Context(), wanted)
 	if err != nil {
@@ -181,7 +183,7 @@ func TestImpliedBy(t *testing.T) {
 		if err != nil || answers[0].Err != nil {
 			t.Fatal(answers, err)
 		}
-		return fmt.Sprintf("%s: %v, %s", Describe(check), answers[0].Holds, answers[0].Saw)
+		return fmt.Sprintf("%s: %v, %s", steps.DescribeCheck(check), answers[0].Holds, answers[0].Saw)
 	}
 	expect := func(what string, put nodemap.Put, want string) {
 		if diff := cmp.Diff(path+" is "+want, ask(put)); diff != "" {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 )
 
 // The texts are what printVersion in libmain/shared.cc of each program prints.
@@ -24,7 +26,7 @@ func TestVersionOfEachNix(t *testing.T) {
 	} {
 		t.Setenv("PRINTED", printed)
 		a, _ := asker(t, "sh")
-		values, err := a.Facts(t.Context(), []Wanted{{Name: "nix"}})
+		values, err := a.Facts(t.Context(), []facts.Wanted{{Name: "nix"}})
 		if err != nil {
 			t.Fatal(err)
 		}

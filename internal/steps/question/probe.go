@@ -21,6 +21,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -157,7 +158,7 @@ func (a *Asker) askHost(ctx context.Context, probes []probe) ([]said, error) {
 
 // script asks questions and keeps their answers in a folder of its own below scratch meanwhile.
 func (a *Asker) script(scratch, questions string) string {
-	vars := command.Variables(a.Node, a.OldSystem)
+	vars := steps.Variables(a.Node, a.OldSystem)
 	maps.Copy(vars, shell.Vars{
 		"begin": shell.WithoutComments(beginScript), "questions": questions, "scratch": scratch,
 		"most": mostOutput, "words": mostWords,
@@ -174,7 +175,7 @@ func parse(text []byte, probes []probe) ([]said, error) {
 		var output, words int
 		if n, err := fmt.Sscanf(string(line), "%s %d %d", &status, &output, &words); n != 3 || err != nil || !whole ||
 			output < 0 || words < 0 || words > len(rest)-output {
-			return nil, fmt.Errorf("answer %d of %d is not whole: %q", i+1, len(probes), short(string(line)))
+			return nil, fmt.Errorf("answer %d of %d is not whole: %q", i+1, len(probes), steps.Short(string(line)))
 		}
 		s := said{output: rest[:output], words: string(rest[output : output+words])}
 		text = rest[output+words:]
@@ -194,7 +195,7 @@ func parse(text []byte, probes []probe) ([]said, error) {
 		answers[i] = s
 	}
 	if len(text) > 0 {
-		return nil, fmt.Errorf("there is more than %d answers: %q", len(probes), short(string(text)))
+		return nil, fmt.Errorf("there is more than %d answers: %q", len(probes), steps.Short(string(text)))
 	}
 	return answers, nil
 }
@@ -245,7 +246,7 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 		return p.here(ctx)
 	}
 	out := &bounded{}
-	local, err := command.OnDeployer(ctx, a.Local, p.Place, command.Variables(a.Node, a.OldSystem), p.texts()...)
+	local, err := command.OnDeployer(ctx, a.Local, p.Place, steps.Variables(a.Node, a.OldSystem), p.texts()...)
 	if errors.As(err, new(*command.UnverifiedError)) {
 		err = notBuilt{err}
 	}
@@ -296,7 +297,7 @@ func (b *bounded) Write(p []byte) (int, error) {
 func (p probe) valid() error {
 	for _, text := range slices.Concat(p.words, p.args, p.Programs, []string{p.As}) {
 		if strings.ContainsRune(text, 0) {
-			return fmt.Errorf("%q contains a NUL", short(text))
+			return fmt.Errorf("%q contains a NUL", steps.Short(text))
 		}
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
@@ -31,28 +31,13 @@ type Asker struct {
 	OldSystem string
 }
 
-// Answer is what a check found.
-type Answer struct {
-	// Holds is whether it is as the check wants.
-	Holds bool
-	// Saw is what was found, on one line, such as "inactive" or "exit status 1: no such pool".
-	Saw string
-	// Differs compares the value of a fact with what is wanted.
-	Differs []match.Difference
-	// Missing is set if what the check is about doesn't exist.
-	Missing bool
-	// Err names the check and says why it has no answer: the host lacks a program, it took too long, or
-	// what came back is not an answer. Holds is false then.
-	Err error
-}
-
 // ErrNotCopied is in the error of an answer that needs a store path which the host doesn't have. The copy
 // may bring it.
 var ErrNotCopied = errors.New("its program is not on the host yet")
 
 // Ask answers checks, in their order. The error is that of the connection; a check's own is in its answer.
-func (a *Asker) Ask(ctx context.Context, checks []nodemap.Check) ([]Answer, error) {
-	answers := make([]Answer, len(checks))
+func (a *Asker) Ask(ctx context.Context, checks []nodemap.Check) ([]steps.Answer, error) {
+	answers := make([]steps.Answer, len(checks))
 	var asked []int
 	var probes []probe
 	judges := make([]judge, len(checks))
@@ -62,7 +47,7 @@ func (a *Asker) Ask(ctx context.Context, checks []nodemap.Check) ([]Answer, erro
 			err = p.valid()
 		}
 		if err != nil {
-			answers[i].Err = fmt.Errorf("%s: %w", Describe(check), err)
+			answers[i].Err = fmt.Errorf("%s: %w", steps.DescribeCheck(check), err)
 			continue
 		}
 		judges[i], asked, probes = judge, append(asked, i), append(probes, p)
@@ -74,7 +59,7 @@ func (a *Asker) Ask(ctx context.Context, checks []nodemap.Check) ([]Answer, erro
 	for n, i := range asked {
 		answers[i] = judges[i](all[n])
 		if err := answers[i].Err; err != nil {
-			answers[i] = Answer{Err: fmt.Errorf("%s: %w", Describe(checks[i]), err)}
+			answers[i] = steps.Answer{Err: fmt.Errorf("%s: %w", steps.DescribeCheck(checks[i]), err)}
 		}
 	}
 	return answers, ctx.Err()
@@ -82,12 +67,12 @@ func (a *Asker) Ask(ctx context.Context, checks []nodemap.Check) ([]Answer, erro
 
 // Await asks until the check holds or the time has passed, and returns the last answer. It asks once at
 // least, and the last question may take its own time. progress, if not nil, gets what it still sees.
-func (a *Asker) Await(ctx context.Context, check nodemap.Check, within time.Duration, progress func(saw string)) (Answer, error) {
+func (a *Asker) Await(ctx context.Context, check nodemap.Check, within time.Duration, progress func(saw string)) (steps.Answer, error) {
 	end := time.Now().Add(within)
 	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
 		answers, err := a.Ask(ctx, []nodemap.Check{check})
 		if err != nil {
-			return Answer{}, err
+			return steps.Answer{}, err
 		}
 		answer := answers[0]
 		left := time.Until(end)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -87,16 +88,16 @@ func TestRun(t *testing.T) {
 				a, m := asker(t, sh)
 				tests := []struct {
 					check nodemap.Check
-					want  Answer
+					want  steps.Answer
 				}{
-					{run("true"), Answer{Holds: true, Saw: "exit status 0"}},
-					{run("echo fine"), Answer{Holds: true, Saw: "exit status 0: fine"}},
-					{run("echo out; echo 'no such pool' >&2; exit 1"), Answer{Saw: "exit status 1: no such pool"}},
-					{run("false\necho on"), Answer{Saw: "exit status 1"}},
-					{run("cat"), Answer{Holds: true, Saw: "exit status 0"}},
-					{run("sleep 60 &\n echo started"), Answer{Holds: true, Saw: "exit status 0: started"}},
-					{run(`echo "$DEPLOY_NODE $DEPLOY_HOST $DEPLOY_SYSTEM $DEPLOY_OLD_SYSTEM"`), Answer{Holds: true, Saw: "exit status 0: web1 127.0.0.1  /nix/store/old"}},
-					{words("printf", `%s.`, "it's", "$(x)"), Answer{Holds: true, Saw: "exit status 0: it's.$(x)."}},
+					{run("true"), steps.Answer{Holds: true, Saw: "exit status 0"}},
+					{run("echo fine"), steps.Answer{Holds: true, Saw: "exit status 0: fine"}},
+					{run("echo out; echo 'no such pool' >&2; exit 1"), steps.Answer{Saw: "exit status 1: no such pool"}},
+					{run("false\necho on"), steps.Answer{Saw: "exit status 1"}},
+					{run("cat"), steps.Answer{Holds: true, Saw: "exit status 0"}},
+					{run("sleep 60 &\n echo started"), steps.Answer{Holds: true, Saw: "exit status 0: started"}},
+					{run(`echo "$DEPLOY_NODE $DEPLOY_HOST $DEPLOY_SYSTEM $DEPLOY_OLD_SYSTEM"`), steps.Answer{Holds: true, Saw: "exit status 0: web1 127.0.0.1  /nix/store/old"}},
+					{words("printf", `%s.`, "it's", "$(x)"), steps.Answer{Holds: true, Saw: "exit status 0: it's.$(x)."}},
 				}
 				var checks []nodemap.Check
 				for _, tt := range tests {
@@ -117,12 +118,12 @@ func TestRun(t *testing.T) {
 						continue
 					}
 					if !reflect.DeepEqual(got[i], tt.want) {
-						t.Errorf("%s: %+v; want %+v", Describe(tt.check), got[i], tt.want)
+						t.Errorf("%s: %+v; want %+v", steps.DescribeCheck(tt.check), got[i], tt.want)
 					}
 				}
 				for i, check := range checks[len(tests):] {
 					for name, tt := range bad {
-						if Describe(tt.check) == Describe(check) {
+						if steps.DescribeCheck(tt.check) == steps.DescribeCheck(check) {
 							if answer := got[len(tests)+i]; answer.Holds || answer.Err == nil || !strings.Contains(answer.Err.Error(), tt.want) {
 								t.Errorf("%s: %+v; want an error with %q", name, answer, tt.want)
 							}
@@ -185,20 +186,20 @@ func TestFromDeployer(t *testing.T) {
 	_ = closed.Close()
 	for _, tt := range []struct {
 		check nodemap.Check
-		want  Answer
+		want  steps.Answer
 	}{
-		{nodemap.Check{URL: server.URL}, Answer{Holds: true, Saw: "status 200"}},
-		{nodemap.Check{URL: server.URL + "/moved"}, Answer{Holds: true, Saw: "status 302"}},
-		{nodemap.Check{URL: server.URL + "/bad"}, Answer{Saw: "status 503"}},
-		{nodemap.Check{URL: server.URL + "/slow", Timeout: nodemap.Duration(time.Second)}, Answer{Saw: "no answer within 1s"}},
-		{nodemap.Check{Port: port}, Answer{Holds: true, Saw: "open"}},
-		{nodemap.Check{Port: closed.Addr().(*net.TCPAddr).Port}, Answer{Saw: "dial tcp " + closed.Addr().String() + ": connect: connection refused"}},
-		{nodemap.Check{Fact: "url", Args: map[string]string{"url": server.URL}, Is: json.RawMessage(`{"status":200}`)}, Answer{Holds: true, Saw: "as wanted"}},
+		{nodemap.Check{URL: server.URL}, steps.Answer{Holds: true, Saw: "status 200"}},
+		{nodemap.Check{URL: server.URL + "/moved"}, steps.Answer{Holds: true, Saw: "status 302"}},
+		{nodemap.Check{URL: server.URL + "/bad"}, steps.Answer{Saw: "status 503"}},
+		{nodemap.Check{URL: server.URL + "/slow", Timeout: nodemap.Duration(time.Second)}, steps.Answer{Saw: "no answer within 1s"}},
+		{nodemap.Check{Port: port}, steps.Answer{Holds: true, Saw: "open"}},
+		{nodemap.Check{Port: closed.Addr().(*net.TCPAddr).Port}, steps.Answer{Saw: "dial tcp " + closed.Addr().String() + ": connect: connection refused"}},
+		{nodemap.Check{Fact: "url", Args: map[string]string{"url": server.URL}, Is: json.RawMessage(`{"status":200}`)}, steps.Answer{Holds: true, Saw: "as wanted"}},
 	} {
 		tt.check.On = "deployer"
 		got, err := a.Ask(t.Context(), []nodemap.Check{tt.check})
 		if err != nil || !reflect.DeepEqual(got[0], tt.want) {
-			t.Errorf("%s: %+v, %v; want %+v", Describe(tt.check), got, err, tt.want)
+			t.Errorf("%s: %+v, %v; want %+v", steps.DescribeCheck(tt.check), got, err, tt.want)
 		}
 	}
 	if m.asked > 0 {

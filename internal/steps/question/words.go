@@ -4,12 +4,8 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 )
-
-// short shows a text on one line of bounded length.
-func short(text string) string {
-	return redact.Shortened(redact.OneLine(text), 200)
-}
 
 // lastLines are the last words that a command said, on one line: mostly they say why it failed.
 func lastLines(text string) string {
@@ -19,7 +15,7 @@ func lastLines(text string) string {
 	}
 	var lines []string
 	for line := range strings.Lines(text) {
-		if line = short(line); line != "" {
+		if line = steps.Short(line); line != "" {
 			lines = append(lines, line)
 		}
 	}

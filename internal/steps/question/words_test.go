@@ -7,6 +7,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 )
 
 // Records lose their secrets after a text was made fit for them.
@@ -17,7 +18,7 @@ func TestSecretsInAnswers(t *testing.T) {
 	} {
 		r := redact.NewRedactor(redact.New(text))
 		for _, printed := range []string{text, "found  " + text + "\tthere", strings.Replace(text, "ary", "\x1b[01;31m\x1b[Kary\x1b[m", 1)} {
-			for _, shown := range []string{short(printed), lastLines(printed)} {
+			for _, shown := range []string{steps.Short(printed), lastLines(printed)} {
 				if got := r.Text(shown); strings.Contains(got, "Can") {
 					t.Errorf("%q is shown as %q", printed, got)
 				}

@@ -1,4 +1,4 @@
-package action
+package steps
 
 import (
 	"testing"
@@ -22,8 +22,8 @@ func TestDescribe(t *testing.T) {
 		{nodemap.Step{Put: &nodemap.Put{Path: "/etc/x", Absent: true}}, "remove /etc/x", "restore /etc/x from /nix/var/deploy-ssh/old/4074fa014f8d9a3ad45467ee52b8f1ed"},
 		{nodemap.Step{Get: &nodemap.Get{Path: "/var/log/x", To: "logs"}}, "get /var/log/x into logs", ""},
 	} {
-		if got := Describe(tt.step); got != tt.action {
-			t.Errorf("Describe: %q, want %q", got, tt.action)
+		if got := DescribeAction(tt.step); got != tt.action {
+			t.Errorf("DescribeAction: %q, want %q", got, tt.action)
 		}
 		if tt.step.Put == nil {
 			continue

@@ -1,0 +1,42 @@
+package facts
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// Wanted is a fact to read.
+type Wanted struct {
+	Name string
+	Args map[string]string
+}
+
+// String is the fact as people write it, such as "user name=alice".
+func (w Wanted) String() string {
+	text := w.Name
+	for _, name := range slices.Sorted(maps.Keys(w.Args)) {
+		if name != Salt { // it means nothing to people
+			text += " " + name + "=" + shell.Line(w.Args[name])
+		}
+	}
+	return text
+}
+
+// WithoutArgs are all facts of a node that can be read without arguments, by name.
+func WithoutArgs(node nodemap.Node) []Wanted {
+	names := slices.Collect(maps.Keys(node.Facts))
+	for _, f := range Facts {
+		names = append(names, f.Name)
+	}
+	slices.Sort(names)
+	var all []Wanted
+	for _, name := range slices.Compact(names) {
+		if Check(node.Facts, name, nil) == nil {
+			all = append(all, Wanted{Name: name})
+		}
+	}
+	return all
+}
