@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -116,31 +117,50 @@ func exists(t *testing.T, beside, name string) bool {
 	})
 }
 
-// The groups of ARCHITECTURE.md have each package, and no other.
+var (
+	// treeEntry begins the entry of a folder. The further lines of an entry are indented more.
+	treeEntry = regexp.MustCompile(`^( *)([a-z]+)/(\s|$)`)
+	subfolder = regexp.MustCompile(`^([a-z/]+)/$`)
+)
+
+// The tree in ARCHITECTURE.md has each folder of internal with the packages below it, and no other. Helpers of tests may be left out.
 func TestArchitectureHasEveryPackage(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(project, "ARCHITECTURE.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, found := strings.Cut(string(text), "\n## Packages\n")
+	_, section, _ := strings.Cut(maintained(t)["ARCHITECTURE.md"], "\n## The tree\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	if !found {
-		t.Fatal("ARCHITECTURE.md has no section Packages")
+	tree := cmp.Or(fence.FindString(section), regexp.MustCompile(`(?m)(^    .*\n)+`).FindString(section))
+	if tree == "" {
+		t.Fatal("ARCHITECTURE.md has no section The tree with a code block")
 	}
-	named := map[string]bool{}
-	for _, m := range codeSpan.FindAllStringSubmatch(section, -1) {
-		named[m[1]] = true
-		if !exists(t, ".", m[1]) {
-			t.Errorf("ARCHITECTURE.md has the package %s, which is gone", m[1])
+	var named []string
+	folder, indent := "", -1
+	for line := range strings.Lines(tree) {
+		if m := treeEntry.FindStringSubmatch(line); m != nil && m[2] != "internal" && (indent < 0 || len(m[1]) == indent) {
+			folder, indent, line = m[2], len(m[1]), line[len(m[0]):]
+			named = append(named, folder)
+		} else if len(line)-len(strings.TrimLeft(line, " ")) <= indent {
+			folder = "" // beside internal
+		}
+		for word := range strings.FieldsSeq(line) {
+			if m := subfolder.FindStringSubmatch(strings.Trim(word, "(),;:.")); m != nil && folder != "" {
+				named = append(named, folder+"/"+m[1])
+			}
 		}
 	}
-	folders, err := os.ReadDir(filepath.Join(project, "internal"))
-	if err != nil {
-		t.Fatal(err)
+	// A package further down may stand by its last name alone.
+	var there []string
+	for name := range packages(t) {
+		if name, ok := strings.CutPrefix(name, "internal/"); ok {
+			top, _, _ := strings.Cut(name, "/")
+			short := top + "/" + filepath.Base(name)
+			there = append(there, top, name, short)
+			if !slices.Contains(named, name) && !slices.Contains(named, short) && !strings.HasSuffix(name, "test") {
+				t.Errorf("the tree in ARCHITECTURE.md does not have %s", name)
+			}
+		}
 	}
-	for _, folder := range folders {
-		if !named[folder.Name()] {
-			t.Errorf("ARCHITECTURE.md does not have the package %s", folder.Name())
+	for _, name := range named {
+		if !slices.Contains(there, name) {
+			t.Errorf("the tree in ARCHITECTURE.md has %s, which is no package", name)
 		}
 	}
 }

@@ -1,0 +1,79 @@
+package layout
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// layers has the folders of internal, lowest first. A package belongs to the nearest folder around it that stands here.
+// It may depend on its own layer and on lower ones. Nothing that a pure package depends on does I/O, so that every
+// case of a decision is a line in a table.
+var layers = []struct {
+	name    string
+	pure    bool
+	folders string
+}{
+	{"helpers", false, "util secrets/redact"},
+	{"values", true, "host nodemap verdict/cause fleet/rollout steps/facts steps/match closure/packages"},
+	{"decisions", true, "verdict steps"},
+	{"archives", false, "closure/nar closure/delta closure/binarycache"},
+	{"programs and connections", false, "util/child util/nixtest flake remote ssh secrets/vault steps/command"},
+	{"work on a host", false, "host/probe closure secrets steps/question steps/action profile/nixos/activate"},
+	{"records", true, "report verdict/advice deploy/job deploy/record pipeline/planfile"},
+	{"sessions and profiles", false, "host/session profile"},
+	{"one node", false, "deploy"},
+	{"the fleet", false, "fleet"},
+	{"a run", false, "pipeline report/history report/live"},
+	{"the command line", false, "cli"},
+}
+
+// layerOf returns the index of a package's layer; -1 if it has none.
+func layerOf(name string) int {
+	if name == "nix" { // it only embeds files
+		return 0
+	}
+	layer, nearest := -1, ""
+	for i, l := range layers {
+		for folder := range strings.FieldsSeq(l.folders) {
+			if within(name, "internal/"+folder) && len(folder) > len(nearest) {
+				layer, nearest = i, folder
+			}
+		}
+	}
+	return layer
+}
+
+// doesIO reports whether an import reaches the world outside.
+func doesIO(imported string) bool {
+	return within(imported, "os") || within(imported, "golang.org/x/sys") || slices.Contains([]string{"net", "net/http", "syscall"}, imported)
+}
+
+func TestLayers(t *testing.T) {
+	all := packages(t)
+	for name, p := range all {
+		if !within(name, "internal") {
+			continue
+		}
+		own := layerOf(name)
+		if own < 0 {
+			t.Errorf("%s is in no layer", name)
+			continue
+		}
+		for _, path := range append(p.Deps, p.ImportPath) {
+			used, ours := strings.CutPrefix(path, module)
+			if !ours {
+				continue
+			}
+			switch layer := layerOf(used); {
+			case layer < 0:
+				t.Errorf("%s depends on %s, which is in no layer", name, used)
+			case layer > own:
+				t.Errorf("%s (%s) depends on %s, which is in a higher layer (%s)", name, layers[own].name, used, layers[layer].name)
+			}
+			if i := slices.IndexFunc(all[used].Imports, doesIO); i >= 0 && layers[own].pure {
+				t.Errorf("%s (%s) must be pure, but gets %s through %s", name, layers[own].name, all[used].Imports[i], used)
+			}
+		}
+	}
+}
