@@ -2,55 +2,69 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
-	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
 type applyFlags struct {
 	mapFlags
-	switchFlags
-	buildFlags
-	results  resultFlags
-	secrets  secretFlags
-	copy     copyFlags
-	force    bool
 	planFile string
-
-	overwrite bool
+	// withoutVerb says that the command line has no verb, which only a map of ours may lack.
+	withoutVerb bool
 }
+
+// errNeedsVerb ends a command line without a verb at another tool's map. Somebody who tries us must not deploy by accident.
+var errNeedsVerb = usageError{errors.New("the command is missing; to deploy another tool's map, write deploy-ssh apply with these arguments")}
 
 func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.mapFlags.add(flags, "print the records of the run as JSON lines instead of the table")
-	f.addStorePath(flags)
-	f.addReplace(flags)
-	f.switchFlags.add(flags)
-	f.addLogin(flags)
-	f.secrets.add(flags, "leave the secrets on the hosts as they are, as when you have no key at hand")
-	f.buildFlags.add(flags)
+	f.addStorePath()
+	f.addReplace()
+	f.addSwitch()
+	f.addLogin()
+	f.addNoSecrets("leave the secrets on the hosts as they are, as when you have no key at hand")
+	f.addBuild()
 	f.generations.addKeep(flags)
-	f.results.add(flags)
+	flags.BoolVar(&f.onTarget, "build-on-target", false, "let each host build its own system, with its own Nix settings")
+	flags.StringVar(&f.KeepResult, "keep-result", "", "protect the built systems from the garbage collector with links result-NODE in `DIR` (default: the working directory)")
+	flags.Lookup("keep-result").NoOptDefVal = "."
 	f.copy.add(flags)
-	f.buildHost.addRelay(flags)
-	flags.BoolVar(&f.force, "force", false, "take steps and write secrets even where they are as wanted already; with --reboot, also reboot hosts that have booted their system")
+	limitVar(flags, &f.CopyTimeout, "copy-timeout", closure.DefaultTimeout, positive, "how long the copy of one closure may take")
+	flags.BoolVar(&f.BuildHostRelay, "build-host-relay", false, "pass the closures through this machine, and let no host log in to the build host")
+	flags.BoolVar(&f.Force, "force", false, "take steps and write secrets even where they are as wanted already; with --reboot, also reboot hosts that have booted their system")
 	flags.BoolVar(&f.overwrite, "overwrite", false, "deploy even if that undoes somebody else's deploy or rollback")
 	flags.StringVar(&f.planFile, "plan", "", "deploy the systems of the plan in `FILE`, which plan --out wrote, to the hosts that have not changed since")
 }
 
 func (f *applyFlags) check() error {
-	return cmp.Or(f.results.check(f.goal), f.copy.check(), f.checkBuildHost(), f.switchFlags.check())
+	switch {
+	case f.onTarget && f.Goal == fleet.GoalBuild:
+		return usageError{errors.New("--build-on-target with --goal build: that goal contacts no host; --goal push builds on the hosts and activates nothing")}
+	case f.onTarget && f.KeepResult != "":
+		return usageError{errors.New("--keep-result with --build-on-target: the hosts build the systems, and their system profiles keep them")}
+	}
+	return cmp.Or(f.checkCopy(), f.checkBuildHost(), f.checkSwitch())
+}
+
+// checkBuildHost refuses the flags that contradict --build-host.
+func (f *applyFlags) checkBuildHost() error {
+	switch {
+	case f.Overrides.Builder() == "":
+	case f.onTarget:
+		return usageError{errors.New("--build-host with --build-on-target: choose one, or set deploy.buildHost and deploy.buildOnTarget node by node")}
+	case f.KeepResult != "":
+		return usageError{errors.New("--keep-result with --build-host: this machine never gets the systems")}
+	case f.copy.via.to != "":
+		return usageError{errors.New("--via-cache with --build-host: this machine has nothing to push; let the build host push to a substituter of the hosts")}
+	}
+	return nil
 }
 
 func newApply(p Process, f *applyFlags) *cobra.Command {
@@ -79,121 +93,24 @@ to its old system two minutes after the switch (--confirm).`,
   deploy-ssh apply --on web --target-host ann@10.0.0.2 --sudo`,
 		Args: refOrPlan,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a := argumentsOf(cmd, args)
-			if err := f.takeGoal(p, a); err != nil {
+			a := f.takeArguments(cmd, args)
+			if err := cmp.Or(f.takeGoal(p, a), f.check()); err != nil {
 				return err
 			}
-			if cmd.Flags().Changed("plan") {
-				return f.applyPlan(cmd.Context(), p, a.nix)
+			if f.given("plan") {
+				if err := f.takePlan(cmd.Context(), p); err != nil {
+					return err
+				}
 			}
-			return f.run(cmd.Context(), p, a.ref, a.nix)
+			f.Accept = func(m nodemap.Map) error {
+				if f.withoutVerb && m.Tool != "" {
+					return errNeedsVerb
+				}
+				return checkGoalWord(m, a.goal)
+			}
+			return f.deploy(cmd.Context(), p, pipeline.Apply)
 		},
 	}
 	f.add(cmd.Flags())
 	return cmd
-}
-
-// run evaluates the map, builds the systems and deploys them.
-func (f *applyFlags) run(ctx context.Context, p Process, ref string, nixArgs []string) error {
-	if err := f.check(); err != nil {
-		return err
-	}
-	f.changesHosts = f.goal != fleet.GoalBuild
-	out := f.begin(p, &f.mapFlags, "apply", ref, p.Dir, nixArgs)
-	defer out.close()
-
-	m, err := f.prepareSettings(ctx, p, out, flake.Request{Ref: ref, Args: nixArgs})
-	var nothing nothingToRetry
-	if errors.As(err, &nothing) {
-		return nothing.exit(ctx, out, f.json)
-	}
-	if err != nil {
-		return err
-	}
-	defer m.close()
-	f.buildHost.name = m.unlessHere(f.buildHost.name)
-	source := m.origin(ctx, p)
-	if err := f.inherit(m.rollout); err != nil {
-		return err
-	}
-	secrets, err := f.openVault(ctx, p, m.nodes)
-	if err != nil {
-		return err
-	}
-	building, stop := context.WithCancel(ctx)
-	defer stop()
-	builds, err := f.startBuilds(building, p, out, m, func(ctx context.Context, build func(nodemap.Node)) error {
-		err := m.onlineSystems(ctx, out, f.goal, f.requirePins, here(f.overrides(), f.noSteps, build))
-		m.plan.Notes = append(out.forecast(f.goal, m.online()), m.plan.Notes...)
-		return m.announce(out, err)
-	})
-	if err != nil {
-		return err
-	}
-	fleet := f.copyingFleet(p, out, m, secrets)
-	fleet.Source, fleet.Owners = source, f.owners(p, m.loaded, ref, nixArgs)
-	fleet.BuildThere = &closure.Build{Limit: f.buildTimeout, Logs: f.logs}
-	fleet.Offline = m.offline
-	release, err := f.buildElsewhere(ctx, p, &f.connections, m, fleet, buildHostOf(f.overrides()))
-	if err != nil {
-		stop()
-		_, _ = builds.wait() // it only says that it was stopped
-		return err
-	}
-	defer release()
-	run := fleet.Start(ctx, m.nodes)
-	built := slices.DeleteFunc(m.online(), func(n nodemap.Node) bool { return n.BuildsElsewhere(f.overrides()) })
-	watchBuilds(builds.running, p, built, run.Supply)
-	buildErrors, err := builds.wait()
-	if err == nil {
-		err = f.results.link(ctx, p, built, buildErrors)
-	}
-	if err != nil {
-		run.Abandon()
-		return err
-	}
-	return out.deploy(ctx, func() []report.Result { return run.Deploy(ctx, buildErrors) })
-}
-
-// copyingFleet returns a fleet that copies closures to its hosts.
-func (f *applyFlags) copyingFleet(p Process, out *output, m prepared, secrets *vault.Vault) *fleet.Fleet {
-	fleet := f.fleet(m.identities, f.connections.command, out)
-	fleet.Copier, fleet.Local, fleet.Force = f.copy.engine(p), p.local(), f.force
-	fleet.Vault, fleet.NoSecrets = secrets, f.secrets.none
-	fleet.Deploy = f.overrides()
-	fleet.Copier.Runner, fleet.Copier.Options, fleet.Copier.NoCheck = p.local(), m.options, f.noCheck
-	return fleet
-}
-
-// openVault reads the secrets that the run needs. A run that activates nothing needs none.
-func (f *applyFlags) openVault(ctx context.Context, p Process, nodes []nodemap.Node) (*vault.Vault, error) {
-	f.secrets.reboots = mayReboot(f.goal, f.overrides())
-	if f.reboot != nodemap.RebootAlways && f.goal != fleet.GoalSwitch && f.goal != fleet.GoalTest {
-		return nil, nil
-	}
-	return f.secrets.openVault(ctx, p, nodes, !f.noSteps)
-}
-
-// engine returns what copies closures; the caller says how it runs Nix.
-func (f *copyFlags) engine(p Process) closure.Engine {
-	e := newEngine(p, f.compression)
-	e.Timeout, e.Via = f.timeout, f.via.cache(p)
-	return e
-}
-
-// newEngine keeps patches in /var/tmp, because /tmp is often in memory.
-func newEngine(p Process, c binarycache.Compression) closure.Engine {
-	e := closure.New(c)
-	e.Packer = delta.NewPacker("", cmp.Or(p.getenv("TMPDIR"), "/var/tmp"))
-	return e
-}
-
-// cache returns the binary cache of --via-cache; nil without one.
-func (f *viaFlags) cache(p Process) *closure.Via {
-	if f.to == "" {
-		return nil
-	}
-	via := f.via
-	via.Store, via.NixConfig = p.getenv("NIX_REMOTE"), p.getenv("NIX_CONFIG")
-	return via.Ready()
 }

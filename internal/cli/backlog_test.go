@@ -13,16 +13,15 @@ func TestNoDeployWaitsForItsReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, w := io.Pipe()
 		out, read := newOutput(Process{Stdout: w, Stderr: w}, true, false, false), make(chan []byte)
-		err := out.deploy(t.Context(), func() []report.Result {
-			for range 1000 {
-				out.emit(report.Record{Progress: &report.Progress{Node: "web", Text: "a line"}})
-			}
-			go func() { // only now
-				text, _ := io.ReadAll(r)
-				read <- text
-			}()
-			return nil
-		})
+		out.backlog.start()
+		for range 1000 {
+			out.emit(report.Record{Progress: &report.Progress{Node: "web", Text: "a line"}})
+		}
+		go func() { // only now
+			text, _ := io.ReadAll(r)
+			read <- text
+		}()
+		err := out.exit(summarize(t.Context(), out, []report.Result{}))
 		_ = w.Close()
 		if lines := strings.Split(string(<-read), "\n"); err != nil || len(lines) != 1002 || !strings.HasPrefix(lines[1000], `{"summary"`) {
 			t.Errorf("%v, %d lines", err, len(lines))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
@@ -54,7 +55,7 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 	c.Retries = c.Retries && !flags.Changed("no-report")
 	c.Reaches = c.Reaches && !flags.Changed("combined") // its node is not in the map
 	// These can lead a node to another host or login, and may have been set for this one call.
-	for _, name := range []string{settings.KeyNodes, settings.KeyOverlay, settings.KeyConfig, settings.KeyUser, settings.KeyKey, colmenaConfig, "NIX_SSHOPTS"} {
+	for _, name := range []string{settings.KeyNodes, settings.KeyOverlay, settings.KeyConfig, settings.KeyUser, settings.KeyKey, pipeline.ColmenaConfig, "NIX_SSHOPTS"} {
 		if p.getenv(name) != "" && (name != "NIX_SSHOPTS" || flags.Changed("target-host")) {
 			c.Variables = append(c.Variables, name)
 		}

@@ -11,10 +11,13 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 func newCheck(p Process) *cobra.Command {
-	f := &mapFlags{listsUses: true}
+	f := &mapFlags{}
+	f.DescribeUses = describeUses
 	cmd := &cobra.Command{
 		Use:   "check [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Check the map, the settings and the key files; contact no host",
@@ -26,23 +29,23 @@ It also lists what the map can run, read and write on this machine.`,
   deploy-ssh check web --json`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.withConnections(cmd, p, args, false, func(m prepared) error {
-				if m.mapping != nil {
-					for _, note := range m.mapping.Misplaced(cmd.Context()) {
+			return f.checked(cmd, p, args, func(m *pipeline.Pipeline) error {
+				if m.Flake != nil {
+					for _, note := range m.Flake.Misplaced(cmd.Context()) {
 						say(p.Stderr, "warning: %s", note)
 					}
 				}
 				all := explanations(m)
-				problems := undeployable(m.nodes)
+				problems := undeployable(m.Nodes)
 				if f.json {
 					return cmp.Or(printJSON(p.Stdout, all), problems)
 				}
-				return showChecked(p, m.loaded, all, problems)
+				return showChecked(p, m.SharedUses(true), all, problems)
 			})
 		},
 	}
 	f.add(cmd.Flags(), "print the settings of each node as JSON, as explain does")
-	f.addStorePath(cmd.Flags())
+	f.addStorePath()
 	return cmd
 }
 
@@ -63,7 +66,7 @@ func undeployable(nodes []nodemap.Node) error {
 }
 
 // showChecked lists the nodes, whose connections are in order, and ends with the problems, if there are any.
-func showChecked(p Process, m loaded, all []explanation, problems error) error {
+func showChecked(p Process, uses []pipeline.SharedUse, all []explanation, problems error) error {
 	table := tabwriter.NewWriter(p.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "NODE\tLOGIN\tPORT\tVIA\tHOST KEY")
 	notes := 0
@@ -80,13 +83,13 @@ func showChecked(p Process, m loaded, all []explanation, problems error) error {
 	if err := uncheckedSteps(p.Stdout, all); err != nil {
 		return err
 	}
-	m.showUses(p.Stdout)
+	fmt.Fprint(p.Stdout, describeUses(uses))
 	if problems != nil {
 		return problems
 	}
-	end := counted(len(all), "node") + " checked, no problems"
+	end := report.Counted(len(all), "node") + " checked, no problems"
 	if notes > 0 {
-		end += ", " + counted(notes, "note")
+		end += ", " + report.Counted(notes, "note")
 	}
 	_, err := fmt.Fprintf(p.Stdout, "\n%s; no host was contacted\n", end)
 	return err

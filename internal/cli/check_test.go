@@ -47,7 +47,7 @@ answers          after   web1, db
 `, ""},
 	} {
 		var out, errs bytes.Buffer
-		if err := showChecked(Process{Stdout: &out, Stderr: &errs}, loaded{}, tt.all, nil); err != nil {
+		if err := showChecked(Process{Stdout: &out, Stderr: &errs}, nil, tt.all, nil); err != nil {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(tt.out, out.String()); diff != "" {

@@ -2,9 +2,8 @@
 // codes; the packages below return values and errors.
 //
 // Each verb has a file of its name, and [newRoot] lists them all. The flags that verbs share
-// are in flags.go. A verb on the nodes of a map goes through these steps: nodes.go reads the
-// map and prepares the connections, build.go builds the systems, run.go starts the run's
-// records and ends them with a summary and the exit code.
+// are in flags.go. For a verb on the nodes of a map, options.go turns them into the options of package
+// pipeline, which does the work. run.go starts the run's records and ends them with a summary and the exit code.
 package cli
 
 import (
@@ -13,15 +12,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -41,28 +39,24 @@ type Process struct {
 	// Stdout is for results, Stderr for everything else.
 	Stdout, Stderr io.Writer
 
-	// hidden and display are set by [Run].
-	display display
-	hidden  *hidden
+	// redactor and display are set by [Run].
+	display  display
+	redactor *pipeline.Redactor
 }
 
-func (p Process) getenv(name string) string { return settings.Value(name, child.Getenv(p.Env, name)) }
+func (p Process) deployer() pipeline.Deployer { return pipeline.Deployer{Env: p.Env, Dir: p.Dir} }
 
-func (p Process) local() child.Local { return child.Local{Env: p.Env, Dir: p.Dir} }
+func (p Process) getenv(name string) string { return p.deployer().Getenv(name) }
 
-// path makes a path on the command line independent of the process's working directory.
-func (p Process) path(name string) string {
-	if filepath.IsAbs(name) || p.Dir == "" {
-		return name
-	}
-	return filepath.Join(p.Dir, name)
-}
+func (p Process) local() child.Local { return p.deployer().Local() }
+
+func (p Process) path(name string) string { return p.deployer().Path(name) }
 
 // Run runs the program and returns its exit code. The end of ctx interrupts the run: its
 // remote commands stop, but a switch that has begun continues.
 func Run(ctx context.Context, p Process) int {
-	p.hidden = &hidden{}
-	p.hidden.add(vault.KeysIn(p.Env), nil)
+	p.redactor = &pipeline.Redactor{}
+	p.redactor.Add(vault.KeysIn(p.Env), nil)
 	p = p.withDisplay(ctx)
 	root := newRoot(p)
 	root.SetArgs(joinOptions(p.Args))
@@ -84,7 +78,7 @@ func Run(ctx context.Context, p Process) int {
 		say(p.Stderr, "interrupted")
 		return verdict.ExitInterrupted
 	}
-	text := p.hidden.redactor().Text(err.Error())
+	text := p.redactor.Text(err.Error())
 	if !errors.As(err, new(*trust.Refusal)) { // it quotes the map's commands, and suggests none
 		text = keepDistrust(p, cmd, text)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
@@ -176,11 +177,11 @@ func (c completer) nodes(cmd *cobra.Command, args []string) []nodemap.Node {
 			r.Options = append(r.Options, [2]string{name, value})
 		}
 	}
-	confineNix(&r) // nobody decides to trust a flake by pressing TAB
+	pipeline.ConfineNix(&r) // nobody decides to trust a flake by pressing TAB
 	// An earlier completion may have evaluated the map already.
-	flags := mapFlags{untrusted: true, evalTimeout: completionLimit}
-	flags.noEvalCache, _ = cmd.Flags().GetBool("no-eval-cache")
-	evaluator, dir, err := flags.evaluator(cmd.Context(), c.p, r.Ref)
+	o := pipeline.Options{Deployer: c.p.deployer(), Untrusted: true, EvalTimeout: completionLimit}
+	o.NoEvalCache, _ = cmd.Flags().GetBool("no-eval-cache")
+	evaluator, dir, err := o.Evaluator(cmd.Context(), r.Ref)
 	if err != nil {
 		return nil
 	}
@@ -208,7 +209,7 @@ func (c completer) references(ctx context.Context, word string) ([]string, cobra
 		}
 		ask = ".#"
 	}
-	evaluator, dir, err := (&mapFlags{untrusted: true}).evaluator(ctx, c.p, ask)
+	evaluator, dir, err := (&pipeline.Options{Deployer: c.p.deployer(), Untrusted: true}).Evaluator(ctx, ask)
 	if err != nil {
 		return nil, nothing
 	}

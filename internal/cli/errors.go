@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
@@ -37,7 +38,7 @@ func hints(cmd *cobra.Command, err error) []string {
 	switch {
 	case errors.As(err, &refusal):
 		return refusalHints(refusal)
-	case errors.As(err, &usage):
+	case errors.As(err, &usage), errors.As(err, new(pipeline.UsageError)):
 		return []string{helpOf(cmd, err) + " explains the command"}
 	case errors.Is(err, flake.ErrNoNodes):
 		return []string{"if another attribute has the node map, name it, as in .#fleet"}

@@ -11,23 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
-func TestCacheDir(t *testing.T) {
-	for _, tt := range []struct {
-		env  []string
-		want string
-	}{
-		{[]string{"HOME=/h", "XDG_CACHE_HOME=/c"}, "/c"},
-		{[]string{"HOME=/h", "XDG_CACHE_HOME=c"}, "/h/.cache"},
-		{[]string{"HOME=/h", "XDG_CACHE_HOME="}, "/h/.cache"},
-		{[]string{"HOME="}, ""},
-		{nil, ""},
-	} {
-		if got := cacheDir(Process{Env: tt.env}); got != tt.want {
-			t.Errorf("%q: got %q, want %q", tt.env, got, tt.want)
-		}
-	}
-}
-
 // The output says whether an evaluation was cached.
 func TestOutputNamesEvaluationCache(t *testing.T) {
 	store := nixtest.New(t)

@@ -10,21 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
-type execFlags struct {
-	mapFlags
-	verbose, requirePins, root bool
-	parallel                   int
-	limit                      time.Duration
-	nixArgs                    []string
-}
-
 func newExec(p Process) *cobra.Command {
-	f := &execFlags{}
+	f := &mapFlags{}
+	var c fleet.Command
 	cmd := &cobra.Command{
 		Use:   "exec [FLAKE] [flags] -- COMMAND [ARG...]",
 		Short: "Run a command on nodes",
@@ -39,19 +32,19 @@ stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
 		Example: "  deploy-ssh exec -- uptime\n  deploy-ssh exec --on @eu -p 20 --root -- systemctl restart nginx",
 		Args:    refAndCommand,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, command := atDash(cmd, args)
-			return f.run(cmd.Context(), p, argumentsOf(cmd, args).ref, command)
+			_, c.Args = atDash(cmd, args)
+			f.Ref = argumentsOf(cmd, args).ref
+			return f.exec(cmd.Context(), p, c)
 		},
 	}
 	flags := cmd.Flags()
 	f.add(flags, "print each line of output and each exit status as a JSON line")
 	verboseVar(flags, &f.verbose, "also show the commands that exited with 0")
-	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
-	f.addLogin(flags)
-	flags.BoolVar(&f.root, "root", false, "run the command as root; a login user other than root needs the node's elevate setting")
-	parallelVar(flags, &f.parallel, "run the command on")
-	limitVar(flags, &f.limit, "timeout", time.Hour, 0, "how long the command may take on a node; 0 for no limit")
-	flags.StringArrayVar(&f.nixArgs, "nix-arg", nil, "pass `ARGUMENT` to Nix, because the command follows -- here; may be repeated")
+	f.addLogin()
+	flags.BoolVar(&c.Root, "root", false, "run the command as root; a login user other than root needs the node's elevate setting")
+	parallelVar(flags, &c.Parallel, "run the command on")
+	limitVar(flags, &c.Limit, "timeout", time.Hour, 0, "how long the command may take on a node; 0 for no limit")
+	flags.StringArrayVar(&f.NixArgs, "nix-arg", nil, "pass `ARGUMENT` to Nix, because the command follows -- here; may be repeated")
 	return cmd
 }
 
@@ -67,21 +60,15 @@ func refAndCommand(cmd *cobra.Command, args []string) error {
 	return refAndNixArgs(cmd, args)
 }
 
-func (f *execFlags) run(ctx context.Context, p Process, ref string, command []string) error {
-	out := newOutput(p, f.json, f.noProgress, f.verbose)
-	out.start(ref, "")
-	f.passwords.needed, f.changesHosts = f.root, true
-	m, err := f.prepare(ctx, p, out, flake.Request{Ref: ref, Args: f.nixArgs, SettingsOnly: true})
-	if err != nil {
-		return err
-	}
-	defer m.close()
-	hosts := fleet.Fleet{Identities: m.identities, RequirePins: f.requirePins, Emit: out.emit}
-	all := hosts.Exec(ctx, m.nodes, fleet.Command{Args: command, Root: f.root, Limit: f.limit, Parallel: f.parallel})
-	code := summarize(ctx, out, all)
-	missing := slices.ContainsFunc(all, func(e report.Exec) bool { return e.Status != nil && *e.Status == 127 })
-	if missing && len(command) == 1 && strings.ContainsAny(command[0], " |;&<>$") {
-		say(p.Stderr, "hint: %q is taken as the name of a program; to run it in a shell, write -- sh -c '…'", command[0])
-	}
-	return out.exit(code)
+func (f *mapFlags) exec(ctx context.Context, p Process, c fleet.Command) error {
+	f.SettingsOnly, f.ChangesHosts, f.BecomesRoot = true, true, c.Root
+	return f.run(ctx, p, pipeline.Exec, func(run *pipeline.Pipeline, out *output) error {
+		all := run.Exec(ctx, c)
+		code := summarize(ctx, out, all)
+		missing := slices.ContainsFunc(all, func(e report.Exec) bool { return e.Status != nil && *e.Status == 127 })
+		if missing && len(c.Args) == 1 && strings.ContainsAny(c.Args[0], " |;&<>$") {
+			say(p.Stderr, "hint: %q is taken as the name of a program; to run it in a shell, write -- sh -c '…'", c.Args[0])
+		}
+		return out.exit(code)
+	})
 }

@@ -11,12 +11,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
 )
 
 func newExplain(p Process) *cobra.Command {
-	f := &mapFlags{listsUses: true}
+	f := &mapFlags{}
+	f.SettingsOnly, f.DescribeUses = true, describeUses
 	cmd := &cobra.Command{
 		Use:   "explain [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show where each setting comes from; contact no host",
@@ -27,7 +29,7 @@ key it will accept, and the ssh_config that every connection uses.`,
   deploy-ssh explain --json`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.withConnections(cmd, p, args, true, func(m prepared) error {
+			return f.checked(cmd, p, args, func(m *pipeline.Pipeline) error {
 				all := explanations(m)
 				if f.json {
 					return printJSON(p.Stdout, all)
@@ -45,7 +47,7 @@ key it will accept, and the ssh_config that every connection uses.`,
 		},
 	}
 	f.add(cmd.Flags(), "print the explanation as JSON")
-	f.addStorePath(cmd.Flags())
+	f.addStorePath()
 	return cmd
 }
 
@@ -153,13 +155,13 @@ func explain(n nodemap.Node, clientConfig string, id *ssh.Identity) explanation 
 	return e
 }
 
-func explanations(m prepared) []explanation {
+func explanations(m *pipeline.Pipeline) []explanation {
 	all := []explanation{}
-	for _, n := range m.nodes {
-		e := explain(n, m.clientConfig, m.identities[n.Name])
-		e.Deploy, e.Rollout = explainDeploy(n), explainRollout(m.rollout, m.source)
-		e.Uses, e.LeftOut = m.uses[n.Name], n.LeftOut
-		e.Turn = explainTurn(n, m.source)
+	for _, n := range m.Nodes {
+		e := explain(n, m.SSH.Config, m.Identities[n.Name])
+		e.Deploy, e.Rollout = explainDeploy(n), explainRollout(m.Map.Rollout, m.Map.Ref)
+		e.Uses, e.LeftOut = m.Uses[n.Name], n.LeftOut
+		e.Turn = explainTurn(n, m.Map.Ref)
 		if e.Here {
 			e.Deploy["confirm"] = setting[any]{"0s", "this machine never goes back"}
 		}

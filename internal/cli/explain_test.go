@@ -15,7 +15,7 @@ func TestNoValueOfTheMapBeginsALine(t *testing.T) {
 		if err := e.print(&screen); err != nil {
 			t.Fatal(err)
 		}
-		if err := showChecked(Process{Stdout: &screen, Stderr: &screen}, loaded{}, []explanation{e}, nil); err != nil {
+		if err := showChecked(Process{Stdout: &screen, Stderr: &screen}, nil, []explanation{e}, nil); err != nil {
 			t.Fatal(err)
 		}
 		if forged := tooltest.Forged(screen.String()); forged != nil {

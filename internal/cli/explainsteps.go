@@ -107,7 +107,7 @@ func uncheckedSteps(w io.Writer, all []explanation) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nSTEP, NOT TRIED\tPART\tNODES")
 	for _, key := range order {
-		fmt.Fprintf(table, "%s\t%s\n", key, some(nodes[key]))
+		fmt.Fprintf(table, "%s\t%s\n", key, report.Some(nodes[key]))
 	}
 	return table.Flush()
 }

@@ -1,26 +1,17 @@
 package cli
 
 import (
-	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 )
 
-type factsFlags struct {
-	mapFlags
-	requirePins bool
-}
-
 func newFacts(p Process) *cobra.Command {
-	f := &factsFlags{}
+	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
 	cmd := &cobra.Command{
 		Use:   "facts [FLAKE] [FACT [ARG=VALUE...]]... [flags] [-- NIX ARGS]",
 		Short: "Show facts about hosts, side by side; change nothing",
@@ -38,17 +29,22 @@ The exit code is 0 if all facts were read, and else 1.`,
   deploy-ssh facts memory --on @eu --json`,
 		Args: refAndFacts,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a := argumentsOf(cmd, args)
-			wanted, err := parseFacts(a.words)
+			wanted, err := parseFacts(f.takeArguments(cmd, args).words)
 			if err != nil {
 				return usageError{err}
 			}
-			return f.run(cmd.Context(), p, flake.Request{Ref: a.ref, Args: a.nix, SettingsOnly: true}, wanted)
+			ctx := cmd.Context()
+			return f.run(ctx, p, pipeline.Facts, func(run *pipeline.Pipeline, out *output) error {
+				all, err := run.Facts(ctx, wanted)
+				if err != nil {
+					return err
+				}
+				return out.exit(summarize(ctx, out, all))
+			})
 		},
 	}
 	f.add(cmd.Flags(), "print the facts of each node as a JSON line")
-	cmd.Flags().BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
-	f.addLogin(cmd.Flags())
+	f.addLogin()
 	traceVar(cmd.Flags(), traceMeaning)
 	return cmd
 }
@@ -98,29 +94,4 @@ func parseFacts(words []string) ([]facts.Wanted, error) {
 		}
 	}
 	return all, nil
-}
-
-func (f *factsFlags) run(ctx context.Context, p Process, r flake.Request, wanted []facts.Wanted) error {
-	out := newOutput(p, f.json, f.noProgress, false)
-	out.answers = true
-	out.start(r.Ref, "")
-	m, err := f.prepare(ctx, p, out, r)
-	if err != nil {
-		return err
-	}
-	defer m.close()
-	for _, w := range wanted {
-		check := func(n nodemap.Node) error { return facts.Check(n.Facts, w.Name, w.Args) }
-		// Where only some nodes know a fact, the others say so.
-		if len(m.nodes) > 0 && !slices.ContainsFunc(m.nodes, func(n nodemap.Node) bool { return check(n) == nil }) {
-			return usageError{check(m.nodes[0])}
-		}
-	}
-	fleet := fleet.Fleet{Identities: m.identities, RequirePins: f.requirePins, Local: p.local(), Emit: out.emit}
-	return out.exit(summarize(ctx, out, fleet.Facts(ctx, m.nodes, func(n nodemap.Node) []facts.Wanted {
-		if len(wanted) == 0 {
-			return facts.WithoutArgs(n)
-		}
-		return wanted
-	})))
 }

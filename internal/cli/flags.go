@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -18,12 +17,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
-	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
 // This file has the flags that several verbs share; a flag of one verb is in the verb's file.
-// To add a flag, add a field and a line in add to one of the structs, and the flag's name to
+// To add a flag, add a field to pipeline.Options, a line to one of the add methods, and the flag's name to
 // flagGroups. check refuses flags that contradict one another.
 
 // flagGroups are the groups in which help shows the flags, the most used first.
@@ -61,125 +59,100 @@ var commonFlags = []string{
 	"parallel", "canary", "max-failures", "no-eval", "no-build", "build-on-target", "print-build-logs", "ask-password", "verbose", "json",
 }
 
-// mapFlags are the flags of every verb that reads a node map.
+// mapFlags are the flags of a verb that reads a node map. Each verb adds those that it has. Most set an option of the
+// pipeline; [mapFlags.options] turns the others into options.
 type mapFlags struct {
-	json, noProgress                         bool
-	impure, showTrace, noEvalCache, combined bool
-	nixOptionItems                           []string
-	on, exclude, storePaths, replace         []string
-	sshConfig                                string
-	evalTimeout                              time.Duration
-	evalProcesses                            int // 0 for as many as fit
-	connections                              connectionFlags
-	nix                                      nixFlags
-	target                                   targetFlags
-	// allSettings says that the run needs the settings of nodes that are not selected, as for a build host.
-	allSettings bool
-	// withoutVerb says that the command line has no verb, which only a map of ours may lack.
-	withoutVerb bool
+	pipeline.Options
 	// set has all flags of the verb.
 	set *pflag.FlagSet
-	// passwords are added by the verbs that log in to hosts.
-	passwords   passwordFlags
-	skipOffline bool
-	// untrusted is the flag or, once the map is loaded, its variable. listsUses is set by verbs whose answer says what
-	// the map can do on this machine.
-	untrusted, listsUses bool
 
-	// changesHosts is set by verbs that need --on or all where a flake has no node map, or where its map says so.
-	changesHosts, all bool
-	// goalWord is the goal of apply if it was written without --goal.
-	goalWord string
-
-	// retry returns the earlier runs that decide which nodes to select; nil without
-	// --retry-failed. notes are about that selection.
-	retry func() ([]history.Run, error)
-	notes []string
-	// retried are the runs that retry has returned.
-	retried []history.Run
+	json, noProgress, verbose      bool
+	on, exclude, nixOptionItems    []string
+	targetHost                     string
+	skipOffline                    bool
+	nix                            nixFlags
+	passwords                      passwordFlags
+	noReport, retry                bool
+	onTarget, overwrite            bool
+	copy                           copyFlags
+	generations                    generationFlags
+	reboot                         nodemap.Reboot
+	confirm, settle, switchTimeout time.Duration
 }
+
+// given reports whether the operator wrote a flag. Only then it wins over the map.
+func (f *mapFlags) given(flag string) bool { return f.set.Changed(flag) }
 
 // add adds the flags; jsonMeaning describes --json.
 func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
-	f.set = flags
+	f.set, f.Compression = flags, binarycache.DefaultCompression
 	flags.BoolVar(&f.json, "json", false, jsonMeaning)
 	flags.StringArrayVar(&f.on, "on", nil, "only the nodes that match `NAME,GLOB,@TAG`: @a&@b selects nodes that have both tags, and - reads names from standard input; may be repeated. The nodes keep the map's order")
-	flags.BoolVar(&f.all, "all", false, "all nodes; to change hosts, you need this or --on if the flake has no node map or its rollout.selection is explicit")
+	flags.BoolVar(&f.All, "all", false, "all nodes; to change hosts, you need this or --on if the flake has no node map or its rollout.selection is explicit")
 	flags.StringArrayVar(&f.exclude, "exclude", nil, "leave out the nodes that match `NAME,GLOB,@TAG`, as for --on")
-	flags.BoolVar(&f.combined, "combined", false, "use the map's combined system, on the host of the first node, instead of the nodes' own systems")
+	flags.BoolVar(&f.Combined, "combined", false, "use the map's combined system, on the host of the first node, instead of the nodes' own systems")
 	flags.BoolVar(&f.noProgress, "no-progress", false, "hide the output of Nix and the hosts")
-	flags.BoolVar(&f.untrusted, "untrusted", false, untrustedMeaning)
-	flags.BoolVar(&f.impure, "impure", false, "let the evaluation read the deployer's environment (as nix)")
-	flags.BoolVar(&f.noEvalCache, "no-eval-cache", false, "don't use or save cached evaluations")
-	countVar(flags, &f.evalProcesses, "eval-processes", "", 0, "evaluate systems in `N` processes at once (default: that of "+settings.KeyEvalProcesses+", or as many as this machine has processors and free memory for)")
-	flags.BoolVar(&f.showTrace, "show-trace", false, "show Nix's trace of evaluation errors (as nix)")
+	flags.BoolVar(&f.Untrusted, "untrusted", false, untrustedMeaning)
+	flags.BoolVar(&f.Impure, "impure", false, "let the evaluation read the deployer's environment (as nix)")
+	flags.BoolVar(&f.NoEvalCache, "no-eval-cache", false, "don't use or save cached evaluations")
+	countVar(flags, &f.EvalProcesses, "eval-processes", "", 0, "evaluate systems in `N` processes at once (default: that of "+settings.KeyEvalProcesses+", or as many as this machine has processors and free memory for)")
+	flags.BoolVar(&f.ShowTrace, "show-trace", false, "show Nix's trace of evaluation errors (as nix)")
 	flags.StringArrayVar(&f.nixOptionItems, "option", nil, "set the Nix option `NAME VALUE` (as nix), or NAME=VALUE; may be repeated")
-	flags.StringVarP(&f.sshConfig, "ssh-config", "F", "", "use the ssh client configuration in `FILE` for every connection, instead of "+settings.KeyConfig)
-	limitVar(flags, &f.evalTimeout, "eval-timeout", flake.EvaluationLimit, positive, "how long the map, and each system, may take to evaluate")
-	f.connections.add(flags)
+	flags.StringVarP(&f.SSH.Config, "ssh-config", "F", "", "use the ssh client configuration in `FILE` for every connection, instead of "+settings.KeyConfig)
+	limitVar(flags, &f.EvalTimeout, "eval-timeout", flake.EvaluationLimit, positive, "how long the map, and each system, may take to evaluate")
+	flags.Var(&f.SSH.HostKeyCheck, "host-key-check", "the `RULE` for a host whose key is neither pinned nor saved: strict refuses it, accept-new saves its key (default: accept-new, unless your own ssh is strict)")
+	limitVar(flags, &f.SSH.ConnectTimeout, "connect-timeout", 15*time.Second, time.Second, "how long each try to connect may take")
+	limitVar(flags, &f.SSH.LoginTimeout, "login-timeout", 150*time.Second, time.Second, "how long connecting and logging in may take together")
+	limitVar(flags, &f.SSH.Keepalive, "keepalive-timeout", 30*time.Second, 4*time.Second, "how long a connection may be silent before it counts as lost, on jump hosts too; at least 4s")
+	limitVar(flags, &f.SSH.CommandTimeout, "command-timeout", 2*time.Minute, time.Second, "how long each remote command other than the switch may take")
 	f.nix.add(flags)
-	f.target.add(flags)
+	flags.StringVar(&f.targetHost, "target-host", "", "reach the one selected node at `[USER@]HOST`, with the flags of ssh in NIX_SSHOPTS (as nixos-rebuild)")
+	flags.BoolVar(&f.Sudo, "sudo", false, "become root with sudo on the selected nodes (as nixos-rebuild)")
 }
 
 // addStorePath adds the flag of the verbs that need the nodes' systems.
-func (f *mapFlags) addStorePath(flags *pflag.FlagSet) {
-	flags.StringArrayVar(&f.storePaths, "store-path", nil, "use the system at `NAME=PATH`, a path in this machine's store, instead of evaluating the node's own; may be repeated. "+
+func (f *mapFlags) addStorePath() {
+	f.set.StringArrayVar(&f.StorePaths, "store-path", nil, "use the system at `NAME=PATH`, a path in this machine's store, instead of evaluating the node's own; may be repeated. "+
 		"Without a flake reference deploy-ssh evaluates nothing: it takes the nodes from "+settings.KeyNodes+", in the order of these flags")
 }
 
-const requirePinsMeaning = "refuse nodes whose host key is not pinned, or whose pin a setting weakens, without contacting them"
-
-// connectionFlags are those of every connection. ssh counts in whole seconds.
-type connectionFlags struct {
-	connect, login, keepalive, command time.Duration
-	hostKeys                           ssh.HostKeyCheck
-	untrusted                          bool
-	// set has all flags of the verb.
-	set *pflag.FlagSet
+// addLogin adds the flags of the verbs that log in to hosts.
+func (f *mapFlags) addLogin() {
+	f.BecomesRoot = true
+	f.passwords.add(f.set)
+	f.set.BoolVar(&f.RequirePins, "require-pins", false, "refuse nodes whose host key is not pinned, or whose pin a setting weakens, without contacting them")
+	f.set.BoolVar(&f.skipOffline, "skip-offline", false, "skip hosts that can't be reached, as if all nodes were optional; with =false, skip none")
 }
 
-func (f *connectionFlags) add(flags *pflag.FlagSet) {
-	f.set = flags
-	flags.Var(&f.hostKeys, "host-key-check", "the `RULE` for a host whose key is neither pinned nor saved: strict refuses it, accept-new saves its key (default: accept-new, unless your own ssh is strict)")
-	limitVar(flags, &f.connect, "connect-timeout", 15*time.Second, time.Second, "how long each try to connect may take")
-	limitVar(flags, &f.login, "login-timeout", 150*time.Second, time.Second, "how long connecting and logging in may take together")
-	limitVar(flags, &f.keepalive, "keepalive-timeout", 30*time.Second, 4*time.Second, "how long a connection may be silent before it counts as lost, on jump hosts too; at least 4s")
-	limitVar(flags, &f.command, "command-timeout", 2*time.Minute, time.Second, "how long each remote command other than the switch may take")
+// addReplace adds the flag of the verbs that refuse another node's machine.
+func (f *mapFlags) addReplace() {
+	f.set.StringSliceVar(&f.Replace, "replace", nil, "go on although a host is the machine of `NODE`, another node of the map, as after swapping the names of two nodes; may be repeated")
 }
 
-// buildFlags are the flags of the verbs that build systems.
-type buildFlags struct {
-	logs         bool
-	buildTimeout time.Duration
-	buildHost    buildHostFlags
+// addNoSecrets adds the flag of the verbs that deal with the secrets of nodes.
+func (f *mapFlags) addNoSecrets(usage string) {
+	f.set.BoolVar(&f.NoSecrets, "no-secrets", false, usage)
 }
 
-func (f *buildFlags) add(flags *pflag.FlagSet) {
-	f.buildHost.add(flags)
-	flags.BoolVarP(&f.logs, "print-build-logs", "L", false, "show the builders' output (as nix)")
-	limitVar(flags, &f.buildTimeout, "build-timeout", flake.BuildLimit, positive, "how long the build of all systems may take")
+// addBuild adds the flags of the verbs that build systems.
+func (f *mapFlags) addBuild() {
+	f.set.Var(buildHost{&f.Overrides}, "build-host", "build on `[USER@]HOST`, which may be a node's name, and send the closures from there; '' for no build host")
+	f.set.BoolVarP(&f.BuildLogs, "print-build-logs", "L", false, "show the builders' output (as nix)")
+	limitVar(f.set, &f.BuildTimeout, "build-timeout", flake.BuildLimit, positive, "how long the build of all systems may take")
 }
 
-// resultFlags say where to build, and whether to keep the results.
-type resultFlags struct {
-	onTarget bool
-	keepIn   string // a directory; empty for none
-}
+// buildHost is the value of --build-host.
+type buildHost struct{ *nodemap.Deploy }
 
-func (f *resultFlags) add(flags *pflag.FlagSet) {
-	flags.BoolVar(&f.onTarget, "build-on-target", false, "let each host build its own system, with its own Nix settings")
-	flags.StringVar(&f.keepIn, "keep-result", "", "protect the built systems from the garbage collector with links result-NODE in `DIR` (default: the working directory)")
-	flags.Lookup("keep-result").NoOptDefVal = "."
-}
+func (buildHost) Type() string { return "string" }
 
-func (f *resultFlags) check(goal fleet.Goal) error {
-	switch {
-	case f.onTarget && goal == fleet.GoalBuild:
-		return usageError{errors.New("--build-on-target with --goal build: that goal contacts no host; --goal push builds on the hosts and activates nothing")}
-	case f.onTarget && f.keepIn != "":
-		return usageError{errors.New("--keep-result with --build-on-target: the hosts build the systems, and their system profiles keep them")}
+func (b buildHost) String() string { return b.Builder() }
+
+func (b buildHost) Set(text string) (err error) {
+	if b.BuildHost = &text; text != "" {
+		_, _, err = settings.ParseBuildHost(text)
 	}
-	return nil
+	return err
 }
 
 // copyFlags say how closures get to the hosts.
@@ -188,10 +161,7 @@ type copyFlags struct {
 	delta        nodemap.Delta
 	substitute   bool
 	noSubstitute bool
-	timeout      time.Duration
 	via          viaFlags
-
-	compression binarycache.Compression // set by check
 }
 
 func (f *copyFlags) add(flags *pflag.FlagSet) {
@@ -199,16 +169,15 @@ func (f *copyFlags) add(flags *pflag.FlagSet) {
 	flags.Var(&f.delta, "delta", "send patches against a host's old paths; `WHEN` is auto (over slow links; the default), always or never")
 	flags.BoolVar(&f.substitute, "substitute-on-destination", true, "let hosts fetch what their own substituters have")
 	flags.BoolVar(&f.noSubstitute, "no-substitute", false, "send everything that a host lacks from this machine")
-	limitVar(flags, &f.timeout, "copy-timeout", closure.DefaultTimeout, positive, "how long the copy of one closure may take")
 	f.via.add(flags)
 }
 
-func (f *copyFlags) check() error {
-	var err error
-	if f.compression, err = binarycache.ParseCompression(f.compress); err != nil {
+// checkCopy reads the flags of the copy.
+func (f *mapFlags) checkCopy() (err error) {
+	if f.Compression, err = binarycache.ParseCompression(f.copy.compress); err != nil {
 		return usageError{fmt.Errorf("--compress %w", err)}
 	}
-	return f.via.check()
+	return f.copy.via.check()
 }
 
 // viaFlags name a binary cache of the operator's, through which closures get to the hosts.
@@ -260,40 +229,24 @@ func (f *viaFlags) check() error {
 	return nil
 }
 
-// switchFlags are the flags of the verbs that switch hosts.
-type switchFlags struct {
-	reports                        reportFlags
-	verbose, requirePins           bool
-	limits                         fleet.Limits
-	goal                           fleet.Goal
-	reboot                         nodemap.Reboot
-	noCheck, acceptDegraded        bool
-	noSteps                        bool
-	confirm, settle, switchTimeout time.Duration
-	rollout                        rollout.Policy
-	generations                    generationFlags
-	installBootloader              bool
-	// to is the generation of rollback --to.
-	to int
-	// given reports whether the operator wrote a flag. Only then it wins over the map.
-	given func(flag string) bool
-}
-
-func (f *switchFlags) add(flags *pflag.FlagSet) {
-	f.goal, f.given = fleet.GoalSwitch, flags.Changed
-	f.reports.add(flags)
-	flags.Var(&f.goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
+// addSwitch adds the flags of the verbs that switch hosts.
+func (f *mapFlags) addSwitch() {
+	flags := f.set
+	f.Goal = fleet.GoalSwitch
+	flags.StringVar(&f.ReportDir, "report", "", "keep the report of this run in `DIR`"+defaultReportDir)
+	flags.BoolVar(&f.noReport, "no-report", false, "keep no report of this run")
+	flags.BoolVar(&f.retry, "retry-failed", false, "only the nodes whose last recorded run of this command failed, was skipped or was cut off")
+	flags.Var(&f.Goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
 	rebootVar(flags, &f.reboot, "boot the new system instead of switching to it, and wait for the host; `WHEN` is always, needed (only for what a switch can't bring, such as a kernel) or never")
 	limitVar(flags, &f.confirm, "confirm", nodemap.DefaultConfirm, 0, "the host returns to its old system by itself if no new login succeeds within this time after the activation; 0 turns that off")
-	flags.BoolVar(&f.noCheck, "no-check", false, "skip the hosts' pre-switch checks and inhibitors, and the check of free space")
-	flags.BoolVar(&f.acceptDegraded, "accept-degraded", false, "make the boot entry even if units have failed")
-	flags.BoolVar(&f.noSteps, "no-steps", false, "take none of the nodes' steps: no check, no requirement and no action around the activation")
+	flags.BoolVar(&f.NoCheck, "no-check", false, "skip the hosts' pre-switch checks and inhibitors, and the check of free space")
+	flags.BoolVar(&f.AcceptDegraded, "accept-degraded", false, "make the boot entry even if units have failed")
+	flags.BoolVar(&f.NoSteps, "no-steps", false, "take none of the nodes' steps: no check, no requirement and no action around the activation")
 	verboseVar(flags, &f.verbose, "show each phase and all that hosts print")
-	flags.BoolVar(&f.requirePins, "require-pins", false, requirePinsMeaning)
-	flags.BoolVar(&f.installBootloader, "install-bootloader", false, "install the boot loader itself anew, also on hosts that are as wanted")
+	flags.BoolVar(&f.InstallBootloader, "install-bootloader", false, "install the boot loader itself anew, also on hosts that are as wanted")
 	f.generations.add(flags)
 
-	l := &f.limits
+	l := &f.Limits
 	*l = fleet.DefaultLimits()
 	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how often to try to take the host's switch lock while another switch holds it")
 	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between these tries")
@@ -304,7 +257,7 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	limitVar(flags, &l.ProbeAge, "probe-age", l.ProbeAge, positive, "how old the facts about a host may be when the first write begins; older ones are read again")
 	limitVar(flags, &l.Reconnect, "reconnect-timeout", l.Reconnect, positive, "how long to try to reconnect after a connection is lost during a switch, on top of --confirm; before a switch 30s at most")
 
-	p := &f.rollout
+	p := &f.Rollout
 	parallelVar(flags, &p.Parallel, "deploy")
 	flags.Var(count{&p.Canary, 0}, "canary", "deploy the first `N` nodes, and the rest only if all of these succeed")
 	flags.Var(count{&p.Batch, 0}, "batch", "deploy `N` nodes, wait until all of them have ended, then deploy the next N")
@@ -313,22 +266,25 @@ func (f *switchFlags) add(flags *pflag.FlagSet) {
 	flags.Var(&p.Strategy, "strategy", "serial, parallel, or lockstep: every node finishes a phase before any starts the next (default serial; with --parallel, parallel)")
 }
 
-func (f *switchFlags) check() error {
-	if err := cmp.Or(f.reports.check(), f.checkReboot()); err != nil {
+func (f *mapFlags) checkSwitch() error {
+	if f.noReport && f.ReportDir != "" {
+		return usageError{errors.New("--report with --no-report: choose one of them")}
+	}
+	if err := f.checkReboot(); err != nil {
 		return err
 	}
 	switch {
-	case f.given("confirm") && f.confirm > 0 && f.goal != fleet.GoalTest && f.goal != fleet.GoalSwitch:
-		return usageError{fmt.Errorf("--confirm with --goal %s: only test and switch activate anything", f.goal)}
+	case f.given("confirm") && f.confirm > 0 && f.Goal != fleet.GoalTest && f.Goal != fleet.GoalSwitch:
+		return usageError{fmt.Errorf("--confirm with --goal %s: only test and switch activate anything", f.Goal)}
 	}
-	if f.installBootloader && !f.goal.Covers(fleet.GoalBoot) {
-		return usageError{fmt.Errorf("--install-bootloader with --goal %s: only boot and switch run the boot loader's installer", f.goal)}
+	if f.InstallBootloader && !f.Goal.Covers(fleet.GoalBoot) {
+		return usageError{fmt.Errorf("--install-bootloader with --goal %s: only boot and switch run the boot loader's installer", f.Goal)}
 	}
-	if err := f.generations.check(f.goal); err != nil {
+	if err := f.generations.check(f.Goal); err != nil {
 		return err
 	}
-	if f.goal == fleet.GoalBuild {
-		p := f.rollout
+	if f.Goal == fleet.GoalBuild {
+		p := f.Rollout
 		for _, flag := range []struct {
 			name  string
 			given bool
@@ -338,32 +294,13 @@ func (f *switchFlags) check() error {
 			}
 		}
 	}
-	if err := f.rollout.Contradiction(); err != nil {
+	if err := f.Rollout.Contradiction(); err != nil {
 		return usageError{err}
 	}
 	return nil
 }
 
-// reportFlags are the flags of the verbs that keep a report of each run.
-type reportFlags struct {
-	dir         string
-	none, retry bool
-}
-
 const defaultReportDir = " (default: deploy-ssh in $XDG_STATE_HOME or ~/.local/state)"
-
-func (f *reportFlags) add(flags *pflag.FlagSet) {
-	flags.StringVar(&f.dir, "report", "", "keep the report of this run in `DIR`"+defaultReportDir)
-	flags.BoolVar(&f.none, "no-report", false, "keep no report of this run")
-	flags.BoolVar(&f.retry, "retry-failed", false, "only the nodes whose last recorded run of this command failed, was skipped or was cut off")
-}
-
-func (f *reportFlags) check() error {
-	if f.none && f.dir != "" {
-		return usageError{errors.New("--report with --no-report: choose one of them")}
-	}
-	return nil
-}
 
 // positive is the minimum of a duration that can't be zero.
 const positive time.Duration = 1

@@ -18,8 +18,6 @@ type generationFlags struct {
 	base           bool
 	keep, keepDays int
 	set            *pflag.FlagSet
-	// planned are the values that the applied plan was made with.
-	planned nodemap.Deploy
 }
 
 func (f *generationFlags) add(flags *pflag.FlagSet) {
@@ -56,7 +54,7 @@ func (f *generationFlags) over(others nodemap.Deploy) nodemap.Deploy {
 		Specialisation: ifGiven(f.given("specialisation") || f.base, f.name),
 		Keep:           ifGiven(f.given("keep"), f.keep),
 		KeepDays:       ifGiven(f.given("keep-days"), f.keepDays),
-	}.Over(f.planned).Over(others)
+	}.Over(others)
 }
 
 // withGenerations adds the node's own settings of this kind for explain.

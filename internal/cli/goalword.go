@@ -28,24 +28,23 @@ func (f *applyFlags) takeGoal(p Process, a arguments) error {
 	if a.goal == "" {
 		return nil
 	}
-	if f.given("goal") && string(f.goal) != a.goal {
-		return usageError{fmt.Errorf("%q with --goal %s: write one goal", a.goal, f.goal)}
+	if f.given("goal") && string(f.Goal) != a.goal {
+		return usageError{fmt.Errorf("%q with --goal %s: write one goal", a.goal, f.Goal)}
 	}
 	if _, err := os.Stat(p.path(filepath.Join(a.goal, "flake.nix"))); err == nil && !a.named {
 		return usageError{fmt.Errorf("%q is a goal and a flake; write --goal %[1]s or ./%[1]s", a.goal)}
 	}
-	f.goalWord = a.goal
 	return f.set.Set("goal", a.goal)
 }
 
 // checkGoalWord refuses `apply test` where somebody may mean the node test: as a goal, the word reaches all hosts.
-func (f *mapFlags) checkGoalWord(m nodemap.Map) error {
+func checkGoalWord(m nodemap.Map, word string) error {
 	for _, n := range m.Nodes {
 		switch {
-		case n.Name == f.goalWord:
-			return usageError{fmt.Errorf("%q is a goal and a node; write --goal %[1]s or --on %[1]s", f.goalWord)}
-		case slices.Contains(n.Tags, f.goalWord):
-			return usageError{fmt.Errorf("%q is a goal and a tag; write --goal %[1]s or --on @%[1]s", f.goalWord)}
+		case n.Name == word:
+			return usageError{fmt.Errorf("%q is a goal and a node; write --goal %[1]s or --on %[1]s", word)}
+		case slices.Contains(n.Tags, word):
+			return usageError{fmt.Errorf("%q is a goal and a tag; write --goal %[1]s or --on @%[1]s", word)}
 		}
 	}
 	return nil

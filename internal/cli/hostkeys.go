@@ -11,13 +11,14 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
 )
 
 func newHostKeys(p Process) *cobra.Command {
-	f := &mapFlags{}
+	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
 	cmd := &cobra.Command{
 		Use:   "hostkeys [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Print the nodes' host keys, without logging in",
@@ -27,7 +28,7 @@ present other keys, so compare the fingerprints with those on the hosts.`,
   deploy-ssh hostkeys web --json`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.withConnections(cmd, p, args, true, func(m prepared) error {
+			return f.checked(cmd, p, args, func(m *pipeline.Pipeline) error {
 				return showHostKeys(cmd.Context(), p, f.json, m)
 			})
 		},
@@ -48,11 +49,11 @@ type shownKey struct {
 
 // showHostKeys prints the keys of one node after the other. It names a node without an
 // answer or with a revoked key, and goes on.
-func showHostKeys(ctx context.Context, p Process, asJSON bool, m prepared) error {
+func showHostKeys(ctx context.Context, p Process, asJSON bool, m *pipeline.Pipeline) error {
 	document := shownKeys{map[string]shownKey{}}
 	failed := false
-	for _, n := range m.nodes {
-		id := m.identities[n.Name]
+	for _, n := range m.Nodes {
+		id := m.Identities[n.Name]
 		var keys []string
 		var err error
 		if why := n.Refusal(false); why != "" {

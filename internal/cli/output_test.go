@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
@@ -38,18 +38,6 @@ func TestOutputHasNoPassword(t *testing.T) {
 		if strings.Contains(got, "t0ps") || !strings.Contains(got, "fetching 'https://xxxxx@git.example") || !strings.Contains(got, "unable to download 'https://xxxxx@git.example") {
 			t.Errorf("%s:\n%s", verb, got)
 		}
-	}
-}
-
-// A plan file keeps why a node did not evaluate.
-func TestPlanFileHasNoPassword(t *testing.T) {
-	m := prepared{loaded: loaded{nodes: []nodemap.Node{{Name: "web"}}}}
-	plan, err := (&planFlags{}).planFile(time.Now(), Process{}, ".#nodes", nil, m, &fleet.Source{}, nil, nil, []report.Planned{{Reason: "error: unable to download 'https://me:t0ps@git.example'"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := plan.Nodes[0].Planned.Reason; got != "error: unable to download 'https://xxxxx@git.example'" {
-		t.Errorf("got %s", got)
 	}
 }
 
@@ -82,10 +70,10 @@ func TestRecordsHaveNoSecret(t *testing.T) {
 	}
 	for _, asJSON := range []bool{false, true} {
 		var text bytes.Buffer
-		p := Process{Stdout: &text, Stderr: &text, hidden: &hidden{}, Dir: t.TempDir()}
-		p.hidden.add(secrets.Secrets(), []nodemap.Node{{Name: name}})
+		p := Process{Stdout: &text, Stderr: &text, redactor: &pipeline.Redactor{}, Dir: t.TempDir()}
+		p.redactor.Add(secrets.Secrets(), []nodemap.Node{{Name: name}})
 		out := newOutput(p, asJSON, false, true)
-		out.keep(p, reportFlags{dir: "reports"}, history.Head{Verb: "apply", Time: now})
+		out.keep(p, "reports", history.Head{Verb: "apply", Time: now})
 		for _, r := range records {
 			out.emit(r)
 		}

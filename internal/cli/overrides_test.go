@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
 // overMap reads flags of apply that must be good, and a part of a map.
@@ -38,7 +40,7 @@ func TestFlagsOverDeploy(t *testing.T) {
 		{"--goal boot --keep-result", all, "5m0s 9s true"},
 	} {
 		f, node := overMap[nodemap.Deploy](t, tt.args, tt.node)
-		d := f.overrides().Over(node)
+		d := f.plain(Process{}).Overrides.Over(node)
 		if got := fmt.Sprint(d.ConfirmTime(), d.SettleTime(), d.OnTarget()); got != tt.want {
 			t.Errorf("%s over %s: %s, want %s", tt.args, tt.node, got, tt.want)
 		}
@@ -65,14 +67,16 @@ func TestFlagsOverRollout(t *testing.T) {
 	} {
 		f, written := overMap[nodemap.Rollout](t, tt.args, tt.written)
 		want, _ := overMap[nodemap.Rollout](t, tt.want, `{}`)
-		err := f.inherit(written)
-		if f.rollout.Parallel = f.rollout.AtOnce(); err != nil || f.rollout != want.rollout {
-			t.Errorf("%s over %s: %+v, %v; want %+v", tt.args, tt.written, f.rollout, err, want.rollout)
+		o := f.plain(Process{})
+		got, err := o.RolloutOver(written)
+		if got.Parallel = got.AtOnce(); err != nil || got != want.Rollout {
+			t.Errorf("%s over %s: %+v, %v; want %+v", tt.args, tt.written, got, err, want.Rollout)
 		}
 	}
 	for args, want := range map[string]string{"--strategy parallel": "write with --parallel", "-p 2 --pause 1m": "add --batch or --canary"} {
 		f, written := overMap[nodemap.Rollout](t, args, `{}`)
-		if err, ok := f.inherit(written).(usageError); !ok || !strings.Contains(err.Error(), want) {
+		o := f.plain(Process{})
+		if _, err := o.RolloutOver(written); !errors.As(err, new(pipeline.UsageError)) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want a usage error with %q", args, err, want)
 		}
 	}
@@ -86,7 +90,7 @@ func TestDeltaOverDeploy(t *testing.T) {
 		{"--delta auto", `{"delta":"never"}`, "auto"},
 	} {
 		f, node := overMap[nodemap.Deploy](t, tt.args, tt.node)
-		if got := f.overrides().Over(node).DeltaWhen(); string(got) != tt.want {
+		if got := f.plain(Process{}).Overrides.Over(node).DeltaWhen(); string(got) != tt.want {
 			t.Errorf("%s over %s: %s, want %s", tt.args, tt.node, got, tt.want)
 		}
 	}

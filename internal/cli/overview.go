@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -51,35 +51,30 @@ const firstSteps = `deploy-ssh updates NixOS hosts over SSH. There is no flake i
 // overview shows the nodes of a map, and the commands that come next.
 // It evaluates no system and contacts no host.
 func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
-	if ref == nodemap.DefaultFlake && !hasFlake(p) && !hasFile(p, nodemap.Hive) {
+	if ref == nodemap.DefaultFlake && !pipeline.HasFlake(p.deployer()) && !pipeline.HasFile(p.deployer(), nodemap.Hive) {
 		_, err := io.WriteString(p.Stdout, firstSteps)
 		return err
 	}
 	f := &mapFlags{}
 	f.add(unsorted(), "") // for the limits
-	f.nix = nix
-	quiet := p
-	quiet.Stdout = io.Discard
-	out := newOutput(quiet, false, false, false)
-	defer out.close()
-	m, err := f.load(ctx, p, out, flake.Request{Ref: ref, SettingsOnly: true})
+	f.nix, f.Ref, f.SettingsOnly = nix, ref, true
+	m, err := f.load(ctx, p)
 	if err != nil {
 		return err
 	}
-	defer m.close()
-	if err := m.mapping.Systems(ctx, nil); err != nil { // none, and saves the map for the next command
+	defer m.Close()
+	if err := m.Flake.Systems(ctx, nil); err != nil { // none, and saves the map for the next command
 		return err
 	}
-	out.close()
-	for _, remark := range m.mapping.Map.Remarks {
+	for _, remark := range m.Flake.Map.Remarks {
 		say(p.Stderr, "%s", remark)
 	}
-	return showOverview(p.Stdout, ref, nix.typed(), m.mapping.Map, m.nodes)
+	return showOverview(p.Stdout, ref, nix.typed(), m.Flake.Map, m.Nodes)
 }
 
 func showOverview(w io.Writer, ref string, flags []string, m nodemap.Map, nodes []nodemap.Node) error {
 	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintf(table, "%s has %s:\n\n", m.Ref, counted(len(nodes), "node"))
+	fmt.Fprintf(table, "%s has %s:\n\n", m.Ref, report.Counted(len(nodes), "node"))
 	for _, n := range nodes {
 		about := append([]string{destination(n)}, n.Tags...)
 		fmt.Fprintf(table, "  %s\t%s\n", n.Name, report.Printable(strings.Join(append([]string{strings.Join(about, "  @")}, traits(n)...), "  ")))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,23 +13,16 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
-	"github.com/deploy-ssh/deploy-ssh/internal/remote/elevate"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // passwordFlags say where the passwords for becoming root come from that have no source in the map.
 type passwordFlags struct {
-	// needed says that the run becomes root on hosts. Any other one reads no password.
-	needed   bool
 	ask      bool
 	file, fd string
-	// command is that of the environment.
-	command string
 
 	given func(flag string) bool
 	// from is the flag that names file; check sets it.
@@ -38,7 +30,7 @@ type passwordFlags struct {
 }
 
 func (f *passwordFlags) add(flags *pflag.FlagSet) {
-	f.needed, f.given = true, flags.Changed
+	f.given = flags.Changed
 	flags.BoolVar(&f.ask, "ask-password", false, "ask on the terminal for the passwords that sudo, doas, su or run0 need, before the first host is contacted")
 	flags.StringVar(&f.file, "password-file", "", "read the password for sudo, doas, su or run0 from `FILE`; - is standard input")
 	flags.StringVar(&f.fd, "password-fd", "", "read that password from the open file descriptor `N`")
@@ -49,6 +41,9 @@ var errAskValue = usageError{errors.New("--ask-password takes no value: it asks 
 
 // check must run before the first child starts, which would inherit the descriptor.
 func (f *passwordFlags) check(p Process) (err error) {
+	if f.given == nil || f.from != "" { // the verb logs in nowhere, or has checked already
+		return nil
+	}
 	switch file, fd := f.given("password-file"), f.given("password-fd"); {
 	case f.ask && (file || fd) || file && fd:
 		return usageError{errors.New("choose one of --ask-password, --password-file and --password-fd")}
@@ -96,61 +91,6 @@ func (f *passwordFlags) stdinReader() string {
 func inherited(fd int) bool {
 	flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0)
 	return err == nil && flags&unix.FD_CLOEXEC == 0
-}
-
-func elevates(n nodemap.Node) bool { return len(n.Elevate) > 0 }
-
-// unmistakable is how long a password must be to be hidden in all output. Package elevate hides each one in the words of
-// the programs that get it. Elsewhere a mark in the place of "admin" or "nixos" would give the password away.
-const unmistakable = 12
-
-// elevate reads the passwords of the nodes, and adds to their identities how they become root.
-func (f *passwordFlags) elevate(ctx context.Context, p Process, nodes []nodemap.Node, identities map[string]*ssh.Identity) error {
-	if !f.needed {
-		return nil
-	}
-	var logins []vault.Login
-	for _, n := range nodes {
-		if id := identities[n.Name]; id != nil && elevates(n) && id.Effective.Get("user") != nodemap.Root {
-			logins = append(logins, vault.Login{Node: n.Name, User: id.Effective.Get("user"), Elevate: n.Elevate})
-		}
-	}
-	if err := buildSources(ctx, p, nodes, nodemap.Node.PasswordNeeds); err != nil {
-		return err
-	}
-	defer p.display.pause()()
-	passwords, err := vault.Passwords(ctx, p.local(), logins, f.operator())
-	if err != nil {
-		return err
-	}
-	var all []redact.Secret
-	for _, l := range logins {
-		identities[l.Node].Settings.Remote.Elevator = elevate.New(l.Elevate, l.User, passwords[l.Node])
-		for _, password := range passwords[l.Node] {
-			if len(password.Text.Reveal()) >= unmistakable {
-				all = append(all, password.Text)
-			}
-		}
-	}
-	p.hidden.add(all, nodes)
-	return nil
-}
-
-// noteUnused says so if a flag gives a password that no node can use.
-func (f *passwordFlags) noteUnused(p Process, nodes []nodemap.Node) {
-	if (f.ask || f.file != "") && !slices.ContainsFunc(nodes, elevates) {
-		say(p.Stderr, `note: no password is read, because no selected node has elevate = "sudo" or the like`)
-	}
-}
-
-func (f *passwordFlags) operator() vault.Operator {
-	switch {
-	case f.ask:
-		return vault.Operator{Ask: askPassword}
-	case f.file != "":
-		return vault.Operator{File: f.file, FileFrom: f.from}
-	}
-	return vault.Operator{Command: f.command}
 }
 
 // askPassword asks on the terminal, so that standard input and output may be pipes.

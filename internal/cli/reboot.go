@@ -16,20 +16,15 @@ func rebootVar(flags *pflag.FlagSet, value *nodemap.Reboot, usage string) {
 }
 
 // checkReboot refuses flags that contradict --reboot.
-func (f *switchFlags) checkReboot() error {
+func (f *mapFlags) checkReboot() error {
 	always := f.reboot == nodemap.RebootAlways
 	switch {
-	case always && f.goal != fleet.GoalBoot && f.goal != fleet.GoalSwitch:
-		return usageError{fmt.Errorf("--reboot with --goal %s: only boot and switch make the boot entry that a reboot would start", f.goal)}
-	case f.reboot == nodemap.RebootNeeded && f.goal != fleet.GoalSwitch:
-		return usageError{fmt.Errorf("--reboot=needed with --goal %s: it switches the hosts that need no reboot, so leave the goal out", f.goal)}
+	case always && f.Goal != fleet.GoalBoot && f.Goal != fleet.GoalSwitch:
+		return usageError{fmt.Errorf("--reboot with --goal %s: only boot and switch make the boot entry that a reboot would start", f.Goal)}
+	case f.reboot == nodemap.RebootNeeded && f.Goal != fleet.GoalSwitch:
+		return usageError{fmt.Errorf("--reboot=needed with --goal %s: it switches the hosts that need no reboot, so leave the goal out", f.Goal)}
 	case always && !f.given("goal") && f.given("confirm") && f.confirm > 0:
 		return usageError{errors.New("--confirm with --reboot: a host can't go back from a reboot; add --goal switch to activate the system first")}
 	}
 	return nil
-}
-
-// mayReboot returns a function that reports whether a run may reboot the host of a node.
-func mayReboot(goal fleet.Goal, flags nodemap.Deploy) func(nodemap.Node) bool {
-	return func(n nodemap.Node) bool { return fleet.RebootMode(goal, flags, n) != nodemap.RebootNever }
 }

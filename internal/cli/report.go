@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 )
@@ -39,7 +40,7 @@ hosts. Only you can read the file, because logs can contain secrets.`, history.M
 			return nil
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
-			where, err := reportDir(p, dir)
+			where, err := pipeline.ReportDir(p.deployer(), dir)
 			if err != nil {
 				return err
 			}
@@ -139,7 +140,7 @@ func showRun(w io.Writer, colours report.Colours, run history.Run, logs string, 
 		if logs != "" {
 			logs = "output of the hosts: " + logs + "/\n"
 		}
-		if _, err := fmt.Fprintf(w, "%s %s, goal %s, started %s (run %s)\n%s\n", run.Verb, report.Printable(run.Source), run.Goal, when(run.Time), run.Name, logs); err != nil {
+		if _, err := fmt.Fprintf(w, "%s %s, goal %s, started %s (run %s)\n%s\n", run.Verb, report.Printable(run.Source), run.Goal, report.When(run.Time), run.Name, logs); err != nil {
 			return err
 		}
 		handler, records = &report.Text{Out: w, Err: io.Discard, Verbose: true, Width: widthOf(w), OutColours: colours}, run.Ending()

@@ -2,36 +2,30 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"io"
-	"iter"
-	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // output passes the records of a run, one at a time, to what shows them and to what keeps
 // them for later runs. [output.start] emits the first record, [summarize] the last.
 type output struct {
-	began   time.Time
-	stderr  io.Writer
-	hidden  *hidden
-	display display
-	// call is for the commands that results suggest.
-	call advice.Call
+	began    time.Time
+	stderr   io.Writer
+	redactor *pipeline.Redactor
+	display  display
 	// answers is set for verbs that change nothing: what they print is all that they are
 	// for, so a run whose output is lost has failed.
 	answers bool
-	// fetch hears what Nix prints.
-	fetch refusedFetch
+	// history explains why a host lets nobody in.
+	history pipeline.History
 
 	mu      sync.Mutex
 	handler report.Handler
@@ -41,14 +35,10 @@ type output struct {
 	failed error
 	// kept writes the run's report; nil when there is none.
 	kept *history.Writer
-	// earlier are the kept runs of the map, the newest first.
-	earlier iter.Seq[history.Run]
-	// lockouts returns the earlier results that explain why a host lets nobody in, by node; may be nil.
-	lockouts func() map[string]report.Result
 }
 
 func newOutput(p Process, asJSON, noProgress, verbose bool) *output {
-	out := &output{began: time.Now(), stderr: p.Stderr, hidden: p.hidden, display: p.display}
+	out := &output{began: time.Now(), stderr: p.Stderr, redactor: p.redactor, display: p.display}
 	if asJSON {
 		out.handler = report.NewJSON(p.Stdout, noProgress)
 	} else {
@@ -73,7 +63,7 @@ func (o *output) emit(r report.Record) {
 		r.Result.Log = o.kept.EndLog(r.Result.Node)
 	}
 	if r.Output == nil { // exec shows what a command printed as it is
-		r = o.hidden.record(r)
+		r = o.redactor.Record(r)
 		report.Shorten(r) // which is a copy by now
 	}
 	if o.kept != nil {
@@ -87,7 +77,7 @@ func (o *output) emit(r report.Record) {
 	if r.Summary != nil {
 		o.backlog.drain()
 		if n := o.backlog.dropped; n > 0 {
-			say(o.stderr, "warning: hosts printed faster than the output was read, so it lacks %s of progress", counted(n, "line"))
+			say(o.stderr, "warning: hosts printed faster than the output was read, so it lacks %s of progress", report.Counted(n, "line"))
 		}
 	}
 }
@@ -107,22 +97,6 @@ func (o *output) show(r report.Record) {
 func (o *output) lost(err error) {
 	o.setLongForm("")
 	say(o.stderr, "warning: this run leaves no report: %v", err)
-}
-
-// deploy calls run, which changes hosts, and ends the verb. The hosts don't wait for whoever reads the output.
-func (o *output) deploy(ctx context.Context, run func() []report.Result) error {
-	o.backlog.start()
-	return o.exit(summarize(ctx, o, run()))
-}
-
-// lines returns a writer that emits each line of a local program as progress.
-func (o *output) lines(phase report.PhaseName) *report.Lines {
-	return &report.Lines{Line: func(text string) {
-		o.fetch.hear(text)
-		if strings.TrimSpace(text) != "" {
-			o.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: phase, Text: text}})
-		}
-	}}
 }
 
 // summarize closes the record stream, given the last record of each node, and returns the
@@ -159,21 +133,18 @@ func (o *output) close() {
 	}
 }
 
-// keep also writes the records to the run's report. If that fails, the run continues.
-func (o *output) keep(p Process, f reportFlags, head history.Head) {
-	if f.none {
-		return
-	}
-	dir, err := reportDir(p, f.dir)
+// keep also writes the records to the run's report. If that fails, the run continues. given is the value of --report.
+func (o *output) keep(p Process, given string, head history.Head) {
+	dir, err := pipeline.ReportDir(p.deployer(), given)
 	if err != nil {
 		o.lost(err)
 		return
 	}
 	o.kept = history.NewWriter(dir, head)
-	if f.dir == "" {
+	if given == "" {
 		o.setLongForm("deploy-ssh report")
 	} else {
-		o.setLongForm(shell.Line("deploy-ssh", "report", "--report", f.dir))
+		o.setLongForm(shell.Line("deploy-ssh", "report", "--report", given))
 	}
 }
 
@@ -181,17 +152,4 @@ func (o *output) setLongForm(command string) {
 	if text, ok := o.handler.(*report.Text); ok {
 		text.LongForm = command
 	}
-}
-
-// reportDir is the directory of the runs' reports; given is the value of --report.
-func reportDir(p Process, given string) (string, error) {
-	switch state, home := p.getenv("XDG_STATE_HOME"), p.getenv("HOME"); {
-	case given != "":
-		return filepath.Abs(p.path(given))
-	case filepath.IsAbs(state):
-		return filepath.Join(state, "deploy-ssh"), nil
-	case filepath.IsAbs(home):
-		return filepath.Join(home, ".local/state/deploy-ssh"), nil
-	}
-	return "", errors.New("neither XDG_STATE_HOME nor HOME is an absolute path; name a directory with --report DIR")
 }

@@ -55,23 +55,3 @@ func TestOutputThatCannotBeWritten(t *testing.T) {
 		}
 	}
 }
-
-func TestReportDir(t *testing.T) {
-	for _, tt := range []struct {
-		env   []string
-		given string
-		want  string
-	}{
-		{[]string{"HOME=/home/me", "XDG_STATE_HOME=/state"}, "", "/state/deploy-ssh"},
-		{[]string{"HOME=/home/me", "XDG_STATE_HOME=relative"}, "", "/home/me/.local/state/deploy-ssh"},
-		{[]string{"HOME=/home/me"}, "", "/home/me/.local/state/deploy-ssh"},
-		{[]string{"HOME=/home/me"}, "reports", "/work/reports"},
-		{nil, "/reports", "/reports"},
-		{nil, "", ""},
-	} {
-		got, err := reportDir(Process{Env: tt.env, Dir: "/work"}, tt.given)
-		if got != tt.want || (err == nil) != (tt.want != "") {
-			t.Errorf("%q %q: %s, %v; want %s", tt.env, tt.given, got, err, tt.want)
-		}
-	}
-}

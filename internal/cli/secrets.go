@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -140,7 +141,9 @@ type audience struct {
 	recipients vault.Recipients
 }
 
-func (a audience) String() string { return counted(len(a.recipients), "recipient") + " of " + a.ref }
+func (a audience) String() string {
+	return report.Counted(len(a.recipients), "recipient") + " of " + a.ref
+}
 
 // filesAndAudience returns the files among the arguments, and reads the recipients of the map.
 func filesAndAudience(cmd *cobra.Command, p Process, args []string) ([]string, audience, error) {
@@ -150,7 +153,8 @@ func filesAndAudience(cmd *cobra.Command, p Process, args []string) ([]string, a
 	}
 	f := &mapFlags{}
 	f.add(unsorted(), "") // for the limits
-	evaluator, dir, err := f.evaluator(cmd.Context(), p, request.Ref)
+	f.Deployer = p.deployer()
+	evaluator, dir, err := f.Evaluator(cmd.Context(), request.Ref)
 	if err != nil {
 		return nil, audience{}, err
 	}
@@ -202,7 +206,7 @@ func editSecret(ctx context.Context, p Process, name string, to audience, fromSt
 	}
 	say(p.Stderr, "wrote %s, which %s can read", name, to)
 	if was > len(to.recipients) {
-		say(p.Stderr, "note: %s could read it before; are all of them in the map's recipients?", counted(was, "key"))
+		say(p.Stderr, "note: %s could read it before; are all of them in the map's recipients?", report.Counted(was, "key"))
 	}
 	if created && !fromStdin && strings.Count(text, "\n") == 1 {
 		say(p.Stderr, "note: the secret ends with the line end that editors add; --stdin takes a text exactly as it is")
@@ -263,9 +267,9 @@ func rekey(ctx context.Context, p Process, names []string, to audience) error {
 	}
 	for i, file := range files {
 		if err := file.Write(file.Text, to.recipients); err != nil {
-			return fmt.Errorf("%w\n%d of %s were encrypted again", err, i, counted(len(files), "file"))
+			return fmt.Errorf("%w\n%d of %s were encrypted again", err, i, report.Counted(len(files), "file"))
 		}
 	}
-	say(p.Stderr, "encrypted %s again, for %s", counted(len(files), "file"), to)
+	say(p.Stderr, "encrypted %s again, for %s", report.Counted(len(files), "file"), to)
 	return nil
 }

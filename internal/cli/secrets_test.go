@@ -16,12 +16,8 @@ import (
 	"filippo.io/age"
 	"github.com/sourcegraph/conc"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
@@ -374,48 +370,5 @@ func TestEditInALockedFolder(t *testing.T) {
 	time.AfterFunc(200*time.Millisecond, func() { _, _ = os.Symlink("gone", d.dir+"/new.age"), dir.Close() })
 	if file.Write(redact.New("new"), d.recipients) == nil {
 		t.Error("it wrote, although the lock's holder had changed the path")
-	}
-}
-
-// A unit of the old system may log a secret. But no secret that is out of reach stops a rollback.
-func TestRollbackHidesSecrets(t *testing.T) {
-	d := newDesk(t)
-	if err := editSecret(t.Context(), d.process(""), "db.age", d.audience(), true); err != nil {
-		t.Fatal(err)
-	}
-	if err := syscall.Mkfifo(filepath.Join(d.dir, "pipe"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	nodes := []nodemap.Node{{Name: "web", Secrets: map[string]nodemap.Secret{
-		"db": {Source: nodemap.Source{Age: "db.age"}}, "gone": {Source: nodemap.Source{File: "gone"}}, "damaged": {Source: nodemap.Source{Age: "keys"}},
-		"pipe": {Source: nodemap.Source{File: "pipe"}}, "manager": {Source: nodemap.Source{Command: []string{"echo", "asked"}}},
-	}}}
-	p := d.process("")
-	p.hidden = &hidden{}
-	if err := errors.Join(os.Mkdir(d.dir+"/.ssh", 0o700), syscall.Mkfifo(d.dir+"/.ssh/id_rsa", 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	var f rollbackFlags
-	f.switchFlags.add(unsorted())
-	if _, err := f.openVault(t.Context(), p, nodes); err != nil {
-		t.Fatal(err)
-	}
-	if got := p.hidden.redactor().Text("from stdin, asked"); got != "xxxxx, asked" {
-		t.Errorf("the log shows %q", got)
-	}
-}
-
-// A secret's values can be parts of names. An apply would call a plan with other names stale.
-func TestPlanKeepsTheNamesOfTheMap(t *testing.T) {
-	own := []redact.Secret{redact.New(`{"database":"shop-prod"}`)}
-	h := hidden{given: map[string][]redact.Secret{"web": own}}
-	h.add(own, []nodemap.Node{{Name: "web", Before: []nodemap.Step{{Name: "dump shop-prod"}}, Secrets: map[string]nodemap.Secret{"shop-prod.json": {}}}})
-	h.add([]redact.Secret{redact.New("a password for sudo")}, []nodemap.Node{{Name: "web"}})
-	got := h.planned(report.Planned{
-		Node: "web", BuildHost: "shop-prod-builder", Reason: "no shop-prod", Steps: []steps.Planned{{Name: "dump shop-prod"}},
-		Secrets: []report.PlannedSecret{{Secret: host.Secret{Name: "shop-prod.json"}}},
-	})
-	if got.Steps[0].Name != "dump shop-prod" || got.Secrets[0].Name != "shop-prod.json" || got.BuildHost != "shop-prod-builder" || got.Reason != "no xxxxx" {
-		t.Errorf("the plan has %+v", got)
 	}
 }

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
 
@@ -21,8 +21,8 @@ import (
 const stdinLimit = 5 * time.Minute
 
 // selection converts --on and --exclude to selectors.
-func (f *mapFlags) selection(ctx context.Context, p Process, r *flake.Request) error {
-	if f.all && (len(f.on) > 0 || r.Include != nil) {
+func (f *mapFlags) selection(ctx context.Context, p Process, r *pipeline.Options) error {
+	if f.All && (len(f.on) > 0 || r.Include != nil) {
 		return usageError{errors.New("--all with a selection of nodes: choose one of them")}
 	}
 	reader := f.passwords.stdinReader()
@@ -63,18 +63,6 @@ func (f *mapFlags) selection(ctx context.Context, p Process, r *flake.Request) e
 		}
 	}
 	return nil
-}
-
-// checkChosen refuses to change hosts that neither a map nor the operator has chosen.
-func (f *mapFlags) checkChosen(m nodemap.Map, r flake.Request) error {
-	if !m.Implied && !m.Rollout.Explicit() || !f.changesHosts || f.all || r.Include != nil {
-		return nil
-	}
-	nodes, _ := m.Chosen()
-	if !m.Implied {
-		return fmt.Errorf("choose hosts with --on NAME or --all\n  %s has rollout.selection = \"explicit\"\n  --all means: %s", m.Ref, some(names(nodes)))
-	}
-	return fmt.Errorf("the flake has no node map, so choose hosts with --on NAME or --all\n  %s may include installers and test machines\n  --all means: %s", m.Ref, some(names(nodes)))
 }
 
 // namesFromStdin reads names that are separated by white space.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
@@ -42,7 +42,7 @@ func TestSelection(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := mapFlags{on: tt.on, exclude: tt.exclude}
-			var r flake.Request
+			var r pipeline.Options
 			err := f.selection(t.Context(), Process{Stdin: strings.NewReader(tt.stdin)}, &r)
 			if tt.err != "" {
 				var usage usageError

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -37,25 +35,6 @@ func printJSON(w io.Writer, v any) error {
 	encoder.SetIndent("", "  ")
 	return encoder.Encode(v)
 }
-
-// counted is a number with its noun: "1 node", "2 nodes".
-func counted(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
-}
-
-// some lists names for a person, however many there are.
-func some(names []string) string {
-	const most = 20
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
-
-func when(t time.Time) string { return t.Local().Format("2006-01-02 15:04:05") }
 
 func or(s, fallback string) string {
 	if s == "" {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"regexp"
 	"strconv"
@@ -57,16 +58,22 @@ type tracer struct {
 	p  Process
 }
 
-func (t *tracer) of(node string) func(source, text string) {
-	return func(source, text string) {
-		var b strings.Builder
-		for line := range strings.Lines(withoutClues(t.p.hidden.redactor().Text(text))) {
-			b.WriteString(node + ": " + source + " | " + report.Printable(strings.TrimSuffix(line, "\n")) + "\n")
-		}
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		_, _ = io.WriteString(t.p.Stderr, b.String())
+func (t *tracer) trace(node, source, text string) {
+	var b strings.Builder
+	for line := range strings.Lines(withoutClues(t.p.redactor.Text(text))) {
+		b.WriteString(node + ": " + source + " | " + report.Printable(strings.TrimSuffix(line, "\n")) + "\n")
 	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, _ = io.WriteString(t.p.Stderr, b.String())
+}
+
+// banner shows what a host says to a login. It is no record: it goes to standard error with every verb and in every
+// format, because the login can't go on until somebody has read it, and its link is of no use in a report.
+func (t *tracer) banner(node, text string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, _ = fmt.Fprintf(t.p.Stderr, "%s: %s\n", report.Printable(node), t.p.redactor.Text(text))
 }
 
 // clues are not the secrets of the map, but can open or betray something.

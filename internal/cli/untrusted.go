@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,10 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
-	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -39,8 +36,8 @@ var needTrust = map[string]string{
 	"--password-file":       passwordNeedsTrust,
 	"--password-fd":         passwordNeedsTrust,
 	"--impure":              "the flake could read your files",
-	"--file":                "Nix lets a file read your other files",
-	"-f":                    "Nix lets a file read your other files",
+	"--file":                pipeline.NoUntrustedFile,
+	"-f":                    pipeline.NoUntrustedFile,
 	"--accept-flake-config": "the flake's nixConfig could run commands",
 }
 
@@ -110,89 +107,18 @@ func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// confineNix makes a request fit for an untrusted flake. The operator's own options come last, and so win.
-func confineNix(r *flake.Request) {
-	r.Options = slices.Concat(trust.BuildOptions, trust.EvalOptions, r.Options)
-	r.Args = slices.Concat(trust.EvalArgs, r.Args)
-}
-
-// review says what the map can do on this machine, and takes all of it away if the map is untrusted. It must come before
-// anything that acts on the nodes.
-func (f *mapFlags) review(m *loaded, env settings.Environment, out *output) error {
-	m.uses = map[string][]trust.Use{}
-	builder := ""
-	if flag := f.set.Lookup("build-host"); flag != nil {
-		builder = flag.Value.String()
-	}
-	for _, n := range m.nodes {
-		m.uses[n.Name] = trust.Uses(n, n.Local && local.This().Differs(n) == "")
-		if way, err := m.buildHost(cmp.Or(builder, n.Deploy.Builder())); err == nil {
-			for _, use := range trust.ConnectionUses(way) {
-				use.Place += " of build host " + way.Name
-				m.uses[n.Name] = append(m.uses[n.Name], use)
-			}
-		}
-	}
-	reach := report.Reach{Uses: []report.Use{}}
-	uses, nodes := m.sharedUses(false)
-	for _, use := range uses {
-		reach.Uses = append(reach.Uses, report.Use{Kind: string(use.Kind), Place: use.Place, Nodes: nodes[use]})
-	}
-	if f.untrusted {
-		confined, err := trust.Confine(m.nodes, env.Key)
-		if err != nil {
-			var list strings.Builder
-			if f.listsUses { // one refused option must not hide the rest from a reviewer
-				list.WriteByte('\n')
-				m.showUses(&list)
-			}
-			return fmt.Errorf("%w%s", err, list.String())
-		}
-		m.nodes, m.untrusted = confined, true
-		m.options = slices.Concat(trust.BuildOptions, m.options)
-		f.passwords.command, f.connections.hostKeys, f.connections.untrusted = "", ssh.Strict, true
-		for _, n := range m.nodes {
-			reach.LeftOut = append(reach.LeftOut, n.LeftOut...)
-		}
-		slices.Sort(reach.LeftOut)
-		reach.LeftOut = slices.Compact(reach.LeftOut)
-	}
-	if len(reach.LeftOut) > 0 || len(uses) > 0 && !f.listsUses {
-		out.emit(report.Record{Reach: &reach})
-	}
-	return nil
-}
-
-// sharedUses returns each use once, with or without its text, and the nodes that have it.
-func (m loaded) sharedUses(texts bool) (uses []trust.Use, nodes map[trust.Use][]string) {
-	nodes = map[trust.Use][]string{}
-	for _, n := range m.nodes {
-		for _, use := range m.uses[n.Name] {
-			if !texts {
-				use.What = ""
-			}
-			if nodes[use] == nil {
-				uses = append(uses, use)
-			}
-			nodes[use] = slices.Compact(append(nodes[use], n.Name))
-		}
-	}
-	slices.SortStableFunc(uses, trust.Gravest)
-	return uses, nodes
-}
-
-// showUses lists what the map can do on this machine.
-func (m loaded) showUses(w io.Writer) {
-	uses, nodes := m.sharedUses(true)
+// describeUses lists what the map can do on this machine.
+func describeUses(uses []pipeline.SharedUse) (text string) {
 	if len(uses) > 0 {
-		fmt.Fprintln(w, "\nOn this machine, in a run without --untrusted:")
+		text = "\nOn this machine, in a run without --untrusted:\n"
 	}
 	for _, use := range uses {
-		fmt.Fprint(w, useLines(use, " ("+some(nodes[use])+")"))
+		text += useLines(use.Use, " ("+report.Some(use.Nodes)+")")
 	}
-	if slices.ContainsFunc(uses, func(use trust.Use) bool { return strings.HasSuffix(use.What, " …") }) {
-		fmt.Fprintln(w, "  … hides arguments, which may be secret; read them in the map")
+	if slices.ContainsFunc(uses, func(use pipeline.SharedUse) bool { return strings.HasSuffix(use.What, " …") }) {
+		text += "  … hides arguments, which may be secret; read them in the map\n"
 	}
+	return text
 }
 
 // useLines quotes the map's text behind a bar, so that none of its lines can pass for ours.

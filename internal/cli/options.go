@@ -1,0 +1,189 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+)
+
+// This file leads from the flags to package pipeline.
+
+// run takes a verb through the pipeline. finish does the verb's own part, and returns the exit code.
+func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finish func(*pipeline.Pipeline, *output) error) error {
+	f.Verb = verb
+	out := f.begin(p)
+	defer out.close()
+	o, err := f.options(ctx, p, out)
+	if err == nil {
+		err = pipeline.Run(ctx, o, func(run *pipeline.Pipeline) error { return finish(run, out) })
+	}
+	if nothing, ok := errors.AsType[pipeline.NothingToRetry](err); ok {
+		out.emit(report.Record{Plan: &report.Plan{Nodes: []string{}, Notes: nothing.Notes}})
+		if !f.json {
+			return nil
+		}
+		return out.exit(summarize(ctx, out, []report.Result{}))
+	}
+	return err
+}
+
+// deploy is [mapFlags.run] for the verbs that change hosts. The hosts don't wait for whoever reads the output.
+func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) error {
+	f.ChangesHosts = f.Goal != fleet.GoalBuild && f.PlanFile == nil
+	f.BecomesRoot = f.Goal != fleet.GoalBuild
+	return f.run(ctx, p, verb, func(run *pipeline.Pipeline, out *output) error {
+		results, err := run.Deploy(ctx, out.backlog.start)
+		if err != nil {
+			return err
+		}
+		if f.PlanFile != nil {
+			defer sayStale(p, results)
+		}
+		return out.exit(summarize(ctx, out, results))
+	})
+}
+
+// begin starts the records of a run and, if it switches hosts, its report. The caller must close the output.
+func (f *mapFlags) begin(p Process) *output {
+	out := newOutput(p, f.json, f.noProgress, f.verbose)
+	there, goal := p.deployer(), string(f.Goal)
+	switch f.Verb {
+	case pipeline.Plan, pipeline.Status, pipeline.Facts:
+		out.answers, goal = true, ""
+	case pipeline.Apply, pipeline.Rollback, pipeline.Secrets:
+		f.Call = callOf(p, f.set, string(f.Verb), f.Ref, f.NixArgs)
+	}
+	if plan := f.PlanFile; plan != nil {
+		there.Dir = plan.Source.Dir
+		f.Call.Reaches = f.Call.Reaches && !plan.Source.Combined && plan.Source.Impure == f.Impure
+		// The reference of a plan from another folder may mean another flake here.
+		if here, _ := filepath.Abs(p.path(".")); there.Dir != p.Dir && there.Dir != here {
+			f.Call = advice.Call{}
+		}
+	}
+	head := history.Head{
+		Verb: string(f.Verb), Map: pipeline.MapSum(there, f.Ref, f.NixArgs, f.Combined), Goal: goal, Reboot: string(f.reboot),
+		Time: out.began, To: f.Generation, Retry: f.retry,
+	}
+	if (f.Verb == pipeline.Apply || f.Verb == pipeline.Rollback) && !f.noReport {
+		out.keep(p, f.ReportDir, head)
+	}
+	f.Retry, out.history = ifGiven(f.retry, head), pipeline.Recall(p.deployer(), f.ReportDir, head.Map)
+	out.start(f.Ref, goal)
+	return out
+}
+
+// load reads the map for a verb that logs in nowhere. Standard output is for its answer alone. The caller must close what it returns.
+func (f *mapFlags) load(ctx context.Context, p Process) (*pipeline.Pipeline, error) {
+	quiet := p
+	quiet.Stdout = io.Discard
+	o, err := f.options(ctx, p, newOutput(quiet, false, f.noProgress, false))
+	if err != nil {
+		return nil, err
+	}
+	return pipeline.Load(ctx, o)
+}
+
+// checked loads and checks the nodes that args name, or all nodes, and calls show.
+func (f *mapFlags) checked(cmd *cobra.Command, p Process, args []string, show func(*pipeline.Pipeline) error) (err error) {
+	if a := f.takeArguments(cmd, args); len(a.words) > 0 {
+		if f.Include, err = nodemap.ParseSelectors(strings.Join(a.words, ",")); err != nil {
+			return usageError{err}
+		}
+	}
+	m, err := f.load(cmd.Context(), p)
+	if err != nil {
+		return err
+	}
+	defer m.Close()
+	if err := m.Check(cmd.Context()); err != nil {
+		return err
+	}
+	return show(m)
+}
+
+// takeArguments notes which map the command line names.
+func (f *mapFlags) takeArguments(cmd *cobra.Command, args []string) arguments {
+	a := argumentsOf(cmd, args)
+	f.Ref, f.NixArgs = a.ref, a.nix
+	return a
+}
+
+// options returns what the flags ask of the pipeline.
+func (f *mapFlags) options(ctx context.Context, p Process, out *output) (o pipeline.Options, err error) {
+	if err := f.passwords.check(p); err != nil {
+		return o, err
+	}
+	o = f.plain(p)
+	o.NixOptions = f.nix.options()
+	for _, item := range f.nixOptionItems {
+		name, value, ok := cut(item)
+		if !ok {
+			return o, usageError{fmt.Errorf("--option %q: write a name and a value", item)}
+		}
+		o.NixOptions = append(o.NixOptions, [2]string{name, value})
+	}
+	if err := f.selection(ctx, p, &o); err != nil {
+		return o, err
+	}
+	t := &tracer{p: p}
+	o.History, o.Emit, o.Pause, o.Banner, o.Redactor = out.history, out.emit, p.display.pause, t.banner, p.redactor
+	o.Say = func(format string, args ...any) { say(p.Stderr, format, args...) }
+	if traces(f.set) {
+		o.Trace = t.trace
+	}
+	o.EvalArgs, err = f.nix.args()
+	return o, err
+}
+
+// plain returns the options that follow from the flags without a chance of a mistake.
+func (f *mapFlags) plain(p Process) pipeline.Options {
+	o := f.Options
+	o.Deployer, o.ActivateFirst = p.deployer(), f.given("goal")
+	o.TargetHost, o.SkipOffline = ifGiven(f.given("target-host"), f.targetHost), ifGiven(f.given("skip-offline"), f.skipOffline)
+	if o.Passwords.File, o.Passwords.FileFrom = f.passwords.file, f.passwords.from; f.passwords.ask {
+		o.Passwords.Ask = askPassword
+	}
+	if via := f.copy.via.via; f.copy.via.to != "" {
+		via.Store, via.NixConfig = p.getenv("NIX_REMOTE"), p.getenv("NIX_CONFIG")
+		o.ViaCache = via.Ready()
+	}
+	f.set.VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed {
+			o.RolloutGiven = append(o.RolloutGiven, flag.Name)
+		}
+	})
+	// A flag wins over the map if the operator wrote it. The goal build contacts no node, so none builds its own system.
+	o.Overrides = f.generations.over(nodemap.Deploy{
+		Confirm:       ifGiven(f.given("confirm"), nodemap.Duration(f.confirm)),
+		Reboot:        ifGiven(f.reboot != "", f.reboot),
+		Settle:        ifGiven(f.given("settle"), nodemap.Duration(f.settle)),
+		SwitchTimeout: ifGiven(f.given("switch-timeout"), nodemap.Duration(f.switchTimeout)),
+		Overwrite:     ifGiven(f.given("overwrite"), f.overwrite),
+		BuildOnTarget: ifGiven(f.given("build-on-target") || f.Goal == fleet.GoalBuild, f.onTarget),
+		Delta:         ifGiven(f.copy.delta != "", f.copy.delta),
+		Substitute:    ifGiven(f.given("no-substitute") || f.given("substitute-on-destination"), f.copy.substitute && !f.copy.noSubstitute),
+	}).Over(f.Overrides)
+	return o
+}
+
+// ifGiven is a flag's value; nil if the operator did not write the flag.
+func ifGiven[T any](given bool, value T) *T {
+	if !given {
+		return nil
+	}
+	return &value
+}

@@ -1,0 +1,212 @@
+package pipeline
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/sourcegraph/conc"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+)
+
+// builds are under way, or have ended.
+type builds struct {
+	// running ends with them.
+	running context.Context
+	// wait is nil once [Pipeline.awaitBuilds] has called it.
+	wait func() error
+	// failed has the errors of the systems that don't build, by node.
+	failed map[string]error
+}
+
+// buildSystems evaluates the systems and builds each as soon as it is known. It returns when the evaluation has ended.
+func (p *Pipeline) buildSystems(ctx context.Context) error {
+	return p.startBuilds(ctx, func(ctx context.Context, build func(nodemap.Node)) error {
+		if err := p.evaluateOnline(ctx, p.deployersPart(build)); err != nil {
+			return err
+		}
+		if p.Verb == Apply {
+			p.notes = append(p.History.forecast(p.Goal, p.online()), p.notes...)
+		}
+		p.announce()
+		return nil
+	})
+}
+
+// keepPlannedSystems protects the systems of a plan file, which are built, from the garbage collector.
+func (p *Pipeline) keepPlannedSystems(ctx context.Context) error {
+	return p.startBuilds(ctx, func(_ context.Context, build func(nodemap.Node)) error {
+		for _, n := range p.online() {
+			if !n.Toplevel.IsZero() && p.builds.failed[n.Name] == nil {
+				p.deployersPart(build)(n)
+			}
+		}
+		return nil
+	})
+}
+
+// buildStepNeeds builds what the steps of the nodes need; mostly that is nothing.
+func (p *Pipeline) buildStepNeeds(ctx context.Context) error {
+	nodes := slices.DeleteFunc(slices.Clone(p.Nodes), func(n nodemap.Node) bool { return len(n.Needs) == 0 })
+	if len(nodes) == 0 || p.NoSteps {
+		return nil
+	}
+	return p.startBuilds(ctx, func(_ context.Context, build func(nodemap.Node)) error {
+		for _, n := range nodes {
+			build(n)
+		}
+		return nil
+	})
+}
+
+// deployersPart limits a build to what the deployer builds. Whoever builds a system also builds what its steps need on the host.
+func (p *Pipeline) deployersPart(build func(nodemap.Node)) func(nodemap.Node) {
+	return func(n nodemap.Node) {
+		if p.builtElsewhere(n) {
+			n.Toplevel, n.DrvPath, n.Needs = storepath.Path{}, storepath.Path{}, n.DeployerNeeds()
+		}
+		if p.NoSteps {
+			n.Needs = nil
+		}
+		if !n.Toplevel.IsZero() || len(n.Needs) > 0 {
+			build(n)
+		}
+	}
+}
+
+func (p *Pipeline) builtElsewhere(n nodemap.Node) bool {
+	return n.BuildsOnHost(p.Overrides) || p.buildHostOf(n) != ""
+}
+
+// builtHere returns the nodes whose systems this machine builds.
+func (p *Pipeline) builtHere() []nodemap.Node { return slices.DeleteFunc(p.online(), p.builtElsewhere) }
+
+// startBuilds builds the systems that the store lacks. find calls its argument with each node that has a system; it may
+// take long, and what it has found is built meanwhile. startBuilds returns when find has. Links in the run's directory protect the
+// systems from the garbage collector until the run ends.
+func (p *Pipeline) startBuilds(ctx context.Context, find func(context.Context, func(nodemap.Node)) error) error {
+	roots := filepath.Join(p.runDir.Path, "roots")
+	if err := os.Mkdir(roots, 0o700); err != nil {
+		return fmt.Errorf("making a directory for gc roots: %w", err)
+	}
+	progress := p.lines(report.Build)
+	builder := flake.Builder{Runner: p.caller().nix(p.Untrusted), Roots: roots, Limit: p.BuildTimeout, Options: p.buildOptions, Logs: p.BuildLogs, Stderr: progress}
+	builder.Meter = func(text string) {
+		p.Emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: report.Build, Text: text, Meter: true}})
+	}
+	if p.Flake != nil {
+		// With lines of its own, since both may build at once.
+		early, lines := builder, p.lines(report.Build)
+		defer lines.Flush()
+		early.Stderr, p.Flake.Builder = lines, &early
+	}
+	// Whoever fails first stops the other.
+	ctx, stop := context.WithCancelCause(ctx)
+	running, ended := context.WithCancel(ctx)
+	var began time.Time
+	found := make(chan nodemap.Node, len(p.Nodes)) // has room for all, so that nobody waits for a build
+	defer close(found)
+	var failed map[string]error
+	var building conc.WaitGroup
+	building.Go(func() {
+		defer ended()
+		defer progress.Flush()
+		var err error
+		if failed, err = builder.BuildComing(ctx, found); err != nil {
+			stop(err)
+		}
+	})
+	p.onClose(func() {
+		stop(nil)
+		building.Wait()
+	})
+	err := find(ctx, func(n nodemap.Node) {
+		if began.IsZero() {
+			began = time.Now()
+			p.Emit(report.Record{Progress: &report.Progress{Time: began, Phase: report.Build, Begins: true}})
+		}
+		found <- n
+	})
+	if err != nil {
+		stop(err)
+		return context.Cause(ctx)
+	}
+	p.builds.running, p.builds.wait = running, func() error {
+		building.Wait()
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		phase := &report.Phase{Time: time.Now(), Name: report.Build, OK: true}
+		if !began.IsZero() {
+			phase.Seconds = time.Since(began).Seconds()
+		}
+		p.Emit(report.Record{Phase: phase})
+		maps.Copy(p.builds.failed, failed)
+		return nil
+	}
+	return nil
+}
+
+// awaitBuilds waits for the end of the builds, and makes the links of [Options.KeepResult].
+func (p *Pipeline) awaitBuilds(ctx context.Context) error {
+	wait := p.builds.wait
+	if p.builds.wait = nil; wait == nil {
+		return nil
+	}
+	if err := wait(); err != nil || p.KeepResult == "" {
+		return err
+	}
+	dir, err := filepath.Abs(p.caller().Path(p.KeepResult))
+	if err != nil {
+		return err
+	}
+	links := map[string]string{}
+	for _, n := range p.builtHere() {
+		if !n.Toplevel.IsZero() && p.builds.failed[n.Name] == nil {
+			links[filepath.Join(dir, "result-"+n.Name)] = n.Toplevel.String()
+		}
+	}
+	return flake.Builder{Runner: p.caller().Local()}.Link(ctx, links)
+}
+
+// builtInterval is how often to look for finished systems during a build. Nix reports them only at its end.
+const builtInterval = time.Second
+
+// watchBuilds calls built with each node once the store has its system and what its steps need. It returns when ctx ends.
+func watchBuilds(ctx context.Context, d Deployer, nodes []nodemap.Node, built func(name string)) {
+	for nodes = slices.Clone(nodes); len(nodes) > 0; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(builtInterval):
+		}
+		nodes = slices.DeleteFunc(nodes, func(n nodemap.Node) bool {
+			there := inStore(ctx, d, n)
+			if there {
+				built(n.Name)
+			}
+			return there
+		})
+	}
+}
+
+func inStore(ctx context.Context, d Deployer, n nodemap.Node) bool {
+	var paths []string
+	for _, need := range append(slices.Clip(n.Needs), n.SystemNeed()) {
+		if _, err := os.Lstat(need.Path.String()); err != nil {
+			return false
+		}
+		paths = append(paths, need.Path.String())
+	}
+	invalid, err := closure.Invalid(ctx, d.Local(), paths) // a path exists while it is still being made
+	return err == nil && len(invalid) == 0
+}

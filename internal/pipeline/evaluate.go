@@ -1,0 +1,119 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sourcegraph/conc"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// evaluateAll evaluates the systems, unless the run wants only settings, and reports the nodes.
+func (p *Pipeline) evaluateAll(ctx context.Context) error {
+	if err := p.evaluate(ctx, func(nodemap.Node) {}); err != nil {
+		return err
+	}
+	p.announce()
+	return nil
+}
+
+func (p *Pipeline) announce() {
+	p.Emit(report.Record{Plan: &report.Plan{Nodes: names(p.Nodes), Notes: p.notes}})
+}
+
+// evaluate calls each with every node that has a system, one at a time. It makes the identities meanwhile if they have
+// waited for that; a wrong setting of theirs ends the evaluation.
+func (p *Pipeline) evaluate(ctx context.Context, each func(nodemap.Node)) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var wrong error
+	var identifying conc.WaitGroup
+	if p.identifyLater {
+		nodes := slices.Clone(p.Nodes) // the others get their systems meanwhile
+		identifying.Go(func() {
+			if p.Identities, wrong = p.identifyAll(ctx, nodes); wrong != nil {
+				stop()
+			}
+		})
+	}
+	err := p.evaluateSystems(ctx, each)
+	identifying.Wait()
+	return cmp.Or(wrong, err)
+}
+
+func (p *Pipeline) evaluateSystems(ctx context.Context, each func(nodemap.Node)) error {
+	nodes := map[string]*nodemap.Node{}
+	for i, n := range p.Nodes {
+		nodes[n.Name] = &p.Nodes[i]
+		if !n.Toplevel.IsZero() {
+			each(n)
+		}
+	}
+	if p.Flake == nil {
+		return nil
+	}
+	defer p.Flake.Close()
+	err := p.Flake.Systems(ctx, func(evaluated nodemap.Node) {
+		node := nodes[evaluated.Name]
+		node.Toplevel, node.DrvPath, node.System = evaluated.Toplevel, evaluated.DrvPath, evaluated.System
+		each(*node)
+	})
+	if err != nil {
+		return p.fetch.explain(ctx, err)
+	}
+	how := p.Flake.Map.Evaluation
+	phase := &report.Phase{Time: time.Now(), Name: report.Evaluate, OK: true, Seconds: time.Since(p.Flake.began).Seconds(), Cache: cacheUse(how), Notes: how.Warnings}
+	if how.Cached {
+		phase.Detail = "evaluation: cached"
+	}
+	p.Emit(report.Record{Phase: phase})
+	for _, n := range p.Flake.Map.Nodes {
+		if node := nodes[n.Name]; n.Selected {
+			node.EvalError, node.Unhonoured = n.EvalError+p.fetch.advice(ctx, n.EvalError), append(node.Unhonoured, n.Unhonoured...)
+		}
+	}
+	return nil
+}
+
+// cacheUse describes what the cache did for an evaluation, see [report.Phase].
+func cacheUse(e nodemap.Evaluation) string {
+	switch {
+	case e.Uncached != "":
+		return "off: " + e.Uncached
+	case e.Cached:
+		return "hit"
+	}
+	return "miss"
+}
+
+// progressInterval keeps the records about the progress of an evaluation few.
+const progressInterval = time.Second
+
+// evalProgress returns a function that reports how many systems are evaluated.
+func (p *Pipeline) evalProgress() func(done, total int) {
+	last := time.Now()
+	return func(done, total int) {
+		if now := time.Now(); done < total && now.Sub(last) >= progressInterval {
+			last = now
+			p.Emit(report.Record{Progress: &report.Progress{
+				Time: now, Phase: report.Evaluate, Meter: true, Done: done, Total: total, Text: fmt.Sprintf("evaluated %d of %s", done, report.Counted(total, "system")),
+			}})
+		}
+	}
+}
+
+// lines returns a writer that emits each line of a local program as progress.
+func (p *Pipeline) lines(phase report.PhaseName) *report.Lines {
+	return &report.Lines{Line: func(text string) {
+		p.fetch.hear(text)
+		if strings.TrimSpace(text) != "" {
+			p.Emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: phase, Text: text}})
+		}
+	}}
+}

@@ -1,0 +1,181 @@
+package pipeline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+)
+
+// Flake is a flake's node map and what evaluates its systems.
+type Flake struct {
+	*flake.Session
+	began time.Time
+	close func()
+}
+
+// Close ends the evaluation.
+func (m *Flake) Close() {
+	m.Session.Close()
+	m.close()
+}
+
+// openFlake evaluates the node map of a flake without its systems. The caller must close it.
+func (p *Pipeline) openFlake(ctx context.Context, r flake.Request) (*Flake, error) {
+	if r.Ref != nodemap.DefaultFlake || !HasFile(p.Deployer, nodemap.Hive) {
+		return p.openExactly(ctx, r)
+	}
+	// As for colmena, the nearer file counts. But a node map of ours always does.
+	if HasFlake(p.Deployer) {
+		switch m, err := p.openExactly(ctx, r); {
+		case errors.Is(err, flake.ErrNoNodes):
+		case err != nil:
+			return nil, err
+		case m.Map.Implied && HasFile(p.Deployer, "flake.nix"):
+			m.Map.Remarks = append(m.Map.Remarks, "ignoring the addresses and users in hive.nix; to use them, name ./hive.nix")
+			return m, nil
+		case !m.Map.Implied && (m.Map.Tool == "" || HasFile(p.Deployer, "flake.nix")):
+			return m, nil
+		default:
+			m.Close()
+		}
+	}
+	r.Ref = "./" + nodemap.Hive
+	return p.openExactly(ctx, r)
+}
+
+// openExactly is [Pipeline.openFlake] without a look for hive.nix.
+func (p *Pipeline) openExactly(ctx context.Context, r flake.Request) (*Flake, error) {
+	if nodemap.IsHive(r.Ref) && p.Untrusted {
+		return nil, fmt.Errorf("--untrusted can't evaluate %s: %s", r.Ref, NoUntrustedFile)
+	}
+	m := &Flake{began: time.Now()}
+	evaluator, dir, err := p.Evaluator(ctx, r.Ref)
+	if err != nil {
+		return nil, err
+	}
+	output := &nixOutput{p: p, shown: map[string]bool{}}
+	r.Stderr = output.writer
+	m.close = func() {
+		output.flush()
+		_ = dir.Close()
+	}
+	if m.Session, err = evaluator.Open(ctx, r); err != nil {
+		m.close()
+		return nil, err
+	}
+	m.Progress = p.evalProgress()
+	return m, nil
+}
+
+// nixOutput shows what several runs of Nix print. The evaluator returns each error as a value, but
+// Nix prints it as well, and each run repeats the warnings of the others.
+type nixOutput struct {
+	p *Pipeline
+
+	mu    sync.Mutex
+	shown map[string]bool
+	runs  []*report.Lines
+}
+
+// writer returns a writer for one run of Nix.
+func (o *nixOutput) writer() io.Writer {
+	lines := o.p.lines(report.Evaluate)
+	show, inError := lines.Line, false
+	lines.Line = func(text string) {
+		inError = strings.HasPrefix(text, "error:") || inError && (text == "" || strings.HasPrefix(text, " "))
+		o.mu.Lock()
+		again := o.shown[text]
+		o.shown[text] = true
+		o.mu.Unlock()
+		if o.p.ShowTrace || !inError && !again && !evaluation.Busy(text) {
+			show(text)
+		}
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.runs = append(o.runs, lines)
+	return lines
+}
+
+// flush shows unfinished last lines. No run may write any more.
+func (o *nixOutput) flush() {
+	for _, lines := range o.runs {
+		lines.Flush()
+	}
+}
+
+// Evaluator returns one that may read the flake ref, and makes git's ssh follow the same rules as ours. The caller must
+// close the directory of its files.
+func (o *Options) Evaluator(ctx context.Context, ref string) (flake.Evaluator, *ssh.RunDir, error) {
+	exact, err := refuseForeign(o.Deployer, ref)
+	if err != nil {
+		return flake.Evaluator{}, nil, err
+	}
+	runner, err := flakeRunner(o.Deployer, o.Untrusted)
+	if err != nil {
+		return flake.Evaluator{}, nil, err
+	}
+	dir, err := ssh.NewRunDir(o.Getenv)
+	if err != nil {
+		return flake.Evaluator{}, nil, err
+	}
+	env, err := o.fetchEnv(ctx, dir)
+	if err != nil {
+		_ = dir.Close()
+		return flake.Evaluator{}, nil, err
+	}
+	runner.Env = slices.Concat(runner.Env, env)
+	return flake.Evaluator{Runner: runner, Exact: exact, Limit: o.EvalTimeout, Cache: o.evalCache(), Processes: o.EvalProcesses}, dir, nil
+}
+
+// fetchEnv is for the programs that Nix starts to fetch inputs.
+func (o *Options) fetchEnv(ctx context.Context, dir *ssh.RunDir) ([]string, error) {
+	config, err := readableConfig(o.Deployer, o.SSH.Config)
+	if err != nil {
+		return nil, err
+	}
+	env, err := o.sshClient(dir).GitEnv(ctx, config, o.Untrusted)
+	if err != nil || !o.Untrusted {
+		return env, err
+	}
+	hgrc, err := dir.Write("hgrc", trust.NoMercurial)
+	// Nix believes what a lock file says about a commit's content, and remembers that for all later flakes.
+	cache := filepath.Join(dir.Path, "cache")
+	return append(env, "HGRCPATH="+hgrc, "XDG_CACHE_HOME="+cache, "NIX_CACHE_HOME="+filepath.Join(cache, "nix")), err
+}
+
+// evalCache is where to keep evaluations, unless --no-eval-cache forbids it.
+func (o *Options) evalCache() *evaluation.Cache {
+	// Running Nix reports it if it is missing.
+	nix, _ := o.Local().Find("nix")
+	cache := &evaluation.Cache{Base: cacheDir(o.Deployer), Nix: nix, Env: o.Env}
+	if o.NoEvalCache {
+		cache.Off = "--no-eval-cache"
+	}
+	return cache
+}
+
+// cacheDir is the user's cache directory by the XDG base directory specification, which
+// ignores relative paths; empty for none.
+func cacheDir(d Deployer) string {
+	if dir := d.Getenv("XDG_CACHE_HOME"); filepath.IsAbs(dir) {
+		return dir
+	}
+	if home := d.Getenv("HOME"); filepath.IsAbs(home) {
+		return filepath.Join(home, ".cache")
+	}
+	return ""
+}

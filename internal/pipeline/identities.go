@@ -1,0 +1,214 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/sourcegraph/conc/pool"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+)
+
+// prepareLogins makes the identities, or leaves that to the evaluation if nothing needs them earlier. Passwords depend on
+// the login users, and nobody should wait for a build to be asked for one. Offline hosts are looked for during the
+// evaluation. A plan file has no evaluation left.
+func (p *Pipeline) prepareLogins(ctx context.Context) (err error) {
+	if (p.Passwords.Ask != nil || p.Passwords.File != "") && !slices.ContainsFunc(p.Nodes, elevates) && p.PlanFile == nil {
+		p.Say(`note: no password is read, because no selected node has elevate = "sudo" or the like`)
+	}
+	if p.PlanFile != nil || slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return elevates(n) || n.MaySkip }) {
+		return p.prepareLoginsNow(ctx)
+	}
+	p.identifyLater = true
+	p.runDir, err = p.newRunDir()
+	return err
+}
+
+func (p *Pipeline) prepareLoginsNow(ctx context.Context) (err error) {
+	if p.runDir, err = p.newRunDir(); err != nil {
+		return err
+	}
+	if p.Identities, err = p.identifyAll(ctx, p.Nodes); err != nil || !p.BecomesRoot {
+		return err
+	}
+	return p.readPasswords(ctx)
+}
+
+// newRunDir makes a private directory that lasts as long as the run.
+func (p *Pipeline) newRunDir() (*ssh.RunDir, error) {
+	dir, err := ssh.NewRunDir(p.Getenv)
+	if err == nil {
+		p.onClose(func() { _ = dir.Close() })
+	}
+	return dir, err
+}
+
+func (o *Options) sshClient(dir *ssh.RunDir) *ssh.Client {
+	return &ssh.Client{Local: o.Local(), Dir: dir, ConnectTimeout: o.SSH.ConnectTimeout, LoginTimeout: o.SSH.LoginTimeout, Keepalive: o.SSH.Keepalive}
+}
+
+// parallelChecks is how many nodes' settings ssh checks at once.
+const parallelChecks = 8
+
+// identifyAll makes the identity of each node. ssh itself checks the options, the key files and
+// the jump hosts, without contacting anybody. The error has the problems of all nodes, in
+// their order.
+func (p *Pipeline) identifyAll(ctx context.Context, nodes []nodemap.Node) (map[string]*ssh.Identity, error) {
+	client := p.sshClient(p.runDir)
+	identities := make([]*ssh.Identity, len(nodes))
+	failures := make([]error, len(nodes))
+	work := pool.New().WithMaxGoroutines(parallelChecks)
+	for i, n := range nodes {
+		if n.EvalError != "" {
+			continue
+		}
+		s := p.sshSettings(n)
+		s.Waiting = func(text string) { p.Banner(n.Name, text) }
+		if p.Trace != nil {
+			s.Remote.Trace = func(source, text string) { p.Trace(n.Name, source, text) }
+		}
+		work.Go(func() { identities[i], failures[i] = identify(ctx, client, n, s) })
+	}
+	work.Wait()
+	var problems []settings.Problem
+	byName := map[string]*ssh.Identity{}
+	for i, n := range nodes {
+		var refused *ssh.SettingsError
+		switch {
+		case errors.As(failures[i], &refused):
+			for _, problem := range refused.Problems {
+				placed := withOrigin(n, problem)
+				// Report a wrong setting of the defaults only once.
+				if !slices.Contains(problems, placed) {
+					problems = append(problems, placed)
+				}
+			}
+		case failures[i] != nil:
+			return nil, failures[i]
+		case identities[i] != nil:
+			byName[n.Name] = identities[i]
+		}
+	}
+	noteSameAddress(nodes, byName)
+	return byName, settings.Err(problems)
+}
+
+// identify makes a node's identity. It alone decides whether a node is this machine.
+func identify(ctx context.Context, client *ssh.Client, n nodemap.Node, s ssh.Settings) (*ssh.Identity, error) {
+	if !n.Local {
+		return client.Prepare(ctx, n.Name, s)
+	}
+	why := local.This().Differs(n)
+	if why == "" {
+		return client.Here(n.Name, local.User(), local.Open(client.Local.Env), s.Remote)
+	}
+	id, err := client.Prepare(ctx, n.Name, s)
+	if err == nil {
+		id.NotHere = "this machine is not the local node " + n.Name + ": " + why
+	}
+	return id, err
+}
+
+// isHere reports whether a node is a local one, and this is its machine.
+func isHere(n nodemap.Node) bool { return n.Local && local.This().Differs(n) == "" }
+
+// sshSettings converts a node's settings.
+func (o *Options) sshSettings(n nodemap.Node) ssh.Settings {
+	return ssh.Settings{
+		Host: n.Host, User: n.SSH.User, DefaultUser: n.Origin("ssh.user") == nodemap.OriginBuiltIn, Key: n.SSH.Key,
+		HostKeys: n.SSH.HostKeys(), PinOrigin: origin(n.Origin("ssh.hostKey"), "hostKey"), Taken: n.Taken.Keys,
+		Options: n.SSH.Options, SpareKeys: n.Theirs != nil, ClientConfig: o.SSH.Config, Fallbacks: n.FallbackHosts, Check: o.SSH.HostKeyCheck, Untrusted: o.Untrusted,
+		Remote: remote.Settings{Timeout: o.SSH.CommandTimeout, LoginTimeout: o.SSH.LoginTimeout, Patience: o.SSH.Keepalive},
+		OtherPins: func(yield func(ssh.Settings) bool) {
+			for _, other := range n.Taken.Pinned {
+				if !yield(o.sshSettings(other)) {
+					return
+				}
+			}
+		},
+	}
+}
+
+// withOrigin adds to a problem the layer that has the wrong setting.
+func withOrigin(n nodemap.Node, p ssh.Problem) settings.Problem {
+	at := n.Origin("ssh." + p.Field)
+	if p.Field == "host" {
+		at = n.Origin(p.Field)
+	}
+	switch {
+	case p.Field == "" || p.Field == "options" && len(n.SSH.Options) == 0:
+		return settings.Problem{Source: "node " + n.Name, Text: p.Text}
+	case p.Field == "options" && p.Index >= 0:
+		return settings.Problem{Source: origin(at, fmt.Sprintf("options[%d]", p.Index)), Text: p.Text}
+	}
+	return settings.Problem{Source: origin(at, p.Field), Text: p.Text}
+}
+
+// origin names a field of a layer. A layer's name is a place in its source; an environment
+// variable has no fields.
+func origin(layer, field string) string {
+	if strings.Contains(layer, " ") && layer != nodemap.OriginHost && layer != nodemap.OriginNodeName {
+		return layer + "." + field
+	}
+	return layer
+}
+
+// noteSameAddress adds a note to nodes that have the address of an earlier node, as when
+// somebody copied an entry and forgot to change the host. Only the answer proves that it is
+// the same machine; the second node then ends as wrong-host. A ProxyCommand may lead to
+// different machines, so nodes with one are left out.
+func noteSameAddress(nodes []nodemap.Node, identities map[string]*ssh.Identity) {
+	first := map[string]string{}
+	for _, n := range nodes {
+		id := identities[n.Name]
+		// Nodes in different networks can share a private address, and have a fallback each.
+		if id == nil || id.Here != nil || len(id.Fallbacks) > 0 {
+			continue
+		}
+		address, port := strings.ToLower(id.Effective.Get("hostname")), id.Effective.Get("port")
+		if command := id.Effective.Get("proxycommand"); command != "" && command != "none" {
+			continue
+		}
+		place := address + " " + port
+		for _, hop := range id.Hops {
+			place += " " + hop.String()
+		}
+		if other, taken := first[place]; taken {
+			id.SameAddressAs = other
+			id.Notes = append(id.Notes, fmt.Sprintf("it has the same address as node %s: %s port %s", other, address, port))
+			continue
+		}
+		first[place] = n.Name
+	}
+}
+
+// readableConfig returns the path of the operator's ssh client configuration, which is the given one or else that of the
+// environment; empty for none. An unreadable file is an error: ssh must not silently connect without it.
+func readableConfig(d Deployer, given string) (string, error) {
+	path := cmp.Or(given, d.Getenv(settings.KeyConfig))
+	if path == "" {
+		return "", nil
+	}
+	if err := rereadable(d.Path(path)); err != nil {
+		return "", fmt.Errorf("reading the ssh client configuration (%s or --ssh-config): %w", settings.KeyConfig, err)
+	}
+	return d.Path(path), nil
+}
+
+// rereadable says why a file doesn't give its text to each reader. A pipe gives it only to the first.
+func rereadable(path string) error {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && path != os.DevNull {
+		return fmt.Errorf("%s is not a regular file; write the text to one, because each connection reads it", path)
+	}
+	_, err := os.ReadFile(path)
+	return err
+}

@@ -1,0 +1,177 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/othertools"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// load reads the map without its systems, selects the nodes, combines their layers of settings, and confines them if the
+// map is untrusted. It contacts no host.
+func (p *Pipeline) load(ctx context.Context) (err error) {
+	defer func() { err = p.fetch.explain(ctx, err) }()
+	if p.env, err = settings.ParseEnvironment(p.Env); err != nil {
+		return err
+	}
+	p.EvalProcesses, p.Untrusted = cmp.Or(p.EvalProcesses, p.env.EvalProcesses), p.Untrusted || p.env.Untrusted
+	if p.SSH.Config, err = readableConfig(p.Deployer, p.SSH.Config); err != nil {
+		return err
+	}
+	p.fetch.client, p.fetch.clientConfig = p.sshClient(nil), p.SSH.Config
+	systems, err := givenSystems(ctx, p.Deployer, p.StorePaths)
+	if err != nil {
+		return err
+	}
+	m, err := p.readMap(ctx, systems)
+	if err != nil {
+		return err
+	}
+	if p.Map, err = p.completeSettings(m); err != nil {
+		return err
+	}
+	for _, name := range p.Replace {
+		if !slices.Contains(names(p.Map.Nodes), name) {
+			return UsageError{fmt.Errorf("--replace %q: the map has no such node; a node that has left the map needs no flag", name)}
+		}
+	}
+	p.Nodes, p.leftOut = p.Map.Chosen()
+	p.honourOtherTool()
+	taken := p.Map.Taken()
+	for i, n := range p.Nodes {
+		p.Nodes[i].Taken, p.Nodes[i].MaySkip, p.Nodes[i].Deploy.BuildHost = taken.From(n), p.maySkip(n), p.unlessHere(n.Deploy.BuildHost)
+	}
+	p.notes = slices.Concat(p.notes, p.Map.Remarks, unusedSystems(p.Map, systems), p.Map.Notes(), nodemap.WithheldNote(p.Map.Nodes))
+	err = p.checkTrust()
+	p.Overrides.BuildHost = p.unlessHere(p.Overrides.BuildHost)
+	return err
+}
+
+// readMap returns the flake's map, or else the environment's, with the nodes selected and the given systems in place.
+func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodemap.Map, err error) {
+	r := flake.Request{
+		Ref: p.Ref, Args: slices.Concat(p.EvalArgs, p.NixArgs), Options: p.NixOptions, Impure: p.Impure, ShowTrace: p.ShowTrace,
+		Include: p.Include, Exclude: p.Exclude, Combined: p.Combined, ForChange: p.ChangesHosts || p.Verb == Plan,
+		SettingsOnly: p.SettingsOnly, AllSettings: p.Overrides.BuildHost != nil || p.PlanFile.hasBuildHosts(), Operator: operator(p.env),
+	}
+	if p.Untrusted {
+		ConfineNix(&r)
+	}
+	switch {
+	case !p.Combined:
+	case r.Include != nil || r.Exclude != nil:
+		return m, UsageError{errors.New("--combined with a selection of nodes: the combined system is that of all nodes")}
+	case len(systems) > 0:
+		return m, UsageError{errors.New("--combined with --store-path: the map provides the combined system")}
+	case r.Ref == "":
+		return m, UsageError{errors.New("--combined without a flake reference: only a flake's map has a combined system")}
+	case p.Retry != nil:
+		return m, UsageError{errors.New("--combined with --retry-failed: there is only one host; run the command without --retry-failed")}
+	}
+	if p.Retry != nil {
+		if err := p.selectFailed(ctx, &r, systems); err != nil {
+			return m, err
+		}
+	}
+	if p.buildOptions = p.NixOptions; r.Ref == "" {
+		return environmentMap(p.env, systems, r.Include, r.Exclude)
+	}
+	for _, g := range systems {
+		r.Given = append(r.Given, g.node)
+	}
+	if p.Flake, err = p.openFlake(ctx, r); err != nil {
+		return m, err
+	}
+	p.onClose(p.Flake.Close)
+	m, p.buildOptions = p.Flake.Map, slices.Concat(p.Flake.Config, p.NixOptions)
+	m.Nodes = slices.Clone(m.Nodes)
+	if p.Accept != nil {
+		err = p.Accept(m)
+	}
+	return m, cmp.Or(err, p.checkChosen(m, r), useGivenSystems(m, systems))
+}
+
+// checkChosen refuses to change hosts that neither a map nor the operator has chosen.
+func (p *Pipeline) checkChosen(m nodemap.Map, r flake.Request) error {
+	if !m.Implied && !m.Rollout.Explicit() || !p.ChangesHosts || p.All || r.Include != nil {
+		return nil
+	}
+	nodes, _ := m.Chosen()
+	if !m.Implied {
+		return fmt.Errorf("choose hosts with --on NAME or --all\n  %s has rollout.selection = \"explicit\"\n  --all means: %s", m.Ref, report.Some(names(nodes)))
+	}
+	return fmt.Errorf("the flake has no node map, so choose hosts with --on NAME or --all\n  %s may include installers and test machines\n  --all means: %s", m.Ref, report.Some(names(nodes)))
+}
+
+// completeSettings puts the environment's settings over the map's, and those of the options over both.
+func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
+	selected, _ := m.Chosen()
+	layer := func(flag string, entry settings.Entry) {
+		l := settings.Map{Source: flag, Adds: true, Nodes: map[string]settings.Entry{}}
+		for _, n := range selected {
+			l.Nodes[n.Name] = entry
+		}
+		p.env.Maps = append(p.env.Maps, l)
+	}
+	if p.Sudo {
+		layer("--sudo", settings.Entry{Elevate: nodemap.Elevation{{Program: nodemap.Sudo}}})
+	}
+	switch flags := othertools.ReadFlags(strings.Fields(p.Getenv("NIX_SSHOPTS"))); {
+	case p.TargetHost == nil:
+	case *p.TargetHost == "": // as from a variable that is not set
+		return m, UsageError{errors.New("--target-host is empty; write [USER@]HOST")}
+	case len(selected) != 1:
+		return m, UsageError{fmt.Errorf("--target-host is the address of one node, but %d are selected; choose one with --on: %s", len(selected), report.Some(names(selected)))}
+	case flags.Unknown != "" || flags.Config != "":
+		return m, fmt.Errorf("NIX_SSHOPTS: deploy-ssh has no option for %s; write a file of ssh_config, and name it with --ssh-config", cmp.Or(flags.Unknown, "-F"))
+	default:
+		layer("NIX_SSHOPTS", settings.Entry{SSH: nodemap.SSH{User: flags.User, Options: flags.Options}})
+		layer("--target-host", settings.Entry{SSH: nodemap.SSH{Host: *p.TargetHost}})
+	}
+	if m.Tool == "colmena" && p.SSH.Config == "" {
+		if p.SSH.Config, err = readableConfig(p.Deployer, p.Getenv(ColmenaConfig)); err != nil {
+			return m, err
+		}
+	}
+	p.env.Config, p.env.NoSecrets = p.SSH.Config, p.NoSecrets
+	return settings.Complete(m, p.env)
+}
+
+// inheritRollout completes the options of the rollout with the map's values.
+func (p *Pipeline) inheritRollout(context.Context) (err error) {
+	p.Rollout, err = p.RolloutOver(p.Map.Rollout)
+	return err
+}
+
+// RolloutOver puts the options of the rollout over a map's. A value of the map that doesn't fit the run is left out.
+func (o *Options) RolloutOver(m nodemap.Rollout) (rollout.Policy, error) {
+	switch o.Goal {
+	case fleet.GoalBuild:
+		return o.Rollout, nil
+	case fleet.GoalPush, fleet.GoalDryActivate:
+		m.Pause = 0 // nothing changes that somebody could watch meanwhile
+	}
+	policy := o.Rollout.Over(m.Policy(), func(flag string) bool { return slices.Contains(o.RolloutGiven, flag) })
+	if err := policy.Check(); err != nil {
+		return policy, UsageError{err}
+	}
+	return policy, nil
+}
+
+func names(nodes []nodemap.Node) []string {
+	var all []string
+	for _, n := range nodes {
+		all = append(all, n.Name)
+	}
+	return all
+}

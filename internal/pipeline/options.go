@@ -1,0 +1,144 @@
+package pipeline
+
+import (
+	"path/filepath"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+)
+
+// Verb is what a run does with its nodes.
+type Verb string
+
+// The verbs that reach hosts.
+const (
+	Apply    Verb = "apply"
+	Plan     Verb = "plan"
+	Rollback Verb = "rollback"
+	Secrets  Verb = "secrets"
+	Status   Verb = "status"
+	Exec     Verb = "exec"
+	Facts    Verb = "facts"
+)
+
+// Options are what a command asks for. A pointer is nil where the operator has said nothing.
+type Options struct {
+	Deployer
+	Output
+	Verb Verb
+
+	// Ref leads to the map; it is empty if the nodes come from the environment. NixArgs are the operator's own for Nix.
+	Ref     string
+	NixArgs []string
+	// EvalArgs are further arguments for an evaluation, and NixOptions settings for builds, too.
+	EvalArgs   []string
+	NixOptions [][2]string
+	// SettingsOnly evaluates no system.
+	SettingsOnly, Combined, Untrusted bool
+	Impure, ShowTrace, NoEvalCache    bool
+	EvalTimeout                       time.Duration
+	EvalProcesses                     int // 0 for as many as fit
+	// StorePaths are systems that need no evaluation, as NAME=PATH.
+	StorePaths []string
+	// PlanFile decides the map, the nodes and their systems.
+	PlanFile *PlanFile
+	// Accept, if not nil, may refuse a flake's map.
+	Accept func(nodemap.Map) error
+
+	Include, Exclude []nodemap.Selector
+	// ChangesHosts needs Include or All where a flake has no node map, or where its map says so.
+	ChangesHosts, All bool
+	SkipOffline       *bool
+	// History has the kept runs of the map. Retry selects the nodes for which the runs in ReportDir leave such a run to do.
+	History   History
+	Retry     *history.Head
+	ReportDir string
+	// Replace are the nodes whose machines other nodes may take.
+	Replace []string
+
+	SSH               SSHOptions
+	TargetHost        *string
+	Sudo, RequirePins bool
+	// BecomesRoot reads the passwords for that. Passwords gives those that have no source in the map.
+	BecomesRoot bool
+	Passwords   vault.Operator
+
+	NoBuild, BuildLogs, BuildHostRelay bool
+	BuildTimeout                       time.Duration
+	// KeepResult is the directory for links to the built systems; empty for none.
+	KeepResult  string
+	Compression binarycache.Compression
+	CopyTimeout time.Duration // 0 for the default
+	ViaCache    *closure.Via
+
+	Goal fleet.Goal
+	// Overrides win over the values of each node.
+	Overrides nodemap.Deploy
+	// Rollout is completed by the map's, but for the flags that RolloutGiven names.
+	Rollout      rollout.Policy
+	RolloutGiven []string
+	Limits       fleet.Limits
+	// Generation is where a rollback goes; 0 for the one before.
+	Generation int
+	// These mean what they do in [fleet.Fleet].
+	ActivateFirst, InstallBootloader, AcceptDegraded bool
+	NoCheck, NoSteps, NoSecrets, Force               bool
+	Call                                             advice.Call
+}
+
+// SSHOptions are those of every connection. ssh counts in whole seconds.
+type SSHOptions struct {
+	// Config is the operator's client configuration. Once the map is loaded it is the path that counts, or empty for none.
+	Config                                                  string
+	HostKeyCheck                                            ssh.HostKeyCheck
+	ConnectTimeout, LoginTimeout, Keepalive, CommandTimeout time.Duration
+}
+
+// Output is how a run reaches the operator.
+type Output struct {
+	Emit func(report.Record)
+	// Say writes a message that is no record.
+	Say func(format string, args ...any)
+	// Pause leaves the terminal to whoever asks for a password.
+	Pause func() (resume func())
+	// Banner shows what a host says to a login that waits. Trace, which may be nil, shows ssh's log and the scripts.
+	Banner func(node, text string)
+	Trace  func(node, source, text string)
+	// DescribeUses is set if the verb's answer says what the map can do on this machine, so that no record has to.
+	DescribeUses func([]SharedUse) string
+	// Redactor learns each secret that the run reads.
+	Redactor *Redactor
+}
+
+// UsageError is a mistake in the options.
+type UsageError struct{ error }
+
+func (e UsageError) Unwrap() error { return e.error }
+
+// Deployer is this machine as the operator's shell has it. An empty Dir is the process's own.
+type Deployer child.Local
+
+// Getenv returns the value of a variable.
+func (d Deployer) Getenv(name string) string { return settings.Value(name, child.Getenv(d.Env, name)) }
+
+// Local runs programs.
+func (d Deployer) Local() child.Local { return child.Local(d) }
+
+// Path makes a path on the command line independent of the process's working directory.
+func (d Deployer) Path(name string) string {
+	if filepath.IsAbs(name) || d.Dir == "" {
+		return name
+	}
+	return filepath.Join(d.Dir, name)
+}

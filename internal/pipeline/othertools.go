@@ -1,0 +1,53 @@
+package pipeline
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/othertools"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
+)
+
+// operator is who logs in where another tool takes the operator's own name.
+func operator(env settings.Environment) othertools.Login {
+	if env.User != "" {
+		return othertools.Login{User: env.User, Origin: settings.KeyUser}
+	}
+	return othertools.Login{User: local.User()}
+}
+
+// HasFlake reports whether the working directory belongs to a flake.
+func HasFlake(d Deployer) bool {
+	dir, _ := filepath.Abs(d.Path("."))
+	_, err := os.Stat(filepath.Join(flakeRoot(real(dir)), "flake.nix"))
+	return err == nil
+}
+
+// HasFile reports whether the working directory has a file.
+func HasFile(d Deployer, name string) bool {
+	_, err := os.Stat(d.Path(name))
+	return err == nil
+}
+
+// ColmenaConfig is colmena's variable for an ssh configuration.
+const ColmenaConfig = "SSH_CONFIG_FILE"
+
+// honourOtherTool applies what another tool's map says about the whole run.
+func (p *Pipeline) honourOtherTool() {
+	if p.Map.Builders != "" && !p.Untrusted {
+		p.buildOptions = slices.Concat([][2]string{{"builders", p.Map.Builders}}, p.buildOptions) // the operator's own come later, and so win
+	}
+	for i, n := range p.Nodes {
+		if n.Theirs == nil || !n.Theirs.LocalOnly || !n.Local {
+			continue
+		}
+		if why := local.This().Differs(n); why != "" {
+			p.Nodes[i].Unhonoured = append(p.Nodes[i].Unhonoured, nodemap.Unhonoured{
+				Reason: "deployment.targetHost is null, and this machine is not the node: " + why + "; run deploy-ssh there, or use --target-host",
+			})
+		}
+	}
+}

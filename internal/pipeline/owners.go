@@ -1,0 +1,75 @@
+package pipeline
+
+import (
+	"context"
+	"sync"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+)
+
+// readSource finds out who deploys the nodes, and from which revision. It comes before their systems are evaluated: a node
+// that has one by then got it from --store-path.
+func (p *Pipeline) readSource(ctx context.Context) error {
+	s := &fleet.Source{Checkout: &checkout.Checkout{Local: p.caller().Local()}, Revisions: map[string]*host.Revision{}}
+	if p.Flake != nil {
+		s.Checkout.Dir = p.Flake.Revision.Repository
+		revision := s.Checkout.Complete(ctx, p.Flake.Revision.Revision)
+		for _, n := range p.Nodes {
+			if n.Toplevel.IsZero() {
+				s.Revisions[n.Name] = revision
+			}
+		}
+	}
+	if p.PlanFile != nil {
+		for _, n := range p.PlanFile.Nodes {
+			s.Revisions[n.Name] = n.Revision // the checkout may have moved on
+		}
+	}
+	s.Deployer, p.source = s.Checkout.Deployer(ctx), s
+	return nil
+}
+
+// owners tells the machines of a map's nodes apart, by the systems that are evaluated by now, and by others on demand.
+func (p *Pipeline) owners() *fleet.Owners {
+	o := &fleet.Owners{Systems: map[string]storepath.Path{}, Replaced: p.Replace}
+	for _, name := range p.leftOut {
+		o.Systems[name] = storepath.Path{}
+	}
+	for _, n := range p.Nodes {
+		o.Systems[n.Name] = n.Toplevel
+	}
+	var one sync.Mutex // an evaluation takes much memory
+	known := map[string]storepath.Path{}
+	o.Evaluate = func(ctx context.Context, node string) storepath.Path {
+		one.Lock()
+		defer one.Unlock()
+		if _, tried := known[node]; !tried && p.Ref != "" {
+			known[node] = systemOf(ctx, p.Options, node)
+		}
+		return known[node]
+	}
+	return o
+}
+
+// systemOf evaluates the system of one node, silently; a zero path if that fails.
+func systemOf(ctx context.Context, o Options, node string) (system storepath.Path) {
+	o.Emit, o.SettingsOnly, o.Exclude, o.StorePaths, o.Retry, o.Accept = func(report.Record) {}, false, nil, nil, nil, nil
+	var err error
+	if o.Include, err = nodemap.ParseSelectors(node); err != nil {
+		return system
+	}
+	p, err := Load(ctx, o)
+	if err != nil {
+		return system
+	}
+	defer p.Close()
+	if p.evaluateAll(ctx) != nil || len(p.Nodes) != 1 {
+		return system
+	}
+	return p.Nodes[0].Toplevel
+}

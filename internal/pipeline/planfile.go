@@ -1,0 +1,215 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// PlanFile is a plan with the name of its file.
+type PlanFile struct {
+	Name string
+	planfile.Plan
+}
+
+func (f *PlanFile) hasBuildHosts() bool {
+	return f != nil && slices.ContainsFunc(f.Nodes, func(n planfile.Node) bool { return n.Planned.BuildHost != "" })
+}
+
+// ToFile returns the content of a plan file, without its program and time, given the answer of [Pipeline.Plan].
+func (p *Pipeline) ToFile(all []report.Planned) (planfile.Plan, error) {
+	dir, err := filepath.Abs(p.Path("."))
+	if err != nil {
+		return planfile.Plan{}, err
+	}
+	config, err := configSum(p.SSH.Config)
+	if err != nil {
+		return planfile.Plan{}, err
+	}
+	plan := planfile.Plan{
+		ClientConfig: config, NoSecrets: p.NoSecrets,
+		Source:      planfile.Source{Ref: p.Ref, Dir: dir, Whole: len(p.leftOut) == 0, NixArgs: len(p.NixArgs) > 0, Impure: p.Impure, Combined: p.Combined},
+		Generations: nodemap.Deploy{Specialisation: p.Overrides.Specialisation, Keep: p.Overrides.Keep, KeepDays: p.Overrides.KeepDays},
+	}
+	if p.Overrides.Reboot != nil {
+		plan.Reboot = *p.Overrides.Reboot
+	}
+	var seals planfile.Sealer
+	if p.vault != nil || len(p.sealedFiles) > 0 {
+		if seals, err = sealer(p.Deployer); err != nil {
+			return plan, err
+		}
+		plan.SealedBy = seals.Name()
+	}
+	for i, n := range p.Nodes {
+		plan.Nodes = append(plan.Nodes, planfile.Node{
+			Node: n, Planned: p.Redactor.planned(all[i]), Revision: p.source.Revisions[n.Name], Seals: seals.Seals(n, p.vault.Get, p.sealedFiles[n.Name]),
+		})
+	}
+	return plan, nil
+}
+
+// loadPlanned reads the map of a plan file again, without its systems, because a plan whose map has changed must not be
+// applied. The nodes get the plan's systems.
+func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
+	plan := p.PlanFile
+	if _, err := os.Stat(plan.Source.Dir); err != nil {
+		return fmt.Errorf("applying the plan %s: finding the directory of its map: %w", plan.Name, err)
+	}
+	if config := cmp.Or(p.SSH.Config, p.Getenv(settings.KeyConfig)); config != "" {
+		if p.SSH.Config, err = filepath.Abs(p.Path(config)); err != nil {
+			return err
+		}
+	}
+	// Relative paths of keys, secrets and steps start where the plan was made.
+	p.Dir, p.Ref, p.Impure, p.Combined, p.SettingsOnly = plan.Source.Dir, plan.Source.Ref, plan.Source.Impure, plan.Source.Combined, true
+	p.NoSecrets, p.Overrides = p.NoSecrets || plan.NoSecrets, plan.Generations.Over(p.Overrides)
+	p.planned = map[string]report.Planned{}
+	var selected []string
+	for _, n := range plan.Nodes {
+		p.planned[n.Name], selected = n.Planned, append(selected, n.Name)
+		if p.Ref == "" {
+			p.StorePaths = append(p.StorePaths, n.Name+"="+n.Toplevel.String())
+		}
+	}
+	if !plan.Source.Whole && p.Ref != "" && !p.Combined && len(selected) > 0 {
+		p.Include, err = nodemap.ParseSelectors(strings.Join(selected, ","))
+	}
+	if err == nil {
+		err = p.load(ctx)
+	}
+	if err == nil {
+		err = p.evaluateAll(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("reading the map of the plan %s again: %w", plan.Name, err)
+	}
+	if err := p.checkUnchanged(); err != nil {
+		return err
+	}
+	for i, n := range plan.Nodes {
+		p.Nodes[i].MaySkip = p.SkipOffline != nil && *p.SkipOffline // a host that the plan has seen is expected
+		if n.Planned.Verdict != verdict.Skipped {
+			p.Nodes[i].Toplevel = n.Toplevel
+		}
+		switch n.Planned.Verdict {
+		case verdict.EvalFailed:
+			p.Nodes[i].EvalError = cmp.Or(n.Planned.Reason, "it did not evaluate")
+		case verdict.BuildFailed:
+			p.builds.failed[n.Name] = errors.New(cmp.Or(n.Planned.Reason, "it did not build"))
+		}
+	}
+	return nil
+}
+
+// checkUnchanged compares the map with the one of the plan file.
+func (p *Pipeline) checkUnchanged() error {
+	config, err := configSum(p.SSH.Config)
+	if err != nil {
+		return err
+	}
+	now := planfile.Now{Others: p.leftOut, ClientConfig: config}
+	for _, n := range p.Nodes {
+		if _, planned := p.planned[n.Name]; planned {
+			now.Nodes = append(now.Nodes, n)
+		} else {
+			now.Others = append(now.Others, n.Name)
+		}
+	}
+	if changes := p.PlanFile.Changes(now); len(changes) > 0 {
+		return fmt.Errorf("the map or the settings have changed since the plan %s was made; plan again:\n  %s", p.PlanFile.Name, strings.Join(changes, "\n  "))
+	}
+	return nil
+}
+
+// configSum is the checksum of the operator's ssh client configuration; empty for none.
+func configSum(path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return "", fmt.Errorf("reading the ssh client configuration: %w", err)
+	}
+	digest := sha256.Sum256(text)
+	return hex.EncodeToString(digest[:]), nil
+}
+
+// ReadPlan reads a plan file. The plan decides what runs as root on the hosts, so ReadPlan
+// refuses a file that somebody else could have written.
+func ReadPlan(d Deployer, name string, now time.Time) (*PlanFile, error) {
+	bad := func(err error) (*PlanFile, error) {
+		return nil, fmt.Errorf("reading the plan %s: %w", name, err)
+	}
+	// Don't wait for a writer if it is a pipe.
+	file, err := os.OpenFile(d.Path(name), os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return bad(errors.Unwrap(err))
+	}
+	defer func() { _ = file.Close() }()
+	info, err := file.Stat()
+	if err != nil {
+		return bad(err)
+	}
+	switch owner, known := info.Sys().(*syscall.Stat_t); {
+	case !info.Mode().IsRegular():
+		return bad(errors.New("it is not a regular file"))
+	case info.Mode().Perm()&0o022 != 0:
+		return bad(fmt.Errorf("users other than its owner can write it (mode %04o); plan again, or check its content and run chmod 600", info.Mode().Perm()))
+	case known && int(owner.Uid) != os.Geteuid() && owner.Uid != 0:
+		return bad(fmt.Errorf("it belongs to another user (uid %d)", owner.Uid))
+	}
+	if err := input.Plan.Check(info.Size()); err != nil {
+		return bad(err)
+	}
+	text, err := input.Plan.Read(file)
+	if err != nil {
+		return bad(err)
+	}
+	plan, err := planfile.Decode(input.Decode(text), now)
+	if err != nil {
+		return bad(err)
+	}
+	return &PlanFile{name, plan}, nil
+}
+
+// CheckSystems refuses a plan whose systems are no longer in this machine's store.
+func (f *PlanFile) CheckSystems(ctx context.Context, d Deployer) error {
+	var paths []string
+	for _, n := range f.Nodes {
+		if !n.Toplevel.IsZero() && !n.Planned.Unbuildable() && n.Planned.Verdict != verdict.Skipped && n.Planned.BuildHost == "" {
+			paths = append(paths, n.Toplevel.String())
+		}
+	}
+	if len(paths) == 0 {
+		return nil
+	}
+	invalid, err := closure.Invalid(ctx, d.Local(), paths)
+	if err != nil || len(invalid) == 0 {
+		return err
+	}
+	var lines []string
+	for _, n := range f.Nodes {
+		if slices.Contains(invalid, n.Toplevel.String()) {
+			lines = append(lines, "  node "+n.Name+": "+n.Toplevel.String())
+		}
+	}
+	return fmt.Errorf("applying the plan %s: these systems are no longer in this machine's store; plan again:\n%s", f.Name, strings.Join(lines, "\n"))
+}

@@ -1,0 +1,115 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
+)
+
+// newFleet is the one place that makes a fleet. It has what the stages have found so far.
+func (p *Pipeline) newFleet() *fleet.Fleet {
+	f := &fleet.Fleet{
+		Identities: p.Identities, RequirePins: p.RequirePins, Local: p.Local(), Copier: p.copier(), Emit: p.Emit, Call: p.Call,
+		Goal: p.Goal, Deploy: p.Overrides, Rollout: p.Rollout, Limits: p.Limits,
+		ActivateFirst: p.ActivateFirst, InstallBootloader: p.InstallBootloader, AcceptDegraded: p.AcceptDegraded,
+		NoCheck: p.NoCheck, NoSteps: p.NoSteps, NoSecrets: p.NoSecrets, Force: p.Force,
+		Vault: p.vault, Source: p.source, Offline: p.offline, Planned: p.planned, Outdated: p.outdated,
+	}
+	deploys := p.Verb == Apply || p.Verb == Rollback || p.Verb == Secrets
+	if deploys {
+		// A command that follows a switch runs for longer, but reports something now and then.
+		f.Limits.Silence = p.SSH.CommandTimeout + 10*time.Second
+	}
+	// With a combined system all nodes mean one machine. A plan has told the machines apart already.
+	if (deploys || p.Verb == Plan) && !p.Combined && p.PlanFile == nil {
+		f.Owners = p.owners()
+	}
+	if p.Verb == Apply && p.PlanFile == nil {
+		f.BuildThere = &closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs}
+	}
+	if p.Verb == Rollback {
+		f.Rollback = &fleet.Rollback{To: p.Generation, Retried: map[string]int{}}
+		for _, n := range p.Nodes {
+			f.Rollback.Retried[n.Name] = history.Target(p.retried, n.Name)
+		}
+	}
+	return f
+}
+
+// copier keeps patches in /var/tmp, because /tmp is often in memory.
+func (p *Pipeline) copier() closure.Engine {
+	e := closure.New(p.Compression)
+	e.Packer = delta.NewPacker("", cmp.Or(p.Getenv("TMPDIR"), "/var/tmp"))
+	e.Runner, e.Options, e.Timeout, e.Via = p.caller().Local(), p.buildOptions, p.CopyTimeout, p.ViaCache
+	e.NoCheck = p.NoCheck && p.Verb == Apply
+	return e
+}
+
+func (p *Pipeline) assemble(context.Context) error {
+	p.fleet = p.newFleet()
+	return nil
+}
+
+// Deploy ends an apply, a rollback or a placing of secrets. The first hosts get their closures while other systems still
+// build. It calls begin when all builds have ended, before the first node's turn.
+func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, error) {
+	run := p.fleet.Start(ctx, p.Nodes)
+	if p.builds.wait != nil {
+		watchBuilds(p.builds.running, p.Deployer, p.builtHere(), run.Supply)
+	}
+	if err := p.awaitBuilds(ctx); err != nil {
+		run.Abandon()
+		return nil, err
+	}
+	begin()
+	return run.Deploy(ctx, p.builds.failed), nil
+}
+
+// Plan says what an apply would do with each node. forFile makes the answer fit for [Pipeline.ToFile].
+func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) []report.Planned {
+	options := fleet.PlanOptions{DryActivate: dryActivate, NotBuilt: p.NoBuild}
+	if forFile {
+		options.Fits, p.sealedFiles = planfile.Fits, map[string]map[string]string{}
+		for _, n := range p.Nodes {
+			if found := looseFiles(ctx, p.Deployer, n); len(found) > 0 { // now, so that a later edit makes the plan stale
+				p.sealedFiles[n.Name] = found
+			}
+		}
+	}
+	return p.fleet.Plan(ctx, p.Nodes, p.builds.failed, options)
+}
+
+// Status asks each host what it runs and boots.
+func (p *Pipeline) Status(ctx context.Context) []report.Status { return p.fleet.Status(ctx, p.Nodes) }
+
+// Exec runs a command on each host.
+func (p *Pipeline) Exec(ctx context.Context, c fleet.Command) []report.Exec {
+	return p.fleet.Exec(ctx, p.Nodes, c)
+}
+
+// Facts reads facts from each host; without any, all that need no argument.
+func (p *Pipeline) Facts(ctx context.Context, wanted []facts.Wanted) ([]report.Facts, error) {
+	for _, w := range wanted {
+		check := func(n nodemap.Node) error { return facts.Check(n.Facts, w.Name, w.Args) }
+		// Where only some nodes know a fact, the others say so.
+		if len(p.Nodes) > 0 && !slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return check(n) == nil }) {
+			return nil, UsageError{check(p.Nodes[0])}
+		}
+	}
+	return p.fleet.Facts(ctx, p.Nodes, func(n nodemap.Node) []facts.Wanted {
+		if len(wanted) == 0 {
+			return facts.WithoutArgs(n)
+		}
+		return wanted
+	}), nil
+}

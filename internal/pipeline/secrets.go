@@ -1,0 +1,134 @@
+package pipeline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/elevate"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+)
+
+// needsSecrets reports whether the run may place, compare or use secrets. An apply that activates nothing doesn't.
+func (o *Options) needsSecrets() bool {
+	if o.Verb == Apply {
+		return o.Goal == fleet.GoalSwitch || o.Goal == fleet.GoalTest || o.Overrides.RebootWhen() == nodemap.RebootAlways
+	}
+	return o.Verb != Exec && o.Verb != Facts
+}
+
+// readSecrets reads those that the run needs, before a host is contacted: nobody should find out half-way that a key is
+// missing. A rollback needs those of steps, and those that hosts may lose by a reboot. The others must not keep a host from
+// going back, so it only hides those that are at hand.
+func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
+	nodes := slices.Clone(p.Nodes)
+	for i := range nodes {
+		n := &nodes[i]
+		reboots := p.Verb != Status && fleet.RebootMode(p.Goal, p.Overrides, *n) != nodemap.RebootNever
+		if p.NoSecrets || p.Verb == Rollback && !reboots {
+			n.Secrets = nil
+		}
+		if p.NoSteps || p.Verb == Secrets {
+			n.Before, n.DuringReboot, n.After = nil, nil, nil
+		} else if !reboots {
+			n.DuringReboot = nil // only a reboot needs a disk's passphrase
+		}
+	}
+	if err := p.buildSources(ctx, nodes, nodemap.Node.SourceNeeds); err != nil {
+		return err
+	}
+	defer p.Pause()()
+	if p.vault, err = vault.Open(ctx, p.Local(), nodes); err != nil {
+		return err
+	}
+	p.Redactor.addVault(p.vault, nodes)
+	if p.Verb == Rollback && !p.NoSecrets {
+		p.Redactor.addVault(vault.AtHand(ctx, p.Local(), p.Nodes), p.Nodes)
+	}
+	return nil
+}
+
+func elevates(n nodemap.Node) bool { return len(n.Elevate) > 0 }
+
+// unmistakable is how long a password must be to be hidden in all output. Package elevate hides each one in the words of
+// the programs that get it. Elsewhere a mark in the place of "admin" or "nixos" would give the password away.
+const unmistakable = 12
+
+// readPasswords reads the passwords of the nodes, and adds to their identities how they become root.
+func (p *Pipeline) readPasswords(ctx context.Context) error {
+	if p.Passwords.Ask == nil && p.Passwords.File == "" {
+		p.Passwords.Command = p.env.PasswordCommand
+	}
+	var logins []vault.Login
+	for _, n := range p.Nodes {
+		if id := p.Identities[n.Name]; id != nil && elevates(n) && id.Effective.Get("user") != nodemap.Root {
+			logins = append(logins, vault.Login{Node: n.Name, User: id.Effective.Get("user"), Elevate: n.Elevate})
+		}
+	}
+	if err := p.buildSources(ctx, p.Nodes, nodemap.Node.PasswordNeeds); err != nil {
+		return err
+	}
+	defer p.Pause()()
+	passwords, err := vault.Passwords(ctx, p.Local(), logins, p.Passwords)
+	if err != nil {
+		return err
+	}
+	var all []redact.Secret
+	for _, l := range logins {
+		p.Identities[l.Node].Settings.Remote.Elevator = elevate.New(l.Elevate, l.User, passwords[l.Node])
+		for _, password := range passwords[l.Node] {
+			if len(password.Text.Reveal()) >= unmistakable {
+				all = append(all, password.Text)
+			}
+		}
+	}
+	p.Redactor.Add(all, p.Nodes)
+	return nil
+}
+
+// buildSources builds what the sources of secrets refer to, such as "${pkgs.sops}/bin/sops". The secrets are read before
+// the systems are evaluated and built.
+func (p *Pipeline) buildSources(ctx context.Context, nodes []nodemap.Node, needsOf func(nodemap.Node) []nodemap.Need) error {
+	var lacking []nodemap.Node
+	for _, n := range nodes {
+		needs := slices.DeleteFunc(needsOf(n), func(need nodemap.Need) bool {
+			_, err := os.Stat(need.Path.String())
+			return err == nil && command.Verify(ctx, p.Local(), need.Path.String()) == nil
+		})
+		if len(needs) > 0 {
+			lacking = append(lacking, nodemap.Node{Name: n.Name, Needs: needs})
+		}
+	}
+	if len(lacking) == 0 {
+		return nil
+	}
+	p.Say("building what reads the secrets of %s", report.Some(names(lacking)))
+	dir, err := ssh.NewRunDir(p.Getenv)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = dir.Close() }()
+	roots, err := os.MkdirTemp(dir.Path, "roots")
+	if err != nil {
+		return err
+	}
+	failed, err := flake.Builder{Runner: p.Local(), Roots: roots}.Build(ctx, lacking)
+	if err != nil {
+		return err
+	}
+	var all []error
+	for _, name := range slices.Sorted(maps.Keys(failed)) {
+		all = append(all, fmt.Errorf("building what reads the secrets of %s: %w", name, failed[name]))
+	}
+	return errors.Join(all...)
+}

@@ -1,0 +1,85 @@
+package pipeline
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+)
+
+// NoUntrustedFile says why an untrusted map must be a flake.
+const NoUntrustedFile = "Nix lets a file read your other files"
+
+// ConfineNix makes a request fit for an untrusted flake. The operator's own options come last, and so win.
+func ConfineNix(r *flake.Request) {
+	r.Options = slices.Concat(trust.BuildOptions, trust.EvalOptions, r.Options)
+	r.Args = slices.Concat(trust.EvalArgs, r.Args)
+}
+
+// checkTrust says what the map can do on this machine, and takes all of it away if the map is untrusted. It must come
+// before anything that acts on the nodes.
+func (p *Pipeline) checkTrust() error {
+	p.Uses = map[string][]trust.Use{}
+	for _, n := range p.Nodes {
+		p.Uses[n.Name] = trust.Uses(n, isHere(n))
+		if way, err := settings.BuildHost(p.Map, p.env, cmp.Or(p.Overrides.Builder(), n.Deploy.Builder())); err == nil {
+			for _, use := range trust.ConnectionUses(way) {
+				use.Place += " of build host " + way.Name
+				p.Uses[n.Name] = append(p.Uses[n.Name], use)
+			}
+		}
+	}
+	reach := report.Reach{Uses: []report.Use{}}
+	for _, use := range p.SharedUses(false) {
+		reach.Uses = append(reach.Uses, report.Use{Kind: string(use.Kind), Place: use.Place, Nodes: use.Nodes})
+	}
+	if p.Untrusted {
+		confined, err := trust.Confine(p.Nodes, p.env.Key)
+		if err != nil && p.DescribeUses != nil { // one refused option must not hide the rest from a reviewer
+			return fmt.Errorf("%w\n%s", err, p.DescribeUses(p.SharedUses(true)))
+		} else if err != nil {
+			return err
+		}
+		p.Nodes, p.buildOptions = confined, slices.Concat(trust.BuildOptions, p.buildOptions)
+		p.env.PasswordCommand, p.SSH.HostKeyCheck, p.NoSecrets = "", ssh.Strict, true
+		for _, n := range p.Nodes {
+			reach.LeftOut = append(reach.LeftOut, n.LeftOut...)
+		}
+		slices.Sort(reach.LeftOut)
+		reach.LeftOut = slices.Compact(reach.LeftOut)
+	}
+	if len(reach.LeftOut) > 0 || len(reach.Uses) > 0 && p.DescribeUses == nil {
+		p.Emit(report.Record{Reach: &reach})
+	}
+	return nil
+}
+
+// SharedUse is something that the map can do on this machine, with the nodes that have it.
+type SharedUse struct {
+	trust.Use
+	Nodes []string
+}
+
+// SharedUses returns each use once, with or without its text, the gravest first.
+func (p *Pipeline) SharedUses(texts bool) (all []SharedUse) {
+	places := map[trust.Use]int{}
+	for _, n := range p.Nodes {
+		for _, use := range p.Uses[n.Name] {
+			if !texts {
+				use.What = ""
+			}
+			if _, known := places[use]; !known {
+				places[use], all = len(all), append(all, SharedUse{Use: use})
+			}
+			shared := &all[places[use]]
+			shared.Nodes = slices.Compact(append(shared.Nodes, n.Name))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b SharedUse) int { return trust.Gravest(a.Use, b.Use) })
+	return all
+}
