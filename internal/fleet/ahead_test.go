@@ -23,7 +23,7 @@ import (
 func TestProbesAhead(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		for _, name := range strings.Fields(names(40)) {
 			s.add(name).connects = time.Second
 		}
@@ -49,7 +49,7 @@ func TestProbesAhead(t *testing.T) {
 func TestDeadHostsHoldNobodyUp(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		for _, name := range strings.Fields("a b c d") {
 			s.add(name)
 		}
@@ -99,7 +99,7 @@ func TestProbesAgain(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				s.add("a").copies, s.nodes["a"].switches = tt.copies, time.Second
 				second := s.add("b")
 				got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
@@ -141,7 +141,7 @@ func TestProbesAgain(t *testing.T) {
 func TestProbesAgainAfterALoss(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("a").copies = time.Hour
 		s.add("b").loses = observes
 		b := s.run(t, t.Context(), toplevel, "a b", nil).results[1]
@@ -171,7 +171,7 @@ func TestPlannedProbesAgain(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				s.add("a").copies, s.nodes["a"].switches = tt.copies, time.Second
 				b := s.add("b")
 				b.copies = tt.copies
@@ -221,7 +221,7 @@ func TestPlannedProbesAgain(t *testing.T) {
 func TestProbeOverADeadConnection(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("a").copies = time.Hour
 		second := s.add("b")
 		got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
@@ -264,7 +264,7 @@ func losesInSilence(m *member, h *remotetest.Host) *remotetest.Host {
 func TestEarlierNodeIsTheGateway(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("gateway")
 		s.add("behind").refuses = func() error {
 			if !s.has("gateway test") {

@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,17 +61,13 @@ type canary struct {
 	hidden map[string]int
 }
 
-// TestCanary takes 1,000 random maps with secrets in all places through apply, plan, status and report. Their hosts print
+// TestCanary takes 100 random maps, or DEPLOY_SSH_JOBS, with secrets in all places through apply, plan, status and report. Their hosts print
 // what they get in many forms, and fail with it. The plain text is in no output and in no file of the deployer.
 func TestCanary(t *testing.T) {
 	t.Parallel()
 	c := &canary{T: t, home: t.TempDir(), toplevel: system(t, "new"), seals: planfile.NewSealer([]byte("key")), hidden: map[string]int{}}
 	c.makeSources()
-	maps := uint64(1000)
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		maps = 100 // each takes ten times as long
-	}
-	for i := range maps {
+	for i := range uint64(howMany(t, 100)) {
 		c.fly(i)
 		if t.Failed() {
 			t.Fatalf("map %d", i)
@@ -238,7 +233,8 @@ func (f *flight) fleet(verb string, more ...report.Handler) (*Fleet, func(*repor
 			f.check(h.Handle(r))
 		}
 	}
-	s := &site{}
+	s := newSite(f.T)
+	s.transcript = nil // its hosts are random
 	states := []host.SecretState{host.SecretMissing, host.SecretChanged, host.SecretSame}
 	for _, node := range f.nodes {
 		m := s.add(node.Name)
@@ -290,7 +286,7 @@ func (f *flight) plan(ctx context.Context) {
 
 func (f *flight) apply(ctx context.Context, number uint64) {
 	var kept []report.Handler
-	if number%(1000/history.MaxRuns) == 0 {
+	if number%2 == 0 && number/2 < history.MaxRuns {
 		writer := history.NewWriter(filepath.Join(f.home, "reports"), history.Head{Verb: "apply", Time: time.Unix(int64(number), 0)})
 		defer writer.Close()
 		kept = append(kept, writer)

@@ -23,7 +23,7 @@ import (
 func TestCopiesAhead(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		for _, name := range strings.Fields(names(12)) {
 			m := s.add(name)
 			m.copies, m.switches = 10*time.Second, 3*time.Second
@@ -63,7 +63,7 @@ func TestCopiesAhead(t *testing.T) {
 func TestCopiesAheadInParallel(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		for _, name := range strings.Fields(names(12)) {
 			m := s.add(name)
 			m.copies, m.switches = 10*time.Second, 10*time.Second
@@ -122,7 +122,7 @@ func TestNoCopyAhead(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				for _, name := range strings.Fields("a b c d") {
 					m := s.add(name)
 					m.copies, m.switches = time.Second, time.Minute
@@ -157,7 +157,7 @@ func TestCopiesAheadEnd(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, interrupted := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			for _, name := range strings.Fields("a b c d") {
 				s.add(name).copies = time.Second
 			}
@@ -206,7 +206,7 @@ func TestCopyAheadFails(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				s.add("a").switches = 10 * time.Second
 				b := s.add("b")
 				b.copies, b.copyFails = tt.copies, true
@@ -236,7 +236,7 @@ func TestCopyAheadFails(t *testing.T) {
 func TestHostChangesDuringACopyAhead(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("a").switches = 10 * time.Second
 		b := s.add("b")
 		b.copies = time.Hour
@@ -261,7 +261,7 @@ func TestRebootDuringACopy(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, copies := range []time.Duration{time.Second, 20 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			for _, name := range []string{"a", "b"} {
 				m := s.add(name)
 				m.copies, m.switches, m.rebootsInCopy = copies, 10*time.Second, true
@@ -277,15 +277,18 @@ func TestRebootDuringACopy(t *testing.T) {
 // A host that builds its system gets the derivation before its turn, once.
 func TestDerivationAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("a").switches = time.Hour
 		s.add("b")
-		f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, BuildThere: &closure.Build{}, Deploy: onTarget(), Emit: func(report.Record) {}}
+		f := s.fleetWith(func(f *Fleet) {
+			f.BuildThere = &closure.Build{}
+			f.Deploy = onTarget()
+		})
 		var nodes []nodemap.Node
 		for _, name := range []string{"a", "b"} {
 			nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(newSystem), DrvPath: storepath.MustParse(newSystem + ".drv")})
 		}
-		got := fleetRun{results: f.Run(t.Context(), nodes, nil)}
+		got := fleetRun{results: s.apply(t.Context(), f, nodes, nil)}
 		var calls []string
 		for _, call := range s.calls {
 			if rest, ok := strings.CutPrefix(call, "b "); ok {

@@ -14,7 +14,7 @@ import (
 func TestInterruptedDuringAReboot(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		m := s.add("a")
 		m.loses, m.gone = "systemctl reboot", true
 		ctx, interrupt := context.WithCancel(t.Context())

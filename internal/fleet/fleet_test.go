@@ -44,7 +44,7 @@ func TestStopRules(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				for _, name := range strings.Fields("a b c d e f") {
 					m := s.add(name)
 					m.copies = time.Second
@@ -83,14 +83,14 @@ func TestStopRulesHideNoFailure(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, strategy := range rollout.Strategies() {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			for _, name := range []string{"a", "b", "c", "d"} {
 				s.add(name)
 			}
-			f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Emit: func(report.Record) {}}
+			f := s.fleetWith(nil)
 			f.Rollout = rollout.Policy{Strategy: strategy, MaxFailures: limit("0")}
 			nodes := []nodemap.Node{{Name: "a", EvalError: "boom"}, {Name: "b", Toplevel: storepath.MustParse(toplevel)}, {Name: "c", EvalError: "boom"}, {Name: "d", Toplevel: storepath.MustParse(toplevel)}}
-			got := fleetRun{results: f.Run(t.Context(), nodes, map[string]error{"d": errors.New("exit code 3")})}
+			got := fleetRun{results: s.apply(t.Context(), f, nodes, map[string]error{"d": errors.New("exit code 3")})}
 			if want := "a eval-failed, b not-started, c eval-failed, d build-failed"; got.verdicts() != want || got.reason("c") != "boom" {
 				t.Errorf("%s: %s, want %s", strategy, got.verdicts(), want)
 			}
@@ -103,7 +103,7 @@ func TestStopRulesHideNoFailure(t *testing.T) {
 func TestParallel(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		for i, name := range strings.Fields(names(8)) {
 			s.add(name).copies = time.Duration(i+1) * time.Second
 		}
@@ -149,7 +149,7 @@ func TestPause(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				for _, name := range strings.Fields("a b c") {
 					s.add(name)
 				}
@@ -186,7 +186,7 @@ func TestInterruptedAhead(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, strategy := range rollout.Strategies() {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			s.add("a").copies = time.Second
 			s.add("b").connects = time.Hour
 			s.add("c")
@@ -214,7 +214,7 @@ func TestOneMachineSideBySide(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, strategy := range []rollout.Strategy{rollout.Serial, rollout.Lockstep} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			s.add("a").connects = time.Second
 			s.add("b")
 			s.nodes["a"].id, s.nodes["b"].id = "same", "same"
@@ -226,7 +226,7 @@ func TestOneMachineSideBySide(t *testing.T) {
 	}
 	// At once, one of them goes on, and one alone.
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("a").connects = time.Second
 		s.add("b").copies = time.Minute
 		s.nodes["a"].id, s.nodes["b"].id = "same", "same"
@@ -245,7 +245,7 @@ func TestProofBeatsTheFirstAnswer(t *testing.T) {
 		for _, order := range []string{"liar pinned", "pinned liar"} {
 			for _, late := range []string{"liar", "pinned"} {
 				synctest.Test(t, func(t *testing.T) {
-					s := &site{}
+					s := newSite(t)
 					s.add("liar").id = "same"
 					s.add("pinned").id = "same"
 					s.nodes[late].connects = 5 * time.Second
@@ -272,15 +272,18 @@ func TestProofBeatsTheFirstAnswer(t *testing.T) {
 // In a rollback the host finds its generation anew in each probe.
 func TestRollbackProbesAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("a")
 		var asked []string
 		m := s.add("b")
-		f := &Fleet{Limits: DefaultLimits(), Rollback: &Rollback{}, Emit: func(r report.Record) {
-			if r.Announce != nil {
-				time.Sleep(time.Hour)
+		f := s.fleetWith(func(f *Fleet) {
+			f.Rollback = &Rollback{}
+			f.Emit = func(r report.Record) {
+				if r.Announce != nil {
+					time.Sleep(time.Hour)
+				}
 			}
-		}}
+		})
 		f.Open = func(context.Context, nodemap.Node) (remote.Connection, error) {
 			h := m.connection()
 			h.OnScript = func(_ context.Context, text string, output io.Writer) (int, error) {
@@ -293,12 +296,12 @@ func TestRollbackProbesAgain(t *testing.T) {
 				if len(asked) > 3 {
 					return 0, errors.New("asked too often")
 				}
-				_, err := io.WriteString(output, "chosen 3 "+earlier+"\nvalid yes\n"+m.observation(earlier, false))
+				_, err := io.WriteString(output, "chosen 3 "+earlier+"\n"+m.observation(earlier, false))
 				return 0, err
 			}
 			return h, nil
 		}
-		f.Run(t.Context(), []nodemap.Node{{Name: "b"}}, nil)
+		s.apply(t.Context(), f, []nodemap.Node{{Name: "b"}}, nil)
 		if len(asked) < 2 || asked[1] != "chooses" {
 			t.Errorf("the questions were %q, want the host to choose again", asked)
 		}
@@ -309,15 +312,15 @@ func TestRollbackProbesAgain(t *testing.T) {
 func TestAddressOfANodeThatIsNotContacted(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("b").id, s.add("c").id = "same", "same"
-		f := &Fleet{
-			Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Emit: func(report.Record) {}, Rollout: rollout.Policy{Parallel: 3},
-			Identities: map[string]*ssh.Identity{"a": {}, "b": {SameAddressAs: "a"}, "c": {SameAddressAs: "a"}},
-		}
+		f := s.fleetWith(func(f *Fleet) {
+			f.Rollout = rollout.Policy{Parallel: 3}
+			f.Identities = map[string]*ssh.Identity{"a": {}, "b": {SameAddressAs: "a"}, "c": {SameAddressAs: "a"}}
+		})
 		s.nodes["b"].connects = time.Minute
 		wanted := storepath.MustParse(toplevel)
-		got := fleetRun{results: f.Run(t.Context(), []nodemap.Node{{Name: "a", EvalError: "broken"}, {Name: "b", Toplevel: wanted}, {Name: "c", Toplevel: wanted}}, nil)}
+		got := fleetRun{results: s.apply(t.Context(), f, []nodemap.Node{{Name: "a", EvalError: "broken"}, {Name: "b", Toplevel: wanted}, {Name: "c", Toplevel: wanted}}, nil)}
 		if want := "a eval-failed, b switched, c wrong-host"; got.verdicts() != want || s.has("c connect") {
 			t.Errorf("%s, want %s and no connection to c", got.verdicts(), want)
 		}
@@ -336,7 +339,7 @@ func TestOneAddressSideBySide(t *testing.T) {
 		{rollout.Policy{}, "a switched, b switched, c switched"}, // machine ids decide
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			for _, name := range []string{"a", "b", "c"} {
 				s.add(name)
 			}

@@ -24,7 +24,7 @@ func TestLockstep(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, atOnce := range []int{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			for i, name := range strings.Fields("a b c d") {
 				s.add(name).copies = time.Duration(4-i) * time.Second
 			}
@@ -83,7 +83,7 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 		for _, order := range []string{"bare builds done", "builds bare done", "done builds bare", "done bare builds"} {
 			t.Run(fmt.Sprint(tt.goal, " reboot=", tt.reboot, " ", order), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					s := &site{}
+					s := newSite(t)
 					var nodes []nodemap.Node
 					for _, name := range strings.Fields(order) {
 						m := s.add(name)
@@ -98,12 +98,14 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 						nodes = append(nodes, node)
 					}
 					var got fleetRun
-					f := &Fleet{
-						Limits: DefaultLimits(), Open: s.connect, copy: s.copy, BuildThere: &closure.Build{}, Deploy: onTarget(),
-						Rollout: rollout.Policy{Strategy: rollout.Lockstep}, Emit: func(r report.Record) { got.records = append(got.records, r) },
-					}
+					f := s.fleetWith(func(f *Fleet) {
+						f.BuildThere = &closure.Build{}
+						f.Deploy = onTarget()
+						f.Rollout = rollout.Policy{Strategy: rollout.Lockstep}
+						f.Emit = func(r report.Record) { got.records = append(got.records, r) }
+					})
 					f.rebootWith(tt.goal, tt.reboot)
-					got.results = f.Run(t.Context(), nodes, nil)
+					got.results = s.apply(t.Context(), f, nodes, nil)
 					for _, r := range got.results {
 						m := s.nodes[r.Node]
 						if r.Node == "done" {
@@ -121,7 +123,7 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 							t.Errorf("%s runs the system: %v, boots it: %v; want %v and %v", r.Node, runs, boots, tt.runs, tt.boots)
 						}
 					}
-					if diff := cmp.Diff(tt.build, strings.Join(s.nodes["builds"].machine.calls, " ")); diff != "" {
+					if diff := cmp.Diff(tt.build, s.callsOf("builds")); diff != "" {
 						t.Errorf("calls of the host that builds (-want +got):\n%s", diff)
 					}
 					at := 0
@@ -145,16 +147,18 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 // phases.
 func TestLockstepGoesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("a")
 		done := s.add("b")
 		done.runs, done.profile, done.boots = earlier, earlier, earlier
 		s.add("c").loaderFails = true
-		f := &Fleet{
-			Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Rollback: &Rollback{}, BuildThere: &closure.Build{}, Deploy: onTarget(),
-			Rollout: rollout.Policy{Strategy: rollout.Lockstep}, Emit: func(report.Record) {},
-		}
-		got := fleetRun{results: f.Run(t.Context(), []nodemap.Node{{Name: "a", DrvPath: storepath.MustParse(newSystem + ".drv")}, {Name: "b"}, {Name: "c"}}, nil)}
+		f := s.fleetWith(func(f *Fleet) {
+			f.Rollback = &Rollback{To: 3}
+			f.BuildThere = &closure.Build{}
+			f.Deploy = onTarget()
+			f.Rollout = rollout.Policy{Strategy: rollout.Lockstep}
+		})
+		got := fleetRun{results: s.apply(t.Context(), f, []nodemap.Node{{Name: "a", DrvPath: storepath.MustParse(newSystem + ".drv")}, {Name: "b"}, {Name: "c"}}, nil)}
 		if want := "a switched, b unchanged, c unfinalized"; got.verdicts() != want {
 			t.Errorf("%s, want %s", got.verdicts(), want)
 		}
@@ -168,16 +172,18 @@ func TestLockstepGoesBack(t *testing.T) {
 func TestLockstepStopsWhoHasMoreToDo(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("bare")
 		s.add("builds")
 		s.add("closed").refuses = func() error { return refused }
-		f := &Fleet{
-			Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Goal: GoalPush, BuildThere: &closure.Build{}, Deploy: onTarget(), Emit: func(report.Record) {},
-			Rollout: rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("1")},
-		}
+		f := s.fleetWith(func(f *Fleet) {
+			f.Goal = GoalPush
+			f.BuildThere = &closure.Build{}
+			f.Deploy = onTarget()
+			f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("1")}
+		})
 		s.nodes["builds"].copyFails = true
-		got := fleetRun{results: f.Run(t.Context(), []nodemap.Node{
+		got := fleetRun{results: s.apply(t.Context(), f, []nodemap.Node{
 			{Name: "bare", Toplevel: storepath.MustParse(toplevel)}, {Name: "builds", Toplevel: storepath.MustParse(toplevel), DrvPath: storepath.MustParse(newSystem + ".drv")},
 			{Name: "closed", Toplevel: storepath.MustParse(toplevel)},
 		}, nil)}
@@ -191,7 +197,7 @@ func TestLockstepStopsWhoHasMoreToDo(t *testing.T) {
 func TestLockstepStopsBetweenPhases(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("a")
 		s.add("b").loginFails = true
 		got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
@@ -235,7 +241,7 @@ func TestNotRebooted(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, goal := range []Goal{GoalBoot, GoalSwitch} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			s.add("a")
 			s.add("b").loaderFails = true
 			got := s.run(t, t.Context(), toplevel, "a b", func(f *Fleet) {
@@ -254,7 +260,7 @@ func TestNotRebooted(t *testing.T) {
 func TestLockstepProbesAgain(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("a").switches = time.Hour
 		second := s.add("b")
 		second.valid[toplevel] = true

@@ -17,7 +17,7 @@ import (
 
 // siteOf makes a site and its fleet from words: "a?" may be skipped, and "b<a" waits for a.
 func siteOf(t *testing.T, toplevel, words string) (*site, *Fleet, []nodemap.Node) {
-	s := &site{}
+	s := newSite(t)
 	var nodes []nodemap.Node
 	for _, word := range strings.Fields(words) {
 		parts := strings.Split(word, "<")
@@ -30,7 +30,7 @@ func siteOf(t *testing.T, toplevel, words string) (*site, *Fleet, []nodemap.Node
 			t.Errorf("%d connections are still open", s.open)
 		}
 	})
-	return s, &Fleet{Limits: DefaultLimits(), Deploy: noWayBack, Open: s.connect, copy: s.copy, Emit: func(report.Record) {}}, nodes
+	return s, s.fleet(func(report.Record) {}), nodes
 }
 
 func off() error { return refused }
@@ -85,7 +85,7 @@ func TestOfflineAndDependencies(t *testing.T) {
 					if f.Rollout = policy; tt.change != nil {
 						tt.change(f, s)
 					}
-					got := fleetRun{results: f.Run(t.Context(), nodes, nil)}
+					got := fleetRun{results: s.apply(t.Context(), f, nodes, nil)}
 					if code := report.Summarize(got.results, false, 0).ExitCode; got.verdicts() != tt.want || code != tt.code {
 						t.Errorf("%s, exit code %d; want %s, %d", got.verdicts(), code, tt.want, tt.code)
 					}
@@ -107,7 +107,7 @@ func TestAWaitingNodeHoldsNobodyUp(t *testing.T) {
 		s, f, nodes := siteOf(t, toplevel, "a b<a c d")
 		s.nodes["a"].switches, f.Rollout.Parallel = 10*time.Second, 2
 		began := time.Now()
-		f.Run(t.Context(), nodes, nil)
+		s.apply(t.Context(), f, nodes, nil)
 		if took := time.Since(began); took != 11*time.Second {
 			t.Errorf("it took %v: %q", took, s.calls)
 		}
@@ -120,15 +120,18 @@ func TestCopiesDuringBuilds(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, f, nodes := siteOf(t, toplevel, "slow quick broken later")
 			s.nodes["quick"].copies, s.nodes["broken"].copies, f.Rollout.Batch = 10*time.Second, 10*time.Second, 3
-			run := f.Start(t.Context(), nodes)
-			for _, n := range nodes[1:] {
-				run.Supply(n.Name)
-			}
-			time.Sleep(builds)
-			if builds > 0 && !s.has("quick copy") || s.has("quick test") || s.has("slow copy") || s.has("later connect") {
-				t.Errorf("during builds of %v: %q", builds, s.calls)
-			}
-			got := fleetRun{results: run.Deploy(t.Context(), map[string]error{"broken": errors.New("no")})}
+			var got fleetRun
+			s.watch(f, nodes, func() {
+				run := f.Start(t.Context(), nodes)
+				for _, n := range nodes[1:] {
+					run.Supply(n.Name)
+				}
+				time.Sleep(builds)
+				if builds > 0 && !s.has("quick copy") || s.has("quick test") || s.has("slow copy") || s.has("later connect") {
+					t.Errorf("during builds of %v: %q", builds, s.calls)
+				}
+				got.results = run.Deploy(t.Context(), map[string]error{"broken": errors.New("no")})
+			})
 			copies := len(slices.DeleteFunc(s.calls, func(c string) bool { return c != "quick copy" }))
 			if got.verdicts() != "slow switched, quick switched, broken build-failed, later switched" || copies != 1 {
 				t.Errorf("after builds of %v: %s, with %d copies to quick", builds, got.verdicts(), copies)
@@ -153,7 +156,7 @@ func TestPlanBehindASkippedNode(t *testing.T) {
 		s, f, nodes := siteOf(t, toplevel, "a? b<a c<b")
 		s.nodes["a"].refuses, s.nodes["b"].refuses, s.nodes["c"].refuses = off, off, off
 		var got []string
-		for _, p := range f.Plan(t.Context(), nodes, nil, PlanOptions{}) {
+		for _, p := range s.plan(t.Context(), f, nodes, nil, PlanOptions{}) {
 			got = append(got, string(p.Verdict))
 		}
 		if want := []string{"skipped", "not-started", "not-started"}; !slices.Equal(got, want) {
@@ -175,7 +178,7 @@ func TestProbeAfterALongCopy(t *testing.T) {
 				defer m.mu.Unlock()
 				m.runs = "/theirs"
 			})
-			if got := f.Run(t.Context(), nodes, nil)[0]; got.From.Running != want {
+			if got := s.apply(t.Context(), f, nodes, nil)[0]; got.From.Running != want {
 				t.Errorf("after a copy of %v the host was judged by %s, want %s", copies, got.From.Running, want)
 			}
 		})

@@ -99,14 +99,14 @@ func TestPlanOfAHostThatSaysTooMuch(t *testing.T) {
 			}
 			s.nodes["loud"].says = strings.Join(lines, "\n")
 			f.Copier.Runner = emptyStore{}
-			all := f.Plan(t.Context(), nodes, nil, PlanOptions{Fits: planfile.Fits})
+			all := s.plan(t.Context(), f, nodes, nil, PlanOptions{Fits: planfile.Fits})
 			if text, err := json.Marshal(all); err != nil || len(text) > 10_000 || all[0].Verdict != verdict.Refused || all[1].Verdict != "" {
 				t.Fatalf("%s: %d bytes, the verdicts %q and %q, error %v", fact, len(text), all[0].Verdict, all[1].Verdict, err)
 			}
 
 			s, f, nodes = siteOf(t, toplevel, "loud honest")
 			f.Planned = map[string]report.Planned{"loud": all[0], "honest": all[1]}
-			results := f.Run(t.Context(), nodes, nil)
+			results := s.apply(t.Context(), f, nodes, nil)
 			if results[1].Verdict != verdict.Switched || results[0].Verdict != verdict.Stale || s.nodes["loud"].runs == toplevel {
 				t.Errorf("%s: the apply ended %q for the honest host and %q for the other", fact, results[1].Verdict, results[0].Verdict)
 			}

@@ -24,10 +24,13 @@ func TestProofBeatsAHeadStart(t *testing.T) {
 				f.Identities, f.Rollout.Strategy = pinnedKeys("stray router", "pinned"), tt.strategy
 				s.nodes["stray"].id, s.nodes["stray"].copies = "same", 10*time.Second
 				s.nodes["pinned"].id, s.nodes["pinned"].connects = "same", time.Second
-				run := f.Start(t.Context(), nodes)
-				run.Supply("stray")
-				synctest.Wait()
-				got := fleetRun{results: run.Deploy(t.Context(), nil)}
+				var got fleetRun
+				s.watch(f, nodes, func() {
+					run := f.Start(t.Context(), nodes)
+					run.Supply("stray")
+					synctest.Wait()
+					got.results = run.Deploy(t.Context(), nil)
+				})
 				if want := "stray wrong-host, router switched, pinned switched"; got.verdicts() != want || s.has("stray copy") || s.has("stray test") {
 					t.Errorf("%s, want %s; calls %q", got.verdicts(), want, s.calls)
 				}
@@ -43,10 +46,13 @@ func TestNoCopyToAnotherNodesMachine(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, f, nodes := siteOf(t, toplevel, "building stray")
 			s.nodes["building"].id, s.nodes["building"].connects, s.nodes["stray"].id = "same", connects, "same"
-			run := f.Start(t.Context(), nodes)
-			run.Supply("stray")
-			time.Sleep(time.Hour)
-			got := fleetRun{results: run.Deploy(t.Context(), nil)}
+			var got fleetRun
+			s.watch(f, nodes, func() {
+				run := f.Start(t.Context(), nodes)
+				run.Supply("stray")
+				time.Sleep(time.Hour)
+				got.results = run.Deploy(t.Context(), nil)
+			})
 			if want := "building switched, stray wrong-host"; got.verdicts() != want || s.has("stray copy") {
 				t.Errorf("%s, want %s; calls %q", got.verdicts(), want, s.calls)
 			}

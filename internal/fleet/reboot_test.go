@@ -33,6 +33,9 @@ func when(mode nodemap.Reboot) *nodemap.Reboot {
 
 // Try unlocks a member whose boot waits for that. The first try of all is too early.
 func (h hand) Try(ctx context.Context, step nodemap.Step, _ io.Writer) error {
+	if err := passTime(ctx, h.latency/7); err != nil {
+		return err
+	}
 	if !h.site.has(h.name + " too early") {
 		h.site.saw(h.name, "too early")
 		return errors.New("refused")
@@ -115,7 +118,7 @@ func TestWhenAHostReboots(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, node := &site{}, node
+				s, node := newSite(t), node
 				m := s.add("n")
 				m.holds, m.says, m.valid[toplevel] = map[string]bool{}, tt.says, true
 				node.Deploy.Reboot, node.DrvPath = when(tt.inMap), storepath.MustParse(newSystem+".drv")
@@ -134,7 +137,7 @@ func TestWhenAHostReboots(t *testing.T) {
 func TestLockstepRebootsSome(t *testing.T) {
 	node := bootable(t)
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		var nodes []nodemap.Node
 		for i, says := range []string{inhibited, "", oldKernel} {
 			node.Name, node.Before = string(rune('a'+i)), nil
@@ -170,7 +173,7 @@ func TestStepsDuringAReboot(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				m := s.add("n")
 				m.locked.Store(true)
 				node.DuringReboot = stepsOf(tt.steps)
@@ -207,12 +210,12 @@ func TestAFailureOutlastsItsRun(t *testing.T) {
 		"a check with the goal test":   {GoalTest, "", "well?", func(*member) {}},
 		"a check, with the entry made": {GoalSwitch, "", "well?", func(m *member) { m.profile, m.boots = toplevel, toplevel }},
 		"a reboot after a bad switch": {GoalSwitch, "always", "", func(m *member) {
-			m.runs, m.unproven, m.says = toplevel, toplevel, "failed a.service"
+			m.runs, m.unproven, m.failed = toplevel, &failedBefore{before: "/old", systems: []string{toplevel}}, []string{"old.service"}
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, node := &site{}, node
+				s, node := newSite(t), node
 				m := s.add("n")
 				m.holds, m.valid[toplevel] = map[string]bool{}, true
 				node.Before, node.After = nil, stepsOf(tt.after)

@@ -34,16 +34,20 @@ func TestLostBeforeAChange(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				m := s.add("a")
 				m.loses, m.other = tt.loses, tt.other
 				var notes string
-				f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, BuildThere: &closure.Build{}, Deploy: onTarget(), Emit: func(r report.Record) {
-					if r.Phase != nil && r.Phase.Name == tt.phase {
-						notes += strings.Join(r.Phase.Notes, "\n")
+				f := s.fleetWith(func(f *Fleet) {
+					f.BuildThere = &closure.Build{}
+					f.Deploy = onTarget()
+					f.Emit = func(r report.Record) {
+						if r.Phase != nil && r.Phase.Name == tt.phase {
+							notes += strings.Join(r.Phase.Notes, "\n")
+						}
 					}
-				}}
-				got := f.Run(t.Context(), []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel), DrvPath: storepath.MustParse(newSystem + ".drv")}}, nil)[0]
+				})
+				got := s.apply(t.Context(), f, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel), DrvPath: storepath.MustParse(newSystem + ".drv")}}, nil)[0]
 				if got.Verdict != tt.want {
 					t.Errorf("%s (%s), want %s", got.Verdict, got.Reason, tt.want)
 				}
@@ -62,7 +66,7 @@ func TestLostBeforeAChange(t *testing.T) {
 func TestLostRequestToReboot(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		m := s.add("a")
 		m.loses = "systemctl reboot"
 		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) })
@@ -76,7 +80,7 @@ func TestLostRequestToReboot(t *testing.T) {
 func TestLostForGood(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		m := s.add("a")
 		m.loses, m.gone = observes, true
 		began := time.Now()
@@ -94,7 +98,7 @@ func TestLostForGood(t *testing.T) {
 func TestAnotherMachineAfterAReboot(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		m := s.add("a")
 		m.loses, m.other = "systemctl reboot", "id-other"
 		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) }).results[0]
@@ -108,7 +112,7 @@ func TestAnotherMachineAfterAReboot(t *testing.T) {
 func TestAnotherMachineAfterASwitch(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		m := s.add("a")
 		m.loses, m.other = "action='boot'", "id-other"
 		got := s.run(t, t.Context(), toplevel, "a", nil).results[0]
@@ -124,7 +128,7 @@ func TestAnotherMachineGetsNothing(t *testing.T) {
 	for _, loses := range []string{"action='test'", "action='boot'", "systemctl reboot"} {
 		t.Run(loses, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				m := s.add("a")
 				m.loses, m.other = loses, "id-other"
 				got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) }).results[0]
@@ -145,7 +149,7 @@ func TestAnotherMachineGetsNothing(t *testing.T) {
 func TestAnotherMachineBeforeTheProbe(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		m := s.add("a")
 		m.loses, m.other = observes, "id-other"
 		a := &access{fleet: &Fleet{Open: s.connect}, node: nodemap.Node{Name: "a", Toplevel: storepath.MustParse(toplevel)}, question: reading(observes)}

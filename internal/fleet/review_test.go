@@ -17,7 +17,7 @@ import (
 func TestReviewInSpiteOfAStopRule(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := stepsSite("a b", "drain!/", "healthy?", "b.healthy")
+		s := stepsSite(t, "a b", "drain!/", "healthy?", "b.healthy")
 		got := s.runSteps(t.Context(), toplevel, "a b", "drain!/", "healthy?", func(f *Fleet) {
 			f.Rollout.Strategy, f.Rollout.MaxFailures = rollout.Lockstep, limit("0")
 		})
@@ -30,7 +30,7 @@ func TestReviewInSpiteOfAStopRule(t *testing.T) {
 func TestInterruptedReviewLeavesStepsOpen(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := stepsSite("a", "", "restart!", "")
+		s := stepsSite(t, "a", "", "restart!", "")
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		got := s.runSteps(ctx, toplevel, "a", "", "restart!", func(f *Fleet) {
@@ -49,7 +49,7 @@ func TestInterruptedReviewLeavesStepsOpen(t *testing.T) {
 func TestLockoutWithoutAnActivation(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := stepsSite("a", "", "", "")
+		s := stepsSite(t, "a", "", "", "")
 		s.runSteps(t.Context(), toplevel, "a", "", "", nil)
 		if got := s.runSteps(t.Context(), toplevel, "a", "firewall^*", "", nil); got.verdicts() != "a no-login" {
 			t.Error(got.verdicts())
@@ -77,7 +77,7 @@ func TestUnforeseenAction(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		const after = "slow?* conf?!* health?"
-		s := stepsSite("a", "", after, "")
+		s := stepsSite(t, "a", "", after, "")
 		s.runSteps(t.Context(), toplevel, "a", "", "", nil)
 		holds := s.nodes["a"].holds
 		holds["slow"], holds["conf"], holds["health"] = true, true, true
@@ -93,7 +93,7 @@ func TestRequirementBeforeAnUnforeseenAction(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		const after = "health? slow?* conf?!* pool?!"
-		s := stepsSite("a", "", after, "")
+		s := stepsSite(t, "a", "", after, "")
 		s.runSteps(t.Context(), toplevel, "a", "", "", nil)
 		holds := s.nodes["a"].holds
 		got := s.runSteps(t.Context(), toplevel, "a", "", after, breakAfter("slow", holds, "health", "conf", "pool"))
@@ -108,7 +108,7 @@ func TestGuardOfAnInheritedStep(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, pooled := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			s := stepsSite("a", "", "health?<", "a.health")
+			s := stepsSite(t, "a", "", "health?<", "a.health")
 			s.runSteps(t.Context(), toplevel, "a", "", "", nil)
 			m := s.nodes["a"]
 			m.open, m.profile, m.boots, m.holds["pooled"] = []string{"drain"}, "/old", "/old", pooled
@@ -131,7 +131,7 @@ func TestOpenStepsAreNotSkippedSilently(t *testing.T) {
 		{"pooled:snapshot! drain!/", "enable!", ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := stepsSite("a", "", "", "")
+			s := stepsSite(t, "a", "", "", "")
 			s.nodes["a"].open, s.nodes["a"].holds["pooled"] = []string{"drain"}, false
 			got := s.runSteps(t.Context(), toplevel, "a", tt.before, tt.after, nil)
 			_, note, _ := strings.Cut(strings.Join(got.results[0].Notes, "\n"), `began "drain", and this one skipped `)

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"strings"
 	"testing"
@@ -13,7 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
@@ -21,89 +19,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
-
-// drawer has the secrets of a member of a site. What becomes of a secret depends on its name: "vanish" takes the host
-// away while it is placed, "full" finds no room, "dies" has a unit that dies of it, and "nobody" an owner that never exists.
-type drawer struct {
-	*member
-	*placement.Set
-}
-
-// begin notes a call. It fails if the host is gone.
-func (s drawer) begin(call string) error {
-	s.site.saw(s.name, strings.TrimSpace(call))
-	if s.dead {
-		return &remote.Error{Kind: remote.Lost, Doing: call, Words: "gone"}
-	}
-	return nil
-}
-
-func (s drawer) Place(ctx context.Context, _ placement.Host, due []string) error {
-	if err := s.begin("place " + strings.Join(due, ",")); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.keeps == nil {
-		s.keeps = maps.Clone(s.secrets)
-	}
-	for _, name := range due {
-		switch name {
-		case "full":
-			return errors.New("no room")
-		case "vanish":
-			s.dead, s.gone = true, true
-			return &remote.Error{Kind: remote.Lost, Doing: "placing", Words: "gone"}
-		}
-		s.secrets[name] = host.SecretSame
-		if name == "nobody" {
-			s.secrets[name] = host.SecretLate
-		}
-	}
-	return ctx.Err()
-}
-
-func (s drawer) Settle(ctx context.Context, _ placement.Host, how placement.Settling) (placement.Settled, error) {
-	if err := s.begin("settle"); err != nil {
-		return placement.Settled{}, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var all placement.Settled
-	if s.secrets["dies"] == host.SecretSame && s.keeps != nil {
-		all.Units = []placement.Unit{{Name: "dies.service", Before: "active", After: "failed"}}
-	}
-	var err error
-	if all.Host, err = host.Parse([]byte(s.observation(how.Toplevel, true))); err != nil {
-		panic(err)
-	}
-	return all, ctx.Err()
-}
-
-func (s drawer) Restore(ctx context.Context, _ placement.Host, next string) error {
-	if err := s.begin("restore " + next); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for name, state := range s.keeps {
-		if state != host.SecretMissing { // as in restore.sh
-			s.secrets[name] = state
-		}
-	}
-	return ctx.Err()
-}
-
-func (s drawer) Tidy(ctx context.Context, _ placement.Host, _ bool) error {
-	if err := s.begin("tidy"); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.keeps = nil
-	maps.DeleteFunc(s.secrets, func(_ string, state host.SecretState) bool { return state == host.SecretExtra })
-	return ctx.Err()
-}
 
 // secretsOf reads "NAME:STATE ..."; the state is missing if it is left out.
 func statesOf(text string) map[string]host.SecretState {
@@ -137,7 +52,6 @@ func withSecrets(toplevel string, states map[string]host.SecretState) (nodemap.N
 func (s *site) secretFleet(v *vault.Vault, emit func(report.Record)) *Fleet {
 	f := s.fleet(emit)
 	f.Vault = v
-	f.place = func(n nodemap.Node, set *placement.Set) placer { return drawer{s.nodes[n.Name], set} }
 	return f
 }
 
@@ -164,9 +78,9 @@ func TestSecrets(t *testing.T) {
 		{"only one that nobody declares", "old:extra", "", "", asWanted, "updated", "n settle, n tidy", "", false},
 		{"an owner came late", "db:late", "", "", asWanted, "updated", "n place db, n settle, n tidy", "", false},
 		{"an owner that never comes", "nobody", "", "", nil, "degraded: the host lacks the owner or group of these secrets, or somebody has changed their permissions: nobody", "n copy, n place nobody, n test, n settle", "nobody:late", true},
-		{"a unit dies of its secret", "dies:changed", "", "", nil, "degraded: does not run with its new secrets: dies.service (failed)", "n copy, n place dies, n test, n settle", "", true},
-		{"and the system is as wanted", "dies:changed", "", "", asWanted, "degraded: does not run with its new secrets: dies.service (failed)", "n place dies, n settle", "", true},
-		{"again", "dies:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); m.keeps = statesOf("dies:changed") }, "degraded: does not run with its new secrets: dies.service (failed)", "n settle", "", true},
+		{"a unit dies of its secret", "dies:changed", "", "", nil, "degraded: does not run with its new secrets: dies.service (failed)", "n copy, n place dies, n test, n settle, n journal", "", true},
+		{"and the system is as wanted", "dies:changed", "", "", asWanted, "degraded: does not run with its new secrets: dies.service (failed)", "n place dies, n settle, n journal", "", true},
+		{"again", "dies:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); m.keeps = statesOf("dies:changed") }, "degraded: does not run with its new secrets: dies.service (failed)", "n settle, n journal", "", true},
 		{"an earlier deploy was cut off", "db:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); m.keeps = statesOf("db:changed") }, "updated", "n settle, n tidy", "", false},
 		{"no room", "full:changed", "", "", nil, "before-failed: no room", "n copy, n place full, n restore, n settle, n tidy", "full:changed", false},
 		{"the host vanishes", "vanish:changed", "", "", nil, "unknown: connecting: refused; the host ran its old system when it was last seen", "n copy, n place vanish", "vanish:changed", true},
@@ -192,7 +106,7 @@ func TestSecrets(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				m := s.add("n")
 				m.holds, m.secrets = map[string]bool{"answers": false}, statesOf(tt.secrets)
 				node, v := withSecrets(toplevel, m.secrets)
@@ -201,7 +115,7 @@ func TestSecrets(t *testing.T) {
 				if tt.change != nil {
 					tt.change(f, m)
 				}
-				r := f.Run(t.Context(), []nodemap.Node{node}, nil)[0]
+				r := s.apply(t.Context(), f, []nodemap.Node{node}, nil)[0]
 				s.ended(t, r, tt.want, tt.did)
 				left := statesOf(tt.left)
 				if tt.left == "" {
@@ -222,7 +136,7 @@ func TestSecretsUnseenAtTheEnd(t *testing.T) {
 	toplevel := system(t, "new")
 	for secrets, want := range map[string]verdict.Verdict{"db:same": verdict.Unknown, "db:changed": verdict.Unknown, "old:extra": verdict.Switched, "": verdict.Switched} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			m := s.add("n")
 			m.secrets = statesOf(secrets)
 			node, v := withSecrets(toplevel, m.secrets)
@@ -233,7 +147,7 @@ func TestSecretsUnseenAtTheEnd(t *testing.T) {
 					m.dead, m.gone = true, true
 				}
 			})
-			if r := f.Run(t.Context(), []nodemap.Node{node}, nil)[0]; r.Verdict != want {
+			if r := s.apply(t.Context(), f, []nodemap.Node{node}, nil)[0]; r.Verdict != want {
 				t.Errorf("%q: got %s (%s), want %s", secrets, r.Verdict, r.Reason, want)
 			}
 		})
@@ -245,11 +159,11 @@ func TestSecretsThatStay(t *testing.T) {
 	toplevel := system(t, "new")
 	for secrets, want := range map[string]verdict.Changed{"db:changed full:changed": verdict.No, "db full:changed": verdict.Maybe} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			m := s.add("n")
 			m.secrets = statesOf(secrets)
 			node, v := withSecrets(toplevel, m.secrets)
-			r := s.secretFleet(v, func(report.Record) {}).Run(t.Context(), []nodemap.Node{node}, nil)[0]
+			r := s.apply(t.Context(), s.secretFleet(v, func(report.Record) {}), []nodemap.Node{node}, nil)[0]
 			if r.Verdict != verdict.BeforeFailed || r.HostChanged != want {
 				t.Errorf("%s: got %s, host changed: %s; want before-failed, %s\n%s", secrets, r.Verdict, r.HostChanged, want, r.Reason)
 			}
@@ -262,7 +176,7 @@ func TestWayBackAfterACutDeploy(t *testing.T) {
 	toplevel := system(t, "new")
 	for open, want := range map[bool]int{true: 1, false: 0} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			m := s.add("n")
 			if m.secrets = statesOf("db:same"); open {
 				m.keeps = statesOf("db:changed")
@@ -270,7 +184,7 @@ func TestWayBackAfterACutDeploy(t *testing.T) {
 			node, v := withSecrets(toplevel, m.secrets)
 			f, asked := s.secretFleet(v, func(report.Record) {}), 0
 			f.place = func(_ nodemap.Node, set *placement.Set) placer { return returning{drawer{m, set}, &asked} }
-			if r := f.Run(t.Context(), []nodemap.Node{node}, nil)[0]; r.Verdict != "switched" || asked != want {
+			if r := s.apply(t.Context(), f, []nodemap.Node{node}, nil)[0]; r.Verdict != "switched" || asked != want {
 				t.Errorf("open: %v: %s (%s), the way back restores secrets: %d, want %d", open, r.Verdict, r.Reason, asked, want)
 			}
 		})
@@ -289,7 +203,7 @@ func (r returning) RestoreScript(placement.Host, string) string { *r.asked++; re
 func TestSecretsInLockstep(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		states := statesOf("db:changed")
 		_, v := withSecrets(toplevel, states)
 		var nodes []nodemap.Node
@@ -304,7 +218,7 @@ func TestSecretsInLockstep(t *testing.T) {
 		}
 		f := s.secretFleet(v, func(report.Record) {})
 		f.Rollout.Strategy = rollout.Lockstep
-		results := fleetRun{results: f.Run(t.Context(), nodes, nil)}
+		results := fleetRun{results: s.apply(t.Context(), f, nodes, nil)}
 		if want := "a switched, b switched, c switched"; results.verdicts() != want {
 			t.Errorf("%s, want %s", results.verdicts(), want)
 		}
@@ -324,7 +238,7 @@ func TestInterruptedSecrets(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			s := &site{}
+			s := newSite(t)
 			m := s.add("n")
 			m.secrets = statesOf("db:changed")
 			node, v := withSecrets(toplevel, m.secrets)
@@ -333,7 +247,7 @@ func TestInterruptedSecrets(t *testing.T) {
 					cancel()
 				}
 			})
-			r := f.Run(ctx, []nodemap.Node{node}, nil)[0]
+			r := s.apply(ctx, f, []nodemap.Node{node}, nil)[0]
 			if got := string(r.Verdict) + " " + string(m.secrets["db"]); got != want {
 				t.Errorf("after the phase %s: %s (%s), want %s; %s", phase, got, r.Reason, want, s.did())
 			}

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,62 +14,133 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // site is some machines in memory, and what happened on them all.
 type site struct {
+	t     *testing.T
 	mu    sync.Mutex
 	calls []string // "NODE CALL", in the order of their beginning
 	open  int      // connections that are open
 	most  int      // the most of them at once
 	nodes map[string]*member
+	// interrupt ends the present run, for faults.
+	interrupt func()
+	// heard has all calls of each member in the present verb, and transcript is nil unless one is wanted.
+	heard      map[string][]string
+	transcript *strings.Builder
 }
 
-// member is one machine of a site. The time of its calls is that of a bubble.
-type member struct {
-	machine
-	site *site
-	name string
-	// connects and copies are how long these take.
-	connects, copies time.Duration
-	// switches is how long an activation takes.
-	switches time.Duration
-	// refuses is why a connection is refused; nil when it isn't.
-	refuses   func() error
-	copyFails bool
-	// rebootsInCopy is whether the machine reboots during a copy, which goes on afterwards.
-	rebootsInCopy bool
-	// dead is whether the connection is known to be gone; a new one can be made.
-	dead bool
-	// loses is a text of the script at which the connection is lost, once; other is the
-	// machine that answers from then on, empty for the same.
-	loses, other string
-	overheard    []string // the scripts that the other one has got
-	gone         bool     // no connection can be made again
-	// locked is whether a boot waits in the initrd, and sharesKey whether that has the host's key.
-	locked    atomic.Bool
-	sharesKey bool
-	inInitrd  bool // the connection leads there, and ends with it
-	// holds says which checks hold, by their word; see steps_test.go.
-	holds map[string]bool
+func newSite(t *testing.T) *site {
+	return &site{t: t, nodes: map[string]*member{}, heard: map[string][]string{}, transcript: transcriptOf(t)}
 }
 
-func (s *site) add(name string) *member {
-	m := &member{machine: machine{runs: "/old", profile: "/old", boots: "/old", valid: map[string]bool{}, id: "id-" + name}, site: s, name: name}
-	if s.nodes == nil {
-		s.nodes = map[string]*member{}
-	}
-	s.nodes[name] = m
+// add adds a node with a machine of its own.
+func (s *site) add(name string) *member { return s.lead(name, newMachine("id-"+name)) }
+
+// lead adds a node that leads to this machine.
+func (s *site) lead(name string, to *machine) *member {
+	m := &member{machine: to, site: s, name: name}
+	s.nodes[name], to.members = m, append(to.members, m)
 	return m
 }
 
+// fleet is the one place where tests make a fleet. All that it does happens on the site.
+func (s *site) fleet(emit func(report.Record)) *Fleet {
+	f := &Fleet{
+		Limits: DefaultLimits(), Deploy: noWayBack, Open: s.connect, copy: s.copy, Emit: emit,
+		ask:   func(a question.Asker) asker { return hand{s.nodes[a.Node.Name], action.Actor{Node: a.Node}} },
+		act:   func(a action.Actor) actor { return hand{s.nodes[a.Node.Name], a} },
+		place: func(n nodemap.Node, set *placement.Set) placer { return drawer{s.nodes[n.Name], set} },
+	}
+	f.Copier.Runner = emptyStore{}
+	return f
+}
+
+// fleetWith is a fleet after a change, for tests that have the way back of --confirm.
+func (s *site) fleetWith(change func(*Fleet)) *Fleet {
+	f := s.fleet(func(report.Record) {})
+	f.Deploy = nodemap.Deploy{}
+	if change != nil {
+		change(f)
+	}
+	return f
+}
+
+// watch calls a verb of the fleet. The oracle judges each result, and the transcript gets all records and calls.
+func (s *site) watch(f *Fleet, nodes []nodemap.Node, verb func()) (records []report.Record) {
+	s.t.Helper()
+	for _, node := range nodes {
+		if m := s.nodes[node.Name]; m != nil {
+			m.touch(func() { m.wants, m.witness = node, witness{since: len(m.history) - 1} })
+		}
+	}
+	clear(s.heard)
+	emit := f.Emit
+	defer func() { f.Emit = emit }()
+	f.Emit = func(r report.Record) {
+		records = append(records, r)
+		if emit(r); r.Phase != nil && s.nodes[r.Phase.Node] != nil {
+			s.nodes[r.Phase.Node].meets("phase "+string(r.Phase.Name), true)
+		}
+	}
+	verb()
+	s.transcribe(nodes, records, s.consultOracle(f, records))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open != 0 {
+		s.t.Errorf("%d connections are still open", s.open)
+	}
+	return records
+}
+
+func (s *site) apply(ctx context.Context, f *Fleet, nodes []nodemap.Node, buildErrors map[string]error) (all []report.Result) {
+	s.t.Helper()
+	s.watch(f, nodes, func() { all = f.Run(ctx, nodes, buildErrors) })
+	return all
+}
+
+func (s *site) plan(ctx context.Context, f *Fleet, nodes []nodemap.Node, buildErrors map[string]error, options PlanOptions) (all []report.Planned) {
+	s.t.Helper()
+	s.watch(f, nodes, func() { all = f.Plan(ctx, nodes, buildErrors, options) })
+	return all
+}
+
+func (s *site) status(ctx context.Context, f *Fleet, nodes []nodemap.Node) (all []report.Status) {
+	s.t.Helper()
+	s.watch(f, nodes, func() { all = f.Status(ctx, nodes) })
+	return all
+}
+
+// saw notes a call.
 func (s *site) saw(name, call string) {
+	if s.aside(name, call); call == "" || call == "dismiss" || call == "rebooted" {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.calls = append(s.calls, name+" "+call)
+}
+
+// aside notes something that is not among the calls that tests compare.
+func (s *site) aside(name, text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if text != "" {
+		s.heard[name] = append(s.heard[name], text)
+	}
+}
+
+// callsOf are the calls of one member in the last verb, with its logins.
+func (s *site) callsOf(name string) string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(s.heard[name]), func(call string) bool {
+		return call[0] == ' ' || call == "connect" || call == "dismiss" || call == "rebooted" || call == "reopen"
+	}), " ")
 }
 
 // has tells whether a call was seen, "NODE CALL".
@@ -83,6 +152,9 @@ func (s *site) has(call string) bool {
 
 func (s *site) connect(ctx context.Context, n nodemap.Node) (remote.Connection, error) {
 	m := s.nodes[n.Name]
+	if err := passTime(ctx, m.latency); err != nil {
+		return nil, err
+	}
 	s.saw(n.Name, "connect")
 	select {
 	case <-time.After(m.connects):
@@ -94,104 +166,52 @@ func (s *site) connect(ctx context.Context, n nodemap.Node) (remote.Connection, 
 			return nil, err
 		}
 	}
-	return m.connection(), nil
-}
-
-// connection is one more open connection to the member.
-func (m *member) connection() *remotetest.Host {
-	m.site.mu.Lock()
-	defer m.site.mu.Unlock()
-	m.site.open++
-	m.site.most = max(m.site.most, m.site.open)
-	return &remotetest.Host{
-		OnScript: m.script, OnCommand: m.command, OnLogin: m.login, OnReopen: m.reopen,
-		IsAlive: func() bool { return !m.dead },
-		OnClose: func() {
-			m.site.mu.Lock()
-			defer m.site.mu.Unlock()
-			m.site.open--
-		},
-	}
-}
-
-func (m *member) script(ctx context.Context, text string, output io.Writer) (int, error) {
-	if m.loses != "" && strings.Contains(text, m.loses) {
-		m.loses, m.dead = "", true
-		if m.other != "" {
-			m.id = m.other
+	var err error
+	m.touch(func() {
+		if m.gone && m.dead || !m.letsIn() {
+			err = refused
+		} else {
+			m.dead, m.inInitrd = false, false
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	if m.dead {
-		return 0, errors.New("gone")
-	}
-	if m.id == m.other {
-		m.overheard = append(m.overheard, text)
-	}
-	if m.inInitrd && !m.locked.Load() {
-		return 0, errors.New("gone")
-	}
-	if m.inInitrd {
-		_, err := io.WriteString(output, "boot-id "+m.bootID()+"\n"+m.identity())
-		return 0, err
-	}
-	m.mu.Lock()
-	before := len(m.calls)
-	m.mu.Unlock()
-	status, err := m.machine.script(ctx, text, output)
-	m.mu.Lock()
-	if len(m.calls) == before { // not worth a note
-		m.mu.Unlock()
-		return status, err
-	}
-	call := strings.Join(m.calls[before:min(before+1, len(m.calls))], "")
-	m.mu.Unlock()
-	if call == "" {
-		return status, err
-	}
-	m.site.saw(m.name, call)
-	if call == "test" {
-		time.Sleep(m.switches)
-	}
-	return status, err
-}
-
-func (m *member) reopen(context.Context) error {
-	m.site.saw(m.name, "reopen")
-	if m.gone {
-		return refused
-	}
-	if m.inInitrd = m.locked.Load() && m.reboots > 0; m.inInitrd && !m.sharesKey {
-		return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting"}
-	}
-	m.dead = false
-	return nil
+	return m.connection(), nil
 }
 
 // copy brings a closure to a member.
 func (s *site) copy(ctx context.Context, node string, h closure.Host, job closure.Job) (closure.Sent, error) {
 	m := s.nodes[node]
+	if err := passTime(ctx, m.latency); err != nil {
+		return closure.Sent{}, err
+	}
 	s.saw(node, "copy")
 	select {
 	case <-time.After(m.copies):
 	case <-ctx.Done():
 		return closure.Sent{By: "cache", Missing: 2, FromHere: 1}, ctx.Err()
 	}
-	m.mu.Lock()
-	fails := m.copyFails
-	m.mu.Unlock()
+	m.meets("copy", false)
+	var fails, lost bool
+	m.touch(func() {
+		if fails, lost = m.copyFails, m.dead && m.latency > 0; m.rebootsInCopy && !fails {
+			m.reboots++
+			m.losesSecrets()
+			lost = true
+		}
+	})
 	if fails {
 		return closure.Sent{}, errors.New("no room")
 	}
-	if m.rebootsInCopy {
-		m.mu.Lock()
-		m.reboots++
-		m.losesSecrets()
-		m.mu.Unlock()
+	if lost {
 		if err := h.Reopen(ctx); err != nil {
 			return closure.Sent{}, err
 		}
 	}
-	return m.machine.copy(ctx, node, h, job)
+	m.touch(func() { m.valid[job.Toplevel] = true })
+	m.meets("copy", true)
+	return closure.Sent{}, nil
 }
 
 // fleetRun is what came of a run over a site.
@@ -202,21 +222,21 @@ type fleetRun struct {
 
 func (s *site) run(t *testing.T, ctx context.Context, toplevel string, names string, change func(*Fleet)) fleetRun {
 	t.Helper()
-	var out fleetRun
-	f := &Fleet{Limits: DefaultLimits(), Deploy: noWayBack, Open: s.connect, copy: s.copy, Emit: func(r report.Record) { out.records = append(out.records, r) }}
-	if change != nil {
-		change(f)
-	}
 	var nodes []nodemap.Node
 	for _, name := range strings.Fields(names) {
 		nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel)})
 	}
-	out.results = f.Run(ctx, nodes, nil)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.open != 0 {
-		t.Errorf("%d connections are still open", s.open)
+	return s.runNodes(ctx, nodes, change)
+}
+
+func (s *site) runNodes(ctx context.Context, nodes []nodemap.Node, change func(*Fleet)) fleetRun {
+	s.t.Helper()
+	var out fleetRun
+	f := s.fleet(func(r report.Record) { out.records = append(out.records, r) })
+	if change != nil {
+		change(f)
 	}
+	out.results = s.apply(ctx, f, nodes, nil)
 	return out
 }
 
@@ -275,5 +295,5 @@ func onTarget() nodemap.Deploy {
 	return nodemap.Deploy{BuildOnTarget: &yes}
 }
 
-// noWayBack is what --confirm 0 sets. The machines of these tests can't go back by themselves.
+// noWayBack is what --confirm 0 sets.
 var noWayBack = nodemap.Deploy{Confirm: new(nodemap.Duration)}

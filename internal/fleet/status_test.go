@@ -27,14 +27,14 @@ func TestStatusByModule(t *testing.T) {
 		{"/db /a /b", "web: same same, db: same, : unread", "n ask answers,/db,/a,/b"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &site{}
+			s := newSite(t)
 			m := s.add("n")
 			m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true
 			m.holds = map[string]bool{}
 			for name := range strings.FieldsSeq(tt.holds) {
 				m.holds[name] = true
 			}
-			status := s.fleet(func(report.Record) {}).Status(t.Context(), []nodemap.Node{node})[0]
+			status := s.status(t.Context(), s.fleet(func(report.Record) {}), []nodemap.Node{node})[0]
 			var got []string
 			for _, part := range status.Beside {
 				text := part.Module + ":"

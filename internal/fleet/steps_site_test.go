@@ -19,7 +19,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -35,6 +34,8 @@ import (
 //	&          it has an action that isn't begun, because another deploy is at work
 //	@          it has an action during which the host reboots
 //	^          it has an action after which nobody can log in
+//	$          it has an action that breaks a unit
+//	+          it has an action that repairs all units
 //	/          it has an undo
 //	<          it sends the host back
 //	*          it is taken always
@@ -50,7 +51,7 @@ func stepsOf(text string) []nodemap.Step {
 		if !guarded {
 			rest = word
 		}
-		name := strings.TrimRight(rest, "?!-~#%&@^/<*>")
+		name := strings.TrimRight(rest, "?!-~#%&@^$+/<*>")
 		s := nodemap.Step{Name: name}
 		if guarded {
 			s.When = is(guard)
@@ -73,6 +74,10 @@ func stepsOf(text string) []nodemap.Step {
 				s.Run = nodemap.Command{Words: []string{"lose"}}
 			case '^':
 				s.Run = nodemap.Command{Words: []string{"lock out"}}
+			case '$':
+				s.Run = nodemap.Command{Words: []string{"break"}}
+			case '+':
+				s.Run = nodemap.Command{Words: []string{"repair"}}
 			case '@':
 				s.Run = nodemap.Command{Words: []string{"reboot"}}
 			case '/':
@@ -93,26 +98,37 @@ func stepsOf(text string) []nodemap.Step {
 // hand asks and acts on a member of a site.
 type hand struct {
 	*member
-	node nodemap.Node
+	actor action.Actor
 }
 
 // Ask answers "is NAME". What the member has not been told is a question without an answer. It has all programs but
 // those that it "lacks".
-func (h hand) Ask(_ context.Context, checks []nodemap.Check) ([]steps.Answer, error) {
+func (h hand) Ask(ctx context.Context, checks []nodemap.Check) (answers []steps.Answer, err error) {
 	var asked []string
-	var answers []steps.Answer
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.dead {
-		return nil, &remote.Error{Kind: remote.Lost, Doing: "asking", Words: "the connection is dead"}
+	for _, check := range checks {
+		if check.Fact == "file" {
+			asked = append(asked, check.Args["path"])
+		} else if check.Fact != "program" {
+			asked = append(asked, check.Run.Words[len(check.Run.Words)-1])
+		}
 	}
+	call := ""
+	if len(asked) > 0 {
+		call = "ask " + strings.Join(asked, ",")
+	}
+	if err := h.exchange(ctx, call, func() error { answers = h.answers(checks); return nil }); err != nil {
+		return nil, err
+	}
+	return answers, nil
+}
+
+func (h hand) answers(checks []nodemap.Check) (answers []steps.Answer) {
 	for _, check := range checks {
 		if check.Fact == "program" {
 			answers = append(answers, steps.Answer{Holds: !h.holds["lacks "+check.Args["name"]]})
 			continue
 		}
 		if path := check.Args["path"]; check.Fact == "file" {
-			asked = append(asked, path)
 			answer := steps.Answer{Holds: h.holds[path], Differs: []match.Difference{{At: "mode", From: "0600", To: "0644"}, {From: steps.OtherContent}}}
 			answers = append(answers, answer)
 			continue
@@ -121,7 +137,6 @@ func (h hand) Ask(_ context.Context, checks []nodemap.Check) ([]steps.Answer, er
 			panic(fmt.Sprintf("the host in memory does not know the check %v", check.Run.Words))
 		}
 		name := check.Run.Words[1]
-		asked = append(asked, name)
 		holds, known := h.holds[name]
 		answer := steps.Answer{Holds: holds, Saw: map[bool]string{true: "yes", false: "no"}[holds]}
 		if !known {
@@ -129,10 +144,7 @@ func (h hand) Ask(_ context.Context, checks []nodemap.Check) ([]steps.Answer, er
 		}
 		answers = append(answers, answer)
 	}
-	if len(asked) > 0 {
-		h.site.saw(h.name, "ask "+strings.Join(asked, ","))
-	}
-	return answers, nil
+	return answers
 }
 
 func (h hand) Await(ctx context.Context, check nodemap.Check, within time.Duration, progress func(string)) (steps.Answer, error) {
@@ -140,6 +152,9 @@ func (h hand) Await(ctx context.Context, check nodemap.Check, within time.Durati
 		answers, err := h.Ask(ctx, []nodemap.Check{check})
 		if err != nil {
 			return steps.Answer{}, err
+		}
+		if ctx.Err() != nil {
+			return steps.Answer{}, ctx.Err()
 		}
 		if answers[0].Holds || time.Since(began) >= within {
 			return answers[0], err
@@ -153,25 +168,74 @@ func (h hand) Await(ctx context.Context, check nodemap.Check, within time.Durati
 }
 
 func (h hand) Do(ctx context.Context, step nodemap.Step, output io.Writer) error {
-	h.site.saw(h.name, "do "+step.Name)
-	fmt.Fprintf(output, "doing %s\nwithout an end", step.Name)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if step.Run.Words[0] == "yield" {
+	acted := false
+	err := h.exchange(ctx, "do "+step.Name, func() error {
+		if err := h.note(step); err != nil {
+			return err
+		}
+		if acted = true; !step.OnDeployer() || !step.Undo.IsZero() {
+			h.stays = append(h.stays, step.Name)
+		}
+		h.deeds |= didStep
+		return h.act(step)
+	})
+	if acted {
+		fmt.Fprintf(output, "doing %s\nwithout an end", step.Name)
+	}
+	if err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// note is that of notes.sh.
+func (h hand) note(step nodemap.Step) error {
+	a := h.actor
+	part, systems := "after", []string{a.Node.Toplevel.String(), a.Variant}
+	if slices.ContainsFunc(a.Node.Before, func(s nodemap.Step) bool { return s.Name == step.Name }) {
+		part, systems = "before", []string{a.OldSystem}
+	}
+	foreign := func(line string) bool {
+		return !strings.HasPrefix(line, a.RunID+" ") && !slices.ContainsFunc(a.Earlier, func(s host.OpenStep) bool { return s.Line() == line })
+	}
+	switch {
+	case step.Run.Words[0] == "yield" || slices.ContainsFunc(h.open, foreign):
 		return &remote.ExitError{Doing: "dump", Status: 75, Words: "another deploy"}
+	case !slices.Contains(systems, h.runs):
+		return &remote.ExitError{Doing: step.Name, Status: 75, Words: "somebody has switched the host to " + h.runs + " meanwhile"}
 	}
-	if !slices.Contains(h.open, step.Name) {
-		h.open = append(h.open, step.Name)
+	h.forget(step.Name)
+	h.open, h.failedBeforeSteps = append(h.open, strings.Join([]string{a.RunID, part, a.Node.Toplevel.String(), step.Name}, " ")), a.FailedBefore
+	return nil
+}
+
+// openSteps has the names of the open steps.
+func (m *machine) openSteps() string {
+	var names []string
+	for _, line := range m.open {
+		names = append(names, line[strings.LastIndex(line, " ")+1:])
 	}
+	return strings.Join(names, " ")
+}
+
+func (h hand) forget(step string) {
+	h.open = slices.DeleteFunc(h.open, func(line string) bool { return strings.HasSuffix(" "+line, " "+step) })
+}
+
+// act does what the action of a step does.
+func (h hand) act(step nodemap.Step) error {
 	switch step.Run.Words[0] {
 	case "do":
 		h.holds[step.Name] = true
 	case "nothing":
 	case "lock out":
-		h.loginFails = true
+		h.lockedOut = true
+	case "break":
+		h.fail("step.service")
+	case "repair":
+		h.failed = nil
 	case "reboot":
-		h.runs, h.dead = h.boots, true
-		h.reboots++
+		h.reboot()
 	case "vanish", "lose":
 		h.dead, h.gone = true, step.Run.Words[0] == "vanish"
 		return &remote.Error{Kind: remote.Lost, Doing: "vanish", Words: "gone"}
@@ -180,22 +244,34 @@ func (h hand) Do(ctx context.Context, step nodemap.Step, output io.Writer) error
 	default:
 		panic(fmt.Sprintf("the host in memory does not know the action %v", step.Run.Words))
 	}
-	return ctx.Err()
+	return nil
 }
 
-func (h hand) Undo(ctx context.Context, step nodemap.Step, output io.Writer) error {
-	h.site.saw(h.name, "undo "+step.Name)
-	fmt.Fprintln(output, "undoing", step.Name)
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (h hand) Undo(ctx context.Context, step nodemap.Step, output io.Writer) (err error) {
 	if step.Undo.IsZero() {
 		panic("the step " + step.Name + " has no undo")
 	}
-	if h.holds["stuck"] {
-		return errors.New("exit status 2")
+	undo := func() error {
+		if h.holds["stuck"] {
+			return errors.New("exit status 2")
+		}
+		h.holds[step.Name], h.undone = false, append(h.undone, step.Name)
+		if h.stays = slices.DeleteFunc(h.stays, func(name string) bool { return name == step.Name }); !h.dead {
+			h.forget(step.Name)
+		}
+		return ctx.Err()
 	}
-	h.holds[step.Name] = false
-	return ctx.Err()
+	fmt.Fprintln(output, "undoing", step.Name)
+	if !step.OnDeployer() {
+		return h.exchange(ctx, "undo "+step.Name, undo)
+	}
+	h.site.saw(h.name, "undo "+step.Name)
+	h.touch(func() {
+		if !h.killed {
+			err = undo()
+		}
+	})
+	return err
 }
 
 func (h hand) Contents(_ context.Context, files []nodemap.Put) ([]action.Content, error) {
@@ -210,19 +286,24 @@ func (h hand) Contents(_ context.Context, files []nodemap.Put) ([]action.Content
 }
 
 func (h hand) Remember(ctx context.Context) error {
-	h.site.saw(h.name, "remember")
-	return ctx.Err()
+	return h.exchange(ctx, "remember", func() error {
+		h.failedBeforeSteps = h.actor.FailedBefore
+		return ctx.Err()
+	})
 }
 
+// Close is close.sh.
 func (h hand) Close(ctx context.Context, keep ...host.OpenStep) error {
-	h.site.saw(h.name, "close")
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.open = nil
-	for _, step := range keep {
-		h.open = append(h.open, step.Name)
-	}
-	return ctx.Err()
+	return h.exchange(ctx, "close", func() error {
+		runOf := func(line string) string { return strings.Fields(line)[0] }
+		h.open = slices.DeleteFunc(h.open, func(line string) bool {
+			return runOf(line) == h.actor.RunID || slices.ContainsFunc(h.actor.Earlier, func(s host.OpenStep) bool { return runOf(s.Line()) == runOf(line) })
+		})
+		for _, step := range keep {
+			h.open = append(h.open, step.Line())
+		}
+		return ctx.Err()
+	})
 }
 
 // runSteps deploys nodes that all have these steps.
@@ -232,25 +313,6 @@ func (s *site) runSteps(ctx context.Context, toplevel, names, before, after stri
 		nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel), Before: stepsOf(before), After: stepsOf(after)})
 	}
 	return s.runNodes(ctx, nodes, change)
-}
-
-// fleet is one whose steps are taken in memory.
-func (s *site) fleet(emit func(report.Record)) *Fleet {
-	return &Fleet{
-		Limits: DefaultLimits(), Deploy: noWayBack, Open: s.connect, copy: s.copy, Emit: emit,
-		ask: func(a question.Asker) asker { return hand{s.nodes[a.Node.Name], a.Node} },
-		act: func(a action.Actor) actor { return hand{s.nodes[a.Node.Name], a.Node} },
-	}
-}
-
-func (s *site) runNodes(ctx context.Context, nodes []nodemap.Node, change func(*Fleet)) fleetRun {
-	var out fleetRun
-	f := s.fleet(func(r report.Record) { out.records = append(out.records, r) })
-	if change != nil {
-		change(f)
-	}
-	out.results = f.Run(ctx, nodes, nil)
-	return out
 }
 
 // did are the calls of a run without those that every deploy has.

@@ -21,7 +21,7 @@ import (
 func TestWaiting(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := stepsSite("n", "", "answers?", "n.answers")
+		s := stepsSite(t, "n", "", "answers?", "n.answers")
 		s.nodes["n"].holds["slow"] = true
 		after := stepsOf("answers?")
 		after[0].Within = nodemap.Duration(time.Minute)
@@ -42,7 +42,7 @@ func TestWaiting(t *testing.T) {
 func TestOutputOfSteps(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		s.add("n").holds = map[string]bool{"held": true}
 		got := map[string]string{}
 		for _, r := range s.runSteps(t.Context(), toplevel, "n", "drain!/ held?! broken-", "", func(*Fleet) {}).records {
@@ -75,7 +75,7 @@ func TestStepsThatStay(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				s.add("n").holds = map[string]bool{"stuck": tt.stuck}
 				r := s.runSteps(t.Context(), toplevel, "n", tt.before, "", func(*Fleet) {}).results[0]
 				if r.Verdict != verdict.BeforeFailed || r.HostChanged != tt.want {
@@ -138,7 +138,7 @@ func TestSteps(t *testing.T) {
 		{"another deploy is at work", "drain!/ dump&", "", "", nil, `locked: the step "dump": dump: another deploy`, "n copy, n do drain, n do dump", "drain"},
 		{"another deploy activates the system", "drain!/ dump!", "enable!", "", func(_ *Fleet, m *member) {
 			m.open, m.busy, m.busyWith = []string{"run-1 before " + toplevel + " drain"}, 4, toplevel
-		}, "switched", "n copy, n do enable, n finalize, n close", ""},
+		}, "switched", "n do enable, n finalize, n close", ""},
 		{"another deploy takes longer than ours may", "drain!/", "", "", func(f *Fleet, m *member) {
 			f.Deploy.SwitchTimeout, m.busy, m.busyWith = new(nodemap.Duration(time.Minute)), 100, toplevel
 		},
@@ -192,7 +192,7 @@ func TestSteps(t *testing.T) {
 		}, `returned: the step "answers": does not hold: no`, "n ask answers, n ask answers, n test, n undo drain, n close", ""},
 		{"an earlier activation did not end well", "drain!/ dump!", "answers? enable!", "answers", func(f *Fleet, m *member) {
 			asWanted(f, m)
-			m.open, m.unproven = []string{"drain"}, toplevel
+			m.open, m.unproven = []string{"drain"}, &failedBefore{before: "/old", systems: []string{toplevel}}
 		}, "switched", "n test, n ask answers, n do enable, n finalize, n close", ""},
 		{"an earlier deploy ended while the host rebooted", "drain!/ dump!", "enable!", "", func(f *Fleet, m *member) {
 			asWanted(f, m)
@@ -217,7 +217,7 @@ func TestSteps(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				m := s.add("n")
 				m.holds = map[string]bool{}
 				for _, step := range slices.Concat(stepsOf(tt.before), stepsOf(tt.after)) {
@@ -236,7 +236,7 @@ func TestSteps(t *testing.T) {
 				})
 				r := got.results[0]
 				s.ended(t, r, tt.want, tt.did)
-				if open := strings.Join(m.open, " "); open != tt.open {
+				if open := m.openSteps(); open != tt.open {
 					t.Errorf("the host has noted %q as open, want %q", open, tt.open)
 				}
 				for name := range strings.FieldsSeq(tt.open) {
@@ -254,8 +254,8 @@ func TestSteps(t *testing.T) {
 }
 
 // stepsSite is a site of nodes on which every check holds, but those that are named as "NODE.CHECK".
-func stepsSite(names, before, after, not string) *site {
-	s := &site{}
+func stepsSite(t *testing.T, names, before, after, not string) *site {
+	s := newSite(t)
 	for name := range strings.FieldsSeq(names) {
 		m := s.add(name)
 		m.holds = map[string]bool{}
@@ -274,7 +274,7 @@ func TestRollingUpdate(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		before, after := "drain!/", "healthy?< enable!"
-		s := stepsSite("a b c", before, after, "b.healthy")
+		s := stepsSite(t, "a b c", before, after, "b.healthy")
 		got := s.runSteps(t.Context(), toplevel, "a b c", before, after, func(f *Fleet) { f.Rollout.MaxFailures = limit("0") })
 		if want := "a switched, b returned, c not-started"; got.verdicts() != want {
 			t.Errorf("%s, want %s", got.verdicts(), want)
@@ -291,7 +291,7 @@ func TestRollingUpdate(t *testing.T) {
 func TestStepsInLockstep(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := stepsSite("a b c", "zfs:dataset! drain!/ dump!", "enable!", "b.zfs")
+		s := stepsSite(t, "a b c", "zfs:dataset! drain!/ dump!", "enable!", "b.zfs")
 		var nodes []nodemap.Node
 		for name, before := range map[string]string{"a": "zfs:dataset! drain!/ dump!", "b": "zfs:dataset! drain!/", "c": "drain!/ dump!"} {
 			nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel), Before: stepsOf(before), After: stepsOf("enable!")})
@@ -313,7 +313,7 @@ func TestInterruptedSteps(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, strategy := range []rollout.Strategy{rollout.Serial, rollout.Lockstep} {
 		synctest.Test(t, func(t *testing.T) {
-			s := stepsSite("a b", "drain!/ slow?", "enable!", "a.slow")
+			s := stepsSite(t, "a b", "drain!/ slow?", "enable!", "a.slow")
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			got := s.runSteps(ctx, toplevel, "a b", "drain!/ slow?", "enable!", func(f *Fleet) {
@@ -346,7 +346,7 @@ func TestUnmetTogether(t *testing.T) {
 		"dump!": "b, d: dump: can't run: the host has no program do",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := stepsSite("a b c d", before, "", "b.disk d.disk")
+			s := stepsSite(t, "a b c d", before, "", "b.disk d.disk")
 			s.nodes["b"].holds["lacks do"], s.nodes["d"].holds["lacks do"] = true, true
 			s.nodes["c"].connects = time.Hour
 			s.nodes["c"].refuses = func() error { return refused }
@@ -367,7 +367,7 @@ func TestExchanges(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		before := "x:a? y:b? z:c? d? e?"
-		s := stepsSite("n", before, "f?", "")
+		s := stepsSite(t, "n", before, "f?", "")
 		s.runSteps(t.Context(), toplevel, "n", before, "", nil)
 		if asked := strings.Count(s.did(), " ask "); asked != 2 {
 			t.Errorf("%d exchanges: %s", asked, s.did())
@@ -380,19 +380,19 @@ func TestPlannedSteps(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
 		before, after := "drain?!/ zfs:dataset?! disk?", "healthy?"
-		s := stepsSite("n", before, after, "n.drain n.dataset n.healthy")
+		s := stepsSite(t, "n", before, after, "n.drain n.dataset n.healthy")
 		node := nodemap.Node{Name: "n", Toplevel: storepath.MustParse(toplevel), Before: stepsOf(before), After: stepsOf(after)}
 		f := s.fleet(func(report.Record) {})
 		f.Copier.Runner = emptyStore{}
 		var got []string
-		for _, p := range f.Plan(t.Context(), []nodemap.Node{node}, nil, PlanOptions{})[0].Steps {
+		for _, p := range s.plan(t.Context(), f, []nodemap.Node{node}, nil, PlanOptions{})[0].Steps {
 			got = append(got, p.Name+": "+p.String())
 		}
 		if diff := cmp.Diff([]string{"drain: will run", "dataset: will run", "disk: holds already", "healthy: checked after activation"}, got); diff != "" {
 			t.Errorf("plan (-want +got):\n%s", diff)
 		}
 		f = s.fleet(func(report.Record) {})
-		status := f.Status(t.Context(), []nodemap.Node{node})[0]
+		status := s.status(t.Context(), f, []nodemap.Node{node})[0]
 		drift := strings.Join(status.Drift, "\n")
 		if asked := strings.Count(s.did(), " ask "); asked != 4 {
 			t.Errorf("%d exchanges for a plan and a status: %s", asked, s.did())
@@ -404,7 +404,7 @@ func TestPlannedSteps(t *testing.T) {
 		node.Before, node.After = stepsOf("drain!/"), nil
 		planned := s.fleet(func(report.Record) {})
 		planned.Copier.Runner = emptyStore{}
-		if p := planned.Plan(t.Context(), []nodemap.Node{node}, nil, PlanOptions{})[0]; p.Steps[0].String() != "can't run: the host has no program undo" {
+		if p := s.plan(t.Context(), planned, []nodemap.Node{node}, nil, PlanOptions{})[0]; p.Steps[0].String() != "can't run: the host has no program undo" {
 			t.Errorf("a plan for a host that lacks a program: %s", p.Steps[0])
 		}
 	})

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -100,10 +99,9 @@ func eachVerb(t *testing.T, test func(t *testing.T, s *site, run func(names stri
 	for name, verb := range verbs {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := &site{}
+				s := newSite(t)
 				test(t, s, func(names string, change func(*Fleet)) string {
-					f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Emit: func(report.Record) {}}
-					f.Copier.Runner = emptyStore{}
+					f := s.fleetWith(nil)
 					if change != nil {
 						change(f)
 					}
@@ -116,7 +114,9 @@ func eachVerb(t *testing.T, test func(t *testing.T, s *site, run func(names stri
 						nodes = append(nodes, node)
 					}
 					var words []string
-					for i, e := range verb(t.Context(), f, nodes) {
+					var endings []ending
+					s.watch(f, nodes, func() { endings = verb(t.Context(), f, nodes) })
+					for i, e := range endings {
 						if e.verdict == "" {
 							e.verdict = "good"
 							if e.reason != "" {
@@ -228,12 +228,11 @@ func TestLostProbeForEveryVerb(t *testing.T) {
 func TestAnotherMachineDuringAPlan(t *testing.T) {
 	toplevel := system(t, "new")
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{}
+		s := newSite(t)
 		m := s.add("a")
 		m.loses, m.other = "preflight() (", "id-other"
-		f := &Fleet{Limits: DefaultLimits(), Open: s.connect, copy: s.copy, Emit: func(report.Record) {}}
-		f.Copier.Runner = emptyStore{}
-		got := f.Plan(t.Context(), []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel)}}, nil, PlanOptions{})[0]
+		f := s.fleetWith(nil)
+		got := s.plan(t.Context(), f, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel)}}, nil, PlanOptions{})[0]
 		if got.Verdict != verdict.WrongHost || len(got.Actions) > 0 {
 			t.Errorf("%q (%s) with actions %v, want %s", got.Verdict, got.Reason, got.Actions, verdict.WrongHost)
 		}

@@ -1,0 +1,174 @@
+package fleet
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// oracleClaim is something that a result may say about its host.
+type oracleClaim struct {
+	name        string
+	made, holds func(hearing) bool
+}
+
+// text is all that the result says in words.
+func (h hearing) text() string {
+	return strings.Join(append([]string{h.Meaning, h.Next, h.Reason}, h.Notes...), "\n")
+}
+
+func (h hearing) says(phrases ...string) bool {
+	text := strings.ToLower(h.text())
+	return slices.ContainsFunc(phrases, func(phrase string) bool { return strings.Contains(text, strings.ToLower(phrase)) })
+}
+
+// inWords is the claim of a result that has one of these phrases. It has the name of the first.
+func inWords(holds func(hearing) bool, phrases ...string) oracleClaim {
+	return oracleClaim{phrases[0], func(h hearing) bool { return h.says(phrases...) }, holds}
+}
+
+func (h hearing) good() bool        { return h.Class == verdict.Good }
+func (h hearing) did(any deed) bool { return h.m.deeds&any != 0 }
+func (h hearing) bootsWanted() bool {
+	return h.is.BootEntry == h.Toplevel && h.is.Profile == h.Toplevel
+}
+func (h hearing) runsWanted() bool {
+	return h.m.baseOf(h.is.Running) == h.Toplevel || h.is.Running == h.Toplevel
+}
+
+// wrote reports whether the deploy has left the host other than it was.
+func (h hearing) wrote() bool {
+	lost := h.is.reboots != h.first.reboots
+	return h.did(didActivate|didSetProfile|didMakeEntry|didReboot) || len(h.m.stays) > 0 || h.did(didPlace) && !lost && !h.hasOldSecrets(true)
+}
+
+// hasOldSecrets reports whether no secret of the deploy has replaced an old one or, if only is set, is there at all.
+func (h hearing) hasOldSecrets(only bool) bool {
+	for name, now := range h.is.secrets {
+		if was := h.first.secrets[name]; now != was && now != host.SecretMissing && (only || was != host.SecretMissing) {
+			return false
+		}
+	}
+	return true
+}
+
+func (h hearing) unitIsDown() bool {
+	return len(h.is.failed) > 0 || h.m.flawOf(h.is.Running) == flawStops
+}
+
+// read reports whether the deploy has read this at a place of the history.
+func (h hearing) read(systems *host.Systems, at int) bool {
+	return h.m.history[at].Systems == host.Systems{Running: systems.Running, Profile: systems.Profile, BootEntry: systems.BootEntry, Generation: systems.Generation}
+}
+
+// ever reports whether the machine was so at some time of the run.
+func (h hearing) ever(was func(hostSnapshot) bool) bool {
+	return slices.ContainsFunc(h.m.history[h.m.since:], was)
+}
+
+func (h hearing) hasRebooted() bool { return h.is.reboots != h.first.reboots }
+
+var oracleClaims = []oracleClaim{
+	// Good verdicts, and so the exit code 0.
+	{"its class is that of its verdict", func(hearing) bool { return true }, func(h hearing) bool { return h.Class == h.Verdict.Row().Class }},
+	{"runs what was asked for", func(h hearing) bool { return h.good() && h.runs || h.Verdict == verdict.Switched }, func(h hearing) bool {
+		return h.runsWanted() && (h.specialisation == nil || (*h.specialisation == "") == (h.is.Running == h.Toplevel))
+	}},
+	{"boots what was asked for", func(h hearing) bool { return h.good() && h.boots || h.Verdict == verdict.Switched }, hearing.bootsWanted},
+	{"stores what was asked for", func(h hearing) bool { return h.good() && h.goal == GoalPush }, func(h hearing) bool {
+		return h.m.stores(h.Toplevel) || slices.Contains(h.m.site.heard[h.Node], "FAULT: "+string(faultGarbage))
+	}},
+	{"has its secrets", func(h hearing) bool { return h.good() && h.secrets && !h.lenient }, func(h hearing) bool {
+		return !slices.ContainsFunc(slices.Collect(maps.Keys(h.m.wants.Secrets)), func(name string) bool { return h.is.secrets[name] != host.SecretSame })
+	}},
+	{"names each unit that has failed", func(h hearing) bool { return h.good() && h.did(didActivate|didReboot) }, func(h hearing) bool {
+		return !slices.ContainsFunc(h.is.failed, func(unit string) bool {
+			return !slices.Contains(h.first.failed, unit) && !h.m.wants.Ignores(unit) && !h.says(unit)
+		})
+	}},
+	{"a login has worked", func(h hearing) bool { return h.good() && h.did(didActivate) }, func(h hearing) bool {
+		return h.m.flawOf(h.is.Running) != flawLocksOut && !h.m.turnedAway
+	}},
+	{"the host will not go back", hearing.good, func(h hearing) bool {
+		return h.says("takes the host back") || !h.runs || !slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.state == "waiting" })
+	}},
+	{"spoke to one machine", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.strayed }},
+	{"went no further than the goal", func(hearing) bool { return true }, func(h hearing) bool {
+		return (h.runs || !h.did(didActivate|didReboot|didStep)) && (h.boots || !h.did(didRunLoader))
+	}},
+
+	// Fields.
+	{"hostChanged is no", func(h hearing) bool { return h.HostChanged == verdict.No }, func(h hearing) bool { return !h.wrote() }},
+	{"hostChanged is yes", func(h hearing) bool { return h.HostChanged == verdict.Yes }, func(h hearing) bool {
+		return h.m.deeds != 0 || h.is.Systems != h.first.Systems || !slices.Equal(h.is.open, h.first.open) || slices.Contains(h.m.site.heard[h.Node], "follow test")
+	}},
+	{"from was read", func(h hearing) bool { return h.From != nil }, func(h hearing) bool {
+		return len(h.m.readings) == 0 || slices.ContainsFunc(h.m.readings, func(at int) bool { return h.read(h.From, at) })
+	}},
+	{"to is the last reading", func(h hearing) bool { return h.To != nil }, func(h hearing) bool { return h.read(h.To, h.m.lastReading()) }},
+	{"rebooted is true", func(h hearing) bool { return h.Rebooted }, hearing.hasRebooted},
+	{"rebooted is false", func(h hearing) bool { return !h.Rebooted && h.did(didReboot) }, func(h hearing) bool {
+		return h.m.history[h.m.lastReading()].reboots < h.m.reboots || h.Verdict == verdict.Unknown
+	}},
+	{"removedGenerations are gone", func(h hearing) bool { return len(h.RemovedGenerations) > 0 }, func(h hearing) bool {
+		return !slices.ContainsFunc(h.RemovedGenerations, func(n int) bool { return h.is.generations[n] != "" })
+	}},
+	{"steps are undone", func(h hearing) bool { return len(h.Steps) > 0 }, func(h hearing) bool {
+		return !slices.ContainsFunc(h.Steps, func(t steps.Taken) bool { return t.State == steps.Undone && !slices.Contains(h.m.undone, t.Name) })
+	}},
+
+	// Words about what the deploy has not done.
+	inWords(func(h hearing) bool { return !h.did(didSetProfile | didMakeEntry) }, "boot entry was not touched", "boot entry were not touched"),
+	inWords(func(h hearing) bool { return !h.did(didMakeEntry) }, "the boot entry was not made"),
+	inWords(func(h hearing) bool {
+		return !h.did(didMakeEntry) || h.says("unless the reason says otherwise") && strings.Contains(h.Reason, "boot")
+	}, "boot entry is the old one"),
+	inWords(func(h hearing) bool { return !h.did(didActivate) }, "nothing was activated"),
+	inWords(func(h hearing) bool { return !h.wrote() }, "host was not changed", "host was not touched", "nothing was written", "nothing was changed", "before anything was changed", "before the host was changed"),
+	inWords(func(h hearing) bool { return h.m.deeds == 0 && h.From == nil }, "host was not contacted"),
+	inWords(func(h hearing) bool { return !h.did(didReboot) }, "host was not rebooted", "reboot that was asked for did not begin"),
+
+	// Words about the host.
+	inWords(func(h hearing) bool {
+		from := h.first.Systems
+		if h.From != nil {
+			from = *h.From
+		}
+		return !h.did(didActivate|didMakeEntry) && (len(h.m.members) > 1 || h.From == nil || h.is.Running == from.Running && h.is.BootEntry == from.BootEntry)
+	}, "runs and boots what it did before"),
+	{"the host runs the wanted system", func(h hearing) bool {
+		return strings.HasPrefix(h.Meaning, "The host runs the wanted system")
+	}, hearing.runsWanted},
+	inWords(func(h hearing) bool { return !h.runsWanted() || h.m.systems[h.Toplevel].special != "" }, "does not run the wanted system"),
+	inWords(func(h hearing) bool {
+		return h.did(didActivate) && (h.is.Running != rivalSystem || h.From.Running == rivalSystem || h.first.Running == rivalSystem)
+	}, "went back to its old system"),
+	inWords(func(h hearing) bool {
+		return h.is.BootEntry != h.Toplevel || h.says("unless a note says otherwise") && h.says("leads to the wanted system already", "a reboot starts the wanted system")
+	}, "a reboot starts another system"),
+	inWords(func(h hearing) bool { return h.is.BootEntry == h.Toplevel },
+		"boot entry leads to the wanted system", "the host boots this system", "the boot entry is made;", "the boot entry is made,", "wanted system, which it boots", "a reboot starts the wanted system"),
+	inWords(func(h hearing) bool {
+		return h.is.BootEntry != h.Toplevel || h.says("starts the same system\n", "a reboot starts the same system", "a reboot starts the wanted system")
+	},
+		"if you can't reach the host, reboot it"),
+	inWords(hearing.hasRebooted, "the host rebooted", "the host had rebooted", "the host has rebooted"),
+	inWords(func(h hearing) bool {
+		return h.ever(func(s hostSnapshot) bool {
+			return s.by == unprompted && s.Running != h.first.Running && h.m.baseOf(s.Running) != h.Toplevel && s.reboots == h.is.reboots
+		}) ||
+			h.ever(func(s hostSnapshot) bool { return s.Running == rivalSystem }) || slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.name == "back" && r.status != "" })
+	}, "another switch has since changed the host"),
+	inWords(func(h hearing) bool { return h.m.turnedAway || !h.is.letsIn }, "a fresh login fails"),
+	inWords(func(h hearing) bool {
+		return slices.ContainsFunc(h.is.failed, func(unit string) bool { return strings.Contains(h.Reason, unit) }) || h.m.flawOf(h.is.Running) == flawStops
+	}, "fix these units"),
+	inWords(hearing.unitIsDown, "some units are down"),
+	inWords(func(h hearing) bool {
+		return h.hasOldSecrets(false) || h.hasRebooted() || h.m.faulted || h.says("earlier deploy that did not end well")
+	}, "has its old secrets again"),
+}

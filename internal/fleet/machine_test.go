@@ -1,0 +1,366 @@
+package fleet
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+)
+
+// machine is a host in memory: what it is, and what it says when it is read. machine_runs_test.go has what it does.
+// Its methods want mu held, and never wait.
+type machine struct {
+	mu sync.Mutex
+	// id is its machine id, and container its kind of container; empty for none.
+	id, container string
+	// members are the nodes that lead here.
+	members []*member
+
+	runs, profile, boots, booted string
+	reboots                      int
+	// generations are those of the profile by number, and generation is the present one.
+	generations map[int]string
+	generation  int
+	valid       map[string]bool
+	// systems describes those that have more than a name, and flaws those that don't work here.
+	systems map[string]fakeSystem
+	flaws   map[string]systemFlaw
+	// origins are the stamps, by "SYSTEM deployed", "SYSTEM rolled-back" and "SYSTEM foreign".
+	origins map[string]string
+
+	// failed are the failed units. One named old.service fails in each system and boot.
+	failed []string
+	// halfway says that a switch has left its lists, and unmade whose boot loader has not ended well.
+	halfway bool
+	unmade  string
+	// unproven is the note of an activation that has not ended well, accepted that of the last one that has, and
+	// unseen that of a reboot. activated is the deploy that activated last.
+	unproven, accepted, unseen *failedBefore
+	activated                  string
+	supervised                 []*fakeRun
+
+	// open are the lines of the open steps, and failedBeforeSteps the units that it keeps with them.
+	open, failedBeforeSteps []string
+	// holds says which checks hold, by their word; see stepsOf.
+	holds map[string]bool
+
+	// secrets are the states of its secrets by name. keeps has the states before the last deploy that placed some, nil
+	// when that ended well, and keptFor the system that used them.
+	secrets, keeps map[string]host.SecretState
+	keptFor        string
+
+	// switches is how long an activation takes, installs a boot entry, and restarts a reboot.
+	switches, installs, restarts time.Duration
+	// down says that it is booting, and lockedOut that it lets nobody in until the next boot.
+	down, lockedOut bool
+	// agenda is what will happen by itself in this boot, and now the time of what happens.
+	agenda []hostEvent
+	now    time.Time
+	// history has a snapshot for each change and each reading.
+	history []hostSnapshot
+
+	quirks
+}
+
+// quirks are what is wrong with a machine, whatever it runs.
+type quirks struct {
+	// loaderFails with an exit code; loaderLies says that it ends well and makes no entry.
+	loaderFails, loaderLies, profileFails bool
+	// loginFails keeps out only the fresh logins.
+	loginFails                                         bool
+	buildFails, unscheduled, rebootFails, unitsUnknown bool
+	// lockHolder holds the lock of switch-to-configuration for good.
+	lockHolder string
+	// crashes says that it reboots during the activation, into the new system.
+	crashes bool
+	// crashesLater says that it reboots before the login that follows, into what it boots.
+	crashesLater bool
+	// collects is how often it has lost a new system by the time it should start it.
+	collects int
+	// busy is how often it will still be seen while another deploy activates busyWith, with which that ends.
+	busy     int
+	busyWith string
+	// says are more lines of its probe, and built those about a system that it has built.
+	says, built string
+}
+
+// fakeSystem is what a toplevel says about itself.
+type fakeSystem struct {
+	kernel, inhibitors string
+	// special is the toplevel of its specialisation "gui", and needs the secret that its services need.
+	special, needs string
+}
+
+// systemFlaw is what goes wrong when a system is activated or booted.
+type systemFlaw string
+
+const (
+	flawUnit     systemFlaw = "a unit fails"
+	flawLateUnit systemFlaw = "a unit fails late"
+	flawStops    systemFlaw = "a unit stops"
+	flawSnippet  systemFlaw = "a snippet fails"
+	flawCheck    systemFlaw = "a pre-switch check fails"
+	flawHangs    systemFlaw = "the switch takes an hour"
+	flawKilled   systemFlaw = "the switch is killed"
+	flawLocksOut systemFlaw = "nobody can log in"
+	flawNoBoot   systemFlaw = "it does not boot"
+	flawFallback systemFlaw = "the loader falls back"
+)
+
+// failedBefore is a host's note of the time before an activation or a reboot; see baseline in units.sh.
+type failedBefore struct {
+	before          string
+	systems, failed []string
+}
+
+// hostEvent is something that a machine will do by itself.
+type hostEvent struct {
+	at time.Time
+	do func()
+}
+
+// newMachine runs and boots /old, its generation 7.
+func newMachine(id string) *machine {
+	return &machine{
+		id: id, runs: "/old", profile: "/old", boots: "/old", generation: 7, generations: map[int]string{3: earlier},
+		valid: map[string]bool{}, origins: map[string]string{}, holds: map[string]bool{},
+	}
+}
+
+// after has something happen later, unless the machine reboots first.
+func (m *machine) after(wait time.Duration, do func()) {
+	m.agenda = append(m.agenda, hostEvent{m.now.Add(wait), do})
+	slices.SortStableFunc(m.agenda, func(a, b hostEvent) int { return a.at.Compare(b.at) })
+}
+
+// catchUp does what was due by now. It also notices what a test has changed.
+func (m *machine) catchUp() {
+	m.generations[m.generation] = m.profile
+	m.remember(unprompted)
+	for len(m.agenda) > 0 && !m.agenda[0].at.After(time.Now()) {
+		next := m.agenda[0]
+		m.agenda, m.now = m.agenda[1:], next.at
+		next.do()
+		m.remember(unprompted)
+	}
+	m.now = time.Now()
+}
+
+// baseOf is the system of which this one is a specialisation, or else itself.
+func (m *machine) baseOf(system string) string {
+	for base, s := range m.systems {
+		if s.special == system && system != "" {
+			return base
+		}
+	}
+	return system
+}
+
+func (m *machine) flawOf(system string) systemFlaw { return m.flaws[m.baseOf(system)] }
+
+// stores reports whether a system is in the store.
+func (m *machine) stores(system string) bool {
+	base := m.baseOf(system)
+	return m.valid[base] || base == m.baseOf(m.runs) || slices.Contains(slices.Collect(maps.Values(m.generations)), base)
+}
+
+// letsIn reports whether a new login succeeds.
+func (m *machine) letsIn() bool { return !m.down && !m.lockedOut && m.flawOf(m.runs) != flawLocksOut }
+
+func (m *machine) fail(unit string) {
+	if !slices.Contains(m.failed, unit) {
+		m.failed = append(slices.Clone(m.failed), unit)
+	}
+}
+
+func (m *machine) repair(units ...string) {
+	m.failed = slices.DeleteFunc(slices.Clone(m.failed), func(unit string) bool { return slices.Contains(units, unit) })
+}
+
+// enter makes a system the running one, with its units.
+func (m *machine) enter(system string) {
+	m.runs = system
+	m.repair("app.service", "late.service")
+	if m.flawOf(system) == flawUnit {
+		m.fail("app.service")
+	}
+}
+
+// install makes a system that of the profile, in the generation with this number if that has it.
+func (m *machine) install(system string, number int) {
+	if m.profile == system {
+		return
+	}
+	if m.generations[number] != system {
+		if number = slices.Max(slices.Collect(maps.Keys(m.generations))); m.generations[number] != system {
+			number++
+		}
+	}
+	m.profile, m.generation, m.generations[number] = system, number, system
+}
+
+// reboot ends all connections and all that is in /run.
+func (m *machine) reboot() {
+	for _, member := range m.members {
+		member.dead = true
+	}
+	m.reboots++
+	m.losesSecrets()
+	m.agenda, m.supervised, m.unproven, m.accepted, m.activated = nil, nil, nil, nil, ""
+	m.halfway, m.unmade, m.lockedOut, m.down = false, "", false, true
+	m.repair("step.service", "dies.service", "stray.service")
+	if m.booted = m.boots; m.flawOf(m.boots) == flawFallback {
+		m.booted = earlier
+	}
+	m.enter(m.booted)
+	if m.flawOf(m.runs) != flawNoBoot {
+		m.after(m.restarts, func() { m.down = false })
+	}
+}
+
+func (m *machine) losesSecrets() {
+	for name, state := range m.secrets {
+		if m.secrets[name] = host.SecretMissing; state == host.SecretExtra {
+			delete(m.secrets, name)
+		}
+	}
+	m.keeps = nil
+}
+
+// unseenBoot is the note of a reboot whose end no deploy has seen; nil without one.
+func (m *machine) unseenBoot() *failedBefore {
+	if m.unseen == nil || m.unseen.systems[0] != m.booted || m.booted != m.runs {
+		return nil
+	}
+	return m.unseen
+}
+
+// choose is choose_generation of generation.sh; 0 if there is none.
+func (m *machine) choose(to int) int {
+	running, best := m.runs, 0
+	if m.baseOf(running) == m.profile && (m.unproven == nil || m.unproven.before == running || m.baseOf(m.unproven.before) != m.profile) {
+		running = m.profile
+	}
+	for number, system := range m.generations {
+		if number == to || to == 0 && number <= m.generation && number > best && system != running {
+			best = number
+		}
+	}
+	return best
+}
+
+func (m *machine) bootID() string { return "b" + strings.Repeat("+", m.reboots) }
+
+// identity is the end of an observation.
+func (m *machine) identity() string {
+	if m.id == "" {
+		return "observed yes\n"
+	}
+	return "machine-id " + m.id + "\nobserved yes\n"
+}
+
+// factLines are the lines of an answer.
+type factLines struct{ strings.Builder }
+
+// say adds a line for each value that is not empty.
+func (f *factLines) say(name string, values ...string) {
+	for _, value := range values {
+		if value != "" {
+			f.WriteString(name + " " + value + "\n")
+		}
+	}
+}
+
+func (f *factLines) sayIf(is bool, name, value string) {
+	if is {
+		f.say(name, value)
+	}
+}
+
+// observation is what observe.sh prints on the way to a toplevel. asks says that it compares the secrets.
+func (m *machine) observation(toplevel string, asks bool) string {
+	if m.busy--; m.busy == 0 {
+		m.runs = m.busyWith
+	}
+	var f factLines
+	f.WriteString("uid 0\nmachine x86_64\nhostname m\nnixos yes\nsystemd yes\nloader systemd-boot\ntool-nix-store /x\ntool-nix-env /x\ntool-systemd-run /x\n")
+	f.say("boot-id", m.bootID())
+	f.say("container", m.container)
+	f.say("running", m.runs)
+	f.say("booted", m.booted)
+	f.say("profile", m.profile)
+	f.say("generation", fmt.Sprint(m.generation))
+	f.say("boot-entry", m.boots)
+	f.say("unmade-entry", m.unmade)
+	f.sayIf(toplevel != "" && m.stores(toplevel), "valid", "yes")
+	if kernel := m.systems[m.booted].kernel; kernel != "" {
+		f.say("booted-kernel", kernel)
+		f.sayIf(m.stores(toplevel) && cmp.Or(m.systems[toplevel].kernel, kernel) != kernel, "needs-reboot", "kernel")
+	}
+	m.sayCompatibility(&f, m.runs, "")
+	var said []string
+	for _, base := range []string{m.profile, toplevel, m.baseOf(m.runs)} {
+		if special := m.systems[base].special; special != "" && m.stores(base) && !slices.Contains(said, base) {
+			f.say("specialisation", base+" "+special+" gui")
+			said = append(said, base)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(m.origins)) {
+		system, _, _ := strings.Cut(key, " ")
+		f.sayIf(system == m.runs || system == m.profile, "origin", key+" "+m.origins[key])
+	}
+	m.sayFailures(&f)
+	f.sayIf(m.halfway, "list", "start-list")
+	f.say("lock-holder", m.lockHolder)
+	f.sayIf(m.busy > 0, "run", "run-1 test running - "+m.busyWith)
+	for _, r := range m.supervised {
+		f.say("run", strings.Join([]string{r.id, r.name, r.state, cmp.Or(r.status, "-"), r.toplevel}, " "))
+	}
+	if note := cmp.Or(m.unproven, m.unseenBoot()); note != nil {
+		f.say("baseline", note.before+" "+strings.Join(note.systems, " "))
+		f.say("baseline-failed", note.failed...)
+	}
+	if f.say("open-step", m.open...); len(m.open) > 0 {
+		f.say("failed-before-steps", m.failedBeforeSteps...)
+	}
+	if asks {
+		m.saySecrets(&f)
+	}
+	f.sayIf(m.keeps != nil && slices.Contains(m.failed, "dies.service"), "secret-unit", "dies.service")
+	if m.says != "" {
+		f.WriteString(m.says + "\n")
+	}
+	return f.String() + m.identity()
+}
+
+func (m *machine) sayFailures(f *factLines) {
+	if m.unitsUnknown {
+		f.say("units-error", "systemctl gave no answer")
+		return
+	}
+	f.say("failed", m.failed...)
+}
+
+func (m *machine) saySecrets(f *factLines) {
+	for _, name := range slices.Sorted(maps.Keys(m.secrets)) {
+		f.say("secret", string(m.secrets[name])+" "+name)
+	}
+	f.sayIf(m.keeps != nil, "secrets-open", "yes")
+}
+
+func (m *machine) sayCompatibility(f *factLines, system, prefix string) {
+	s := m.systems[m.baseOf(system)]
+	f.say(prefix+"inhibitors", s.inhibitors)
+	f.say(prefix+"needs-secret", s.needs)
+	f.sayIf(cmp.Or(m.secrets[s.needs], host.SecretMissing) == host.SecretMissing, prefix+"lacks-secret", s.needs)
+}
+
+// sayDown lists the units that don't run and have not failed.
+func (m *machine) sayDown(f *factLines) {
+	f.sayIf(m.flawOf(m.runs) == flawStops, "unit", "app.service LoadState=loaded ActiveState=inactive WantedBy=multi-user.target")
+}

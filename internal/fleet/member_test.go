@@ -1,0 +1,456 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
+)
+
+// member is a node of a site: the way to its machine, and the scripts that the machine understands. The time of its calls
+// is that of a bubble.
+type member struct {
+	*machine
+	site *site
+	name string
+	// wants is its node in the present run.
+	wants nodemap.Node
+	// connects and copies are how long these take, and latency how long each call and each answer travel.
+	connects, copies, latency time.Duration
+	// refuses is why a connection is refused; nil when it isn't.
+	refuses   func() error
+	copyFails bool
+	// rebootsInCopy is whether the machine reboots during a copy, which goes on afterwards.
+	rebootsInCopy bool
+	// dead is whether the connection is gone, and gone whether no new one can be made.
+	dead, gone bool
+	// loses is a text of the script at which the connection is lost, once; other is the
+	// machine that answers from then on, empty for the same.
+	loses, other string
+	overheard    []string // the scripts that the other one has got
+	// locked is whether a boot waits in the initrd, and sharesKey whether that has the host's key.
+	locked    atomic.Bool
+	sharesKey bool
+	inInitrd  bool // the connection leads there, and ends with it
+	// fault, if not nil, will strike the member.
+	fault *hostFault
+
+	witness
+}
+
+// shellVars are the variables in front of a script.
+type shellVars map[string]string
+
+func (v shellVars) is(name string) bool { return v[name] == "1" }
+
+func (v shellVars) number(name string) int {
+	n, _ := strconv.Atoi(v[name])
+	return n
+}
+
+func (v shellVars) seconds(name string) time.Duration {
+	return time.Duration(v.number(name)) * time.Second
+}
+
+// assignmentsOf splits a script into what shell.Assign has put in front, and the rest.
+func assignmentsOf(script string) (vars shellVars, rest string) {
+	vars = shellVars{}
+	for {
+		name, quoted, ok := strings.Cut(script, "='")
+		if !ok || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_") != "" {
+			return vars, script
+		}
+		end := strings.IndexByte(quoted, '\'')
+		for strings.HasPrefix(quoted[end:], `'\''`) {
+			end += 4 + strings.IndexByte(quoted[end+4:], '\'')
+		}
+		vars[name], script = strings.ReplaceAll(quoted[:end], `'\''`, "'"), strings.TrimPrefix(quoted[end+1:], "\n")
+	}
+}
+
+// passTime waits, unless ctx ends first.
+func passTime(ctx context.Context, wait time.Duration) error {
+	if wait == 0 {
+		return nil
+	}
+	select {
+	case <-time.After(wait):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+var errGone = &remote.Error{Kind: remote.Lost, Doing: "talking to the host", Words: "gone"}
+
+// touch does something on the machine as it is by now.
+func (m *member) touch(do func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.catchUp()
+	do()
+	m.remember(prompted)
+}
+
+// exchange is one call over the connection. A fault can strike before its effect, or between that and the answer.
+func (m *member) exchange(ctx context.Context, call string, effect func() error) (err error) {
+	if err := passTime(ctx, m.latency); err != nil {
+		return err
+	}
+	m.meets(call, false)
+	m.touch(func() {
+		if err = errGone; !m.dead {
+			m.site.saw(m.name, call)
+			m.strayed = m.strayed || m.knownAs != "" && m.knownAs != m.id && call != "identify" && call != "probe"
+			err = effect()
+		}
+	})
+	m.meets(call, true)
+	if m.latency == 0 {
+		return err
+	}
+	if err := passTime(ctx, m.latency); err != nil {
+		return err
+	}
+	m.touch(func() {
+		if m.dead && m.struck || m.killed {
+			err = errGone
+		}
+		m.struck = false
+	})
+	return err
+}
+
+// connection is one more open connection to the member.
+func (m *member) connection() *remotetest.Host {
+	m.site.mu.Lock()
+	defer m.site.mu.Unlock()
+	m.site.open++
+	m.site.most = max(m.site.most, m.site.open)
+	return &remotetest.Host{
+		OnScript: m.script, OnCommand: m.command, OnLogin: m.login, OnReopen: m.reopen,
+		IsAlive: func() (alive bool) {
+			m.touch(func() { alive = !m.dead })
+			return alive
+		},
+		OnClose: func() {
+			m.site.mu.Lock()
+			defer m.site.mu.Unlock()
+			m.site.open--
+		},
+	}
+}
+
+func (m *member) reopen(ctx context.Context) (err error) {
+	if err := passTime(ctx, m.latency); err != nil {
+		return err
+	}
+	m.site.saw(m.name, "reopen")
+	m.touch(func() {
+		if m.gone || !m.letsIn() {
+			err = refused
+		} else if m.inInitrd = m.locked.Load() && m.reboots > 0; m.inInitrd && !m.sharesKey {
+			err = &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting"}
+		} else {
+			m.dead = false
+		}
+	})
+	return err
+}
+
+func (m *member) command(_ context.Context, _ string, stdout, _ io.Writer) (int, error) {
+	m.site.aside(m.name, "exec")
+	var runs string
+	m.touch(func() { runs = m.runs })
+	_, err := io.WriteString(stdout, "on "+runs)
+	return 0, err
+}
+
+// login is a fresh login, which knows only confirm.sh.
+func (m *member) login(ctx context.Context) (_ remote.Connection, err error) {
+	if err := passTime(ctx, 3*m.latency); err != nil {
+		return nil, err
+	}
+	m.meets("login", false)
+	m.site.aside(m.name, "login")
+	m.touch(func() {
+		if m.crashesLater {
+			m.crashesLater, m.runs = false, m.boots
+			m.reboots++
+		}
+		if m.loginFails || m.gone && m.dead || !m.letsIn() {
+			m.turnedAway = true
+			err = &remote.Error{Kind: remote.Unreachable, Doing: "connecting", Words: "nobody answers"}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &remotetest.Host{OnScript: func(ctx context.Context, text string, output io.Writer) (int, error) {
+		if !strings.Contains(text, "answer=confirmed") {
+			panic("a fresh login does not expect this script:\n" + text)
+		}
+		vars, _ := assignmentsOf(text[strings.Index(text, "boot_id='"):])
+		answer := ""
+		m.touch(func() {
+			if m.turnedAway = false; vars["boot_id"] == m.bootID() {
+				answer = m.confirm(vars["id"])
+			}
+		})
+		m.meets("login", true)
+		if err := passTime(ctx, m.latency); err != nil || answer == "" {
+			return 1, err
+		}
+		_, err := io.WriteString(output, answer+"\n")
+		return 0, err
+	}}, nil
+}
+
+// observes stands in scripts that read a host and do nothing else.
+const observes = "\nobserve \"$toplevel\"\n"
+
+// script runs a script. One that it doesn't know ends the test.
+func (m *member) script(ctx context.Context, text string, output io.Writer) (status int, err error) {
+	initrd := ""
+	m.touch(func() {
+		if m.loses != "" && strings.Contains(text, m.loses) {
+			m.loses, m.dead, m.id = "", true, cmp.Or(m.other, m.id)
+		}
+		if m.id == m.other && !m.dead {
+			m.overheard = append(m.overheard, text)
+		}
+		if m.dead = m.dead || m.inInitrd && !m.locked.Load(); m.inInitrd && !m.dead {
+			initrd = "boot-id " + m.bootID() + "\n" + m.identity()
+		}
+	})
+	if initrd != "" {
+		_, err := io.WriteString(output, initrd)
+		return 0, err
+	}
+	vars, body := assignmentsOf(strings.TrimPrefix(text, probe.HostKeys))
+	if _, follows := vars["offset"]; follows {
+		return 0, m.supervise(ctx, vars, output)
+	}
+	var f factLines
+	seen := -1
+	call, effect := m.understand(vars, body, &f, &status, func(toplevel string) {
+		f.WriteString(m.observation(toplevel, vars["salt"] != ""))
+		seen = m.shows()
+	})
+	if err := m.exchange(ctx, call, func() error { effect(); return nil }); err != nil {
+		return 0, errors.New("gone")
+	}
+	m.delivered(ctx, seen)
+	_, err = io.WriteString(output, f.String())
+	return status, err
+}
+
+// understand says what a script is for, and how it affects the machine, its answer and its exit status.
+func (m *member) understand(vars shellVars, body string, f *factLines, status *int, observe func(toplevel string)) (call string, effect func()) {
+	has := func(text string) bool { return strings.Contains(body, text) }
+	given := func(name string) bool { _, ok := vars[name]; return ok }
+	toplevel := vars["toplevel"]
+	switch {
+	case has("choose_generation"):
+		return "probe", func() {
+			number := m.choose(vars.number("generation"))
+			if number > 0 {
+				f.say("chosen", fmt.Sprint(number, " ", m.generations[number]))
+				m.sayCompatibility(f, m.generations[number], "chosen-")
+			}
+			observe(m.generations[number])
+		}
+	case strings.HasSuffix(body, probe.Secrets):
+		return "probe", func() { m.saySecrets(f); f.WriteString("uid 0\n" + m.identity()) }
+	case body == probe.Identify:
+		return "identify", func() { f.WriteString("uid 0\n" + m.identity()) }
+	case has("\nunits\nfailures\n"):
+		return "probe", func() { m.sayFailures(f); f.WriteString("uid 0\n" + m.identity()) }
+	case has("results='"):
+		return "build", func() {
+			if m.buildFails {
+				*status = 1
+				f.WriteString("error: builder failed with exit code 2\n")
+				return
+			}
+			m.valid[m.wants.Toplevel.String()] = true
+		}
+	case strings.HasSuffix(body, "\nrm -f /nix/var/deploy-ssh-reboot\n"):
+		return "rebooted", func() { m.unseen = nil }
+	case strings.HasSuffix(body, "\nsystemctl reboot\n"):
+		return "reboot", func() {
+			if m.unseen = noteOf(vars); m.rebootFails {
+				*status = 1
+				return
+			}
+			m.deeds |= didReboot
+			m.reboot()
+		}
+	case has(`"$failed" >$note`):
+		return "doubt", func() { m.unproven = cmp.Or(m.unproven, noteOf(vars)) }
+	case strings.HasSuffix(body, "\naccept\n"):
+		return "accept", func() { m.accept(vars["id"]) }
+	case has("systemctl --wait is-system-running"):
+		return "booted", func() {
+			f.sayIf(m.flawOf(m.runs) == flawSnippet, "boot-snippet", "users")
+			m.sayDown(f)
+			observe(toplevel)
+		}
+	case has(observes):
+		return "probe", func() {
+			if has("\nunits" + observes) {
+				m.sayDown(f)
+			}
+			observe(toplevel)
+			for _, number := range slices.Sorted(maps.Keys(m.generations)) {
+				f.sayIf(strings.HasSuffix(body, "\nhistory\n"), "past", fmt.Sprint(number, " ", 946000000+number, " ", m.generations[number], " x"))
+			}
+		}
+	case has("for file in nixos-version"):
+		return "inspect", func() {
+			s := m.systems[toplevel]
+			f.say("kernel", s.kernel)
+			f.say("switch-inhibitors", s.inhibitors)
+			f.say("etc/deploy-ssh-secrets", s.needs)
+			f.sayIf(s.special != "", "specialisation", s.special+" gui")
+			f.WriteString(m.built)
+		}
+	case given("questions") || has("\nquestions='"):
+		return "ask", func() {
+			f.WriteString(strings.Repeat("none 0 0\n", strings.Count(vars["questions"], "question '")+strings.Count(body, `question '\''`)))
+		}
+	case has("preflight() ("):
+		return "survey", func() { f.WriteString("preflight complete\nsurveyed\n") }
+	case has(`switch-to-configuration" dry-activate`):
+		return "preview", func() { f.WriteString("would restart the following units: app.service\n\nended with 0\n") }
+	case given("dir") && has("boot.early"):
+		return "dismiss", func() {} // no unit waits here
+	case has("journalctl --sync"):
+		return "journal", func() {}
+	case has(diagnosis.RoomScript):
+		return "room", func() {}
+	}
+	panic("the host in memory does not know this script:\n" + body)
+}
+
+// supervise is start.sh and follow.sh.
+func (m *member) supervise(ctx context.Context, vars shellVars, output io.Writer) error {
+	id, name := vars["id"], vars["name"]
+	_, starts := vars["run_script"]
+	call := map[string]string{"test": "test", "boot": "finalize", "dry-activate": "dry"}[name]
+	if !starts {
+		call = "follow " + name
+	} else if vars.is("accepts") {
+		call = "accept " + call
+	}
+	var f factLines
+	var r *fakeRun
+	err := m.exchange(ctx, call, func() error {
+		if starts {
+			m.site.aside(m.name, "  "+runInWords(vars))
+			f.WriteString(m.start(m, vars))
+		}
+		r = m.runOf(id, name)
+		return nil
+	})
+	if err == nil && r != nil {
+		err = m.follow(ctx, r, vars, output)
+	}
+	if err != nil {
+		return errors.New("gone")
+	}
+	seen := -1
+	m.touch(func() {
+		if m.dead {
+			err = errors.New("gone")
+			return
+		}
+		if r != nil && r.over() {
+			f.sayIf(name == "test" && (r.status == "0" || r.status == "4") && m.runs == r.toplevel, "steady", "yes")
+			if r.read = r.read || !vars.is("attached"); name == "boot" && r.status == "0" {
+				m.removeOldRuns(id)
+			}
+		}
+		if f.say("observation", "follows"); name == "test" {
+			f.WriteString("units-compared yes\nunit-before app.service LoadState=loaded ActiveState=active\n")
+			m.sayDown(&f)
+		}
+		f.WriteString(m.observation(vars["to_boot"], false))
+		seen = m.shows()
+	})
+	if err == nil {
+		m.delivered(ctx, seen)
+		_, err = io.WriteString(output, f.String())
+	}
+	return err
+}
+
+// follow passes on the log of a run and its end, and waits until services are steady.
+func (m *member) follow(ctx context.Context, r *fakeRun, vars shellVars, output io.Writer) error {
+	offset, deadline, began := vars.number("offset"), vars.seconds("deadline"), time.Now()
+	say := "unit " + vars["unit"] + "\n"
+	for {
+		var dead, over bool
+		wait := 20 * time.Second
+		m.touch(func() {
+			if dead, over = m.dead, true; len(r.log) > offset {
+				say, offset = say+fmt.Sprintf("log %d\n%s", len(r.log)-offset, r.log[offset:]), len(r.log)
+			}
+			switch {
+			case r.over():
+				say += r.result
+			case deadline > 0 && time.Since(began) >= deadline:
+				say += "still-running yes\n"
+			default:
+				if say, over = say+"alive yes\n", false; len(m.agenda) > 0 {
+					wait = min(wait, time.Until(m.agenda[0].at)+m.latency)
+				}
+			}
+		})
+		if dead {
+			return errGone
+		}
+		if over && r.name == "test" && m.latency > 0 {
+			say, wait = say+"settling yes\n", time.Duration(vars.number("settle"))*time.Millisecond
+		} else if over {
+			wait = 0
+		}
+		if _, err := io.WriteString(output, say); err != nil {
+			return err
+		}
+		if err := passTime(ctx, wait); err != nil || over {
+			return err
+		}
+		say = ""
+	}
+}
+
+// runInWords has the variables of a run that decide what it does.
+func runInWords(session shellVars) string {
+	vars, _ := assignmentsOf(session["run_variables"])
+	vars["again"], vars["limit"], vars["back"] = session["again"], session["limit"], session["old"]
+	back, _ := assignmentsOf(session["back_variables"])
+	for name, value := range map[string]string{"stamp": vars["stamp"], "restore": back["restore"], "early": session["early_unit"]} {
+		vars[name] = strconv.Itoa(min(len(value), 1))
+	}
+	words := vars["toplevel"]
+	for name := range strings.FieldsSeq("again back confirm early fresh generation install limit no_check restore retracts rollback stamp surplus") {
+		if value := vars[name]; value != "" && value != "0" {
+			words += " " + name + "=" + value
+		}
+	}
+	return words
+}

@@ -1,0 +1,115 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// TestRandomJobs plays random jobs on random hosts, most of them with a fault, and has the oracle judge each result.
+// DEPLOY_SSH_JOBS says how many. The name of a subtest is its seed.
+func TestRandomJobs(t *testing.T) {
+	t.Parallel()
+	store := newFakeStore(t)
+	for seed := range howMany(t, 250) {
+		t.Run(fmt.Sprintf("%05d", seed), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				j := newRandomJob(newSite(t), store, uint64(seed))
+				defer func() {
+					if t.Failed() {
+						t.Logf("%s\nreplay: DEPLOY_SSH_JOBS=%d DEPLOY_SSH_TRANSCRIPTS=DIR go test ./internal/fleet -run 'TestRandomJobs/%05d'", strings.Join(j.words, "\n"), seed+1, seed)
+					}
+				}()
+				j.play(t.Context())
+			})
+		})
+	}
+}
+
+// howMany is the number of random cases of a test.
+func howMany(t *testing.T, usual int) int {
+	count, err := strconv.Atoi(cmp.Or(os.Getenv("DEPLOY_SSH_JOBS"), strconv.Itoa(usual)))
+	if err != nil {
+		t.Fatal("DEPLOY_SSH_JOBS: ", err)
+	}
+	return count
+}
+
+// play plans the job, runs it with its fault, and asks for the status. After a failure it mostly runs again, or goes back.
+func (j *randomJob) play(ctx context.Context) {
+	s := j.site
+	s.tell("%s", strings.Join(j.words, "\n"))
+	var planned map[string]report.Planned
+	if !j.rollback {
+		all := s.plan(ctx, j.fleet(), j.nodes, j.unbuilt, PlanOptions{DryActivate: true})
+		if j.appliesPlan {
+			planned = map[string]report.Planned{}
+			for _, p := range all {
+				planned[p.Node] = p
+			}
+		}
+	}
+	j.victim.fault = j.fault
+	results := j.run(ctx, planned)
+	j.victim.fault = nil
+
+	failed := j.victim.killed
+	for _, r := range results {
+		failed = failed || !r.Verdict.Good()
+	}
+	for _, m := range s.nodes {
+		m.touch(func() { m.gone, m.unitsUnknown = false, false })
+	}
+	if failed && j.then != "" {
+		time.Sleep(j.waits)
+		for _, m := range s.nodes {
+			if j.then == "repaired" {
+				m.touch(func() { m.quirks, m.flaws, m.copyFails, m.refuses, m.lockedOut = quirks{}, nil, false, nil, false })
+			}
+		}
+		if j.then == "rollback" {
+			j.rollback, j.goal, planned = true, GoalSwitch, nil
+		}
+		results = j.run(ctx, planned)
+	}
+	s.statusAgrees(j.fleet(), j.nodes, results)
+}
+
+func (j *randomJob) run(ctx context.Context, planned map[string]report.Planned) (results []report.Result) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	j.site.interrupt = cancel
+	f, unbuilt := j.fleet(), j.unbuilt
+	if f.Planned = planned; j.rollback {
+		f.Rollback, unbuilt = &Rollback{To: j.to}, nil
+	}
+	j.site.watch(f, j.nodes, func() {
+		run := f.Start(ctx, j.nodes)
+		if j.supplied != "" && unbuilt[j.supplied] == nil {
+			run.Supply(j.supplied)
+			time.Sleep(2500 * time.Millisecond)
+		}
+		results = run.Deploy(ctx, unbuilt)
+	})
+	if len(results) != len(j.nodes) {
+		j.site.t.Fatalf("%d results for %d nodes", len(results), len(j.nodes))
+	}
+	for _, r := range results {
+		if strings.Contains(r.Reason, "has a bug") {
+			j.site.t.Errorf("%s: %s", r.Node, r.Reason)
+		}
+	}
+	return results
+}
+
+var errUnbuilt = errors.New("builder failed with exit code 2")

@@ -1,0 +1,126 @@
+package fleet
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// knownUntruths are the false claims that the oracle tolerates, as "VERDICT: CLAIM". Each is a bug. Add none.
+var knownUntruths = []string{
+	"after-failed: hostChanged is yes",
+	"degraded: boot entry is the old one",
+	"degraded: fix these units",
+	"degraded: hostChanged is yes",
+	"degraded: some units are down",
+	"no-login: boot entry was not touched",
+	"no-login: if you can't reach the host, reboot it",
+	"switched: the activation ended well",
+	"unfinalized: a reboot starts another system",
+	"unknown: to is the last reading",
+	"activation-failed: boot entry was not touched",
+	"not-started: host was not changed",
+	"rebooted: does not run the wanted system",
+	"rolled-back: went back to its old system",
+	"stale: host was not changed",
+	"unchanged: boots what was asked for",
+	"unchanged: runs what was asked for",
+	"unchanged: to is the last reading",
+}
+
+// Each of these tests brings a host into a state about which it is easy to say something false. The oracle judges the words.
+
+func TestLockoutAfterAReboot(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		m := s.add("a")
+		got := s.runSteps(t.Context(), toplevel, "a", "", "firewall^", func(f *Fleet) { f.Deploy.Reboot = when("always") })
+		if got.verdicts() != "a no-login" || m.runs != toplevel || m.boots != toplevel {
+			t.Errorf("%s; the host runs %s and boots %s", got.verdicts(), m.runs, m.boots)
+		}
+	})
+}
+
+func TestStopRuleWithOnlyStepsDue(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := stepsSite(t, "a b", "", "conf?! health? pool?!", "a.conf a.pool b.conf b.health b.pool")
+		for _, m := range s.nodes {
+			m.runs, m.profile, m.boots = toplevel, toplevel, toplevel
+		}
+		got := s.runSteps(t.Context(), toplevel, "a b", "", "conf?! health? pool?!", func(f *Fleet) {
+			f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("0")}
+		})
+		if got.results[0].Verdict.Good() || !s.has("a do conf") || s.has("a do pool") {
+			t.Errorf("%s after %s, want a halted between its steps", got.verdicts(), s.did())
+		}
+	})
+}
+
+func TestFailureWithoutAFailedUnit(t *testing.T) {
+	toplevel := system(t, "new")
+	for name, tt := range map[string]struct {
+		secrets, after string
+		reboot         nodemap.Reboot
+	}{"a step after a reboot": {"", "warm-", "always"}, "a secret without its owner": {"nobody", "", ""}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSite(t)
+				m := s.add("n")
+				m.secrets = statesOf(tt.secrets)
+				node, v := withSecrets(toplevel, m.secrets)
+				node.After = stepsOf(tt.after)
+				got := s.runNodes(t.Context(), []nodemap.Node{node}, func(f *Fleet) { f.Vault, f.Deploy.Reboot = v, when(tt.reboot) })
+				if got.results[0].Class != verdict.Failed || m.runs != toplevel || len(m.failed) > 0 {
+					t.Errorf("%s; the host runs %s, and %q have failed", got.verdicts(), m.runs, m.failed)
+				}
+			})
+		})
+	}
+}
+
+func TestDeployAfterAKilledOne(t *testing.T) {
+	nodes := []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(system(t, "new"))}}
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		m := s.add("a")
+		m.switches, m.latency, m.fault = 8*time.Second, time.Millisecond, &hostFault{kind: faultKill, at: "test", late: true}
+		ctx, cancel := context.WithCancel(t.Context())
+		s.interrupt = cancel
+		s.apply(ctx, s.fleetWith(nil), nodes, nil)
+		m.touch(func() { m.gone = false })
+		results := s.apply(t.Context(), s.fleetWith(nil), nodes, nil)
+		if results[0].Verdict != verdict.Switched || !s.has("a follow test") {
+			t.Errorf("%s after %s, want it to follow the activation", results[0].Verdict, s.did())
+		}
+		s.statusAgrees(s.fleetWith(nil), nodes, results)
+	})
+}
+
+// statusAgrees asks for the status after a deploy. A host that has switched without a note has no trouble with its system.
+func (s *site) statusAgrees(f *Fleet, nodes []nodemap.Node, results []report.Result) {
+	s.t.Helper()
+	calm := map[string]bool{}
+	for name, m := range s.nodes {
+		m.touch(func() {
+			calm[name] = !m.killed && !m.faulted && len(m.members) == 1
+		})
+	}
+	for i, status := range s.status(s.t.Context(), f, nodes) {
+		r := results[i]
+		if r.Verdict != verdict.Switched || !calm[r.Node] || status.Verdict != "" {
+			continue
+		}
+		if verdict.Unproven(status.Host) {
+			s.untrue("switched: the activation ended well", r.Node+": the status says that it did not")
+		}
+	}
+}
