@@ -134,6 +134,13 @@ func (m *member) exchange(ctx context.Context, call string, effect func() error)
 	return err
 }
 
+// seam is an exchange for what tests put in the place of a package. That goes past [remote.Runner], which would send
+// nothing over a new connection to another machine.
+func (m *member) seam(ctx context.Context, call string, effect func() error) error {
+	m.touch(func() { m.dead = m.dead || m.knownAs != "" && m.knownAs != m.id })
+	return m.exchange(ctx, call, effect)
+}
+
 // connection is one more open connection to the member.
 func (m *member) connection() *remotetest.Host {
 	m.site.mu.Lock()

@@ -22,7 +22,7 @@ type drawer struct {
 }
 
 func (s drawer) Place(ctx context.Context, _ placement.Host, due []string) error {
-	return s.exchange(ctx, "place "+strings.Join(due, ","), func() error {
+	return s.seam(ctx, "place "+strings.Join(due, ","), func() error {
 		if s.deeds |= didPlace; s.keeps == nil || cmp.Or(s.keptFor, s.runs) != s.runs {
 			s.keeps, s.keptFor = maps.Clone(s.secrets), s.runs
 		}
@@ -45,7 +45,7 @@ func (s drawer) Place(ctx context.Context, _ placement.Host, due []string) error
 
 func (s drawer) Settle(ctx context.Context, _ placement.Host, how placement.Settling) (all placement.Settled, _ error) {
 	seen := -1
-	err := s.exchange(ctx, "settle", func() (err error) {
+	err := s.seam(ctx, "settle", func() (err error) {
 		renewed := func(name string) bool { return s.secrets[name] == host.SecretSame && s.keeps != nil }
 		if s.deeds |= didPlace; renewed("dies") {
 			s.fail("dies.service")
@@ -75,7 +75,7 @@ func (s drawer) Settle(ctx context.Context, _ placement.Host, how placement.Sett
 }
 
 func (s drawer) Restore(ctx context.Context, _ placement.Host, next string) error {
-	return s.exchange(ctx, strings.TrimSpace("restore "+next), func() error {
+	return s.seam(ctx, strings.TrimSpace("restore "+next), func() error {
 		s.restoreSecrets(next)
 		return ctx.Err()
 	})
@@ -94,7 +94,7 @@ func (m *machine) restoreSecrets(next string) {
 }
 
 func (s drawer) Tidy(ctx context.Context, _ placement.Host, back bool) error {
-	return s.exchange(ctx, "tidy", func() error {
+	return s.seam(ctx, "tidy", func() error {
 		for _, name := range slices.Sorted(maps.Keys(s.secrets)) {
 			if state := s.secrets[name]; !back && (state == host.SecretMissing || state == host.SecretChanged || state == host.SecretUnproven) {
 				return &remote.ExitError{Doing: "checking the secrets", Status: 76, Words: "another deploy, or its owner, has changed the secret " + name + " meanwhile"}

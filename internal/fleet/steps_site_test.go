@@ -116,7 +116,7 @@ func (h hand) Ask(ctx context.Context, checks []nodemap.Check) (answers []steps.
 	if len(asked) > 0 {
 		call = "ask " + strings.Join(asked, ",")
 	}
-	if err := h.exchange(ctx, call, func() error { answers = h.answers(checks); return nil }); err != nil {
+	if err := h.seam(ctx, call, func() error { answers = h.answers(checks); return nil }); err != nil {
 		return nil, err
 	}
 	return answers, nil
@@ -169,7 +169,7 @@ func (h hand) Await(ctx context.Context, check nodemap.Check, within time.Durati
 
 func (h hand) Do(ctx context.Context, step nodemap.Step, output io.Writer) error {
 	acted := false
-	err := h.exchange(ctx, "do "+step.Name, func() error {
+	err := h.seam(ctx, "do "+step.Name, func() error {
 		if err := h.note(step); err != nil {
 			return err
 		}
@@ -263,7 +263,7 @@ func (h hand) Undo(ctx context.Context, step nodemap.Step, output io.Writer) (er
 	}
 	fmt.Fprintln(output, "undoing", step.Name)
 	if !step.OnDeployer() {
-		return h.exchange(ctx, "undo "+step.Name, undo)
+		return h.seam(ctx, "undo "+step.Name, undo)
 	}
 	h.site.saw(h.name, "undo "+step.Name)
 	h.touch(func() {
@@ -286,7 +286,7 @@ func (h hand) Contents(_ context.Context, files []nodemap.Put) ([]action.Content
 }
 
 func (h hand) Remember(ctx context.Context) error {
-	return h.exchange(ctx, "remember", func() error {
+	return h.seam(ctx, "remember", func() error {
 		h.failedBeforeSteps = h.actor.FailedBefore
 		return ctx.Err()
 	})
@@ -294,7 +294,7 @@ func (h hand) Remember(ctx context.Context) error {
 
 // Close is close.sh.
 func (h hand) Close(ctx context.Context, keep ...host.OpenStep) error {
-	return h.exchange(ctx, "close", func() error {
+	return h.seam(ctx, "close", func() error {
 		runOf := func(line string) string { return strings.Fields(line)[0] }
 		h.open = slices.DeleteFunc(h.open, func(line string) bool {
 			return runOf(line) == h.actor.RunID || slices.ContainsFunc(h.actor.Earlier, func(s host.OpenStep) bool { return runOf(s.Line()) == runOf(line) })
