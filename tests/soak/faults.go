@@ -14,10 +14,12 @@ type fault struct {
 	signal, set string
 	// blinds says that the program may not learn how the deploy ended; fails, that no deploy can end well.
 	blinds, fails bool
+	// reboots says that the host boots anew by the fault; inShop, that it hits only where the shop starts.
+	reboots, inShop bool
 }
 
-const repair = `[ ! -e /run/soak/loop ] || { rm /run/soak/loop; systemctl stop worker; systemctl reset-failed worker || :; }
-rm -rf /run/soak; while umount -l /boot 2>/dev/null; do :; done`
+const repair = `[ ! -e /var/soak/loop ] || { rm /var/soak/loop; systemctl stop worker; systemctl reset-failed worker || :; }
+rm -rf /var/soak; while umount -l /boot 2>/dev/null; do :; done`
 
 var faults = []fault{
 	{name: "connection reset", strike: func(_ context.Context, t *target) error { t.relay.Cut(false); return nil }},
@@ -26,16 +28,16 @@ var faults = []fault{
 	{name: "network down past --confirm", strike: outage(confirm + 8*time.Second), blinds: true},
 	// A login that has stalled is in sshd-auth, which has no time limit once its sshd-session is gone.
 	{name: "sshd's sessions killed", strike: script("pkill -KILL -x 'sshd-session|sshd-auth'")},
-	{name: "power cut", strike: powerCut, blinds: true},
+	{name: "power cut", strike: powerCut, blinds: true, reboots: true},
 	{name: "switch killed", strike: script("systemctl kill -s KILL 'deploy-ssh-*-test.service' 'deploy-ssh-*-boot.service'")},
 	{name: "lock held", strike: script("mkdir -p /run/nixos; flock -w 10 /run/nixos/switch-to-configuration.lock sleep 4")},
 	{name: "garbage collection", strike: script("nix-store --gc")},
 	{name: "deployer killed", signal: "KILL", blinds: true},
 	{name: "Ctrl-C", signal: "INT", blinds: true},
-	{name: "step fails", set: "mkdir -p /run/soak; touch /run/soak/step", fails: true},
-	{name: "service fails", set: "mkdir -p /run/soak; touch /run/soak/service", fails: true},
-	{name: "crash loop", set: "mkdir -p /run/soak; touch /run/soak/loop", fails: true},
-	{name: "health check fails", set: "mkdir -p /run/soak; touch /run/soak/check", fails: true},
+	{name: "step fails", set: "mkdir -p /var/soak; touch /var/soak/step", fails: true},
+	{name: "service fails", set: "mkdir -p /var/soak; touch /var/soak/service", fails: true, inShop: true},
+	{name: "crash loop", set: "mkdir -p /var/soak; touch /var/soak/loop", fails: true},
+	{name: "health check fails", set: "mkdir -p /var/soak; touch /var/soak/check", fails: true},
 	{name: "/boot is read-only", set: "mount --bind -o ro /boot /boot", fails: true},
 }
 
@@ -50,14 +52,31 @@ func outage(d time.Duration) func(context.Context, *target) error {
 // script runs on the host. It may find nothing to hit, but it must find its programs.
 func script(text string) func(context.Context, *target) error {
 	return func(ctx context.Context, t *target) error {
-		_, err := t.Sh(ctx, text+"\n[ $? != 127 ]")
-		return err
+		return whenUp(ctx, func(ctx context.Context) error {
+			_, err := t.Sh(ctx, text+"\n[ $? != 127 ]")
+			return err
+		})
 	}
 }
 
 func powerCut(ctx context.Context, t *target) error {
-	if err := t.Kill(ctx); err != nil {
+	err := whenUp(ctx, func(ctx context.Context) error {
+		// A host that reboots just then survives the signal.
+		ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+		defer cancel()
+		return t.Kill(ctx)
+	})
+	if err != nil {
 		return err
 	}
 	return t.Boot(ctx)
+}
+
+// whenUp tries something on a host for up to a minute, because the host may be between two boots.
+func whenUp(ctx context.Context, try func(context.Context) error) error {
+	for began := time.Now(); ; {
+		if err := try(ctx); err == nil || time.Since(began) > time.Minute || !pause(ctx, 200*time.Millisecond) {
+			return err
+		}
+	}
 }

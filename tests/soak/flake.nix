@@ -1,5 +1,5 @@
-# The fleet of the soak. `.#round-N` brings every host to a system that none has seen before. A file in /run/soak on a
-# host makes a step or a service fail there.
+# The fleet of the soak. `.#round-N` brings every host to a system that none has seen before. A file in /var/soak on a
+# host makes a step or a service fail there, also after a reboot.
 {
   outputs = { self }:
     let
@@ -21,7 +21,7 @@
             Type=oneshot
             RemainAfterExit=yes
             Environment=ROUND=${toString n}
-            ExecStart=/bin/sh -ec '[ ! -e /run/soak/service ]; read -r serial _ </run/deploy-ssh-secrets/password; echo "$ROUND $serial" >>/var/lib/shop'
+            ExecStart=/bin/sh -ec '[ ! -e /var/soak/service ]; read -r serial _ </run/deploy-ssh-secrets/password; echo "$ROUND $serial" >>/var/lib/shop'
           '';
         };
         # It stops with the shop. No switch restarts it for its own sake, and the secret's restart doesn't name it.
@@ -43,7 +43,7 @@
           wantedBy = [ "multi-user.target" ];
           text = ''
             [Unit]
-            ConditionPathExists=/run/soak/loop
+            ConditionPathExists=/var/soak/loop
             StartLimitIntervalSec=0
             [Service]
             Restart=always
@@ -56,10 +56,10 @@
       round = n: {
         defaults.before = [
           { name = "out of the pool"; on = "deployer"; run = pool "out"; undo = pool "in"; }
-          { name = "dump"; run = "[ ! -e /run/soak/step ]; echo $DEPLOY_SYSTEM >>/var/lib/dumps"; }
+          { name = "dump"; run = "[ ! -e /var/soak/step ]; echo $DEPLOY_SYSTEM >>/var/lib/dumps"; }
         ];
         defaults.after = [
-          { name = "answers"; check.run = "[ ! -e /run/soak/check ]"; goBack = true; }
+          { name = "answers"; check.run = "[ ! -e /var/soak/check ]"; goBack = true; }
           { name = "back in the pool"; on = "deployer"; run = "${pool "in"}; ${peak}"; }
         ];
         nodes = let toplevel = system n; in genList (i: rec {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
@@ -48,8 +49,8 @@ type group struct {
 	targets []*target
 	random  *rand.Rand
 	round   int
-	// usual is how long the last deploy without a fault took. Faults are spread over that time.
-	usual time.Duration
+	// usual is how long the last deploy of each way took without a fault. Faults are spread over that time.
+	usual map[way]time.Duration
 }
 
 // calm plays three rounds without faults, which don't count. The first one removes what has expired. The second one removes
@@ -65,7 +66,7 @@ func (g *group) calm(ctx context.Context) error {
 		}); err != nil {
 			return err
 		}
-		if err := g.apply(ctx, g.nextRound(), "--keep 1"); err != nil {
+		if err := g.apply(ctx, g.nextRound(plain), "--keep 1"); err != nil {
 			return err
 		}
 	}
@@ -77,14 +78,14 @@ func (g *group) storm(ctx context.Context) error {
 	var deploys []*deploy
 	for g.begun.Load() < int64(g.deploys) {
 		if deploys = g.retries(deploys); len(deploys) == 0 {
-			deploys = g.nextRound()
+			deploys = g.nextRound(g.chooseWay())
 			g.chooseFaults(deploys)
 		}
 		if n := int(g.begun.Add(int64(len(deploys)))); n/100 != (n-len(deploys))/100 {
 			fmt.Fprintf(g.log, "%s: %d deploys have begun\n", time.Now().Format(time.TimeOnly), n)
 		}
 		options := ""
-		if g.round%5 == 0 {
+		if g.round%5 == 0 && deploys[0].way != rollback {
 			options = "--keep 1"
 		}
 		if err := g.apply(ctx, deploys, options); err != nil {
@@ -95,11 +96,11 @@ func (g *group) storm(ctx context.Context) error {
 	return nil
 }
 
-// nextRound is a deploy of a new system and a new secret for each host.
-func (g *group) nextRound() (deploys []*deploy) {
+// nextRound is a deploy of a new system and a new secret for each host. A rollback is to take neither.
+func (g *group) nextRound(w way) (deploys []*deploy) {
 	g.round++
 	for _, t := range g.targets {
-		deploys = append(deploys, &deploy{target: t, round: g.round, serial: fmt.Sprintf("%s-%d", t.Name, g.round)})
+		deploys = append(deploys, &deploy{target: t, way: w, round: g.round, serial: fmt.Sprintf("%s-%d", t.Name, g.round)})
 	}
 	return deploys
 }
@@ -110,10 +111,10 @@ func (g *group) retries(ended []*deploy) (again []*deploy) {
 		return nil
 	}
 	for _, d := range ended {
-		if d.good() {
+		if d.good() || d.way == rollback && g.busy() {
 			continue
 		}
-		next := &deploy{target: d.target, round: d.round, serial: d.serial, retry: true}
+		next := &deploy{target: d.target, way: d.way, round: d.round, serial: d.serial, retry: true}
 		if d.fault.set != "" && g.random.IntN(2) == 0 {
 			next.fault = d.fault
 		}
@@ -128,7 +129,8 @@ func (g *group) chooseFaults(deploys []*deploy) {
 		if g.random.IntN(100) >= g.percent {
 			continue
 		}
-		d.fault, d.moment = g.faults[g.random.IntN(len(g.faults))], time.Duration(g.random.Float64()*float64(g.usual))
+		usual := cmp.Or(g.usual[d.way], g.usual[plain])
+		d.fault, d.moment = g.faults[g.random.IntN(len(g.faults))], time.Duration(g.random.Float64()*float64(usual))
 		if d.fault.signal != "" {
 			for _, other := range deploys {
 				other.fault, other.moment = d.fault, d.moment
@@ -160,8 +162,9 @@ func (g *group) apply(ctx context.Context, deploys []*deploy, options string) er
 		return err
 	}
 	for _, d := range deploys {
-		if d.fault.name == "" && d.good() && !d.retry {
-			g.usual = d.result.Time.Sub(began)
+		// In lockstep a node waits for the faults of the others.
+		if d.fault.name == "" && d.good() && !d.retry && (d.way != lockstep || !slices.ContainsFunc(deploys, (*deploy).hit)) {
+			g.usual[d.way] = d.result.Time.Sub(began)
 		}
 		for _, lie := range d.judge() {
 			wrong = append(wrong, fmt.Sprintf("%s: %s\n%v", d.target.Name, lie, d))
@@ -198,8 +201,8 @@ func (g *group) call(ctx context.Context, deploys []*deploy, options string) (ri
 		nodes = append(nodes, fmt.Sprintf(`%q: {"host": %q, "options": ["Port=%d"]}`, t.Name, t.relay.Addr, t.relay.Port))
 		options += " --on " + t.Name
 	}
-	fmt.Fprintf(&script, "echo $$ >%s\nexec env --default-signal=INT SOAK_PID=$$ deploy-ssh apply .#round-%d --json -p 0 --confirm %v %s %s </dev/null\n",
-		g.pidFile(), g.round, confirm, limits, options)
+	fmt.Fprintf(&script, "echo $$ >%s\nexec env --default-signal=INT SOAK_PID=$$ deploy-ssh %s .#round-%d --json -p 0 %s %s </dev/null\n",
+		g.pidFile(), deploys[0].way.command(g.round), g.round, limits, options)
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("the run has not ended after %v", patience))
 	defer cancel()
 	return g.rig.Deployer.Run(ctx, rig.Cmd{
@@ -250,6 +253,9 @@ func takeResults(deploys []*deploy, out rig.Result) (wrong []string) {
 		d.result = results[d.target.Name]
 		good = good && d.good()
 	}
+	for _, d := range deploys {
+		d.otherFailed = slices.ContainsFunc(deploys, func(other *deploy) bool { return other != d && !other.good() && !other.stopped() })
+	}
 	if out.Code == 0 && !good || out.Code != 0 && good && deploys[0].fault.signal == "" {
 		wrong = append(wrong, fmt.Sprintf("the exit code %d doesn't fit the results", out.Code))
 	}
@@ -257,7 +263,8 @@ func takeResults(deploys []*deploy, out rig.Result) (wrong []string) {
 }
 
 // look reads the hosts after a run, and the pool on the deployer. A verdict must still hold when its host has come to
-// rest. Without one, every other round goes on at once, so that the next run meets a switch or a way back.
+// rest. Without one, every other round goes on at once, so that the next run meets a switch or a way back,
+// but not a host that is down for its reboot.
 func (g *group) look(ctx context.Context, deploys []*deploy) error {
 	pools, err := g.rig.Deployer.Sh(ctx, "cd /root/soak && tail -v -n 1 pool-* || :")
 	if err != nil {
@@ -269,8 +276,11 @@ func (g *group) look(ctx context.Context, deploys []*deploy) error {
 		last, _, _ = strings.Cut(last, "\n")
 		t.seen.InPool, t.seen.Pooled = !strings.HasPrefix(last, "out"), last
 		read := t.read
-		if d.definite() || g.round%2 == 0 {
+		if d.definite() || g.round%2 == 0 || d.way == reboot {
 			read = t.rest
+		}
+		if d.way == reboot && !d.definite() {
+			pause(ctx, 3*time.Second) // the request to reboot may be on its way
 		}
 		err := read(ctx)
 		d.after = t.seen
@@ -285,6 +295,9 @@ func (g *group) look(ctx context.Context, deploys []*deploy) error {
 // prepare notes the host's state, and breaks it if the fault says so.
 func (d *deploy) prepare(ctx context.Context) (err error) {
 	d.before = d.target.seen
+	if d.way == rollback {
+		d.round = roundOf(d.before.Earlier)
+	}
 	if d.fault.set != "" {
 		d.struck = time.Now()
 		_, err = d.target.Sh(ctx, d.fault.set)
@@ -305,9 +318,11 @@ func (t *target) rest(ctx context.Context) error {
 }
 
 func (t *target) read(ctx context.Context) error {
-	out, err := t.Sh(ctx, stateScript)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal([]byte(out), &t.seen)
+	return whenUp(ctx, func(ctx context.Context) error {
+		out, err := t.Sh(ctx, stateScript)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal([]byte(out), &t.seen)
+	})
 }

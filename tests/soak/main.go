@@ -38,6 +38,7 @@ type soak struct {
 	// percent of the deploys get one of the faults.
 	percent int
 	faults  []fault
+	ways    []way
 	seed    uint64
 	// log gets each finding at once, and the progress.
 	log io.Writer
@@ -54,11 +55,16 @@ func main() {
 	flag.IntVar(&s.percent, "percent", 30, "how many of a hundred deploys get a fault")
 	flag.Uint64Var(&s.seed, "seed", uint64(time.Now().Unix()), "chooses the faults; the machine's timing still differs from call to call")
 	only := flag.String("only", "", "only the faults whose names contain this")
+	one := flag.String("way", "", "only rounds of this way: apply, reboot, rollback or lockstep")
 	flag.Parse()
+	s.ways = slices.DeleteFunc(slices.Clone(ways), func(w way) bool { return *one != "" && w != way(*one) })
+	if way(*one) == rollback {
+		s.ways = append(s.ways, plain) // to have somewhere to go back to
+	}
 	s.faults = slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return !strings.Contains(f.name, *only) })
 	stage.Main("soak", func(ctx context.Context) error {
-		if s.hosts < 1 || s.deploys < 1 || len(s.faults) == 0 || flag.NArg() > 0 {
-			return errors.New("-hosts and -deploys are at least 1, -only is part of a fault's name, and there are no other arguments")
+		if s.hosts < 1 || s.deploys < 1 || len(s.faults) == 0 || len(s.ways) == 0 || flag.NArg() > 0 {
+			return errors.New("-hosts and -deploys are at least 1, -only is part of a fault's name, -way is the name of a way, and there are no other arguments")
 		}
 		return s.stage().Use(ctx, func(r *rig.Rig) error { return s.run(ctx, r, os.Stdout) })
 	})
@@ -100,7 +106,7 @@ func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 	}
 	var groups []*group
 	for some := range slices.Chunk(targets, groupSize) {
-		groups = append(groups, &group{soak: s, targets: some, random: rand.New(rand.NewPCG(s.seed, uint64(len(groups))))})
+		groups = append(groups, &group{soak: s, targets: some, usual: map[way]time.Duration{}, random: rand.New(rand.NewPCG(s.seed, uint64(len(groups))))})
 	}
 
 	// Both censuses follow a deploy without faults, so that they compare like with like.

@@ -15,6 +15,8 @@ type state struct {
 	Boot string
 	// Runs, Boots and Profile are systems. Boots is empty if the default entry starts none.
 	Runs, Boots, Profile string
+	// Booted is the system that this boot has started, and Earlier the one to which a rollback should go; empty if there is none.
+	Booted, Earlier string
 	// Secret is the serial number in the secret's file. Started is the round of the service's unit at its last
 	// start, and the number that it read then. Dumped is the system for which the step on the host last ran,
 	// and Pooled ends with that of the last step on the deployer.
@@ -22,13 +24,15 @@ type state struct {
 	// Front is the number that the service's dependent has read; empty if that is down.
 	Front string
 	// Active is about the service, Open about steps and old secrets that the host keeps, Busy about a switch,
-	// a boot entry or a way back. InPool is what the steps on the deployer have left.
+	// a boot entry, a way back or a reboot. InPool is what the steps on the deployer have left.
 	Active, Open, Busy, InPool bool
 }
 
 // deploy is one node of one run.
 type deploy struct {
 	target *target
+	way    way
+	// round is that of the wanted system, and serial the number in the deployer's secret.
 	round  int
 	serial string
 	retry  bool
@@ -40,6 +44,17 @@ type deploy struct {
 
 	before, after state
 	result        *report.Result
+	// otherFailed says that another node of the run has failed by itself.
+	otherFailed bool
+}
+
+// findings are the promises that a deploy has broken.
+type findings []string
+
+func (f *findings) unless(holds bool, otherwise string) {
+	if !holds {
+		*f = append(*f, otherwise)
+	}
 }
 
 func (d *deploy) good() bool     { return d.result != nil && d.result.Verdict.Good() }
@@ -56,13 +71,29 @@ func (d *deploy) hit() bool {
 	return !d.struck.IsZero() && (d.result == nil || d.struck.Before(d.result.Time))
 }
 
+// stopped reports whether the result blames the stop rule, and halted whether that is true.
+func (d *deploy) stopped() bool { return strings.Contains(d.said(), stopRule) }
+func (d *deploy) halted() bool  { return d.way == lockstep && d.otherFailed && d.stopped() }
+
+// rebooted reports whether the host is in another boot, and cut whether something else than the program can have caused that.
+func (d *deploy) rebooted() bool { return d.after.Boot != d.before.Boot }
+func (d *deploy) cut() bool      { return d.fault.reboots && d.rebooted() && !d.struck.IsZero() }
+
+// secret is the serial number that the host should have after a good deploy; empty for none.
+func (d *deploy) secret() string {
+	if d.way == rollback {
+		return d.before.Secret
+	}
+	return d.serial
+}
+
 func (d *deploy) wanted(system string) bool {
 	return strings.HasSuffix(system, fmt.Sprintf("-round-%d", d.round))
 }
 
 func (d *deploy) String() string {
-	return fmt.Sprintf("  round %d, retry %t, fault %q at %s\n  before: %+v\n  after:  %+v\n  result: %s",
-		d.round, d.retry, d.fault.name, d.struck.Format(time.StampMilli), d.before, d.after, d.said())
+	return fmt.Sprintf("  %s to round %d, retry %t, fault %q at %s\n  before: %+v\n  after:  %+v\n  result: %s",
+		d.way, d.round, d.retry, d.fault.name, d.struck.Format(time.StampMilli), d.before, d.after, d.said())
 }
 
 // said is all that a person reads about the result.
@@ -74,25 +105,25 @@ func (d *deploy) said() string {
 }
 
 // judge returns the promises that the deploy has broken.
-func (d *deploy) judge() (broken []string) {
-	must := func(holds bool, otherwise string) {
-		if !holds {
-			broken = append(broken, otherwise)
-		}
-	}
+func (d *deploy) judge() (broken findings) {
+	must := broken.unless
 	before, after := d.before, d.after
 	// A power cut can follow the program's last look, and an earlier deploy can end during this one. Both change
 	// a host by themselves.
-	rebooted := after.Boot != before.Boot
-	alone := !rebooted && !before.Busy
-	started := after.Started == fmt.Sprintf("%d %s", d.round, d.serial)
+	rebooted, cut := d.rebooted(), d.cut()
+	alone := !cut && !before.Busy
+	started := after.Started == fmt.Sprintf("%d %s", d.round, d.secret())
+	// A reboot tries a system only after its boot entry, and a rollback returns to one that has had its try.
+	triesFirst := d.way != reboot && d.way != rollback
 
 	must(after.Boots != "" || after.Busy, "the default boot entry starts no system")
-	must(!d.wanted(after.Boots) || started, "the host boots a system whose service has never started")
+	must(!rebooted || cut || d.way == reboot, "the host has rebooted, and nobody has asked for that")
+	must(!d.wanted(after.Boots) || started || !triesFirst, "the host boots a system whose service has never started")
 	must(!d.wanted(after.Runs) || d.wanted(after.Dumped), "the system runs without the step before it")
 	// The way back of an interrupted deploy can begin before this one has confirmed the system.
 	overtaken := before.Busy && d.result != nil && d.result.Verdict == verdict.Superseded && strings.Contains(d.said(), "nobody confirmed an earlier deploy")
-	must(d.good() || d.hit() || overtaken, "the deploy failed without a fault")
+	nowhere := d.round == noRound && d.result != nil && d.result.Verdict == verdict.Refused
+	must(d.good() || d.hit() || overtaken || d.halted() || nowhere, "the deploy failed without a fault")
 	if d.result == nil {
 		must(d.fault.signal == "KILL" || d.fault.signal != "" && (!alone || after == before), "the result is lost")
 		return broken
@@ -100,15 +131,18 @@ func (d *deploy) judge() (broken []string) {
 
 	v := d.result.Verdict
 	if v.Good() {
-		must(!d.fault.fails, "a deploy that must fail ended well")
+		// Without its secret the shop doesn't start, and a rollback brings none.
+		serves := d.secret() != ""
+		must(!d.fault.fails || d.fault.inShop && !serves, "a deploy that must fail ended well")
 		must(d.wanted(after.Runs) && d.wanted(after.Boots) && d.wanted(after.Profile), "the host doesn't run and boot the wanted system")
-		must(rebooted || after.Secret == d.serial && after.Active, "the service doesn't run with its secret")
-		must(rebooted || after.Front == d.serial, "the dependent doesn't run with the secret")
+		must(d.way != reboot || d.wanted(after.Booted), "the host has not booted the wanted system")
+		must(cut || after.Secret == d.secret() && (after.Active && started || !serves), "the service doesn't run with its secret")
+		must(cut || after.Front == d.secret(), "the dependent doesn't run with the secret")
 		must(after.InPool && d.wanted(after.Pooled), "the host is out of the pool, or has never left it")
-		must(!after.Open || d.admits(), "the host keeps open steps or old secrets, and the result doesn't say so")
+		must(!after.Open || d.admits() || d.way == rollback && before.Open, "the host keeps open steps or old secrets, and the result doesn't say so")
 	}
 	if v.Row().HostChanged == verdict.No && alone {
-		must(after.Runs == before.Runs && after.Boots == before.Boots && after.Profile == before.Profile, "the host was changed")
+		must(after.Runs == before.Runs && after.Boots == before.Boots && after.Profile == before.Profile && !rebooted, "the host was changed")
 	}
 	if d.result.HostChanged == verdict.No && alone && !before.Open {
 		must(after.InPool == before.InPool && after.Dumped == before.Dumped && after.Secret == before.Secret, "a step or a secret has changed the host, and the result denies it")
@@ -128,19 +162,20 @@ func (d *deploy) judge() (broken []string) {
 	case verdict.WentBack, verdict.RolledBack, verdict.Rebooted, verdict.Superseded:
 		must(!d.wanted(after.Runs), "the host runs the wanted system")
 	case verdict.Degraded, verdict.Partial, verdict.AfterFailed, verdict.NoLogin:
-		must(d.wanted(after.Runs) || rebooted, "the host doesn't run the wanted system")
-	case verdict.Unfinalized:
-		must(d.wanted(after.Boots) == strings.Contains(d.said(), "leads to the wanted system already"), "the result is wrong about whether the host boots the wanted system")
+		must(d.wanted(after.Runs) || cut, "the host doesn't run the wanted system")
+	case verdict.NotRebooted:
+		must(d.way == reboot && d.wanted(after.Boots) && (!rebooted || cut), "the host has rebooted, or was not ready to")
 	}
 	switch v {
 	case verdict.ActivationFailed, verdict.Partial, verdict.AfterFailed, verdict.NoLogin, verdict.WentBack, verdict.RolledBack:
-		must(after.Boots == before.Boots || before.Busy, "the boot entry was touched")
+		must(after.Boots == before.Boots || before.Busy || d.way == reboot && rebooted, "the boot entry was touched")
 	case verdict.Rebooted:
 		must(rebooted, "the host has not rebooted")
 	case verdict.Degraded:
-		must(!after.Active || d.fault.fails || !alone, "the service runs, and nothing has broken it")
+		// After a reboot this is also the verdict of a step that a fault has kept from its end.
+		must(!after.Active || d.fault.fails || !alone || rebooted && d.hit(), "the service runs, and nothing has broken it")
 	}
-	return broken
+	return append(broken, d.falseClaims()...)
 }
 
 // admits reports whether the result says that steps or secrets are left half done.

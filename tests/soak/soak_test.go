@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -19,6 +20,25 @@ func TestOracle(t *testing.T) {
 	overtaken := func(d *deploy) {
 		d.struck, d.before.Busy, d.result.Reason = time.Time{}, true, "nobody confirmed an earlier deploy in time"
 	}
+	power := func(d *deploy) { d.fault.reboots, d.after.Boot, d.after.Secret, d.after.Active = true, "b", "", false }
+	// The ways: a host after its reboot, one after a rollback, which keeps its secret, and one that a stop rule has halted.
+	booted, returned, halted := done, done, done
+	booted.Boot, booted.Booted = "b", next
+	returned.Secret, returned.Started, returned.Front = "s1", "2 s1", "s1"
+	halted.Boots, halted.Profile = old, old
+	in := func(w way, more ...func(*deploy)) func(*deploy) {
+		return func(d *deploy) {
+			d.way = w
+			for _, change := range more {
+				change(d)
+			}
+		}
+	}
+	stopped := func(d *deploy) { d.struck, d.otherFailed, d.result.Reason = time.Time{}, true, stopRule }
+	says := func(reason, meaning, next string) func(*deploy) {
+		return func(d *deploy) { d.result.Reason, d.result.Meaning, d.result.Next = reason, meaning, next }
+	}
+	const oldEntry = "The boot entry is the old one, unless the reason says otherwise."
 	for _, tt := range []struct {
 		verdict verdict.Verdict
 		after   state
@@ -26,7 +46,8 @@ func TestOracle(t *testing.T) {
 		want    string
 	}{
 		{verdict.Switched, done, nil, ""},
-		{verdict.Switched, done, func(d *deploy) { d.after.Boot, d.after.Secret, d.after.Active = "b", "", false }, ""},
+		{verdict.Switched, done, power, ""},
+		{verdict.Switched, booted, nil, "nobody has asked"},
 		{verdict.Switched, done, func(d *deploy) { d.after.Boots = old }, "doesn't run and boot"},
 		{verdict.Switched, done, func(d *deploy) { d.after.Started = "2 s1" }, "never started"},
 		{verdict.Switched, done, func(d *deploy) { d.after.Active = false }, "doesn't run with its secret"},
@@ -60,6 +81,33 @@ func TestOracle(t *testing.T) {
 		{verdict.Unknown, done, func(d *deploy) { d.fault.blinds = true }, ""},
 		{"", done, func(d *deploy) { d.result, d.fault.signal = nil, "KILL" }, ""},
 		{"", done, func(d *deploy) { d.result, d.fault.signal = nil, "INT" }, "result is lost"},
+
+		{verdict.Switched, booted, in(reboot), ""},
+		{verdict.Switched, done, in(reboot), "has not booted"},
+		{verdict.Switched, booted, in(reboot, func(d *deploy) { d.after.Secret = "" }), "with its secret"},
+		{verdict.NotRebooted, done, in(reboot), ""},
+		{verdict.NotRebooted, booted, in(reboot), "has rebooted"},
+		{verdict.Unreachable, before, in(reboot, func(d *deploy) { d.after.Boot = "b" }), "was changed"},
+		{verdict.Switched, returned, in(rollback), ""},
+		{verdict.Switched, done, in(rollback), "with its secret"},
+		{verdict.Switched, returned, in(rollback, func(d *deploy) { d.result.Toplevel = old }), "another system"},
+		{verdict.Refused, before, in(rollback, func(d *deploy) { d.struck, d.round = time.Time{}, noRound }), ""},
+		{verdict.Refused, before, in(rollback, func(d *deploy) { d.struck = time.Time{} }), "without a fault"},
+		{verdict.Unfinalized, halted, in(lockstep, stopped), ""},
+		{verdict.Unfinalized, halted, in(lockstep, stopped, func(d *deploy) { d.otherFailed = false }), "without a fault"},
+		{verdict.Unfinalized, done, in(lockstep, stopped), "hides"},
+
+		{verdict.NoLogin, booted, in(reboot), ""},
+		{verdict.NoLogin, booted, in(reboot, says("", "The system profile and the boot entry were not touched.", "")), "as before"},
+		{verdict.Degraded, booted, in(reboot, says("", oldEntry, "")), "as before"},
+		{verdict.Degraded, booted, in(reboot, says("the host boots this system", oldEntry, "")), ""},
+		{verdict.Degraded, booted, in(reboot, says("a step failed", "", "Fix these units.")), "names none"},
+		{verdict.Degraded, booted, in(reboot, says("shop.service failed", "", "Fix these units.")), ""},
+		{verdict.Unfinalized, halted, says("the host boots this system", "", ""), "says that the host boots"},
+		{verdict.Unfinalized, halted, says("", "The boot entry is fine.", ""), "doesn't know"},
+		{verdict.Switched, done, func(d *deploy) { d.result.Rebooted = true }, "says that the host has rebooted"},
+		{verdict.Switched, done, func(d *deploy) { d.result.To = &host.Systems{Running: next, Profile: next, BootEntry: next} }, ""},
+		{verdict.Switched, done, func(d *deploy) { d.result.To = &host.Systems{Running: next, Profile: next, BootEntry: old} }, "not as the result shows"},
 	} {
 		d := &deploy{round: 2, serial: "s2", before: before, after: tt.after, struck: time.Unix(1, 0), result: &report.Result{Verdict: tt.verdict, Time: time.Unix(2, 0)}}
 		if tt.but != nil {

@@ -5,7 +5,7 @@ last() {
 	line=
 	[ ! -e "$1" ] || while read -r next; do line=$next; done <"$1"
 }
-busy=false active=false open=false serial='' boots='' front=''
+busy=false active=false open=false serial='' boots='' front='' earlier='' newest=0
 for unit in /run/systemd/units/invocation:deploy-ssh-*-test.service /run/systemd/units/invocation:deploy-ssh-*-back.service; do
 	[ ! -L "$unit" ] || busy=true
 done
@@ -13,6 +13,7 @@ for unit in /run/systemd/units/invocation:deploy-ssh-*-boot.service; do
 	id=${unit#*:deploy-ssh-}
 	[ ! -e "/run/deploy-ssh/${id%-boot.service}/boot.sh" ] || busy=true
 done
+case $(systemctl is-system-running) in running | degraded) ;; *) busy=true ;; esac
 if [ -e /run/deploy-ssh/lock ] && ! flock -n /run/deploy-ssh/lock true; then busy=true; fi
 [ ! -L /run/systemd/units/invocation:shop.service ] || active=true
 if [ -e /nix/var/deploy-ssh/steps ] || [ -e /run/deploy-ssh-secrets/.old ]; then open=true; fi
@@ -22,9 +23,18 @@ while read -r key init _; do [ "$key" != options ] || boots=${init#init=}; done 
 [ -x "$boots" ] || boots=
 cd -P /run/current-system && runs=$PWD
 cd -P /nix/var/nix/profiles/system && profile=$PWD
+cd -P /run/booted-system && booted=$PWD
+present=$(readlink /nix/var/nix/profiles/system)
+present=${present##*system-}
+for link in /nix/var/nix/profiles/system-*-link; do
+	n=${link##*system-}
+	n=${n%-link}
+	if [ "$n" -le "${present%-link}" ] && [ "$n" -gt "$newest" ] && cd -P "$link" && [ "$PWD" != "$runs" ]; then earlier=$PWD newest=$n; fi
+done
 read -r boot </proc/sys/kernel/random/boot_id
 last /var/lib/shop && started=$line
 last /var/lib/dumps && dumped=$line
 [ ! -L /run/systemd/units/invocation:front.service ] || { last /var/lib/front && front=$line; }
 printf '%s\n' "{\"Boot\": \"$boot\", \"Runs\": \"$runs\", \"Boots\": \"${boots%/init}\", \"Profile\": \"$profile\",
+\"Booted\": \"$booted\", \"Earlier\": \"$earlier\",
 \"Secret\": \"$serial\", \"Started\": \"$started\", \"Front\": \"$front\", \"Dumped\": \"$dumped\", \"Active\": $active, \"Open\": $open, \"Busy\": $busy}"

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 )
 
-// tally counts the verdicts of each fault.
+// tally counts the verdicts of each fault and each way.
 type tally struct {
 	findings atomic.Int64
 
@@ -21,8 +21,9 @@ type tally struct {
 }
 
 const (
-	noFault      = "none"
-	retryNoFault = "none, same command again"
+	noFault       = "none"
+	retryNoFault  = "none, same command again"
+	haltedByOther = "another node's, in lockstep"
 )
 
 // add counts a run.
@@ -39,25 +40,35 @@ func (t *tally) add(deploys []*deploy) {
 		if d.hit() {
 			t.hit++
 			row = d.fault.name
+		} else if d.halted() {
+			row = haltedByOther
 		} else if d.retry {
 			row = retryNoFault
 		}
 		if d.result != nil {
 			ending = string(d.result.Verdict)
 		}
-		if t.verdicts[row] == nil {
-			t.verdicts[row] = map[string]int{}
+		for _, row := range []string{row, string(d.way)} {
+			if t.verdicts[row] == nil {
+				t.verdicts[row] = map[string]int{}
+			}
+			t.verdicts[row][ending]++
 		}
-		t.verdicts[row][ending]++
 	}
 }
 
 func (t *tally) print(out io.Writer) {
-	fmt.Fprintf(out, "%d deploys in %d runs, %d of them met a fault.\n\n| fault | verdicts |\n|---|---|\n", t.deploys, t.runs, t.hit)
-	rows := []string{noFault, retryNoFault}
+	fmt.Fprintf(out, "%d deploys in %d runs, %d of them met a fault.\n", t.deploys, t.runs, t.hit)
+	rows := []string{noFault, retryNoFault, haltedByOther}
 	for _, f := range faults {
 		rows = append(rows, f.name)
 	}
+	t.table(out, "fault", rows...)
+	t.table(out, "way", string(plain), string(reboot), string(rollback), string(lockstep))
+}
+
+func (t *tally) table(out io.Writer, heading string, rows ...string) {
+	fmt.Fprintf(out, "\n| %s | verdicts |\n|---|---|\n", heading)
 	for _, row := range rows {
 		count := t.verdicts[row]
 		cells := slices.SortedFunc(maps.Keys(count), func(a, b string) int { return cmp.Or(count[b]-count[a], strings.Compare(a, b)) })

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// What a result can say about the boot entry, in the program's words.
+var (
+	bootsWanted = []string{
+		"runs the wanted system and boots it", "entry leads to the wanted system", "a reboot starts the wanted system",
+		"the host boots this system", "which it boots", "the boot entry is made", "the boot entry was made before that",
+		"after the reboot into the wanted system", "the rest of the deploy is done",
+	}
+	bootsAsBefore = []string{
+		"boot entry was not touched", "boot entry were not touched", "booted by default before", "boots what it did before",
+		"boot entry was not made", "before the boot entry was made",
+	}
+	// These hold "unless a note says otherwise", so words of bootsWanted take them back.
+	bootsOld     = []string{"the boot entry is the old one"}
+	bootsAnother = []string{"a reboot starts another system"}
+)
+
+func mentions(text string, phrases ...string) bool {
+	text = strings.ToLower(text)
+	return slices.ContainsFunc(phrases, func(words string) bool { return strings.Contains(text, words) })
+}
+
+// falseClaims compares the words and the fields of a result with its host.
+func (d *deploy) falseClaims() (broken findings) {
+	r, before, after := d.result, d.before, d.after
+	text := d.said() + "; " + r.Meaning
+	same, wanted, saysWanted := after.Boots == before.Boots || before.Busy, d.wanted(after.Boots), mentions(text, bootsWanted...)
+
+	broken.unless(wanted || !saysWanted, "the result says that the host boots the wanted system")
+	broken.unless(same || !mentions(text, bootsAsBefore...) && (saysWanted || !mentions(text, bootsOld...)), "the result says that the boot entry is as before")
+	broken.unless(!wanted || saysWanted || !mentions(text, bootsAnother...) && r.Verdict != verdict.Unfinalized, "the result hides that the host boots the wanted system")
+	// Otherwise a new wording would pass unchecked.
+	known := slices.Concat(bootsWanted, bootsAsBefore, bootsOld, bootsAnother)
+	broken.unless(!mentions(r.Meaning, "boot entry", "reboot starts", " boots") || mentions(r.Meaning, known...), "claims.go doesn't know what this means for the boot entry: "+r.Meaning)
+
+	broken.unless(!mentions(r.Next, "these units") || strings.Contains(r.Reason, ".service"), "the advice is about units, and the reason names none")
+	broken.unless(!r.Rebooted || d.rebooted(), "the result says that the host has rebooted")
+	broken.unless(r.Toplevel == "" || d.wanted(r.Toplevel), "the result is about another system than the wanted one")
+	if to := r.To; to != nil && d.definite() && !d.cut() && !before.Busy {
+		broken.unless(to.Running == after.Runs && to.Profile == after.Profile && to.BootEntry == after.Boots, fmt.Sprintf("the host is not as the result shows it: %+v", *to))
+	}
+	return broken
+}

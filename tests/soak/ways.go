@@ -1,0 +1,62 @@
+package main
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// way is how a round calls the program.
+type way string
+
+const (
+	plain    way = "apply"
+	reboot   way = "reboot"
+	rollback way = "rollback"
+	lockstep way = "lockstep"
+)
+
+// ways has each one as often as it is drawn.
+var ways = []way{plain, plain, plain, reboot, rollback, lockstep}
+
+// stopRule is that of lockstep: one node's fault halts the others wherever they are.
+const stopRule = "--max-failures 0"
+
+// command is the verb and its flags in a round. Every other reboot follows an activation; without one there is no way back.
+func (w way) command(round int) string {
+	const reboots = "apply --reboot --reboot-timeout 2m"
+	wayBack := " --confirm " + confirm.String()
+	switch {
+	case w == reboot && round%2 == 0:
+		return reboots
+	case w == reboot:
+		return reboots + " --goal switch" + wayBack
+	case w == lockstep:
+		return "apply --strategy lockstep " + stopRule + wayBack
+	}
+	return string(w) + wayBack
+}
+
+// chooseWay draws the way of a new round. Nobody can tell where a rollback should take a host that is still changing.
+func (g *group) chooseWay() way {
+	w := g.ways[g.random.IntN(len(g.ways))]
+	if w == rollback && g.busy() {
+		return plain
+	}
+	return w
+}
+
+func (g *group) busy() bool {
+	return slices.ContainsFunc(g.targets, func(t *target) bool { return t.seen.Busy })
+}
+
+// noRound is the round of no system.
+const noRound = -1
+
+func roundOf(system string) int {
+	n, err := strconv.Atoi(system[strings.LastIndex(system, "-")+1:])
+	if err != nil {
+		return noRound
+	}
+	return n
+}
