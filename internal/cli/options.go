@@ -21,7 +21,7 @@ import (
 
 // This file leads from the flags to package pipeline.
 
-// run takes a verb through the pipeline. finish does the verb's own part, and returns the exit code.
+// run takes a verb through the pipeline. finish does the verb's own part, and ends with [output.exit].
 func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finish func(*pipeline.Pipeline, *output) error) error {
 	f.Verb = verb
 	out := f.begin(p)
