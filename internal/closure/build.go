@@ -48,19 +48,26 @@ func (b Build) Run(ctx context.Context, h Builds, system nodemap.Need, needs []n
 		defer cancel()
 	}
 	text := b.text(system, needs)
-	for try := 1; ; try++ {
+	return reconnecting(ctx, h, func() (err error) {
 		said := child.Tail{Limit: keptWords}
-		var err error
 		fmt.Fprint(&said, nixlog.Watcher{Messages: output, Logs: b.Logs, Meter: meter}.Watch(func(log io.Writer) {
 			err = h.Run(ctx, remote.Script{Doing: "building on the host", Text: text, Output: log, Most: -1, Timeout: -1, Attended: true})
 		}))
-		var failed *remote.ExitError
-		switch {
-		case errors.As(err, &failed):
+		if failed, ok := errors.AsType[*remote.ExitError](err); ok {
 			return errors.New(buildWords(said.Text(), failed.Words))
-		case ctx.Err() != nil && err != nil:
+		}
+		if ctx.Err() != nil && err != nil {
 			return fmt.Errorf("building on the host: %w", context.Cause(ctx))
-		case !remote.IsLost(err) || try == attempts:
+		}
+		return err
+	})
+}
+
+// reconnecting calls do again over a new connection if the old one is lost.
+func reconnecting(ctx context.Context, h Builds, do func() error) error {
+	for try := 1; ; try++ {
+		err := do()
+		if !remote.IsLost(err) || ctx.Err() != nil || try == attempts {
 			return err
 		}
 		if again := h.Reopen(ctx); again != nil {

@@ -111,15 +111,7 @@ func (b *BuildHost) inSession(ctx context.Context, do func() error) error {
 
 // retry calls do again over a new connection if the old one is lost, as when the run deploys the build host too.
 func (b *BuildHost) retry(ctx context.Context, do func() error) error {
-	for try := 1; ; try++ {
-		err := b.inSession(ctx, do)
-		if !remote.IsLost(err) || ctx.Err() != nil || try == attempts {
-			return err
-		}
-		if again := b.Host.Reopen(ctx); again != nil {
-			return fmt.Errorf("%w; connecting again: %w", err, again)
-		}
-	}
+	return reconnecting(ctx, b.Host, func() error { return b.inSession(ctx, do) })
 }
 
 // ask calls a function that prints lines NAME VALUE. Several values of one name are joined as lines.

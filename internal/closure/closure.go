@@ -2,22 +2,18 @@
 package closure
 
 import (
+	"cmp"
 	"context"
-	_ "embed"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/nix-community/go-nix/pkg/narinfo"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -121,10 +117,16 @@ func (j Job) roots() []string {
 // lines are the roots for a script, one a line.
 func (j Job) lines() string { return strings.Join(j.roots(), "\n") }
 
-// lacking is the error of a host that doesn't say why it still lacks something.
-func (j Job) lacking() string {
-	return "the host's store still lacks " + strings.Join(j.roots(), " or ") + " and gives no reason"
+// refusal is the error of a host that still lacks something, from what its Nix has said.
+func (j Job) refusal(said string) error {
+	return &refusal{cmp.Or(errorLines(said), "the host's store still lacks "+strings.Join(j.roots(), " or ")+" and gives no reason")}
 }
+
+// The ways, for [Sent.By].
+const (
+	byDirect, byVia, byCache, byNix    = "direct", "via cache", "cache", "nix copy"
+	byHostCaches, byBuildHost, byRelay = "host's caches", "build host", "relay"
+)
 
 // Sent is the result of a copy.
 type Sent struct {
@@ -151,11 +153,6 @@ type Sent struct {
 	Notes []string
 }
 
-// lacks counts what the host lacks.
-func (s *Sent) lacks(paths []narinfo.NarInfo) {
-	s.Missing, s.MissingBytes = len(paths), narBytes(paths)
-}
-
 // String describes the copy in one line.
 func (s Sent) String() string {
 	switch {
@@ -173,192 +170,4 @@ func (s Sent) String() string {
 		text += fmt.Sprintf("; %d paths from the host's own caches", s.FromCaches)
 	}
 	return text
-}
-
-const (
-	byCache = "cache"
-	byNix   = "nix copy"
-)
-
-// Copy brings a closure to a host and proves that it is there. The error is an [*remote.Error] when the
-// connection was lost for good.
-func (e Engine) Copy(ctx context.Context, h Host, job Job) (Sent, error) {
-	timeout := e.Timeout
-	if timeout == 0 {
-		timeout = DefaultTimeout
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done within %v", timeout))
-	defer cancel()
-
-	if job.From != nil {
-		return e.copyFrom(ctx, h, job)
-	}
-	paths, others, err := e.closures(ctx, job)
-	if err != nil {
-		return Sent{}, err
-	}
-	var files []bootFile
-	if job.Boots && job.Toplevel != "" {
-		files = bootFiles(job.Toplevel)
-	}
-	sent := Sent{Paths: len(paths)}
-	unasked := e.goesUnasked(job, others, files)
-	if unasked {
-		sent.lacks(others)
-		if done, err := e.direct(ctx, h, job, nil, others, &sent); done || err != nil {
-			return sent, err
-		}
-	}
-	c, err := binarycache.New(paths, e.Compress, e.shared)
-	if err != nil {
-		return Sent{}, err
-	}
-	link := e.watchLink(ctx, h, others)
-	defer link.stop()
-	// The host opens the port while it finds out what it lacks, which saves a round trip.
-	opened := make(chan *tunnel, 1)
-	go func() { opened <- openTunnel(ctx, h, c) }()
-	host, err := e.ask(ctx, h, job, paths, files)
-	t := <-opened
-	defer t.close()
-	if errors.Is(err, remote.ErrRefused) { // the measurement may have the only session that the host allows
-		link.early.Wait()
-		host, err = e.ask(ctx, h, job, paths, files)
-	}
-	for try := 1; err != nil; try++ {
-		link.stop() // it must not begin over the new connection
-		if err = again(ctx, h, job, t, err, try); err != nil {
-			return Sent{}, err
-		}
-		host, err = e.ask(ctx, h, job, paths, files)
-	}
-	missing := host.lacks(paths)
-	sent.lacks(missing)
-	if !e.thinksOfPatches(missing) || host.untrusted != "" || host.noNix || t.refused != nil {
-		link.stop() // nobody will wait for it, and it takes a session
-	}
-	if err := e.admit(host, files, &sent); err != nil {
-		return sent, err
-	}
-	if sent.Missing == 0 {
-		return sent, nil
-	}
-	if e.Via != nil {
-		if done, err := e.via(ctx, h, job, t, host, &sent); done || err != nil {
-			return sent, err
-		}
-	}
-	if !unasked && e.goesDirect(job, host, missing) {
-		if done, err := e.direct(ctx, h, job, t, missing, &sent); done || err != nil {
-			return sent, err
-		}
-	}
-	if err := host.lacksSignature(missing); err != nil {
-		return sent, err
-	}
-	switch {
-	case host.untrusted != "":
-		sent.Why = "the host's store does not trust the user " + host.untrusted
-	case host.noNix:
-		sent.Why = "the host has no nix command"
-	default:
-		patches := e.newPatcher(ctx, h, job, host, paths, link)
-		fallback, err := e.serve(ctx, h, job, c, t, host, patches, &sent)
-		patches.stop()
-		patches.report(&sent)
-		if fallback == "" {
-			return sent, err
-		}
-		sent.Why = fallback
-	}
-	sent.By = byNix
-	job.Progress("copying with nix copy, because " + sent.Why)
-	for sent.Tries = 1; ; sent.Tries++ {
-		err := e.nixCopy(ctx, h, job, host.untrusted == "")
-		if err == nil {
-			return sent, nil
-		}
-		if err = again(ctx, h, job, nil, err, sent.Tries); err != nil {
-			return sent, err
-		}
-	}
-}
-
-// admit says why a host can't take what it lacks, and notes its dead substituters.
-func (e Engine) admit(host preflight, files []bootFile, sent *Sent) error {
-	for _, cache := range host.dead {
-		sent.Notes = append(sent.Notes, "the host did not use a substituter that does not answer: "+cache)
-	}
-	if host.readOnly != "" {
-		return errors.New(readOnlyStore(host.readOnly))
-	}
-	if err := host.tooSmall(sent.MissingBytes, files); err != nil && !e.NoCheck {
-		return err
-	}
-	return nil
-}
-
-// again prepares another try after a lost connection: it connects again and, unless the tunnel is
-// nil, asks for a new port. The error is why there is no other try: err has another reason, the
-// host can't be reached, or there were too many tries.
-func again(ctx context.Context, h Host, job Job, t *tunnel, err error, try int) error {
-	if !remote.IsLost(err) || ctx.Err() != nil || try >= attempts {
-		return err
-	}
-	job.Progress("trying again: " + err.Error())
-	if failed := h.Reopen(ctx); failed != nil {
-		return fmt.Errorf("%w; connecting again: %w", err, failed)
-	}
-	if t != nil {
-		t.forward(ctx, h)
-	}
-	return nil
-}
-
-// signedBy reports whether a path has a signature by one of the named keys, or needs none because
-// its name proves its content.
-func signedBy(p narinfo.NarInfo, keys []string) bool {
-	for _, s := range p.Signatures {
-		if slices.Contains(keys, s.Name) {
-			return true
-		}
-	}
-	return p.CA != ""
-}
-
-// serve has the host fetch what it lacks, from the deployer's cache and from its own ones. fallback,
-// if not empty, is why the host can't.
-func (e Engine) serve(ctx context.Context, h Host, job Job, c *binarycache.Cache, t *tunnel, host preflight, patches *patcher, sent *Sent) (fallback string, err error) {
-	output := &nixOutput{redactor: redact.NewRedactor(c.Token()), waits: job.Progress}
-	asking, done := context.WithCancel(ctx)
-	meter := newMeter(func() counts { return count(c, output, patches) }, *sent, func() string { return lockHolder(asking, h) }, job)
-	defer meter.stop()
-	defer done()
-	for sent.Tries = 1; ; sent.Tries++ {
-		var lost *remote.Error
-		switch {
-		case t.refused == nil:
-			if err = e.realise(ctx, h, job, c, t, host, patches, output); errors.Is(err, errForeignPort) {
-				return err.Error(), nil
-			}
-		case sent.Tries == 1 && !errors.As(t.refused, &lost):
-			return t.refused.Error(), nil
-		default:
-			err = t.refused
-		}
-		sent.By = byCache
-		served := c.Counts()
-		sent.FromHere, sent.NarBytes, sent.WireBytes = int(served.Paths)+patches.Paths, served.NARBytes+patches.NarBytes, served.WireBytes+patches.wire.Load()
-		if err == nil {
-			sent.FromCaches = max(0, sent.Missing-sent.FromHere)
-			return "", nil
-		}
-		if !remote.IsLost(err) && ctx.Err() == nil && sent.Tries < attempts {
-			job.Progress("trying again: " + err.Error())
-			continue
-		}
-		if err = again(ctx, h, job, t, err, sent.Tries); err != nil {
-			return "", err
-		}
-	}
 }

@@ -31,9 +31,6 @@ var directScript string
 //go:embed keep.sh
 var keepFunctions string
 
-// byDirect is the name of this way in [Sent.By].
-const byDirect = "direct"
-
 // A copy goes direct with at most so many paths, of so many bytes unpacked, that make a text of so
 // many bytes. bash reads a script from a pipe byte by byte: a quarter of a megabyte takes a tenth of
 // a second.
@@ -51,75 +48,53 @@ func (e Engine) asksForDirect(job Job) bool {
 // goesDirect reports whether the missing paths travel in one command: they are few and small, the
 // host's own caches have none of them, and the host's store trusts the user.
 func (e Engine) goesDirect(job Job, host preflight, missing []narinfo.NarInfo) bool {
-	switch {
-	case !e.asksForDirect(job), !small(missing):
-		return false
-	case host.untrusted != "", host.noNix: // without nix the host can't ask its caches
-		return false
-	}
-	return len(host.caches) == 0 || host.cachesAsked && len(host.inCaches) == 0
+	// Without nix the host can't ask its caches.
+	return e.asksForDirect(job) && small(missing) && host.untrusted == "" && !host.noNix && host.cachesLackAll()
 }
 
 // small reports whether paths are few and small enough for one command.
 func small(paths []narinfo.NarInfo) bool {
-	size := uint64(0)
-	for _, p := range paths {
-		size += p.NarSize
-	}
-	return len(paths) <= directPaths && size <= directBytes
+	return len(paths) <= directPaths && narBytes(paths) <= directBytes
 }
 
-// direct sends what a host lacks in one command, which saves the round trips of a cache. done is
-// false when that doesn't work: then sent has a note with the reason, or the packed paths are too
-// large, and another way must do it.
-func (e Engine) direct(ctx context.Context, h Host, job Job, t *tunnel, missing []narinfo.NarInfo, sent *Sent) (done bool, err error) {
-	giveUp := func(why string) (bool, error) {
-		note := "sending everything in one command failed: " + why
-		sent.Notes = append(sent.Notes, note)
-		job.Progress(note)
-		sent.By, sent.WireBytes, sent.Tries = "", 0, 0
-		return false, nil
+// direct is the way in one command, which saves the round trips of a cache.
+func (t *transfer) direct(ctx context.Context) error {
+	if t.goesUnasked(t.job, t.others, t.files) || !t.goesDirect(t.job, t.host, t.missing) {
+		return whyNot{}
 	}
-	p, err := pack(e.root, job.roots(), missing, e.Compress)
+	return t.inOneCommand(ctx, t.missing)
+}
+
+func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) error {
+	sent := &t.sent
+	sent.Missing, sent.MissingBytes = len(paths), narBytes(paths)
+	giveUp := func(why error) error {
+		sent.By, sent.WireBytes, sent.Tries = "", 0, 0
+		return whyNot{note: "sending everything in one command failed: " + why.Error()}
+	}
+	p, err := pack(t.root, t.job.roots(), paths, t.Compress)
 	if err != nil {
-		return giveUp(err.Error())
+		return giveUp(err)
 	}
 	if len(p.text) > directLength {
-		return false, nil
+		return whyNot{}
 	}
-	text := directText(job, p)
 	// Progress can only show what the store waits for: the paths are not counted on their way.
-	asking, asked := context.WithCancel(ctx)
-	still := counts{here: -1}
-	meter := newMeter(func() counts { return still }, *sent, func() string { return lockHolder(asking, h) }, job)
-	defer meter.stop()
-	defer asked()
-	for sent.Tries = 1; ; sent.Tries++ {
+	defer t.meter(ctx, func() counts { return counts{here: -1} })()
+	return t.retry(ctx, func() error {
 		said := child.Tail{Limit: keptWords}
 		// This needs no attendance: everything is there, so the store's locks are held only for a
 		// moment. It so runs in the open shell, which saves two round trips.
-		err := h.Run(ctx, remote.Script{Doing: "sending the closure in one command", Text: text, Output: &said, Most: -1, Timeout: -1})
-		sent.By = byDirect
-		sent.WireBytes += int64(len(p.text))
-		var failed *remote.ExitError
-		switch {
-		case err == nil:
-			sent.FromHere, sent.NarBytes = len(missing), sent.MissingBytes
-			return true, nil
-		case ctx.Err() != nil:
-			return false, err
-		case errors.As(err, &failed):
-			why := errorLines(said.Text() + "\n" + failed.Words)
-			if why == "" {
-				why = job.lacking()
-			}
-			return giveUp(why)
+		err := t.h.Run(ctx, remote.Script{Doing: "sending the closure in one command", Text: directText(t.job, p), Output: &said, Most: -1, Timeout: -1})
+		sent.By, sent.WireBytes = byDirect, sent.WireBytes+int64(len(p.text))
+		if failed, ok := errors.AsType[*remote.ExitError](err); ok && ctx.Err() == nil {
+			return giveUp(t.job.refusal(said.Text() + "\n" + failed.Words))
 		}
-		// Another way may still need the tunnel.
-		if err = again(ctx, h, job, t, err, sent.Tries); err != nil {
-			return false, err
+		if err == nil {
+			sent.FromHere, sent.NarBytes = sent.Missing, sent.MissingBytes
 		}
-	}
+		return err
+	}, nil)
 }
 
 // packed are paths for direct.sh.

@@ -294,10 +294,12 @@ func TestDirect(t *testing.T) {
 		{name: "the line is lost for good", missing: small, answers: []error{lost, lost, lost}, err: "cut", reopens: 2},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			h, sent, way := &fetcher{answers: tt.answers}, Sent{Missing: 1, MissingBytes: int64(tt.missing.NarSize)}, &tunnel{}
+			h := &fetcher{answers: tt.answers}
 			e := New(binarycache.DefaultCompression)
 			e.root = root
-			done, err := e.direct(t.Context(), h, Job{Toplevel: tt.missing.StorePath, Progress: func(string) {}, Meter: func(string) {}}, way, []narinfo.NarInfo{tt.missing}, &sent)
+			job := Job{Toplevel: tt.missing.StorePath, Progress: func(string) {}, Meter: func(string) {}}
+			c := &transfer{Engine: e, h: h, job: job, tunnel: &tunnel{}, missing: []narinfo.NarInfo{tt.missing}}
+			sent, done, err := takeOnly(t, c, c.direct)
 			if done != tt.done || (err != nil) != (tt.err != "") || err != nil && !strings.Contains(err.Error(), tt.err) {
 				t.Errorf("done %t, error %v", done, err)
 			}

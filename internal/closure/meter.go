@@ -24,37 +24,36 @@ const (
 //go:embed lockholder.sh
 var lockHolderScript string
 
-// meter reports how far a copy is, by the counts of the cache.
-type meter struct {
-	end  chan struct{}
-	done sync.WaitGroup
-}
-
-func newMeter(count func() counts, sent Sent, lockHolder func() string, job Job) *meter {
-	m := &meter{end: make(chan struct{})}
-	began := time.Now()
-	m.done.Go(func() {
+// meter reports how far a copy is until stop is called, and nothing after that.
+func (t *transfer) meter(ctx context.Context, count func() counts) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	sent, began := t.sent, time.Now()
+	var running sync.WaitGroup
+	running.Go(func() {
 		tick := time.NewTicker(interval)
 		defer tick.Stop()
 		last, asked := counts{here: -1}, began
 		for {
 			select {
-			case <-m.end:
+			case <-ctx.Done():
 				return
 			case <-tick.C:
 			}
 			if now := count(); now != last {
-				job.Meter(progressText(now, sent, time.Since(began)))
+				t.job.Meter(progressText(now, sent, time.Since(began)))
 				last, asked = now, time.Now()
 			} else if time.Since(asked) >= quiet {
-				if why := lockHolder(); why != "" {
-					job.Progress(why)
+				if why := lockHolder(ctx, t.h); why != "" {
+					t.job.Progress(why)
 				}
 				asked = time.Now()
 			}
 		}
 	})
-	return m
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // lockHolder asks a host what its store waits for. It returns nothing when that is unknown.
@@ -67,12 +66,6 @@ func lockHolder(ctx context.Context, h Host) string {
 		return ""
 	}
 	return "the host's store waits for a lock that another process there holds: " + holder
-}
-
-// stop ends the meter. It reports nothing after that.
-func (m *meter) stop() {
-	close(m.end)
-	m.done.Wait()
 }
 
 // counts show how far a copy is.

@@ -20,13 +20,24 @@ func (e Engine) options() []string {
 	return args
 }
 
-// nixCopy sends a closure with `nix copy` and proves that it arrived. This is the last resort,
-// because it compresses everything as one stream, also what is compressed already.
+// nix returns the arguments for a command of the program nix.
+func (e Engine) nix(command ...string) []string {
+	return slices.Concat([]string{"--extra-experimental-features", "nix-command"}, e.options(), command)
+}
+
+// nixCopy is the last way, because it compresses everything as one stream, also what is compressed already.
+func (t *transfer) nixCopy(ctx context.Context) error {
+	t.sent.By = byNix
+	t.job.Progress("copying with nix copy, because " + t.sent.Why)
+	return t.retry(ctx, func() error { return t.runNixCopy(ctx, t.h, t.job, t.host.untrusted == "") }, nil)
+}
+
+// runNixCopy sends a closure with `nix copy` and proves that it arrived.
 //
 // ssh-ng sends many paths at once, where ssh:// makes two round trips for each. For a trusted user
 // it skips the signature check: the paths come from the deployer's own store over an authenticated
 // connection, and what was built there has no signature.
-func (e Engine) nixCopy(ctx context.Context, h Host, job Job, trusted bool) error {
+func (e Engine) runNixCopy(ctx context.Context, h Host, job Job, trusted bool) error {
 	h.MakeRoom() // for the daemon's session
 	run, attach := h.Run, h.Attach
 	if e.Compress.Level > 0 {
@@ -42,8 +53,7 @@ func (e Engine) nixCopy(ctx context.Context, h Host, job Job, trusted bool) erro
 	if err != nil {
 		return err
 	}
-	args := append([]string{"--extra-experimental-features", "nix-command"}, e.options()...)
-	args = append(args, "copy", "--to", url)
+	args := e.nix("copy", "--to", url)
 	if !e.NoSubstitute {
 		args = append(args, "--substitute-on-destination")
 	}

@@ -74,16 +74,13 @@ func scratch(b delta.Bundle) int64 {
 }
 
 // newPatcher returns one that sends nothing, unless the copy thinks of patches. The caller must stop it.
-func (e Engine) newPatcher(ctx context.Context, h Host, job Job, host preflight, paths []narinfo.NarInfo, link *linkWatch) *patcher {
-	missing := host.lacks(paths)
-	p := &patcher{link: link, packer: e.Packer, missing: len(missing), room: math.MaxInt64, cancel: func() {}}
-	if host.storeFree >= 0 {
-		p.room = host.storeFree - narBytes(missing)
+func (t *transfer) newPatcher(ctx context.Context) *patcher {
+	p := &patcher{link: t.link, packer: t.Packer, missing: len(t.missing), room: math.MaxInt64, cancel: func() {}}
+	if t.host.storeFree >= 0 {
+		p.room = t.host.storeFree - narBytes(t.missing)
 	}
-	if e.thinksOfPatches(missing) {
-		p.choose = func(counts *Patches) ([]delta.Bundle, error) {
-			return e.choosePatches(ctx, h, job, host, paths, missing, link, counts)
-		}
+	if t.thinksOfPatches(t.missing) {
+		p.choose = func(counts *Patches) ([]delta.Bundle, error) { return t.choosePatches(ctx, counts) }
 	}
 	return p
 }

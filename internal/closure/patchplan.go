@@ -83,31 +83,31 @@ func (e Engine) thinksOfPatches(missing []narinfo.NarInfo) bool {
 func (e Engine) fastEnough() float64 { return packRate * float64(e.Packer.Workers()) / wholeGain }
 
 // choosePatches returns the bundles to send. It counts in p why other paths go whole.
-func (e Engine) choosePatches(ctx context.Context, h Host, job Job, host preflight, paths, missing []narinfo.NarInfo, link *linkWatch, p *Patches) ([]delta.Bundle, error) {
+func (t *transfer) choosePatches(ctx context.Context, p *Patches) ([]delta.Bundle, error) {
 	rate := 0.0
-	if e.Delta == nodemap.DeltaAuto {
+	if t.Delta == nodemap.DeltaAuto {
 		var err error
-		if rate, err = link.rate(ctx); err != nil {
+		if rate, err = t.link.rate(ctx); err != nil {
 			return nil, err
 		}
-		if p.LinkRate = int64(rate); link.fast(rate) {
-			p.goWhole(len(missing), fastLink)
+		if p.LinkRate = int64(rate); t.link.fast(rate) {
+			p.goWhole(len(t.missing), fastLink)
 			return nil, nil
 		}
 	}
-	all, err := candidates(ctx, h, host, paths, missing, p)
+	all, err := candidates(ctx, t.h, t.host, t.paths, t.missing, p)
 	if err != nil {
 		return nil, err
 	}
 	if rate > 0 {
 		// One path has one worker.
-		whole := float64(narBytes(missing)) / wholeGain / rate
+		whole := float64(narBytes(t.missing)) / wholeGain / rate
 		all = p.without(all, fastLink, func(p delta.Pair) bool { return float64(p.New.NarSize)/packRate > whole })
-		if all, err = e.leaveToCaches(ctx, h, host.caches, all, rate, p); err != nil {
+		if all, err = t.leaveToCaches(ctx, t.h, t.host.caches, all, rate, p); err != nil {
 			return nil, err
 		}
 	}
-	held, others, err := e.held(ctx, all)
+	held, others, err := t.held(ctx, all)
 	// A cache has the base only of a path that came from one.
 	if others = slices.DeleteFunc(others, func(p delta.Pair) bool { return len(p.New.Signatures) == 0 }); len(others) > 0 {
 		size, _ := delta.Bundle(others).Sizes()
@@ -115,16 +115,16 @@ func (e Engine) choosePatches(ctx context.Context, h Host, job Job, host preflig
 		if rate > 0 { // half of what the whole paths would take
 			limit = time.Duration(min(float64(size)/wholeGain/rate/2+2, limit.Seconds()) * float64(time.Second))
 		}
-		job.Progress(fmt.Sprintf("fetching %d old paths to this machine, as bases of patches", len(others)))
-		e.fetchBases(ctx, others, limit)
-		held, _, err = e.held(ctx, all)
+		t.job.Progress(fmt.Sprintf("fetching %d old paths to this machine, as bases of patches", len(others)))
+		t.fetchBases(ctx, others, limit)
+		held, _, err = t.held(ctx, all)
 	}
 	if err != nil {
 		return nil, err
 	}
 	p.goWhole(len(all)-len(held), notHeld)
 	if len(held) > 0 && rate > 0 {
-		job.Progress(fmt.Sprintf("the link carries %s/s, so %d of %d paths go as patches", bytesize.Text(p.LinkRate), len(held), len(missing)))
+		t.job.Progress(fmt.Sprintf("the link carries %s/s, so %d of %d paths go as patches", bytesize.Text(p.LinkRate), len(held), len(t.missing)))
 	}
 	return delta.Bundles(held), nil
 }

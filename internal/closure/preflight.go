@@ -81,14 +81,31 @@ func (p preflight) lacksSignature(missing []narinfo.NarInfo) error {
 	return unsigned(p.untrusted, missing[i].StorePath)
 }
 
-// ask runs preflight.sh.
-func (e Engine) ask(ctx context.Context, h Host, job Job, paths []narinfo.NarInfo, bootFiles []bootFile) (preflight, error) {
-	var answer bytes.Buffer
-	text := job.protectNeeds() + e.questions(paths, bootFiles, e.asksForDirect(job)) + preflightFunctions + "preflight\n"
-	if err := h.Run(ctx, remote.Script{Doing: "asking the host what it lacks", Text: text, Output: &answer, Most: mostPaths(paths)}); err != nil {
-		return preflight{}, err
+// signedBy reports whether a path has a signature by one of the named keys, or needs none because
+// its name proves its content.
+func signedBy(p narinfo.NarInfo, keys []string) bool {
+	for _, s := range p.Signatures {
+		if slices.Contains(keys, s.Name) {
+			return true
+		}
 	}
-	return parsePreflight(answer.Bytes())
+	return p.CA != ""
+}
+
+// cachesLackAll reports whether the host's own caches are known to have none of the missing paths.
+func (p preflight) cachesLackAll() bool {
+	return len(p.caches) == 0 || p.cachesAsked && len(p.inCaches) == 0
+}
+
+// ask runs preflight.sh.
+func (t *transfer) ask(ctx context.Context) error {
+	var answer bytes.Buffer
+	text := t.job.protectNeeds() + t.questions(t.paths, t.files, t.asksForDirect(t.job)) + preflightFunctions + "preflight\n"
+	err := t.h.Run(ctx, remote.Script{Doing: "asking the host what it lacks", Text: text, Output: &answer, Most: mostPaths(t.paths)})
+	if err == nil {
+		t.host, err = parsePreflight(answer.Bytes())
+	}
+	return err
 }
 
 // protectNeeds is a script that protects what steps need from the host's garbage collector; empty if they

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -20,14 +21,54 @@ var realiseScript string
 // maxArguments is how many bytes of paths go on the host's command line. Linux allows two million.
 const maxArguments = 1_200_000
 
+// serve is the usual way: the host fetches what it lacks, from the deployer's cache and from its own ones.
+func (t *transfer) serve(ctx context.Context) error {
+	switch err := t.host.lacksSignature(t.missing); {
+	case err != nil:
+		return err
+	case t.host.untrusted != "":
+		return whyNot{why: "the host's store does not trust the user " + t.host.untrusted}
+	case t.host.noNix:
+		return whyNot{why: "the host has no nix command"}
+	case t.tunnel.refused != nil && !errors.As(t.tunnel.refused, new(*remote.Error)):
+		return whyNot{why: t.tunnel.refused.Error()}
+	}
+	sent, patches := &t.sent, t.newPatcher(ctx)
+	defer patches.report(sent)
+	defer patches.stop()
+	output := &nixOutput{redactor: redact.NewRedactor(t.cache.Token()), waits: t.job.Progress}
+	defer t.meter(ctx, func() counts { return count(t.cache, output, patches) })()
+	return t.retry(ctx, func() error {
+		err := t.tunnel.refused
+		if err == nil {
+			err = t.realise(ctx, patches, output)
+		}
+		if errors.Is(err, errForeignPort) {
+			return whyNot{why: err.Error()}
+		}
+		served := t.cache.Counts()
+		sent.By, sent.FromHere = byCache, int(served.Paths)+patches.Paths
+		sent.NarBytes, sent.WireBytes = served.NARBytes+patches.NarBytes, served.WireBytes+patches.wire.Load()
+		if err == nil {
+			sent.FromCaches = max(0, sent.Missing-sent.FromHere)
+		}
+		return err
+	}, func(err error) bool {
+		if !remote.IsLost(err) {
+			t.job.Progress("trying again: " + err.Error())
+		}
+		return !remote.IsLost(err)
+	})
+}
+
 // realise sends the patches, and has the host fetch what it lacks then. output receives what its Nix prints meanwhile.
-func (e Engine) realise(ctx context.Context, h Host, job Job, c *binarycache.Cache, t *tunnel, host preflight, patches *patcher, output *nixOutput) error {
-	h = guarded{h, t.port}
-	output.own = fmt.Sprintf("http://127.0.0.1:%d/", t.port)
-	substituters := append(slices.Clone(host.caches), output.own+c.Token().Reveal())
-	config := binarycache.Settings(substituters, []string{c.PublicKey()}, t.took)
+func (t *transfer) realise(ctx context.Context, patches *patcher, output *nixOutput) error {
+	h, job := guarded{t.h, t.tunnel.port}, t.job
+	output.own = fmt.Sprintf("http://127.0.0.1:%d/", t.tunnel.port)
+	substituters := append(slices.Clone(t.host.caches), output.own+t.cache.Token().Reveal())
+	config := binarycache.Settings(substituters, []string{t.cache.PublicKey()}, t.tunnel.took)
 	fetch := func(cue func() bool) error {
-		script := fetchScript(job, host, config)
+		script := t.fetchScript(config)
 		script.Cue = cue
 		err := runNix(ctx, h, job, script, output)
 		if refused, ok := errors.AsType[*refusal](err); ok {
@@ -36,7 +77,7 @@ func (e Engine) realise(ctx context.Context, h Host, job Job, c *binarycache.Cac
 		return err
 	}
 	// The session of the fetch opens during the measurement, so a fast link loses no time by it.
-	if patches.link.measuring() {
+	if t.link.measuring() {
 		if err := fetch(patches.ruledOut); !errors.Is(err, remote.ErrNotCued) {
 			return cmp.Or(err, patches.begin(ctx)) // on a fast link, begin only counts the paths
 		}
@@ -54,12 +95,12 @@ func (r *refusal) Error() string { return r.said }
 
 // fetchScript has the host fetch what it lacks. config is settings of Nix, which name the caches. It fails
 // when the host still lacks something.
-func fetchScript(job Job, host preflight, config string) remote.Script {
-	missing := strings.Join(host.missing, "\n")
+func (t *transfer) fetchScript(config string) remote.Script {
+	missing := strings.Join(t.host.missing, "\n")
 	if len(missing) > maxArguments {
 		missing = ""
 	}
-	return remote.Script{Doing: "fetching the closure on the host", Text: realiseText(job, missing, config)}
+	return remote.Script{Doing: "fetching the closure on the host", Text: realiseText(t.job, missing, config)}
 }
 
 // runNix runs a script in which the host's Nix fetches paths. The host reads the script from standard input, so
@@ -71,9 +112,8 @@ func runNix(ctx context.Context, h Host, job Job, script remote.Script, output *
 	err := h.Run(ctx, script)
 	_ = redacted.Close() // output accepts everything
 	said := output.end()
-	var failed *remote.ExitError
-	if errors.As(err, &failed) {
-		return &refusal{cmp.Or(errorLines(said+"\n"+output.redactor.Text(failed.Words)), job.lacking())}
+	if failed, ok := errors.AsType[*remote.ExitError](err); ok {
+		return job.refusal(said + "\n" + output.redactor.Text(failed.Words))
 	}
 	return err
 }

@@ -29,123 +29,83 @@ import (
 //go:embed receive.sh
 var receiveScript string
 
-// The ways from a build host, for [Sent.By].
-const (
-	byHostCaches = "host's caches"
-	byBuildHost  = "build host"
-	byRelay      = "relay"
-)
-
 // relayPiece is how many bytes the deployer relays at once. The host starts three programs for each piece.
 const relayPiece = 512 << 10
 
-// copyFrom brings a closure from a build host to a host. It takes one way after the other, each for what the host
-// still lacks: the host's caches, a login of the host on the build host, and a relay.
-func (e Engine) copyFrom(ctx context.Context, h Host, job Job) (Sent, error) {
-	c, err := job.From.contents(ctx, job)
-	if err != nil {
-		return Sent{}, err
-	}
-	t := &transfer{Engine: e, h: h, job: job, contents: c, sent: Sent{Paths: len(c.paths), BuildHost: job.From.Name, Why: job.From.Relay}}
-	for t.sent.Tries = 1; ; t.sent.Tries++ {
-		if err = t.try(ctx); err == nil {
-			return t.sent, nil
-		}
-		if t.sourceLost && t.sent.Tries < attempts && job.From.Host.Reopen(ctx) == nil {
-			continue
-		}
-		if err = again(ctx, h, job, nil, err, t.sent.Tries); err != nil {
-			return t.sent, err
-		}
-	}
-}
-
-// transfer is a copy from a build host, under way.
-type transfer struct {
-	Engine
-	contents
-	h    Host
-	job  Job
-	sent Sent
-
-	host       preflight
-	missing    []narinfo.NarInfo // references first
-	sourceLost bool              // the last try lost the connection to the build host
-}
-
-func (t *transfer) try(ctx context.Context) error {
+// nothingLeft is the first way from a build host. Each further one is for what the host still lacks then.
+func (t *transfer) nothingLeft(ctx context.Context) error {
 	t.sourceLost = false
 	if err := t.look(ctx); err != nil {
 		return err
 	}
-	if t.sent.Missing == 0 {
-		t.sent.lacks(t.missing)
-		if err := t.admit(t.host, t.files, &t.sent); err != nil {
-			return err
-		}
+	if t.sent.Missing == 0 { // the first answer
+		return t.admit()
 	}
-	if len(t.missing) > 0 && len(t.host.caches) > 0 && (!t.host.cachesAsked || len(t.host.inCaches) > 0) {
-		t.sent.By = byHostCaches
-		t.job.Meter("the host fetches what its own caches have")
-		err := runNix(ctx, t.h, t.job, fetchScript(t.job, t.host, binarycache.Settings(t.host.caches, nil, 0)), &nixOutput{waits: t.job.Progress})
-		if err := t.took(ctx, err); err != nil {
-			return err
-		}
-	}
-	if len(t.missing) == 0 {
-		return nil
-	}
-	for _, p := range t.missing {
-		if t.host.untrusted != "" && !signedBy(p, t.host.trustedKeys) {
-			return unsigned(t.host.untrusted, p.StorePath)
-		}
-	}
-	if t.sent.Why == "" && small(t.missing) {
-		t.sent.Why = "little was missing"
-	}
-	if t.sent.Why == "" {
-		t.sent.By = byBuildHost
-		failed := t.login(ctx)
-		if err := t.took(ctx, failed); err != nil || len(t.missing) == 0 {
-			return err
-		}
-		t.sent.Why = "the host could not fetch them there"
-		note := fmt.Sprintf("the host could not fetch from the build host %s, so this machine relays: %v", t.job.From.Name, failed)
-		t.sent.Notes = append(t.sent.Notes, note)
-		t.job.Progress(note)
-	}
-	t.sent.By = byRelay
-	if err := t.job.From.inSession(ctx, func() error { return t.relay(ctx) }); err != nil {
-		return err
-	}
-	t.left(nil)
-	return nil
+	return t.unlessDone(whyNot{})
 }
 
-// took finds out what is left after a way that ended with err. It returns an error if no other way can follow.
-func (t *transfer) took(ctx context.Context, err error) error {
-	if _, refused := errors.AsType[*refusal](err); refused {
-		return t.look(ctx)
+// hostCaches is the way from the host's own caches.
+func (t *transfer) hostCaches(ctx context.Context) error {
+	if t.host.cachesLackAll() {
+		return whyNot{}
 	}
+	t.sent.By = byHostCaches
+	t.job.Meter("the host fetches what its own caches have")
+	err := runNix(ctx, t.h, t.job, t.fetchScript(binarycache.Settings(t.host.caches, nil, 0)), &nixOutput{waits: t.job.Progress})
+	return t.took(ctx, err, whyNot{})
+}
+
+// login is the way by a login of the host on the build host.
+func (t *transfer) login(ctx context.Context) error {
+	switch err := t.host.lacksSignature(t.missing); {
+	case err != nil:
+		return err
+	case t.sent.Why != "": // the build host allows no login, or an earlier try has decided
+		return whyNot{}
+	case small(t.missing):
+		return whyNot{why: "little was missing"}
+	}
+	t.sent.By = byBuildHost
+	err := t.fetchWithKey(ctx)
+	return t.took(ctx, err, whyNot{
+		why:  "the host could not fetch them there",
+		note: fmt.Sprintf("the host could not fetch from the build host %s, so this machine relays: %v", t.job.From.Name, err),
+	})
+}
+
+// relay is the last way from a build host, through the deployer.
+func (t *transfer) relay(ctx context.Context) error {
+	t.sent.By = byRelay
+	err := t.job.From.inSession(ctx, func() error { return t.passOn(ctx) })
 	if err == nil {
 		t.left(nil)
 	}
 	return err
 }
 
+// took finds out what is left after a way that ended with err, and is that way's answer.
+func (t *transfer) took(ctx context.Context, err error, not whyNot) error {
+	if err == nil {
+		t.left(nil)
+	} else if errors.As(err, new(*refusal)) {
+		err = t.look(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return t.unlessDone(not)
+}
+
 // look asks the host what it lacks.
-func (t *transfer) look(ctx context.Context) (err error) {
-	if t.host, err = t.ask(ctx, t.h, t.job, t.paths, t.files); err != nil {
+func (t *transfer) look(ctx context.Context) error {
+	if err := t.ask(ctx); err != nil {
 		return err
 	}
 	if t.host.readOnly != "" { // then the answer names no path
 		return errors.New(readOnlyStore(t.host.readOnly))
 	}
 	slices.Sort(t.host.missing)
-	t.left(referencesFirst(slices.DeleteFunc(slices.Clone(t.paths), func(p narinfo.NarInfo) bool {
-		_, lacks := slices.BinarySearch(t.host.missing, p.StorePath)
-		return !lacks
-	})))
+	t.left(referencesFirst(t.host.lacks(t.paths)))
 	return nil
 }
 
@@ -199,8 +159,8 @@ func encoded(write func(*bytes.Buffer)) string {
 	return base64.StdEncoding.EncodeToString(w.Bytes())
 }
 
-// login has the host fetch the missing paths from the build host, with a key that can do nothing else.
-func (t *transfer) login(ctx context.Context) error {
+// fetchWithKey has the host fetch the missing paths from the build host, with a key that can do nothing else.
+func (t *transfer) fetchWithKey(ctx context.Context) error {
 	b, id := t.job.From, rand.Text()
 	if len(b.HostKeys) == 0 {
 		return &refusal{"it has no pin, and no public host key in /etc/ssh, or only revoked ones"}
@@ -233,8 +193,8 @@ func newKey() (public string, private []byte, err error) {
 	return strings.TrimSpace(string(keys.MarshalAuthorizedKey(key))), pem.EncodeToMemory(block), nil
 }
 
-// relay passes the missing paths from the build host to the host as they come.
-func (t *transfer) relay(ctx context.Context) error {
+// passOn passes the missing paths from the build host to the host as they come.
+func (t *transfer) passOn(ctx context.Context) error {
 	b := t.job.From
 	pack, _ := t.packers()
 	r, w := io.Pipe()
@@ -306,11 +266,7 @@ func (t *transfer) receive(ctx context.Context, text string, input io.Reader, wa
 	}}
 	err := t.h.Run(ctx, remote.Script{Doing: "receiving the closure", Text: text, Input: input, Output: passed, Timeout: -1, Attended: true})
 	if failed, ok := errors.AsType[*remote.ExitError](err); ok {
-		said := errorLines(failed.Words)
-		if said == "" {
-			said = t.job.lacking()
-		}
-		return &refusal{said}
+		return t.job.refusal(failed.Words)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
@@ -42,9 +43,7 @@ func (e Engine) query(ctx context.Context, roots ...string) ([]narinfo.NarInfo, 
 }
 
 func (e Engine) pathInfo(ctx context.Context, installables []string, form ...string) ([]narinfo.NarInfo, error) {
-	args := append([]string{"--extra-experimental-features", "nix-command"}, e.options()...)
-	args = append(append(append(args, "path-info", "--json"), form...), "--recursive")
-	args = append(args, installables...)
+	args := slices.Concat(e.nix("path-info", "--json"), form, []string{"--recursive"}, installables)
 	// Parsed as it comes, because a large closure makes tens of megabytes.
 	r, w := io.Pipe()
 	done := make(chan error, 1)

@@ -11,6 +11,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
+// unasked is [transfer.direct] before the host was asked what it lacks.
+func (t *transfer) unasked(ctx context.Context) error {
+	if !t.goesUnasked(t.job, t.others, t.files) {
+		return whyNot{}
+	}
+	return t.inOneCommand(ctx, t.others)
+}
+
 // closures returns the closure of a job, and those of its paths that don't belong to the system which the
 // host runs; none of these if the deployer doesn't have that system.
 func (e Engine) closures(ctx context.Context, job Job) (paths, others []narinfo.NarInfo, err error) {

@@ -65,45 +65,34 @@ func (v *Via) SharesPushPassword() bool {
 	return v.From.IsZero() && len(v.Push) == 0 && redact.InURL(v.from().text.Reveal())
 }
 
-// byVia is the name of this way in [Sent.By].
-const byVia = "via cache"
-
-// via has a host fetch what it lacks from the operator's cache. done is false when that fails: then
-// sent has a note with the reason, and another way must do it.
-func (e Engine) via(ctx context.Context, h Host, job Job, t *tunnel, host preflight, sent *Sent) (done bool, err error) {
-	giveUp := func(why error) (bool, error) {
-		said := e.Via.redactor.Text(why.Error())
+// via is the way through the operator's cache.
+func (t *transfer) via(ctx context.Context) error {
+	v := t.Via
+	if v == nil {
+		return whyNot{}
+	}
+	giveUp := func(why error) error {
+		said := v.redactor.Text(why.Error())
 		if aboutSignatures(said) {
 			said += " (--via-cache-key has the hosts trust that cache's key)"
 		}
-		note := fmt.Sprintf("%v could not be used: %s; sending from this machine instead", e.Via, said)
-		sent.Notes = append(sent.Notes, note)
-		job.Progress(note)
-		return false, nil
+		return whyNot{note: fmt.Sprintf("%v could not be used: %s; sending from this machine instead", v, said)}
 	}
-	if err := e.push(ctx, job); ctx.Err() != nil {
-		return false, cmp.Or(err, context.Cause(ctx))
+	if err := t.push(ctx, t.job); ctx.Err() != nil {
+		return cmp.Or(err, context.Cause(ctx))
 	} else if err != nil {
 		return giveUp(err)
 	}
-	job.Progress(fmt.Sprintf("the host fetches %d paths from %v", sent.Missing, e.Via.from()))
-	for sent.Tries = 1; ; sent.Tries++ {
-		err := runNix(ctx, h, job, fetchScript(job, host, e.Via.config(host, t.took)), &nixOutput{redactor: e.Via.redactor, waits: job.Progress})
-		var lost *remote.Error
-		switch {
-		case err == nil:
-			sent.By, sent.FromCaches = byVia, sent.Missing
-			return true, nil
-		case ctx.Err() != nil:
-			return false, err
-		case !errors.As(err, &lost):
+	t.job.Progress(fmt.Sprintf("the host fetches %d paths from %v", t.sent.Missing, v.from()))
+	return t.retry(ctx, func() error {
+		err := runNix(ctx, t.h, t.job, t.fetchScript(v.config(t.host, t.tunnel.took)), &nixOutput{redactor: v.redactor, waits: t.job.Progress})
+		if err == nil {
+			t.sent.By, t.sent.FromCaches = byVia, t.sent.Missing
+		} else if ctx.Err() == nil && !errors.As(err, new(*remote.Error)) {
 			return giveUp(err)
 		}
-		// Another way may still need the tunnel.
-		if err = again(ctx, h, job, t, err, sent.Tries); err != nil {
-			return false, err
-		}
-	}
+		return err
+	}, nil)
 }
 
 // push pushes a closure, unless this run has done so already.
@@ -141,10 +130,7 @@ func (e Engine) pushPath(ctx context.Context, path string, report func(string)) 
 	} else {
 		// The address may contain a password, and every user of the machine can read arguments. So
 		// the environment makes the cache the default store, and "auto" is this machine's.
-		c.Name = "nix"
-		c.Args = append([]string{"--extra-experimental-features", "nix-command"}, e.options()...)
-		c.Args = append(c.Args, "copy", "--from", cmp.Or(v.Store, "auto"))
-		c.Args = append(c.Args, installables([]string{path})[0]...)
+		c.Name, c.Args = "nix", append(e.nix("copy", "--from", cmp.Or(v.Store, "auto")), installables([]string{path})[0]...)
 		c.Env = []string{"NIX_CONFIG=" + v.NixConfig + "\n" + v.To.pushConfig(e.Compress)}
 	}
 	report("pushing the closure to " + v.To.String())

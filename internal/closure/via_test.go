@@ -250,6 +250,20 @@ func (f *fetcher) Reopen(context.Context) error { f.reopens++; return nil }
 
 func (f *fetcher) Forward(context.Context, string) (int, func(), error) { return 1, func() {}, nil }
 
+// takeOnly takes one way. Without done and without an error, the next way would follow.
+func takeOnly(t *testing.T, c *transfer, only way) (sent Sent, done bool, err error) {
+	next := false
+	err = c.take(t.Context(), only, func(context.Context) error { next = true; return nil })
+	return c.sent, err == nil && !next, err
+}
+
+// A copy never passes for done because its ways have run out.
+func TestNoWayLeft(t *testing.T) {
+	if c := (&transfer{}); c.take(t.Context(), c.unasked, c.via) == nil {
+		t.Error("done")
+	}
+}
+
 func TestVia(t *testing.T) {
 	lost := &remote.Error{Kind: remote.Lost, Words: "cut"}
 	for _, tt := range []struct {
@@ -270,13 +284,14 @@ func TestVia(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			e := Engine{Runner: &pusher{err: tt.push}, Via: via(t, "https://u:hunter2@c/x")}
 			e.Via.Keys = []string{"k-1:AAAA"}
-			h, sent, way := &fetcher{answers: tt.answers}, Sent{Missing: 2}, &tunnel{}
+			h := &fetcher{answers: tt.answers}
 			host := preflight{missing: []string{nartest.Small, nartest.Large}, caches: []string{"https://own"}}
-			done, err := e.via(t.Context(), h, Job{Toplevel: nartest.Large, Meter: func(string) {}, Progress: func(text string) {
+			c := &transfer{Engine: e, h: h, host: host, tunnel: &tunnel{}, sent: Sent{Missing: 2}, job: Job{Toplevel: nartest.Large, Meter: func(string) {}, Progress: func(text string) {
 				if strings.Contains(text, "hunter2") {
 					t.Errorf("told %q", text)
 				}
-			}}, way, host, &sent)
+			}}}
+			sent, done, err := takeOnly(t, c, c.via)
 			if done != tt.done || (err != nil) != (tt.err != "") || err != nil && !strings.Contains(err.Error(), tt.err) {
 				t.Errorf("done %t, error %v", done, err)
 			}

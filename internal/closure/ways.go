@@ -1,0 +1,174 @@
+package closure
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/nix-community/go-nix/pkg/narinfo"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+)
+
+// Copy brings a closure to a host and proves that it is there. The error is an [*remote.Error] when the
+// connection was lost for good.
+func (e Engine) Copy(ctx context.Context, h Host, job Job) (_ Sent, err error) {
+	timeout := cmp.Or(e.Timeout, DefaultTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done within %v", timeout))
+	defer cancel()
+	t := &transfer{Engine: e, h: h, job: job}
+	defer t.close()
+
+	if b := job.From; b != nil {
+		if t.contents, err = b.contents(ctx, job); err != nil {
+			return Sent{}, err
+		}
+		t.sent = Sent{Paths: len(t.paths), BuildHost: b.Name, Why: b.Relay}
+		err = t.retry(ctx, func() error { return t.take(ctx, t.nothingLeft, t.hostCaches, t.login, t.relay) },
+			func(error) bool { return t.sourceLost && b.Host.Reopen(ctx) == nil })
+		return t.sent, err
+	}
+	if t.paths, t.others, err = e.closures(ctx, job); err != nil {
+		return Sent{}, err
+	}
+	if t.sent.Paths = len(t.paths); job.Boots && job.Toplevel != "" {
+		t.files = bootFiles(job.Toplevel)
+	}
+	err = t.take(ctx, t.unasked, t.nothingMissing, t.via, t.direct, t.serve, t.nixCopy)
+	return t.sent, err
+}
+
+// transfer is a copy under way.
+type transfer struct {
+	Engine
+	contents
+	h    Host
+	job  Job
+	sent Sent
+
+	host    preflight
+	missing []narinfo.NarInfo
+
+	// These are for a copy from the deployer. nothingMissing sets the last three.
+	others []narinfo.NarInfo // see [Engine.closures]
+	cache  *binarycache.Cache
+	tunnel *tunnel
+	link   *linkWatch
+
+	sourceLost bool // the last try lost the connection to the build host
+}
+
+func (t *transfer) close() {
+	if t.tunnel != nil {
+		t.tunnel.close()
+		t.link.stop()
+	}
+}
+
+// A way returns nil when the host has the closure, and a [whyNot] to leave the rest to the next way. Any other error ends the copy.
+type way func(context.Context) error
+
+// whyNot is why a way has not brought the closure; zero if the way is not for this copy.
+type whyNot struct {
+	why  string // for [Sent.Why]
+	note string // for [Sent.Notes]
+}
+
+func (w whyNot) Error() string { return cmp.Or(w.note, w.why, "no way is left") }
+
+// take takes one way after the other, until one is done.
+func (t *transfer) take(ctx context.Context, ways ...way) (err error) {
+	for _, way := range ways {
+		err = way(ctx)
+		not, next := errors.AsType[whyNot](err)
+		if !next {
+			break
+		}
+		if t.sent.Why = cmp.Or(not.why, t.sent.Why); not.note != "" {
+			t.sent.Notes = append(t.sent.Notes, not.note)
+			t.job.Progress(not.note)
+		}
+	}
+	return err
+}
+
+// retry calls try again over a new connection if the old one is lost, or if mended, unless nil, says so of the error.
+func (t *transfer) retry(ctx context.Context, try func() error, mended func(error) bool) error {
+	for t.sent.Tries = 1; ; t.sent.Tries++ {
+		err := try()
+		switch {
+		case err == nil || errors.As(err, new(whyNot)) || ctx.Err() != nil || t.sent.Tries == attempts:
+			return err
+		case mended != nil && mended(err):
+			continue
+		case !remote.IsLost(err):
+			return err
+		}
+		t.job.Progress("trying again: " + err.Error())
+		if failed := t.h.Reopen(ctx); failed != nil {
+			return fmt.Errorf("%w; connecting again: %w", err, failed)
+		}
+		if t.tunnel != nil && t.sent.By != byNix { // this way or a later one needs a new port
+			t.tunnel.forward(ctx, t.h)
+		}
+	}
+}
+
+// nothingMissing is the way of a host that has everything: it asks what the host lacks. It opens the tunnel and
+// measures the link meanwhile, which saves the later ways their round trips.
+func (t *transfer) nothingMissing(ctx context.Context) (err error) {
+	if t.cache, err = binarycache.New(t.paths, t.Compress, t.shared); err != nil {
+		return err
+	}
+	t.link = t.watchLink(ctx, t.h, t.others)
+	opened := make(chan *tunnel, 1)
+	go func() { opened <- openTunnel(ctx, t.h, t.cache) }()
+	err = t.ask(ctx)
+	t.tunnel = <-opened
+	if errors.Is(err, remote.ErrRefused) { // the measurement may have the only session that the host allows
+		t.link.early.Wait()
+		err = t.ask(ctx)
+	}
+	if err := t.retry(ctx, func() error {
+		if t.sent.Tries > 1 {
+			err = t.ask(ctx)
+		}
+		if err != nil {
+			t.link.stop() // it must not begin over the new connection
+		}
+		return err
+	}, nil); err != nil {
+		t.sent = Sent{}
+		return err
+	}
+	t.missing = t.host.lacks(t.paths)
+	if !t.thinksOfPatches(t.missing) || t.host.untrusted != "" || t.host.noNix || t.tunnel.refused != nil {
+		t.link.stop() // nobody will wait for it, and it takes a session
+	}
+	return t.admit()
+}
+
+// admit counts what the host lacks, notes its dead substituters, and ends the copy if nothing is missing or the host can't take it.
+func (t *transfer) admit() error {
+	t.sent.Missing, t.sent.MissingBytes = len(t.missing), narBytes(t.missing)
+	for _, cache := range t.host.dead {
+		t.sent.Notes = append(t.sent.Notes, "the host did not use a substituter that does not answer: "+cache)
+	}
+	if t.host.readOnly != "" {
+		return errors.New(readOnlyStore(t.host.readOnly))
+	}
+	if err := t.host.tooSmall(t.sent.MissingBytes, t.files); err != nil && !t.NoCheck {
+		return err
+	}
+	return t.unlessDone(whyNot{})
+}
+
+// unlessDone is nil if nothing is missing.
+func (t *transfer) unlessDone(not whyNot) error {
+	if len(t.missing) == 0 {
+		return nil
+	}
+	return not
+}
