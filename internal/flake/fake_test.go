@@ -10,10 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
-	"github.com/google/go-cmp/cmp"
 )
 
 // scripted answers one call after the other, and fails on one too many.
@@ -211,7 +212,7 @@ func TestEvaluateErrors(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			run := &scripted{t: t, steps: test.steps}
-			_, err := Evaluator{Runner: run}.Evaluate(context.Background(), Request{Ref: test.ref, Include: []nodemap.Selector{nodemap.Exactly("wbe")}})
+			_, err := Evaluator{Runner: run}.Evaluate(context.Background(), Request{Ref: test.ref, Include: []nodemap.Selector{{Text: "wbe", Terms: []nodemap.Term{{Text: "wbe", Kind: nodemap.ExactName, Value: "wbe"}}}}})
 			var bad *MapError
 			if !errors.As(err, &bad) {
 				t.Fatalf("got %v, want a MapError", err)

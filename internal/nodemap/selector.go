@@ -203,11 +203,6 @@ func parseTerm(text string) (Term, error) {
 	return Term{Text: text, Kind: ExactName, Value: glob}, nil
 }
 
-// Exactly selects the one node of that name.
-func Exactly(name string) Selector {
-	return Selector{Text: name, Terms: []Term{{Text: name, Kind: ExactName, Value: name}}}
-}
-
 func isNameRune(r rune) bool {
 	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("_.-", r)
 }

@@ -103,18 +103,5 @@ func Short(letter string) []Row {
 	return slices.DeleteFunc(Table(), func(r Row) bool { return r.Short != letter })
 }
 
-// Of returns a tool's rows of the given kinds, in the order of the guides.
-func Of(tool Tool, kinds ...Kind) []Row {
-	var rows []Row
-	for _, kind := range kinds {
-		for _, r := range table {
-			if r.Kind == kind && slices.Contains(r.Tools, tool) {
-				rows = append(rows, r)
-			}
-		}
-	}
-	return rows
-}
-
 // Table returns all rows. The caller owns the slice.
 func Table() []Row { return slices.Clone(table) }

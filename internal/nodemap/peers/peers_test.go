@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -49,12 +50,15 @@ func TestFind(t *testing.T) {
 }
 
 func TestEveryToolHasRows(t *testing.T) {
+	of := func(tool Tool, kinds ...Kind) []Row {
+		return slices.DeleteFunc(Table(), func(r Row) bool { return !slices.Contains(kinds, r.Kind) || !slices.Contains(r.Tools, tool) })
+	}
 	for _, tool := range []Tool{Colmena, DeployRS, Morph, Wire} {
-		if len(Of(tool, Field)) < 5 || len(Of(tool, Flag)) < 5 {
-			t.Errorf("%s: %d fields, %d flags", tool, len(Of(tool, Field)), len(Of(tool, Flag)))
+		if len(of(tool, Field)) < 5 || len(of(tool, Flag)) < 5 {
+			t.Errorf("%s: %d fields, %d flags", tool, len(of(tool, Field)), len(of(tool, Flag)))
 		}
 	}
-	if len(Of(NixosRebuild, Flag, Verb)) < 15 {
+	if len(of(NixosRebuild, Flag, Verb)) < 15 {
 		t.Error("nixos-rebuild has too few")
 	}
 }

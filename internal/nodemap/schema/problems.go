@@ -124,23 +124,7 @@ func ruleOf(url string) string {
 // at is what the schema has at a URL below an entry of $defs.
 func at(rule, url string) any {
 	_, pointer, _ := strings.Cut(url, "#/$defs/"+rule)
-	def := definitions()[rule]
-	for _, step := range strings.Split(strings.Trim(pointer, "/"), "/") {
-		if step == "" {
-			continue
-		}
-		switch v := def.(type) {
-		case map[string]any:
-			def = v[step]
-		case []any:
-			i, err := strconv.Atoi(step)
-			if err != nil || i < 0 || i >= len(v) {
-				return nil
-			}
-			def = v[i]
-		}
-	}
-	return def
+	return At(definitions()[rule], strings.FieldsFunc(pointer, func(r rune) bool { return r == '/' }))
 }
 
 // properties returns the sorted fields that people may write in an object, by the URL of its schema.
