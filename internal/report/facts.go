@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -126,9 +127,9 @@ func factText(all []Facts, title string, of map[string]Fact, width int) string {
 			fmt.Fprintf(&b, "%s%s\n", prefix(field), cells[nodes[0]][field])
 			continue
 		}
-		rows[0] = append(rows[0], or(strings.ToUpper(field), "VALUE"))
+		rows[0] = append(rows[0], cmp.Or(strings.ToUpper(field), "VALUE"))
 		for i, node := range nodes {
-			rows[i+1] = append(rows[i+1], or(cells[node][field], "-"))
+			rows[i+1] = append(rows[i+1], cmp.Or(cells[node][field], "-"))
 		}
 	}
 	if len(rows[0]) > 1 {
@@ -212,7 +213,7 @@ func cell(value any) string {
 			}
 			text += one
 		}
-		return or(text, "none")
+		return cmp.Or(text, "none")
 	default:
 		data, err := json.Marshal(value)
 		if err != nil {

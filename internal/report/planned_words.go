@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -112,7 +113,7 @@ func plannedGenerations(n Planned) string {
 	if n.Now == nil {
 		return "-"
 	}
-	now := or(number(n.Now.Generation), "?")
+	now := cmp.Or(number(n.Now.Generation), "?")
 	switch {
 	case n.NextGeneration == 0 && n.Verdict == "" && n.Now.Profile != n.Wanted:
 		return now + " → ?"
@@ -143,7 +144,7 @@ func packageCounts(c *packages.Changes) string {
 			words = append(words, fmt.Sprint(k.sign, k.n))
 		}
 	}
-	return or(strings.Join(words, " "), "same")
+	return cmp.Or(strings.Join(words, " "), "same")
 }
 
 func sizeChange(s *SizeChange) string {
@@ -203,7 +204,7 @@ func spaceWords(s Space) string {
 	if s.BootFree >= 0 {
 		words = append(words, fmt.Sprintf("/boot has %s free and needs %s", bytesize.Text(s.BootFree), bytesize.Text(s.BootNeeds)))
 	}
-	return or(strings.Join(words, "; "), "the host does not report its free space")
+	return cmp.Or(strings.Join(words, "; "), "the host does not report its free space")
 }
 
 // fill joins words to lines. A word that is longer than a line stays whole, because a broken

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -113,7 +114,7 @@ func TestSelecting(t *testing.T) {
 		"deploy-ssh exec -- x --on a":          "",
 		"other --on a":                         "",
 	} {
-		if got := selecting(line, "a", "a,b"); got != or(want, line) {
+		if got := selecting(line, "a", "a,b"); got != cmp.Or(want, line) {
 			t.Errorf("%q became %q", line, got)
 		}
 	}
@@ -139,7 +140,7 @@ func TestRefusalInEveryVerb(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		got := or(out.String(), errs.String())
+		got := cmp.Or(out.String(), errs.String())
 		if rest := strings.Replace(got, rule, "", 1); rest == got || height(rest, 80) != strings.Count(rest, "\n") {
 			t.Errorf("%s:\n%s", verb, got)
 		}

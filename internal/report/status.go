@@ -31,7 +31,7 @@ func statusTable(all []Status, s Summary, verbose bool, on screen) string {
 			good++
 			word = on.colours.Good(word)
 		}
-		rows = append(rows, []string{st.Node, word, or(number(st.Generation), "-"), on.system(st.Node, or(Printable(systemName(st.Running)), "-")), on.system(st.Node, boots(st))})
+		rows = append(rows, []string{st.Node, word, cmp.Or(number(st.Generation), "-"), on.system(st.Node, cmp.Or(Printable(systemName(st.Running)), "-")), on.system(st.Node, boots(st))})
 	}
 	b.WriteString(Table(rows, cmp.Or(on.width, unlimited)))
 	b.WriteString(originTable(all, cmp.Or(on.width, unlimited)))
@@ -82,7 +82,7 @@ func statusLines(st Status, verbose bool) []string {
 	details := st.Verdict == "" && (verbose || len(systemDrift(st)) > 0)
 	if details {
 		lines = append(lines, generationLines(st, verbose)...)
-		say("running: %s", or(st.Running, "no NixOS system"))
+		say("running: %s", cmp.Or(st.Running, "no NixOS system"))
 		for _, other := range []struct{ what, system string }{
 			{"booted", st.Booted}, {"profile", st.Profile}, {"boot entry", st.BootEntry}, {"wanted", st.Wanted},
 		} {
@@ -138,7 +138,7 @@ func boots(st Status) string {
 	case booting != "" && booting == running:
 		return "another system"
 	}
-	return or(Printable(booting), "-")
+	return cmp.Or(Printable(booting), "-")
 }
 
 // notableRuns returns the records of earlier deploys to show: the last one, unless it succeeded
@@ -173,7 +173,7 @@ func generationLines(st Status, all bool) []string {
 			break
 		}
 		var marks []string
-		for _, mark := range []struct{ word, system string }{{"wanted", st.Wanted}, {"runs", or(st.Base, st.Running)}, {"boots", st.BootEntry}} {
+		for _, mark := range []struct{ word, system string }{{"wanted", st.Wanted}, {"runs", cmp.Or(st.Base, st.Running)}, {"boots", st.BootEntry}} {
 			if g.System == mark.system {
 				marks = append(marks, mark.word)
 			}
@@ -196,11 +196,4 @@ func number(n int) string {
 		return ""
 	}
 	return fmt.Sprint(n)
-}
-
-func or(s, fallback string) string {
-	if s == "" {
-		return fallback
-	}
-	return s
 }
