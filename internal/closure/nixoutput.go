@@ -1,7 +1,6 @@
 package closure
 
 import (
-	"bytes"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -23,7 +22,7 @@ type nixOutput struct {
 	// watch, if not nil, sees each line as it comes, and reports whether it is the script's own.
 	watch func(line string) bool
 
-	line bytes.Buffer
+	child.Lines
 	rest child.Tail // everything else, for errors
 }
 
@@ -32,26 +31,14 @@ const keptWords = 64 << 10
 
 // begin prepares it for the output of one command.
 func (o *nixOutput) begin() {
-	o.line.Reset()
+	o.Lines = child.Lines{Most: keptWords, Line: o.take}
 	o.rest = child.Tail{Limit: keptWords}
 }
 
 // end returns the output without the lines that were counted.
 func (o *nixOutput) end() string {
-	o.take(o.line.String())
-	o.line.Reset()
+	o.Flush()
 	return o.rest.Text()
-}
-
-// Write implements io.Writer, for one command at a time.
-func (o *nixOutput) Write(p []byte) (int, error) {
-	for _, b := range p {
-		if o.line.WriteByte(b); b == '\n' || o.line.Len() > keptWords {
-			o.take(o.line.String())
-			o.line.Reset()
-		}
-	}
-	return len(p), nil
 }
 
 // fetchedOnly is the output that realise.sh asks for and no derivation has.

@@ -21,6 +21,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 //go:embed patch.sh
@@ -311,7 +312,7 @@ func patchCommand(job Job, config string, batch []*packing) (text string, input 
 			frames, size = append(frames, frame), size+frame.Size()
 		}
 		for _, pair := range b.Bundle {
-			info, hash := pair.New, hashPart(pair.New.StorePath)
+			info, hash := pair.New, storepath.Hash(pair.New.StorePath)
 			info.URL, info.Compression = "nar/"+hash+".nar", "none"
 			paths = append(paths, fmt.Sprintf("%s:%d:%s", hash, info.NarSize, base64.StdEncoding.EncodeToString([]byte(info.String()))))
 			old, missing = append(old, pair.Old), append(missing, info.StorePath)

@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -141,7 +142,7 @@ func (e Engine) questions(paths []narinfo.NarInfo, bootFiles []bootFile, direct 
 	for _, p := range paths {
 		names = append(names, p.StorePath)
 		if direct && p.NarSize > directBytes {
-			large = append(large, hashPart(p.StorePath))
+			large = append(large, storepath.Hash(p.StorePath))
 		}
 	}
 	for _, f := range bootFiles {

@@ -201,9 +201,3 @@ func validPath(p string) error {
 	}
 	return nil
 }
-
-// hashPart is the part of a store path's name that identifies it.
-func hashPart(storePath string) string {
-	hash, _, _ := strings.Cut(path.Base(storePath), "-")
-	return hash
-}

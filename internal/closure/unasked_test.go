@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
@@ -27,11 +28,11 @@ func TestGoesUnasked(t *testing.T) {
 		files  []bootFile
 		want   bool
 	}{
-		{name: "built here", job: job, others: built, files: []bootFile{{hash: hashPart(nartest.Large)}}, want: true},
+		{name: "built here", job: job, others: built, files: []bootFile{{hash: storepath.Hash(nartest.Large)}}, want: true},
 		{name: "nothing is known", job: job},
 		{name: "a cache may have one", job: job, others: signed},
 		{name: "large", job: job, others: []narinfo.NarInfo{{NarSize: directBytes + 1}}},
-		{name: "a new kernel", job: job, others: built, files: []bootFile{{hash: hashPart(nartest.Small)}}},
+		{name: "a new kernel", job: job, others: built, files: []bootFile{{hash: storepath.Hash(nartest.Small)}}},
 		{name: "what steps need is protected first", job: Job{Toplevel: nartest.Small, Needs: []nodemap.Need{{}}}, others: built},
 		{name: "the operator's cache", engine: Engine{Via: &Via{}}, job: job, others: built},
 	} {

@@ -124,7 +124,7 @@ func (e Engine) push(ctx context.Context, job Job) error {
 func (e Engine) pushPath(ctx context.Context, path string, report func(string)) error {
 	v := e.Via
 	progress := &pushProgress{to: v.To.String(), report: report}
-	c := child.Command{Subject: "pushing to " + v.To.String(), Stderr: progress}
+	c := child.Command{Subject: "pushing to " + v.To.String(), Stderr: &child.Lines{Most: keptWords, Line: progress.line}}
 	if len(v.Push) > 0 {
 		c.Name, c.Args = v.Push[0], append(slices.Clone(v.Push[1:]), path)
 	} else {
@@ -166,18 +166,8 @@ func (v *Via) config(host preflight, took time.Duration) string {
 type pushProgress struct {
 	to         string
 	report     func(string)
-	rest       string // a line that has not ended yet
 	paths, all int
 	reported   time.Time
-}
-
-func (p *pushProgress) Write(said []byte) (int, error) {
-	lines := strings.Split(p.rest+string(said), "\n")
-	p.rest = lines[len(lines)-1]
-	for _, line := range lines[:len(lines)-1] {
-		p.line(line)
-	}
-	return len(said), nil
 }
 
 func (p *pushProgress) line(text string) {

@@ -1,7 +1,6 @@
 package flake
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -36,10 +35,15 @@ func (t *traces) Run(ctx context.Context, c child.Command) (child.Result, error)
 	if c.Stderr == nil {
 		return t.runner.Run(ctx, c)
 	}
-	lines := &sieve{takes: t.take, rest: c.Stderr}
+	rest := c.Stderr
+	lines := &child.Lines{Most: maxLine, Line: func(line string) {
+		if !t.take(line) {
+			_, _ = io.WriteString(rest, line)
+		}
+	}}
 	c.Stderr = lines
 	result, err := t.runner.Run(ctx, c)
-	lines.flush()
+	lines.Flush()
 	result.Stderr = []byte(t.without(string(result.Stderr)))
 	if failed, ok := errors.AsType[*child.Error](err); ok {
 		failed.Stderr = strings.TrimSpace(t.without(failed.Stderr))
@@ -78,27 +82,4 @@ func (t *traces) without(text string) string {
 		}
 	}
 	return b.String()
-}
-
-// sieve is a writer that passes on the lines that nobody takes.
-type sieve struct {
-	takes func(line string) bool
-	rest  io.Writer
-	line  []byte
-}
-
-func (s *sieve) Write(p []byte) (int, error) {
-	for part := range bytes.Lines(p) {
-		if s.line = append(s.line, part...); part[len(part)-1] == '\n' || len(s.line) > maxLine {
-			s.flush()
-		}
-	}
-	return len(p), nil
-}
-
-func (s *sieve) flush() {
-	if len(s.line) > 0 && !s.takes(string(s.line)) {
-		_, _ = s.rest.Write(s.line)
-	}
-	s.line = s.line[:0]
 }

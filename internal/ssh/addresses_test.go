@@ -132,11 +132,11 @@ func FuzzDebugLog(f *testing.F) {
 		const message = "stdio forwarding failed"
 		var words strings.Builder
 		shown, all := 0, []byte("debug1: "+text+"\r\n"+message)
-		l := debugLog{words: &words, show: func(string) { shown++ }}
+		l := debugLog(func(string) { shown++ }, &words)
 		cut %= uint(len(all))
 		_, _ = l.Write(all[:cut])
 		_, _ = l.Write(all[cut:])
-		if l.flush(); words.String() != message || shown != 2 {
+		if l.Flush(); words.String() != message || shown != 2 {
 			t.Errorf("read %q, showed %d lines", &words, shown)
 		}
 	})

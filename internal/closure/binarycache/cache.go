@@ -11,10 +11,8 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"path"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +22,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // Cache serves one closure for one copy.
@@ -85,11 +84,11 @@ func New(paths []narinfo.NarInfo, c Compression, shared *Compressors) (*Cache, e
 	}
 	s.files[s.fileURL("nix-cache-info")] = text("text/x-nix-cache-info", fmt.Sprintf("StoreDir: /nix/store\nWantMassQuery: 1\nPriority: %d\n", priority))
 	for _, p := range paths {
-		p.URL, p.Compression = "nar/"+hashPart(p.StorePath)+".nar", "none"
+		p.URL, p.Compression = "nar/"+storepath.Hash(p.StorePath)+".nar", "none"
 		if c.Level > 0 {
 			p.URL, p.Compression = p.URL+".zst", "zstd"
 		}
-		s.files[s.fileURL(hashPart(p.StorePath)+".narinfo")] = signed(p, key)
+		s.files[s.fileURL(storepath.Hash(p.StorePath)+".narinfo")] = signed(p, key)
 		s.files[s.fileURL(p.URL)] = s.nar(p.StorePath, p.NarSize)
 	}
 	s.server = http.Server{
@@ -279,10 +278,4 @@ func (c *countedConn) Write(p []byte) (int, error) {
 func (c *countedConn) Close() error {
 	c.closed.Do(func() { <-c.listener.places })
 	return c.Conn.Close()
-}
-
-// hashPart is the part of a store path's name that identifies it.
-func hashPart(storePath string) string {
-	hash, _, _ := strings.Cut(path.Base(storePath), "-")
-	return hash
 }

@@ -26,6 +26,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
@@ -72,7 +73,7 @@ func TestCacheServesTheClosureAlone(t *testing.T) {
 				t.Errorf("nix-cache-info: %d %s", status, body)
 			}
 			for _, path := range []string{nartest.Small, nartest.Large} {
-				status, body := get(t, "GET", own+hashPart(path)+".narinfo")
+				status, body := get(t, "GET", own+storepath.Hash(path)+".narinfo")
 				info, err := narinfo.Parse(bytes.NewReader(body))
 				if status != 200 || err != nil {
 					t.Fatalf("narinfo of %s: %d %v\n%s", path, status, err, body)
@@ -80,7 +81,7 @@ func TestCacheServesTheClosureAlone(t *testing.T) {
 				if !signature.VerifyFirst(info.Fingerprint(), info.Signatures, []signature.PublicKey{s.public}) {
 					t.Errorf("the narinfo of %s is not signed:\n%s", path, body)
 				}
-				if status, _ := get(t, "HEAD", own+hashPart(path)+".narinfo"); status != 200 {
+				if status, _ := get(t, "HEAD", own+storepath.Hash(path)+".narinfo"); status != 200 {
 					t.Errorf("HEAD of the narinfo: %d", status)
 				}
 				status, packed := get(t, "GET", own+info.URL)
@@ -103,8 +104,8 @@ func TestCacheServesTheClosureAlone(t *testing.T) {
 			}
 			for _, path := range []string{
 				"", "/", "/nix-cache-info", "/" + token, own[len(server.URL):],
-				"/" + token + "/" + hashPart(nartest.Other) + ".narinfo", "/" + token + "/nar/" + hashPart(nartest.Other) + ".nar.zst",
-				"/" + token + "/nar/" + hashPart(nartest.Other) + ".nar",
+				"/" + token + "/" + storepath.Hash(nartest.Other) + ".narinfo", "/" + token + "/nar/" + storepath.Hash(nartest.Other) + ".nar.zst",
+				"/" + token + "/nar/" + storepath.Hash(nartest.Other) + ".nar",
 				"/" + strings.Repeat("0", len(token)) + "/nix-cache-info", "/" + token[:len(token)-1] + "/nix-cache-info",
 				"/" + token + "/nar/../../../etc/passwd", "/" + token + "/../" + token + "/nix-cache-info",
 				"/" + token + "/nar/" + url.PathEscape("../../..") + nartest.Other + "/secret", "/" + token + "//nix-cache-info", "//" + token + "/nix-cache-info",
@@ -135,7 +136,7 @@ func TestCacheCutsWhatItCantSend(t *testing.T) {
 	if err := os.Symlink("/dev/null", s.root+nartest.Large+"/a"); err != nil {
 		t.Fatal(err)
 	}
-	answer, err := http.Get(server.URL + "/" + s.token.Reveal() + "/nar/" + hashPart(nartest.Small) + ".nar.zst")
+	answer, err := http.Get(server.URL + "/" + s.token.Reveal() + "/nar/" + storepath.Hash(nartest.Small) + ".nar.zst")
 	if err == nil {
 		_, err = io.ReadAll(answer.Body)
 		answer.Body.Close()
@@ -238,7 +239,7 @@ func TestNixTakesNothingFromAnAttacker(t *testing.T) {
 	before, _ := served(t, Compression{Level: 1}) // an earlier run
 	narinfoOf := func(s *Cache, path string) string {
 		r := httptest.NewRecorder()
-		s.answer(r, httptest.NewRequest("GET", s.fileURL(hashPart(path)+".narinfo"), nil))
+		s.answer(r, httptest.NewRequest("GET", s.fileURL(storepath.Hash(path)+".narinfo"), nil))
 		return r.Body.String()
 	}
 	without := func(text, prefix string) string {
@@ -280,14 +281,14 @@ func TestNixTakesNothingFromAnAttacker(t *testing.T) {
 		}},
 		{name: "an earlier run's narinfo", words: "not signed by any of the keys", answer: func(_ *Cache, path string, body []byte) []byte {
 			for _, p := range []string{nartest.Small, nartest.Large} {
-				if strings.Contains(path, hashPart(p)+".narinfo") {
+				if strings.Contains(path, storepath.Hash(p)+".narinfo") {
 					return []byte(narinfoOf(before, p))
 				}
 			}
 			return body
 		}},
 		{name: "another path's signed narinfo", words: "error:", answer: func(s *Cache, path string, body []byte) []byte {
-			if strings.Contains(path, hashPart(nartest.Large)+".narinfo") {
+			if strings.Contains(path, storepath.Hash(nartest.Large)+".narinfo") {
 				return []byte(narinfoOf(s, nartest.Small))
 			}
 			return body
@@ -302,14 +303,14 @@ func TestNixTakesNothingFromAnAttacker(t *testing.T) {
 			return body
 		}},
 		{name: "one bit", words: "error:", answer: func(_ *Cache, path string, body []byte) []byte {
-			if strings.Contains(path, "/nar/"+hashPart(nartest.Large)) {
+			if strings.Contains(path, "/nar/"+storepath.Hash(nartest.Large)) {
 				body = bytes.Clone(body)
 				body[len(body)/2] ^= 1
 			}
 			return body
 		}},
 		{name: "cut short", words: "error:", answer: func(_ *Cache, path string, body []byte) []byte {
-			if strings.Contains(path, "/nar/"+hashPart(nartest.Large)) {
+			if strings.Contains(path, "/nar/"+storepath.Hash(nartest.Large)) {
 				return body[:len(body)/2]
 			}
 			return body

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/nar/nartest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // Several copies share compressors, and a host that reads nothing can't take them away from the others.
@@ -16,7 +17,7 @@ func TestCopiesSideBySide(t *testing.T) {
 	root, paths := nartest.New(t)
 	shared := NewCompressors(Compression{Level: 3})
 	address := func(s *Cache, path string) string {
-		return "http://cache" + s.fileURL("nar/"+hashPart(path)+".nar.zst")
+		return "http://cache" + s.fileURL("nar/"+storepath.Hash(path)+".nar.zst")
 	}
 	client := func() (*Cache, *http.Client) {
 		s, err := New(paths, Compression{Level: 3}, shared)
