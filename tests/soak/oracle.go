@@ -159,8 +159,11 @@ func (d *deploy) judge() (broken findings) {
 	switch v {
 	case verdict.Unknown:
 		must(d.fault.blinds, "the result is unknown, although the host could be asked")
-	case verdict.WentBack, verdict.RolledBack, verdict.Rebooted, verdict.Superseded:
+	case verdict.WentBack, verdict.RolledBack, verdict.Superseded:
 		must(!d.wanted(after.Runs), "the host runs the wanted system")
+	case verdict.Rebooted:
+		// These two make the boot entry ahead of their last phases, so a power cut can start the wanted system.
+		must(!d.wanted(after.Runs) || !triesFirst, "the host runs the wanted system")
 	case verdict.Degraded, verdict.Partial, verdict.AfterFailed, verdict.NoLogin:
 		must(d.wanted(after.Runs) || cut, "the host doesn't run the wanted system")
 	case verdict.NotRebooted:

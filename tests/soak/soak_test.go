@@ -97,6 +97,9 @@ func TestOracle(t *testing.T) {
 		{verdict.Unfinalized, halted, in(lockstep, stopped, func(d *deploy) { d.otherFailed = false }), "without a fault"},
 		{verdict.Unfinalized, done, in(lockstep, stopped), "hides"},
 
+		{verdict.Rebooted, done, power, "runs the wanted"},
+		{verdict.Rebooted, booted, in(reboot, power), ""},
+		{verdict.Rebooted, booted, in(reboot, power, says("", "The host does not run the wanted system.", "")), "denies"},
 		{verdict.NoLogin, booted, in(reboot), ""},
 		{verdict.NoLogin, booted, in(reboot, says("", "The system profile and the boot entry were not touched.", "")), "as before"},
 		{verdict.Degraded, booted, in(reboot, says("", oldEntry, "")), "as before"},
