@@ -71,7 +71,8 @@ type Run struct {
 	// Entry says that a Boot run follows a Test run that ends well. The host starts its unit early, which
 	// waits until the Boot run is supervised, or until [Dismiss].
 	Entry bool
-	// Accepts has a Boot run tell the host first what [Accept] does.
+	// Accepts has a Boot run tell the host first what [Accept] does, about the Test run of the same ID. So an
+	// attached run, which has another deploy's ID, needs [Accept] itself, and has no Entry.
 	Accepts bool
 	// NoCheck skips the host's pre-switch checks.
 	NoCheck bool
