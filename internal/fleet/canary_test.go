@@ -238,7 +238,7 @@ func (f *flight) fleet(verb string, more ...report.Handler) (*Fleet, func(*repor
 	states := []host.SecretState{host.SecretMissing, host.SecretChanged, host.SecretSame}
 	for _, node := range f.nodes {
 		m := s.add(node.Name)
-		m.secrets = map[string]host.SecretState{}
+		m.secrets, m.latency = map[string]host.SecretState{}, 0 // its time is real
 		for name := range node.Secrets {
 			m.secrets[name] = states[f.random.IntN(len(states))]
 		}

@@ -101,15 +101,15 @@ var oracleClaims = []oracleClaim{
 		return (h.runs || !h.did(didActivate|didReboot|didStep)) && (h.boots || !h.did(didRunLoader))
 	}},
 
-	// Fields.
+	// Fields. An initrd answers that no system runs, which the history does not have.
 	{"hostChanged is no", func(h hearing) bool { return h.HostChanged == verdict.No }, func(h hearing) bool { return !h.wrote() }},
 	{"hostChanged is yes", func(h hearing) bool { return h.HostChanged == verdict.Yes }, func(h hearing) bool {
 		return h.m.deeds != 0 || h.is.Systems != h.first.Systems || !slices.Equal(h.is.open, h.first.open) || slices.Contains(h.m.site.heard[h.Node], "follow test")
 	}},
-	{"from was read", func(h hearing) bool { return h.From != nil }, func(h hearing) bool {
+	{"from was read", func(h hearing) bool { return h.From != nil && h.From.Running != "" }, func(h hearing) bool {
 		return len(h.m.readings) == 0 || slices.ContainsFunc(h.m.readings, func(at int) bool { return h.read(h.From, at) })
 	}},
-	{"to is the last reading", func(h hearing) bool { return h.To != nil }, func(h hearing) bool { return h.read(h.To, h.m.lastReading()) }},
+	{"to is the last reading", func(h hearing) bool { return h.To != nil && h.To.Running != "" }, func(h hearing) bool { return h.read(h.To, h.m.lastReading()) }},
 	{"rebooted is true", func(h hearing) bool { return h.Rebooted }, hearing.hasRebooted},
 	{"rebooted is false", func(h hearing) bool { return !h.Rebooted && h.did(didReboot) }, func(h hearing) bool {
 		return h.m.history[h.m.lastReading()].reboots < h.m.reboots || h.Verdict == verdict.Unknown
@@ -128,7 +128,7 @@ var oracleClaims = []oracleClaim{
 		return !h.did(didMakeEntry) || h.says("unless the reason says otherwise") && strings.Contains(h.Reason, "boot")
 	}, "boot entry is the old one"),
 	inWords(func(h hearing) bool { return !h.did(didActivate) }, "nothing was activated"),
-	inWords(func(h hearing) bool { return !h.wrote() }, "host was not changed", "host was not touched", "nothing was written", "nothing was changed", "before anything was changed", "before the host was changed"),
+	inWords(func(h hearing) bool { return !h.wrote() || h.Verdict == verdict.WrongHost && h.is.id != h.first.id }, "host was not changed", "host was not touched", "nothing was written", "nothing was changed", "before anything was changed", "before the host was changed"),
 	inWords(func(h hearing) bool { return h.m.deeds == 0 && h.From == nil }, "host was not contacted"),
 	inWords(func(h hearing) bool { return !h.did(didReboot) }, "host was not rebooted", "reboot that was asked for did not begin"),
 
@@ -161,7 +161,7 @@ var oracleClaims = []oracleClaim{
 		return h.ever(func(s hostSnapshot) bool {
 			return s.by == unprompted && s.Running != h.first.Running && h.m.baseOf(s.Running) != h.Toplevel && s.reboots == h.is.reboots
 		}) ||
-			h.ever(func(s hostSnapshot) bool { return s.Running == rivalSystem }) || slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.name == "back" && r.status != "" })
+			h.ever(func(s hostSnapshot) bool { return s.Running == rivalSystem }) || slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.name == "back" && r.tries > 0 })
 	}, "another switch has since changed the host"),
 	inWords(func(h hearing) bool { return h.m.turnedAway || !h.is.letsIn }, "a fresh login fails"),
 	inWords(func(h hearing) bool {

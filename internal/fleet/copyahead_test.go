@@ -71,7 +71,7 @@ func TestCopiesAheadInParallel(t *testing.T) {
 		began := time.Now()
 		got := s.run(t, t.Context(), toplevel, names(12), func(f *Fleet) { f.Rollout.Parallel = 4 })
 		// The first four copy and switch; the others only have to switch.
-		if took := time.Since(began); took != 40*time.Second {
+		if took := time.Since(began).Round(time.Second); took != 40*time.Second {
 			t.Errorf("it took %v", took)
 		}
 		if want := strings.Join(strings.Fields(names(12)), " switched, ") + " switched"; got.verdicts() != want {

@@ -3,6 +3,7 @@ package fleet
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // hostFault is something that happens once in the middle of a deploy.
@@ -13,6 +14,8 @@ type hostFault struct {
 	at    string
 	skips int
 	late  bool
+	// next, if not nil, waits for its moment when this one has struck.
+	next *hostFault
 }
 
 type faultKind string
@@ -31,6 +34,10 @@ const (
 	faultLockOut   faultKind = "sshd lets nobody in"
 	faultGarbage   faultKind = "garbage is collected"
 	faultSecrets   faultKind = "somebody removes the secrets"
+	faultOutage    faultKind = "the network is down for three minutes"
+	faultDenied    faultKind = "the next call fails"
+	faultTimeUp    faultKind = "the host stops waiting for a login"
+	faultLastLogin faultKind = "a login is cut, and no other one succeeds"
 	faultSwapped   faultKind = "another machine gets the address"
 )
 
@@ -38,7 +45,11 @@ const (
 const rivalSystem = "/nix/store/00000000000000000000000000000003-rival"
 
 func (f hostFault) String() string {
-	return fmt.Sprintf("%s %s %q no. %d", f.kind, map[bool]string{false: "before", true: "during"}[f.late], f.at, f.skips+1)
+	text := fmt.Sprintf("%s %s %q no. %d", f.kind, map[bool]string{false: "before", true: "during"}[f.late], f.at, f.skips+1)
+	if f.next != nil {
+		text += ", and later " + f.next.String()
+	}
+	return text
 }
 
 // meets lets the member's fault strike if its moment has come.
@@ -53,7 +64,7 @@ func (m *member) meets(event string, late bool) {
 		return
 	}
 	m.catchUp()
-	m.fault, m.struck, m.faulted = nil, true, true
+	m.fault, m.struck, m.faulted = f.next, true, true
 	m.site.aside(m.name, "FAULT: "+string(f.kind))
 	switch f.kind {
 	case faultLost:
@@ -76,7 +87,18 @@ func (m *member) meets(event string, late bool) {
 	case faultRivalStep:
 		m.open = append(m.open, "rival before "+rivalSystem+" theirs")
 	case faultUnit:
-		m.fail("stray.service")
+		m.fail("db.service")
+	case faultOutage:
+		m.dead, m.down = true, true
+		m.after(3*time.Minute, func() { m.down = false })
+	case faultDenied:
+		m.denies = true
+	case faultTimeUp:
+		for _, r := range m.supervised {
+			m.giveUp(r)
+		}
+	case faultLastLogin:
+		m.lockedOut, m.cutsLogin = true, true
 	case faultNoUnits:
 		m.unitsUnknown = true
 	case faultLockOut:

@@ -160,7 +160,7 @@ func TestPause(t *testing.T) {
 				}
 				began := time.Now()
 				got := s.run(t, ctx, toplevel, "a b c", func(f *Fleet) { f.Rollout = tt.policy })
-				if took := time.Since(began); took != tt.took {
+				if took := time.Since(began).Round(time.Second); took != tt.took {
 					t.Errorf("it took %v, want %v", took, tt.took)
 				}
 				if got.verdicts() != tt.want {

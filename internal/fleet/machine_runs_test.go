@@ -90,12 +90,15 @@ func (m *machine) awaitConfirmation(test, back *fakeRun, settle time.Duration) {
 		m.after(time.Second, func() { m.awaitConfirmation(test, back, settle) })
 		return
 	}
-	m.after(settle+back.vars.seconds("confirm"), func() {
-		if back.state == "waiting" {
-			back.state = "running"
-			m.try(back)
-		}
-	})
+	m.after(settle+back.vars.seconds("confirm"), func() { m.giveUp(back) })
+}
+
+// giveUp lets a way back begin that waits for a login.
+func (m *machine) giveUp(back *fakeRun) {
+	if back.state == "waiting" && m.runOf(back.id, "test").over() {
+		back.state = "running"
+		m.try(back)
+	}
 }
 
 // confirm is confirm.sh.

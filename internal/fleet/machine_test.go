@@ -108,6 +108,7 @@ const (
 	flawHangs    systemFlaw = "the switch takes an hour"
 	flawKilled   systemFlaw = "the switch is killed"
 	flawLocksOut systemFlaw = "nobody can log in"
+	flawSlowBoot systemFlaw = "its boot never finishes"
 	flawNoBoot   systemFlaw = "it does not boot"
 	flawFallback systemFlaw = "the loader falls back"
 )
@@ -213,7 +214,7 @@ func (m *machine) reboot() {
 	m.losesSecrets()
 	m.agenda, m.supervised, m.unproven, m.accepted, m.activated = nil, nil, nil, nil, ""
 	m.halfway, m.unmade, m.lockedOut, m.down = false, "", false, true
-	m.repair("step.service", "dies.service", "stray.service")
+	m.repair("dies.service", "db.service")
 	if m.booted = m.boots; m.flawOf(m.boots) == flawFallback {
 		m.booted = earlier
 	}
@@ -363,4 +364,5 @@ func (m *machine) sayCompatibility(f *factLines, system, prefix string) {
 // sayDown lists the units that don't run and have not failed.
 func (m *machine) sayDown(f *factLines) {
 	f.sayIf(m.flawOf(m.runs) == flawStops, "unit", "app.service LoadState=loaded ActiveState=inactive WantedBy=multi-user.target")
+	f.sayIf(m.flawOf(m.runs) == flawSlowBoot && m.booted == m.runs && m.reboots > 0, "unit", "app.service LoadState=loaded ActiveState=inactive Job=7 WantedBy=multi-user.target")
 }

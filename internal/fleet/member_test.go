@@ -30,6 +30,9 @@ type member struct {
 	wants nodemap.Node
 	// connects and copies are how long these take, and latency how long each call and each answer travel.
 	connects, copies, latency time.Duration
+	// settles says that the wait for steady services takes its time. unnoticedAsks says that the checks of steps take
+	// none, and are not noted: where nodes work side by side, chance decides whether one is asked again.
+	settles, unnoticedAsks bool
 	// refuses is why a connection is refused; nil when it isn't.
 	refuses   func() error
 	copyFails bool
@@ -47,6 +50,8 @@ type member struct {
 	inInitrd  bool // the connection leads there, and ends with it
 	// fault, if not nil, will strike the member.
 	fault *hostFault
+	// denies says that the next call fails without an effect, and cutsLogin that the next login loses its answer.
+	denies, cutsLogin bool
 
 	witness
 }
@@ -96,6 +101,8 @@ func passTime(ctx context.Context, wait time.Duration) error {
 
 var errGone = &remote.Error{Kind: remote.Lost, Doing: "talking to the host", Words: "gone"}
 
+var errDenied = &remote.ExitError{Doing: "talking to the host", Status: 1, Words: "Input/output error"}
+
 // touch does something on the machine as it is by now.
 func (m *member) touch(do func()) {
 	m.mu.Lock()
@@ -115,13 +122,13 @@ func (m *member) exchange(ctx context.Context, call string, effect func() error)
 		if err = errGone; !m.dead {
 			m.site.saw(m.name, call)
 			m.strayed = m.strayed || m.knownAs != "" && m.knownAs != m.id && call != "identify" && call != "probe"
-			err = effect()
+			if err = errDenied; !m.denies {
+				err = effect()
+			}
+			m.denies = false
 		}
 	})
 	m.meets(call, true)
-	if m.latency == 0 {
-		return err
-	}
 	if err := passTime(ctx, m.latency); err != nil {
 		return err
 	}
@@ -218,6 +225,10 @@ func (m *member) login(ctx context.Context) (_ remote.Connection, err error) {
 			}
 		})
 		m.meets("login", true)
+		var cut bool
+		if m.touch(func() { cut, m.cutsLogin = m.cutsLogin, false }); cut {
+			return 0, errors.New("gone")
+		}
 		if err := passTime(ctx, m.latency); err != nil || answer == "" {
 			return 1, err
 		}
@@ -249,7 +260,10 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 	}
 	vars, body := assignmentsOf(strings.TrimPrefix(text, probe.HostKeys))
 	if _, follows := vars["offset"]; follows {
-		return 0, m.supervise(ctx, vars, output)
+		if err = m.supervise(ctx, vars, output); errors.Is(err, errDenied) {
+			return 1, nil
+		}
+		return 0, err
 	}
 	var f factLines
 	seen := -1
@@ -257,7 +271,9 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 		f.WriteString(m.observation(toplevel, vars["salt"] != ""))
 		seen = m.shows()
 	})
-	if err := m.exchange(ctx, call, func() error { effect(); return nil }); err != nil {
+	if err := m.exchange(ctx, call, func() error { effect(); return nil }); errors.Is(err, errDenied) {
+		return 1, nil
+	} else if err != nil {
 		return 0, errors.New("gone")
 	}
 	m.delivered(ctx, seen)
@@ -376,7 +392,9 @@ func (m *member) supervise(ctx context.Context, vars shellVars, output io.Writer
 	if err == nil && r != nil {
 		err = m.follow(ctx, r, vars, output)
 	}
-	if err != nil {
+	if errors.Is(err, errDenied) {
+		return err
+	} else if err != nil {
 		return errors.New("gone")
 	}
 	seen := -1
@@ -408,7 +426,7 @@ func (m *member) supervise(ctx context.Context, vars shellVars, output io.Writer
 // follow passes on the log of a run and its end, and waits until services are steady.
 func (m *member) follow(ctx context.Context, r *fakeRun, vars shellVars, output io.Writer) error {
 	offset, deadline, began := vars.number("offset"), vars.seconds("deadline"), time.Now()
-	say := "unit " + vars["unit"] + "\n"
+	say, listed := "unit "+vars["unit"]+"\n", time.Duration(0)
 	for {
 		var dead, over bool
 		wait := 20 * time.Second
@@ -430,7 +448,13 @@ func (m *member) follow(ctx context.Context, r *fakeRun, vars shellVars, output 
 		if dead {
 			return errGone
 		}
-		if over && r.name == "test" && m.latency > 0 {
+		if since := time.Since(began); !over && since >= listed+10*time.Minute {
+			say, listed = say+fmt.Sprintf("waiting %d\njob start app.service\nalive yes\n", since/time.Second), since
+		}
+		if over && r.name == "test" && m.settles {
+			if vars.is("hurry") && r.status == "0" {
+				say += "steady yes\n"
+			}
 			say, wait = say+"settling yes\n", time.Duration(vars.number("settle"))*time.Millisecond
 		} else if over {
 			wait = 0

@@ -108,7 +108,7 @@ func TestAWaitingNodeHoldsNobodyUp(t *testing.T) {
 		s.nodes["a"].switches, f.Rollout.Parallel = 10*time.Second, 2
 		began := time.Now()
 		s.apply(t.Context(), f, nodes, nil)
-		if took := time.Since(began); took != 11*time.Second {
+		if took := time.Since(began).Round(time.Second); took != 11*time.Second {
 			t.Errorf("it took %v: %q", took, s.calls)
 		}
 	})
@@ -168,7 +168,7 @@ func TestPlanBehindASkippedNode(t *testing.T) {
 // What somebody else does during a long copy must reach the guard.
 func TestProbeAfterALongCopy(t *testing.T) {
 	toplevel := system(t, "new")
-	for copies, want := range map[time.Duration]string{time.Second: "/old", 20 * time.Second: "/theirs"} {
+	for copies, want := range inOrder(map[time.Duration]string{time.Second: "/old", 20 * time.Second: "/theirs"}) {
 		synctest.Test(t, func(t *testing.T) {
 			s, f, nodes := siteOf(t, toplevel, "a")
 			m := s.nodes["a"]

@@ -68,7 +68,7 @@ func (j *randomJob) play(ctx context.Context) {
 		failed = failed || !r.Verdict.Good()
 	}
 	for _, m := range s.nodes {
-		m.touch(func() { m.gone, m.unitsUnknown = false, false })
+		m.touch(func() { m.gone, m.unitsUnknown, m.denies = false, false, false })
 	}
 	if failed && j.then != "" {
 		time.Sleep(j.waits)

@@ -17,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
@@ -44,7 +45,7 @@ func newFakeStore(t *testing.T) fakeStore {
 	}
 	linux, dbus := s.path("linux"), `{"dbus":"old"}`
 	for name, system := range map[string]fakeSystem{
-		"first": {linux, dbus, "", ""}, "second": {linux, dbus, "", ""}, "old": {linux, dbus, s.path("old-gui"), ""},
+		"first": {linux, dbus, "", ""}, "second": {linux, dbus, "", ""}, "needy": {linux, dbus, "", "db"}, "old": {linux, dbus, s.path("old-gui"), ""},
 		"new": {linux, dbus, "", ""}, "new-kernel": {s.path("linux-2"), dbus, "", ""}, "new-dbus": {linux, `{"dbus":"new"}`, "", ""},
 		"new-special": {linux, dbus, s.path("new-gui"), ""}, "new-needy": {linux, dbus, "", "db"},
 	} {
@@ -87,7 +88,11 @@ type randomJob struct {
 	// racy says that a stop rule meets nodes that begin together. If one of them could fail in no time, chance would
 	// decide whether the others begin. So none is judged or probed before they do.
 	racy bool
+	// sideBySide says that several nodes work at once.
+	sideBySide bool
 
+	// calm says that little but the fault is wrong, so that the deploy gets to late moments.
+	calm bool
 	victim *member
 	fault  *hostFault
 	// then is what follows a failure after the time waits: "again", "repaired", "rollback" or nothing.
@@ -106,6 +111,9 @@ func (j *randomJob) maybe(times int, words string) bool {
 	return is
 }
 
+// trouble is maybe, but never in a calm job.
+func (j *randomJob) trouble(times int, words string) bool { return !j.calm && j.maybe(times, words) }
+
 func (j *randomJob) say(words string) {
 	if words != "" {
 		j.words[len(j.words)-1] += " " + words + ";"
@@ -115,6 +123,7 @@ func (j *randomJob) say(words string) {
 func newRandomJob(s *site, store fakeStore, seed uint64) *randomJob {
 	j := &randomJob{site: s, store: store, random: rand.New(rand.NewPCG(seed, 51)), texts: map[string]redact.Secret{}, unbuilt: map[string]error{}}
 	j.words = []string{fmt.Sprintf("job %d:", seed)}
+	j.calm = j.maybe(3, "calm")
 	count := oneOf(j, 1, 1, 1, 1, 2, 2, 3, 4)
 	j.chooseFlags(count)
 	// Nodes mostly share their steps, as those of a map do.
@@ -159,7 +168,7 @@ func (j *randomJob) chooseFlags(count int) {
 		mode := oneOf[nodemap.Reboot](j, "always", "always", "needed")
 		flag(3, "--reboot="+string(mode), func(f *Fleet) { f.Deploy.Reboot = &mode })
 		flag(5, "activates first", func(f *Fleet) { f.ActivateFirst = f.Goal == GoalSwitch })
-		flag(8, "--keep 2", func(f *Fleet) { f.Deploy.Keep = new(2) })
+		flag(6, "--keep 2", func(f *Fleet) { f.Deploy.Keep = new(2) })
 		flag(14, "--install-bootloader", func(f *Fleet) { f.InstallBootloader = true })
 	}
 	flag(3, "--confirm 0", func(f *Fleet) { f.Deploy.Confirm = new(nodemap.Duration) })
@@ -167,10 +176,13 @@ func (j *randomJob) chooseFlags(count int) {
 	flag(12, "--force", func(f *Fleet) { f.Force = true })
 	flag(10, "--accept-degraded", func(f *Fleet) { f.AcceptDegraded = true })
 	flag(14, "--no-steps", func(f *Fleet) { f.NoSteps = true })
-	flag(14, "--no-secrets", func(f *Fleet) { f.NoSecrets = f.Goal != GoalSecrets })
+	flag(10, "--no-secrets", func(f *Fleet) { f.NoSecrets = f.Goal != GoalSecrets })
 	flag(20, "--no-check", func(f *Fleet) { f.NoCheck = true })
 	flag(20, "--overwrite", func(f *Fleet) { f.Deploy.Overwrite = new(true) })
 	flag(30, "--no-specialisation", func(f *Fleet) { f.Deploy.Specialisation = new("") })
+	flag(8, "the last node is pinned", func(f *Fleet) {
+		f.Identities = map[string]*ssh.Identity{j.nodes[count-1].Name: {Pinned: true, Settings: ssh.Settings{HostKeys: []string{"ssh-ed25519 A"}}}}
+	})
 	flag(2, "stamps", func(f *Fleet) {
 		// No hash names the commit, so dates decide and git is not asked.
 		ours := &host.Revision{Commit: "ours", Committed: time.Date(1999, 6, 1, 0, 0, 0, 0, time.UTC)}
@@ -191,6 +203,7 @@ func (j *randomJob) chooseFlags(count int) {
 	most := oneOf(j, "0", "0", "1")
 	flags := len(j.flags)
 	flag(2, "--max-failures "+most, func(f *Fleet) { f.Rollout.MaxFailures = limit(most) })
+	j.sideBySide = strategy != rollout.Serial
 	j.racy = strategy == rollout.Parallel && len(j.flags) > flags
 	flag(6, "--canary 1", func(f *Fleet) { f.Rollout.Canary = 1 })
 	flag(6, "--batch 2 --pause 90s", func(f *Fleet) { f.Rollout.Batch, f.Rollout.Pause = 2, 90*time.Second })
@@ -212,22 +225,22 @@ func (j *randomJob) chooseSteps() (before, after string) {
 		return strings.Join(strings.Fields(strings.Join(all, " ")), " ")
 	}
 	odd := func(name string, marks string) []string {
+		if j.calm {
+			marks = "!"
+		}
 		words := slices.Repeat([]string{""}, 2*len(marks))
 		for _, mark := range marks {
 			words = append(words, name+string(mark)+oneOf(j, "", "", "/", "*"))
 		}
 		return words
 	}
-	before = some([]string{"", "", "room?"}, []string{"", "drain!/", "drain!/>", "pooled:drain?!/", "drain!/*"}, odd("dump", "!!!!-%$@#^"))
-	after = some([]string{"", "conf?!", "conf?!/", "conf!*"}, odd("warm", "!!--%$$+@#^^"), []string{"", "health?", "health?<", "health?<"}, []string{"", "enable!", "pooled:enable?!>"})
+	before = some([]string{"", "", "room?"}, []string{"", "drain!/", "drain!/>", "drain!/>", "pooled:drain?!/", "drain!/*"}, odd("dump", "!!!!-%$$@#^"))
+	after = some([]string{"", "conf?!", "conf?!/", "conf!*", "conf?!*", "conf?!", "conf?~"}, odd("warm", "!!--%$$+@#^^"), []string{"", "health?", "health?<", "health?<"}, []string{"", "enable!", "pooled:enable?!>"})
 	if j.racy {
 		before = ""
 	}
 	return before, after
 }
-
-// latencies differ so that two nodes never act at the same moment: then no race decides what happens.
-var latencies = []time.Duration{5_000_011, 5_310_007, 5_730_017, 6_170_011}
 
 func (j *randomJob) addNode(i int, before, after string) {
 	name := string(rune('a' + i))
@@ -245,7 +258,7 @@ func (j *randomJob) addNode(i int, before, after string) {
 		j.chooseHost(m, node)
 		j.chooseSecrets(m, &node, wanted == "new-needy")
 	}
-	m.latency = latencies[i]
+	m.settles, m.unnoticedAsks = true, j.sideBySide
 	m.connects, m.copies = 7*m.latency, oneOf[time.Duration](j, 1, 1, 1, 15, 70)*time.Second+m.latency
 	j.say(fmt.Sprint("a copy takes ", m.copies.Truncate(time.Second)))
 
@@ -262,12 +275,19 @@ func (j *randomJob) addNode(i int, before, after string) {
 	if j.maybe(12, "keeps 3") {
 		node.Deploy.Keep = new(3)
 	}
+	if j.maybe(30, "keeps 30 days") {
+		node.Deploy.KeepDays = new(30)
+	}
+	if j.maybe(12, "expects its machine") {
+		node.Expect.MachineID = "id-" + name
+	}
 	if j.maybe(16, "ignores app.service") {
 		node.IgnoreUnits = []string{"app.service"}
 	}
 	if during := oneOf(j, "unlock!", "unlock!", "knock~ unlock#", "unlock-"); j.maybe(8, "during a reboot "+during) {
 		node.DuringReboot = stepsOf(during)
 		m.locked.Store(true)
+		m.sharesKey = j.maybe(3, "the initrd has its key")
 	}
 	if j.maybe(8, "waits 5s for checks") {
 		for i := range node.Before {
@@ -284,8 +304,8 @@ func (j *randomJob) addNode(i int, before, after string) {
 	if j.maybe(map[bool]int{true: 2, false: 40}[node.MaySkip], "offline") {
 		m.refuses = func() error { return refused }
 	}
-	m.copyFails = j.maybe(40, "the copy fails")
-	if !j.racy && j.maybe(60, "does not build") {
+	m.copyFails = j.trouble(40, "the copy fails")
+	if !j.racy && j.trouble(60, "does not build") {
 		j.unbuilt[name] = errUnbuilt
 	}
 	if !j.racy && j.maybe(80, "does not evaluate") {
@@ -298,18 +318,28 @@ func (j *randomJob) addNode(i int, before, after string) {
 func (j *randomJob) chooseHost(m *member, node nodemap.Node) {
 	old, wanted := j.store.path("old"), node.Toplevel.String()
 	m.systems, m.now = j.store.systems, time.Now()
-	m.generations = map[int]string{2: j.store.path("first"), 3: earlier, 5: j.store.path("second"), 7: old}
+	m.generations = map[int]string{2: j.store.path("first"), 3: earlier, 5: j.store.path(oneOf(j, "second", "second", "second", "needy")), 7: old}
 	m.runs, m.profile, m.boots, m.booted = old, old, old, old
-	m.switches, m.installs, m.restarts = 8*time.Second, time.Second, 20*time.Second
+	m.switches, m.installs, m.restarts = 8*time.Second, time.Second, oneOf(j, 0, 5*time.Second, 20*time.Second)
+	j.say(fmt.Sprint("boots in ", m.restarts))
+	if j.maybe(25, "has one generation") {
+		m.generations = map[int]string{7: old}
+	}
+	if j.maybe(25, "is a container") {
+		m.container = "incus"
+	}
+	if says := oneOf(j, "restarting loop.service", "wrapped yes", "system-hostname before", "tool-flock /x\nstates-error no answer"); j.maybe(15, fmt.Sprintf("says %q", says)) {
+		m.says = says
+	}
 
-	if flaw := oneOf(j, flawUnit, flawUnit, flawUnit, flawLateUnit, flawLateUnit, flawStops, flawSnippet, flawCheck, flawHangs, flawKilled, flawLocksOut, flawLocksOut, flawNoBoot, flawFallback); j.maybe(4, "in the new system "+string(flaw)) {
+	if flaw := oneOf(j, flawUnit, flawUnit, flawUnit, flawLateUnit, flawLateUnit, flawStops, flawSnippet, flawCheck, flawHangs, flawKilled, flawLocksOut, flawLocksOut, flawNoBoot, flawSlowBoot, flawFallback); j.trouble(3, "in the new system "+string(flaw)) {
 		m.flaws = map[string]systemFlaw{wanted: flaw}
 	}
 	if j.maybe(6, "has an old failure") {
 		m.fail("old.service")
 	}
 	past := oneOf(j, "", "", "", "", "", "", "", "", "", "", "stores it", "runs it", "runs it unproven", "boots it", "runs and boots it", "runs and boots it", "runs and boots it",
-		"has booted it", "has booted it", "has booted it unseen", "runs a specialisation", "somebody activates it", "somebody activates another")
+		"has booted it", "has booted it", "has booted it unseen", "runs a specialisation", "somebody activates it", "somebody activates another", "waits for a login")
 	if m.flaws[wanted] == flawLocksOut || m.flaws[wanted] == flawNoBoot {
 		past = ""
 	}
@@ -323,6 +353,14 @@ func (j *randomJob) chooseHost(m *member, node nodemap.Node) {
 		system := map[bool]string{true: wanted, false: rivalSystem}[past == "somebody activates it"]
 		m.valid[system] = true
 		m.start(nil, shellVars{"id": "theirs", "name": "test", "toplevel": system, "boot_id": m.bootID(), "run_variables": "attempts='1'\n"})
+	case "waits for a login":
+		m.valid[wanted] = true
+		confirm := oneOf(j, "2", "10", "100")
+		j.say("for " + confirm + " s")
+		m.start(nil, shellVars{
+			"id": "theirs", "name": "test", "toplevel": wanted, "boot_id": m.bootID(), "run_variables": "attempts='1'\n",
+			"back_unit": "back", "old": old, "back_variables": "attempts='600'\nconfirm='" + confirm + "'\nundone='" + wanted + "'\n",
+		})
 	case "runs it unproven":
 		m.unproven = &failedBefore{old, []string{wanted}, m.failed}
 		m.enter(wanted)
@@ -341,23 +379,27 @@ func (j *randomJob) chooseHost(m *member, node nodemap.Node) {
 	}
 
 	for _, check := range []string{"room", "pooled", "health"} {
-		m.holds[check] = !j.maybe(map[string]int{"room": 8, "pooled": 6, "health": 3}[check], "not "+check)
+		m.holds[check] = !j.trouble(map[string]int{"room": 8, "pooled": 6, "health": 3}[check], "not "+check)
 	}
 	m.holds["drain"], m.holds["conf"], m.holds["enable"] = false, j.maybe(2, "conf holds"), j.maybe(2, "enable holds")
+	if check := oneOf(j, "pooled", "health", "conf"); j.trouble(20, "no answer about "+check) {
+		delete(m.holds, check)
+	}
+	m.holds["lacks undo"] = j.trouble(40, "lacks a program")
 	m.holds["stuck"] = j.maybe(14, "undos fail")
 	if step := oneOf(j, "drain", "drain", "dropped"); j.maybe(9, step+" is open") {
 		m.open = []string{"theirs before " + oneOf(j, wanted, wanted, old) + " " + step}
 		m.failedBeforeSteps = oneOf(j, m.failed, m.failed, nil)
 	}
-	if j.maybe(16, "a colleague has deployed a newer revision") {
+	if j.trouble(16, "a colleague has deployed a newer revision") {
 		then := time.Date(1999, 9, 1, 0, 0, 0, 0, time.UTC)
 		m.origins[old+" deployed"] = host.Stamp{
 			Deployer: host.Deployer{User: "you", Machine: "laptop"}, Time: then, Revision: &host.Revision{Commit: strings.Repeat("a", 40), Committed: then},
 		}.Line()
 	}
-	m.loaderFails, m.loaderLies, m.profileFails = j.maybe(30, "the loader fails"), j.maybe(60, "the loader lies"), j.maybe(60, "the profile can't be set")
-	m.unscheduled, m.rebootFails = j.maybe(60, "systemd starts no run"), j.maybe(25, "refuses to reboot")
-	if j.maybe(50, "the lock is held") {
+	m.loaderFails, m.loaderLies, m.profileFails = j.trouble(30, "the loader fails"), j.trouble(60, "the loader lies"), j.trouble(60, "the profile can't be set")
+	m.unscheduled, m.rebootFails = j.trouble(60, "systemd starts no run"), j.trouble(25, "refuses to reboot")
+	if j.trouble(50, "the lock is held") {
 		m.lockHolder = "nixos-rebuild (pid 7)"
 	}
 }
@@ -370,6 +412,12 @@ func (j *randomJob) chooseSecrets(m *member, node *nodemap.Node, needed bool) {
 		j.say("secrets " + strings.TrimSpace(text))
 	}
 	m.secrets, node.Secrets = statesOf(text), map[string]nodemap.Secret{}
+	if text != "" && j.maybe(7, "a deploy of secrets has not ended well") {
+		if m.keeps = statesOf("db:changed"); m.secrets["dies"] == host.SecretSame {
+			m.keeps["dies"] = host.SecretChanged
+			m.fail("dies.service")
+		}
+	}
 	for name, state := range m.secrets {
 		if source := (nodemap.Source{File: "/" + name}); state != host.SecretExtra {
 			node.Secrets[name], j.texts[source.Key()] = nodemap.Secret{Source: source, Restart: []string{name + ".service"}}, redact.New("text of "+name)
@@ -385,10 +433,21 @@ func (j *randomJob) chooseFault() {
 	j.victim = j.site.nodes[node.Name]
 	j.then, j.waits = oneOf(j, "", "again", "again", "repaired", "repaired", "rollback"), oneOf(j, 0, 0, 10*time.Minute)
 	defer j.say(fmt.Sprintf("after a failure %q in %v", j.then, j.waits))
-	if j.random.IntN(4) == 0 {
+	if !j.calm && j.random.IntN(3) == 0 {
 		return
 	}
-	moments := []string{"probe", "copy", "test", "test", "test", "login", "finalize", "finalize", "phase probe", "phase copy", "phase switch", "phase finalize"}
+	j.fault = j.faultFor(node)
+	if j.random.IntN(4) == 0 { // while the deploy cleans up
+		j.fault.next = &hostFault{
+			kind: oneOf(j, faultLost, faultGone, faultDenied, faultDenied, faultReboot, faultInterrupt), late: oneOf(j, false, true),
+			at: oneOf(j, "probe", "probe", "identify", "doubt", "restore", "settle", "tidy", "undo", "close", "accept", "follow", "test"),
+		}
+	}
+	j.say(fmt.Sprintf("on %s %v", node.Name, j.fault))
+}
+
+func (j *randomJob) faultFor(node nodemap.Node) *hostFault {
+	moments := []string{"probe", "copy", "test", "test", "test", "login", "login", "finalize", "finalize", "phase probe", "phase copy", "phase switch", "phase finalize"}
 	for _, step := range slices.Concat(node.Before, node.After) {
 		if step.Acts() {
 			moments = append(moments, "do "+step.Name, "do "+step.Name)
@@ -403,6 +462,9 @@ func (j *randomJob) chooseFault() {
 	if strings.Contains(j.words[0], "--reboot") {
 		moments = append(moments, "probe", "reboot", "reboot", "booted", "booted", "rebooted", "phase reboot", "phase reboot")
 	}
+	if strings.Contains(j.words[0], "--keep") {
+		moments = append(moments, "finalize", "finalize", "probe", "phase finalize")
+	}
 	if node.Deploy.BuildOnTarget != nil {
 		moments = append(moments, "build", "build", "inspect")
 	}
@@ -411,19 +473,25 @@ func (j *randomJob) chooseFault() {
 	}
 	kinds := []faultKind{
 		faultLost, faultLost, faultGone, faultGone, faultReboot, faultReboot, faultReboot, faultInterrupt, faultInterrupt, faultInterrupt, faultRival, faultRivalTest,
-		faultRivalStep, faultUnit, faultUnit, faultNoUnits, faultLockOut, faultGarbage, faultSecrets, faultSwapped,
+		faultRivalStep, faultUnit, faultUnit, faultNoUnits, faultLockOut, faultGarbage, faultSecrets, faultSwapped, faultOutage, faultDenied, faultDenied,
 	}
 	if len(j.nodes) == 1 {
 		kinds = append(kinds, faultKill, faultKill, faultKill)
 	}
-	j.fault = &hostFault{kind: oneOf(j, kinds...), at: oneOf(j, moments...), late: oneOf(j, false, true)}
-	switch at := j.fault.at; {
+	f := &hostFault{kind: oneOf(j, kinds...), at: oneOf(j, moments...), late: oneOf(j, false, true)}
+	switch at := f.at; {
+	case at == "test" && j.random.IntN(8) == 0:
+		f.kind, f.late = faultOutage, true
+	case at == "login":
+		f.kind = oneOf(j, f.kind, f.kind, faultTimeUp, faultLastLogin, faultReboot)
+	case at == "place" && strings.Contains(j.words[0], "--reboot"):
+		f.skips = j.random.IntN(2)
 	case strings.HasPrefix(at, "phase "):
-		j.fault.late = true
+		f.late = true
 	case at == "probe" || at == "ask":
-		j.fault.skips = j.random.IntN(3)
+		f.skips = j.random.IntN(3)
 	case at == "finalize" && strings.Contains(j.words[0], "--keep"), at == "test" && len(node.After) > 0:
-		j.fault.skips = oneOf(j, 0, 0, 1)
+		f.skips = oneOf(j, 0, 0, 1)
 	}
-	j.say(fmt.Sprintf("on %s %v", node.Name, j.fault))
+	return f
 }

@@ -32,7 +32,7 @@ func when(mode nodemap.Reboot) *nodemap.Reboot {
 }
 
 // Try unlocks a member whose boot waits for that. The first try of all is too early.
-func (h hand) Try(ctx context.Context, step nodemap.Step, _ io.Writer) error {
+func (h hand) Try(ctx context.Context, step nodemap.Step, output io.Writer) error {
 	if err := passTime(ctx, h.latency/7); err != nil {
 		return err
 	}
@@ -41,6 +41,7 @@ func (h hand) Try(ctx context.Context, step nodemap.Step, _ io.Writer) error {
 		return errors.New("refused")
 	}
 	if step.Run.Words[0] == "fail" {
+		_, _ = io.WriteString(output, "no key fits\n")
 		return errors.New("wrong passphrase")
 	}
 	h.site.saw(h.name, "try "+step.Name)

@@ -88,7 +88,7 @@ func TestLostForGood(t *testing.T) {
 		if got.results[0].Verdict != verdict.Unreachable {
 			t.Errorf("%s (%s)", got.results[0].Verdict, got.results[0].Reason)
 		}
-		if took := time.Since(began); took < reconnectLimit || took > 2*reconnectLimit {
+		if took := time.Since(began).Round(time.Second); took < reconnectLimit || took > 2*reconnectLimit {
 			t.Errorf("it was given up after %v", took)
 		}
 	})

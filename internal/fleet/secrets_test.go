@@ -134,7 +134,7 @@ func TestSecrets(t *testing.T) {
 // Nobody can hide a change of a secret by keeping the host from its last answer.
 func TestSecretsUnseenAtTheEnd(t *testing.T) {
 	toplevel := system(t, "new")
-	for secrets, want := range map[string]verdict.Verdict{"db:same": verdict.Unknown, "db:changed": verdict.Unknown, "old:extra": verdict.Switched, "": verdict.Switched} {
+	for secrets, want := range inOrder(map[string]verdict.Verdict{"db:same": verdict.Unknown, "db:changed": verdict.Unknown, "old:extra": verdict.Switched, "": verdict.Switched}) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			m := s.add("n")
@@ -157,7 +157,7 @@ func TestSecretsUnseenAtTheEnd(t *testing.T) {
 // "Host not changed" needs the very secrets that the host had.
 func TestSecretsThatStay(t *testing.T) {
 	toplevel := system(t, "new")
-	for secrets, want := range map[string]verdict.Changed{"db:changed full:changed": verdict.No, "db full:changed": verdict.Maybe} {
+	for secrets, want := range inOrder(map[string]verdict.Changed{"db:changed full:changed": verdict.No, "db full:changed": verdict.Maybe}) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			m := s.add("n")
@@ -174,7 +174,7 @@ func TestSecretsThatStay(t *testing.T) {
 // The way back of a host has the old secrets also if an earlier deploy has placed the new ones, and was cut off.
 func TestWayBackAfterACutDeploy(t *testing.T) {
 	toplevel := system(t, "new")
-	for open, want := range map[bool]int{true: 1, false: 0} {
+	for open, want := range inOrder(map[bool]int{true: 1, false: 0}) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			m := s.add("n")
@@ -232,9 +232,9 @@ func TestSecretsInLockstep(t *testing.T) {
 // Who interrupts a deploy gets the old secrets back, or a host that works with the new ones.
 func TestInterruptedSecrets(t *testing.T) {
 	toplevel := system(t, "new")
-	for phase, want := range map[report.PhaseName]string{
+	for phase, want := range inOrder(map[report.PhaseName]string{
 		report.Copy: "not-started changed", report.Secrets: "not-started changed", report.Switch: "unknown same", report.Restart: "unfinalized same",
-	} {
+	}) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()

@@ -45,7 +45,9 @@ func (s *site) add(name string) *member { return s.lead(name, newMachine("id-"+n
 
 // lead adds a node that leads to this machine.
 func (s *site) lead(name string, to *machine) *member {
-	m := &member{machine: to, site: s, name: name}
+	// Latencies differ so that two nodes never act at the same moment: then no race decides what happens.
+	n := time.Duration(len(s.nodes))
+	m := &member{machine: to, site: s, name: name, latency: 100_003 + 1009*n + 7*n*n}
 	s.nodes[name], to.members = m, append(to.members, m)
 	return m
 }
@@ -195,7 +197,7 @@ func (s *site) copy(ctx context.Context, node string, h closure.Host, job closur
 	m.meets("copy", false)
 	var fails, lost bool
 	m.touch(func() {
-		if fails, lost = m.copyFails, m.dead && m.latency > 0; m.rebootsInCopy && !fails {
+		if fails, lost = m.copyFails, m.dead; m.rebootsInCopy && !fails {
 			m.reboots++
 			m.losesSecrets()
 			lost = true

@@ -104,6 +104,14 @@ type hand struct {
 // Ask answers "is NAME". What the member has not been told is a question without an answer. It has all programs but
 // those that it "lacks".
 func (h hand) Ask(ctx context.Context, checks []nodemap.Check) (answers []steps.Answer, err error) {
+	if h.unnoticedAsks {
+		h.touch(func() {
+			if answers = h.answers(checks); h.dead {
+				answers, err = nil, errGone
+			}
+		})
+		return answers, err
+	}
 	var asked []string
 	for _, check := range checks {
 		if check.Fact == "file" {
@@ -231,7 +239,7 @@ func (h hand) act(step nodemap.Step) error {
 	case "lock out":
 		h.lockedOut = true
 	case "break":
-		h.fail("step.service")
+		h.fail("db.service") // which the secret db restarts
 	case "repair":
 		h.failed = nil
 	case "reboot":

@@ -293,7 +293,7 @@ func TestStepsInLockstep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := stepsSite(t, "a b c", "zfs:dataset! drain!/ dump!", "enable!", "b.zfs")
 		var nodes []nodemap.Node
-		for name, before := range map[string]string{"a": "zfs:dataset! drain!/ dump!", "b": "zfs:dataset! drain!/", "c": "drain!/ dump!"} {
+		for name, before := range inOrder(map[string]string{"a": "zfs:dataset! drain!/ dump!", "b": "zfs:dataset! drain!/", "c": "drain!/ dump!"}) {
 			nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel), Before: stepsOf(before), After: stepsOf("enable!")})
 		}
 		slices.SortFunc(nodes, func(a, b nodemap.Node) int { return strings.Compare(a.Name, b.Name) })
@@ -341,10 +341,10 @@ func TestInterruptedSteps(t *testing.T) {
 // waiting for a host that does not answer.
 func TestUnmetTogether(t *testing.T) {
 	toplevel := system(t, "new")
-	for before, want := range map[string]string{
+	for before, want := range inOrder(map[string]string{
 		"disk?": "b, d: disk: does not hold: no",
 		"dump!": "b, d: dump: can't run: the host has no program do",
-	} {
+	}) {
 		synctest.Test(t, func(t *testing.T) {
 			s := stepsSite(t, "a b c d", before, "", "b.disk d.disk")
 			s.nodes["b"].holds["lacks do"], s.nodes["d"].holds["lacks do"] = true, true

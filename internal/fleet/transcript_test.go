@@ -3,6 +3,8 @@ package fleet
 import (
 	"encoding/json"
 	"fmt"
+	"iter"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -52,6 +54,17 @@ func transcriptOf(t *testing.T) *strings.Builder {
 	return text
 }
 
+// inOrder goes through the cases of a test in one order, so that their transcripts keep their numbers.
+func inOrder[K comparable, V any](cases map[K]V) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) {
+		for _, key := range slices.SortedFunc(maps.Keys(cases), func(a, b K) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) }) {
+			if !yield(key, cases[key]) {
+				return
+			}
+		}
+	}
+}
+
 // accidents are what differs between two runs, and what takes its place.
 var accidents = []struct {
 	pattern *regexp.Regexp
@@ -62,6 +75,7 @@ var accidents = []struct {
 	{regexp.MustCompile(`"time":"[^"]*",?`), ""},
 	{regexp.MustCompile(`,"seconds":[\d.e-]+`), ""},
 	{regexp.MustCompile(`20\d{6}T\d{6}-[0-9a-f]{8}`), "RUN"},
+	{regexp.MustCompile(`stacktrace:(\\.|[^"\\])*`), "STACK"},
 	{regexp.MustCompile(` in [\d.]+m?s\b`), " in TIME"},
 }
 
@@ -86,6 +100,9 @@ func (s *site) transcribe(nodes []nodemap.Node, records []report.Record, untruth
 	}
 	lines := map[string][]string{}
 	for _, r := range records {
+		if r.Progress != nil && r.Progress.Verdict != "" {
+			continue // only which node ends first decides whether there is one
+		}
 		line, err := json.Marshal(r)
 		var kinds map[string]struct{ Node string }
 		if err != nil || json.Unmarshal(line, &kinds) != nil {

@@ -26,6 +26,7 @@ var knownUntruths = []string{
 	"unfinalized: a reboot starts another system",
 	"unknown: to is the last reading",
 	"activation-failed: boot entry was not touched",
+	"activation-failed: host was not changed",
 	"not-started: host was not changed",
 	"rebooted: does not run the wanted system",
 	"rolled-back: went back to its old system",
@@ -92,7 +93,7 @@ func TestDeployAfterAKilledOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		m := s.add("a")
-		m.switches, m.latency, m.fault = 8*time.Second, time.Millisecond, &hostFault{kind: faultKill, at: "test", late: true}
+		m.switches, m.fault = 8*time.Second, &hostFault{kind: faultKill, at: "test", late: true}
 		ctx, cancel := context.WithCancel(t.Context())
 		s.interrupt = cancel
 		s.apply(ctx, s.fleetWith(nil), nodes, nil)
