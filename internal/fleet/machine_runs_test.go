@@ -219,7 +219,7 @@ func (m *machine) makeEntry(r *fakeRun) {
 			r.end(1, "")
 			return
 		}
-		if !m.loaderLies && m.boots != r.toplevel {
+		if (!m.loaderLies || m.container != "") && m.boots != r.toplevel {
 			m.boots = r.toplevel
 			r.did(didMakeEntry)
 		}

@@ -92,7 +92,7 @@ type randomJob struct {
 	sideBySide bool
 
 	// calm says that little but the fault is wrong, so that the deploy gets to late moments.
-	calm bool
+	calm   bool
 	victim *member
 	fault  *hostFault
 	// then is what follows a failure after the time waits: "again", "repaired", "rollback" or nothing.
@@ -304,7 +304,8 @@ func (j *randomJob) addNode(i int, before, after string) {
 	if j.maybe(map[bool]int{true: 2, false: 40}[node.MaySkip], "offline") {
 		m.refuses = func() error { return refused }
 	}
-	m.copyFails = j.trouble(40, "the copy fails")
+	// Behind a node that ends at once, chance decides whether a copy is one ahead, which gets a second try.
+	m.copyFails = (i == 0 || j.sideBySide) && j.trouble(30, "the copy fails")
 	if !j.racy && j.trouble(60, "does not build") {
 		j.unbuilt[name] = errUnbuilt
 	}
@@ -321,7 +322,7 @@ func (j *randomJob) chooseHost(m *member, node nodemap.Node) {
 	m.generations = map[int]string{2: j.store.path("first"), 3: earlier, 5: j.store.path(oneOf(j, "second", "second", "second", "needy")), 7: old}
 	m.runs, m.profile, m.boots, m.booted = old, old, old, old
 	m.switches, m.installs, m.restarts = 8*time.Second, time.Second, oneOf(j, 0, 5*time.Second, 20*time.Second)
-	j.say(fmt.Sprint("boots in ", m.restarts))
+	j.say(fmt.Sprint("a boot takes ", m.restarts))
 	if j.maybe(25, "has one generation") {
 		m.generations = map[int]string{7: old}
 	}

@@ -174,6 +174,7 @@ func (s *site) connect(ctx context.Context, n nodemap.Node) (remote.Connection, 
 			err = refused
 		} else {
 			m.dead, m.inInitrd = false, false
+			m.locked.Store(m.locked.Load() && m.reboots == 0) // somebody has been at the console since
 		}
 	})
 	if err != nil {

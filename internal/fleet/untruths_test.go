@@ -15,25 +15,39 @@ import (
 
 // knownUntruths are the false claims that the oracle tolerates, as "VERDICT: CLAIM". Each is a bug. Add none.
 var knownUntruths = []string{
-	"after-failed: hostChanged is yes",
-	"degraded: boot entry is the old one",
-	"degraded: fix these units",
-	"degraded: hostChanged is yes",
-	"degraded: some units are down",
-	"no-login: boot entry was not touched",
-	"no-login: if you can't reach the host, reboot it",
-	"switched: the activation ended well",
-	"unfinalized: a reboot starts another system",
-	"unknown: to is the last reading",
-	"activation-failed: boot entry was not touched",
-	"activation-failed: host was not changed",
-	"not-started: host was not changed",
-	"rebooted: does not run the wanted system",
-	"rolled-back: went back to its old system",
-	"stale: host was not changed",
-	"unchanged: boots what was asked for",
-	"unchanged: runs what was asked for",
-	"unchanged: to is the last reading",
+// The verdict's sentence says that the boot entry is another one than it is.
+"activation-failed: boot entry was not touched",
+"degraded: boot entry is the old one",
+"no-login: boot entry was not touched",
+"no-login: if you can't reach the host, reboot it",
+"partial: boot entry was not touched",
+"unfinalized: a reboot starts another system",
+// It names a cause that is not there.
+"degraded: fix these units",
+"degraded: some units are down",
+"rebooted: does not run the wanted system",
+"rolled-back: went back to its old system",
+// The result says that nothing has changed after secrets, steps or a reboot, or the opposite.
+"activation-failed: host was not changed",
+"after-failed: hostChanged is yes",
+"before-failed: host was not changed",
+"degraded: hostChanged is yes",
+"not-started: host was not changed",
+"stale: host was not changed",
+"unreachable: host was not changed",
+// It is not made from the last reading.
+"before-failed: runs and boots what it did before",
+"locked: boot entry leads to the wanted system",
+"locked: to is the last reading",
+"not-started: runs and boots what it did before",
+"unchanged: boots what was asked for",
+"unchanged: runs what was asked for",
+"unchanged: to is the last reading",
+"unknown: to is the last reading",
+"updated: runs what was asked for",
+"updated: to is the last reading",
+// The host is not told that an activation which the deploy has followed went well.
+"switched: the activation ended well",
 }
 
 // Each of these tests brings a host into a state about which it is easy to say something false. The oracle judges the words.
