@@ -15,39 +15,39 @@ import (
 
 // knownUntruths are the false claims that the oracle tolerates, as "VERDICT: CLAIM". Each is a bug. Add none.
 var knownUntruths = []string{
-// The verdict's sentence says that the boot entry is another one than it is.
-"activation-failed: boot entry was not touched",
-"degraded: boot entry is the old one",
-"no-login: boot entry was not touched",
-"no-login: if you can't reach the host, reboot it",
-"partial: boot entry was not touched",
-"unfinalized: a reboot starts another system",
-// It names a cause that is not there.
-"degraded: fix these units",
-"degraded: some units are down",
-"rebooted: does not run the wanted system",
-"rolled-back: went back to its old system",
-// The result says that nothing has changed after secrets, steps or a reboot, or the opposite.
-"activation-failed: host was not changed",
-"after-failed: hostChanged is yes",
-"before-failed: host was not changed",
-"degraded: hostChanged is yes",
-"not-started: host was not changed",
-"stale: host was not changed",
-"unreachable: host was not changed",
-// It is not made from the last reading.
-"before-failed: runs and boots what it did before",
-"locked: boot entry leads to the wanted system",
-"locked: to is the last reading",
-"not-started: runs and boots what it did before",
-"unchanged: boots what was asked for",
-"unchanged: runs what was asked for",
-"unchanged: to is the last reading",
-"unknown: to is the last reading",
-"updated: runs what was asked for",
-"updated: to is the last reading",
-// The host is not told that an activation which the deploy has followed went well.
-"switched: the activation ended well",
+	// The verdict's sentence says that the boot entry is another one than it is.
+	"activation-failed: boot entry was not touched",
+	"degraded: boot entry is the old one",
+	"no-login: boot entry was not touched",
+	"no-login: if you can't reach the host, reboot it",
+	"partial: boot entry was not touched",
+	"unfinalized: a reboot starts another system",
+	// It names a cause that is not there.
+	"degraded: fix these units",
+	"degraded: some units are down",
+	"rebooted: does not run the wanted system",
+	"rolled-back: went back to its old system",
+	// The result says that nothing has changed after secrets, steps or a reboot, or the opposite.
+	"activation-failed: host was not changed",
+	"after-failed: hostChanged is yes",
+	"before-failed: host was not changed",
+	"degraded: hostChanged is yes",
+	"not-started: host was not changed",
+	"stale: host was not changed",
+	"unreachable: host was not changed",
+	// It is not made from the last reading.
+	"before-failed: runs and boots what it did before",
+	"locked: boot entry leads to the wanted system",
+	"locked: to is the last reading",
+	"not-started: runs and boots what it did before",
+	"unchanged: boots what was asked for",
+	"unchanged: runs what was asked for",
+	"unchanged: to is the last reading",
+	"unknown: to is the last reading",
+	"updated: runs what was asked for",
+	"updated: to is the last reading",
+	// The host is not told that an activation which the deploy has followed went well.
+	"switched: the activation ended well",
 }
 
 // Each of these tests brings a host into a state about which it is easy to say something false. The oracle judges the words.
@@ -120,6 +120,57 @@ func TestDeployAfterAKilledOne(t *testing.T) {
 	})
 }
 
+// Random jobs seldom come here.
+func TestRareEndings(t *testing.T) {
+	store := newFakeStore(t)
+	toplevel := store.path("new-special")
+	special := func(f *Fleet) { f.Deploy.Reboot, f.Deploy.Specialisation = when("always"), new("gui") }
+	for _, tt := range []struct {
+		name, before string
+		fault        *hostFault
+		change       func(*site, *member, *Fleet, []nodemap.Node)
+		did          string // a call that shows that it came there
+	}{
+		{"a specialisation is refused after the reboot", "", nil, func(_ *site, m *member, f *Fleet, _ []nodemap.Node) {
+			special(f)
+			m.flaws = map[string]systemFlaw{toplevel: flawCheck}
+		}, "test"},
+		{"an interrupt before the specialisation", "", &hostFault{kind: faultInterrupt, at: "phase reboot", late: true},
+			func(_ *site, _ *member, f *Fleet, _ []nodemap.Node) { special(f) }, "booted"},
+		{"a step reboots the host of a plan", "dump@ more!", nil, func(s *site, _ *member, f *Fleet, nodes []nodemap.Node) {
+			f.Planned = map[string]report.Planned{"a": s.plan(s.t.Context(), f, nodes, nil, PlanOptions{})[0]}
+		}, "do dump"},
+		{"a rival while generations are removed", "", &hostFault{kind: faultRival, at: "finalize"}, func(_ *site, m *member, f *Fleet, _ []nodemap.Node) {
+			m.install(toplevel, 0)
+			m.runs, m.boots, f.Deploy.Keep = toplevel, toplevel, new(2)
+		}, "finalize"},
+		{"a rival while the old secrets come back", "", &hostFault{kind: faultRivalTest, at: "restore"}, func(_ *site, m *member, _ *Fleet, _ []nodemap.Node) {
+			m.lockHolder = "nixos-rebuild (pid 7)"
+		}, "restore"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSite(t)
+				m := s.add("a")
+				m.systems, m.generations[7], m.secrets, m.fault = store.systems, m.profile, statesOf("db:same"), tt.fault
+				if tt.did == "restore" {
+					m.secrets = statesOf("db:changed")
+				}
+				node, v := withSecrets(toplevel, m.secrets)
+				node.Name, node.Before = "a", stepsOf(tt.before)
+				f := s.fleetWith(func(f *Fleet) { f.Vault = v })
+				tt.change(s, m, f, []nodemap.Node{node})
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				s.interrupt = cancel
+				if r := s.apply(ctx, f, []nodemap.Node{node}, nil)[0]; !s.has("a "+tt.did) || m.fault != nil {
+					t.Errorf("%s (%s) after %s", r.Verdict, r.Reason, s.did())
+				}
+			})
+		})
+	}
+}
+
 // statusAgrees asks for the status after a deploy. A host that has switched without a note has no trouble with its system.
 func (s *site) statusAgrees(f *Fleet, nodes []nodemap.Node, results []report.Result) {
 	s.t.Helper()
@@ -135,6 +186,7 @@ func (s *site) statusAgrees(f *Fleet, nodes []nodemap.Node, results []report.Res
 			continue
 		}
 		if verdict.Unproven(status.Host) {
+			s.tell("UNTRUE switched: the activation ended well")
 			s.untrue("switched: the activation ended well", r.Node+": the status says that it did not")
 		}
 	}
