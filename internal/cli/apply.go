@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
@@ -45,7 +45,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 
 func (f *applyFlags) check() error {
 	switch {
-	case f.onTarget && f.Goal == fleet.GoalBuild:
+	case f.onTarget && f.Goal == job.GoalBuild:
 		return usageError{errors.New("--build-on-target with --goal build: that goal contacts no host; --goal push builds on the hosts and activates nothing")}
 	case f.onTarget && f.KeepResult != "":
 		return usageError{errors.New("--keep-result with --build-on-target: the hosts build the systems, and their system profiles keep them")}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -40,7 +40,7 @@ func (f *applyFlags) takePlan(ctx context.Context, p Process) error {
 	if err := f.passwords.check(p); err != nil {
 		return err
 	}
-	if f.Goal == fleet.GoalBuild {
+	if f.Goal == job.GoalBuild {
 		return usageError{fmt.Errorf("--goal build with --plan: the plan's systems are built already")}
 	}
 	plan, err := pipeline.ReadPlan(p.deployer(), f.planFile, time.Now())
@@ -58,7 +58,7 @@ func (f *applyFlags) takePlan(ctx context.Context, p Process) error {
 		return usageError{fmt.Errorf("--impure: the plan %s was made without it", f.planFile)}
 	}
 	f.PlanFile, f.Ref, f.Combined = plan, plan.Source.Ref, plan.Source.Combined
-	if f.reboot == "" && f.Goal == fleet.GoalSwitch {
+	if f.reboot == "" && f.Goal == job.GoalSwitch {
 		f.reboot = plan.Reboot
 	}
 	if err := f.checkReboot(); err != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
@@ -87,12 +87,12 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 
 // goalWords are the goals, each with what it adds to the one before.
 func goalWords() []string {
-	meanings := map[fleet.Goal]string{
-		fleet.GoalBuild: "contacts no host", fleet.GoalPush: "copies", fleet.GoalDryActivate: "shows what a switch would do",
-		fleet.GoalTest: "activates, no boot entry", fleet.GoalBoot: "boot entry, no activation", fleet.GoalSwitch: "activates and makes the boot entry",
+	meanings := map[job.Goal]string{
+		job.GoalBuild: "contacts no host", job.GoalPush: "copies", job.GoalDryActivate: "shows what a switch would do",
+		job.GoalTest: "activates, no boot entry", job.GoalBoot: "boot entry, no activation", job.GoalSwitch: "activates and makes the boot entry",
 	}
 	var words []string
-	for _, goal := range fleet.Goals() {
+	for _, goal := range job.Goals() {
 		words = append(words, string(goal)+"\t"+meanings[goal])
 	}
 	return words

@@ -10,14 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 func newExec(p Process) *cobra.Command {
 	f := &mapFlags{}
-	var c fleet.Command
+	var c deploy.Command
 	cmd := &cobra.Command{
 		Use:   "exec [FLAKE] [flags] -- COMMAND [ARG...]",
 		Short: "Run a command on nodes",
@@ -60,7 +60,7 @@ func refAndCommand(cmd *cobra.Command, args []string) error {
 	return refAndNixArgs(cmd, args)
 }
 
-func (f *mapFlags) exec(ctx context.Context, p Process, c fleet.Command) error {
+func (f *mapFlags) exec(ctx context.Context, p Process, c deploy.Command) error {
 	f.SettingsOnly, f.ChangesHosts, f.BecomesRoot = true, true, c.Root
 	return f.run(ctx, p, pipeline.Exec, func(run *pipeline.Pipeline, out *output) error {
 		all := run.Exec(ctx, c)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
@@ -232,7 +232,7 @@ func (f *viaFlags) check() error {
 // addSwitch adds the flags of the verbs that switch hosts.
 func (f *mapFlags) addSwitch() {
 	flags := f.set
-	f.Goal = fleet.GoalSwitch
+	f.Goal = job.GoalSwitch
 	flags.StringVar(&f.ReportDir, "report", "", "keep the report of this run in `DIR`"+defaultReportDir)
 	flags.BoolVar(&f.noReport, "no-report", false, "keep no report of this run")
 	flags.BoolVar(&f.retry, "retry-failed", false, "only the nodes whose last recorded run of this command failed, was skipped or was cut off")
@@ -247,11 +247,11 @@ func (f *mapFlags) addSwitch() {
 	f.generations.add(flags)
 
 	l := &f.Limits
-	*l = fleet.DefaultLimits()
+	*l = job.DefaultLimits()
 	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how often to try to take the host's switch lock while another switch holds it")
 	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between these tries")
 	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that the switch has started must run before it counts as working, if it doesn't tell systemd when it is ready (Type=simple, exec or idle)")
-	limitVar(flags, &f.switchTimeout, "switch-timeout", 0, 0, "how long the activation may run, and steps wait for that of another deploy (default: no limit; in a container "+fleet.ContainerSwitchLimit.String()+")")
+	limitVar(flags, &f.switchTimeout, "switch-timeout", 0, 0, "how long the activation may run, and steps wait for that of another deploy (default: no limit; in a container "+job.ContainerSwitchLimit.String()+")")
 	limitVar(flags, &l.Finalize, "boot-timeout", l.Finalize, positive, "how long making the boot entry may take")
 	limitVar(flags, &l.Reboot, "reboot-timeout", l.Reboot, positive, "how long a host may take to answer again after a reboot")
 	limitVar(flags, &l.ProbeAge, "probe-age", l.ProbeAge, positive, "how old the facts about a host may be when the first write begins; older ones are read again")
@@ -274,16 +274,16 @@ func (f *mapFlags) checkSwitch() error {
 		return err
 	}
 	switch {
-	case f.given("confirm") && f.confirm > 0 && f.Goal != fleet.GoalTest && f.Goal != fleet.GoalSwitch:
+	case f.given("confirm") && f.confirm > 0 && f.Goal != job.GoalTest && f.Goal != job.GoalSwitch:
 		return usageError{fmt.Errorf("--confirm with --goal %s: only test and switch activate anything", f.Goal)}
 	}
-	if f.InstallBootloader && !f.Goal.Covers(fleet.GoalBoot) {
+	if f.InstallBootloader && !f.Goal.Covers(job.GoalBoot) {
 		return usageError{fmt.Errorf("--install-bootloader with --goal %s: only boot and switch run the boot loader's installer", f.Goal)}
 	}
 	if err := f.generations.check(f.Goal); err != nil {
 		return err
 	}
-	if f.Goal == fleet.GoalBuild {
+	if f.Goal == job.GoalBuild {
 		p := f.Rollout
 		for _, flag := range []struct {
 			name  string

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -34,7 +34,7 @@ func (f *generationFlags) addKeep(flags *pflag.FlagSet) {
 
 func (f *generationFlags) given(flag string) bool { return f.set != nil && f.set.Changed(flag) }
 
-func (f *generationFlags) check(goal fleet.Goal) error {
+func (f *generationFlags) check(goal job.Goal) error {
 	switch named := f.given("specialisation"); {
 	case named && f.base:
 		return usageError{errors.New("--specialisation with --no-specialisation: choose one of them")}
@@ -42,7 +42,7 @@ func (f *generationFlags) check(goal fleet.Goal) error {
 		return usageError{errors.New("--specialisation without a name: for the base system write --no-specialisation")}
 	case strings.ContainsFunc(f.name, func(r rune) bool { return r == '/' || unicode.IsControl(r) }):
 		return usageError{fmt.Errorf("--specialisation %q: write the NAME of specialisation.NAME, which has no slash and no control character", f.name)}
-	case f.keep > 0 && !goal.Covers(fleet.GoalBoot):
+	case f.keep > 0 && !goal.Covers(job.GoalBoot):
 		return usageError{fmt.Errorf("--keep with --goal %s: only boot and switch make a generation", goal)}
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -16,7 +16,7 @@ import (
 func cutGoal(cmd *cobra.Command, own, nix []string) (goal string, others []string) {
 	for i, word := range own {
 		attribute := i == 0 && noFlake(nix)
-		if cmd.Name() == "apply" && !attribute && slices.Contains(fleet.Goals(), fleet.Goal(word)) {
+		if cmd.Name() == "apply" && !attribute && slices.Contains(job.Goals(), job.Goal(word)) {
 			return word, slices.Concat(own[:i], own[i+1:])
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -42,8 +42,8 @@ func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finis
 
 // deploy is [mapFlags.run] for the verbs that change hosts. The hosts don't wait for whoever reads the output.
 func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) error {
-	f.ChangesHosts = f.Goal != fleet.GoalBuild && f.PlanFile == nil
-	f.BecomesRoot = f.Goal != fleet.GoalBuild
+	f.ChangesHosts = f.Goal != job.GoalBuild && f.PlanFile == nil
+	f.BecomesRoot = f.Goal != job.GoalBuild
 	return f.run(ctx, p, verb, func(run *pipeline.Pipeline, out *output) error {
 		results, err := run.Deploy(ctx, out.backlog.start)
 		if err != nil {
@@ -173,7 +173,7 @@ func (f *mapFlags) plain(p Process) pipeline.Options {
 		Settle:        ifGiven(f.given("settle"), nodemap.Duration(f.settle)),
 		SwitchTimeout: ifGiven(f.given("switch-timeout"), nodemap.Duration(f.switchTimeout)),
 		Overwrite:     ifGiven(f.given("overwrite"), f.overwrite),
-		BuildOnTarget: ifGiven(f.given("build-on-target") || f.Goal == fleet.GoalBuild, f.onTarget),
+		BuildOnTarget: ifGiven(f.given("build-on-target") || f.Goal == job.GoalBuild, f.onTarget),
 		Delta:         ifGiven(f.copy.delta != "", f.copy.delta),
 		Substitute:    ifGiven(f.given("no-substitute") || f.given("substitute-on-destination"), f.copy.substitute && !f.copy.noSubstitute),
 	}).Over(f.Overrides)

@@ -3,13 +3,13 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
 func newPlaceSecrets(p Process) *cobra.Command {
-	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true, Goal: fleet.GoalSecrets, Limits: fleet.DefaultLimits()}}
+	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true, Goal: job.GoalSecrets, Limits: job.DefaultLimits()}}
 	cmd := &cobra.Command{
 		Use:   "secrets [FLAKE] [flags] [-- NIX ARGS]",
 		Short: "Place the nodes' secrets without a deploy, or edit them",

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -72,14 +72,14 @@ func (f *planFlags) check() error {
 	if f.NoBuild && f.out != "" {
 		return usageError{errors.New("--out with --no-build: apply --plan needs systems that are built")}
 	}
-	return f.generations.check(fleet.GoalSwitch)
+	return f.generations.check(job.GoalSwitch)
 }
 
 func (f *planFlags) plan(ctx context.Context, p Process) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	f.Goal, f.Limits, f.copy.substitute = fleet.GoalSwitch, fleet.DefaultLimits(), true
+	f.Goal, f.Limits, f.copy.substitute = job.GoalSwitch, job.DefaultLimits(), true
 	f.ChangesHosts = f.dryActivate || f.out != "" // apply --plan has no selection of its own
 	// A plan file needs systems that are built, also those that hosts would build themselves.
 	f.Overrides.BuildOnTarget = ifGiven(f.out != "", false)

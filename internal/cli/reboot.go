@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -19,9 +19,9 @@ func rebootVar(flags *pflag.FlagSet, value *nodemap.Reboot, usage string) {
 func (f *mapFlags) checkReboot() error {
 	always := f.reboot == nodemap.RebootAlways
 	switch {
-	case always && f.Goal != fleet.GoalBoot && f.Goal != fleet.GoalSwitch:
+	case always && f.Goal != job.GoalBoot && f.Goal != job.GoalSwitch:
 		return usageError{fmt.Errorf("--reboot with --goal %s: only boot and switch make the boot entry that a reboot would start", f.Goal)}
-	case f.reboot == nodemap.RebootNeeded && f.Goal != fleet.GoalSwitch:
+	case f.reboot == nodemap.RebootNeeded && f.Goal != job.GoalSwitch:
 		return usageError{fmt.Errorf("--reboot=needed with --goal %s: it switches the hosts that need no reboot, so leave the goal out", f.Goal)}
 	case always && !f.given("goal") && f.given("confirm") && f.confirm > 0:
 		return usageError{errors.New("--confirm with --reboot: a host can't go back from a reboot; add --goal switch to activate the system first")}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
@@ -28,7 +28,7 @@ With --retry-failed, each host goes to the generation that its failed rollback c
 			if err := f.checkSwitch(); err != nil {
 				return err
 			}
-			if f.Goal == fleet.GoalBuild || f.Goal == fleet.GoalPush {
+			if f.Goal == job.GoalBuild || f.Goal == job.GoalPush {
 				return usageError{fmt.Errorf("--goal %s: an earlier generation is on the host already", f.Goal)}
 			}
 			f.takeArguments(cmd, args)

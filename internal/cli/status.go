@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
@@ -25,7 +25,7 @@ answer.`,
   deploy-ssh status --no-eval --json`,
 		Args: refAndNixArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.generations.check(fleet.GoalSwitch); err != nil {
+			if err := f.generations.check(job.GoalSwitch); err != nil {
 				return err
 			}
 			ctx := cmd.Context()

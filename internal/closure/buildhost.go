@@ -19,6 +19,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
@@ -217,7 +218,7 @@ func (b *BuildHost) Built(needs []nodemap.Need) {
 }
 
 // Inspect is [Inspect] for a system on the build host.
-func (b *BuildHost) Inspect(ctx context.Context, toplevel string) (s System, err error) {
+func (b *BuildHost) Inspect(ctx context.Context, toplevel string) (s host.System, err error) {
 	err = b.retry(ctx, func() (err error) {
 		s, err = InspectThere(ctx, b.Host, toplevel)
 		return err

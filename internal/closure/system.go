@@ -17,50 +17,16 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
-// System is what a toplevel says about itself.
-type System struct {
-	// Platform is the Nix system it is for, such as "x86_64-linux". The derivation doesn't say:
-	// it names the system of its builder, which differs for a cross-compiled toplevel.
-	Platform string
-	// Interface is its init-interface-version; empty when it has none.
-	Interface string
-	// Inhibitors is its switch-inhibitors, a JSON object; empty when it has none.
-	Inhibitors string
-	// Boot is what only a boot brings.
-	Boot host.BootParts
-	// Label is its nixos-version.
-	Label string
-	// HostName is the one that it sets; empty if it sets none.
-	HostName string
-	// Secrets are those that its services need, separated by blanks; see nix/secrets.nix.
-	Secrets string
-	// Specialisations are its specialisations by name. Only these have a Toplevel.
-	Specialisations map[string]System
-	Toplevel        string
-}
-
-// Offered has the toplevels of the specialisations by name; nil for a system that was not inspected.
-func (s System) Offered() map[string]string {
-	if s.Specialisations == nil {
-		return nil
-	}
-	all := map[string]string{}
-	for name, special := range s.Specialisations {
-		all[name] = special.Toplevel
-	}
-	return all
-}
-
 // Inspect reads a toplevel in the deployer's store. The error says that it is not a NixOS system, or
 // that no host can switch to it.
-func Inspect(toplevel string) (System, error) {
+func Inspect(toplevel string) (host.System, error) {
 	for _, file := range []string{"nixos-version", "bin/switch-to-configuration"} {
 		if _, err := os.Stat(filepath.Join(toplevel, file)); err != nil {
-			return System{}, lacks(toplevel, file)
+			return host.System{}, lacks(toplevel, file)
 		}
 	}
 	system := describe(filesIn(toplevel))
-	system.Specialisations = map[string]System{}
+	system.Specialisations = map[string]host.System{}
 	target := func(name string) string { return inStore(toplevel, name) }
 	links, _ := os.ReadDir(target("specialisation")) // not every system has it
 	for _, link := range links {
@@ -122,8 +88,8 @@ func FileOf(toplevel, file string) string {
 // mostFile bounds what [FileOf] reads.
 const mostFile = 64 << 10
 
-func describe(read func(file string) string) System {
-	return System{
+func describe(read func(file string) string) host.System {
+	return host.System{
 		Platform: read("system"), Interface: read("init-interface-version"), Inhibitors: read("switch-inhibitors"),
 		Label: read("nixos-version"), HostName: read("etc/hostname"), Secrets: read("etc/deploy-ssh-secrets"),
 	}
@@ -136,20 +102,20 @@ func lacks(toplevel, file string) error {
 
 // InspectThere is [Inspect] for a toplevel in a host's store. The error is an [*remote.Error] when the
 // connection was lost.
-func InspectThere(ctx context.Context, h Surveyor, toplevel string) (System, error) {
+func InspectThere(ctx context.Context, h Surveyor, toplevel string) (host.System, error) {
 	var answer bytes.Buffer
 	err := h.Run(ctx, remote.Script{Doing: "reading the system that was built", Output: &answer, Text: systemText(toplevel)})
 	if err != nil {
-		return System{}, err
+		return host.System{}, err
 	}
 	parts := strings.Split("\n"+answer.String(), "\nspecialisation ")
 	said := valuesIn(parts[0])
 	if file := said("lacks"); file != "" {
-		return System{}, lacks(toplevel, file)
+		return host.System{}, lacks(toplevel, file)
 	}
 	system := describe(said)
 	system.Boot = host.BootParts{Kernel: said("kernel"), Initrd: said("initrd"), Modules: said("kernel-modules"), Params: said("kernel-params")}
-	system.Specialisations = map[string]System{}
+	system.Specialisations = map[string]host.System{}
 	for _, part := range parts[1:] {
 		head, _, _ := strings.Cut(part, "\n")
 		path, name, _ := strings.Cut(head, " ")

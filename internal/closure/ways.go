@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/nix-community/go-nix/pkg/narinfo"
+	"github.com/sourcegraph/conc"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -123,10 +124,12 @@ func (t *transfer) nothingMissing(ctx context.Context) (err error) {
 		return err
 	}
 	t.link = t.watchLink(ctx, t.h, t.others)
-	opened := make(chan *tunnel, 1)
-	go func() { opened <- openTunnel(ctx, t.h, t.cache) }()
+	var opening conc.WaitGroup
+	var opened *tunnel
+	opening.Go(func() { opened = openTunnel(ctx, t.h, t.cache) })
 	err = t.ask(ctx)
-	t.tunnel = <-opened
+	opening.Wait()
+	t.tunnel = opened
 	if errors.Is(err, remote.ErrRefused) { // the measurement may have the only session that the host allows
 		t.link.early.Wait()
 		err = t.ask(ctx)

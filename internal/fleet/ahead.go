@@ -2,212 +2,303 @@ package fleet
 
 import (
 	"context"
-	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/sourcegraph/conc"
+	"github.com/sourcegraph/conc/panics"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// probesAhead is how many nodes are connected to and probed before their turn. Each
-// keeps an ssh process and a session of its host until then.
-const probesAhead = 16
+const (
+	// probesAhead is how many nodes are connected to and probed before their turn. Each
+	// keeps an ssh process and a session of its host until then.
+	probesAhead = 16
+	// copiesAhead is how many nodes may have their closure before their turn, or be getting it, unless
+	// more nodes are deployed at once. README.md says why so few.
+	copiesAhead = 2
+	// proofWait bounds how long a node without proof waits for pinned ones.
+	proofWait = 15 * time.Second
+)
 
-// plannedProbeAge is how old a probe may be where a plan is applied. That is to be done on
-// hosts that have not moved, so they are probed once more before the first change.
-const plannedProbeAge = 5 * time.Second
-
-// prepare makes a node ready to be contacted.
-func (a *access) prepare(ctx context.Context, f *Fleet, position int, node nodemap.Node, question remote.Script) {
-	a.fleet, a.node, a.question, a.position = f, node, question, position
-	a.announced = node.Toplevel.String()
-	a.begun, a.early.done = make(chan struct{}), make(chan struct{})
-	a.lifetime, a.release = context.WithCancel(ctx)
-}
-
-// earlyProbe is a connection and a probe that may be made before the node's turn.
-type earlyProbe struct {
-	// started is set by the goroutine that makes the probe. done is closed when the probe has ended.
-	started atomic.Bool
-	done    chan struct{}
-	// connected and probed are the two phases. Their records come in the node's turn.
-	connected, probed performed
-	// first is how the first probe has ended the node. Unlike probed, it stays as it is.
-	first *verdict.Decision
-	// asked is what access.asks found. It decides nothing, but is known before the node's turn.
-	asked outcome
+// ahead is what a node does before its turn.
+type ahead struct {
+	// probed is open when the early probe has ended, begun when the turn has come or never will, and passed when copies to
+	// later nodes need not wait for this one.
+	probed, begun, passed *latch
+	// tried and scouted are logins of their own: a trial of the elevation, and the question who the host is.
+	tried, scouted *latch
+	// refused and unmet are how the early probe and the requirements would end the node.
+	refused, unmet *verdict.Decision
 	// changed is how many hosts the run had changed when the probe began. A host that was still
 	// changing doesn't count: the probe may have come too early.
 	changed int64
+	// pinned are the nodes of the same wave whose host key is pinned.
+	pinned []*task
+	// deciding is held while somebody looks at a node whose turn may come.
+	deciding *sync.Mutex
 }
 
-// probeAhead probes the nodes in their order, side by side and before their turn. The returned
-// function waits until each node has begun, or is known never to begin.
-func probeAhead(nodes []*access) (wait func()) {
-	var pinned []*access
-	for _, a := range nodes {
-		if len(a.candidate().pins) > 0 {
-			pinned = append(pinned, a)
+func newAhead() ahead {
+	return ahead{probed: newLatch(), begun: newLatch(), passed: newLatch(), tried: newLatch(), scouted: newLatch(), deciding: &sync.Mutex{}}
+}
+
+// latch is [sync.Once] with a channel that is closed afterwards.
+type latch struct {
+	claimed atomic.Bool
+	done    chan struct{}
+}
+
+func newLatch() *latch { return &latch{done: make(chan struct{})} }
+
+// do calls work, or waits for the goroutine that does.
+func (l *latch) do(work func()) {
+	if l.claimed.CompareAndSwap(false, true) {
+		defer close(l.done)
+		work()
+		return
+	}
+	<-l.done
+}
+
+func (l *latch) open() { l.do(func() {}) }
+
+// turn ends the time ahead of the node's turn.
+func (t *task) turn() {
+	t.deciding.Lock()
+	defer t.deciding.Unlock()
+	t.begun.open()
+}
+
+// beforeTurn calls look unless the node's turn has come, and keeps the turn from coming meanwhile.
+func (t *task) beforeTurn(look func()) {
+	t.deciding.Lock()
+	defer t.deciding.Unlock()
+	if !t.begun.claimed.Load() {
+		look()
+	}
+}
+
+// awaitScouts waits for the node's other logins, and lets none begin.
+func (t *task) awaitScouts() {
+	t.tried.open()
+	t.scouted.open()
+}
+
+// probe makes the early probe, or waits for the goroutine that does.
+func (f *Fleet) probe(t *task) {
+	t.probed.do(func() {
+		t.changed = f.changed.Load()
+		t.awaitScouts()
+		t.Ahead(t.lifetime)
+		t.refused, t.unmet = t.End(), t.Unmet()
+	})
+}
+
+// abandon ends an early probe that is under way, and lets none begin.
+func (t *task) abandon() {
+	t.release()
+	t.probed.open()
+}
+
+// enter lets a node into its host when its turn has come.
+func (f *Fleet) enter(ctx context.Context, t *task, overtaken bool) {
+	f.probe(t)
+	gateway := f.Rollout.Chosen() == rollout.Serial && f.changed.Load() != t.changed
+	if again := t.Refresh(ctx, overtaken, gateway); !again && t.Answered() {
+		t.awaitProof(ctx)
+	}
+	t.Conclude()
+}
+
+// lookAhead begins what the nodes of a wave may do before their turn. The returned function waits until that has ended.
+func (r *Run) lookAhead(ctx context.Context, wave []*task) (wait func()) {
+	var work conc.WaitGroup
+	contacted := slices.DeleteFunc(slices.Clone(wave), func(t *task) bool { return t.foregone != nil })
+	if r.lockstep() {
+		// A group takes its probes together. No node without proof may get the machine of a pinned one that waits meanwhile.
+		later := slices.DeleteFunc(slices.Clone(wave), r.ready)
+		if slices.ContainsFunc(wave, func(t *task) bool { return t.Session.Unproven() }) {
+			ctx, cancel := context.WithTimeout(ctx, proofWait)
+			defer cancel()
+			sideBySide(later, probesAhead, func(t *task) {
+				if t.foregone == nil && t.Session.Pinned() {
+					t.identify(ctx)
+				}
+			})
 		}
+		if wave[0].place == 0 && len(wave)-len(later) < len(r.counted) {
+			r.reportRefused(nil)
+		}
+		return work.Wait
 	}
-	for _, a := range nodes {
-		a.pinned = pinned
+	r.fleet.probeAhead(&work, contacted)
+	if wave[0].place == 0 {
+		r.reportRefused(contacted[:min(len(contacted), probesAhead)])
 	}
-	var probing conc.WaitGroup
+	if r.copiesAhead() {
+		work.Go(func() { r.copyAhead(ctx, &work, contacted) })
+	}
+	r.reportUnmet(ctx, contacted[:min(len(contacted), probesAhead)])
+	return work.Wait
+}
+
+// probeAhead probes the nodes in their order, side by side and before their turn. The work ends when each node has begun, or
+// is known never to begin.
+func (f *Fleet) probeAhead(work *conc.WaitGroup, nodes []*task) {
+	pinned := slices.DeleteFunc(slices.Clone(nodes), func(t *task) bool { return !t.Session.Pinned() })
+	for _, t := range nodes {
+		t.pinned = pinned
+	}
 	window := make(chan struct{}, probesAhead)
-	probing.Go(func() {
-		for _, a := range nodes {
+	work.Go(func() {
+		for _, t := range nodes {
 			select {
-			case <-a.begun: // it probes for itself
+			case <-t.begun.done: // it probes for itself
 			case window <- struct{}{}:
-				probing.Go(func() {
-					a.probeOnce()
-					<-a.begun
+				work.Go(func() {
+					f.probe(t)
+					<-t.begun.done
 					<-window
 				})
 			}
 		}
 	})
-	return probing.Wait
-}
-
-// probeOnce makes the early probe, or waits for the goroutine that does.
-func (a *access) probeOnce() {
-	if a.early.started.CompareAndSwap(false, true) {
-		a.connectAndProbe(a.lifetime)
-		a.early.first = a.early.probed.end
-		close(a.early.done)
-	}
-	<-a.early.done
-}
-
-// abandon ends an early probe that is under way, and lets none begin.
-func (a *access) abandon() {
-	a.release()
-	if a.early.started.CompareAndSwap(false, true) {
-		close(a.early.done)
-	}
-	<-a.early.done
-}
-
-func (a *access) connectAndProbe(ctx context.Context) {
-	a.early.changed = a.fleet.changed.Load()
-	a.early.connected, a.early.probed, a.early.asked = a.measure(ctx, report.Connect, a.connect), performed{}, outcome{}
-	if a.early.connected.end == nil {
-		a.early.probed = a.measure(ctx, report.Probe, a.probe)
-	}
-	if a.asks != nil && a.answered && a.early.probed.end == nil {
-		a.early.asked = contained(ctx, a.asks)
-	}
-}
-
-// enter lets a verb into the host when the node's turn has come. It returns the phases that this
-// took. The host may be worked on unless the last of them has an end. enter repeats a probe that is
-// too old or whose connection is gone.
-func (a *access) enter(ctx context.Context) []performed {
-	a.probeOnce()
-	all := []performed{a.early.connected}
-	if a.worthRetrying() {
-		a.close()
-		a.overtaken = false
-		a.connectAndProbe(ctx)
-		all = append(all, a.early.connected)
-	}
-	switch {
-	case a.early.connected.end != nil:
-		return all
-	case a.answered && a.outdated():
-		a.reconnects += a.early.probed.reconnects // whose record this one replaces
-		return append(all, a.probeAgain(ctx))
-	}
-	if a.answered {
-		a.awaitProof(ctx)
-	}
-	return append(all, a.compare(a.early.probed))
-}
-
-// proofWait bounds how long a node without proof waits for pinned ones.
-const proofWait = 15 * time.Second
-
-// unproven reports whether the map has nothing that proves which machine the node means.
-func (a *access) unproven() bool {
-	c := a.candidate()
-	return len(c.pins) == 0 && c.expects == ""
 }
 
 // awaitProof waits for the early probes of pinned nodes if nothing proves that this node means its
 // machine. One of them may mean the same machine, and who answers first must not decide. Nodes
 // further on are probed only after this one has ended.
-func (a *access) awaitProof(ctx context.Context) {
-	if !a.unproven() {
-		return
-	}
-	limit := time.NewTimer(proofWait)
-	defer limit.Stop()
-	for _, other := range a.pinned {
-		if other.position >= a.position+probesAhead {
+func (t *task) awaitProof(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, proofWait)
+	defer cancel()
+	for _, other := range t.pinned {
+		if !t.Session.Unproven() || other.position >= t.position+probesAhead {
 			return
 		}
 		select {
-		case <-other.early.done:
-		case <-limit.C:
-			return
+		case <-other.probed.done:
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// noAnswer are the verdicts of a host that could not be probed.
-var noAnswer = []verdict.Verdict{verdict.Unreachable, verdict.HostKeyRefused, verdict.LoginRefused, verdict.ElevationRefused}
-
-// worthRetrying reports whether a failed probe may succeed by now. That is so if it is old or, one
-// node at a time, if an earlier node has changed meanwhile: that may be the gateway to this one. The
-// latter doesn't repeat a rejected login, because hosts count those.
-func (a *access) worthRetrying() bool {
-	end := a.early.connected.end
-	if end == nil {
-		end = a.early.probed.end
-	}
-	if a.answered || end == nil || !slices.Contains(noAnswer, end.Verdict) {
-		return false
-	}
-	gateway := a.fleet.oneByOne() && a.fleet.changed.Load() != a.early.changed
-	return a.tooOld() || gateway && end.Verdict == verdict.Unreachable
+// identify asks the host who it is, over a connection of its own. A failure shows in the node's turn.
+func (t *task) identify(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, proofWait)
+	defer cancel()
+	t.scout(ctx, func(s *session.Session) *cause.Failure {
+		_, failure := s.Probe(ctx, session.Identifying(false))
+		return failure
+	})
 }
 
-// outdated reports whether the host has to be probed again before anything is done there.
-func (a *access) outdated() bool {
-	return !a.remote.Alive() || a.lost || a.tooOld()
+// scout asks the host something over a connection of its own. After a panic the node's own probe meets the same answer.
+func (t *task) scout(ctx context.Context, ask func(*session.Session) *cause.Failure) (failure *cause.Failure) {
+	s := t.Session.Another()
+	defer s.Close()
+	_ = panics.Try(func() {
+		if _, _, failure = s.Connect(ctx); failure == nil {
+			failure = ask(s)
+		}
+	})
+	return failure
 }
 
-func (a *access) tooOld() bool { return a.overtaken || time.Since(a.triedAt) > a.probeAge() }
-
-// probeAge is how old a probe may be when the host is worked on.
-func (a *access) probeAge() time.Duration {
-	limit := a.fleet.Limits.ProbeAge
-	if limit == 0 {
-		limit = DefaultProbeAge
-	}
-	if a.fleet.Planned != nil {
-		limit = min(limit, plannedProbeAge)
-	}
-	return limit
+// copiesAhead reports whether nodes get their closure before their turn. If the copy is all that
+// happens to a node, it happens in its turn.
+func (r *Run) copiesAhead() bool {
+	f := r.fleet
+	return f.Rollback == nil && f.Goal != job.GoalPush && f.Goal != job.GoalSecrets && !r.lockstep()
 }
 
-// probeAgain repeats the probe of a host that has answered before.
-func (a *access) probeAgain(ctx context.Context) performed {
-	age := time.Since(a.triedAt)
-	p := a.compare(a.measure(ctx, report.Probe, a.probe))
-	if !a.overtaken {
-		p.notes = append(p.notes, fmt.Sprintf("probed again: the first probe was %.0f s old", age.Seconds()))
+// copyAhead copies closures to the next nodes, in their order, while earlier ones are deployed. A node that copies in its
+// own turn has the uplink for itself: others wait until it has its closure.
+func (r *Run) copyAhead(ctx context.Context, work *conc.WaitGroup, nodes []*task) {
+	places := make(chan struct{}, max(copiesAhead, r.fleet.Rollout.AtOnce()))
+	for _, t := range nodes {
+		// All earlier nodes have been probed by now, so it is known whose machine this is.
+		<-t.probed.done
+		t.awaitProof(t.lifetime)
+		places <- struct{}{}
+		if copyNow := r.earlyCopy(ctx, t); copyNow != nil {
+			work.Go(func() {
+				copyNow()
+				<-t.begun.done
+				<-places
+			})
+		} else {
+			<-places
+			<-t.passed.done
+		}
 	}
-	a.overtaken = false
-	return p
+}
+
+// earlyCopy returns the copy that a probed node gets now, before its turn; nil if it gets none.
+func (r *Run) earlyCopy(ctx context.Context, t *task) (copyNow func()) {
+	if r.stopReason(ctx) != "" {
+		return nil
+	}
+	t.beforeTurn(func() {
+		// A host without an answer is tried again in its turn, and may turn out to be the machine of a later node.
+		if t.Answered() {
+			if t.passed.open(); t.LacksClosure() {
+				copyNow = t.CopyAhead(t.lifetime)
+			}
+		}
+	})
+	return copyNow
+}
+
+// Supply says that a node's system is built while others still build. If the node is among the first ones, its host
+// gets the closure now. Call it before [Run.Deploy].
+func (r *Run) Supply(name string) {
+	if len(r.counted) == 0 || !r.copiesAhead() {
+		return
+	}
+	first := r.counted[:min(probesAhead, r.fleet.Rollout.Waves(len(r.counted))[0].To)]
+	first = slices.DeleteFunc(slices.Clone(first), func(t *task) bool { return t.foregone != nil })
+	i := slices.IndexFunc(first, func(t *task) bool { return t.job.Node.Name == name })
+	if id := r.fleet.Identities[name]; i < 0 || id != nil && id.SameAddressAs != "" {
+		return
+	}
+	t := first[i]
+	r.closing.Go(func() {
+		if r.fleet.probe(t); !t.rivalsAnswered(first) {
+			return
+		}
+		r.supplying <- struct{}{}
+		defer func() { <-r.supplying }()
+		if copyNow := r.earlyCopy(t.lifetime, t); copyNow != nil {
+			copyNow()
+		}
+	})
+}
+
+// rivalsAnswered reports whether the node lacks its closure, and all others that could take its machine from it have said
+// who they are. It asks those whose systems still build.
+func (t *task) rivalsAnswered(others []*task) bool {
+	id := ""
+	t.beforeTurn(func() {
+		if t.LacksClosure() {
+			id = t.Plan().Host.MachineID
+		}
+	})
+	rivals := slices.DeleteFunc(slices.Clone(others), func(o *task) bool { return id == "" || !t.Session.MayLoseTo(o.Session, id) })
+	sideBySide(rivals, probesAhead, func(o *task) {
+		if o.probed.claimed.Load() {
+			<-o.probed.done
+		} else {
+			o.scouted.do(func() { o.identify(o.lifetime) })
+		}
+	})
+	return id != "" && !slices.ContainsFunc(rivals, func(o *task) bool { return !o.Session.Identified() })
 }

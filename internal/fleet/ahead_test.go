@@ -195,7 +195,7 @@ func TestPlannedProbesAgain(t *testing.T) {
 						}
 					}
 					// The record of an early copy can follow the next probe.
-					f.copy = func(ctx context.Context, node string, h closure.Host, job closure.Job) (closure.Sent, error) {
+					f.Copy = func(ctx context.Context, node string, h closure.Host, job closure.Job) (closure.Sent, error) {
 						defer move(node, report.Copy)
 						return s.copy(ctx, node, h, job)
 					}

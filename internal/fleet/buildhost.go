@@ -16,7 +16,9 @@ import (
 	"github.com/sourcegraph/conc"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -36,27 +38,19 @@ type BuildHost struct {
 	Relay bool
 }
 
-// builtElsewhere is a node's system on a build host.
-type builtElsewhere struct {
-	on     *closure.BuildHost
-	system closure.System
-	err    error
-}
-
 // BuildOn has build hosts build side by side, before [Fleet.Run] or [Fleet.Plan], in which the nodes get their
 // closures from there or end as build-failed. Gc roots protect the systems until release is called, which
 // returns what could not be cleaned up.
 func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, how closure.Build) (release func() error) {
-	f.elsewhere = map[string]*builtElsewhere{}
+	f.elsewhere = map[string]*deploy.Elsewhere{}
 	var builders []*builder
 	for _, h := range hosts {
-		b := &builder{BuildHost: h, run: f}
-		// A fleet of its own, because it may be the machine of a node.
-		b.fleet = &Fleet{Identities: map[string]*ssh.Identity{h.Node.Name: h.Identity}, RequirePins: f.RequirePins, Limits: f.Limits, Emit: f.emit}
-		b.node, b.question = h.Node, identifying
+		// It is no rival of the nodes, though it may be the machine of one.
+		s := session.Rules{RequirePins: f.RequirePins}.Sessions(session.Target{Node: h.Node, Identity: h.Identity, Patience: f.Limits.Reconnect})[0]
+		b := &builder{BuildHost: h, run: f, session: s}
 		b.store = &closure.BuildHost{Name: h.Node.Name, Host: b}
 		for _, n := range h.For {
-			f.elsewhere[n.Name] = &builtElsewhere{on: b.store}
+			f.elsewhere[n.Name] = &deploy.Elsewhere{On: b.store}
 		}
 		builders = append(builders, b)
 	}
@@ -69,10 +63,10 @@ func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, how closure.Buil
 		for _, b := range builders {
 			if b.store.Roots() != "" {
 				if err := b.store.End(ctx); err != nil {
-					left = errors.Join(left, fmt.Errorf("build host %s: %w; a later run removes what is left", b.node.Name, err))
+					left = errors.Join(left, fmt.Errorf("build host %s: %w; a later run removes what is left", b.Node.Name, err))
 				}
 			}
-			b.close()
+			b.session.Close()
 		}
 		return left
 	}
@@ -81,9 +75,9 @@ func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, how closure.Buil
 // builder is a build host during a run.
 type builder struct {
 	BuildHost
-	access
-	run   *Fleet
-	store *closure.BuildHost
+	session *session.Session
+	run     *Fleet
+	store   *closure.BuildHost
 
 	reopening sync.Mutex
 }
@@ -91,7 +85,7 @@ type builder struct {
 // Run implements [closure.Builds]. It waits while another copy replaces the connection.
 func (b *builder) Run(ctx context.Context, s remote.Script) error {
 	b.reopening.Lock()
-	way := b.remote // the lock is only a gate: the runner stays the same
+	way := b.session.Remote // the lock is only a gate: the runner stays the same
 	b.reopening.Unlock()
 	return way.Run(ctx, s)
 }
@@ -100,9 +94,9 @@ func (b *builder) Run(ctx context.Context, s remote.Script) error {
 func (b *builder) Reopen(ctx context.Context) error {
 	b.reopening.Lock()
 	defer b.reopening.Unlock()
-	_, err := b.read(ctx, identifying)
+	_, err := b.session.Read(ctx, session.Identifying(false))
 	if remote.IsLost(err) && ctx.Err() == nil {
-		err = b.reconnect(ctx)
+		err = b.session.Reopen(ctx)
 	}
 	return err
 }
@@ -111,43 +105,47 @@ func (b *builder) Reopen(ctx context.Context) error {
 func (b *builder) work(ctx context.Context, how closure.Build) {
 	began := time.Now()
 	b.say(report.Progress{Begins: true})
-	b.say(report.Progress{Text: "building on " + b.node.Name})
+	b.say(report.Progress{Text: "building on " + b.Node.Name})
 	notes, err := b.login(ctx)
 	var failed map[string]error
 	if err == nil {
 		failed, err = b.build(ctx, how)
 	}
 	if err != nil {
-		err = cause.Cause{Kind: cause.BuildHostFails, Subject: b.node.Name}.Mark(err)
+		err = cause.Cause{Kind: cause.BuildHostFails, Subject: b.Node.Name}.Mark(err)
 	}
 	built := 0
 	for _, n := range b.For {
 		e := b.run.elsewhere[n.Name]
-		if e.err = cmp.Or(err, failed[n.Name]); e.err == nil {
-			e.system, e.err = b.store.Inspect(ctx, n.Toplevel.String())
+		if e.Err = cmp.Or(err, failed[n.Name]); e.Err == nil {
+			e.System, e.Err = b.store.Inspect(ctx, n.Toplevel.String())
 		}
-		if e.err == nil {
+		if e.Err == nil {
 			built++
 			b.store.Built(append(b.needs(n), n.SystemNeed()))
 		}
 	}
-	b.emit(report.Record{Phase: &report.Phase{
-		Time: time.Now(), Name: report.Build, OK: err == nil, Seconds: time.Since(began).Seconds(), Notes: notes,
-		Detail: fmt.Sprintf("%s has built %d of %d systems", b.node.Name, built, len(b.For)),
+	b.run.emit(report.Record{Phase: &report.Phase{
+		Time: time.Now(), Name: report.Build, OK: err == nil, Seconds: time.Since(began).Seconds(), Notes: append(notes, b.session.Warnings()...),
+		Detail: fmt.Sprintf("%s has built %d of %d systems", b.Node.Name, built, len(b.For)),
 	}})
 }
 
 // login enters the build host as every verb enters a node's host.
 func (b *builder) login(ctx context.Context) (notes []string, err error) {
-	for _, phase := range []func(context.Context) outcome{b.connect, b.probe} {
-		o := phase(ctx)
-		if notes = append(notes, o.notes...); o.end != nil {
-			return notes, errors.New(o.end.Reason)
-		}
+	_, notes, failure := b.session.Connect(ctx)
+	if failure == nil {
+		_, failure = b.session.Probe(ctx, session.Identifying(false))
+	}
+	if failure != nil {
+		return notes, failure
+	}
+	if slow := b.session.SlowLogin(); slow != "" {
+		notes = append(notes, slow)
 	}
 	way := b.Identity
 	for _, other := range b.Identity.Fallbacks {
-		if other.Settings.Host == b.address() {
+		if other.Settings.Host == b.session.Address() {
 			way = other
 		}
 	}
@@ -172,10 +170,10 @@ func (b *builder) login(ctx context.Context) (notes []string, err error) {
 // variable reads a variable of the login's own environment, which scripts don't get. unset is only true if the
 // build host has said so.
 func (b *builder) variable(ctx context.Context, name string) (value string, unset bool) {
-	ctx, cancel := context.WithTimeout(ctx, reconnectLimit)
+	ctx, cancel := context.WithTimeout(ctx, session.ReconnectLimit)
 	defer cancel()
-	out := child.Tail{Limit: keptOutput}
-	status, err := b.remote.Exec(ctx, remote.Command{Doing: "reading " + name, Args: []string{"printenv", name}, Stdout: &out, Stderr: io.Discard})
+	out := child.Tail{Limit: 8 << 10}
+	status, err := b.session.Remote.Exec(ctx, remote.Command{Doing: "reading " + name, Args: []string{"printenv", name}, Stdout: &out, Stderr: io.Discard})
 	return out.Text(), err == nil && status == 1
 }
 
@@ -198,9 +196,8 @@ func (b *builder) build(ctx context.Context, how closure.Build) (map[string]erro
 		}
 	}
 	line := func(text string) { b.say(report.Progress{Text: text}) }
-	meter := func(text string) { b.say(report.Progress{Text: b.node.Name + ": " + text, Meter: true}) }
-	target := copyTarget{b.remote, b.connection, sameHost{&b.access}}
-	if _, err := b.run.Copier.Supply(ctx, b.store, target, inputs, closure.Job{Progress: line, Meter: meter}); err != nil {
+	meter := func(text string) { b.say(report.Progress{Text: b.Node.Name + ": " + text, Meter: true}) }
+	if _, err := b.run.Copier.Supply(ctx, b.store, b.session.CopyTarget(), inputs, closure.Job{Progress: line, Meter: meter}); err != nil {
 		return nil, fmt.Errorf("sending the derivations: %w", err)
 	}
 	lines := &report.Lines{Line: line}
@@ -212,21 +209,5 @@ func (b *builder) build(ctx context.Context, how closure.Build) (map[string]erro
 
 func (b *builder) say(p report.Progress) {
 	p.Time, p.Phase = time.Now(), report.Build
-	b.emit(report.Record{Progress: &p})
-}
-
-// buildHost is the build host that has the node's system; nil if there is none.
-func (d *deployment) buildHost() *closure.BuildHost {
-	if e := d.fleet.elsewhere[d.node.Name]; e != nil {
-		return e.on
-	}
-	return nil
-}
-
-// inspect reads the node's system where it was built.
-func (d *deployment) inspect() (closure.System, error) {
-	if e := d.fleet.elsewhere[d.node.Name]; e != nil {
-		return e.system, nil
-	}
-	return closure.Inspect(d.node.Toplevel.String())
+	b.run.emit(report.Record{Progress: &p})
 }

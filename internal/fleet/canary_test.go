@@ -24,6 +24,8 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
@@ -256,12 +258,12 @@ func (f *flight) fleet(verb string, more ...report.Handler) (*Fleet, func(*repor
 		}
 		return way, err
 	}
-	fleet.ask = func(question.Asker) asker { return parrot{f} }
-	fleet.act = func(action.Actor) actor { return parrot{f} }
-	fleet.place = func(n nodemap.Node, set *placement.Set) placer {
+	fleet.Ask = func(question.Asker) deploy.Asker { return parrot{f} }
+	fleet.Act = func(action.Actor) deploy.Actor { return parrot{f} }
+	fleet.Place = func(n nodemap.Node, set *placement.Set) deploy.Placer {
 		return parrotDrawer{drawer{s.nodes[n.Name], set}, parrot{f}}
 	}
-	emit(report.Record{Run: &report.Run{Protocol: report.Protocol, Source: ".#nodes", Goal: string(GoalSwitch)}})
+	emit(report.Record{Run: &report.Run{Protocol: report.Protocol, Source: ".#nodes", Goal: string(job.GoalSwitch)}})
 	return fleet, func(summary *report.Summary) {
 		emit(report.Record{Summary: summary})
 		f.search(verb, text.Bytes())
@@ -272,7 +274,7 @@ func (f *flight) fleet(verb string, more ...report.Handler) (*Fleet, func(*repor
 
 func (f *flight) plan(ctx context.Context) {
 	fleet, end := f.fleet("plan")
-	all := fleet.Plan(ctx, f.nodes, nil, PlanOptions{})
+	all := fleet.Plan(ctx, f.nodes, nil, deploy.PlanOptions{})
 	end(report.Summarize(all, false, 0))
 	file := planfile.Plan{SealedBy: f.seals.Name()}
 	for i, n := range f.nodes {

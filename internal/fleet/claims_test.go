@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -79,7 +80,7 @@ var oracleClaims = []oracleClaim{
 		return h.runsWanted() && (h.specialisation == nil || (*h.specialisation == "") == (h.is.Running == h.Toplevel))
 	}},
 	{"boots what was asked for", func(h hearing) bool { return h.good() && h.boots || h.Verdict == verdict.Switched }, hearing.bootsWanted},
-	{"stores what was asked for", func(h hearing) bool { return h.good() && h.goal == GoalPush }, func(h hearing) bool {
+	{"stores what was asked for", func(h hearing) bool { return h.good() && h.goal == job.GoalPush }, func(h hearing) bool {
 		return h.m.stores(h.Toplevel) || slices.Contains(h.m.site.heard[h.Node], "FAULT: "+string(faultGarbage))
 	}},
 	{"has its secrets", func(h hearing) bool { return h.good() && h.secrets && !h.lenient }, func(h hearing) bool {
@@ -104,7 +105,8 @@ var oracleClaims = []oracleClaim{
 	// Fields. An initrd answers that no system runs, which the history does not have.
 	{"hostChanged is no", func(h hearing) bool { return h.HostChanged == verdict.No }, func(h hearing) bool { return !h.wrote() }},
 	{"hostChanged is yes", func(h hearing) bool { return h.HostChanged == verdict.Yes }, func(h hearing) bool {
-		return h.m.deeds != 0 || h.is.Systems != h.first.Systems || !slices.Equal(h.is.open, h.first.open) || slices.Contains(h.m.site.heard[h.Node], "follow test")
+		// Nobody knows how far a call came that has failed.
+		return h.m.deeds != 0 || h.m.faulted || h.is.Systems != h.first.Systems || !slices.Equal(h.is.open, h.first.open) || slices.Contains(h.m.site.heard[h.Node], "follow test")
 	}},
 	{"from was read", func(h hearing) bool { return h.From != nil && h.From.Running != "" }, func(h hearing) bool {
 		return len(h.m.readings) == 0 || slices.ContainsFunc(h.m.readings, func(at int) bool { return h.read(h.From, at) })
@@ -150,6 +152,12 @@ var oracleClaims = []oracleClaim{
 	inWords(func(h hearing) bool {
 		return h.is.BootEntry != h.Toplevel || h.says("unless a note says otherwise") && h.says("leads to the wanted system already", "a reboot starts the wanted system")
 	}, "a reboot starts another system"),
+	inWords(func(h hearing) bool {
+		return h.is.BootEntry != h.Toplevel && h.is.BootEntry == h.From.BootEntry
+	}, "a reboot starts the system that the host booted by default before"),
+	inWords(func(h hearing) bool { return h.is.BootEntry != h.Toplevel && h.is.BootEntry != h.From.BootEntry }, "a reboot starts neither"),
+	inWords(func(h hearing) bool { return h.is.Running == h.From.Running }, "the host runs its old system"),
+	inWords(func(h hearing) bool { return h.is.Running != h.From.Running }, "the host runs another system"),
 	inWords(func(h hearing) bool { return h.is.BootEntry == h.Toplevel },
 		"boot entry leads to the wanted system", "the host boots this system", "the boot entry is made;", "the boot entry is made,", "wanted system, which it boots", "a reboot starts the wanted system"),
 	inWords(func(h hearing) bool {

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -114,7 +115,7 @@ func TestNoCopyAhead(t *testing.T) {
 			}
 		}, "a switched, b switched, c wrong-host, d switched", "a b d"},
 		{"the goal", func(f *Fleet, s *site) {
-			f.Goal, f.Rollout.MaxFailures, s.nodes["b"].copyFails = GoalPush, limit("0"), true
+			f.Goal, f.Rollout.MaxFailures, s.nodes["b"].copyFails = job.GoalPush, limit("0"), true
 		}, "a staged, b copy-failed, c not-started, d not-started", "a b"},
 		{"in lockstep", func(f *Fleet, s *site) {
 			f.Rollout, s.nodes["b"].copyFails = rollout.Policy{Strategy: rollout.Lockstep, Canary: 2}, true

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -53,10 +54,10 @@ func TestDeployment(t *testing.T) {
 		{"switch", nil, nil, verdict.Switched, "probe copy test login accept finalize", ""},
 		{"already there", func(m *member) { m.runs, m.profile, m.boots, m.valid[wanted] = wanted, wanted, wanted, true }, nil, verdict.Unchanged, "probe", ""},
 		{"runs new, boots old", func(m *member) { m.runs, m.valid[wanted] = wanted, true }, nil, verdict.Switched, "probe finalize", ""},
-		{"push", nil, func(f *Fleet) { f.Goal = GoalPush }, verdict.Staged, "probe copy", ""},
-		{"boot", nil, func(f *Fleet) { f.Goal = GoalBoot }, verdict.Staged, "probe copy finalize", ""},
-		{"test", nil, func(f *Fleet) { f.Goal = GoalTest }, verdict.Staged, "probe copy test login accept", ""},
-		{"build", nil, func(f *Fleet) { f.Goal = GoalBuild }, verdict.Staged, "", ""},
+		{"push", nil, func(f *Fleet) { f.Goal = job.GoalPush }, verdict.Staged, "probe copy", ""},
+		{"boot", nil, func(f *Fleet) { f.Goal = job.GoalBoot }, verdict.Staged, "probe copy finalize", ""},
+		{"test", nil, func(f *Fleet) { f.Goal = job.GoalTest }, verdict.Staged, "probe copy test login accept", ""},
+		{"build", nil, func(f *Fleet) { f.Goal = job.GoalBuild }, verdict.Staged, "", ""},
 		{"loader fails", func(m *member) { m.loaderFails, m.container = true, "incus" }, nil, verdict.Unfinalized, "probe copy test login accept finalize",
 			"This host is a container (incus), whose boot its manager decides. Deploy a container of Incus with tf-incus; in others, fix what the reason names, then run again."},
 		{"nobody can log in", func(m *member) { m.loginFails = true }, nil, verdict.NoLogin, "probe copy test login login", ""},

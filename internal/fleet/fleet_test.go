@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -277,7 +278,7 @@ func TestRollbackProbesAgain(t *testing.T) {
 		var asked []string
 		m := s.add("b")
 		f := s.fleetWith(func(f *Fleet) {
-			f.Rollback = &Rollback{}
+			f.Rollback = &job.Rollback{}
 			f.Emit = func(r report.Record) {
 				if r.Announce != nil {
 					time.Sleep(time.Hour)

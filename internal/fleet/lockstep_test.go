@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -59,26 +60,28 @@ func TestLockstep(t *testing.T) {
 	}
 }
 
+var phaseOrder = []report.PhaseName{report.Connect, report.Probe, report.Copy, report.Build, report.DryActivate, report.Switch, report.Finalize, report.Reboot}
+
 // Nodes of one run can take different phases: one builds on its host, one has a store path that is
 // built already, one is as wanted. Each takes all of its own, in whatever order they stand, and none
 // begins a phase before the previous one is over everywhere.
 func TestLockstepOfMixedNodes(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, tt := range []struct {
-		goal   Goal
+		goal   job.Goal
 		reboot bool
 		want   verdict.Verdict
 		runs   bool // the wanted system, at the end
 		boots  bool
 		build  string // the calls of a node that builds on its host
 	}{
-		{GoalPush, false, verdict.Staged, false, false, "probe copy build inspect"},
-		{GoalDryActivate, false, verdict.Staged, false, false, "probe copy build inspect dry"},
-		{GoalTest, false, verdict.Staged, true, false, "probe copy build inspect test login accept"},
-		{GoalBoot, false, verdict.Staged, false, true, "probe copy build inspect finalize"},
-		{GoalBoot, true, verdict.Switched, true, true, "probe copy build inspect finalize probe reboot identify probe booted"},
-		{GoalSwitch, false, verdict.Switched, true, true, "probe copy build inspect test login accept finalize"},
-		{GoalSwitch, true, verdict.Switched, true, true, "probe copy build inspect test login accept finalize probe reboot identify probe booted"},
+		{job.GoalPush, false, verdict.Staged, false, false, "probe copy build inspect"},
+		{job.GoalDryActivate, false, verdict.Staged, false, false, "probe copy build inspect dry"},
+		{job.GoalTest, false, verdict.Staged, true, false, "probe copy build inspect test login accept"},
+		{job.GoalBoot, false, verdict.Staged, false, true, "probe copy build inspect finalize"},
+		{job.GoalBoot, true, verdict.Switched, true, true, "probe copy build inspect finalize probe reboot identify probe booted"},
+		{job.GoalSwitch, false, verdict.Switched, true, true, "probe copy build inspect test login accept finalize"},
+		{job.GoalSwitch, true, verdict.Switched, true, true, "probe copy build inspect test login accept finalize probe reboot identify probe booted"},
 	} {
 		for _, order := range []string{"bare builds done", "builds bare done", "done builds bare", "done bare builds"} {
 			t.Run(fmt.Sprint(tt.goal, " reboot=", tt.reboot, " ", order), func(t *testing.T) {
@@ -109,7 +112,7 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 					for _, r := range got.results {
 						m := s.nodes[r.Node]
 						if r.Node == "done" {
-							if tt.goal.activates() || tt.goal.boots() {
+							if tt.goal.Activates() || tt.goal.Boots() {
 								if r.Verdict != verdict.Unchanged {
 									t.Errorf("%s is %s (%s)", r.Node, r.Verdict, r.Reason)
 								}
@@ -131,9 +134,9 @@ func TestLockstepOfMixedNodes(t *testing.T) {
 						if r.Phase == nil || r.Phase.Node == "" {
 							continue
 						}
-						i := slices.IndexFunc(phases, func(p phase) bool { return p.name == r.Phase.Name })
+						i := slices.Index(phaseOrder, r.Phase.Name)
 						if i < at {
-							t.Errorf("%s of %s came after %s of another node", r.Phase.Name, r.Phase.Node, phases[at].name)
+							t.Errorf("%s of %s came after %s of another node", r.Phase.Name, r.Phase.Node, phaseOrder[at])
 						}
 						at = i
 					}
@@ -153,7 +156,7 @@ func TestLockstepGoesBack(t *testing.T) {
 		done.runs, done.profile, done.boots = earlier, earlier, earlier
 		s.add("c").loaderFails = true
 		f := s.fleetWith(func(f *Fleet) {
-			f.Rollback = &Rollback{To: 3}
+			f.Rollback = &job.Rollback{To: 3}
 			f.BuildThere = &closure.Build{}
 			f.Deploy = onTarget()
 			f.Rollout = rollout.Policy{Strategy: rollout.Lockstep}
@@ -177,7 +180,7 @@ func TestLockstepStopsWhoHasMoreToDo(t *testing.T) {
 		s.add("builds")
 		s.add("closed").refuses = func() error { return refused }
 		f := s.fleetWith(func(f *Fleet) {
-			f.Goal = GoalPush
+			f.Goal = job.GoalPush
 			f.BuildThere = &closure.Build{}
 			f.Deploy = onTarget()
 			f.Rollout = rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("1")}
@@ -215,31 +218,10 @@ func TestLockstepStopsBetweenPhases(t *testing.T) {
 	})
 }
 
-// A node that a rule keeps from a phase is called unchanged only if nothing has changed its system.
-func TestHaltedBefore(t *testing.T) {
-	for _, goal := range Goals() {
-		for _, reboot := range []bool{false, true} {
-			d := &deployment{access: access{fleet: &Fleet{}}}
-			d.fleet.rebootWith(goal, reboot)
-			for _, p := range phasesOf(d) {
-				if !p.stoppable() {
-					continue
-				}
-				halted := d.haltedBefore(p, "a rule")
-				unchanged := halted.Verdict.Row().HostChanged == verdict.No
-				if halted.Verdict == "" || halted.Verdict.Good() || unchanged != (d.written < toSystem) || !strings.HasPrefix(halted.Reason, "a rule; the ") {
-					t.Errorf("goal %s, before %s: %s (%s), though the phases before may have written: %d", goal, p.name, halted.Verdict, halted.Reason, d.written)
-				}
-				d.written = max(d.written, p.writes)
-			}
-		}
-	}
-}
-
 // A reboot that was asked for and did not begin is a failure.
 func TestNotRebooted(t *testing.T) {
 	toplevel := system(t, "new")
-	for _, goal := range []Goal{GoalBoot, GoalSwitch} {
+	for _, goal := range []job.Goal{job.GoalBoot, job.GoalSwitch} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			s.add("a")

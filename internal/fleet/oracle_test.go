@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -111,7 +112,7 @@ type hearing struct {
 	// first is the machine before the run, and is a state in which claims may hold.
 	first, is hostTruth
 	// What was asked for. runs and boots say whether that is about the running system and the boot entry.
-	goal                          Goal
+	goal                          job.Goal
 	runs, boots, secrets, lenient bool
 	specialisation                *string
 }
@@ -155,11 +156,11 @@ func exitCodeOf(results []report.Result) int {
 func hearingOf(f *Fleet, m *member, r report.Result) hearing {
 	h := hearing{Result: r, m: m, first: m.history[m.since].hostTruth, goal: f.Goal, lenient: f.AcceptDegraded, specialisation: f.Deploy.Specialisation}
 	if h.goal == "" {
-		h.goal = GoalSwitch
+		h.goal = job.GoalSwitch
 	}
-	h.boots = h.goal == GoalSwitch || h.goal == GoalBoot
-	h.runs = h.goal == GoalSwitch || h.goal == GoalTest || h.goal == GoalBoot && f.Deploy.Reboot != nil && *f.Deploy.Reboot == "always"
-	h.secrets = (h.runs || h.goal == GoalSecrets) && !f.NoSecrets && f.Rollback == nil
+	h.boots = h.goal == job.GoalSwitch || h.goal == job.GoalBoot
+	h.runs = h.goal == job.GoalSwitch || h.goal == job.GoalTest || h.goal == job.GoalBoot && f.Deploy.Reboot != nil && *f.Deploy.Reboot == "always"
+	h.secrets = (h.runs || h.goal == job.GoalSecrets) && !f.NoSecrets && f.Rollback == nil
 	return h
 }
 
@@ -185,16 +186,8 @@ func (s *site) hear(h hearing) (known []string) {
 		}
 		untruth := string(h.Verdict) + ": " + c.name
 		known = append(known, untruth)
-		s.untrue(untruth, fmt.Sprintf("%s: %s\nmeaning: %s\nnext: %s\nnotes: %q\nfrom %+v to %+v\nthe machine was %+v\nand is %+v\ncalls: %s",
+		s.t.Errorf("untrue: %s\n%s", untruth, fmt.Sprintf("%s: %s\nmeaning: %s\nnext: %s\nnotes: %q\nfrom %+v to %+v\nthe machine was %+v\nand is %+v\ncalls: %s",
 			h.Node, h.Reason, h.Meaning, h.Next, h.Notes, h.From, h.To, h.first, h.is, strings.Join(slices.Compact(slices.Clone(s.heard[h.Node])), ", ")))
 	}
 	return known
-}
-
-// untrue fails the test, unless the untruth is a known one.
-func (s *site) untrue(untruth, evidence string) {
-	s.t.Helper()
-	if !slices.Contains(knownUntruths, untruth) {
-		s.t.Errorf("untrue: %s\n%s", untruth, evidence)
-	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -71,7 +73,7 @@ func TestOfflineAndDependencies(t *testing.T) {
 			s.nodes["a"].copyFails = true
 		}},
 		{name: "a push has no order", nodes: "a b<a", want: "a copy-failed, b staged", code: 1, change: func(f *Fleet, s *site) {
-			s.nodes["a"].copyFails, f.Goal = true, GoalPush
+			s.nodes["a"].copyFails, f.Goal = true, job.GoalPush
 		}},
 		{name: "a dependency outside the run", nodes: "b<a", want: "b switched"},
 		{name: "the router opens the way", nodes: "a b<a", want: "a switched, b switched", change: func(_ *Fleet, s *site) {
@@ -156,7 +158,7 @@ func TestPlanBehindASkippedNode(t *testing.T) {
 		s, f, nodes := siteOf(t, toplevel, "a? b<a c<b")
 		s.nodes["a"].refuses, s.nodes["b"].refuses, s.nodes["c"].refuses = off, off, off
 		var got []string
-		for _, p := range s.plan(t.Context(), f, nodes, nil, PlanOptions{}) {
+		for _, p := range s.plan(t.Context(), f, nodes, nil, deploy.PlanOptions{}) {
 			got = append(got, string(p.Verdict))
 		}
 		if want := []string{"skipped", "not-started", "not-started"}; !slices.Equal(got, want) {
@@ -172,7 +174,7 @@ func TestProbeAfterALongCopy(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, f, nodes := siteOf(t, toplevel, "a")
 			m := s.nodes["a"]
-			m.copies, f.Source = copies, &Source{}
+			m.copies, f.Source = copies, &job.Source{}
 			time.AfterFunc(copies/2, func() {
 				m.mu.Lock()
 				defer m.mu.Unlock()

@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -51,7 +53,7 @@ func (j *randomJob) play(ctx context.Context) {
 	s.tell("%s", strings.Join(j.words, "\n"))
 	var planned map[string]report.Planned
 	if !j.rollback {
-		all := s.plan(ctx, j.fleet(), j.nodes, j.unbuilt, PlanOptions{DryActivate: true})
+		all := s.plan(ctx, j.fleet(), j.nodes, j.unbuilt, deploy.PlanOptions{DryActivate: true})
 		if j.appliesPlan {
 			planned = map[string]report.Planned{}
 			for _, p := range all {
@@ -78,7 +80,7 @@ func (j *randomJob) play(ctx context.Context) {
 			}
 		}
 		if j.then == "rollback" {
-			j.rollback, j.goal, planned = true, GoalSwitch, nil
+			j.rollback, j.goal, planned = true, job.GoalSwitch, nil
 		}
 		results = j.run(ctx, planned)
 	}
@@ -91,7 +93,7 @@ func (j *randomJob) run(ctx context.Context, planned map[string]report.Planned) 
 	j.site.interrupt = cancel
 	f, unbuilt := j.fleet(), j.unbuilt
 	if f.Planned = planned; j.rollback {
-		f.Rollback, unbuilt = &Rollback{To: j.to}, nil
+		f.Rollback, unbuilt = &job.Rollback{To: j.to}, nil
 	}
 	j.site.watch(f, j.nodes, func() {
 		run := f.Start(ctx, j.nodes)

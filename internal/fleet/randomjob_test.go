@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -76,7 +76,7 @@ type randomJob struct {
 	// words describe it.
 	words []string
 
-	goal                  Goal
+	goal                  job.Goal
 	rollback, appliesPlan bool
 	to                    int
 	flags                 []func(*Fleet)
@@ -155,19 +155,19 @@ func (j *randomJob) chooseFlags(count int) {
 			j.flags = append(j.flags, set)
 		}
 	}
-	j.goal = GoalSwitch
+	j.goal = job.GoalSwitch
 	if j.rollback = j.maybe(9, "rollback"); j.rollback {
 		j.to = oneOf(j, 0, 0, 0, 0, 2, 9)
 		j.say(fmt.Sprint("--to ", j.to))
 	} else if j.random.IntN(4) == 0 {
-		j.goal = oneOf(j, GoalTest, GoalTest, GoalTest, GoalBoot, GoalBoot, GoalBoot, GoalSecrets, GoalSecrets, GoalPush, GoalDryActivate, GoalBuild)
+		j.goal = oneOf(j, job.GoalTest, job.GoalTest, job.GoalTest, job.GoalBoot, job.GoalBoot, job.GoalBoot, job.GoalSecrets, job.GoalSecrets, job.GoalPush, job.GoalDryActivate, job.GoalBuild)
 		j.say("--goal " + string(j.goal))
 	}
-	j.appliesPlan = !j.rollback && j.goal == GoalSwitch && j.maybe(10, "applies its plan")
-	if j.goal == GoalSwitch || j.goal == GoalBoot {
+	j.appliesPlan = !j.rollback && j.goal == job.GoalSwitch && j.maybe(10, "applies its plan")
+	if j.goal == job.GoalSwitch || j.goal == job.GoalBoot {
 		mode := oneOf[nodemap.Reboot](j, "always", "always", "needed")
 		flag(3, "--reboot="+string(mode), func(f *Fleet) { f.Deploy.Reboot = &mode })
-		flag(5, "activates first", func(f *Fleet) { f.ActivateFirst = f.Goal == GoalSwitch })
+		flag(5, "activates first", func(f *Fleet) { f.ActivateFirst = f.Goal == job.GoalSwitch })
 		flag(6, "--keep 2", func(f *Fleet) { f.Deploy.Keep = new(2) })
 		flag(14, "--install-bootloader", func(f *Fleet) { f.InstallBootloader = true })
 	}
@@ -176,7 +176,7 @@ func (j *randomJob) chooseFlags(count int) {
 	flag(12, "--force", func(f *Fleet) { f.Force = true })
 	flag(10, "--accept-degraded", func(f *Fleet) { f.AcceptDegraded = true })
 	flag(14, "--no-steps", func(f *Fleet) { f.NoSteps = true })
-	flag(10, "--no-secrets", func(f *Fleet) { f.NoSecrets = f.Goal != GoalSecrets })
+	flag(10, "--no-secrets", func(f *Fleet) { f.NoSecrets = f.Goal != job.GoalSecrets })
 	flag(20, "--no-check", func(f *Fleet) { f.NoCheck = true })
 	flag(20, "--overwrite", func(f *Fleet) { f.Deploy.Overwrite = new(true) })
 	flag(30, "--no-specialisation", func(f *Fleet) { f.Deploy.Specialisation = new("") })
@@ -186,7 +186,7 @@ func (j *randomJob) chooseFlags(count int) {
 	flag(2, "stamps", func(f *Fleet) {
 		// No hash names the commit, so dates decide and git is not asked.
 		ours := &host.Revision{Commit: "ours", Committed: time.Date(1999, 6, 1, 0, 0, 0, 0, time.UTC)}
-		f.Source = &Source{Deployer: host.Deployer{User: "me", Machine: "desk"}, Checkout: &checkout.Checkout{}, Revisions: map[string]*host.Revision{}}
+		f.Source = &job.Source{Deployer: host.Deployer{User: "me", Machine: "desk"}, Revisions: map[string]*host.Revision{}}
 		for _, node := range j.nodes {
 			f.Source.Revisions[node.Name] = ours
 		}
@@ -408,7 +408,7 @@ func (j *randomJob) chooseHost(m *member, node nodemap.Node) {
 func (j *randomJob) chooseSecrets(m *member, node *nodemap.Node, needed bool) {
 	state := func(name string) string { return name + oneOf(j, "", ":same", ":same", ":changed", ":changed") + " " }
 	text := ""
-	if j.random.IntN(5) < 2 || j.goal == GoalSecrets || needed && j.random.IntN(4) > 0 {
+	if j.random.IntN(5) < 2 || j.goal == job.GoalSecrets || needed && j.random.IntN(4) > 0 {
 		text = state("db") + oneOf(j, "", "", "", "", "", "gone:extra", state("used"), state("used"), state("dies"), state("dies"), state("nobody"), state("full"), state("sshd"))
 		j.say("secrets " + strings.TrimSpace(text))
 	}
@@ -469,7 +469,7 @@ func (j *randomJob) faultFor(node nodemap.Node) *hostFault {
 	if node.Deploy.BuildOnTarget != nil {
 		moments = append(moments, "build", "build", "inspect")
 	}
-	if j.goal == GoalDryActivate {
+	if j.goal == job.GoalDryActivate {
 		moments = []string{"probe", "copy", "dry", "dry", "phase copy"}
 	}
 	kinds := []faultKind{

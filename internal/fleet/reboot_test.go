@@ -11,13 +11,14 @@ import (
 	"testing/synctest"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // rebootWith is what --goal GOAL --reboot sets; without reboot, what the goal alone does.
-func (f *Fleet) rebootWith(goal Goal, reboot bool) {
+func (f *Fleet) rebootWith(goal job.Goal, reboot bool) {
 	f.Goal, f.ActivateFirst = goal, true
 	if reboot {
 		f.Deploy.Reboot = when("always")
@@ -95,7 +96,7 @@ func TestWhenAHostReboots(t *testing.T) {
 		{"always, by the map", "", "always", inhibited, nil, "switched", boots},
 		{"the flag wins", "never", "always", oldKernel, nil, "switched", switches},
 		{"the goal switch is named", "always", "", "", func(f *Fleet, _ *member) { f.ActivateFirst = true }, "switched", both},
-		{"only a boot entry", "", "always", "", func(f *Fleet, _ *member) { f.Goal = GoalBoot }, "staged", "n finalize"},
+		{"only a boot entry", "", "always", "", func(f *Fleet, _ *member) { f.Goal = job.GoalBoot }, "staged", "n finalize"},
 		{"runs it, and has not booted it", "always", "", "", runs, "switched", boots},
 		{"has booted it, and runs another", "always", "", "", func(_ *Fleet, m *member) { m.booted = toplevel }, "switched", boots},
 		{"has booted it", "always", "", "", booted, "unchanged", ""},
@@ -111,8 +112,8 @@ func TestWhenAHostReboots(t *testing.T) {
 		{"a kernel, and we are locked out", "needed", "", oldKernel, func(_ *Fleet, m *member) { m.loginFails = true }, "no-login", "n do drain, n test"},
 		{"an inhibitor", "needed", "", inhibited, nil, "switched", boots},
 		{"an inhibitor that doesn't count", "needed", "", inhibited, func(f *Fleet, _ *member) { f.NoCheck = true }, "switched", switches},
-		{"back to another init", "needed", "", "interface 2\nchosen-interface 1", func(f *Fleet, _ *member) { f.Rollback = &Rollback{} }, "switched", boots},
-		{"back to another kernel", "needed", "", "needs-reboot kernel", func(f *Fleet, _ *member) { f.Rollback = &Rollback{} }, "switched", both},
+		{"back to another init", "needed", "", "interface 2\nchosen-interface 1", func(f *Fleet, _ *member) { f.Rollback = &job.Rollback{} }, "switched", boots},
+		{"back to another kernel", "needed", "", "needs-reboot kernel", func(f *Fleet, _ *member) { f.Rollback = &job.Rollback{} }, "switched", both},
 		{"the build on the host shows it", "needed", "", inhibited, func(f *Fleet, m *member) {
 			f.BuildThere, f.Deploy, m.built = &closure.Build{}, f.Deploy.Over(onTarget()), `switch-inhibitors {"dbus":"new"}`
 		}, "switched", "n inspect, " + boots},
@@ -201,16 +202,16 @@ func TestAFailureOutlastsItsRun(t *testing.T) {
 	node := bootable(t)
 	toplevel := node.Toplevel.String()
 	for name, tt := range map[string]struct {
-		goal   Goal
+		goal   job.Goal
 		reboot nodemap.Reboot
 		after  string
 		change func(*member)
 	}{
-		"a check after a reboot":       {GoalSwitch, "always", "well?", func(*member) {}},
-		"the same with the goal boot":  {GoalBoot, "always", "well?", func(*member) {}},
-		"a check with the goal test":   {GoalTest, "", "well?", func(*member) {}},
-		"a check, with the entry made": {GoalSwitch, "", "well?", func(m *member) { m.profile, m.boots = toplevel, toplevel }},
-		"a reboot after a bad switch": {GoalSwitch, "always", "", func(m *member) {
+		"a check after a reboot":       {job.GoalSwitch, "always", "well?", func(*member) {}},
+		"the same with the goal boot":  {job.GoalBoot, "always", "well?", func(*member) {}},
+		"a check with the goal test":   {job.GoalTest, "", "well?", func(*member) {}},
+		"a check, with the entry made": {job.GoalSwitch, "", "well?", func(m *member) { m.profile, m.boots = toplevel, toplevel }},
+		"a reboot after a bad switch": {job.GoalSwitch, "always", "", func(m *member) {
 			m.runs, m.unproven, m.failed = toplevel, &failedBefore{before: "/old", systems: []string{toplevel}}, []string{"old.service"}
 		}},
 	} {

@@ -1,18 +1,15 @@
 package fleet
 
 import (
-	"context"
-	"errors"
-	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -69,7 +66,7 @@ func TestLostRequestToReboot(t *testing.T) {
 		s := newSite(t)
 		m := s.add("a")
 		m.loses = "systemctl reboot"
-		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) })
+		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) })
 		if got.results[0].Verdict != verdict.Switched || m.reboots != 1 {
 			t.Errorf("%s (%s) after %d reboots", got.results[0].Verdict, got.results[0].Reason, m.reboots)
 		}
@@ -88,7 +85,7 @@ func TestLostForGood(t *testing.T) {
 		if got.results[0].Verdict != verdict.Unreachable {
 			t.Errorf("%s (%s)", got.results[0].Verdict, got.results[0].Reason)
 		}
-		if took := time.Since(began).Round(time.Second); took < reconnectLimit || took > 2*reconnectLimit {
+		if took := time.Since(began).Round(time.Second); took < session.ReconnectLimit || took > 2*session.ReconnectLimit {
 			t.Errorf("it was given up after %v", took)
 		}
 	})
@@ -101,7 +98,7 @@ func TestAnotherMachineAfterAReboot(t *testing.T) {
 		s := newSite(t)
 		m := s.add("a")
 		m.loses, m.other = "systemctl reboot", "id-other"
-		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) }).results[0]
+		got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]
 		if got.Verdict != verdict.Unknown || !strings.Contains(got.Reason, "another machine answered") || m.reboots != 0 {
 			t.Errorf("%s (%s) after %d reboots", got.Verdict, got.Reason, m.reboots)
 		}
@@ -131,88 +128,16 @@ func TestAnotherMachineGetsNothing(t *testing.T) {
 				s := newSite(t)
 				m := s.add("a")
 				m.loses, m.other = loses, "id-other"
-				got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(GoalSwitch, true) }).results[0]
+				got := s.run(t, t.Context(), toplevel, "a", func(f *Fleet) { f.rebootWith(job.GoalSwitch, true) }).results[0]
 				if got.Verdict != verdict.Unknown || len(m.overheard) == 0 {
 					t.Errorf("%s (%s) after %d scripts for the other machine", got.Verdict, got.Reason, len(m.overheard))
 				}
 				for _, text := range m.overheard {
-					if !strings.Contains(text, identifying.Text) {
+					if !strings.Contains(text, session.Identifying(false).Text) {
 						t.Fatalf("the other machine got %.200q", text)
 					}
 				}
 			})
 		})
-	}
-}
-
-// A node with secrets first asks its host who it is. That answer counts, too.
-func TestAnotherMachineBeforeTheProbe(t *testing.T) {
-	toplevel := system(t, "new")
-	synctest.Test(t, func(t *testing.T) {
-		s := newSite(t)
-		m := s.add("a")
-		m.loses, m.other = observes, "id-other"
-		a := &access{fleet: &Fleet{Open: s.connect}, node: nodemap.Node{Name: "a", Toplevel: storepath.MustParse(toplevel)}, question: reading(observes)}
-		a.connect(t.Context())
-		defer a.close()
-		if _, err := a.meet(t.Context(), identifying); err != nil {
-			t.Fatal(err)
-		}
-		if got := a.probe(t.Context()).end; got == nil || got.Verdict != verdict.WrongHost || len(m.overheard) != 1 {
-			t.Errorf("%+v after %d scripts for the other machine", got, len(m.overheard))
-		}
-	})
-}
-
-// asRoot makes a login root by running its sessions on another connection.
-type asRoot struct{ remote.Connection }
-
-func (r asRoot) Session(ctx context.Context, _ remote.Connection, s remote.Session) (int, error) {
-	return r.Connection.Session(ctx, s)
-}
-
-func (asRoot) HasPassword() bool { return false }
-
-// A probe that is tried anew runs on a connection that nobody has vetted.
-func TestMachineThatNoLongerShowsItsID(t *testing.T) {
-	login := &remotetest.Host{OnScript: func(_ context.Context, _ string, out io.Writer) (int, error) {
-		_, err := io.WriteString(out, "hostname a\n"+(&machine{}).identity())
-		return 0, err
-	}}
-	root := &remotetest.Host{OnScript: func(context.Context, string, io.Writer) (int, error) {
-		t.Error("the other machine got a script for root")
-		return 1, nil
-	}}
-	a := &access{fleet: &Fleet{}, machine: "ours", remote: remote.New(login, remote.Settings{Elevator: asRoot{root}})}
-	a.node.Expect.HostName, a.node.Secrets = "a", map[string]nodemap.Secret{"pw": {}}
-	_, err := a.readExpected(t.Context(), reading(observes))
-	if _, other := errors.AsType[*otherMachineError](err); !other {
-		t.Errorf("got %v, want another machine", err)
-	}
-}
-
-func TestMachineIDThatOnlyRootReads(t *testing.T) {
-	for _, tt := range []struct {
-		login, root string
-		same, asked bool
-	}{
-		{"", "ours", true, true},
-		{"", "other", false, true},
-		{"", "", false, true},
-		{"other", "ours", false, false},
-	} {
-		asked := false
-		showing := func(id string, asked *bool) *remotetest.Host {
-			return &remotetest.Host{OnScript: func(_ context.Context, _ string, out io.Writer) (int, error) {
-				*asked = true
-				_, err := io.WriteString(out, (&machine{id: id}).identity())
-				return 0, err
-			}}
-		}
-		r := remote.New(showing(tt.login, new(bool)), remote.Settings{Elevator: asRoot{showing(tt.root, &asked)}})
-		err := (&access{machine: "ours"}).vet(t.Context(), r)
-		if _, other := errors.AsType[*otherMachineError](err); other == tt.same || (err == nil) != tt.same || asked != tt.asked {
-			t.Errorf("%+v: %v; root was asked: %v", tt, err, asked)
-		}
 	}
 }

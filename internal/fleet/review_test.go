@@ -67,7 +67,7 @@ func breakAfter(step string, holds map[string]bool, checks ...string) func(*Flee
 			for _, check := range checks {
 				holds[check] = false
 			}
-			f.acted.Add(1)
+			f.Acted.Add(1)
 		}
 	}
 }

@@ -3,54 +3,63 @@ package fleet
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/sourcegraph/conc"
-	"github.com/sourcegraph/conc/pool"
+	"github.com/sourcegraph/conc/iter"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Run is a deploy of all nodes. It ends with [Run.Deploy] or [Run.Abandon].
+//
+// There is one scheduler. A wave is cut into groups, and a group takes each phase together: with lockstep all nodes that
+// are ready are one group, and otherwise each node is its own. Gates stand before a group (a free place, dependsOn, the stop
+// rules) and, in lockstep, before each phase. ahead.go has what a node may do before its turn.
 type Run struct {
 	fleet *Fleet
-	nodes []*deployment
+	nodes []*task
 	// counted are the nodes that are not left out. Only they have a place in the rollout.
-	counted []*deployment
+	counted []*task
 	// supplying has a token for each copy of [Run.Supply], and oneEnded one after the end of a node.
 	supplying, oneEnded chan struct{}
 	// closing waits for connections that are being closed, for trials of elevations, and for [Run.Supply].
 	closing conc.WaitGroup
 
-	mu      sync.Mutex
-	results []*report.Result // by place in the list; nil until the node has ended
-	shown   int              // how many of them have been emitted
-	ended   []rollout.Ended
+	mu     sync.Mutex
+	shown  int // how many results have been emitted
+	ended  []rollout.Ended
+	broken string // the stop rule that keeps more nodes from starting; empty if none does
+}
+
+// Run deploys the nodes in order: one at a time, or as [Fleet.Rollout] says. It connects to hosts,
+// probes them and copies closures before their turn; the records of that come in their turn.
+//
+// A node that fails does not stop the later ones, unless a rule of the rollout does. When ctx ends,
+// no further node starts. buildErrors has the nodes that did not build. There is one result for each
+// node, in order.
+func (f *Fleet) Run(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error) []report.Result {
+	return f.Start(ctx, nodes).Deploy(ctx, buildErrors)
 }
 
 // Start prepares [Fleet.Run] for nodes whose systems may still be building.
 func (f *Fleet) Start(ctx context.Context, nodes []nodemap.Node) *Run {
-	if f.Goal == "" {
-		f.Goal = GoalSwitch
-	}
 	if f.Offline == nil {
 		f.Offline = f.FindOffline(ctx, nodes)
 	}
-	r := &Run{fleet: f, results: make([]*report.Result, len(nodes)), supplying: make(chan struct{}, copiesAhead), oneEnded: make(chan struct{}, 1)}
-	f.register(nodes)
-	for i, node := range nodes {
-		r.nodes = append(r.nodes, f.deployment(ctx, i, node))
-	}
-	r.link()
-	for _, d := range r.nodes {
-		if d.decided = cmp.Or(f.decided(d.node, nil), r.behindSkipped(d)); !d.leftOut() {
-			d.place, r.counted = len(r.counted), append(r.counted, d)
+	r := &Run{fleet: f, nodes: f.tasks(ctx, nodes, f.Goal), supplying: make(chan struct{}, copiesAhead), oneEnded: make(chan struct{}, 1)}
+	link(r.nodes)
+	for _, t := range r.nodes {
+		if t.foregone = cmp.Or(f.foregone(t.job, nil, nil), t.behindSkipped()); !t.leftOut() {
+			t.place, r.counted = len(r.counted), append(r.counted, t)
 		}
 	}
 	return r
@@ -58,188 +67,185 @@ func (f *Fleet) Start(ctx context.Context, nodes []nodemap.Node) *Run {
 
 // Deploy is the rest of [Fleet.Run], for when the builds have ended.
 func (r *Run) Deploy(ctx context.Context, buildErrors map[string]error) []report.Result {
-	f, contacted := r.fleet, map[string]string{}
-	for _, d := range r.nodes {
-		if d.leftOut() {
-			r.finish(d, *d.decided)
-			continue
-		}
-		if d.decided = f.decided(d.node, buildErrors[d.node.Name]); d.decided == nil {
-			d.decided = f.takenAddress(d.node, contacted)
-		}
-		if d.decided != nil {
-			d.abandon()
+	contacted := map[string]string{}
+	for _, t := range r.nodes {
+		if t.leftOut() {
+			r.forgo(ctx, t, record.Foregone{Decision: t.foregone})
+		} else if t.foregone = r.fleet.foregone(t.job, buildErrors[t.job.Node.Name], contacted); t.foregone != nil {
+			t.abandon()
 		}
 	}
-	for _, wave := range f.Rollout.Waves(len(r.counted)) {
+	for _, wave := range r.fleet.Rollout.Waves(len(r.counted)) {
 		r.pause(ctx, wave)
-		if of := r.counted[wave.From:wave.To]; f.Rollout.Chosen() == rollout.Lockstep {
-			r.lockstepInOrder(ctx, of)
-		} else {
-			r.independently(ctx, of)
-		}
+		r.wave(ctx, r.counted[wave.From:wave.To])
 	}
 	r.closing.Wait()
-	results := make([]report.Result, len(r.results))
-	for i, result := range r.results {
-		results[i] = *result
+	results := make([]report.Result, len(r.nodes))
+	for i, t := range r.nodes {
+		results[i] = *t.result
 	}
 	return results
 }
 
 // Abandon ends a run that deploys nothing.
 func (r *Run) Abandon() {
-	for _, d := range r.nodes {
-		d.release()
+	for _, t := range r.nodes {
+		t.release()
 	}
 	r.closing.Wait()
-	for _, d := range r.nodes {
-		d.close()
+	for _, t := range r.nodes {
+		t.Session.Close()
 	}
 }
 
-// leftOut reports whether the node is skipped, or waits for one that is. As a canary it would prove nothing.
-func (d *deployment) leftOut() bool {
-	return d.decided != nil && d.decided.Verdict.Row().Class == verdict.Neither
-}
+func (r *Run) lockstep() bool { return r.fleet.Rollout.Chosen() == rollout.Lockstep }
 
-// independently deploys nodes at their own pace, as many at once as the rollout allows.
-func (r *Run) independently(ctx context.Context, nodes []*deployment) {
+// wave deploys nodes group by group, as many groups at once as the rollout allows.
+func (r *Run) wave(ctx context.Context, waiting []*task) {
 	if r.stopReason(ctx) == "" {
-		var contacted []*deployment
-		var ways []*access
-		for _, d := range nodes {
-			if d.decided == nil {
-				contacted, ways = append(contacted, d), append(ways, &d.access)
-			}
-		}
-		defer probeAhead(ways)()
-		if nodes[0].place == 0 {
-			r.reportRefused(contacted[:min(len(contacted), probesAhead)])
-		}
-		if r.fleet.copiesAhead() {
-			defer r.copyAhead(ctx, contacted)()
-		}
-		r.reportUnmet(ctx, contacted)
+		defer r.lookAhead(ctx, waiting)()
 	}
 	free := make(chan struct{}, r.fleet.Rollout.AtOnce())
-	work := pool.New()
+	if r.lockstep() {
+		free = make(chan struct{}, 1)
+	}
+	var work conc.WaitGroup
 	defer work.Wait()
-	for len(nodes) > 0 {
+	for len(waiting) > 0 {
 		free <- struct{}{}
-		var d *deployment
-		d, nodes = r.takeReady(nodes)
+		var group []*task
+		group, waiting = r.nextGroup(waiting)
 		if r.stopReason(ctx) != "" {
-			for _, later := range nodes {
+			for _, later := range waiting {
 				later.release() // so that their copies end now, and not one after the other
 			}
 		}
-		if why := r.heldBack(ctx, d); why != "" {
-			r.skip(d, why)
-			<-free
-			continue
-		}
-		d.overtaken = r.awaitedChange(d)
-		r.begin(d)
+		going := slices.DeleteFunc(slices.Clone(group), func(t *task) bool { return !r.begin(ctx, t) })
 		work.Go(func() {
 			defer func() { <-free }()
-			if d.decided != nil {
-				r.finish(d, *d.decided)
-				return
-			}
-			r.finish(d, d.diagnose(ctx, d.settle(ctx, d.deploy(ctx))))
+			r.march(ctx, group, going)
 		})
 	}
 }
 
-// failed reports whether the node failed without being contacted. Its result says so even if a rule
-// stops the run before its turn: nothing of it would have started.
-func (d *deployment) failed() bool { return d.decided != nil && !d.decided.Verdict.Good() }
-
-// brokenRule names the rule that keeps more nodes from starting; empty if none does.
-func (r *Run) brokenRule() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.fleet.Rollout.Stop(len(r.counted), r.ended)
-}
-
-// stopReason says why no more nodes start; empty if they do.
-func (r *Run) stopReason(ctx context.Context) string {
-	if ctx.Err() != nil {
-		return "the run was interrupted"
+// begin starts a node's turn, and reports whether the node goes on to its host.
+func (r *Run) begin(ctx context.Context, t *task) bool {
+	if why := r.heldBack(ctx, t); why != "" {
+		r.forgo(ctx, t, record.HeldBack(why))
+		return false
 	}
-	return r.brokenRule()
-}
-
-// begin starts a node's turn.
-func (r *Run) begin(d *deployment) {
-	user, host := d.login()
+	user, host := t.Session.Login()
 	r.fleet.emit(report.Record{Announce: &report.Announce{
-		Time: time.Now(), Node: d.node.Name, Index: d.position + 1, Total: len(r.nodes),
-		Host: host, User: user, Elevate: d.elevation(), Toplevel: d.announced,
-		Rollback: r.fleet.Rollback != nil, Combined: d.node.Combined, Failed: d.failed(),
+		Time: time.Now(), Node: t.job.Node.Name, Index: t.position + 1, Total: len(r.nodes),
+		Host: host, User: user, Elevate: t.Session.Elevation(), Toplevel: t.job.Node.Toplevel.String(),
+		Rollback: t.job.Rollback != nil, Combined: t.job.Node.Combined, Failed: t.failed(),
 	}})
-	close(d.begun)
+	if t.turn(); t.foregone != nil {
+		r.forgo(ctx, t, record.Foregone{Decision: t.foregone})
+	}
+	return t.foregone == nil
 }
 
-// skip ends a node that never gets its turn.
-func (r *Run) skip(d *deployment, why string) {
-	d.abandon()
-	close(d.begun)
-	notes := d.endCopyAhead()
-	d.answered = false // the result of a node that was not begun says nothing of its host
-	r.finish(d, verdict.Decision{Verdict: verdict.NotStarted, Reason: why, Notes: notes})
+// march takes the nodes of a group through their phases. None begins a phase before all have finished the previous one, and
+// a node that has ended drops out.
+func (r *Run) march(ctx context.Context, group, going []*task) {
+	if len(going) > 0 && !r.lockstep() {
+		r.fleet.enter(ctx, going[0], going[0].awaitedChange())
+	}
+	for phase, takers := earliest(going); len(going) > 0; {
+		halt, atOnce := r.halts(ctx, phase), r.fleet.Rollout.AtOnce()
+		if phase.Writes == job.Nothing {
+			atOnce = max(atOnce, probesAhead)
+		}
+		sideBySide(takers, atOnce, func(t *task) {
+			if own := t.Next(); halt != "" {
+				t.Halt(own, halt)
+			} else {
+				t.awaitScouts()
+				t.Take(ctx, own)
+			}
+		})
+		var ended, on []*task
+		for _, t := range going {
+			if t.Conclude(); t.End() != nil || phase == job.Done && t.Next() == job.Done {
+				ended = append(ended, t)
+			} else if on = append(on, t); phase == job.Copy { // after a failure a stop rule may keep later nodes from their copies
+				t.passed.open()
+			}
+		}
+		// What is to be undone takes its time.
+		results := iter.Mapper[*task, report.Result]{MaxGoroutines: probesAhead}.Map(ended, func(t **task) report.Result { return (*t).Finish(ctx) })
+		for i, t := range ended {
+			r.finish(t, results[i])
+		}
+		passed := phase
+		going = on
+		phase, takers = earliest(going)
+		r.reportFailed(group, passed, phase)
+	}
 }
 
-// finish ends a node. Results come out in list order. Only the end of the run waits until the
-// connection is closed.
-func (r *Run) finish(d *deployment, decision verdict.Decision) {
-	decision.Notes = slices.Concat(decision.Notes, d.endCopyAhead())
-	defer d.supply.letPass() // when the stop rules know the result
-	result := d.result(decision)
-	r.closing.Go(d.close)
-	d.release()
-	if d.written != nothing {
+// earliest is the first phase that one of the nodes has still to take, and those that take it. Each step is a phase by its
+// name, in an order that keeps that of each node.
+func earliest(going []*task) (first job.Phase, takers []*task) {
+	first = job.Done
+	var next []job.Phase
+	for _, t := range going {
+		own := t.Next()
+		if own.Rank < first.Rank {
+			first, takers, next = own, nil, nil
+		}
+		if own.Rank == first.Rank {
+			takers, next = append(takers, t), append(next, own)
+		}
+	}
+	if first.Step == "" {
+		return first, takers
+	}
+	lists := make([][]string, len(takers))
+	for i, t := range takers {
+		for _, step := range first.Part.Of(t.job.Node)[next[i].Index:] {
+			lists[i] = append(lists[i], step.Name)
+		}
+	}
+	first.Step = steps.Order(lists)[0]
+	return first, slices.DeleteFunc(takers, func(t *task) bool { return t.Next().Step != first.Step })
+}
+
+func sideBySide(nodes []*task, atOnce int, work func(*task)) {
+	iter.Iterator[*task]{MaxGoroutines: atOnce}.ForEach(nodes, func(t **task) { work(*t) })
+}
+
+// forgo ends a node that doesn't go to its host.
+func (r *Run) forgo(ctx context.Context, t *task, why record.Event) {
+	t.abandon()
+	t.turn()
+	t.Forgo(why)
+	r.finish(t, t.Finish(ctx))
+}
+
+// finish ends a node. Results come out in list order. Only the end of the run waits until the connection is closed.
+func (r *Run) finish(t *task, result report.Result) {
+	defer t.passed.open() // when the stop rules know the result
+	r.closing.Go(t.Session.Close)
+	if t.release(); t.Written() != job.Nothing {
 		r.fleet.changed.Add(1)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.results[d.position] = &result
-	r.ended = append(r.ended, rollout.Ended{
-		Node: d.node.Name, Place: d.place, Verdict: string(result.Verdict),
-		Failed: !result.Verdict.Good() && result.Class != verdict.Neither,
-	})
+	t.result = &result
+	if !result.Verdict.Good() && result.Class != verdict.Neither {
+		r.ended = append(r.ended, rollout.Ended{Node: result.Node, Place: t.place, Verdict: string(result.Verdict), Failed: true})
+		r.broken = r.fleet.Rollout.Stop(len(r.counted), r.ended)
+	}
 	select {
 	case r.oneEnded <- struct{}{}:
 	default:
 	}
-	if d.position > r.shown {
+	if t.position > r.shown {
 		r.fleet.emit(report.Record{Progress: &report.Progress{Time: result.Time, Node: result.Node, Verdict: result.Verdict, Text: result.Reason}})
 	}
-	for ; r.shown < len(r.results) && r.results[r.shown] != nil; r.shown++ {
-		r.nodes[r.shown].emit(report.Record{Result: r.results[r.shown]})
+	for ; r.shown < len(r.nodes) && r.nodes[r.shown].result != nil; r.shown++ {
+		r.nodes[r.shown].Log.Emit(report.Record{Result: r.nodes[r.shown].result})
 	}
-}
-
-// pause waits before a wave if the rollout says so and the run goes on.
-func (r *Run) pause(ctx context.Context, w rollout.Wave) {
-	if !w.Paused || r.stopReason(ctx) != "" {
-		return
-	}
-	limit, began := r.fleet.Rollout.Pause, time.Now()
-	r.fleet.emit(report.Record{Progress: &report.Progress{
-		Time: began, Phase: report.Pause,
-		Text: fmt.Sprintf("waiting %v before %s, the next of %d (--pause)", limit, r.counted[w.From].node.Name, len(r.nodes)),
-	}})
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	ended := &report.Phase{Time: time.Now(), Name: report.Pause, OK: true, Seconds: time.Since(began).Seconds()}
-	if ctx.Err() != nil {
-		ended.OK, ended.Detail = false, "interrupted"
-	}
-	r.fleet.emit(report.Record{Phase: ended})
 }

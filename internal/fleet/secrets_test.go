@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -90,19 +92,19 @@ func TestSecrets(t *testing.T) {
 			"n copy, n place db, n test, n settle, n ask answers, n restore /old, n test, n restore, n settle, n tidy", "db:changed", false},
 		{"an unhealthy host keeps the new ones", "db:changed", "", "answers?", nil, `after-failed: the step "answers": does not hold: no`,
 			"n copy, n place db, n test, n settle, n ask answers", "", true},
-		{"only a boot entry", "db:changed", "", "", func(f *Fleet, _ *member) { f.Goal = GoalBoot }, "staged", "n copy, n finalize", "db:changed", false},
-		{"a reboot", "db", "", "warm!", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) }, "switched",
+		{"only a boot entry", "db:changed", "", "", func(f *Fleet, _ *member) { f.Goal = job.GoalBoot }, "staged", "n copy, n finalize", "db:changed", false},
+		{"a reboot", "db", "", "warm!", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n finalize, n reboot, n identify, n place db, n booted, n settle, n do warm, n tidy, n close", "", false},
-		{"a switch and a reboot", "db", "", "", func(f *Fleet, _ *member) { f.rebootWith(GoalSwitch, true) }, "switched",
+		{"a switch and a reboot", "db", "", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalSwitch, true) }, "switched",
 			"n copy, n place db, n test, n settle, n finalize, n reboot, n identify, n place db, n booted, n settle, n tidy", "", false},
-		{"a reboot, and none is left", "old:extra", "", "", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) }, "switched",
+		{"a reboot, and none is left", "old:extra", "", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n finalize, n reboot, n identify, n booted, n tidy", "", false},
 		{"a reboot during the copy", "db:same", "", "", func(_ *Fleet, m *member) { m.rebootsInCopy = true }, "switched",
 			"n copy, n identify, n place db, n test, n settle, n finalize, n tidy", "", false},
 		{"none are wanted", "db:changed", "", "", func(f *Fleet, _ *member) { f.NoSecrets = true }, "switched", "n copy, n test, n finalize", "db:changed", false},
 		{"all anew", "db:same", "", "", func(f *Fleet, m *member) { asWanted(f, m); f.Force = true }, "updated", "n place db, n settle, n tidy", "", false},
-		{"without a deploy", "db", "drain!/", "warm!", func(f *Fleet, m *member) { f.Goal, m.runs = GoalSecrets, earlier }, "updated", "n place db, n settle, n tidy", "", false},
-		{"without a deploy, as they are", "db:same", "", "", func(f *Fleet, m *member) { f.Goal, m.runs = GoalSecrets, earlier }, "unchanged", "", "", false},
+		{"without a deploy", "db", "drain!/", "warm!", func(f *Fleet, m *member) { f.Goal, m.runs = job.GoalSecrets, earlier }, "updated", "n place db, n settle, n tidy", "", false},
+		{"without a deploy, as they are", "db:same", "", "", func(f *Fleet, m *member) { f.Goal, m.runs = job.GoalSecrets, earlier }, "unchanged", "", "", false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -183,7 +185,7 @@ func TestWayBackAfterACutDeploy(t *testing.T) {
 			}
 			node, v := withSecrets(toplevel, m.secrets)
 			f, asked := s.secretFleet(v, func(report.Record) {}), 0
-			f.place = func(_ nodemap.Node, set *placement.Set) placer { return returning{drawer{m, set}, &asked} }
+			f.Place = func(_ nodemap.Node, set *placement.Set) deploy.Placer { return returning{drawer{m, set}, &asked} }
 			if r := s.apply(t.Context(), f, []nodemap.Node{node}, nil)[0]; r.Verdict != "switched" || asked != want {
 				t.Errorf("open: %v: %s (%s), the way back restores secrets: %d, want %d", open, r.Verdict, r.Reason, asked, want)
 			}

@@ -11,7 +11,10 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -55,10 +58,13 @@ func (s *site) lead(name string, to *machine) *member {
 // fleet is the one place where tests make a fleet. All that it does happens on the site.
 func (s *site) fleet(emit func(report.Record)) *Fleet {
 	f := &Fleet{
-		Limits: DefaultLimits(), Deploy: noWayBack, Open: s.connect, copy: s.copy, Emit: emit,
-		ask:   func(a question.Asker) asker { return hand{s.nodes[a.Node.Name], action.Actor{Node: a.Node}} },
-		act:   func(a action.Actor) actor { return hand{s.nodes[a.Node.Name], a} },
-		place: func(n nodemap.Node, set *placement.Set) placer { return drawer{s.nodes[n.Name], set} },
+		Options: job.Options{Limits: job.DefaultLimits(), Deploy: noWayBack}, Rules: session.Rules{Open: s.connect}, Emit: emit,
+		Tools: deploy.Tools{
+			Copy:  s.copy,
+			Ask:   func(a question.Asker) deploy.Asker { return hand{s.nodes[a.Node.Name], action.Actor{Node: a.Node}} },
+			Act:   func(a action.Actor) deploy.Actor { return hand{s.nodes[a.Node.Name], a} },
+			Place: func(n nodemap.Node, set *placement.Set) deploy.Placer { return drawer{s.nodes[n.Name], set} },
+		},
 	}
 	f.Copier.Runner = emptyStore{}
 	return f
@@ -107,7 +113,7 @@ func (s *site) apply(ctx context.Context, f *Fleet, nodes []nodemap.Node, buildE
 	return all
 }
 
-func (s *site) plan(ctx context.Context, f *Fleet, nodes []nodemap.Node, buildErrors map[string]error, options PlanOptions) (all []report.Planned) {
+func (s *site) plan(ctx context.Context, f *Fleet, nodes []nodemap.Node, buildErrors map[string]error, options deploy.PlanOptions) (all []report.Planned) {
 	s.t.Helper()
 	s.watch(f, nodes, func() { all = f.Plan(ctx, nodes, buildErrors, options) })
 	return all

@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -150,21 +152,21 @@ func TestSteps(t *testing.T) {
 			`before-failed: the step "dump": vanish: gone`, "n copy, n do drain, n do dump, n identify, n undo drain, n close", ""},
 		{"the host vanishes after the activation", "drain!/", "migrate#<", "", nil,
 			`unknown: the step "migrate": vanish: gone; the host ran the wanted system when it was last seen`, "n copy, n do drain, n test, n do migrate", "drain migrate"},
-		{"the host reboots after the activation", "drain!/", "warm@ enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalTest },
+		{"the host reboots after the activation", "drain!/", "warm@ enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalTest },
 			`rebooted: the step "warm" succeeded; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n undo drain, n close", ""},
 		{"it reboots, and a step fails", "drain!/", "warm@ answers?< enable!", "", nil,
 			`rebooted: the step "answers": does not hold: no; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n ask answers, n undo drain, n close", ""},
-		{"only a boot entry", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalBoot }, "staged", "n copy, n finalize", ""},
-		{"only a copy", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalPush }, "staged", "n copy", ""},
-		{"a test", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalTest }, "staged", "n copy, n do drain, n test, n do enable, n close", ""},
-		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) }, "switched",
+		{"only a boot entry", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalBoot }, "staged", "n copy, n finalize", ""},
+		{"only a copy", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalPush }, "staged", "n copy", ""},
+		{"a test", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalTest }, "staged", "n copy, n do drain, n test, n do enable, n close", ""},
+		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
-		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *member) { f.rebootWith(GoalBoot, true) },
+		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) },
 			`degraded: the step "answers": does not hold: no; the host had rebooted into the wanted system, which it boots`,
 			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n ask answers", "drain"},
 		{"none are wanted", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.NoSteps = true }, "switched", "n copy, n test, n finalize", ""},
 		{"a step keeps people from logging in to an unchanged host", "", "sshd^* enable!", "", asWanted, "no-login", "n do sshd", "sshd"},
-		{"or in a test", "", "sshd^ enable!", "", func(f *Fleet, _ *member) { f.Goal = GoalTest }, "no-login", "n copy, n test, n do sshd", "sshd"},
+		{"or in a test", "", "sshd^ enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalTest }, "no-login", "n copy, n test, n do sshd", "sshd"},
 		{"an unchanged host", "drain!/ disk?", "enable!", "", asWanted, "unchanged", "", ""},
 		{"always", "drain!/ disk?", "enable! motd!*", "", asWanted, "updated", "n do motd, n close", ""},
 		{"always, as it is already", "drain!/", "motd?!*", "motd", asWanted, "unchanged", "n ask motd", ""},
@@ -196,7 +198,7 @@ func TestSteps(t *testing.T) {
 		}, "switched", "n test, n ask answers, n do enable, n finalize, n close", ""},
 		{"an earlier deploy ended while the host rebooted", "drain!/ dump!", "enable!", "", func(f *Fleet, m *member) {
 			asWanted(f, m)
-			f.rebootWith(GoalBoot, true)
+			f.rebootWith(job.GoalBoot, true)
 			m.open = []string{"run-1 before " + toplevel + " drain"}
 		}, "switched", "n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
 		{"a step that is always taken fails on an unhealthy host", "drain!/ renew-*", "answers? enable!", "", func(f *Fleet, m *member) {
@@ -385,7 +387,7 @@ func TestPlannedSteps(t *testing.T) {
 		f := s.fleet(func(report.Record) {})
 		f.Copier.Runner = emptyStore{}
 		var got []string
-		for _, p := range s.plan(t.Context(), f, []nodemap.Node{node}, nil, PlanOptions{})[0].Steps {
+		for _, p := range s.plan(t.Context(), f, []nodemap.Node{node}, nil, deploy.PlanOptions{})[0].Steps {
 			got = append(got, p.Name+": "+p.String())
 		}
 		if diff := cmp.Diff([]string{"drain: will run", "dataset: will run", "disk: holds already", "healthy: checked after activation"}, got); diff != "" {
@@ -404,17 +406,8 @@ func TestPlannedSteps(t *testing.T) {
 		node.Before, node.After = stepsOf("drain!/"), nil
 		planned := s.fleet(func(report.Record) {})
 		planned.Copier.Runner = emptyStore{}
-		if p := s.plan(t.Context(), planned, []nodemap.Node{node}, nil, PlanOptions{})[0]; p.Steps[0].String() != "can't run: the host has no program undo" {
+		if p := s.plan(t.Context(), planned, []nodemap.Node{node}, nil, deploy.PlanOptions{})[0]; p.Steps[0].String() != "can't run: the host has no program undo" {
 			t.Errorf("a plan for a host that lacks a program: %s", p.Steps[0])
 		}
 	})
-}
-
-func TestUndoByHandSetsItsVariables(t *testing.T) {
-	var d deployment
-	d.node.Name, d.node.Host = "web", "10.0.0.1"
-	const want = "on the host: export DEPLOY_HOST=10.0.0.1 DEPLOY_NODE=web; pool add $DEPLOY_HOST"
-	if got := d.byHand(nodemap.Step{Undo: nodemap.Command{Script: "pool add $DEPLOY_HOST"}}); got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
 }

@@ -2,53 +2,24 @@ package fleet
 
 import (
 	"context"
+	"io"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
-
-// knownUntruths are the false claims that the oracle tolerates, as "VERDICT: CLAIM". Each is a bug. Add none.
-var knownUntruths = []string{
-	// The verdict's sentence says that the boot entry is another one than it is.
-	"activation-failed: boot entry was not touched",
-	"degraded: boot entry is the old one",
-	"no-login: boot entry was not touched",
-	"no-login: if you can't reach the host, reboot it",
-	"partial: boot entry was not touched",
-	"unfinalized: a reboot starts another system",
-	// It names a cause that is not there.
-	"degraded: fix these units",
-	"degraded: some units are down",
-	"rebooted: does not run the wanted system",
-	"rolled-back: went back to its old system",
-	// The result says that nothing has changed after secrets, steps or a reboot, or the opposite.
-	"activation-failed: host was not changed",
-	"after-failed: hostChanged is yes",
-	"before-failed: host was not changed",
-	"degraded: hostChanged is yes",
-	"not-started: host was not changed",
-	"stale: host was not changed",
-	"unreachable: host was not changed",
-	// It is not made from the last reading.
-	"before-failed: runs and boots what it did before",
-	"locked: boot entry leads to the wanted system",
-	"locked: to is the last reading",
-	"not-started: runs and boots what it did before",
-	"unchanged: boots what was asked for",
-	"unchanged: runs what was asked for",
-	"unchanged: to is the last reading",
-	"unknown: to is the last reading",
-	"updated: runs what was asked for",
-	"updated: to is the last reading",
-	// The host is not told that an activation which the deploy has followed went well.
-	"switched: the activation ended well",
-}
 
 // Each of these tests brings a host into a state about which it is easy to say something false. The oracle judges the words.
 
@@ -138,7 +109,7 @@ func TestRareEndings(t *testing.T) {
 		{"an interrupt before the specialisation", "", &hostFault{kind: faultInterrupt, at: "phase reboot", late: true},
 			func(_ *site, _ *member, f *Fleet, _ []nodemap.Node) { special(f) }, "booted"},
 		{"a step reboots the host of a plan", "dump@ more!", nil, func(s *site, _ *member, f *Fleet, nodes []nodemap.Node) {
-			f.Planned = map[string]report.Planned{"a": s.plan(s.t.Context(), f, nodes, nil, PlanOptions{})[0]}
+			f.Planned = map[string]report.Planned{"a": s.plan(s.t.Context(), f, nodes, nil, deploy.PlanOptions{})[0]}
 		}, "do dump"},
 		{"a rival while generations are removed", "", &hostFault{kind: faultRival, at: "finalize"}, func(_ *site, m *member, f *Fleet, _ []nodemap.Node) {
 			m.install(toplevel, 0)
@@ -187,7 +158,61 @@ func (s *site) statusAgrees(f *Fleet, nodes []nodemap.Node, results []report.Res
 		}
 		if verdict.Unproven(status.Host) {
 			s.tell("UNTRUE switched: the activation ended well")
-			s.untrue("switched: the activation ended well", r.Node+": the status says that it did not")
+			s.t.Errorf("untrue: %s\n%s", "switched: the activation ended well", r.Node+": the status says that it did not")
+		}
+	}
+}
+
+// A bug that one host's answer brings out must not end a run in which other hosts are in the middle of a switch.
+func TestPanicStaysWithItsNode(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, strategy := range []rollout.Policy{{}, {Parallel: 2}, {Strategy: rollout.Lockstep}} {
+		for at := 1; ; at++ {
+			var results []report.Result
+			var calls atomic.Int64
+			synctest.Test(t, func(t *testing.T) {
+				s := stepsSite(t, "a b c", "drain!/", "pool!", "")
+				var nodes []nodemap.Node
+				for _, name := range []string{"a", "b", "c"} {
+					nodes = append(nodes, nodemap.Node{Name: name, Toplevel: storepath.MustParse(toplevel), Before: stepsOf("drain!/"), After: stepsOf("pool!")})
+				}
+				f := s.fleet(func(report.Record) {})
+				f.Rollout = strategy
+				call := func(node string) {
+					if node == "b" && calls.Add(1) == int64(at) {
+						panic("a bug")
+					}
+				}
+				f.Open = func(ctx context.Context, n nodemap.Node) (remote.Connection, error) {
+					call(n.Name)
+					c, err := s.connect(ctx, n)
+					h := c.(*remotetest.Host)
+					script, login := h.OnScript, h.OnLogin
+					h.OnScript = func(ctx context.Context, text string, out io.Writer) (int, error) {
+						call(n.Name)
+						return script(ctx, text, out)
+					}
+					h.OnLogin = func(ctx context.Context) (remote.Connection, error) { call(n.Name); return login(ctx) }
+					return h, err
+				}
+				f.Copy = func(ctx context.Context, node string, h closure.Host, j closure.Job) (closure.Sent, error) {
+					call(node)
+					return s.copy(ctx, node, h, j)
+				}
+				act := f.Act
+				f.Act = func(a action.Actor) deploy.Actor { call(a.Node.Name); return act(a) }
+				results = f.Run(t.Context(), nodes, nil)
+			})
+			if calls.Load() < int64(at) {
+				if at < 8 {
+					t.Errorf("%+v: a deploy has only %d calls", strategy, at-1)
+				}
+				break
+			}
+			// What has failed may be tried again.
+			if b := results[1]; results[0].Verdict != verdict.Switched || results[2].Verdict != verdict.Switched || !b.Verdict.Good() && !strings.Contains(b.Reason, "a bug") {
+				t.Errorf("%+v, a panic in call %d: %s, %s (%.80s), %s", strategy, at, results[0].Verdict, b.Verdict, b.Reason, results[2].Verdict)
+			}
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
@@ -46,7 +48,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 		return all
 	},
 	"rollback": func(ctx context.Context, f *Fleet, nodes []nodemap.Node) (all []ending) {
-		f.Rollback = &Rollback{}
+		f.Rollback = &job.Rollback{}
 		for _, r := range f.Run(ctx, nodes, nil) {
 			if r.Verdict.Good() {
 				r.Verdict = ""
@@ -56,7 +58,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 		return all
 	},
 	"plan": func(ctx context.Context, f *Fleet, nodes []nodemap.Node) (all []ending) {
-		for _, p := range f.Plan(ctx, nodes, nil, PlanOptions{}) {
+		for _, p := range f.Plan(ctx, nodes, nil, deploy.PlanOptions{}) {
 			if p.Verdict != "" && (len(p.Actions) > 0 || p.Now != nil && p.Verdict == verdict.WrongHost) {
 				all = append(all, ending{"", "a plan in spite of its verdict"})
 				continue
@@ -86,7 +88,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 		return all
 	},
 	"exec": func(ctx context.Context, f *Fleet, nodes []nodemap.Node) (all []ending) {
-		for _, e := range f.Exec(ctx, nodes, Command{Args: []string{"true"}, Root: true, Parallel: 1}) {
+		for _, e := range f.Exec(ctx, nodes, deploy.Command{Args: []string{"true"}, Root: true, Parallel: 1}) {
 			all = append(all, ending{e.Verdict, e.Reason})
 		}
 		return all
@@ -232,7 +234,7 @@ func TestAnotherMachineDuringAPlan(t *testing.T) {
 		m := s.add("a")
 		m.loses, m.other = "preflight() (", "id-other"
 		f := s.fleetWith(nil)
-		got := s.plan(t.Context(), f, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel)}}, nil, PlanOptions{})[0]
+		got := s.plan(t.Context(), f, []nodemap.Node{{Name: "a", Toplevel: storepath.MustParse(toplevel)}}, nil, deploy.PlanOptions{})[0]
 		if got.Verdict != verdict.WrongHost || len(got.Actions) > 0 {
 			t.Errorf("%q (%s) with actions %v, want %s", got.Verdict, got.Reason, got.Actions, verdict.WrongHost)
 		}

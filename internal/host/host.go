@@ -232,6 +232,24 @@ type Run struct {
 	System string `json:"system,omitempty"`
 }
 
+// Activating is the name of a run that activates a system.
+const Activating = "test"
+
+// Describe says what became of the run.
+func (r Run) Describe() string {
+	switch {
+	case r.State == "waiting":
+		return "the host goes back to " + r.System + " unless a fresh login confirms the new system in time"
+	case r.State == "running":
+		return "is running"
+	case r.State == "cut":
+		return "was cut off"
+	case r.GoesBack() && (r.ExitStatus == "0" || r.ExitStatus == "4"):
+		return "the host went back to " + r.System + ", since no fresh login had confirmed the new system in time"
+	}
+	return "ended with " + r.ExitStatus
+}
+
 // Generation is a generation of a host's system profile.
 type Generation struct {
 	Number int `json:"number"`

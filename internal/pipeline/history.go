@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
@@ -62,7 +62,7 @@ func runsOf(d Deployer, given, mapSum string) iter.Seq[history.Run] {
 
 // forecast says how many hosts a deploy will change, if they are more than last time. It asks the kept reports, because
 // it speaks before the systems are built and the hosts are read.
-func (h History) forecast(goal fleet.Goal, nodes []nodemap.Node) []string {
+func (h History) forecast(goal job.Goal, nodes []nodemap.Node) []string {
 	if h.runs == nil || len(nodes) < 2 || effect(string(goal)) != changes {
 		return nil
 	}

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/othertools"
@@ -156,9 +156,9 @@ func (p *Pipeline) inheritRollout(context.Context) (err error) {
 // RolloutOver puts the options of the rollout over a map's. A value of the map that doesn't fit the run is left out.
 func (o *Options) RolloutOver(m nodemap.Rollout) (rollout.Policy, error) {
 	switch o.Goal {
-	case fleet.GoalBuild:
+	case job.GoalBuild:
 		return o.Rollout, nil
-	case fleet.GoalPush, fleet.GoalDryActivate:
+	case job.GoalPush, job.GoalDryActivate:
 		m.Pause = 0 // nothing changes that somebody could watch meanwhile
 	}
 	policy := o.Rollout.Over(m.Policy(), func(flag string) bool { return slices.Contains(o.RolloutGiven, flag) })

@@ -6,7 +6,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/binarycache"
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
@@ -82,16 +82,16 @@ type Options struct {
 	CopyTimeout time.Duration // 0 for the default
 	ViaCache    *closure.Via
 
-	Goal fleet.Goal
+	Goal job.Goal
 	// Overrides win over the values of each node.
 	Overrides nodemap.Deploy
 	// Rollout is completed by the map's, but for the flags that RolloutGiven names.
 	Rollout      rollout.Policy
 	RolloutGiven []string
-	Limits       fleet.Limits
+	Limits       job.Limits
 	// Generation is where a rollback goes; 0 for the one before.
 	Generation int
-	// These mean what they do in [fleet.Fleet].
+	// These mean what they do in [job.Options].
 	ActivateFirst, InstallBootloader, AcceptDegraded bool
 	NoCheck, NoSteps, NoSecrets, Force               bool
 	Call                                             advice.Call

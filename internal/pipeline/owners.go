@@ -4,9 +4,10 @@ import (
 	"context"
 	"sync"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -15,10 +16,11 @@ import (
 // readSource finds out who deploys the nodes, and from which revision. It comes before their systems are evaluated: a node
 // that has one by then got it from --store-path.
 func (p *Pipeline) readSource(ctx context.Context) error {
-	s := &fleet.Source{Checkout: &checkout.Checkout{Local: p.caller().Local()}, Revisions: map[string]*host.Revision{}}
+	p.checkout = &checkout.Checkout{Local: p.caller().Local()}
+	s := &job.Source{Revisions: map[string]*host.Revision{}}
 	if p.Flake != nil {
-		s.Checkout.Dir = p.Flake.Revision.Repository
-		revision := s.Checkout.Complete(ctx, p.Flake.Revision.Revision)
+		p.checkout.Dir, s.Repository = p.Flake.Revision.Repository, p.Flake.Revision.Repository
+		revision := p.checkout.Complete(ctx, p.Flake.Revision.Revision)
 		for _, n := range p.Nodes {
 			if n.Toplevel.IsZero() {
 				s.Revisions[n.Name] = revision
@@ -30,13 +32,13 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 			s.Revisions[n.Name] = n.Revision // the checkout may have moved on
 		}
 	}
-	s.Deployer, p.source = s.Checkout.Deployer(ctx), s
+	s.Deployer, p.source = p.checkout.Deployer(ctx), s
 	return nil
 }
 
 // owners tells the machines of a map's nodes apart, by the systems that are evaluated by now, and by others on demand.
-func (p *Pipeline) owners() *fleet.Owners {
-	o := &fleet.Owners{Systems: map[string]storepath.Path{}, Replaced: p.Replace}
+func (p *Pipeline) owners() *session.Owners {
+	o := &session.Owners{Systems: map[string]storepath.Path{}, Replaced: p.Replace}
 	for _, name := range p.leftOut {
 		o.Systems[name] = storepath.Path{}
 	}

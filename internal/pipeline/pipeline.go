@@ -6,6 +6,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
@@ -45,7 +47,8 @@ type Pipeline struct {
 	runDir *ssh.RunDir
 	// identifyLater is set while the identities wait for the evaluation.
 	identifyLater bool
-	source        *fleet.Source
+	source        *job.Source
+	checkout      *checkout.Checkout
 	vault         *vault.Vault
 	// planned has the records of the plan file, and outdated says why it no longer holds, by node.
 	planned  map[string]report.Planned

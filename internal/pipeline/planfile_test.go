@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
@@ -42,7 +42,7 @@ func TestPlanAsPeopleSaveIt(t *testing.T) {
 
 // A plan file keeps why a node did not evaluate.
 func TestPlanFileHasNoPassword(t *testing.T) {
-	p := &Pipeline{Nodes: []nodemap.Node{{Name: "web"}}, source: &fleet.Source{}}
+	p := &Pipeline{Nodes: []nodemap.Node{{Name: "web"}}, source: &job.Source{}}
 	plan, err := p.ToFile([]report.Planned{{Reason: "error: unable to download 'https://me:t0ps@git.example'"}})
 	if err != nil {
 		t.Fatal(err)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
@@ -62,8 +62,8 @@ func covers(run, next history.Head) bool {
 		return true // its hosts run and boot their systems, and have booted them
 	}
 	// Without the flag the map may ask for any reboot, but only of a switch.
-	none := next.Reboot == string(nodemap.RebootNever) || next.Reboot == "" && !fleet.Goal(next.Goal).Covers(fleet.GoalSwitch)
-	return fleet.Goal(run.Goal).Covers(fleet.Goal(next.Goal)) && (none || run.Reboot == next.Reboot)
+	none := next.Reboot == string(nodemap.RebootNever) || next.Reboot == "" && !job.Goal(next.Goal).Covers(job.GoalSwitch)
+	return job.Goal(run.Goal).Covers(job.Goal(next.Goal)) && (none || run.Reboot == next.Reboot)
 }
 
 // changes is the effect of the goals that change hosts. Such a run has built and pushed, too.
@@ -72,7 +72,7 @@ const changes = "change"
 // effect groups goals. A run that changed nothing on the hosts can't show whether they are
 // as wanted, so its goal is a group of its own.
 func effect(goal string) string {
-	if !fleet.Goal(goal).ChangesHosts() {
+	if !job.Goal(goal).ChangesHosts() {
 		return goal
 	}
 	return changes

@@ -8,7 +8,10 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/delta"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -19,11 +22,14 @@ import (
 // newFleet is the one place that makes a fleet. It has what the stages have found so far.
 func (p *Pipeline) newFleet() *fleet.Fleet {
 	f := &fleet.Fleet{
-		Identities: p.Identities, RequirePins: p.RequirePins, Local: p.Local(), Copier: p.copier(), Emit: p.Emit, Call: p.Call,
-		Goal: p.Goal, Deploy: p.Overrides, Rollout: p.Rollout, Limits: p.Limits,
-		ActivateFirst: p.ActivateFirst, InstallBootloader: p.InstallBootloader, AcceptDegraded: p.AcceptDegraded,
-		NoCheck: p.NoCheck, NoSteps: p.NoSteps, NoSecrets: p.NoSecrets, Force: p.Force,
-		Vault: p.vault, Source: p.source, Offline: p.offline, Planned: p.planned, Outdated: p.outdated,
+		Options: job.Options{
+			Goal: p.Goal, Deploy: p.Overrides, Limits: p.Limits, Source: p.source, Planned: p.planned,
+			ActivateFirst: p.ActivateFirst, InstallBootloader: p.InstallBootloader, AcceptDegraded: p.AcceptDegraded,
+			NoCheck: p.NoCheck, NoSteps: p.NoSteps, NoSecrets: p.NoSecrets, Force: p.Force,
+		},
+		Rules:      session.Rules{RequirePins: p.RequirePins},
+		Tools:      deploy.Tools{Copier: p.copier(), Local: p.Local(), Vault: p.vault, Checkout: p.checkout, Call: p.Call},
+		Identities: p.Identities, Offline: p.offline, Outdated: p.outdated, Rollout: p.Rollout, Emit: p.Emit,
 	}
 	deploys := p.Verb == Apply || p.Verb == Rollback || p.Verb == Secrets
 	if deploys {
@@ -38,7 +44,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		f.BuildThere = &closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs}
 	}
 	if p.Verb == Rollback {
-		f.Rollback = &fleet.Rollback{To: p.Generation, Retried: map[string]int{}}
+		f.Rollback = &job.Rollback{To: p.Generation, Retried: map[string]int{}}
 		for _, n := range p.Nodes {
 			f.Rollback.Retried[n.Name] = history.Target(p.retried, n.Name)
 		}
@@ -77,7 +83,7 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 
 // Plan says what an apply would do with each node. forFile makes the answer fit for [Pipeline.ToFile].
 func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) []report.Planned {
-	options := fleet.PlanOptions{DryActivate: dryActivate, NotBuilt: p.NoBuild}
+	options := deploy.PlanOptions{DryActivate: dryActivate, NotBuilt: p.NoBuild}
 	if forFile {
 		options.Fits, p.sealedFiles = planfile.Fits, map[string]map[string]string{}
 		for _, n := range p.Nodes {
@@ -93,7 +99,7 @@ func (p *Pipeline) Plan(ctx context.Context, dryActivate, forFile bool) []report
 func (p *Pipeline) Status(ctx context.Context) []report.Status { return p.fleet.Status(ctx, p.Nodes) }
 
 // Exec runs a command on each host.
-func (p *Pipeline) Exec(ctx context.Context, c fleet.Command) []report.Exec {
+func (p *Pipeline) Exec(ctx context.Context, c deploy.Command) []report.Exec {
 	return p.fleet.Exec(ctx, p.Nodes, c)
 }
 

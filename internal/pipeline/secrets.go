@@ -8,8 +8,8 @@ import (
 	"os"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/elevate"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -22,7 +22,7 @@ import (
 // needsSecrets reports whether the run may place, compare or use secrets. An apply that activates nothing doesn't.
 func (o *Options) needsSecrets() bool {
 	if o.Verb == Apply {
-		return o.Goal == fleet.GoalSwitch || o.Goal == fleet.GoalTest || o.Overrides.RebootWhen() == nodemap.RebootAlways
+		return o.Goal == job.GoalSwitch || o.Goal == job.GoalTest || o.Overrides.RebootWhen() == nodemap.RebootAlways
 	}
 	return o.Verb != Exec && o.Verb != Facts
 }
@@ -34,7 +34,7 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 	nodes := slices.Clone(p.Nodes)
 	for i := range nodes {
 		n := &nodes[i]
-		reboots := p.Verb != Status && fleet.RebootMode(p.Goal, p.Overrides, *n) != nodemap.RebootNever
+		reboots := p.Verb != Status && job.RebootMode(p.Goal, p.Overrides, *n) != nodemap.RebootNever
 		if p.NoSecrets || p.Verb == Rollback && !reboots {
 			n.Secrets = nil
 		}

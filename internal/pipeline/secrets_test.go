@@ -8,7 +8,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
@@ -24,7 +24,7 @@ func TestRollbackHidesSecrets(t *testing.T) {
 	p := Pipeline{Options: Options{
 		Deployer: Deployer{Dir: dir, Env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "DEPLOY_SSH_AGE_KEY_FILE=keys"}},
 		Output:   Output{Pause: func() func() { return func() {} }, Redactor: &Redactor{}},
-		Verb:     Rollback, Goal: fleet.GoalSwitch,
+		Verb:     Rollback, Goal: job.GoalSwitch,
 	}}
 	if err := os.WriteFile(dir+"/keys", []byte(key.String()), 0o600); err != nil {
 		t.Fatal(err)

@@ -3,6 +3,9 @@ package remote
 import (
 	"context"
 	"errors"
+	"io"
+
+	"github.com/sourcegraph/conc/panics"
 )
 
 // Elevator makes a login user root.
@@ -26,10 +29,38 @@ func (r *Runner) open(ctx context.Context, root bool, s Session) (status int, er
 		_ = s.Stdin.Close()
 		return NoStatus, errUnvetted
 	}
-	if root && r.Elevates() {
-		return r.settings.Elevator.Session(ctx, r.connection, s)
+	status, s.Stdout, s.Stderr = NoStatus, containedWriter{s.Stdout}, containedWriter{s.Stderr}
+	err = contain(func() (err error) {
+		if root && r.Elevates() {
+			status, err = r.settings.Elevator.Session(ctx, r.connection, s)
+		} else {
+			status, err = r.connection.Session(ctx, s)
+		}
+		return err
+	})
+	if status == NoStatus {
+		_ = s.Stdin.Close() // whoever writes there must not wait for a session that has panicked
 	}
-	return r.connection.Session(ctx, s)
+	return status, err
+}
+
+// contain makes an error of a panic. Sessions and the readers of a host's answers run in goroutines of their own, and a bug
+// that one host brings out must not end the deploys of the others.
+func contain(work func() error) (err error) {
+	if caught := panics.Try(func() { err = work() }); caught != nil {
+		return errors.New("deploy-ssh has a bug; please report it: " + caught.String())
+	}
+	return err
+}
+
+type containedWriter struct{ to io.Writer }
+
+func (w containedWriter) Write(p []byte) (n int, err error) {
+	err = contain(func() (err error) {
+		n, err = w.to.Write(p)
+		return err
+	})
+	return n, err
 }
 
 // refusal returns the error of a refused elevation; nil for any other one.

@@ -85,3 +85,13 @@ func (r Returned) trouble() string {
 	}
 	return "; the old system runs again, but " + strings.Join(wrong, "; ")
 }
+
+// PendingReturn says that the host may still return to an old system for an earlier deploy; empty if it doesn't.
+func PendingReturn(h host.Host) string {
+	for _, r := range h.Runs {
+		if r.State == "waiting" {
+			return "an earlier deploy (run " + r.ID + ") takes the host back to " + r.System + " unless a deploy confirms the new system in time"
+		}
+	}
+	return ""
+}

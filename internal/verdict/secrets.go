@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // secretStates are those of secrets that are not as wanted.
@@ -128,7 +129,11 @@ func Renewal(r Renewed) Decision {
 		notes = append(notes, "does not run with its new secrets, but ignored: "+strings.Join(ignored, ", "))
 	}
 	if len(reasons) > 0 {
-		return Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; "), Notes: notes, Units: append(broken, others...)}
+		d := Decision{Verdict: Degraded, Reason: strings.Join(reasons, "; "), Notes: notes, Units: append(broken, others...)}
+		if len(d.Units) == 0 {
+			d.Cause.Kind = cause.SecretsAmiss
+		}
+		return d
 	}
 	return Decision{Verdict: Switched, Notes: notes}
 }

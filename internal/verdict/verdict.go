@@ -95,6 +95,7 @@ type Row struct {
 	Next string `json:"next,omitempty"`
 }
 
+// What a row says about the systems of a host stands in braces: only [State.Say] knows that.
 var table = []Row{
 	{Unchanged, Good, No,
 		"The host is already as wanted, as far as was asked.",
@@ -118,7 +119,7 @@ var table = []Row{
 		"--require-pins was given, and the node has no pinned host key, or a setting weakens it; the host was not contacted.",
 		"Pin the host's key in the node's ssh.hostKey (deploy-ssh hostkeys prints it), or remove the setting that weakens the pin, then run again."},
 	{Unreachable, Failed, No,
-		"The host could not be reached, or the connection was lost before anything was changed on the host.",
+		"The host could not be reached, or the connection was lost before {anything}.",
 		"Check that the host is up and that its address and port are right, then run again."},
 	{HostKeyRefused, Failed, No,
 		"The host's key is not trusted: it has changed, is revoked, or is unknown where only known keys are accepted. No login was tried.",
@@ -136,7 +137,7 @@ var table = []Row{
 		"Another host answered than the node's own; nothing was written to it.",
 		"Fix the node's address or its expect setting, then run again."},
 	{Stale, Failed, No,
-		"The host, a secret or a file to put has changed since the plan was made, so the host was not touched.",
+		"The host, a secret or a file to put has changed since the plan was made, so {untouched}.",
 		"Make a new plan, read it, and apply that one."},
 	{Refused, Failed, No,
 		"The host, or a check before the switch, refused this system; nothing was activated.",
@@ -148,7 +149,7 @@ var table = []Row{
 		"The system was not copied completely; nothing was activated.",
 		"Fix what Nix's error names; if time ran out, check the link and the host's locks (lslocks). Then run again; paths that have arrived are not sent again."},
 	{BeforeFailed, Failed, No,
-		"A step before the activation failed; the host runs and boots what it did before.",
+		"A step before the activation failed; nothing was activated.",
 		"Fix what the reason names, then run again: the steps begin anew."},
 	{Unscheduled, Failed, No,
 		"systemd on the host did not start the switch; nothing was activated.",
@@ -160,34 +161,34 @@ var table = []Row{
 		"The switch ran longer than its limit and was stopped.",
 		"Look at the host's jobs (systemctl list-jobs), fix what hangs, then run again: the switch continues where it stopped."},
 	{ActivationFailed, Failed, Maybe,
-		"The activation failed. The boot entry was not touched: a reboot starts the system that the host booted by default before.",
+		"The activation failed. {boots}",
 		"Read the switch's log, fix the system, then run again."},
 	{Partial, Failed, Yes,
-		"The new system was activated, but not all of its units were started. The boot entry was not touched.",
+		"The new system was activated, but not all of its units were started. {boots}",
 		"Run again: the next switch starts the units that are left."},
 	{Rebooted, Failed, Maybe,
-		"The host rebooted during the switch and does not run the wanted system.",
+		"{runs} after a reboot that came before the deploy had ended well.",
 		"Find out why it rebooted, then run again."},
 	{Superseded, Failed, Maybe,
 		"Another switch has since changed the host to another system.",
 		"Find out who else deploys to this host; run again only if this system is the one to stay."},
 	{Degraded, Failed, Yes,
-		"The host runs the wanted system, but some units are down or out of date. The boot entry is the old one, unless the reason says otherwise.",
+		"{runs}, but some units are down or out of date. {boots}",
 		"Fix these units and run again, or go back with deploy-ssh rollback."},
 	{NoLogin, Failed, Yes,
-		"The host runs the wanted system, but a fresh login fails. The system profile and the boot entry were not touched: a reboot starts the system that the host booted by default before.",
-		"Fix what keeps you from logging in; if you can't reach the host, reboot it (unless a note says that this starts the same system)."},
+		"{runs}, but a fresh login fails. {boots}",
+		"Fix what keeps you from logging in; if you can't reach the host, {rescue}."},
 	{RolledBack, Failed, Maybe,
 		"No new login reached the host in time after the activation, so it went back to its old system by itself.",
 		"Find out what prevented the login, then run again. If you changed the address, port, key or password on purpose, deploy with --confirm 0, then again with the new settings."},
 	{AfterFailed, Failed, Yes,
-		"The host runs the wanted system, but a step after the activation failed. The boot entry was not touched: a reboot starts the system that the host booted by default before.",
+		"{runs}, but a step after the activation failed. {boots}",
 		"Fix what the reason names, then run again: it takes the steps after the activation again. Or go back with deploy-ssh rollback."},
 	{WentBack, Failed, Maybe,
 		"A step after the activation failed, so the host went back to its old system.",
 		"Fix in the new system what the reason names, then run again."},
 	{Unfinalized, Failed, Maybe,
-		"The boot entry of the wanted system was not completed: a reboot starts another system, unless a note says otherwise.",
+		"The boot entry of the wanted system was not completed. {boots}",
 		"Fix what the reason names, then run again; if the host already runs the wanted system, only the boot entry is made."},
 	{NotRebooted, Failed, Yes,
 		"The boot entry leads to the wanted system, but the reboot that was asked for did not begin.",
@@ -196,21 +197,31 @@ var table = []Row{
 		"The host is offline, which is no failure for an optional node or with --skip-offline.",
 		"Run again when the host is back."},
 	{NotStarted, Neither, No,
-		"The node was not deployed: its host runs and boots what it did before.",
+		"The node was not deployed: nothing was activated.",
 		"Run again."},
 	{Unknown, Open, Maybe,
 		"The result is not known: the switch or reboot may still be running, and may have succeeded or failed.",
 		"Run deploy-ssh status once the host can be reached again, or run the same command again: it asks the host first."},
 }
 
-// Table returns all verdicts in the order of a deploy. The caller owns the slice.
-func Table() []Row { return append([]Row(nil), table...) }
+// Table returns all verdicts in the order of a deploy, in words that fit any host. The caller owns the slice.
+func Table() []Row {
+	var rows []Row
+	for _, r := range table {
+		rows = append(rows, r.Verdict.Row())
+	}
+	return rows
+}
 
-// Row returns the row of v in the table. It panics for a verdict that isn't there, which none of
+// Row returns the row of v in words that fit any host. It panics for a verdict that isn't there, which none of
 // this package is.
-func (v Verdict) Row() Row {
+func (v Verdict) Row() Row { return v.On(anyHost) }
+
+// On returns the row of v for a host in this state.
+func (v Verdict) On(s State) Row {
 	for _, r := range table {
 		if r.Verdict == v {
+			r.Meaning, r.Next = s.Say(r.Meaning), s.Say(r.Next)
 			return r
 		}
 	}

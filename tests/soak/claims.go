@@ -19,9 +19,8 @@ var (
 		"boot entry was not touched", "boot entry were not touched", "booted by default before", "boots what it did before",
 		"boot entry was not made", "before the boot entry was made",
 	}
-	// These hold "unless a note says otherwise", so words of bootsWanted take them back.
-	bootsOld     = []string{"the boot entry is the old one"}
-	bootsAnother = []string{"a reboot starts another system"}
+	bootsAnother = []string{"a reboot starts another system", "a reboot starts neither"}
+	bootsUnread  = []string{"can't tell which system a reboot starts"}
 )
 
 func mentions(text string, phrases ...string) bool {
@@ -36,10 +35,10 @@ func (d *deploy) falseClaims() (broken findings) {
 	same, wanted, saysWanted := after.Boots == before.Boots || before.Busy, d.wanted(after.Boots), mentions(text, bootsWanted...)
 
 	broken.unless(wanted || !saysWanted, "the result says that the host boots the wanted system")
-	broken.unless(same || !mentions(text, bootsAsBefore...) && (saysWanted || !mentions(text, bootsOld...)), "the result says that the boot entry is as before")
+	broken.unless(same || !mentions(text, bootsAsBefore...), "the result says that the boot entry is as before")
 	broken.unless(!wanted || saysWanted || !mentions(text, bootsAnother...) && r.Verdict != verdict.Unfinalized, "the result hides that the host boots the wanted system")
 	// Otherwise a new wording would pass unchecked.
-	known := slices.Concat(bootsWanted, bootsAsBefore, bootsOld, bootsAnother)
+	known := slices.Concat(bootsWanted, bootsAsBefore, bootsAnother, bootsUnread)
 	broken.unless(!mentions(r.Meaning, "boot entry", "reboot starts", " boots") || mentions(r.Meaning, known...), "claims.go doesn't know what this means for the boot entry: "+r.Meaning)
 
 	broken.unless(!d.wanted(after.Runs) || !mentions(r.Meaning, "does not run the wanted system"), "the result denies that the host runs the wanted system")

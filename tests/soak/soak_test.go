@@ -38,7 +38,7 @@ func TestOracle(t *testing.T) {
 	says := func(reason, meaning, next string) func(*deploy) {
 		return func(d *deploy) { d.result.Reason, d.result.Meaning, d.result.Next = reason, meaning, next }
 	}
-	const oldEntry = "The boot entry is the old one, unless the reason says otherwise."
+	const oldEntry = "A reboot starts the system that the host booted by default before."
 	for _, tt := range []struct {
 		verdict verdict.Verdict
 		after   state
@@ -103,7 +103,7 @@ func TestOracle(t *testing.T) {
 		{verdict.NoLogin, booted, in(reboot), ""},
 		{verdict.NoLogin, booted, in(reboot, says("", "The system profile and the boot entry were not touched.", "")), "as before"},
 		{verdict.Degraded, booted, in(reboot, says("", oldEntry, "")), "as before"},
-		{verdict.Degraded, booted, in(reboot, says("the host boots this system", oldEntry, "")), ""},
+		{verdict.Degraded, booted, in(reboot, says("the host boots this system", "A reboot starts the wanted system.", "")), ""},
 		{verdict.Degraded, booted, in(reboot, says("a step failed", "", "Fix these units.")), "names none"},
 		{verdict.Degraded, booted, in(reboot, says("shop.service failed", "", "Fix these units.")), ""},
 		{verdict.Unfinalized, halted, says("the host boots this system", "", ""), "says that the host boots"},

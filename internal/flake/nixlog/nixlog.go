@@ -71,9 +71,11 @@ func (w Watcher) Watch(run func(io.Writer)) string {
 			}
 		}
 	})
-	run(l)
-	close(end)
-	metering.Wait()
+	func() {
+		defer metering.Wait()
+		defer close(end)
+		run(l)
+	}()
 	l.endLine()
 	return l.words.Text()
 }

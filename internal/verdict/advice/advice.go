@@ -14,8 +14,10 @@ import (
 // Case is how a node has ended.
 type Case struct {
 	verdict.Decision
-	Node string
-	Call Call
+	// State is what the last reading of the host shows.
+	State verdict.State
+	Node  string
+	Call  Call
 	// Root says that the login leads to root on the host.
 	Root bool
 	// Left says that the host no longer runs its last good system. Back is the generation of that system; 0 if unknown.
@@ -170,6 +172,12 @@ var byCause = map[cause.Kind]row{
 	cause.HarmfulSteps: {"",
 		"Fix these units or the step that broke them, then run again. To finish anyway, add --accept-degraded.",
 		[]command{journal, goBack, again}},
+	cause.StepFailed: {"", "Fix what the step's error names, then run again: it takes the steps after the reboot again.", []command{goBack, again}},
+	cause.Halted:     {"", "Repair the nodes that have failed, then run again: it finishes this one.", []command{goBack, again}},
+	cause.NoUnit:     {"", "Fix what the reason names and run again, or go back with deploy-ssh rollback.", []command{log, goBack, again}},
+	cause.SecretsAmiss: {"",
+		"Check that the system has each secret's owner and group, and that nothing else changes these files. Then run again.",
+		[]command{goBack, again}},
 	cause.LostWork: {"", "Run again to restore what the host has lost.", []command{again}},
 	cause.LostSecrets: {"",
 		"A step, the activation, a reboot, a secret's owner or another deploy can do that. Remove the cause, then run again.",
@@ -196,6 +204,11 @@ var meanings = map[cause.Kind]string{
 	cause.LoginEnded:     "The host is up, and nothing was changed on it.",
 	cause.SessionHangs:   "The host is up, and nothing was changed on it.",
 	cause.LostSecrets:    "The host's secrets are not as wanted.",
+	cause.SecretsAmiss:   "{runs}, but its secrets are not as wanted. {boots}",
+	cause.StepFailed:     "{runs}, but a step after the reboot failed. {boots}",
+	cause.Halted:         "{runs}, but a stop rule ended its deploy early. {boots}",
+	cause.NoUnit:         "{runs}, but not all is well with it. {boots}",
+	cause.LostWork:       "{runs}, but it may have lost the work of steps. {boots}",
 	cause.AwaitedSecrets: "systemd skips these services, so they don't show as failed.",
 	cause.UnseenSecrets:  "The host's secrets may have changed during the deploy.",
 }
@@ -222,6 +235,10 @@ func For(c Case) Advice {
 	if c.Verdict.Good() {
 		return Advice{Reason: c.Reason, Meaning: c.Verdict.Row().Meaning}
 	}
+	if c.Verdict == verdict.Degraded && len(c.Units) == 0 && c.Cause.Kind == 0 {
+		c.Cause.Kind = cause.NoUnit // the verdict's own words are about units
+	}
+	general := c.Verdict.On(c.State)
 	r, known := byCause[c.Cause.Kind]
 	if !known {
 		if r.commands, known = byVerdict[c.Verdict]; !known {
@@ -229,7 +246,7 @@ func For(c Case) Advice {
 		}
 	}
 	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject).Replace
-	a := Advice{Reason: c.Reason, Meaning: cmp.Or(meanings[c.Cause.Kind], c.Verdict.Row().Meaning), Next: cmp.Or(fill(r.next), c.Verdict.Row().Next)}
+	a := Advice{Reason: c.Reason, Meaning: cmp.Or(c.State.Say(meanings[c.Cause.Kind]), general.Meaning), Next: cmp.Or(fill(r.next), general.Next)}
 	if r.headline != "" {
 		a.Reason = fill(r.headline) + "\n" + a.Reason
 	}

@@ -57,6 +57,10 @@ const (
 	LoginHeld
 	LoginEnded
 	SessionHangs
+	StepFailed // after a reboot
+	Halted
+	SecretsAmiss
+	NoUnit // a host is degraded, and no unit is to blame
 )
 
 // Cause is why a node failed.

@@ -7,9 +7,9 @@ accept() {
     case $last in "$id" | '') ;; *) return 0 ;; esac
     [ ! -e /run/deploy-ssh/failed-before ] || mv -f /run/deploy-ssh/failed-before /run/deploy-ssh/accepted || return
     [ -r /nix/var/deploy-ssh-reboot ] || return 0
-    read -r _ doubted </nix/var/deploy-ssh-reboot
+    read -r _ rejected </nix/var/deploy-ssh-reboot
     # shellcheck disable=SC3013 # every sh knows -ef
-    for one in "$doubted" "$doubted"/specialisation/*; do
-        if [ "$one" -ef /run/current-system ] || ! [ "$doubted" -ef /nix/var/nix/profiles/system ]; then rm -f /nix/var/deploy-ssh-reboot; fi
+    for one in "$rejected" "$rejected"/specialisation/*; do
+        if [ "$one" -ef /run/current-system ] || ! [ "$rejected" -ef /nix/var/nix/profiles/system ]; then rm -f /nix/var/deploy-ssh-reboot; fi
     done
 }

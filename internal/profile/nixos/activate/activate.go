@@ -256,10 +256,10 @@ func Dismiss(ctx context.Context, conn Conn, r Run) error {
 	return conn.Run(ctx, remote.Script{Doing: "ending the unit that would have made the boot entry", Text: dismissScript(r), Timeout: 5 * time.Second})
 }
 
-// Doubt takes back what [Accept] has told the host, since units have failed afterwards. failedBefore are those that
+// Reject takes back what [Accept] has told the host, since units have failed afterwards. failedBefore are those that
 // had failed before the activation.
-func Doubt(ctx context.Context, conn Conn, r Run, failedBefore []string) error {
-	return conn.Run(ctx, remote.Script{Doing: "noting on the host which units had failed before the activation", Text: doubtScript(r, failedBefore)})
+func Reject(ctx context.Context, conn Conn, r Run, failedBefore []string) error {
+	return conn.Run(ctx, remote.Script{Doing: "noting on the host which units had failed before the activation", Text: rejectScript(r, failedBefore)})
 }
 
 // Confirm tries a fresh login and confirms the run over it. It tries twice or, when the host would go back

@@ -23,7 +23,7 @@ func BootBaseline(h host.Host) []string {
 	return slices.Concat(h.FailedUnits, []string{"init.scope ActiveState=active"}, h.Units.Lines())
 }
 
-// RebootRequest reboots the host. Until [Rebooted], it then answers probes as after [Doubt] with the same arguments.
+// RebootRequest reboots the host. Until [Rebooted], it then answers probes as after [Reject] with the same arguments.
 // The script has no limit on the host, because stopping units may take its time. Its answer comes before the connection
 // goes, if at all.
 func RebootRequest(r Run, baseline []string) remote.Script {

@@ -40,8 +40,8 @@ var (
 	acceptFunction string
 	//go:embed dismiss.sh
 	dismissText string
-	//go:embed doubt.sh
-	doubtText string
+	//go:embed reject.sh
+	rejectText string
 	//go:embed preview.sh
 	previewText string
 )
@@ -108,7 +108,9 @@ func dismissScript(r Run) string {
 	return shell.Assign(shell.Vars{"dir": r.dir()}) + dismissText
 }
 
-func doubtScript(r Run, failedBefore []string) string { return noteValues(r, failedBefore) + doubtText }
+func rejectScript(r Run, failedBefore []string) string {
+	return noteValues(r, failedBefore) + rejectText
+}
 
 func noteValues(r Run, failedBefore []string) string {
 	return shell.Assign(shell.Vars{"toplevel": r.Toplevel, "old": r.Old, "failed": strings.Join(failedBefore, "\n")})

@@ -1,0 +1,238 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+)
+
+// stepper asks about the steps of a node, and takes them.
+type stepper struct {
+	*profile.Work
+	tools *Tools
+	kind  profile.Kind
+	// seen has the answers that still count, and read when the checks among them were read, by the name of the step.
+	seen map[string]steps.Seen
+	read map[string]moment
+	// copied says that the host has the programs of the steps.
+	copied bool
+	// printed is the end of what the last command printed, until a record has it.
+	printed child.Tail
+}
+
+func newStepper(w *profile.Work, t *Tools, kind profile.Kind) *stepper {
+	return &stepper{Work: w, tools: t, kind: kind, seen: map[string]steps.Seen{}, read: map[string]moment{}}
+}
+
+// moment is when something was read.
+type moment struct {
+	at    time.Time
+	acted int64 // what [Tools.Acted] was
+}
+
+func (s *stepper) now() moment { return moment{time.Now(), s.tools.Acted.Load()} }
+
+// tell adds the answers to the record, which makes a new plan of them.
+func (s *stepper) tell() {
+	if !maps.EqualFunc(s.seen, s.Plan().Steps, func(a, b steps.Seen) bool {
+		return a.Guard == b.Guard && a.Check == b.Check && slices.Equal(a.Obstacles, b.Obstacles)
+	}) {
+		s.Add(record.Answers(maps.Clone(s.seen)))
+	}
+}
+
+// found notes the answer to the checks of a step.
+func (s *stepper) found(step string, answer steps.Answer) {
+	seen := s.seen[step]
+	seen.Check = &answer
+	s.seen[step] = seen
+}
+
+// look asks what is not known yet: the guards of steps that are due and whether the host has the programs for
+// those before the activation, then the checks that can be read before it.
+func (s *stepper) look(ctx context.Context) error {
+	defer s.tell()
+	p := s.Plan()
+	wanted := agenda{guards: slices.Concat(p.Before, p.After), checks: p.Before, copied: s.copied}
+	if p.Work < steps.Repeat {
+		wanted.checks = wanted.guards
+	}
+	if !s.copied { // later, a missing program can't refuse the node any more
+		wanted.programs = p.Before
+	}
+	reading := s.now()
+	err := s.inquire(ctx, s.seen, wanted)
+	for _, step := range wanted.checks {
+		if check := s.seen[step.Name].Check; check != nil && p.Steps[step.Name].Check == nil {
+			s.found(step.Name, s.forced(step, *check))
+			s.read[step.Name] = reading
+		}
+	}
+	return err
+}
+
+// forced is the answer to the checks of a step. With --force, a step that can act does so although they hold.
+func (s *stepper) forced(step nodemap.Step, answer steps.Answer) steps.Answer {
+	if s.Plan().Force && answer.Holds && step.Acts() {
+		return steps.Answer{Saw: "as wanted already, and --force was given"}
+	}
+	return answer
+}
+
+// counts reports whether what a step's checks found needs no second look: it is not old, and no step of the
+// run has acted since. An earlier node may have been out of the pool.
+func (s *stepper) counts(step string) bool {
+	read := s.read[step]
+	return s.seen[step].Check != nil && read.acted == s.tools.Acted.Load() && time.Since(read.at) <= s.Plan().Limits.ProbeAge
+}
+
+// freshAnswer is how old an answer may be that ends a deploy, or calls a host healthy.
+const freshAnswer = 5 * time.Second
+
+// forgetOld forgets the answers that don't count any more, so that they are asked for again.
+func (s *stepper) forgetOld() {
+	defer s.tell()
+	refuses := map[string]bool{}
+	for _, p := range s.Plan().Foreseen() {
+		refuses[p.Name] = p.Refuses
+	}
+	for name, seen := range s.seen {
+		if s.counts(name) && !(refuses[name] && time.Since(s.read[name].at) > freshAnswer) {
+			continue
+		}
+		if seen.Check = nil; len(seen.Obstacles) > 0 {
+			seen.Obstacles = nil
+		}
+		if seen.Guard != nil && seen.Guard.Err != nil {
+			seen.Guard = nil // a guard is read once, but this was no answer
+		}
+		s.seen[name] = seen
+	}
+}
+
+// forgetChecks forgets the answers to all checks, if the deploy goes on.
+func (s *stepper) forgetChecks() {
+	if s.End() == nil {
+		clear(s.read)
+		s.forgetOld()
+	}
+}
+
+// checkRequirements ends the deploy before anything is written if a requirement doesn't hold.
+func (w *Worker) checkRequirements(ctx context.Context) {
+	if c := w.supply.early; c != nil {
+		<-c.done // it uses the connection, and may make a new one
+	}
+	if !w.awaitActivation(ctx) {
+		return
+	}
+	w.steps.forgetOld()
+	err := w.steps.look(ctx)
+	if err == nil {
+		err = w.steps.awaitRequirements(ctx)
+	}
+	w.Add(record.Checked{Failure: w.Fail(ctx, err)})
+}
+
+// activationWait is how long a deploy with steps waits for another deploy's activation, unless its own limit is shorter.
+const activationWait = 10 * time.Minute
+
+// awaitActivation waits until no other deploy activates a system on the host, and reports whether this one goes on. Which
+// steps are due depends on what the host runs then, and a dump must not be made meanwhile.
+func (w *Worker) awaitActivation(ctx context.Context) bool {
+	limit := min(activationWait, cmp.Or(w.job.Settings.SwitchLimit(), activationWait))
+	until := time.Now().Add(limit)
+	for said := false; ; said = true {
+		runs := w.Plan().Host.Runs
+		i := slices.IndexFunc(runs, func(r host.Run) bool { return r.Name == host.Activating && r.State == "running" })
+		if i < 0 {
+			return true
+		}
+		other := "run " + runs[i].ID + ", which activates " + runs[i].System
+		if time.Now().After(until) {
+			return w.Add(record.Busy{Waited: limit, For: other})
+		}
+		if !said {
+			w.Log.Line(report.Checks, "waiting for "+other)
+		}
+		select {
+		case <-ctx.Done():
+			return w.Add(record.Failed{Failure: w.Fail(ctx, ctx.Err())})
+		case <-time.After(time.Second):
+		}
+		w.entry.overtaken = false
+		if w.probe(ctx); w.End() != nil || !w.claimQuietly() || !w.Add(record.Admitted{Quiet: true}) {
+			return false
+		}
+	}
+}
+
+// claimQuietly is [Worker.Claim] without its notes, which the first probe has had.
+func (w *Worker) claimQuietly() bool {
+	refusal, _ := w.Session.Claim(w.Plan().Host.MachineID)
+	return w.Add(record.Claimed{Refusal: refusal})
+}
+
+// awaitRequirements waits for requirements that may take a while to hold.
+func (s *stepper) awaitRequirements(ctx context.Context) error {
+	defer s.tell()
+	for _, p := range s.Plan().Foreseen() {
+		step, _ := s.Plan().Step(p.Name)
+		if check := s.seen[p.Name].Check; p.Refuses && step.Within > 0 && check != nil && check.Err == nil {
+			reading := s.now()
+			answer, err := s.await(ctx, report.PhaseName(p.Part), step)
+			if err != nil {
+				return err
+			}
+			s.found(p.Name, answer)
+			s.read[p.Name] = reading
+		}
+	}
+	return nil
+}
+
+// await waits until the checks of a step hold, for as long as the step says.
+func (s *stepper) await(ctx context.Context, phase report.PhaseName, step nodemap.Step) (steps.Answer, error) {
+	checks, err := s.checksOf(ctx, step)
+	if err != nil {
+		return steps.Answer{Err: err}, nil
+	}
+	until := time.Now().Add(time.Duration(step.Within))
+	answer, said := steps.Answer{Holds: true}, ""
+	for _, check := range checks {
+		err := s.Session.Retry(ctx, func() (err error) {
+			answer, err = s.asker().Await(ctx, check, max(0, time.Until(until)), func(saw string) {
+				if same := spans.ReplaceAllString(saw, ""); same != said {
+					said = same
+					s.Log.Line(phase, step.Name+": waiting: "+saw)
+				}
+			})
+			return err
+		})
+		if err != nil || !answer.Holds {
+			return answer, err
+		}
+	}
+	return answer, nil
+}
+
+// spans are time spans in what a command prints, such as "after 3 ms". They differ each time, and are no news.
+var spans = regexp.MustCompile(`\b\d+(\.\d+)? ?(ms|milliseconds|s|seconds)\b`)
+
+// AsksAhead reports whether [Worker.Ahead] can find a requirement that doesn't hold.
+func (w *Worker) AsksAhead() bool {
+	return w.job.HasSteps() && slices.ContainsFunc(w.job.Node.Before, func(s nodemap.Step) bool {
+		return steps.Checked(s) || s.When != nil || len(programsOf(s)) > 0
+	})
+}

@@ -1,0 +1,68 @@
+package deploy
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+const newSystem = "/nix/store/00000000000000000000000000000001-new"
+
+func TestNextGeneration(t *testing.T) {
+	for _, tt := range []struct {
+		name            string
+		profile         string
+		present, newest int
+		newestSystem    string
+		want            int
+	}{
+		{"a new system", "/old", 7, 7, "/old", 8},
+		{"after a rollback", "/old", 5, 7, "/other", 8},
+		{"the profile leads there", newSystem, 7, 7, newSystem, 7},
+		{"the newest generation is it", "/old", 5, 7, newSystem, 7},
+		{"the first one", "", 0, 0, "", 1},
+	} {
+		h := host.Host{}
+		h.Profile, h.Generation = tt.profile, tt.present
+		got := nextGeneration(h, closure.Survey{Newest: tt.newest, NewestSystem: tt.newestSystem}, newSystem)
+		if got != tt.want {
+			t.Errorf("%s: %d, want %d", tt.name, got, tt.want)
+		}
+	}
+}
+
+// A host is as wanted only if its boot loader's last run ended well.
+func TestStatusOfALoaderThatFailed(t *testing.T) {
+	for _, tt := range []struct{ loader, entry, unmade, want string }{
+		{"", "", "", ""},
+		{"", "", newSystem, "the boot loader's last run did not end well"},
+		{"grub", newSystem, newSystem, "the boot loader's last run did not end well"},
+		{"grub", "/old", newSystem, "boots another system"},
+	} {
+		var h host.Host
+		h.Running, h.Profile, h.Loader, h.BootEntry, h.UnmadeEntry = newSystem, newSystem, tt.loader, tt.entry, tt.unmade
+		s := report.Status{Wanted: newSystem}
+		describe(&s, &job.Plan{Known: job.Known{Host: h}})
+		if got := strings.Join(s.Drift, "; "); got != tt.want {
+			t.Errorf("%+v: drift %q, want %q", tt, got, tt.want)
+		}
+	}
+}
+
+func TestSubstitutePerNode(t *testing.T) {
+	yes, no := new(true), new(false)
+	for i, tt := range []struct {
+		node, flag *bool
+		want       bool
+	}{{nil, nil, true}, {no, nil, false}, {no, yes, true}, {yes, no, false}} {
+		w := &Worker{tools: &Tools{}, job: job.New(job.Options{Deploy: nodemap.Deploy{Substitute: tt.flag}}, nodemap.Node{Deploy: nodemap.Deploy{Substitute: tt.node}}, false)}
+		if got := !w.copier().NoSubstitute; got != tt.want {
+			t.Errorf("row %d: substitutes is %v", i, got)
+		}
+	}
+}

@@ -1,0 +1,195 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// entry is how far a node is on its way into its host.
+type entry struct {
+	// script, if it has a text, probes the host in place of the kind's.
+	script remote.Script
+	// unbuilt says that a plan goes without the wanted system.
+	unbuilt bool
+	// triedAt is when the last try to connect or to probe ended.
+	triedAt time.Time
+	// overtaken says that the probe no longer counts, whatever its age.
+	overtaken bool
+	// pending ends a probe that has not been admitted yet, with these notes.
+	pending     *record.Ended
+	slow, again string
+	// checked is what the requirements of steps were before the node's turn.
+	checked *record.Checked
+}
+
+// hold keeps the end of a probe. It takes the place of one that was never admitted.
+func (e *entry) hold(ended record.Ended) {
+	if e.pending != nil {
+		ended.Reconnects += e.pending.Reconnects
+	}
+	e.pending = &ended
+}
+
+// Inspect reads the node's system where it was built. An error refuses the node before its host is contacted.
+func (w *Worker) Inspect(ctx context.Context) (system host.System, err error) {
+	switch j := &w.job; {
+	case w.entry.unbuilt || j.Goal == job.GoalVisit:
+	case w.secrets.unknown != nil:
+		err = w.secrets.unknown
+	case !j.BringsSystem() || j.BuildsOnHost:
+	case w.supply.built != nil:
+		system = w.supply.built.System
+	default:
+		system, err = w.kind.Inspect(ctx, false)
+	}
+	return system, err
+}
+
+func (w *Worker) connect(ctx context.Context) {
+	defer func() { w.entry.triedAt = time.Now() }()
+	system, err := w.Inspect(ctx)
+	e := record.Connected{System: system}
+	if err != nil {
+		e.Failure = &cause.Failure{Class: cause.Forbidden, Text: err.Error()}
+	} else {
+		e.Detail, e.Notes, e.Failure = w.Session.Connect(ctx)
+	}
+	w.Add(e)
+}
+
+func (w *Worker) probe(ctx context.Context) {
+	if w.entry.script.Text == "" {
+		ask := w.secrets.Ask()
+		if w.job.Rollback != nil {
+			ask = "" // it places secrets only after a reboot
+		}
+		w.entry.script = session.Reading(ask + w.kind.Probe())
+	}
+	h, failure := w.Session.Probe(ctx, w.entry.script)
+	w.entry.triedAt, w.entry.slow = time.Now(), ""
+	if !w.Add(record.Probed{Host: h, At: w.entry.triedAt, Failure: failure}) {
+		return
+	}
+	w.entry.slow = w.Session.SlowLogin()
+	traced := record.Traced{}
+	for _, theirs := range w.Plan().Replaces() {
+		ours := w.job.Source.Revisions[w.job.Node.Name]
+		traced[theirs.System] = job.Lineage{InStore: inStore(theirs.System), Ancestry: w.tools.Checkout.Ancestry(ctx, ours, theirs.Deployed)}
+	}
+	if len(traced) > 0 {
+		w.Add(traced)
+	}
+}
+
+// inStore reports whether the deployer's store has a toplevel.
+func inStore(toplevel string) bool {
+	_, err := os.Stat(toplevel)
+	return toplevel != "" && err == nil
+}
+
+// admit lets the last probe count, if it doesn't yet. With claim, the node must get the machine that has answered.
+func (w *Worker) admit(claim bool) {
+	ended := w.entry.pending
+	if ended == nil {
+		return
+	}
+	w.entry.pending = nil
+	note := func(texts ...string) {
+		for _, text := range texts {
+			if text != "" {
+				w.Add(record.Note(text))
+			}
+		}
+	}
+	note(append([]string{w.entry.slow}, record.Reconnected(ended.Reconnects)...)...)
+	if claim && w.End() == nil {
+		w.Claim()
+	}
+	if note(w.entry.again); w.End() == nil {
+		if claim {
+			w.steps.forgetOld() // a host is not as wanted because it was so a while ago
+		}
+		w.Add(record.Admitted{})
+	}
+	w.entry.again, ended.Reconnects = "", 0
+	w.end(*ended)
+}
+
+// Claim reports whether the machine that has answered is the node's, and not that of another node of the run.
+func (w *Worker) Claim() bool {
+	refusal, notes := w.Session.Claim(w.Plan().Host.MachineID)
+	return w.Add(record.Claimed{Refusal: refusal, Notes: notes})
+}
+
+// Ahead connects, probes the host and asks what its steps depend on. That changes nothing, so it may come before the node's
+// turn; its records wait for [Worker.Conclude].
+func (w *Worker) Ahead(ctx context.Context) {
+	w.Session.Close()
+	w.entry.overtaken, w.entry.pending = false, nil
+	if w.run(ctx, job.Connect); w.End() == nil {
+		w.run(ctx, job.Probe)
+	}
+	if p := w.Plan(); w.End() == nil && p.HasSteps() && p.End == nil {
+		w.contain(func() { w.entry.checked = &record.Checked{Failure: w.Fail(ctx, w.steps.look(ctx))} })
+	}
+}
+
+// Unmet is how the requirements would end the node, by what [Worker.Ahead] has found; nil if they would not.
+func (w *Worker) Unmet() (end *verdict.Decision) {
+	if w.entry.checked != nil {
+		w.contain(func() { end = w.Would(*w.entry.checked) })
+	}
+	return end
+}
+
+// Refresh repeats what [Worker.Ahead] did, as far as that no longer counts in the node's turn, and reports whether the
+// host was probed a second time. overtaken says that the run has changed a host which this one depends on, and gateway that
+// it has changed any: that may be the way to this one. The latter repeats no rejected login, because hosts count those.
+func (w *Worker) Refresh(ctx context.Context, overtaken, gateway bool) (again bool) {
+	if w.entry.overtaken = overtaken; w.supply.underWay() {
+		return false // that copy uses the connection; the probe is repeated after it
+	}
+	if end := w.End(); !w.Answered() && end != nil {
+		refused := slices.Contains([]verdict.Verdict{verdict.HostKeyRefused, verdict.LoginRefused, verdict.ElevationRefused}, end.Verdict)
+		if refused && w.tooOld() || end.Verdict == verdict.Unreachable && (gateway || w.tooOld()) {
+			w.Ahead(ctx)
+		}
+	}
+	if again = w.Answered() && w.outdated(); again {
+		w.ProbeAgain(ctx)
+	}
+	return again
+}
+
+// ProbeAgain repeats the probe of a host that has answered before.
+func (w *Worker) ProbeAgain(ctx context.Context) {
+	if !w.entry.overtaken {
+		w.entry.again = fmt.Sprintf("probed again: the first probe was %.0f s old", time.Since(w.entry.triedAt).Seconds())
+	}
+	w.entry.overtaken = false
+	w.run(ctx, job.Probe)
+}
+
+func (w *Worker) tooOld() bool {
+	return w.entry.overtaken || time.Since(w.entry.triedAt) > w.job.Limits.ProbeAge
+}
+
+func (w *Worker) outdated() bool { return !w.Session.Alive() || w.Session.Lost() || w.tooOld() }
+
+// probesFirst reports whether the host has to be probed again before a phase writes. After a copy it has to be if the
+// connection was lost: a switch belongs to one boot.
+func (w *Worker) probesFirst() bool {
+	written := w.Written()
+	return written == job.Nothing && w.outdated() || written == job.Files && (w.Session.Lost() || w.entry.overtaken)
+}

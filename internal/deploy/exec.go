@@ -1,0 +1,61 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// Command is a program that the operator wants to run on hosts.
+type Command struct {
+	// Args are the program and its arguments.
+	Args []string
+	// Root runs it as root instead of the login user.
+	Root bool
+	// Limit is how long it may take on a node; 0 means no limit.
+	Limit time.Duration
+	// Parallel is how many nodes it runs on at once, at least 1.
+	Parallel int
+}
+
+// errTooLong is the cause of a context whose command took too long.
+var errTooLong = errors.New("took too long")
+
+// Prepare has the probe ask only what [Worker.Exec] needs.
+func (w *Worker) Prepare(c Command) { w.entry.script = session.Identifying(c.Root) }
+
+// Exec runs the command on a host that was entered, provided that it is the one that the node means.
+func (w *Worker) Exec(ctx context.Context, c Command) (e report.Exec) {
+	w.contain(func() {
+		if w.End() != nil || c.Root && !w.needsRoot("--root:") {
+			return
+		}
+		limited, cancel := ctx, context.CancelFunc(func() {})
+		if c.Limit > 0 {
+			limited, cancel = context.WithTimeoutCause(ctx, c.Limit, errTooLong)
+		}
+		defer cancel()
+		stdout, stderr := w.output(report.Stdout), w.output(report.Stderr)
+		status, err := w.Session.Remote.Exec(limited, remote.Command{Doing: "running the command", Args: c.Args, Root: c.Root, Stdout: stdout, Stderr: stderr})
+		stdout.Flush()
+		stderr.Flush()
+		if w.Add(record.Executed{Failure: w.Fail(ctx, err), TimedOut: errors.Is(err, errTooLong), Limit: c.Limit}) {
+			e.Status = &status // one that nobody saw is never reported
+		}
+	})
+	e.Node, e.Notes = w.job.Node.Name, w.Notes()
+	e.Verdict, e.Reason = w.outcome()
+	return e
+}
+
+// output passes on what a command prints.
+func (w *Worker) output(stream report.Stream) *report.Pieces {
+	return &report.Pieces{Piece: func(piece []byte, open bool) {
+		w.Log.Send(report.Record{Output: new(report.NewOutput(w.job.Node.Name, stream, piece, open))})
+	}}
+}

@@ -1,0 +1,52 @@
+package deploy
+
+import (
+	"context"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
+)
+
+// Facts reads facts from the host. Call the returned function when all hosts have answered.
+func (w *Worker) Facts(ctx context.Context, wanted []facts.Wanted) func() report.Facts {
+	r := report.Facts{Node: w.job.Node.Name, Facts: []report.Fact{}}
+	w.entry.script = session.Identifying(true)
+	r.Time, r.Seconds = w.visit(ctx, func() {
+		if r.Notes = slices.Concat(w.Notes(), w.Log.Warnings); !w.needsRoot("facts are read as root, but") {
+			return
+		}
+		asker := question.Asker{Node: w.steps.reached(), Host: w.Session.Remote, Local: w.tools.Local, OldSystem: w.Plan().Host.Running}
+		var values []question.Value
+		err := w.Session.Retry(ctx, func() (err error) {
+			values, err = asker.Facts(ctx, wanted)
+			return err
+		})
+		w.Add(record.Failed{Failure: w.Fail(ctx, err)})
+		for i, value := range values {
+			r.Facts = append(r.Facts, factRecord(wanted[i], value))
+		}
+	})
+	return func() report.Facts {
+		if w.End() == nil && !w.claimLate(&r.Notes) {
+			r.Facts = []report.Fact{}
+		}
+		r.Verdict, r.Reason = w.outcome()
+		return r
+	}
+}
+
+// factRecord leaves out what is secret.
+func factRecord(wanted facts.Wanted, value question.Value) report.Fact {
+	fact := report.Fact{Name: wanted.Name, Args: wanted.Args, Secret: value.Secret}
+	switch {
+	case value.Err != nil:
+		fact.Error = value.Err.Error()
+	case !value.Secret:
+		fact.Value = value.Value
+	}
+	return fact
+}

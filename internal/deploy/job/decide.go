@@ -1,0 +1,235 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Known is all that a plan rests on, beside its job.
+type Known struct {
+	// Host is the newest probe, and At its time.
+	Host host.Host
+	At   time.Time
+	// System is what the wanted system says about itself; empty until it is built, and in a rollback.
+	System host.System
+	// Steps has the answers to the guards and checks of steps, by the name of the step.
+	Steps map[string]steps.Seen
+	// Lineage is what the deployer knows about the systems of [Plan.Replaces], by toplevel.
+	Lineage map[string]Lineage
+}
+
+// Plan is what a deploy does on a host. It never changes: when more is known, [Decide] makes a new one.
+type Plan struct {
+	// Job has the toplevel that the host should boot. In a rollback, and for secrets alone, the host has named that.
+	Job
+	Known
+	// Variant is what the host should run: that system, or a specialisation of it.
+	Variant     verdict.Variant
+	Differences []verdict.Difference
+	// Reboot says why the host reboots after its boot entry is made; empty if it doesn't.
+	Reboot string
+	// Activates says that the running host switches to the system.
+	Activates bool
+	// AsWanted says in which way the host's system is as wanted already. It is empty if it isn't, if that can't be
+	// proved, or if a switch under way may change it.
+	AsWanted string
+	// Work is what there is to do, as far as steps depend on it. Before and After are the steps that are due if
+	// their guards hold.
+	Work          steps.Work
+	Before, After []nodemap.Step
+	SecretsDue    bool
+	Phases        []Phase
+
+	// Detail and Notes describe the host for the operator.
+	Detail string
+	Notes  []string
+	// End, if not nil, leaves the host alone: it is refused, or there is nothing to do.
+	End *verdict.Decision
+}
+
+// Begin is the plan for a host that has not answered yet.
+func Begin(j Job) *Plan { return &Plan{Job: j, Phases: []Phase{Connect, Probe}} }
+
+// Decide makes the plan for a host.
+func Decide(j Job, k Known) *Plan {
+	p := Begin(j)
+	if p.Known = k; j.Goal == GoalVisit {
+		return p
+	}
+	p.End = p.chooseSystem()
+	p.Variant = p.chooseVariant()
+	p.Differences = verdict.Differences(p.ToRun(), p.ToBoot(), p.Host)
+	p.Reboot = p.rebootReason()
+	p.Activates = p.activates()
+	p.AsWanted = p.asWanted()
+	p.Work = p.work()
+	if p.HasSteps() {
+		p.Before, p.After = steps.Due(p.withRedone(), steps.Before, p.Work, p.Steps), steps.Due(p.withRedone(), steps.After, p.Work, p.Steps)
+	}
+	p.SecretsDue = p.PlacesSecrets() && (p.Needs(verdict.ActSecrets) || p.Force && len(p.Node.Secrets) > 0)
+	p.Phases = p.phases()
+	switch {
+	case p.End != nil:
+	case p.Goal == GoalSecrets:
+		p.End = p.admitSecrets()
+	default:
+		p.End = p.admit()
+	}
+	if why := p.movedSincePlan(); why != "" {
+		p.End, p.Detail, p.Notes = ends(verdict.Stale, why), "", nil
+	}
+	return p
+}
+
+// ToRun is the toplevel that the host should run, and ToBoot the one that it should boot.
+func (p *Plan) ToRun() string  { return p.Variant.System }
+func (p *Plan) ToBoot() string { return p.Node.Toplevel.String() }
+
+// Needs reports whether the host needs this action to become as wanted.
+func (p *Plan) Needs(action verdict.Action) bool { return verdict.Need(action, p.Differences) }
+
+// Copies reports whether the host may lack the system, or what its steps need. The probe only looks for the system.
+func (p *Plan) Copies() bool { return !p.Host.Valid || len(p.StepNeeds()) > 0 }
+
+// chooseSystem takes the toplevel from the host where the map doesn't give it.
+func (p *Plan) chooseSystem() *verdict.Decision {
+	h := p.Host
+	if p.Goal == GoalPush {
+		h.UID = 0 // a trusted user may push
+	}
+	if why := verdict.Obstacle(h); why != "" {
+		return ends(verdict.Unusable, why)
+	}
+	switch {
+	case p.Rollback != nil:
+		chosen, err := storepath.Parse(h.Chosen)
+		switch {
+		case h.Chosen == "" && p.Generation() > 0:
+			return refuses(fmt.Sprintf("the host has no generation %d (deploy-ssh status --verbose lists its generations)", p.Generation()), 0)
+		case h.Chosen == "":
+			return refuses("the host has no earlier generation to go back to", 0)
+		case !h.Valid:
+			return refuses(fmt.Sprintf("the host's store lacks a part of generation %d, %s, or gave no answer", h.ChosenGeneration, h.Chosen), 0)
+		case err != nil:
+			return refuses(fmt.Sprintf("generation %d of the host: %v", h.ChosenGeneration, err), 0)
+		}
+		p.Node.Toplevel = chosen
+	case p.Goal == GoalSecrets: // its system is as wanted, whichever it is
+		running, err := storepath.Parse(h.Running)
+		switch {
+		case err != nil:
+			return ends(verdict.Unusable, "the host runs no NixOS system: "+err.Error())
+		case verdict.UnderWay(h):
+			return ends(verdict.Locked, "another deploy of this host is under way")
+		}
+		p.Node.Toplevel = running
+	}
+	return nil
+}
+
+func (p *Plan) asWanted() string {
+	runs, boots := !p.Needs(verdict.ActActivate), !p.Needs(verdict.ActBootEntry)
+	switch {
+	case p.Goal == GoalSecrets:
+		return "keeps its system"
+	case p.Needs(verdict.ActCopy) || p.Needs(verdict.ActSteps) || verdict.UnderWay(p.Host) || p.Reboot != "":
+		return ""
+	case p.Goal == GoalTest && runs:
+		return "already runs the wanted system"
+	case p.Goal == GoalBoot && boots:
+		return fmt.Sprintf("generation %d already boots", p.Host.Generation)
+	case p.Goal == GoalSwitch && runs && boots && p.Variant.Name != "":
+		return fmt.Sprintf("generation %d already boots, and its specialisation %q runs", p.Host.Generation, p.Variant.Name)
+	case p.Goal == GoalSwitch && runs && boots:
+		return fmt.Sprintf("generation %d already runs and boots", p.Host.Generation)
+	}
+	return ""
+}
+
+// admit describes the host, and ends the deploy if the host refuses it or needs none.
+func (p *Plan) admit() *verdict.Decision {
+	h := p.Host
+	p.note(wentBack(h))
+	if !p.Activates { // only an activation confirms
+		p.note(verdict.PendingReturn(h))
+	}
+	if end := p.overwrites(); end != nil {
+		return end
+	}
+	if end := p.Incompatible(); end != nil {
+		return end
+	}
+	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote())
+	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself
+		what := "failed units: "
+		if p.SecretsDue || p.AsWanted == "" { // secrets and steps may repair them
+			what = "failed before this deploy: "
+		}
+		p.note(what + strings.Join(h.FailedUnits, ", "))
+	}
+	if p.Detail = p.AsWanted; p.Detail == "" {
+		if h.Wrapped && p.Goal.Boots() && p.Rollback == nil {
+			p.note("deploy-rs can't roll back to a system that deploy-ssh has deployed; if you return to deploy-rs, let it first deploy that same system")
+		}
+		p.Detail = p.describeDifference()
+		return nil
+	}
+	if len(h.Restarting) > 0 {
+		p.note(h.Restarts())
+	}
+	p.note(p.RebootAdvice(h))
+	switch {
+	case p.SecretsDue:
+		p.Detail += ", but " + p.describeSecrets()
+	case len(p.Before)+len(p.After) == 0 && !p.InstallBootloader && len(p.Surplus(h.Generation)) == 0:
+		return ends(verdict.Unchanged, "")
+	}
+	return nil
+}
+
+// note adds those of the texts that are not empty.
+func (p *Plan) note(texts ...string) {
+	p.Notes = append(p.Notes, slices.DeleteFunc(texts, func(text string) bool { return text == "" })...)
+}
+
+// wentBack reports that the host returned to its old system because nobody confirmed a new one.
+// The deployer of that run may have been gone by then. After a later activation it is no news.
+func wentBack(h host.Host) string {
+	for _, r := range slices.Backward(h.Runs) {
+		if r.Name != host.Activating {
+			continue
+		}
+		if back := h.WayBack(r.ID); back.GoesBack() && back.State == "ended" && back.System == h.Running && r.System != h.Running {
+			return "no login confirmed an earlier deploy (run " + r.ID + "), so the host went back by itself"
+		}
+		break
+	}
+	return ""
+}
+
+func (p *Plan) describeDifference() string {
+	h := p.Host
+	switch {
+	case len(p.Differences) == 0 && p.Reboot != "":
+		return "already runs the wanted system, but waits for a reboot"
+	case len(p.Differences) == 0:
+		return "already runs and boots the wanted system"
+	case p.Differences[0].Kind == verdict.RunsNone:
+		return p.Differences[0].String()
+	case p.Differences[0].Kind != verdict.RunsAnother:
+		return "already runs the wanted system, but " + p.Differences[0].String()
+	case h.Specialisation != "" && h.Base == h.Profile:
+		return fmt.Sprintf("runs the specialisation %q of generation %d", h.Specialisation, h.Generation)
+	case h.Running != h.Profile: // an activation that failed leaves a host running a system of no generation
+		return fmt.Sprintf("runs %s, and generation %d is another system", h.Running, h.Generation)
+	}
+	return fmt.Sprintf("runs %s, generation %d", h.Running, h.Generation)
+}

@@ -1,0 +1,68 @@
+package job
+
+import (
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// Lineage is what the deployer knows about a system of a host.
+type Lineage struct {
+	// InStore says that its own store has the system.
+	InStore  bool
+	Ancestry verdict.Ancestry
+}
+
+// Stamp is what the host remembers of this deploy; empty if it brings no system, as with --keep alone.
+func (p *Plan) Stamp(now time.Time) string {
+	if p.Source == nil || p.AsWanted != "" {
+		return ""
+	}
+	s := host.Stamp{Deployer: p.Source.Deployer, Node: p.Node.Name, Time: now.UTC().Truncate(time.Second)}
+	if p.Rollback == nil {
+		s.Revision = p.Source.Revisions[p.Node.Name]
+	} else if s.Left = []string{p.Host.Running}; p.Host.Profile != p.Host.Running {
+		s.Left = append(s.Left, p.Host.Profile)
+	}
+	return s.Line()
+}
+
+// Replaces are the host's systems that may be somebody else's work. A rollback is meant to undo that, and is often urgent.
+func (p *Plan) Replaces() []host.Origin {
+	if p.Source == nil || p.Rollback != nil || !p.Activates && !p.Goal.Boots() || p.AsWanted != "" {
+		return nil
+	}
+	h := p.Host
+	return slices.DeleteFunc(slices.Clone(h.Origins), func(theirs host.Origin) bool {
+		stays := !p.Goal.Boots() && theirs.System == h.Profile && theirs.System != h.Running
+		return stays || h.BaseOf(theirs.System) == p.ToBoot() // a specialisation of the same work
+	})
+}
+
+// overwrites ends a deploy that would undo somebody else's work.
+func (p *Plan) overwrites() *verdict.Decision {
+	// A plan has decided for the host as it was, and one that has changed since is stale.
+	planned, applied := p.Planned[p.Node.Name]
+	allowed := p.Settings.Overwrites() || applied && planned.Verdict == ""
+	for _, theirs := range p.Replaces() {
+		lineage := p.Lineage[theirs.System]
+		refuse, why := verdict.Undoes(verdict.Replacement{
+			Theirs: theirs, InStore: lineage.InStore, Ancestry: lineage.Ancestry,
+			We: p.Source.Deployer, Wanted: p.ToBoot(), Revision: p.Source.Revisions[p.Node.Name],
+		})
+		switch story := p.Host.Story(theirs) + "; " + why; {
+		case refuse && !allowed:
+			end := refuses(story, cause.OthersWork)
+			end.Cause.Subject = p.Source.Repository
+			return end
+		case refuse:
+			p.note("overwriting: " + story)
+		case why != "":
+			p.note(story)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,101 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Describe fills in the record of the verb plan, as far as it needs no survey of the closure. goesOn says that nothing
+// has ended the node.
+func (p *Plan) Describe(out *report.Planned, goesOn bool) {
+	out.Now = &report.PlannedHost{State: p.Host.State, Identity: p.Host.Identity}
+	out.NeedsReboot = append(out.NeedsReboot, p.Unbooted()...)
+	out.WantedSpecialisation = p.Variant.Name
+	out.Warnings = append(out.Warnings, warnings(p.Host)...)
+	if goesOn {
+		out.Steps, out.Secrets = p.Foreseen(), p.changedSecrets()
+	}
+}
+
+// DescribeReboot adds why the host reboots, and the steps meanwhile.
+func (p *Plan) DescribeReboot(out *report.Planned) {
+	switch out.Reboot = p.Reboot; {
+	case p.Reboot != "":
+		for _, step := range p.DuringReboot() {
+			out.DuringReboot = append(out.DuringReboot, steps.Planned{Name: step.Name, Part: steps.DuringReboot, State: steps.Runs, Why: step.Why, Command: steps.DescribeAction(step)})
+		}
+	case p.RebootMode != nodemap.RebootNever && !out.Built && p.Host.Running != p.ToRun():
+		out.Warnings = append(out.Warnings, "the host may reboot: only the built system shows whether it must")
+	}
+}
+
+// warnings are what an operator should know about a host before a deploy, whatever system is wanted.
+func warnings(h host.Host) []string {
+	var all []string
+	for _, r := range h.Runs {
+		switch r.State {
+		case "running":
+			all = append(all, fmt.Sprintf("another deploy is under way: run %s, %s of %s", r.ID, r.Name, r.System))
+		case "waiting":
+			all = append(all, fmt.Sprintf("run %s: %s", r.ID, r.Describe()))
+		}
+	}
+	for _, difference := range verdict.Drift(verdict.Differences(h.Running, h.BaseOf(h.Running), h)) {
+		switch difference.Kind {
+		case verdict.RunsNone, verdict.SwitchUnderWay, verdict.SecretsDiffer: // the plan has its own line for these
+		case verdict.BootsAnother:
+			if h.Running != "" {
+				all = append(all, "the host does not boot what it runs")
+			}
+		default:
+			all = append(all, difference.String())
+		}
+	}
+	return all
+}
+
+// movedSincePlan says how the host has changed since the applied plan was made; empty if it hasn't, or if no plan is applied.
+func (p *Plan) movedSincePlan() string {
+	if p.Planned == nil {
+		return ""
+	}
+	planned, ok := p.Planned[p.Node.Name]
+	switch secrets := secretsMoved(planned.Secrets, p.changedSecrets()); {
+	case !ok:
+		return "the node is not in the plan"
+	case planned.Now == nil:
+		return "the plan has not seen this host: " + strings.TrimSuffix(string(planned.Verdict)+": "+planned.Reason, ": ")
+	case secrets != "":
+		return secrets
+	// A host that is as wanted by now stays as it is, whoever changed it. So a plan that was applied
+	// in part can be applied again. It must be the same machine.
+	case p.AsWanted != "" && (p.End == nil || p.End.Verdict.Good()) && planned.Now.MachineID == p.Host.MachineID:
+		return ""
+	}
+	return verdict.Moved(host.Host{State: planned.Now.State, Identity: planned.Now.Identity}, p.Host)
+}
+
+// secretsMoved says which secrets of the host differ in another way than in the plan. Those that are as wanted by now stay.
+func secretsMoved(then, now []report.PlannedSecret) string {
+	was := map[string]host.SecretState{}
+	for _, s := range then {
+		was[s.Name] = s.State
+	}
+	var moved []string
+	for _, s := range now {
+		state := cmp.Or(was[s.Name], host.SecretSame)
+		// A failed apply of this plan leaves such a secret, and the plan has shown the restarts that it needs.
+		retried := s.State == host.SecretUnproven && (state == host.SecretMissing || state == host.SecretChanged)
+		if state != s.State && !retried {
+			moved = append(moved, fmt.Sprintf("the secret %s is %s (in the plan: %s)", s.Name, s.State, state))
+		}
+	}
+	return strings.Join(moved, "; ")
+}

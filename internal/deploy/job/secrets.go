@@ -1,0 +1,96 @@
+package job
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// admitSecrets is [Plan.admit] for a host that gets nothing but its secrets.
+func (p *Plan) admitSecrets() *verdict.Decision {
+	if end := p.lacksSecrets(); end != nil {
+		return end
+	}
+	if p.SecretsDue {
+		p.Detail = p.describeSecrets()
+		return nil
+	}
+	p.Detail = "the secrets are as wanted"
+	return ends(verdict.Unchanged, "")
+}
+
+// describeSecrets says how the host's secrets differ from what is wanted.
+func (p *Plan) describeSecrets() string {
+	var all []string
+	for _, difference := range p.Differences {
+		if difference.Action() == verdict.ActSecrets {
+			all = append(all, difference.String())
+		}
+	}
+	return cmp.Or(strings.Join(all, "; "), "its secrets are written again")
+}
+
+// changedSecrets are those of the host that the deploy changes.
+func (p *Plan) changedSecrets() []report.PlannedSecret {
+	var all []report.PlannedSecret
+	for _, s := range p.Host.Secrets {
+		if p.SecretsDue && s.State != host.SecretSame {
+			all = append(all, report.PlannedSecret{Secret: s, Restart: p.Node.Secrets[s.Name].Restart})
+		}
+	}
+	return all
+}
+
+// BrokenBySecrets are the units of a host that still count against a deploy with --no-secrets. Other deploys restart and
+// judge them, and a rollback must not be held up.
+func (j *Job) BrokenBySecrets(h host.Host) []string {
+	if !j.NoSecrets || j.Rollback != nil || j.AcceptDegraded {
+		return nil
+	}
+	return verdict.BrokenBySecrets(h, j.Node.Ignores)
+}
+
+// lacksSecrets refuses a deploy that would take a service's secret away, or bring a system without its secrets. A system
+// names those that its services need (nix/secrets.nix). Without one, systemd skips these services, and no unit fails.
+func (p *Plan) lacksSecrets() *verdict.Decision {
+	h, needed := p.Host, strings.Fields(p.toActivate().Secrets)
+	switch {
+	case p.NoSecrets:
+		return nil
+	case p.Goal == GoalSecrets: // one that is missing already must not hold back the others
+		needed = slices.DeleteFunc(slices.Clone(h.Needs.All), func(name string) bool { return slices.Contains(h.Needs.Missing, name) })
+	case !p.startsSystem() && !p.Goal.Boots():
+		return nil
+	case p.Rollback != nil && p.Activates && p.Reboot == "": // it places no secrets
+		if why := Lacking(h.ChosenNeeds.Missing); why != "" {
+			return refuses("in that generation, "+why, cause.RollbackSecrets)
+		}
+	case p.Rollback != nil:
+		needed = h.ChosenNeeds.All
+	}
+	if names := p.Undeclared(needed); len(names) > 0 {
+		return refuses("the system's services need secrets that the node map doesn't declare: "+strings.Join(names, ", "), cause.UndeclaredSecrets)
+	}
+	return nil
+}
+
+// Undeclared are those of the secrets that the node doesn't have. Nobody can tell for an untrusted map.
+func (j *Job) Undeclared(secrets []string) []string {
+	return slices.DeleteFunc(slices.Clone(secrets), func(name string) bool {
+		_, declared := j.Node.Secrets[name]
+		return declared || len(j.Node.LeftOut) > 0
+	})
+}
+
+// Lacking describes needed secrets that are missing; empty if there are none.
+func Lacking(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return "services can't start, because the host lacks these secrets: " + strings.Join(names, ", ")
+}

@@ -1,0 +1,91 @@
+package job
+
+import (
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func (p *Plan) work() steps.Work {
+	switch reboots := p.Reboot != ""; {
+	case p.AsWanted != "":
+		return steps.Nothing
+	case (reboots || p.Activates && p.Host.Running != p.ToRun()) && !p.interrupted():
+		return steps.Change
+	case reboots, p.Activates && p.Needs(verdict.ActActivate):
+		return steps.Repeat
+	}
+	return steps.Finish
+}
+
+// interrupted reports whether an earlier deploy has brought the host to the wanted system and not finished its
+// steps. Those before the activation must not run again: a dump would replace that of the old database.
+func (p *Plan) interrupted() bool {
+	h := p.Host
+	// After a reboot it may have ended before the specialisation.
+	arrived := h.Running == p.ToRun() || h.Running == p.ToBoot() && verdict.Unproven(h) && h.Unproven.Before == p.ToRun()
+	return arrived && slices.ContainsFunc(h.OpenSteps, func(s host.OpenStep) bool { return s.System == p.ToBoot() })
+}
+
+// withRedone is the node, whose steps before the activation are due in any case if another deploy has overwritten their work.
+func (p *Plan) withRedone() nodemap.Node {
+	node := p.Node
+	node.Before = slices.Clone(node.Before)
+	for i, step := range node.Before {
+		node.Before[i].Always = step.Always || slices.ContainsFunc(p.Host.OpenSteps, func(s host.OpenStep) bool {
+			return s.Name == step.Name && s.Part == host.Again
+		})
+	}
+	return node
+}
+
+// Due are the steps of a part that the deploy takes if their guards hold.
+func (p *Plan) Due(part steps.Part) []nodemap.Step {
+	if part == steps.Before {
+		return p.Before
+	}
+	return p.After
+}
+
+// Foreseen is what the deploy does about each step, by what is known now.
+func (p *Plan) Foreseen() []steps.Planned {
+	if !p.HasSteps() {
+		return nil
+	}
+	all := steps.Foresee(p.withRedone(), p.Work, p.Steps)
+	for i := range all {
+		if step, _ := p.Step(all[i].Name); step.Acts() {
+			all[i].Command = steps.DescribeAction(step)
+		}
+	}
+	return all
+}
+
+// Unmet ends the deploy if a requirement doesn't hold, or if the steps would do something else than in the applied plan.
+func (p *Plan) Unmet() *verdict.Decision {
+	now := p.Foreseen()
+	if planned, ok := p.Planned[p.Node.Name]; ok {
+		compare := steps.Changed
+		if p.Work == steps.Nothing { // perhaps because the plan was applied in part
+			compare = steps.Unplanned
+		}
+		if why := compare(planned.Steps, now); why != "" {
+			return ends(verdict.Stale, why)
+		}
+	}
+	if why := steps.Refusal(now); why != "" {
+		return ends(verdict.Unmet, why)
+	}
+	return nil
+}
+
+// Excluded reports whether a guard on the deployer may keep this node from a step with an undo. A host can invent an open
+// step, and the undo would run a command or give it a secret that is meant for other nodes.
+func (p *Plan) Excluded(name string) bool {
+	step, _ := p.Step(name)
+	guard := p.Steps[name].Guard
+	return !step.Undo.IsZero() && step.GuardedByDeployer() && (guard == nil || guard.Err != nil || !guard.Holds)
+}

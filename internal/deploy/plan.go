@@ -1,0 +1,169 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// PlanOptions say how much a plan asks.
+type PlanOptions struct {
+	// DryActivate asks hosts that have the wanted system already what its activation would do to units.
+	DryActivate bool
+	// NotBuilt says that the systems were not built for the plan, so the deployer's store may lack them.
+	NotBuilt bool
+	// Fits says why a plan file can't hold the record of a node; nil without a file.
+	Fits func(report.Planned) error
+}
+
+// Foresee takes the phases that write nothing, and describes the plan for the others. Call the returned function when all
+// hosts have answered; its argument, if not nil, ends the node because of another one.
+func (w *Worker) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decision) report.Planned {
+	node, contacted := w.job.Node, w.End() == nil
+	blank := func() report.Planned {
+		return report.Planned{
+			Node: node.Name, Host: node.Host, User: node.SSH.User, Wanted: node.Toplevel.String(), BuildHost: w.job.BuildHost,
+			Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{}, LeftOut: node.LeftOut,
+		}
+	}
+	p := blank()
+	p.Elevate = w.Session.Elevation()
+	p.User, p.Host = w.Session.Login()
+	switch {
+	case !contacted:
+	case w.supply.built != nil:
+		p.Built, p.WantedLabel = true, w.supply.built.System.Label
+	case inStore(p.Wanted):
+		p.Built, p.WantedLabel = true, closure.FileOf(p.Wanted, "nixos-version")
+	default:
+		w.entry.unbuilt = o.NotBuilt || node.BuildsOnHost(w.job.Deploy)
+	}
+	p.Time, p.Seconds = w.visit(ctx, func() { w.describe(ctx, &p, o) })
+	judge := func() {
+		if w.End() != nil {
+			r := w.judge(advice.Call{})
+			p.Verdict, p.Meaning, p.Next, p.Reason = r.Verdict, r.Meaning, r.Next, r.Reason
+		}
+	}
+	// overrule replaces the plan of a node that an apply would leave alone after all.
+	overrule := func() {
+		seen := p
+		p = blank()
+		p.Built, p.WantedLabel, p.Time, p.Seconds = seen.Built, seen.WantedLabel, seen.Time, seen.Seconds
+		judge()
+	}
+	if judge(); contacted && o.Fits != nil {
+		if err := o.Fits(p); err != nil {
+			w.Add(record.Unfit(err.Error()))
+			overrule()
+		}
+	}
+	return func(held *verdict.Decision) report.Planned {
+		if warnings := p.Warnings; held != nil {
+			w.Add(record.Foregone{Decision: held})
+			overrule()
+		} else if w.Answered() && p.Verdict != verdict.WrongHost {
+			if !w.claimLate(&warnings) {
+				overrule()
+			}
+			p.Warnings = warnings
+		}
+		return p
+	}
+}
+
+// describe fills in what the probe and the plan say.
+func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions) {
+	plan := w.Plan()
+	p.Host, p.Warnings = cmp.Or(w.Session.Address(), p.Host), append(append(p.Warnings, w.Notes()...), w.Log.Warnings...)
+	if v, _ := w.outcome(); !w.Answered() || v == verdict.WrongHost {
+		return
+	}
+	plan.Describe(p, w.End() == nil)
+	if w.End() == nil && (w.entry.checked == nil || w.Add(*w.entry.checked)) && plan.AsWanted != "" {
+		w.Add(record.Idle{})
+		p.Actions, p.RemovedGenerations = plan.Actions(), plan.Surplus(plan.Host.Generation)
+	}
+	switch v, _ := w.outcome(); {
+	case v == verdict.Unchanged || v == verdict.Updated:
+		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
+	case p.Built && (v == "" || v == verdict.Refused):
+		w.survey(ctx, p)
+	}
+	if w.End() != nil {
+		return
+	}
+	p.Actions = plan.Actions()
+	p.RemovedGenerations = plan.Surplus(cmp.Or(p.NextGeneration, math.MaxInt)) // a system that is not built gets a new generation
+	plan.DescribeReboot(p)
+	var err error
+	switch {
+	case !o.DryActivate || !plan.Activates:
+	case !plan.Host.Valid:
+		p.NoUnits = "the system is not on the host yet, and a plan copies nothing; --goal push brings it there"
+	default:
+		if p.Units, err = w.kind.Preview(ctx); err != nil {
+			p.NoUnits = err.Error()
+		}
+	}
+}
+
+// survey adds which paths of the closure the host lacks, and how the closure differs from the
+// running one. Without an answer the plan still stands, and says what it lacks.
+func (w *Worker) survey(ctx context.Context, p *report.Planned) {
+	var s closure.Survey
+	err := w.Session.Retry(ctx, func() (err error) {
+		if b := w.supply.buildHost(); b != nil {
+			s, err = w.copier().SurveyFrom(ctx, b, w.Session.Remote, p.Wanted)
+		} else {
+			s, err = w.copier().Survey(ctx, w.Session.Remote, p.Wanted)
+		}
+		return err
+	})
+	p.Warnings = append(p.Warnings, record.Reconnected(w.Session.Reconnects())...)
+	switch failure := w.Fail(ctx, err); {
+	case errors.Is(err, closure.ErrNotBuilt):
+		p.Built = false
+		return
+	case err != nil && (failure.Class == cause.OtherMachine || failure.Connection && w.End() == nil):
+		w.Add(record.Failed{Failure: failure})
+		return
+	case err != nil:
+		p.Warnings = append(p.Warnings, "could not find out what would change: "+err.Error())
+		return
+	}
+	if p.Now.Label = s.Label; s.Before != nil {
+		p.Packages, p.Size = new(packages.Diff(s.Before, s.After)), &report.SizeChange{Before: s.BeforeBytes, After: s.AfterBytes}
+	}
+	p.Copy = &report.ToCopy{
+		Paths: len(s.After), Missing: s.Missing, NarBytes: s.MissingBytes,
+		CachesAsked: s.CachesAsked, InCaches: s.InCaches, InCachesBytes: s.InCachesBytes, Patches: (*report.Patches)(s.Patches),
+	}
+	p.Space = &report.Space{StoreFree: s.StoreFree, StoreNeeds: s.MissingBytes, BootFree: s.BootFree, BootNeeds: s.BootNeeds}
+	p.NextGeneration, p.Warnings = nextGeneration(w.Plan().Host, s, p.Wanted), append(p.Warnings, s.Notes...)
+	if s.Refusal != "" && s.Missing > 0 && w.End() == nil {
+		w.Add(record.Copied{Failure: &cause.Failure{Text: s.Refusal}})
+	}
+}
+
+// nextGeneration is the number that nix-env --set will give the wanted system: that of the newest
+// generation if it leads there, otherwise the next one.
+func nextGeneration(h host.Host, s closure.Survey, wanted string) int {
+	switch {
+	case h.Profile == wanted:
+		return h.Generation
+	case s.NewestSystem == wanted:
+		return s.Newest
+	}
+	return s.Newest + 1
+}

@@ -1,0 +1,343 @@
+package record
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// Run is a supervised run of switch-to-configuration, as far as we have followed it.
+type Run struct {
+	Switch verdict.Switch
+	// ProfileError is why the system profile could not be set; else empty.
+	ProfileError string
+	// Host is the host after the run, if Seen. Failure is why it was not.
+	Host       host.Host
+	Seen       bool
+	Failure    *cause.Failure
+	Reconnects int
+	// Log is the run's output on the host; empty if the host has none, as after a reboot.
+	Log string
+}
+
+// finding has what every run means.
+func (run *Run) finding() (f finding) {
+	if run.Seen {
+		f.seen = &run.Host
+	}
+	if run.Reconnects > 0 {
+		f.note("the connection was lost during the switch and made again" + times(run.Reconnects))
+	}
+	return f
+}
+
+// explain adds to the verdict Unknown why nobody saw the end.
+func (run *Run) explain(d verdict.Decision) verdict.Decision {
+	switch {
+	case d.Verdict != verdict.Unknown || run.Failure == nil:
+	case run.Failure.Interrupted:
+		d.Reason = "interrupted; deploy-ssh left the switch running; " + d.Reason
+	default:
+		d.Reason += "\n" + run.Failure.Text
+	}
+	return d
+}
+
+// returned judges a run that takes the host back from the wanted system to the old one of before.
+func (run *Run) returned(r *Record, before host.Host, old, why string) verdict.Returned {
+	before.Running = old
+	return verdict.Returned{Wanted: r.plan.ToRun(), Before: before, Why: why, Switch: run.Switch, After: run.Host, Seen: run.Seen}
+}
+
+// DryRan is a dry activation. It is the last phase of its deploy.
+type DryRan struct{ Run }
+
+func (e DryRan) assess(*Record) finding {
+	f := e.finding()
+	f.end = new(e.explain(verdict.DryRun(e.Switch, e.Seen)))
+	return f
+}
+
+// Active says that the host runs the system already, and that nothing calls for another activation.
+type Active struct{}
+
+func (Active) assess(r *Record) finding {
+	if broken := r.job.BrokenBySecrets(r.Last()); len(broken) > 0 {
+		f := ends(verdict.Degraded, "still fails with the secrets of an earlier deploy: "+strings.Join(broken, ", "))
+		f.end.Units = broken
+		return f
+	}
+	return finding{detail: "nothing to activate"}
+}
+
+// Activated is an activation, and all that it took to find out whether people can still log in after it.
+type Activated struct {
+	// From is the host before it.
+	From host.Host
+	// ID names the run. Followed says that another deploy has started it.
+	ID       string
+	Followed bool
+	// Confirm is how long the host waits for a fresh login before it goes back to Old; 0 if it doesn't.
+	Confirm time.Duration
+	Old     string
+	// Accepts says that the host learns with its boot entry that the activation went well.
+	Accepts bool
+	Run     Run
+	// Login is the fresh login; nil if none was waited for.
+	Login *Login
+	// Look is the host after a login that found another boot, and Return its way back after one that failed. Again is a
+	// failed login after the host has turned out to be confirmed. Each may be nil.
+	Look   *host.Host
+	Return *Run
+	Again  *cause.Failure
+}
+
+// Login is how a fresh login found the host. Unless one of these is set, it has confirmed the system.
+type Login struct {
+	Failure *cause.Failure
+	// GoesBack says that the host had decided to go back already, and TakenBack that it does so for another deploy.
+	GoesBack, TakenBack bool
+}
+
+// Expired reports whether the host had begun to go back when the run was read. A way back that looks cut off may not
+// have decided anything; the fresh login finds that out.
+func (e *Activated) Expired() bool {
+	back := e.Run.Host.WayBack(e.ID)
+	return e.Run.Seen && e.Confirm > 0 && back.GoesBack() && back.State != "cut"
+}
+
+// ConfirmedAfterAll reports whether the way back has shown that a login did reach the host: its answer was lost, or it
+// was somebody else's.
+func (e *Activated) ConfirmedAfterAll(r *Record) bool {
+	back := e.Return.Host.WayBack(e.ID)
+	return e.Return.Seen && back != nil && back.State == "confirmed" && e.Return.Host.Running == r.plan.ToRun()
+}
+
+// Unconfirmed says why no fresh login counts. That doesn't hide how the switch itself ended.
+func (e *Activated) Unconfirmed(r *Record) string {
+	if e.Login == nil {
+		return fmt.Sprintf("no fresh login reached the host within %v of the activation", e.Confirm)
+	}
+	why := fmt.Sprintf("a fresh login reached the host only after the %v that it waits for one", e.Confirm)
+	if e.Login.Failure != nil {
+		why = e.Login.Failure.Text
+	}
+	return why + prefixed("; before that: ", e.judgeRun(r, &finding{}).Reason)
+}
+
+// baseline is the host with the units that had failed before the first try.
+func (e *Activated) baseline(r *Record) host.Host {
+	before := e.From
+	switch noted := e.Run.Host.Unproven; {
+	case e.Run.Seen && noted != nil: // right before the switch
+		before.FailedUnits = noted.FailedBefore
+	case verdict.Unproven(e.From):
+		before.FailedUnits = e.From.Unproven.FailedBefore
+	}
+	broken := r.job.BrokenBySecrets(e.From)
+	before.FailedUnits = slices.DeleteFunc(slices.Clone(before.FailedUnits), func(unit string) bool { return slices.Contains(broken, unit) })
+	return before
+}
+
+// judgeRun judges the switch alone.
+func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
+	now := e.Run.Host
+	// The host may have returned to an old system since it was read, because nobody confirmed another deploy.
+	takenBack := slices.ContainsFunc(now.Runs, func(run host.Run) bool {
+		earlier := e.From.WayBack(run.ID)
+		return run.GoesBack() && run.System == now.Running && earlier != nil && !earlier.GoesBack()
+	})
+	d := e.Run.explain(verdict.Activation(verdict.Activated{
+		Wanted: r.plan.ToRun(), Before: e.baseline(r), Switch: e.Run.Switch, After: now, Seen: e.Run.Seen,
+		Ignore: r.job.Node.Ignores, Damage: verdict.DamageOf(now), TakenBack: takenBack,
+	}))
+	if d.Verdict == verdict.Unknown && !e.Run.Seen && (e.Login == nil || *e.Login != Login{}) {
+		d.Reason += e.withoutLogin(e.From)
+	}
+	if f.accepts(r, d) {
+		d.Verdict, d.Reason = verdict.Switched, ""
+	}
+	return d
+}
+
+// withoutLogin says what a host does when this deploy leaves it without a fresh login.
+func (e *Activated) withoutLogin(h host.Host) string {
+	if e.Confirm == 0 {
+		return prefixed("; ", verdict.PendingReturn(h))
+	}
+	return fmt.Sprintf("; without a new login the host goes back to its old system %v after the activation has ended: to keep the new one, run the same command again", e.Confirm)
+}
+
+// judgeLogin overrules the decision about the switch if no fresh login has confirmed it.
+func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
+	judged, login := prefixed("; before that: ", d.Reason), e.Login
+	overrule := func(v verdict.Verdict, reason string) verdict.Decision {
+		return verdict.Decision{Verdict: v, Reason: reason, Notes: d.Notes}
+	}
+	switch {
+	case e.Return != nil && !e.ConfirmedAfterAll(r):
+		back := e.Return.explain(verdict.Return(e.Return.returned(r, e.baseline(r), e.Old, e.Unconfirmed(r))))
+		if back.Verdict == verdict.RolledBack && d.Verdict == verdict.Locked && e.Return.Switch.LockHeld { // it has never left
+			d.Notes = append(d.Notes, "no fresh login reached the host in time either")
+			return d
+		}
+		return overrule(back.Verdict, back.Reason)
+	case e.Again != nil:
+		return overrule(verdict.NoLogin, e.Again.Text+judged+"; an earlier login has confirmed the new system, so the host does not go back")
+	case e.Return != nil || login == nil || !e.Run.Seen || *login == Login{}:
+		return d
+	case login.Failure == nil:
+		return overrule(verdict.Superseded, "nobody confirmed an earlier deploy in time, so it takes the host back to its old system"+judged)
+	case login.Failure.Interrupted:
+		return verdict.Decision{Verdict: verdict.Unknown, Reason: "interrupted before a fresh login succeeded" + judged + e.withoutLogin(e.Run.Host)}
+	case e.Look != nil && e.Look.Running != r.plan.ToRun():
+		return *left(e.Run.Host, *e.Look, e.Unconfirmed(r))
+	}
+	return overrule(verdict.NoLogin, e.Unconfirmed(r)+e.withoutLogin(e.Run.Host))
+}
+
+func (e Activated) assess(r *Record) finding {
+	p, f := r.plan, e.Run.finding()
+	if e.Followed {
+		f.notes = slices.Insert(f.notes, 0, "another deploy of this system was under way (run "+e.ID+"), so this one followed it")
+	}
+	if f.seen = cmp.Or(e.Look, f.seen); e.Return != nil && e.Return.Seen {
+		f.seen = &e.Return.Host
+	}
+	d := verdict.Decision{Verdict: verdict.Unknown, Reason: "nobody saw how the switch ended"}
+	if !e.Expired() { // otherwise the host is on its way back, and shows nothing of the switch
+		d = e.judgeRun(r, &f)
+	}
+	if d = e.judgeLogin(r, d); d.Verdict != verdict.Switched {
+		ran, now := e.From, cmp.Or(f.seen, &e.From)
+		ran.BootEntry, ran.Profile, ran.Generation = now.BootEntry, now.Profile, now.Generation
+		if note := verdict.RebootNote(ran, p.ToRun()); note != "" {
+			d.Notes = append(d.Notes, note)
+		}
+		if f.end = &d; !e.Expired() {
+			d.Log = e.Run.Log
+		}
+		return r.specialising(f)
+	}
+	f.note(append(d.Notes, p.RebootAdvice(e.Run.Host))...)
+	if f.marks, f.detail = activated, "activated"; p.Variant.Name != "" {
+		f.detail = fmt.Sprintf("activated the specialisation %q; a reboot starts the base system", p.Variant.Name)
+	}
+	return f
+}
+
+// specialising corrects the failure of an activation that follows our reboot, which has changed the host in any case.
+func (r *Record) specialising(f finding) finding {
+	if r.Phase() != job.Specialise {
+		return f
+	}
+	if v := f.end.Verdict; v.Row().HostChanged == verdict.No {
+		f.end = &verdict.Decision{Verdict: verdict.ActivationFailed, Reason: fmt.Sprintf("the specialisation %q was not activated (%s): %s", r.plan.Variant.Name, v, f.end.Reason)}
+	}
+	f.note("before that the host had rebooted into the new base system, which it still boots")
+	return f
+}
+
+// activation is the last one that has ended well; nil if none has.
+func (r *Record) activation() *Activated {
+	if i := r.at(activated); i >= 0 {
+		return new(r.entries[i].event.(Activated))
+	}
+	return nil
+}
+
+// EntryAccepts reports whether the run of the boot entry tells the host that the activation went well.
+func (r *Record) EntryAccepts() bool { return r.has(activated) && r.activation().Accepts }
+
+// EntryFollows reports whether nothing but a failure can come between the activation and the boot entry. A step, the
+// review or, in lockstep, a stop rule could.
+func (r *Record) EntryFollows() bool {
+	p := r.plan
+	return r.Phase() == job.Switch && p.Goal.Boots() && !(p.HasSteps() && len(p.Node.After) > 0) && !r.reviewDue() && !p.Lockstep
+}
+
+// WentBack is the activation of the old system, because a step has failed on the new one.
+type WentBack struct {
+	Why string
+	Run
+}
+
+func (e WentBack) returned(r *Record) verdict.Returned {
+	before := r.Last()
+	if a := r.activation(); a != nil {
+		before.FailedUnits = a.baseline(r).FailedUnits
+	}
+	back := e.Run.returned(r, before, r.plan.OldSystem(), e.Why)
+	back.Damage = verdict.DamageOf(e.Host)
+	return back
+}
+
+// Proves reports whether the host works on its old system. Ask before the event is added.
+func (e WentBack) Proves(r *Record) bool {
+	back := e.returned(r)
+	return verdict.Return(back).Verdict == verdict.RolledBack && back.Proves()
+}
+
+func (e WentBack) assess(r *Record) finding {
+	f := e.finding()
+	switch f.end = new(e.explain(verdict.Return(e.returned(r)))); f.end.Verdict {
+	case verdict.RolledBack:
+		if f.end.Verdict = verdict.WentBack; !e.Proves(r) {
+			f.end.Notes = []string{"the old system has not been seen to work either, so a deploy of it activates it again"}
+		}
+	case verdict.NoLogin:
+		f.end.Verdict = verdict.AfterFailed
+	}
+	return f
+}
+
+// Looked is a reading of a host that may have rebooted or been switched meanwhile. Why is what came before it.
+type Looked struct {
+	Why string
+	// Old says that the host should still run its old system, and not the wanted one.
+	Old     bool
+	Host    host.Host
+	Failure *cause.Failure
+}
+
+func (e Looked) assess(r *Record) finding {
+	system, name := r.toRunNow(), "the wanted system"
+	if e.Old {
+		system, name = r.plan.Host.Running, "its old system"
+	}
+	switch {
+	case e.Failure != nil:
+		return ends(verdict.Unknown, e.Why+"; the host ran "+name+" when it was last seen")
+	case e.Host.Running != system:
+		return finding{seen: &e.Host, end: left(r.Last(), e.Host, e.Why)}
+	}
+	return finding{seen: &e.Host}
+}
+
+// left judges a host that no longer runs the system that it should.
+func left(before, now host.Host, why string) *verdict.Decision {
+	if now.BootID != before.BootID {
+		return &verdict.Decision{Verdict: verdict.Rebooted, Reason: why + "; meanwhile the host has rebooted, and it runs " + cmp.Or(now.Running, "unreadable")}
+	}
+	return &verdict.Decision{Verdict: verdict.Superseded, Reason: why + "; meanwhile somebody has switched the host to " + cmp.Or(now.Running, "unreadable")}
+}
+
+// LoggedIn is a fresh login after something that can lock people out.
+type LoggedIn struct {
+	After   string
+	Failure *cause.Failure
+}
+
+func (e LoggedIn) assess(*Record) finding {
+	if e.Failure == nil {
+		return finding{}
+	}
+	return ends(verdict.NoLogin, "after "+e.After+": "+e.Failure.Text)
+}

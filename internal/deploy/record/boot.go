@@ -1,0 +1,216 @@
+package record
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// This file has the events of the boot entry, the reboot, and old generations.
+
+// Finalized is the run that sets the profile and makes the boot entry.
+type Finalized struct{ Run }
+
+func (run *Run) finalization(r *Record) verdict.Decision {
+	d := run.explain(verdict.Finalization(r.plan.ToBoot(), r.Last(), run.ProfileError, run.Switch, run.Host, run.Seen))
+	d.Log = run.Log
+	return d
+}
+
+func (e Finalized) assess(r *Record) finding {
+	p, f, d := r.plan, e.finding(), e.finalization(r)
+	if f.note(d.Notes...); d.Verdict != verdict.Switched {
+		f.end = &d
+		return f
+	}
+	if f.detail = fmt.Sprintf("boots generation %d", e.Host.Generation); p.InstallBootloader {
+		f.detail, f.marks = "installed the boot loader; "+f.detail, maintained
+	}
+	late := verdict.Late(r.Last().FailedUnits, e.Host, p.Node.Ignores)
+	const made = "; the boot entry was made before that"
+	switch why := "failed after the activation: " + strings.Join(late, ", "); {
+	case p.FinishesSteps() && p.Reboot == "" && r.reviewDue(): // as next in a rollback; it counts these units
+	case r.has(activated) && e.Host.UnitsUnread != "":
+		f.end, f.marks = &verdict.Decision{Verdict: verdict.Unknown, Reason: "the units could not be listed: " + e.Host.UnitsUnread + made}, f.marks|failedLate
+	case len(late) > 0 && r.has(activated) && !p.AcceptDegraded:
+		f.end, f.marks = &verdict.Decision{Verdict: verdict.Degraded, Reason: why + made, Units: late}, f.marks|failedLate
+	case len(late) > 0:
+		f.note(why)
+	}
+	return f
+}
+
+// lateUnits are those that the run of the boot entry has seen fail, if no reboot has followed. They may run again by now.
+func (r *Record) lateUnits() []string {
+	i := slices.IndexFunc(r.entries, is[Finalized])
+	if i < 0 || r.plan.Reboot != "" {
+		return nil
+	}
+	return verdict.Late(r.until(i).Last().FailedUnits, *r.entries[i].seen, r.job.Node.Ignores)
+}
+
+// NotRebooted is a reboot that did not begin. Without a failure, the host is the machine that we run on.
+type NotRebooted struct {
+	// Unread is why the host could not be read before it, and Refused why the request failed.
+	Unread, Refused *cause.Failure
+}
+
+func (e NotRebooted) assess(*Record) finding {
+	switch {
+	case e.Unread != nil:
+		return ends(verdict.Unknown, "the boot entry is made, but the host was not rebooted, because reading its state failed: "+e.Unread.Text)
+	case e.Refused != nil:
+		return ends(verdict.NotRebooted, e.Refused.Text)
+	}
+	return ends(verdict.NotRebooted, "deploy-ssh never reboots the machine that it runs on").because(cause.LocalReboot)
+}
+
+// Down is the time in which a host that was asked to reboot did not answer.
+type Down struct {
+	// Steps are those that were begun meanwhile, in their order.
+	Steps []steps.Taken
+	// Failure is why the wait ended without the host; nil if it is back. Answered is what answered in its place.
+	Failure  *cause.Failure
+	Answered string
+	// Booting is the last reading of a host that has not finished its boot; nil without one.
+	Booting *host.Host
+}
+
+// taken has all steps, and a line about each that has not succeeded. If the host is back, such a step is no failure:
+// somebody may have typed the passphrase at the console.
+func (e Down) taken(j *job.Job) (all []steps.Taken, lines []string) {
+	for i, step := range j.DuringReboot() {
+		t := steps.Taken{Name: step.Name, Part: steps.DuringReboot, State: steps.Skipped}
+		if i < len(e.Steps) {
+			t = e.Steps[i]
+		}
+		switch {
+		case t.State != steps.Done && e.Failure == nil:
+			t.State = steps.Skipped
+			lines = append(lines, fmt.Sprintf("the host was back before the step %q succeeded", t.Name))
+		case t.State == steps.Failed:
+			lines = append(lines, fmt.Sprintf("the step %q: %s", t.Name, t.Saw))
+		}
+		all = append(all, t)
+	}
+	return all, lines
+}
+
+func (e Down) assess(r *Record) finding {
+	_, lines := e.taken(&r.job)
+	rest := prefixed("; ", e.Answered) + prefixed("\n", strings.Join(lines, "\n"))
+	if e.Failure == nil {
+		return finding{notes: lines}
+	}
+	f := ends(verdict.Unknown, e.Failure.Text+rest)
+	if e.Failure.Interrupted {
+		f = ends(verdict.Unknown, "deploy-ssh did not wait for the host to come back"+rest).because(cause.RebootInterrupted)
+	}
+	f.seen = e.Booting
+	return f
+}
+
+// Booted is a host that has finished the boot that we asked for. Before has the units whose trouble is older.
+type Booted struct{ Before, Host host.Host }
+
+func (e Booted) assess(*Record) finding { return finding{seen: &e.Host} }
+
+// Rebooted ends a reboot, when the units that need secrets have restarted. Unplaced is why the host has not got those.
+type Rebooted struct{ Unplaced *cause.Failure }
+
+func (e Rebooted) assess(r *Record) (f finding) {
+	booted, _ := last[Booted](r)
+	now := r.Last()
+	now.BootLog = booted.Host.BootLog
+	d := verdict.Reboot(verdict.Activated{
+		Wanted: r.plan.ToBoot(), Before: booted.Before, After: now, Ignore: r.job.Node.Ignores, Damage: verdict.CompareBoot(booted.Before.Units, now.Units),
+	})
+	if e.Unplaced != nil && d.Verdict != verdict.Rebooted {
+		return ends(verdict.Degraded, "after the reboot into the wanted system: "+e.Unplaced.Text).because(cause.SecretsAmiss)
+	}
+	if f.note(d.Notes...); d.Verdict != verdict.Switched && !f.accepts(r, d) {
+		return finding{end: &d}
+	}
+	f.detail = fmt.Sprintf("rebooted into generation %d", now.Generation)
+	return f
+}
+
+// started reports whether this run has activated or booted the system, and judged the units after that.
+func (r *Record) started() bool { return r.has(activated) || happened[Booted](r) }
+
+// toRunNow is the system that the host should run, but the base between a reboot and the activation of the specialisation.
+func (r *Record) toRunNow() string {
+	if p := r.plan; p.Reboot != "" && !r.took(job.Specialise) && r.Last().BootID != p.Host.BootID {
+		return p.ToBoot()
+	}
+	return r.plan.ToRun()
+}
+
+// Untidied is why no old generations are removed.
+type Untidied string
+
+func (why Untidied) assess(*Record) finding {
+	return finding{notes: []string{"removed no old generations: " + string(why)}}
+}
+
+// Tidied is the run that removes old generations and their boot entries. It ends the deploy only if the boot entry has
+// suffered, or if nobody saw its end.
+type Tidied struct{ Run }
+
+func (e Tidied) assess(r *Record) finding {
+	d := e.finalization(r)
+	if boots, _ := e.Host.Boots(r.plan.ToBoot()); e.Seen && (boots || d.Verdict != verdict.Unfinalized || e.Switch.LockHeld) {
+		return finding{seen: &e.Host}
+	}
+	return finding{seen: e.finding().seen, end: &d, notes: []string{"the deploy had gone well until the boot loader ran again to remove old generations"}}
+}
+
+// Pruned is the reading that shows which of the surplus generations are gone.
+type Pruned struct {
+	Surplus []int
+	Host    host.Host
+	Failure *cause.Failure
+}
+
+func (e Pruned) split() (removed, left []int) {
+	for _, number := range e.Surplus {
+		if e.Failure != nil || slices.ContainsFunc(e.Host.Generations, func(g host.Generation) bool { return g.Number == number }) {
+			left = append(left, number)
+		} else {
+			removed = append(removed, number)
+		}
+	}
+	return removed, left
+}
+
+func (e Pruned) assess(r *Record) (f finding) {
+	run, _ := last[Tidied](r)
+	untidied := r.until(slices.IndexFunc(r.entries, is[Tidied]))
+	d, before := run.finalization(untidied), untidied.Last()
+	removed, left := e.split()
+	if len(removed) > 0 || e.Failure != nil && d.Verdict == verdict.Switched {
+		f.marks = maintained
+	}
+	if e.Failure != nil {
+		f.note("old generations may be left: " + e.Failure.Text)
+		return f
+	}
+	if len(removed) > 0 {
+		f.note("removed " + report.Generations(removed) + "; collected no garbage")
+	}
+	if len(left) > 0 {
+		f.note("could not remove " + report.Generations(left) + prefixed(": ", d.Reason))
+	}
+	f.note(prefixed("failed after the boot entry was made: ", strings.Join(verdict.Late(before.FailedUnits, e.Host, r.job.Node.Ignores), ", ")))
+	if f.seen = &e.Host; e.Host.BootID != before.BootID {
+		f.note(rebootedLate)
+	}
+	return f
+}

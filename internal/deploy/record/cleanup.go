@@ -1,0 +1,110 @@
+package record
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
+)
+
+// Rejection is the note by which a host remembers that a system has not been seen to work.
+type Rejection struct {
+	// System is that one, and Old the last good one.
+	System, Old string
+	// Failed are the units whose failure is older. After our reboot, BeforeBoot has those in their place.
+	Failed     []string
+	BeforeBoot *host.Host
+}
+
+// Rejection is the note for a deploy that has failed although the wanted system runs; nil if it needs none. Usually the
+// missing boot entry tells the next deploy so. After a reboot, or where no entry was to be made, that one would find the
+// host as wanted, and take its failed units for old failures.
+func (r *Record) Rejection() *Rejection {
+	if r.End().Verdict.Good() || !r.seenAfter() || r.yielded() {
+		return nil
+	}
+	p, now, a, open := r.plan, r.Last(), r.activation(), len(r.Open()) > 0
+	boots, _ := now.Boots(p.ToBoot())
+	switch booted, rebooted := last[Booted](r); {
+	case r.has(harmed) && open:
+		// The open steps tell it. Another activation would fail before the steps that can repair the host.
+	case rebooted && (now.Running == p.ToBoot() || now.Running == p.ToRun()):
+		// No switch leads back across a reboot. This also keeps a specialisation that is still to be activated.
+		return &Rejection{System: now.Running, Old: p.ToRun(), BeforeBoot: &booted.Before}
+	case r.has(harmed) && p.Work != steps.Nothing:
+		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, p.ToRun()), Failed: r.Watching().Failed}
+	case a != nil && now.Running == p.ToRun() && !open && (r.reviewDue() || r.Untaken() != "") && (boots || !p.Goal.Boots()):
+		return &Rejection{System: now.Running, Old: verdict.LastGood(a.From, ""), Failed: a.baseline(r).FailedUnits}
+	case r.has(failedLate):
+		return &Rejection{System: p.ToRun(), Old: a.From.Running, Failed: a.baseline(r).FailedUnits}
+	}
+	return nil
+}
+
+// Needs compares the secrets that the running system needs with those that the host had at its last reading. The plan lets
+// a deploy of secrets alone place those that it has, and doesn't know the specialisations of an earlier generation.
+type Needs struct{}
+
+func (Needs) assess(r *Record) finding {
+	switch p, why := r.plan, job.Lacking(r.Last().Needs.Missing); {
+	case why == "" || !r.End().Verdict.Good():
+		return finding{}
+	case p.NoSecrets || !p.MakesRun() && p.Goal != job.GoalSecrets:
+		return Note(why).assess(r)
+	default:
+		return r.degraded(cause.AwaitedSecrets, why)
+	}
+}
+
+const rebootedLate = "the host rebooted at the end of the deploy"
+
+// PhasesWentWell reports whether the deploy was good when its phases were over.
+func (r *Record) PhasesWentWell() bool { return r.ofPhases().Good() }
+
+// LookedLast is the reading of a host whose connection was lost after the last phase, perhaps by a reboot.
+type LookedLast struct {
+	Host    host.Host
+	Failure *cause.Failure
+}
+
+func (e LookedLast) assess(r *Record) (f finding) {
+	switch p := r.plan; {
+	case e.Failure != nil:
+		return Note("the connection was lost at the end of the deploy: " + e.Failure.Text).assess(r)
+	case e.Host.BootID == r.Last().BootID:
+		return f
+	case p.MakesRun() && e.Host.Running != p.ToRun():
+		f = ends(verdict.Rebooted, rebootedLate+" and runs "+cmp.Or(e.Host.Running, "unreadable"))
+	default:
+		if r.End().Verdict.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 {
+			f = r.degraded(cause.LostSecrets, "the host has lost its secrets")
+		}
+		f.notes = slices.Insert(f.notes, 0, rebootedLate)
+	}
+	f.seen = &e.Host
+	return f
+}
+
+// Diagnosis says what to ask the host of a failed node: the journal of these units, or else whether it lacks room.
+func (r *Record) Diagnosis() (units []string, room bool) {
+	d := *r.End()
+	if d.Verdict.Row().Class != verdict.Failed || d.Verdict == verdict.WrongHost {
+		return nil, false
+	}
+	failed := r.Last().FailedUnits
+	units = slices.DeleteFunc(slices.Clone(d.Units), func(unit string) bool { return !r.seenAfter() || !slices.Contains(failed, unit) })
+	return units, d.Cause.Kind == 0 && diagnosis.MayLackRoom(d)
+}
+
+// Diagnosed is what the host has said about a failure. It changes no verdict.
+type Diagnosed struct {
+	Journal []string
+	Cause   cause.Kind
+}
+
+func (Diagnosed) assess(*Record) finding { return finding{} }

@@ -1,0 +1,173 @@
+package record
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
+)
+
+// Judge makes the result of a record that has an end. It is the only maker of results, and what they say about the host
+// comes from its last reading. call is for the commands that the result suggests.
+func Judge(r *Record, call advice.Call) report.Result {
+	p, now, d := r.plan, r.Last(), *r.End()
+	result := report.Result{Node: p.Node.Name, Toplevel: r.job.Node.Toplevel.String(), Combined: p.Node.Combined, Notes: r.Notes(), Steps: r.Taken()}
+	for _, e := range r.entries {
+		if e.alarm != "" {
+			d.Reason = strings.TrimSuffix(e.alarm+"\n"+d.Reason, "\n")
+		}
+		switch e := e.event.(type) {
+		case Ended:
+			result.Seconds += e.Seconds
+		case Pruned:
+			result.RemovedGenerations, _ = e.split()
+		}
+	}
+	diagnosed, _ := last[Diagnosed](r)
+	d.Cause.Kind = cmp.Or(d.Cause.Kind, diagnosed.Cause)
+	d.Cause = r.causeOf(d)
+
+	c := advice.Case{Decision: d, Node: p.Node.Name, Call: call, Root: p.Host.UID == 0, Chosen: p.Host.ChosenGeneration}
+	if r.Answered() {
+		first := p.Host.Systems
+		result.From, c.State = &first, verdict.StateOf(p.Host, now, p.ToRun(), p.ToBoot())
+		c.State.Touched = r.touched()
+	}
+	if r.has(admitted) {
+		result.Toplevel = p.ToBoot()
+	}
+	if r.seenAfter() {
+		result.To, result.Rebooted = new(now.Systems), now.BootID != p.Host.BootID
+		r.wayBack(&c, now)
+	}
+	if d.Verdict == verdict.Refused {
+		result.Notes = append(result.Notes, verdict.RefusedNotes(p.Host, result.Toplevel)...)
+	}
+	row, advised := d.Verdict.Row(), advice.For(c)
+	result.Verdict, result.Class, result.HostChanged = row.Verdict, row.Class, r.hostChanged(row)
+	result.Reason = strings.Join(append(slices.Clone(diagnosed.Journal), advised.Reason), "\n")
+	result.Meaning, result.Next, result.Commands = advised.Meaning, advised.Next, advised.Commands
+	return result
+}
+
+// touched reports whether the deploy may have changed more than the host's store, other than by an activation.
+func (r *Record) touched() bool { return r.acted() || r.has(secretsWritten) || happened[Down](r) }
+
+// unchanged ends the reason of a deploy that has activated nothing.
+func (r *Record) unchanged() string {
+	if r.touched() {
+		return ""
+	}
+	return "; the host was not changed"
+}
+
+// hostChanged corrects what a verdict usually says by what this deploy has done.
+func (r *Record) hostChanged(row verdict.Row) verdict.Changed {
+	switch ran := happened[Activated](r) || happened[Finalized](r) || happened[Restarted](r); {
+	case row.HostChanged == verdict.No && (r.stepStays() || r.has(secretsWritten) && !r.has(secretsAsBefore)):
+		return verdict.Maybe
+	case row.HostChanged == verdict.Yes && row.Class == verdict.Failed && !ran && !r.touched():
+		return verdict.No // a check has failed on a host that had the system already
+	}
+	return row.HostChanged
+}
+
+// wayBack tells the advice how a rollback gets to the host's last good system.
+func (r *Record) wayBack(c *advice.Case, last host.Host) {
+	p, h := r.plan, r.plan.Host
+	if p.Goal == job.GoalSecrets {
+		return
+	}
+	good := verdict.LastGood(h, p.ToRun())
+	c.Left, c.Rebooted = last.Running != good, last.BootID != h.BootID
+	if base := h.BaseOf(good); base == h.Profile && base != h.UnmadeEntry {
+		c.Back = h.Generation
+		if name := h.AsSpecialisation(good).Name; name != p.Variant.Name || name != "" {
+			c.BackTo = &name
+		}
+	}
+}
+
+// causeOf adds the causes that follow from the whole deploy.
+func (r *Record) causeOf(d verdict.Decision) cause.Cause {
+	p, v := r.plan, d.Verdict
+	killed := (v == verdict.EvalFailed || v == verdict.BuildFailed || v == verdict.CopyFailed) && diagnosis.Killed(d.Reason)
+	switch {
+	case d.Cause.Kind != 0:
+	case killed && r.Answered():
+		return cause.Cause{Kind: cause.HostMemory}
+	case killed && p.BuildHost != "":
+		return cause.Cause{Kind: cause.BuildHostMemory, Subject: p.BuildHost}
+	case killed:
+		return cause.Cause{Kind: cause.DeployerMemory}
+	case v == verdict.BuildFailed && !p.BuildsOnHost && diagnosis.ForeignPlatform(d.Reason) != "":
+		return cause.Cause{Kind: cause.NoBuilder, Subject: diagnosis.ForeignPlatform(d.Reason)}
+	case v == verdict.BuildFailed && len(p.Node.LeftOut) > 0:
+		return cause.Cause{Kind: cause.UntrustedBuild}
+	case v == verdict.Unfinalized && p.Host.Container != "":
+		manager, _, _ := strings.Cut(p.Host.Container, " ") // the host must not write our advice
+		return cause.Cause{Kind: cause.ContainerBoot, Subject: manager}
+	case v == verdict.Degraded && len(d.Units) > 0 && r.KeptSecrets() && p.Work == steps.Nothing:
+		return cause.Cause{Kind: cause.NewSecrets}
+	}
+	return d.Cause
+}
+
+// Over says that the phases are over, however they ended. What follows cleans up.
+type Over struct{}
+
+func (Over) assess(r *Record) finding {
+	end := r.End()
+	if end == nil {
+		end = new(r.accomplished())
+	}
+	return finding{end: end, notes: end.Notes}
+}
+
+// ofPhases is the verdict of the phases, whatever came after them.
+func (r *Record) ofPhases() verdict.Verdict {
+	return r.entries[slices.IndexFunc(r.entries, is[Over])].end.Verdict
+}
+
+// Accomplished reports whether the deploy would be good if it ended now.
+func (r *Record) Accomplished() bool { return r.accomplished().Verdict.Good() }
+
+// accomplished judges a deploy whose phases all went well by what the host was last seen to run and
+// boot. So a phase that is left out by mistake can't end in Switched.
+func (r *Record) accomplished() verdict.Decision {
+	p, last := r.plan, r.Last()
+	switch step := r.Untaken(); {
+	case !r.Answered():
+		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not read what the host runs and boots"}
+	case step != "":
+		return verdict.Decision{Verdict: verdict.AfterFailed, Reason: fmt.Sprintf("no phase failed, but the step %q was not taken", step)}
+	case p.FinishesSteps() && r.reviewDue():
+		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not seen the host work after the steps"}
+	case r.touchesSecrets() && !r.provenSecrets():
+		return verdict.Decision{Verdict: verdict.Degraded, Reason: "no phase failed, but deploy-ssh has not seen that the host works with its secrets"}
+	}
+	d := verdict.Accomplished(verdict.Aim{System: p.ToBoot(), Variant: p.ToRun(), Runs: p.MakesRun(), Boots: p.Goal.Boots()}, &last)
+	switch {
+	case !d.Verdict.Good():
+	case p.Reboot != "" && last.BootID == p.Host.BootID:
+		return verdict.Decision{Verdict: verdict.NotRebooted, Reason: "no phase failed, but the host has not rebooted"}
+	case p.Work == steps.Nothing && (r.acted() || r.provenSecrets() || r.has(maintained)):
+		return verdict.Decision{Verdict: verdict.Updated}
+	case p.Work == steps.Nothing:
+		return verdict.Decision{Verdict: verdict.Unchanged}
+	case d.Verdict == verdict.Staged:
+		for _, e := range r.entries {
+			d.Reason = cmp.Or(e.detail, d.Reason)
+		}
+	}
+	return d
+}

@@ -1,0 +1,265 @@
+// Package record has what has happened in the deploy of one node, and judges it. It is pure.
+//
+// A phase acts and adds events: what it did, and what the host answered. It makes no verdict. The method assess beside each
+// event says what the event means after those before it, and [Judge] makes the result of all that.
+package record
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// Event is something that has happened. Readings of the host are events, too.
+type Event interface {
+	assess(*Record) finding
+}
+
+// news is an event that calls for a new plan.
+type news interface {
+	update(*job.Known)
+}
+
+// finding is what an event means.
+type finding struct {
+	// detail is for the record of the phase, and notes are for that and the result.
+	detail string
+	notes  []string
+	// end, if not nil, ends the deploy. It overrules an earlier one, because it rests on more.
+	end *verdict.Decision
+	// alarm stands in front of the result's reason: something is left that the operator must repair.
+	alarm string
+	// seen is the host, if the event has read it after a write.
+	seen  *host.Host
+	marks mark
+}
+
+// mark is a fact that later events ask for.
+type mark int
+
+const (
+	admitted        mark = 1 << iota // the plan counts for this host
+	wroteFiles                       // a phase has begun that may change files
+	wroteSystem                      // or what the host runs or boots
+	activated                        // an activation has ended well
+	failedLate                       // units failed while the boot entry was made, or may have
+	maintained                       // the boot loader was installed anew, or generations were removed
+	reviewed                         // the host has worked after the steps
+	harmed                           // or it has not
+	secretsWritten                   // secrets may have changed on the host
+	secretsProven                    // all are as wanted, and the units work that use changed ones
+	secretsAsBefore                  // the host has just those again that the probe found
+	secretsLost                      // the old ones could not be brought back
+)
+
+type entry struct {
+	event Event
+	phase job.Phase
+	finding
+}
+
+// Record is the history of one node's deploy. It only grows.
+type Record struct {
+	job     job.Job
+	plan    *job.Plan
+	entries []entry
+}
+
+// New begins the record of a job.
+func New(j job.Job) *Record { return &Record{job: j, plan: job.Begin(j)} }
+
+// Add appends an event, and reports whether that event lets the deploy go on.
+func (r *Record) Add(e Event) bool {
+	if n, ok := e.(news); ok {
+		known := r.plan.Known
+		if n.update(&known); !known.At.IsZero() {
+			r.plan = job.Decide(r.job, known)
+		} else {
+			r.plan = job.Begin(r.job)
+			r.plan.Known = known
+		}
+	}
+	added := entry{event: e, phase: r.Phase(), finding: e.assess(r)}
+	if began, ok := e.(Began); ok {
+		added.phase = began.Phase
+	}
+	r.entries = append(r.entries, added)
+	return added.end == nil
+}
+
+// Would says how an event would end the deploy, without adding it; nil if it would not.
+func (r *Record) Would(e Event) *verdict.Decision { return e.assess(r).end }
+
+// Plan is the one for all that is known now.
+func (r *Record) Plan() *job.Plan { return r.plan }
+
+// Phase is the one that began last.
+func (r *Record) Phase() job.Phase {
+	if len(r.entries) == 0 {
+		return job.Phase{}
+	}
+	return r.entries[len(r.entries)-1].phase
+}
+
+// End is what has ended the deploy; nil while it goes on. A new try to enter the host begins anew.
+func (r *Record) End() *verdict.Decision {
+	for _, e := range slices.Backward(r.entries) {
+		if e.end != nil || is[Connected](e) || is[Probed](e) {
+			return e.end
+		}
+	}
+	return nil
+}
+
+// Next is the first phase of the plan that is still to take, or [job.Done].
+func (r *Record) Next() job.Phase {
+	if r.End() != nil {
+		return job.Done
+	}
+	for _, p := range r.plan.Phases {
+		switch {
+		case r.took(p):
+		case p.Name == report.Review && !r.reviewDue():
+		case p == job.Tidy && len(r.plan.Surplus(r.Last().Generation)) == 0:
+		default:
+			return p
+		}
+	}
+	return job.Done
+}
+
+// took reports whether a phase has begun, and still counts. A host can collect garbage at any time, and with it the system.
+func (r *Record) took(p job.Phase) bool {
+	supplies := p == job.Copy || p == job.Build
+	for _, e := range slices.Backward(r.entries) {
+		probed, _ := e.event.(Probed)
+		switch {
+		case is[Collected](e) && (supplies || e.phase == p), supplies && probed.Host != nil && !probed.Host.Valid:
+			return false
+		case e.phase == p:
+			return true
+		}
+	}
+	return false
+}
+
+// Answered reports whether the host has answered a probe.
+func (r *Record) Answered() bool { return !r.plan.At.IsZero() }
+
+// Last is the last reading of the host.
+func (r *Record) Last() host.Host {
+	for _, e := range slices.Backward(r.entries) {
+		if e.seen != nil {
+			return *e.seen
+		}
+		if probed, _ := e.event.(Probed); probed.Host != nil {
+			break
+		}
+	}
+	return r.plan.Host
+}
+
+// seenAfter reports whether the last reading shows what the deploy has made of the host.
+func (r *Record) seenAfter() bool {
+	return slices.ContainsFunc(r.entries, func(e entry) bool { return e.seen != nil })
+}
+
+// Written is the most that the phases so far may have changed.
+func (r *Record) Written() job.Writes {
+	switch {
+	case r.has(wroteSystem):
+		return job.System
+	case r.has(wroteFiles):
+		return job.Files
+	}
+	return job.Nothing
+}
+
+// Notes are those of all events.
+func (r *Record) Notes() []string {
+	var all []string
+	for _, e := range r.entries {
+		all = append(all, e.notes...)
+	}
+	return all
+}
+
+// until is the record as it was before the entry at this place.
+func (r *Record) until(place int) *Record {
+	return &Record{job: r.job, plan: r.plan, entries: r.entries[:place:place]}
+}
+
+// at is the place of the last entry with a mark; -1 without one.
+func (r *Record) at(m mark) int {
+	for i, e := range slices.Backward(r.entries) {
+		if e.marks&m != 0 {
+			return i
+		}
+	}
+	return -1
+}
+
+func (r *Record) has(m mark) bool { return r.at(m) >= 0 }
+
+// last returns the last event of a type.
+func last[E Event](r *Record) (e E, ok bool) {
+	for i := len(r.entries) - 1; i >= 0 && !ok; i-- {
+		e, ok = r.entries[i].event.(E)
+	}
+	return e, ok
+}
+
+func is[E Event](e entry) bool {
+	_, ok := e.event.(E)
+	return ok
+}
+
+func happened[E Event](r *Record) bool { return slices.ContainsFunc(r.entries, is[E]) }
+
+// ends is the finding of an event that ends the deploy.
+func ends(v verdict.Verdict, reason string) finding {
+	return finding{end: &verdict.Decision{Verdict: v, Reason: reason}}
+}
+
+func (f finding) because(kind cause.Kind) finding {
+	f.end.Cause.Kind = kind
+	return f
+}
+
+// note adds those of the texts that are not empty.
+func (f *finding) note(texts ...string) {
+	for _, text := range texts {
+		if text != "" {
+			f.notes = append(f.notes, text)
+		}
+	}
+}
+
+// accepts reports whether the operator lets a deploy go on after this decision, and then notes that.
+func (f *finding) accepts(r *Record, d verdict.Decision) bool {
+	accepted := d.Verdict == verdict.Degraded && r.job.AcceptDegraded
+	if accepted {
+		f.note("accepted: " + d.Reason)
+	}
+	return accepted
+}
+
+func prefixed(by, text string) string {
+	if text == "" {
+		return ""
+	}
+	return by + text
+}
+
+// times ends a sentence about something that happened n times.
+func times(n int) string {
+	if n == 1 {
+		return ""
+	}
+	return fmt.Sprintf(", %d times", n)
+}

@@ -1,0 +1,226 @@
+package record
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// Placed is the writing of secrets, before the activation or after our reboot. The host keeps the old ones.
+type Placed struct {
+	Names   []string
+	Failure *cause.Failure
+}
+
+func (e Placed) assess(r *Record) (f finding) {
+	switch {
+	case r.Phase() == job.Reboot && len(e.Names) == 0:
+		return finding{marks: secretsProven} // the reboot has removed what nobody declares
+	case len(e.Names) == 0:
+		return f
+	case r.Phase() == job.Reboot: // [Rebooted] has a failure that lasts
+	case e.Failure == nil:
+		f.detail = "placed " + strings.Join(e.Names, ", ")
+	case e.Failure.Interrupted:
+		f = ends(verdict.NotStarted, "interrupted while the secrets were placed")
+	default:
+		f = ends(verdict.BeforeFailed, e.Failure.Text)
+	}
+	f.marks = secretsWritten
+	return f
+}
+
+// WroteSecrets reports whether the deploy may have changed secrets on the host.
+func (r *Record) WroteSecrets() bool { return r.has(secretsWritten) }
+
+// KeptSecrets reports whether the host may have kept old secrets, for this deploy or for one that has not ended well.
+func (r *Record) KeptSecrets() bool {
+	return r.has(secretsWritten) || r.job.PlacesSecrets() && r.plan.Host.SecretsOpen
+}
+
+func (r *Record) touchesSecrets() bool { return r.has(secretsWritten) || r.plan.SecretsDue }
+func (r *Record) provenSecrets() bool  { return r.at(secretsProven) > r.at(secretsWritten) }
+
+// Restart says what the restart of units with new secrets must find out: after a reboot, all units that don't run. steady
+// says that an activation has just found all services steady, and none failed.
+func (r *Record) Restart() (compares, steady bool) {
+	compares = happened[Booted](r)
+	return compares, r.has(activated) && !compares && len(r.Last().FailedUnits) == 0 && !r.job.Lockstep
+}
+
+// Restarted is the restart of the units that use changed secrets. It has only what the host has answered.
+type Restarted struct {
+	verdict.Renewed
+	Failure *cause.Failure
+}
+
+func (e Restarted) assess(r *Record) finding {
+	switch why := e.Failure; {
+	case why == nil:
+	case why.Interrupted:
+		return ends(verdict.Unknown, "interrupted before deploy-ssh saw the units work with their changed secrets")
+	case why.Lost:
+		return ends(verdict.Unknown, why.Text+"; the host ran the wanted system when it was last seen")
+	default:
+		return ends(verdict.Degraded, why.Text)
+	}
+	e.Wanted, e.Before, e.Ignore = r.toRunNow(), r.Last(), r.job.Node.Ignores
+	d := verdict.Renewal(e.Renewed)
+	var names []string
+	for _, u := range e.Restarted {
+		names = append(names, u.Name)
+	}
+	f := finding{seen: &e.After, detail: prefixed("restarted with new secrets: ", strings.Join(names, ", ")), notes: d.Notes, marks: secretsProven}
+	if d.Verdict != verdict.Switched && !f.accepts(r, d) {
+		d.Notes, f.end, f.marks = nil, &d, 0
+	}
+	return f
+}
+
+// Cleanup is what becomes of secrets or steps when the phases are over.
+type Cleanup int
+
+const (
+	// Leave needs nothing of the host.
+	Leave Cleanup = iota
+	// Compare reads the secrets again. Steps and the activation can change them, and keep nobody else from doing so.
+	Compare
+	// Forget has the host forget the old secrets, or the open steps, because all went well.
+	Forget
+	// Revert brings back the old secrets, or undoes the steps, because the host is on its old system.
+	Revert
+)
+
+// SecretsCleanup says how to end what the deploy has begun with secrets.
+func (r *Record) SecretsCleanup() Cleanup {
+	p, v := r.plan, r.End().Verdict
+	switch wentBack := v == verdict.WentBack || v == verdict.RolledBack; {
+	case !r.touchesSecrets() && v.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && (len(r.Taken()) > 0 || r.started()):
+		return Compare
+	case !r.touchesSecrets():
+	case v.Good() && r.provenSecrets():
+		return Forget
+	case (r.has(secretsWritten) || wentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen):
+		return Revert
+	}
+	return Leave
+}
+
+// LostByReboot is the note about a host that has no secrets any more.
+const LostByReboot Note = "the host has rebooted and lost its secrets; deploy-ssh secrets places them again"
+
+// lostSecrets reports whether a reboot that the deploy has not asked for has emptied the folder of the node's secrets.
+func (r *Record) lostSecrets() bool {
+	return len(r.job.Node.Secrets) > 0 && !happened[Down](r) && r.Last().BootID != r.plan.Host.BootID
+}
+
+// SecretsLeft follows [Leave].
+type SecretsLeft struct{}
+
+func (SecretsLeft) assess(r *Record) (f finding) {
+	switch {
+	case !r.touchesSecrets() && r.lostSecrets():
+		f.note(string(LostByReboot))
+	case r.has(secretsWritten) && r.End().Verdict.Row().Class == verdict.Open:
+		f.note("the host may have new secrets; it keeps the old ones until a deploy ends well")
+	}
+	return f
+}
+
+const restIsDone = "; the rest of the deploy is done"
+
+// degraded is the finding about a deploy that is good but for its secrets.
+func (r *Record) degraded(kind cause.Kind, why string) (f finding) {
+	if f.accepts(r, verdict.Decision{Verdict: verdict.Degraded, Reason: why}) {
+		return f
+	}
+	return ends(verdict.Degraded, why+restIsDone).because(kind)
+}
+
+// SecretsCompared follows [Compare]. Its host has only the secrets.
+type SecretsCompared struct {
+	Host    host.Host
+	Failure *cause.Failure
+}
+
+func (e SecretsCompared) assess(r *Record) finding {
+	if e.Failure != nil {
+		return ends(verdict.Unknown, "the last check of the secrets got no answer: "+e.Failure.Text+restIsDone).because(cause.UnseenSecrets)
+	}
+	if why := verdict.SecretsAmiss(e.Host); why != "" {
+		return r.degraded(cause.LostSecrets, why)
+	}
+	return finding{}
+}
+
+// SecretsKept is a failure of [Forget]. The host compares the secrets before it removes the old ones; Foreign says that it
+// has found others than ours.
+type SecretsKept struct {
+	Failure *cause.Failure
+	Foreign bool
+}
+
+func (e SecretsKept) assess(r *Record) finding {
+	switch {
+	case e.Foreign:
+		return r.degraded(cause.LostSecrets, e.Failure.Text)
+	case len(r.job.Node.Secrets) > 0 && e.Failure.Lost:
+		return SecretsCompared{Failure: e.Failure}.assess(r)
+	}
+	return Note("the host still has old secrets, and any that the map no longer has; the next deploy removes them: " + e.Failure.Text).assess(r)
+}
+
+// SecretsRestored follows [Revert]. Restart is nil unless the old secrets are back and their units have restarted.
+type SecretsRestored struct {
+	Restart *verdict.Renewed
+	Failure *cause.Failure
+}
+
+// broken are the units that don't work with the old secrets.
+func (e SecretsRestored) broken(r *Record) []verdict.Restarted {
+	if e.Restart == nil || e.Failure != nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(e.Restart.Restarted), func(u verdict.Restarted) bool { return u.Works(e.Restart.After) || r.job.Node.Ignores(u.Name) })
+}
+
+func (e SecretsRestored) assess(r *Record) finding {
+	if e.Restart == nil {
+		return finding{alarm: "NOT RESTORED: the old secrets of the host: " + e.Failure.Text, marks: secretsLost}
+	}
+	before, now := r.plan.Host, e.Restart.After
+	f := finding{seen: &now}
+	// Those that were missing may be there now.
+	gone := func(s host.Secret) bool { return s.State != host.SecretMissing && !slices.Contains(now.Secrets, s) }
+	switch {
+	case e.Failure != nil: // only their copies are left
+		f.alarm = "NOT RESTORED: the old secrets of the host: " + e.Failure.Text
+		return f
+	case now.BootID != before.BootID:
+		f.note(string(LostByReboot))
+		return f
+	case !before.SecretsOpen && slices.ContainsFunc(before.Secrets, gone):
+		f.alarm, f.marks = "NOT RESTORED: the host has other secrets than before the deploy", secretsLost
+		return f
+	case !slices.ContainsFunc(now.Secrets, func(s host.Secret) bool { return !slices.Contains(before.Secrets, s) }):
+		f.marks = secretsAsBefore
+	}
+	note := "the host has its old secrets again"
+	switch {
+	case before.SecretsOpen:
+		note += "; that can also take back the changes of an earlier deploy that did not end well"
+	case f.marks == 0:
+		note += ", and keeps those that it lacked"
+	}
+	for _, u := range e.broken(r) {
+		note += fmt.Sprintf("; %s does not run with them (%s)", u.Name, u.After)
+	}
+	f.notes = append([]string{note}, verdict.UnprovenNote(now)...)
+	return f
+}

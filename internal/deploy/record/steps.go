@@ -1,0 +1,246 @@
+package record
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// Answers is all that is known of the guards and checks of steps, by the name of the step.
+type Answers map[string]steps.Seen
+
+func (e Answers) update(k *job.Known)  { k.Steps = e }
+func (Answers) assess(*Record) finding { return finding{} }
+
+// Checked says that the requirements were read before anything was written, unless there is a failure.
+type Checked struct{ Failure *cause.Failure }
+
+func (e Checked) assess(r *Record) finding {
+	if e.Failure != nil {
+		return Failed(e).assess(r)
+	}
+	return finding{end: r.plan.Unmet()}
+}
+
+// Busy says that another deploy's activation has not ended in time.
+type Busy struct {
+	Waited time.Duration
+	For    string
+}
+
+func (e Busy) assess(*Record) finding {
+	return ends(verdict.Locked, fmt.Sprintf("waited %v for %s", e.Waited, e.For))
+}
+
+// Stepped is a step that the deploy has dealt with. Without a failure its end was seen, and its check holds if it has one.
+type Stepped struct {
+	steps.Taken
+	Failure *cause.Failure
+	// Yielded says that it did not begin, because another deploy is at work on the host and has the steps now.
+	Yielded bool
+}
+
+// Why begins the reason of whatever follows the step.
+func (e Stepped) Why() string {
+	switch {
+	case e.Failure == nil:
+		return fmt.Sprintf("the step %q succeeded", e.Name)
+	case e.Failure.Interrupted:
+		return fmt.Sprintf("interrupted at the step %q", e.Name)
+	}
+	return fmt.Sprintf("the step %q: %v", e.Name, e.Failure)
+}
+
+func (e Stepped) assess(r *Record) finding {
+	switch step, _ := r.job.Step(e.Name); {
+	case e.Failure == nil && e.State == steps.Holds && step.Acts():
+		return finding{detail: e.Name + ": holds already" + prefixed(": ", e.Saw)}
+	case e.Failure == nil:
+		return finding{detail: e.Name + ": " + string(e.State) + prefixed(": ", e.Saw)}
+	case e.Part == steps.Before && e.Failure.Interrupted:
+		return ends(verdict.NotStarted, e.Why())
+	case e.Part == steps.Before && e.Yielded:
+		return ends(verdict.Locked, e.Why())
+	case e.Part == steps.Before:
+		return ends(verdict.BeforeFailed, e.Why())
+	case r.plan.Reboot != "":
+		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the wanted system, which it boots").because(cause.StepFailed)
+	case e.SendsBack(r) && r.plan.OldSystem() == "":
+		return ends(verdict.AfterFailed, e.Why()+"; there is no old system to go back to")
+	}
+	return ends(verdict.AfterFailed, e.Why())
+}
+
+// SendsBack reports whether the failure of this step asks for the old system.
+func (e Stepped) SendsBack(r *Record) bool {
+	step, _ := r.job.Step(e.Name)
+	return step.GoBack && e.Part == steps.After && r.plan.Reboot == "" && !e.Failure.Interrupted && !e.Yielded
+}
+
+// Taken are the steps that the deploy has dealt with, in order.
+func (r *Record) Taken() []steps.Taken {
+	var all []steps.Taken
+	for _, entry := range r.entries {
+		switch e := entry.event.(type) {
+		case Stepped:
+			all = append(all, e.Taken)
+		case Down:
+			taken, _ := e.taken(&r.job)
+			all = append(all, taken...)
+		case Undone:
+			if find(all, e.Step.Name) == nil {
+				all = append(all, steps.Taken{Name: e.Step.Name, Module: e.Step.Module, Changed: true})
+			}
+			if find(all, e.Step.Name).State = steps.Undone; e.Failure != nil {
+				find(all, e.Step.Name).State = steps.Left
+			}
+		}
+	}
+	return all
+}
+
+func find(all []steps.Taken, name string) *steps.Taken {
+	if i := slices.IndexFunc(all, func(t steps.Taken) bool { return t.Name == name }); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+// actedSo reports whether the action of a step was begun for which so holds.
+func (r *Record) actedSo(so func(steps.Taken, nodemap.Step) bool) bool {
+	return slices.ContainsFunc(r.Taken(), func(t steps.Taken) bool {
+		step, _ := r.job.Step(t.Name)
+		return t.Changed && so(t, step)
+	})
+}
+
+func (r *Record) acted() bool { return r.actedSo(func(steps.Taken, nodemap.Step) bool { return true }) }
+
+// stepStays reports whether a step has acted on the host and is not undone. One on the deployer counts if it has an
+// undo, as one that drains the host does.
+func (r *Record) stepStays() bool {
+	return r.actedSo(func(t steps.Taken, step nodemap.Step) bool {
+		return t.State != steps.Undone && step.Get == nil && (!step.OnDeployer() || !step.Undo.IsZero())
+	})
+}
+
+// MayLockOut reports whether a step has acted on the host since the last fresh login. It can restart sshd or change the network.
+func (r *Record) MayLockOut() bool {
+	return r.actedSo(func(t steps.Taken, step nodemap.Step) bool {
+		return (t.Part == steps.After || !r.started()) && step.Get == nil && !step.OnDeployer()
+	})
+}
+
+func (r *Record) yielded() bool {
+	e, _ := last[Stepped](r)
+	return e.Yielded
+}
+
+// Untaken is a step that is due and not done; empty if all are.
+func (r *Record) Untaken() string {
+	taken := r.Taken()
+	for _, step := range slices.Concat(r.plan.Before, r.plan.After) {
+		if t := find(taken, step.Name); t == nil || t.State == steps.Failed {
+			return step.Name
+		}
+	}
+	return ""
+}
+
+// Open are the names of steps that are begun and not finished: those of this deploy, and those that the host has noted
+// for an earlier one.
+func (r *Record) Open() []string {
+	var open []string
+	for _, step := range r.plan.Host.OpenSteps {
+		open = append(open, step.Name)
+	}
+	for _, t := range r.Taken() {
+		// Nothing is left of a step that only gets a file, or of one during a reboot.
+		if step, _ := r.job.Step(t.Name); t.Changed && step.Get == nil && t.Part != steps.DuringReboot && !slices.Contains(open, t.Name) {
+			open = append(open, t.Name)
+		}
+	}
+	return open
+}
+
+// Watch is the host before the first step of a part, with which the review compares it. No earlier step is judged,
+// because a later one may repair what it has broken.
+type Watch struct {
+	Part steps.Part
+	// Since is when the steps began that nothing has judged yet, and Failing are the units that were failed before the part.
+	Since   time.Time
+	Failing []string
+	verdict.Baseline
+}
+
+func (Watch) assess(*Record) finding { return finding{} }
+
+// Watching is the last [Watch]; its part is empty if there is none.
+func (r *Record) Watching() Watch {
+	w, _ := last[Watch](r)
+	return w
+}
+
+// Started returns the host as it was judged after this run activated or booted the system, if it has.
+func (r *Record) Started() (host.Host, bool) { return r.Last(), r.started() }
+
+// NewWatch begins a part on a host that is like this now. repaired says that units no longer count as old failures.
+func (r *Record) NewWatch(part steps.Part, now host.Host, at time.Time) (w Watch, repaired bool) {
+	w, probe, old := r.Watching(), r.plan.Host, now.FailedUnits
+	switch {
+	case w.Part != "":
+		old = w.Failed
+	case len(probe.OpenSteps) > 0:
+		old = probe.FailedBeforeSteps
+	}
+	if r.started() {
+		w.Since, w.BootID = at, now.BootID
+	} else if w.Part == "" {
+		w.Since, w.BootID = at, probe.BootID
+	}
+	w.Part, w.Failing, w.Failed = part, now.FailedUnits, verdict.StillFailed(old, now)
+	return w, len(w.Failed) != len(old)
+}
+
+// reviewDue reports whether steps have acted or taken time since the host was last judged.
+func (r *Record) reviewDue() bool {
+	part := r.Watching().Part
+	return !r.has(reviewed) && (len(r.Open()) > 0 || r.acted() && part != "" || part == steps.After && r.plan.Work != steps.Nothing)
+}
+
+// AllSucceeded begins the reason of whatever follows the last step.
+const AllSucceeded = "all steps succeeded"
+
+// Reviewed says that the last reading is that of a steady host after its last step, unless there is a failure.
+type Reviewed struct{ Failure *cause.Failure }
+
+func (e Reviewed) assess(r *Record) finding {
+	switch why := e.Failure; {
+	case why != nil && why.Interrupted:
+		return ends(verdict.Unknown, "interrupted before deploy-ssh saw the host work after the steps")
+	case why != nil:
+		return ends(verdict.Unknown, AllSucceeded+"; "+why.Text+"; the host ran the wanted system when it was last seen")
+	}
+	p, w, now := r.plan, r.Watching(), r.Last()
+	now.FailedUnits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(now.FailedUnits, r.lateUnits()))))
+	f := finding{notes: verdict.Repaired(w.Failing, now), marks: reviewed}
+	harm := verdict.DuringSteps(w.Baseline, now, p.Node.Ignores)
+	if harm == nil || f.accepts(r, *harm) {
+		return f
+	}
+	if len(harm.Units) > 0 && len(p.Host.OpenSteps) > 0 {
+		f.note("an earlier deploy has left steps open, so each failure since then counts")
+	}
+	if boots, _ := now.Boots(p.ToBoot()); boots {
+		harm.Reason += "; the host boots this system"
+	}
+	f.end, f.marks = harm, harmed
+	return f
+}

@@ -1,0 +1,270 @@
+package record
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// StepsCleanup says how to end the open steps.
+func (r *Record) StepsCleanup() Cleanup {
+	switch {
+	case len(r.Open()) == 0:
+	case r.stepsComplete() && !r.reviewDue():
+		return Forget
+	case !r.stepsComplete() && r.undoDue() && r.Back().Unfit() == "":
+		return Revert
+	}
+	return Leave
+}
+
+// stepsComplete reports whether the host runs the wanted system, and all due steps were taken. Later trouble with secrets
+// doesn't make the steps unfinished.
+func (r *Record) stepsComplete() bool {
+	p := r.plan
+	return p.FinishesSteps() && r.ofPhases().Row().Class != verdict.Open && r.Last().Running == p.ToRun() && r.Untaken() == ""
+}
+
+// undoDue is false after the deploy has yielded: an undo would bring a host back that the other deploy has taken out.
+func (r *Record) undoDue() bool {
+	p, v, last := r.plan, r.End().Verdict, ""
+	if r.seenAfter() {
+		last = r.Last().Running
+	}
+	return !r.yielded() && (r.acted() || v == verdict.WentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, last, len(p.Host.OpenSteps) > 0)
+}
+
+// Back describes a host that runs its old system after this deploy has failed.
+func (r *Record) Back() steps.Back {
+	back := steps.Back{End: r.End().Verdict, Before: r.plan.Host, Last: r.Last(), LostSecrets: r.lostSecrets(), Unrestored: r.has(secretsLost)}
+	for _, s := range r.job.Node.Secrets {
+		back.Units = append(back.Units, s.Restart...)
+	}
+	restored, _ := last[SecretsRestored](r)
+	for _, u := range restored.broken(r) {
+		if back.Units = append(back.Units, u.Name); u.After == "inactive" {
+			back.Unstarted = append(back.Unstarted, u.Name)
+		}
+	}
+	back.Units = slices.DeleteFunc(back.Units, r.job.Node.Ignores)
+	return back
+}
+
+// Undo divides the open steps into those to undo, the last one first, and those that stay.
+//
+// The steps of the running system's deploy stay. Nobody has found that system healthy, so the failure of another one must
+// not put the host back into its pool, or forget them. So do steps that only the host vouches for.
+func (r *Record) Undo() (due []nodemap.Step, stay []host.OpenStep) {
+	p, running, open := r.plan, r.Last().Running, r.Open()
+	for _, step := range p.Host.OpenSteps {
+		if ofRunning := step.Run != "" && (step.System == running || step.System == p.Host.BaseOf(running)); ofRunning || p.Excluded(step.Name) {
+			if t := find(r.Taken(), step.Name); t != nil && t.Changed {
+				step.Part = host.Again
+			}
+			stay, open = append(stay, step), slices.DeleteFunc(open, func(name string) bool { return name == step.Name })
+		}
+	}
+	for _, step := range slices.Backward(slices.Concat(p.Node.Before, p.Node.After)) {
+		if slices.Contains(open, step.Name) && (!step.Undo.IsZero() || step.Put != nil) {
+			due = append(due, step)
+		}
+	}
+	return due, stay
+}
+
+// AsNoted is the host's note of an open step: that of the deploy with this id if it has taken the step, or else the earlier one.
+func (r *Record) AsNoted(name, id string) host.OpenStep {
+	if t := find(r.Taken(), name); t != nil && t.Changed {
+		return host.OpenStep{Name: name, Part: string(t.Part), Run: id, System: r.plan.ToBoot()}
+	}
+	earlier := r.plan.Host.OpenSteps
+	return earlier[slices.IndexFunc(earlier, func(s host.OpenStep) bool { return s.Name == name })]
+}
+
+// StepsLeft follows [Leave].
+type StepsLeft struct{}
+
+func (StepsLeft) assess(r *Record) (f finding) {
+	p, open := r.plan, r.Open()
+	switch {
+	case len(open) == 0:
+		return f
+	case r.stepsComplete():
+		f.note("the steps ran, but stay open until a deploy sees the host work after them: " + quoted(open))
+		return f
+	case r.undoDue():
+		f.note("no step was undone, because services may be down: " + r.Back().Unfit())
+	case !r.yielded() && r.End().Verdict == verdict.Degraded && len(p.Host.OpenSteps) > 0 && len(p.After) > 0 && r.Watching().Part != steps.After:
+		f.note("this deploy ended ahead of the steps in after; if they repair these units, add --accept-degraded")
+	}
+	f.note(r.leftOpen(open), r.goneNote(open))
+	return f
+}
+
+// StepsForgotten follows [Forget].
+type StepsForgotten struct{ Failure *cause.Failure }
+
+func (e StepsForgotten) assess(r *Record) (f finding) {
+	if e.Failure != nil {
+		f.note("all steps are done, but the host still has them noted as open, so the next deploy takes those after the activation again: " + e.Failure.Text)
+	} else {
+		f.note(r.skippedNote(), r.goneNote(r.Open()))
+	}
+	return f
+}
+
+// Undone is the undo of one step.
+type Undone struct {
+	Step    nodemap.Step
+	Failure *cause.Failure
+}
+
+func (e Undone) assess(*Record) finding {
+	if e.Failure != nil {
+		return finding{detail: fmt.Sprintf("%s: not undone: %v", e.Step.Name, e.Failure)}
+	}
+	return finding{detail: e.Step.Name + ": undone"}
+}
+
+// StepsReverted follows the undos of [Revert].
+type StepsReverted struct {
+	// Stay are the steps that stay open. The last Held of them would have been undone on a healthy host; Why says what ails this one.
+	Stay []host.OpenStep
+	Held int
+	Why  string
+	// Failure is why the host has not forgotten the others.
+	Failure *cause.Failure
+}
+
+func (e StepsReverted) assess(r *Record) (f finding) {
+	var undone, failures, stay []string
+	for _, entry := range r.entries {
+		if u, ok := entry.event.(Undone); ok && u.Failure == nil {
+			undone = append(undone, u.Step.Name)
+		} else if ok {
+			failures = append(failures, fmt.Sprintf("NOT UNDONE: the step %q: %v; undo it by hand %s", u.Step.Name, u.Failure, r.byHand(u.Step)))
+		}
+	}
+	for _, step := range e.Stay {
+		stay = append(stay, step.Name)
+	}
+	if len(undone) > 0 {
+		f.note("undone: " + quoted(undone))
+	}
+	if e.Held > 0 {
+		f.note("steps on the deployer were not undone, because " + e.Why)
+	}
+	f.note(r.leftOpen(stay), r.goneNote(stay))
+	switch end := *r.End(); {
+	case len(failures) > 0:
+		if f.alarm = strings.Join(failures, "\n"); end.Verdict.Row().Class != verdict.Failed {
+			end.Verdict, f.end = verdict.BeforeFailed, &end
+		}
+	case e.Failure != nil:
+		f.note("the host still has the steps noted as open: " + e.Failure.Text)
+	default:
+		f.note(r.goneNote(slices.DeleteFunc(r.Open(), func(name string) bool { return slices.Contains(stay, name) })))
+	}
+	return f
+}
+
+func (r *Record) inMap(name string) bool {
+	_, ok := r.job.Step(name)
+	return ok
+}
+
+// skippedNote warns that the host forgets an earlier deploy's steps, although guards have skipped some now. One of those may have
+// been meant to return the host to its pool.
+func (r *Record) skippedNote() string {
+	var begun, skipped []string
+	for _, open := range r.plan.Host.OpenSteps {
+		if r.inMap(open.Name) && !slices.Contains(begun, open.Name) {
+			begun = append(begun, open.Name)
+		}
+	}
+	reached := false // skipped steps before the first open one don't matter
+	for _, t := range r.Taken() {
+		reached = reached || t.Part == steps.After || slices.Contains(begun, t.Name)
+		if reached && t.State == steps.Skipped && t.Part != steps.DuringReboot {
+			skipped = append(skipped, t.Name)
+		}
+	}
+	if len(begun) == 0 || len(skipped) == 0 {
+		return ""
+	}
+	return "an earlier deploy began " + quoted(begun) + ", and this one skipped " + quoted(skipped) + "; nothing was undone, so check what the steps have left"
+}
+
+// goneNote names open steps that the map no longer has. The host forgets them with its other steps, so this may be the last that
+// anybody reads of them.
+func (r *Record) goneNote(open []string) string {
+	if gone := slices.DeleteFunc(slices.Clone(open), r.inMap); len(gone) > 0 {
+		return "an earlier deploy did not finish steps that the map no longer has; look at what they left: " + quoted(gone)
+	}
+	return ""
+}
+
+// leftOpen names those steps of the map that stay as they are, and what to do about them.
+func (r *Record) leftOpen(open []string) string {
+	if open = slices.DeleteFunc(slices.Clone(open), func(name string) bool { return !r.inMap(name) }); len(open) == 0 {
+		return ""
+	}
+	var commands []string
+	for _, name := range slices.Backward(open) {
+		switch step, _ := r.job.Step(name); {
+		case r.plan.Excluded(name):
+			commands = append(commands, fmt.Sprintf("if you know that %q ran (the host claims so, but its when may exclude this node), then %s", name, r.byHand(step)))
+		case !step.Undo.IsZero():
+			commands = append(commands, r.byHand(step))
+		}
+	}
+	who := "the next deploy"
+	if r.job.NoSteps {
+		who = "a deploy without --no-steps"
+	}
+	return "steps are begun and neither finished nor undone: " + quoted(open) + "; " + who + " finishes them" + prefixed(", or undo them by hand:\n", strings.Join(commands, "\n"))
+}
+
+// byHand is the undo of a step for people: where it runs and, to the end of the line, the whole command, with the
+// variable that tells nodes apart and the others that it names.
+func (r *Record) byHand(step nodemap.Step) string {
+	place := "on the host"
+	switch {
+	case step.OnDeployer():
+		place = "on the deployer"
+	case step.As != "":
+		place += " as " + step.As
+	}
+	if step.Undo.IsZero() {
+		return place + ": " + steps.DescribeRestore(*step.Put)
+	}
+	if len(step.Stdin) > 0 {
+		place += ", with the step's stdin"
+	}
+	line := cmp.Or(strings.TrimSpace(step.Undo.Script), shell.Line(step.Undo.Words...))
+	if strings.Contains(line, "\n") {
+		line = shell.Line("sh", "-e", "-c", line) // it must not end the shell of who pastes it
+	}
+	node := r.plan.Node
+	ended, _ := last[Ended](r)
+	node.Host = cmp.Or(ended.Address, node.Host)
+	export, variables := "export", steps.Variables(node, r.plan.Host.Running)
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		if name == "DEPLOY_NODE" || strings.Contains(line, name) {
+			export += " " + name + "=" + shell.Line(fmt.Sprint(variables[name]))
+		}
+	}
+	return place + ": " + export + "; " + line
+}
+
+// quoted lists the names of steps.
+func quoted(names []string) string { return `"` + strings.Join(names, `", "`) + `"` }

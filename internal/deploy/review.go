@@ -1,0 +1,63 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+)
+
+// recentProbe is how long a probe serves as the baseline of the steps. A unit that fails meanwhile counts against them.
+const recentProbe = 10 * time.Second
+
+// watch notes how the host is before the first step of a part.
+func (s *stepper) watch(ctx context.Context, part steps.Part) error {
+	watching, began := s.Watching().Part, time.Now()
+	if watching == part {
+		return nil
+	}
+	now, started := s.Started()
+	well := len(now.FailedUnits)+len(now.Restarting) == 0 && now.UnitsUnread == ""
+	if !started && !(well && watching == "" && !s.Session.Lost() && time.Since(s.Plan().At) <= recentProbe) {
+		var err error
+		if now, err = s.Session.Reread(ctx, remote.Script{Doing: "reading the host's units", Text: probe.Failures, Timeout: 2 * time.Minute}); err != nil {
+			return err
+		}
+	}
+	watch, repaired := s.NewWatch(part, now, began)
+	if s.Add(watch); !repaired {
+		return nil
+	}
+	return s.Session.Retry(ctx, func() error { return s.deployActor().Remember(ctx) })
+}
+
+// readSteady reads the host when the services of the system are steady.
+func (s *stepper) readSteady(ctx context.Context, system string) (host.Host, error) {
+	settle := s.Plan().Settings.SettleTime()
+	text := probe.ObserveSteady(system, settle, time.Since(cmp.Or(s.Watching().Since, time.Now())))
+	return s.Session.Reread(ctx, remote.Script{Doing: "reading the host's units", Text: text, Timeout: 2*time.Minute + settle})
+}
+
+// review reads the host after the last step.
+func (s *stepper) review(ctx context.Context) {
+	s.Log.Meter(report.Review, "waiting until the services are steady")
+	var now host.Host
+	err := s.watch(ctx, steps.After)
+	if err == nil {
+		now, err = s.readSteady(ctx, s.Plan().ToBoot())
+	}
+	if err != nil || s.Add(record.Looked{Why: record.AllSucceeded, Host: now}) && s.login(ctx) {
+		s.Add(record.Reviewed{Failure: s.Fail(ctx, cmp.Or(err, ctx.Err()))})
+	}
+}
+
+// login reports whether people can still log in, if a step may have locked them out.
+func (s *stepper) login(ctx context.Context) bool {
+	return !s.MayLockOut() || s.Add(record.LoggedIn{After: "the steps", Failure: s.kind.Login(ctx)})
+}

@@ -1,0 +1,155 @@
+package deploy
+
+import (
+	"context"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// secrets brings those of a node to its host. It implements [profile.Secrets].
+type secrets struct {
+	*profile.Work
+	kind profile.Kind
+	// set is nil if the job leaves secrets alone, or if they are unknown.
+	set     Placer
+	ask     string
+	unknown error
+}
+
+func newSecrets(w *profile.Work, t *Tools, kind profile.Kind) *secrets {
+	s, p := &secrets{Work: w, kind: kind}, w.Plan()
+	if !p.PlacesSecrets() {
+		return s
+	}
+	set, err := placement.New(p.Node, t.Vault)
+	if s.unknown = err; err != nil {
+		return s
+	}
+	if s.set, s.ask = set, set.Ask(); t.Place != nil {
+		s.set = t.Place(p.Node, set)
+	}
+	return s
+}
+
+func (s *secrets) Ask() string { return s.ask }
+
+// place writes the secrets that are due. The host keeps the old ones.
+func (s *secrets) place(ctx context.Context) {
+	if s.Interrupted(ctx) {
+		return
+	}
+	e := record.Placed{Names: s.set.Due(s.Plan().Host.Secrets, s.Plan().Force)}
+	if len(e.Names) > 0 {
+		e.Failure = s.Fail(ctx, s.Session.Retry(ctx, func() error { return s.set.Place(ctx, s.Session.Remote, e.Names) }))
+	}
+	if !s.Add(e) && e.Failure.Lost && !e.Failure.Interrupted {
+		now, failure := s.Look(ctx)
+		s.Add(record.Looked{Why: e.Failure.Text, Old: true, Host: now, Failure: failure})
+	}
+}
+
+// Replace comes before the host has finished booting, since units may wait for their secrets.
+func (s *secrets) Replace(ctx context.Context, h host.Host) error {
+	if s.set == nil {
+		return nil
+	}
+	due := s.set.Due(h.Secrets, false)
+	if s.Add(record.Placed{Names: due}); len(due) == 0 {
+		return nil
+	}
+	return s.set.Place(ctx, s.Session.Remote, due)
+}
+
+// Restart also makes sure that people can still log in: one of the units can be what lets them.
+func (s *secrets) Restart(ctx context.Context) {
+	how := placement.Settling{Toplevel: s.Plan().ToBoot(), Failed: s.Last().FailedUnits}
+	how.Compares, how.Steady = s.Record.Restart()
+	var restart verdict.Renewed
+	err := ctx.Err()
+	if err == nil {
+		restart, err = s.settle(ctx, how)
+	}
+	if s.Add(record.Restarted{Renewed: restart, Failure: s.Fail(ctx, err)}) && len(restart.Restarted) > 0 {
+		s.Add(record.LoggedIn{After: "units restarted with new secrets", Failure: s.kind.Login(ctx)})
+	}
+}
+
+// settle sets late owners and restarts units.
+func (s *secrets) settle(ctx context.Context, how placement.Settling) (verdict.Renewed, error) {
+	var settled placement.Settled
+	how.Time = s.Plan().Settings.SettleTime()
+	err := s.Session.Retry(ctx, func() (err error) {
+		settled, err = s.set.Settle(ctx, s.Session.Remote, how)
+		how.Steady = false // this try may have restarted units
+		return err
+	})
+	restart := verdict.Renewed{After: settled.Host, Absent: settled.Absent, Stopped: settled.Stopped, Broken: settled.Broken}
+	for _, u := range settled.Units {
+		restart.Restarted = append(restart.Restarted, verdict.Restarted(u))
+	}
+	return restart, err
+}
+
+func (s *secrets) RestoreScript(old string) string {
+	if !s.KeptSecrets() {
+		return ""
+	}
+	return s.set.RestoreScript(s.Session.Remote, old)
+}
+
+// goBack brings back the old secrets before the host activates its old system, so that units start with them.
+func (s *secrets) goBack(ctx context.Context, old string) {
+	if s.KeptSecrets() {
+		s.Note("units of the old system started with new secrets", s.restore(ctx, old))
+	}
+}
+
+func (s *secrets) restore(ctx context.Context, next string) error {
+	return s.Session.Retry(ctx, func() error { return s.set.Restore(ctx, s.Session.Remote, next) })
+}
+
+func (s *secrets) tidy(ctx context.Context, back bool) error {
+	return s.Session.Retry(ctx, func() error { return s.set.Tidy(ctx, s.Session.Remote, back) })
+}
+
+// cleanUp brings the old secrets back if the host is on its old system, and has the host forget them if all went well.
+// Otherwise the host keeps them for the next deploy.
+func (s *secrets) cleanUp(ctx context.Context) {
+	compare := func() {
+		now, err := s.Session.Reread(ctx, remote.Script{Doing: "comparing the secrets", Text: s.ask + probe.Secrets})
+		s.Add(record.SecretsCompared{Host: now, Failure: s.Fail(ctx, err)})
+	}
+	switch s.SecretsCleanup() {
+	case record.Compare:
+		compare()
+	case record.Forget:
+		if err := s.tidy(ctx, false); err != nil {
+			kept := record.SecretsKept{Failure: s.Fail(ctx, err), Foreign: placement.Foreign(err)}
+			if s.Add(kept) && !kept.Foreign && len(s.Plan().Node.Secrets) > 0 {
+				compare() // the script may have failed before its comparison
+			}
+		}
+	case record.Revert:
+		var e record.SecretsRestored
+		var restart verdict.Renewed
+		err := s.restore(ctx, "")
+		if err == nil {
+			restart, err = s.settle(ctx, placement.Settling{Toplevel: s.Last().Running, Failed: s.Plan().Host.FailedUnits})
+		}
+		if err == nil {
+			if e.Restart, err = &restart, s.tidy(ctx, true); placement.Foreign(err) { // the old ones are foreign to this deploy
+				err = nil
+			}
+		}
+		e.Failure = s.Fail(ctx, err)
+		s.Add(e)
+	default:
+		s.Add(record.SecretsLeft{})
+	}
+}

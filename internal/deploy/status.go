@@ -1,0 +1,121 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Status asks the host what it runs and boots. Call the returned function when all hosts have answered.
+func (w *Worker) Status(ctx context.Context) func() report.Status {
+	node, ask := w.job.Node, ""
+	if node.EvalError != "" || node.Refusal(true) != "" && node.Toplevel.IsZero() {
+		w.Add(record.Foregone{Decision: w.job.Foregone(job.Preamble{})})
+	} else if w.job.NoSecrets {
+		node.Secrets = nil
+	} else if set, err := placement.New(node, w.tools.Vault); err == nil { // those that apply would refuse are not compared
+		ask = set.Ask()
+	}
+	blank := report.Status{Node: node.Name, Wanted: node.Toplevel.String(), Host: host.New(), Drift: []string{}, Runs: []string{}, LeftOut: node.LeftOut}
+	s := blank
+	w.entry.script = session.Reading(ask + probe.ObserveAll(s.Wanted))
+	at, seconds := w.visit(ctx, func() {
+		if s.Notes = slices.Concat(w.Notes(), w.Log.Warnings); w.End() == nil {
+			describe(&s, w.Plan())
+			s.Beside = w.steps.beside(ctx, node)
+			for _, item := range drift.Differing(s.Beside) {
+				s.Drift = append(s.Drift, item.Sentence())
+			}
+		}
+	})
+	return func() report.Status {
+		if w.End() == nil && !w.claimLate(&s.Notes) {
+			blank.Notes = s.Notes
+			s = blank
+		}
+		s.Time, s.Seconds = at, seconds
+		s.Verdict, s.Reason = w.outcome()
+		return s
+	}
+}
+
+// describe fills in the host as probed, and how it differs from what is wanted.
+func describe(s *report.Status, p *job.Plan) {
+	h := p.Host
+	s.Host = h
+	for _, r := range h.Runs {
+		if r.State == "confirmed" {
+			continue // a way back that was not needed is no news
+		}
+		s.Runs = append(s.Runs, fmt.Sprintf("%s %s: %s", r.ID, r.Name, r.Describe()))
+		// Their names begin with the time, so the last one of the list is the last run.
+		s.LastRun = &r
+	}
+	runs, boots := h.Running, h.BaseOf(h.Running) // without an evaluation any base will do
+	if s.Wanted != "" {
+		v := verdict.Choose(verdict.Wish{Base: s.Wanted, Offered: h.SpecialisationsOfWanted(s.Wanted), Asked: p.Settings.Specialisation}, h)
+		if runs, boots, s.WantedSpecialisation = v.System, s.Wanted, v.Name; v.Refusal != "" {
+			s.Notes = append(s.Notes, v.Refusal)
+		}
+	}
+	for _, difference := range verdict.Drift(verdict.Differences(runs, boots, h)) {
+		if difference.Kind != verdict.SecretsDiffer { // each of them is named
+			s.Drift = append(s.Drift, difference.String())
+		}
+	}
+	if h.LacksSecrets() {
+		s.Notes = append(s.Notes, "the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy")
+	}
+	if why := job.Lacking(p.Undeclared(h.Needs.Missing)); why != "" && !p.NoSecrets {
+		s.Drift = append(s.Drift, why)
+	}
+}
+
+// beside compares what belongs beside the host's system with what is there. It reads the content only of files that differ.
+func (s *stepper) beside(ctx context.Context, node nodemap.Node) []drift.Part {
+	seen, lasting := map[string]steps.Seen{}, drift.Lasting(node)
+	if err := s.inquire(ctx, seen, agenda{guards: lasting, checks: lasting, copied: true}); err != nil {
+		for _, step := range lasting {
+			seen[step.Name] = steps.Seen{Check: &steps.Answer{Err: fmt.Errorf("its check could not be read: %w", err)}}
+		}
+	}
+	parts := drift.Compare(node, seen, s.Plan().Host.Secrets)
+	var items []*drift.Item
+	var files []nodemap.Put
+	for _, part := range parts {
+		for i := range part.Items {
+			if item := &part.Items[i]; item.OtherContent() {
+				step, _ := s.Plan().Step(item.Step)
+				items, files = append(items, item), append(files, *step.Put)
+			}
+		}
+	}
+	if len(files) == 0 {
+		return parts
+	}
+	var contents []action.Content
+	err := s.Session.Retry(ctx, func() (err error) {
+		contents, err = s.actor(action.Actor{}).Contents(ctx, files)
+		return err
+	})
+	if err != nil {
+		return parts // they differ, and it is not known how
+	}
+	for i, item := range items {
+		item.Diff = drift.Diff(item.File, node.Name, contents[i].Found, contents[i].Wanted)
+	}
+	return parts
+}

@@ -1,0 +1,224 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/sourcegraph/conc/panics"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// Elsewhere is a node's system on a build host.
+type Elsewhere struct {
+	On     *closure.BuildHost
+	System host.System
+	Err    error
+}
+
+// supply is how a node gets its closure.
+type supply struct {
+	built *Elsewhere
+	// early is the copy that began before the node's turn, until the turn has come to it.
+	early *earlyCopy
+	// silent is set while the turn has not come to the copy, whose progress nobody sees then.
+	silent atomic.Bool
+}
+
+// earlyCopy has the events of a copy that began before its node's turn. They belong to it until done is closed.
+type earlyCopy struct {
+	cancel context.CancelFunc
+	done   chan struct{}
+	copied record.Event
+	ended  record.Ended
+}
+
+func (s *supply) buildHost() *closure.BuildHost {
+	if s.built == nil {
+		return nil
+	}
+	return s.built.On
+}
+
+// LacksClosure reports whether the deploy will copy something that no early copy brings, as far as [Worker.Ahead] shows.
+func (w *Worker) LacksClosure() bool {
+	p := w.Plan()
+	return w.supply.early == nil && w.End() == nil && p.End == nil && p.Takes(job.Copy) && p.Copies() && w.Unmet() == nil && w.Session.WouldOwn(p.Host.MachineID)
+}
+
+// CopyAhead prepares a copy before the node's turn, which the returned function makes. The turn may begin meanwhile.
+func (w *Worker) CopyAhead(ctx context.Context) func() {
+	ctx, cancel := context.WithCancel(ctx)
+	c, p := &earlyCopy{cancel: cancel, done: make(chan struct{})}, w.Plan()
+	w.supply.early = c
+	w.supply.silent.Store(true)
+	return func() {
+		defer close(c.done)
+		defer cancel()
+		began := time.Now()
+		if caught := panics.Try(func() { c.copied = w.copy(ctx, p) }); caught != nil {
+			c.copied = record.Panicked(caught.String())
+		}
+		c.ended = w.ended(began)
+	}
+}
+
+// underWay reports whether an early copy has not ended. It uses the connection.
+func (s *supply) underWay() bool {
+	if s.early == nil {
+		return false
+	}
+	select {
+	case <-s.early.done:
+		return false
+	default:
+		return true
+	}
+}
+
+// takeEarlyCopy waits for the copy that began before the turn, and reports whether there is one that counts. One that
+// failed before the turn doesn't: an earlier node may have been in its way.
+func (w *Worker) takeEarlyCopy() bool {
+	c, failureCounts := w.supply.early, w.supply.underWay()
+	if w.supply.early = nil; c == nil {
+		return false
+	}
+	w.supply.silent.Store(false)
+	<-c.done
+	// A host that builds its system lacks that until then.
+	collected := w.Plan().At.After(c.ended.At) && !w.Plan().Host.Valid && !w.job.BuildsOnHost
+	if failed := w.Would(c.copied) != nil; failed && !failureCounts || !failed && collected {
+		return false
+	}
+	w.Add(record.Began{Phase: job.Copy, Ahead: true})
+	w.Add(c.copied)
+	w.end(c.ended)
+	return true
+}
+
+// abandon ends a copy to which the turn has not come, and says what it left on the host.
+func (s *supply) abandon() record.Note {
+	c := s.early
+	if s.early = nil; c == nil {
+		return ""
+	}
+	c.cancel()
+	<-c.done
+	switch copied, ended := c.copied.(record.Copied); {
+	case ended && copied.Failure == nil:
+		return "the closure was copied before the node's turn and stays in the host's store until it is collected as garbage"
+	case copied.Sent != nil:
+		return "a copy of the closure had begun before the node's turn and was stopped; paths that have arrived stay in the host's store until they are collected as garbage"
+	}
+	return ""
+}
+
+// copy sends the closure to the host, or that of the derivation if the host builds. It leaves the record alone.
+func (w *Worker) copy(ctx context.Context, p *job.Plan) record.Copied {
+	if !p.Copies() {
+		return record.Copied{Detail: "the closure is already on the host"}
+	}
+	say := func(meter bool) func(string) {
+		return func(text string) {
+			if !w.supply.silent.Load() {
+				w.Log.Say(report.Progress{Phase: report.Copy, Text: text, Meter: meter})
+			}
+		}
+	}
+	order := closure.Job{
+		Needs: p.StepNeeds(), Derivations: p.BuildsOnHost, From: w.supply.buildHost(), Boots: p.Goal.Boots() && !p.BuildsOnHost,
+		Meter: say(true), Progress: say(false),
+	}
+	if !p.Host.Valid && p.BuildsOnHost {
+		order.Toplevel = p.Node.DrvPath.String()
+	} else if !p.Host.Valid {
+		order.Toplevel = p.ToBoot()
+	}
+	// Without root the store may not trust the user, and on this machine nothing is to be sent unasked.
+	if p.Host.UID == 0 && !p.Here {
+		order.Runs = p.Host.Running
+	}
+	var sent closure.Sent
+	var err error
+	began := time.Now()
+	switch target := w.Session.CopyTarget(); {
+	case w.tools.Copy != nil:
+		sent, err = w.tools.Copy(ctx, p.Node.Name, target, order)
+	case p.Here:
+		sent, err = w.copier().Copy(ctx, hereTarget{target, w.Session.Identity.Dir()}, order)
+	default:
+		sent, err = w.copier().Copy(ctx, target, order)
+	}
+	e := record.Copied{Detail: fmt.Sprintf("%v in %.1fs", sent, time.Since(began).Seconds()), Notes: sent.Notes, Failure: w.Fail(ctx, err)}
+	if local, ok := errors.AsType[*child.Error](err); ok && local.Killed() {
+		e.Failure.Cause.Kind = cause.DeployerMemory
+	}
+	if s := sent; s.By != "" {
+		e.Sent = &report.Copied{
+			By: s.By, Why: s.Why, Paths: s.Paths, Missing: s.Missing, FromHere: s.FromHere, FromCaches: s.FromCaches,
+			MissingBytes: s.MissingBytes, NarBytes: s.NarBytes, WireBytes: s.WireBytes, Tries: s.Tries,
+			BuildHost: s.BuildHost, FromBuildHost: s.FromBuildHost, Patches: (*report.Patches)(s.Patches),
+		}
+	}
+	return e
+}
+
+// copier is the run's, with the node's settings.
+func (w *Worker) copier() closure.Engine {
+	e := w.tools.Copier
+	e.NoSubstitute, e.Delta = !w.job.Settings.Substitutes(), w.job.Settings.DeltaWhen()
+	return e
+}
+
+// hereTarget is this machine as a copy sees it. The store has all paths, so the copy only protects them from the garbage
+// collector.
+type hereTarget struct {
+	session.CopyTarget
+	dir string
+}
+
+var errNoSSH = errors.New("there is no ssh connection to this machine")
+
+func (t hereTarget) Dir() string                                       { return t.dir }
+func (hereTarget) User() string                                        { return "" }
+func (hereTarget) Compressed(context.Context) (*ssh.Connection, error) { return nil, errNoSSH }
+func (hereTarget) Forward(context.Context, string) (int, func(), error) {
+	return 0, nil, errNoSSH
+}
+
+// build builds the system on the host, and reads there what the deployer otherwise reads in its own store.
+func (w *Worker) build(ctx context.Context) {
+	p, e := w.Plan(), record.Built{Detail: "the system is already on the host"}
+	if p.Copies() {
+		var system nodemap.Need
+		if !p.Host.Valid {
+			system = p.Node.SystemNeed()
+		}
+		began, lines := time.Now(), w.Log.FromHost(report.Build)
+		err := w.tools.BuildThere.Run(ctx, w.Session, system, p.StepNeeds(), lines, func(text string) { w.Log.Meter(report.Build, text) })
+		lines.Flush()
+		e = record.Built{Detail: "built on the host in " + time.Since(began).Round(time.Second/10).String(), Failure: w.Fail(ctx, err)}
+	}
+	if e.Failure == nil {
+		e.Failure = w.Fail(ctx, w.Session.Retry(ctx, func() (err error) {
+			e.System, err = w.kind.Inspect(ctx, true)
+			return err
+		}))
+		if f := e.Failure; f != nil && !f.Connection && f.Class != cause.OtherMachine {
+			f.Class = cause.Forbidden // it is no system
+		}
+	}
+	w.Add(e)
+}

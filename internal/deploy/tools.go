@@ -1,0 +1,71 @@
+package deploy
+
+import (
+	"context"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+)
+
+// Tools are what the workers of a run share.
+type Tools struct {
+	// Copier copies closures to the hosts.
+	Copier closure.Engine
+	// BuildThere is how hosts build their own systems, see [nodemap.Node.BuildsOnHost]; nil means that no host builds.
+	BuildThere *closure.Build
+	// Local is the deployer with the operator's environment, for steps that run there.
+	Local child.Local
+	// Vault has the secrets of the nodes.
+	Vault *vault.Vault
+	// Checkout is the repository of [job.Source].
+	Checkout *checkout.Checkout
+	// Call is how the program was called, for the commands that results suggest.
+	Call advice.Call
+
+	// Copy, Ask, Act and Place, if not nil, take the place of packages closure, question, action and placement. Tests set them.
+	Copy  func(ctx context.Context, node string, h closure.Host, job closure.Job) (closure.Sent, error)
+	Ask   func(question.Asker) Asker
+	Act   func(action.Actor) Actor
+	Place func(nodemap.Node, *placement.Set) Placer
+
+	// Acted grows when a step of any node begins or ends to act.
+	Acted atomic.Int64
+}
+
+// Asker answers the questions of steps; see [question.Asker].
+type Asker interface {
+	Ask(context.Context, []nodemap.Check) ([]steps.Answer, error)
+	Await(ctx context.Context, check nodemap.Check, within time.Duration, progress func(saw string)) (steps.Answer, error)
+}
+
+// Actor does what steps say; see [action.Actor].
+type Actor interface {
+	Do(context.Context, nodemap.Step, io.Writer) error
+	Try(context.Context, nodemap.Step, io.Writer) error
+	Undo(context.Context, nodemap.Step, io.Writer) error
+	Remember(context.Context) error
+	Close(context.Context, ...host.OpenStep) error
+	Contents(context.Context, []nodemap.Put) ([]action.Content, error)
+}
+
+// Placer brings the secrets of a node to its host; see [placement.Set].
+type Placer interface {
+	Due(seen []host.Secret, force bool) []string
+	Place(ctx context.Context, h placement.Host, due []string) error
+	Settle(ctx context.Context, h placement.Host, how placement.Settling) (placement.Settled, error)
+	Restore(ctx context.Context, h placement.Host, next string) error
+	RestoreScript(h placement.Host, next string) string
+	Tidy(ctx context.Context, h placement.Host, back bool) error
+}

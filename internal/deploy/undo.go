@@ -1,0 +1,81 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// cleanUpSteps undoes the steps if the host is on its old system, and has the host forget them if all are done.
+func (w *Worker) cleanUpSteps(ctx context.Context) {
+	s := w.steps
+	forget := func(keep ...host.OpenStep) *cause.Failure {
+		return w.Fail(ctx, w.Session.Retry(ctx, func() error { return s.deployActor().Close(ctx, keep...) }))
+	}
+	switch w.StepsCleanup() {
+	case record.Forget:
+		w.Add(record.StepsForgotten{Failure: forget()})
+	case record.Revert:
+		s.askGuards(ctx)
+		due, stay := w.Undo()
+		back, undone := w.Back(), true
+		held, why := steps.Undo(due, func() string { return s.unhealthy(ctx, &back) }, func(step nodemap.Step) { undone = w.undo(ctx, step) && undone })
+		for _, name := range held {
+			stay = append(stay, w.AsNoted(name, w.ID))
+		}
+		e := record.StepsReverted{Stay: stay, Held: len(held), Why: why}
+		if undone {
+			e.Failure = forget(stay...)
+		}
+		w.Add(e)
+	default:
+		w.Add(record.StepsLeft{})
+	}
+}
+
+// undo reverts one step, as a phase of its own.
+func (w *Worker) undo(ctx context.Context, step nodemap.Step) bool {
+	began := time.Now()
+	w.Log.Begins(report.Undo, step.Name)
+	w.Add(record.Began{Phase: job.Phase{Name: report.Undo, Step: step.Name}})
+	err := w.steps.act(step, func(a Actor, output io.Writer) error {
+		return w.Session.Retry(ctx, func() error { return a.Undo(ctx, step, output) })
+	})
+	w.Add(record.Undone{Step: step, Failure: w.Fail(ctx, err)})
+	ended := w.ended(began)
+	ended.Output = w.steps.takePrinted()
+	w.end(ended)
+	w.Conclude()
+	return err == nil
+}
+
+// askGuards asks the guards of open steps that are unknown only because these were not due in this run.
+func (s *stepper) askGuards(ctx context.Context) {
+	p, open := s.Plan(), s.Open()
+	guarded := slices.DeleteFunc(slices.Concat(p.Node.Before, p.Node.After), func(step nodemap.Step) bool {
+		return !slices.Contains(open, step.Name) || !p.Excluded(step.Name)
+	})
+	_ = s.inquire(ctx, s.seen, agenda{guards: guarded, copied: true}) // without an answer, the step stays open
+	s.tell()
+}
+
+// unhealthy says why the host must not return to its pool now. Steps and undos can break or repair units, so it updates
+// back. Without a connection or an answer, the last reading counts.
+func (s *stepper) unhealthy(ctx context.Context, back *steps.Back) string {
+	if len(back.Units) > 0 && s.Session.Alive() {
+		if now, err := s.readSteady(ctx, cmp.Or(back.Last.Running, back.Before.Running)); err == nil && now.UnitsUnread == "" {
+			back.Last = now
+		}
+	}
+	return back.Unhealthy()
+}

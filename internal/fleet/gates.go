@@ -1,0 +1,140 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// This file has the gates before a node's turn, and between the phases of a lockstep.
+
+// link gives each node the earlier nodes of the run that it waits for. A goal that changes no host has no order.
+func link(nodes []*task) {
+	earlier := map[string]*task{}
+	for _, t := range nodes {
+		for _, name := range t.job.Node.Awaits {
+			if other := earlier[name]; other != nil && t.job.Goal.ChangesHosts() {
+				t.awaits = append(t.awaits, other)
+			}
+		}
+		earlier[t.job.Node.Name] = t
+	}
+}
+
+// ready reports whether all nodes that t waits for have ended.
+func (r *Run) ready(t *task) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !slices.ContainsFunc(t.awaits, func(other *task) bool { return other.result == nil })
+}
+
+// nextGroup waits until one of the nodes is ready, and returns the first such node or, in lockstep, all of them. The wait
+// ends, because the first node waits only for nodes that have begun.
+func (r *Run) nextGroup(waiting []*task) (group, rest []*task) {
+	for ; ; <-r.oneEnded {
+		rest = slices.DeleteFunc(slices.Clone(waiting), func(t *task) bool {
+			joins := (len(group) == 0 || r.lockstep()) && r.ready(t)
+			if joins {
+				group = append(group, t)
+			}
+			return joins
+		})
+		if len(group) > 0 {
+			return group, rest
+		}
+	}
+}
+
+// stopReason says why no more nodes start; empty if they do.
+func (r *Run) stopReason(ctx context.Context) string {
+	if ctx.Err() != nil {
+		return "the run was interrupted"
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.broken
+}
+
+// halts names the stop rule that keeps a lockstep from a phase; empty if none does. A review only judges what is done, and
+// each phase knows what an interrupt means for it.
+func (r *Run) halts(ctx context.Context, phase job.Phase) string {
+	why := r.stopReason(ctx)
+	if !r.lockstep() || ctx.Err() != nil || phase.Name == report.Review || phase == job.Done {
+		return ""
+	}
+	return why
+}
+
+// heldBack says why a node that is ready doesn't begin; empty if it does. A rollback keeps the order, but one host's
+// failure must not keep another on a bad system.
+func (r *Run) heldBack(ctx context.Context, t *task) string {
+	if t.failed() {
+		return ""
+	}
+	if why := r.stopReason(ctx); why != "" || t.job.Rollback != nil {
+		return why
+	}
+	for _, other := range t.awaits {
+		if v := other.result.Verdict; !v.Good() && v != verdict.Skipped {
+			return dependsOn(other, v)
+		}
+	}
+	return ""
+}
+
+func dependsOn(other *task, v verdict.Verdict) string {
+	return fmt.Sprintf("it depends on %s, which is %s", other.job.Node.Name, v)
+}
+
+// failed reports whether the node failed without being contacted. Its result says so even if a rule
+// stops the run before its turn: nothing of it would have started.
+func (t *task) failed() bool { return t.foregone != nil && !t.foregone.Verdict.Good() }
+
+// leftOut reports whether the node is skipped, or waits for one that is. As a canary it would prove nothing.
+func (t *task) leftOut() bool {
+	return t.foregone != nil && t.foregone.Verdict.Row().Class == verdict.Neither
+}
+
+// behindSkipped ends a node that depends on an offline host by its name, or on such a node; nil for any other.
+// Whoever writes "*" or a tag means those that are there.
+func (t *task) behindSkipped() *verdict.Decision {
+	for _, other := range t.awaits {
+		if t.job.Rollback == nil && other.leftOut() && (other.foregone.Verdict != verdict.Skipped || slices.Contains(t.job.Node.DependsOn, other.job.Node.Name)) {
+			return record.New(t.job).Would(record.HeldBack(dependsOn(other, other.foregone.Verdict)))
+		}
+	}
+	return nil
+}
+
+// awaitedChange reports whether this run has changed a host that the node depends on.
+func (t *task) awaitedChange() bool {
+	return slices.ContainsFunc(t.awaits, func(other *task) bool { return other.result.HostChanged != verdict.No })
+}
+
+// pause waits before a wave if the rollout says so and the run goes on.
+func (r *Run) pause(ctx context.Context, w rollout.Wave) {
+	if !w.Paused || r.stopReason(ctx) != "" {
+		return
+	}
+	limit, began := r.fleet.Rollout.Pause, time.Now()
+	r.fleet.emit(report.Record{Progress: &report.Progress{
+		Time: began, Phase: report.Pause,
+		Text: fmt.Sprintf("waiting %v before %s, the next of %d (--pause)", limit, r.counted[w.From].job.Node.Name, len(r.nodes)),
+	}})
+	select {
+	case <-time.After(limit):
+	case <-ctx.Done():
+	}
+	ended := &report.Phase{Time: time.Now(), Name: report.Pause, OK: true, Seconds: time.Since(began).Seconds()}
+	if ctx.Err() != nil {
+		ended.OK, ended.Detail = false, "interrupted"
+	}
+	r.fleet.emit(report.Record{Phase: ended})
+}

@@ -1,0 +1,156 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// This file names early, and together, the nodes whose results may come much later.
+
+const (
+	// elevationWait is how long a run waits for the next host to show whether its user becomes root. A slower host
+	// shows it in its turn.
+	elevationWait = 10 * time.Second
+	// othersWait is how long the first node waits until the requirements of the others are known.
+	othersWait = 3 * time.Second
+)
+
+// reportRefused names the nodes of all waves whose users don't become root, before the first node is deployed. Their
+// results come in their turn, without another try of a password. probed are the nodes that are probed ahead anyway. Each of
+// the others costs a login.
+func (r *Run) reportRefused(probed []*task) {
+	nodes := slices.DeleteFunc(slices.Clone(r.nodes), func(t *task) bool { return t.foregone != nil || t.Session.Elevation() == "" })
+	if len(r.nodes) < 2 || len(nodes) == 0 {
+		return
+	}
+	type answer struct {
+		position int
+		refusal  string
+	}
+	answers := make(chan answer, len(nodes))
+	var over atomic.Bool
+	defer over.Store(true)
+	// A slow try goes on beside the deploy, because cutting it short would use up its password.
+	r.closing.Go(func() {
+		sideBySide(nodes, probesAhead, func(t *task) {
+			if slices.Contains(probed, t) {
+				<-t.probed.done
+				answers <- answer{t.position, reasonOf(t.refused, verdict.ElevationRefused)}
+			} else if !over.Load() {
+				t.tried.do(func() { answers <- answer{t.position, t.tryElevation()} })
+			}
+		})
+	})
+	reasons := make([]string, len(r.nodes))
+	defer r.reportTogether(report.Probe, reasons)
+	for range nodes {
+		select {
+		case a := <-answers:
+			reasons[a.position], _, _ = strings.Cut(a.refusal, "\n") // the results have the advice
+		case <-time.After(elevationWait):
+			return
+		}
+	}
+}
+
+// tryElevation says why the node's user doesn't become root; empty if nothing shows that.
+func (t *task) tryElevation() string {
+	t.scouted.open()
+	if _, err := t.Inspect(t.lifetime); err != nil {
+		return ""
+	}
+	failure := t.scout(t.lifetime, func(s *session.Session) *cause.Failure {
+		_, err := s.Meet(t.lifetime, session.Identifying(true))
+		return s.Explain(t.lifetime, err)
+	})
+	if failure == nil || failure.Class != cause.NotRoot || failure.Interrupted {
+		return ""
+	}
+	return failure.Text
+}
+
+// reportUnmet names the nodes whose requirements don't hold, before any of them is deployed.
+func (r *Run) reportUnmet(ctx context.Context, nodes []*task) {
+	if len(nodes) < 2 || !slices.ContainsFunc(nodes, (*task).AsksAhead) {
+		return
+	}
+	<-nodes[0].probed.done
+	ctx, cancel := context.WithTimeout(ctx, othersWait)
+	defer cancel()
+	for _, t := range nodes {
+		select {
+		case <-t.probed.done:
+		case <-ctx.Done():
+		}
+	}
+	reasons := make([]string, len(r.nodes))
+	for _, t := range nodes {
+		select {
+		case <-t.probed.done:
+			reasons[t.position] = reasonOf(t.unmet, verdict.Unmet)
+		default:
+		}
+	}
+	r.reportTogether(report.Checks, reasons)
+}
+
+// reasonOf is that of a decision with this verdict; empty for any other.
+func reasonOf(d *verdict.Decision, v verdict.Verdict) string {
+	if d == nil || d.Verdict != v {
+		return ""
+	}
+	return d.Reason
+}
+
+// reportTogether names the nodes that have a reason, and each reason once. They are by place in the list.
+func (r *Run) reportTogether(phase report.PhaseName, reasons []string) {
+	var order, lines []string
+	by := map[string][]string{}
+	for i, reason := range reasons {
+		if reason != "" && by[reason] == nil {
+			order = append(order, reason)
+		}
+		by[reason] = append(by[reason], r.nodes[i].job.Node.Name)
+	}
+	for _, reason := range order {
+		lines = append(lines, strings.Join(by[reason], ", ")+": "+reason)
+	}
+	r.reportLines(phase, lines)
+}
+
+// reportFailed names the nodes of a lockstep that have failed by its probes or its checks, when the group has gone on from
+// one phase to the next beyond those.
+func (r *Run) reportFailed(group []*task, passed, next job.Phase) {
+	for _, phase := range []job.Phase{job.Probe, job.Checks} {
+		if !r.lockstep() || phase.Rank < passed.Rank || phase.Rank >= next.Rank {
+			continue
+		}
+		var results []report.Result
+		for _, t := range group {
+			if t.result != nil && !t.result.Verdict.Good() && (phase == job.Probe || t.result.Verdict == verdict.Unmet) {
+				results = append(results, *t.result)
+			}
+		}
+		var lines []string
+		for _, same := range report.GroupByVerdict(results) {
+			lines = append(lines, fmt.Sprintf("%s: %s", same.Verdict, strings.Join(same.Nodes, ", ")))
+		}
+		r.reportLines(phase.Name, lines)
+	}
+}
+
+func (r *Run) reportLines(phase report.PhaseName, lines []string) {
+	if len(lines) > 0 {
+		r.fleet.emit(report.Record{Phase: &report.Phase{Time: time.Now(), Name: phase, Detail: strings.Join(lines, "\n")}})
+	}
+}

@@ -1,0 +1,146 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/sourcegraph/conc"
+	"github.com/sourcegraph/conc/iter"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// This file has the verbs that only visit hosts. Each returns one record for each node, in order.
+
+const (
+	// visitsAtOnce bounds how many hosts plan, status and facts ask at the same time.
+	visitsAtOnce = 16
+	// knocksAtOnce bounds how many hosts are asked at the same time whether they are online.
+	knocksAtOnce = 64
+)
+
+// visit has ask visit the hosts side by side. It calls what that returns in list order when all visits have ended: only
+// then is it known which node has a machine.
+func visit[T any](nodes []*task, atOnce int, ask func(*task) func() T) []T {
+	conclusions := iter.Mapper[*task, func() T]{MaxGoroutines: atOnce}.Map(nodes, func(t **task) func() T {
+		defer (*t).release()
+		defer (*t).Session.Close()
+		return ask(*t)
+	})
+	all := make([]T, len(nodes))
+	for i, conclude := range conclusions {
+		all[i] = conclude()
+	}
+	return all
+}
+
+// Plan reports what [Fleet.Run] would do with each node. buildErrors has the nodes that did not build.
+func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error, options deploy.PlanOptions) []report.Planned {
+	tasks := f.tasks(ctx, nodes, job.GoalSwitch)
+	link(tasks)
+	all := visit(tasks, visitsAtOnce, func(t *task) func() report.Planned {
+		if ctx.Err() != nil {
+			t.Forgo(record.HeldBack("the run was interrupted"))
+		} else if end := f.foregone(t.job, buildErrors[t.job.Node.Name], nil); end != nil {
+			t.Forgo(record.Foregone{Decision: end})
+		}
+		conclude := t.Foresee(ctx, options)
+		return func() report.Planned {
+			switch end := t.End(); {
+			case end != nil && end.Verdict == verdict.Skipped:
+				t.foregone = end
+				return conclude(nil)
+			case end == nil || end.Verdict != verdict.EvalFailed && end.Verdict != verdict.BuildFailed:
+				t.foregone = t.behindSkipped()
+			}
+			return conclude(t.foregone)
+		}
+	})
+	for i := range all {
+		f.emit(report.Record{Planned: &all[i]})
+	}
+	return all
+}
+
+// Status asks each node's host what it runs and boots.
+func (f *Fleet) Status(ctx context.Context, nodes []nodemap.Node) []report.Status {
+	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Status { return t.Status(ctx) })
+	for i := range all {
+		f.emit(report.Record{Status: &all[i]})
+	}
+	return all
+}
+
+// Facts reads facts from each node's host.
+func (f *Fleet) Facts(ctx context.Context, nodes []nodemap.Node, wanted func(nodemap.Node) []facts.Wanted) []report.Facts {
+	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Facts { return t.Facts(ctx, wanted(t.job.Node)) })
+	for i := range all {
+		f.emit(report.Record{Facts: &all[i]})
+	}
+	return all
+}
+
+// Exec runs a command on each node, c.Parallel at a time. Like a deploy it probes hosts before their turn, so that no host
+// passes for another node's machine. A command that fails does not stop the later ones. When ctx ends, no further one starts.
+func (f *Fleet) Exec(ctx context.Context, nodes []nodemap.Node, c deploy.Command) []report.Exec {
+	f.Rollout = rollout.Policy{Parallel: c.Parallel}
+	tasks, contacted := f.tasks(ctx, nodes, job.GoalVisit), map[string]string{}
+	for _, t := range tasks {
+		t.Prepare(c)
+		t.foregone = f.foregone(t.job, nil, contacted)
+	}
+	var probing conc.WaitGroup
+	defer probing.Wait()
+	f.probeAhead(&probing, slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return t.foregone != nil }))
+	return visit(tasks, f.Rollout.AtOnce(), func(t *task) func() report.Exec {
+		began := time.Now()
+		switch t.turn(); {
+		case t.foregone != nil:
+			t.Forgo(record.Foregone{Decision: t.foregone})
+		case ctx.Err() != nil:
+			t.abandon()
+			t.Forgo(record.HeldBack("the run was interrupted"))
+		default:
+			f.enter(ctx, t, false)
+		}
+		e := t.Exec(ctx, c)
+		e.Time, e.Seconds = time.Now(), time.Since(began).Seconds()
+		t.Log.Emit(report.Record{Exec: &e})
+		return func() report.Exec { return e }
+	})
+}
+
+// Offline has the nodes that a run skips, by name, with the error of their connection.
+type Offline map[string]string
+
+// FindOffline connects to the hosts that may be skipped, and does nothing there. The result is never nil.
+func (f *Fleet) FindOffline(ctx context.Context, nodes []nodemap.Node) Offline {
+	offline := Offline{}
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n nodemap.Node) bool { return !n.MaySkip || f.foregone(f.job(n, f.Goal), nil, nil) != nil })
+	if len(nodes) == 0 {
+		return offline
+	}
+	began := time.Now()
+	f.emit(report.Record{Progress: &report.Progress{Time: began, Phase: report.Connect, Begins: true, Text: "looking for offline hosts"}})
+	failures := visit(f.tasks(ctx, nodes, job.GoalVisit), knocksAtOnce, func(t *task) func() *cause.Failure {
+		failure := t.scout(ctx, func(*session.Session) *cause.Failure { return nil })
+		return func() *cause.Failure { return failure }
+	})
+	for i, failure := range failures {
+		if failure != nil && failure.Class == cause.Offline && !failure.Interrupted {
+			offline[nodes[i].Name] = failure.Text
+		}
+	}
+	f.emit(report.Record{Phase: &report.Phase{Time: time.Now(), Name: report.Connect, OK: true, Seconds: time.Since(began).Seconds()}})
+	return offline
+}

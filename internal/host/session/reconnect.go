@@ -1,0 +1,115 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
+)
+
+const (
+	// attempts is how often something is done whose connection is lost meanwhile.
+	attempts = 3
+	// ReconnectLimit bounds the tries to replace a connection that was lost while nothing ran on the host.
+	// There is nothing to find out then, so a host that is down holds up nobody for long.
+	ReconnectLimit = 30 * time.Second
+)
+
+// otherMachineError says that another machine answers than the one that was probed first.
+type otherMachineError struct{ now, first string }
+
+func (e *otherMachineError) Error() string {
+	return fmt.Sprintf("its machine id is %s, and was %s at the first probe", cmp.Or(e.now, "unreadable"), e.first)
+}
+
+// Retry does something that may be done twice. If the connection is lost meanwhile, it replaces
+// the connection and tries again. An answer can be lost before ssh notices that the connection is.
+func (s *Session) Retry(ctx context.Context, do func() error) error {
+	if s.Remote == nil {
+		return errors.New("there is no connection to the host")
+	}
+	err := do()
+	for try := 1; remote.IsLost(err) && try < attempts && ctx.Err() == nil; try++ {
+		if err = s.Reopen(ctx); err == nil {
+			err = do()
+		}
+	}
+	return err
+}
+
+// Run runs a script. With Reopen it serves work that can start again over a new connection.
+func (s *Session) Run(ctx context.Context, script remote.Script) error {
+	return s.Remote.Run(ctx, script)
+}
+
+// Reopen replaces a lost connection. It doesn't try again after a refused host key or login, or another machine.
+func (s *Session) Reopen(ctx context.Context) error {
+	limit := min(ReconnectLimit, cmp.Or(s.Patience, ReconnectLimit))
+	// A try that is under way has its own limits: some hosts take minutes to let anybody in.
+	began := time.Now()
+	err := remote.Reconnect(ctx, s.Remote, func(err error) bool { return remote.IsLost(err) && time.Since(began) < limit })
+	if err == nil || errors.As(err, new(*otherMachineError)) {
+		s.reconnects++
+		s.lost = true
+	}
+	return err
+}
+
+// Lost reports whether the connection was replaced since the last probe.
+func (s *Session) Lost() bool { return s.lost }
+
+// Reconnects says how often it was replaced since the last call.
+func (s *Session) Reconnects() int {
+	n := s.reconnects
+	s.reconnects = 0
+	return n
+}
+
+// vet makes sure that a later connection leads to the machine that was probed. Two machines can share an address and a
+// host key.
+func (s *Session) vet(ctx context.Context, r *remote.Runner) error {
+	if s.machine == "" {
+		return nil
+	}
+	_, err := s.readOver(ctx, r, Identifying(false))
+	if onlyRootKnows(r, err) {
+		_, err = s.readOver(ctx, r, Identifying(true))
+	}
+	return err
+}
+
+// onlyRootKnows reports whether err says no more than that the login user saw no machine id. Perhaps only root may read it.
+func onlyRootKnows(r *remote.Runner, err error) bool {
+	other, ok := errors.AsType[*otherMachineError](err)
+	return ok && other.now == "" && r.Elevates()
+}
+
+// CopyTarget is the host as a copy sees it. A copy can start again over a new connection, which leads to the same machine.
+type CopyTarget struct {
+	*remote.Runner
+	*ssh.Connection
+	session *Session
+}
+
+// CopyTarget returns the host for a copy.
+func (s *Session) CopyTarget() CopyTarget { return CopyTarget{s.Remote, s.connection.Load(), s} }
+
+// Reopen is that of the session.
+func (t CopyTarget) Reopen(ctx context.Context) error { return t.session.Reopen(ctx) }
+
+// Compressed makes sure that the same machine answers on the second connection.
+func (t CopyTarget) Compressed(ctx context.Context) (*ssh.Connection, error) {
+	second, err := t.Connection.Compressed(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.session.vet(ctx, t.Over(second)); err != nil {
+		second.Close()
+		return nil, err
+	}
+	return second, nil
+}

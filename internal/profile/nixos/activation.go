@@ -1,0 +1,119 @@
+package nixos
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// activate switches a host that was last seen so to the wanted system, and makes sure that it still lets people in.
+func (s system) activate(ctx context.Context, from host.Host, id string) {
+	p := s.Plan()
+	r := s.run(activate.Test, from)
+	r.ID, r.Generation = id, from.ChosenGeneration
+	r.FreshBaseline, r.Settle, r.Limit = !verdict.Unproven(from), p.Settings.SettleTime(), p.SwitchLimit()
+	if r.Old = verdict.Refuge(from, r.Toplevel); r.Old != "" && !p.Here {
+		r.Confirm, r.Restore = p.Settings.ConfirmTime(), s.Secrets.RestoreScript(r.Old)
+		r.Window += r.Confirm // nobody may reach the host until it is on its way back
+	}
+	if other := from.ActiveRun(host.Activating, r.Toplevel); other != nil {
+		// Somebody else's deploy of the same system: its result is as good as ours.
+		r.ID, r.Attach, r.Confirm = other.ID, true, 0
+	}
+	// The run of our boot entry has our own id, so it can't accept another deploy's activation.
+	e := record.Activated{From: from, ID: r.ID, Followed: r.Attach, Confirm: r.Confirm, Old: r.Old, Accepts: s.EntryFollows() && !r.Attach}
+	r.Entry = e.Accepts && !p.SecretsDue
+
+	// A deployer that is killed can't say these later, and a log keeps the first text of a meter.
+	if r.Confirm > 0 {
+		s.Log.Meter(report.Switch, fmt.Sprintf("activating; then it goes back in %v unless we log in", r.Confirm))
+	}
+	if p.Here {
+		local.OutliveTerminal()
+		s.Log.Line(report.Switch, "if this closes the terminal, see: deploy-ssh report")
+	}
+	login := newLogin(ctx, s.Session.Remote, r)
+	defer login.close()
+	if e.Run = s.supervise(ctx, r, login.begin); s.collected(e.Run) {
+		return
+	}
+	s.confirm(ctx, r, login, &e)
+	switch goesOn := s.Add(e); {
+	case goesOn && !e.Accepts:
+		s.Note("the next deploy activates again, because the host did not take note that this activation went well", activate.Accept(ctx, s.Session.Remote, r))
+	case !goesOn && r.Entry && s.Session.Alive():
+		_ = activate.Dismiss(ctx, s.Session.Remote, r)
+	}
+}
+
+// confirm waits for the fresh login, which also tells a host that waits for one. Without it, it follows the host back.
+func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, e *record.Activated) {
+	now := e.Run.Host
+	wait := func() {
+		answer, err := login.wait()
+		e.Login = &record.Login{Failure: s.Fail(ctx, err), GoesBack: answer == activate.GoesBack, TakenBack: answer == activate.TakenBack}
+	}
+	switch {
+	case e.Expired():
+	case e.Run.Switch.NotScheduled != "":
+		return
+	case !e.Run.Seen:
+		if login.latest() != nil && (r.Confirm > 0 || verdict.PendingReturn(e.From) != "") {
+			wait() // it may have kept the host from going back
+		}
+		return
+	// A host that has rebooted let this connection in since, and its fresh login would prove
+	// nothing about the activation. Its way back is gone, too.
+	case now.BootID != r.BootID, r.Confirm == 0 && now.Running != r.Toplevel && verdict.PendingReturn(now) == "":
+		return
+	default:
+		s.Log.Meter(report.Switch, "trying a new login")
+		if r.Confirm > 0 && !login.endsWithin(usualLogin) {
+			s.Log.Line(report.Switch, fmt.Sprintf("no new login yet; trying for up to %v, then the host goes back", r.Confirm))
+		}
+		wait()
+		switch failure := e.Login.Failure; {
+		case failure == nil && (!e.Login.GoesBack || r.Attach), failure != nil && failure.Interrupted:
+			return
+		case failure != nil && r.Confirm == 0:
+			if failure.Exited { // somebody answered, but on another boot
+				if now, failure := s.Look(ctx); failure == nil {
+					e.Look = &now
+				}
+			}
+			return
+		}
+	}
+	s.Log.Line(report.Switch, e.Unconfirmed(s.Record)+": waiting for the host to go back to its old system")
+	if e.Return = new(s.follow(ctx, r, activate.Return, nil)); e.ConfirmedAfterAll(s.Record) {
+		e.Again = s.Login(ctx)
+	}
+}
+
+func (s system) Login(ctx context.Context) *cause.Failure {
+	_, err := activate.Confirm(ctx, s.Session.Remote, s.run(activate.Test, s.Last()))
+	if failure := s.Fail(ctx, err); failure != nil && !failure.Exited && !failure.Interrupted { // on another boot, whoever reads the host next says so
+		return failure
+	}
+	return nil
+}
+
+func (s system) GoBack(ctx context.Context, why string) {
+	p, now := s.Plan(), s.Last()
+	r := s.run(activate.Test, now)
+	r.ID, r.Toplevel = NewID(), p.OldSystem()
+	r.Settle, r.Limit, r.NoCheck = p.Settings.SettleTime(), p.SwitchLimit(), true
+	r.FreshBaseline, r.Retracts = !verdict.Unproven(now), true
+	back := record.WentBack{Why: why, Run: s.supervise(ctx, r, nil)}
+	proves := back.Proves(s.Record)
+	if s.Add(back); proves {
+		s.Note("the next deploy activates again, because the host did not take note that it went back well", activate.Accept(ctx, s.Session.Remote, r))
+	}
+}

@@ -1,0 +1,172 @@
+package nixos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sourcegraph/conc"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// reboot reboots the host and waits until it answers with another boot id.
+func (s system) reboot(ctx context.Context) {
+	p := s.Plan()
+	if p.Here {
+		s.Add(record.NotRebooted{})
+		return
+	}
+	before, err := s.readBeforeReboot(ctx)
+	if err != nil {
+		s.Add(record.NotRebooted{Unread: s.Fail(ctx, err)})
+		return
+	}
+	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
+	request := activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun()}, activate.BootBaseline(before))
+	if failure := s.Fail(ctx, s.Session.Run(ctx, request)); failure != nil && failure.Exited {
+		s.Add(record.NotRebooted{Refused: failure})
+		return
+	}
+	now, down, unplaced := s.awaitBoot(ctx, request, before)
+	if !s.Add(down) {
+		return
+	}
+	s.Add(record.Booted{Before: before, Host: now})
+	if s.WroteSecrets() && unplaced == nil && now.Running == p.ToBoot() {
+		s.Secrets.Restart(ctx) // units that have failed without their secrets
+	}
+	if s.End() == nil && s.Add(record.Rebooted{Unplaced: s.Fail(ctx, unplaced)}) { // not earlier, since this run can be killed at any time
+		s.Note("the next deploy will check this boot again", s.Session.Retry(ctx, func() error { return activate.Rebooted(ctx, s.Session.Remote) }))
+	}
+	if !p.PlacesSecrets() && len(p.Node.Secrets) > 0 {
+		s.Add(record.LostByReboot)
+	}
+}
+
+// readBeforeReboot reads the host with which its boot is compared.
+func (s system) readBeforeReboot(ctx context.Context) (host.Host, error) {
+	var changes host.Host
+	h, err := s.Session.Reread(ctx, session.Reading(probe.ObserveUnits(s.Plan().ToBoot())))
+	if err == nil && verdict.Unproven(h) {
+		changes, err = s.Session.Reread(ctx, session.Reading(probe.ObserveChanges(s.Plan().ToBoot())))
+	}
+	return verdict.BeforeReboot(h, changes), err
+}
+
+// awaitBoot waits until the host has finished another boot than the one before. unplaced is why a host that is back has not
+// got its secrets.
+func (s system) awaitBoot(ctx context.Context, request remote.Script, before host.Host) (now host.Host, down record.Down, unplaced error) {
+	p := s.Plan()
+	s.Log.Meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", p.Limits.Reboot))
+	waiting, cancel := context.WithTimeout(ctx, p.Limits.Reboot)
+	defer cancel()
+	meanwhile := downtime{take: s.WhileDown()}
+	defer func() { down.Steps = meanwhile.stop() }()
+	for {
+		select {
+		case <-waiting.Done():
+			down.Failure = s.Fail(ctx, fmt.Errorf("rebooting the host: not back within %v", p.Limits.Reboot))
+			return now, down, nil
+		case <-time.After(time.Second):
+		}
+		err := s.Session.Remote.Reopen(waiting)
+		if err == nil {
+			now, err = s.Session.Read(waiting, session.Reading(s.Secrets.Ask()+probe.Observe(p.ToBoot())))
+		}
+		switch {
+		case err == nil && now.BootID == before.BootID:
+			meanwhile.stop() // they were too early, and begin anew
+			// The request may have been lost with the connection. Repeating it does no harm on a host that is shutting down.
+			_ = s.Session.Run(waiting, request)
+			continue
+		case err != nil || now.Running == "":
+			who, final := s.whoAnswered(ctx, err)
+			if final {
+				return now, record.Down{Failure: &cause.Failure{Text: "the host was asked to reboot; " + who}}, nil
+			}
+			if who != "" && who != down.Answered {
+				down.Answered = who
+				s.Log.Line(report.Reboot, "waiting: "+who)
+			}
+			meanwhile.begin(waiting)
+			continue
+		}
+		meanwhile.stop()
+		down.Booting = new(now)
+		if unplaced = s.Secrets.Replace(waiting, now); remote.IsLost(unplaced) {
+			continue
+		}
+		// A host that is still booting after two minutes is read as it is.
+		settle := p.Settings.SettleTime()
+		now, err = s.Session.Read(waiting, remote.Script{Doing: "waiting for the end of the boot", Text: probe.ObserveBooted(p.ToBoot(), settle), Timeout: 5*time.Minute + settle})
+		if err != nil {
+			continue
+		}
+		units := slices.DeleteFunc(verdict.CompareBoot(before.Units, now.Units).Waiting, p.Node.Ignores)
+		if len(units) == 0 || unplaced != nil || p.AcceptDegraded || now.Running != p.ToBoot() { // their start can't change the verdict
+			return now, down, unplaced
+		}
+		down.Booting, down.Answered = new(now), verdict.Unbooted+strings.Join(units, ", ")
+		s.Log.Line(report.Reboot, down.Answered)
+	}
+}
+
+// whoAnswered describes what answered in place of the booted host, by the error of reading it; empty if nothing did.
+// final says that waiting is of no use.
+func (s system) whoAnswered(ctx context.Context, err error) (who string, final bool) {
+	switch way, isWay := errors.AsType[*remote.Error](err); {
+	case err == nil:
+		return "the login works, but no system runs, as in an initrd", false
+	case s.Fail(ctx, err).Class == cause.OtherMachine:
+		// Two machines can share an address: the other one answers while this one is down.
+		return "another machine answered: " + err.Error(), false
+	case !isWay:
+	case way.Kind == remote.HostKeyRefused:
+		return "an sshd with another host key answered, as in an initrd", false
+	case way.Kind == remote.LoginRefused:
+		return "an sshd answered and refused the login: " + way.Words, false
+	case way.Kind == remote.ElevationRefused:
+		return "the login works, but " + way.Words, way.Final
+	}
+	return "", false
+}
+
+// downtime takes the steps of a node while its host is down. They run beside the wait for the host, because one may
+// hang when it has done its work: an initrd that goes on to boot doesn't close its connections.
+type downtime struct {
+	take   func(context.Context) []steps.Taken
+	work   conc.WaitGroup
+	cancel context.CancelFunc // nil unless the steps have begun
+	taken  []steps.Taken      // belongs to work while that runs
+}
+
+// begin starts with the first step, unless the steps have begun.
+func (d *downtime) begin(ctx context.Context) {
+	if d.cancel == nil {
+		ctx, d.cancel = context.WithCancel(ctx)
+		d.work.Go(func() { d.taken = d.take(ctx) })
+	}
+}
+
+// stop ends a step that still runs, waits for that, and returns the steps that were begun.
+func (d *downtime) stop() []steps.Taken {
+	if d.cancel != nil {
+		d.cancel()
+		d.cancel = nil
+		d.work.Wait()
+	}
+	return d.taken
+}

@@ -1,0 +1,80 @@
+package verdict
+
+import (
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+)
+
+// Which names a system from the view of a deploy.
+type Which int
+
+const (
+	// Unread is one that nobody could read.
+	Unread Which = iota
+	// Old is the one of the deploy's probe, unless that is the wanted one.
+	Old
+	Wanted
+	Other
+	// whichever stands in texts that are about no certain host.
+	whichever
+)
+
+// State is what the last reading of a host shows. The zero value is that of a host that was never read.
+type State struct {
+	// Runs is the running system, and Boots the one that a reboot starts.
+	Runs, Boots Which
+	// Touched says that the deploy has changed more than its store: secrets, or something by a step or a reboot.
+	Touched bool
+}
+
+var anyHost = State{Runs: Wanted, Boots: whichever}
+
+// StateOf compares the last reading of a host with its probe, and with the systems that it should run and boot.
+func StateOf(probe, last host.Host, toRun, toBoot string) State {
+	which := func(system, old, wanted string) Which {
+		switch system {
+		case "":
+			return Unread
+		case wanted:
+			return Wanted
+		case old:
+			return Old
+		}
+		return Other
+	}
+	return State{Runs: which(last.Running, probe.Running, toRun), Boots: which(starts(last), starts(probe), toBoot)}
+}
+
+// starts is the system that a reboot starts; empty if nobody can tell. Without a readable entry that is the profile's,
+// unless the loader has failed on it.
+func starts(h host.Host) string {
+	switch {
+	case h.Container == "" && h.Loader != "":
+		return h.BootEntry
+	case h.UnmadeEntry != "":
+		return ""
+	}
+	return h.Profile
+}
+
+var phrases = map[Which]struct{ runs, boots, rescue string }{
+	Unread:    {"The host runs no system that deploy-ssh could read", "deploy-ssh can't tell which system a reboot starts.", "use its console"},
+	Old:       {"The host runs its old system", "A reboot starts the system that the host booted by default before.", "reboot it"},
+	Wanted:    {"The host runs the wanted system", "A reboot starts the wanted system.", "choose an earlier generation in its boot menu"},
+	Other:     {"The host runs another system", "A reboot starts neither the wanted system nor the one that the host booted before.", "use its console"},
+	whichever: {"", "The result says which system a reboot starts.", "reboot it into the old system"},
+}
+
+// Say fills in what a text claims about the host's systems, so that no table can claim it falsely.
+func (s State) Say(text string) string {
+	if !strings.Contains(text, "{") {
+		return text
+	}
+	anything, untouched := "anything was changed on the host", "the host was not touched"
+	if s.Touched {
+		anything, untouched = "the activation", "nothing was activated"
+	}
+	return strings.NewReplacer("{runs}", phrases[s.Runs].runs, "{boots}", phrases[s.Boots].boots, "{rescue}", phrases[s.Boots].rescue,
+		"{anything}", anything, "{untouched}", untouched).Replace(text)
+}
