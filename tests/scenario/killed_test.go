@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -42,8 +43,21 @@ func startWith(ctx context.Context, r *rig.Rig, wrapper, attribute string) (stri
 	return strings.TrimSpace(out), err
 }
 
+// nothingLeft checks that status and another deploy agree with a deploy that has ended well.
+func nothingLeft(ctx context.Context, w scenario.World, attribute string) error {
+	status, err := w.Deployer.Run(ctx, "cd "+w.Flake+" && deploy-ssh status .#"+attribute)
+	if err != nil {
+		return err
+	}
+	next, err := w.Result(ctx, attribute, "", "web1", "--settle 0s")
+	if err == nil && (status.Code != 0 || next.Verdict != verdict.Unchanged) {
+		err = fmt.Errorf("the next deploy is %s, and status before it exits with %d:\n%s%s", next.Verdict, status.Code, status.Stdout, status.Stderr)
+	}
+	return err
+}
+
 // The deployer is killed at random moments of a deploy. After each, the host has
-// a boot entry that boots, and the next deploy ends as wanted.
+// a boot entry that boots, and the next deploy ends as wanted and leaves nothing to do.
 func TestDeployerKilled(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)
@@ -84,6 +98,8 @@ func TestDeployerKilled(t *testing.T) {
 		after := running(t, ctx, web1)
 		if !got.Verdict.Good() || after != fmt.Sprintf("runs %s, boots %[1]s, lists []", got.Toplevel) {
 			t.Errorf("killed after %v: the next run is %s (%s), and the host %s\n%s", moment, got.Verdict, got.Reason, after, got.Stderr)
+		} else if err := nothingLeft(ctx, w, attribute); err != nil {
+			t.Errorf("killed after %v, then %s: %v", moment, got.Verdict, err)
 		}
 	}
 }

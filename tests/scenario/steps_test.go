@@ -55,8 +55,13 @@ const stepsFlake = `{
       };
       password = { password = { file = "/root/password"; owner = "nobody"; mode = "0440"; restart = [ "db.service" ]; }; };
       db = toplevel: more: [ ({ name = "w1"; host = "w1"; inherit toplevel; secrets = password // { late = { command = [ "echo" "late" ]; owner = "later"; }; }; } // more) ];
+      # Its steps run what the test has put into /root/one and /root/two on the host.
+      scripted = name: web (system name) { after = map (name: { inherit name; always = true; run = "sh /root/${name}"; }) [ "one" "two" ]; };
     in {
       first = system "first";
+      locksOut = scripted "locks-out";
+      scripted = scripted "scripted";
+      ownerless = web (system "ownerless") { secrets.s = { command = [ "echo" "hunter2" ]; owner = "missing"; }; };
       db = db (database "db") { };
       dbSick = db (database "db-sick") { after = [ (healthy // { check.run = "false"; goBack = true; }) ]; };
       second = rolling (system "second");
@@ -138,6 +143,7 @@ func TestSteps(t *testing.T) {
 	t.Run("half switched", w.halfSwitched)
 	t.Run("first secret", w.firstSecret)
 	t.Run("broken by the way back", w.brokenByTheWayBack)
+	t.Run("claims", w.claims)
 }
 
 // want compares what was seen with what should be.

@@ -74,5 +74,18 @@ func TestFaultsOfTwoDeploys(t *testing.T) {
 			}
 			return err
 		}},
+		// Only the one that follows can tell the host that the activation went well.
+		{fault: "the deployer of the same system was killed", attribute: "slow", before: func(ctx context.Context) error {
+			if _, err := web1.Sh(ctx, "rm -rf /run/deploy-ssh/*-*"); err != nil {
+				return err
+			}
+			pid, err := start(ctx, r, "slow")
+			if err == nil {
+				_, err = r.Deployer.Sh(ctx, "await 'grep \"takes its time: 1\" /root/run.log' && kill -KILL "+pid)
+			}
+			return err
+		}, want: verdict.Switched, note: "followed it", check: func(ctx context.Context, _ scenario.Result) error {
+			return nothingLeft(ctx, w, "slow")
+		}},
 	})
 }
