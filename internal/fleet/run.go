@@ -149,37 +149,44 @@ func (r *Run) begin(ctx context.Context, t *task) bool {
 // march takes the nodes of a group through their phases. None begins a phase before all have finished the previous one, and
 // a node that has ended drops out.
 func (r *Run) march(ctx context.Context, group, going []*task) {
-	if len(going) > 0 && !r.lockstep() {
-		r.fleet.enter(ctx, going[0], going[0].awaitedChange())
+	for _, t := range going {
+		if !r.lockstep() {
+			r.fleet.enter(ctx, t, t.awaitedChange())
+		}
+		t.next = t.Next()
 	}
+	rechecked := !r.lockstep()
 	for phase, takers := earliest(going); len(going) > 0; {
 		halt, atOnce := r.halts(ctx, phase), r.fleet.Rollout.AtOnce()
-		if phase.Writes == job.Nothing {
+		take := func(t *task) {
+			t.awaitScouts()
+			t.Take(ctx, t.next)
+		}
+		switch {
+		case halt != "":
+			take = func(t *task) { t.Halt(t.next, halt) }
+		case !rechecked && !phase.Precedes(job.Secrets) && ctx.Err() == nil:
+			// The copies have taken their time. A node that needs more by now must not get it behind the others' barriers.
+			rechecked, phase, takers, take = true, job.Build, going, func(t *task) { t.Recheck(ctx) }
+			fallthrough
+		case phase.Writes == job.Nothing:
 			atOnce = max(atOnce, probesAhead)
 		}
-		sideBySide(takers, atOnce, func(t *task) {
-			if own := t.Next(); halt != "" {
-				t.Halt(own, halt)
-			} else {
-				t.awaitScouts()
-				t.Take(ctx, own)
-			}
-		})
-		var ended, on []*task
-		for _, t := range going {
-			if t.Conclude(); t.End() != nil || phase == job.Done && t.Next() == job.Done {
-				ended = append(ended, t)
-			} else if on = append(on, t); phase == job.Copy { // after a failure a stop rule may keep later nodes from their copies
+		sideBySide(takers, atOnce, take)
+		for _, t := range takers {
+			t.Conclude()
+			if t.next = t.Next(); phase == job.Copy && t.End() == nil { // after a failure a stop rule may keep later nodes from their copies
 				t.passed.open()
 			}
 		}
+		ended := slices.DeleteFunc(slices.Clone(takers), func(t *task) bool { return t.End() == nil && (phase != job.Done || t.next != job.Done) })
 		// What is to be undone takes its time.
 		results := iter.Mapper[*task, report.Result]{MaxGoroutines: probesAhead}.Map(ended, func(t **task) report.Result { return (*t).Finish(ctx) })
 		for i, t := range ended {
 			r.finish(t, results[i])
 		}
 		passed := phase
-		going = on
+		going = slices.DeleteFunc(slices.Clone(going), func(t *task) bool { return t.result != nil })
 		phase, takers = earliest(going)
 		r.reportFailed(group, passed, phase)
 	}
@@ -189,27 +196,20 @@ func (r *Run) march(ctx context.Context, group, going []*task) {
 // name, in an order that keeps that of each node.
 func earliest(going []*task) (first job.Phase, takers []*task) {
 	first = job.Done
-	var next []job.Phase
 	for _, t := range going {
-		own := t.Next()
-		if own.Rank < first.Rank {
-			first, takers, next = own, nil, nil
-		}
-		if own.Rank == first.Rank {
-			takers, next = append(takers, t), append(next, own)
+		if t.next.Rank < first.Rank {
+			first = t.next
 		}
 	}
-	if first.Step == "" {
-		return first, takers
-	}
-	lists := make([][]string, len(takers))
-	for i, t := range takers {
-		for _, step := range first.Part.Of(t.job.Node)[next[i].Index:] {
-			lists[i] = append(lists[i], step.Name)
+	takers = slices.DeleteFunc(slices.Clone(going), func(t *task) bool { return t.next.Rank != first.Rank })
+	if first.Step != "" {
+		lists := make([][]nodemap.Step, len(takers))
+		for i, t := range takers {
+			lists[i] = first.Part.Of(t.job.Node)[t.next.Index:]
 		}
+		first.Step = steps.First(lists)
 	}
-	first.Step = steps.Order(lists)[0]
-	return first, slices.DeleteFunc(takers, func(t *task) bool { return t.Next().Step != first.Step })
+	return first, slices.DeleteFunc(takers, func(t *task) bool { return t.next.Step != first.Step })
 }
 
 func sideBySide(nodes []*task, atOnce int, work func(*task)) {

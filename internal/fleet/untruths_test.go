@@ -216,3 +216,19 @@ func TestPanicStaysWithItsNode(t *testing.T) {
 		}
 	}
 }
+
+// A step that becomes due while the others copy is taken before their boot entries, which its failure can still prevent.
+func TestLockstepKeepsItsBarriersAfterALongCopy(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := stepsSite(t, "a b", "", "conf?!", "")
+		a := s.nodes["a"]
+		a.runs, a.profile, a.boots, a.valid[toplevel], a.holds["conf"] = toplevel, toplevel, toplevel, true, true
+		s.nodes["b"].copies = 3 * time.Minute
+		defer time.AfterFunc(time.Minute, func() { a.touch(func() { a.holds["conf"] = false }) }).Stop()
+		s.runSteps(t.Context(), toplevel, "a b", "", "conf?!", func(f *Fleet) { f.Rollout.Strategy = rollout.Lockstep })
+		if before, _, _ := strings.Cut(s.did(), "b finalize"); !strings.Contains(before, "a do conf") {
+			t.Errorf("calls: %s", s.did())
+		}
+	})
+}

@@ -273,37 +273,16 @@ func Unplanned(then, now []Planned) string {
 	return Changed(slices.DeleteFunc(slices.Clone(then), func(p Planned) bool { _, ok := find(more, p); return !ok }), more)
 }
 
-// Order merges the lists of several nodes into one, in which each list keeps its order. So nodes that
-// go through it side by side wait for each other at a step that several of them have. A name is in it
-// twice only where lists contradict each other.
-func Order(lists [][]string) []string {
-	left := slices.Clone(lists)
-	var order []string
-	for {
-		next, found := "", false
-		for _, list := range left {
-			if len(list) == 0 {
-				continue
-			}
-			if !found {
-				next, found = list[0], true // if each first name comes later elsewhere
-			}
-			later := func(other []string) bool { return slices.Index(other, list[0]) > 0 }
-			if !slices.ContainsFunc(left, later) {
-				next = list[0]
-				break
-			}
-		}
-		if !found {
-			return order
-		}
-		order = append(order, next)
-		for i, list := range left {
-			if len(list) > 0 && list[0] == next {
-				left[i] = list[1:]
-			}
+// First names the step that nodes with these steps left take first, if they go side by side: one that comes later in no
+// list. So they wait for each other at a step that several of them have, unless their lists contradict each other.
+func First(lists [][]nodemap.Step) string {
+	later := map[string]bool{}
+	for _, list := range lists {
+		for _, step := range list[1:] {
+			later[step.Name] = true
 		}
 	}
+	return lists[max(0, slices.IndexFunc(lists, func(list []nodemap.Step) bool { return !later[list[0].Name] }))][0].Name
 }
 
 // Reverts reports whether a deploy that ended so undoes its steps: the host runs its old system, and

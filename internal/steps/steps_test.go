@@ -152,6 +152,29 @@ func TestUnplanned(t *testing.T) {
 	}
 }
 
+// order is the one in which nodes with these steps take them side by side.
+func order(names [][]string) (all []string) {
+	var lists [][]nodemap.Step
+	for _, list := range names {
+		lists = append(lists, nil)
+		for _, name := range list {
+			lists[len(lists)-1] = append(lists[len(lists)-1], nodemap.Step{Name: name})
+		}
+	}
+	for {
+		if lists = slices.DeleteFunc(lists, func(list []nodemap.Step) bool { return len(list) == 0 }); len(lists) == 0 {
+			return all
+		}
+		first := First(lists)
+		all = append(all, first)
+		for i, list := range lists {
+			if list[0].Name == first {
+				lists[i] = list[1:]
+			}
+		}
+	}
+}
+
 func TestOrder(t *testing.T) {
 	for _, tt := range []struct{ lists, want string }{
 		{"", ""},
@@ -165,7 +188,7 @@ func TestOrder(t *testing.T) {
 		for list := range strings.SplitSeq(tt.lists, "|") {
 			lists = append(lists, strings.Fields(list))
 		}
-		if diff := cmp.Diff(strings.Fields(tt.want), Order(lists), cmp.Transformer("", func(s []string) string { return strings.Join(s, " ") })); diff != "" {
+		if diff := cmp.Diff(strings.Fields(tt.want), order(lists), cmp.Transformer("", func(s []string) string { return strings.Join(s, " ") })); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.lists, diff)
 		}
 	}
@@ -186,7 +209,7 @@ func FuzzOrder(f *testing.F) {
 			lists = append(lists, strings.Fields(list))
 			total += len(names)
 		}
-		order := Order(lists)
+		order := order(lists)
 		if len(order) > total {
 			t.Errorf("%q has more steps than the lists: %q", order, text)
 		}
