@@ -42,7 +42,7 @@ func TestInspect(t *testing.T) {
 	lay("child/bin/switch-to-configuration", "")
 	lay("child/init-interface-version", "systemd 3")
 	lay("specialisation/no system/system", "")
-	special := map[string]System{hostile: {Interface: "systemd 3", Toplevel: toplevel + "/child"}}
+	special := map[string]host.System{hostile: {Interface: "systemd 3", Toplevel: toplevel + "/child"}}
 	if err := os.Symlink("../child", toplevel+"/specialisation/"+hostile); err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestInspect(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(System{Platform: "aarch64-linux", Interface: "systemd 2", Label: "26.05", Specialisations: special}, got); diff != "" {
+	if diff := cmp.Diff(host.System{Platform: "aarch64-linux", Interface: "systemd 2", Label: "26.05", Specialisations: special}, got); diff != "" {
 		t.Errorf("Inspect (-want +got):\n%s", diff)
 	}
 	lay("kernel-params", "quiet")
@@ -70,7 +70,7 @@ func TestInspect(t *testing.T) {
 	}
 	got, err = Inspect(toplevel)
 	there, failed := InspectThere(t.Context(), localShell{}, toplevel)
-	for _, s := range []System{got, there} {
+	for _, s := range []host.System{got, there} {
 		if err := errors.Join(err, failed); err != nil || s.Boot != (host.BootParts{}) || len(s.Specialisations) > 0 {
 			t.Errorf("through links that leave the store: %+v, %v", s, err)
 		}
