@@ -34,7 +34,7 @@ SLOW = TestAnswerAboutManyPaths TestAttacksOnTheDeployer TestAttacksOnTheWay Tes
   TestHostRemembersAFailure TestHostTakenOver TestHostsCannotFillAReport TestKindsOfUnitsWithASecret TestLogins \
   TestLongTextsOfAHost TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser \
   TestPlanOfAHostThatSaysTooMuch TestRebootWithALockedDisk TestRepetition TestReports TestServicesThatNeedARestartedOne TestSteps \
-  TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths
+  TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths TestWaysOut
 empty :=
 IS_SLOW = '^($(subst $(empty) ,|,$(strip $(SLOW))))$$'
 

@@ -28,6 +28,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.addStorePath()
 	f.addReplace()
 	f.addSwitch()
+	f.addGoBack("return a host to its old system and secrets if the activation or units fail; with =false, leave it as it is then")
 	f.addLogin()
 	f.addNoSecrets("leave the secrets on the hosts as they are, as when you have no key at hand")
 	f.addBuild()

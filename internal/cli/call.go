@@ -37,7 +37,7 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 		for _, value := range givenValues(f) {
 			once := value == "-" || strings.HasPrefix(value, "/dev/fd/") || strings.HasPrefix(value, "/proc/") || value == "/dev/stdin"
 			switch name := f.Name; {
-			case name == "plan" || name == "option" && !plainOption.MatchString(value) || name == "via-cache-push" || private(value):
+			case name == "plan" || name == "out" || name == "option" && !plainOption.MatchString(value) || name == "via-cache-push" || private(value):
 				c.Repeats = false
 			case name == "password-fd" || name == "password-file" && once:
 				add("ask-password", "--ask-password")
@@ -53,7 +53,8 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 		}
 	})
 	c.Retries = c.Retries && !flags.Changed("no-report")
-	c.Reaches = c.Reaches && !flags.Changed("combined") // its node is not in the map
+	c.Reaches = c.Reaches && !flags.Changed("combined")  // its node is not in the map
+	c.Reaches = c.Reaches && !flags.Changed("untrusted") // the other verbs would trust the map
 	// These can lead a node to another host or login, and may have been set for this one call.
 	for _, name := range []string{settings.KeyNodes, settings.KeyOverlay, settings.KeyConfig, settings.KeyUser, settings.KeyKey, pipeline.ColmenaConfig, "NIX_SSHOPTS"} {
 		if p.getenv(name) != "" && (name != "NIX_SSHOPTS" || flags.Changed("target-host")) {

@@ -45,15 +45,18 @@ func TestSuggestedCommands(t *testing.T) {
 		of   advice.Case
 		want []string
 	}{
-		{"apply .#nodes", degraded, []string{"exec " + look, "rollback --on db --to 2", "apply --retry-failed"}},
+		{"apply .#nodes", degraded, []string{"exec " + look, "rollback --on db --to 2", "apply --retry-failed", "apply --on db --accept-degraded"}},
 		{"apply .#eu -F cfg --goal test --on @a -- --refresh", degraded, []string{
 			"exec .#eu --ssh-config cfg --nix-arg=--refresh " + look, "rollback .#eu --ssh-config cfg --on db --to 2 -- --refresh",
-			"apply .#eu --goal test --on @a --ssh-config cfg --retry-failed -- --refresh"}},
+			"apply .#eu --goal test --on @a --ssh-config cfg --retry-failed -- --refresh", "apply .#eu --goal test --ssh-config cfg --on db --accept-degraded -- --refresh"}},
 		{"apply .#eu --option access-tokens=secret", degraded, []string{"exec .#eu " + look, "rollback .#eu --on db --to 2"}},
 		{"apply .#eu -- --argstr token secret", degraded, nil},
 		{"apply git+https://me:secret@example.org/x#eu", degraded, nil},
 		{"apply .#eu --via-cache https://me:secret@example.org", plain, nil},
-		{"apply .#eu --combined", degraded, []string{"apply .#eu --combined"}},
+		{"apply .#eu --combined", degraded, []string{"apply .#eu --combined", "apply .#eu --combined --accept-degraded"}},
+		{"plan .#eu --untrusted", because(cause.UnusedKernels), []string{"plan .#eu --untrusted --on db"}},
+		{"plan .#eu --out all.plan", because(cause.NeedsReboot), nil},
+		{"secrets .#eu", degraded, []string{"exec .#eu " + look, "rollback .#eu --on db --to 2", "secrets .#eu --on db"}},
 		{"apply .#eu --retry-failed --max-failures 5% --keep-result=d", plain, []string{"apply .#eu --keep-result=d --max-failures 5% --retry-failed"}},
 		{"apply .#eu --no-report --on @a", plain, []string{"apply .#eu --no-report --on db"}},
 		{"apply .#eu --on - --password-fd 3", plain, []string{"apply .#eu --ask-password --on db"}},
@@ -81,6 +84,12 @@ func TestSuggestedCommands(t *testing.T) {
 	for kind := cause.UnknownName; kind <= cause.NewSecrets; kind++ {
 		if suggested(t, many, because(kind)) == nil || advice.For(because(kind)).Next == advice.For(plain).Next {
 			t.Errorf("cause %d has no advice of its own", kind)
+		}
+	}
+	// A command repeats its verb only with flags that this has.
+	for kind := range cause.NoUnit + 1 {
+		if kind != cause.HarmfulSteps && kind != cause.FailedUnits && kind != cause.UnitsSentBack { // a plan starts no unit
+			suggested(t, "plan .#eu", because(kind))
 		}
 	}
 	for _, row := range verdict.Table() {

@@ -21,6 +21,7 @@ func (s namedSettings) rows(prefix string, row func(name, value, origin string))
 func explainDeploy(n nodemap.Node) namedSettings {
 	all := withGenerations(n, namedSettings{
 		"overwrite":     {n.Deploy.Overwrites(), n.Origin("deploy.overwrite")},
+		"goBack":        {n.Deploy.GoesBack(), n.Origin("deploy.goBack")},
 		"confirm":       {n.Deploy.ConfirmTime().String(), n.Origin("deploy.confirm")},
 		"reboot":        {n.Deploy.RebootWhen(), n.Origin("deploy.reboot")},
 		"settle":        {n.Deploy.SettleTime().String(), n.Origin("deploy.settle")},

@@ -40,7 +40,7 @@ var flagGroups = []struct {
 		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace"}},
+	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "go-back", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace"}},
 	{"Generations", []string{"specialisation", "no-specialisation", "keep", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config"}},
@@ -73,7 +73,7 @@ type mapFlags struct {
 	nix                            nixFlags
 	passwords                      passwordFlags
 	noReport, retry                bool
-	onTarget, overwrite            bool
+	onTarget, overwrite, goBack    bool
 	copy                           copyFlags
 	generations                    generationFlags
 	reboot                         nodemap.Reboot
@@ -128,6 +128,9 @@ func (f *mapFlags) addLogin() {
 func (f *mapFlags) addReplace() {
 	f.set.StringSliceVar(&f.Replace, "replace", nil, "go on although a host is the machine of `NODE`, another node of the map, as after swapping the names of two nodes; may be repeated")
 }
+
+// addGoBack adds the flag of the verbs that bring something new to hosts.
+func (f *mapFlags) addGoBack(usage string) { f.set.BoolVar(&f.goBack, "go-back", false, usage) }
 
 // addNoSecrets adds the flag of the verbs that deal with the secrets of nodes.
 func (f *mapFlags) addNoSecrets(usage string) {

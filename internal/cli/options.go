@@ -60,10 +60,11 @@ func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) er
 func (f *mapFlags) begin(p Process) *output {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
 	there, goal := p.deployer(), string(f.Goal)
-	switch f.Verb {
-	case pipeline.Plan, pipeline.Status, pipeline.Facts:
+	if f.Verb == pipeline.Plan || f.Verb == pipeline.Status || f.Verb == pipeline.Facts {
 		out.answers, goal = true, ""
-	case pipeline.Apply, pipeline.Rollback, pipeline.Secrets:
+	}
+	switch f.Verb {
+	case pipeline.Plan, pipeline.Apply, pipeline.Rollback, pipeline.Secrets:
 		f.Call = callOf(p, f.set, string(f.Verb), f.Ref, f.NixArgs)
 	}
 	if plan := f.PlanFile; plan != nil {
@@ -172,6 +173,7 @@ func (f *mapFlags) plain(p Process) pipeline.Options {
 		Reboot:        ifGiven(f.reboot != "", f.reboot),
 		Settle:        ifGiven(f.given("settle"), nodemap.Duration(f.settle)),
 		SwitchTimeout: ifGiven(f.given("switch-timeout"), nodemap.Duration(f.switchTimeout)),
+		GoBack:        ifGiven(f.given("go-back"), f.goBack),
 		Overwrite:     ifGiven(f.given("overwrite"), f.overwrite),
 		BuildOnTarget: ifGiven(f.given("build-on-target") || f.Goal == job.GoalBuild, f.onTarget),
 		Delta:         ifGiven(f.copy.delta != "", f.copy.delta),

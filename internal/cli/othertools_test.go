@@ -59,7 +59,7 @@ func TestOtherTools(t *testing.T) {
 		code      int
 		want      []string // regular expressions
 	}{
-		{rs, "", 0, []string{`taking .#deploy`, `web +ann@10.0.0.2:2222 +optional`, `db +root@db.example:2200\n`, `home +ann@laptop:2200 +manual`, `tunnel .* refused`, "autoRollback", `: web: leaving out .* home`, `home: no profile for the NixOS system`}},
+		{rs, "", 0, []string{`taking .#deploy`, `web +ann@10.0.0.2:2222 +optional`, `db +root@db.example:2200\n`, `home +ann@laptop:2200 +manual`, `tunnel .* refused`, `: web: leaving out .* home`, `home: no profile for the NixOS system`}},
 		{rs, "--accept-flake-config", 0, []string{"has 5 nodes", "deploy-ssh plan --accept-flake-config "}},
 		{rs, ".#deploy --offline -j 2", 0, []string{"has 5 nodes", `deploy-ssh plan '?.#deploy'? --max-jobs 2 --offline `}},
 		{rs, "--offline --all", 2, []string{"the command is missing"}},

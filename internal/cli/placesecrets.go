@@ -31,6 +31,7 @@ deploy-ssh reads all secrets before it contacts a host.`,
 	f.add(flags, "print the records of the run as JSON lines instead of the table")
 	flags.BoolVar(&f.Force, "force", false, "write secrets even where they are as wanted already")
 	verboseVar(flags, &f.verbose, "show each phase and all that hosts print")
+	f.addGoBack("return a host to its old secrets if units fail with the new ones")
 	f.addLogin()
 	f.addReplace()
 	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that was restarted must run before it counts as working, if it doesn't tell systemd when it is ready")

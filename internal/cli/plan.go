@@ -59,6 +59,7 @@ its host does not answer or would refuse the system, or a requirement does not h
 	flags.Var(&f.copy.delta, "delta", "estimate what patches save, for apply --delta; `WHEN` is auto (for large copies; the default), always or never")
 	rebootVar(flags, &f.reboot, "show which hosts apply --reboot would reboot, and why; `WHEN` is always, needed or never")
 	f.addNoSecrets("don't compare the secrets on the hosts, for apply --no-secrets")
+	f.addGoBack("show which hosts apply --go-back would return to their old system or secrets after a failure")
 	f.addLogin()
 	flags.BoolVar(&f.overwrite, "overwrite", false, "plan to deploy even if that undoes somebody else's deploy or rollback")
 	f.generations.add(flags)

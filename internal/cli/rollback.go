@@ -20,6 +20,9 @@ switch, a host may run another system than its current generation; it then retur
 that generation. rollback evaluates, builds and copies no system, only programs that
 the nodes' steps need.
 
+Secrets that a failed deploy has replaced come back with the system that used them. If
+that deploy has changed only secrets, the host keeps its generation.
+
 With --retry-failed, each host goes to the generation that its failed rollback chose.`,
 		Example: `  deploy-ssh rollback --on web
   deploy-ssh rollback --on web --to 41`,

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,6 +45,9 @@ type preflight struct {
 	// storeFree and bootFree are free bytes; -1 when unknown or irrelevant: /boot may be on the
 	// store's file system or hold no kernels.
 	storeFree, bootFree int64
+	// bootUnused are kernels in /boot that no generation has, and that the loader removes only after it has written new ones.
+	bootUnused      []string
+	bootUnusedBytes int64
 	// bootHas are the hash parts of files that are in /boot already.
 	bootHas []string
 	// readOnly is the mount point when the store is on a read-only file system; then the answer
@@ -154,6 +158,11 @@ func (e Engine) questions(paths []narinfo.NarInfo, bootFiles []bootFile, direct 
 	})
 }
 
+// unusedKernel is a size and a file that may stand in a suggested rm, and mostUnused keeps that command readable.
+var unusedKernel = regexp.MustCompile(`^(\d{1,9}) ((?:/boot|/efi|/boot/efi)/(?:kernels|nixos)/[0-9a-z]{32}-[\w.+-]{1,150})$`)
+
+const mostUnused = 8
+
 // parsePreflight reads the answer of preflight.sh. An incomplete answer is an error, because it must
 // not pass for "nothing is missing".
 func parsePreflight(output []byte) (preflight, error) {
@@ -179,6 +188,11 @@ func parsePreflight(output []byte) (preflight, error) {
 				p.storeFree = blocks << 10
 			} else {
 				p.bootFree = blocks << 10
+			}
+		case "boot-unused":
+			if m := unusedKernel.FindStringSubmatch(value); m != nil && len(p.bootUnused) < mostUnused {
+				blocks, _ := strconv.ParseInt(m[1], 10, 64)
+				p.bootUnused, p.bootUnusedBytes = append(p.bootUnused, m[2]), p.bootUnusedBytes+blocks<<10
 			}
 		case "boot-has":
 			p.bootHas = append(p.bootHas, value)
@@ -248,7 +262,11 @@ func (p preflight) tooSmall(size int64, files []bootFile) error {
 		return cause.Cause{Kind: cause.StoreFull}.Mark(fmt.Errorf("the host's store has %s free, but the missing paths need %s", bytesize.Text(p.storeFree), bytesize.Text(size)))
 	}
 	if needed := p.bootNeeds(files); p.bootFree >= 0 && needed > p.bootFree {
-		return cause.Cause{Kind: cause.BootFull}.Mark(fmt.Errorf("the host's /boot has %s free, but the kernel and initrd of this system need %s", bytesize.Text(p.bootFree), bytesize.Text(needed)))
+		why, freed := cause.Cause{Kind: cause.BootFull}, p.bootFree+p.bootUnusedBytes
+		if needed <= freed {
+			why = cause.Cause{Kind: cause.UnusedKernels, Subject: strings.Join(p.bootUnused, " ")}
+		}
+		return why.Mark(fmt.Errorf("the host's /boot has %s free, but the kernel and initrd of this system need %s", bytesize.Text(p.bootFree), bytesize.Text(needed)))
 	}
 	return nil
 }

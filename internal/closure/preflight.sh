@@ -40,6 +40,24 @@ preflight() (
     done
 
     free() { df -Pk "$1" 2>/dev/null | tail -n 1; }
+    # unused_kernels FOLDER...: prints "KIB FILE" for the kernels and initrds there that no generation has, and for cut-off copies.
+    # Their names begin with the hash part of their store path.
+    unused_kernels() (
+        set +f
+        used=$boot_files
+        for system in /run/booted-system /nix/var/nix/profiles/system-*-link /nix/var/nix/profiles/system-profiles/*; do
+            used="$used $(readlink -f "$system/kernel" "$system/initrd" "$system"/specialisation/*/kernel "$system"/specialisation/*/initrd)"
+        done
+        for folder; do
+            for file in "$folder"/*; do
+                case ${file##*/} in *-linux-* | *-initrd*) ;; *) continue ;; esac
+                hash=${file##*/} hash=${hash%%-*}
+                [ ${#hash} = 32 ] && [ -f "$file" ] || continue
+                case $file in *.tmp) ;; *) case $used in *"$hash"*) continue ;; esac ;; esac
+                du -k "$file"
+            done
+        done
+    )
     # shellcheck disable=SC2046 # the words of the line: device, size, used, free
     set -- $(free /nix/store)
     store_device=$1
@@ -50,10 +68,17 @@ preflight() (
         # shellcheck disable=SC2046 # as above
         set -- $(free $boot)
         if [ -z "$4" ] || [ "$1" = "$store_device" ]; then continue; fi
-        say boot-free "$4"
+        room=$4 lacks=
         for hash in $boot_files; do
-            [ -n "$(find $boot -maxdepth 4 -name "*$hash*" 2>/dev/null | head -n 1)" ] && say boot-has "$hash"
+            if [ -n "$(find $boot -maxdepth 4 -name "*$hash*" ! -name '*.tmp' 2>/dev/null | head -n 1)" ]; then say boot-has "$hash"; else lacks=1; fi
         done
+        # The script of systemd-boot removes unused files before it writes new ones, and those of GRUB and extlinux afterwards; see
+        # nixos/modules/system/boot/loader.
+        if [ -n "$lacks" ]; then
+            for size in $(unused_kernels $boot/EFI/nixos | cut -f 1); do room=$((room + size)); done
+            unused_kernels $boot/kernels $boot/nixos | while read -r size file; do say boot-unused "$size $file"; done
+        fi
+        say boot-free "$room"
         break
     done
 

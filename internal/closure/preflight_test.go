@@ -8,6 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 	"github.com/nix-community/go-nix/pkg/narinfo/signature"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 const somePath = "/nix/store/xp0dpr9yz5h0fk5c5lpj7zzqjbdh3w8c-f"
@@ -118,6 +120,20 @@ func TestTooSmall(t *testing.T) {
 				t.Errorf("%q, want %q", got, tt.want)
 			}
 		})
+	}
+}
+
+// The names go into a suggested rm, so a host must not choose others than those of kernels.
+func TestUnusedKernels(t *testing.T) {
+	kernel := "/boot/kernels/" + strings.Repeat("a", 32) + "-linux-6.1-bzImage"
+	p, err := parsePreflight([]byte("boot-free 0\nboot-unused 1 " + kernel + "\nboot-unused 9 /etc/shadow\nboot-unused 9 " + kernel + " /boot/grub\npreflight complete\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for size, want := range map[int64]cause.Cause{1024: {Kind: cause.UnusedKernels, Subject: kernel}, 1025: {Kind: cause.BootFull}} {
+		if got := cause.Of(p.tooSmall(0, []bootFile{{"kkkk", size}})); got != want {
+			t.Errorf("for %d bytes: %+v, want %+v", size, got, want)
+		}
 	}
 }
 

@@ -56,8 +56,8 @@ type Survey struct {
 	// of the kernel and initrd, as far as /boot lacks them.
 	StoreFree, BootFree int64
 	BootNeeds           int64
-	// Refusal is why a copy would fail; empty when nothing is known against it.
-	Refusal string
+	// Refusal is why a copy would fail; nil when nothing is known against it.
+	Refusal error
 	// Notes are things that the operator should know about a copy.
 	Notes []string
 }
@@ -226,19 +226,16 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 	return s
 }
 
-// refuses says why a copy of the missing paths, size bytes unpacked, would fail. It returns nothing
+// refuses says why a copy of the missing paths, size bytes unpacked, would fail. It returns nil
 // when nothing is known against it.
-func (p preflight) refuses(paths []narinfo.NarInfo, size int64, files []bootFile) string {
+func (p preflight) refuses(paths []narinfo.NarInfo, size int64, files []bootFile) error {
 	if p.readOnly != "" {
-		return readOnlyStore(p.readOnly)
+		return errors.New(readOnlyStore(p.readOnly))
 	}
 	if err := p.tooSmall(size, files); err != nil {
-		return err.Error()
+		return err
 	}
-	if err := p.lacksSignature(p.lacks(paths)); err != nil {
-		return err.Error()
-	}
-	return ""
+	return p.lacksSignature(p.lacks(paths))
 }
 
 func readOnlyStore(mountedAt string) string {

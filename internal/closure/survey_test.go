@@ -99,7 +99,10 @@ func TestRefuses(t *testing.T) {
 		{"unsigned", preflight{missing: missing, storeFree: 1000, bootFree: -1, untrusted: "joe"}, "lacks a signature"},
 		{"unsigned, but there", preflight{storeFree: 1000, bootFree: -1, untrusted: "joe"}, ""},
 	} {
-		got := tt.p.refuses(closure, 100, nil)
+		got := ""
+		if err := tt.p.refuses(closure, 100, nil); err != nil {
+			got = err.Error()
+		}
 		if tt.want == "" && got != "" || !strings.Contains(got, tt.want) {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}

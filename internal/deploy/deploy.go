@@ -128,7 +128,11 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 			w.Note("the next deploy may find the host as wanted, because it did not take note of this failure",
 				w.Session.Retry(patient, func() error { return w.kind.Reject(patient, *rejection) }))
 		}
-		w.cleanUpSteps(patient)
+		if w.cleanUpSteps(patient); w.End().Verdict.Good() && ctx.Err() == nil {
+			for _, note := range w.steps.unheld(ctx) {
+				w.Add(record.Note(note))
+			}
+		}
 		if w.Add(record.Needs{}); w.PhasesWentWell() && w.Session.Reconnects() > 0 {
 			now, failure := w.Look(patient)
 			w.Add(record.LookedLast{Host: now, Failure: failure})
@@ -170,7 +174,10 @@ func (w *Worker) Conclude() {
 func (w *Worker) run(ctx context.Context, phase job.Phase) {
 	began, supplied := time.Now(), w.SuppliesAgain()
 	w.Add(record.Began{Phase: phase})
-	w.contain(func() { w.act(ctx, phase) })
+	w.contain(func() {
+		w.act(ctx, phase)
+		w.goBack(ctx)
+	})
 	ended := w.ended(began)
 	switch {
 	case phase == job.Probe:

@@ -12,7 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -51,8 +50,8 @@ func (w *Worker) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 	p.Time, p.Seconds = w.visit(ctx, func() { w.describe(ctx, &p, o) })
 	judge := func() {
 		if w.End() != nil {
-			r := w.judge(advice.Call{})
-			p.Verdict, p.Meaning, p.Next, p.Reason = r.Verdict, r.Meaning, r.Next, r.Reason
+			r := w.judge(w.tools.Call)
+			p.Verdict, p.Meaning, p.Next, p.Reason, p.Commands = r.Verdict, r.Meaning, r.Next, r.Reason, r.Commands
 		}
 	}
 	// overrule replaces the plan of a node that an apply would leave alone after all.
@@ -97,6 +96,7 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	switch v, _ := w.outcome(); {
 	case v == verdict.Unchanged || v == verdict.Updated:
 		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
+		p.Warnings = append(p.Warnings, w.steps.unheld(ctx)...)
 	case p.Built && (v == "" || v == verdict.Refused):
 		w.survey(ctx, p)
 	}
@@ -151,8 +151,8 @@ func (w *Worker) survey(ctx context.Context, p *report.Planned) {
 	}
 	p.Space = &report.Space{StoreFree: s.StoreFree, StoreNeeds: s.MissingBytes, BootFree: s.BootFree, BootNeeds: s.BootNeeds}
 	p.NextGeneration, p.Warnings = nextGeneration(w.Plan().Host, s, p.Wanted), append(p.Warnings, s.Notes...)
-	if s.Refusal != "" && s.Missing > 0 && w.End() == nil {
-		w.Add(record.Copied{Failure: &cause.Failure{Text: s.Refusal}})
+	if s.Refusal != nil && s.Missing > 0 && w.End() == nil {
+		w.Add(record.Copied{Failure: &cause.Failure{Text: s.Refusal.Error(), Cause: cause.Of(s.Refusal)}})
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
@@ -53,7 +54,9 @@ func (s *stepper) review(ctx context.Context) {
 		now, err = s.readSteady(ctx, s.Plan().ToBoot())
 	}
 	if err != nil || s.Add(record.Looked{Why: record.AllSucceeded, Host: now}) && s.login(ctx) {
-		s.Add(record.Reviewed{Failure: s.Fail(ctx, cmp.Or(err, ctx.Err()))})
+		if s.Add(record.Reviewed{Failure: s.Fail(ctx, cmp.Or(err, ctx.Err()))}) && s.Phase() == job.Review && s.Plan().Work != steps.Nothing {
+			s.recheck(ctx)
+		}
 	}
 }
 

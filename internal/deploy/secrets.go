@@ -24,28 +24,38 @@ type secrets struct {
 
 func newSecrets(w *profile.Work, t *Tools, kind profile.Kind) *secrets {
 	s, p := &secrets{Work: w, kind: kind}, w.Plan()
-	if !p.PlacesSecrets() {
+	node := p.Node
+	switch {
+	case p.PlacesSecrets():
+	case p.Rollback != nil: // the host itself has those that come back
+		node.Secrets = nil
+	default:
 		return s
 	}
-	set, err := placement.New(p.Node, t.Vault)
+	set, err := placement.New(node, t.Vault)
 	if s.unknown = err; err != nil {
 		return s
 	}
-	if s.set, s.ask = set, set.Ask(); t.Place != nil {
-		s.set = t.Place(p.Node, set)
+	if s.set = set; t.Place != nil {
+		s.set = t.Place(node, set)
+	}
+	if p.PlacesSecrets() {
+		s.ask = set.Ask()
 	}
 	return s
 }
 
 func (s *secrets) Ask() string { return s.ask }
 
-// place writes the secrets that are due. The host keeps the old ones.
+// place writes the secrets that are due. The host keeps the old ones, and a rollback brings those back.
 func (s *secrets) place(ctx context.Context) {
 	if s.Interrupted(ctx) {
 		return
 	}
-	e := record.Placed{Names: s.set.Due(s.Plan().Host.Secrets, s.Plan().Force)}
-	if len(e.Names) > 0 {
+	var e record.Placed
+	if p := s.Plan(); p.RestoresSecrets() {
+		e.Failure = s.Fail(ctx, s.restore(ctx, p.ToRun()))
+	} else if e.Names = s.set.Due(p.Host.Secrets, p.Force); len(e.Names) > 0 {
 		e.Failure = s.Fail(ctx, s.Session.Retry(ctx, func() error { return s.set.Place(ctx, s.Session.Remote, e.Names) }))
 	}
 	if !s.Add(e) && e.Failure.Lost && !e.Failure.Interrupted {
@@ -56,7 +66,7 @@ func (s *secrets) place(ctx context.Context) {
 
 // Replace comes before the host has finished booting, since units may wait for their secrets.
 func (s *secrets) Replace(ctx context.Context, h host.Host) error {
-	if s.set == nil {
+	if s.set == nil || !s.Plan().PlacesSecrets() {
 		return nil
 	}
 	due := s.set.Due(h.Secrets, false)
@@ -129,7 +139,9 @@ func (s *secrets) cleanUp(ctx context.Context) {
 	case record.Compare:
 		compare()
 	case record.Forget:
-		if err := s.tidy(ctx, false); err != nil {
+		if s.Plan().RestoresSecrets() {
+			s.Note("the next rollback restarts the units with the old secrets again", s.tidy(ctx, true))
+		} else if err := s.tidy(ctx, false); err != nil {
 			kept := record.SecretsKept{Failure: s.Fail(ctx, err), Foreign: placement.Foreign(err)}
 			if s.Add(kept) && !kept.Foreign && len(s.Plan().Node.Secrets) > 0 {
 				compare() // the script may have failed before its comparison

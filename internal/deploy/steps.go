@@ -27,23 +27,21 @@ func (w *Worker) takeStep(ctx context.Context, phase job.Phase) {
 		e.Saw, e.Failure = err.Error(), w.Fail(ctx, err)
 	}
 	w.Add(e)
-	look := func() bool {
-		now, failure := w.Look(ctx)
-		return w.Add(record.Looked{Why: e.Why(), Old: phase.Part == steps.Before, Host: now, Failure: failure})
-	}
 	switch p, after := w.Plan(), phase.Part == steps.After; {
 	case e.Failure == nil:
 		// The next step may return the host to its pool. After the last one, the review asks the same.
-		if after && w.Untaken() != "" && (p.Reboot != "" || !p.Goal.Boots() || e.Changed && p.Work == steps.Nothing) && look() && e.Changed {
+		if after && w.Untaken() != "" && (p.Reboot != "" || !p.Goal.Boots() || e.Changed && p.Work == steps.Nothing) && w.steps.lookAfter(ctx, e) && e.Changed {
 			w.steps.login(ctx)
 		}
-	case e.Failure.Interrupted:
-	case (after || e.Failure.Lost) && look() && e.SendsBack(w.Record) && p.OldSystem() != "":
-		patient := context.WithoutCancel(ctx) // it is the way out of a failure, so an interrupt doesn't end it
-		w.Log.Line(report.After, e.Why()+": going back to the old system")
-		w.secrets.goBack(patient, p.OldSystem())
-		w.kind.GoBack(patient, e.Why())
+	case !e.Failure.Interrupted && (after || e.Failure.Lost):
+		w.steps.lookAfter(ctx, e)
 	}
+}
+
+// lookAfter reads the host after a step, and reports whether it still runs the system that it should.
+func (s *stepper) lookAfter(ctx context.Context, e record.Stepped) bool {
+	now, failure := s.Look(ctx)
+	return s.Add(record.Looked{Why: e.Why(), Old: e.Part == steps.Before, Host: now, Failure: failure})
 }
 
 // attempt takes a step. The event says what was done, as soon as that is begun.

@@ -247,6 +247,9 @@ func (m *machine) choose(to int) int {
 	if m.baseOf(running) == m.profile && (m.unproven == nil || m.unproven.before == running || m.baseOf(m.unproven.before) != m.profile) {
 		running = m.profile
 	}
+	if m.oldSecrets() == m.runs {
+		running = ""
+	}
 	for number, system := range m.generations {
 		if number == to || to == 0 && number <= m.generation && number > best && system != running {
 			best = number
@@ -332,6 +335,7 @@ func (m *machine) observation(toplevel string, asks bool) string {
 	if asks {
 		m.saySecrets(&f)
 	}
+	f.say("old-secrets", m.oldSecrets())
 	f.sayIf(m.keeps != nil && slices.Contains(m.failed, "dies.service"), "secret-unit", "dies.service")
 	if m.says != "" {
 		f.WriteString(m.says + "\n")

@@ -191,6 +191,7 @@ func (j *randomJob) chooseFlags(count int) {
 			f.Source.Revisions[node.Name] = ours
 		}
 	})
+	flag(4, "--go-back", func(f *Fleet) { f.Deploy.GoBack = new(true) })
 	if count == 1 {
 		return
 	}

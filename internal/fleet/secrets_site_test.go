@@ -76,9 +76,20 @@ func (s drawer) Settle(ctx context.Context, _ placement.Host, how placement.Sett
 
 func (s drawer) Restore(ctx context.Context, _ placement.Host, next string) error {
 	return s.seam(ctx, strings.TrimSpace("restore "+next), func() error {
-		s.restoreSecrets(next)
+		had := maps.Clone(s.secrets)
+		if s.restoreSecrets(next); !maps.Equal(had, s.secrets) {
+			s.deeds |= didPlace
+		}
 		return ctx.Err()
 	})
+}
+
+// oldSecrets is old_secrets of observe.sh.
+func (m *machine) oldSecrets() string {
+	if !slices.Contains(slices.Collect(maps.Values(m.keeps)), host.SecretChanged) {
+		return ""
+	}
+	return cmp.Or(m.keptFor, m.runs)
 }
 
 // restoreSecrets is restore.sh.

@@ -103,7 +103,7 @@ func TestSteps(t *testing.T) {
 		open          string // steps that the host has noted at the end
 	}{
 		{"all go well", "drain!/ dump!", "answers? enable!", "answers", nil, "switched",
-			"n copy, n do drain, n do dump, n test, n ask answers, n do enable, n finalize, n close", ""},
+			"n copy, n do drain, n do dump, n test, n ask answers, n do enable, n ask answers, n finalize, n close", ""},
 		{"a requirement that holds", "disk?", "", "disk", nil, "switched", "n ask disk, n copy, n test, n finalize", ""},
 		{"one that doesn't", "disk?", "", "", nil, `unmet: disk: does not hold: no`, "n ask disk", ""},
 		{"a question without an answer", "odd?!", "", "", func(_ *Fleet, m *member) { delete(m.holds, "odd") }, `unmet: odd: no answer: no answer`, "n ask odd", ""},
@@ -167,27 +167,27 @@ func TestSteps(t *testing.T) {
 		{"none are wanted", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.NoSteps = true }, "switched", "n copy, n test, n finalize", ""},
 		{"a step keeps people from logging in to an unchanged host", "", "sshd^* enable!", "", asWanted, "no-login", "n do sshd", "sshd"},
 		{"or in a test", "", "sshd^ enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalTest }, "no-login", "n copy, n test, n do sshd", "sshd"},
-		{"an unchanged host", "drain!/ disk?", "enable!", "", asWanted, "unchanged", "", ""},
-		{"always", "drain!/ disk?", "enable! motd!*", "", asWanted, "updated", "n do motd, n close", ""},
+		{"an unchanged host", "drain!/ disk?", "enable!", "", asWanted, "unchanged", "n ask disk", ""},
+		{"always", "drain!/ disk?", "enable! motd!*", "", asWanted, "updated", "n do motd, n close, n ask disk", ""},
 		{"always, as it is already", "drain!/", "motd?!*", "motd", asWanted, "unchanged", "n ask motd", ""},
 		{"no drift", "drain!/", "answers? enable?!", "answers enable", asWanted, "unchanged", "n ask answers,enable", ""},
 		{"drift", "drain!/ dataset?!", "answers? enable?! motd?!", "answers motd", asWanted, "updated",
 			"n ask answers,enable,motd, n do enable, n ask enable, n ask motd, n close", ""},
 		{"drift on a sick host", "drain!/", "answers? enable?!", "", asWanted, `after-failed: the step "answers": does not hold: no`,
 			"n ask answers,enable, n ask answers", ""},
-		{"a requirement alone is no drift to close", "disk?", "answers?", "", asWanted, "unchanged", "", ""},
+		{"a requirement alone is no drift to close", "disk?", "answers?", "", asWanted, "unchanged", "n ask disk,answers", ""},
 		{"drift that nobody can read", "", "enable?!", "", func(f *Fleet, m *member) { asWanted(f, m); delete(m.holds, "enable") },
 			`after-failed: the step "enable": no answer`, "n ask enable", ""},
 		{"drift that can't be closed", "", "enable?~", "", asWanted,
 			`after-failed: the step "enable": the action succeeded, but the check still does not hold: no`, "n ask enable, n do enable, n ask enable", "enable"},
 		{"--force", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, m *member) { asWanted(f, m); f.Force = true },
-			"updated", "n ask answers,enable, n do enable, n ask enable, n close", ""},
+			"updated", "n ask answers,enable, n do enable, n ask enable, n close, n ask disk", ""},
 		{"--force with a change", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, _ *member) { f.Force = true },
-			"switched", "n ask disk,dataset, n copy, n do dataset, n ask dataset, n test, n ask answers, n ask enable, n do enable, n ask enable, n finalize, n close", ""},
+			"switched", "n ask disk,dataset, n copy, n do dataset, n ask dataset, n test, n ask answers, n ask enable, n do enable, n ask enable, n ask answers, n finalize, n close", ""},
 		{"an earlier deploy ended after the activation", "drain!/", "answers? enable!", "answers", func(f *Fleet, m *member) {
 			asWanted(f, m)
 			m.open = []string{"drain"}
-		}, "switched", "n ask answers, n do enable, n finalize, n close", ""},
+		}, "switched", "n ask answers, n do enable, n ask answers, n finalize, n close", ""},
 		{"it was unhealthy, and still is", "drain!/", "answers?< enable!", "", func(f *Fleet, m *member) {
 			asWanted(f, m)
 			m.open, m.profile, m.boots = []string{"drain"}, "/old", "/old"
@@ -195,7 +195,7 @@ func TestSteps(t *testing.T) {
 		{"an earlier activation did not end well", "drain!/ dump!", "answers? enable!", "answers", func(f *Fleet, m *member) {
 			asWanted(f, m)
 			m.open, m.unproven = []string{"drain"}, &failedBefore{before: "/old", systems: []string{toplevel}}
-		}, "switched", "n test, n ask answers, n do enable, n finalize, n close", ""},
+		}, "switched", "n test, n ask answers, n do enable, n ask answers, n finalize, n close", ""},
 		{"an earlier deploy ended while the host rebooted", "drain!/ dump!", "enable!", "", func(f *Fleet, m *member) {
 			asWanted(f, m)
 			f.rebootWith(job.GoalBoot, true)

@@ -99,6 +99,7 @@ var table = []fact{
 	{"lacks-secret", list(func(h *Host) *[]string { return &h.Needs.Missing }), nil},
 	{"chosen-needs-secret", list(func(h *Host) *[]string { return &h.ChosenNeeds.All }), nil},
 	{"chosen-lacks-secret", list(func(h *Host) *[]string { return &h.ChosenNeeds.Missing }), nil},
+	{"old-secrets", path(func(h *Host) *string { return &h.OldSecrets }), nil},
 	{"secret-unit", list(func(h *Host) *[]string { return &h.SecretUnits }), nil},
 	{"baseline", once(func(h *Host, value string) error {
 		before, systems, _ := strings.Cut(value, " ")

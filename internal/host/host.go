@@ -156,6 +156,8 @@ type Host struct {
 
 	// FailedBeforeSteps are the units whose failure is older than the open steps.
 	FailedBeforeSteps []string `json:"-"`
+	// OldSecrets is the system whose secrets the host has kept, because a deploy that replaced them has not ended well.
+	OldSecrets string `json:"-"`
 	// SecretUnits have restarted for a change of secrets that has not ended well.
 	SecretUnits []string `json:"-"`
 	// Needs are those of the running system, and ChosenNeeds those of Chosen.
@@ -195,6 +197,9 @@ type Secret struct {
 	// it, or "extra" if the map doesn't have it.
 	State SecretState `json:"state"`
 }
+
+// HasOldSecrets reports whether the host can return to earlier secrets without a change of its system.
+func (h Host) HasOldSecrets() bool { return h.OldSecrets != "" && h.OldSecrets == h.Running }
 
 // LacksSecrets reports whether the host should have secrets and has none, as after a reboot.
 func (h Host) LacksSecrets() bool {

@@ -17,6 +17,7 @@ const (
 // Deploy says how to deploy a node. Only nil inherits the layer below: false and 0 are values.
 type Deploy struct {
 	Overwrite     *bool     `json:"overwrite,omitzero"`
+	GoBack        *bool     `json:"goBack,omitzero"`
 	Confirm       *Duration `json:"confirm,omitzero"`
 	Reboot        *Reboot   `json:"reboot,omitzero"`
 	Settle        *Duration `json:"settle,omitzero"`
@@ -50,6 +51,9 @@ func (d Deploy) ConfirmTime() time.Duration { return timeOr(d.Confirm, DefaultCo
 
 // Overwrites reports whether the deploy may undo somebody else's.
 func (d Deploy) Overwrites() bool { return d.Overwrite != nil && *d.Overwrite }
+
+// GoesBack reports whether the host returns to its old system and secrets if the activation or units fail.
+func (d Deploy) GoesBack() bool { return d.GoBack != nil && *d.GoBack }
 
 // SettleTime is how long a started service must run if it doesn't say itself that it is ready. The
 // switch watches units for a quarter of a second only.

@@ -128,6 +128,9 @@ func changeOf(r Result) string {
 	if r.Verdict == verdict.Skipped {
 		return "offline"
 	}
+	if r.Verdict == verdict.WentBack && r.From != nil && r.To != nil && r.From.Running == r.To.Running && r.To.Profile == r.Toplevel {
+		return "as before again"
+	}
 	if r.Verdict == verdict.RolledBack || r.Verdict == verdict.WentBack {
 		return "old system again"
 	}

@@ -23,6 +23,8 @@ type Planned struct {
 	Meaning string          `json:"meaning,omitempty"`
 	Next    string          `json:"next,omitempty"`
 	Reason  string          `json:"reason,omitempty"`
+	// Commands are what to run next after a failure, in order.
+	Commands []Command `json:"commands,omitempty"`
 	// Actions are the changes of the apply, in order: "copy", "secrets", "activate", "steps", "boot-entry", "reboot". "steps" is
 	// what an earlier deploy has left of them.
 	Actions []verdict.Action `json:"actions"`
@@ -63,6 +65,9 @@ type Planned struct {
 	// Reboot says why the apply would reboot the host; empty if it would not. DuringReboot are the steps meanwhile.
 	Reboot       string          `json:"reboot,omitempty"`
 	DuringReboot []steps.Planned `json:"duringReboot,omitempty"`
+	// GoesBack is what the host returns to by itself if the activation or units fail: its old "system", or its old "secrets"
+	// where only those change. It is empty if the host stays as it is then.
+	GoesBack string `json:"goesBack,omitempty"`
 	// NeedsReboot are the parts of the wanted system that run only after a reboot.
 	NeedsReboot []string `json:"needsReboot"`
 	Warnings    []string `json:"warnings"`

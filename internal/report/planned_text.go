@@ -38,7 +38,7 @@ func plannedText(all []Planned, s Summary, on screen) string {
 			good++
 			p.remarks(n)
 		case n.Now == nil && len(n.Steps) == 0:
-			failed = append(failed, Result{Node: n.Node, Verdict: n.Verdict, Meaning: n.Meaning, Reason: n.Reason, Notes: n.Warnings, Next: n.Next})
+			failed = append(failed, Result{Node: n.Node, Verdict: n.Verdict, Meaning: n.Meaning, Reason: n.Reason, Notes: n.Warnings, Next: n.Next, Commands: n.Commands})
 		default:
 			p.refused(n)
 		}
@@ -150,6 +150,7 @@ func (p *page) changing(n Planned) {
 	p.units(n)
 	p.secrets(n)
 	p.steps(n)
+	p.wayBack(n)
 	p.reboot(n)
 	p.state(n)
 	p.b.WriteByte('\n')
@@ -171,9 +172,19 @@ func (p *page) remarks(n Planned) {
 	p.removals(n)
 	p.secrets(n)
 	p.steps(n)
+	p.wayBack(n)
 	p.reboot(n)
 	p.state(n)
 	p.b.WriteByte('\n')
+}
+
+func (p *page) wayBack(n Planned) {
+	switch n.GoesBack {
+	case "system":
+		p.line("goes back", "to its old system if the activation or a unit fails")
+	case "secrets":
+		p.line("goes back", "to its old secrets if a unit fails with the new ones")
+	}
 }
 
 // reboot shows why the host would reboot, or why it should.
@@ -203,6 +214,9 @@ func (p *page) refused(n Planned) {
 	p.state(n)
 	if n.Next != "" {
 		p.line("next", "%s", n.Next)
+	}
+	for _, c := range n.Commands {
+		p.labelled(Printable(c.Purpose), Printable(c.Line))
 	}
 	p.b.WriteByte('\n')
 }

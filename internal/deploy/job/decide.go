@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Known is all that a plan rests on, beside its job.
@@ -71,10 +72,10 @@ func Decide(j Job, k Known) *Plan {
 	p.Activates = p.activates()
 	p.AsWanted = p.asWanted()
 	p.Work = p.work()
+	p.SecretsDue = p.PlacesSecrets() && (p.Needs(verdict.ActSecrets) || p.Force && len(p.Node.Secrets) > 0) || p.RestoresSecrets()
 	if p.HasSteps() {
 		p.Before, p.After = steps.Due(p.withRedone(), steps.Before, p.Work, p.Steps), steps.Due(p.withRedone(), steps.After, p.Work, p.Steps)
 	}
-	p.SecretsDue = p.PlacesSecrets() && (p.Needs(verdict.ActSecrets) || p.Force && len(p.Node.Secrets) > 0)
 	p.Phases = p.phases()
 	switch {
 	case p.End != nil:
@@ -113,13 +114,13 @@ func (p *Plan) chooseSystem() *verdict.Decision {
 		chosen, err := storepath.Parse(h.Chosen)
 		switch {
 		case h.Chosen == "" && p.Generation() > 0:
-			return refuses(fmt.Sprintf("the host has no generation %d (deploy-ssh status --verbose lists its generations)", p.Generation()), 0)
+			return refuses(fmt.Sprintf("the host has no generation %d (deploy-ssh status --verbose lists its generations)", p.Generation()), cause.NoGeneration)
 		case h.Chosen == "":
-			return refuses("the host has no earlier generation to go back to", 0)
+			return refuses("the host has no earlier generation to go back to", cause.NoGeneration)
 		case !h.Valid:
-			return refuses(fmt.Sprintf("the host's store lacks a part of generation %d, %s, or gave no answer", h.ChosenGeneration, h.Chosen), 0)
+			return refuses(fmt.Sprintf("the host's store lacks a part of generation %d, %s, or gave no answer", h.ChosenGeneration, h.Chosen), cause.NoGeneration)
 		case err != nil:
-			return refuses(fmt.Sprintf("generation %d of the host: %v", h.ChosenGeneration, err), 0)
+			return refuses(fmt.Sprintf("generation %d of the host: %v", h.ChosenGeneration, err), cause.NoGeneration)
 		}
 		p.Node.Toplevel = chosen
 	case p.Goal == GoalSecrets: // its system is as wanted, whichever it is

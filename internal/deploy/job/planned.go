@@ -20,7 +20,7 @@ func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 	out.WantedSpecialisation = p.Variant.Name
 	out.Warnings = append(out.Warnings, warnings(p.Host)...)
 	if goesOn {
-		out.Steps, out.Secrets = p.Foreseen(), p.changedSecrets()
+		out.Steps, out.Secrets, out.GoesBack = p.Foreseen(), p.changedSecrets(), p.wayBack()
 	}
 }
 

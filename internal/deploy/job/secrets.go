@@ -26,6 +26,9 @@ func (p *Plan) admitSecrets() *verdict.Decision {
 
 // describeSecrets says how the host's secrets differ from what is wanted.
 func (p *Plan) describeSecrets() string {
+	if p.RestoresSecrets() {
+		return "has kept the secrets from before a deploy that did not end well"
+	}
 	var all []string
 	for _, difference := range p.Differences {
 		if difference.Action() == verdict.ActSecrets {

@@ -31,6 +31,7 @@ func (p *Plan) interrupted() bool {
 }
 
 // withRedone is the node, whose steps before the activation are due in any case if another deploy has overwritten their work.
+// So are its health checks with goBack when a secret changes.
 func (p *Plan) withRedone() nodemap.Node {
 	node := p.Node
 	node.Before = slices.Clone(node.Before)
@@ -38,6 +39,10 @@ func (p *Plan) withRedone() nodemap.Node {
 		node.Before[i].Always = step.Always || slices.ContainsFunc(p.Host.OpenSteps, func(s host.OpenStep) bool {
 			return s.Name == step.Name && s.Part == host.Again
 		})
+	}
+	node.After = slices.Clone(node.After)
+	for i, step := range node.After {
+		node.After[i].Always = step.Always || step.GoBack && !step.Acts() && p.rotates()
 	}
 	return node
 }

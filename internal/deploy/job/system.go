@@ -129,7 +129,7 @@ func (p *Plan) Incompatible() *verdict.Decision {
 		return refuses(why, cause.NoSpecialisation)
 	}
 	if !p.Host.CanRun(p.System.Platform) {
-		return refuses(fmt.Sprintf("the system is for %s, the host is %s", p.System.Platform, p.Host.Machine), 0)
+		return refuses(fmt.Sprintf("the system is for %s, the host is %s", p.System.Platform, p.Host.Machine), cause.OtherPlatform)
 	}
 	if end := p.lacksSecrets(); end != nil {
 		return end

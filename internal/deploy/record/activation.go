@@ -263,41 +263,6 @@ func (r *Record) EntryFollows() bool {
 	return r.Phase() == job.Switch && p.Goal.Boots() && !(p.HasSteps() && len(p.Node.After) > 0) && !r.reviewDue() && !p.Lockstep
 }
 
-// WentBack is the activation of the old system, because a step has failed on the new one.
-type WentBack struct {
-	Why string
-	Run
-}
-
-func (e WentBack) returned(r *Record) verdict.Returned {
-	before := r.Last()
-	if a := r.activation(); a != nil {
-		before.FailedUnits = a.baseline(r).FailedUnits
-	}
-	back := e.Run.returned(r, before, r.plan.OldSystem(), e.Why)
-	back.Damage = verdict.DamageOf(e.Host)
-	return back
-}
-
-// Proves reports whether the host works on its old system. Ask before the event is added.
-func (e WentBack) Proves(r *Record) bool {
-	back := e.returned(r)
-	return verdict.Return(back).Verdict == verdict.RolledBack && back.Proves()
-}
-
-func (e WentBack) assess(r *Record) finding {
-	f := e.finding()
-	switch f.end = new(e.explain(verdict.Return(e.returned(r)))); f.end.Verdict {
-	case verdict.RolledBack:
-		if f.end.Verdict = verdict.WentBack; !e.Proves(r) {
-			f.end.Notes = []string{"the old system has not been seen to work either, so a deploy of it activates it again"}
-		}
-	case verdict.NoLogin:
-		f.end.Verdict = verdict.AfterFailed
-	}
-	return f
-}
-
 // Looked is a reading of a host that may have rebooted or been switched meanwhile. Why is what came before it.
 type Looked struct {
 	Why string

@@ -36,7 +36,7 @@ func (r *Record) Rejection() *Rejection {
 	case rebooted && (now.Running == p.ToBoot() || now.Running == p.ToRun()):
 		// No switch leads back across a reboot. This also keeps a specialisation that is still to be activated.
 		return &Rejection{System: now.Running, Old: p.ToRun(), BeforeBoot: &booted.Before}
-	case r.has(harmed) && p.Work != steps.Nothing:
+	case r.has(harmed) && p.Work != steps.Nothing && r.End().Verdict != verdict.WentBack:
 		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, p.ToRun()), Failed: r.Watching().Failed}
 	case a != nil && now.Running == p.ToRun() && !open && (r.reviewDue() || r.Untaken() != "") && (boots || !p.Goal.Boots()):
 		return &Rejection{System: now.Running, Old: verdict.LastGood(a.From, ""), Failed: a.baseline(r).FailedUnits}

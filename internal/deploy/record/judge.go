@@ -84,6 +84,10 @@ func (r *Record) hostChanged(row verdict.Row) verdict.Changed {
 // wayBack tells the advice how a rollback gets to the host's last good system.
 func (r *Record) wayBack(c *advice.Case, last host.Host) {
 	p, h := r.plan, r.plan.Host
+	if last.HasOldSecrets() && last.BaseOf(last.Running) == last.Profile && p.Rollback == nil && !happened[SecretsRestored](r) {
+		c.OldSecrets, c.Back = true, last.Generation
+		return
+	}
 	if p.Goal == job.GoalSecrets {
 		return
 	}
@@ -102,6 +106,8 @@ func (r *Record) causeOf(d verdict.Decision) cause.Cause {
 	p, v := r.plan, d.Verdict
 	killed := (v == verdict.EvalFailed || v == verdict.BuildFailed || v == verdict.CopyFailed) && diagnosis.Killed(d.Reason)
 	switch {
+	case d.Cause.Kind == cause.UnusedKernels && p.Host.BootEntry != p.Host.Profile: // one of them may be what the host boots
+		return cause.Cause{Kind: cause.BootFull}
 	case d.Cause.Kind != 0:
 	case killed && r.Answered():
 		return cause.Cause{Kind: cause.HostMemory}
@@ -113,6 +119,8 @@ func (r *Record) causeOf(d verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: cause.NoBuilder, Subject: diagnosis.ForeignPlatform(d.Reason)}
 	case v == verdict.BuildFailed && len(p.Node.LeftOut) > 0:
 		return cause.Cause{Kind: cause.UntrustedBuild}
+	case v == verdict.Refused && happened[Activated](r):
+		return cause.Cause{Kind: cause.SwitchCheck}
 	case v == verdict.Unfinalized && p.Host.Container != "":
 		manager, _, _ := strings.Cut(p.Host.Container, " ") // the host must not write our advice
 		return cause.Cause{Kind: cause.ContainerBoot, Subject: manager}

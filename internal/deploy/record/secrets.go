@@ -22,7 +22,9 @@ func (e Placed) assess(r *Record) (f finding) {
 	switch {
 	case r.Phase() == job.Reboot && len(e.Names) == 0:
 		return finding{marks: secretsProven} // the reboot has removed what nobody declares
-	case len(e.Names) == 0:
+	case r.plan.RestoresSecrets() && e.Failure == nil:
+		f.note("brought back the secrets from before a deploy that did not end well")
+	case len(e.Names) == 0 && e.Failure == nil:
 		return f
 	case r.Phase() == job.Reboot: // [Rebooted] has a failure that lasts
 	case e.Failure == nil:
@@ -70,13 +72,20 @@ func (e Restarted) assess(r *Record) finding {
 	default:
 		return ends(verdict.Degraded, why.Text)
 	}
+	if r.plan.RestoresSecrets() {
+		e.After.Secrets = nil // they are not meant to be those of the map
+	}
 	e.Wanted, e.Before, e.Ignore = r.toRunNow(), r.Last(), r.job.Node.Ignores
 	d := verdict.Renewal(e.Renewed)
+	which := "new"
+	if r.plan.RestoresSecrets() {
+		which = "old"
+	}
 	var names []string
 	for _, u := range e.Restarted {
 		names = append(names, u.Name)
 	}
-	f := finding{seen: &e.After, detail: prefixed("restarted with new secrets: ", strings.Join(names, ", ")), notes: d.Notes, marks: secretsProven}
+	f := finding{seen: &e.After, detail: prefixed("restarted with "+which+" secrets: ", strings.Join(names, ", ")), notes: d.Notes, marks: secretsProven}
 	if d.Verdict != verdict.Switched && !f.accepts(r, d) {
 		d.Notes, f.end, f.marks = nil, &d, 0
 	}
@@ -106,7 +115,8 @@ func (r *Record) SecretsCleanup() Cleanup {
 	case !r.touchesSecrets():
 	case v.Good() && r.provenSecrets():
 		return Forget
-	case (r.has(secretsWritten) || wentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen):
+	case p.RestoresSecrets(): // the host keeps its notes for the next try
+	case happened[SecretsRejected](r), (r.has(secretsWritten) || wentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen):
 		return Revert
 	}
 	return Leave
@@ -222,5 +232,8 @@ func (e SecretsRestored) assess(r *Record) finding {
 		note += fmt.Sprintf("; %s does not run with them (%s)", u.Name, u.After)
 	}
 	f.notes = append([]string{note}, verdict.UnprovenNote(now)...)
+	if end := r.End(); happened[SecretsRejected](r) && now.Running == r.plan.ToRun() && now.UnitsUnread == "" && len(e.broken(r)) == 0 {
+		f.end = &verdict.Decision{Verdict: verdict.WentBack, Reason: end.Reason, Units: end.Units, Cause: cause.Cause{Kind: cause.RejectedSecrets}}
+	}
 	return f
 }

@@ -72,16 +72,16 @@ func (e Stepped) assess(r *Record) finding {
 		return ends(verdict.BeforeFailed, e.Why())
 	case r.plan.Reboot != "":
 		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the wanted system, which it boots").because(cause.StepFailed)
-	case e.SendsBack(r) && r.plan.OldSystem() == "":
+	case e.asksForTheWayBack(r) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets():
 		return ends(verdict.AfterFailed, e.Why()+"; there is no old system to go back to")
 	}
 	return ends(verdict.AfterFailed, e.Why())
 }
 
-// SendsBack reports whether the failure of this step asks for the old system.
-func (e Stepped) SendsBack(r *Record) bool {
+// asksForTheWayBack reports whether the step has failed by itself, and has goBack.
+func (e Stepped) asksForTheWayBack(r *Record) bool {
 	step, _ := r.job.Step(e.Name)
-	return step.GoBack && e.Part == steps.After && r.plan.Reboot == "" && !e.Failure.Interrupted && !e.Yielded
+	return step.GoBack && e.Part == steps.After && !e.Failure.Interrupted && !e.Yielded
 }
 
 // Taken are the steps that the deploy has dealt with, in order.
@@ -90,7 +90,11 @@ func (r *Record) Taken() []steps.Taken {
 	for _, entry := range r.entries {
 		switch e := entry.event.(type) {
 		case Stepped:
-			all = append(all, e.Taken)
+			if earlier := find(all, e.Name); earlier != nil { // a requirement that was read again
+				*earlier = e.Taken
+			} else {
+				all = append(all, e.Taken)
+			}
 		case Down:
 			taken, _ := e.taken(&r.job)
 			all = append(all, taken...)

@@ -2,7 +2,8 @@
 # the generation and the system. For 0 that is the newest generation, up to the present one, whose
 # system doesn't run now. When the running system is not the profile's, as after a switch that was
 # not finished, that is the profile's own. A specialisation counts as its base, unless the activation that led
-# to it from the same generation has failed.
+# to it from the same generation has failed. If the last deploy has only replaced secrets and not ended well, the
+# system that used the old ones is the one to go back to, although it runs.
 choose_generation() {
     profile=/nix/var/nix/profiles/system
     running=$(readlink -f /run/current-system)
@@ -13,6 +14,8 @@ choose_generation() {
             running=$(system_of $profile)
         fi
     fi
+    # shellcheck disable=SC2154 # observe.sh sets it
+    if old_secrets && leads_to /run/current-system "$old_secrets"; then running=; fi
     present=$(readlink $profile) present=${present##*system-} present=${present%-link}
     best=0
     for link in "$profile"-*-link; do

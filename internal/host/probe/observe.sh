@@ -39,6 +39,14 @@ unseen_boot() {
         leads_to /run/booted-system "$rebooted_into" && leads_to /run/current-system "$rebooted_into"
 }
 
+# old_secrets: sets $old_secrets to the system whose secrets the host has kept, or is bringing back; see package placement.
+old_secrets() {
+    for kept in "${root:-}"/run/deploy-ssh-secrets/.old/text/* "${root:-}/run/deploy-ssh-secrets/.old/again"; do
+        [ -e "$kept" ] && read -r old_secrets 2>/dev/null <"${root:-}/run/deploy-ssh-secrets/.old/system" && return
+    done
+    return 1
+}
+
 # links TOPLEVEL: prints where the links to the host's systems lead, and which parts of the wanted
 # system need a reboot. One readlink resolves all of them.
 links() {
@@ -274,6 +282,7 @@ observe_rest() {
         done
     fi
     secret_states
+    ! old_secrets || say old-secrets "$old_secrets"
     # Units that have restarted for a change of secrets that has not ended well; see package placement.
     restarted=$root/run/deploy-ssh-secrets/.old/restarted
     [ ! -r "$restarted" ] || sed 's/ .*//' "$restarted" | sort -u | while read -r unit; do say secret-unit "$unit"; done

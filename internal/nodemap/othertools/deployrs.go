@@ -64,6 +64,8 @@ func (n *deployRS) translate(t *translation) {
 		confirm, origin = 0, from
 	}
 	set(t, &t.Deploy.Confirm, "confirm", seconds(confirm), origin)
+	auto, origin := value(n, "autoRollback", func(l layer) *bool { return l.AutoRollback }, true)
+	set(t, &t.Deploy.GoBack, "goBack", auto, origin)
 	// Not its default of 240 s, which would cut a long migration.
 	if limit, origin := value(n, "activationTimeout", func(l layer) *int { return l.ActivationTimeout }, 0); limit > 0 {
 		set(t, &t.Deploy.SwitchTimeout, "switchTimeout", seconds(limit), origin)
@@ -72,9 +74,6 @@ func (n *deployRS) translate(t *translation) {
 	if n.LacksSystem {
 		t.note("no profile for the NixOS system, and deploy-ssh deploys no other")
 		return
-	}
-	if auto, _ := value(n, "autoRollback", func(l layer) *bool { return l.AutoRollback }, true); auto {
-		t.notes = append(t.notes, note{text: "unlike with autoRollback, a host whose units fail doesn't go back by itself; it keeps its old boot entry"})
 	}
 	if len(n.OtherProfiles) > 0 {
 		t.note("leaving out all profiles but the system: %s", strings.Join(n.OtherProfiles, ", "))

@@ -25,7 +25,7 @@ var judged = map[string]struct{ kept, taken string }{
 		"before after duringReboot facts secrets modules needs",
 	},
 	"expect":     {"machineId hostName", ""},
-	"deploy":     {"confirm reboot specialisation keep keepDays settle switchTimeout overwrite substitute delta buildOnTarget", "buildHost"},
+	"deploy":     {"confirm reboot specialisation keep keepDays settle switchTimeout goBack overwrite substitute delta buildOnTarget", "buildHost"},
 	"rollout":    {"parallel maxFailures canary batch pause strategy selection", ""},
 	"shared":     {"user", "key options"},
 	"entry":      {"host user hostKey", "key options"},

@@ -44,7 +44,7 @@ type Plan struct {
 	Source  Source    `json:"source"`
 	// ClientConfig is the SHA-256 of the operator's ssh client configuration; empty without one.
 	ClientConfig string `json:"clientConfig"`
-	// Generations has the flags about specialisations and old generations that the plan was made with.
+	// Generations has the flags about specialisations, old generations and going back that the plan was made with.
 	Generations nodemap.Deploy `json:"generations,omitzero"`
 	// SealedBy names the key of the seals; see [Sealer].
 	SealedBy string `json:"sealedBy,omitzero"`

@@ -23,6 +23,8 @@ type Case struct {
 	// Left says that the host no longer runs its last good system. Back is the generation of that system; 0 if unknown.
 	Left bool
 	Back int
+	// OldSecrets says that the host has kept secrets to which that generation can return, although it runs.
+	OldSecrets bool
 	// Rebooted says that the host has booted the new system.
 	Rebooted bool
 	// BackTo is the specialisation of that generation, "" for its base; nil if the deploy has to do with none.
@@ -54,7 +56,11 @@ const FreeMemory = "Free memory or add swap. A build needs less with --option ma
 
 const collect = "Collect the host's garbage, then run again. If that is not enough, delete old generations: nix-collect-garbage --delete-older-than 30d"
 
+const systemProfile = "/nix/var/nix/profiles/system"
+
 var makeRoom = onHost("make room", "nix-collect-garbage")
+
+const mayFail = " If a unit may fail, name it in the node's ignoreUnits."
 
 var byCause = map[cause.Kind]row{
 	cause.UnknownName: {"the name SUBJECT does not resolve",
@@ -129,8 +135,11 @@ var byCause = map[cause.Kind]row{
 		"Delete what fills /run, or enlarge it: mount -o remount,size=50% /run.",
 		[]command{onHost("look", "du", "-ahx", "-t", "1M", "/run"), again}},
 	cause.BootFull: {"the host's /boot is full",
-		"Delete old generations on the host. Then /run/current-system/bin/switch-to-configuration boot removes their kernels.",
+		"Delete old generations on the host (nix-env -p " + systemProfile + " --delete-generations NUMBERS), then run again. deploy.keep prevents this.",
 		[]command{generations, again}},
+	cause.UnusedKernels: {"the host's /boot is full of kernels that no generation has",
+		"Remove them, then run again. This boot loader would do so only after it has written the new ones.",
+		[]command{removeKernels, again}},
 	cause.DeployerMemory: {"", // a headline would keep the nodes from sharing Nix's error
 		"Nix or a builder was killed, probably for lack of memory. " + FreeMemory,
 		[]command{again}},
@@ -170,11 +179,20 @@ var byCause = map[cause.Kind]row{
 	cause.UntrustedBuild: {"",
 		"--untrusted builds only in Nix's sandbox, which some machines lack and some builders fail in. To review without a build, keep --untrusted and add --no-build.", nil},
 	cause.HarmfulSteps: {"",
-		"Fix these units or the step that broke them, then run again. To finish anyway, add --accept-degraded.",
-		[]command{journal, goBack, again}},
-	cause.StepFailed: {"", "Fix what the step's error names, then run again: it takes the steps after the reboot again.", []command{goBack, again}},
-	cause.Halted:     {"", "Repair the nodes that have failed, then run again: it finishes this one.", []command{goBack, again}},
-	cause.NoUnit:     {"", "Fix what the reason names and run again, or go back with deploy-ssh rollback.", []command{log, goBack, again}},
+		"Fix these units or the step that broke them, then run again. To finish anyway, add --accept-degraded." + mayFail,
+		[]command{journal, goBack, again, accept}},
+	cause.FailedUnits: {"",
+		"Fix these units and run again, or go back with deploy-ssh rollback." + mayFail,
+		[]command{journal, goBack, again, accept}},
+	cause.UnitsSentBack: {"",
+		"Fix what breaks these units in the new system, then run again." + mayFail + " To look at them on the host, add --go-back=false.",
+		[]command{journal, again, accept}},
+	cause.SwitchCheck:   {"", "Fix what the reason names, then run again. To skip the host's pre-switch checks, add --no-check.", []command{log, again}},
+	cause.OtherPlatform: {"", "Check that the node leads to the right host, or correct nixpkgs.hostPlatform in its system.", []command{explain, again}},
+	cause.NoGeneration:  {"", "Choose a generation that the host has with --to, or deploy an earlier revision of your flake.", []command{generations}},
+	cause.StepFailed:    {"", "Fix what the step's error names, then run again: it takes the steps after the reboot again.", []command{goBack, again}},
+	cause.Halted:        {"", "Repair the nodes that have failed, then run again: it finishes this one.", []command{goBack, again}},
+	cause.NoUnit:        {"", "Fix what the reason names and run again, or go back with deploy-ssh rollback.", []command{log, goBack, again}},
 	cause.SecretsAmiss: {"",
 		"Check that the system has each secret's owner and group, and that nothing else changes these files. Then run again.",
 		[]command{goBack, again}},
@@ -192,25 +210,27 @@ var byCause = map[cause.Kind]row{
 		[]command{again}},
 	cause.NewSecrets: {"",
 		"Fix these units or their secrets, then run again.",
-		[]command{journal, again}},
+		[]command{journal, goBack, again}},
+	cause.RejectedSecrets: {"", "Fix the new secrets, or what uses them, then run again.", []command{journal, again}},
 }
 
 // meanings replace those of the verdicts, which would mislead after these causes.
 var meanings = map[cause.Kind]string{
-	cause.Unhonoured:     "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
-	cause.JumpRefuses:    "The node itself was not reached.",
-	cause.JumpKeyLocked:  "The node itself was not reached.",
-	cause.LoginHeld:      "The host is up, and nothing was changed on it.",
-	cause.LoginEnded:     "The host is up, and nothing was changed on it.",
-	cause.SessionHangs:   "The host is up, and nothing was changed on it.",
-	cause.LostSecrets:    "The host's secrets are not as wanted.",
-	cause.SecretsAmiss:   "{runs}, but its secrets are not as wanted. {boots}",
-	cause.StepFailed:     "{runs}, but a step after the reboot failed. {boots}",
-	cause.Halted:         "{runs}, but a stop rule ended its deploy early. {boots}",
-	cause.NoUnit:         "{runs}, but not all is well with it. {boots}",
-	cause.LostWork:       "{runs}, but it may have lost the work of steps. {boots}",
-	cause.AwaitedSecrets: "systemd skips these services, so they don't show as failed.",
-	cause.UnseenSecrets:  "The host's secrets may have changed during the deploy.",
+	cause.Unhonoured:      "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
+	cause.JumpRefuses:     "The node itself was not reached.",
+	cause.JumpKeyLocked:   "The node itself was not reached.",
+	cause.LoginHeld:       "The host is up, and nothing was changed on it.",
+	cause.LoginEnded:      "The host is up, and nothing was changed on it.",
+	cause.SessionHangs:    "The host is up, and nothing was changed on it.",
+	cause.LostSecrets:     "The host's secrets are not as wanted.",
+	cause.SecretsAmiss:    "{runs}, but its secrets are not as wanted. {boots}",
+	cause.RejectedSecrets: "The host did not work with its new secrets, so it went back to the old ones.",
+	cause.StepFailed:      "{runs}, but a step after the reboot failed. {boots}",
+	cause.Halted:          "{runs}, but a stop rule ended its deploy early. {boots}",
+	cause.NoUnit:          "{runs}, but not all is well with it. {boots}",
+	cause.LostWork:        "{runs}, but it may have lost the work of steps. {boots}",
+	cause.AwaitedSecrets:  "systemd skips these services, so they don't show as failed.",
+	cause.UnseenSecrets:   "The host's secrets may have changed during the deploy.",
 }
 
 // byVerdict has the commands for failures without a known cause. Other verdicts get only [again].
@@ -219,13 +239,13 @@ var byVerdict = map[verdict.Verdict][]command{
 	verdict.WrongHost:        {explain},
 	verdict.Stale:            {},
 	verdict.Refused:          {log, again},
-	verdict.TimedOut:         {onHost("look", "systemctl", "list-jobs"), again},
+	verdict.TimedOut:         {onHost("look", "systemctl", "list-jobs"), again, longer},
 	verdict.ActivationFailed: {log, goBack, again},
 	verdict.Partial:          {log, goBack, again},
 	verdict.Superseded:       {status},
-	verdict.Degraded:         {journal, goBack, again},
 	verdict.NoLogin:          {},
 	verdict.AfterFailed:      {goBack, again},
+	verdict.WentBack:         {log, again},
 	verdict.Unfinalized:      {log, again},
 	verdict.Unknown:          {status, again},
 }
@@ -235,8 +255,14 @@ func For(c Case) Advice {
 	if c.Verdict.Good() {
 		return Advice{Reason: c.Reason, Meaning: c.Verdict.Row().Meaning}
 	}
-	if c.Verdict == verdict.Degraded && len(c.Units) == 0 && c.Cause.Kind == 0 {
+	switch {
+	case c.Cause.Kind != 0:
+	case c.Verdict == verdict.Degraded && len(c.Units) == 0:
 		c.Cause.Kind = cause.NoUnit // the verdict's own words are about units
+	case c.Verdict == verdict.Degraded:
+		c.Cause.Kind = cause.FailedUnits
+	case c.Verdict == verdict.WentBack && len(c.Units) > 0:
+		c.Cause.Kind = cause.UnitsSentBack
 	}
 	general := c.Verdict.On(c.State)
 	r, known := byCause[c.Cause.Kind]
@@ -250,7 +276,7 @@ func For(c Case) Advice {
 	if r.headline != "" {
 		a.Reason = fill(r.headline) + "\n" + a.Reason
 	}
-	if c.Log != "" && c.Verdict != verdict.Degraded { // there the units' journals say more
+	if c.Log != "" && c.Verdict != verdict.Degraded && c.Cause.Kind != cause.UnitsSentBack { // there the units' journals say more
 		a.Reason += "\nlog on the host: " + c.Log
 	}
 	for _, command := range r.commands {

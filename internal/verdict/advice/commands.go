@@ -106,6 +106,26 @@ func reboot(c Case) report.Command {
 	return c.repeat("reboot", "--reboot")
 }
 
+// accept goes on despite failed units. The verb secrets has no such flag, and nothing to go on to.
+func accept(c Case) report.Command {
+	if c.Call.Verb == "secrets" {
+		return report.Command{}
+	}
+	c.Call = c.Call.without("accept-degraded")
+	c.Call.Retries = false // nobody has looked at the units of the other failed nodes
+	return c.repeat("accept", "--accept-degraded")
+}
+
+func removeKernels(c Case) report.Command {
+	return onHost("make room", append([]string{"rm"}, strings.Fields(c.Cause.Subject)...)...)(c)
+}
+
+// longer is for a switch that is only slow. A limit of 0 would not do: a container has one then.
+func longer(c Case) report.Command {
+	c.Call = c.Call.without("switch-timeout")
+	return c.repeat("longer", "--switch-timeout", "24h")
+}
+
 func explain(c Case) report.Command { return c.other("look", "explain", mapFlags) }
 
 func status(c Case) report.Command {
@@ -113,12 +133,14 @@ func status(c Case) report.Command {
 }
 
 func generations(c Case) report.Command {
-	return onHost("history", "nix-env", "-p", "/nix/var/nix/profiles/system", "--list-generations")(c)
+	return onHost("history", "nix-env", "-p", systemProfile, "--list-generations")(c)
 }
 
 // goBack names the generation, so that a second paste doesn't go back further.
 func goBack(c Case) report.Command {
 	switch {
+	case c.OldSecrets && c.Back > 0: // after a reboot, which the map may ask for, the host would get the new ones again
+		return c.other("go back", "rollback", slices.Concat(loginFlags, []string{"no-steps"}), "--to", strconv.Itoa(c.Back), "--reboot=never")
 	case !c.Left:
 		return report.Command{}
 	case c.Back == 0:

@@ -21,6 +21,7 @@ const (
 	NoInodes
 	RunFull
 	BootFull
+	UnusedKernels // the files, which fill /boot, separated by blanks
 	DeployerMemory
 	HostMemory
 	OthersWork      // the flake's repository on the deployer, if there is one
@@ -33,6 +34,7 @@ const (
 	LocalReboot
 	ContainerBoot // the container's manager
 	NewSecrets
+	RejectedSecrets // the host has gone back to its old ones
 	HarmfulSteps
 	LostWork
 	LostSecrets
@@ -60,6 +62,11 @@ const (
 	StepFailed // after a reboot
 	Halted
 	SecretsAmiss
+	FailedUnits
+	UnitsSentBack
+	SwitchCheck
+	OtherPlatform
+	NoGeneration
 	NoUnit // a host is degraded, and no unit is to blame
 )
 

@@ -76,6 +76,9 @@ systemd_boot() {
     mapfile -t targets < <(readlink -f "${links[@]}" "${links[@]/%//kernel}" "${links[@]/%//initrd}")
     mapfile -t dates < <(stat -c %Y "${links[@]}")
   fi
+  # It makes room before it writes.
+  for entry in "${targets[@]:${#links[@]}}"; do entry=${entry#/nix/store/} && wanted+=("${entry//\//-}.efi"); done
+  keep "$boot/EFI/nixos" "${wanted[@]}"
   for i in "${!links[@]}"; do
     link=${links[i]} toplevel=${targets[i]} kernel=${targets[i + ${#links[@]}]} initrd=${targets[i + 2 * ${#links[@]}]}
     printf -v built '%(%F)T' "${dates[i]}"
@@ -100,9 +103,8 @@ sort-key nixos"
     # What is left of an entry's tries stays.
     file=("$boot/loader/entries/$entry"*.conf)
     [ -e "${file[0]}" ] || file=("$entry$counter.conf")
-    wanted+=("$kernel" "$initrd") entries+=("${file[0]##*/}") texts+=("$text")
+    entries+=("${file[0]##*/}") texts+=("$text")
   done
-  keep "$boot/EFI/nixos" "${wanted[@]}"
   keep "$boot/loader/entries" "${entries[@]}"
   for n in "${!entries[@]}"; do
     [ -e "$boot/loader/entries/${entries[n]}" ] || printf %s "${texts[n]}" >"$boot/loader/entries/${entries[n]}"
