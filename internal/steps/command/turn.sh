@@ -4,7 +4,7 @@
 one_at_a_time() {
     # Whoever can read a lock can hold it.
     { [ -d "$root/run/deploy-ssh" ] || (umask 077 && mkdir -p "$root/run/deploy-ssh"); } &&
-        exec 9>"$root/run/deploy-ssh/acting" && flock -w "$orphaned" 9 9>&9 && return
+        exec 9>"$root/run/deploy-ssh/acting" && flock -w "$orphaned" 9 9>&9 && { ${hold_id:+hold}; return; }
     echo "another step has acted on this host for $orphaned s" >&2
     return 75
 }
