@@ -74,6 +74,8 @@ type Runner struct {
 	// answer is how long the host took to begin with the first script; 0 before that.
 	answer atomic.Int64
 
+	renewing sync.Mutex // see [Runner.renew]
+
 	mu   sync.Mutex
 	idle *shellSession // waits for the next script; nil when none does
 }

@@ -127,8 +127,8 @@ func (r *Runner) runOnCue(ctx context.Context, s Script) error {
 
 // runAlone runs a script in a session of its own.
 func (r *Runner) runAlone(ctx context.Context, s Script) error {
-	for began := time.Now(); ; {
-		marker := NewMarker()
+	for began, renewed := time.Now(), false; ; {
+		marker, connection := NewMarker(), r.connections.Load()
 		answer, words := r.answerFrame(marker, s), &child.Tail{Limit: maxWords}
 		command, script := scriptShell, wrap(marker, s.Text, "")
 		if s.Attended {
@@ -144,6 +144,10 @@ func (r *Runner) runAlone(ctx context.Context, s Script) error {
 		}
 		status, err := r.session(ctx, !s.AsLogin, Session{Command: command, Stdin: stdin, Stdout: answer, Stderr: words}, answer)
 		if s.Cue == nil && r.refused(ctx, err, began) {
+			continue
+		}
+		if s.Cue == nil && !renewed && lacksShell(answer, words.Bytes(), status, err) && r.renew(ctx, connection) {
+			renewed = true
 			continue
 		}
 		return r.judge(ctx, s.Doing, answer, string(words.Bytes()), status, err)

@@ -235,7 +235,7 @@ func (r *Runner) refused(ctx context.Context, err error, began time.Time) (again
 
 // runInShell runs a script in a shell that is open, or else in a new one.
 func (r *Runner) runInShell(ctx context.Context, s Script) error {
-	for began := time.Now(); ; {
+	for began, renewed := time.Now(), false; ; {
 		marker, words := NewMarker(), &child.Tail{Limit: maxWords}
 		answer, errs := r.answerFrame(marker, s), newFrame(ofErrors(marker), words)
 		errs.begun = true
@@ -249,6 +249,10 @@ func (r *Runner) runInShell(ctx context.Context, s Script) error {
 		} else {
 			sh.close()
 			status, failure = sh.status, sh.failure
+		}
+		if !renewed && !answer.reused && lacksShell(answer, words.Bytes(), status, failure) && r.renew(ctx, sh.connection) {
+			renewed = true
+			continue
 		}
 		// A shell marks the begin of each script. Where that mark is missing, the shell had ended while
 		// it waited. After a new connection a missing mark proves nothing.
