@@ -103,6 +103,7 @@ const (
 	flawUnit     systemFlaw = "a unit fails"
 	flawLateUnit systemFlaw = "a unit fails late"
 	flawStops    systemFlaw = "a unit stops"
+	flawJob      systemFlaw = "a timer's job fails, as it may in any system"
 	flawSnippet  systemFlaw = "a snippet fails"
 	flawCheck    systemFlaw = "a pre-switch check fails"
 	flawHangs    systemFlaw = "the switch takes an hour"
@@ -186,9 +187,12 @@ func (m *machine) repair(units ...string) {
 // enter makes a system the running one, with its units.
 func (m *machine) enter(system string) {
 	m.runs = system
-	m.repair("app.service", "late.service")
+	m.repair("app.service", "late.service", "job.service")
 	if m.flawOf(system) == flawUnit {
 		m.fail("app.service")
+	}
+	if m.flawOf(system) == flawJob {
+		m.fail("job.service")
 	}
 }
 
@@ -349,6 +353,9 @@ func (m *machine) sayFailures(f *factLines) {
 		return
 	}
 	f.say("failed", m.failed...)
+	for _, number := range slices.Sorted(maps.Keys(m.generations)) {
+		f.sayIf(slices.Contains(m.failed, "job.service"), "timer-job", "job.service "+m.generations[number])
+	}
 }
 
 func (m *machine) saySecrets(f *factLines) {

@@ -334,7 +334,7 @@ func (j *randomJob) chooseHost(m *member, node nodemap.Node) {
 		m.says = says
 	}
 
-	if flaw := oneOf(j, flawUnit, flawUnit, flawUnit, flawLateUnit, flawLateUnit, flawStops, flawSnippet, flawCheck, flawHangs, flawKilled, flawLocksOut, flawLocksOut, flawNoBoot, flawSlowBoot, flawFallback); j.trouble(3, "in the new system "+string(flaw)) {
+	if flaw := oneOf(j, flawUnit, flawUnit, flawUnit, flawLateUnit, flawLateUnit, flawJob, flawStops, flawSnippet, flawCheck, flawHangs, flawKilled, flawLocksOut, flawLocksOut, flawNoBoot, flawSlowBoot, flawFallback); j.trouble(3, "in the new system "+string(flaw)) {
 		m.flaws = map[string]systemFlaw{wanted: flaw}
 	}
 	if j.maybe(6, "has an old failure") {

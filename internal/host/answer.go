@@ -66,6 +66,9 @@ var table = []fact{
 		return named("failed units: ", h.FailedUnits)
 	}},
 	{"restarting", list(func(h *Host) *[]string { return &h.Restarting }), Host.Restarts},
+	{"recovered", list(func(h *Host) *[]string { return &h.Recovered }), nil},
+	{"user-failed", list(func(h *Host) *[]string { return &h.FailedOfUsers }), nil},
+	{"timer-job", many(parseTimerJob), nil},
 	{"units-error", text(func(h *Host) *string { return &h.UnitsUnread }), func(h Host) string {
 		return prefixed("failed units: unknown; the host could not list them: ", h.UnitsUnread)
 	}},
@@ -181,10 +184,11 @@ func Parse(answer []byte) (Host, error) {
 	slices.Sort(h.FailedUnits)
 	h.FailedUnits = slices.Compact(h.FailedUnits)
 	slices.Sort(h.Restarting)
-	h.Restarting = slices.DeleteFunc(h.Restarting, func(unit string) bool {
-		_, failed := slices.BinarySearch(h.FailedUnits, unit)
-		return failed
-	})
+	failed := func(unit string) bool {
+		_, found := slices.BinarySearch(h.FailedUnits, unit)
+		return found
+	}
+	h.Restarting, h.Recovered = slices.DeleteFunc(h.Restarting, failed), slices.DeleteFunc(h.Recovered, failed)
 	return h, nil
 }
 

@@ -173,6 +173,11 @@ type Host struct {
 	AcrossBoot bool `json:"-"`
 	// DeafSockets are active sockets that don't listen on their present addresses.
 	DeafSockets []string `json:"-"`
+	// Recovered are services that systemd has restarted and that have been steady since, and FailedOfUsers the failed ones of
+	// lingering users, each as "UNIT (USER)". Only probes that wait for services read them.
+	Recovered, FailedOfUsers []string `json:"-"`
+	// TimerJobs are failed services that nothing but a timer has started.
+	TimerJobs []TimerJob `json:"-"`
 	// BootLog is read only by the probe after a reboot.
 	BootLog BootLog `json:"-"`
 	// HostKeys are the public keys in /etc/ssh, if the probe has asked for them.

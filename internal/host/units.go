@@ -28,6 +28,19 @@ type Unit struct {
 	Busy bool
 }
 
+// TimerJob is a timer's service that has failed.
+type TimerJob struct {
+	Unit string
+	// SameIn is a system that defines it, its timers and the services that it needs as the running system does.
+	SameIn string
+}
+
+func parseTimerJob(h *Host, value string) error {
+	unit, system, _ := strings.Cut(value, " ")
+	h.TimerJobs = append(h.TimerJobs, TimerJob{Unit: unit, SameIn: system})
+	return nil
+}
+
 // Units are those of a host that don't run or whose reload failed; all others run.
 type Units []Unit
 

@@ -21,6 +21,8 @@ type Activated struct {
 	Seen  bool
 	// Ignore reports whether the failure of a unit does not count; nil ignores none.
 	Ignore func(unit string) bool
+	// Untouched are the [UntouchedJobs] of After.
+	Untouched []string
 	// TakenBack says that the host went back on behalf of an earlier deploy that nobody confirmed.
 	TakenBack bool
 	// Damage names units that stopped working without failing.
@@ -29,7 +31,7 @@ type Activated struct {
 
 // ignores reports whether the failure of a unit does not count.
 func (a Activated) ignores(unit string) bool {
-	return belongsToUser(unit) || a.Ignore != nil && a.Ignore(unit)
+	return belongsToUser(unit) || slices.Contains(a.Untouched, unit) || a.Ignore != nil && a.Ignore(unit)
 }
 
 // Activation judges a run of `switch-to-configuration test`. [Switched] means only that the boot
@@ -108,7 +110,7 @@ func (a Activated) units(newly []string) Decision {
 	if after.UnitsUnread != "" {
 		return Decision{Verdict: Unknown, Reason: "the host runs the wanted system, but its units could not be listed: " + after.UnitsUnread}
 	}
-	ignored := filter(after.FailedUnits, a.ignores)
+	ignored := minus(filter(after.FailedUnits, a.ignores), a.Untouched)
 	old := minus(intersect(after.FailedUnits, before.FailedUnits), ignored)
 	var notes []string
 	if len(old) > 0 {
@@ -130,7 +132,7 @@ func (a Activated) units(newly []string) Decision {
 	reasons = append(reasons, damage.reasons()...)
 	if code, _ := s.code(); code == 4 {
 		reasons = append(reasons, a.said(slices.Concat(newly, damage.Stopped, damage.Unstarted, damage.Unreloaded))...)
-		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0
+		explained := len(notes) > 0 || len(s.Messages.FailedUnits) > 0 || len(s.Messages.RefusedJobs) > 0 && len(after.Recovered) > 0
 		if len(reasons) == 0 && !explained {
 			reasons = append(reasons, s.ending()+", and nothing on the host explains it")
 		}
@@ -151,7 +153,7 @@ func (a Activated) units(newly []string) Decision {
 // said has the failures that the switch reported and that the host no longer shows.
 func (a Activated) said(seen []string) (reasons []string) {
 	words := a.Switch.Messages
-	noNews := setOf(slices.Concat(a.Before.FailedUnits, a.Damage.Before, seen))
+	noNews := setOf(slices.Concat(a.Before.FailedUnits, a.Damage.Before, a.After.Recovered, seen))
 	known := func(unit string) bool { return a.ignores(unit) || noNews[unit] }
 	if named := filter(words.FailedUnits, func(u string) bool { return !known(u) }); len(named) > 0 {
 		reasons = append(reasons, "failed during the switch: "+strings.Join(named, ", "))

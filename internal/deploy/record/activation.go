@@ -156,10 +156,13 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 	})
 	d := e.Run.explain(verdict.Activation(verdict.Activated{
 		Wanted: r.plan.ToRun(), Before: e.baseline(r), Switch: e.Run.Switch, After: now, Seen: e.Run.Seen,
-		Ignore: r.job.Node.Ignores, Damage: verdict.DamageOf(now), TakenBack: takenBack,
+		Ignore: r.job.Node.Ignores, Untouched: r.untouched(now), Damage: verdict.DamageOf(now), TakenBack: takenBack,
 	}))
 	if d.Verdict == verdict.Unknown && !e.Run.Seen && (e.Login == nil || *e.Login != Login{}) {
 		d.Reason += e.withoutLogin(e.From)
+		if e.Confirm > 0 && !e.Run.Switch.Ended && r.plan.SwitchLimit() == 0 {
+			d.Reason += "; if the activation never ends, the host never goes back: only --switch-timeout limits it"
+		}
 	}
 	if f.accepts(r, d) {
 		d.Verdict, d.Reason = verdict.Switched, ""

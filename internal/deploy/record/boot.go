@@ -33,7 +33,7 @@ func (e Finalized) assess(r *Record) finding {
 	if f.detail = fmt.Sprintf("boots generation %d", e.Host.Generation); p.InstallBootloader {
 		f.detail, f.marks = "installed the boot loader; "+f.detail, maintained
 	}
-	late := verdict.Late(r.Last().FailedUnits, e.Host, p.Node.Ignores)
+	late := verdict.Late(r.Last().FailedUnits, e.Host, r.ignores(e.Host))
 	const made = "; the boot entry was made before that"
 	switch why := "failed after the activation: " + strings.Join(late, ", "); {
 	case p.FinishesSteps() && p.Reboot == "" && r.reviewDue(): // as next in a rollback; it counts these units
@@ -53,7 +53,7 @@ func (r *Record) lateUnits() []string {
 	if i < 0 || r.plan.Reboot != "" {
 		return nil
 	}
-	return verdict.Late(r.until(i).Last().FailedUnits, *r.entries[i].seen, r.job.Node.Ignores)
+	return verdict.Late(r.until(i).Last().FailedUnits, *r.entries[i].seen, r.ignores(*r.entries[i].seen))
 }
 
 // NotRebooted is a reboot that did not begin. Without a failure, the host is the machine that we run on.
@@ -130,7 +130,8 @@ func (e Rebooted) assess(r *Record) (f finding) {
 	now := r.Last()
 	now.BootLog = booted.Host.BootLog
 	d := verdict.Reboot(verdict.Activated{
-		Wanted: r.plan.ToBoot(), Before: booted.Before, After: now, Ignore: r.job.Node.Ignores, Damage: verdict.CompareBoot(booted.Before.Units, now.Units),
+		Wanted: r.plan.ToBoot(), Before: booted.Before, After: now, Ignore: r.job.Node.Ignores, Untouched: r.untouched(now),
+		Damage: verdict.CompareBoot(booted.Before.Units, now.Units),
 	})
 	if e.Unplaced != nil && d.Verdict != verdict.Rebooted {
 		return ends(verdict.Degraded, "after the reboot into the wanted system: "+e.Unplaced.Text).because(cause.SecretsAmiss)
@@ -208,7 +209,7 @@ func (e Pruned) assess(r *Record) (f finding) {
 	if len(left) > 0 {
 		f.note("could not remove " + report.Generations(left) + prefixed(": ", d.Reason))
 	}
-	f.note(prefixed("failed after the boot entry was made: ", strings.Join(verdict.Late(before.FailedUnits, e.Host, r.job.Node.Ignores), ", ")))
+	f.note(prefixed("failed after the boot entry was made: ", strings.Join(verdict.Late(before.FailedUnits, e.Host, r.ignores(e.Host)), ", ")))
 	if f.seen = &e.Host; e.Host.BootID != before.BootID {
 		f.note(rebootedLate)
 	}

@@ -20,7 +20,7 @@ import (
 // comes from its last reading. call is for the commands that the result suggests.
 func Judge(r *Record, call advice.Call) report.Result {
 	p, now, d := r.plan, r.Last(), *r.End()
-	result := report.Result{Node: p.Node.Name, Toplevel: r.job.Node.Toplevel.String(), Combined: p.Node.Combined, Notes: r.Notes(), Steps: r.Taken()}
+	result := report.Result{Node: p.Node.Name, Toplevel: r.job.Node.Toplevel.String(), Combined: p.Node.Combined, Notes: append(r.Notes(), r.harmless()...), Steps: r.Taken()}
 	for _, e := range r.entries {
 		if e.alarm != "" {
 			d.Reason = strings.TrimSuffix(e.alarm+"\n"+d.Reason, "\n")

@@ -235,7 +235,7 @@ func (e Reviewed) assess(r *Record) finding {
 	p, w, now := r.plan, r.Watching(), r.Last()
 	now.FailedUnits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(now.FailedUnits, r.lateUnits()))))
 	f := finding{notes: verdict.Repaired(w.Failing, now), marks: reviewed}
-	harm := verdict.DuringSteps(w.Baseline, now, p.Node.Ignores)
+	harm := verdict.DuringSteps(w.Baseline, now, r.ignores(now))
 	if harm == nil || f.accepts(r, *harm) {
 		return f
 	}

@@ -19,6 +19,8 @@ var (
 	observeFunctions string
 	//go:embed restarts.sh
 	restartFunctions string
+	//go:embed jobs.sh
+	jobFunctions string
 	//go:embed origin.sh
 	originFunctions string
 	//go:embed secrets.sh
@@ -42,6 +44,8 @@ var (
 	unitFunctions string
 	//go:embed steady.sh
 	steadyFunctions string
+	//go:embed users.sh
+	userFunctions string
 
 	// Identify is a script that reads only who a host is. It needs no root.
 	//
@@ -56,8 +60,8 @@ var (
 // Functions is shell text that defines observe, clock and what they need. UnitFunctions needs it,
 // and defines unit_states, unit_changes and await_steady.
 var (
-	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + restartFunctions + originFunctions + secretFunctions + installerFunction + bootEntryFunctions + specialisationFunctions)
-	UnitFunctions = shell.WithoutComments(unitFunctions + steadyFunctions)
+	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + restartFunctions + jobFunctions + originFunctions + secretFunctions + installerFunction + bootEntryFunctions + specialisationFunctions)
+	UnitFunctions = shell.WithoutComments(unitFunctions + steadyFunctions + userFunctions)
 	// SecretFunctions is the part of Functions that compares secrets.
 	SecretFunctions = shell.WithoutComments(secretFunctions)
 )

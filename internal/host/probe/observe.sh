@@ -186,7 +186,10 @@ deploys() {
 failures() {
     if units=$(failed_units); then
         say units-read yes
-        [ -n "$units" ] && printf '%s\n' "$units" | while read -r unit; do say failed "$unit"; done
+        [ -n "$units" ] || return 0
+        printf '%s\n' "$units" | while read -r unit; do say failed "$unit"; done
+        # shellcheck disable=SC2086 # a list of names
+        timer_jobs $units
     else
         say units-error "$(printf '%s' "$units" | head -n 1)"
     fi

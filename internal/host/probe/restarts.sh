@@ -3,23 +3,59 @@
 # systemd's message about a restart, as a field of the journal.
 restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3
 
-# logged_units MINUTES MESSAGE...: prints the units about which systemd has logged one of these in the last minutes.
+# logged MINUTES ARGUMENT...: prints what systemd has logged in the last minutes, as journalctl does with these arguments.
 # Reading only the newest file of the journal takes 15 ms.
-logged_units() {
+logged() {
     minutes=$1
     shift
     read -r machine </etc/machine-id || return 0
     for journal in /run/log/journal /var/log/journal; do
         [ ! -r "$journal/$machine/system.journal" ] ||
-            timeout 10 journalctl -q --file="$journal/$machine/system.journal" --since="-${minutes}min" -o cat --output-fields=UNIT _PID=1 "$@"
+            timeout 10 journalctl -q --file="$journal/$machine/system.journal" --since="-${minutes}min" _PID=1 "$@"
     done
 } 2>/dev/null
 
-# restarted SERVICE...: prints those whose last start was systemd's own.
-restarted() {
-    [ $# = 0 ] || timeout 60 systemctl --property=Id,NRestarts show -- "$@" 2>/dev/null |
-        sed -n -e '/./{H;$!d;}' -e 'x;/NRestarts=[1-9]/!d;s/.*Id=\([^\n]*\).*/\1/p'
+# logged_units MINUTES MESSAGE...: prints the units about which systemd has logged one of these in the last minutes.
+logged_units() { logged "$@" -o cat --output-fields=UNIT; }
+
+# past_lives: prints "UNIT RUN MILLISECONDS..." for each service that systemd has restarted in the last five minutes: the id of its
+# last start, and how long it was up each time before, the latest last. Not NRestarts alone, because each switch sets that to zero
+# (reset-failed). The other messages say that a unit has started, failed or ended; see sd-messages.h.
+past_lives() (
+    set --
+    for unit in $(logged_units 5 $restart_message | sort -u); do set -- "$@" "UNIT=$unit"; done
+    [ $# = 0 ] || logged 5 -o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID "$@" $restart_message MESSAGE_ID=39f53479d3a045ac8e11786248231fbf \
+        MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c MESSAGE_ID=7ad2d189f7e94e70a38c781354912448 | awk "$count_lives"
+)
+
+# count_lives is an awk program for past_lives. A start that is not systemd's own restart begins anew.
+count_lives='
+BEGIN { RS = ""; FS = "\n" }
+{
+    for (i = 1; i <= NF; i++) field[substr($i, 1, index($i, "=") - 1)] = substr($i, index($i, "=") + 1)
+    unit = field["UNIT"]; at = int(field["__MONOTONIC_TIMESTAMP"] / 1000)
+    if (field["MESSAGE_ID"] ~ /^39f5/) {
+        if (!again[unit]) lives[unit] = ""
+        run[unit] = field["INVOCATION_ID"]; up[unit] = at
+    } else {
+        if (up[unit] && at >= up[unit]) lives[unit] = lives[unit] " " at - up[unit]
+        up[unit] = 0
+    }
+    again[unit] = field["MESSAGE_ID"] ~ /^5eb0/
 }
+END { for (unit in lives) if (lives[unit] != "") print unit, run[unit] lives[unit] }'
+
+# restarted SERVICE[=COUNT]...: prints those whose last start was systemd's own, after more restarts than COUNT.
+restarted() (
+    known=" $* "
+    set --
+    for unit in $known; do set -- "$@" "${unit%=*}"; done
+    [ $# = 0 ] || timeout 60 systemctl --property=Id,NRestarts show -- "$@" 2>/dev/null |
+        sed -n -e '/./{H;$!d;}' -e 'x;/NRestarts=[1-9]/!d;s/\(.*\)Id=\([^\n]*\)\(.*\)/\2 \1\3/;s/ .*NRestarts=\([0-9]*\).*/ \1/p' |
+        while read -r unit count; do
+            case $known in *" $unit=$count "*) ;; *) printf '%s\n' "$unit" ;; esac
+        done
+)
 
 # restarts: prints the services that systemd has restarted in the last five minutes, as facts. Without the journal, the links of
 # running units show the last seconds. Our own login has just started some units, which cost no question.

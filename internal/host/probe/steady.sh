@@ -3,8 +3,12 @@
 #   NOW      at of unit_clock
 #   SETTLE   how many milliseconds a service must stay as it is that says nothing about itself
 #   BEFORE   a note of baseline: those that had failed before need no time after a restart by systemd
+#   LIVES    what past_lives has printed
 unsteady='
-BEGIN { while ((getline line < ENVIRON["BEFORE"]) > 0) if (line !~ / /) failed[line] }
+BEGIN {
+    while ((getline line < ENVIRON["BEFORE"]) > 0) if (line !~ / /) failed[line]
+    for (i = split(ENVIRON["LIVES"], lines, "\n"); i > 0; i--) if (split(lines[i], word, " ") > 2) lives[word[1], word[2]] = lines[i]
+}
 {
     units[NR] = $1
     for (i = 2; i <= NF; i++) {
@@ -37,6 +41,30 @@ function starting(unit) {
     return is(unit, "SubState") ~ (is(unit, "Type") == "oneshot" ? "^(condition|start-pre)" : "^(condition|start)")
 }
 
+# proof: how long a service must stay up after a restart by systemd; 0 without such a restart. It must outlive its earlier
+# runs. One of more than 30 s counts only between two restarts that systemd still counts: a single crash is no loop.
+function proof(unit,    restarts, run, count, life, i, most) {
+    restarts = is(unit, "NRestarts") + 0
+    run = unit SUBSEP is(unit, "InvocationID")
+    if (is(unit, "Type") != "oneshot" && is(unit, "ActiveState") == "active" && run in lives) count = split(lives[run], life, " ")
+    if (!restarts && !count) return 0
+    most = settle > 10000 ? settle : 10000
+    for (i = count; i > 2; i--) if ((life[i] <= 30000 || count - i < restarts - 1) && life[i] + 5000 > most) most = life[i] + 5000
+    return most
+}
+
+# up_since: a run is counted from the moment at which the service was ready, if it has earlier ones to outlive.
+function up_since(unit) {
+    if (starting(unit)) return now
+    return when(unit, (unit SUBSEP is(unit, "InvocationID")) in lives ? "ActiveEnterTimestampMonotonic" : "ExecMainStartTimestampMonotonic")
+}
+
+# returns: whether a service has failed, and systemd restarts it soon enough to wait for that.
+function returns(unit,    pause) {
+    pause = is(unit, "RestartUSec")
+    return is(unit, "SubState") ~ /^auto-restart/ && is(unit, "Result") != "" && (pause ~ /^([0-9.]+[mu]s)?$/ || pause ~ /^[0-9.]+s$/ && pause * 1000 < settle + 20000)
+}
+
 function unsteady(unit, since, patience, why) {
     if (since > now) since = now
     if (since + patience > now) print since + patience - now, unit, why
@@ -59,17 +87,17 @@ END {
         if (!watched(unit) || state == "inactive" || state == "failed") continue
         since = when(unit, "StateChangeTimestampMonotonic")
         if (shaken[unit] > since) since = shaken[unit]
-        if (is(unit, "NRestarts") > 0 && !(unit in failed))
-            unsteady(unit, starting(unit) ? now : when(unit, "ExecMainStartTimestampMonotonic"), 10000, "restarted")
+        if (proof(unit) && !(unit in failed)) unsteady(unit, up_since(unit), proof(unit), "restarted")
         if (state == "deactivating" && is(unit, "Result") != "" && !(unit in failed)) print 1000, unit, "crashed"
-        else if (state != "active" && since + settle > now) print 1000, unit, state # It may be ready at any moment.
+        else if (state != "active" && (since + settle > now || returns(unit) && !(unit in failed))) print 1000, unit, state # It may be ready at any moment.
         if (state == "active" && silent(unit)) unsteady(unit, since, settle, "silent")
     }
 }'
 
-# states is what unit_states has printed last; empty when it must be read anew. The functions below share it.
-states=
+# states is what unit_states has printed last; empty when it must be read anew. The functions below share it, and lives.
+states='' lives=''
 look() {
+    lives=$(past_lives)
     states=$(unit_states "$1") && return 0
     unread=$states states=
     return 1
@@ -93,14 +121,23 @@ unit_clock() {
 # unsteady_services SETTLE BEFORE: prints those in $states; see above.
 unsteady_services() {
     unit_clock
-    printf '%s\n' "$states" | NOW=$at SETTLE=$1 BEFORE=$2 awk "$unsteady"
+    printf '%s\n' "$states" | NOW=$at SETTLE=$1 BEFORE=$2 LIVES=$lives awk "$unsteady"
 }
 
 # failing: prints the services in $states that have failed, although systemd doesn't call them so. It still cleans up after
-# their crash, or it has restarted them by itself, and since then they have not stayed up for 10 s.
+# their crash, or it has restarted them by itself, and since then they have not stayed up for long enough; see proof.
 failing() {
-    case $states in *' NRestarts='* | *' ActiveState=deactivating'*) ;; *) return 0 ;; esac
-    unsteady_services 0 /dev/null | sed -nE 's/^[^ ]* (.*) (restarted|crashed)$/\1/p' | uniq
+    case $states in *' NRestarts='* | *' ActiveState=deactivating'*) ;; *) [ -n "$lives" ] || return 0 ;; esac
+    unsteady_services "${settle:-0}" /dev/null | sed -nE 's/^[^ ]* (.*) (restarted|crashed)$/\1/p' | uniq
+}
+
+# recovered: prints the services in $states that systemd has restarted, and that run or have done their job. Those that are also failing have
+# not recovered. Only a switch or a boot sets the count to zero, so without one the journal must have the restart.
+recovered() {
+    case $states in *' NRestarts='*) ;; *) return 0 ;; esac
+    printf '%s\n' "$states" | SCOPE=${scope:-changed} LATELY=" $(logged_units 5 "$restart_message" | tr '\n' ' ')" awk '
+        !/ NRestarts=/ || / Result=/ || ENVIRON["SCOPE"] == "recent" && !index(ENVIRON["LATELY"], " " $1 " ") { next }
+        / ActiveState=active/ || / ActiveState=inactive/ && / Type=oneshot/ { print $1 }'
 }
 
 # rest MILLISECONDS: sleeps, and shows the deployer that the host is alive. rested adds up.
@@ -114,10 +151,10 @@ rest() {
 }
 
 # steady_limit SETTLE: how many seconds await_steady waits at most.
-steady_limit() { echo $(($1 / 1000 + 20)); }
+steady_limit() { echo $(($1 / 1000 + 40)); }
 
 # await_steady SETTLE: waits until all services of $toplevel are steady. One that systemd restarts again and again
-# never is, so this ends after 20 s more than others need. It doesn't wait for those that did so before the
+# never is, so the last wait begins within 20 s more than others need. It doesn't wait for those that did so before the
 # activation, or that the file $excused names. $scope can name other units to look at than the changed ones; see unit_states.
 await_steady() {
     if ! command -v awk >/dev/null; then
@@ -126,7 +163,8 @@ await_steady() {
     fi
     clock
     last=$((now + $(steady_limit "$1")))
-    while [ "$now" -lt $last ] && look "${scope:-changed}"; do
+    ! users_starting "$1" || rest "$1"
+    while [ "$now" -lt $((last - 20)) ] && look "${scope:-changed}"; do
         left=$(unsteady_services "$1" "${excused:-/run/deploy-ssh/failed-before}")
         [ -n "$left" ] || return 0
         awaited="${awaited:-} $(printf '%s\n' "$left" | cut -d ' ' -f 2)"
@@ -139,13 +177,15 @@ await_steady() {
     states=
 }
 
-# started_services: prints the services in $states that run and have started since the note of baseline, except those
-# that systemd has restarted by itself already. It never restarts one that stays active without a process.
+# started_services: prints the services in $states that run and have started since the note of baseline, with the count of
+# their restarts as restarted takes it. systemd never restarts one that stays active without a process.
 started_services() {
     printf '%s\n' "$states" | awk '
         !/ InvocationID=/ || !/^[^ ]*\.service / { next }
         { run = $0; sub(/.* InvocationID=/, "", run); sub(/ .*/, "", run) }
         !now { before[run]; next }
-        / ActiveState=active/ && !/ NRestarts=| SubState=exited/ && !(run in before) && $1 !~ /^deploy-ssh-.*-(test|boot|back)[.]/ { print $1 }
+        / ActiveState=active/ && !/ SubState=exited/ && !(run in before) && $1 !~ /^deploy-ssh-.*-(test|boot|back)[.]/ {
+            print $1 (match($0, / NRestarts=[0-9]+/) ? substr($0, RSTART + 10, RLENGTH - 10) : "")
+        }
     ' /run/deploy-ssh/failed-before now=1 -
 }

@@ -20,6 +20,8 @@ func TestUnsteady(t *testing.T) {
 		t.Fatal(err)
 	}
 	const active = "ActiveState=active StateChangeTimestampMonotonic=98000000 ExecMainStartTimestampMonotonic=98000000"
+	const ready = "ActiveState=active ActiveEnterTimestampMonotonic=88000000"
+	const lives = "lives='a.service short 14000\na.service long 90000 60000'"
 	for _, tt := range []struct{ name, states, want string }{
 		{"silent", "a.service Type=simple " + active, "3000 a.service silent\n"},
 		{"silent, by another name", "a.service Type=exec " + active, "3000 a.service silent\n"},
@@ -36,6 +38,13 @@ func TestUnsteady(t *testing.T) {
 		{"restarted, and in its preStart", "a.service Type=simple NRestarts=9 ActiveState=activating SubState=start-pre", "10000 a.service restarted\n"},
 		{"restarted, and never ready", "a.service Type=notify NRestarts=9 ActiveState=activating SubState=start ExecMainStartTimestampMonotonic=9", "10000 a.service restarted\n"},
 		{"the second try of a long job", "a.service Type=oneshot NRestarts=1 ActiveState=activating SubState=start ExecMainStartTimestampMonotonic=9", ""},
+		{"restarts soon", "a.service Type=simple ActiveState=activating SubState=auto-restart Result=exit-code RestartUSec=10s", "1000 a.service activating\n"},
+		{"restarts late", "a.service Type=simple ActiveState=activating SubState=auto-restart Result=exit-code RestartUSec=1min 5s", ""},
+		{"lived for 14 s", "a.service Type=notify InvocationID=short NRestarts=1 " + ready, "7000 a.service restarted\n"},
+		{"the same, and a switch has reset the count", "a.service Type=notify InvocationID=short " + ready, "7000 a.service restarted\n"},
+		{"started anew since", "a.service Type=notify InvocationID=new " + ready, ""},
+		{"one crash after long", "a.service Type=notify InvocationID=long NRestarts=1 " + ready, ""},
+		{"two crashes, long apart", "a.service Type=notify InvocationID=long NRestarts=2 " + ready, "53000 a.service restarted\n"},
 		{"restarted before, reloaded now", "a.service Type=notify NRestarts=1 ActiveState=active StateChangeTimestampMonotonic=99000000 ExecMainStartTimestampMonotonic=9", ""},
 		{"restarted before the activation, too", "known.service Type=notify NRestarts=7 " + active, ""},
 		{"ready before the network has changed", "net.service Type=notify Before=shutdown.target network.target " + active, "3000 net.service silent\n"},
@@ -51,7 +60,7 @@ func TestUnsteady(t *testing.T) {
 		{"no services", "a.socket " + active + "\nb.timer " + active, ""},
 	} {
 		for _, sh := range tooltest.Shells(t) {
-			out, err := exec.Command(sh, "-c", UnitFunctions+"\nunit_clock() { at=100000; }\nstates='"+tt.states+"'\nunsteady_services 5000 "+note).CombinedOutput()
+			out, err := exec.Command(sh, "-c", UnitFunctions+"\nunit_clock() { at=100000; }\n"+lives+"\nstates='"+tt.states+"'\nunsteady_services 5000 "+note).CombinedOutput()
 			if diff := cmp.Diff(tt.want, string(out)); diff != "" || err != nil {
 				t.Errorf("%s in %s: %v (-want +got):\n%s", tt.name, sh, err, diff)
 			}
@@ -88,8 +97,8 @@ ended.service ActiveState=inactive InvocationID=5
 a.socket ActiveState=active InvocationID=6`
 	for _, sh := range tooltest.Shells(t) {
 		script := strings.ReplaceAll(UnitFunctions, "/run/deploy-ssh/failed-before", note) + "\nstates='" + states + "'\nstarted_services"
-		if out, err := exec.Command(sh, "-c", script).CombinedOutput(); err != nil || string(out) != "new.service\n" {
-			t.Errorf("%s: %q, %v; want new.service", sh, out, err)
+		if out, err := exec.Command(sh, "-c", script).CombinedOutput(); err != nil || string(out) != "new.service\nknown.service=1\n" {
+			t.Errorf("%s: %q, %v; want new.service, and known.service with its count", sh, out, err)
 		}
 	}
 }
@@ -98,11 +107,12 @@ a.socket ActiveState=active InvocationID=6`
 func TestRestarted(t *testing.T) {
 	for shown, want := range map[string]string{
 		"Id=a.service\nNRestarts=0\n\nNRestarts=10\nId=b.service\n\nId=c.service\nNRestarts=1\n": "b.service\nc.service\n",
+		"Id=d.service\nNRestarts=2\n\nNRestarts=3\nId=e.service\n":                               "e.service\n",
 		"Failed to connect to system scope bus: Connection refused\n":                            "",
 		"": "",
 	} {
 		for _, sh := range tooltest.Shells(t) {
-			out, err := exec.Command(sh, "-c", Functions+"\ntimeout() { printf '%s' '"+shown+"'; }\nrestarted a b c").CombinedOutput()
+			out, err := exec.Command(sh, "-c", Functions+"\ntimeout() { printf '%s' '"+shown+"'; }\nrestarted a b c d.service=2 e.service=2").CombinedOutput()
 			if string(out) != want || err != nil {
 				t.Errorf("%q in %s: %q, %v; want %q", shown, sh, out, err, want)
 			}

@@ -63,14 +63,16 @@ list_units() { timeout 60 systemctl --all --plain --no-legend --no-pager --full 
 # RestartMode=direct renews a unit's link. The journal can lose lines, so those count, too, that await_steady has waited for.
 stirred() {
     for unit in ${awaited:-}; do printf '%s\n' "$unit"; done
+    [ -z "${lives:-}" ] || printf '%s\n' "$lives" | cut -d ' ' -f 1
     logged_units 1 "$restart_message" MESSAGE_ID=7b05ebc668384222baa8881179cfda54
 }
 
 # describe_states UNIT...: what unit_states says of these units, as systemctl prints it.
 describe_states() {
     describe "Id,LoadState,ActiveState,SubState,Job,InvocationID,Before,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy,\
-ConditionResult,ConditionTimestampMonotonic,ActiveExitTimestampMonotonic,StateChangeTimestampMonotonic,Type,Result,\
-NRestarts,RemainAfterExit,ReloadResult,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic" "$@"
+ConditionResult,ConditionTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,\
+StateChangeTimestampMonotonic,Type,Result,\
+NRestarts,RestartUSec,RemainAfterExit,ReloadResult,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic" "$@"
 }
 
 # describe PROPERTIES UNIT...: prints these properties of the units, if there are any.
@@ -139,6 +141,11 @@ units() {
         return 1
     fi
     failing | while read -r unit; do say failed "$unit"; done
+    recovered | while read -r unit; do say recovered "$unit"; done
+    # A job that the switch has seen fail may run again by now.
+    # shellcheck disable=SC2046 # a list of names
+    [ ! -s "${log:-}" ] || timer_jobs $(sed -n 's/^warning: the following units failed: //p' "$log" | tr , ' ')
+    user_failures
     printf '%s\n' "$states" | awk "$idle_units" - noted=1 "${1:-/dev/null}"
 }
 

@@ -3,6 +3,10 @@ package nixos
 import (
 	"context"
 	"fmt"
+	"sync"
+	"time"
+
+	"github.com/sourcegraph/conc"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -33,7 +37,7 @@ func (s system) activate(ctx context.Context, from host.Host, id string) {
 
 	// A deployer that is killed can't say these later, and a log keeps the first text of a meter.
 	if r.Confirm > 0 {
-		s.Log.Meter(report.Switch, fmt.Sprintf("activating; then it goes back in %v unless we log in", r.Confirm))
+		s.Log.Meter(report.Switch, fmt.Sprintf("activating; after its end it goes back in %v unless we log in", r.Confirm))
 	}
 	if p.Here {
 		local.OutliveTerminal()
@@ -95,6 +99,25 @@ func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, 
 	if e.Return = new(s.follow(ctx, r, activate.Return, nil)); e.ConfirmedAfterAll(s.Record) {
 		e.Again = s.Login(ctx)
 	}
+}
+
+// overdue says why the host stays where it is, if an activation without a limit outlasts the time for the fresh login. The
+// result ends the watch, and may be called several times.
+func (s system) overdue(r activate.Run) (ended func()) {
+	if r.Confirm == 0 || r.Limit != 0 {
+		return func() {}
+	}
+	over := make(chan struct{})
+	var watch conc.WaitGroup
+	watch.Go(func() {
+		select {
+		case <-over:
+		case <-time.After(r.Confirm):
+			s.Log.Line(report.Switch, "the host can't go back until the activation ends")
+			s.Log.Line(report.Switch, "it has no time limit; --switch-timeout sets one")
+		}
+	})
+	return sync.OnceFunc(func() { close(over); watch.Wait() })
 }
 
 func (s system) Login(ctx context.Context) *cause.Failure {

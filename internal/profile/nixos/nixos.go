@@ -150,10 +150,16 @@ func (s system) shown() report.PhaseName {
 func (s system) follow(ctx context.Context, r activate.Run, how func(context.Context, activate.Conn, activate.Run, activate.Sink) (activate.Outcome, error), steady func()) record.Run {
 	phase := s.shown()
 	log := s.Log.FromHost(phase)
+	ended := func() {}
+	if login := steady; login != nil {
+		ended = s.overdue(r)
+		steady = func() { ended(); login() }
+	}
+	defer ended()
 	o, err := how(ctx, s.Session.Remote, r, activate.Sink{
 		Log: log, Steady: steady,
 		Progress: func(text string) { s.Log.Line(phase, text) },
-		Settling: func() { s.Log.Meter(phase, "waiting until the services are steady") },
+		Settling: func() { ended(); s.Log.Meter(phase, "waiting until the services are steady") },
 		Waiting: func(jobs []string, since time.Duration) {
 			what := "the switch goes on, but systemd has no job running"
 			if len(jobs) > 0 {

@@ -64,12 +64,6 @@ reload_again() {
 # units_loaded: when systemd last loaded its units. Prints nothing where systemd is too old.
 units_loaded() { timeout 10 systemctl -P UnitsLoadTimestampMonotonic show 2>/dev/null; }
 
-# definition SYSTEM UNIT: everything that a system's files say about a unit.
-definition() {
-    set -- "$1/etc/systemd/system" "$2" "${2%%@*}@.${2##*.}"
-    cat "$1/$2" "$1/$2.d"/*.conf "$1/$3" "$1/$3.d"/*.conf 2>/dev/null
-}
-
 # current_link: identifies the link to the running system. Each activation makes a new one.
 current_link() { stat -c '%i %z' /run/current-system 2>/dev/null; }
 

@@ -1,0 +1,66 @@
+# Finds failed jobs of timers that may have nothing to do with a deploy. Package verdict has the rule.
+
+# definition SYSTEM UNIT: everything that a system's files say about a unit.
+definition() {
+    set -- "$1/etc/systemd/system" "$2" "${2%%@*}@.${2##*.}"
+    cat "$1/$2" "$1/$2.d"/*.conf "$1/$3" "$1/$3.d"/*.conf 2>/dev/null
+}
+
+# started_by_timer is an awk program. It reads the properties of a service's triggers, and succeeds if all are timers, and one that
+# will elapse again has started the service at START. systemd notes when a timer queues the job (timer_enter_running in timer.c), and
+# systemctl prints that as a span of time.
+started_by_timer='
+BEGIN { RS = ""; FS = "\n"; n = split("us 0.000001 ms 0.001 s 1 min 60 h 3600 d 86400 w 604800 month 2629800 y 31557600", word, " ")
+    for (i = 1; i < n; i += 2) seconds[word[i]] = word[i + 1] }
+!/(^|\n)Id=[^\n]*[.]timer(\n|$)/ { other = 1 }
+/(^|\n)SubState=(waiting|running)(\n|$)/ && match($0, /LastTriggerUSecMonotonic=[^\n]*/) {
+    late = ENVIRON["START"] / 1000000
+    for (i = split(substr($0, RSTART + 25, RLENGTH - 25), word, " "); i > 0; i--) {
+        name = word[i]; sub(/^[0-9.]+/, "", name)
+        late -= word[i] * seconds[name]
+    }
+    if (late > -1 && late < 5) found = 1
+}
+END { exit other || !found }'
+
+# timer_jobs UNIT...: finds the services among these that only timers start, and whose secrets have not changed. It prints
+# "timer-job UNIT SYSTEM" for each recent system that defines one, its timers and the services that it needs as the running system does.
+timer_jobs() (
+    systems=
+    for job in "$@"; do
+        case $job in *.service) ;; *) continue ;; esac
+        timers='' needs='' start=0
+        while IFS='=' read -r key value; do
+            case $key in
+            TriggeredBy) timers=$value ;;
+            InactiveExitTimestampMonotonic) start=$value ;;
+            Wants | Requires | Requisite | BindsTo) for unit in $value; do case $unit in *.service | *.mount) needs="$needs $unit" ;; esac done ;;
+            *) [ -z "$value" ] || continue 2 ;;
+            esac
+        done <<END
+$(timeout 10 systemctl --property=TriggeredBy,InactiveExitTimestampMonotonic,Wants,Requires,Requisite,BindsTo,WantedBy,RequiredBy,BoundBy,UpheldBy show -- "$job")
+END
+        [ -n "$timers" ] || continue
+        ! cut -d ' ' -f 1 /run/deploy-ssh-secrets/.old/units | grep -qxF -- "$job" || continue
+        [ ! -d /run/deploy-ssh-secrets/.old ] || ! definition /run/current-system "$job" | grep -qF /run/deploy-ssh-secrets/ || continue
+        # shellcheck disable=SC2086 # a list of names
+        timeout 10 systemctl --property=Id,SubState,LastTriggerUSecMonotonic show -- $timers | START=$start awk "$started_by_timer" || continue
+        [ -n "$systems" ] || systems=$(recent_systems)
+        defined=$(for unit in "$job" $timers $needs; do definition /run/current-system "$unit"; done)
+        for system in $systems; do
+            [ "$defined" != "$(for unit in "$job" $timers $needs; do definition "$system" "$unit"; done)" ] || say timer-job "$job $system"
+        done
+    done
+) 2>/dev/null
+
+# recent_systems: prints those that the host may have run before a deploy that is under way.
+recent_systems() {
+    {
+        for note in /run/deploy-ssh/failed-before /run/deploy-ssh/accepted /nix/var/deploy-ssh-reboot; do
+            read -r system _ <$note && printf '%s\n' "$system"
+        done
+        readlink -f /run/current-system
+        system_of /nix/var/nix/profiles/system
+        printf '%s\n' /nix/var/nix/profiles/system-*-link | sort -t - -k 2 -n | tail -n 3 | while read -r link; do system_of "$link"; done
+    } | sort -u | while read -r system; do [ ! -d "$system" ] || printf '%s\n' "$system"; done
+}

@@ -1,0 +1,38 @@
+package verdict
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+)
+
+// What the switch has seen fail is harmless only if the host says why.
+func TestHarmlessFailuresOfASwitch(t *testing.T) {
+	named, refused := Messages{FailedUnits: []string{"a.service"}}, Messages{RefusedJobs: []string{"Failed to start a.service"}}
+	job := func(sameIn string) host.Host {
+		return host.Host{State: host.State{FailedUnits: []string{"a.service"}}, TimerJobs: []host.TimerJob{{Unit: "a.service", SameIn: sameIn}}}
+	}
+	for _, tt := range []struct {
+		name  string
+		said  Messages
+		after host.Host
+		want  Verdict
+	}{
+		{"recovered", named, host.Host{Recovered: []string{"a.service"}}, Switched},
+		{"recovered from a failed start", refused, host.Host{Recovered: []string{"a.service"}}, Switched},
+		{"another one has recovered", named, host.Host{Recovered: []string{"b.service"}}, Degraded},
+		{"or has after a failed start", refused, host.Host{Recovered: []string{"b.service"}}, Degraded},
+		{"nothing explains the exit code", Messages{}, host.Host{Recovered: []string{"a.service"}}, Degraded},
+		{"an unchanged job", named, job("/old"), Switched},
+		{"a changed job", named, job("/new"), Degraded},
+	} {
+		tt.after.Running = "/new"
+		got := Activation(Activated{
+			Wanted: "/new", After: tt.after, Seen: true, Untouched: UntouchedJobs(tt.after, "/old"),
+			Switch: Switch{Ended: true, ExitCode: "exited", ExitStatus: "4", Messages: tt.said},
+		})
+		if got.Verdict != tt.want {
+			t.Errorf("%s: %s (%s), want %s", tt.name, got.Verdict, got.Reason, tt.want)
+		}
+	}
+}

@@ -1,0 +1,169 @@
+package scenario_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+// A system is named by what differs from the first one. Services and steps run the scripts that the test has put into /root.
+const servicesFlake = `{
+  outputs = { self }:
+    let
+      inherit (import ./toplevels { }) mkToplevel;
+      wanted = text: { wantedBy = [ "multi-user.target" ]; inherit text; };
+      idle = text: { wantedBy = [ ]; inherit text; };
+      system = name: { app ? "", job ? "", helper ? "", hook ? name }: mkToplevel { inherit name; units = {
+        "app.service" = wanted "[Service]\nEnvironment=V=${app}\nRestart=always\nRestartSec=4\nExecStart=/bin/sh /root/app";
+        "job.timer" = wanted "[Timer]\nOnActiveSec=1\nOnUnitInactiveSec=2\nAccuracySec=1ms";
+        "job.service" = idle "[Unit]\nWants=helper.service\nStartLimitIntervalSec=0\n[Service]\nEnvironment=V=${job}\nType=oneshot\nExecStart=/bin/sh /root/job";
+        "helper.service" = idle "[Unit]\nStartLimitIntervalSec=0\n[Service]\nEnvironment=V=${helper}\nType=oneshot\nExecStart=/bin/sh /root/helper";
+        "hook.service" = wanted "[Service]\nEnvironment=V=${hook}\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh /root/hook";
+      }; };
+      node = name: changes: more: [ ({ name = "w1"; toplevel = system name changes; } // more) ];
+      after = [ { name = "step"; always = true; run = "sh /root/step"; } ];
+      secret = unit: { secrets.password = { file = "/root/password"; restart = [ unit ]; }; };
+    in {
+      first = mkToplevel { name = "first"; };
+      base = node "base" { } { };
+      other = node "other" { } { };
+      steps = node "base" { } { inherit after; };
+      sudo = node "sudo" { } { inherit after; ssh.user = "ops"; elevate = "sudo"; };
+      app = node "app" { app = "2"; } { };
+      job = node "job" { job = "2"; } { };
+      helper = node "helper" { helper = "2"; } { };
+      appSecret = node "base" { } (secret "app.service");
+      jobSecretSteps = node "base" { } (secret "job.service" // { inherit after; });
+      readsSecret = node "reads" { job = "/run/deploy-ssh-secrets/password"; } (secret "hook.service");
+      hookSecret = node "base" { } (secret "hook.service");
+    };
+}
+`
+
+type servicesWorld struct {
+	*stepsWorld
+	w1 *rig.Host
+}
+
+// startServices returns a host on which all is well.
+func startServices(t *testing.T) servicesWorld {
+	t.Helper()
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, servicesFlake)
+	w := servicesWorld{&stepsWorld{planner{r: r}}, r.Host("w1")}
+	w.scripts(t, "app", "exec sleep infinity", "job", ":", "helper", ":", "hook", ":", "step", ":")
+	w.apply(t, ".#base --settle 0s", 0)
+	return w
+}
+
+// scripts takes pairs of a name and a text.
+func (w servicesWorld) scripts(t *testing.T, pairs ...string) {
+	t.Helper()
+	for i := 0; i < len(pairs); i += 2 {
+		if err := w.w1.WriteFile(t.Context(), "/root/"+pairs[i], []byte(pairs[i+1]+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// apply deploys with a new password, and looks for the words in the result.
+func (w servicesWorld) apply(t *testing.T, args string, code int, words ...string) {
+	t.Helper()
+	w.sh(t, w.r.Deployer, "cat /proc/sys/kernel/random/uuid >/root/password")
+	out := w.call(t, "apply --json "+args, code, "").Stdout
+	has(t, out[strings.LastIndex(out, `{"result":`)+1:], words...)
+}
+
+func TestServicesThatStumble(t *testing.T) {
+	w := startServices(t)
+	const recovered = "restarted by systemd, and steady since: app.service"
+	w.scripts(t, "app", "rm /root/stumble && exit 1; exec sleep infinity", "step", "systemctl restart app", "hook", "sleep 2")
+	for _, args := range []string{".#app", ".#base --reboot", ".#steps", ".#appSecret"} {
+		t.Run(args, func(t *testing.T) {
+			w.sh(t, w.w1, "touch /root/stumble")
+			w.apply(t, args+" --settle 1s", 0, recovered)
+		})
+	}
+}
+
+// The service lives longer than a restarted one must in any case.
+func TestSlowCrashLoop(t *testing.T) {
+	w := startServices(t)
+	w.scripts(t, "app", "sleep 14; exit 1", "hook", "sleep 19")
+	w.apply(t, ".#app --settle 1s", 4, "failed units: app.service")
+	// The next switch sets the count of restarts to zero.
+	w.sh(t, w.w1, "await '! systemctl is-active app'; await 'systemctl is-active app'")
+	w.apply(t, ".#app --settle 1s", 4, "app.service")
+}
+
+func TestJobsOfTimers(t *testing.T) {
+	w := startServices(t)
+	const (
+		untouched = "failed when its timer started it, but this deploy has not changed it: job.service"
+		breaks    = "touch /run/broken; sleep 4"
+		fails     = "test ! -e /run/broken"
+	)
+	for _, tt := range []struct {
+		name, args string
+		scripts    []string
+		code       int
+		words      string
+	}{
+		{"in the switch", ".#other", []string{"hook", breaks}, 0, untouched},
+		{"in a reboot", ".#other --reboot", []string{"hook", breaks}, 0, untouched},
+		{"in a step", ".#steps", []string{"step", breaks}, 0, untouched},
+		{"changed", ".#job", []string{"hook", breaks}, 4, "job.service"},
+		{"changed, in a reboot", ".#job --reboot", []string{"hook", breaks}, 4, "job.service"},
+		{"what it needs has changed", ".#helper", []string{"hook", breaks}, 4, "job.service"},
+		{"what it needs fails", ".#other", []string{"hook", breaks, "helper", fails}, 4, "helper.service"},
+		{"started by a step", ".#steps", []string{"step", "systemctl stop job.timer; touch /run/broken; systemctl start job || :"}, 4, "job.service"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w.scripts(t, append([]string{"job", fails}, tt.scripts...)...)
+			w.apply(t, tt.args+" --settle 0s", tt.code, tt.words)
+		})
+		w.scripts(t, "helper", ":", "hook", ":", "step", ":")
+		w.sh(t, w.w1, "rm -f /run/broken; systemctl reset-failed; systemctl start job.timer")
+		w.apply(t, ".#base --settle 0s", 0)
+	}
+	t.Run("its secret has changed", func(t *testing.T) {
+		w.scripts(t, "job", fails, "step", breaks)
+		w.apply(t, ".#jobSecretSteps --settle 0s", 4, "job.service")
+	})
+	t.Run("or one that its unit names", func(t *testing.T) {
+		w.sh(t, w.w1, "rm /run/broken; systemctl start job")
+		w.apply(t, ".#readsSecret --settle 0s", 0)
+		w.scripts(t, "hook", breaks)
+		w.apply(t, ".#readsSecret --settle 0s", 4, "job.service")
+	})
+}
+
+func TestUsersAndTheirShells(t *testing.T) {
+	w := startServices(t)
+	t.Run("a unit of a lingering user", func(t *testing.T) {
+		w.sh(t, w.w1, `useradd -m alice; mkdir -p /home/alice/.config/systemd/user
+			printf '[Service]\nExecStart=/bin/sh -c "sleep 2; exit 1"\n' >/home/alice/.config/systemd/user/sync.service
+			systemd-run -q --wait loginctl enable-linger alice; await "systemctl is-active user@$(id -u alice)"`)
+		w.scripts(t, "hook", "runuser -u alice -- env XDG_RUNTIME_DIR=/run/user/$(id -u alice) systemctl --user restart sync")
+		w.apply(t, ".#other --settle 4s", 0, "units of users have failed: sync.service (alice)")
+	})
+	t.Run("the new system lacks the login shell", func(t *testing.T) {
+		w.sh(t, w.w1, "ln -s /bin/bash /bin/gone; sed -i '/^root:/s,[^:]*$,/bin/gone,' /etc/passwd")
+		w.scripts(t, "hook", "sed -i '/^root:/s,[^:]*$,/bin/bash,' /etc/passwd; rm /bin/gone", "step", "echo >>/run/stepped")
+		w.apply(t, ".#steps --settle 0s", 0, "switched")
+		w.sh(t, w.w1, "test $(wc -l </run/stepped) = 1")
+	})
+	t.Run("or that of a user with sudo", func(t *testing.T) {
+		w.sh(t, w.w1, `ln -s /bin/bash /bin/gone; useradd -m -p '*' -s /bin/gone ops; cp -r /root/.ssh ~ops; chown -R ops ~ops
+			echo 'ops ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ops`)
+		w.scripts(t, "hook", "sed -i s,/bin/gone,/bin/bash, /etc/passwd; rm /bin/gone")
+		w.apply(t, ".#sudo --settle 0s", 0, "switched")
+	})
+	t.Run("an activation that doesn't end", func(t *testing.T) {
+		w.scripts(t, "hook", "sleep 5")
+		o := w.call(t, "apply .#other --settle 0s --confirm 3s", 0, "")
+		has(t, o.Stdout+o.Stderr, "the host can't go back until the activation ends", "--switch-timeout")
+	})
+}
