@@ -175,6 +175,9 @@ var oracleClaims = []oracleClaim{
 	inWords(func(h hearing) bool {
 		return slices.ContainsFunc(h.is.failed, func(unit string) bool { return strings.Contains(h.Reason, unit) }) || h.m.flawOf(h.is.Running) == flawStops
 	}, "fix these units"),
+	inWords(func(h hearing) bool {
+		return h.runsWanted() && slices.Contains(slices.Collect(maps.Values(h.is.secrets)), host.SecretChanged)
+	}, "went back to the old ones"),
 	inWords(hearing.unitIsDown, "some units are down"),
 	inWords(func(h hearing) bool {
 		return h.hasOldSecrets(false) || h.hasRebooted() || h.m.faulted || h.says("earlier deploy that did not end well")

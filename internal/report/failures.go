@@ -128,8 +128,8 @@ func changeOf(r Result) string {
 	if r.Verdict == verdict.Skipped {
 		return "offline"
 	}
-	if r.Verdict == verdict.WentBack && r.From != nil && r.To != nil && r.From.Running == r.To.Running && r.To.Profile == r.Toplevel {
-		return "as before again"
+	if r.Verdict == verdict.WentBack && r.To != nil && r.From != nil && r.To.Running == r.From.Running && cmp.Or(r.To.Base, r.To.Running) == r.Toplevel {
+		return "old secrets again"
 	}
 	if r.Verdict == verdict.RolledBack || r.Verdict == verdict.WentBack {
 		return "old system again"

@@ -11,7 +11,8 @@ const deployRSFlake = `{
   outputs = { self }:
     let
       toplevels = import ./toplevels { };
-      system = toplevels.mkToplevel { name = builtins.readFile ./version; };
+      name = builtins.readFile ./version;
+      system = toplevels.mkToplevel { inherit name; faults = if name == "broken" then { activate = "fails"; } else { }; };
       env = args: { inherit (args) name; override = f: env (args // f args); } // args.passthru or { };
     in {
       first = toplevels.mkToplevel { name = "first"; };
@@ -40,5 +41,6 @@ func TestAfterDeployRS(t *testing.T) {
 	run(0, "deploy-ssh apply", "2 → 3")
 	run(0, "deploy-ssh rollback", "3 → 2")
 	web(0, "readlink -f /run/current-system "+profile, first+`\n.*-activatable\n`)
+	run(1, "printf broken >version; deploy-ssh apply", "web +returned") // autoRollback is on by default
 	run(0, "printf first >version; deploy-ssh status")
 }

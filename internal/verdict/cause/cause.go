@@ -21,6 +21,7 @@ const (
 	NoInodes
 	RunFull
 	BootFull
+	LoaderLacksRoom
 	UnusedKernels // the files, which fill /boot, separated by blanks
 	DeployerMemory
 	HostMemory

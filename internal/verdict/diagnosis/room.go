@@ -51,6 +51,8 @@ func Room(d verdict.Decision, answer string) cause.Kind {
 		switch {
 		case path == "/run" && (size*freeBlocks < reloadNeeds || inodes > 0 && freeInodes == 0):
 			return cause.RunFull
+		case path == "/boot" && d.Verdict == verdict.Unfinalized && freeBlocks/blocks < nearly:
+			return cause.LoaderLacksRoom
 		case path != "/nix/store" || !stores:
 		case inodes > 0 && freeInodes/inodes < min(nearly, freeBlocks/blocks):
 			return cause.NoInodes
