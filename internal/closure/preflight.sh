@@ -52,7 +52,7 @@ preflight() (
             for file in "$folder"/*; do
                 case ${file##*/} in *-linux-* | *-initrd*) ;; *) continue ;; esac
                 hash=${file##*/} hash=${hash%%-*}
-                [ ${#hash} = 32 ] && [ -f "$file" ] || continue
+                if [ ${#hash} != 32 ] || [ ! -f "$file" ]; then continue; fi
                 case $file in *.tmp) ;; *) case $used in *"$hash"*) continue ;; esac ;; esac
                 du -k "$file"
             done
