@@ -187,7 +187,8 @@ func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
 	switch {
 	case e.Return != nil && !e.ConfirmedAfterAll(r):
 		back := e.Return.explain(verdict.Return(e.Return.returned(r, e.baseline(r), e.Old, e.Unconfirmed(r))))
-		if back.Verdict == verdict.RolledBack && d.Verdict == verdict.Locked && e.Return.Switch.LockHeld { // it has never left
+		way := e.Return.Host.WayBack(e.ID)
+		if idle := e.Return.Switch.LockHeld || way != nil && !way.GoesBack(); back.Verdict == verdict.RolledBack && d.Verdict == verdict.Locked && idle { // it has never left
 			d.Notes = append(d.Notes, "no fresh login reached the host in time either")
 			return d
 		}
