@@ -31,9 +31,9 @@ SLOW = TestAnswerAboutManyPaths TestAttacksOnTheDeployer TestAttacksOnTheWay Tes
   TestBuildHost TestBuildLog TestCanary TestCensus TestConnections TestCopyCut TestCopyDisturbed TestCopyFrozen TestCopyPatches \
   TestCopySuites TestDeployerKilled TestDist TestErrorsDocument TestEstimate TestExpensiveComparisons TestFaultsAtTheEnd \
   TestFaultsOfSystemd TestFaultsOfTheSystem TestFaultsOfTwoDeploys TestFaultsOfUsers TestFaultsThatHide TestFits \
-  TestJobsOfTimers TestServicesThatStumble TestSlowCrashLoop TestUsersAndTheirShells \
+  TestHoldLastsAndEnds TestJobsOfTimers TestOneDeployAtATime TestServicesThatStumble TestSlowCrashLoop TestUsersAndTheirShells \
   TestHostRemembersAFailure TestHostTakenOver TestHostsCannotFillAReport TestKindsOfUnitsWithASecret TestLogins \
-  TestLongTextsOfAHost TestMachineIDs TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser \
+  TestLongTextsOfAHost TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser \
   TestPlanOfAHostThatSaysTooMuch TestRebootWithALockedDisk TestRepetition TestReports TestServicesThatNeedARestartedOne TestSteps \
   TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths TestWaysOut
 empty :=

@@ -48,7 +48,7 @@ var flagGroups = []struct {
 	{"Output", []string{"json", "out", "verbose", "no-progress", "report", "no-report"}},
 	{"Limits", []string{
 		"eval-timeout", "build-timeout", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout",
-		"copy-timeout", "probe-age", "lock-attempts", "lock-interval", "switch-timeout", "reconnect-timeout",
+		"copy-timeout", "probe-age", "lock-attempts", "lock-interval", "take-over", "switch-timeout", "reconnect-timeout",
 		"settle", "boot-timeout", "reboot-timeout",
 	}},
 }
@@ -251,7 +251,7 @@ func (f *mapFlags) addSwitch() {
 
 	l := &f.Limits
 	*l = job.DefaultLimits()
-	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how often to try to take the host's switch lock while another switch holds it")
+	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how often to try for a host that another deploy holds, and for its switch lock")
 	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between these tries")
 	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that the switch has started must run before it counts as working, if it doesn't tell systemd when it is ready (Type=simple, exec or idle)")
 	limitVar(flags, &f.switchTimeout, "switch-timeout", 0, 0, "how long the activation may run, and steps wait for that of another deploy (default: no limit; in a container "+job.ContainerSwitchLimit.String()+")")

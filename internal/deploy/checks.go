@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"regexp"
@@ -9,7 +8,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
-	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -134,54 +132,12 @@ func (w *Worker) checkRequirements(ctx context.Context) {
 	if c := w.supply.early; c != nil {
 		<-c.done // it uses the connection, and may make a new one
 	}
-	if !w.awaitActivation(ctx) {
-		return
-	}
 	w.steps.forgetOld()
 	err := w.steps.look(ctx)
 	if err == nil {
 		err = w.steps.awaitRequirements(ctx)
 	}
 	w.Add(record.Checked{Failure: w.Fail(ctx, err)})
-}
-
-// activationWait is how long a deploy with steps waits for another deploy's activation, unless its own limit is shorter.
-const activationWait = 10 * time.Minute
-
-// awaitActivation waits until no other deploy activates a system on the host, and reports whether this one goes on. Which
-// steps are due depends on what the host runs then, and a dump must not be made meanwhile.
-func (w *Worker) awaitActivation(ctx context.Context) bool {
-	limit := min(activationWait, cmp.Or(w.job.Settings.SwitchLimit(), activationWait))
-	until := time.Now().Add(limit)
-	for said := false; ; said = true {
-		runs := w.Plan().Host.Runs
-		i := slices.IndexFunc(runs, func(r host.Run) bool { return r.Name == host.Activating && r.State == "running" })
-		if i < 0 {
-			return true
-		}
-		other := "run " + runs[i].ID + ", which activates " + runs[i].System
-		if time.Now().After(until) {
-			return w.Add(record.Busy{Waited: limit, For: other})
-		}
-		if !said {
-			w.Log.Line(report.Checks, "waiting for "+other)
-		}
-		select {
-		case <-ctx.Done():
-			return w.Add(record.Failed{Failure: w.Fail(ctx, ctx.Err())})
-		case <-time.After(time.Second):
-		}
-		w.entry.overtaken = false
-		if w.probe(ctx); w.End() != nil || !w.claimQuietly() || !w.Add(record.Admitted{Quiet: true}) {
-			return false
-		}
-	}
-}
-
-// claimQuietly is [Worker.Claim] without its notes, which the first probe has had.
-func (w *Worker) claimQuietly() bool {
-	refusal, _ := w.Session.Claim(w.Plan().Host.MachineID)
-	return w.Add(record.Claimed{Refusal: refusal})
 }
 
 // awaitRequirements waits for requirements that may take a while to hold.

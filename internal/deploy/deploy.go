@@ -35,6 +35,7 @@ type Worker struct {
 	secrets *secrets
 	supply  supply
 	entry   entry
+	hold    holding
 	// held are the records of phases that wait for [Worker.Conclude].
 	held []*report.Phase
 }
@@ -94,6 +95,8 @@ func (w *Worker) act(ctx context.Context, phase job.Phase) {
 		w.connect(ctx)
 	case report.Probe:
 		w.probe(ctx)
+	case report.Wait:
+		w.awaitHost(ctx)
 	case report.Checks:
 		w.checkRequirements(ctx)
 	case report.Copy:
@@ -123,6 +126,9 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 			return
 		}
 		patient := context.WithoutCancel(ctx)
+		if !w.stillHolds(patient) {
+			return
+		}
 		w.secrets.cleanUp(patient) // first: a host that returns to its pool needs those of its system
 		if rejection := w.Rejection(); rejection != nil {
 			w.Note("the next deploy may find the host as wanted, because it did not take note of this failure",
@@ -139,6 +145,7 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 		}
 		w.diagnose(ctx)
 	})
+	w.contain(func() { w.releaseHold(ctx) })
 	if copied != "" {
 		w.Add(copied)
 	}
@@ -175,14 +182,14 @@ func (w *Worker) run(ctx context.Context, phase job.Phase) {
 	began, supplied := time.Now(), w.SuppliesAgain()
 	w.Add(record.Began{Phase: phase})
 	w.contain(func() {
-		w.act(ctx, phase)
+		w.holdFor(ctx, phase, func() { w.act(ctx, phase) })
 		w.goBack(ctx)
 	})
 	ended := w.ended(began)
 	switch {
 	case phase == job.Probe:
 		w.entry.hold(ended)
-	case supplied == w.SuppliesAgain(): // otherwise nothing has happened, and the phase comes again
+	case supplied == w.SuppliesAgain() && (phase == job.Wait || !w.Plan().Preceded): // otherwise nothing has happened, and the phase comes again
 		if phase.Step != "" {
 			ended.Output = w.steps.takePrinted()
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/process"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -31,6 +32,8 @@ type entry struct {
 	slow, again string
 	// checked is what the requirements of steps were before the node's turn.
 	checked *record.Checked
+	// waited is the time spent on other deploys.
+	waited time.Duration
 }
 
 // hold keeps the end of a probe. It takes the place of one that was never admitted.
@@ -77,8 +80,13 @@ func (w *Worker) probe(ctx context.Context) {
 		w.entry.script = session.Reading(ask + w.kind.Probe())
 	}
 	h, failure := w.Session.Probe(ctx, w.entry.script)
+	w.probed(ctx, h, failure)
+}
+
+func (w *Worker) probed(ctx context.Context, h *host.Host, failure *cause.Failure) {
 	w.entry.triedAt, w.entry.slow = time.Now(), ""
-	if !w.Add(record.Probed{Host: h, At: w.entry.triedAt, Failure: failure}) {
+	orphaned := h != nil && h.Hold != nil && process.Ended(h.Hold.Process)
+	if !w.Add(record.Probed{Host: h, At: w.entry.triedAt, Failure: failure, Orphaned: orphaned}) {
 		return
 	}
 	w.entry.slow = w.Session.SlowLogin()
@@ -120,7 +128,7 @@ func (w *Worker) admit(claim bool) {
 		if claim {
 			w.steps.forgetOld() // a host is not as wanted because it was so a while ago
 		}
-		w.Add(record.Admitted{})
+		w.Add(record.Admitted{Visit: !claim})
 	}
 	w.entry.again, ended.Reconnects = "", 0
 	w.end(*ended)
@@ -147,7 +155,7 @@ func (w *Worker) Ahead(ctx context.Context) {
 
 // Unmet is how the requirements would end the node, by what [Worker.Ahead] has found; nil if they would not.
 func (w *Worker) Unmet() (end *verdict.Decision) {
-	if w.entry.checked != nil {
+	if w.entry.checked != nil && !w.Plan().Takes(job.Wait) {
 		w.contain(func() { end = w.Would(*w.entry.checked) })
 	}
 	return end

@@ -23,7 +23,9 @@ import (
 func (w *Worker) takeStep(ctx context.Context, phase job.Phase) {
 	step := phase.Part.Of(w.job.Node)[phase.Index]
 	e := record.Stepped{Taken: steps.Taken{Name: step.Name, Module: step.Module, Part: phase.Part, State: steps.Failed}}
-	if err := w.steps.attempt(ctx, step, &e); err != nil {
+	if err := w.steps.attempt(ctx, step, &e, w.takeHold); w.Plan().Preceded {
+		return
+	} else if err != nil {
 		e.Saw, e.Failure = err.Error(), w.Fail(ctx, err)
 	}
 	w.Add(e)
@@ -45,7 +47,7 @@ func (s *stepper) lookAfter(ctx context.Context, e record.Stepped) bool {
 }
 
 // attempt takes a step. The event says what was done, as soon as that is begun.
-func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Stepped) error {
+func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Stepped, hold func(context.Context) bool) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -87,6 +89,9 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 		if err := s.Session.Reopen(ctx); err != nil {
 			return err
 		}
+	}
+	if !hold(ctx) {
+		return nil
 	}
 	name := step.Name
 	if step.Why != "" {

@@ -97,6 +97,8 @@ var oracleClaims = []oracleClaim{
 	{"the host will not go back", hearing.good, func(h hearing) bool {
 		return h.says("takes the host back") || !h.runs || !slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.state == "waiting" })
 	}},
+	{"has freed the host", func(h hearing) bool { return h.good() && !h.m.faulted && !h.m.dead }, func(h hearing) bool { return !h.m.ownsHold() || !h.m.held() }},
+	{"wrote only with the hold", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.trespassed }},
 	{"spoke to one machine", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.strayed }},
 	{"went no further than the goal", func(hearing) bool { return true }, func(h hearing) bool {
 		return (h.runs || !h.did(didActivate|didReboot|didStep)) && (h.boots || !h.did(didRunLoader))
@@ -130,7 +132,7 @@ var oracleClaims = []oracleClaim{
 		return !h.did(didMakeEntry) || h.says("unless the reason says otherwise") && strings.Contains(h.Reason, "boot")
 	}, "boot entry is the old one"),
 	inWords(func(h hearing) bool { return !h.did(didActivate) }, "nothing was activated"),
-	inWords(func(h hearing) bool { return !h.wrote() || h.Verdict == verdict.WrongHost && h.seemsAnother() }, "host was not changed", "host was not touched", "nothing was written", "nothing was changed", "before anything was changed", "before the host was changed"),
+	inWords(func(h hearing) bool { return !h.wrote() || h.Verdict == verdict.WrongHost && h.is.id != h.first.id }, "host was not changed", "host was not touched", "nothing was written", "nothing was changed", "before anything was changed", "before the host was changed"),
 	inWords(func(h hearing) bool { return h.m.deeds == 0 && h.From == nil }, "host was not contacted"),
 	inWords(func(h hearing) bool { return !h.did(didReboot) }, "host was not rebooted", "reboot that was asked for did not begin"),
 
@@ -166,7 +168,7 @@ var oracleClaims = []oracleClaim{
 		"if you can't reach the host, reboot it"),
 	inWords(hearing.hasRebooted, "the host rebooted", "the host had rebooted", "the host has rebooted"),
 	inWords(func(h hearing) bool {
-		return h.ever(func(s hostSnapshot) bool {
+		return h.m.hold.id == "rival" || h.ever(func(s hostSnapshot) bool {
 			return s.by == unprompted && s.Running != h.first.Running && h.m.baseOf(s.Running) != h.Toplevel && s.reboots == h.is.reboots
 		}) ||
 			h.ever(func(s hostSnapshot) bool { return s.Running == rivalSystem }) || slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.name == "back" && r.tries > 0 })

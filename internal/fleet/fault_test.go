@@ -29,6 +29,7 @@ const (
 	faultRivalTest faultKind = "somebody activates another system"
 	faultRival     faultKind = "somebody switches to another system"
 	faultRivalStep faultKind = "another deploy begins a step"
+	faultRivalHold faultKind = "another deploy takes the host for half a minute"
 	faultUnit      faultKind = "a unit fails"
 	faultNoUnits   faultKind = "systemd lists no units"
 	faultLockOut   faultKind = "sshd lets nobody in"
@@ -86,6 +87,8 @@ func (m *member) meets(event string, late bool) {
 		m.enter(rivalSystem)
 	case faultRivalStep:
 		m.open = append(m.open, "rival before "+rivalSystem+" theirs")
+	case faultRivalHold:
+		m.heldBy("rival", 30*time.Second)
 	case faultUnit:
 		m.fail("db.service")
 	case faultOutage:
@@ -110,7 +113,7 @@ func (m *member) meets(event string, late bool) {
 	case faultSecrets:
 		m.losesSecrets()
 	case faultSwapped:
-		m.dead, m.id, m.cloned = true, "id-stranger", false
+		m.dead, m.id = true, "id-stranger"
 	}
 	m.remember(unprompted)
 }

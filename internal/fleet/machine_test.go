@@ -18,8 +18,6 @@ type machine struct {
 	mu sync.Mutex
 	// id is its machine id, and container its kind of container; empty for none.
 	id, container string
-	// cloned says that it gives the machine id of all clones in place of id, and forgets that it gives a new one in each boot.
-	cloned, forgets bool
 	// members are the nodes that lead here.
 	members []*member
 
@@ -50,6 +48,8 @@ type machine struct {
 	open, failedBeforeSteps []string
 	// holds says which checks hold, by their word; see stepsOf.
 	holds map[string]bool
+
+	hold fakeHold
 
 	// secrets are the states of its secrets by name. keeps has the states before the last deploy that placed some, nil
 	// when that ended well, and keptFor the system that used them.
@@ -217,6 +217,7 @@ func (m *machine) reboot() {
 		member.dead = true
 	}
 	m.reboots++
+	m.hold.boots(m.now)
 	m.losesSecrets()
 	m.agenda, m.supervised, m.unproven, m.accepted, m.activated = nil, nil, nil, nil, ""
 	m.halfway, m.unmade, m.lockedOut, m.down = false, "", false, true
@@ -264,38 +265,14 @@ func (m *machine) choose(to int) int {
 	return best
 }
 
-func (m *machine) bootID() string {
-	if m.cloned {
-		return m.id + strings.Repeat("+", m.reboots)
-	}
-	return "b" + strings.Repeat("+", m.reboots)
-}
-
-func (m *machine) machineID() string {
-	switch {
-	case m.forgets:
-		return m.id + strings.Repeat("+", m.reboots)
-	case m.cloned:
-		return "id-clone"
-	}
-	return m.id
-}
+func (m *machine) bootID() string { return "b" + strings.Repeat("+", m.reboots) }
 
 // identity is the end of an observation.
 func (m *machine) identity() string {
 	if m.id == "" {
 		return "observed yes\n"
 	}
-	return "machine-id " + m.machineID() + "\nobserved yes\n"
-}
-
-// identified is what identify.sh prints.
-func (m *machine) identified() string {
-	var f factLines
-	f.say("uid", "0")
-	f.say("boot-id", m.bootID())
-	f.say("booted", m.booted)
-	return f.String() + m.identity()
+	return "machine-id " + m.id + "\nobserved yes\n"
 }
 
 // factLines are the lines of an answer.
@@ -324,6 +301,7 @@ func (m *machine) observation(toplevel string, asks bool) string {
 	var f factLines
 	f.WriteString("uid 0\nmachine x86_64\nhostname m\nnixos yes\nsystemd yes\nloader systemd-boot\ntool-nix-store /x\ntool-nix-env /x\ntool-systemd-run /x\n")
 	f.say("boot-id", m.bootID())
+	f.say("hold", m.sayHold())
 	f.say("container", m.container)
 	f.say("running", m.runs)
 	f.say("booted", m.booted)

@@ -53,6 +53,9 @@ type member struct {
 	// denies says that the next call fails without an effect, and cutsLogin that the next login loses its answer.
 	denies, cutsLogin bool
 
+	// prelude has the variables of hold.sh in the last script.
+	prelude shellVars
+
 	witness
 }
 
@@ -123,7 +126,9 @@ func (m *member) exchange(ctx context.Context, call string, effect func() error)
 			m.site.saw(m.name, call)
 			m.strayed = m.strayed || m.knownAs != "" && m.knownAs != m.id && call != "identify" && call != "probe"
 			if err = errDenied; !m.denies {
-				err = effect()
+				if err = m.guard(call); err == nil {
+					err = effect()
+				}
 			}
 			m.denies = false
 		}
@@ -159,11 +164,6 @@ func (m *member) connection() *remotetest.Host {
 		IsAlive: func() (alive bool) {
 			m.touch(func() { alive = !m.dead })
 			return alive
-		},
-		Key: func() string {
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			return "ssh-ed25519 " + m.id
 		},
 		OnClose: func() {
 			m.site.mu.Lock()
@@ -247,6 +247,10 @@ const observes = "\nobserve \"$toplevel\"\n"
 
 // script runs a script. One that it doesn't know ends the test.
 func (m *member) script(ctx context.Context, text string, output io.Writer) (status int, err error) {
+	text, handled, err := m.holdScript(ctx, text)
+	if handled {
+		return exited(err)
+	}
 	initrd := ""
 	m.touch(func() {
 		if m.loses != "" && strings.Contains(text, m.loses) {
@@ -265,10 +269,7 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 	}
 	vars, body := assignmentsOf(strings.TrimPrefix(text, probe.HostKeys))
 	if _, follows := vars["offset"]; follows {
-		if err = m.supervise(ctx, vars, output); errors.Is(err, errDenied) {
-			return 1, nil
-		}
-		return 0, err
+		return exited(m.supervise(ctx, vars, output))
 	}
 	var f factLines
 	seen := -1
@@ -276,10 +277,8 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 		f.WriteString(m.observation(toplevel, vars["salt"] != ""))
 		seen = m.shows()
 	})
-	if err := m.exchange(ctx, call, func() error { effect(); return nil }); errors.Is(err, errDenied) {
-		return 1, nil
-	} else if err != nil {
-		return 0, errors.New("gone")
+	if err := m.exchange(ctx, call, func() error { effect(); return nil }); err != nil {
+		return exited(err)
 	}
 	m.delivered(ctx, seen)
 	_, err = io.WriteString(output, f.String())
@@ -302,11 +301,11 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 			observe(m.generations[number])
 		}
 	case strings.HasSuffix(body, probe.Secrets):
-		return "probe", func() { m.saySecrets(f); f.WriteString(m.identified()) }
+		return "probe", func() { m.saySecrets(f); f.WriteString("uid 0\n" + m.identity()) }
 	case body == probe.Identify:
-		return "identify", func() { f.WriteString(m.identified()) }
+		return "identify", func() { f.WriteString("uid 0\n" + m.identity()) }
 	case has("\nunits\nfailures\n"):
-		return "probe", func() { m.sayFailures(f); f.WriteString(m.identified()) }
+		return "probe", func() { m.sayFailures(f); f.WriteString("uid 0\n" + m.identity()) }
 	case has("results='"):
 		return "build", func() {
 			if m.buildFails {
@@ -387,6 +386,11 @@ func (m *member) supervise(ctx context.Context, vars shellVars, output io.Writer
 	var f factLines
 	var r *fakeRun
 	err := m.exchange(ctx, call, func() error {
+		if starts && name != "dry-activate" && m.runOf(id, name) == nil {
+			if err := m.takeHold(); err != nil {
+				return err
+			}
+		}
 		if starts {
 			m.site.aside(m.name, "  "+runInWords(vars))
 			f.WriteString(m.start(m, vars))
@@ -397,10 +401,8 @@ func (m *member) supervise(ctx context.Context, vars shellVars, output io.Writer
 	if err == nil && r != nil {
 		err = m.follow(ctx, r, vars, output)
 	}
-	if errors.Is(err, errDenied) {
+	if err != nil {
 		return err
-	} else if err != nil {
-		return errors.New("gone")
 	}
 	seen := -1
 	m.touch(func() {
@@ -411,7 +413,9 @@ func (m *member) supervise(ctx context.Context, vars shellVars, output io.Writer
 		if r != nil && r.over() {
 			f.sayIf(name == "test" && (r.status == "0" || r.status == "4") && m.runs == r.toplevel, "steady", "yes")
 			if r.read = r.read || !vars.is("attached"); name == "boot" && r.status == "0" {
-				m.removeOldRuns(id)
+				if m.removeOldRuns(id); m.prelude.is("hold_ends") {
+					m.releaseHold()
+				}
 			}
 		}
 		if f.say("observation", "follows"); name == "test" {
@@ -436,6 +440,7 @@ func (m *member) follow(ctx context.Context, r *fakeRun, vars shellVars, output 
 		var dead, over bool
 		wait := 20 * time.Second
 		m.touch(func() {
+			m.renewHold()
 			if dead, over = m.dead, true; len(r.log) > offset {
 				say, offset = say+fmt.Sprintf("log %d\n%s", len(r.log)-offset, r.log[offset:]), len(r.log)
 			}

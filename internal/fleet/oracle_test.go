@@ -88,6 +88,8 @@ type witness struct {
 	// knownAs is the machine id of the first reading, and strayed says that a call has gone to another machine.
 	knownAs string
 	strayed bool
+	// trespassed says that a call has written without checking the hold.
+	trespassed bool
 	// stays are the steps that have acted and are not undone, and undone the others.
 	stays, undone []string
 	// turnedAway says that the last fresh login failed.

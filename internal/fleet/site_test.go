@@ -85,7 +85,7 @@ func (s *site) watch(f *Fleet, nodes []nodemap.Node, verb func()) (records []rep
 	s.t.Helper()
 	for _, node := range nodes {
 		if m := s.nodes[node.Name]; m != nil {
-			m.touch(func() { m.wants, m.witness = node, witness{since: len(m.history) - 1} })
+			m.touch(func() { m.wants, m.witness, m.prelude = node, witness{since: len(m.history) - 1}, nil })
 		}
 	}
 	clear(s.heard)

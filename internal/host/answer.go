@@ -85,6 +85,7 @@ var table = []fact{
 	{"lock-holder", text(func(h *Host) *string { return &h.LockHolder }), func(h Host) string {
 		return prefixed("the lock of switch-to-configuration is held by ", h.LockHolder)
 	}},
+	{"hold", once(parseHold), Host.Held},
 	{"run", many(parseRun), nil},
 	{"origin", many(parseOrigin), nil},
 	{"open-step", many(parseOpenStep), func(h Host) string {

@@ -42,6 +42,8 @@ type State struct {
 	Lists []string `json:"lists"`
 	// LockHolder is who holds the lock of switch-to-configuration; empty when nobody does.
 	LockHolder string `json:"lockHolder,omitempty"`
+	// Hold is the deploy that holds the host; nil when none does.
+	Hold *Hold `json:"hold,omitempty"`
 	// OpenSteps are the steps of deploys that were begun and are neither done nor undone.
 	OpenSteps []OpenStep `json:"openSteps,omitempty"`
 	// Origins say where the running system, that of the profile and that of a switch under way came from, as far as
@@ -136,6 +138,8 @@ type Host struct {
 	// SecretsUnproven says that a way back would leave a secret with which no deploy has ended well.
 	SecretsUnproven bool `json:"-"`
 
+	// LastHold is empty if no deploy has noted one.
+	LastHold LastHold `json:"-"`
 	// Runs are the host's records of deploys since it booted.
 	Runs []Run `json:"-"`
 	// Generations are those of the system profile, the oldest first; only a status and `keep` ask for them.

@@ -16,6 +16,7 @@ type Kept struct{ Path, Meaning string }
 var KeptOnHosts = []Kept{
 	{"/nix/var/deploy-ssh-version", "the version of all this; a program that meets a newer one touches nothing"},
 	{"/nix/var/deploy-ssh-origins", "a stamp for each system: who deployed it, when, from which revision and as which node"},
+	{"/nix/var/deploy-ssh-hold", "the deploy that holds the host, or that held it last"},
 	{"/nix/var/deploy-ssh", "open steps, the units that had failed before them, and the files that they replaced; removed when the steps are done or undone"},
 	{"/nix/var/deploy-ssh-reboot", "the units that were failed or down before a reboot, until a deploy has seen how it ended"},
 	{"/nix/var/deploy-ssh-patches.*", "scratch of patches"},

@@ -91,6 +91,8 @@ type Options struct {
 	Limits       job.Limits
 	// Generation is where a rollback goes; 0 for the one before.
 	Generation int
+	// TakeOver has a rollback take hosts from the deploys that hold them.
+	TakeOver bool
 	// These mean what they do in [job.Options].
 	ActivateFirst, InstallBootloader, AcceptDegraded bool
 	NoCheck, NoSteps, NoSecrets, Force               bool

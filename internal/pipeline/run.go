@@ -44,7 +44,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		f.BuildThere = &closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs}
 	}
 	if p.Verb == Rollback {
-		f.Rollback = &job.Rollback{To: p.Generation, Retried: map[string]int{}}
+		f.Rollback = &job.Rollback{To: p.Generation, TakeOver: p.TakeOver, Retried: map[string]int{}}
 		for _, n := range p.Nodes {
 			f.Rollback.Retried[n.Name] = history.Target(p.retried, n.Name)
 		}

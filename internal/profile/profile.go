@@ -4,12 +4,15 @@ package profile
 
 import (
 	"context"
+	"errors"
+	"sync/atomic"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -41,6 +44,8 @@ type Work struct {
 	// ID names this deploy of the node on its host.
 	ID      string
 	Secrets Secrets
+	// Follows is set while a script follows a run. That renews the hold, so the deployer need not become root meanwhile.
+	Follows atomic.Bool
 	// WhileDown returns a function that takes the node's steps for a reboot, until they have succeeded or ctx ends. That may
 	// run beside the phase.
 	WhileDown func() func(context.Context) []steps.Taken
@@ -60,6 +65,12 @@ type Secrets interface {
 // Fail describes an error for the record; nil for none.
 func (w *Work) Fail(ctx context.Context, err error) *cause.Failure {
 	return w.Session.Explain(ctx, err)
+}
+
+// Taken reports whether a script of ours did nothing, because another deploy has taken the host.
+func Taken(err error) bool {
+	exit, ok := errors.AsType[*remote.ExitError](err)
+	return ok && exit.Status == 75 // see hold.sh in package deploy
 }
 
 // Interrupted notes that the phase does nothing, if the run has been interrupted.

@@ -73,6 +73,8 @@ type Runner struct {
 	connections atomic.Int64
 	// answer is how long the host took to begin with the first script; 0 before that.
 	answer atomic.Int64
+	// prelude is that of [Runner.Prepend].
+	prelude atomic.Pointer[string]
 
 	renewing sync.Mutex // see [Runner.renew]
 

@@ -66,12 +66,19 @@ func (r *Runner) Run(ctx context.Context, s Script) error {
 	if s.Cue != nil {
 		return r.runOnCue(ctx, s)
 	}
+	if prelude := r.prelude.Load(); prelude != nil && !s.AsLogin && !s.Argument {
+		s.Text = *prelude + s.Text
+	}
 	r.trace(s.Doing, s.Text)
 	if s.Attended || s.AsLogin {
 		return r.runAlone(ctx, s)
 	}
 	return r.runInShell(ctx, s)
 }
+
+// Prepend puts definitions in front of root's later scripts, in place of earlier ones. Scripts with a cue, a login of
+// their own or in an argument lack them.
+func (r *Runner) Prepend(definitions string) { r.prelude.Store(&definitions) }
 
 // RunAfterLogin is Run over a connection of its own, with a login of its own. It shows
 // whether anybody can still log in, which an open connection can't.

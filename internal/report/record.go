@@ -98,6 +98,8 @@ const (
 	Probe       PhaseName = "probe"
 	Copy        PhaseName = "copy"
 	DryActivate PhaseName = "dry-activate"
+	// Wait waits for another deploy of the host, and probes it anew.
+	Wait PhaseName = "wait"
 	// Checks reads what the steps depend on, Before and After take one step, Review judges the host after the last
 	// one, and Undo reverts one.
 	Checks PhaseName = "checks"

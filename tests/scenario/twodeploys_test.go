@@ -11,9 +11,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
-// Two deploys at once on one host: the later one follows the first when both bring the same
-// system, and else waits for it. What the later one has only begun does not count against the
-// first.
+// Two deploys at once on one host: the later one waits for the first, and follows one that was killed. A switch by hand
+// takes no hold.
 func TestFaultsOfTwoDeploys(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)
@@ -44,10 +43,6 @@ func TestFaultsOfTwoDeploys(t *testing.T) {
 	}
 	const settling = "^restarting sysinit-reactivation"
 	play(t, w, web1, []row{
-		// Its lists are there while it activates, and the first one's system still runs. It begins in time if
-		// nothing is left to build and to copy.
-		{fault: "another deploy begins while units settle", attribute: "other", flags: "--settle 8s", before: on(r.Deployer, "cd "+rigworld.Flake+" && deploy-ssh .#slowPage --goal push"), at: settling, during: second("slowPage"), after: good,
-			want: verdict.Superseded, code: 1, reason: "test-slow-page"},
 		{fault: "the same system once more while units settle", attribute: "slow", flags: "--settle 6s", at: settling, during: second("slow"), after: good, want: verdict.Switched},
 		{fault: "somebody switches by hand while units settle", attribute: "good", flags: "--settle 6s", at: settling,
 			during: on(web1, "await 'ls /run/deploy-ssh/*-*/test.result'; first=$(readlink -f /nix/var/nix/profiles/system-1-link); nix-env -p /nix/var/nix/profiles/system --set $first && $first/bin/switch-to-configuration switch"),
@@ -59,7 +54,7 @@ func TestFaultsOfTwoDeploys(t *testing.T) {
 			want: verdict.Staged, check: boots("test-good")},
 		{fault: "the profile set by hand while a boot entry is made", attribute: "loader-slow", flags: "--goal boot", at: "^Not checking\\|^updating",
 			during: on(web1, "nix-env -p /nix/var/nix/profiles/system --set $(readlink -f /nix/var/nix/profiles/system-1-link)"), want: verdict.Superseded, code: 1, reason: "test-first"},
-		{fault: "another deploy of the same system", attribute: "slow", before: behind("slow"), after: good, want: verdict.Switched, note: "followed it"},
+		{fault: "another deploy of the same system", attribute: "slow", before: behind("slow"), after: good, want: verdict.Unchanged, note: "for the deploy of root@"},
 		// The later one has the last word, and waits for the first to end.
 		{fault: "another deploy of another system, and status meanwhile", attribute: "other", before: func(ctx context.Context) error {
 			err := behind("slowPage")(ctx)

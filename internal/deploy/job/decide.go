@@ -25,6 +25,7 @@ type Known struct {
 	Steps map[string]steps.Seen
 	// Lineage is what the deployer knows about the systems of [Plan.Replaces], by toplevel.
 	Lineage map[string]Lineage
+	Tenure
 }
 
 // Plan is what a deploy does on a host. It never changes: when more is known, [Decide] makes a new one.
@@ -86,6 +87,9 @@ func Decide(j Job, k Known) *Plan {
 	}
 	if why := p.movedSincePlan(); why != "" {
 		p.End, p.Detail, p.Notes = ends(verdict.Stale, why), "", nil
+	}
+	if what, _ := p.Awaited(); what != "" {
+		p.Phases = slices.Insert(p.Phases, slices.Index(p.Phases, Probe)+1, Wait)
 	}
 	return p
 }

@@ -45,7 +45,7 @@ type Options struct {
 // Limits bound the waits of a deploy.
 type Limits struct {
 	// LockAttempts and LockInterval say how often to try for the lock of switch-to-configuration,
-	// which another switch may hold.
+	// which another switch may hold. A deploy waits as long for one that holds the host.
 	LockAttempts int
 	LockInterval time.Duration
 	// Finalize is how long to wait for the boot entry.
@@ -85,6 +85,8 @@ type Rollback struct {
 	// Retried has, by node, the generation that a failed rollback was to reach. "The previous one" may by now be the
 	// system that it has left. To wins.
 	Retried map[string]int
+	// TakeOver takes hosts from the deploys that hold them.
+	TakeOver bool
 }
 
 // Source says who deploys, and what the systems were made from.

@@ -37,24 +37,25 @@ const (
 var (
 	Connect     = Phase{Rank: 1, Name: report.Connect}
 	Probe       = Phase{Rank: 2, Name: report.Probe}
-	Checks      = Phase{Rank: 3, Name: report.Checks}
-	Copy        = Phase{Rank: 4, Name: report.Copy, Writes: Files}
-	Build       = Phase{Rank: 5, Name: report.Build, Writes: Files}
-	DryActivate = Phase{Rank: 6, Name: report.DryActivate, Writes: System}
-	Secrets     = Phase{Rank: 7, Name: report.Secrets, Writes: Files}
-	Before      = Phase{Rank: 8, Name: report.Before, Writes: Files, Part: steps.Before}
-	Switch      = Phase{Rank: 9, Name: report.Switch, Writes: System}
-	Restart     = Phase{Rank: 10, Name: report.Restart, Writes: System}
-	After       = Phase{Rank: 11, Name: report.After, Writes: System, Part: steps.After}
-	Review      = Phase{Rank: 12, Name: report.Review}
-	Finalize    = Phase{Rank: 13, Name: report.Finalize, Writes: System}
-	Reboot      = Phase{Rank: 14, Name: report.Reboot, Writes: System}
-	Specialise  = Phase{Rank: 15, Name: report.Specialise, Writes: System}
-	AfterReboot = Phase{Rank: 16, Name: report.After, Writes: System, Part: steps.After}
-	LateReview  = Phase{Rank: 17, Name: report.Review}
-	Tidy        = Phase{Rank: 18, Name: report.Tidy, Writes: System}
+	Wait        = Phase{Rank: 3, Name: report.Wait}
+	Checks      = Phase{Rank: 4, Name: report.Checks}
+	Copy        = Phase{Rank: 5, Name: report.Copy, Writes: Files}
+	Build       = Phase{Rank: 6, Name: report.Build, Writes: Files}
+	DryActivate = Phase{Rank: 7, Name: report.DryActivate, Writes: System}
+	Secrets     = Phase{Rank: 8, Name: report.Secrets, Writes: Files}
+	Before      = Phase{Rank: 9, Name: report.Before, Writes: Files, Part: steps.Before}
+	Switch      = Phase{Rank: 10, Name: report.Switch, Writes: System}
+	Restart     = Phase{Rank: 11, Name: report.Restart, Writes: System}
+	After       = Phase{Rank: 12, Name: report.After, Writes: System, Part: steps.After}
+	Review      = Phase{Rank: 13, Name: report.Review}
+	Finalize    = Phase{Rank: 14, Name: report.Finalize, Writes: System}
+	Reboot      = Phase{Rank: 15, Name: report.Reboot, Writes: System}
+	Specialise  = Phase{Rank: 16, Name: report.Specialise, Writes: System}
+	AfterReboot = Phase{Rank: 17, Name: report.After, Writes: System, Part: steps.After}
+	LateReview  = Phase{Rank: 18, Name: report.Review}
+	Tidy        = Phase{Rank: 19, Name: report.Tidy, Writes: System}
 	// Done stands for the end of all phases.
-	Done = Phase{Rank: 19}
+	Done = Phase{Rank: 20}
 )
 
 // Precedes reports whether a node takes p before other.

@@ -39,6 +39,9 @@ func (p *Plan) DescribeReboot(out *report.Planned) {
 // warnings are what an operator should know about a host before a deploy, whatever system is wanted.
 func warnings(h host.Host) []string {
 	var all []string
+	if h.Hold != nil {
+		all = append(all, "the host is "+h.Held())
+	}
 	for _, r := range h.Runs {
 		switch r.State {
 		case "running":

@@ -58,11 +58,13 @@ type Probed struct {
 	Host    *host.Host
 	At      time.Time
 	Failure *cause.Failure
+	// Orphaned is that of [job.Tenure].
+	Orphaned bool
 }
 
 func (e Probed) update(k *job.Known) {
 	if e.Host != nil {
-		k.Host, k.At = *e.Host, e.At
+		k.Host, k.At, k.Orphaned, k.Preceded = *e.Host, e.At, e.Orphaned, false
 	}
 }
 
@@ -89,15 +91,15 @@ func (e Claimed) assess(*Record) (f finding) {
 	return f
 }
 
-// Admitted says that the node's turn has come, so that the plan counts. A probe without a record of its own is Quiet.
-type Admitted struct{ Quiet bool }
+// Admitted says that the node's turn has come, so that the plan counts. A deploy first waits for another one; a Visit doesn't.
+type Admitted struct{ Visit bool }
 
 func (e Admitted) assess(r *Record) finding {
 	p := r.plan
-	f := finding{end: p.End, marks: admitted}
-	if !e.Quiet {
-		f.detail, f.notes = p.Detail, p.Notes
+	if p.Takes(job.Wait) && !e.Visit {
+		return finding{detail: "another deploy is at work"}
 	}
+	f := finding{end: p.End, marks: admitted, detail: p.Detail, notes: p.Notes}
 	if p.AsWanted != "" && p.Goal != job.GoalSecrets && (p.End == nil || p.End.Verdict.Good()) {
 		f.seen = &p.Host
 	}

@@ -76,7 +76,7 @@ func (r *Record) Report() *report.Phase {
 			out.Time, out.Seconds, out.Address, out.Output = e.At, e.Seconds, e.Address, e.Output
 		}
 	}
-	if p == job.Probe && out.OK {
+	if (p == job.Probe || p == job.Wait) && out.OK && !r.plan.Takes(job.Wait) {
 		out.Generation = r.plan.Host.ChosenGeneration
 	}
 	return out
@@ -136,7 +136,7 @@ func (why Halted) assess(r *Record) finding {
 	lacksEntry := p.Goal.Boots() && !boots
 	changed := r.started() || r.acted() || r.has(secretsWritten)
 	// Its own Began has the mark, too.
-	wrote := slices.ContainsFunc(r.entries, func(e entry) bool { return e.marks&wroteSystem != 0 && e.phase != phase })
+	wrote := slices.ContainsFunc(r.sincePreceded(), func(e entry) bool { return e.marks&wroteSystem != 0 && e.phase != phase })
 	left := func(v verdict.Verdict, what string) finding {
 		if lacksEntry {
 			return ends(verdict.Unfinalized, string(why)+"; "+what+", and the boot entry was not made")

@@ -139,7 +139,10 @@ func (r *Record) took(p job.Phase) bool {
 	for _, e := range slices.Backward(r.entries) {
 		probed, _ := e.event.(Probed)
 		switch {
+		case is[Held](e): // it can follow a phase that has done nothing
 		case is[Collected](e) && (supplies || e.phase == p), supplies && probed.Host != nil && !probed.Host.Valid:
+			return false
+		case p == job.Wait, is[Preceded](e) && job.Probe.Precedes(p) && !supplies: // the plan has a wait only while one is due
 			return false
 		case e.phase == p:
 			return true
@@ -172,7 +175,7 @@ func (r *Record) seenAfter() bool {
 // Written is the most that the phases so far may have changed.
 func (r *Record) Written() job.Writes {
 	switch {
-	case r.has(wroteSystem):
+	case slices.ContainsFunc(r.sincePreceded(), func(e entry) bool { return e.marks&wroteSystem != 0 }):
 		return job.System
 	case r.has(wroteFiles):
 		return job.Files

@@ -29,16 +29,6 @@ func (e Checked) assess(r *Record) finding {
 	return finding{end: r.plan.Unmet()}
 }
 
-// Busy says that another deploy's activation has not ended in time.
-type Busy struct {
-	Waited time.Duration
-	For    string
-}
-
-func (e Busy) assess(*Record) finding {
-	return ends(verdict.Locked, fmt.Sprintf("waited %v for %s", e.Waited, e.For))
-}
-
 // Stepped is a step that the deploy has dealt with. Without a failure its end was seen, and its check holds if it has one.
 type Stepped struct {
 	steps.Taken
@@ -87,7 +77,7 @@ func (e Stepped) asksForTheWayBack(r *Record) bool {
 // Taken are the steps that the deploy has dealt with, in order.
 func (r *Record) Taken() []steps.Taken {
 	var all []steps.Taken
-	for _, entry := range r.entries {
+	for _, entry := range r.sincePreceded() {
 		switch e := entry.event.(type) {
 		case Stepped:
 			if earlier := find(all, e.Name); earlier != nil { // a requirement that was read again
@@ -188,7 +178,7 @@ func (Watch) assess(*Record) finding { return finding{} }
 
 // Watching is the last [Watch]; its part is empty if there is none.
 func (r *Record) Watching() Watch {
-	w, _ := last[Watch](r)
+	w, _ := last[Watch](&Record{entries: r.sincePreceded()})
 	return w
 }
 

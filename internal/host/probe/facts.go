@@ -15,6 +15,8 @@ var (
 	clockFunction string
 	//go:embed lock.sh
 	lockFunctions string
+	//go:embed hold.sh
+	holdFunctions string
 	//go:embed observe.sh
 	observeFunctions string
 	//go:embed restarts.sh
@@ -60,8 +62,10 @@ var (
 // Functions is shell text that defines observe, clock and what they need. UnitFunctions needs it,
 // and defines unit_states, unit_changes and await_steady.
 var (
-	Functions     = shell.WithoutComments(clockFunction + lockFunctions + observeFunctions + restartFunctions + jobFunctions + originFunctions + secretFunctions + installerFunction + bootEntryFunctions + specialisationFunctions)
+	Functions     = shell.WithoutComments(clockFunction + lockFunctions + holdFunctions + observeFunctions + restartFunctions + jobFunctions + originFunctions + secretFunctions + installerFunction + bootEntryFunctions + specialisationFunctions)
 	UnitFunctions = shell.WithoutComments(unitFunctions + steadyFunctions + userFunctions)
+	// HoldFunctions is the part of Functions that reads which deploy holds the host.
+	HoldFunctions = shell.WithoutComments(clockFunction + holdFunctions)
 	// SecretFunctions is the part of Functions that compares secrets.
 	SecretFunctions = shell.WithoutComments(secretFunctions)
 )

@@ -208,6 +208,7 @@ observe() {
     root='' current='' in_profile=''
     # It comes first: after a newer version, the deployer reads no further.
     first_line /nix/var/deploy-ssh-version state-version
+    say_hold # ahead of all that a deploy changes, so that a free host was free when that was read
     links "$1"
     # Nix, systemd and /proc/locks take longer than all the rest, which waits in a variable so that no line is torn.
     # An interrupted copy leaves a path, too. Only the store's database knows whether it is whole.

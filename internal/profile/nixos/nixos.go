@@ -156,6 +156,8 @@ func (s system) follow(ctx context.Context, r activate.Run, how func(context.Con
 		steady = func() { ended(); login() }
 	}
 	defer ended()
+	s.Follows.Store(true)
+	defer s.Follows.Store(false)
 	o, err := how(ctx, s.Session.Remote, r, activate.Sink{
 		Log: log, Steady: steady,
 		Progress: func(text string) { s.Log.Line(phase, text) },
@@ -169,6 +171,9 @@ func (s system) follow(ctx context.Context, r activate.Run, how func(context.Con
 		},
 	})
 	log.Flush()
+	if profile.Taken(err) && !s.Plan().Holds {
+		s.Add(record.Preceded{})
+	}
 	run := record.Run{Switch: o.Switch, ProfileError: o.ProfileError, Host: o.Host, Seen: o.Seen, Failure: s.Fail(ctx, err), Reconnects: o.Reconnects}
 	if o.Switch.Ended && o.Host.BootID == r.BootID {
 		run.Log = r.Log()
@@ -176,7 +181,8 @@ func (s system) follow(ctx context.Context, r activate.Run, how func(context.Con
 	return run
 }
 
-// collected notes a run that did not start because the host has lost the closure, if the host gets that again.
+// collected notes a run that did not start because the host has lost the closure, if the host gets that again. A run
+// that another deploy has preceded comes again, too.
 func (s system) collected(run record.Run) bool {
-	return run.Switch.Collected && s.SuppliesAgain() && s.Add(record.Collected{})
+	return s.Plan().Preceded || run.Switch.Collected && s.SuppliesAgain() && s.Add(record.Collected{})
 }

@@ -1,5 +1,6 @@
 # A deploy of $toplevel has failed after its boot or its accepted activation. So this notes which units had failed
 # before it, when the host ran $old, unless another activation has begun since.
+${hold_id:+hold} || exit
 note=/run/deploy-ssh/failed-before
 (umask 077 && mkdir -p /run/deploy-ssh) # a reboot has removed it
 [ -e $note ] || printf '%s %s\n%s\n' "$old" "$toplevel" "$failed" >$note

@@ -29,6 +29,9 @@ wait_to_begin() {
 }
 [ "$name" = back ] && wait_for_confirmation
 [ -e "$dir/$name.sh" ] || wait_to_begin
+# The hold lasts as long as the run, and never keeps the host from going back.
+[ "$name" != back ] || hold_id=
+${hold_id:+keep_hold}
 
 NIXOS_INSTALL_BOOTLOADER=$install
 export NIXOS_INSTALL_BOOTLOADER
@@ -113,6 +116,10 @@ while :; do
     try=$((try + 1))
     printf '%s\n' $try >"$dir/$name.tries"
     if ! who=$(other_holder); then
+        if ! ${hold_id:+hold}; then
+            say superseded yes >"$dir/$name.why"
+            exit 76
+        fi
         [ $try = 1 ] || rm -f "$dir/$name.locked" "$dir/$name.unloaded"
         [ "$action" = test ] && active_sockets >"$dir/sockets" 9>&- &
         case $name in

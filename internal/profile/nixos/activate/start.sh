@@ -16,14 +16,14 @@
 write() { printf '%s' "$2" 2>/dev/null >"$dir/$1" || printf '%s' "$2" | cat >"$dir/$1"; }
 
 # write_run NAME VARIABLES TOPLEVEL: writes the files of one unit.
-write_run() { write "$1.sh" "$2$functions$run_script" && write "$1.end" "$end_script" && write "$1.toplevel" "$3$newline"; }
+write_run() { write "$1.sh" "$2${hold_script:-}$functions$run_script" && write "$1.end" "$end_script" && write "$1.toplevel" "$3$newline"; }
 
 # start_early: starts the unit of the boot entry's run, if that follows, while we still find out whether it may
 # begin. Until begin_early it only waits.
 start_early() (
     [ -n "$early_unit" ] || exit 0
     exec >/dev/null 2>&1
-    write boot.early "$early_variables$functions$run_script" && write boot.end "$end_script" &&
+    write boot.early "$early_variables${hold_script:-}$functions$run_script" && write boot.end "$end_script" &&
         write boot.toplevel "$to_boot$newline" && start boot "$early_unit" 0 boot.early && exit 0
     rm -f "$dir/boot.early" "$dir/boot.refused"
 )
@@ -53,6 +53,8 @@ if [ "$again" = 1 ]; then
         sleep 2
     done
 fi
+# Who only follows a run needs no hold.
+[ -L "$dir/$name.claim" ] || ${hold_id:+hold} || exit
 read -r boot </proc/sys/kernel/random/boot_id
 if [ "$boot" != "$boot_id" ]; then
     : # The host has rebooted since the deployer decided on this run.

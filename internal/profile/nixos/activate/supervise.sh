@@ -108,6 +108,7 @@ follow_log() {
             # The deployer notices a dead connection by its silence.
             alive=$now
             say alive yes
+            ${hold_id:+renew_hold}
             if has_ended "$unit"; then absent=$((absent + 1)); else absent=0; fi
             # Three times, because ExecStopPost may be about to write the result.
             if [ $absent -ge 3 ]; then
@@ -136,6 +137,7 @@ wait_for_others() {
     while [ "$now" -lt $deadline ] && switching >/dev/null; do
         states='' rested=1
         say alive yes
+        ${hold_id:+renew_hold}
         sleep 1
         clock
     done
@@ -188,7 +190,9 @@ follow_run() {
         if [ "$settle" -gt 0 ] && { [ $good = yes ] || [ "$status" = 2 ]; }; then
             say settling yes
             login_due "$(steady_limit "$settle")"
+            ${hold_id:+renew_hold "$(steady_limit "$settle")"} # await_steady renews nothing
             await_steady "$settle"
+            ${hold_id:+renew_hold}
             login_due 0
         fi
         if [ $rested != 0 ] || wait $asked; then wait_for_others "$patience"; fi
@@ -203,6 +207,7 @@ follow_run() {
     if [ "$action" = boot ] && [ "$status" = 0 ] &&
         unwrap /nix/var/nix/profiles/system && leads_to "$unwrapped" "$toplevel"; then
         remove_old_runs
+        ${hold_id:+end_hold}
     fi
 }
 

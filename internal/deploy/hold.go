@@ -1,0 +1,187 @@
+package deploy
+
+import (
+	"context"
+	_ "embed"
+	"time"
+
+	"github.com/sourcegraph/conc"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/process"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+//go:embed hold.sh
+var holdFunctions string
+
+const (
+	// lease is how long a hold lasts without a renewal: longer than a host lets the command of a dead deployer run, and
+	// shorter than the next deploy waits, both by default.
+	lease = 45 * time.Second
+	// releaseLimit bounds the release, without which a hold ends by itself.
+	releaseLimit = 10 * time.Second
+)
+
+// holding is a deploy's side of its hold.
+type holding struct {
+	vars     shell.Vars // those of hold.sh; nil before the first phase that needs the hold
+	stop     context.CancelFunc
+	renewing conc.WaitGroup
+}
+
+// awaitHost waits for another deploy, and makes the plan anew.
+func (w *Worker) awaitHost(ctx context.Context) {
+	if c := w.supply.early; c != nil {
+		<-c.done // it uses the connection, and may make a new one
+	}
+	began, awaited, pause := time.Now(), "", time.Duration(0)
+	defer func() { w.entry.waited += time.Since(began) }()
+	for what, limit := w.Plan().Awaited(); what != ""; what, limit = w.Plan().Awaited() {
+		if w.entry.waited+time.Since(began) > limit {
+			w.Add(record.Waited{Time: limit, For: what, InVain: true})
+			return
+		}
+		if !w.Plan().Preceded && what != awaited {
+			awaited = what
+			w.Log.Line(report.Wait, "waiting for "+what)
+		}
+		select {
+		case <-ctx.Done():
+			w.Add(record.Failed{Failure: w.Fail(ctx, ctx.Err())})
+			return
+		case <-time.After(pause):
+		}
+		pause = max(w.job.Limits.LockInterval, 100*time.Millisecond)
+		h, failure := w.Session.Probe(ctx, w.entry.script)
+		if failure != nil && failure.Class == cause.NoContact && w.Plan().Host.Hold != nil {
+			continue // the holder may reboot it
+		}
+		if w.probed(ctx, h, failure); w.End() != nil {
+			return
+		}
+	}
+	if awaited != "" {
+		w.Add(record.Waited{Time: time.Since(began).Round(time.Second), For: awaited})
+	}
+	w.entry.overtaken = false
+	clear(w.steps.seen)
+	w.steps.tell()
+	if refusal, _ := w.Session.Claim(w.Plan().Host.MachineID); w.Add(record.Claimed{Refusal: refusal}) { // the first probe has had the notes
+		w.Add(record.Admitted{})
+	}
+}
+
+// holdFor takes a phase, with the hold if it needs that.
+func (w *Worker) holdFor(ctx context.Context, phase job.Phase, act func()) {
+	switch p := w.Plan(); {
+	case !p.NeedsHold(phase) || ctx.Err() != nil:
+		act()
+	case !p.Holds && p.HoldsByActivation(phase):
+		w.arm(ctx)
+		if act(); !w.Plan().Preceded {
+			w.Add(record.Held{})
+		}
+	case w.takeHold(ctx):
+		act()
+	}
+}
+
+// takeHold reports whether the deploy goes on. The phase meets any other error than a refusal itself.
+func (w *Worker) takeHold(ctx context.Context) bool {
+	if w.arm(ctx); w.Plan().Holds {
+		return true
+	}
+	if profile.Taken(w.callHold(ctx, "taking the host", "hold")) {
+		w.Add(record.Preceded{})
+		return false
+	}
+	return w.Add(record.Held{})
+}
+
+// arm has each later script that writes take or check the hold, and keeps that alive.
+func (w *Worker) arm(ctx context.Context) {
+	if !w.Plan().Holds {
+		w.hold.vars = w.holdVars()
+	}
+	w.hold.vars["hold_ends"] = w.Plan().EndsWith(w.Phase())
+	w.Session.Remote.Prepend(holdPrelude(w.hold.vars))
+	if w.hold.stop == nil {
+		w.keepHold(ctx)
+	}
+}
+
+func (w *Worker) holdVars() shell.Vars {
+	p, who := w.Plan(), host.Hold{Run: w.ID, Since: time.Now().UTC().Truncate(time.Second), Process: process.Name()}
+	if p.Source != nil {
+		who.Deployer = p.Source.Deployer
+	}
+	after := p.Host.LastHold.Run + " "
+	if !p.TakesOver() { // one that has renewed its hold since the probe is alive after all
+		after += p.Host.LastHold.Until + "."
+	}
+	return shell.Vars{
+		"hold_id": w.ID, "hold_who": who.Line(), "hold_after": after,
+		"hold_lease": int(lease.Seconds()), "hold_reboot": int(p.Limits.Reboot.Seconds()),
+	}
+}
+
+// holdPrelude defines the functions of hold.sh, and keeps their text for the runs that a script starts.
+func holdPrelude(vars shell.Vars) string {
+	return shell.Assign(shell.Vars{"hold_script": shell.Assign(vars) + probe.HoldFunctions + shell.WithoutComments(holdFunctions)}) + "eval \"$hold_script\"\n"
+}
+
+func (w *Worker) callHold(ctx context.Context, doing, function string) error {
+	return w.Session.Run(ctx, remote.Script{Doing: doing, Text: function + "\n", Timeout: lease})
+}
+
+// keepHold renews the hold until [Worker.releaseHold], also after an interrupt: the cleanup needs it.
+func (w *Worker) keepHold(ctx context.Context) {
+	ctx, w.hold.stop = context.WithCancel(context.WithoutCancel(ctx))
+	runner := w.Session.Remote
+	w.hold.renewing.Go(func() {
+		for tick := time.Tick(lease / 4); ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick:
+			}
+			if !w.Follows.Load() && runner.Alive() { // the next script that writes finds out what a failure has cost
+				_ = runner.Run(ctx, remote.Script{Doing: "renewing the hold", Text: "renew_hold\n", Timeout: lease / 2})
+			}
+		}
+	})
+}
+
+// stillHolds asks whether a deploy that has not ended well still has its host. Without an answer it has.
+func (w *Worker) stillHolds(ctx context.Context) bool {
+	if !w.Plan().Holds || w.End().Verdict.Good() || !w.Session.Alive() || !profile.Taken(w.callHold(ctx, "checking the hold", "hold")) {
+		return true
+	}
+	now, failure := w.Look(ctx)
+	return w.Add(record.Ousted{Host: now, Failure: failure})
+}
+
+// releaseHold frees the host. One whose state nobody knows may still activate or reboot, so that hold ends by itself.
+func (w *Worker) releaseHold(ctx context.Context) {
+	if w.hold.stop == nil {
+		return
+	}
+	w.hold.stop()
+	w.hold.renewing.Wait()
+	v := w.End().Verdict
+	if released := v.Good() && w.hold.vars["hold_ends"] == true; released || !w.Plan().Holds || v == verdict.Unknown || !w.Session.Alive() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseLimit)
+	defer cancel()
+	_ = w.callHold(ctx, "releasing the host", "release_hold")
+}

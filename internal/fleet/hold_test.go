@@ -1,0 +1,68 @@
+package fleet
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+)
+
+func TestHold(t *testing.T) {
+	rival := func(at string, late bool) func(*Fleet, *member) {
+		return func(_ *Fleet, m *member) { m.fault = &hostFault{kind: faultRivalHold, at: at, late: late} }
+	}
+	toplevel := system(t, "new")
+	const whole = "n copy, n do drain, n test, n do enable, n finalize, n close"
+	for _, tt := range []struct {
+		name, before, after string
+		arrange             func(*Fleet, *member)
+		// own are the exchanges that serve only the hold.
+		want, did, own string
+	}{
+		{"a plain switch needs no exchange for it", "", "", nil, "switched", "n copy, n test, n finalize", ""},
+		{"steps need two", "drain!/", "enable!", nil, "switched", whole, "hold release_hold"},
+		{"the host is held for a while", "drain!/", "enable!", func(_ *Fleet, m *member) { m.heldBy("ann", 50*time.Second) }, "switched", whole, "hold release_hold"},
+		{"the host is held for too long", "drain!/", "", func(_ *Fleet, m *member) { m.heldBy("ann", time.Hour) },
+			"locked: waited 1m0s for the deploy of ann@elsewhere", "", ""},
+		{"a copy doesn't wait", "", "", func(f *Fleet, m *member) { f.Goal = job.GoalPush; m.heldBy("ann", time.Hour) }, "staged", "n copy", ""},
+		{"the holder brings the same system", "drain!/", "", func(_ *Fleet, m *member) {
+			m.heldBy("ann", 20*time.Second)
+			m.now = time.Now()
+			m.after(10*time.Second, func() { m.install(toplevel, 0); m.runs, m.boots = toplevel, toplevel })
+		}, "unchanged", "", ""},
+		{"another one comes ahead of the switch", "", "", rival("copy", true), "switched", "n copy, n test, n test, n finalize", ""},
+		{"and so in lockstep", "", "", func(f *Fleet, m *member) {
+			f.Rollout.Strategy = rollout.Lockstep
+			rival("copy", true)(f, m)
+		}, "switched", "n copy, n test, n test, n finalize", ""},
+		{"another one comes ahead of the steps", "drain!/", "enable!", rival("copy", true), "switched", whole, "hold hold release_hold"},
+		{"another one takes over between the steps", "drain!/> dump!", "", rival("do drain", true),
+			"superseded: the deploy of rival@elsewhere has taken the host over, so this one wrote and undid nothing more", "n copy, n do drain, n do dump", "hold hold release_hold"},
+		{"another one takes over ahead of the boot entry", "", "", rival("finalize", false), "superseded", "n copy, n test, n finalize", "hold release_hold"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSite(t)
+				m := s.add("n")
+				got := s.runSteps(t.Context(), toplevel, "n", tt.before, tt.after, func(f *Fleet) {
+					if tt.arrange != nil {
+						tt.arrange(f, m)
+					}
+				})
+				s.ended(t, got.results[0], tt.want, tt.did)
+				var own []string
+				for _, call := range s.heard["n"] {
+					if call == " hold" || call == " release_hold" {
+						own = append(own, call[1:])
+					}
+				}
+				if text := strings.Join(own, " "); text != tt.own {
+					t.Errorf("exchanges for the hold: %q, want %q", text, tt.own)
+				}
+			})
+		})
+	}
+}

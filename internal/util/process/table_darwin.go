@@ -1,0 +1,8 @@
+package process
+
+import "syscall"
+
+func processTable() string {
+	boot, _ := syscall.Sysctl("kern.bootsessionuuid")
+	return boot
+}
