@@ -78,11 +78,14 @@ func (g *group) storm(ctx context.Context) error {
 	var deploys []*deploy
 	for g.begun.Load() < int64(g.deploys) {
 		if deploys = g.retries(deploys); len(deploys) == 0 {
-			deploys = g.nextRound(g.chooseWay())
-			g.chooseFaults(deploys)
-			if err := g.swapAddresses(ctx, deploys); err != nil {
-				return err
+			if deploys = g.nextRound(g.chooseWay()); deploys[0].way == two {
+				if err := g.twoOperators(ctx, deploys); err != nil {
+					return err
+				}
+				deploys = nil
+				continue
 			}
+			g.chooseFaults(deploys)
 		}
 		if n := int(g.begun.Add(int64(len(deploys)))); n/100 != (n-len(deploys))/100 {
 			fmt.Fprintf(g.log, "%s: %d deploys have begun\n", time.Now().Format(time.TimeOnly), n)
@@ -194,18 +197,32 @@ func (g *group) report(wrong []string, out rig.Result) error {
 
 func (g *group) pidFile() string { return "/root/soak/pid-" + g.targets[0].Name }
 
+// writeSecrets is a script for the deployer.
+func writeSecrets(deploys []*deploy) (script string) {
+	for _, d := range deploys {
+		script += fmt.Sprintf("echo %s %s >/root/soak/password-%s\n", d.serial, secretWord, d.target.Name)
+	}
+	return script
+}
+
 // call writes the secrets and runs the program. The script is standard input, so that no secret is in an argument.
 func (g *group) call(ctx context.Context, deploys []*deploy, options string) (rig.Result, error) {
 	var script strings.Builder
 	var nodes []string
+	if deploys[0].way != two { // the other operator may be reading them
+		script.WriteString(writeSecrets(deploys))
+	}
 	for _, d := range deploys {
 		t := d.target
-		fmt.Fprintf(&script, "echo %s %s >/root/soak/password-%s\n", d.serial, secretWord, t.Name)
 		nodes = append(nodes, fmt.Sprintf(`%q: {"host": %q, "options": ["Port=%d"]}`, t.Name, t.relay.Addr, t.relay.Port))
 		options += " --on " + t.Name
 	}
+	round := g.round
+	if deploys[0].way == two {
+		round = deploys[0].round
+	}
 	fmt.Fprintf(&script, "echo $$ >%s\nexec env --default-signal=INT SOAK_PID=$$ deploy-ssh %s .#round-%d --json -p 0 %s %s </dev/null\n",
-		g.pidFile(), deploys[0].way.command(g.round), g.round, limits, options)
+		g.pidFile(), deploys[0].way.command(round), round, limits, options)
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("the run has not ended after %v", patience))
 	defer cancel()
 	return g.rig.Deployer.Run(ctx, rig.Cmd{

@@ -55,7 +55,7 @@ func main() {
 	flag.IntVar(&s.percent, "percent", 30, "how many of a hundred deploys get a fault")
 	flag.Uint64Var(&s.seed, "seed", uint64(time.Now().Unix()), "chooses the faults; the machine's timing still differs from call to call")
 	only := flag.String("only", "", "only the faults whose names contain this")
-	one := flag.String("way", "", "only rounds of this way: apply, reboot, rollback or lockstep")
+	one := flag.String("way", "", "only rounds of this way: apply, reboot, rollback, lockstep or two")
 	flag.Parse()
 	s.ways = slices.DeleteFunc(slices.Clone(ways), func(w way) bool { return *one != "" && w != way(*one) })
 	if way(*one) == rollback {
@@ -71,7 +71,7 @@ func main() {
 }
 
 func (s *soak) stage() stage.Stage {
-	numbers := strings.NewReplacer("hosts = 0", "hosts = "+strconv.Itoa(s.hosts), "rounds = 0", "rounds = "+strconv.Itoa(s.deploys+7))
+	numbers := strings.NewReplacer("hosts = 0", "hosts = "+strconv.Itoa(s.hosts), "rounds = 0", "rounds = "+strconv.Itoa(s.deploys+8))
 	on := stage.Stage{First: "first", Flake: numbers.Replace(flake)}
 	for i := range s.hosts {
 		target := rigworld.Target(fmt.Sprintf("h%d", i), 22)
@@ -81,9 +81,6 @@ func (s *soak) stage() stage.Stage {
 		if i%groupSize != 0 {
 			target.SSHConfig += "UsePAM no\n"
 			delete(target.Files, "/var/lib/systemd/linger/root")
-		}
-		if i%groupSize < 2 {
-			target.Files["/etc/machine-id"] = sharedID
 		}
 		on.Targets = append(on.Targets, target)
 	}

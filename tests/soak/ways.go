@@ -14,10 +14,12 @@ const (
 	reboot   way = "reboot"
 	rollback way = "rollback"
 	lockstep way = "lockstep"
+	// two has two operators; see two.go.
+	two way = "two"
 )
 
 // ways has each one as often as it is drawn.
-var ways = []way{plain, plain, plain, reboot, rollback, lockstep}
+var ways = []way{plain, plain, plain, reboot, rollback, lockstep, two}
 
 // stopRule is that of lockstep: one node's fault halts the others wherever they are.
 const stopRule = "--max-failures 0"
@@ -31,6 +33,8 @@ func (w way) command(round int) string {
 		return reboots
 	case w == reboot:
 		return reboots + " --goal switch" + wayBack
+	case w == two:
+		return plain.command(round)
 	case w == lockstep:
 		return "apply --strategy lockstep " + stopRule + wayBack
 	}
@@ -40,7 +44,7 @@ func (w way) command(round int) string {
 // chooseWay draws the way of a new round. Nobody can tell where a rollback should take a host that is still changing.
 func (g *group) chooseWay() way {
 	w := g.ways[g.random.IntN(len(g.ways))]
-	if w == rollback && g.busy() {
+	if (w == rollback || w == two) && g.busy() {
 		return plain
 	}
 	return w
