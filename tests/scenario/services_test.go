@@ -114,6 +114,7 @@ func TestJobsOfTimers(t *testing.T) {
 		{"in the switch", ".#other", []string{"hook", breaks}, 0, untouched},
 		{"in a reboot", ".#other --reboot", []string{"hook", breaks}, 0, untouched},
 		{"in a step", ".#steps", []string{"step", breaks}, 0, untouched},
+		{"in a restart for a secret", ".#hookSecret", []string{"hook", breaks}, 0, untouched},
 		{"changed", ".#job", []string{"hook", breaks}, 4, "job.service"},
 		{"changed, in a reboot", ".#job --reboot", []string{"hook", breaks}, 4, "job.service"},
 		{"what it needs has changed", ".#helper", []string{"hook", breaks}, 4, "job.service"},

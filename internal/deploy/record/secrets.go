@@ -75,7 +75,7 @@ func (e Restarted) assess(r *Record) finding {
 	if r.plan.RestoresSecrets() {
 		e.After.Secrets = nil // they are not meant to be those of the map
 	}
-	e.Wanted, e.Before, e.Ignore = r.toRunNow(), r.Last(), r.job.Node.Ignores
+	e.Wanted, e.Before, e.Ignore = r.toRunNow(), r.Last(), r.ignores(e.After)
 	d := verdict.Renewal(e.Renewed)
 	which := "new"
 	if r.plan.RestoresSecrets() {
