@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -81,6 +82,8 @@ type Down struct {
 	Answered string
 	// Booting is the last reading of a host that has not finished its boot; nil without one.
 	Booting *host.Host
+	// Before is the last reading ahead of the reboot.
+	Before *host.Host
 }
 
 // taken has all steps, and a line about each that has not succeeded. If the host is back, such a step is no failure:
@@ -113,7 +116,7 @@ func (e Down) assess(r *Record) finding {
 	if e.Failure.Interrupted {
 		f = ends(verdict.Unknown, "deploy-ssh did not wait for the host to come back"+rest).because(cause.RebootInterrupted)
 	}
-	f.seen = e.Booting
+	f.seen = cmp.Or(e.Booting, e.Before)
 	return f
 }
 

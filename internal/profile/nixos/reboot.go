@@ -41,7 +41,7 @@ func (s system) reboot(ctx context.Context) {
 		return
 	}
 	now, down, unplaced := s.awaitBoot(ctx, request, before)
-	if !s.Add(down) {
+	if down.Before = &before; !s.Add(down) {
 		return
 	}
 	s.Add(record.Booted{Before: before, Host: now})
