@@ -73,6 +73,17 @@ func (e NotRebooted) assess(*Record) finding {
 	return ends(verdict.NotRebooted, "deploy-ssh never reboots the machine that it runs on").because(cause.LocalReboot)
 }
 
+// AboutToReboot is the last reading before our reboot.
+type AboutToReboot struct{ Host host.Host }
+
+func (e AboutToReboot) assess(r *Record) (f finding) {
+	if now := e.Host.Profile; now != "" && now != r.plan.ToBoot() {
+		f = ends(verdict.Superseded, "the host was not rebooted, because somebody has since made it boot "+now)
+	}
+	f.seen = &e.Host
+	return f
+}
+
 // Down is the time in which a host that was asked to reboot did not answer.
 type Down struct {
 	// Steps are those that were begun meanwhile, in their order.

@@ -34,6 +34,9 @@ func (s system) reboot(ctx context.Context) {
 		s.Add(record.NotRebooted{Unread: s.Fail(ctx, err)})
 		return
 	}
+	if !s.Add(record.AboutToReboot{Host: before}) {
+		return
+	}
 	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
 	request := activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun()}, activate.BootBaseline(before))
 	if failure := s.Fail(ctx, s.Session.Run(ctx, request)); failure != nil && failure.Exited {
