@@ -1,7 +1,6 @@
 package record
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -93,8 +92,6 @@ type Down struct {
 	Answered string
 	// Booting is the last reading of a host that has not finished its boot; nil without one.
 	Booting *host.Host
-	// Before is the last reading ahead of the reboot.
-	Before *host.Host
 }
 
 // taken has all steps, and a line about each that has not succeeded. If the host is back, such a step is no failure:
@@ -127,7 +124,7 @@ func (e Down) assess(r *Record) finding {
 	if e.Failure.Interrupted {
 		f = ends(verdict.Unknown, "deploy-ssh did not wait for the host to come back"+rest).because(cause.RebootInterrupted)
 	}
-	f.seen = cmp.Or(e.Booting, e.Before)
+	f.seen = e.Booting
 	return f
 }
 

@@ -44,7 +44,7 @@ func (s system) reboot(ctx context.Context) {
 		return
 	}
 	now, down, unplaced := s.awaitBoot(ctx, request, before)
-	if down.Before = &before; !s.Add(down) {
+	if !s.Add(down) {
 		return
 	}
 	s.Add(record.Booted{Before: before, Host: now})
