@@ -1,5 +1,8 @@
-// Package deploy does the job of one node. This file shows a whole deploy:
+// Package deploy does the job of one node. This file shows a whole deploy, whose phases job/phases.go lists in order:
 //
+//	w.Ahead(ctx) // connect and probe, perhaps long before the node's turn
+//	w.Refresh(ctx, …)
+//	w.Conclude()
 //	for phase := w.Next(); phase != job.Done; phase = w.Next() {
 //		w.Take(ctx, phase)
 //		w.Conclude()
@@ -25,7 +28,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
-// Worker does the job of one node. One goroutine uses it at a time.
+// Worker does the job of one node. One goroutine uses it at a time; only the copy of [Worker.CopyAhead] runs beside that, with
+// the connection and the log.
 type Worker struct {
 	*profile.Work
 	job     job.Job

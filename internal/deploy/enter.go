@@ -54,7 +54,7 @@ func (w *Worker) Inspect(ctx context.Context) (system host.System, err error) {
 	case w.supply.built != nil:
 		system = w.supply.built.System
 	default:
-		system, err = w.kind.Inspect(ctx, false)
+		system, err = w.kind.Inspect(ctx, j.Node.Toplevel.String(), false)
 	}
 	return system, err
 }
@@ -200,4 +200,11 @@ func (w *Worker) outdated() bool { return !w.Session.Alive() || w.Session.Lost()
 func (w *Worker) probesFirst() bool {
 	written := w.Written()
 	return written == job.Nothing && w.outdated() || written == job.Files && (w.Session.Lost() || w.entry.overtaken)
+}
+
+// Recheck repeats a probe that no longer counts, for a node that has waited for others.
+func (w *Worker) Recheck(ctx context.Context) {
+	if w.End() == nil && w.probesFirst() {
+		w.ProbeAgain(ctx)
+	}
 }

@@ -65,6 +65,12 @@ func (w *Worker) awaitHost(ctx context.Context) {
 		if failure != nil && failure.Class == cause.NoContact && w.Plan().Host.Hold != nil {
 			continue // the holder may reboot it
 		}
+		if known := w.Plan().Known; failure == nil && !known.Preceded {
+			known.Host = *h
+			if still, _ := job.Decide(w.job, known).Awaited(); still == what && known.Host.Hold == nil {
+				continue // the record would keep each of hundreds of readings
+			}
+		}
 		if w.probed(ctx, h, failure); w.End() != nil {
 			return
 		}

@@ -23,7 +23,7 @@ func (s *stepper) watch(ctx context.Context, part steps.Part) error {
 	if watching == part {
 		return nil
 	}
-	now, started := s.Started()
+	now, started := s.Last(), s.HasStarted()
 	well := len(now.FailedUnits)+len(now.Restarting) == 0 && now.UnitsUnread == ""
 	if !started && !(well && watching == "" && !s.Session.Lost() && time.Since(s.Plan().At) <= recentProbe) {
 		var err error

@@ -79,7 +79,7 @@ func (s *secrets) Replace(ctx context.Context, h host.Host) error {
 // Restart also makes sure that people can still log in: one of the units can be what lets them.
 func (s *secrets) Restart(ctx context.Context) {
 	how := placement.Settling{Toplevel: s.Plan().ToBoot(), Failed: s.Last().FailedUnits}
-	how.Compares, how.Steady = s.Record.Restart()
+	how.Compares, how.Steady = s.RestartReads()
 	var restart verdict.Renewed
 	err := ctx.Err()
 	if err == nil {
@@ -91,18 +91,13 @@ func (s *secrets) Restart(ctx context.Context) {
 }
 
 // settle sets late owners and restarts units.
-func (s *secrets) settle(ctx context.Context, how placement.Settling) (verdict.Renewed, error) {
-	var settled placement.Settled
+func (s *secrets) settle(ctx context.Context, how placement.Settling) (restart verdict.Renewed, err error) {
 	how.Time = s.Plan().Settings.SettleTime()
-	err := s.Session.Retry(ctx, func() (err error) {
-		settled, err = s.set.Settle(ctx, s.Session.Remote, how)
+	err = s.Session.Retry(ctx, func() (err error) {
+		restart, err = s.set.Settle(ctx, s.Session.Remote, how)
 		how.Steady = false // this try may have restarted units
 		return err
 	})
-	restart := verdict.Renewed{After: settled.Host, Absent: settled.Absent, Stopped: settled.Stopped, Broken: settled.Broken}
-	for _, u := range settled.Units {
-		restart.Restarted = append(restart.Restarted, verdict.Restarted(u))
-	}
 	return restart, err
 }
 

@@ -46,7 +46,7 @@ func (s *stepper) lookAfter(ctx context.Context, e record.Stepped) bool {
 	return s.Add(record.Looked{Why: e.Why(), Old: e.Part == steps.Before, Host: now, Failure: failure})
 }
 
-// attempt takes a step. The event says what was done, as soon as that is begun.
+// attempt takes a step. The event says what was done, also after an error.
 func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Stepped, hold func(context.Context) bool) error {
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -213,7 +213,7 @@ func (w *Worker) build(ctx context.Context) {
 	}
 	if e.Failure == nil {
 		e.Failure = w.Fail(ctx, w.Session.Retry(ctx, func() (err error) {
-			e.System, err = w.kind.Inspect(ctx, true)
+			e.System, err = w.kind.Inspect(ctx, p.ToBoot(), true)
 			return err
 		}))
 		if f := e.Failure; f != nil && !f.Connection && f.Class != cause.OtherMachine {

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
@@ -64,7 +65,7 @@ type Actor interface {
 type Placer interface {
 	Due(seen []host.Secret, force bool) []string
 	Place(ctx context.Context, h placement.Host, due []string) error
-	Settle(ctx context.Context, h placement.Host, how placement.Settling) (placement.Settled, error)
+	Settle(ctx context.Context, h placement.Host, how placement.Settling) (verdict.Renewed, error)
 	Restore(ctx context.Context, h placement.Host, next string) error
 	RestoreScript(h placement.Host, next string) string
 	Tidy(ctx context.Context, h placement.Host, back bool) error

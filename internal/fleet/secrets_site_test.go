@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // drawer has the secrets of a member of a site. What becomes of a secret depends on its name: "vanish" takes the host
@@ -43,32 +44,32 @@ func (s drawer) Place(ctx context.Context, _ placement.Host, due []string) error
 	})
 }
 
-func (s drawer) Settle(ctx context.Context, _ placement.Host, how placement.Settling) (all placement.Settled, _ error) {
+func (s drawer) Settle(ctx context.Context, _ placement.Host, how placement.Settling) (all verdict.Renewed, _ error) {
 	seen := -1
 	err := s.seam(ctx, "settle", func() (err error) {
 		renewed := func(name string) bool { return s.secrets[name] == host.SecretSame && s.keeps != nil }
 		if s.deeds |= didPlace; renewed("dies") {
 			s.fail("dies.service")
-			all.Units = append(all.Units, placement.Unit{Name: "dies.service", Before: "active", After: "failed"})
+			all.Restarted = append(all.Restarted, verdict.Restarted{Name: "dies.service", Before: "active", After: "failed"})
 		} else {
 			s.repair("dies.service")
 		}
 		for _, name := range []string{"used", "sshd"} {
 			if renewed(name) {
-				all.Units = append(all.Units, placement.Unit{Name: name + ".service", Before: "active", After: "active"})
+				all.Restarted = append(all.Restarted, verdict.Restarted{Name: name + ".service", Before: "active", After: "active"})
 			}
 		}
 		s.lockedOut = s.lockedOut || renewed("sshd")
 		var f factLines
 		s.sayDown(&f)
-		if all.Host, err = host.Parse([]byte(f.String() + s.observation(how.Toplevel, true))); err != nil {
+		if all.After, err = host.Parse([]byte(f.String() + s.observation(how.Toplevel, true))); err != nil {
 			panic(err)
 		}
 		seen = s.shows()
 		return ctx.Err()
 	})
 	if err != nil {
-		return placement.Settled{}, err
+		return verdict.Renewed{}, err
 	}
 	s.delivered(ctx, seen)
 	return all, nil

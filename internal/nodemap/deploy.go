@@ -111,11 +111,6 @@ func (n Node) BuildHost(flags Deploy) string {
 	return flags.Over(n.Deploy).Builder()
 }
 
-// BuildsElsewhere reports whether the deployer never gets the node's system, given the values of the flags.
-func (n Node) BuildsElsewhere(flags Deploy) bool {
-	return n.BuildsOnHost(flags) || n.BuildHost(flags) != ""
-}
-
 // Rollout is a [rollout.Policy] as a map writes it.
 type Rollout struct {
 	Parallel    rollout.Width    `json:"parallel"`

@@ -20,8 +20,8 @@ import (
 
 // Kind deploys one kind of profile in the deploy of one node.
 type Kind interface {
-	// Inspect reads the wanted toplevel, in the deployer's store or in that of the host.
-	Inspect(ctx context.Context, onHost bool) (host.System, error)
+	// Inspect reads a toplevel, in the deployer's store or in that of the host. It doesn't use the record.
+	Inspect(ctx context.Context, toplevel string, onHost bool) (host.System, error)
 	// Probe is the script that reads the host on its way there.
 	Probe() string
 	// Preview says what an activation would do to units, on a host that has the toplevel.

@@ -74,7 +74,7 @@ type Renewed struct {
 	Ignore func(unit string) bool
 }
 
-// Restarted is a unit with its state before and after its restart, as package placement reads it.
+// Restarted is a unit with its state, such as "failed", before its restart and when services were steady again.
 type Restarted struct{ Name, Before, After string }
 
 // Works reports whether the unit does what it should on a host that was seen when services were steady. One that systemd

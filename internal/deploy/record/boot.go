@@ -154,8 +154,8 @@ func (e Rebooted) assess(r *Record) (f finding) {
 	return f
 }
 
-// started reports whether this run has activated or booted the system, and judged the units after that.
-func (r *Record) started() bool { return r.has(activated) || happened[Booted](r) }
+// HasStarted reports whether this run has activated or booted the system, and judged the units after that.
+func (r *Record) HasStarted() bool { return r.has(activated) || happened[Booted](r) }
 
 // toRunNow is the system that the host should run, but the base between a reboot and the activation of the specialisation.
 func (r *Record) toRunNow() string {

@@ -19,7 +19,8 @@ type Began struct {
 }
 
 func (e Began) assess(r *Record) (f finding) {
-	// A copy takes its time, in which a host can move away from an applied plan. So it doesn't count as a write then.
+	// A copy takes its time, and the probe's age no longer counts after it. It still does where a plan is applied, from which
+	// the host may have moved away, and on a host that needed no copy.
 	switch p := r.plan; {
 	case e.Phase.Writes == job.System:
 		f.marks = wroteSystem
@@ -134,7 +135,7 @@ func (why Halted) assess(r *Record) finding {
 	p, phase := r.plan, r.Phase()
 	boots, _ := r.Last().Boots(p.ToBoot())
 	lacksEntry := p.Goal.Boots() && !boots
-	changed := r.started() || r.acted() || r.has(secretsWritten)
+	changed := r.HasStarted() || r.acted() || r.has(secretsWritten)
 	// Its own Began has the mark, too.
 	wrote := slices.ContainsFunc(r.sincePreceded(), func(e entry) bool { return e.marks&wroteSystem != 0 && e.phase != phase })
 	left := func(v verdict.Verdict, what string) finding {

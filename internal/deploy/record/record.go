@@ -172,7 +172,7 @@ func (r *Record) seenAfter() bool {
 	return slices.ContainsFunc(r.entries, func(e entry) bool { return e.seen != nil })
 }
 
-// Written is the most that the phases so far may have changed.
+// Written is the point of no return that the phases have passed. It decides whether an old probe is repeated; see [Began].
 func (r *Record) Written() job.Writes {
 	switch {
 	case slices.ContainsFunc(r.sincePreceded(), func(e entry) bool { return e.marks&wroteSystem != 0 }):

@@ -49,9 +49,9 @@ func (r *Record) KeptSecrets() bool {
 func (r *Record) touchesSecrets() bool { return r.has(secretsWritten) || r.plan.SecretsDue }
 func (r *Record) provenSecrets() bool  { return r.at(secretsProven) > r.at(secretsWritten) }
 
-// Restart says what the restart of units with new secrets must find out: after a reboot, all units that don't run. steady
+// RestartReads says what the restart of units with new secrets must find out: after a reboot, all units that don't run. steady
 // says that an activation has just found all services steady, and none failed.
-func (r *Record) Restart() (compares, steady bool) {
+func (r *Record) RestartReads() (compares, steady bool) {
 	compares = happened[Booted](r)
 	return compares, r.has(activated) && !compares && len(r.Last().FailedUnits) == 0 && !r.job.Lockstep
 }
@@ -110,7 +110,7 @@ const (
 func (r *Record) SecretsCleanup() Cleanup {
 	p, v := r.plan, r.End().Verdict
 	switch wentBack := v == verdict.WentBack || v == verdict.RolledBack; {
-	case !r.touchesSecrets() && v.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && (len(r.Taken()) > 0 || r.started()):
+	case !r.touchesSecrets() && v.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && (len(r.Taken()) > 0 || r.HasStarted()):
 		return Compare
 	case !r.touchesSecrets():
 	case v.Good() && r.provenSecrets():

@@ -128,7 +128,7 @@ func (r *Record) stepStays() bool {
 // MayLockOut reports whether a step has acted on the host since the last fresh login. It can restart sshd or change the network.
 func (r *Record) MayLockOut() bool {
 	return r.actedSo(func(t steps.Taken, step nodemap.Step) bool {
-		return (t.Part == steps.After || !r.started()) && step.Get == nil && !step.OnDeployer()
+		return (t.Part == steps.After || !r.HasStarted()) && step.Get == nil && !step.OnDeployer()
 	})
 }
 
@@ -182,9 +182,6 @@ func (r *Record) Watching() Watch {
 	return w
 }
 
-// Started returns the host as it was judged after this run activated or booted the system, if it has.
-func (r *Record) Started() (host.Host, bool) { return r.Last(), r.started() }
-
 // NewWatch begins a part on a host that is like this now. repaired says that units no longer count as old failures.
 func (r *Record) NewWatch(part steps.Part, now host.Host, at time.Time) (w Watch, repaired bool) {
 	w, probe, old := r.Watching(), r.plan.Host, now.FailedUnits
@@ -194,7 +191,7 @@ func (r *Record) NewWatch(part steps.Part, now host.Host, at time.Time) (w Watch
 	case len(probe.OpenSteps) > 0:
 		old = probe.FailedBeforeSteps
 	}
-	if r.started() {
+	if r.HasStarted() {
 		w.Since, w.BootID = at, now.BootID
 	} else if w.Part == "" {
 		w.Since, w.BootID = at, probe.BootID

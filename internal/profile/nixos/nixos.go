@@ -30,11 +30,11 @@ func New(w *profile.Work) profile.Kind { return system{w} }
 // NewID names a new deploy on its host.
 func NewID() string { return activate.NewID(time.Now()) }
 
-func (s system) Inspect(ctx context.Context, onHost bool) (host.System, error) {
+func (s system) Inspect(ctx context.Context, toplevel string, onHost bool) (host.System, error) {
 	if onHost {
-		return closure.InspectThere(ctx, s.Session.Remote, s.Plan().ToBoot())
+		return closure.InspectThere(ctx, s.Session.Remote, toplevel)
 	}
-	return closure.Inspect(s.Plan().ToBoot())
+	return closure.Inspect(toplevel)
 }
 
 func (s system) Probe() string {

@@ -26,6 +26,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Folder has the secrets of a host.
@@ -156,27 +157,6 @@ func (s *Set) Place(ctx context.Context, h Host, due []string) error {
 	return s.run(ctx, h, remote.Script{Doing: "placing the secrets", Text: s.script(probe.SecretFunctions, placeScript, vars, h), Attended: true, Input: &content})
 }
 
-// Settled is what [Set.Settle] has done and seen.
-type Settled struct {
-	// Units are those that were restarted.
-	Units []Unit
-	// Broken are the units that have failed during restarts, also those of an earlier deploy that did not end well.
-	Broken []string
-	// Absent are the names of units that should have restarted, and that the host doesn't have.
-	Absent []string
-	// Stopped are wanted units that stay down, because they were stopped, or are dependents whose condition fails now.
-	Stopped []string
-	// Host is the host afterwards, with the states of its secrets, and the units that don't run.
-	Host host.Host
-}
-
-// Unit is a unit that was restarted because a secret has changed.
-type Unit struct {
-	Name string
-	// Before and After are its state, such as "failed", before the restart and when services were steady again; see folder.sh.
-	Before, After string
-}
-
 // Settling is what [Set.Settle] must know.
 type Settling struct {
 	// Toplevel is the system that the host is on its way to.
@@ -194,14 +174,14 @@ type Settling struct {
 // Settle gives late secrets their owners, which the activation has created, and restarts units that use a changed
 // secret, if they run or have failed, and have not started since the secret changed. It knows that from the host, so it can be called again
 // after an interrupted deploy. Then it waits until services are steady, and reads the host.
-func (s *Set) Settle(ctx context.Context, h Host, how Settling) (Settled, error) {
+func (s *Set) Settle(ctx context.Context, h Host, how Settling) (verdict.Renewed, error) {
 	vars := s.vars()
 	vars["toplevel"], vars["settle"], vars["compares"] = how.Toplevel, how.Time.Milliseconds(), how.Compares
 	vars["seen_failed"], vars["steady"] = strings.Join(how.Failed, "\n"), how.Steady
 	var out bytes.Buffer
 	err := s.run(ctx, h, remote.Script{Doing: "restarting what uses the changed secrets", Text: s.script(probe.Functions+probe.UnitFunctions, settleScript, vars, h), Output: &out, Timeout: 10 * time.Minute})
 	if err != nil {
-		return Settled{}, err
+		return verdict.Renewed{}, err
 	}
 	return parseSettled(out.Bytes())
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 var (
@@ -42,15 +43,15 @@ func (s *Set) ownText() string {
 func orphaned(h Host) time.Duration { return h.Patience() + 15*time.Second }
 
 // parseSettled reads lines "restarted UNIT BEFORE AFTER", "absent UNIT", "stopped UNIT" and "broken UNIT", and the observation of a host.
-func parseSettled(answer []byte) (Settled, error) {
-	var all Settled
+func parseSettled(answer []byte) (verdict.Renewed, error) {
+	var all verdict.Renewed
 	var rest bytes.Buffer
 	for line := range strings.Lines(string(answer)) {
 		switch word := strings.Fields(line); {
 		case len(word) == 2 && word[0] == "broken":
 			all.Broken = append(all.Broken, word[1])
 		case len(word) == 4 && word[0] == "restarted":
-			all.Units = append(all.Units, Unit{Name: word[1], Before: word[2], After: word[3]})
+			all.Restarted = append(all.Restarted, verdict.Restarted{Name: word[1], Before: word[2], After: word[3]})
 		case len(word) == 2 && word[0] == "absent":
 			all.Absent = append(all.Absent, word[1])
 		case len(word) == 2 && word[0] == "stopped":
@@ -60,6 +61,6 @@ func parseSettled(answer []byte) (Settled, error) {
 		}
 	}
 	var err error
-	all.Host, err = host.Parse(rest.Bytes())
+	all.After, err = host.Parse(rest.Bytes())
 	return all, err
 }
