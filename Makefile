@@ -33,7 +33,7 @@ SLOW = TestAnswerAboutManyPaths TestAttacksOnTheDeployer TestAttacksOnTheWay Tes
   TestFaultsOfSystemd TestFaultsOfTheSystem TestFaultsOfTwoDeploys TestFaultsOfUsers TestFaultsThatHide TestFits \
   TestHoldLastsAndEnds TestJobsOfTimers TestOneDeployAtATime TestServicesThatStumble TestSlowCrashLoop TestUsersAndTheirShells \
   TestHostRemembersAFailure TestHostTakenOver TestHostsCannotFillAReport TestKindsOfUnitsWithASecret TestLogins \
-  TestLongTextsOfAHost TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser \
+  TestLongTextsOfAHost TestMachineIDs TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser \
   TestPlanOfAHostThatSaysTooMuch TestRebootWithALockedDisk TestRepetition TestReports TestServicesThatNeedARestartedOne TestSteps \
   TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths TestWaysOut
 empty :=

@@ -24,7 +24,7 @@ const (
 	// copiesAhead is how many nodes may have their closure before their turn, or be getting it, unless
 	// more nodes are deployed at once. README.md says why so few.
 	copiesAhead = 2
-	// proofWait bounds how long a node without proof waits for pinned ones.
+	// proofWait bounds how long a node without proof waits for those that have one.
 	proofWait = 15 * time.Second
 )
 
@@ -40,8 +40,8 @@ type ahead struct {
 	// changed is how many hosts the run had changed when the probe began. A host that was still
 	// changing doesn't count: the probe may have come too early.
 	changed int64
-	// pinned are the nodes of the same wave whose host key is pinned.
-	pinned []*task
+	// proven are the nodes of the same wave that have a pin or expect a machine id.
+	proven []*task
 	// deciding is held while somebody looks at a node whose turn may come.
 	deciding *sync.Mutex
 }
@@ -129,7 +129,7 @@ func (r *Run) lookAhead(ctx context.Context, wave []*task) (wait func()) {
 			ctx, cancel := context.WithTimeout(ctx, proofWait)
 			defer cancel()
 			sideBySide(later, probesAhead, func(t *task) {
-				if t.foregone == nil && t.Session.Pinned() {
+				if t.foregone == nil && !t.Session.Unproven() {
 					t.identify(ctx)
 				}
 			})
@@ -153,9 +153,9 @@ func (r *Run) lookAhead(ctx context.Context, wave []*task) (wait func()) {
 // probeAhead probes the nodes in their order, side by side and before their turn. The work ends when each node has begun, or
 // is known never to begin.
 func (f *Fleet) probeAhead(work *conc.WaitGroup, nodes []*task) {
-	pinned := slices.DeleteFunc(slices.Clone(nodes), func(t *task) bool { return !t.Session.Pinned() })
+	proven := slices.DeleteFunc(slices.Clone(nodes), func(t *task) bool { return t.Session.Unproven() })
 	for _, t := range nodes {
-		t.pinned = pinned
+		t.proven = proven
 	}
 	window := make(chan struct{}, probesAhead)
 	work.Go(func() {
@@ -173,15 +173,14 @@ func (f *Fleet) probeAhead(work *conc.WaitGroup, nodes []*task) {
 	})
 }
 
-// awaitProof waits for the early probes of pinned nodes if nothing proves that this node means its
-// machine. One of them may mean the same machine, and who answers first must not decide. Nodes
-// further on are probed only after this one has ended.
+// awaitProof waits for the early probes of nodes with a better proof than this one's. One of them may mean the same
+// machine, and who answers first must not decide. Nodes further on are probed only after this one has ended.
 func (t *task) awaitProof(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, proofWait)
 	defer cancel()
-	for _, other := range t.pinned {
-		if !t.Session.Unproven() || other.position >= t.position+probesAhead {
-			return
+	for _, other := range t.proven {
+		if !t.Session.Awaits(other.Session) || other.position >= t.position+probesAhead {
+			continue
 		}
 		select {
 		case <-other.probed.done:

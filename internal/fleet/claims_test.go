@@ -132,7 +132,7 @@ var oracleClaims = []oracleClaim{
 		return !h.did(didMakeEntry) || h.says("unless the reason says otherwise") && strings.Contains(h.Reason, "boot")
 	}, "boot entry is the old one"),
 	inWords(func(h hearing) bool { return !h.did(didActivate) }, "nothing was activated"),
-	inWords(func(h hearing) bool { return !h.wrote() || h.Verdict == verdict.WrongHost && h.is.id != h.first.id }, "host was not changed", "host was not touched", "nothing was written", "nothing was changed", "before anything was changed", "before the host was changed"),
+	inWords(func(h hearing) bool { return !h.wrote() || h.Verdict == verdict.WrongHost && h.seemsAnother() }, "host was not changed", "host was not touched", "nothing was written", "nothing was changed", "before anything was changed", "before the host was changed"),
 	inWords(func(h hearing) bool { return h.m.deeds == 0 && h.From == nil }, "host was not contacted"),
 	inWords(func(h hearing) bool { return !h.did(didReboot) }, "host was not rebooted", "reboot that was asked for did not begin"),
 

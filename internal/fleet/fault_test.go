@@ -113,7 +113,7 @@ func (m *member) meets(event string, late bool) {
 	case faultSecrets:
 		m.losesSecrets()
 	case faultSwapped:
-		m.dead, m.id = true, "id-stranger"
+		m.dead, m.id, m.cloned = true, "id-stranger", false
 	}
 	m.remember(unprompted)
 }

@@ -18,6 +18,8 @@ type machine struct {
 	mu sync.Mutex
 	// id is its machine id, and container its kind of container; empty for none.
 	id, container string
+	// cloned says that it gives the machine id of all clones in place of id, and forgets that it gives a new one in each boot.
+	cloned, forgets bool
 	// members are the nodes that lead here.
 	members []*member
 
@@ -265,14 +267,38 @@ func (m *machine) choose(to int) int {
 	return best
 }
 
-func (m *machine) bootID() string { return "b" + strings.Repeat("+", m.reboots) }
+func (m *machine) bootID() string {
+	if m.cloned {
+		return m.id + strings.Repeat("+", m.reboots)
+	}
+	return "b" + strings.Repeat("+", m.reboots)
+}
+
+func (m *machine) machineID() string {
+	switch {
+	case m.forgets:
+		return m.id + strings.Repeat("+", m.reboots)
+	case m.cloned:
+		return "id-clone"
+	}
+	return m.id
+}
 
 // identity is the end of an observation.
 func (m *machine) identity() string {
 	if m.id == "" {
 		return "observed yes\n"
 	}
-	return "machine-id " + m.id + "\nobserved yes\n"
+	return "machine-id " + m.machineID() + "\nobserved yes\n"
+}
+
+// identified is what identify.sh prints.
+func (m *machine) identified() string {
+	var f factLines
+	f.say("uid", "0")
+	f.say("boot-id", m.bootID())
+	f.say("booted", m.booted)
+	return f.String() + m.identity()
 }
 
 // factLines are the lines of an answer.

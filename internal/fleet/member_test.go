@@ -165,6 +165,11 @@ func (m *member) connection() *remotetest.Host {
 			m.touch(func() { alive = !m.dead })
 			return alive
 		},
+		Key: func() string {
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			return "ssh-ed25519 " + m.id
+		},
 		OnClose: func() {
 			m.site.mu.Lock()
 			defer m.site.mu.Unlock()
@@ -301,11 +306,11 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 			observe(m.generations[number])
 		}
 	case strings.HasSuffix(body, probe.Secrets):
-		return "probe", func() { m.saySecrets(f); f.WriteString("uid 0\n" + m.identity()) }
+		return "probe", func() { m.saySecrets(f); f.WriteString(m.identified()) }
 	case body == probe.Identify:
-		return "identify", func() { f.WriteString("uid 0\n" + m.identity()) }
+		return "identify", func() { f.WriteString(m.identified()) }
 	case has("\nunits\nfailures\n"):
-		return "probe", func() { m.sayFailures(f); f.WriteString("uid 0\n" + m.identity()) }
+		return "probe", func() { m.sayFailures(f); f.WriteString(m.identified()) }
 	case has("results='"):
 		return "build", func() {
 			if m.buildFails {

@@ -73,6 +73,8 @@ type randomJob struct {
 	site   *site
 	store  fakeStore
 	random *rand.Rand
+	// ids chooses the kinds of machine id, apart from all else.
+	ids *rand.Rand
 	// words describe it.
 	words []string
 
@@ -122,6 +124,7 @@ func (j *randomJob) say(words string) {
 
 func newRandomJob(s *site, store fakeStore, seed uint64) *randomJob {
 	j := &randomJob{site: s, store: store, random: rand.New(rand.NewPCG(seed, 51)), texts: map[string]redact.Secret{}, unbuilt: map[string]error{}}
+	j.ids = rand.New(rand.NewPCG(seed, 1))
 	j.words = []string{fmt.Sprintf("job %d:", seed)}
 	j.calm = j.maybe(3, "calm")
 	count := oneOf(j, 1, 1, 1, 1, 2, 2, 3, 4)
@@ -256,6 +259,12 @@ func (j *randomJob) addNode(i int, before, after string) {
 		m = j.site.lead(name, j.site.nodes["a"].machine)
 	} else {
 		m = j.site.add(name)
+		if m.cloned = j.ids.IntN(3) == 0; m.cloned {
+			j.say("is a clone")
+		}
+		if m.forgets = j.ids.IntN(8) == 0; m.forgets {
+			j.say("has a new id in each boot")
+		}
 		j.chooseHost(m, node)
 		j.chooseSecrets(m, &node, wanted == "new-needy")
 	}
@@ -280,7 +289,7 @@ func (j *randomJob) addNode(i int, before, after string) {
 		node.Deploy.KeepDays = new(30)
 	}
 	if j.maybe(12, "expects its machine") {
-		node.Expect.MachineID = "id-" + name
+		node.Expect.MachineID = strings.Replace(m.machineID(), m.id, "id-"+name, 1)
 	}
 	if j.maybe(16, "ignores app.service") {
 		node.IgnoreUnits = []string{"app.service"}

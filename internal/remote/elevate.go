@@ -15,6 +15,15 @@ type Elevator interface {
 	Session(context.Context, Connection, Session) (status int, err error)
 	// HasPassword reports whether a session may send the host a password.
 	HasPassword() bool
+	// Renamed says that the machine with the id was has the id now, and may still get passwords.
+	Renamed(was, now string)
+}
+
+// Renamed is that of the [Elevator], if there is one.
+func (r *Runner) Renamed(was, now string) {
+	if r.Elevates() {
+		r.settings.Elevator.Renamed(was, now)
+	}
 }
 
 // Elevates reports whether the login user becomes root.

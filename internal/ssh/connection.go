@@ -51,6 +51,8 @@ type master struct {
 	words *child.Tail
 	// served says that the host has opened a session.
 	served atomic.Bool
+	// key is the host key that the node has shown; nil before the login, and if the witness has not seen it.
+	key atomic.Pointer[string]
 }
 
 // riderHost is a made-up destination, for questions to ssh that concern no node.
@@ -163,6 +165,14 @@ func (c *Connection) Alive() bool {
 	default:
 		return true
 	}
+}
+
+// HostKey is the key that the node has shown for the present or latest master, as "type base64"; empty if that is not known.
+func (c *Connection) HostKey() string {
+	if key := c.master.Load().key.Load(); key != nil {
+		return *key
+	}
+	return ""
 }
 
 // Dir is the connection's private directory, in which a socket's path is short enough.

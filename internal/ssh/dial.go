@@ -74,10 +74,13 @@ func (c *Connection) start(ctx context.Context, doing string, options []string, 
 	words := &child.Tail{Limit: 64 << 10} // read only after done is closed
 	said := &banner{room: mostBanner}
 	args, stderr, flush := c.identity.logging(io.MultiWriter(words, said))
+	login := hostkeys.Login()
+	record := hostkeys.RecordOf(c.identity.files.witness, login)
+	defer func() { _ = os.Remove(record) }()
 	cmd, err := c.client.Local.Start(life, child.Command{
 		Name:   "ssh",
 		Args:   slices.Concat(args, []string{"-o", "ControlMaster=yes"}, options, c.options, []string{"-N", "--", c.destination}),
-		Env:    hostkeys.Login(),
+		Env:    login,
 		Stderr: stderr,
 	})
 	if err != nil {
@@ -90,7 +93,8 @@ func (c *Connection) start(ctx context.Context, doing string, options []string, 
 		flush()
 		close(done)
 	}()
-	c.master.Store(&master{end: end, done: done, words: words})
+	m := &master{end: end, done: done, words: words}
+	c.master.Store(m)
 
 	// ssh binds the socket under another name and moves it into place when it
 	// listens, after the login; so its presence is the sign. We look less often during a slow login, which delays it by 2 %.
@@ -109,6 +113,10 @@ func (c *Connection) start(ctx context.Context, doing string, options []string, 
 			return failed
 		case <-time.After(min(max(time.Since(began)/50, 5*time.Millisecond), 200*time.Millisecond)):
 			if _, err := os.Stat(c.controlPath); err == nil {
+				text, _ := os.ReadFile(record) // an option can switch the witness off
+				if shown := hostkeys.ParseRecord(string(text)); len(shown) == 1 {
+					m.key.Store(&shown[0].Key)
+				}
 				return nil
 			}
 			if err := meanwhile(said); err != nil {

@@ -318,10 +318,10 @@ func wrongHosts(t *testing.T, w *identities) {
 			t.Error("the wrong host was copied to")
 		}
 	}
-	// web1 claims web2's machine id, and nothing proves that it is the intended host.
+	// web1 claims web2's machine id. That keeps neither node from its own machine.
 	w.sh(t, w.web1, "cp /etc/machine-id /root/own-id && echo "+strings.TrimSpace(w.sh(t, w.web2, "cat /etc/machine-id"))+" >/etc/machine-id")
 	defer w.sh(t, w.web1, "cat /root/own-id >/etc/machine-id")
 	o = w.deploy(t, "both", `{"nodes": {"web1": {"options": ["Port=2201"]}, "web2": {"options": ["Port=2202"], "hostKey": "`+w.key2+`"}}}`)
-	o.want(t, "web1", verdict.WrongHost, "is also that of node web2's host")
+	o.want(t, "web1", verdict.Unchanged)
 	o.want(t, "web2", verdict.Unchanged)
 }

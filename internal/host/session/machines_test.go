@@ -40,7 +40,7 @@ func TestWhoHasTheMachine(t *testing.T) {
 			for _, turns := range [][]candidate{{tt.a, tt.b}, {tt.b, tt.a}} {
 				m := machines{nodes: []candidate{tt.a, tt.b}}
 				for _, c := range order {
-					m.answered(id, c)
+					m.answered(seen(id, "", ""), c)
 				}
 				var on, noted []string
 				for _, c := range turns {

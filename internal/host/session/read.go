@@ -43,17 +43,19 @@ func (s *Session) Probe(ctx context.Context, script remote.Script) (*host.Host, 
 		err = s.claimed(ctx, h)
 	}
 	if err == nil && h.MachineID != "" {
-		s.machines.answered(h.MachineID, s.candidate())
+		s.machines.answered(s.sight(s.Remote, h), s.candidate())
 	}
 	return &h, s.Explain(ctx, err)
 }
 
-// Meet is a first reading, whose machine id must hold from then on. A host that is not the expected one gets no password,
+// Meet is a first reading, whose machine must answer from then on. A host that is not the expected one gets no password,
 // and no digests from which it could guess secrets: the result then only says who it is.
 func (s *Session) Meet(ctx context.Context, script remote.Script) (host.Host, error) {
 	meet := func(script remote.Script) (host.Host, error) {
 		h, err := s.Read(ctx, script)
-		s.machine = cmp.Or(s.machine, h.MachineID)
+		if h.MachineID != "" {
+			s.machine.CompareAndSwap(nil, new(s.sight(s.Remote, h)))
+		}
 		return h, err
 	}
 	confides := s.Remote.HasPassword() || len(s.Node.Secrets) > 0
@@ -93,7 +95,7 @@ func unexpected(h host.Host, want nodemap.Expect) string {
 
 // ledBack refuses a local node of another machine whose address, such as localhost, has led to this one.
 func (s *Session) ledBack(h host.Host) string {
-	if id := s.Identity; id != nil && id.NotHere != "" && h.MachineID != "" && h.MachineID == local.This().ID {
+	if id := s.Identity; id != nil && id.NotHere != "" && local.This().Is(h.MachineID, h.BootID) {
 		return s.Node.Host + " leads to this machine, but " + id.NotHere
 	}
 	return ""
@@ -128,8 +130,6 @@ func (s *Session) readOver(ctx context.Context, r *remote.Runner, script remote.
 		return host.Host{}, newer
 	case err != nil:
 		return host.Host{}, &remote.Error{Kind: remote.Noise, Doing: script.Doing, Words: err.Error()}
-	case s.machine != "" && h.MachineID != s.machine:
-		return h, &otherMachineError{h.MachineID, s.machine}
 	}
-	return h, nil
+	return h, s.recognise(r, h)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -18,13 +17,6 @@ const (
 	// There is nothing to find out then, so a host that is down holds up nobody for long.
 	ReconnectLimit = 30 * time.Second
 )
-
-// otherMachineError says that another machine answers than the one that was probed first.
-type otherMachineError struct{ now, first string }
-
-func (e *otherMachineError) Error() string {
-	return fmt.Sprintf("its machine id is %s, and was %s at the first probe", cmp.Or(e.now, "unreadable"), e.first)
-}
 
 // Retry does something that may be done twice. If the connection is lost meanwhile, it replaces
 // the connection and tries again. An answer can be lost before ssh notices that the connection is.
@@ -72,7 +64,7 @@ func (s *Session) Reconnects() int {
 // vet makes sure that a later connection leads to the machine that was probed. Two machines can share an address and a
 // host key.
 func (s *Session) vet(ctx context.Context, r *remote.Runner) error {
-	if s.machine == "" {
+	if s.machine.Load() == nil {
 		return nil
 	}
 	_, err := s.readOver(ctx, r, Identifying(false))
@@ -85,7 +77,7 @@ func (s *Session) vet(ctx context.Context, r *remote.Runner) error {
 // onlyRootKnows reports whether err says no more than that the login user saw no machine id. Perhaps only root may read it.
 func onlyRootKnows(r *remote.Runner, err error) bool {
 	other, ok := errors.AsType[*otherMachineError](err)
-	return ok && other.now == "" && r.Elevates()
+	return ok && other.now.MachineID == "" && r.Elevates()
 }
 
 // CopyTarget is the host as a copy sees it. A copy can start again over a new connection, which leads to the same machine.

@@ -47,14 +47,15 @@ type Session struct {
 	// Remote runs things on the host; nil without a connection.
 	Remote *remote.Runner
 
-	rules      Rules
-	machines   *machines
-	position   int                            // in the list
-	connection atomic.Pointer[ssh.Connection] // the latest, also when it is closed; nil where none leads over SSH
-	machine    string                         // the id in the host's first answer
-	probed     bool
-	lost       bool // the connection was lost since the last probe, as when the host reboots
-	reconnects int
+	rules       Rules
+	machines    *machines
+	position    int                            // in the list
+	connection  atomic.Pointer[ssh.Connection] // the latest, also when it is closed; nil where none leads over SSH
+	machine     atomic.Pointer[sighting]       // nil until the host has given a machine id
+	rebootsInto atomic.Pointer[string]         // see [Session.Rebooting]
+	probed      bool
+	lost        bool // the connection was lost since the last probe, as when the host reboots
+	reconnects  int
 }
 
 // Sessions makes those of a run. They know of each other, because several nodes may lead to one machine.

@@ -57,7 +57,15 @@ func (r asRoot) Session(ctx context.Context, _ remote.Connection, s remote.Sessi
 	return r.Connection.Session(ctx, s)
 }
 
-func (asRoot) HasPassword() bool { return false }
+func (asRoot) HasPassword() bool   { return false }
+func (asRoot) Renamed(_, _ string) {}
+
+// knowing is a session that has met the machine with this id.
+func knowing(id string) *Session {
+	s := Rules{}.Sessions(Target{})[0]
+	s.machine.Store(&sighting{Identity: host.Identity{MachineID: id}})
+	return s
+}
 
 // A node with secrets first asks its host who it is. That answer counts, too.
 func TestAnotherMachineBeforeTheProbe(t *testing.T) {
@@ -75,7 +83,8 @@ func TestAnotherMachineBeforeTheProbe(t *testing.T) {
 // A probe that is tried anew runs on a connection that nobody has vetted.
 func TestMachineThatNoLongerShowsItsID(t *testing.T) {
 	asked := 0
-	s := &Session{machine: "ours", Remote: remote.New(showing("", new(int)), remote.Settings{Elevator: asRoot{showing("", &asked)}})}
+	s := knowing("ours")
+	s.Remote = remote.New(showing("", new(int)), remote.Settings{Elevator: asRoot{showing("", &asked)}})
 	s.Node.Expect.HostName, s.Node.Secrets = "a", map[string]nodemap.Secret{"pw": {}}
 	if _, err := s.Meet(t.Context(), Reading("")); !errors.As(err, new(*otherMachineError)) || asked > 0 {
 		t.Errorf("got %v after %d scripts for root, want another machine and none", err, asked)
@@ -90,7 +99,7 @@ func TestMachineIDThatOnlyRootReads(t *testing.T) {
 	}{{"", "ours", true, 1}, {"", "other", false, 1}, {"", "", false, 1}, {"other", "ours", false, 0}} {
 		asked := 0
 		r := remote.New(showing(tt.login, new(int)), remote.Settings{Elevator: asRoot{showing(tt.root, &asked)}})
-		err := (&Session{machine: "ours"}).vet(t.Context(), r)
+		err := knowing("ours").vet(t.Context(), r)
 		if errors.As(err, new(*otherMachineError)) == tt.same || (err == nil) != tt.same || asked != tt.asked {
 			t.Errorf("%+v: %v; root was asked %d times", tt, err, asked)
 		}

@@ -76,6 +76,7 @@ func (s system) awaitBoot(ctx context.Context, request remote.Script, before hos
 	s.Log.Meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", p.Limits.Reboot))
 	waiting, cancel := context.WithTimeout(ctx, p.Limits.Reboot)
 	defer cancel()
+	defer s.Session.Rebooting(p.ToBoot())()
 	meanwhile := downtime{take: s.WhileDown()}
 	defer func() { down.Steps = meanwhile.stop() }()
 	for {
@@ -133,6 +134,8 @@ func (s system) whoAnswered(ctx context.Context, err error) (who string, final b
 	switch way, isWay := errors.AsType[*remote.Error](err); {
 	case err == nil:
 		return "the login works, but no system runs, as in an initrd", false
+	case session.NewIDRefused(err):
+		return err.Error(), true
 	case s.Fail(ctx, err).Class == cause.OtherMachine:
 		// Two machines can share an address: the other one answers while this one is down.
 		return "another machine answered: " + err.Error(), false

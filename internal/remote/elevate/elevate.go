@@ -65,6 +65,13 @@ func New(stages nodemap.Elevation, login string, passwords []vault.Password) *El
 // HasPassword implements [remote.Elevator].
 func (e *Elevator) HasPassword() bool { return slices.ContainsFunc(e.passwords, (*password).usable) }
 
+// Renamed implements [remote.Elevator].
+func (e *Elevator) Renamed(was, now string) {
+	if first := e.machine.Load(); first != nil && *first == was {
+		e.machine.Store(&now)
+	}
+}
+
 // command puts all stages around a command.
 func (e *Elevator) command(mark, command string) string {
 	for i, stage := range slices.Backward(e.stages) {

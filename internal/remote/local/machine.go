@@ -15,7 +15,7 @@ import (
 
 // Machine is who a machine is. What can't be read is empty.
 type Machine struct {
-	ID, HostName string
+	ID, BootID, HostName string
 	// HostKeys are the public keys of its sshd, each as "type base64".
 	HostKeys []string
 }
@@ -23,7 +23,8 @@ type Machine struct {
 // This reads who this machine is.
 func This() Machine {
 	id, _ := os.ReadFile("/etc/machine-id")
-	m := Machine{ID: strings.TrimSpace(string(id))}
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	m := Machine{ID: strings.TrimSpace(string(id)), BootID: strings.TrimSpace(string(boot))}
 	m.HostName, _ = os.Hostname()
 	files, _ := filepath.Glob("/etc/ssh/ssh_host_*_key.pub")
 	for _, file := range files {
@@ -33,6 +34,11 @@ func This() Machine {
 		}
 	}
 	return m
+}
+
+// Is reports whether a host with these ids is this machine. A copy has the same machine id, but a boot of its own.
+func (m Machine) Is(id, bootID string) bool {
+	return id != "" && id == m.ID && (bootID == m.BootID || bootID == "" || m.BootID == "")
 }
 
 // User is the name of the user who runs deploy-ssh.

@@ -28,11 +28,20 @@ type Host struct {
 	IsAlive  func() bool
 	// OnClose may be nil.
 	OnClose func()
+	// Key returns the host key of the present connection; nil means that nobody knows it.
+	Key func() string
 }
 
 var _ remote.Connection = (*Host)(nil)
 
 func (h *Host) Alive() bool { return h.IsAlive == nil || h.IsAlive() }
+
+func (h *Host) HostKey() string {
+	if h.Key == nil {
+		return ""
+	}
+	return h.Key()
+}
 
 func (h *Host) Reopen(ctx context.Context) error {
 	if h.OnReopen == nil {

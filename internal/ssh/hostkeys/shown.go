@@ -39,7 +39,14 @@ type Shown struct {
 var Witness string
 
 // Login is the environment for one start of ssh. With it the [Witness] tells apart two that get the same process id.
-func Login() []string { return []string{"SSH_WITNESS_LOGIN=" + rand.Text()} }
+func Login() []string { return []string{loginVariable + rand.Text()} }
+
+const loginVariable = "SSH_WITNESS_LOGIN="
+
+// RecordOf is the file in which the witness at a path writes the node's key for one [Login] alone.
+func RecordOf(witness string, login []string) string {
+	return witness + ".login." + strings.TrimPrefix(login[0], loginVariable)
+}
 
 // Command is the value of KnownHostsCommand that runs the [Witness] at a path, for the node
 // or for its jump hosts.

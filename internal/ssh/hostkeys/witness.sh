@@ -7,6 +7,8 @@ if [ "$2" = HOSTNAME ]; then
     true >"$checked" || exit 1
 fi
 [ "$4" = NONE ] || printf '%s %s %s %s\n' "$1" "$3" "$4" "$5" >>"$0.keys"
+# Logins side by side share that record, so each also has a file of its own for the node's key.
+[ "$1 $2" != 'node HOSTNAME' ] || printf '%s %s %s %s\n' "$1" "$3" "$4" "$5" >"$0.login.${SSH_WITNESS_LOGIN:-}"
 [ ! -e "$0.revoked.$1" ] || cat "$0.revoked.$1"
 [ $# -gt 5 ] || exit 0
 named=$0.named.$1
