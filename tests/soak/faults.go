@@ -38,6 +38,7 @@ var faults = []fault{
 	{name: "service fails", set: "mkdir -p /var/soak; touch /var/soak/service", fails: true, inShop: true},
 	{name: "crash loop", set: "mkdir -p /var/soak; touch /var/soak/loop", fails: true},
 	{name: "health check fails", set: "mkdir -p /var/soak; touch /var/soak/check", fails: true},
+	{name: swappedAddress}, // see swap.go
 	{name: "/boot is read-only", set: "mount --bind -o ro /boot /boot", fails: true},
 }
 

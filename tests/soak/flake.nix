@@ -69,6 +69,8 @@
           secrets.password = { file = "/root/soak/password-${name}"; restart = [ "shop.service" ]; };
         }) hosts;
       };
+      # Each node has a system of its own here, because nodes that share one may share a machine.
+      swapped = round 0 // { nodes = map (n: n // { toplevel = toplevels.mkToplevel { name = "own-${n.name}"; }; }) (round 0).nodes; };
     in
-    { first = system 0; } // listToAttrs (genList (n: { name = "round-${toString n}"; value = round n; }) rounds);
+    { first = system 0; inherit swapped; } // listToAttrs (genList (n: { name = "round-${toString n}"; value = round n; }) rounds);
 }

@@ -86,6 +86,9 @@ func (g *group) storm(ctx context.Context) error {
 				continue
 			}
 			g.chooseFaults(deploys)
+			if err := g.swapAddresses(ctx, deploys); err != nil {
+				return err
+			}
 		}
 		if n := int(g.begun.Add(int64(len(deploys)))); n/100 != (n-len(deploys))/100 {
 			fmt.Fprintf(g.log, "%s: %d deploys have begun\n", time.Now().Format(time.TimeOnly), n)

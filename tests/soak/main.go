@@ -82,6 +82,9 @@ func (s *soak) stage() stage.Stage {
 			target.SSHConfig += "UsePAM no\n"
 			delete(target.Files, "/var/lib/systemd/linger/root")
 		}
+		if i%groupSize < 2 {
+			target.Files["/etc/machine-id"] = sharedID
+		}
 		on.Targets = append(on.Targets, target)
 	}
 	return on
