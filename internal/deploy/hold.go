@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	_ "embed"
+	"slices"
 	"time"
 
 	"github.com/sourcegraph/conc"
@@ -62,8 +63,8 @@ func (w *Worker) awaitHost(ctx context.Context) {
 		}
 		pause = max(w.job.Limits.LockInterval, 100*time.Millisecond)
 		h, failure := w.Session.Probe(ctx, w.entry.script)
-		if failure != nil && failure.Class == cause.NoContact && w.Plan().Host.Hold != nil {
-			continue // the holder may reboot it
+		if failure != nil && w.Plan().Host.Hold != nil && slices.Contains([]cause.Class{cause.NoContact, cause.KeyRefused, cause.OtherMachine}, failure.Class) {
+			continue // the holder may reboot it, through an initrd or into a new machine id
 		}
 		if known := w.Plan().Known; failure == nil && !known.Preceded {
 			known.Host = *h
@@ -161,7 +162,7 @@ func (w *Worker) keepHold(ctx context.Context) {
 			case <-tick:
 			}
 			if !w.Follows.Load() && runner.Alive() { // the next script that writes finds out what a failure has cost
-				_ = runner.Run(ctx, remote.Script{Doing: "renewing the hold", Text: "renew_hold\n", Timeout: lease / 2})
+				_ = runner.Run(ctx, remote.Script{Doing: "renewing the hold", Text: "renew_hold\n", Timeout: lease / 2, Beside: true})
 			}
 		}
 	})
@@ -169,7 +170,10 @@ func (w *Worker) keepHold(ctx context.Context) {
 
 // stillHolds asks whether a deploy that has not ended well still has its host. Without an answer it has.
 func (w *Worker) stillHolds(ctx context.Context) bool {
-	if !w.Plan().Holds || w.End().Verdict.Good() || !w.Session.Alive() || !profile.Taken(w.callHold(ctx, "checking the hold", "hold")) {
+	// A hold runs out while the connection is lost, and an undo on the deployer checks none.
+	asks := w.Session.Alive() || w.StepsCleanup() == record.Revert
+	if !w.Plan().Holds || w.End().Verdict.Good() || !asks ||
+		!profile.Taken(w.Session.Retry(ctx, func() error { return w.callHold(ctx, "checking the hold", "hold") })) {
 		return true
 	}
 	now, failure := w.Look(ctx)

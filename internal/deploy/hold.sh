@@ -50,7 +50,7 @@ renew_hold() (
 
 # keep_hold: renews it until the unit ends in which this is called. No wait waits for that.
 keep_hold() (
-    while sleep $((hold_lease / 4)); do renew_hold; done </dev/null >/dev/null 2>&1 9>&- &
+    while sleep $((hold_lease / 4)); do renew_hold 0; done </dev/null >/dev/null 2>&1 9>&- &
 )
 
 release_hold() (

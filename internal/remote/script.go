@@ -49,6 +49,8 @@ type Script struct {
 	// Cue, if not nil, is called while the session opens, and the text waits for its answer. After false, the
 	// session ends without the script. It needs Attended, and no Argument.
 	Cue func() bool
+	// Beside says that it runs beside other work on the connection, which it therefore never replaces.
+	Beside bool
 }
 
 // ErrNotCued says that a script with a cue has not run: the cue was false, or the host had no session to spare.
@@ -153,7 +155,7 @@ func (r *Runner) runAlone(ctx context.Context, s Script) error {
 		if s.Cue == nil && r.refused(ctx, err, began) {
 			continue
 		}
-		if s.Cue == nil && !renewed && lacksShell(answer, words.Bytes(), status, err) && r.renew(ctx, connection) {
+		if s.Cue == nil && !s.Beside && !renewed && lacksShell(answer, words.Bytes(), status, err) && r.renew(ctx, connection) {
 			renewed = true
 			continue
 		}

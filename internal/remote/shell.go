@@ -250,7 +250,7 @@ func (r *Runner) runInShell(ctx context.Context, s Script) error {
 			sh.close()
 			status, failure = sh.status, sh.failure
 		}
-		if !renewed && !answer.reused && lacksShell(answer, words.Bytes(), status, failure) && r.renew(ctx, sh.connection) {
+		if !renewed && !s.Beside && !answer.reused && lacksShell(answer, words.Bytes(), status, failure) && r.renew(ctx, sh.connection) {
 			renewed = true
 			continue
 		}

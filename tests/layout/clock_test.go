@@ -19,6 +19,7 @@ var byTheClock = map[string]string{
 	"closure/keep.sh":                     "-mtime +7",
 	"closure/needs.sh":                    "-mtime +7",
 	"profile/nixos/activate/supervise.sh": "find $copied/last -prune -mtime +0",
+	"host/probe/hold.sh":                  `-mmin "-$((held_reboot`,
 	"host/probe/restarts.sh":              "-mmin -0.2",
 	"host/probe/users.sh":                 `-mmin "-$(($1 / 60000))`, // only a note depends on it
 	"host/probe/units.sh":                 `-mmin "-${recent:-0.2}"`,

@@ -1,11 +1,13 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // GoesBack reports whether a failed activation or failed units send the host back. They don't in a rollback, which would
@@ -31,13 +33,28 @@ func (p *Plan) RestoresSecrets() bool {
 	return p.Rollback != nil && p.Activates && p.Reboot == "" && p.Host.OldSecrets != "" && p.Host.OldSecrets == p.ToRun()
 }
 
+// keepsBadSecrets refuses a rollback that would change nothing: the host has chosen the generation that it runs for the
+// sake of its old secrets, which a boot entry doesn't bring back, and a reboot loses.
+func (p *Plan) keepsBadSecrets() *verdict.Decision {
+	h := p.Host
+	if p.Rollback == nil || p.Generation() > 0 || !p.Goal.Boots() || !h.HasOldSecrets() || h.BaseOf(h.Running) != p.ToBoot() || p.RestoresSecrets() {
+		return nil
+	}
+	return refuses("the last deploy has only changed secrets: a rollback without --goal and --reboot brings the old ones back, and --to chooses a generation", 0)
+}
+
+// OnlySecretsGoBack reports whether a failure leaves the system where it is, on a host that has kept secrets for that one.
+func (p *Plan) OnlySecretsGoBack(keptFor string) bool {
+	return p.Work == steps.Nothing || p.OldSystem() == "" || keptFor == p.ToRun() && !p.Needs(verdict.ActActivate)
+}
+
 // wayBack says for the verb plan what the host returns to if its activation or its units fail; empty if it stays.
 func (p *Plan) wayBack() string {
 	switch {
+	case p.rotates() && p.OnlySecretsGoBack(cmp.Or(p.Host.OldSecrets, p.Host.Running)) && p.Takes(Restart) && (p.GoesBack() || p.HasStepThatGoesBack()):
+		return "secrets"
 	case p.GoesBack() && p.Work != steps.Nothing && p.Activates && p.OldSystem() != "":
 		return "system"
-	case p.rotates() && (p.Work == steps.Nothing || p.OldSystem() == "") && p.Takes(Restart) && (p.GoesBack() || p.HasStepThatGoesBack()):
-		return "secrets"
 	}
 	return ""
 }

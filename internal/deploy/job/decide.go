@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -166,7 +167,7 @@ func (p *Plan) admit() *verdict.Decision {
 	if !p.Activates { // only an activation confirms
 		p.note(verdict.PendingReturn(h))
 	}
-	if end := p.overwrites(); end != nil {
+	if end := cmp.Or(p.keepsBadSecrets(), p.overwrites()); end != nil {
 		return end
 	}
 	if end := p.Incompatible(); end != nil {

@@ -200,3 +200,33 @@ func TestPhases(t *testing.T) {
 		}
 	}
 }
+
+// A system that only waits for a boot has never run, so it is no way back.
+func TestOldSystem(t *testing.T) {
+	h := usable(func(h *host.Host) {
+		h.Running, h.Profile, h.BootEntry, h.Loader = newSystem, "/staged", "/staged", "grub"
+	})
+	h.Unproven = &host.Activation{Before: "/old", Systems: []string{newSystem}}
+	if got := decide(Options{}, h).OldSystem(); got != "/old" {
+		t.Errorf("after a failed activation the host would go back to %q", got)
+	}
+}
+
+func TestRollbackOfSecretsNeedsAnActivation(t *testing.T) {
+	h := usable(func(h *host.Host) {
+		h.Running, h.Profile, h.BootEntry, h.Loader, h.Chosen, h.OldSecrets = newSystem, newSystem, newSystem, "grub", newSystem, newSystem
+	})
+	for goal, refused := range map[Goal]bool{GoalSwitch: false, GoalBoot: true} {
+		if end := decide(Options{Goal: goal, Rollback: &Rollback{}}, h).End; (end != nil && end.Verdict == verdict.Refused) != refused {
+			t.Errorf("--goal %s: %+v", goal, end)
+		}
+	}
+}
+
+// Old secrets that were kept for the running system come back to it, whatever the profile has.
+func TestOnlySecretsGoBackAfterATest(t *testing.T) {
+	p := decide(Options{}, usable(func(h *host.Host) { h.Running, h.Profile, h.BootEntry, h.Loader = newSystem, "/old", "/old", "grub" }))
+	if !p.OnlySecretsGoBack(newSystem) || p.OnlySecretsGoBack("/old") {
+		t.Errorf("kept for the running system: %v; for the profile's: %v", p.OnlySecretsGoBack(newSystem), p.OnlySecretsGoBack("/old"))
+	}
+}

@@ -154,11 +154,13 @@ func (p *Plan) SwitchLimit() time.Duration {
 }
 
 // OldSystem is what the host returns to if a step fails: the system that ran before this run or, if an
-// earlier run has activated the wanted one, what the host still boots. It is empty if there is none.
+// earlier run has activated the wanted one, what ran before that, or else what the host still boots. It is empty if there is none.
 func (p *Plan) OldSystem() string {
 	switch {
 	case p.Host.Running != p.ToRun():
 		return p.Host.Running
+	case verdict.Unproven(p.Host) && p.Host.Unproven.Before != "" && p.Host.Unproven.Before != p.ToRun() && p.Host.Profile != p.ToBoot():
+		return p.Host.Unproven.Before // the profile may have one that has never run
 	case p.Host.Profile != p.ToBoot():
 		return p.Host.Profile
 	}

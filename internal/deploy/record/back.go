@@ -36,7 +36,7 @@ func (r *Record) WayBack() (way Way) {
 		// A unit that dies of its secret ends the deploy ahead of the check that would have asked for the old one.
 		bySystem, bySecrets = failed && p.GoesBack() && p.Work != steps.Nothing, failed && (p.GoesBack() || p.HasStepThatGoesBack())
 	}
-	onlySecrets := p.Rollback == nil && r.KeptSecrets() && r.Last().HasOldSecrets() && (p.Work == steps.Nothing || p.OldSystem() == "")
+	onlySecrets := p.Rollback == nil && r.KeptSecrets() && r.Last().HasOldSecrets() && p.OnlySecretsGoBack(r.Last().OldSecrets)
 	switch {
 	case onlySecrets:
 		way.Secrets = bySecrets
