@@ -189,7 +189,7 @@ var table = []Row{
 		"Correct the new system or secret, then run again."},
 	{Unfinalized, Failed, Maybe,
 		"The boot entry of the wanted system was not completed. {boots}",
-		"Fix what the reason names, then run again; if the host already runs the wanted system, only the boot entry is made."},
+		"Fix what the reason names, then run again; a host that already runs the wanted system is not activated again."},
 	{NotRebooted, Failed, Yes,
 		"The boot entry leads to the wanted system, but the reboot that was asked for did not begin.",
 		"Fix what kept the host from rebooting, then run again."},

@@ -47,7 +47,11 @@ func Judge(r *Record, call advice.Call) report.Result {
 	}
 	if r.seenAfter() {
 		result.To, result.Rebooted = new(now.Systems), now.BootID != p.Host.BootID
-		r.wayBack(&c, now)
+		if _, step := r.failure().(Stepped); step && p.Rollback != nil { // the system that it has left would meet the same step
+			result.Notes = append(result.Notes, "a rollback takes the map's steps, too; --no-steps leaves them out")
+		} else {
+			r.wayBack(&c, now)
+		}
 	}
 	if d.Verdict == verdict.Refused {
 		result.Notes = append(result.Notes, verdict.RefusedNotes(p.Host, result.Toplevel)...)
@@ -139,6 +143,14 @@ func (Over) assess(r *Record) finding {
 		end = new(r.accomplished())
 	}
 	return finding{end: end, notes: end.Notes}
+}
+
+// failure is the event that has ended the phases; nil if none has.
+func (r *Record) failure() Event {
+	if i := slices.IndexFunc(r.entries, is[Over]); i >= 0 {
+		return r.until(i).ender()
+	}
+	return r.ender()
 }
 
 // ofPhases is the verdict of the phases, whatever came after them.

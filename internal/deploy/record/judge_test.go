@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
@@ -154,5 +155,29 @@ func TestUndoByHandSetsItsVariables(t *testing.T) {
 	const want = "on the host: export DEPLOY_HOST=10.0.0.1 DEPLOY_NODE=web; pool add $DEPLOY_HOST"
 	if got := r.byHand(nodemap.Step{Undo: nodemap.Command{Script: "pool add $DEPLOY_HOST"}}); got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// To undo the steps of a deploy that goes on would return its host to the pool for the switch.
+func TestLockedNamesNoStepsOfTheHolder(t *testing.T) {
+	h := on("/old", "/old")
+	h.OpenSteps, h.Hold = []host.OpenStep{{Name: "drain"}}, &host.Hold{Run: "theirs"}
+	node := nodemap.Node{Before: []nodemap.Step{{Name: "drain", Undo: nodemap.Command{Script: "enable"}}}}
+	if got := Judge(after(node, probed(h), Waited{InVain: true}, Over{}, StepsLeft{}), advice.Call{}); got.Verdict != verdict.Locked || strings.Contains(strings.Join(got.Notes, ""), "by hand") {
+		t.Errorf("%s: %q", got.Verdict, got.Notes)
+	}
+}
+
+func TestRollbackThatFailsAtAStep(t *testing.T) {
+	old := on("/old", "/old")
+	old.Chosen, old.ChosenGeneration, old.Generation = wanted, 4, 5
+	r := New(job.New(job.Options{Rollback: &job.Rollback{}}, nodemap.Node{Name: "n"}, false))
+	failed := Stepped{Taken: steps.Taken{Name: "migrate", Part: steps.After}, Failure: &cause.Failure{Text: "exit status 1"}}
+	for _, e := range []Event{probed(old), activation(old, on(wanted, "/old")), failed, Over{}} {
+		r.Add(e)
+	}
+	got := Judge(r, advice.Call{Verb: "rollback", Reaches: true})
+	if len(got.Commands) > 0 || !strings.Contains(strings.Join(got.Notes, ""), "--no-steps") {
+		t.Errorf("%s advises %v with the notes %q", got.Verdict, got.Commands, got.Notes)
 	}
 }

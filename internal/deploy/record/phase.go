@@ -2,6 +2,7 @@ package record
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -140,7 +141,7 @@ func (why Halted) assess(r *Record) finding {
 	wrote := slices.ContainsFunc(r.sincePreceded(), func(e entry) bool { return e.marks&wroteSystem != 0 && e.phase != phase })
 	left := func(v verdict.Verdict, what string) finding {
 		if lacksEntry {
-			return ends(verdict.Unfinalized, string(why)+"; "+what+", and the boot entry was not made")
+			return ends(verdict.Unfinalized, string(why)+"; "+what+", and the boot entry was not made").because(cause.Halted)
 		}
 		return ends(v, string(why)+"; "+what).because(cause.Halted)
 	}
@@ -156,13 +157,13 @@ func (why Halted) assess(r *Record) finding {
 	case phase == job.Restart:
 		return left(verdict.Degraded, "units that use changed secrets were not restarted")
 	case phase.Rank == job.After.Rank:
-		return left(verdict.AfterFailed, "the steps after the activation were not taken")
+		return left(verdict.AfterFailed, fmt.Sprintf("the steps from %q on were not taken", phase.Step))
 	case phase == job.Specialise:
 		return left(verdict.Degraded, "the host runs the base system: the specialisation was not activated after the reboot")
 	case phase.Rank == job.AfterReboot.Rank:
-		return left(verdict.Degraded, "the steps after the reboot were not taken")
+		return left(verdict.Degraded, fmt.Sprintf("the steps from %q on were not taken after the reboot", phase.Step))
 	case !lacksEntry:
 		return ends(verdict.Unfinalized, string(why)+"; the boot loader was not installed anew")
 	}
-	return ends(verdict.Unfinalized, string(why)+"; the boot entry was not made")
+	return ends(verdict.Unfinalized, string(why)+"; the boot entry was not made").because(cause.Halted)
 }

@@ -96,7 +96,7 @@ type StepsLeft struct{}
 func (StepsLeft) assess(r *Record) (f finding) {
 	p, open := r.plan, r.Open()
 	switch {
-	case len(open) == 0:
+	case len(open) == 0, p.Host.Hold != nil && !p.Holds && !p.TakesOver(): // they are those of a deploy that goes on
 		return f
 	case r.stepsComplete():
 		f.note("the steps ran, but stay open until a deploy sees the host work after them: " + quoted(open))
