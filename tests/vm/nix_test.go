@@ -77,7 +77,7 @@ func (n nixOf) source(t *testing.T) (ref string, override []string) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"cmd", "docs", "internal", "nix", "templates", "tests"} {
+	for _, name := range []string{"cmd", "docs", "internal", "nix", "templates", "tests", "tools"} {
 		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join(root, name))); err != nil {
 			t.Fatal(err)
 		}
