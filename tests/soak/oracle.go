@@ -21,6 +21,8 @@ type state struct {
 	// start, and the number that it read then. Dumped is the system for which the step on the host last ran,
 	// and Pooled ends with that of the last step on the deployer.
 	Secret, Started, Dumped, Pooled string
+	// Kept is the number in the old secret that a failed deploy has left, and KeptFor the system that used it.
+	Kept, KeptFor string
 	// Front is the number that the service's dependent has read; empty if that is down.
 	Front string
 	// Active is about the service, Open about steps and old secrets that the host keeps, Busy about a switch,
@@ -81,10 +83,13 @@ func (d *deploy) cut() bool      { return d.fault.reboots && d.rebooted() && !d.
 
 // secret is the serial number that the host should have after a good deploy; empty for none.
 func (d *deploy) secret() string {
-	if d.way == rollback {
-		return d.before.Secret
+	switch {
+	case d.way != rollback:
+		return d.serial
+	case d.wanted(d.before.KeptFor):
+		return d.before.Kept
 	}
-	return d.serial
+	return d.before.Secret
 }
 
 func (d *deploy) wanted(system string) bool {

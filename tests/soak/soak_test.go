@@ -90,6 +90,7 @@ func TestOracle(t *testing.T) {
 		{verdict.Unreachable, before, in(reboot, func(d *deploy) { d.after.Boot = "b" }), "was changed"},
 		{verdict.Switched, returned, in(rollback), ""},
 		{verdict.Switched, done, in(rollback), "with its secret"},
+		{verdict.Switched, returned, in(rollback, func(d *deploy) { d.before.Kept, d.before.KeptFor = "s0", d.after.Runs }), "with its secret"},
 		{verdict.Switched, returned, in(rollback, func(d *deploy) { d.result.Toplevel = old }), "another system"},
 		{verdict.Refused, before, in(rollback, func(d *deploy) { d.struck, d.round = time.Time{}, noRound }), ""},
 		{verdict.Refused, before, in(rollback, func(d *deploy) { d.struck = time.Time{} }), "without a fault"},

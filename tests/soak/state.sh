@@ -18,6 +18,11 @@ if [ -e /run/deploy-ssh/lock ] && ! flock -n /run/deploy-ssh/lock true; then bus
 [ ! -L /run/systemd/units/invocation:shop.service ] || active=true
 if [ -e /nix/var/deploy-ssh/steps ] || [ -e /run/deploy-ssh-secrets/.old ]; then open=true; fi
 [ ! -e /run/deploy-ssh-secrets/password ] || read -r serial _ </run/deploy-ssh-secrets/password
+kept='' kept_for=''
+if [ -e /run/deploy-ssh-secrets/.old/text/password ]; then
+    read -r kept _ </run/deploy-ssh-secrets/.old/text/password
+    read -r kept_for </run/deploy-ssh-secrets/.old/system
+fi
 while read -r key value; do [ "$key" != default ] || entry=$value; done </boot/loader/loader.conf
 while read -r key init _; do [ "$key" != options ] || boots=${init#init=}; done <"/boot/loader/entries/$entry"
 [ -x "$boots" ] || boots=
@@ -36,5 +41,5 @@ last /var/lib/shop && started=$line
 last /var/lib/dumps && dumped=$line
 [ ! -L /run/systemd/units/invocation:front.service ] || { last /var/lib/front && front=$line; }
 printf '%s\n' "{\"Boot\": \"$boot\", \"Runs\": \"$runs\", \"Boots\": \"${boots%/init}\", \"Profile\": \"$profile\",
-\"Booted\": \"$booted\", \"Earlier\": \"$earlier\",
+\"Booted\": \"$booted\", \"Earlier\": \"$earlier\", \"Kept\": \"$kept\", \"KeptFor\": \"$kept_for\",
 \"Secret\": \"$serial\", \"Started\": \"$started\", \"Front\": \"$front\", \"Dumped\": \"$dumped\", \"Active\": $active, \"Open\": $open, \"Busy\": $busy}"
