@@ -129,9 +129,7 @@ func (s *stepper) forgetChecks() {
 
 // checkRequirements ends the deploy before anything is written if a requirement doesn't hold.
 func (w *Worker) checkRequirements(ctx context.Context) {
-	if c := w.supply.early; c != nil {
-		<-c.done // it uses the connection, and may make a new one
-	}
+	w.supply.await()
 	w.steps.forgetOld()
 	err := w.steps.look(ctx)
 	if err == nil {

@@ -64,8 +64,8 @@ func (w *Worker) Next() job.Phase {
 // of this one, or if the host turns out to have lost the closure, it takes those, too.
 func (w *Worker) Take(ctx context.Context, phase job.Phase) {
 	if phase == job.Done { // a host that has waited for others is not as wanted because it was so a while ago
-		if w.End() == nil && w.Plan().AsWanted != "" && len(w.Taken()) == 0 && w.probesFirst() {
-			w.ProbeAgain(ctx)
+		if w.Plan().AsWanted != "" && len(w.Taken()) == 0 {
+			w.Recheck(ctx)
 		}
 		return
 	}
@@ -192,7 +192,7 @@ func (w *Worker) run(ctx context.Context, phase job.Phase) {
 	ended := w.ended(began)
 	switch {
 	case phase == job.Probe:
-		w.entry.hold(ended)
+		w.entry.postpone(ended)
 	case supplied == w.SuppliesAgain() && (phase == job.Wait || !w.Plan().Preceded): // otherwise nothing has happened, and the phase comes again
 		if phase.Step != "" {
 			ended.Output = w.steps.takePrinted()

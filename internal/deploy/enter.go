@@ -36,8 +36,8 @@ type entry struct {
 	waited time.Duration
 }
 
-// hold keeps the end of a probe. It takes the place of one that was never admitted.
-func (e *entry) hold(ended record.Ended) {
+// postpone keeps the end of a probe. It takes the place of one that was never admitted.
+func (e *entry) postpone(ended record.Ended) {
 	if e.pending != nil {
 		ended.Reconnects += e.pending.Reconnects
 	}

@@ -41,9 +41,7 @@ type holding struct {
 
 // awaitHost waits for another deploy, and makes the plan anew.
 func (w *Worker) awaitHost(ctx context.Context) {
-	if c := w.supply.early; c != nil {
-		<-c.done // it uses the connection, and may make a new one
-	}
+	w.supply.await()
 	began, awaited, pause := time.Now(), "", time.Duration(0)
 	defer func() { w.entry.waited += time.Since(began) }()
 	for what, limit := w.Plan().Awaited(); what != ""; what, limit = w.Plan().Awaited() {
@@ -66,9 +64,9 @@ func (w *Worker) awaitHost(ctx context.Context) {
 		if failure != nil && w.Plan().Host.Hold != nil && slices.Contains([]cause.Class{cause.NoContact, cause.KeyRefused, cause.OtherMachine}, failure.Class) {
 			continue // the holder may reboot it, through an initrd or into a new machine id
 		}
-		if known := w.Plan().Known; failure == nil && !known.Preceded {
+		if known := w.Plan().Known; failure == nil && !known.Preceded && h.Hold == nil {
 			known.Host = *h
-			if still, _ := job.Decide(w.job, known).Awaited(); still == what && known.Host.Hold == nil {
+			if still, _ := job.Decide(w.job, known).Awaited(); still == what {
 				continue // the record would keep each of hundreds of readings
 			}
 		}

@@ -75,6 +75,13 @@ func (w *Worker) CopyAhead(ctx context.Context) func() {
 	}
 }
 
+// await waits for the end of an early copy, which uses the connection and may make a new one.
+func (s *supply) await() {
+	if s.early != nil {
+		<-s.early.done
+	}
+}
+
 // underWay reports whether an early copy has not ended. It uses the connection.
 func (s *supply) underWay() bool {
 	if s.early == nil {
