@@ -248,14 +248,20 @@ func TestKeptSystems(t *testing.T) {
 
 // lines collects what several runs of Nix write.
 type lines struct {
-	mu sync.Mutex
-	strings.Builder
+	mu   sync.Mutex
+	text strings.Builder // not embedded, because io.WriteString would then write without the lock
+}
+
+func (l *lines) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
 }
 
 func (l *lines) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.Builder.Write(p)
+	return l.text.Write(p)
 }
 
 // versioned is a Nix of another version.
@@ -396,7 +402,7 @@ func TestKeptWarnings(t *testing.T) {
 	t.Parallel()
 	k := newKeeping(t, `{ nodes = [ { name = "web"; toplevel = builtins.trace "a warning\nof two lines" (system "web" {}); } ]; }`)
 	for _, evaluated := range []bool{true, false} {
-		var said strings.Builder
+		var said lines
 		k.expect("warned", evaluated, "web", func(r *Request) { r.Stderr = func() io.Writer { return &said } })
 		if !strings.Contains(said.String(), "trace: a warning\nof two lines\n") {
 			t.Errorf("evaluated %v: said %q", evaluated, said.String())
