@@ -100,6 +100,10 @@ type Node struct {
 	Secrets map[string]Secret `json:"secrets,omitzero"`
 	// Modules are those whose steps, facts and secrets the node has, in their order.
 	Modules []Module `json:"modules,omitzero"`
+	// Profiles are those that this run selects, in their order.
+	Profiles []Profile `json:"-"`
+	// NoSystem says that this run deploys no NixOS system to the node: it has none, or only profiles are selected.
+	NoSystem bool `json:"-"`
 
 	// Theirs is what another tool's map says about the node; nil in one of ours.
 	Theirs *Theirs `json:"-"`
