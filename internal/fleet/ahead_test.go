@@ -93,7 +93,7 @@ func TestProbesAgain(t *testing.T) {
 		{"fresh", func(*member) {}, 58 * time.Second, "connect probe copy test accept finalize", verdict.Switched, ""},
 		{"old", func(m *member) { m.runs = "/other" }, 60 * time.Second, "connect probe copy probe test accept finalize", verdict.Switched, "probed again: the first probe was 61 s old"},
 		{"deployed meanwhile", func(m *member) { m.runs, m.profile, m.boots, m.valid[toplevel] = toplevel, toplevel, toplevel, true }, time.Hour, "connect probe copy probe", verdict.Unchanged, "probed again"},
-		{"lost", func(m *member) { m.dead = true }, time.Second, "connect probe copy reopen identify probe test accept finalize", verdict.Switched, "the connection was lost and made again"},
+		{"lost", func(m *member) { m.dead = true }, time.Second, "connect probe copy reopen identify probe test accept finalize", verdict.Switched, "lost the connection and reconnected"},
 		{"another machine", func(m *member) { m.id = "id-stranger" }, time.Hour, "connect probe copy probe", verdict.WrongHost, ""},
 		{"the first one's machine", func(m *member) { m.id = "id-a" }, time.Hour, "connect probe copy probe", verdict.WrongHost, ""},
 	} {
@@ -145,7 +145,7 @@ func TestProbesAgainAfterALoss(t *testing.T) {
 		s.add("a").copies = time.Hour
 		s.add("b").loses = observes
 		b := s.run(t, t.Context(), toplevel, "a b", nil).results[1]
-		for _, want := range []string{"the connection was lost and made again", "probed again"} {
+		for _, want := range []string{"lost the connection and reconnected", "probed again"} {
 			if b.Verdict != verdict.Switched || !strings.Contains(strings.Join(b.Notes, "\n"), want) {
 				t.Errorf("%s (%s) with notes %q, want %q", b.Verdict, b.Reason, b.Notes, want)
 			}

@@ -182,6 +182,6 @@ var oracleClaims = []oracleClaim{
 	}, "went back to the old ones"),
 	inWords(hearing.unitIsDown, "some units are down"),
 	inWords(func(h hearing) bool {
-		return h.hasOldSecrets(false) || h.hasRebooted() || h.m.faulted || h.says("earlier deploy that did not end well")
+		return h.hasOldSecrets(false) || h.hasRebooted() || h.m.faulted || h.says("earlier deploy that did not succeed")
 	}, "has its old secrets again"),
 }

@@ -48,7 +48,7 @@ func TestLostBeforeAChange(t *testing.T) {
 				if got.Verdict != tt.want {
 					t.Errorf("%s (%s), want %s", got.Verdict, got.Reason, tt.want)
 				}
-				if !strings.Contains(notes, "the connection was lost and made again") || strings.Contains(notes, " times") {
+				if !strings.Contains(notes, "lost the connection and reconnected") || strings.Contains(notes, " times") {
 					t.Errorf("the notes of %s are %q", tt.phase, notes)
 				}
 				if changed := m.runs == toplevel; changed != (tt.want == verdict.Switched) {

@@ -137,7 +137,7 @@ func TestSteps(t *testing.T) {
 			"rebooted", "n copy, n do drain, n test, n undo drain, n close", ""},
 		{"the boot entry fails", "drain!/", "enable!", "", func(_ *Fleet, m *member) { m.loaderFails = true },
 			"unfinalized", "n copy, n do drain, n test, n do enable, n finalize, n close", ""},
-		{"another deploy is at work", "drain!/ dump&", "", "", nil, `locked: the step "dump": dump: another deploy`, "n copy, n do drain, n do dump", "drain"},
+		{"another deploy is in progress", "drain!/ dump&", "", "", nil, `locked: the step "dump": dump: another deploy`, "n copy, n do drain, n do dump", "drain"},
 		{"another deploy activates the system", "drain!/ dump!", "enable!", "", func(_ *Fleet, m *member) {
 			m.open, m.busy, m.busyWith = []string{"run-1 before " + toplevel + " drain"}, 4, toplevel
 		}, "switched", "n do enable, n finalize, n close", ""},
@@ -162,7 +162,7 @@ func TestSteps(t *testing.T) {
 		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
 		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) },
-			`degraded: the step "answers": does not hold: no; the host had rebooted into the wanted system, which it boots`,
+			`degraded: the step "answers": does not hold: no; the host had rebooted into the wanted system, which it boots by default`,
 			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n ask answers", "drain"},
 		{"none are wanted", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.NoSteps = true }, "switched", "n copy, n test, n finalize", ""},
 		{"a step keeps people from logging in to an unchanged host", "", "sshd^* enable!", "", asWanted, "no-login", "n do sshd", "sshd"},

@@ -47,7 +47,7 @@ func Activation(a Activated) Decision {
 	case after.BootID != before.BootID && !moved:
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted during the switch and runs " + show(after.Running)}
 	case after.BootID != before.BootID:
-		return Decision{Verdict: Unknown, Reason: "the host rebooted during the switch and runs the wanted system, but nobody saw how the switch ended"}
+		return Decision{Verdict: Unknown, Reason: "the host rebooted during the switch and runs the wanted system, but deploy-ssh did not see how the switch ended"}
 	case s.Superseded:
 		return Decision{Verdict: Superseded, Reason: "the switch did not start, because somebody had switched the host to another system: " + show(after.Running)}
 	case s.StillRunning:
@@ -100,6 +100,9 @@ func Activation(a Activated) Decision {
 	return a.units(newly)
 }
 
+// StillFailing comes before the units that had failed before the deploy.
+const StillFailing = "failed before and still: "
+
 // units judges an activation that ended with exit code 0 or 4 on a host that runs the wanted
 // system. It compares what runs now with what ran before and with what the system wants.
 //
@@ -114,7 +117,7 @@ func (a Activated) units(newly []string) Decision {
 	old := minus(intersect(after.FailedUnits, before.FailedUnits), ignored)
 	var notes []string
 	if len(old) > 0 {
-		notes = append(notes, "failed before and still: "+strings.Join(old, ", "))
+		notes = append(notes, StillFailing+strings.Join(old, ", "))
 	}
 	if len(ignored) > 0 {
 		notes = append(notes, "failed, but ignored: "+strings.Join(ignored, ", "))

@@ -160,7 +160,7 @@ exec /usr/bin/nix "$@"
 		t.Fatal(err)
 	}
 	o.want(t, "web1", verdict.Staged)
-	if notes := o.phase(report.Copy).Notes; !strings.Contains(strings.Join(notes, "\n"), "the connection was lost and made again") {
+	if notes := o.phase(report.Copy).Notes; !strings.Contains(strings.Join(notes, "\n"), "lost the connection and reconnected") {
 		t.Errorf("the notes of the copy are %q", notes)
 	}
 }

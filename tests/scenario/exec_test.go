@@ -171,7 +171,7 @@ func TestExec(t *testing.T) {
 	}
 	t.Run("too long, and the host ends it", func(t *testing.T) {
 		_, errs := call(t, 1, `deploy-ssh exec .#nodes --on web1 --timeout 1s -- sh -c 'sleep 1001; :'`)
-		if !strings.Contains(errs, "web1: timed-out: running the command: it did not end within 1s") {
+		if !strings.Contains(errs, "web1: timed-out: the command did not finish within 1s") {
 			t.Errorf("the step is not named:\n%s", errs)
 		}
 		gone(t, "1001")

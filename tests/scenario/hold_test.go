@@ -91,7 +91,7 @@ func TestOneDeployAtATime(t *testing.T) {
 	o.begin("a", ".#a", "grep -qs drain /root/steps")
 	o.signal("a", "KILL")
 	o.ends("a")
-	o.deployer(0, "rm /root/gate-a-drain; deploy-ssh .#a --lock-attempts 1", `web +switched`)
+	o.deployer(0, "rm /root/gate-a-drain; deploy-ssh .#a --lock-attempts 1", `web +switched`, "took the host over")
 	o.took("a drain,a drain,a enable")
 
 	t.Log("a rollback takes over from a living one if it is told to")

@@ -45,7 +45,7 @@ func TestHostRemembersAFailure(t *testing.T) {
 		t.Helper()
 		has(t, w.call(t, line+" --settle 0s --json", code, "").Stdout, words...)
 	}
-	const returned, doubted = `"verdict":"returned"`, "has not been seen to work"
+	const returned, doubted = `"verdict":"returned"`, "is not known to work"
 	w.sh(t, w1, "touch /root/sick")
 
 	deploy(".#touchy", 0)

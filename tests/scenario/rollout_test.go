@@ -229,7 +229,7 @@ func (w rolloutWorld) lookedAtAgain(t *testing.T) {
 	if notes := strings.Join(by["h2"].Notes, "\n"); !strings.Contains(notes, "probed again: the first probe was") || strings.Contains(notes, "lost") {
 		t.Errorf("h2: %q", notes)
 	}
-	if notes := strings.Join(by["h3"].Notes, "\n"); !strings.Contains(notes, "the connection was lost and made again") {
+	if notes := strings.Join(by["h3"].Notes, "\n"); !strings.Contains(notes, "lost the connection and reconnected") {
 		t.Errorf("h3: %q", notes)
 	}
 	// One for everything, and the fresh login after the activation.

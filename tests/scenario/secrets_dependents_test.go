@@ -232,6 +232,6 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	w.sh(t, r.Deployer, "echo password-picky >/root/pw")
 	w.call(t, ".#third --settle 500ms", 4, "")
 	w.sh(t, r.Deployer, "echo password-other >/root/pw")
-	has(t, w.call(t, ".#early --settle 500ms --json", 1, "").Stdout, "the host has its old secrets again; that can also take back the changes of an earlier deploy")
+	has(t, w.call(t, ".#early --settle 500ms --json", 1, "").Stdout, "the host has its old secrets again; this may also undo the changes of an earlier deploy")
 	want(t, "the secret and a dependent after two changes", w.sh(t, w1, "cat /run/deploy-ssh-secrets/pw /run/user-has | xargs"), "password-new password-new")
 }

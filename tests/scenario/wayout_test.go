@@ -127,7 +127,7 @@ func (w *wayOut) secretByRollback(t *testing.T) {
 	good := w.begin(t, "", "")
 	w.password(t, "deadly")
 	w.ends(t, "apply .#map", verdict.Degraded)
-	has(t, strings.Join(w.ends(t, "rollback .#map", verdict.Updated).Notes, "\n"), "brought back the secrets")
+	has(t, strings.Join(w.ends(t, "rollback .#map", verdict.Updated).Notes, "\n"), "restored the secrets")
 	want(t, "after a bare rollback", w.is(t), good)
 
 	w.ends(t, "secrets .#map", verdict.Degraded)

@@ -126,7 +126,7 @@ func (d *deploy) judge() (broken findings) {
 	must(!d.wanted(after.Boots) || started || !triesFirst, "the host boots a system whose service has never started")
 	must(!d.wanted(after.Runs) || d.wanted(after.Dumped), "the system runs without the step before it")
 	// The way back of an interrupted deploy can begin before this one has confirmed the system.
-	overtaken := before.Busy && d.result != nil && d.result.Verdict == verdict.Superseded && strings.Contains(d.said(), "nobody confirmed an earlier deploy")
+	overtaken := before.Busy && d.result != nil && d.result.Verdict == verdict.Superseded && strings.Contains(d.said(), "an earlier deploy was not confirmed")
 	nowhere := d.round == noRound && d.result != nil && d.result.Verdict == verdict.Refused
 	must(d.good() || d.hit() || overtaken || d.halted() || nowhere, "the deploy failed without a fault")
 	if d.result == nil {

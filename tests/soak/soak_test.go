@@ -18,7 +18,7 @@ func TestOracle(t *testing.T) {
 	before := state{Boot: "a", Runs: old, Boots: old, Profile: old, Secret: "s1", Started: "1 s1", Front: "s1", Dumped: old, Active: true, InPool: true}
 	done := state{Boot: "a", Runs: next, Boots: next, Profile: next, Secret: "s2", Started: "2 s2", Front: "s2", Dumped: next, Pooled: next, Active: true, InPool: true}
 	overtaken := func(d *deploy) {
-		d.struck, d.before.Busy, d.result.Reason = time.Time{}, true, "nobody confirmed an earlier deploy in time"
+		d.struck, d.before.Busy, d.result.Reason = time.Time{}, true, "an earlier deploy was not confirmed in time"
 	}
 	power := func(d *deploy) { d.fault.reboots, d.after.Boot, d.after.Secret, d.after.Active = true, "b", "", false }
 	// The ways: a host after its reboot, one after a rollback, which keeps its secret, and one that a stop rule has halted.

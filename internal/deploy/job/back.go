@@ -40,7 +40,7 @@ func (p *Plan) keepsBadSecrets() *verdict.Decision {
 	if p.Rollback == nil || p.Generation() > 0 || !p.Goal.Boots() || !h.HasOldSecrets() || h.BaseOf(h.Running) != p.ToBoot() || p.RestoresSecrets() {
 		return nil
 	}
-	return refuses("the last deploy has only changed secrets: a rollback without --goal and --reboot brings the old ones back, and --to chooses a generation", 0)
+	return refuses("the last deploy changed only secrets; to restore the old ones, roll back without --goal and --reboot; to go to an earlier generation, use --to", 0)
 }
 
 // OnlySecretsGoBack reports whether a failure leaves the system where it is, on a host that has kept secrets for that one.

@@ -119,11 +119,11 @@ func (p *Plan) chooseSystem() *verdict.Decision {
 		chosen, err := storepath.Parse(h.Chosen)
 		switch {
 		case h.Chosen == "" && p.Generation() > 0:
-			return refuses(fmt.Sprintf("the host has no generation %d (deploy-ssh status --verbose lists its generations)", p.Generation()), cause.NoGeneration)
+			return refuses(fmt.Sprintf("the host has no generation %d (deploy-ssh generations lists them)", p.Generation()), cause.NoGeneration)
 		case h.Chosen == "":
 			return refuses("the host has no earlier generation to go back to", cause.NoGeneration)
 		case !h.Valid:
-			return refuses(fmt.Sprintf("the host's store lacks a part of generation %d, %s, or gave no answer", h.ChosenGeneration, h.Chosen), cause.NoGeneration)
+			return refuses(fmt.Sprintf("generation %d (%s) is incomplete in the host's store, or the store did not answer", h.ChosenGeneration, h.Chosen), cause.NoGeneration)
 		case err != nil:
 			return refuses(fmt.Sprintf("generation %d of the host: %v", h.ChosenGeneration, err), cause.NoGeneration)
 		}
@@ -153,7 +153,7 @@ func (p *Plan) asWanted() string {
 	case p.Goal == GoalBoot && boots:
 		return fmt.Sprintf("generation %d already boots", p.Host.Generation)
 	case p.Goal == GoalSwitch && runs && boots && p.Variant.Name != "":
-		return fmt.Sprintf("generation %d already boots, and its specialisation %q runs", p.Host.Generation, p.Variant.Name)
+		return fmt.Sprintf("already boots generation %d and runs its specialisation %q", p.Host.Generation, p.Variant.Name)
 	case p.Goal == GoalSwitch && runs && boots:
 		return fmt.Sprintf("generation %d already runs and boots", p.Host.Generation)
 	}
@@ -183,7 +183,7 @@ func (p *Plan) admit() *verdict.Decision {
 	}
 	if p.Detail = p.AsWanted; p.Detail == "" {
 		if h.Wrapped && p.Goal.Boots() && p.Rollback == nil {
-			p.note("deploy-rs can't roll back to a system that deploy-ssh has deployed; if you return to deploy-rs, let it first deploy that same system")
+			p.note("deploy-rs can't roll back to a system that deploy-ssh has deployed; if you return to deploy-rs, first deploy the same system with it")
 		}
 		p.Detail = p.describeDifference()
 		return nil
@@ -235,7 +235,7 @@ func (p *Plan) describeDifference() string {
 	case h.Specialisation != "" && h.Base == h.Profile:
 		return fmt.Sprintf("runs the specialisation %q of generation %d", h.Specialisation, h.Generation)
 	case h.Running != h.Profile: // an activation that failed leaves a host running a system of no generation
-		return fmt.Sprintf("runs %s, and generation %d is another system", h.Running, h.Generation)
+		return fmt.Sprintf("runs %s, which is not generation %d", h.Running, h.Generation)
 	}
 	return fmt.Sprintf("runs %s, generation %d", h.Running, h.Generation)
 }

@@ -38,7 +38,7 @@ func TestDescribeDifference(t *testing.T) {
 		want                                       string
 	}{
 		{"another system", "/old", "/old", "grub", "/old", "", "", "runs /old, generation 7"},
-		{"half a switch", "/tried", "/old", "grub", "/old", "", "", "runs /tried, and generation 7 is another system"},
+		{"half a switch", "/tried", "/old", "grub", "/old", "", "", "runs /tried, which is not generation 7"},
 		{"no system", "", "", "grub", "", "", "", "runs no NixOS system"},
 		{"as wanted", newSystem, newSystem, "grub", newSystem, "", "", "already runs and boots the wanted system"},
 		{"as wanted, in a container", newSystem, newSystem, "", "", "lxc", "", "already runs and boots the wanted system"},
@@ -102,7 +102,7 @@ func TestHostWarnings(t *testing.T) {
 		"another deploy is under way: run x, test of /c",
 		"a switch was not finished (start-list)",
 		"the last activation did not end well, or nobody saw its end",
-		"the host does not boot what it runs",
+		"the host boots a different system than it runs",
 	}
 	if diff := cmp.Diff(want, warnings(ill)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

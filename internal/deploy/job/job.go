@@ -226,7 +226,7 @@ func (j *Job) Foregone(p Preamble) *verdict.Decision {
 	case j.Goal == GoalBuild:
 		return ends(verdict.Staged, "built")
 	case p.AddressOf != "":
-		return ends(verdict.WrongHost, fmt.Sprintf("it has the address of node %s, which comes before it in the list", p.AddressOf))
+		return ends(verdict.WrongHost, fmt.Sprintf("it has the same address as node %s, which comes first in the map", p.AddressOf))
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (p *Plan) DescribeReboot(out *report.Planned) {
 			out.DuringReboot = append(out.DuringReboot, steps.Planned{Name: step.Name, Part: steps.DuringReboot, State: steps.Runs, Why: step.Why, Command: steps.DescribeAction(step)})
 		}
 	case p.RebootMode != nodemap.RebootNever && !out.Built && p.Host.Running != p.ToRun():
-		out.Warnings = append(out.Warnings, "the host may reboot: only the built system shows whether it must")
+		out.Warnings = append(out.Warnings, "the host may reboot: that is not known until the system is built")
 	}
 }
 
@@ -55,7 +55,7 @@ func warnings(h host.Host) []string {
 		case verdict.RunsNone, verdict.SwitchUnderWay, verdict.SecretsDiffer: // the plan has its own line for these
 		case verdict.BootsAnother:
 			if h.Running != "" {
-				all = append(all, "the host does not boot what it runs")
+				all = append(all, "the host boots a different system than it runs")
 			}
 		default:
 			all = append(all, difference.String())

@@ -27,7 +27,7 @@ func (p *Plan) admitSecrets() *verdict.Decision {
 // describeSecrets says how the host's secrets differ from what is wanted.
 func (p *Plan) describeSecrets() string {
 	if p.RestoresSecrets() {
-		return "has kept the secrets from before a deploy that did not end well"
+		return "still has the secrets from before a failed or unfinished deploy"
 	}
 	var all []string
 	for _, difference := range p.Differences {

@@ -116,7 +116,7 @@ func (p *Plan) RebootAdvice(h host.Host) string {
 	if len(h.NeedsReboot) == 0 || p.Reboot != "" {
 		return ""
 	}
-	note := "reboot advised: the new " + strings.Join(h.NeedsReboot, ", ") + " will run only then"
+	note := "reboot advised: the new " + strings.Join(h.NeedsReboot, ", ") + " will not run until then"
 	if !p.Here {
 		note += " (--reboot=needed)"
 	}
@@ -129,14 +129,14 @@ func (p *Plan) Incompatible() *verdict.Decision {
 		return refuses(why, cause.NoSpecialisation)
 	}
 	if !p.Host.CanRun(p.System.Platform) {
-		return refuses(fmt.Sprintf("the system is for %s, the host is %s", p.System.Platform, p.Host.Machine), cause.OtherPlatform)
+		return refuses(fmt.Sprintf("the system is for %s, but the host is %s", p.System.Platform, p.Host.Machine), cause.OtherPlatform)
 	}
 	if end := p.lacksSecrets(); end != nil {
 		return end
 	}
 	needsReboot := p.Activates && p.unswitchable() != ""
 	if why := verdict.Refusal(compatibility(p.System), compatibility(p.toActivate()), p.NoCheck); why != "" && (p.Reboot != "" || needsReboot) {
-		return refuses(fmt.Sprintf("only the boot menu can start the specialisation %q: from its base, %s", p.Variant.Name, why), 0)
+		return refuses(fmt.Sprintf("the specialisation %q can only be started from the boot menu: in a switch from its base system, %s", p.Variant.Name, why), 0)
 	}
 	if needsReboot {
 		return refuses(p.unswitchable(), cause.NeedsReboot)

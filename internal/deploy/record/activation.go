@@ -33,21 +33,31 @@ func (run *Run) finding() (f finding) {
 		f.seen = &run.Host
 	}
 	if run.Reconnects > 0 {
-		f.note("the connection was lost during the switch and made again" + times(run.Reconnects))
+		f.note("lost the connection during the switch and reconnected" + times(run.Reconnects))
 	}
 	return f
 }
 
-// explain adds to the verdict Unknown why nobody saw the end.
+// explain adds to the verdict Unknown why nobody saw the end. An interrupt is the whole reason.
 func (run *Run) explain(d verdict.Decision) verdict.Decision {
 	switch {
 	case d.Verdict != verdict.Unknown || run.Failure == nil:
 	case run.Failure.Interrupted:
-		d.Reason = "interrupted; deploy-ssh left the switch running; " + d.Reason
+		d.Reason = "interrupted; deploy-ssh left the switch running" + prefixed(" in ", run.Switch.Unit)
 	default:
 		d.Reason += "\n" + run.Failure.Text
 	}
 	return d
+}
+
+// judgeReturn judges a way back. After an interrupt, too, the reason says why the host took it.
+func (run *Run) judgeReturn(back verdict.Returned) verdict.Decision {
+	d := verdict.Return(back)
+	explained := run.explain(d)
+	if !strings.HasPrefix(explained.Reason, d.Reason) {
+		explained.Reason += "\n" + d.Reason
+	}
+	return explained
 }
 
 // returned judges a run that takes the host back from the wanted system to the old one of before.
@@ -125,7 +135,7 @@ func (e *Activated) Unconfirmed(r *Record) string {
 	if e.Login == nil {
 		return fmt.Sprintf("no fresh login reached the host within %v of the activation", e.Confirm)
 	}
-	why := fmt.Sprintf("a fresh login reached the host only after the %v that it waits for one", e.Confirm)
+	why := fmt.Sprintf("a fresh login reached the host too late: it waits only %v", e.Confirm)
 	if e.Login.Failure != nil {
 		why = e.Login.Failure.Text
 	}
@@ -161,7 +171,7 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 	if d.Verdict == verdict.Unknown && !e.Run.Seen && (e.Login == nil || *e.Login != Login{}) {
 		d.Reason += e.withoutLogin(e.From)
 		if e.Confirm > 0 && !e.Run.Switch.Ended && r.plan.SwitchLimit() == 0 {
-			d.Reason += "; if the activation never ends, the host never goes back: only --switch-timeout limits it"
+			d.Notes = append(d.Notes, "if the activation hangs, the host never goes back; --switch-timeout sets a limit")
 		}
 	}
 	if f.accepts(r, d) {
@@ -173,9 +183,9 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 // withoutLogin says what a host does when this deploy leaves it without a fresh login.
 func (e *Activated) withoutLogin(h host.Host) string {
 	if e.Confirm == 0 {
-		return prefixed("; ", verdict.PendingReturn(h))
+		return prefixed("\n", verdict.PendingReturn(h))
 	}
-	return fmt.Sprintf("; without a new login the host goes back to its old system %v after the activation has ended: to keep the new one, run the same command again", e.Confirm)
+	return fmt.Sprintf("\nwithout a new login, the host goes back to its old system %v after the activation; to keep the new one, run the same command again", e.Confirm)
 }
 
 // judgeLogin overrules the decision about the switch if no fresh login has confirmed it.
@@ -186,7 +196,7 @@ func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
 	}
 	switch {
 	case e.Return != nil && !e.ConfirmedAfterAll(r):
-		back := e.Return.explain(verdict.Return(e.Return.returned(r, e.baseline(r), e.Old, e.Unconfirmed(r))))
+		back := e.Return.judgeReturn(e.Return.returned(r, e.baseline(r), e.Old, e.Unconfirmed(r)))
 		way := e.Return.Host.WayBack(e.ID)
 		if idle := e.Return.Switch.LockHeld || way != nil && !way.GoesBack(); back.Verdict == verdict.RolledBack && d.Verdict == verdict.Locked && idle { // it has never left
 			d.Notes = append(d.Notes, "no fresh login reached the host in time either")
@@ -198,7 +208,7 @@ func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
 	case e.Return != nil || login == nil || !e.Run.Seen || *login == Login{}:
 		return d
 	case login.Failure == nil:
-		return overrule(verdict.Superseded, "nobody confirmed an earlier deploy in time, so it takes the host back to its old system"+judged)
+		return overrule(verdict.Superseded, "an earlier deploy was not confirmed in time, so the host is going back to its old system"+judged)
 	case login.Failure.Interrupted:
 		return verdict.Decision{Verdict: verdict.Unknown, Reason: "interrupted before a fresh login succeeded" + judged + e.withoutLogin(e.Run.Host)}
 	case e.Look != nil && e.Look.Running != r.plan.ToRun():
@@ -215,7 +225,7 @@ func (e Activated) assess(r *Record) finding {
 	if f.seen = cmp.Or(e.Look, f.seen); e.Return != nil && e.Return.Seen {
 		f.seen = &e.Return.Host
 	}
-	d := verdict.Decision{Verdict: verdict.Unknown, Reason: "nobody saw how the switch ended"}
+	d := verdict.Decision{Verdict: verdict.Unknown, Reason: "deploy-ssh did not see how the switch ended"}
 	if !e.Expired() { // otherwise the host is on its way back, and shows nothing of the switch
 		d = e.judgeRun(r, &f)
 	}
@@ -245,7 +255,7 @@ func (r *Record) specialising(f finding) finding {
 	if v := f.end.Verdict; v.Row().HostChanged == verdict.No {
 		f.end = &verdict.Decision{Verdict: verdict.ActivationFailed, Reason: fmt.Sprintf("the specialisation %q was not activated (%s): %s", r.plan.Variant.Name, v, f.end.Reason)}
 	}
-	f.note("before that the host had rebooted into the new base system, which it still boots")
+	f.note("before that, the host had rebooted into the new base system, which it still boots")
 	return f
 }
 
@@ -290,12 +300,14 @@ func (e Looked) assess(r *Record) finding {
 	return finding{seen: &e.Host}
 }
 
+const unreadable = "a system that deploy-ssh could not read"
+
 // left judges a host that no longer runs the system that it should.
 func left(before, now host.Host, why string) *verdict.Decision {
 	if now.BootID != before.BootID {
-		return &verdict.Decision{Verdict: verdict.Rebooted, Reason: why + "; meanwhile the host has rebooted, and it runs " + cmp.Or(now.Running, "unreadable")}
+		return &verdict.Decision{Verdict: verdict.Rebooted, Reason: why + "; meanwhile the host has rebooted, and it runs " + cmp.Or(now.Running, unreadable)}
 	}
-	return &verdict.Decision{Verdict: verdict.Superseded, Reason: why + "; meanwhile somebody has switched the host to " + cmp.Or(now.Running, "unreadable")}
+	return &verdict.Decision{Verdict: verdict.Superseded, Reason: why + "; meanwhile somebody switched the host to " + cmp.Or(now.Running, unreadable)}
 }
 
 // LoggedIn is a fresh login after something that can lock people out.

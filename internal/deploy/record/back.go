@@ -85,11 +85,11 @@ func (e WentBack) Proves(r *Record) bool {
 
 func (e WentBack) assess(r *Record) finding {
 	f, failure := e.finding(), *r.End()
-	switch f.end = new(e.explain(verdict.Return(e.returned(r)))); f.end.Verdict {
+	switch f.end = new(e.judgeReturn(e.returned(r))); f.end.Verdict {
 	case verdict.RolledBack:
 		f.end.Verdict, f.end.Units, f.end.Log, f.end.Notes = verdict.WentBack, failure.Units, failure.Log, slices.Clone(failure.Notes)
 		if !e.Proves(r) {
-			f.end.Notes = append(f.end.Notes, "the old system has not been seen to work either, so a deploy of it activates it again")
+			f.end.Notes = append(f.end.Notes, "the old system is not known to work either, so deploying it will activate it again")
 		}
 	case verdict.NoLogin: // the host stays where it has failed
 		failure.Reason, f.end = f.end.Reason, &failure

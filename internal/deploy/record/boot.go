@@ -77,7 +77,7 @@ type AboutToReboot struct{ Host host.Host }
 
 func (e AboutToReboot) assess(r *Record) (f finding) {
 	if now := e.Host.Profile; now != "" && now != r.plan.ToBoot() {
-		f = ends(verdict.Superseded, "the host was not rebooted, because somebody has since made it boot "+now)
+		f = ends(verdict.Superseded, "the host was not rebooted, because somebody has since set it to boot "+now)
 	}
 	f.seen = &e.Host
 	return f
@@ -181,7 +181,7 @@ func (e Tidied) assess(r *Record) finding {
 	if boots, _ := e.Host.Boots(r.plan.ToBoot()); e.Seen && (boots || d.Verdict != verdict.Unfinalized || e.Switch.LockHeld) {
 		return finding{seen: &e.Host}
 	}
-	return finding{seen: e.finding().seen, end: &d, notes: []string{"the deploy had gone well until the boot loader ran again to remove old generations"}}
+	return finding{seen: e.finding().seen, end: &d, notes: []string{"the deploy succeeded up to the removal of old generations, which runs the boot loader again"}}
 }
 
 // Pruned is the reading that shows which of the surplus generations are gone.

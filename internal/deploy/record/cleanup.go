@@ -79,7 +79,7 @@ func (e LookedLast) assess(r *Record) (f finding) {
 	case e.Host.BootID == r.Last().BootID:
 		return f
 	case p.MakesRun() && e.Host.Running != p.ToRun():
-		f = ends(verdict.Rebooted, rebootedLate+" and runs "+cmp.Or(e.Host.Running, "unreadable"))
+		f = ends(verdict.Rebooted, rebootedLate+" and runs "+cmp.Or(e.Host.Running, unreadable))
 	default:
 		if r.End().Verdict.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 {
 			f = r.degraded(cause.LostSecrets, "the host has lost its secrets")

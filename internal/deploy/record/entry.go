@@ -97,7 +97,7 @@ type Admitted struct{ Visit bool }
 func (e Admitted) assess(r *Record) finding {
 	p := r.plan
 	if p.Takes(job.Wait) && !e.Visit {
-		return finding{detail: "another deploy is at work"}
+		return finding{detail: "another deploy is in progress"}
 	}
 	f := finding{end: p.End, marks: admitted, detail: p.Detail, notes: p.Notes}
 	if p.AsWanted != "" && p.Goal != job.GoalSecrets && (p.End == nil || p.End.Verdict.Good()) {
@@ -152,7 +152,7 @@ func (e Built) assess(r *Record) (f finding) {
 		}
 		return f
 	case why.Interrupted:
-		return ends(verdict.NotStarted, "interrupted during the build on the host, which was not changed")
+		return ends(verdict.NotStarted, "interrupted during the build on the host; the host was not changed")
 	case why.Class == cause.OtherMachine || why.Class == cause.Forbidden:
 		return Failed{why}.assess(r)
 	case why.Connection:

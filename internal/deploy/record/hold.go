@@ -19,7 +19,11 @@ type Held struct{}
 func (Held) update(k *job.Known) { k.Holds = true }
 
 func (Held) assess(r *Record) (f finding) {
-	if p := r.plan; p.TakesOver() && !p.Orphaned {
+	switch p := r.plan; {
+	case !p.TakesOver():
+	case p.Orphaned:
+		f.note("took the host over from " + p.Host.Hold.String() + ", whose process has ended")
+	default:
 		f.note("took the host over from " + p.Host.Hold.String())
 	}
 	return f
@@ -54,7 +58,7 @@ func (e Waited) assess(r *Record) (f finding) {
 		return Note(text).assess(r)
 	}
 	if f = ends(verdict.Locked, text); r.plan.Host.Hold != nil && !r.plan.TakesOver() {
-		f.note("more --lock-attempts wait longer; a rollback with --take-over doesn't wait")
+		f.note("to wait longer, raise --lock-attempts; rollback --take-over does not wait")
 	}
 	return f
 }
@@ -71,8 +75,8 @@ func (e Ousted) assess(r *Record) finding {
 	if e.Host.Hold != nil {
 		by = e.Host.Hold.String()
 	}
-	f := ends(verdict.Superseded, by+" has taken the host over, so this one wrote and undid nothing more")
-	if f.note(prefixed("it had ended with: ", r.End().Reason)); e.Failure == nil {
+	f := ends(verdict.Superseded, by+" has taken the host over, so this deploy stopped without changing or undoing anything more")
+	if f.note(prefixed("this deploy's own result was: ", r.End().Reason)); e.Failure == nil {
 		f.seen = &e.Host
 	}
 	return f

@@ -48,7 +48,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	if r.seenAfter() {
 		result.To, result.Rebooted = new(now.Systems), now.BootID != p.Host.BootID
 		if _, step := r.failure().(Stepped); step && p.Rollback != nil { // the system that it has left would meet the same step
-			result.Notes = append(result.Notes, "a rollback takes the map's steps, too; --no-steps leaves them out")
+			result.Notes = append(result.Notes, "a rollback also runs the map's steps; --no-steps skips them")
 		} else {
 			r.wayBack(&c, now)
 		}
@@ -130,8 +130,27 @@ func (r *Record) causeOf(d verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: cause.ContainerBoot, Subject: manager}
 	case v == verdict.Degraded && len(d.Units) > 0 && r.KeptSecrets() && p.Work == steps.Nothing:
 		return cause.Cause{Kind: cause.NewSecrets}
+	case v == verdict.Locked && (happened[Activated](r) || happened[DryRan](r)):
+		return cause.Cause{Kind: cause.SwitchLock}
+	case v == verdict.Locked:
+		return cause.Cause{Kind: cause.OtherDeploy}
+	case v == verdict.WentBack && happened[WentBack](r):
+		return cause.Cause{Kind: sentBackBy(*r.until(slices.IndexFunc(r.entries, is[WentBack])).End())}
 	}
 	return d.Cause
+}
+
+// sentBackBy is the cause of a way back that this failure has begun.
+func sentBackBy(failure verdict.Decision) cause.Kind {
+	switch {
+	case len(failure.Units) > 0:
+		return cause.UnitsSentBack
+	case failure.Verdict == verdict.AfterFailed:
+		return cause.StepSentBack
+	case failure.Verdict == verdict.ActivationFailed || failure.Verdict == verdict.Partial:
+		return cause.ActivationSentBack
+	}
+	return 0
 }
 
 // Over says that the phases are over, however they ended. What follows cleans up.
@@ -169,11 +188,11 @@ func (r *Record) accomplished() verdict.Decision {
 	case !r.Answered():
 		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not read what the host runs and boots"}
 	case step != "":
-		return verdict.Decision{Verdict: verdict.AfterFailed, Reason: fmt.Sprintf("no phase failed, but the step %q was not taken", step)}
+		return verdict.Decision{Verdict: verdict.AfterFailed, Reason: fmt.Sprintf("no phase failed, but the step %q did not run", step)}
 	case p.FinishesSteps() && r.reviewDue():
-		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not seen the host work after the steps"}
+		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not checked that the host works after the steps"}
 	case r.touchesSecrets() && !r.provenSecrets():
-		return verdict.Decision{Verdict: verdict.Degraded, Reason: "no phase failed, but deploy-ssh has not seen that the host works with its secrets"}
+		return verdict.Decision{Verdict: verdict.Degraded, Reason: "no phase failed, but deploy-ssh has not checked that the host works with its secrets"}
 	}
 	d := verdict.Accomplished(verdict.Aim{System: p.ToBoot(), Variant: p.ToRun(), Runs: p.MakesRun(), Boots: p.Goal.Boots()}, &last)
 	switch {

@@ -74,7 +74,7 @@ func TestFollowedSwitchGoesBack(t *testing.T) {
 	old := on("/old", "/old")
 	e := activation(old, on(wanted, "/old"))
 	e.Followed, e.Login.GoesBack = true, true
-	if got := after(nodemap.Node{}, probed(old), e).End(); got == nil || got.Verdict != verdict.Superseded || !strings.HasPrefix(got.Reason, "nobody confirmed an earlier deploy in time") {
+	if got := after(nodemap.Node{}, probed(old), e).End(); got == nil || got.Verdict != verdict.Superseded || !strings.HasPrefix(got.Reason, "an earlier deploy was not confirmed in time") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -29,7 +29,7 @@ func (e Began) assess(r *Record) (f finding) {
 		f.marks = wroteFiles
 	}
 	if slices.ContainsFunc(r.entries, func(earlier entry) bool { return is[Collected](earlier) && earlier.phase == e.Phase }) {
-		f.note("the host had collected the system as garbage since its probe, and got it again")
+		f.note("the host garbage-collected the system during the deploy, so it got the system again")
 	}
 	return f
 }
@@ -53,7 +53,7 @@ func Reconnected(n int) []string {
 	if n == 0 {
 		return nil
 	}
-	return []string{"the connection was lost and made again" + times(n)}
+	return []string{"lost the connection and reconnected" + times(n)}
 }
 
 // Report describes the phase that has just ended.
@@ -157,13 +157,13 @@ func (why Halted) assess(r *Record) finding {
 	case phase == job.Restart:
 		return left(verdict.Degraded, "units that use changed secrets were not restarted")
 	case phase.Rank == job.After.Rank:
-		return left(verdict.AfterFailed, fmt.Sprintf("the steps from %q on were not taken", phase.Step))
+		return left(verdict.AfterFailed, fmt.Sprintf("the steps from %q on did not run", phase.Step))
 	case phase == job.Specialise:
 		return left(verdict.Degraded, "the host runs the base system: the specialisation was not activated after the reboot")
 	case phase.Rank == job.AfterReboot.Rank:
-		return left(verdict.Degraded, fmt.Sprintf("the steps from %q on were not taken after the reboot", phase.Step))
+		return left(verdict.Degraded, fmt.Sprintf("the steps from %q on did not run after the reboot", phase.Step))
 	case !lacksEntry:
-		return ends(verdict.Unfinalized, string(why)+"; the boot loader was not installed anew")
+		return ends(verdict.Unfinalized, string(why)+"; the boot loader was not reinstalled")
 	}
 	return ends(verdict.Unfinalized, string(why)+"; the boot entry was not made").because(cause.Halted)
 }

@@ -37,6 +37,8 @@ type finding struct {
 	// seen is the host, if the event has read it after a write.
 	seen  *host.Host
 	marks mark
+	// accepted are units whose failure the operator lets pass.
+	accepted []string
 }
 
 // mark is a fact that later events ask for.
@@ -85,6 +87,7 @@ func (r *Record) Add(e Event) bool {
 		}
 	}
 	added := entry{event: e, phase: r.Phase(), finding: e.assess(r)}
+	added.notes = r.withoutAccepted(added.notes)
 	if began, ok := e.(Began); ok {
 		added.phase = began.Phase
 	}
@@ -241,15 +244,6 @@ func (f *finding) note(texts ...string) {
 			f.notes = append(f.notes, text)
 		}
 	}
-}
-
-// accepts reports whether the operator lets a deploy go on after this decision, and then notes that.
-func (f *finding) accepts(r *Record, d verdict.Decision) bool {
-	accepted := d.Verdict == verdict.Degraded && r.job.AcceptDegraded
-	if accepted {
-		f.note("accepted: " + d.Reason)
-	}
-	return accepted
 }
 
 func prefixed(by, text string) string {

@@ -23,14 +23,14 @@ func (e Placed) assess(r *Record) (f finding) {
 	case r.Phase() == job.Reboot && len(e.Names) == 0:
 		return finding{marks: secretsProven} // the reboot has removed what nobody declares
 	case r.plan.RestoresSecrets() && e.Failure == nil:
-		f.note("brought back the secrets from before a deploy that did not end well")
+		f.note("restored the secrets from before a failed or unfinished deploy")
 	case len(e.Names) == 0 && e.Failure == nil:
 		return f
 	case r.Phase() == job.Reboot: // [Rebooted] has a failure that lasts
 	case e.Failure == nil:
 		f.detail = "placed " + strings.Join(e.Names, ", ")
 	case e.Failure.Interrupted:
-		f = ends(verdict.NotStarted, "interrupted while the secrets were placed")
+		f = ends(verdict.NotStarted, "interrupted while placing the secrets")
 	default:
 		f = ends(verdict.BeforeFailed, e.Failure.Text)
 	}
@@ -66,7 +66,7 @@ func (e Restarted) assess(r *Record) finding {
 	switch why := e.Failure; {
 	case why == nil:
 	case why.Interrupted:
-		return ends(verdict.Unknown, "interrupted before deploy-ssh saw the units work with their changed secrets")
+		return ends(verdict.Unknown, "interrupted before deploy-ssh could check that the units work with their changed secrets")
 	case why.Lost:
 		return ends(verdict.Unknown, why.Text+"; the host ran the wanted system when it was last seen")
 	default:
@@ -138,7 +138,7 @@ func (SecretsLeft) assess(r *Record) (f finding) {
 	case !r.touchesSecrets() && r.lostSecrets():
 		f.note(string(LostByReboot))
 	case r.has(secretsWritten) && r.End().Verdict.Row().Class == verdict.Open:
-		f.note("the host may have new secrets; it keeps the old ones until a deploy ends well")
+		f.note("the host may have new secrets; it keeps the old ones until a deploy succeeds")
 	}
 	return f
 }
@@ -183,7 +183,7 @@ func (e SecretsKept) assess(r *Record) finding {
 	case len(r.job.Node.Secrets) > 0 && e.Failure.Lost:
 		return SecretsCompared{Failure: e.Failure}.assess(r)
 	}
-	return Note("the host still has old secrets, and any that the map no longer has; the next deploy removes them: " + e.Failure.Text).assess(r)
+	return Note("old secrets, and any that the map no longer has, are still on the host; the next deploy removes them: " + e.Failure.Text).assess(r)
 }
 
 // SecretsRestored follows [Revert]. Restart is nil unless the old secrets are back and their units have restarted.
@@ -216,7 +216,7 @@ func (e SecretsRestored) assess(r *Record) finding {
 		f.note(string(LostByReboot))
 		return f
 	case !before.SecretsOpen && slices.ContainsFunc(before.Secrets, gone):
-		f.alarm, f.marks = "NOT RESTORED: the host has other secrets than before the deploy", secretsLost
+		f.alarm, f.marks = "NOT RESTORED: the host's secrets differ from those before the deploy", secretsLost
 		return f
 	case !slices.ContainsFunc(now.Secrets, func(s host.Secret) bool { return !slices.Contains(before.Secrets, s) }):
 		f.marks = secretsAsBefore
@@ -224,9 +224,9 @@ func (e SecretsRestored) assess(r *Record) finding {
 	note := "the host has its old secrets again"
 	switch {
 	case before.SecretsOpen:
-		note += "; that can also take back the changes of an earlier deploy that did not end well"
+		note += "; this may also undo the changes of an earlier deploy that did not succeed"
 	case f.marks == 0:
-		note += ", and keeps those that it lacked"
+		note += ", and keeps the newly added ones"
 	}
 	for _, u := range e.broken(r) {
 		note += fmt.Sprintf("; %s does not run with them (%s)", u.Name, u.After)

@@ -61,7 +61,7 @@ func (e Stepped) assess(r *Record) finding {
 	case e.Part == steps.Before:
 		return ends(verdict.BeforeFailed, e.Why())
 	case r.plan.Reboot != "":
-		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the wanted system, which it boots").because(cause.StepFailed)
+		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the wanted system, which it boots by default").because(cause.StepFailed)
 	case e.asksForTheWayBack(r) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets():
 		return ends(verdict.AfterFailed, e.Why()+"; there is no old system to go back to")
 	}
@@ -215,7 +215,7 @@ type Reviewed struct{ Failure *cause.Failure }
 func (e Reviewed) assess(r *Record) finding {
 	switch why := e.Failure; {
 	case why != nil && why.Interrupted:
-		return ends(verdict.Unknown, "interrupted before deploy-ssh saw the host work after the steps")
+		return ends(verdict.Unknown, "interrupted before deploy-ssh could check the host after the steps")
 	case why != nil:
 		return ends(verdict.Unknown, AllSucceeded+"; "+why.Text+"; the host ran the wanted system when it was last seen")
 	}
@@ -227,7 +227,7 @@ func (e Reviewed) assess(r *Record) finding {
 		return f
 	}
 	if len(harm.Units) > 0 && len(p.Host.OpenSteps) > 0 {
-		f.note("an earlier deploy has left steps open, so each failure since then counts")
+		f.note("an earlier deploy left steps open, so every unit that has failed since then counts")
 	}
 	if boots, _ := now.Boots(p.ToBoot()); boots {
 		harm.Reason += "; the host boots this system"

@@ -99,12 +99,12 @@ func (StepsLeft) assess(r *Record) (f finding) {
 	case len(open) == 0, p.Host.Hold != nil && !p.Holds && !p.TakesOver(): // they are those of a deploy that goes on
 		return f
 	case r.stepsComplete():
-		f.note("the steps ran, but stay open until a deploy sees the host work after them: " + quoted(open))
+		f.note("these steps ran, but stay open until a deploy finds the host working after them: " + quoted(open))
 		return f
 	case r.undoDue():
 		f.note("no step was undone, because services may be down: " + r.Back().Unfit())
 	case !r.yielded() && r.End().Verdict == verdict.Degraded && len(p.Host.OpenSteps) > 0 && len(p.After) > 0 && r.Watching().Part != steps.After:
-		f.note("this deploy ended ahead of the steps in after; if they repair these units, add --accept-degraded")
+		f.note("this deploy stopped before its after steps; if those repair these units, add --accept-degraded")
 	}
 	f.note(r.leftOpen(open), r.goneNote(open))
 	return f
@@ -115,7 +115,7 @@ type StepsForgotten struct{ Failure *cause.Failure }
 
 func (e StepsForgotten) assess(r *Record) (f finding) {
 	if e.Failure != nil {
-		f.note("all steps are done, but the host still has them noted as open, so the next deploy takes those after the activation again: " + e.Failure.Text)
+		f.note("all steps are done, but the host still lists them as open, so the next deploy repeats the after steps: " + e.Failure.Text)
 	} else {
 		f.note(r.skippedNote(), r.goneNote(r.Open()))
 	}
@@ -170,7 +170,7 @@ func (e StepsReverted) assess(r *Record) (f finding) {
 			end.Verdict, f.end = verdict.BeforeFailed, &end
 		}
 	case e.Failure != nil:
-		f.note("the host still has the steps noted as open: " + e.Failure.Text)
+		f.note("the host still lists the steps as open: " + e.Failure.Text)
 	default:
 		f.note(r.goneNote(slices.DeleteFunc(r.Open(), func(name string) bool { return slices.Contains(stay, name) })))
 	}
@@ -201,14 +201,14 @@ func (r *Record) skippedNote() string {
 	if len(begun) == 0 || len(skipped) == 0 {
 		return ""
 	}
-	return "an earlier deploy began " + quoted(begun) + ", and this one skipped " + quoted(skipped) + "; nothing was undone, so check what the steps have left"
+	return "an earlier deploy began " + quoted(begun) + ", and this one skipped " + quoted(skipped) + "; nothing was undone, so check what the steps left behind"
 }
 
 // goneNote names open steps that the map no longer has. The host forgets them with its other steps, so this may be the last that
 // anybody reads of them.
 func (r *Record) goneNote(open []string) string {
 	if gone := slices.DeleteFunc(slices.Clone(open), r.inMap); len(gone) > 0 {
-		return "an earlier deploy did not finish steps that the map no longer has; look at what they left: " + quoted(gone)
+		return "an earlier deploy did not finish steps that the map no longer has; check what they left behind: " + quoted(gone)
 	}
 	return ""
 }
@@ -222,7 +222,7 @@ func (r *Record) leftOpen(open []string) string {
 	for _, name := range slices.Backward(open) {
 		switch step, _ := r.job.Step(name); {
 		case r.plan.Excluded(name):
-			commands = append(commands, fmt.Sprintf("if you know that %q ran (the host claims so, but its when may exclude this node), then %s", name, r.byHand(step)))
+			commands = append(commands, fmt.Sprintf("if you know that %q ran (the host says so, but the step's when condition may exclude this node), then %s", name, r.byHand(step)))
 		case !step.Undo.IsZero():
 			commands = append(commands, r.byHand(step))
 		}
@@ -231,7 +231,7 @@ func (r *Record) leftOpen(open []string) string {
 	if r.job.NoSteps {
 		who = "a deploy without --no-steps"
 	}
-	return "steps are begun and neither finished nor undone: " + quoted(open) + "; " + who + " finishes them" + prefixed(", or undo them by hand:\n", strings.Join(commands, "\n"))
+	return "steps left open (neither finished nor undone): " + quoted(open) + "; " + who + " finishes them" + prefixed(", or you can undo them by hand:\n", strings.Join(commands, "\n"))
 }
 
 // byHand is the undo of a step for people: where it runs and, to the end of the line, the whole command, with the

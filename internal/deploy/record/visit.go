@@ -50,7 +50,7 @@ func (e Executed) assess(*Record) finding {
 	case why.Interrupted:
 		return ends(verdict.Unknown, "interrupted; the host stops the command")
 	case e.TimedOut:
-		return ends(verdict.TimedOut, fmt.Sprintf("running the command: it did not end within %v, so the host stops it", e.Limit))
+		return ends(verdict.TimedOut, fmt.Sprintf("the command did not finish within %v, so the host stops it", e.Limit))
 	}
 	return ends(verdict.Unknown, e.Failure.Text+"; the host stops the command, but its exit status is lost")
 }

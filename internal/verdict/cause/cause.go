@@ -65,6 +65,10 @@ const (
 	SecretsAmiss
 	FailedUnits
 	UnitsSentBack
+	StepSentBack
+	ActivationSentBack
+	SwitchLock  // of switch-to-configuration
+	OtherDeploy // is in progress on the host
 	SwitchCheck
 	OtherPlatform
 	NoGeneration
