@@ -9,7 +9,7 @@ RELEASE = $(GO) run ./tools/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick unit vet test test-slow demo faults soak boots bench bench-delta bench-fleet bench-map bench-eval bench-rebuild tofu deps dist dist-verify notes docs errors fmt lint fuzz
+.PHONY: build quick unit vet test test-slow demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors fmt lint fuzz
 
 build: ## compiles the program into bin/
 	$(PLAIN) build -trimpath -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
@@ -82,14 +82,11 @@ tofu: deps ## tests the OpenTofu module with the real tofu, which takes minutes 
 	cd tests/tofu && CGO_ENABLED=0 $(GO) build -mod=mod -trimpath -o ../../bin/tofu github.com/opentofu/opentofu/cmd/tofu
 	cd tests/tofu && TOFU=../../bin/tofu RIG=required $(GO) test -mod=mod -count=1 -timeout 30m -v .
 
-bench-rebuild: deps ## compares a deploy with the remote commands of nixos-rebuild over three links; takes ten minutes on an idle machine
-	$(GO) run ./tests/bench/rebuild
-
 bench-map: ## measures a map of a thousand nodes, and the second run of an unchanged flake
 	$(GO) test -run '^$$' -bench 'ThousandNodes|UnchangedFlake' -benchtime 5x ./internal/cli
 
-bench-eval: ## compares the evaluation of your own systems with one `nix eval`: make bench-eval NODES=/etc/nixos#nodes COUNTS=1,4,12
-	$(GO) run ./tests/bench/evaluate $(if $(COUNTS),-nodes $(COUNTS)) '$(NODES)'
+bench-edit: build ## deploys edits to your own host, beside nixos-rebuild and the bare commands: make bench-edit EDIT='-module FILE FLAKE#NAME HOST'
+	$(GO) run ./tests/bench/edit -program bin/deploy-ssh $(EDIT)
 
 deps: ## installs what this machine lacks, and builds the hosts' root file system
 	$(RIG) deps

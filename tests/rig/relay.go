@@ -32,7 +32,7 @@ type Relay struct {
 	// Port is the port there.
 	Port int
 
-	network string // path of the deployer's network namespace
+	network string // path of the deployer's network namespace; empty for our own
 	target  string
 	up      *lane // to the target
 	down    *lane
@@ -51,10 +51,19 @@ type Relay struct {
 
 // Relay opens a relay to a port of a host. The caller must close it.
 func (r *Rig) Relay(ctx context.Context, target *Host, port int, spec LinkSpec) (*Relay, error) {
+	return openRelay(ctx, r.keeper.root(r.dir, "net", deployerName), net.JoinHostPort(target.Addr, strconv.Itoa(port)), spec)
+}
+
+// RelayTo opens a relay without a rig, from this machine's loopback to HOST:PORT. The caller must close it.
+func RelayTo(ctx context.Context, target string, spec LinkSpec) (*Relay, error) {
+	return openRelay(ctx, "", target, spec)
+}
+
+func openRelay(ctx context.Context, network, target string, spec LinkSpec) (*Relay, error) {
 	relay := &Relay{
 		Addr:    "127.0.0.1",
-		network: r.keeper.root(r.dir, "net", deployerName),
-		target:  net.JoinHostPort(target.Addr, strconv.Itoa(port)),
+		network: network,
+		target:  target,
 		up:      newLane(spec),
 		down:    newLane(spec),
 		live:    map[*net.TCPConn]bool{},
@@ -66,6 +75,13 @@ func (r *Rig) Relay(ctx context.Context, target *Host, port int, spec LinkSpec) 
 		return nil, err
 	}
 	return relay, nil
+}
+
+func (r *Relay) inNetwork(f func() error) error {
+	if r.network == "" {
+		return f()
+	}
+	return inNetwork(r.network, f)
 }
 
 // Sent is the number of bytes that have reached the target.
@@ -109,7 +125,7 @@ func (r *Relay) Restore(ctx context.Context) error {
 		return nil
 	}
 	var listener net.Listener
-	err := inNetwork(r.network, func() (err error) {
+	err := r.inNetwork(func() (err error) {
 		var config net.ListenConfig
 		listener, err = config.Listen(ctx, "tcp4", net.JoinHostPort(r.Addr, strconv.Itoa(r.Port)))
 		return err
@@ -180,7 +196,7 @@ func (r *Relay) drop(c *net.TCPConn) {
 func (r *Relay) serve(near *net.TCPConn, frozen <-chan struct{}) {
 	defer r.drop(near)
 	var far *net.TCPConn
-	err := inNetwork(r.network, func() error {
+	err := r.inNetwork(func() error {
 		c, err := (&net.Dialer{}).DialContext(r.ctx, "tcp", r.target)
 		if err == nil {
 			far = c.(*net.TCPConn)

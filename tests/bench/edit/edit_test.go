@@ -1,0 +1,45 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func TestTimesAreMediansAndRatios(t *testing.T) {
+	took := func(all ...time.Duration) (samples []sample) {
+		for _, n := range all {
+			samples = append(samples, sample{wall: n * time.Second})
+		}
+		return samples
+	}
+	var out strings.Builder
+	printTimes(&out, []way{{name: "ours"}, {name: "theirs"}}, []row{
+		{benchCase{file, 0}, [][]sample{took(9, 1, 2), took(4, 5, 3)}},
+		{benchCase{service, 50 * time.Millisecond}, [][]sample{took(4, 2), took(2, 2)}},
+	})
+	want := `| changed | round trip | ours | theirs | ratio |
+|---|---|---|---|---|
+| a file | 0 ms | 2.00 s | 4.00 s | 0.50 |
+| a service | 50 ms | 3.00 s | 2.00 s | 1.50 |
+`
+	if diff := cmp.Diff(want, out.String()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+// A module that no system imports would make every deploy a fast one.
+func TestAWayThatDeploysNothingHasNoTime(t *testing.T) {
+	b := bench{module: filepath.Join(t.TempDir(), "bench.nix"), rounds: 1, onHosts: []string{"sh", "-c"}}
+	_, err := b.compare(t.Context(), benchCase{change: file}, []way{{"idle", []string{"true"}}})
+	if err == nil || !strings.Contains(err.Error(), "after idle a host lacks the edit") {
+		t.Errorf("got the error %v", err)
+	}
+	if text, _ := os.ReadFile(b.module); !strings.Contains(string(text), `.text = "`+b.marks[file]+`"`) {
+		t.Errorf("the module lacks the mark %q:\n%s", b.marks[file], text)
+	}
+}

@@ -1,0 +1,81 @@
+// Edit measures what people wait for: the whole command after an edit, with evaluation and build. It deploys to your own
+// hosts, by deploy-ssh and by other tools in turns, and prints medians and ratios. See docs/benchmarks.md.
+//
+//	go run ./tests/bench/edit -module /etc/nixos/bench.nix /etc/nixos#web root@web.example.org
+//	go run ./tests/bench/edit -module /etc/nixos/bench.nix -hive /etc/nixos
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/bench/stage"
+)
+
+func main() { stage.Main("bench-edit", run) }
+
+func run(ctx context.Context) (err error) {
+	var b bench
+	flag.StringVar(&b.module, "module", "", "a NixOS module that the systems import and git tracks; it is overwritten, and restored at the end")
+	flag.StringVar(&b.program, "program", "deploy-ssh", "the program to measure")
+	flag.IntVar(&b.rounds, "rounds", 5, "how often each command runs; the median counts")
+	hive := flag.String("hive", "", "a flake with a colmena hive: deploy all its nodes at once, beside colmena")
+	fileTrips := flag.String("file", "0s,50ms,100ms", "round trips to add for a changed file")
+	serviceTrips := flag.String("service", "0s", "round trips to add for a changed service")
+	flag.Parse()
+	flake, name, _ := strings.Cut(flag.Arg(0), "#")
+	if b.module == "" || b.rounds < 1 || *hive == "" && (name == "" || flag.NArg() != 2) || *hive != "" && flag.NArg() != 0 {
+		return errors.New("usage: -module FILE FLAKE#NAME [USER@]HOST, or -module FILE -hive FLAKE")
+	}
+	files, err := casesOf(file, *fileTrips)
+	if err != nil {
+		return err
+	}
+	services, err := casesOf(service, *serviceTrips)
+	if err != nil {
+		return err
+	}
+	original, err := os.ReadFile(b.module)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		err = errors.Join(err, os.WriteFile(b.module, original, 0o600))
+		fmt.Fprintf(os.Stderr, "the next deploy removes /etc/%s and %[1]s.service from the hosts\n", marked)
+	}()
+	if *hive != "" {
+		return b.wholeHive(ctx, *hive)
+	}
+	return b.oneHost(ctx, flake, name, flag.Arg(1), append(files, services...))
+}
+
+// change is what an edit changes.
+type change string
+
+const (
+	file    change = "a file"
+	service change = "a service"
+)
+
+// benchCase is a row of the table.
+type benchCase struct {
+	change change
+	trip   time.Duration
+}
+
+// casesOf reads round trips that commas separate.
+func casesOf(c change, trips string) (cases []benchCase, err error) {
+	for text := range strings.FieldsFuncSeq(trips, func(r rune) bool { return r == ',' }) {
+		trip, err := time.ParseDuration(text)
+		if err != nil || trip < 0 {
+			return nil, fmt.Errorf("the round trip %q: want a time such as 50ms", text)
+		}
+		cases = append(cases, benchCase{c, trip})
+	}
+	return cases, nil
+}

@@ -1,0 +1,141 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// marked names the file in /etc and the service that the edits change.
+const marked = "deploy-ssh-bench"
+
+// moduleText has a mark in the file, and one in the service.
+const moduleText = `{
+  environment.etc.%[1]s.text = "%[2]s";
+  systemd.services.%[1]s = {
+    wantedBy = [ "multi-user.target" ];
+    environment.MARK = "%[3]s";
+    script = "exec sleep infinity";
+  };
+}
+`
+
+// bench edits a module, and measures the commands that deploy it.
+type bench struct {
+	module, program string
+	rounds          int
+	// onHosts runs the script that follows it on each host.
+	onHosts []string
+	// marks are those of the last edit; nil before the first.
+	marks map[change]string
+}
+
+// sample is what a command has needed on this machine, with its children.
+type sample struct {
+	wall, processor time.Duration
+	// memory is the most bytes that all of them had at once.
+	memory int64
+}
+
+// compare has the ways take turns, in a new order in each round, so that what else the machine does meets all.
+func (b *bench) compare(ctx context.Context, c benchCase, ways []way, env ...string) (row, error) {
+	if b.marks == nil { // the first deploy adds the service, and each tool builds what it needs for itself
+		b.marks = map[change]string{}
+		for _, w := range ways {
+			if _, err := b.deploy(ctx, file, w, env); err != nil {
+				return row{}, err
+			}
+		}
+	}
+	r := row{c, make([][]sample, len(ways))}
+	for round := range b.rounds {
+		for turn := range ways {
+			i := (turn + round) % len(ways)
+			s, err := b.deploy(ctx, c.change, ways[i], env)
+			if err != nil {
+				return r, err
+			}
+			fmt.Fprintf(os.Stderr, "%s, %v, %s: %.2f s\n", c.change, c.trip, ways[i].name, s.wall.Seconds())
+			r.samples[i] = append(r.samples[i], s)
+		}
+	}
+	return r, nil
+}
+
+// deploy tries a way twice, so that one failed activation doesn't cost all measurements.
+func (b *bench) deploy(ctx context.Context, c change, w way, env []string) (sample, error) {
+	s, err := b.try(ctx, c, w, env)
+	if err == nil || ctx.Err() != nil {
+		return s, err
+	}
+	fmt.Fprintf(os.Stderr, "trying again with another edit: %v\n", err)
+	return b.try(ctx, c, w, env)
+}
+
+// try makes an edit that no store has seen, measures a way, and makes sure that the hosts have the edit.
+func (b *bench) try(ctx context.Context, c change, w way, env []string) (sample, error) {
+	mark := strconv.FormatInt(time.Now().UnixNano(), 10)
+	b.marks[c] = mark
+	if err := os.WriteFile(b.module, fmt.Appendf(nil, moduleText, marked, b.marks[file], b.marks[service]), 0o600); err != nil {
+		return sample{}, err
+	}
+	s, err := measure(ctx, w.command, env)
+	if err != nil {
+		return s, fmt.Errorf("%s: %w", w.name, err)
+	}
+	proof := fmt.Sprintf("{ cat /etc/%s; systemctl show -p Environment %[1]s; } | grep -q %s", marked, mark)
+	if _, err := measure(ctx, append(slices.Clip(b.onHosts), proof), nil); err != nil {
+		return s, fmt.Errorf("after %s a host lacks the edit; does its system import %s? %w", w.name, b.module, err)
+	}
+	return s, nil
+}
+
+// measure runs a command. Its error has what the command printed.
+func measure(ctx context.Context, command, env []string) (s sample, err error) {
+	var said bytes.Buffer
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = append(os.Environ(), env...), &said, &said, time.Minute
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGINT) }
+	began := time.Now()
+	if err := cmd.Start(); err != nil {
+		return s, err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	for {
+		select {
+		case <-time.After(100 * time.Millisecond):
+			s.memory = max(s.memory, resident(strconv.Itoa(cmd.Process.Pid)))
+		case err := <-ended:
+			if err != nil {
+				return s, fmt.Errorf("%w\n%s", err, &said)
+			}
+			s.wall, s.processor = time.Since(began), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
+			return s, nil
+		}
+	}
+}
+
+// resident is the memory of a process and its descendants, as Linux counts it; 0 for one that has ended.
+func resident(pid string) int64 {
+	var size, pages int64
+	text, _ := os.ReadFile("/proc/" + pid + "/statm")
+	_, _ = fmt.Sscan(string(text), &size, &pages)
+	total := pages * int64(os.Getpagesize())
+	lists, _ := filepath.Glob("/proc/" + pid + "/task/*/children")
+	for _, list := range lists {
+		children, _ := os.ReadFile(list)
+		for child := range strings.FieldsSeq(string(children)) {
+			total += resident(child)
+		}
+	}
+	return total
+}

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// row has the samples of a case, by way.
+type row struct {
+	benchCase
+	samples [][]sample
+}
+
+func seconds(s sample) float64   { return s.wall.Seconds() }
+func processor(s sample) float64 { return s.processor.Seconds() }
+func mebibytes(s sample) float64 { return float64(s.memory >> 20) }
+
+// median is that of one figure of the samples.
+func median(samples []sample, figure func(sample) float64) float64 {
+	var all []float64
+	for _, s := range samples {
+		all = append(all, figure(s))
+	}
+	slices.Sort(all)
+	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+}
+
+// printTimes prints a line for each case: the seconds of each way, and deploy-ssh's as a share of them.
+func printTimes(w io.Writer, ways []way, rows []row) {
+	fmt.Fprintf(w, "| changed | round trip | %s |", ways[0].name)
+	for _, other := range ways[1:] {
+		fmt.Fprintf(w, " %s | ratio |", other.name)
+	}
+	fmt.Fprintf(w, "\n|%s\n", strings.Repeat("---|", 1+2*len(ways)))
+	for _, r := range rows {
+		ours := median(r.samples[0], seconds)
+		fmt.Fprintf(w, "| %s | %d ms | %.2f s |", r.change, r.trip.Milliseconds(), ours)
+		for _, samples := range r.samples[1:] {
+			theirs := median(samples, seconds)
+			fmt.Fprintf(w, " %.2f s | %.2f |", theirs, ours/theirs)
+		}
+		fmt.Fprintln(w)
+	}
+}
+
+// printCosts prints a line for each way, and one with deploy-ssh's figures as shares of each other way's.
+func printCosts(w io.Writer, ways []way, r row) {
+	fmt.Fprintln(w, "| | time | processor | peak memory |\n|---|---|---|---|")
+	for i, way := range ways {
+		s := r.samples[i]
+		fmt.Fprintf(w, "| %s | %.1f s | %.1f s | %.0f MiB |\n", way.name, median(s, seconds), median(s, processor), median(s, mebibytes))
+		if i > 0 {
+			ratio := func(figure func(sample) float64) float64 { return median(r.samples[0], figure) / median(s, figure) }
+			fmt.Fprintf(w, "| ratio | %.2f | %.2f | %.2f |\n", ratio(seconds), ratio(processor), ratio(mebibytes))
+		}
+	}
+}

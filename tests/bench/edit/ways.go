@@ -1,0 +1,99 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+)
+
+//go:embed bare.sh
+var bareScript string
+
+// way is a command that deploys. The first of a list is deploy-ssh.
+type way struct {
+	name    string
+	command []string
+}
+
+// installed leaves out the other tools that the PATH doesn't lead to.
+func installed(ways ...way) []way {
+	return append(ways[:1], slices.DeleteFunc(ways[1:], func(w way) bool {
+		_, err := exec.LookPath(w.command[0])
+		if err != nil {
+			fmt.Fprintf(os.Stderr, "leaving out %s: %v\n", w.name, err)
+		}
+		return err != nil
+	})...)
+}
+
+// oneHost prints the table for one host. All ways reach it through a relay, which adds the round trip.
+func (b *bench) oneHost(ctx context.Context, flake, name, host string, cases []benchCase) error {
+	ways := installed(
+		way{"deploy-ssh", []string{b.program, "apply", flake, "--on", name, "--target-host", host}},
+		way{"the bare commands", []string{"sh", "-c", bareScript, "bare.sh", flake, name, host}},
+		way{"nixos-rebuild", []string{"nixos-rebuild", "switch", "--flake", flake + "#" + name, "--target-host", host}},
+	)
+	b.onHosts = []string{"ssh", "--", host}
+	address, keyName, err := resolve(ctx, host)
+	if err != nil {
+		return err
+	}
+	var rows []row
+	for _, c := range cases {
+		relay, err := rig.RelayTo(ctx, address, rig.LinkSpec{Latency: c.trip / 2})
+		if err != nil {
+			return err
+		}
+		options := fmt.Sprintf("NIX_SSHOPTS=-o HostName=%s -o Port=%d -o HostKeyAlias=%s", relay.Addr, relay.Port, keyName)
+		r, err := b.compare(ctx, c, ways, options)
+		if err := errors.Join(err, relay.Close()); err != nil {
+			return err
+		}
+		rows = append(rows, r)
+	}
+	printTimes(os.Stdout, ways, rows)
+	return nil
+}
+
+// resolve asks ssh for the address of a host, and for the name under which known_hosts has its key.
+func resolve(ctx context.Context, host string) (address, keyName string, err error) {
+	out, err := exec.CommandContext(ctx, "ssh", "-G", "--", host).Output()
+	if err != nil {
+		return "", "", fmt.Errorf("ssh -G %s: %w", host, err)
+	}
+	settings := map[string]string{}
+	for line := range strings.Lines(string(out)) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		settings[key] = value
+	}
+	if settings["proxyjump"]+settings["proxycommand"] != "" {
+		return "", "", fmt.Errorf("the relay can't reach %s through a proxy of ssh", host)
+	}
+	if keyName = settings["hostname"]; settings["port"] != "22" {
+		keyName = "[" + keyName + "]:" + settings["port"]
+	}
+	return net.JoinHostPort(settings["hostname"], settings["port"]), cmp.Or(settings["hostkeyalias"], keyName), nil
+}
+
+// wholeHive prints the table for all nodes of a hive.
+func (b *bench) wholeHive(ctx context.Context, flake string) error {
+	ways := installed(
+		way{"deploy-ssh", []string{b.program, "apply", flake, "--all", "-p", "12"}},
+		way{"colmena", []string{"colmena", "apply", "--config", flake + "/flake.nix", "--parallel", "12"}},
+	)
+	b.onHosts = []string{b.program, "exec", flake, "--all", "--", "sh", "-c"}
+	r, err := b.compare(ctx, benchCase{change: file}, ways)
+	if err == nil {
+		printCosts(os.Stdout, ways, r)
+	}
+	return err
+}
