@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/standin"
 )
 
 //go:embed attended.sh
@@ -17,7 +18,7 @@ var attendedFunction string
 
 // attendedScript defines the function attended for a script.
 func attendedScript(patience time.Duration) string {
-	return fmt.Sprintf("patience=%.0f\n%s", math.Ceil(patience.Seconds()), shell.WithoutComments(attendedFunction))
+	return fmt.Sprintf("patience=%.0f\n%s", math.Ceil(patience.Seconds()), standin.Timeout+shell.WithoutComments(attendedFunction))
 }
 
 // attendance is the standard input of an attended script: its text, then its input, and then one

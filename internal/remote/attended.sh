@@ -8,7 +8,7 @@ attended() {
     (
         trap 'kill "$reader" 2>/dev/null; exit' TERM
         while
-            timeout "$patience" sh -c 'read -r _' <&3 &
+            exec_timeout "$patience" sh -c 'read -r _' <&3 &
             reader=$!
             wait "$reader"
         do :; done

@@ -50,7 +50,7 @@ func TestAttended(t *testing.T) {
 				if err := cmd.Start(); err != nil {
 					t.Fatal(err)
 				}
-				if _, err := io.WriteString(in, wrap(marker, "patience="+tt.patience+"\n"+attendedFunction+tt.script, "3<&0 ")); err != nil {
+				if _, err := io.WriteString(in, wrap(marker, attendedScript(0)+"patience="+tt.patience+"\n"+tt.script, "3<&0 ")); err != nil {
 					t.Fatal(err)
 				}
 				if tt.deployer != nil {

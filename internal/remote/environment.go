@@ -6,7 +6,7 @@ import "strings"
 // how the host's Nix reaches its store and its caches, and what systemd tells the end of a
 // unit by. Nothing here changes what a tool prints or how it reads its options.
 var kept = []string{
-	"HOME", "USER", "LOGNAME", "TMPDIR",
+	"HOME", "USER", "LOGNAME", "TMPDIR", "XDG_STATE_HOME",
 	"LANG", "LOCALE_ARCHIVE", // for a switch, which speaks its own language; LC_ALL wins elsewhere
 	"NIX_REMOTE", "NIX_SSL_CERT_FILE", "SSL_CERT_FILE",
 	"http_proxy", "https_proxy", "ftp_proxy", "all_proxy", "no_proxy", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY",
@@ -16,7 +16,7 @@ var kept = []string{
 // CleanShell is a text for /bin/sh that becomes a /bin/sh with the same arguments and
 // standard input, in an environment that we set. What the host's login, PAM, sudo or systemd
 // export (POSIXLY_CORRECT, SYSTEMD_COLORS, shell functions, SHELLOPTS …) would change what
-// tools answer. PATH finds the tools of a NixOS host whatever the login has. With the login's umask, other
+// tools answer. PATH finds the tools of a NixOS host whatever the login has, and a Nix that only the user has. With the login's umask, other
 // users could perhaps write to what root makes.
 // The text has no single quote and no newline.
 var CleanShell = cleanShell()
@@ -24,6 +24,7 @@ var CleanShell = cleanShell()
 func cleanShell() string {
 	var b strings.Builder
 	b.WriteString("umask go-w; PATH=/run/current-system/sw/bin:/nix/var/nix/profiles/default/bin:/run/wrappers/bin:${PATH:-/usr/bin:/bin}; export PATH; " +
+		"command -v nix-store >/dev/null || PATH=$PATH:$HOME/.nix-profile/bin:${XDG_STATE_HOME:-$HOME/.local/state}/nix/profile/bin; " +
 		`exec env -i PATH="$PATH" LC_ALL=C`)
 	for _, name := range kept {
 		b.WriteString(" ${" + name + `+"` + name + "=$" + name + `"}`)

@@ -62,7 +62,7 @@ var (
 // Functions is shell text that defines observe, clock and what they need. UnitFunctions needs it,
 // and defines unit_states, unit_changes and await_steady.
 var (
-	Functions     = shell.WithoutComments(clockFunction + lockFunctions + holdFunctions + observeFunctions + restartFunctions + jobFunctions + originFunctions + secretFunctions + installerFunction + bootEntryFunctions + specialisationFunctions)
+	Functions     = shell.WithoutComments(clockFunction + lockFunctions + holdFunctions + observeFunctions + stepsFunction + restartFunctions + jobFunctions + originFunctions + secretFunctions + installerFunction + bootEntryFunctions + specialisationFunctions)
 	UnitFunctions = shell.WithoutComments(unitFunctions + steadyFunctions + userFunctions)
 	// HoldFunctions is the part of Functions that reads which deploy holds the host.
 	HoldFunctions = shell.WithoutComments(clockFunction + holdFunctions)

@@ -275,16 +275,7 @@ observe_rest() {
             while read -r unit state && [ -z "$state" ]; do [ -n "$unit" ] && say baseline-failed "$unit"; done
         } <$unproven
     fi
-    # Steps of a deploy that are neither done nor undone. A reboot doesn't change that.
-    # Package action writes them. Whatever the file contains, the answer stays short and in one piece.
-    if [ -f "$root/nix/var/deploy-ssh/steps" ]; then
-        head -c 20000 "$root/nix/var/deploy-ssh/steps" | tr -d '\000' | while IFS= read -r step || [ -n "$step" ]; do
-            [ -n "$step" ] && say open-step "$step"
-        done
-        [ ! -f "$root/nix/var/deploy-ssh/failed" ] || head -n 10000 "$root/nix/var/deploy-ssh/failed" | tr -d '\000' | while read -r unit; do
-            [ -n "$unit" ] && say failed-before-steps "$unit"
-        done
-    fi
+    steps_below "$root"
     secret_states
     ! old_secrets || say old-secrets "$old_secrets"
     # Units that have restarted for a change of secrets that has not ended well; see package placement.

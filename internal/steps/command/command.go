@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/standin"
 )
 
 var (
@@ -37,7 +38,7 @@ var OneAtATime = shell.WithoutComments(turn)
 
 // Functions is shell text that defines become, by which a host's script becomes a command, and what
 // verified.sh has. They need the variables of steps.Variables.
-var Functions = shell.WithoutComments(become + verified)
+var Functions = standin.Timeout + standin.Accounts + shell.WithoutComments(become+verified)
 
 // Words are a command as a program with its arguments. A script becomes one for sh, which ends at the
 // first command that fails; with pipefail, where the shell has that, also at the first such pipe.

@@ -48,3 +48,26 @@ for home in "$PWD/closed/open" /usr; do (become 5 alice '' readlink /proc/self/c
 		t.Errorf("%v, started in %q; want / and /usr", err, out)
 	}
 }
+
+// With the tools of a Mac, root becomes a user for good, and a user stays who they are.
+func TestBecomeWithoutLinuxTools(t *testing.T) {
+	tooltest.Need(t, "perl")
+	if os.Getuid() != 0 {
+		t.Skip("only root can become somebody else")
+	}
+	tools, err := os.MkdirTemp("/tmp", "tools") // others can't enter the test's own folder
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = os.RemoveAll(tools) }()
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", `
+chmod 755 "$1" && ln -s "$(command -v perl)" "$(command -v id)" "$1" && PATH=$1 && eval "$2"
+(become 5 nobody '' /bin/sh -c 'id -un; id -run; [ "$(id -G)" = "$(id -G nobody)" ] && echo groups; echo "${XDG_STATE_HOME-none}"')
+(become 5 nobody '' /bin/sh -c "$2"'(become 5 "" "" id -un); (become 5 nobody "" id -un); (become 5 root "" id -un); echo $?')
+`, "sh", tools, Functions)
+	cmd.Env = append(os.Environ(), "XDG_STATE_HOME=/root/state")
+	want := "nobody\nnobody\ngroups\nnone\nnobody\nnobody\nwithout root, no command can run as root; log in as root, or set elevate for the node\n126\n"
+	if out, err := cmd.CombinedOutput(); err != nil || string(out) != want {
+		t.Errorf("%v, printed %q; want %q", err, out, want)
+	}
+}

@@ -1,0 +1,29 @@
+// Package standin has the shell functions by which scripts run on a Mac, and for a user who isn't root.
+//
+// What POSIX can say, a script says in POSIX. For the rest, Linux has GNU's coreutils and util-linux, and a Mac has Perl,
+// which reaches the same system calls. Each text stands alone, so that a script carries only those that it needs.
+package standin
+
+import (
+	_ "embed"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+var (
+	//go:embed timeout.sh
+	timeout string
+	//go:embed accounts.sh
+	accounts string
+	//go:embed state.sh
+	state string
+)
+
+var (
+	// Timeout defines timeout where it is missing, and exec_timeout.
+	Timeout = shell.WithoutComments(timeout)
+	// Accounts defines getent where it is missing.
+	Accounts = shell.WithoutComments(accounts)
+	// State defines is_root and find_state.
+	State = shell.WithoutComments(state)
+)

@@ -1,0 +1,64 @@
+package standin
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+)
+
+// only returns a PATH that has these programs and no others.
+func only(t *testing.T, programs ...string) string {
+	tooltest.Need(t, programs...)
+	folder := t.TempDir()
+	for _, name := range programs {
+		path, _ := exec.LookPath(name)
+		if err := os.Symlink(path, filepath.Join(folder, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return folder
+}
+
+func run(t *testing.T, path, script string) string {
+	cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", script)
+	cmd.Dir, cmd.Env = t.TempDir(), []string{"PATH=" + path}
+	out, _ := cmd.Output()
+	return string(out)
+}
+
+// The stand-in and GNU's program give the same answers. A child that lived on would print "left".
+func TestTimeout(t *testing.T) {
+	for _, tool := range []string{"timeout", "perl"} {
+		for name, c := range map[string]struct{ script, want string }{
+			"status":     {`echo in | timeout 60 sh -c 'read -r x; echo "$x $1" >&5; exit 7' sh 'a b' 5>&1; echo $?`, "in a b\n7\n"},
+			"signal":     {`timeout 60 sh -c 'kill -KILL $$'; echo $?`, "137\n"},
+			"no program": {`timeout 60 'echo a;'; echo $?`, "127\n"},
+			"late":       {`timeout 1 sh -c '(sleep 30; echo left) & wait'; echo $?`, "124\n"},
+			"deaf":       {`timeout -k 1 1 sh -c 'trap "" TERM; sleep 30; echo left'; echo $?`, "137\n"},
+			"told to end": {`mkfifo up; exec_timeout 60 sh -c '(echo >up; sleep 30; echo left) & wait' & read -r _ <up; kill $!; wait $!; echo $?`,
+				"143\n"},
+			"a daemon stays": {`mkfifo go; timeout 60 sh -c '(read -r _ <go; echo left) &'; echo $?; echo >go`, "0\nleft\n"},
+		} {
+			t.Run(tool+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				if got := run(t, only(t, tool, "sh", "sleep", "mkfifo"), Timeout+c.script); got != c.want {
+					t.Errorf("printed %q, want %q", got, c.want)
+				}
+			})
+		}
+	}
+}
+
+func TestAccounts(t *testing.T) {
+	script := Accounts + `for key in root 0 no-such-name; do getent passwd -- $key; echo $?; getent group -- $key; echo $?; done`
+	if got, want := run(t, only(t, "perl"), script), run(t, only(t, "getent"), script); got != want {
+		t.Errorf("printed %q, and getent %q", got, want)
+	}
+}
+
+func TestScripts(t *testing.T) {
+	tooltest.CheckScript(t, "all", Timeout+Accounts+State)
+}
