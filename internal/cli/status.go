@@ -11,16 +11,23 @@ func newStatus(p Process) *cobra.Command {
 	f := &mapFlags{}
 	cmd := &cobra.Command{
 		Use:   "status [FLAKE] [flags] [-- NIX ARGS]",
-		Short: "Show what hosts run and boot, and how it differs; change nothing",
-		Long: `Asks each host which system it runs and boots, whether a switch is unfinished or a
-reboot is pending, which units have failed, which steps are open or no longer hold, who
-holds the switch lock, how earlier deploys ended, and which generations exist. status
-reads everything from the host, so a host that can't be reached has no status.
+		Short: "Show which hosts are outdated, broken or need a reboot; change nothing",
+		Long: `Asks each host what it runs and boots, and shows one line for each, the worst last:
+
+  as wanted     nothing to do
+  needs reboot  only a reboot brings the wanted system, or its kernel
+  drifted       its boot entry, a secret or a step's file is not as wanted
+  outdated      it runs another system than the map's
+  deploying     a deploy is under way
+  broken        a unit or a requirement fails, or a deploy was left half-way
+
+Details follow for broken hosts; -v has them for all. status reads everything from
+the host, so a host that can't be reached has no status.
 
 The map's checks and other commands run, here and on the hosts; --untrusted runs none.
 
-The exit code is 0 if every host is as wanted, 5 if one is not, and 1 if one does not
-answer.`,
+The exit code is 5 if a host differs from the map, 1 if one does not answer, and else 0.
+A failed unit or a kernel that waits for a reboot is no such difference.`,
 		Example: `  deploy-ssh status
   deploy-ssh status --no-eval --json`,
 		Args: refAndNixArgs,
@@ -37,7 +44,7 @@ answer.`,
 	}
 	f.add(cmd.Flags(), "print each status as a JSON line")
 	f.addStorePath()
-	verboseVar(cmd.Flags(), &f.verbose, "show the systems and generations of every node, not only of those that differ")
+	verboseVar(cmd.Flags(), &f.verbose, "show each host's systems, generations and earlier deploys, and the diffs of files")
 	cmd.Flags().BoolVar(&f.SettingsOnly, "no-eval", false, "evaluate no system, and show only what hosts run")
 	f.addNoSecrets("don't compare the secrets on the hosts, as when you have no key at hand")
 	f.addLogin()

@@ -39,6 +39,7 @@ func (w *Worker) Status(ctx context.Context) func() report.Status {
 			for _, item := range drift.Differing(s.Beside) {
 				s.Drift = append(s.Drift, item.Sentence())
 			}
+			findBeside(&s)
 		}
 	})
 	return func() report.Status {
@@ -52,10 +53,13 @@ func (w *Worker) Status(ctx context.Context) func() report.Status {
 	}
 }
 
+// deployUnderWay stands for the steps and secrets that a deploy has not finished yet.
+const deployUnderWay = "a deploy is under way"
+
 // describe fills in the host as probed, and how it differs from what is wanted.
 func describe(s *report.Status, p *job.Plan) {
 	h := p.Host
-	s.Host = h
+	s.Host, s.Condition = h, report.Fine
 	for _, r := range h.Runs {
 		if r.State == "confirmed" {
 			continue // a way back that was not needed is no news
@@ -71,16 +75,27 @@ func describe(s *report.Status, p *job.Plan) {
 			s.Notes = append(s.Notes, v.Refusal)
 		}
 	}
-	for _, difference := range verdict.Drift(verdict.Differences(runs, boots, h)) {
-		if difference.Kind != verdict.SecretsDiffer { // each of them is named
+	differences := verdict.Drift(verdict.Differences(runs, boots, h))
+	for _, difference := range differences {
+		switch {
+		case difference.Kind == verdict.SecretsDiffer: // each of them is named
+		case (difference.Kind == verdict.StepsOpen || difference.Kind == verdict.SecretsOpen) && holder(p) != nil:
+			if !slices.Contains(s.Drift, deployUnderWay) {
+				s.Drift = append(s.Drift, deployUnderWay)
+			}
+		default:
 			s.Drift = append(s.Drift, difference.String())
 		}
 	}
+	findDeploy(s, p)
+	findUnits(s, p)
+	findSystem(s, differences)
 	if h.LacksSecrets() {
 		s.Notes = append(s.Notes, "the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy")
 	}
 	if why := job.Lacking(p.Undeclared(h.Needs.Missing)); why != "" && !p.NoSecrets {
 		s.Drift = append(s.Drift, why)
+		findFault(s, "lacks secrets that its services need")
 	}
 }
 

@@ -1,42 +1,49 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
-// originTable shows who brought each running system; empty if no host remembers that.
-func originTable(all []Status, width int) string {
-	const minute = "2006-01-02 15:04"
-	rows := [][]string{{"NODE", "REVISION", "SINCE (UTC)", "BY"}}
-	for _, st := range all {
-		i := slices.IndexFunc(st.Origins, func(o host.Origin) bool { return o.System == st.Running })
-		if i < 0 {
-			continue
+// Provenance says in a few words what a host runs and who brought it, such as "revision 1a2b3c4d, by Ann on 2026-11-06".
+func (s Status) Provenance() string {
+	what, who := s.Label, ""
+	if i := slices.IndexFunc(s.Origins, func(o host.Origin) bool { return o.System == s.Running }); i >= 0 {
+		o := s.Origins[i]
+		if revision := revisionOf(o.Deployed); revision != "" {
+			what = "revision " + revision
 		}
-		o, revision := st.Origins[i], "-"
-		if s := o.Deployed; s != nil && s.Revision != nil {
-			if revision = Printable(fmt.Sprintf("%.8s", s.Revision.Commit)); s.Revision.Dirty {
-				revision += "-dirty"
-			}
-		}
+		on := func(t time.Time) string { return " on " + t.UTC().Format(time.DateOnly) }
 		switch {
 		case o.RolledBack != nil:
-			rows = append(rows, []string{st.Node, revision, o.RolledBack.Time.UTC().Format(minute), "rollback: " + Printable(o.RolledBack.Deployer.String())})
+			who = "rollback by " + person(o.RolledBack.Deployer) + on(o.RolledBack.Time)
 		case o.Deployed != nil:
-			rows = append(rows, []string{st.Node, revision, o.Deployed.Time.UTC().Format(minute), Printable(o.Deployed.Deployer.String())})
+			who = "by " + person(o.Deployed.Deployer) + on(o.Deployed.Time)
 		case o.Foreign != nil:
-			rows = append(rows, []string{st.Node, revision, o.Foreign.UTC().Format(minute), "another tool"})
+			who = "by another tool" + on(*o.Foreign)
 		}
 	}
-	if len(rows) == 1 {
-		return ""
-	}
-	return "\n" + Table(rows, width)
+	return strings.TrimSuffix(cmp.Or(what, systemName(s.Running))+", "+who, ", ")
 }
+
+// revisionOf is the short form of the revision that a stamp names; empty without one.
+func revisionOf(s *host.Stamp) string {
+	switch {
+	case s == nil || s.Revision == nil:
+		return ""
+	case s.Revision.Dirty:
+		return fmt.Sprintf("%.8s-dirty", s.Revision.Commit)
+	}
+	return fmt.Sprintf("%.8s", s.Revision.Commit)
+}
+
+// person is the shortest name of a deployer.
+func person(d host.Deployer) string { return cmp.Or(d.Author, d.User) }
 
 // origins shows where the systems came from that an apply would replace, unless a warning does.
 func (p *page) origins(n Planned) {

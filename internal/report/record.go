@@ -269,6 +269,11 @@ type Status struct {
 	Wanted string `json:"wanted,omitempty"`
 	// WantedSpecialisation is the specialisation of it that should run; empty for the base system.
 	WantedSpecialisation string `json:"wantedSpecialisation,omitempty"`
+	// Condition is the worst one among the findings: "fine", "needs-reboot", "drifted", "outdated", "deploying" or "broken". It is
+	// empty if the host did not answer. The exit code follows Drift, not this.
+	Condition Condition `json:"condition,omitempty"`
+	// Findings are what people should know about the host, the worst first.
+	Findings []Finding `json:"findings,omitempty"`
 	// Drift lists how the host differs from what is wanted: first its system, then what belongs beside it.
 	Drift []string `json:"drift"`
 	// LeftOut names what --untrusted has left out. The record then speaks only of the system.

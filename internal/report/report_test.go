@@ -138,7 +138,7 @@ func TestVerboseStatus(t *testing.T) {
 	st := Status{Node: "web", Wanted: "/nix/store/a", Host: host.New()}
 	st.Systems = host.Systems{Running: "/nix/store/a", Profile: "/nix/store/a", BootEntry: "/nix/store/a"}
 	st.Booted = "/nix/store/b"
-	for n := range fewGenerations + 2 {
+	for n := range 7 {
 		st.Generations = append(st.Generations, host.Generation{Number: n + 1, Time: made, System: fmt.Sprintf("/nix/store/%c", 'g'-rune(n))})
 	}
 	if lines := statusLines(st, false); lines != nil {
@@ -215,28 +215,6 @@ func TestNotableRuns(t *testing.T) {
 	} {
 		if diff := cmp.Diff(tt.want, notableRuns(tt.st, tt.all)); diff != "" {
 			t.Errorf("%s: -want +got\n%s", tt.name, diff)
-		}
-	}
-}
-
-// A host that was not compared is not "as wanted", and the table shows if it boots another system.
-func TestStatusTable(t *testing.T) {
-	const a, b, other = "/nix/store/00000000000000000000000000000001-web", "/nix/store/00000000000000000000000000000002-web", "/nix/store/00000000000000000000000000000003-db"
-	for _, tt := range []struct {
-		wanted, running, entry string
-		row, end               string
-	}{
-		{"", a, a, "seen - web the same system", "1 node seen"},
-		{a, a, a, "as wanted - web the same system", "1 node as wanted"},
-		{"", a, b, "web another system", "1 node seen"},
-		{"", a, other, "web db", "1 node seen"},
-		{"", a, "", "web -", "1 node seen"},
-	} {
-		st := Status{Node: "n", Wanted: tt.wanted}
-		st.Running, st.BootEntry = tt.running, tt.entry
-		text := statusTable([]Status{st}, Summary{}, false, screen{})
-		if !strings.Contains(strings.Join(strings.Fields(text), " "), tt.row) || !strings.Contains(text, tt.end) {
-			t.Errorf("%+v: %s", tt, text)
 		}
 	}
 }

@@ -5,88 +5,161 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/charmbracelet/x/ansi"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// statusTable shows a line for each host and, below, details of those that need them.
+// statusTable shows a line for each host, the worst last, and below them the details of those that are broken.
 func statusTable(all []Status, s Summary, verbose bool, on screen) string {
-	var b strings.Builder
-	rows := [][]string{{"NODE", "STATE", "GENERATION", "RUNS", "BOOTS"}}
-	good, what := 0, "seen"
-	for _, st := range all {
-		word := "as wanted"
-		if st.Wanted != "" {
-			what = matching(st.LeftOut)
-		}
-		switch {
-		case st.Verdict != "":
-			word = on.verdict(st.Verdict)
-		case len(st.Drift) > 0:
-			word = on.colours.Bad("drift")
-		case st.Wanted == "":
-			word = "seen"
-		case len(st.LeftOut) > 0:
-			word = sameSystem
-		}
-		if st.Verdict == "" && len(st.Drift) == 0 {
-			good++
-			word = on.colours.Good(word)
-		}
-		rows = append(rows, []string{st.Node, word, cmp.Or(number(st.Generation), "-"), on.system(st.Node, cmp.Or(Printable(systemName(st.Running)), "-")), on.system(st.Node, boots(st))})
-	}
-	b.WriteString(Table(rows, cmp.Or(on.width, unlimited)))
-	b.WriteString(originTable(all, cmp.Or(on.width, unlimited)))
-	// The worst news come last.
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b Status) int { return cmp.Compare(severity(a), severity(b)) })
-	var failed []Result
+	rows := [][]string{{"NODE", "STATE", "GEN", "DETAILS"}}
+	var answered, failed []Result
+	var details string
 	for _, st := range all {
+		rows = append(rows, []string{st.Node, on.state(st), cmp.Or(number(st.Generation), "-"), Printable(gistOf(st))})
 		if st.Verdict != "" {
-			failed = append(failed, Result{Node: st.Node, Verdict: st.Verdict, Reason: st.Reason})
-			st.Reason = ""
+			failed = append(failed, Result{Node: st.Node, Verdict: st.Verdict, Reason: st.Reason, Notes: st.Notes})
+			continue
 		}
+		notes := st.Notes
+		if len(st.LeftOut) > 0 {
+			notes = append(slices.Clip(notes), "left out: "+strings.Join(st.LeftOut, ", "))
+		}
+		answered = append(answered, Result{Node: st.Node, Notes: notes})
 		if lines := statusLines(st, verbose); len(lines) > 0 {
-			fmt.Fprintf(&b, "\n%s:\n%s", st.Node, flow("  ", strings.Join(lines, "\n"), "  ", on.width))
+			details += fmt.Sprintf("\n%s:\n%s", st.Node, flow("  ", strings.Join(lines, "\n"), "  ", on.width))
 		}
 	}
-	b.WriteString("\n" + on.failures(failed) + flow("", ending(len(all), good, what, s), "", on.width))
-	return b.String()
+	notes := on.notes("", answered)
+	if notes != "" {
+		notes = "\n" + notes
+	}
+	return cutTable(rows, cmp.Or(on.width, unlimited)) + notes + details + "\n" + on.failures(failed) + flow("", statusEnding(all, s), "", on.width)
 }
 
-// system leaves out on a terminal the part of a system's name that only repeats its node.
-func (s screen) system(node, name string) string {
-	if s.width == 0 {
-		return name
+// cutTable has one line for each row, and cuts the last column to the width. That keeps a few letters even if it is too wide then.
+func cutTable(rows [][]string, width int) string {
+	const least = 8
+	room := width
+	for i := range len(rows[0]) - 1 {
+		room -= columns(slices.MaxFunc(rows, func(a, b []string) int { return cmp.Compare(columns(a[i]), columns(b[i])) })[i]) + 2
 	}
-	return strings.TrimPrefix(name, "nixos-system-"+node+"-")
+	for _, row := range rows {
+		row[len(row)-1] = ansi.Truncate(strings.ReplaceAll(row[len(row)-1], "\t", " "), max(room, least), "…")
+	}
+	return Table(rows, unlimited)
 }
 
 // severity is higher for a host with worse news.
 func severity(st Status) int {
-	switch {
-	case st.Verdict != "":
-		return 2
-	case len(st.Drift) > 0:
+	switch st.Verdict {
+	case "":
+		return 2 * st.Condition.rank()
+	case verdict.Skipped:
 		return 1
 	}
-	return 0
+	return 2 * len(conditions)
 }
 
-// fewGenerations is how many of a host's generations are shown without --verbose.
-const fewGenerations = 5
+// stateWord says how a host is. One that was not compared with the map, or only in part, is not called as wanted.
+func stateWord(st Status) string {
+	switch {
+	case st.Verdict != "":
+		return string(st.Verdict)
+	case st.Condition.rank() > Fine.rank():
+		return strings.ReplaceAll(string(st.Condition), "-", " ")
+	case st.Wanted == "":
+		return "seen"
+	case len(st.LeftOut) > 0:
+		return sameSystem
+	}
+	return "as wanted"
+}
 
-// statusLines returns the details of a host. For a host that is as wanted these are only
-// problems, unless verbose is set. What matters most comes last, near to the prompt.
+func (s screen) state(st Status) string {
+	switch word := Printable(stateWord(st)); {
+	case st.Verdict != "":
+		return s.verdict(st.Verdict)
+	case st.Condition == Broken:
+		return s.colours.Bad(word)
+	case st.Condition.rank() > Fine.rank():
+		return s.colours.Unknown(word)
+	default:
+		return s.colours.Good(word)
+	}
+}
+
+// gistOf says why a host is as it is or, without a finding, what it runs.
+func gistOf(st Status) string {
+	var texts []string
+	for _, f := range st.Findings {
+		if f.Condition == Outdated && st.Condition != Outdated {
+			f.Text = string(Outdated) // what it runs is the lesser news
+		}
+		texts = append(texts, f.Text)
+	}
+	if len(texts) == 0 {
+		return st.Provenance()
+	}
+	return strings.Join(texts, "; ")
+}
+
+// statusEnding counts the hosts by state. all has the worst last.
+func statusEnding(all []Status, s Summary) string {
+	good, what := 0, "seen"
+	var others []shared
+	for _, st := range all {
+		if st.Wanted != "" {
+			what = matching(st.LeftOut)
+		}
+		if severity(st) <= 0 {
+			good++
+		} else {
+			others = share(others, st.Node, Printable(stateWord(st)), "")
+		}
+	}
+	text := Counted(len(all), "node") + " " + what
+	if good < len(all) {
+		text = fmt.Sprintf("%d of %s", good, text)
+	}
+	for _, state := range others {
+		text += fmt.Sprintf(", %d %s", len(state.nodes), strings.Replace(state.key, "needs reboot", "to reboot", 1))
+	}
+	if s.Interrupted {
+		text = "interrupted: " + text
+	}
+	return text + ", in " + duration(s.Seconds)
+}
+
+// ShouldRun names the specialisation that the host should run, or its base; empty if it does.
+func (s Status) ShouldRun() string {
+	switch {
+	case s.Wanted == "" || s.WantedSpecialisation == s.Specialisation:
+		return ""
+	case s.WantedSpecialisation == "":
+		return "should run the base system"
+	}
+	return fmt.Sprintf("should run the specialisation %q", s.WantedSpecialisation)
+}
+
+// statusLines returns the details of a host that is broken or, if verbose is set, all that is known about any host.
+// What matters most comes last, near to the prompt.
 func statusLines(st Status, verbose bool) []string {
+	if !verbose && st.Condition != Broken {
+		return nil
+	}
 	var lines []string
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	details := st.Verdict == "" && (verbose || len(systemDrift(st)) > 0)
-	if details {
-		lines = append(lines, generationLines(st, verbose)...)
+	if verbose {
+		lines = generationLines(st)
 		say("running: %s", cmp.Or(st.Running, "no NixOS system"))
 		for _, other := range []struct{ what, system string }{
 			{"booted", st.Booted}, {"profile", st.Profile}, {"boot entry", st.BootEntry}, {"wanted", st.Wanted},
 		} {
-			if other.system != "" && (verbose || other.system != st.Running) {
+			if other.system != "" {
 				say("%s: %s", other.what, other.system)
 			}
 		}
@@ -95,50 +168,21 @@ func statusLines(st Status, verbose bool) []string {
 		}
 	}
 	for _, o := range st.Origins {
-		if verbose || o.System != st.Running { // the table has that one
+		if verbose || o.System == st.Running {
 			say("%s", st.Story(o))
 		}
-	}
-	if len(st.LeftOut) > 0 {
-		say("left out: %s", strings.Join(st.LeftOut, ", "))
-	}
-	for _, note := range st.Notes {
-		say("note: %s", note)
 	}
 	for _, r := range notableRuns(st, verbose) {
 		say("run %s", r)
 	}
-	lines = append(lines, st.Remarks()...)
-	switch {
-	case st.Wanted == "" || st.WantedSpecialisation == st.Specialisation || !details:
-	case st.WantedSpecialisation == "":
-		say("should run the base system")
-	default:
-		say("should run the specialisation %q", st.WantedSpecialisation)
+	if should := st.ShouldRun(); should != "" {
+		say("%s", should)
 	}
 	lines = append(lines, besideLines(st, verbose)...)
 	for _, drift := range systemDrift(st) {
 		say("drift: %s", drift)
 	}
-	if st.Reason != "" {
-		say("%s", st.Reason)
-	}
-	return lines
-}
-
-// boots describes the boot entry in the table. It compares instead of naming the system if it
-// can: two names are wider than a terminal, and a rebuilt system keeps its name.
-func boots(st Status) string {
-	running, booting := systemName(st.Running), systemName(st.BootEntry)
-	switch {
-	case st.BootEntry != "" && st.BootEntry == st.Running:
-		return "the same system"
-	case st.BootEntry != "" && st.BootEntry == st.Base:
-		return "its base system"
-	case booting != "" && booting == running:
-		return "another system"
-	}
-	return cmp.Or(Printable(booting), "-")
+	return append(lines, st.Remarks()...)
 }
 
 // notableRuns returns the records of earlier deploys to show: the last one, unless it succeeded
@@ -155,7 +199,7 @@ func notableRuns(st Status, all bool) []string {
 }
 
 // generationLines lists the generations, the newest first.
-func generationLines(st Status, all bool) []string {
+func generationLines(st Status) []string {
 	// If all systems of a flake have one name, show their hashes, too.
 	systems := map[string]string{}
 	alike := map[string]bool{}
@@ -167,11 +211,7 @@ func generationLines(st Status, all bool) []string {
 		systems[name] = g.System
 	}
 	var lines []string
-	for i, g := range slices.Backward(st.Generations) {
-		if !all && len(lines) == fewGenerations {
-			lines = append(lines, fmt.Sprintf("… and %d older", i+1))
-			break
-		}
+	for _, g := range slices.Backward(st.Generations) {
 		var marks []string
 		for _, mark := range []struct{ word, system string }{{"wanted", st.Wanted}, {"runs", cmp.Or(st.Base, st.Running)}, {"boots", st.BootEntry}} {
 			if g.System == mark.system {

@@ -83,7 +83,7 @@ func cutDuringSwitch(t *testing.T, w scenario.World, r *rig.Rig) {
 				if _, err := web1.Sh(ctx, "await '[ -e /run/deploy-ssh/*-*/test.result ]'"); err != nil {
 					t.Fatal(err)
 				}
-				out, err := w.Deployer.Run(ctx, "cd "+w.Flake+" && "+w.Program+" status .#"+tt.attribute)
+				out, err := w.Deployer.Run(ctx, "cd "+w.Flake+" && "+w.Program+" status -v .#"+tt.attribute)
 				if err != nil || !strings.Contains(out.Stdout, "test: ended with 0") || !strings.Contains(out.Stdout, "boots another system") {
 					t.Errorf("status does not say how the switch ended: %v\n%s%s", err, out.Stdout, out.Stderr)
 				}

@@ -161,7 +161,8 @@ func TestRollbackAndStatus(t *testing.T) {
 	call(".#good --settle 0s", 0)
 	is("good good system-2-link")
 	has(call("status .#good", 0), "web1  as wanted  2", "1 node as wanted")
-	has(call("status .#other", 5), "drift", "drift: runs another system", "drift: boots another system")
+	has(call("status .#other", 5), "web1  outdated  2", "0 of 1 node as wanted, 1 outdated")
+	has(call("status .#other -v", 5), "drift: runs another system", "drift: boots another system")
 	has(call("rollback .#good --settle 0s", 0), "web1: rolling back", "2 → 1", "switched")
 	is("first first system-1-link")
 	has(call("rollback .#good --to 2 --settle 0s", 0), "1 → 2")
@@ -170,7 +171,7 @@ func TestRollbackAndStatus(t *testing.T) {
 	// After an unfinished switch, back means the system that the profile leads to.
 	call(".#unit-fails --settle 0s", 4)
 	is("unit-fails good system-2-link")
-	has(call("status .#unit-fails --no-eval", 5), "boots another system", "failed units: fault.service", "test: ended with 4")
+	has(call("status .#unit-fails --no-eval", 5), "web1  broken", "boots another system", "failed units: fault.service", "test: ended with 4")
 	call("rollback .#good --settle 0s", 0)
 	is("good good system-2-link")
 	call("rollback .#good --goal push", 2)

@@ -76,7 +76,7 @@ func TestOneDeployAtATime(t *testing.T) {
 	o.deployer(0, "touch /root/gate-b-enable; rm /root/gate-a-enable")
 	o.ends("a", switched)
 	o.deployer(0, eventually("grep -q b.enable /root/steps"))
-	o.deployer(5, "deploy-ssh status .#b", heldBy)
+	o.deployer(5, "deploy-ssh status .#b", `web +deploying .*`+heldBy+`.* is under way`)
 	o.deployer(0, "deploy-ssh plan .#a || :", heldBy)
 	o.deployer(0, "deploy-ssh exec .#a -- echo hello; deploy-ssh .#plain --goal push", "hello")
 	o.deployer(1, "deploy-ssh .#plain --lock-attempts 1", `locked \(host not changed\)`, heldBy)

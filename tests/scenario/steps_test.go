@@ -231,8 +231,7 @@ func (w *stepsWorld) drift(t *testing.T) {
 	want(t, "results of the first deploy", got, "w1 updated")
 	w1 := w.r.Host("w1")
 	w.sh(t, w1, `printf 'a\nB\nc\n' >/run/page; chmod 664 /run/page; rm /run/systemd/system/page.service; systemctl stop page; echo 2 >/root/level; touch '/root/old page'`)
-	has(t, w.call(t, "status .#beside --on w1", verdict.ExitDrift).Stdout, `
-w1:
+	has(t, w.call(t, "status .#beside --on w1 -v", verdict.ExitDrift).Stdout, `
   in sync: the system
   page: 0 of 3 in sync
     text: /run/page differs: mode: 0664 → 0644

@@ -64,7 +64,7 @@ func TestFaultsOfTwoDeploys(t *testing.T) {
 			return err
 		}, want: verdict.Switched, check: func(ctx context.Context, _ scenario.Result) error {
 			out, err := r.Deployer.Sh(ctx, "await 'grep ^exit /root/status'; cat /root/status")
-			if err == nil && (!strings.Contains(out, "a switch is under way") || strings.Contains(out, "not finished")) {
+			if err == nil && (!strings.Contains(out, "deploying") || !strings.Contains(out, "is under way") || strings.Contains(out, "not finished")) {
 				err = fmt.Errorf("status of a running switch:\n%s", out)
 			}
 			return err

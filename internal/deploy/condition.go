@@ -1,0 +1,115 @@
+package deploy
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// This file tells a broken host from one that only needs a deploy or a reboot.
+
+// holder is the deploy that is changing the host; nil if there is none, or if its process has ended.
+func holder(p *job.Plan) *host.Hold {
+	if p.Orphaned {
+		return nil
+	}
+	return p.Host.Hold
+}
+
+// findFault adds what makes a host broken. In the middle of a deploy it is no fault yet.
+func findFault(s *report.Status, text string) {
+	if s.Condition == report.Deploying {
+		s.Find(report.Deploying, text)
+	} else {
+		s.Find(report.Broken, text)
+	}
+}
+
+// findDeploy adds the deploy that is under way. It must come before all other findings.
+func findDeploy(s *report.Status, p *job.Plan) {
+	switch hold := holder(p); {
+	case hold != nil:
+		s.Find(report.Deploying, hold.String()+" is under way")
+	case verdict.UnderWay(p.Host):
+		s.Find(report.Deploying, verdict.Difference{Kind: verdict.SwitchUnderWay}.String())
+	}
+	if s.LastRun != nil && s.LastRun.State == "waiting" {
+		s.Find(report.Deploying, "goes back unless a login confirms it")
+	}
+}
+
+func findUnits(s *report.Status, p *job.Plan) {
+	failed := slices.DeleteFunc(slices.Clone(s.FailedUnits), p.Node.Ignores)
+	if len(failed) > 0 {
+		findFault(s, "failed: "+strings.Join(failed, ", "))
+	}
+	if s.UnitsUnread != "" {
+		findFault(s, "can't list its units")
+	}
+	if ignored := slices.DeleteFunc(slices.Clone(s.FailedUnits), func(unit string) bool { return !p.Node.Ignores(unit) }); len(ignored) > 0 {
+		s.Find(report.Fine, "failed, but ignored: "+strings.Join(ignored, ", "))
+	}
+	if len(s.Restarting) > 0 {
+		s.Find(report.Fine, "just restarted by systemd: "+strings.Join(s.Restarting, ", "))
+	}
+}
+
+// findSystem adds how the host differs from the systems that it should run and boot.
+func findSystem(s *report.Status, differences []verdict.Difference) {
+	has := func(kind verdict.Kind) bool {
+		return slices.ContainsFunc(differences, func(d verdict.Difference) bool { return d.Kind == kind })
+	}
+	runsOther, bootsOther := has(verdict.RunsAnother), has(verdict.BootsAnother)
+	switch {
+	case s.Condition == report.Deploying: // all of this is what a deploy looks like half-way
+		return
+	case runsOther && s.BaseOf(s.Running) == s.Wanted:
+		s.Find(report.Outdated, cmp.Or(s.ShouldRun(), "runs another system"))
+	case runsOther && !bootsOther && s.WantedSpecialisation == "":
+		s.Find(report.AwaitsReboot, "boots the wanted system, but runs another")
+	case runsOther:
+		s.Find(report.Outdated, "runs "+cmp.Or(s.Provenance(), "another system"))
+	case bootsOther && !has(verdict.RunsNone):
+		s.Find(report.Drifted, "a reboot starts another system")
+	}
+	if run := s.LastRun; run.GoesBack() && run.State == "ended" && run.System == s.Running {
+		s.Notes = append(s.Notes, "the host went back to its old system, because no login confirmed the last deploy")
+	}
+	for _, d := range differences {
+		if !slices.Contains([]verdict.Kind{verdict.RunsAnother, verdict.BootsAnother, verdict.SwitchUnderWay, verdict.SecretsDiffer}, d.Kind) {
+			findFault(s, verdict.Difference{Kind: d.Kind}.String())
+		}
+	}
+	if len(s.RebootPending) > 0 {
+		s.Find(report.AwaitsReboot, "new "+strings.Join(s.RebootPending, ", "))
+	}
+	if s.Specialisation != "" && !runsOther {
+		s.Find(report.Fine, "runs the specialisation \""+s.Specialisation+"\"")
+	}
+}
+
+// findBeside adds the steps and secrets that differ. What no apply mends is a fault.
+func findBeside(s *report.Status) {
+	var differ []string
+	for _, item := range drift.Differing(s.Beside) {
+		switch {
+		case item.State == drift.Unread && item.Step != "":
+			findFault(s, "can't check: "+item.Step)
+		case item.ClosedBy == "":
+			findFault(s, "check fails: "+item.Step)
+		case item.Secret != "":
+			differ = append(differ, "secret "+item.Secret)
+		default:
+			differ = append(differ, cmp.Or(item.File, item.Step))
+		}
+	}
+	if len(differ) > 0 {
+		s.Find(report.Drifted, "not as wanted: "+strings.Join(differ, ", "))
+	}
+}

@@ -1,0 +1,57 @@
+package deploy
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+)
+
+func TestCondition(t *testing.T) {
+	old := func(p *job.Plan) { p.Host.Running, p.Host.Profile, p.Host.BootEntry = "/old", "/old", "/old" }
+	failed := func(p *job.Plan) { p.Host.FailedUnits = []string{"web.service"} }
+	open := func(p *job.Plan) { p.Host.OpenSteps = []host.OpenStep{{Name: "drain", Run: "r"}} }
+	held := func(p *job.Plan) { p.Host.Hold = &host.Hold{Run: "r"} }
+	type changes = []func(*job.Plan)
+	for _, tt := range []struct {
+		name    string
+		changes changes
+		item    *drift.Item
+		want    report.Condition
+		// first is the first finding, and drift a part of the last drift; empty for none.
+		first, drift string
+	}{
+		{"as wanted", nil, nil, report.Fine, "", ""},
+		{"an old system", changes{old}, nil, report.Outdated, "runs old", "boots another"},
+		{"a dead service", changes{failed}, nil, report.Broken, "failed: web.service", ""},
+		{"a dead service on an old system", changes{old, failed}, nil, report.Broken, "failed: web.service", "boots another"},
+		{"an ignored service", changes{failed, func(p *job.Plan) { p.Node.IgnoreUnits = []string{"web.*"} }}, nil, report.Fine, "failed, but ignored: web.service", ""},
+		{"a new kernel", changes{func(p *job.Plan) { p.Host.RebootPending = []string{"kernel"} }}, nil, report.AwaitsReboot, "new kernel", ""},
+		{"after apply boot", changes{func(p *job.Plan) { p.Host.Running = "/old" }}, nil, report.AwaitsReboot, "boots the wanted system, but runs another", "runs another"},
+		{"after apply test", changes{old, func(p *job.Plan) { p.Host.Running = newSystem }}, nil, report.Drifted, "a reboot starts another system", "boots another"},
+		{"open steps", changes{open}, nil, report.Broken, "steps", "drain"},
+		{"open steps of a live deploy", changes{open, held, failed}, nil, report.Deploying, "the deploy r is under way", "a deploy is under way"},
+		{"open steps of a killed deploy", changes{open, held, func(p *job.Plan) { p.Orphaned = true }}, nil, report.Broken, "steps", "drain"},
+		{"an edited file", nil, &drift.Item{Step: "motd", File: "/etc/motd", State: drift.Differs, ClosedBy: drift.Apply}, report.Drifted, "not as wanted: /etc/motd", ""},
+		{"a requirement", nil, &drift.Item{Step: "healthy", State: drift.Differs}, report.Broken, "check fails: healthy", ""},
+	} {
+		p := &job.Plan{}
+		p.Host.Running, p.Host.Profile, p.Host.BootEntry, p.Host.Loader = newSystem, newSystem, newSystem, "grub"
+		for _, change := range tt.changes {
+			change(p)
+		}
+		s := report.Status{Wanted: newSystem}
+		if describe(&s, p); tt.item != nil {
+			s.Beside = []drift.Part{{Items: []drift.Item{*tt.item}}}
+			findBeside(&s)
+		}
+		first, last := append(s.Findings, report.Finding{})[0].Text, slices.Concat([]string{""}, s.Drift)[len(s.Drift)]
+		if s.Condition != tt.want || !strings.Contains(first, tt.first) || (first == "") != (tt.first == "") || !strings.Contains(last, tt.drift) || (last == "") != (tt.drift == "") {
+			t.Errorf("%s: %s, findings %v, drift %q", tt.name, s.Condition, s.Findings, s.Drift)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package report
+
+import "slices"
+
+// Condition says in a word how a host is.
+type Condition string
+
+const (
+	// Fine is a host without anything to do.
+	Fine Condition = "fine"
+	// AwaitsReboot is one that needs only a reboot.
+	AwaitsReboot Condition = "needs-reboot"
+	// Outdated is one that runs another system than the wanted one.
+	Outdated Condition = "outdated"
+	// Drifted is one whose boot entry, files or secrets are not as wanted.
+	Drifted Condition = "drifted"
+	// Deploying is one that somebody changes right now.
+	Deploying Condition = "deploying"
+	// Broken is one that needs a person: a unit or a requirement fails, or a deploy was left half-way.
+	Broken Condition = "broken"
+)
+
+// conditions has the worst last.
+var conditions = []Condition{Fine, AwaitsReboot, Drifted, Outdated, Deploying, Broken}
+
+func (c Condition) rank() int { return slices.Index(conditions, c) }
+
+// Finding is one thing that people should know about a host.
+type Finding struct {
+	// Condition is what this alone would make of the host.
+	Condition Condition `json:"condition"`
+	// Text says it in a few words.
+	Text string `json:"text"`
+}
+
+// Find adds a finding. The worst one comes first, and decides the host's condition.
+func (s *Status) Find(c Condition, text string) {
+	at := slices.IndexFunc(s.Findings, func(f Finding) bool { return f.Condition.rank() < c.rank() })
+	if at < 0 {
+		at = len(s.Findings)
+	}
+	s.Findings = slices.Insert(s.Findings, at, Finding{c, text})
+	s.Condition = s.Findings[0].Condition
+}

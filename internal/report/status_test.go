@@ -1,0 +1,53 @@
+package report
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Each host has one line on a terminal, the worst last, and only a broken one has details.
+func TestStatusHasOneLineForEachHost(t *testing.T) {
+	of := func(node string, findings ...Finding) Status {
+		st := Status{Node: node, Wanted: "/nix/store/a", Condition: Fine}
+		st.Generation, st.Running, st.Label = 4, "/nix/store/a", "26.05"
+		for _, f := range findings {
+			st.Find(f.Condition, f.Text)
+		}
+		return st
+	}
+	db := of("db", Finding{Outdated, "runs 25.11"}, Finding{Broken, "failed: postgresql.service"})
+	db.FailedUnits = []string{"postgresql.service"}
+	old := of("old", Finding{Outdated, "runs " + strings.Repeat("long ", 20)})
+	old.Drift, old.Notes = []string{"runs another system"}, []string{"saved its host key"}
+	all := []Status{{Node: "gone", Verdict: verdict.Unreachable, Reason: "timed out"}, db, old, of("new", Finding{AwaitsReboot, "new kernel"}), of("web")}
+	want := `NODE  STATE         GEN  DETAILS
+web   as wanted     4    26.05
+new   needs reboot  4    new kernel
+old   outdated      4    runs long long long long long long long long long long…
+db    broken        4    failed: postgresql.service; outdated
+gone  unreachable   -
+
+old: note: saved its host key
+
+db:
+  failed units: postgresql.service
+
+gone  unreachable  timed out
+
+1 of 5 nodes as wanted, 1 to reboot, 1 outdated, 1 broken, 1 unreachable, in
+0.0s
+`
+	if diff := cmp.Diff(want, statusTable(all, Summary{}, false, screen{width: 80})); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
+func TestAHostThatWasNotComparedIsOnlySeen(t *testing.T) {
+	if text := statusTable([]Status{{Node: "n", Condition: Fine}}, Summary{}, false, screen{}); !strings.Contains(text, "1 node seen") || strings.Contains(text, "as wanted") {
+		t.Error(text)
+	}
+}
