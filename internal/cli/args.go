@@ -101,7 +101,7 @@ func unexpected(cmd *cobra.Command, a arguments) error {
 		if more := a.named || len(a.words) > 1 || cmd.Flags().NFlag() > 0; more && strings.HasPrefix(row.Ours, "deploy-ssh ") && !strings.Contains(row.Ours, "--on") {
 			row.Ours += " --on " + shell.Line(or(strings.Join(on, ","), "NODES")) + " …"
 		}
-		return fmt.Errorf("%q is a verb of %s; %s", word, row.Names(), row.Remedy())
+		return fmt.Errorf("unknown command %q, known from %s; %s", word, row.Names(), row.Remedy())
 	}
 	var verbs []string
 	for _, verb := range cmd.Commands() {
@@ -109,15 +109,20 @@ func unexpected(cmd *cobra.Command, a arguments) error {
 	}
 	nodes := slices.DeleteFunc(slices.Clone(a.words), isRef)
 	list := strings.Join(slices.Concat(on, exclude, nodes), ",")
+	verbless := !cmd.HasParent()
 	switch verb := nearest.Word(word, verbs); {
 	case word == "":
 		return errors.New("an argument is empty; write a flake reference, or leave the argument out")
 	case len(nodes) == 0:
 		return fmt.Errorf("write one flake reference, not %d: %q (arguments for Nix go after --)", 1+len(a.words), append([]string{a.ref}, a.words...))
-	case guessedVerbs[word] != "" && !cmd.HasParent() && !a.named && len(on)+len(exclude) == 0:
+	case verb == word && a.named && verbless:
+		return fmt.Errorf("write the command first: deploy-ssh %s %s …", verb, shell.Line(a.ref))
+	case guessedVerbs[word] != "" && verbless:
 		return fmt.Errorf("%q is not a command; %s", word, guessedVerbs[word])
-	case verb != "" && !a.named:
+	case verb != "" && (verbless || !a.named):
 		return fmt.Errorf("%q is not a command; did you mean %q?", word, verb)
+	case verbless && !a.named && len(on)+len(exclude) > 0:
+		return fmt.Errorf("%q is not a command; deploy-ssh --help lists them", word)
 	case len(on) > 0 && len(exclude) > 0:
 		return fmt.Errorf("unexpected %q: separate the nodes of --on and --exclude with commas", word)
 	case len(exclude) > 0:
@@ -127,9 +132,13 @@ func unexpected(cmd *cobra.Command, a arguments) error {
 	case word == nodemap.Attribute:
 		return fmt.Errorf("%q is not a flake reference; did you mean %q?", word, ".#"+word)
 	}
-	text := fmt.Sprintf("%q is neither a command nor a flake reference\n  to select nodes:  %s --on %s", word, verbPath(cmd), list)
+	text, call := fmt.Sprintf("%q is neither a command nor a flake reference", word), cmd.CommandPath()
+	if verbless { // the word may be meant as a command that changes nothing
+		text, call = text+"\n  for the commands: deploy-ssh --help", call+" plan"
+	}
+	text += fmt.Sprintf("\n  to select nodes:  %s --on %s", call, list)
 	if len(a.words) == 1 && !strings.ContainsAny(word, "@,*") {
-		text += fmt.Sprintf("\n  to name a flake:  %s ./%s", verbPath(cmd), word)
+		text += fmt.Sprintf("\n  to name a flake:  %s ./%s", call, word)
 	}
 	return errors.New(text)
 }

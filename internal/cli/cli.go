@@ -167,7 +167,7 @@ and --untrusted runs none.`,
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate(), widthOfHelp(p.Stdout)))
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(
-		apply, newPlan(p), newRollback(p), newStatus(p), newFacts(p), newExec(p), newReport(p),
+		apply, newPlan(p), newRollback(p), newStatus(p), newGenerations(p), newFacts(p), newExec(p), newReport(p),
 		newCheck(p), newExplain(p), newHostKeys(p), newSecrets(p),
 		newSchema(p), newVersion(p), newCompletion(p.direct()),
 	)

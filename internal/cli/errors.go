@@ -73,10 +73,10 @@ func hints(cmd *cobra.Command, err error) []string {
 }
 
 // helpOf returns the command that shows the help to read after a mistake. Without a verb, the
-// flags are those of apply.
+// flags are those of apply, unless a stray word may be the verb.
 func helpOf(cmd *cobra.Command, mistake error) string {
 	path := cmd.CommandPath()
-	if !cmd.HasParent() && (cmd.Flags().NFlag() > 0 || errors.As(mistake, new(*pflag.NotExistError)) ||
+	if !cmd.HasParent() && (cmd.Flags().NFlag() > 0 && len(argumentsOf(cmd, cmd.Flags().Args()).words) == 0 || errors.As(mistake, new(*pflag.NotExistError)) ||
 		errors.As(mistake, new(*pflag.InvalidValueError)) || errors.As(mistake, new(*pflag.ValueRequiredError))) {
 		path += " apply"
 	}
@@ -115,6 +115,7 @@ var guessedFlags = map[string]string{
 // guessedVerbs does the same for commands.
 var guessedVerbs = map[string]string{
 	"nodes": listsNodes, "list": listsNodes, "ls": listsNodes,
+	"history": "write deploy-ssh generations", "gens": "write deploy-ssh generations",
 	"diff": "write deploy-ssh plan", "log": "write deploy-ssh report", "logs": "write deploy-ssh report", "keys": "write deploy-ssh secrets",
 	"reboot": "write deploy-ssh apply --on NODE --reboot --force, which also deploys", "gc": "write deploy-ssh exec --on NODE --root -- nix-store --gc",
 	"init": "write nix flake init -t SOURCE, with the checkout or git URL of deploy-ssh", "ssh": "write deploy-ssh exec --on NODE -- COMMAND",

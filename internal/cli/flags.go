@@ -40,12 +40,12 @@ var flagGroups = []struct {
 		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Switch", []string{"goal", "to", "dry-activate", "confirm", "go-back", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace"}},
+	{"Switch", []string{"ask", "goal", "to", "dry-activate", "confirm", "go-back", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace"}},
 	{"Generations", []string{"specialisation", "no-specialisation", "keep", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config"}},
 	{"Becoming root", []string{"sudo", "ask-password", "password-file", "password-fd"}},
-	{"Output", []string{"json", "out", "verbose", "no-progress", "report", "no-report"}},
+	{"Output", []string{"json", "diff", "markdown", "out", "verbose", "no-progress", "report", "no-report"}},
 	{"Limits", []string{
 		"eval-timeout", "build-timeout", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout",
 		"copy-timeout", "probe-age", "lock-attempts", "lock-interval", "take-over", "switch-timeout", "reconnect-timeout",
@@ -55,7 +55,7 @@ var flagGroups = []struct {
 
 // commonFlags are those that --help shows without "all".
 var commonFlags = []string{
-	"on", "all", "exclude", "retry-failed", "root", "timeout", "to", "goal", "reboot", "confirm", "dry-activate", "plan", "out",
+	"on", "all", "exclude", "retry-failed", "root", "timeout", "to", "goal", "reboot", "confirm", "dry-activate", "ask", "plan", "out", "diff",
 	"parallel", "canary", "max-failures", "no-eval", "no-build", "build-on-target", "print-build-logs", "ask-password", "verbose", "json",
 }
 

@@ -123,7 +123,7 @@ func help(cmd *cobra.Command, _ []string) {
 
 // ContactsHosts reports whether a command contacts hosts, so that its exit code depends on them.
 func ContactsHosts(cmd *cobra.Command) bool {
-	return slices.Contains([]string{cmd.Root().Name(), "apply", "plan", "rollback", "status", "facts", "exec"}, cmd.Name())
+	return slices.Contains([]string{cmd.Root().Name(), "apply", "plan", "rollback", "status", "generations", "facts", "exec"}, cmd.Name())
 }
 
 // helpTail lists the environment variables and the exit codes.

@@ -32,6 +32,8 @@ func (o *output) explainLockout(r report.Record) {
 		note(r.Result.Node, r.Result.Verdict, &r.Result.Notes)
 	case r.Status != nil:
 		note(r.Status.Node, r.Status.Verdict, &r.Status.Notes)
+	case r.Generations != nil:
+		note(r.Generations.Node, r.Generations.Verdict, &r.Generations.Notes)
 	case r.Planned != nil:
 		note(r.Planned.Node, r.Planned.Verdict, &r.Planned.Warnings)
 	}

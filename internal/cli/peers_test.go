@@ -21,7 +21,7 @@ func TestFlagsOfOthers(t *testing.T) {
 		{".#nodes --no-substitutes", "write --no-substitute"},
 		{".#nodes --magic-rollback false", "write --confirm 2m"},
 		{"status .#nodes --magic-rollback", "write --confirm 2m"},
-		{"switch", `"switch" is a verb of nixos-rebuild, colmena, wire and morph; write deploy-ssh apply` + "\n"},
+		{"switch", `unknown command "switch", known from nixos-rebuild, colmena, wire and morph; write deploy-ssh apply` + "\n"},
 		{"repl", "write nix repl"},
 		{"apply --ask", "deploy-ssh plan --out FILE"},
 		{"apply --yes", "never asks"},

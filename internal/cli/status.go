@@ -11,7 +11,7 @@ func newStatus(p Process) *cobra.Command {
 	f := &mapFlags{}
 	cmd := &cobra.Command{
 		Use:   "status [FLAKE] [flags] [-- NIX ARGS]",
-		Short: "Show which hosts are outdated, broken or need a reboot; change nothing",
+		Short: "Show which hosts are outdated, broken or need a reboot",
 		Long: `Asks each host what it runs and boots, and shows one line for each, the worst last:
 
   as wanted     nothing to do

@@ -21,7 +21,7 @@ const untrustedMeaning = "for a branch that you review: run none of the map's co
 
 // looking are the verbs that accept --untrusted.
 var looking = []string{
-	"plan", "status", "facts", "check", "explain", "hostkeys",
+	"plan", "status", "generations", "facts", "check", "explain", "hostkeys",
 	"report", "schema", "version", "completion", "help", cobra.ShellCompRequestCmd,
 }
 
@@ -53,7 +53,7 @@ func distrust(p Process, flags *pflag.FlagSet) string {
 }
 
 // suggestion matches the start of a command that reads a map, with the flag that makes it harmless if that follows.
-var suggestion = regexp.MustCompile(`deploy-ssh (?:apply|plan|status|facts|check|explain|hostkeys|rollback|exec|secrets(?: edit| rekey)?)\b( --help| --untrusted)?`)
+var suggestion = regexp.MustCompile(`deploy-ssh (?:apply|plan|status|generations|facts|check|explain|hostkeys|rollback|exec|secrets(?: edit| rekey)?)\b( --help| --untrusted)?`)
 
 // keepDistrust adds --untrusted to the commands that an error suggests, if the command line has it. It also looks at the
 // raw arguments, because a mistake in an earlier flag ends the parsing.

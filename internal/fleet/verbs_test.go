@@ -77,6 +77,16 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 		}
 		return all
 	},
+	"generations": func(ctx context.Context, f *Fleet, nodes []nodemap.Node) (all []ending) {
+		for _, r := range f.Generations(ctx, nodes) {
+			if r.Verdict != "" && len(r.Profiles) > 0 {
+				all = append(all, ending{"", "generations in spite of their verdict"})
+				continue
+			}
+			all = append(all, ending{r.Verdict, r.Reason})
+		}
+		return all
+	},
 	"facts": func(ctx context.Context, f *Fleet, nodes []nodemap.Node) (all []ending) {
 		for _, r := range f.Facts(ctx, nodes, facts.WithoutArgs) {
 			if r.Verdict != "" && len(r.Facts) > 0 {

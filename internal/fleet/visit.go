@@ -81,6 +81,15 @@ func (f *Fleet) Status(ctx context.Context, nodes []nodemap.Node) []report.Statu
 	return all
 }
 
+// Generations asks each node's host for the generations of its profiles.
+func (f *Fleet) Generations(ctx context.Context, nodes []nodemap.Node) []report.Profiles {
+	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Profiles { return t.Generations(ctx) })
+	for i := range all {
+		f.emit(report.Record{Generations: &all[i]})
+	}
+	return all
+}
+
 // Facts reads facts from each node's host.
 func (f *Fleet) Facts(ctx context.Context, nodes []nodemap.Node, wanted func(nodemap.Node) []facts.Wanted) []report.Facts {
 	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Facts { return t.Facts(ctx, wanted(t.job.Node)) })

@@ -54,6 +54,10 @@ var table = []fact{
 	{"interface", text(func(h *Host) *string { return &h.Interface }), nil},
 	{"inhibitors", text(func(h *Host) *string { return &h.Inhibitors }), nil},
 	{"past", many(parseGeneration), nil},
+	{"past-kernel", detail(func(d *GenerationDetails, value string) { d.Kernel = value }), nil},
+	{"past-revision", detail(func(d *GenerationDetails, value string) { d.Revision = value }), nil},
+	{"past-stamp", detail(func(d *GenerationDetails, value string) { d.Deployed = parseStamp(value) }), nil},
+	{"past-foreign", detail(func(d *GenerationDetails, _ string) { d.Foreign = true }), nil},
 	{"specialisation", many(parseSpecialisation), func(h Host) string {
 		if h.Specialisation == "" {
 			return ""

@@ -272,6 +272,8 @@ type Generation struct {
 	// System is its toplevel, Label that one's nixos-version; empty when it has none.
 	System string `json:"system"`
 	Label  string `json:"label,omitempty"`
+
+	Details GenerationDetails `json:"-"`
 }
 
 // Boots reports whether the next boot starts toplevel, and whether that is proven.

@@ -11,10 +11,10 @@ import (
 const wanted = "/nix/store/00000000000000000000000000000000-nixos-system-web1"
 
 func TestParseHistory(t *testing.T) {
-	h, err := Parse([]byte("observed yes\nlabel 26.05\npast 3 1764500000 " + wanted + " 26.05 (a b)\npast 4 1764500001 " + wanted + " \nreboot-pending kernel\nhistory yes\n"))
+	h, err := Parse([]byte("observed yes\nlabel 26.05\npast 3 1764500000 " + wanted + " 26.05 (a b)\npast 4 1764500001 " + wanted + " \npast-kernel 6.12.1\npast-stamp damaged\npast-foreign yes\nreboot-pending kernel\nhistory yes\n"))
 	want := []Generation{
-		{3, time.Unix(1764500000, 0).UTC(), wanted, "26.05 (a b)"},
-		{4, time.Unix(1764500001, 0).UTC(), wanted, ""},
+		{3, time.Unix(1764500000, 0).UTC(), wanted, "26.05 (a b)", GenerationDetails{}},
+		{4, time.Unix(1764500001, 0).UTC(), wanted, "", GenerationDetails{Kernel: "6.12.1", Foreign: true}},
 	}
 	if diff := cmp.Diff(want, h.Generations); err != nil || diff != "" || h.Label != "26.05" || len(h.RebootPending) != 1 {
 		t.Errorf("%v, label %q, reboot for %q, past (-want +got):\n%s", err, h.Label, h.RebootPending, diff)

@@ -70,6 +70,8 @@ func (b *Board) update(r Record) {
 		b.end(r.Result.Node, r.Result.Verdict)
 	case r.Status != nil:
 		b.end(r.Status.Node, "")
+	case r.Generations != nil:
+		b.end(r.Generations.Node, "")
 	case r.Facts != nil:
 		b.end(r.Facts.Node, "")
 	case r.Planned != nil:

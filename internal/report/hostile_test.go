@@ -26,7 +26,7 @@ func TestNoFieldOfARecordBeginsALine(t *testing.T) {
 		}
 		var screen strings.Builder
 		text := &Text{Out: &screen, Err: &screen, Verbose: seed%2 == 0, Width: 80 * random.IntN(2)}
-		last := []Record{{Result: r.Result}, {Status: r.Status}, {Facts: r.Facts}, {Exec: r.Exec}, {Planned: r.Planned}}[seed%5]
+		last := []Record{{Result: r.Result}, {Status: r.Status}, {Facts: r.Facts}, {Exec: r.Exec}, {Planned: r.Planned}, {Generations: r.Generations}}[seed/2%6]
 		for _, one := range []Record{
 			{Run: r.Run}, {Reach: r.Reach}, {Plan: r.Plan}, {Announce: r.Announce}, {Phase: r.Phase}, {Progress: r.Progress}, {Output: r.Output}, last, {Summary: r.Summary},
 		} {

@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +14,7 @@ func (s Status) Provenance() string {
 	what, who := s.Label, ""
 	if i := slices.IndexFunc(s.Origins, func(o host.Origin) bool { return o.System == s.Running }); i >= 0 {
 		o := s.Origins[i]
-		if revision := revisionOf(o.Deployed); revision != "" {
+		if revision := shortRevision(o.Deployed.RevisionName()); revision != "" {
 			what = "revision " + revision
 		}
 		on := func(t time.Time) string { return " on " + t.UTC().Format(time.DateOnly) }
@@ -29,17 +28,6 @@ func (s Status) Provenance() string {
 		}
 	}
 	return strings.TrimSuffix(cmp.Or(what, systemName(s.Running))+", "+who, ", ")
-}
-
-// revisionOf is the short form of the revision that a stamp names; empty without one.
-func revisionOf(s *host.Stamp) string {
-	switch {
-	case s == nil || s.Revision == nil:
-		return ""
-	case s.Revision.Dirty:
-		return fmt.Sprintf("%.8s-dirty", s.Revision.Commit)
-	}
-	return fmt.Sprintf("%.8s", s.Revision.Commit)
 }
 
 // person is the shortest name of a deployer.

@@ -35,6 +35,8 @@ type Record struct {
 	Result *Result `json:"result,omitempty"`
 	// Status describes a host, for the verb status.
 	Status *Status `json:"status,omitempty"`
+	// Generations are those of a host, for the verb generations.
+	Generations *Profiles `json:"generations,omitempty"`
 	// Facts are those of a host, for the verb facts.
 	Facts *Facts `json:"facts,omitempty"`
 	// Output is what a command printed, for the verb exec.

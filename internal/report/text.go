@@ -56,6 +56,7 @@ type Text struct {
 	commands []Exec
 	planned  []Planned
 	facts    []Facts
+	profiles []Profiles
 }
 
 // Handle implements [Handler].
@@ -91,6 +92,9 @@ func (t *Text) Handle(r Record) error {
 		return t.result(*r.Result)
 	case r.Status != nil:
 		t.statuses = append(t.statuses, *r.Status)
+		return nil
+	case r.Generations != nil:
+		t.profiles = append(t.profiles, *r.Generations)
 		return nil
 	case r.Facts != nil:
 		t.facts = append(t.facts, *r.Facts)
@@ -147,6 +151,10 @@ func (t *Text) result(r Result) error {
 func (t *Text) summary(s Summary) error {
 	if len(t.statuses) > 0 {
 		_, err := io.WriteString(t.Out, statusTable(t.statuses, s, t.Verbose, t.screen()))
+		return err
+	}
+	if len(t.profiles) > 0 {
+		_, err := io.WriteString(t.Out, profilesText(t.profiles, s, t.screen()))
 		return err
 	}
 	if len(t.facts) > 0 {

@@ -37,6 +37,8 @@ var (
 	generationFunction string
 	//go:embed history.sh
 	historyFunction string
+	//go:embed details.sh
+	detailsFunction string
 	//go:embed booted.sh
 	bootedScript string
 	//go:embed settled.sh
@@ -89,6 +91,11 @@ func ObserveChanges(toplevel string) string {
 // ObserveAll is [Observe] with the generations of the system profile.
 func ObserveAll(toplevel string) string {
 	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + historyFunction + "restarts &\nobserve \"$toplevel\"\nhistory\n"
+}
+
+// ObserveGenerations is a script that reads a host and the details of its generations.
+func ObserveGenerations() string {
+	return shell.Assign(shell.Vars{"with_details": "yes"}) + detailsFunction + ObserveAll("")
 }
 
 // ObserveEarlier is a script that chooses an earlier generation of the host, 0 for the one

@@ -9,6 +9,7 @@ history() {
         past=$(system_of "$link") version=
         [ -r "$past/nixos-version" ] && IFS= read -r version <"$past/nixos-version"
         say past "$n $(stat -c %Y "$link") $past $version"
+        [ -z "${with_details:-}" ] || details_of "$past"
     done
     if [ -e /run/booted-system/kernel ] && [ -e /run/current-system/kernel ]; then
         for part in kernel initrd kernel-modules; do

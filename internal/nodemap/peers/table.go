@@ -142,7 +142,7 @@ var table = []Row{
 	{Kind: Verb, Tools: []Tool{NixosRebuild, Colmena, Wire, Morph}, Theirs: "dry-activate", Ours: "deploy-ssh apply --goal dry-activate"},
 	{Kind: Verb, Tools: []Tool{NixosRebuild, Colmena, Wire, Morph}, Theirs: "build", Ours: "deploy-ssh apply --goal build"},
 	{Kind: Verb, Tools: []Tool{Colmena, Wire, Morph}, Theirs: "push", Ours: "deploy-ssh apply --goal push"},
-	{Kind: Verb, Tools: rebuild, Theirs: "list-generations", Ours: "deploy-ssh status"},
+	{Kind: Verb, Tools: rebuild, Theirs: "list-generations", Ours: "deploy-ssh generations"},
 	{Kind: Verb, Tools: rebuild, Theirs: "dry-build", Ours: "deploy-ssh plan"},
 	{Kind: Verb, Tools: morph, Theirs: "deploy", Ours: "deploy-ssh apply"},
 	{Kind: Verb, Tools: morph, Theirs: "check-health", Ours: "deploy-ssh status"},

@@ -1,0 +1,73 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// Generations asks the host for the generations of its profiles. Call the returned function when all hosts have answered.
+func (w *Worker) Generations(ctx context.Context) func() report.Profiles {
+	node := w.job.Node
+	if node.EvalError != "" || node.Refusal(false) != "" {
+		w.Add(record.Foregone{Decision: w.job.Foregone(job.Preamble{})})
+	}
+	r := report.Profiles{Node: node.Name, Profiles: []report.Profile{}}
+	w.entry.script = session.Reading(probe.ObserveGenerations())
+	r.Time, r.Seconds = w.visit(ctx, func() { r.Notes = slices.Concat(w.Notes(), w.Log.Warnings) })
+	return func() report.Profiles {
+		if w.End() == nil && w.claimLate(&r.Notes) {
+			system, notes := systemProfile(w.Plan().Host)
+			r.Profiles, r.Notes = append(r.Profiles, system), append(r.Notes, notes...)
+		}
+		r.Verdict, r.Reason = w.outcome()
+		return r
+	}
+}
+
+// systemProfile lists the generations of a host's system. The notes say what its marks can't.
+func systemProfile(h host.Host) (p report.Profile, notes []string) {
+	p = report.Profile{Name: report.SystemProfile, Generations: []report.Generation{}}
+	// Several generations can have one system.
+	numberOf := func(system string) (number int) {
+		for _, g := range h.Generations {
+			if g.System == h.BaseOf(system) && (number == 0 || number != h.Generation) {
+				number = g.Number
+			}
+		}
+		return number
+	}
+	entry := h.BootEntry
+	if h.Container != "" || h.Loader == "" {
+		entry = h.Profile
+	}
+	runs, boots := numberOf(h.Running), numberOf(entry)
+	for _, g := range h.Generations {
+		d := g.Details
+		p.Generations = append(p.Generations, report.Generation{
+			Number: g.Number, Time: g.Time, Path: g.System, Version: g.Label, Kernel: d.Kernel, Deployed: d.Deployed, Foreign: d.Foreign,
+			Revision: cmp.Or(d.Deployed.RevisionName(), d.Revision),
+			Current:  g.Number == h.Generation, Runs: g.Number == runs, Boots: g.Number == boots,
+		})
+	}
+	switch {
+	case runs == 0 && h.Running != "":
+		notes = append(notes, "runs a system that has no generation, as after a failed deploy or --goal test: "+h.Running)
+	case h.Specialisation != "":
+		notes = append(notes, "runs the specialisation \""+h.Specialisation+"\"")
+	}
+	switch {
+	case h.Loader == "" && h.Container == "" && boots != 0:
+		notes = append(notes, "the boot entry can't be read, so \"boots\" marks the profile's generation")
+	case boots == 0 && len(h.Generations) > 0:
+		notes = append(notes, "the boot entry starts none of these generations")
+	}
+	return p, notes
+}

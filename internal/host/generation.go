@@ -1,0 +1,34 @@
+package host
+
+import "errors"
+
+// GenerationDetails are what only the verb generations reads of a generation. Each is empty if the host doesn't know it.
+type GenerationDetails struct {
+	// Kernel is the version of its kernel, and Revision its system.configurationRevision.
+	Kernel, Revision string
+	// Deployed is the last deploy of its system. Foreign says that another tool has installed it.
+	Deployed *Stamp
+	Foreign  bool
+}
+
+// detail reads a line about the generation of the line before.
+func detail(keep func(*GenerationDetails, string)) parser {
+	return many(func(h *Host, value string) error {
+		if len(h.Generations) == 0 {
+			return errors.New("belongs to no generation")
+		}
+		keep(&h.Generations[len(h.Generations)-1].Details, value)
+		return nil
+	})
+}
+
+// RevisionName is the commit of a deploy as Nix names it, with "-dirty" if files differed; empty without one.
+func (s *Stamp) RevisionName() string {
+	switch {
+	case s == nil || s.Revision == nil:
+		return ""
+	case s.Revision.Dirty:
+		return s.Revision.Commit + "-dirty"
+	}
+	return s.Revision.Commit
+}

@@ -1,0 +1,21 @@
+# details_of TOPLEVEL: prints the kernel, the revision and the stamp of a generation. It runs none of the generation's programs.
+details_of() {
+    # As in nixos-rebuild list-generations, the folder of the modules names the kernel.
+    for modules in "$1"/kernel-modules/lib/modules/*/; do
+        modules=${modules%/}
+        [ -d "$modules" ] && say past-kernel "${modules##*/}"
+    done
+    # This script has the answer to nixos-version --json as a text.
+    if [ -f "$1/sw/bin/nixos-version" ]; then
+        revision=$(head -c 20000 "$1/sw/bin/nixos-version" | sed -n 's/.*"configurationRevision":"\([^"]*\)".*/\1/p')
+        [ -z "$revision" ] || say past-revision "$revision"
+    fi
+    # shellcheck disable=SC2154 # origin.sh sets it
+    kept=$origins/${1##*/}
+    if [ -f "$kept" ]; then
+        IFS= read -r line 2>/dev/null <"$kept" && [ ${#line} -le 4000 ] && say past-stamp "$line"
+    elif [ -d "$origins" ]; then
+        say past-foreign yes
+    fi
+    return 0
+}
