@@ -33,6 +33,8 @@ resource "terraform_data" "deploy" {
     command     = "${var.name}=${var.toplevel}"
     environment = {
       DEPLOY_SSH_OVERLAY = jsonencode({ nodes = { (var.name) = local.entry } })
+      # After a failure, deploy-ssh advises this command instead of its own.
+      DEPLOY_CALLER = "tofu apply"
     }
   }
   # There is no provisioner for destroy: a host that is no longer managed goes on with

@@ -23,6 +23,10 @@ var plainOption = regexp.MustCompile(`^[a-z-]+=(\d{1,4}|true|false)$`)
 // callOf describes a call for the commands that its results suggest. These go into logs and reports, so they repeat no
 // value that may be a secret. A command that would need one is left out.
 func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string) advice.Call {
+	// The overlay and the arguments are the front-end's, so no command of ours would find the same host.
+	if caller := p.getenv(pipeline.CallerVariable); caller != "" {
+		return advice.Call{Caller: caller}
+	}
 	private := func(text string) bool { return redact.Redactor{}.Text(text) != text }
 	if private(ref) || slices.ContainsFunc(nixArgs, func(arg string) bool { return !bareFlag.MatchString(arg) }) {
 		return advice.Call{}

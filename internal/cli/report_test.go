@@ -60,10 +60,10 @@ func TestListOfRuns(t *testing.T) {
 	}
 	want := []string{
 		"RUN VERB GOAL OUTCOME MAP",
-		"20260131T120400.Z apply boot 1 of 1 as asked, cut off .#nodes",
+		"20260131T120400.Z apply boot 1 of 1 succeeded, cut off .#nodes",
 		"20260131T120300.Z rollback dry-activate 1 of 2 dry-activated, interrupted", ".#nodes",
 		"20260131T120200.Z apply build 1 of 2 built", "github:example/a-fleet-of-hosts/main#deploy.nodes",
-		"20260131T120100.Z apply switch 2 of 2 as wanted .#nodes", "",
+		"20260131T120100.Z apply switch 2 of 2 succeeded .#nodes", "",
 	}
 	// The length of the process id decides where a row is broken.
 	if diff := cmp.Diff(strings.Join(want, " "), strings.Join(got, " ")); diff != "" {
@@ -71,14 +71,14 @@ func TestListOfRuns(t *testing.T) {
 	}
 
 	_, out, _ = call(t, nil, "report", strings.Fields(out)[5], "--report", dir)
-	if !strings.Contains(out, "apply .#nodes, goal boot, started 2026-01-31") || !strings.HasSuffix(out, "\n1 node as asked, in 0.0s\n") {
+	if !strings.Contains(out, "apply .#nodes, goal boot, started 2026-01-31") || !strings.HasSuffix(out, "\n1 node succeeded, in 0.0s\n") {
 		t.Errorf("a run is shown as\n%s", out)
 	}
 
 	file := filepath.Join(dir, "run.html")
 	_, _, errs = call(t, nil, "report", "--report", dir, "--html", file)
 	page, _ := os.ReadFile(file)
-	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 || !strings.Contains(string(page), "<h1>1 of 1 as asked, cut off") {
+	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 || !strings.Contains(string(page), "<h1>1 of 1 succeeded, cut off") {
 		t.Errorf("the page: %v, %v, %s\n%s", info, err, errs, page)
 	}
 }

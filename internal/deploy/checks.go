@@ -83,7 +83,7 @@ func (s *stepper) look(ctx context.Context) error {
 // forced is the answer to the checks of a step. With --force, a step that can act does so although they hold.
 func (s *stepper) forced(step nodemap.Step, answer steps.Answer) steps.Answer {
 	if s.Plan().Force && answer.Holds && step.Acts() {
-		return steps.Answer{Saw: "as wanted already, and --force was given"}
+		return steps.Answer{Saw: "already passes, but --force was given"}
 	}
 	return answer
 }

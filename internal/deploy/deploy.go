@@ -135,7 +135,7 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 		}
 		w.secrets.cleanUp(patient) // first: a host that returns to its pool needs those of its system
 		if rejection := w.Rejection(); rejection != nil {
-			w.Note("the next deploy may find the host as wanted, because it did not take note of this failure",
+			w.Note("the host could not record this failure, so the next deploy may report it as unchanged",
 				w.Session.Retry(patient, func() error { return w.kind.Reject(patient, *rejection) }))
 		}
 		if w.cleanUpSteps(patient); w.End().Verdict.Good() && ctx.Err() == nil {

@@ -30,7 +30,7 @@ func (s *stepper) recheck(ctx context.Context) {
 		}
 		if err != nil {
 			taken := steps.Taken{Name: step.Name, Module: step.Module, Part: steps.After, State: steps.Failed, Saw: err.Error()}
-			e := record.Stepped{Taken: taken, Failure: s.Fail(ctx, fmt.Errorf("it held at first; read again before the boot entry: %w", err))}
+			e := record.Stepped{Taken: taken, Failure: s.Fail(ctx, fmt.Errorf("it passed at first, but not when checked again before the boot entry: %w", err))}
 			if s.Add(e); !e.Failure.Interrupted {
 				s.lookAfter(ctx, e)
 			}
@@ -46,7 +46,7 @@ func (s *stepper) holdsAgain(ctx context.Context, step nodemap.Step) error {
 	case answer.Err != nil:
 		return answer.Err
 	case !answer.Holds:
-		return notHolding("does not hold", step, answer)
+		return notHolding("check did not pass", step, answer)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (s *stepper) unheld(ctx context.Context) (notes []string) {
 			notes = append(notes, fmt.Sprintf("the requirement %q gave no answer: %v", step.Name, answer.Err))
 		default:
 			step.Within = 0 // nobody has waited
-			notes = append(notes, notHolding(fmt.Sprintf("the requirement %q does not hold", step.Name), step, *answer).Error())
+			notes = append(notes, notHolding(fmt.Sprintf("the requirement %q is not met", step.Name), step, *answer).Error())
 		}
 	}
 	return notes

@@ -58,11 +58,11 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 	if guard := s.seen[step.Name].Guard; step.When != nil {
 		switch {
 		case guard == nil:
-			return fmt.Errorf("nobody has asked for its guard (when %s)", steps.DescribeCheck(*step.When))
+			return fmt.Errorf("its condition (%s) was not checked", steps.DescribeCheck(*step.When))
 		case guard.Err != nil:
 			return fmt.Errorf("when %w", guard.Err)
 		case !guard.Holds:
-			e.State, e.Saw = steps.Skipped, "when "+steps.DescribeCheck(*step.When)+" does not hold"
+			e.State, e.Saw = steps.Skipped, steps.Unmet(steps.DescribeCheck(*step.When))
 			return nil
 		}
 	}
@@ -79,7 +79,7 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 			e.State = steps.Holds
 			return nil
 		case !step.Acts():
-			return notHolding("does not hold", step, answer)
+			return notHolding("check did not pass", step, answer)
 		case step.Always: // it may have held a moment ago, and its action makes later steps due
 			s.found(step.Name, answer)
 			s.tell()
@@ -108,7 +108,7 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 		case err != nil || answer.Err != nil:
 			return fmt.Errorf("reading its check after the action: %w", cmp.Or(err, answer.Err))
 		case !answer.Holds:
-			return notHolding("the action succeeded, but the check still does not hold", step, answer)
+			return notHolding("the action succeeded, but the check did not pass", step, answer)
 		}
 	}
 	e.State = steps.Done

@@ -156,7 +156,7 @@ var oracleClaims = []oracleClaim{
 	}, "a reboot starts another system"),
 	inWords(func(h hearing) bool {
 		return h.is.BootEntry != h.Toplevel && h.is.BootEntry == h.From.BootEntry
-	}, "a reboot starts the system that the host booted by default before"),
+	}, "a reboot starts the previous default system"),
 	inWords(func(h hearing) bool { return h.is.BootEntry != h.Toplevel && h.is.BootEntry != h.From.BootEntry }, "a reboot starts neither"),
 	inWords(func(h hearing) bool { return h.is.Running == h.From.Running }, "the host runs its old system"),
 	inWords(func(h hearing) bool { return h.is.Running != h.From.Running }, "the host runs another system"),

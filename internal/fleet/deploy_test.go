@@ -59,7 +59,7 @@ func TestDeployment(t *testing.T) {
 		{"test", nil, func(f *Fleet) { f.Goal = job.GoalTest }, verdict.Staged, "probe copy test login accept", ""},
 		{"build", nil, func(f *Fleet) { f.Goal = job.GoalBuild }, verdict.Staged, "", ""},
 		{"loader fails", func(m *member) { m.loaderFails, m.container = true, "incus" }, nil, verdict.Unfinalized, "probe copy test login accept finalize",
-			"This host is a container (incus), whose boot its manager decides. Deploy a container of Incus with tf-incus; in others, fix what the reason names, then run again."},
+			"This host is a container (incus), so its manager decides what it boots. Deploy an Incus container with tf-incus; for any other, fix the error, then run again."},
 		{"nobody can log in", func(m *member) { m.loginFails = true }, nil, verdict.NoLogin, "probe copy test login login", ""},
 		{"collects garbage", func(m *member) { m.valid[wanted], m.collects = true, 1 }, nil, verdict.Switched, "probe test copy test login accept finalize", ""},
 		{"collects garbage again and again", func(m *member) { m.valid[wanted], m.collects = true, 9 }, nil, verdict.Unscheduled, "probe test copy test", ""},

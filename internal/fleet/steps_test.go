@@ -105,7 +105,7 @@ func TestSteps(t *testing.T) {
 		{"all go well", "drain!/ dump!", "answers? enable!", "answers", nil, "switched",
 			"n copy, n do drain, n do dump, n test, n ask answers, n do enable, n ask answers, n finalize, n close", ""},
 		{"a requirement that holds", "disk?", "", "disk", nil, "switched", "n ask disk, n copy, n test, n finalize", ""},
-		{"one that doesn't", "disk?", "", "", nil, `unmet: disk: does not hold: no`, "n ask disk", ""},
+		{"one that doesn't", "disk?", "", "", nil, `unmet: disk: check fails: no`, "n ask disk", ""},
 		{"a question without an answer", "odd?!", "", "", func(_ *Fleet, m *member) { delete(m.holds, "odd") }, `unmet: odd: no answer: no answer`, "n ask odd", ""},
 		{"a program is missing", "drain!/ dump!", "", "", func(_ *Fleet, m *member) { m.holds["lacks undo"] = true },
 			"unmet: drain: can't run: the host has no program undo", "", ""},
@@ -117,18 +117,18 @@ func TestSteps(t *testing.T) {
 			"switched", "n copy, n test, n do enable, n finalize, n close", ""},
 		{"one that is fixed", "dataset?!", "", "", nil, "switched", "n ask dataset, n copy, n do dataset, n ask dataset, n test, n finalize, n close", ""},
 		{"one that is fixed in vain", "drain!/ dataset?~", "", "", nil,
-			`before-failed: the step "dataset": the action succeeded, but the check still does not hold: no`,
+			`before-failed: the step "dataset": the action succeeded, but the check did not pass: no`,
 			"n ask dataset, n copy, n do drain, n ask dataset, n do dataset, n ask dataset, n undo drain, n close", ""},
 		{"nothing to fix", "dataset?!", "", "dataset", nil, "switched", "n ask dataset, n copy, n test, n finalize", ""},
 		{"a guard that doesn't hold", "zfs:dataset?!", "", "", nil, "switched", "n ask zfs, n copy, n test, n finalize", ""},
 		{"a guard that does", "zfs:dataset?!", "", "zfs", nil, "switched", "n ask zfs, n ask dataset, n copy, n do dataset, n ask dataset, n test, n finalize, n close", ""},
 		{"a step that fails", "drain!/ dump-", "", "", nil, `before-failed: the step "dump": exit status 1`, "n copy, n do drain, n do dump, n undo drain, n close", ""},
 		{"an unhealthy host stays out of the pool", "drain!/", "answers? enable!", "", nil,
-			`after-failed: the step "answers": does not hold: no`, "n copy, n do drain, n test, n ask answers", "drain"},
+			`after-failed: the step "answers": check did not pass: no`, "n copy, n do drain, n test, n ask answers", "drain"},
 		{"or goes back", "drain!/", "answers?< enable!", "", nil,
-			`returned: the step "answers": does not hold: no`, "n copy, n do drain, n test, n ask answers, n test, n undo drain, n close", ""},
+			`returned: the step "answers": check did not pass: no`, "n copy, n do drain, n test, n ask answers, n test, n undo drain, n close", ""},
 		{"an undo that fails", "drain!/", "answers?<", "stuck", nil,
-			"returned: NOT UNDONE: the step \"drain\": exit status 2; undo it by hand on the host: export DEPLOY_NODE=n; undo drain\nthe step \"answers\": does not hold: no", "n copy, n do drain, n test, n ask answers, n test, n undo drain", "drain"},
+			"returned: NOT UNDONE: the step \"drain\": exit status 2; undo it by hand on the host: export DEPLOY_NODE=n; undo drain\nthe step \"answers\": check did not pass: no", "n copy, n do drain, n test, n ask answers, n test, n undo drain", "drain"},
 		{"the switch fails", "drain!/", "enable!", "", func(_ *Fleet, m *member) { m.loginFails = true },
 			"no-login", "n copy, n do drain, n test", "drain"},
 		{"a step keeps people from logging in", "drain!/", "sshd^ enable!", "", nil,
@@ -155,14 +155,14 @@ func TestSteps(t *testing.T) {
 		{"the host reboots after the activation", "drain!/", "warm@ enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalTest },
 			`rebooted: the step "warm" succeeded; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n undo drain, n close", ""},
 		{"it reboots, and a step fails", "drain!/", "warm@ answers?< enable!", "", nil,
-			`rebooted: the step "answers": does not hold: no; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n ask answers, n undo drain, n close", ""},
+			`rebooted: the step "answers": check did not pass: no; meanwhile the host has rebooted, and it runs /old`, "n copy, n do drain, n test, n do warm, n identify, n ask answers, n undo drain, n close", ""},
 		{"only a boot entry", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalBoot }, "staged", "n copy, n finalize", ""},
 		{"only a copy", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalPush }, "staged", "n copy", ""},
 		{"a test", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.Goal = job.GoalTest }, "staged", "n copy, n do drain, n test, n do enable, n close", ""},
 		{"a reboot", "drain!/", "enable!", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n do enable, n close", ""},
 		{"a step fails after a reboot", "drain!/", "answers?<", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) },
-			`degraded: the step "answers": does not hold: no; the host had rebooted into the wanted system, which it boots by default`,
+			`degraded: the step "answers": check did not pass: no; the host had rebooted into the wanted system, which it boots by default`,
 			"n copy, n do drain, n finalize, n reboot, n identify, n booted, n ask answers", "drain"},
 		{"none are wanted", "drain!/ disk?", "enable!", "", func(f *Fleet, _ *member) { f.NoSteps = true }, "switched", "n copy, n test, n finalize", ""},
 		{"a step keeps people from logging in to an unchanged host", "", "sshd^* enable!", "", asWanted, "no-login", "n do sshd", "sshd"},
@@ -173,13 +173,13 @@ func TestSteps(t *testing.T) {
 		{"no drift", "drain!/", "answers? enable?!", "answers enable", asWanted, "unchanged", "n ask answers,enable", ""},
 		{"drift", "drain!/ dataset?!", "answers? enable?! motd?!", "answers motd", asWanted, "updated",
 			"n ask answers,enable,motd, n do enable, n ask enable, n ask motd, n close", ""},
-		{"drift on a sick host", "drain!/", "answers? enable?!", "", asWanted, `after-failed: the step "answers": does not hold: no`,
+		{"drift on a sick host", "drain!/", "answers? enable?!", "", asWanted, `after-failed: the step "answers": check did not pass: no`,
 			"n ask answers,enable, n ask answers", ""},
 		{"a requirement alone is no drift to close", "disk?", "answers?", "", asWanted, "unchanged", "n ask disk,answers", ""},
 		{"drift that nobody can read", "", "enable?!", "", func(f *Fleet, m *member) { asWanted(f, m); delete(m.holds, "enable") },
 			`after-failed: the step "enable": no answer`, "n ask enable", ""},
 		{"drift that can't be closed", "", "enable?~", "", asWanted,
-			`after-failed: the step "enable": the action succeeded, but the check still does not hold: no`, "n ask enable, n do enable, n ask enable", "enable"},
+			`after-failed: the step "enable": the action succeeded, but the check did not pass: no`, "n ask enable, n do enable, n ask enable", "enable"},
 		{"--force", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, m *member) { asWanted(f, m); f.Force = true },
 			"updated", "n ask answers,enable, n do enable, n ask enable, n close, n ask disk", ""},
 		{"--force with a change", "disk? dataset?!", "answers? enable?!", "disk dataset answers enable", func(f *Fleet, _ *member) { f.Force = true },
@@ -191,7 +191,7 @@ func TestSteps(t *testing.T) {
 		{"it was unhealthy, and still is", "drain!/", "answers?< enable!", "", func(f *Fleet, m *member) {
 			asWanted(f, m)
 			m.open, m.profile, m.boots = []string{"drain"}, "/old", "/old"
-		}, `returned: the step "answers": does not hold: no`, "n ask answers, n ask answers, n test, n undo drain, n close", ""},
+		}, `returned: the step "answers": check did not pass: no`, "n ask answers, n ask answers, n test, n undo drain, n close", ""},
 		{"an earlier activation did not end well", "drain!/ dump!", "answers? enable!", "answers", func(f *Fleet, m *member) {
 			asWanted(f, m)
 			m.open, m.unproven = []string{"drain"}, &failedBefore{before: "/old", systems: []string{toplevel}}
@@ -212,7 +212,7 @@ func TestSteps(t *testing.T) {
 			m.open = []string{"drain"}
 		}, "switched", "n finalize, n close", ""},
 		{"a requirement fails, and steps are gone", "disk?", "", "", func(_ *Fleet, m *member) { m.open = []string{"drain"} },
-			"unmet: disk: does not hold: no", "n ask disk", "drain"},
+			"unmet: disk: check fails: no", "n ask disk", "drain"},
 		// The copy takes time: one that had failed before the turn would be tried again.
 		{"a copy fails after an earlier deploy", "drain!/", "", "", func(_ *Fleet, m *member) { m.open, m.copyFails, m.copies = []string{"drain"}, true, time.Second },
 			"copy-failed: no room", "n copy, n room", "drain"},
@@ -344,7 +344,7 @@ func TestInterruptedSteps(t *testing.T) {
 func TestUnmetTogether(t *testing.T) {
 	toplevel := system(t, "new")
 	for before, want := range inOrder(map[string]string{
-		"disk?": "b, d: disk: does not hold: no",
+		"disk?": "b, d: disk: check fails: no",
 		"dump!": "b, d: dump: can't run: the host has no program do",
 	}) {
 		synctest.Test(t, func(t *testing.T) {
@@ -390,7 +390,7 @@ func TestPlannedSteps(t *testing.T) {
 		for _, p := range s.plan(t.Context(), f, []nodemap.Node{node}, nil, deploy.PlanOptions{})[0].Steps {
 			got = append(got, p.Name+": "+p.String())
 		}
-		if diff := cmp.Diff([]string{"drain: will run", "dataset: will run", "disk: holds already", "healthy: checked after activation"}, got); diff != "" {
+		if diff := cmp.Diff([]string{"drain: will run", "dataset: will run", "disk: check passes", "healthy: checked after activation"}, got); diff != "" {
 			t.Errorf("plan (-want +got):\n%s", diff)
 		}
 		f = s.fleet(func(report.Record) {})

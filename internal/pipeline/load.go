@@ -21,7 +21,7 @@ import (
 // map is untrusted. It contacts no host.
 func (p *Pipeline) load(ctx context.Context) (err error) {
 	defer func() { err = p.fetch.explain(ctx, err) }()
-	if p.env, err = settings.ParseEnvironment(p.Env); err != nil {
+	if p.env, err = parseEnvironment(p.Deployer); err != nil {
 		return err
 	}
 	p.EvalProcesses, p.Untrusted = cmp.Or(p.EvalProcesses, p.env.EvalProcesses), p.Untrusted || p.env.Untrusted

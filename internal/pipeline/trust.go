@@ -54,6 +54,9 @@ func (p *Pipeline) checkTrust() error {
 		reach.LeftOut = slices.Compact(reach.LeftOut)
 	}
 	if len(reach.LeftOut) > 0 || len(reach.Uses) > 0 && p.DescribeUses == nil {
+		if !p.Untrusted {
+			markKnownUses(p.Deployer, MapSum(p.Deployer, p.Ref, p.NixArgs, false), reach.Uses)
+		}
 		p.Emit(report.Record{Reach: &reach})
 	}
 	return nil

@@ -112,14 +112,18 @@ func (t *Text) exec(e Exec) error {
 // output is for what the commands print.
 func (t *Text) execEnding(s Summary) error {
 	good := 0
-	var failed []Result
+	var all, failed []Result
 	for _, e := range t.commands {
+		if e.Verdict != "" {
+			all = append(all, Result{Node: e.Node, Verdict: e.Verdict})
+		}
 		if e.Good() {
 			good++
 		} else if e.Verdict != "" && t.ErrWidth > 0 {
 			failed = append(failed, Result{Node: e.Node, Verdict: e.Verdict, Reason: e.Reason})
 		}
 	}
+	s.FailedBy = GroupByVerdict(all)
 	on := screen{width: t.ErrWidth, colours: t.ErrColours}
 	_, err := io.WriteString(t.Err, on.failures(failed)+flow("deploy-ssh: ", ending(len(t.commands), good, "exited with 0", s), "  ", on.width))
 	return err

@@ -79,7 +79,7 @@ func (s screen) failure(group, below []Result) string {
 	text := s.reasons(group)
 	general := s.brevity < terse || len(commands) == 0
 	if r.Meaning != "" && (s.brevity == long || general && r.HostChanged != verdict.No) {
-		text += flow(under, r.Meaning, under, s.width)
+		text += flow(under, r.Meaning, under, s.prose())
 	}
 	text += s.notes(under, group)
 	labels := len("go back")
@@ -92,7 +92,7 @@ func (s screen) failure(group, below []Result) string {
 	}
 	// One command only runs again; several are the verdict's advice, filled in. A command that removes a key needs its warning.
 	if r.Next != "" && !s.clips(r) && (s.brevity == long || r.Verdict == verdict.HostKeyRefused || general && len(commands) < 2 || r.Next != r.Verdict.Row().Next) {
-		text += flow(label("next"), r.Next, label(""), s.width)
+		text += flow(label("next"), r.Next, label(""), s.prose())
 	}
 	for _, same := range commands {
 		for i, c := range same {

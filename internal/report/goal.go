@@ -28,14 +28,17 @@ type goalWords struct {
 	done string
 }
 
+// succeeded is as true after a rollback as after a deploy.
+const succeeded = "succeeded"
+
 var goals = map[string]goalWords{
 	GoalBuild:       {"the build of", "for", "built"}, // all systems are built before the first node's turn
 	GoalPush:        {"pushing", "to", "pushed"},
 	GoalDryActivate: {"dry-activating", "on", "dry-activated"},
-	GoalTest:        {"activating", "on", "as asked"},
-	GoalBoot:        {"making the boot entry of", "on", "as asked"},
-	GoalSwitch:      {"deploying", "to", "as wanted"},
-	GoalSecrets:     {"placing secrets", "on", "as wanted"},
+	GoalTest:        {"activating", "on", succeeded},
+	GoalBoot:        {"making the boot entry of", "on", succeeded},
+	GoalSwitch:      {"deploying", "to", succeeded},
+	GoalSecrets:     {"placing secrets", "on", succeeded},
 }
 
 // wordsOf returns the words of a goal. Records of older versions have no goal, which means a
@@ -47,7 +50,7 @@ func wordsOf(goal string) goalWords {
 	return goals[GoalSwitch]
 }
 
-// Done describes successful nodes, such as "built" or "as wanted", to follow their number.
+// Done describes successful nodes, such as "built" or "succeeded", to follow their number.
 func Done(goal string) string { return wordsOf(goal).done }
 
 // by says how a login user becomes root.

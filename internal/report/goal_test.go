@@ -24,11 +24,11 @@ func TestWordsOfGoals(t *testing.T) {
 		{"build", "the build of web for root@web1", "the build of web, the combined system, for root@web1", "the build of an earlier generation for root@web1", "no system to build for root@web1", "built"},
 		{"push", "pushing web to root@web1", "pushing web, the combined system, to root@web1", "pushing an earlier generation to root@web1", "no system to deploy to root@web1", "pushed"},
 		{"dry-activate", "dry-activating web on root@web1", "dry-activating web, the combined system, on root@web1", "dry-activating an earlier generation on root@web1", "no system to deploy to root@web1", "dry-activated"},
-		{"test", "activating web on root@web1", "activating web, the combined system, on root@web1", "activating an earlier generation on root@web1", "no system to deploy to root@web1", "as asked"},
-		{"boot", "making the boot entry of web on root@web1", "making the boot entry of web, the combined system, on root@web1", "making the boot entry of an earlier generation on root@web1", "no system to deploy to root@web1", "as asked"},
-		{"switch", "deploying web to root@web1", "deploying web, the combined system, to root@web1", "rolling back root@web1", "no system to deploy to root@web1", "as wanted"},
+		{"test", "activating web on root@web1", "activating web, the combined system, on root@web1", "activating an earlier generation on root@web1", "no system to deploy to root@web1", "succeeded"},
+		{"boot", "making the boot entry of web on root@web1", "making the boot entry of web, the combined system, on root@web1", "making the boot entry of an earlier generation on root@web1", "no system to deploy to root@web1", "succeeded"},
+		{"switch", "deploying web to root@web1", "deploying web, the combined system, to root@web1", "rolling back root@web1", "no system to deploy to root@web1", "succeeded"},
 		// A stream without a goal.
-		{"", "deploying web to root@web1", "deploying web, the combined system, to root@web1", "rolling back root@web1", "no system to deploy to root@web1", "as wanted"},
+		{"", "deploying web to root@web1", "deploying web, the combined system, to root@web1", "rolling back root@web1", "no system to deploy to root@web1", "succeeded"},
 	} {
 		t.Run(tt.goal, func(t *testing.T) {
 			var out, errs bytes.Buffer
@@ -51,7 +51,7 @@ func TestWordsOfGoals(t *testing.T) {
 			if diff := cmp.Diff(want, strings.Split(errs.String(), "\n")[:5]); diff != "" {
 				t.Errorf("(-want +got)\n%s", diff)
 			}
-			if end := "\n1 of 2 nodes " + tt.end + ", in 0.0s; not: web2\n"; !strings.HasSuffix(out.String(), end) {
+			if end := "\n1 of 2 nodes " + tt.end + ", in 0.0s; failed: web2\n"; !strings.HasSuffix(out.String(), end) {
 				t.Errorf("the end is not %q:\n%s", end, out.String())
 			}
 		})

@@ -53,7 +53,7 @@ func (p Page) Write(w io.Writer) error {
 	length := p.length()
 	percent := func(seconds float64) string { return fmt.Sprintf("%.2f%%", 100*min(max(seconds/length, 0), 1)) }
 	page, err := template.New("page").Funcs(template.FuncMap{
-		"text": Printable, "duration": duration, "generations": generations, "rate": rate, "percent": percent,
+		"text": Printable, "lines": PrintableLines, "duration": duration, "generations": generations, "rate": rate, "percent": percent,
 		"start": func(phase Phase) float64 { return max(0, phase.Time.Sub(p.Began).Seconds()-phase.Seconds) },
 	}).Parse(pageTemplate)
 	if err != nil {

@@ -47,6 +47,17 @@ func TestPage(t *testing.T) {
 	}
 }
 
+func TestPageKeepsLineEnds(t *testing.T) {
+	const two = "one\ntwo"
+	page := written(t, Page{
+		Phases:  []Phase{{Node: "web", Name: Switch, OK: true, Detail: two, Output: two}},
+		Results: []Result{{Node: "web", Verdict: verdict.Unknown, Reason: two, Notes: []string{two}}},
+	})
+	if strings.Contains(page, `\n`) || strings.Count(page, two) != 5 {
+		t.Error(page)
+	}
+}
+
 func TestNoTextBecomesPartOfAPage(t *testing.T) {
 	const x = "\"'></pre><script>\x1b\u202e"
 	page := written(t, Page{

@@ -66,7 +66,7 @@ func TestUpdatesOfAWantedSystem(t *testing.T) {
   after       certificate (it expires): will run: renew
 
 b (b): as wanted
-  after       certificate (it expires): holds already
+  after       certificate (it expires): check passes
 
 c (c): place secrets; the system is as wanted
   secrets     would place token, key

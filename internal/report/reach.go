@@ -21,6 +21,8 @@ type Use struct {
 	// Place names the part, such as "ssh option ProxyCommand".
 	Place string   `json:"place"`
 	Nodes []string `json:"nodes"`
+	// Known says that an earlier run of this map has named it, so that a person needs to read it only with --verbose.
+	Known bool `json:"-"`
 }
 
 // fewUses is how many places a run names.
@@ -33,6 +35,9 @@ func (t *Text) reach(r Reach) error {
 	does := "use"
 	var places []string
 	for _, use := range r.Uses {
+		if use.Known && !t.Verbose {
+			continue
+		}
 		if use.Kind == "runs" {
 			does = "run commands on"
 		}
@@ -40,10 +45,13 @@ func (t *Text) reach(r Reach) error {
 			places = append(places, use.Place)
 		}
 	}
+	if len(places) == 0 {
+		return nil
+	}
 	if more := len(places) - fewUses; more > 0 {
 		places = append(places[:fewUses], fmt.Sprintf("%d more", more))
 	}
-	return t.say("", "the map can %s this machine (see deploy-ssh check)\nthrough: %s\n--untrusted allows none of this", does, strings.Join(places, ", "))
+	return t.say("", "the map can %s this machine: %s\ndeploy-ssh check shows the details; --untrusted forbids it", does, strings.Join(places, ", "))
 }
 
 // sameSystem takes the place of "as wanted" where only the system was compared.

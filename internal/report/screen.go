@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -76,23 +77,28 @@ func (s screen) summary(results []Result, done string, sum Summary) string {
 		}
 	}
 	var parts []string
+	list := s.list
 	if s.brevity == long {
 		parts = append(parts, s.table(results), s.notes("", good))
 	} else {
 		parts = append(parts, s.successes(good)+s.notes("", good))
-		sum.Failed = []string{someNodes(sum.Failed)}
+		list = someNodes
 	}
 	groups := byAdvice(bad)
 	for i, group := range groups {
 		parts = append(parts, s.failure(group, slices.Concat(groups[i+1:]...)))
 	}
-	end, between := ending(len(results), len(good), done, sum), "\n"
+	sum.FailedBy = GroupByVerdict(results)
+	end, between := endingWith(len(results), len(good), done, sum, list), "\n"
 	if s.brevity >= terse {
 		end, between = end+"\nthe long form: "+s.longForm, ""
 	}
 	parts = append(parts, flow("", end, "", s.width))
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), between)
 }
+
+// prose is the width of our own sentences. They are wrapped in a log, too; reasons and notes are not, so that grep finds them.
+func (s screen) prose() int { return cmp.Or(s.width, 80) }
 
 // table has a row for each node, in list order.
 func (s screen) table(results []Result) string {

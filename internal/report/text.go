@@ -15,6 +15,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -23,6 +24,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Text writes for people.
@@ -70,9 +72,11 @@ func (t *Text) Handle(r Record) error {
 	}
 	switch {
 	case r.Run != nil && r.Run.Source == settings.KeyNodes:
-		return t.say("", "taking the nodes from %s, without an evaluation", r.Run.Source)
+		return t.say("", "taking the nodes from the environment, without an evaluation")
+	case r.Run != nil && r.Run.Source == nodemap.DefaultFlake: // which of its attributes has the map is not known yet
+		return t.say("", "evaluating the flake in this folder")
 	case r.Run != nil:
-		return t.say("", "evaluating %s", nodemap.WithAttribute(r.Run.Source))
+		return t.say("", "evaluating %s", r.Run.Source)
 	case r.Reach != nil:
 		return t.reach(*r.Reach)
 	case r.Plan != nil:
@@ -172,8 +176,13 @@ func (t *Text) summary(s Summary) error {
 	return err
 }
 
-// ending says how many nodes are what, such as "as wanted".
+// ending says how many nodes are what, such as "built", and names the others.
 func ending(total, good int, what string, s Summary) string {
+	return endingWith(total, good, what, s, func(nodes []string) string { return strings.Join(nodes, ", ") })
+}
+
+// endingWith is [ending] with another way to list nodes.
+func endingWith(total, good int, what string, s Summary, list func([]string) string) string {
 	nodes := "nodes"
 	if total == 1 {
 		nodes = "node"
@@ -184,8 +193,20 @@ func ending(total, good int, what string, s Summary) string {
 	case good == total:
 		return fmt.Sprintf("%d %s %s, in %s", total, nodes, what, duration(s.Seconds))
 	}
-	return fmt.Sprintf("%d of %d %s %s, in %s", good, total, nodes, what, duration(s.Seconds)) + clause("skipped:", someNodes(s.Skipped)) + clause("not:", strings.Join(s.Failed, ", "))
+	var others string
+	failed := slices.Clone(s.Failed)
+	for _, g := range s.FailedBy {
+		if word, ok := notFailed[g.Verdict]; ok {
+			others += clause(word, list(g.Nodes))
+			failed = slices.DeleteFunc(failed, func(node string) bool { return slices.Contains(g.Nodes, node) })
+		}
+	}
+	return fmt.Sprintf("%d of %d %s %s, in %s", good, total, nodes, what, duration(s.Seconds)) +
+		clause("failed:", list(failed)) + others + clause("skipped:", someNodes(s.Skipped))
 }
+
+// notFailed are the verdicts that a last line must not call a failure.
+var notFailed = map[verdict.Verdict]string{verdict.Unknown: "unknown:", verdict.NotStarted: "not started:"}
 
 // clause adds nodes to a last line; it is empty without nodes.
 func clause(words, nodes string) string {

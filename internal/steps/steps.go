@@ -121,18 +121,18 @@ func (p Planned) Title() string {
 	return p.Name + " (" + p.Why + ")"
 }
 
-// String says what will happen, such as "skipped: when has zfs does not hold".
+// String says what will happen, such as "skipped: condition not met: has zfs".
 func (p Planned) String() string {
 	switch p.State {
 	case Holds:
 		if p.Again {
-			return "holds now, and is checked again"
+			return "check passes now, and is repeated later"
 		}
-		return "holds already"
+		return "check passes"
 	case Runs:
 		return "will run"
 	case Skipped:
-		return "skipped: when " + p.Saw + " does not hold"
+		return "skipped: " + Unmet(p.Saw)
 	case Later:
 		return "checked after " + p.Saw
 	case Unanswered:
@@ -141,10 +141,13 @@ func (p Planned) String() string {
 		return "can't run: " + p.Saw
 	}
 	if p.Saw == "" {
-		return "does not hold"
+		return "check fails"
 	}
-	return "does not hold: " + p.Saw
+	return "check fails: " + p.Saw
 }
+
+// Unmet says why a step with this guard is skipped.
+func Unmet(guard string) string { return "condition not met: " + guard }
 
 // unread is what happens before a question that could not be asked yet.
 const (

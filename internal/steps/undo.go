@@ -45,9 +45,9 @@ func (b Back) Unhealthy() string {
 	case len(down) > 0:
 		return "these units need the node's secrets and don't run: " + strings.Join(down, ", ")
 	case b.Unrestored && (b.inherited() || b.End.Row().HostChanged != verdict.No):
-		return "the host has not got its old secrets back"
+		return "the host did not get its old secrets back"
 	case b.inherited() && b.Before.SecretsUnproven:
-		return "no deploy has seen the host work with its secrets"
+		return "no deploy has checked that the host works with its secrets"
 	}
 	return ""
 }

@@ -14,8 +14,8 @@ func TestBack(t *testing.T) {
 	const (
 		halfWay  = "unfit: a switch was not finished"
 		lacks    = "unfit: the host lacks its secrets"
-		unproven = "unhealthy: no deploy has seen the host work with its secrets"
-		rejected = "unhealthy: the host has not got its old secrets back"
+		unproven = "unhealthy: no deploy has checked that the host works with its secrets"
+		rejected = "unhealthy: the host did not get its old secrets back"
 		down     = "unhealthy: these units need the node's secrets and don't run: db"
 	)
 	secrets := func(states ...host.SecretState) (h host.Host) {

@@ -53,9 +53,9 @@ func Activation(a Activated) Decision {
 	case s.StillRunning:
 		return Decision{Verdict: TimedOut, Reason: fmt.Sprintf("unit %s still runs after its limit", s.Unit)}
 	case !s.Ended && s.Gone && !moved:
-		return Decision{Verdict: ActivationFailed, Reason: fmt.Sprintf("the switch is over and left no result, as if all its processes were killed (unit %s), and the host runs %s", s.Unit, show(after.Running)) + journal(s) + left(after.Lists)}
+		return Decision{Verdict: ActivationFailed, Reason: fmt.Sprintf("the switch ended without a result, as if it had been killed (unit %s), and the host runs %s", s.Unit, show(after.Running)) + journal(s) + left(after.Lists)}
 	case !s.Ended && s.Gone:
-		return Decision{Verdict: Partial, Reason: fmt.Sprintf("the switch is over and left no result, as if all its processes were killed (unit %s)", s.Unit) + journal(s) + left(after.Lists)}
+		return Decision{Verdict: Partial, Reason: fmt.Sprintf("the switch ended without a result, as if it had been killed (unit %s)", s.Unit) + journal(s) + left(after.Lists)}
 	case !s.Ended:
 		return Decision{Verdict: Unknown, Reason: "the switch left no result; its unit was " + s.Unit}
 	case s.LockHeld && moved && before.Running != wanted:
@@ -78,7 +78,7 @@ func Activation(a Activated) Decision {
 	case exited && code == 1 && s.Messages.Check != "" && before.Running == after.Running:
 		return Decision{Verdict: Refused, Reason: s.Messages.failedCheck()}
 	case !moved && a.TakenBack:
-		return Decision{Verdict: Superseded, Reason: "an earlier deploy that nobody confirmed has taken the host back to " + after.Running}
+		return Decision{Verdict: Superseded, Reason: "an earlier deploy was not confirmed, so the host went back to " + after.Running}
 	case !moved && s.Reached == wanted:
 		return Decision{Verdict: Superseded, Reason: "the activation reached the wanted system, but since then somebody has switched the host to " + show(after.Running)}
 	case !moved && after.Running != before.Running && after.Running != "":
@@ -89,7 +89,7 @@ func Activation(a Activated) Decision {
 	case exited && (code == 2 || s.Messages.ActivateFailed):
 		return Decision{Verdict: ActivationFailed, Reason: s.snippets() + s.ending() + named("; failed units: ", newly)}
 	case exited && s.Unloaded:
-		return Decision{Verdict: Partial, Reason: "systemd has not loaded the new system's units, so the old ones run on: " + s.ending() + left(after.Lists)}
+		return Decision{Verdict: Partial, Reason: "systemd has not loaded the new system's units, so the old ones keep running: " + s.ending() + left(after.Lists)}
 	case exited && code == 4:
 		return a.units(newly)
 	case !exited || code != 0:
@@ -101,7 +101,7 @@ func Activation(a Activated) Decision {
 }
 
 // StillFailing comes before the units that had failed before the deploy.
-const StillFailing = "failed before and still: "
+const StillFailing = "still failing, as before this deploy: "
 
 // units judges an activation that ended with exit code 0 or 4 on a host that runs the wanted
 // system. It compares what runs now with what ran before and with what the system wants.
@@ -123,10 +123,10 @@ func (a Activated) units(newly []string) Decision {
 		notes = append(notes, "failed, but ignored: "+strings.Join(ignored, ", "))
 	}
 	if len(damage.Before) > 0 {
-		notes = append(notes, "down before and still: "+strings.Join(damage.Before, ", "))
+		notes = append(notes, "still down, as before this deploy: "+strings.Join(damage.Before, ", "))
 	}
 	if len(s.Messages.NoManager) > 0 {
-		notes = append(notes, "nothing was activated for users whose own systemd does not run: "+strings.Join(s.Messages.NoManager, ", "))
+		notes = append(notes, "no user activation for users whose systemd instance is not running: "+strings.Join(s.Messages.NoManager, ", "))
 	}
 	var reasons []string
 	if len(newly) > 0 {
@@ -241,13 +241,13 @@ func RebootNote(h host.Host, wanted string) string {
 		leads = h.Profile
 	}
 	if leads != "" && leads == wanted && h.Booted == wanted && h.Running == wanted {
-		return "the host has booted this system already, and a reboot starts the same system"
+		return "the host has already booted this system, and a reboot starts the same system"
 	}
 	switch leads {
 	case "", h.Running:
 		return ""
 	case h.Base:
-		return fmt.Sprintf("a reboot starts the base of the system that ran before, not its specialisation %q", h.Specialisation)
+		return fmt.Sprintf("a reboot starts the previous base system, not its specialisation %q", h.Specialisation)
 	case wanted:
 		return "a reboot starts the wanted system, not the one that ran before: an earlier deploy made its boot entry"
 	}

@@ -47,7 +47,7 @@ func left(lists []string) string {
 	if len(lists) == 0 {
 		return ""
 	}
-	return "; left to do in /run/nixos: " + strings.Join(lists, ", ")
+	return "; unfinished work in /run/nixos: " + strings.Join(lists, ", ")
 }
 
 func show(path string) string {

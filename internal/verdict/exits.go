@@ -10,7 +10,7 @@ type Exit struct {
 // reference are printed from it. The caller owns the slice.
 func Exits() []Exit {
 	return []Exit{
-		{ExitGood, "every node is as wanted, reached the goal that was asked for, or was skipped as offline"},
+		{ExitGood, "every node reached the goal that was asked for, or was skipped as offline"},
 		{ExitFailed, "a node failed"},
 		{ExitUsage, "usage, map or settings error; no host was changed"},
 		{ExitUnknown, "no node failed, but the result of one is unknown"},

@@ -29,9 +29,9 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 		return Decision{Verdict: Unknown, Reason: "deploy-ssh could not read whether the host boots the wanted system; the unit is " + s.Unit}
 	case after.BootID != before.BootID && after.Running == wanted && boots && proven:
 		// The host has booted from the entry, which proves it.
-		return Decision{Verdict: Switched, Notes: []string{"the host rebooted while its boot entry was made, into the wanted system"}}
+		return Decision{Verdict: Switched, Notes: []string{"the host rebooted into the wanted system while its boot entry was being made"}}
 	case after.BootID != before.BootID:
-		return Decision{Verdict: Rebooted, Reason: "the host rebooted while its boot entry was made and runs " + show(after.Running)}
+		return Decision{Verdict: Rebooted, Reason: "the host rebooted while its boot entry was being made, and runs " + show(after.Running)}
 	case after.Running != before.Running:
 		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("the host ran %s, but now runs %s", show(before.Running), show(after.Running))}
 	case s.Superseded:
@@ -57,7 +57,7 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 		return Decision{Verdict: Unfinalized,
 			Reason: fmt.Sprintf("the boot loader still starts another system%s\nswitch-to-configuration ended with exit code 0, but the default entry of %s boots %s", quoted(s.LastLines), after.Loader, show(after.BootEntry)) + spent(after.SpentEntry) + newestOnly(after.Loader)}
 	case !proven:
-		notes = append(notes, "deploy-ssh can't read the boot entry on this host (unknown boot loader, or a default that is chosen at boot), so it isn't proven; the profile is set")
+		notes = append(notes, "deploy-ssh can't read the boot entry on this host (unknown boot loader, or a default that is chosen at boot), so it could not verify it; the system profile is set")
 	}
 	return Decision{Verdict: Switched, Notes: notes}
 }
@@ -75,7 +75,7 @@ func spent(entry string) string {
 	if entry == "" {
 		return ""
 	}
-	return "; it passes over " + entry + ", whose boots all failed. Deploy a system that comes up, or take the counter out of that file's name"
+	return "; it skips " + entry + ", because every boot of it failed. Deploy a system that boots, or remove the boot counter from that file's name"
 }
 
 // newestOnly explains limine after a rollback: its installer takes the last generation for the

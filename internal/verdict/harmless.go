@@ -33,8 +33,8 @@ func (h *Harmless) Notes(old, blamed []string) (notes []string) {
 			notes = append(notes, named(text, slices.Compact(slices.Sorted(slices.Values(units)))))
 		}
 	}
-	note("restarted by systemd, and steady since: ", h.recovered)
+	note("restarted by systemd, and stable since then: ", h.recovered)
 	note("failed when its timer started it, but this deploy has not changed it: ", minus(h.jobs, old))
-	note("units of users have failed: ", h.ofUsers)
+	note("failed units that belong to users: ", h.ofUsers)
 	return notes
 }

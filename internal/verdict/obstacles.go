@@ -58,7 +58,7 @@ func Obstacle(h host.Host) string {
 	case h.UnitsUnread != "":
 		return "systemd could not list the host's failed units: " + h.UnitsUnread
 	case !h.Systemd:
-		return "systemd does not run this host (/run/systemd/system is missing)"
+		return "this host does not run systemd (/run/systemd/system is missing)"
 	}
 	for _, tool := range []string{"nix-store", "nix-env", "systemd-run"} {
 		if h.Tools[tool] == "" {

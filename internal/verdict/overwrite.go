@@ -45,7 +45,7 @@ func Undoes(r Replacement) (refuse bool, why string) {
 	case r.Revision == nil:
 		return false, noRevision
 	case slices.Contains(back.Left, r.Wanted):
-		return true, "this deploy brings back the system that the rollback left"
+		return true, "this deploy brings back the system that was rolled back"
 	case !r.Revision.Committed.After(back.Time):
 		return true, r.yours("is older than the rollback")
 	}
@@ -86,7 +86,7 @@ func (r Replacement) undoesDeploy() (refuse bool, why string) {
 	if samePerson || later || r.Ancestry == Continues {
 		return false, "those changes are undone unless your flake has them"
 	}
-	return true, r.yours("has no later commit of theirs")
+	return true, r.yours("contains no later commit by them")
 }
 
 // ours reports whether this deployer left the stamp. Authors tell people apart who share an account.

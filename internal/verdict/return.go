@@ -41,7 +41,7 @@ func Return(r Returned) Decision {
 	after := r.After
 	switch {
 	case !r.Seen:
-		return Decision{Verdict: Unknown, Reason: r.Why + "; nobody saw the host go back to its old system"}
+		return Decision{Verdict: Unknown, Reason: r.Why + "; deploy-ssh did not see the host go back to its old system"}
 	case after.BootID != r.Before.BootID:
 		return Decision{Verdict: Rebooted, Reason: fmt.Sprintf("%s; then the host rebooted, and it runs %s", r.Why, show(after.Running))}
 	case after.Running == r.Before.Running:
@@ -53,7 +53,7 @@ func Return(r Returned) Decision {
 	case r.Switch.LockHeld:
 		return Decision{Verdict: NoLogin, Reason: r.Why + "; the host could not go back: " + lockReason(r.Switch)}
 	case !r.Switch.Ended:
-		return Decision{Verdict: NoLogin, Reason: fmt.Sprintf("%s; the host did not go back: unit %s is over and left no result", r.Why, r.Switch.Unit)}
+		return Decision{Verdict: NoLogin, Reason: fmt.Sprintf("%s; the host did not go back: unit %s ended without a result", r.Why, r.Switch.Unit)}
 	}
 	return Decision{Verdict: NoLogin, Reason: r.Why + "; the host did not go back: " + r.Switch.ending()}
 }
@@ -62,7 +62,7 @@ func Return(r Returned) Decision {
 func (r Returned) trouble() string {
 	var wrong []string
 	if failed := minus(filter(r.After.FailedUnits, func(u string) bool { return !belongsToUser(u) }), r.Before.FailedUnits); len(failed) > 0 {
-		wrong = append(wrong, "units failed that did not fail before: "+strings.Join(failed, ", "))
+		wrong = append(wrong, "these units have newly failed: "+strings.Join(failed, ", "))
 	}
 	wrong = append(wrong, r.Damage.without(belongsToUser).reasons()...)
 	if r.After.UnitsUnread != "" {
@@ -74,7 +74,7 @@ func (r Returned) trouble() string {
 	code, exited := r.Switch.code()
 	switch {
 	case r.Switch.StillRunning:
-		wrong = append(wrong, "the switch to it goes on (unit "+r.Switch.Unit+")")
+		wrong = append(wrong, "the switch to it is still running (unit "+r.Switch.Unit+")")
 	case !r.Switch.Ended:
 		wrong = append(wrong, "the switch to it left no result")
 	case !exited, code != 0 && code != 4:

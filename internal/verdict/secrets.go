@@ -45,7 +45,7 @@ func SecretsAmiss(h host.Host) string {
 
 // UnprovenNote names the secrets that a failed deploy leaves on a host, and says what helps.
 func UnprovenNote(h host.Host) []string {
-	text := named("unproven secrets stay on the host: ", secretsIn(h.Secrets, host.SecretUnproven))
+	text := named("secrets from a failed deploy stay on the host: ", secretsIn(h.Secrets, host.SecretUnproven))
 	if text == "" {
 		return nil
 	}
@@ -91,7 +91,7 @@ func Renewal(r Renewed) Decision {
 	case after.BootID != before.BootID:
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted while units restarted with new secrets, and it runs " + show(after.Running)}
 	case after.Running != r.Wanted:
-		return Decision{Verdict: Superseded, Reason: "while units restarted with new secrets, somebody has switched the host to " + show(after.Running)}
+		return Decision{Verdict: Superseded, Reason: "while units restarted with new secrets, somebody switched the host to " + show(after.Running)}
 	case after.UnitsUnread != "":
 		return Decision{Verdict: Unknown, Reason: "units have restarted with new secrets, but they could not be listed: " + after.UnitsUnread}
 	}
@@ -120,10 +120,10 @@ func Renewal(r Renewed) Decision {
 		reasons = append(reasons, why)
 	}
 	if len(r.Absent) > 0 {
-		notes = append(notes, "a changed secret has these in restart, but the host has no such units, or may not start them: "+strings.Join(r.Absent, ", "))
+		notes = append(notes, "a changed secret lists these units in restart, but the host doesn't have them or doesn't allow starting them: "+strings.Join(r.Absent, ", "))
 	}
 	if len(r.Stopped) > 0 {
-		notes = append(notes, "these need a changed secret or its units, but stay down, because they were stopped or their condition fails: "+strings.Join(r.Stopped, ", "))
+		notes = append(notes, "these units depend on a changed secret, but stay down because they were stopped or their condition fails: "+strings.Join(r.Stopped, ", "))
 	}
 	if len(ignored) > 0 {
 		notes = append(notes, "does not run with its new secrets, but ignored: "+strings.Join(ignored, ", "))

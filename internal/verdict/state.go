@@ -59,10 +59,10 @@ func starts(h host.Host) string {
 }
 
 var phrases = map[Which]struct{ runs, boots, rescue string }{
-	Unread:    {"The host runs no system that deploy-ssh could read", "deploy-ssh can't tell which system a reboot starts.", "use its console"},
-	Old:       {"The host runs its old system", "A reboot starts the system that the host booted by default before.", "reboot it"},
+	Unread:    {"deploy-ssh can't tell which system the host runs", "deploy-ssh can't tell which system a reboot starts.", "use its console"},
+	Old:       {"The host runs its old system", "A reboot starts the previous default system.", "reboot it"},
 	Wanted:    {"The host runs the wanted system", "A reboot starts the wanted system.", "choose an earlier generation in its boot menu"},
-	Other:     {"The host runs another system", "A reboot starts neither the wanted system nor the one that the host booted before.", "use its console"},
+	Other:     {"The host runs another system", "A reboot starts neither the wanted system nor the previous default.", "use its console"},
 	whichever: {"", "The result says which system a reboot starts.", "reboot it into the old system"},
 }
 

@@ -25,7 +25,7 @@ func StillFailed(old []string, now host.Host) []string {
 // Repaired is a note about the units that had failed ahead of the steps, and don't after them.
 func Repaired(failed []string, after host.Host) []string {
 	if units := minus(failed, StillFailed(failed, after)); len(units) > 0 {
-		return []string{named("no longer failed after the steps: ", units)}
+		return []string{named("no longer failing after the steps: ", units)}
 	}
 	return nil
 }

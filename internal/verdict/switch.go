@@ -143,14 +143,14 @@ func quoted(lines []string) string {
 }
 
 func lockReason(s Switch) string {
-	reason := "the lock of switch-to-configuration was held"
+	reason := "switch-to-configuration's lock was held"
 	if s.Holder != "" {
 		reason += " by " + s.Holder
 	}
 	if s.Tries == 1 {
 		return reason
 	}
-	return fmt.Sprintf("%s through %d tries", reason, s.Tries)
+	return fmt.Sprintf("%s (tried %d times)", reason, s.Tries)
 }
 
 func jobs(s Switch) string {
@@ -164,5 +164,5 @@ func journal(s Switch) string {
 	if s.Journal == "" {
 		return ""
 	}
-	return "; the last of it in the journal: " + s.Journal
+	return "; its last journal entry: " + s.Journal
 }

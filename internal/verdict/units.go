@@ -180,11 +180,11 @@ func (d Damage) reasons() []string {
 		text  string
 		names []string
 	}{
-		{"ran before and is down now: ", d.Stopped},
+		{"was running, but is down now: ", d.Stopped},
 		{"did not start: ", d.Unstarted},
 		{Unbooted, d.Waiting},
 		{"failed to reload and keeps its old settings: ", d.Unreloaded},
-		{"ran before, was started anew and has ended by itself: ", d.Ended},
+		{"was running, but exited after its restart: ", d.Ended},
 		{"does not listen on its new addresses until it and its service are restarted: ", d.Deaf},
 	} {
 		if len(part.names) > 0 {

@@ -83,14 +83,14 @@ func TestActivationComparesUnits(t *testing.T) {
 		reason string
 		note   string
 	}{
-		{name: "an old failure alone", s: four(old), want: Switched, note: "failed before and still: flaky.service"},
-		{name: "a unit that needs it is down", s: four(old), damage: Damage{Stopped: []string{"app.service"}}, want: Degraded, reason: "ran before and is down now: app.service"},
+		{name: "an old failure alone", s: four(old), want: Switched, note: "still failing, as before this deploy: flaky.service"},
+		{name: "a unit that needs it is down", s: four(old), damage: Damage{Stopped: []string{"app.service"}}, want: Degraded, reason: "was running, but is down now: app.service"},
 		{name: "a unit never started", s: four(old), damage: Damage{Unstarted: []string{"app.service"}}, want: Degraded, reason: "did not start: app.service"},
 		{name: "a unit keeps its settings", s: four(Messages{FailedUnits: []string{"flaky.service"}, RefusedJobs: []string{"Failed to reload app.service"}}), damage: Damage{Unreloaded: []string{"app.service"}}, want: Degraded, reason: "keeps its old settings: app.service"},
 		{name: "down, and exit code 0", s: ended("0"), damage: Damage{Stopped: []string{"app.service"}}, want: Degraded, reason: "app.service"},
 		{name: "a socket is deaf", s: ended("0"), damage: Damage{Deaf: []string{"a.socket"}}, want: Degraded, reason: "does not listen on its new addresses until it and its service are restarted: a.socket"},
-		{name: "a daemon ended", s: ended("0"), damage: Damage{Ended: []string{"a.service"}}, want: Degraded, reason: "ended by itself: a.service"},
-		{name: "down as before", s: four(old), damage: Damage{Before: []string{"app.service"}}, want: Switched, note: "down before and still: app.service"},
+		{name: "a daemon ended", s: ended("0"), damage: Damage{Ended: []string{"a.service"}}, want: Degraded, reason: "exited after its restart: a.service"},
+		{name: "down as before", s: four(old), damage: Damage{Before: []string{"app.service"}}, want: Switched, note: "still down, as before this deploy: app.service"},
 		{name: "down, ignored", s: four(old), damage: Damage{Stopped: []string{"app.service"}}, ignore: func(u string) bool { return u == "app.service" }, want: Switched},
 		{name: "daemon-reload refused", s: func() Switch { s := ended("3"); s.Unloaded = true; return s }(), want: Partial, reason: "has not loaded"},
 		{name: "daemon-reload refused, an old failure", s: func() Switch { s := four(old); s.Unloaded = true; return s }(), want: Partial, reason: "has not loaded"},

@@ -50,10 +50,10 @@ rm /run/firewall-stays; for f in -4 -6; do for p in 76 77; do while ip $f rule d
 			want: verdict.RolledBack, code: 1, reason: "fresh login", stays: true},
 		{fault: "logins hang and the look comes late", attribute: "dropsNew", flags: "--confirm 2s --settle 6s", want: verdict.RolledBack, code: 1, reason: "within 2s of the activation", stays: true},
 		{fault: "the open connection freezes, too", attribute: "dropsAll", flags: "--keepalive-timeout 6s --connect-timeout 10s --reconnect-timeout 30s",
-			want: verdict.RolledBack, code: 1, reason: "no fresh login reached the host within 5s", note: "made again", stays: true},
+			want: verdict.RolledBack, code: 1, reason: "no fresh login reached the host within 5s", note: "reconnected", stays: true},
 		{fault: "fragile", attribute: "fragile", want: verdict.Switched, note: "went back by itself"},
 		{fault: "the old system comes back with a failed unit", attribute: "dropsNew", flags: "--confirm 10s", at: up, during: sh("touch /run/broken"),
-			want: verdict.RolledBack, code: 1, reason: "failed that did not fail before: fragile.service", stays: true},
+			want: verdict.RolledBack, code: 1, reason: "newly failed: fragile.service", stays: true},
 	})
 }
 

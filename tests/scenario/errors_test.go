@@ -89,7 +89,7 @@ var mishaps = []mishap{
 		undo:  "umount -l /nix/store /root/small"},
 	{title: "The host's /run is full", system: edited, want: verdict.CopyFailed,
 		there: "mount -o remount,size=64m /run && ! cat /dev/zero >/run/fill", undo: "rm /run/fill"},
-	{title: "A requirement does not hold", system: edited, node: `before = [ { name = "backup"; check.run = "ls /srv/backup"; } ];`, want: verdict.Unmet},
+	{title: "A requirement is not met", system: edited, node: `before = [ { name = "backup"; check.run = "ls /srv/backup"; } ];`, want: verdict.Unmet},
 	{title: "A step before the switch fails", system: edited, node: `before = [ { name = "drain"; run = "echo 'the balancer does not answer'; exit 1"; } ];`, want: verdict.BeforeFailed},
 	{title: "A pre-switch check fails", system: `preSwitchChecks.database = "echo 'the data directory is of PostgreSQL 15'; false";`, want: verdict.Refused},
 	{title: "Another switch holds the lock", system: edited, flags: "--lock-attempts 1", there: fmt.Sprintf(hold, 605), undo: "kill $(pgrep -f '^sleep 605')", want: verdict.Locked},

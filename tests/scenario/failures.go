@@ -69,7 +69,7 @@ func OneDown(ctx context.Context, w World) error {
 	if err != nil {
 		return err
 	}
-	for _, part := range []string{"\ngone  unreachable", "Connection refused", "2 of 3 nodes as wanted", "not: gone"} {
+	for _, part := range []string{"\ngone  unreachable", "Connection refused", "2 of 3 nodes succeeded", "failed: gone"} {
 		if !strings.Contains(text.Stdout, part) {
 			return fmt.Errorf("the summary lacks %q:\n%s", part, text.Stdout)
 		}

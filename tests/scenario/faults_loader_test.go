@@ -57,7 +57,7 @@ func TestBootLoaders(t *testing.T) {
 				err = web1.Reboot(ctx)
 			}
 			return err
-		}, want: verdict.Unfinalized, code: 1, reason: "+0-3.conf, whose boots all failed", check: leads("counting2", "counting")},
+		}, want: verdict.Unfinalized, code: 1, reason: "+0-3.conf, because every boot of it failed", check: leads("counting2", "counting")},
 
 		// Neither the profile nor what was written of an entry is ever taken back.
 		{fault: "loader fails", attribute: "loader-fails", flags: boot, want: verdict.Unfinalized, code: 1, reason: "the boot loader failed: install-boot-loader: cannot write to the boot partition", check: leads("loader-fails", "counting")},
@@ -65,9 +65,9 @@ func TestBootLoaders(t *testing.T) {
 
 		// Where the files can't be read, the host remembers how the loader's run ended.
 		// What the loaders before it have left says nothing.
-		{fault: "unknown loader", attribute: "external", flags: boot, want: verdict.Staged, note: "isn't proven"},
+		{fault: "unknown loader", attribute: "external", flags: boot, want: verdict.Staged, note: "could not verify it"},
 		{fault: "unknown loader fails", attribute: "externalFails", want: verdict.Unfinalized, code: 1, reason: "Failed to install bootloader", check: call("status .#externalFails", 5, "the boot loader's last run did not end well")},
 		{fault: "unknown loader fails again", attribute: "externalFails", flags: boot, want: verdict.Unfinalized, code: 1, reason: "Failed to install bootloader", check: leads("external-fails", "external")},
-		{fault: "unknown loader is well again", attribute: "external", want: verdict.Switched, note: "isn't proven", check: call("status .#external", 0, "as wanted")},
+		{fault: "unknown loader is well again", attribute: "external", want: verdict.Switched, note: "could not verify it", check: call("status .#external", 0, "as wanted")},
 	})
 }

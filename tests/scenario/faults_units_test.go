@@ -31,7 +31,7 @@ func TestFaultsOfUnits(t *testing.T) {
 	hears := func(ctx context.Context, port string) error {
 		return on(web1, "test -n \"$(ss -Hltn sport = :"+port+")\"")(ctx)
 	}
-	damage := says("ran before and is down now: app.service", "keeps its old settings: keeps.service")
+	damage := says("was running, but is down now: app.service", "keeps its old settings: keeps.service")
 	const (
 		breaks = "touch /run/break; systemctl kill -s KILL flaky; await 'systemctl is-failed flaky'"
 		// systemd refuses a daemon-reload when less than 16 MiB of /run are free.
@@ -54,7 +54,7 @@ func TestFaultsOfUnits(t *testing.T) {
 			}
 			return runs(web1, "app.service", "sleep 10002")(ctx, got)
 		}},
-		{fault: "an old failure alone", attribute: "related.lone", before: sh(breaks), want: verdict.Switched, note: "failed before and still: flaky.service"},
+		{fault: "an old failure alone", attribute: "related.lone", before: sh(breaks), want: verdict.Switched, note: "still failing, as before this deploy: flaky.service"},
 		{fault: "new units refused, an old failure", attribute: "related.fresh", before: sh(fills), after: sh(frees), want: verdict.Partial, code: 1, reason: "/run is full\nsystemd has not loaded"},
 		{fault: "new units refused", attribute: "related.fresh", before: sh("rm /run/break; systemctl restart flaky; " + fills), after: sh(frees), want: verdict.Partial, code: 1, reason: "exit code 3"},
 		{fault: "new units loaded", attribute: "related.fresh", want: verdict.Switched, check: func(ctx context.Context, got scenario.Result) error {
@@ -65,7 +65,7 @@ func TestFaultsOfUnits(t *testing.T) {
 		}},
 
 		// A unit can be active and yet not do its work.
-		{fault: "a daemon ends by itself, and a socket gets another port", attribute: "ends", flags: "--settle 2s", want: verdict.Degraded, code: 4, reason: "has ended by itself: daemon.service", check: func(ctx context.Context, got scenario.Result) error {
+		{fault: "a daemon ends by itself, and a socket gets another port", attribute: "ends", flags: "--settle 2s", want: verdict.Degraded, code: 4, reason: "exited after its restart: daemon.service", check: func(ctx context.Context, got scenario.Result) error {
 			if strings.Contains(got.Reason, "talks") {
 				return fmt.Errorf("a good socket is a reason: %s", got.Reason)
 			}

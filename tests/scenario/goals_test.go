@@ -94,7 +94,7 @@ echo 'asked ALL=(ALL) ALL' >/etc/sudoers.d/asked; chmod 440 /etc/sudoers.d/*`); 
 		}},
 		{fault: "a user's systemd crashes after the activation", attribute: "good", flags: "--settle 6s", before: loginAlone, at: "^restarting sysinit-reactivation", during: on(web1, "sleep 2; "+crash),
 			want: verdict.Switched, note: "user@"},
-		{fault: "a user's systemd has crashed, and he is logged in", attribute: "other", want: verdict.Switched, note: "own systemd does not run: plain"},
+		{fault: "a user's systemd has crashed, and he is logged in", attribute: "other", want: verdict.Switched, note: "systemd instance is not running: plain"},
 	})
 }
 
@@ -185,7 +185,7 @@ func TestRollbackAndStatus(t *testing.T) {
 	has(call(".#other --goal build", 0), "the build of nixos-system-", " for root@web1", "1 node built")
 	has(call(".#other --goal dry-activate", 0), "dry-activating nixos-system-", " on root@web1", "1 node dry-activated")
 	has(call("rollback .#good --goal dry-activate", 0), "dry-activating an earlier generation on root@web1", "1 node dry-activated")
-	has(call("report --list", 0), "1 of 1 dry-activated", "1 of 1 built", "1 of 1 as wanted")
+	has(call("report --list", 0), "1 of 1 dry-activated", "1 of 1 built", "1 of 1 succeeded")
 	is("good good system-2-link")
 	if _, err := web1.Sh(ctx, "systemctl mask --runtime --now ssh.service"); err != nil {
 		t.Fatal(err)

@@ -134,7 +134,7 @@ func TestInterrupted(t *testing.T) {
 		{"during the switch, twice", "INT", "", "slower", "takes its time: 2", []string{"after its end it goes back in 2m0s unless we log in"}, true},
 		{"during the switch, hung up", "HUP", "", "slow", "takes its time: 2", []string{"web1: unknown: interrupted; deploy-ssh left the switch running"}, true},
 		// The program keeps ignoring a signal that it was started to ignore, and ends what the others left.
-		{"under nohup, hung up", "HUP", "nohup", "slower", "takes its time: 2", []string{"1 node as wanted"}, true},
+		{"under nohup, hung up", "HUP", "nohup", "slower", "takes its time: 2", []string{"1 node succeeded"}, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			before := running(t, ctx, web1)

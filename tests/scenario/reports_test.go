@@ -91,7 +91,7 @@ func TestReports(t *testing.T) {
 	files, _ := call(0, "stat -c '%a %F' /root/.local/state/deploy-ssh/*.jsonl /root/.local/state/deploy-ssh; ls /root/.local/state/deploy-ssh | grep -c 'jsonl$'")
 	want(files, "600 regular file\n700 directory\n1\n")
 	shown, _ := call(0, "deploy-ssh report; deploy-ssh report --list")
-	contains(shown, "web1  switched ", "web2  activation-failed", "1 of 2 nodes as wanted", "1 of 2 as wanted")
+	contains(shown, "web1  switched ", "web2  activation-failed", "1 of 2 nodes succeeded", "1 of 2 succeeded")
 
 	// A run that changes nothing says nothing about the hosts, and a run of web1 nothing about web2.
 	nodes, _ = deploy(0, "rm faulty; deploy-ssh .#nodes --goal build")

@@ -200,7 +200,7 @@ func TestKindsOfUnitsWithASecret(t *testing.T) {
 	deploy("good", 4, "active active active active inactive", "has changed the secret pw meanwhile")
 	// The whole folder goes, or the host refuses to tidy it.
 	w.sh(t, w1, `echo 'umount -l ${1%/*}; rm -r ${1%/*}' >/run/rival`)
-	deploy("good", 4, "active active active active inactive", "has lost all its secrets", "secrets are not as wanted", "Remove the cause")
+	deploy("good", 4, "active active active active inactive", "has lost all its secrets", "secrets are not as the map declares them", "Find out what changed them")
 	w.sh(t, w1, `echo 'chmod 755 ${1%/*}; echo other >$1' >/run/rival`)
 	deploy("good", 4, "active active active active inactive", "these secrets were changed or removed during the deploy: pw")
 

@@ -74,7 +74,7 @@ func (w *stepsWorld) firstSecret(t *testing.T) {
 		before := w.database(t)
 		for range 2 {
 			_, by := w.apply(t, ".#unready", verdict.ExitFailed)
-			has(t, strings.Join(by["w1"].Notes, "\n"), "unproven secrets stay on the host: password;")
+			has(t, strings.Join(by["w1"].Notes, "\n"), "secrets from a failed deploy stay on the host: password;")
 			want(t, "the database after a failure", w.database(t), before)
 			want(t, "out of the pool", w.drained(t), "")
 		}

@@ -78,7 +78,7 @@ func (w servicesWorld) apply(t *testing.T, args string, code int, words ...strin
 
 func TestServicesThatStumble(t *testing.T) {
 	w := startServices(t)
-	const recovered = "restarted by systemd, and steady since: app.service"
+	const recovered = "restarted by systemd, and stable since then: app.service"
 	w.scripts(t, "app", "rm /root/stumble && exit 1; exec sleep infinity", "step", "systemctl restart app", "hook", "sleep 2")
 	for _, args := range []string{".#app", ".#base --reboot", ".#steps", ".#appSecret"} {
 		t.Run(args, func(t *testing.T) {
@@ -148,7 +148,7 @@ func TestUsersAndTheirShells(t *testing.T) {
 			printf '[Service]\nExecStart=/bin/sh -c "sleep 2; exit 1"\n' >/home/alice/.config/systemd/user/sync.service
 			systemd-run -q --wait loginctl enable-linger alice; await "systemctl is-active user@$(id -u alice)"`)
 		w.scripts(t, "hook", "runuser -u alice -- env XDG_RUNTIME_DIR=/run/user/$(id -u alice) systemctl --user restart sync")
-		w.apply(t, ".#other --settle 4s", 0, "units of users have failed: sync.service (alice)")
+		w.apply(t, ".#other --settle 4s", 0, "failed units that belong to users: sync.service (alice)")
 	})
 	t.Run("the new system lacks the login shell", func(t *testing.T) {
 		w.sh(t, w.w1, "ln -s /bin/bash /bin/gone; sed -i '/^root:/s,[^:]*$,/bin/gone,' /etc/passwd")

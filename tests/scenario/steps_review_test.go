@@ -69,7 +69,7 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 	play("until it is repaired", func(t *testing.T) {
 		deploy(t, ".#nodes", breaks, ":", 4, named)
 		deploy(t, ".#none", ":", ":", 4, named)
-		deploy(t, ".#nodes", breaks, repairs, 0, "no longer failed after the steps: app.service")
+		deploy(t, ".#nodes", breaks, repairs, 0, "no longer failing after the steps: app.service")
 	})
 	play("accepted, and old since then", func(t *testing.T) {
 		deploy(t, ".#nodes --accept-degraded", ":", breaks, 0, "accepted: "+named)

@@ -269,7 +269,7 @@ func (w *stepsWorld) requirements(t *testing.T) {
 		return strings.Join(words, ", ")
 	}
 	want(t, "plan", states(".#required", verdict.ExitFailed),
-		"w1 dataset: holds already, w2 dataset: does not hold: exit status 1, w3 dataset: skipped: when has zfs does not hold")
+		"w1 dataset: check passes, w2 dataset: check fails: exit status 1, w3 dataset: skipped: condition not met: has zfs")
 	w.sh(t, w.r.Host("w3"), "ln -s /bin/true /usr/local/bin/dumpall")
 	lacks := " out of the pool: will run, %[1]s dump: can't run: the host has no program dumpall, "
 	want(t, "plan with a program that only one host has", states(".#dumped", verdict.ExitFailed),
@@ -278,14 +278,14 @@ func (w *stepsWorld) requirements(t *testing.T) {
 	want(t, "results", got, "w1 switched, w2 unmet, w3 switched")
 	got, by := w.apply(t, ".#vain --on w2", verdict.ExitFailed)
 	want(t, "results of a remedy that does not help", got, "w2 before-failed")
-	has(t, by["w2"].Reason, "still does not hold")
+	has(t, by["w2"].Reason, "but the check did not pass")
 	want(t, "out of the pool", w.drained(t), "")
 
 	w.call(t, "plan .#fixed --on w2 --out /root/w2.plan", 0)
 	w.sh(t, w.r.Host("w2"), "touch /root/dataset")
 	got, by = w.apply(t, "apply --plan /root/w2.plan", verdict.ExitFailed)
 	want(t, "results of an old plan", got, "w2 stale")
-	has(t, by["w2"].Reason, "holds already (in the plan: will run)")
+	has(t, by["w2"].Reason, "check passes (in the plan: will run)")
 	w.sh(t, w.r.Host("w2"), "rm /root/dataset")
 	got, _ = w.apply(t, "apply --plan /root/w2.plan", 0)
 	want(t, "results of a remedy that helps", got, "w2 switched")

@@ -165,14 +165,14 @@ func (w *wayOut) checkThatHeld(t *testing.T) {
 	good := w.begin(t, "", "")
 	w.sh(t, w.web, "touch /root/answers")
 	w.wants(t, `etc.motd = "deaf";`, `after = [ { name = "answers"; check.run = "ls /root/answers"; goBack = true; } { name = "enable"; run = "rm /root/answers"; } ];`)
-	has(t, w.ends(t, "apply .#map", verdict.WentBack).Reason, `"answers"`, "read again before the boot entry")
+	has(t, w.ends(t, "apply .#map", verdict.WentBack).Reason, `"answers"`, "checked again before the boot entry")
 	want(t, "the host", w.is(t), good)
 }
 
 func (w *wayOut) idleRequirement(t *testing.T) {
 	w.begin(t, "", "")
 	w.wants(t, "", `after = [ { name = "answers"; check.run = "echo 502; false"; } { name = "fine"; check.run = "true"; } ];`)
-	const note = `the requirement "answers" does not hold`
+	const note = `the requirement "answers" is not met`
 	if notes := strings.Join(w.ends(t, "apply .#map", verdict.Unchanged).Notes, "\n"); !strings.Contains(notes, note) || strings.Contains(notes, "fine") {
 		t.Errorf("notes: %s", notes)
 	}

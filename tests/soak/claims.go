@@ -16,7 +16,7 @@ var (
 		"after the reboot into the wanted system", "the rest of the deploy is done",
 	}
 	bootsAsBefore = []string{
-		"boot entry was not touched", "boot entry were not touched", "booted by default before", "boots what it did before",
+		"boot entry was not touched", "boot entry were not touched", "starts the previous default", "boots what it did before",
 		"boot entry was not made", "before the boot entry was made",
 	}
 	bootsAnother = []string{"a reboot starts another system", "a reboot starts neither"}

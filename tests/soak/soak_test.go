@@ -38,7 +38,7 @@ func TestOracle(t *testing.T) {
 	says := func(reason, meaning, next string) func(*deploy) {
 		return func(d *deploy) { d.result.Reason, d.result.Meaning, d.result.Next = reason, meaning, next }
 	}
-	const oldEntry = "A reboot starts the system that the host booted by default before."
+	const oldEntry = "A reboot starts the previous default system."
 	for _, tt := range []struct {
 		verdict verdict.Verdict
 		after   state

@@ -240,10 +240,13 @@ func TestOpenTofu(t *testing.T) {
 	out, calls = w.apply(1, "")
 	w.want("calls", calls, "[n1 n2]")
 	w.want("n2 runs", strings.Fields(w.runs())[1], "n2-two")
-	for _, words := range []string{`module.node["n1"]`, "activation-failed", "Failed to run activate script", "The activation failed.", "not: n1"} {
+	for _, words := range []string{`module.node["n1"]`, "activation-failed", "Failed to run activate script", "The activation failed.", "failed: n1", "again    tofu apply"} {
 		if !strings.Contains(out, words) {
 			t.Errorf("the output of the failure lacks %q:\n%s", words, out)
 		}
+	}
+	if strings.Contains(out, "DEPLOY_SSH_") || strings.Contains(out, "deploy-ssh apply --") {
+		t.Errorf("the failure names a variable or a call of the module:\n%s", out)
 	}
 	// What failed is tried again although nothing changes, what went well is not.
 	_, calls = w.apply(1, "")
@@ -258,7 +261,7 @@ func TestOpenTofu(t *testing.T) {
 	nodes["n1"]["host_key"] = w.rig.Host("n2").HostKey
 	w.variables(nodes, toplevels)
 	out, _ = w.apply(1, "")
-	if !strings.Contains(out, "host-key-refused") {
+	if !strings.Contains(out, "host-key-refused") || strings.Contains(out, "DEPLOY_SSH_") {
 		t.Errorf("a foreign key:\n%s", out)
 	}
 	nodes["n1"]["host_key"] = w.rig.Host("n1").HostKey

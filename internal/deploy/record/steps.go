@@ -51,7 +51,9 @@ func (e Stepped) Why() string {
 func (e Stepped) assess(r *Record) finding {
 	switch step, _ := r.job.Step(e.Name); {
 	case e.Failure == nil && e.State == steps.Holds && step.Acts():
-		return finding{detail: e.Name + ": holds already" + prefixed(": ", e.Saw)}
+		return finding{detail: e.Name + ": check passed, nothing to do" + prefixed(": ", e.Saw)}
+	case e.Failure == nil && e.State == steps.Holds:
+		return finding{detail: e.Name + ": check passed" + prefixed(": ", e.Saw)}
 	case e.Failure == nil:
 		return finding{detail: e.Name + ": " + string(e.State) + prefixed(": ", e.Saw)}
 	case e.Part == steps.Before && e.Failure.Interrupted:

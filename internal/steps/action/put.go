@@ -45,7 +45,7 @@ func (a *Actor) put(ctx context.Context, step nodemap.Step) error {
 	}
 	return unseen(a.Host.Run(ctx, remote.Script{
 		Doing: doing, Text: a.script(placeFunctions+putScript, step, vars), Timeout: a.bound(limit), Attended: true, Input: content,
-	}), "the file is as it was or as wanted")
+	}), "the file is either unchanged or fully updated")
 }
 
 // restore undoes put.
@@ -57,7 +57,7 @@ func (a *Actor) restore(ctx context.Context, step nodemap.Step) error {
 	}
 	return unseen(a.Host.Run(ctx, remote.Script{
 		Doing: doing, Text: a.script(placeFunctions+restoreScript, step, vars), Timeout: a.bound(step.Timeout.Or(Timeout)),
-	}), "the file is as it was or as the step wanted it")
+	}), "the file is either the old one or the step's")
 }
 
 // placed are the variables of place.sh.

@@ -42,7 +42,7 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 	case err == nil:
 		return nil
 	case !errors.As(err, &exit):
-		return unseen(err, "the host ends the command, and nobody saw what it has done")
+		return unseen(err, "the host stops the command; what it has done is unknown")
 	case exit.Words != "":
 		return err // it didn't begin
 	}

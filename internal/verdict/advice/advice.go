@@ -54,13 +54,13 @@ type row struct {
 // FreeMemory is the advice for a Nix that was killed on the deployer.
 const FreeMemory = "Free memory or add swap. A build needs less with --option max-jobs 1."
 
-const collect = "Collect the host's garbage, then run again. If that is not enough, delete old generations: nix-collect-garbage --delete-older-than 30d"
+const collect = "Run the garbage collector on the host, then run again. If that is not enough, delete old generations: nix-collect-garbage --delete-older-than 30d"
 
 const systemProfile = "/nix/var/nix/profiles/system"
 
 var makeRoom = onHost("make room", "nix-collect-garbage")
 
-const mayFail = " If a unit may fail, name it in the node's ignoreUnits."
+const mayFail = " To allow a unit to fail, add it to the node's ignoreUnits."
 
 var byCause = map[cause.Kind]row{
 	cause.UnknownName: {"the name SUBJECT does not resolve",
@@ -75,7 +75,7 @@ var byCause = map[cause.Kind]row{
 	cause.JumpDown: {"the jump host SUBJECT can't be reached",
 		"Check the jump host and its address. The node itself may be fine.",
 		[]command{explain, again}},
-	cause.NoAlgorithm: {"ssh and a host on the way have no algorithm in common",
+	cause.NoAlgorithm: {"ssh has no algorithm in common with the host or a jump host",
 		"Compare the host's offer with the algorithms in the node's options and your ssh_config. A pin needs a plain key type in HostKeyAlgorithms.",
 		[]command{explain, again}},
 	cause.KeyRevoked: {"",
@@ -91,7 +91,7 @@ var byCause = map[cause.Kind]row{
 		"Set ssh.key in the node, or add your key to your ssh agent. deploy-ssh never logs in with a password.",
 		[]command{again}},
 	cause.TooManyKeys: {"the host ended the login after too many wrong keys",
-		"Set ssh.key in the node, so that ssh offers only that key. For a key in your agent, name its public half.",
+		"Set ssh.key in the node, so that ssh offers only that key. For a key in your agent, set it to the public key's file.",
 		[]command{again}},
 	cause.NoSignature: {"the host knows the key, but your agent or security key did not sign",
 		"Unlock the agent or plug in the security key, and confirm when it asks.",
@@ -109,9 +109,9 @@ var byCause = map[cause.Kind]row{
 		"Add the key to your ssh agent; start ssh-agent first if none runs.",
 		[]command{unlock, again}},
 	cause.TurnedAway: {"SUBJECT closes the connection before a login",
-		"sshd does that when it is crowded, and for a while after several failed logins from your address. Wait a minute, then run again. If it stays so, check that the port leads to a running sshd.",
+		"sshd does that when it has too many connections, and for a while after several failed logins from your address. Wait a minute, then run again. If that doesn't help, check that the port leads to a running sshd.",
 		[]command{again}},
-	cause.LoginHeld: {"the host answered, but the login did not end",
+	cause.LoginHeld: {"the host answered, but the login did not finish",
 		"If the host, your agent or a security key asks for approval, give it while deploy-ssh waits; --login-timeout sets how long. Otherwise check the host's load and its user database.",
 		[]command{again}},
 	cause.LoginEnded: {"the host answered, but closed the connection during the login",
@@ -127,7 +127,7 @@ var byCause = map[cause.Kind]row{
 		"Give the password, or let the user become root without one.",
 		[]command{againAsking}},
 	cause.PasswordRejected: {"",
-		"Check the password. If this host has its own, set password.name in its elevate.",
+		"Check the password. If this host has a different one, set elevate's password.name for its node.",
 		[]command{again}},
 	cause.StoreFull: {"the host's store is full", collect, []command{makeRoom, again}},
 	cause.NoInodes:  {"the host's store has run out of inodes", collect, []command{onHost("look", "df", "-i", "/nix/store"), makeRoom, again}},
@@ -138,9 +138,9 @@ var byCause = map[cause.Kind]row{
 		"Delete old generations on the host (nix-env -p " + systemProfile + " --delete-generations NUMBERS), then run again. deploy.keep prevents this.",
 		[]command{generations, again}},
 	cause.LoaderLacksRoom: {"the host's /boot is full",
-		"Delete old generations on the host, then run again. With GRUB or extlinux, also remove their kernels and any *.tmp from /boot: these loaders write before they remove.",
+		"Delete old generations on the host, then run again. With GRUB or extlinux, also remove their kernels and any *.tmp from /boot: these boot loaders write the new files before they remove the old.",
 		[]command{generations, onHost("look", "du", "-ahx", "-t", "100K", "/boot"), again}},
-	cause.UnusedKernels: {"the host's /boot is full of kernels that no generation has",
+	cause.UnusedKernels: {"the host's /boot is full of kernels that no generation uses",
 		"Remove them, then run again. This boot loader would do so only after it has written the new ones.",
 		[]command{removeKernels, again}},
 	cause.DeployerMemory: {"", // a headline would keep the nodes from sharing Nix's error
@@ -150,10 +150,10 @@ var byCause = map[cause.Kind]row{
 		"Nix or a builder was killed on the build host SUBJECT, probably for lack of memory. Lower max-jobs or cores in its nix.conf.",
 		[]command{again}},
 	cause.BuildHostFails: {"deploy-ssh could not use the build host SUBJECT",
-		"Repair the build host or the way there, or build on this machine with --build-host ''.",
+		"Repair the build host or the connection to it, or build on this machine with --build-host ''.",
 		[]command{again}},
 	cause.NoBuilder: {"no builder for SUBJECT; add deploy.buildOnTarget = true;",
-		"There are three ways: the host builds its own system (--build-on-target), another SUBJECT machine does (--build-host NAME), or Nix gets a builder for SUBJECT (builders in nix.conf; on a Mac, nix-darwin's nix.linux-builder.enable).",
+		"Build on the host itself (--build-on-target) or on another SUBJECT machine (--build-host NAME), or give Nix a builder for SUBJECT (builders in nix.conf; on a Mac, nix-darwin's nix.linux-builder.enable).",
 		[]command{again}},
 	cause.HostMemory: {"Nix was killed on the host, probably for lack of memory",
 		"Free memory or add swap on the host, then run again.",
@@ -171,16 +171,16 @@ var byCause = map[cause.Kind]row{
 		"Get their change into your flake (git pull, or ask them) and run again. To replace it, add --overwrite.",
 		[]command{pull, overwrite}},
 	cause.OthersMachine: {"",
-		"Check the node's address and port. If this machine really passes from SUBJECT to this node, add --replace SUBJECT.",
+		"Check the node's address and port. If this node really takes over the machine from SUBJECT, add --replace SUBJECT.",
 		[]command{explain}},
 	cause.ContainerBoot: {"",
-		"This host is a container (SUBJECT), whose boot its manager decides. Deploy a container of Incus with tf-incus; in others, fix what the reason names, then run again.",
+		"This host is a container (SUBJECT), so its manager decides what it boots. Deploy an Incus container with tf-incus; for any other, fix the error, then run again.",
 		[]command{log, again}},
-	cause.Unhonoured:       {"", "Do what the reason says, or leave the node out with --exclude.", nil},
+	cause.Unhonoured:       {"", "Fix the error, or leave the node out with --exclude.", nil},
 	cause.NoSpecialisation: {"", "Choose one with --specialisation NAME, or the base system with --no-specialisation.", nil},
 	// A builder can print Nix's words, so this never advises to turn the sandbox off.
 	cause.UntrustedBuild: {"",
-		"--untrusted builds only in Nix's sandbox, which some machines lack and some builders fail in. To review without a build, keep --untrusted and add --no-build.", nil},
+		"--untrusted builds only in Nix's sandbox, which some machines lack and which breaks some builds. To review without a build, keep --untrusted and add --no-build.", nil},
 	cause.HarmfulSteps: {"",
 		"Fix these units or the step that broke them, then run again. To finish anyway, add --accept-degraded." + mayFail,
 		[]command{journal, goBack, again, accept}},
@@ -188,24 +188,24 @@ var byCause = map[cause.Kind]row{
 		"Fix these units and run again, or go back with deploy-ssh rollback." + mayFail,
 		[]command{journal, goBack, again, accept}},
 	cause.UnitsSentBack: {"",
-		"Fix what breaks these units in the new system, then run again." + mayFail + " To look at them on the host, add --go-back=false.",
+		"Fix what breaks these units in the new system, then run again." + mayFail + " To debug them on the host, add --go-back=false.",
 		[]command{journal, again, accept}},
 	cause.StepSentBack:       {"", "Fix the step or what it checks, then run again.", []command{log, again}},
 	cause.ActivationSentBack: {"", "Read the switch's log, fix the new system, then run again.", []command{log, again}},
 	cause.SwitchLock:         {"", "Wait for that switch to end, or stop it, then run again.", []command{again}},
 	cause.OtherDeploy:        {"", "Wait for that deploy to end, or stop it, then run again.", []command{again}},
-	cause.SwitchCheck:        {"", "Fix what the reason names, then run again. To skip the host's pre-switch checks, add --no-check.", []command{log, again}},
+	cause.SwitchCheck:        {"", "Fix the error, then run again. To skip the host's pre-switch checks, add --no-check.", []command{log, again}},
 	cause.OtherPlatform:      {"", "Check that the node leads to the right host, or correct nixpkgs.hostPlatform in its system.", []command{explain, again}},
 	cause.NoGeneration:       {"", "Choose a generation that the host has with --to, or deploy an earlier revision of your flake.", []command{generations}},
-	cause.StepFailed:         {"", "Fix what the step's error names, then run again: it takes the steps after the reboot again.", []command{goBack, again}},
-	cause.Halted:             {"", "Repair the nodes that have failed, then run again: it finishes this one.", []command{goBack, again}},
-	cause.NoUnit:             {"", "Fix what the reason names and run again, or go back with deploy-ssh rollback.", []command{log, goBack, again}},
+	cause.StepFailed:         {"", "Fix the error and run again, which repeats the steps after the reboot.", []command{goBack, again}},
+	cause.Halted:             {"", "Fix the nodes that failed, then run again to finish this one.", []command{goBack, again}},
+	cause.NoUnit:             {"", "Fix the error and run again, or go back with deploy-ssh rollback.", []command{log, goBack, again}},
 	cause.SecretsAmiss: {"",
 		"Check that the system has each secret's owner and group, and that nothing else changes these files. Then run again.",
 		[]command{goBack, again}},
 	cause.LostWork: {"", "Run again to restore what the host has lost.", []command{again}},
 	cause.LostSecrets: {"",
-		"A step, the activation, a reboot, a secret's owner or another deploy can do that. Remove the cause, then run again.",
+		"Find out what changed them: a step, the activation, a reboot, their owner or another deploy. Then run again.",
 		[]command{again}},
 	cause.UnseenSecrets: {"", "Run again when the host answers.", []command{status, again}},
 	cause.UndeclaredSecrets: {"",
@@ -213,7 +213,7 @@ var byCause = map[cause.Kind]row{
 		[]command{again}},
 	cause.AwaitedSecrets: {"", "Make sure that the node map has these secrets, then place them with deploy-ssh secrets.", nil},
 	cause.RollbackSecrets: {"",
-		"Place them with deploy-ssh secrets and a map that has them, then run again. To go back without them, add --no-secrets.",
+		"Place them with deploy-ssh secrets, from a map that has them, then run again. To go back without them, add --no-secrets.",
 		[]command{again}},
 	cause.NewSecrets: {"",
 		"Fix these units or their secrets, then run again.",
@@ -229,8 +229,8 @@ var meanings = map[cause.Kind]string{
 	cause.LoginHeld:          "The host is up, and nothing was changed on it.",
 	cause.LoginEnded:         "The host is up, and nothing was changed on it.",
 	cause.SessionHangs:       "The host is up, and nothing was changed on it.",
-	cause.LostSecrets:        "The host's secrets are not as wanted.",
-	cause.SecretsAmiss:       "{runs}, but its secrets are not as wanted. {boots}",
+	cause.LostSecrets:        "The host's secrets are not as the map declares them.",
+	cause.SecretsAmiss:       "{runs}, but its secrets are not as the map declares them. {boots}",
 	cause.RejectedSecrets:    "The host did not work with its new secrets, so it went back to the old ones.",
 	cause.UnitsSentBack:      "Units broke with the new system, so the host went back to its old system.",
 	cause.StepSentBack:       "A step after the activation failed, so the host went back to its old system.",
@@ -238,9 +238,9 @@ var meanings = map[cause.Kind]string{
 	cause.SwitchLock:         "Another switch held the host's lock until the last try; nothing was activated.",
 	cause.OtherDeploy:        "Another deploy is in progress on the host; nothing was activated.",
 	cause.StepFailed:         "{runs}, but a step after the reboot failed. {boots}",
-	cause.Halted:             "{runs}, but a stop rule ended its deploy early. {boots}",
-	cause.NoUnit:             "{runs}, but not all is well with it. {boots}",
-	cause.LostWork:           "{runs}, but it may have lost the work of steps. {boots}",
+	cause.Halted:             "{runs}, but the rollout stopped before its deploy was finished. {boots}",
+	cause.NoUnit:             "{runs}, but something is wrong with it. {boots}",
+	cause.LostWork:           "{runs}, but it may have lost what its steps did. {boots}",
 	cause.AwaitedSecrets:     "systemd skips these services, so they don't show as failed.",
 	cause.UnseenSecrets:      "The host's secrets may have changed during the deploy.",
 }
@@ -297,7 +297,7 @@ func For(c Case) Advice {
 		}
 	}
 	if len(a.Commands) > 0 && len(c.Call.Variables) > 0 {
-		a.Next += " The commands need the same " + strings.Join(c.Call.Variables, ", ") + "."
+		a.Next += " Keep " + strings.Join(c.Call.Variables, ", ") + " set for these commands."
 	}
 	return a
 }

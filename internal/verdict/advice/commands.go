@@ -21,6 +21,8 @@ type Call struct {
 	Reaches, Repeats, Retries bool
 	// Variables name the settings that came from the environment.
 	Variables []string
+	// Caller is the command of a front-end that has made this call; people repeat that one.
+	Caller string
 }
 
 // Flag is a flag that was given, with the words that give it again.
@@ -78,6 +80,8 @@ func (c Case) other(purpose, verb string, flags []string, more ...string) report
 func (c Case) repeat(purpose string, more ...string) report.Command {
 	call, which := c.Call.without("retry-failed"), []string{"--retry-failed"}
 	switch {
+	case call.Caller != "" && len(more) == 0:
+		return report.Command{Purpose: purpose, Line: call.Caller}
 	case !call.Repeats:
 		return report.Command{}
 	case c.Chosen > 0:
