@@ -54,7 +54,7 @@ func (w rolloutWorld) fiveOutcomes(t *testing.T) {
 	call(verdict.ExitFailed, rest+" >&-")
 	call(verdict.ExitFailed, rest+" --json >/dev/full")
 	call(verdict.ExitFailed, "set -o pipefail; "+rest+" --json | head -1")
-	if out := call(verdict.ExitGood, "deploy-ssh .#five --on 'good,al*' --exclude already --settle 0s"); !strings.Contains(out, "good  ") || strings.Contains(out, "already") || !strings.Contains(out, "1 node as wanted") {
+	if out := call(verdict.ExitGood, "deploy-ssh .#five --on 'good,al*' --exclude already --settle 0s"); !strings.Contains(out, "good  ") || strings.Contains(out, "already") || !strings.Contains(out, "1 node succeeded") {
 		t.Errorf("--on and --exclude:\n%s", out)
 	}
 	// The error names the node that was meant.
