@@ -8,7 +8,8 @@ keep() {
     arriving=${roots%%"
 "*}
     arriving=$links/${arriving##*/}
-    mkdir -p "$arriving" && printf '%s\n' "$@" | xargs ln -sfn -t "$arriving" || exit
+    # shellcheck disable=SC2016 # the inner shell expands it
+    mkdir -p "$arriving" && printf '%s\n' "$@" | xargs sh -c 'exec ln -sfn "$@" "$0"' "$arriving" || exit
     # A copy that was given up leaves its links. They go after a week.
     find $links -mindepth 1 -maxdepth 1 -type d -mtime +7 -exec rm -rf {} +
 }

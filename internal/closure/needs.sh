@@ -3,6 +3,7 @@
 # been undone, so the links stay for a week.
 if [ -w /nix/var/nix/gcroots ]; then
     links=/nix/var/nix/gcroots/deploy-ssh-steps/$name
-    mkdir -p "$links" && printf '%s\n' "$needs" | xargs ln -sfn -t "$links" || exit
+    # shellcheck disable=SC2016 # the inner shell expands it
+    mkdir -p "$links" && printf '%s\n' "$needs" | xargs sh -c 'exec ln -sfn "$@" "$0"' "$links" || exit
     find "${links%/*}" -mindepth 1 -maxdepth 1 -type d -mtime +7 -exec rm -rf {} +
 fi

@@ -19,6 +19,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/standin"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -37,7 +38,7 @@ var (
 )
 
 // preflightFunctions define preflight, for scripts that ask what a host lacks.
-var preflightFunctions = shell.WithoutComments(privateCache + askCache + inCaches + preflightFunction)
+var preflightFunctions = standin.Timeout + shell.WithoutComments(privateCache+askCache+inCaches+preflightFunction)
 
 // preflight is the answer of preflight.sh, before anything is sent.
 type preflight struct {
@@ -58,6 +59,7 @@ type preflight struct {
 	untrusted   string
 	trustedKeys []string
 	noNix       bool // the host has no nix command
+	notLinux    bool // it has no /proc, and its head reads more than it prints
 	zstd        bool // it has zstd
 	noScratch   bool // the user can't write beside the store
 	// caches are the host's substituters that answer, dead the others with the reason.
@@ -206,6 +208,8 @@ func parsePreflight(output []byte) (preflight, error) {
 			p.zstd = true
 		case "no-scratch":
 			p.noScratch = true
+		case "not-linux":
+			p.notLinux = true
 		case "no-nix":
 			p.noNix = true
 		case "cache":

@@ -15,7 +15,8 @@ preflight() (
     [ "$caches" = 0 ] || { nix config show || nix show-config; } >"$scratch/settings" 2>/dev/null &
 
     # Finds the file system that the store is on.
-    while read -r _ _ _ _ point _ rest; do
+    [ -d /proc/self ] || say not-linux yes
+    [ ! -d /proc/self ] || while read -r _ _ _ _ point _ rest; do
         case $store_folder in
         "${point%/}/"*)
             # The deepest mount counts, and the last of several in one place.

@@ -30,6 +30,8 @@ func (t *transfer) serve(ctx context.Context) error {
 		return whyNot{why: "the host's store does not trust the user " + t.host.untrusted}
 	case t.host.noNix:
 		return whyNot{why: "the host has no nix command"}
+	case t.host.notLinux: // see ownport.sh
+		return whyNot{why: "only Linux shows who holds a forwarded port"}
 	case t.tunnel.refused != nil && !errors.As(t.tunnel.refused, new(*remote.Error)):
 		return whyNot{why: t.tunnel.refused.Error()}
 	}

@@ -60,6 +60,8 @@ func (t *transfer) login(ctx context.Context) error {
 	switch err := t.host.lacksSignature(t.missing); {
 	case err != nil:
 		return err
+	case t.host.notLinux:
+		return errors.New("only a Linux host can get its paths from a build host; build them here or on the host itself")
 	case t.sent.Why != "": // the build host allows no login, or an earlier try has decided
 		return whyNot{}
 	case small(t.missing):

@@ -147,7 +147,7 @@ func (t *transfer) nothingMissing(ctx context.Context) (err error) {
 		return err
 	}
 	t.missing = t.host.lacks(t.paths)
-	if !t.thinksOfPatches(t.missing) || t.host.untrusted != "" || t.host.noNix || t.tunnel.refused != nil {
+	if !t.thinksOfPatches(t.missing) || t.host.untrusted != "" || t.host.noNix || t.host.notLinux || t.tunnel.refused != nil {
 		t.link.stop() // nobody will wait for it, and it takes a session
 	}
 	return t.admit()

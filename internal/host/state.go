@@ -26,6 +26,7 @@ var KeptOnHosts = []Kept{
 	{"/run/deploy-ssh-secrets", "the node's secrets, and the old ones until a deploy ends well"},
 	{"/run/deploy-ssh-copy.*", "scratch of a copy"},
 	{"/run/deploy-ssh-question.*", "scratch of checks and facts"},
+	{"~/.local/state/deploy-ssh", "for a login user who doesn't become root: that user's `nix/var` and `run` with the same files; below `$XDG_STATE_HOME` if that is set"},
 }
 
 // NewerStateError says that a newer program has left state on a host that this one would misread.

@@ -24,7 +24,7 @@ var stageScript string
 
 const (
 	// systemPath has the setuid programs of NixOS first.
-	systemPath = "/run/wrappers/bin:/run/current-system/sw/bin:/usr/bin:/bin"
+	systemPath = "/run/wrappers/bin:/run/current-system/sw/bin:/usr/bin:/bin:/usr/sbin:/sbin"
 	// answerLimit is how long a program may take to accept a password. A logind that hangs takes 25 s.
 	answerLimit = 30 * time.Second
 	// leaveLimit is how long a host may take to end a program that gets no further input.

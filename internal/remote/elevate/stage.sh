@@ -82,13 +82,21 @@ relay() {
 }
 
 # Runs the program behind the relay. Descriptors 3, 4 and 5 are the session's streams. A pipeline would
-# wait for the relay, too, so the relay gets its end of the pipe from /proc.
+# wait for the relay, too, so the relay gets its end of the pipe from /proc. A Mac takes a named pipe.
 converse() {
     exec 2>/dev/null
     : | {
-        exec 7>/proc/self/fd/0
+        if [ -d /proc/self ]; then
+            exec 7>/proc/self/fd/0
+            read -r pid _ </proc/self/stat
+        else
+            folder=$(mktemp -d 2>&5) && mkfifo "$folder/pipe" 2>&5 || exit
+            # shellcheck disable=SC2094 # both ends; the first descriptor keeps the others from waiting
+            exec 9<>"$folder/pipe" 7>"$folder/pipe" <"$folder/pipe" 9>&-
+            rm -r "$folder"
+            pid=$(exec /bin/sh -c 'echo "$PPID"')
+        fi
         [ "$program" != sudo ] || exec 6>&7
-        read -r pid _ </proc/self/stat
         relay "$pid" &
         exec >&4 2>&5 3<&- 4>&- 5>&- 6>&- 7>&-
         asking "$waiting; $passed; $skip; $next"

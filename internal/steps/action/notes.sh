@@ -7,8 +7,7 @@ state=$root/nix/var/deploy-ssh
 undisturbed() {
     newline='
 '
-    now=$(readlink -e "$root/run/current-system")
-    if [ -n "$system" ] && [ -n "$now" ] && [ "$now" != "$system" ]; then
+    if [ -n "$system" ] && [ -e "$root/run/current-system" ] && now=$(readlink -f "$root/run/current-system") && [ "$now" != "$system" ]; then
         echo "somebody has switched the host to $now meanwhile" >&2
         return 75
     fi

@@ -1,19 +1,25 @@
 # $folder/$name is the path of a file; $key stands for it in $state/old. Another user may own the folder, or
 # one on the way to it, and exchange what is in there at any moment. So the scripts stay in folders that they
-# have entered, and nobody else can enter the one where they make a file.
+# have entered, and nobody else can enter the one where they make a file. That protects root's rights, so a user who isn't
+# root goes without it. It needs Linux: elsewhere, root stays in folders that only root can change.
+if [ "$(id -u)" = 0 ]; then wary=1; else wary=; fi
 
 # arrive FOLDER: goes there, and fails if a link has led elsewhere. It asks the kernel: bash works out $PWD apart from
 # its chdir(2), and misses a link that is there only for that moment. cwd is the present folder, and empty for /.
 # The path counts only on a mount of ours: a link to /proc/PID/root leads into a user's own mount namespace, where any
 # folder can have any path. mountinfo lacks the mount of / in a chroot.
 arrive() {
-    cd -P "${1:-/}" && [ "$(env pwd -P && echo .)" = "$(printf '%s\n.' "${1:-/}")" ] && mount=$(mount_of .) && [ -n "$mount" ] || return
-    grep -q "^$mount " /proc/self/mountinfo || [ "$mount" = "$(mount_of /)" ] || return
+    cd -P "${1:-/}" || return
+    [ -z "$wary" ] || [ "$(env pwd -P && echo .)" = "$(printf '%s\n.' "${1:-/}")" ] || return
+    if [ -n "$wary" ] && on_linux; then
+        mount=$(mount_of .) && [ -n "$mount" ] || return
+        grep -q "^$mount " /proc/self/mountinfo || [ "$mount" = "$(mount_of /)" ] || return
+    fi
     cwd=${1%/}
 }
 
 # mount_of FOLDER: prints the id of its mount, which no mount of another namespace has.
-mount_of() { sed -n 's/^mnt_id:[[:space:]]*//p' /proc/self/fdinfo/0 <"$1"; }
+mount_of() { ! on_linux || sed -n 's/^mnt_id:[[:space:]]*//p' /proc/self/fdinfo/0 <"$1"; }
 
 # exchanged PATH: fails with that reason.
 exchanged() {
@@ -24,13 +30,15 @@ exchanged() {
 # guarded: whether only root, Nix or the kernel can make links in the present folder, and give it its path. The owner
 # of a folder above could rename any of root's to that. From the top down, each folder that passes stays where it is.
 guarded() {
+    [ -n "$wary" ] || return 0
     case $cwd in /nix/store | /proc) return 0 ;; esac
+    on_linux || case $cwd in /nix/store/*) return 0 ;; esac
     below=$cwd/ above=
     while [ -n "$below" ]; do
         above=${above%/}/${below%%/*} below=${below#*/}
-        [ -n "$(find "$above" -maxdepth 0 -type d -user 0 \( ! -perm /022 -o -perm -1000 \))" ] || return
+        [ -n "$(find "$above" -maxdepth 0 -type d -user 0 \( ! -perm -020 ! -perm -002 -o -perm -1000 \))" ] || return
     done
-    [ -n "$(find . -maxdepth 0 -samefile "$above" ! -perm /022)" ]
+    [ -n "$(find . -maxdepth 0 -samefile "$above" ! -perm -020 ! -perm -002)" ]
 }
 
 # follow LINK: sets target to where a link in the present folder leads. Another user's link could lead root astray.
@@ -51,6 +59,15 @@ follow() {
 
 # enter: goes to $folder.
 enter() {
+    walk || return
+    on_linux || guarded || {
+        echo "another user can change $cwd or a folder above it, and only on Linux can root work safely there" >&2
+        return 1
+    }
+}
+
+# walk: goes there, through the links that can be trusted.
+walk() {
     if [ ! -d "$folder" ]; then
         echo "there is no folder $folder" >&2
         return 1
@@ -91,7 +108,9 @@ replaceable() {
 }
 
 # content SECONDS: prints the file $name, which may have become a link, a FIFO or endless since anybody has looked.
-content() { timeout "$1" dd if="./$name" iflag=nofollow,nonblock bs=128K status=none; }
+content() {
+    if on_linux; then timeout "$1" dd if="./$name" iflag=nofollow,nonblock bs=128K status=none; else timeout "$1" cat "./$name"; fi
+}
 
 # digest SECONDS: prints the digest of $name, where it leads if it is a link, and "none" if it isn't there.
 digest() {
@@ -117,7 +136,7 @@ workshop() {
     # The folder's owner could have put another one in its place, also one of root's, or a link. The path can also lead
     # through another folder by now. Only root can move the workshop to another one, so .. stays what it is.
     if ! arrive "$here/$work" || [ "$(which_folder ..)" != "$around" ] ||
-        [ -z "$(find . -maxdepth 0 -user "$(id -u)" ! -perm /022 -empty)" ]; then
+        [ -z "$(find . -maxdepth 0 -user "$(id -u)" ! -perm -020 ! -perm -002 -empty)" ]; then
         exchanged "$here/$work"
         return
     fi
@@ -129,5 +148,6 @@ workshop() {
 # swap: puts the file $work in the place of $name, at once and for good.
 swap() {
     [ -L "$work" ] || sync "$work" || return
-    mv -fT "$work" "../$name" && sync ..
+    # shellcheck disable=SC2016 # Perl expands it
+    if on_linux; then mv -fT "$work" "../$name"; else perl -e 'rename $ARGV[0], $ARGV[1] or die "$ARGV[1]: $!\n"' "$work" "../$name"; fi && sync ..
 }

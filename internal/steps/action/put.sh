@@ -22,7 +22,7 @@ old=$state/old/$key
 if [ ! -d "$old" ] || ! tried; then
     rm -rf "$old" "$old.new" && mkdir -p "$old.new" || exit
     if [ -e "./$name" ] || [ -L "./$name" ]; then
-        if ! timeout "$limit" cp -a --reflink=auto "./$name" "$old.new/file"; then
+        if ! timeout "$limit" cp -a "./$name" "$old.new/file"; then
             rm -rf "$old.new" # its owner can make it as large as the disk
             echo "could not keep the old $folder/$name" >&2
             exit 1
@@ -45,7 +45,7 @@ if [ "$digest" = none ]; then
     exit
 fi
 workshop || exit
-timeout "$limit" head -c "$size" <&3 >"$work" || exit
+[ "$size" -eq 0 ] || timeout "$limit" head -c "$size" <&3 >"$work" || exit
 if [ "$(sha256sum <"$work")" != "$digest  -" ]; then
     echo "only $(stat -c %s "$work") of $size bytes have arrived, or others than were announced" >&2
     exit 1

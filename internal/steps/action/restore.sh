@@ -10,7 +10,7 @@ if [ -d "$old" ]; then
         exit 1
     fi
     if [ -e "$old/file" ] || [ -L "$old/file" ]; then
-        (workshop && cp -a --reflink=auto "$old/file" "$work" && swap) || exit
+        (workshop && cp -a "$old/file" "$work" && swap) || exit
     else
         rm -f "./$name" && sync . || exit
     fi

@@ -26,7 +26,7 @@ const lastWords = 2 << 10
 func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Command, stdin string, line string, output io.Writer) error {
 	limit, doing := step.Timeout.Or(Timeout), steps.DescribeCommand(c, step.Place)
 	vars := steps.Variables(a.Node, a.OldSystem)
-	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(limit), cmp.Or(step.As, "root"), command.Programs(step.Place), len(stdin)
+	vars["limit"], vars["user"], vars["programs"], vars["size"] = command.Seconds(limit), step.As, command.Programs(step.Place), len(stdin)
 	words := command.Words(c, true)
 	vars["line"], vars["copied"] = line, a.Copied
 	vars["needs"] = strings.Join(command.StorePaths(step.Place, append(step.Stdin.PlainParts(), words...)), " ")

@@ -12,16 +12,16 @@ fi
 [ -z "$line" ] || note "$line" || exit
 
 # No file keeps the input, which can be confidential.
-input=$(mktemp "$root/run/deploy-ssh/input.XXXXXX") && exec 5>"$input" || exit
-exec 4<"$input" && rm "$input" || exit
+input=$(mktemp "$runtime/deploy-ssh/input.XXXXXX") && exec 5>"$input" || exit
+exec 4<"$input" 7<"$input" && rm "$input" || exit
 if [ "$size" -gt 0 ]; then
     timeout "$limit" head -c "$size" <&3 >&5
-    if [ "$(stat -Lc %s /dev/fd/4)" -ne "$size" ]; then
+    if [ "$(($(wc -c <&7)))" -ne "$size" ]; then
         echo "only a part of the standard input has arrived" >&2
         exit 1
     fi
 fi
-exec 5>&-
+exec 5>&- 7<&-
 
 # The shell gives a background job an empty input, which the first redirection replaces.
 # shellcheck disable=SC2317,SC2329 # attended calls it

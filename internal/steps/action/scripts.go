@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/standin"
 )
 
 var (
@@ -29,7 +30,7 @@ var (
 	//go:embed here.sh
 	hereScript string
 	//go:embed place.sh
-	placeFunctions string
+	placeScript string
 	//go:embed put.sh
 	putScript string
 	//go:embed restore.sh
@@ -39,6 +40,9 @@ var (
 	//go:embed get.sh
 	getScript string
 )
+
+// placeFunctions are for the scripts that put and get files.
+var placeFunctions = standin.Timeout + standin.Files + placeScript
 
 // script is a static script with its variables in front.
 func (a *Actor) script(text string, step nodemap.Step, vars shell.Vars) string {

@@ -33,8 +33,8 @@ var (
 )
 
 // OneAtATime is shell text that defines one_at_a_time, see turn.sh. Its variables are root, what stands in front of the
-// paths of deploy-ssh's own files, and orphaned.
-var OneAtATime = shell.WithoutComments(turn)
+// paths of deploy-ssh's own files, and orphaned. It calls find_state, which gives a user who isn't root a root of their own.
+var OneAtATime = standin.State + shell.WithoutComments(turn)
 
 // Functions is shell text that defines become, by which a host's script becomes a command, and what
 // verified.sh has. They need the variables of steps.Variables.

@@ -3,8 +3,20 @@
 # fails with status 75 if another deploy's command takes longer.
 one_at_a_time() {
     # Whoever can read a lock can hold it.
-    { [ -d "$root/run/deploy-ssh" ] || (umask 077 && mkdir -p "$root/run/deploy-ssh"); } &&
-        exec 9>"$root/run/deploy-ssh/acting" && flock -w "$orphaned" 9 9>&9 && { ${hold_id:+hold}; return; }
+    { [ -d "$runtime/deploy-ssh" ] || (umask 077 && mkdir -p "$runtime/deploy-ssh"); } &&
+        exec 9>"$runtime/deploy-ssh/acting" && lock_turn && { ${hold_id:+hold}; return; }
     echo "another step has acted on this host for $orphaned s" >&2
     return 75
 }
+
+# lock_turn: locks descriptor 9. The lock lasts as long as that is open.
+lock_turn() {
+    if command -v flock >/dev/null; then
+        flock -w "$orphaned" 9 9>&9
+    else
+        # shellcheck disable=SC2016 # Perl expands it
+        perl -e '$SIG{ALRM} = sub { exit 1 }; alarm shift; open LOCK, ">&=9" and flock LOCK, 2 or exit 1' "$orphaned" 9>&9
+    fi
+}
+
+find_state

@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/standin"
 )
 
 // Fact is something that can be asked of any host.
@@ -67,6 +68,9 @@ const MostHashed = 1 << 30
 
 //go:embed *.sh
 var scripts embed.FS
+
+// standIns are what the scripts of facts need on a Mac.
+var standIns = map[string]string{"file": standin.Files, "group": standin.Accounts, "user": standin.Accounts}
 
 // Facts are all built-in facts, by name.
 var Facts = []Fact{
@@ -252,7 +256,7 @@ func (f Fact) Script() string {
 	if err != nil || missing != nil {
 		panic(fmt.Sprint("a built-in fact has no script: ", f.Name))
 	}
-	return shell.Assign(f.vars) + shell.WithoutComments(string(say)+string(text))
+	return shell.Assign(f.vars) + standIns[f.Name] + shell.WithoutComments(string(say)+string(text))
 }
 
 // Read makes the answer of what the script has printed: "NAME VALUE" for each field, each with a NUL at its end.

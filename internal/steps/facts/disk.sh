@@ -1,4 +1,5 @@
 # The file system that has $path.
+needs Linux test -d /proc/self
 shown=$(df -B1 --output=fstype,size,used,avail,pcent,target -- "$path") || exit
 read -r type size used free percent mount <<END
 ${shown##*

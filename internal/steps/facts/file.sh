@@ -1,6 +1,6 @@
 # What stands at $path. A file that can't be seen is not one that isn't there. Digests of huge files would take
 # too long.
-if failed=$(stat -L -- "$path" 2>&1 >/dev/null); then
+if failed=$(stat -L -c %s -- "$path" 2>&1 >/dev/null); then
     say exists yes
     if [ -f "$path" ]; then
         say type file
@@ -30,6 +30,5 @@ else
     esac
 fi
 if [ -L "$path" ]; then
-    printf 'target '
-    readlink -z -- "$path"
+    printf 'target ' && readlink -n -- "$path" && printf '\0'
 fi

@@ -1,4 +1,5 @@
 # The machine, as far as the kernel and its firmware say.
+needs systemd command -v systemd-detect-virt
 say processors "$(nproc)"
 virtual=$(systemd-detect-virt) || [ "$virtual" = none ] || exit
 say virtual "$virtual"

@@ -3,5 +3,5 @@ say release "$(uname -r)"
 say architecture "$(uname -m)"
 set -f
 # shellcheck disable=SC2013 # parameters are words
-for parameter in $(cat /proc/cmdline); do say parameters "$parameter"; done
+[ ! -e /proc/cmdline ] || for parameter in $(cat /proc/cmdline); do say parameters "$parameter"; done
 [ ! -e /proc/modules ] || while read -r module _; do say modules "$module"; done </proc/modules

@@ -1,4 +1,5 @@
 # The host's memory, which the kernel counts in kB of 1024 bytes.
+needs Linux test -d /proc/self
 while read -r key value _; do
     case $key in
     MemTotal:) say total "$((value * 1024))" ;;

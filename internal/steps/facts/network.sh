@@ -1,4 +1,5 @@
 # The host's own addresses and its gateways. Those for itself alone are left out.
+needs Linux test -d /proc/self
 known=
 shown=$(ip -o address show up) || exit
 routes=$(ip -4 -o route show default && ip -6 -o route show default) || exit

@@ -1,4 +1,5 @@
 # Who listens on $port, by $protocol.
+needs Linux test -d /proc/self
 case $protocol in
 udp) sockets=-u ;;
 *) sockets=-t ;;

@@ -1,4 +1,5 @@
 # The state of the unit $name, in systemd's words.
+needs systemd command -v systemctl
 shown=$(systemctl show -p LoadState -p ActiveState -p SubState -p UnitFileState -p Result -- "$name") || exit
 while IFS='=' read -r key value; do
     [ -n "$value" ] || continue

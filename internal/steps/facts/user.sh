@@ -5,7 +5,7 @@ case $? in
 2) say exists no && exit ;;
 *) exit 1 ;;
 esac
-id -Gnz -- "$name" >/dev/null || exit
+id -Gn -- "$name" >/dev/null || exit
 say exists yes
 IFS=: read -r found _ uid gid description home shell <<END
 $account
@@ -16,4 +16,8 @@ say gid "$gid"
 say description "$description"
 say home "$home"
 say shell "$shell"
-id -Gnz -- "$name" | sed -z 's/^/groups /'
+# A group's name can have a space in it.
+for number in $(id -G -- "$name"); do
+    group=$(getent group -- "$number") || exit
+    say groups "${group%%:*}"
+done

@@ -38,9 +38,10 @@ ask() {
                 kill -s KILL -- "-$command" 2>/dev/null
             } | timeout "$((limit + 7))" head -c "$((most + 1))" >"$file.output"
         } 3>&1 | timeout "$((limit + 7))" tail -c "$words" >"$file.words"
-    } 4>&1 | timeout "$((limit + 7))" dd bs=1 count=8 status=none >"$file.status" # at once: a daemon can keep the pipes open
+    } 4>&1 | timeout "$((limit + 7))" dd bs=1 count=8 2>/dev/null >"$file.status" # at once: a daemon can keep the pipes open
 }
 
+[ -w "$scratch" ] || scratch=${TMPDIR:-/tmp} # without root, or on a Mac
 folder=$(mktemp -d "$scratch/deploy-ssh-question.$$.XXXXXX") || exit
 trap 'rm -rf "$folder"' EXIT
 set -f # a store path can have a ?
@@ -59,6 +60,6 @@ while [ "$answered" -lt "$asked" ]; do
     [ -s "$file.end" ] && read -r end <"$file.end"
     case $status,$end in none,124 | none,137) status=late ;; *,absent) status=absent ;; esac
     # shellcheck disable=SC2046 # two numbers
-    echo "$status" $(stat -c %s "$file.output" "$file.words")
+    echo "$status" $(wc -c <"$file.output") $(wc -c <"$file.words")
     cat "$file.output" "$file.words"
 done

@@ -2,7 +2,6 @@ package question
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -71,7 +70,7 @@ func (p probe) texts() []string { return slices.Concat(p.words, p.args, []string
 func (p probe) text() string {
 	words := append([]string{
 		strings.Join(p.needs(), " "), strings.Join(command.StorePaths(p.Place, p.texts()), " "),
-		command.Seconds(p.limit), cmp.Or(p.As, "root"), command.Programs(p.Place),
+		command.Seconds(p.limit), p.As, command.Programs(p.Place),
 	}, p.args...)
 	return "question " + shell.Words(append(append(words, "--"), p.words...)...)
 }
@@ -96,6 +95,10 @@ func (a *Asker) ask(ctx context.Context, probes []probe) ([]said, error) {
 		// An answer from before the copy would be about a system that isn't there. The deployer may never get it.
 		if !p.OnDeployer() && slices.ContainsFunc(p.words, systemVariable.MatchString) {
 			p.system = a.Node.Toplevel.String()
+		}
+		// NixOS's steps are root's, also for a status without root: another user could get another answer.
+		if !p.OnDeployer() && p.As == "" && !a.Node.NoSystem {
+			p.As = nodemap.Root
 		}
 		list, key := &there, p.text()
 		if p.OnDeployer() {

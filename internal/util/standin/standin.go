@@ -15,6 +15,8 @@ var (
 	timeout string
 	//go:embed accounts.sh
 	accounts string
+	//go:embed files.sh
+	files string
 	//go:embed state.sh
 	state string
 )
@@ -24,6 +26,8 @@ var (
 	Timeout = shell.WithoutComments(timeout)
 	// Accounts defines getent where it is missing.
 	Accounts = shell.WithoutComments(accounts)
+	// Files defines on_linux, and stat and sha256sum where that fails.
+	Files = shell.WithoutComments(files)
 	// State defines is_root and find_state.
 	State = shell.WithoutComments(state)
 )
