@@ -28,6 +28,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.addStorePath()
 	f.addReplace()
 	f.addSwitch()
+	f.addAsk()
 	f.addGoBack("return a host to its old system and secrets if the activation or units fail; with =false, leave it as it is then")
 	f.addLogin()
 	f.addNoSecrets("leave the secrets on the hosts as they are, as when you have no key at hand")
@@ -86,6 +87,7 @@ If the connection is lost or the deployer dies, the switch continues on the host
 Run the same command again to follow it: without that new login, the host goes back
 to its old system two minutes after the switch (--confirm).`,
 		Example: `  deploy-ssh apply
+  deploy-ssh apply --ask
   deploy-ssh apply --on 'web-*' --exclude web-3
   deploy-ssh apply --confirm 0
   deploy-ssh apply --reboot=needed

@@ -142,6 +142,7 @@ and --untrusted runs none.`,
 		Example: `  deploy-ssh                        list the nodes; contact no host
   deploy-ssh plan                   show what would change
   deploy-ssh apply                  deploy all nodes, in list order
+  deploy-ssh apply --ask            show the plan, and ask first
   deploy-ssh apply --on web,@eu     only these
   deploy-ssh apply --goal boot      only make the boot entries`,
 		Args: withoutVerb,

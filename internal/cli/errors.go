@@ -97,7 +97,7 @@ func (e invalidValue) Error() string {
 }
 
 const (
-	neverAsks  = "leave it out: deploy-ssh never asks for confirmation"
+	neverAsks  = "leave it out: deploy-ssh asks only with --ask"
 	listsNodes = "deploy-ssh without arguments lists the nodes"
 	byTag      = "write --on @TAG"
 )
@@ -107,9 +107,7 @@ var guessedFlags = map[string]string{
 	"yes": neverAsks, "y": neverAsks, "tag": byTag, "tags": byTag,
 	"patches": "write --delta always, auto or never",
 	"local":   "write local = true in the node", "skip-unreachable": "write --skip-offline",
-	"ask": "deploy-ssh never asks for confirmation\n" +
-		"  to look first:   deploy-ssh plan --out FILE, then apply --plan FILE\n" +
-		"  for a password:  --ask-password",
+	"ask": "only apply and rollback ask first; for a password, write --ask-password",
 }
 
 // guessedVerbs does the same for commands.

@@ -56,7 +56,7 @@ var flagGroups = []struct {
 // commonFlags are those that --help shows without "all".
 var commonFlags = []string{
 	"on", "all", "exclude", "retry-failed", "root", "timeout", "to", "goal", "reboot", "confirm", "dry-activate", "ask", "plan", "out", "diff",
-	"parallel", "canary", "max-failures", "no-eval", "no-build", "build-on-target", "print-build-logs", "ask-password", "verbose", "json",
+	"parallel", "canary", "max-failures", "no-eval", "no-build", "build-on-target", "ask-password", "verbose", "json",
 }
 
 // mapFlags are the flags of a verb that reads a node map. Each verb adds those that it has. Most set an option of the
@@ -72,7 +72,7 @@ type mapFlags struct {
 	skipOffline                    bool
 	nix                            nixFlags
 	passwords                      passwordFlags
-	noReport, retry                bool
+	noReport, retry, ask           bool
 	onTarget, overwrite, goBack    bool
 	copy                           copyFlags
 	generations                    generationFlags

@@ -44,7 +44,17 @@ func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finis
 func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) error {
 	f.ChangesHosts = f.Goal != job.GoalBuild && f.PlanFile == nil
 	f.BecomesRoot = f.Goal != job.GoalBuild
+	tty, err := f.terminal(verb)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tty.Close() }()
 	return f.run(ctx, p, verb, func(run *pipeline.Pipeline, out *output) error {
+		if tty != nil {
+			if err := run.Preview(ctx, func(plan []report.Planned) error { return f.agree(ctx, p, tty, out, plan) }); err != nil {
+				return err
+			}
+		}
 		results, err := run.Deploy(ctx, out.backlog.start)
 		if err != nil {
 			return err

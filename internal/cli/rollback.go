@@ -25,7 +25,7 @@ that deploy has changed only secrets, the host keeps its generation.
 
 With --retry-failed, each host goes to the generation that its failed rollback chose.`,
 		Example: `  deploy-ssh rollback --on web
-  deploy-ssh rollback --on web --to 41`,
+  deploy-ssh rollback --on web --to 41 --ask`,
 		Args: refAndNixArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.checkSwitch(); err != nil {
@@ -40,6 +40,7 @@ With --retry-failed, each host goes to the generation that its failed rollback c
 	}
 	f.add(cmd.Flags(), "print the records of the run as JSON lines instead of the table")
 	f.addSwitch()
+	f.addAsk()
 	f.addLogin()
 	f.addReplace()
 	f.addNoSecrets("don't place the secrets that a host loses by a reboot, as when you have no key at hand")

@@ -36,6 +36,7 @@ type Fleet struct {
 	Emit func(report.Record)
 
 	elsewhere map[string]*deploy.Elsewhere // the systems of build hosts, by node; see [Fleet.BuildOn]
+	foretold  map[string]*verdict.Decision // how nodes fail, by name; see [Fleet.Preview]
 	emitting  sync.Mutex                   // held while Emit works
 	changed   atomic.Int64                 // how many hosts the run has written to and is done with
 }
@@ -105,7 +106,7 @@ func (f *Fleet) foregone(j job.Job, unbuilt error, contacted map[string]string) 
 	if f.Rollout.Chosen() == rollout.Parallel { // one at a time, the first of the list has the machine
 		p.AddressOf = contacted[address]
 	}
-	end := j.Foregone(p)
+	end := cmp.Or(j.Foregone(p), f.foretold[name])
 	if end == nil && contacted != nil {
 		contacted[address] = name
 	}

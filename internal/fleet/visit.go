@@ -46,9 +46,16 @@ func visit[T any](nodes []*task, atOnce int, ask func(*task) func() T) []T {
 
 // Plan reports what [Fleet.Run] would do with each node. buildErrors has the nodes that did not build.
 func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error, options deploy.PlanOptions) []report.Planned {
-	tasks := f.tasks(ctx, nodes, job.GoalSwitch)
+	all := f.foresee(ctx, f.tasks(ctx, nodes, job.GoalSwitch), buildErrors, options)
+	for i := range all {
+		f.emit(report.Record{Planned: &all[i]})
+	}
+	return all
+}
+
+func (f *Fleet) foresee(ctx context.Context, tasks []*task, buildErrors map[string]error, options deploy.PlanOptions) []report.Planned {
 	link(tasks)
-	all := visit(tasks, visitsAtOnce, func(t *task) func() report.Planned {
+	return visit(tasks, visitsAtOnce, func(t *task) func() report.Planned {
 		if ctx.Err() != nil {
 			t.Forgo(record.HeldBack("the run was interrupted"))
 		} else if end := f.foregone(t.job, buildErrors[t.job.Node.Name], nil); end != nil {
@@ -66,10 +73,6 @@ func (f *Fleet) Plan(ctx context.Context, nodes []nodemap.Node, buildErrors map[
 			return conclude(t.foregone)
 		}
 	})
-	for i := range all {
-		f.emit(report.Record{Planned: &all[i]})
-	}
-	return all
 }
 
 // Status asks each node's host what it runs and boots.

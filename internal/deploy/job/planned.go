@@ -77,6 +77,8 @@ func (p *Plan) movedSincePlan() string {
 		return "the plan has not seen this host: " + strings.TrimSuffix(string(planned.Verdict)+": "+planned.Reason, ": ")
 	case secrets != "":
 		return secrets
+	case p.Rollback != nil && p.Host.Chosen != planned.Wanted:
+		return fmt.Sprintf("it would go back to %s (in the plan: %s)", cmp.Or(p.Host.Chosen, "no generation"), planned.Wanted)
 	// A host that is as wanted by now stays as it is, whoever changed it. So a plan that was applied
 	// in part can be applied again. It must be the same machine.
 	case p.AsWanted != "" && (p.End == nil || p.End.Verdict.Good()) && planned.Now.MachineID == p.Host.MachineID:

@@ -117,7 +117,7 @@ var table = []Row{
 	{Kind: Flag, Tools: deployRS, Theirs: "remote-build", Ours: "--build-on-target"},
 	{Kind: Flag, Tools: deployRS, Theirs: "checksigs", Note: "leave it out: deploy-ssh signs what it copies, and the host checks that"},
 	{Kind: Flag, Tools: deployRS, Theirs: "skip-checks", Short: "s", Note: "leave it out: deploy-ssh does not run nix flake check"},
-	{Kind: Flag, Tools: deployRS, Theirs: "interactive", Short: "i", Ours: "deploy-ssh plan", Note: "deploy-ssh never asks; read the plan, then apply it"},
+	{Kind: Flag, Tools: deployRS, Theirs: "interactive", Short: "i", Ours: "--ask"},
 	{Kind: Flag, Tools: deployRS, Theirs: "temp-path", Note: "a run's files are in /run/deploy-ssh on the host"},
 	{Kind: Flag, Tools: deployRS, Theirs: "log-dir", Ours: "--report DIR", Note: "deploy-ssh keeps a report of each run anyway, with a log for each host"},
 	{Kind: Flag, Tools: deployRS, Theirs: "debug-logs", Ours: "--verbose", Note: "-vv adds ssh's debug log and the scripts"},
@@ -133,7 +133,7 @@ var table = []Row{
 	{Kind: Flag, Tools: wire, Theirs: "path", Ours: "deploy-ssh apply -- --file FILE", Note: "arguments after -- are for Nix"},
 	{Kind: Flag, Tools: wire, Theirs: "handle-unreachable", Ours: "--skip-offline", Note: "or set optional = true in a node"},
 	{Kind: Flag, Tools: wire, Theirs: "ssh-accept-host", Note: "leave it out: " + firstKeys},
-	{Kind: Flag, Tools: wire, Theirs: "non-interactive", Note: "leave it out: deploy-ssh never asks"},
+	{Kind: Flag, Tools: wire, Theirs: "non-interactive", Note: "leave it out: deploy-ssh asks only with --ask"},
 	{Kind: Flag, Tools: wire, Theirs: "always-build-local", Ours: "--build-on-target=false"},
 
 	{Kind: Verb, Tools: []Tool{NixosRebuild, Colmena, Wire, Morph}, Theirs: "switch", Ours: "deploy-ssh apply"},

@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+	"golang.org/x/term"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// addAsk adds the flag of the verbs that can show their plan first.
+func (f *mapFlags) addAsk() {
+	f.set.BoolVar(&f.ask, "ask", false, "show the plan on the terminal, ask once, and do exactly what it shows")
+}
+
+// terminal opens the terminal for --ask; nil without that flag. It is not standard input or output, so that those may be pipes.
+func (f *mapFlags) terminal(verb pipeline.Verb) (*os.File, error) {
+	switch {
+	case !f.ask:
+		return nil, nil
+	case !f.Goal.ChangesHosts():
+		return nil, usageError{fmt.Errorf("--ask with --goal %s: that goal changes nothing that hosts run or boot", f.Goal)}
+	}
+	tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
+	if err == nil {
+		return tty, nil
+	}
+	text := "--ask: there is no terminal to ask on, so no host was contacted"
+	if verb == pipeline.Apply {
+		text += "\n  to review in a script: deploy-ssh plan --out FILE, then apply --plan FILE"
+	}
+	return nil, errors.New(text)
+}
+
+// agree shows the plan and asks. It returns nil for a yes, and otherwise ends the run.
+func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *output, plan []report.Planned) error {
+	resume, began := p.display.pause(), time.Now()
+	summary := report.Summarize(plan, ctx.Err() != nil, time.Since(out.began))
+	f.showPlan(p, tty, out, plan, summary)
+	var changing []string
+	for _, n := range plan {
+		if n.Verdict == "" || n.Verdict == verdict.Updated || len(n.Actions) > 0 {
+			changing = append(changing, n.Node)
+		}
+	}
+	if len(changing) > 0 && ctx.Err() == nil {
+		if askYes(ctx, tty, question(f.Verb, changing)) {
+			out.began = out.began.Add(time.Since(began)) // the time that a person takes is not the run's
+			resume()
+			return nil
+		}
+		summary.ExitCode, summary.Failed = verdict.ExitFailed, notAsWanted(plan, changing)
+	}
+	switch {
+	case ctx.Err() != nil:
+		summary.ExitCode, summary.Interrupted = verdict.ExitInterrupted, true
+		say(p.Stderr, "interrupted; no host was changed")
+	case len(changing) > 0:
+		say(p.Stderr, "cancelled; no host was changed")
+	case summary.ExitCode == verdict.ExitGood:
+		say(p.Stderr, "nothing to do")
+	default:
+		say(p.Stderr, "no host was changed")
+	}
+	if f.json {
+		out.emit(report.Record{Summary: summary})
+	}
+	return cmp.Or(out.exit(summary.ExitCode), error(exitCode(verdict.ExitGood)))
+}
+
+// notAsWanted names the nodes that would change or fail, in list order.
+func notAsWanted(plan []report.Planned, changing []string) (nodes []string) {
+	for _, n := range plan {
+		if slices.Contains(changing, n.Node) || n.Verdict != verdict.Skipped && !n.Verdict.Good() {
+			nodes = append(nodes, n.Node)
+		}
+	}
+	return nodes
+}
+
+// showPlan shows it where the question stands, and with --json prints its records, too. The run's report doesn't get them: it
+// is about what happened.
+func (f *mapFlags) showPlan(p Process, tty *os.File, out *output, plan []report.Planned, summary *report.Summary) {
+	p.Stdout, p.display = tty, display{}
+	outputs := []*output{newOutput(p, false, true, f.verbose)}
+	if f.json {
+		outputs = append(outputs, &output{handler: out.handler, redactor: out.redactor})
+	}
+	for _, o := range outputs {
+		o.history = out.history
+		for _, n := range plan {
+			o.emit(report.Record{Planned: &n})
+		}
+	}
+	fmt.Fprintln(tty)
+	outputs[0].emit(report.Record{Summary: summary})
+}
+
+func question(verb pipeline.Verb, nodes []string) string {
+	what := nodes[0]
+	if len(nodes) > 1 {
+		what = "these " + report.Counted(len(nodes), "node")
+	}
+	if verb == pipeline.Rollback {
+		return "Roll back " + what + "?"
+	}
+	return "Deploy " + what + "?"
+}
+
+// askYes reports whether the answer is yes. The end of input and an interrupt are a no.
+func askYes(ctx context.Context, tty *os.File, question string) bool {
+	discardInput(tty)
+	fmt.Fprintf(tty, "\n%s [y/N] ", question)
+	answer := make(chan string, 1)
+	// Nothing ends a read of a terminal, so after a signal this stays behind until the program ends.
+	go func() {
+		line, _ := bufio.NewReader(tty).ReadString('\n')
+		answer <- line
+	}()
+	var line string
+	select {
+	case line = <-answer:
+	case <-ctx.Done():
+	}
+	word, entered := strings.CutSuffix(strings.ToLower(line), "\n")
+	if !entered {
+		fmt.Fprintln(tty)
+	}
+	word = strings.TrimSpace(word)
+	return entered && ctx.Err() == nil && (word == "y" || word == "yes")
+}
+
+// discardInput drops what was typed during the build: it can't be an answer to this plan.
+func discardInput(tty *os.File) {
+	fd := int(tty.Fd())
+	before, err := term.MakeRaw(fd) // which makes half a line readable, too
+	if err != nil {
+		return
+	}
+	defer func() { _ = term.Restore(fd, before) }()
+	if unix.SetNonblock(fd, true) != nil {
+		return
+	}
+	defer func() { _ = unix.SetNonblock(fd, false) }()
+	for buffer := make([]byte, 4096); ; {
+		if n, _ := unix.Read(fd, buffer); n <= 0 {
+			return
+		}
+	}
+}

@@ -1,0 +1,26 @@
+package fleet
+
+import (
+	"context"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Preview is [Fleet.Plan] for the fleet's own goal, and binds its run to that plan, as a plan file would. A node that the plan
+// shows as failing then fails without a second try, because nobody has agreed to its deploy. Preview emits no plan.
+func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error) []report.Planned {
+	tasks := f.tasks(ctx, nodes, f.Goal)
+	all := f.foresee(ctx, tasks, buildErrors, deploy.PlanOptions{})
+	f.Planned, f.foretold = map[string]report.Planned{}, map[string]*verdict.Decision{}
+	for i, t := range tasks {
+		t.Aim(&all[i])
+		f.Planned[all[i].Node] = all[i]
+		if end := t.End(); end != nil && !end.Verdict.Good() && end.Verdict.Row().Class != verdict.Neither {
+			f.foretold[all[i].Node] = end
+		}
+	}
+	return all
+}

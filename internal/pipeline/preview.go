@@ -1,0 +1,43 @@
+package pipeline
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// Preview says what [Pipeline.Deploy] would do, and calls agree with that. After a yes, Deploy does exactly that or leaves a host
+// alone, as with a plan file. The systems, secrets and passwords stay those that the run has read.
+func (p *Pipeline) Preview(ctx context.Context, agree func([]report.Planned) error) error {
+	if err := p.awaitBuilds(ctx); err != nil {
+		return err
+	}
+	shown := p.filesToPut(ctx)
+	if err := agree(p.fleet.Preview(ctx, p.Nodes, p.builds.failed)); err != nil {
+		return err
+	}
+	outdated := map[string]string{}
+	for node, files := range p.filesToPut(ctx) {
+		for _, place := range slices.Sorted(maps.Keys(files)) {
+			if files[place] != shown[node][place] {
+				outdated[node] = place + " has changed since the plan was shown"
+			}
+		}
+	}
+	maps.Copy(outdated, p.fleet.Outdated)
+	p.fleet.Outdated = outdated
+	return nil
+}
+
+// filesToPut are the [looseFiles] of the run, by node.
+func (p *Pipeline) filesToPut(ctx context.Context) map[string]map[string]string {
+	all := map[string]map[string]string{}
+	if !p.NoSteps {
+		for _, n := range p.Nodes {
+			all[n.Name] = looseFiles(ctx, p.Deployer, n)
+		}
+	}
+	return all
+}
