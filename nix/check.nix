@@ -39,6 +39,7 @@ in
   contract = import ./contract.nix {
     inherit definitions;
     uses = import ./uses.nix;
+    profilesWith = import ./profiles.nix;
   };
   lower = replaceStrings upper lower;
 

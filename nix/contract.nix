@@ -7,7 +7,8 @@
 # - `answer`, the contract: names, order and settings. It forces no system. Its texts remember what
 #   they refer to, because newer Nix copies a flake to the store only for such a text.
 # - `map`, the same with texts that are nothing but texts.
-# - `systems`, by node. The map's `combined`, one system of all nodes, has the name "".
+# - `systems`, by node. The map's `combined`, one system of all nodes, has the name "". A profile is NODE/NAME, and
+#   NODE/NAME/settings without its package.
 # - `announce`, which prints systems one by one while Nix evaluates them.
 #
 # It promises three things:
@@ -19,8 +20,9 @@
   # The `$defs` of schema.json, which say what fields there are. This reads only `properties`,
   # `additionalProperties`, `items`, `anyOf`, `$ref`, `readOnly`, `x-store` and `x-private`.
   definitions,
-  # The function in uses.nix.
+  # The functions in uses.nix and profiles.nix.
   uses,
+  profilesWith,
 }:
 value:
 let
@@ -80,8 +82,10 @@ let
     v:
     if isDerivation v then
       "a package" + (if isString (v.name or null) then " (${unsafeDiscardStringContext v.name})" else "")
+    else if v ? activationPackage then
+      "a home-manager configuration"
     else if isConfiguration v then
-      "a NixOS configuration"
+      "a ${if v.class or null == "darwin" then "nix-darwin" else "NixOS"} configuration"
     else if isSource v then
       "a secret, which others could see here (only `secrets`, `stdin`, `put.text` and module fields of the type `lib.secret` take one)"
     else
@@ -172,6 +176,23 @@ let
     else
       plain v;
 
+  # What a text refers to.
+  needsOf =
+    text:
+    let
+      context = getContext text;
+    in
+    concatMap (
+      path:
+      if context.${path} ? outputs then
+        map (output: {
+          drvPath = path;
+          inherit output;
+        }) context.${path}.outputs
+      else
+        [ { inherit path; } ]
+    ) (attrNames context);
+
   # Fields, with what their steps, facts, secrets and passwords refer to.
   withNeeds =
     settings:
@@ -185,17 +206,7 @@ let
         elevate = settings.elevate or null;
         modules = map (module: removeAttrs module [ "config" "fields" ]) (settings.modules or [ ]);
       };
-      context = getContext text;
-      needs = concatMap (
-        path:
-        if context.${path} ? outputs then
-          map (output: {
-            drvPath = path;
-            inherit output;
-          }) context.${path}.outputs
-        else
-          [ { inherit path; } ]
-      ) (attrNames context);
+      needs = needsOf text;
     in
     settings // (if needs == [ ] then { } else { inherit needs; });
 
@@ -290,7 +301,7 @@ let
         if isString node.name then toJSON node.name else kind node.name
       }; the attribute's name is the node's name; remove the field"
     else
-      entry name path node // { place = path; }
+      entry name path (if isConfiguration node && node.class or null == "darwin" then { profiles.system = node; } else node) // { place = path; }
   );
 
   # The order must name every node once. Otherwise it is a problem, and the nodes go by name.
@@ -331,7 +342,11 @@ let
       fromAttrs (if orderProblems == [ ] then order else names);
   sound = map (
     entry:
-    entry // { modules = modules.of entry; }
+    entry
+    // {
+      modules = modules.of entry;
+      profiles = profiles.of entry.path entry.node (hasToplevel entry);
+    }
   ) (filter (entry: entry.problems == [ ]) entries);
 
   # Nodes with the same name, in lists; each one after the first is a problem.
@@ -356,6 +371,8 @@ let
 
   # Determinate Nix writes derivations in the background. A look at one waits until the store has it.
   write = drv: pathExists (unsafeDiscardOutputDependency drv.drvPath);
+  # A text can't be asked for its derivations, but the store has those before any other that needs them.
+  writeText = text: getContext text == { } || write (derivation { name = "deploy-ssh"; system = "none"; builder = text; });
 
   readDerivation = drv: {
     written = write drv;
@@ -374,15 +391,25 @@ let
       toplevel = knownPath text;
       drvPath = if length origins == 1 then unsafeDiscardStringContext (elemAt origins 0) else null;
       system = null;
-      # A text can't be asked for its derivation, but the store has that before any other that needs it.
-      written = origins == [ ] || write (derivation { name = "deploy-ssh"; system = "none"; builder = text; });
+      written = origins == [ ] || writeText text;
     };
+  # Null for what is neither a derivation nor a store path.
+  readPackage =
+    v:
+    if isDerivation v then
+      readDerivation v
+    else if isString v && (isStorePath v || isPlaceholder v) then
+      readText v
+    else
+      null;
   readToplevel =
     v:
     if v ? "$refused" then # by a reader of another tool's map
       { refused = v."$refused"; }
-    else if isDerivation v then
-      readDerivation v
+    else if readPackage v != null then
+      readPackage v
+    else if v ? activationPackage then
+      { problem = "found ${kind v}, which is no system; write it as the node's `profiles.home`"; }
     else if isConfiguration v then
       if !(v.config ? system.build.toplevel) then
         throw "the NixOS configuration has no config.system.build.toplevel"
@@ -390,8 +417,6 @@ let
         readDerivation v.config.system.build.toplevel
       else
         { problem = "config.system.build.toplevel is ${kind v.config.system.build.toplevel}; wanted a derivation"; }
-    else if isString v && (isStorePath v || isPlaceholder v) then
-      readText v
     else
       {
         problem = "found ${
@@ -413,12 +438,43 @@ let
     problem entry.path "the node has no `toplevel`; add its system: a derivation, a NixOS configuration, or a store path";
   systemOf =
     entry:
-    if isConfiguration entry.node then
-      readSystem "${entry.path}.toplevel" entry.node
-    else if hasToplevel entry then
-      readSystem "${entry.path}.toplevel" entry.node.toplevel
+    let
+      path = "${entry.path}.toplevel";
+      toplevel = if isConfiguration entry.node then entry.node else entry.node.toplevel or null;
+    in
+    if toplevel == null && entry.profiles.names != [ ] then
+      { system = unwritten."${entry.name}/${head entry.profiles.names}".system or null; } # for modules
+    else if !hasToplevel entry then
+      { problem = noToplevel entry; }
+    else if toplevel ? "$profile" || profiles.kindOf toplevel == "darwin" then # the first is from a reader
+      profiles.read path true toplevel."$profile" or toplevel
     else
-      { problem = noToplevel entry; };
+      readSystem path toplevel;
+  profilesOf =
+    entry:
+    concatMap (
+      name:
+      let
+        read = withPackage: profiles.read "${entry.path}.profiles.${name}" withPackage entry.node.profiles.${name};
+      in
+      [
+        { name = "${entry.name}/${name}"; value = read true; }
+        { name = "${entry.name}/${name}/settings"; value = read false; }
+      ]
+    ) entry.profiles.names;
+  profiles = profilesWith {
+    inherit
+      definitions
+      fields
+      isConfiguration
+      isDerivation
+      kind
+      needsOf
+      problem
+      readPackage
+      writeText
+      ;
+  };
 
   # Nodes that share one system need none of their own.
   hasCombined = isMap && hasNodes && value ? combined;
@@ -429,6 +485,7 @@ let
         inherit (entry) name;
         value = systemOf entry;
       }) sound
+      ++ concatMap profilesOf sound
     )
     // {
       "" = if value.combined == null then { toplevel = null; } else readSystem "combined" value.combined;
@@ -459,13 +516,15 @@ let
         if isConfiguration entry.node then
           { }
         else
-          fields definitions.node (removeAttrs entry.node ([ "toplevel" "modules" ] ++ nodeResults))
+          fields definitions.node (removeAttrs entry.node ([ "toplevel" "modules" "profiles" "profilesOrder" ] ++ nodeResults))
       )
       // (if modules == [ ] then { } else { inherit modules; })
+      // (if entry.profiles.names == [ ] then { } else { profilesOrder = entry.profiles.order; noNixOS = !hasToplevel entry; })
     );
   settingsProblems =
     entry:
-    (if hasToplevel entry || hasCombined then [ ] else [ (noToplevel entry) ])
+    (if hasToplevel entry || hasCombined || entry.profiles.names != [ ] || entry.profiles.problems != [ ] then [ ] else [ (noToplevel entry) ])
+    ++ entry.profiles.problems
     ++ (
       if isConfiguration entry.node then
         [ ]

@@ -15,6 +15,11 @@ var Contract string
 //go:embed uses.nix
 var Uses string
 
+// Profiles is a function that Contract needs, for the profiles of a node.
+//
+//go:embed profiles.nix
+var Profiles string
+
 // Schema is the JSON Schema (2020-12) of the contract and of the environment
 // map; its $defs "contract" and "environment" are the two entry points.
 //

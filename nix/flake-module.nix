@@ -32,16 +32,24 @@ in
     nodes = mkOption {
       type = types.attrsOf (
         ours.nodeWith (
-          { name, ... }:
+          { config, name, ... }:
           {
             config.toplevel = lib.mkDefault (
-              self.nixosConfigurations.${name}
-                or (throw "deploy-ssh.nodes.${name}: there is no nixosConfigurations.${name}; add it, or `toplevel`")
+              if config.profiles ? system then
+                null
+              else
+                self.nixosConfigurations.${name} or (
+                  if config.profiles != { } then
+                    null
+                  else
+                    throw "deploy-ssh.nodes.${name}: there is no nixosConfigurations.${name}; add it, `toplevel` or `profiles`"
+                )
             );
           }
         )
       );
       default = { };
+      apply = ours.withoutMissingSystems;
       description = "The nodes by name.";
     };
     defaults = mkOption {

@@ -145,7 +145,7 @@ in
   #                         which then isn't a node
   #   recipients            the public keys of those who can read the map's secrets
   #
-  # A node without `toplevel` gets the configuration of its name. A list has exactly the nodes to
+  # A node without `toplevel` gets the configuration of its name; one with `profiles` needs none. A list has exactly the nodes to
   # deploy; otherwise every configuration is a node. This evaluates no system. An item of `options`
   # that isn't a bare Key=Value fails when it is read.
   mkNodes =
@@ -178,12 +178,14 @@ in
         where: name: node:
         if !isAttrs node || (node.type or null) == "derivation" then
           refuse where (kind node) "the settings of a node, an attribute set" "Write { host = \"…\"; ssh = { … }; }, and a system as its `toplevel`"
-        else if node ? toplevel then
+        else if node ? toplevel || node ? profiles.system then
           withChecked where node
         else if node ? config then
           node
         else if hasAttr name configurations then
           withChecked where node // { toplevel = configurations.${name}; }
+        else if node ? profiles then
+          withChecked where node
         else
           refuse where "no `toplevel` and no configuration of this name (there are: ${names (attrNames configurations)})"
             "one of the two"

@@ -40,7 +40,7 @@ func eval(t *testing.T, store nixtest.Store, expression string) (string, error) 
 
 // --apply reads no files, so the text must stand alone.
 func TestContractStandsAlone(t *testing.T) {
-	text := nix.Contract + nix.Uses
+	text := nix.Contract + nix.Uses + nix.Profiles
 	for _, word := range []string{"import ", "<nixpkgs", "readFile", "fetch", "currentSystem", "getEnv"} {
 		if strings.Contains(strings.ReplaceAll(text, "no import", ""), word) {
 			t.Errorf("contract.nix contains %q", word)

@@ -27,7 +27,9 @@ let
   inherit (lib) mkOption mkOptionType;
   inherit (lib.types)
     attrsOf
+    coercedTo
     either
+    lazyAttrsOf
     listOf
     nullOr
     submodule
@@ -80,6 +82,32 @@ let
     merge = lib.mergeOneOption;
   };
 
+  # The same goes for profiles.
+  package = mkOptionType {
+    name = "deploy-ssh-package";
+    description = "a home-manager or nix-darwin configuration, a package or a store path";
+    descriptionClass = "composite";
+    check = value: isString value || value ? outPath || value ? config;
+    merge = lib.mergeOneOption;
+  };
+  profile = submodule {
+    options = optionsOf (definitions.profile // { properties = removeAttrs definitions.profile.properties [ "package" ]; }) // {
+      package = mkOption {
+        type = package;
+        description = describe definitions.profile.properties.package;
+      };
+    };
+  };
+
+  # An option is there even without a value, but only a node without `toplevel` shows that it has no system before any
+  # system is evaluated.
+  withoutMissingSystems =
+    nodes:
+    let
+      trimmed = node: if node.profiles != { } && (builtins.tryEval (node.toplevel == null)).value then removeAttrs node [ "toplevel" ] else node;
+    in
+    if isList nodes then map trimmed nodes else mapAttrs (_: trimmed) nodes;
+
   # What no pattern can say.
   other =
     rule: check:
@@ -95,6 +123,7 @@ let
     value = other "value" (_: true);
     module = other "module" isAttrs;
     content = other "content" (content: isString content || isList content || isAttrs content);
+    profiles = lazyAttrsOf (coercedTo package (package: { inherit package; }) profile);
     port = other "port" (inRange "port");
     count = other "count" (inRange "count");
     share = other "share" (share: inRange "share" share || texts.share.check share);
@@ -179,7 +208,8 @@ let
   nodeFields = optionsOf { properties = removeAttrs definitions.node.properties [ "name" "toplevel" ]; } // {
     toplevel = mkOption {
       type = toplevel;
-      description = "The system.";
+      default = null;
+      description = "The system. Only a node with `profiles` may have none.";
     };
   };
   # A node whose options a module may also set.
@@ -204,6 +234,7 @@ let
     options = {
       nodes = mkOption {
         type = either (listOf listedNode) (attrsOf node);
+        apply = withoutMissingSystems;
         description = "The nodes: a list in deploy order, or an attribute set by name.";
       };
       defaults = optionOf definitions.contract.properties.defaults;
@@ -242,6 +273,7 @@ texts
     nodeMap
     nodeWith
     toplevel
+    withoutMissingSystems
     ;
   deploy = typeOf definitions.deploy;
   elevate = typeOf definitions.elevate;

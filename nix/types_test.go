@@ -190,3 +190,15 @@ func TestEnvironmentMapType(t *testing.T) {
 		t.Errorf("-want +got\n%s", diff)
 	}
 }
+
+// A node shows that it has no system without a look at its profiles, which take the short and the long form.
+func TestTypesOfProfiles(t *testing.T) {
+	const definition = `{ nodes.nodes.pi.profiles = { lazy = abort "lazy"; own.package = system "own";
+	    home = { options = { }; config.home.username = "ann"; activationPackage = system "home"; }; }; }
+	  { nodes.nodes.pi.profiles.own.user = "bob"; }`
+	out, err := eval(t, nixtest.New(t), modules(nixpkgsLib(t), definition)+`with contract nodes;
+	  [ (builtins.head answer.nodes).noNixOS systems."pi/home".profile.user systems."pi/own".profile.user ]`)
+	if want := `[true,"ann","bob"]`; err != nil || out != want {
+		t.Errorf("got %s, %v, want %s", out, err, want)
+	}
+}

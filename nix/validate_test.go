@@ -204,7 +204,7 @@ func TestChecksSayWhatIsWrong(t *testing.T) {
 	_, err := eval(t, store, `lib.checks { nodes.web = { toplevel = abort "forced"; hots = abort "forced"; ssh.options = [ "-p 22" ]; }; }`)
 	for _, want := range []string{
 		"deploy-ssh.lib.checks: the node map is refused:",
-		`nodes.web.hots: unknown field; did you mean "host"? (known: after, before, dependsOn, deploy, duringReboot, elevate, expect, facts, fallbackHosts, host, ignoreUnits, local, manual, modules, name, optional, secrets, ssh, tags, toplevel)`,
+		`nodes.web.hots: unknown field; did you mean "host"? (known: after, before, dependsOn, deploy, duringReboot, elevate, expect, facts, fallbackHosts, host, ignoreUnits, local, manual, modules, name, optional, profiles, profilesOrder, secrets, ssh, tags, toplevel)`,
 		`nodes.web.ssh.options[0]: found "-p 22"; wanted a bare Key=Value option`,
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -120,11 +120,22 @@ func (c completer) words(nodes bool) cobra.CompletionFunc {
 		var names []string
 		for _, n := range c.nodes(cmd, args) {
 			if !slices.Contains(args, n.Name) {
-				names = append(names, n.Name+"\t"+or(n.Host, n.Name))
+				names = append(names, namesOf(n, "", word)...)
 			}
 		}
 		return beginning(names, word), nothing | cobra.ShellCompDirectiveKeepOrder
 	}
+}
+
+// namesOf are a node's name and, once the word has come that far, those of its profiles.
+func namesOf(n nodemap.Node, given, word string) []string {
+	names := []string{given + n.Name + "\t" + or(n.Host, n.Name)}
+	if strings.HasPrefix(word, given+n.Name+".") {
+		for _, profile := range n.ProfilesOrder {
+			names = append(names, given+n.Name+"."+profile+"\tonly this profile")
+		}
+	}
+	return names
 }
 
 // beginning returns the candidates that start with the word.
@@ -141,7 +152,7 @@ func (c completer) selectors(cmd *cobra.Command, args []string, word string) ([]
 	var candidates []string
 	tagged := map[string][]string{}
 	for _, n := range c.nodes(cmd, args) {
-		candidates = append(candidates, given+n.Name+"\t"+or(n.Host, n.Name))
+		candidates = append(candidates, namesOf(n, given, word)...)
 		for _, tag := range n.Tags {
 			tagged[tag] = append(tagged[tag], n.Name)
 		}
@@ -169,7 +180,7 @@ func (c completer) assignments(cmd *cobra.Command, args []string, word string) (
 // nodes evaluates the map on the command line without its systems. It returns no nodes if
 // that takes too long.
 func (c completer) nodes(cmd *cobra.Command, args []string) []nodemap.Node {
-	r := flake.Request{Ref: sortArguments(args, nil, false).ref, SettingsOnly: true}
+	r := flake.Request{Ref: sortArguments(args, nil, false).ref, SettingsOnly: true, Listing: true}
 	r.Impure, _ = cmd.Flags().GetBool("impure")
 	items, _ := cmd.Flags().GetStringArray("option")
 	for _, item := range items {

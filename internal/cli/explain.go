@@ -18,7 +18,7 @@ import (
 
 func newExplain(p Process) *cobra.Command {
 	f := &mapFlags{}
-	f.SettingsOnly, f.DescribeUses = true, describeUses
+	f.SettingsOnly, f.Profiles, f.DescribeUses = true, true, describeUses
 	cmd := &cobra.Command{
 		Use:   "explain [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show where each setting comes from; contact no host",
@@ -63,6 +63,8 @@ type explanation struct {
 	Turn namedSettings `json:"turn,omitempty"`
 	// ClientConfig is the operator's client configuration and its origin.
 	ClientConfig setting[string] `json:"clientConfig"`
+	// Profiles are in their order.
+	Profiles []explainedProfile `json:"profiles,omitempty"`
 	// Steps and Facts are the node's, with those of the map's defaults and of its modules.
 	Steps []explainedStep `json:"steps"`
 	Facts []explainedFact `json:"facts"`
@@ -161,7 +163,7 @@ func explanations(m *pipeline.Pipeline) []explanation {
 		e := explain(n, m.SSH.Config, m.Identities[n.Name])
 		e.Deploy, e.Rollout = explainDeploy(n), explainRollout(m.Map.Rollout, m.Map.Ref)
 		e.Uses, e.LeftOut = m.Uses[n.Name], n.LeftOut
-		e.Turn = explainTurn(n, m.Map.Ref)
+		e.Turn, e.Profiles = explainTurn(n, m.Map.Ref), explainProfiles(n)
 		if e.Here {
 			e.Deploy["confirm"] = setting[any]{"0s", "this machine never goes back"}
 		}
@@ -209,6 +211,7 @@ func (e explanation) print(w io.Writer) error {
 			printLine(&b, "  %s gets the password of %s from %s", stage.Program, s.Elevate.Value.Account(i, e.User), source)
 		}
 	}
+	e.printProfiles(&b)
 	e.printSteps(&b)
 	e.printSecrets(&b)
 	for _, use := range e.Uses {

@@ -59,7 +59,7 @@ func TestOtherTools(t *testing.T) {
 		code      int
 		want      []string // regular expressions
 	}{
-		{rs, "", 0, []string{`taking .#deploy`, `web +ann@10.0.0.2:2222 +optional`, `db +root@db.example:2200\n`, `home +ann@laptop:2200 +manual`, `tunnel .* refused`, `: web: leaving out .* home`, `home: no profile for the NixOS system`}},
+		{rs, "", 0, []string{`taking .#deploy`, `web +ann@10.0.0.2:2222 +profiles system, home +optional`, `db +root@db.example:2200\n`, `home +root@laptop:2200 +profiles tools, home-manager +refused`, `tunnel .* refused`}},
 		{rs, "--accept-flake-config", 0, []string{"has 5 nodes", "deploy-ssh plan --accept-flake-config "}},
 		{rs, ".#deploy --offline -j 2", 0, []string{"has 5 nodes", `deploy-ssh plan '?.#deploy'? --max-jobs 2 --offline `}},
 		{rs, "--offline --all", 2, []string{"the command is missing"}},
@@ -70,7 +70,13 @@ func TestOtherTools(t *testing.T) {
 		{rs, "explain .#deploy.nodes db", 0, []string{`db.example port 2200 as root`, `confirm +0s +deploy.nodes.db.magicRollback`, `elevate +- `}},
 		{rs, "check web db", 0, []string{"2 nodes checked, no problems"}},
 		{rs, "check", 2, []string{`node custom: .* activation of its own.*NAME.config.system.build.toplevel`, `node tunnel: .* no option for -L`}},
-		{rs, "apply --on tunnel,home,custom --no-report", 1, []string{`tunnel +refused`, `home +refused`, `custom +refused`, `no profile for the NixOS system`}},
+		{rs, "apply --on tunnel,home,custom --no-report", 1, []string{`tunnel +refused`, `home +refused`, `custom +refused`, `home-manager.sshUser differs`}},
+		{rs, "explain web.home", 0, []string{`is +home-manager\n +as +bob\n +run +"[$]PROFILE/deploy-rs-activate"`, `elevate +doas`}},
+		{rs, "explain home.home-manager", 0, []string{`is +home-manager\n +as +ann\n  \S`, `laptop port 2200 as ann`, `elevate +- `}},
+		{rs, "explain home --exclude home.home-manager", 0, []string{`is +custom\n +as +ann\n +link +/opt/tools\n +run `, `as root`}},
+		{rs, "check web.system --exclude home.tools", 0, []string{"1 node checked"}},
+		{flake("deploy.nodes.mac = mac;"), "check --json", 0, []string{`"kind": "darwin",\s+"user": "root",\s+"link": "",\s+"activate": ""`}},
+		{flake(`deploy.nodes.a = mac // { profiles.web.path = nixos "a"; };`), "check", 2, []string{"a NixOS system outside the system profile"}},
 		{rs, "exec --on tunnel -- true", 1, []string{"no option for -L"}},
 		{rs, ".#deploy", 0, []string{"has 5 nodes", `deploy-ssh apply '?.#deploy`}},
 		{configured, "check a --ssh-config ./a.conf", 0, []string{"no problems"}},

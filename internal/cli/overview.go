@@ -57,7 +57,7 @@ func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 	}
 	f := &mapFlags{}
 	f.add(unsorted(), "") // for the limits
-	f.nix, f.Ref, f.SettingsOnly = nix, ref, true
+	f.nix, f.Ref, f.SettingsOnly, f.Listing = nix, ref, true, true
 	m, err := f.load(ctx, p)
 	if err != nil {
 		return err
@@ -119,6 +119,9 @@ func destination(n nodemap.Node) string {
 
 // traits say when and how a run takes the node.
 func traits(n nodemap.Node) (words []string) {
+	if len(n.ProfilesOrder) > 1 || n.Parts()[0] != nodemap.SystemProfile {
+		words = append(words, "profiles "+strings.Join(n.Parts(), ", "))
+	}
 	if n.Local {
 		words = append(words, "local")
 	}

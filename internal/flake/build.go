@@ -73,13 +73,8 @@ func (b Builder) Build(ctx context.Context, nodes []nodemap.Node) (map[string]er
 	return failed, nil
 }
 
-// needsOf are a node's system, if it has one, and what its steps need.
-func needsOf(n nodemap.Node) []nodemap.Need {
-	if n.Toplevel.IsZero() {
-		return n.Needs
-	}
-	return append([]nodemap.Need{n.SystemNeed()}, n.Needs...)
-}
+// needsOf are a node's system and profiles, and what its steps need.
+func needsOf(n nodemap.Node) []nodemap.Need { return append(n.Payload(), n.Needs...) }
 
 // build builds store paths, and returns why each one is missing that is.
 func (b Builder) build(ctx context.Context, wanted []nodemap.Need) (map[nodemap.Need]error, error) {

@@ -66,19 +66,28 @@ func decode(r Request, answer []byte) (document, error) {
 	for _, p := range doc.Problems {
 		problems = append(problems, p.of(ref))
 	}
+	return doc.chosen(r, problems)
+}
+
+// chosen is the document with the nodes of the request selected. The error also has the problems that were found before.
+func (doc document) chosen(r Request, problems []settings.Problem) (document, error) {
+	ref := r.Ref
+	doc.Nodes = slices.Clone(doc.Nodes)
 	for i, selector := range nodemap.Select(doc.Nodes, r.Include, r.Exclude) {
 		// Each hint compares with every name, and nobody reads more of them.
 		problems = append(problems, settings.Problem{Source: ref, Text: nodemap.Unmatched(selector, i < 20, doc.Nodes)})
 	}
 	if r.ForChange && !r.Combined {
-		nodemap.Withhold(doc.Nodes, r.Include)
+		nodemap.Withhold(doc.Nodes)
 	}
 	if r.Combined && len(problems) == 0 {
 		if doc.Combined == nil {
 			problems = append(problems, noCombined(ref))
 		}
-		for i := range doc.Nodes {
-			doc.Nodes[i].Selected = i == 0
+		for i, n := range doc.Nodes {
+			if doc.Nodes[i].Selected = i == 0; len(n.ProfilesOrder) > 0 {
+				problems = append(problems, problem{schema.Location([]string{"nodes", n.Name, "profiles"}), "--combined deploys one NixOS system, and no profiles; leave out the flag"}.of(ref))
+			}
 		}
 		doc.Nodes[0].Combined = true
 	}
@@ -105,6 +114,9 @@ func readable(answer []byte) document {
 		n := nodemap.Node{Name: node.Get("name").String()}
 		for _, tag := range node.Get("tags").Array() {
 			n.Tags = append(n.Tags, tag.String())
+		}
+		for _, profile := range node.Get("profilesOrder").Array() {
+			n.ProfilesOrder = append(n.ProfilesOrder, profile.String())
 		}
 		doc.Nodes = append(doc.Nodes, n)
 		return true

@@ -52,6 +52,8 @@ type Session struct {
 	request Request
 	// answers is nil if it isn't known what they depend on.
 	answers *evaluation.Answers
+	// macs are the nodes that come from the flake's darwinConfigurations, if others don't.
+	macs []string
 	// evaluations counts the runs of nix eval.
 	evaluations int
 }
@@ -177,7 +179,7 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 		}
 		if err == nil && answer != nil {
 			var doc document
-			if doc, err = decode(r, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && doc.locate() == nil {
+			if doc, err = decode(r, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && locateNeeds(doc.needs()) == nil {
 				_, _ = io.WriteString(r.stderr(), answer.Stderr)
 				return doc, nil
 			}
@@ -196,7 +198,7 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 	}
 	doc, err := decode(r, result.Stdout)
 	if err == nil {
-		if err = doc.locate(); err != nil {
+		if err = locateNeeds(doc.needs()); err != nil {
 			err = &MapError{Ref: r.Ref, Cause: fmt.Errorf("what steps refer to: %w", err)}
 		}
 	}

@@ -13,8 +13,8 @@ import (
 
 // front is the function that reads a map of ours or of another tool; see the heads of nix/readers/default.nix and nix/contract.nix.
 var front = sync.OnceValue(func() string {
-	return fmt.Sprintf("let definitions = builtins.fromJSON %s; in (%s) { inherit definitions; contract = (%s) { inherit definitions; uses = %s; }; deployRs = %s; colmena = %s; hive = %s; }",
-		nixString(schema.Fields()), nix.Readers, nix.Contract, nix.Uses, nix.DeployRS, nix.Colmena, nix.Hive)
+	return fmt.Sprintf("let definitions = builtins.fromJSON %s; in (%s) { inherit definitions; contract = (%s) { inherit definitions; uses = %s; profilesWith = %s; }; deployRs = %s; colmena = %s; hive = %s; }",
+		nixString(schema.Fields()), nix.Readers, nix.Contract, nix.Uses, nix.Profiles, nix.DeployRS, nix.Colmena, nix.Hive)
 })
 
 // reading is the beginning of a text for --apply.
@@ -40,8 +40,15 @@ func (r Request) namePatterns() (patterns []string) {
 			return nil
 		}
 	}
-	for _, selector := range r.Include {
-		patterns = append(patterns, selector.Terms[0].Value) // a dot in an exact name only matches more
+	if r.Include == nil {
+		return nil
+	}
+	for i, selector := range slices.Concat(r.Include, r.Exclude) {
+		for _, reading := range selector.Readings() {
+			if i < len(r.Include) || reading.Profile != "" { // only a node's settings say whether it has a profile
+				patterns = append(patterns, reading.Terms[0].Value) // a dot in an exact name only matches more
+			}
+		}
 	}
 	return patterns
 }

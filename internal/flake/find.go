@@ -75,12 +75,7 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 	case unrelated != nil:
 		return document{}, unrelated
 	}
-	s.Map.Implied = true
-	doc, err := s.readOutput(ctx, flake, nodemap.Configurations)
-	if lacks(err, nodemap.Configurations) {
-		err = &MapError{Ref: nodemap.WithAttribute(ref), Cause: ErrNoNodes}
-	}
-	return doc, err
+	return s.readImplied(ctx, flake)
 }
 
 // alternative is the output that an operator may have meant in place of the first one.
@@ -102,10 +97,7 @@ func (s *Session) readOutput(ctx context.Context, flake, attribute string) (docu
 		return s.readMap(ctx)
 	}
 	read := func(attribute string) (document, error) {
-		s.request.Ref = flake + "#" + attribute
-		if s.answers != nil {
-			s.answers.About(attribute)
-		}
+		s.about(flake, attribute)
 		return s.readMap(ctx)
 	}
 	doc, err := read(attribute)

@@ -41,6 +41,12 @@ type Request struct {
 	Combined bool
 	// SettingsOnly evaluates no system, which is fast: no node has a toplevel or an EvalError.
 	SettingsOnly bool
+	// Profiles adds to those settings all that the selected profiles have apart from their packages, and so may cause an EvalError.
+	Profiles bool
+	// Listing selects the nodes that otherwise only their names do, and Mentioned are names that the caller expects; see
+	// [Session.readImplied].
+	Listing   bool
+	Mentioned []string
 	// AllSettings reads the settings of nodes that are not selected even where that is slow.
 	AllSettings bool
 	// Operator logs in where another tool's map takes the operator's own name.

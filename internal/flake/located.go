@@ -24,39 +24,57 @@ func (s *systems) locate(ctx context.Context) error {
 	slices.Sort(s.floating)
 	for _, i := range s.floating {
 		node := &s.Map.Nodes[i]
-		var path storepath.Path
-		var err error
-		if s.Builder != nil {
-			path, err = s.Builder.locate(ctx, fmt.Sprintf("located-%d", i), *node)
-		} else {
-			path, err = s.builtAs(ctx, node.DrvPath)
+		for j, f := range unlocated(node) {
+			var path storepath.Path
+			var err error
+			if s.Builder != nil {
+				path, err = s.Builder.locate(ctx, fmt.Sprintf("located-%d-%d", i, j), f)
+			} else {
+				path, err = s.builtAs(ctx, f.need)
+			}
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			if *f.path, *f.drvPath = path, (storepath.Path{}); err != nil {
+				node.EvalError = cmp.Or(node.EvalError, words(err))
+			}
 		}
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		if node.Toplevel, node.DrvPath = path, (storepath.Path{}); err != nil {
-			node.EvalError = words(err)
-		} else if s.each != nil {
+		if node.EvalError == "" && s.each != nil {
 			s.each(*node)
 		}
 	}
 	return nil
 }
 
-// locate builds a node's derivation and returns the path of the result.
-func (b Builder) locate(ctx context.Context, link string, n nodemap.Node) (storepath.Path, error) {
+// floating is a node's system or a profile's package whose path only its build shows.
+type floating struct {
+	name          string
+	need          nodemap.Need
+	path, drvPath *storepath.Path
+}
+
+func unlocated(n *nodemap.Node) []floating {
+	all := []floating{{n.Name, n.SystemNeed(), &n.Toplevel, &n.DrvPath}}
+	for i, p := range n.Profiles {
+		all = append(all, floating{n.Name + "." + p.Name, p.Need(), &n.Profiles[i].Package, &n.Profiles[i].DrvPath})
+	}
+	return slices.DeleteFunc(all, func(f floating) bool { return !f.path.IsZero() || f.drvPath.IsZero() })
+}
+
+// locate builds a derivation and returns the path of the result.
+func (b Builder) locate(ctx context.Context, link string, f floating) (storepath.Path, error) {
 	limit := cmp.Or(b.Limit, BuildLimit)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("building took longer than %v", limit))
 	defer cancel()
 	if b.Stderr != nil {
-		fmt.Fprintf(b.Stderr, "%s is content-addressed: building it here to learn its path\n", n.Name)
+		fmt.Fprintf(b.Stderr, "%s is content-addressed: building it here to learn its path\n", f.name)
 	}
-	links, err := b.realise(ctx, link, []string{n.SystemNeed().Target()}, nixlog.Watcher{Messages: b.Stderr, Logs: b.Logs, Meter: b.Meter})
+	links, err := b.realise(ctx, link, []string{f.need.Target()}, nixlog.Watcher{Messages: b.Stderr, Logs: b.Logs, Meter: b.Meter})
 	if err != nil {
 		return storepath.Path{}, err
 	}
 	if len(links) != 1 {
-		return storepath.Path{}, fmt.Errorf("building %v: nix-store named no result", n.DrvPath)
+		return storepath.Path{}, fmt.Errorf("building %v: nix-store named no result", f.need.DrvPath)
 	}
 	path, err := b.resolve(ctx, links[0])
 	if err != nil {
@@ -66,11 +84,12 @@ func (b Builder) locate(ctx context.Context, link string, n nodemap.Node) (store
 }
 
 // builtAs returns the result of a derivation that has been built.
-func (s *Session) builtAs(ctx context.Context, derivation storepath.Path) (storepath.Path, error) {
+func (s *Session) builtAs(ctx context.Context, need nodemap.Need) (storepath.Path, error) {
+	derivation := need.DrvPath
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
 	// Before Nix 2.13 a derivation stands for its outputs, and later for itself.
-	for _, name := range []string{derivation.String() + "^out", derivation.String()} {
+	for _, name := range []string{derivation.String() + "^" + need.Output, derivation.String()} {
 		result, err := s.Runner.Run(ctx, child.Command{
 			Name: "nix", Subject: "nix path-info", Args: slices.Concat([]string{"path-info"}, evaluation.Features, s.request.options(), []string{name}),
 		})

@@ -44,11 +44,11 @@ func (s *Session) has(ctx context.Context, d document, answer []byte) bool {
 	return err == nil && len(missing) == 0
 }
 
-// locate finds out where the outputs of derivations will be. Nix only says which derivations a text
+// locateNeeds finds out where the outputs of derivations will be. Nix only says which derivations a text
 // refers to.
-func (d document) locate() error {
+func locateNeeds(needs []*nodemap.Need) error {
 	known := map[storepath.Path]map[string]string{}
-	for _, need := range d.needs() {
+	for _, need := range needs {
 		if need.DrvPath.IsZero() {
 			continue
 		}

@@ -1,6 +1,7 @@
 package flake
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -29,6 +31,20 @@ type system struct {
 	Problem           *problem
 	// Refused is why another tool's node has no system that we can deploy.
 	Refused string
+	// Profile is set if it is one. Toplevel is its package then, which is this Output of the derivation.
+	Profile json.RawMessage
+	Output  string
+	Needs   []nodemap.Need
+}
+
+// stored are the paths that the store must have for the answer to be of use.
+func (a system) stored() (paths []string) {
+	for _, need := range append(slices.Clip(a.Needs), nodemap.Need{DrvPath: a.DrvPath}) {
+		if path := cmp.Or(need.DrvPath, need.Path); !path.IsZero() {
+			paths = append(paths, path.String())
+		}
+	}
+	return paths
 }
 
 // systems is one call of [Session.Systems].
@@ -40,8 +56,12 @@ type systems struct {
 	// places are the indices of the nodes by the names of their systems.
 	places map[string]int
 	total  int
+	// open counts each node's systems without an answer.
+	open map[int]int
+	// refused are the places of the nodes that another tool's map gives something that we can't deploy.
+	refused map[int]bool
 	// problems are those of the map that only its systems show, by place.
-	problems map[int]settings.Problem
+	problems map[int][]settings.Problem
 	// short is set once the memory has run out.
 	short bool
 	// stuck are the systems that took too long, and answered says whether any other has not.
@@ -56,46 +76,58 @@ type systems struct {
 // error is a [*MapError] when the map is not usable after all; it wraps the context's error if that
 // ended first.
 func (s *Session) Systems(ctx context.Context, each func(nodemap.Node)) error {
-	all := &systems{Session: s, each: each, places: map[string]int{}, problems: map[int]settings.Problem{}}
-	if !s.request.SettingsOnly {
-		if err := all.evaluate(ctx); err != nil {
-			return err
-		}
+	all := &systems{Session: s, each: each, places: map[string]int{}, open: map[int]int{}, refused: map[int]bool{}, problems: map[int][]settings.Problem{}}
+	if err := all.evaluate(ctx); err != nil {
+		return err
 	}
 	s.save(ctx)
 	return nil
 }
 
 func (s *systems) evaluate(ctx context.Context) error {
-	var wanted []string
+	var wanted, macs []string
 	for i, n := range s.Map.Nodes {
-		name := n.Name
-		if n.Combined {
-			name = combined
-		}
-		if n.Selected && !slices.Contains(s.request.Given, name) {
-			wanted = append(wanted, name)
+		for _, name := range s.request.questions(n) {
 			s.places[name] = i
+			s.open[i]++
+			if slices.Contains(s.macs, n.Name) {
+				macs = append(macs, name)
+			} else {
+				wanted = append(wanted, name)
+			}
 		}
 	}
-	s.total = len(wanted)
-	s.queue.waiting = s.saved(ctx, wanted)
-	if len(s.queue.waiting) > 0 {
-		if err := s.run(ctx); err != nil {
-			return &MapError{Ref: s.request.Ref, Cause: err}
+	s.total = len(s.places)
+	if err := s.ask(ctx, wanted); err != nil {
+		return err
+	}
+	if flake, attribute, _ := strings.Cut(s.request.Ref, "#"); macs != nil {
+		s.about(flake, nodemap.Macs)
+		defer s.about(flake, attribute)
+		if err := s.ask(ctx, macs); err != nil {
+			return err
 		}
 	}
 	if len(s.problems) > 0 {
 		bad := &MapError{Ref: s.request.Ref}
 		for i := range s.Map.Nodes {
-			if p, ok := s.problems[i]; ok {
-				bad.Problems = append(bad.Problems, p)
-			}
+			slices.SortStableFunc(s.problems[i], func(a, b settings.Problem) int { return strings.Compare(a.Path, b.Path) })
+			bad.Problems = append(bad.Problems, s.problems[i]...)
 		}
 		return bad
 	}
 	if err := s.locate(ctx); err != nil {
 		return &MapError{Ref: s.request.Ref, Cause: err}
+	}
+	return nil
+}
+
+// ask gets the answers about some systems, from the cache or from Nix.
+func (s *systems) ask(ctx context.Context, names []string) error {
+	if s.queue.waiting = s.saved(ctx, names); len(s.queue.waiting) > 0 {
+		if err := s.run(ctx); err != nil {
+			return &MapError{Ref: s.request.Ref, Cause: err}
+		}
 	}
 	return nil
 }
@@ -178,27 +210,56 @@ func (s *systems) answer(name string, text json.RawMessage) error {
 	node := &s.Map.Nodes[i]
 	switch {
 	case answer.Problem != nil:
-		s.problems[i] = answer.Problem.of(s.request.Ref)
+		s.wrong(i, answer.Problem.of(s.request.Ref))
 	case answer.Refused != "":
-		node.Unhonoured = append(node.Unhonoured, nodemap.Unhonoured{Reason: answer.Refused, OnlyDeploy: true})
-	case answer.Toplevel.IsZero() && !answer.DrvPath.IsZero():
-		node.DrvPath, node.System = answer.DrvPath, answer.System
-		s.floating = append(s.floating, i)
-	case answer.Toplevel.IsZero():
-		s.problems[i] = noCombined(s.request.Ref)
-	default:
-		node.Toplevel, node.DrvPath, node.System = answer.Toplevel, answer.DrvPath, answer.System
-		if s.each != nil {
-			s.each(*node)
+		node.Unhonoured = append(node.Unhonoured, nodemap.Unhonoured{Reason: answer.Refused, OnlyDeploy: profileOf(name) == "" || !s.request.SettingsOnly})
+		s.refused[i] = true
+	case answer.Profile != nil:
+		problems, err := s.addProfile(node, profileOf(name), *answer)
+		if err != nil {
+			return fmt.Errorf("the answer of nix eval about the profile %s: %w", name, err)
 		}
+		s.wrong(i, problems...)
+	case !answer.Toplevel.IsZero() || !answer.DrvPath.IsZero():
+		node.Toplevel, node.DrvPath, node.System = answer.Toplevel, answer.DrvPath, answer.System
+	case name == combined:
+		s.wrong(i, noCombined(s.request.Ref))
+	case len(node.Profiles) > 0: // its toplevel is null
+		*node = node.WithoutNixOS()
+	default:
+		s.wrong(i, problem{schema.Location([]string{"nodes", name, "toplevel"}), "it is null, so the selection leaves nothing of the node"}.of(s.request.Ref))
 	}
 	s.progress(name)
 	return nil
 }
 
+// wrong notes problems of the node at a place.
+func (s *systems) wrong(i int, problems ...settings.Problem) {
+	for _, p := range problems {
+		s.problems[i] = append(s.problems[i], p)
+	}
+}
+
+// finish takes a node that has all of its answers.
+func (s *systems) finish(i int) {
+	switch node := &s.Map.Nodes[i]; {
+	case node.EvalError != "" || s.refused[i] || s.problems[i] != nil:
+	case node.Clash() != "":
+		s.wrong(i, problem{schema.Location([]string{"nodes", node.Name, "profiles"}), node.Clash()}.of(s.request.Ref))
+	case len(unlocated(node)) > 0:
+		s.floating = append(s.floating, i)
+	case s.each != nil:
+		s.each(*node)
+	}
+}
+
 // progress counts a system that has its answer.
 func (s *systems) progress(name string) {
+	i := s.places[name]
 	delete(s.places, name)
+	if s.open[i]--; s.open[i] == 0 {
+		s.finish(i)
+	}
 	if s.Progress != nil {
 		s.Progress(s.total-len(s.places), s.total)
 	}
@@ -219,7 +280,11 @@ func (s *systems) ended(e end) error {
 	}
 	if s.queue.ended(e.how, e.share, e.left) {
 		name := e.left[0]
-		s.Map.Nodes[s.places[name]].EvalError = e.words
+		if profile := profileOf(name); profile != "" {
+			e.words += "\nin the profile " + profile
+		}
+		node := &s.Map.Nodes[s.places[name]]
+		node.EvalError = cmp.Or(node.EvalError, e.words)
 		s.progress(name)
 	}
 	if e.how == stuck {
@@ -236,7 +301,7 @@ const maxStuck = 3
 
 // saved takes the saved answers about systems, and returns the names of the others.
 func (s *systems) saved(ctx context.Context, wanted []string) []string {
-	if s.answers == nil {
+	if s.answers == nil || len(wanted) == 0 {
 		return wanted
 	}
 	ctx, cancel := s.limited(ctx)
@@ -254,9 +319,7 @@ func (s *systems) saved(ctx context.Context, wanted []string) []string {
 				continue
 			}
 			found[name] = answer
-			if !answer.DrvPath.IsZero() {
-				derivations = append(derivations, answer.DrvPath.String())
-			}
+			derivations = append(derivations, answer.stored()...)
 		}
 	}
 	missing, err := s.answers.Missing(ctx, derivations)
@@ -266,7 +329,7 @@ func (s *systems) saved(ctx context.Context, wanted []string) []string {
 	for _, part := range parts {
 		used := false
 		for name, text := range part.Systems {
-			if answer, ok := found[name]; ok && !slices.Contains(missing, answer.DrvPath.String()) {
+			if answer, ok := found[name]; ok && !slices.ContainsFunc(answer.stored(), func(path string) bool { return slices.Contains(missing, path) }) {
 				used = s.answer(name, text) == nil || used
 			}
 		}

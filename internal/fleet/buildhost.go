@@ -117,12 +117,12 @@ func (b *builder) work(ctx context.Context, how closure.Build) {
 	built := 0
 	for _, n := range b.For {
 		e := b.run.elsewhere[n.Name]
-		if e.Err = cmp.Or(err, failed[n.Name]); e.Err == nil {
+		if e.Err = cmp.Or(err, failed[n.Name]); e.Err == nil && !n.NoSystem {
 			e.System, e.Err = b.store.Inspect(ctx, n.Toplevel.String())
 		}
 		if e.Err == nil {
 			built++
-			b.store.Built(append(b.needs(n), n.SystemNeed()))
+			b.store.Built(append(b.needs(n), n.Payload()...))
 		}
 	}
 	b.run.emit(report.Record{Phase: &report.Phase{
@@ -191,8 +191,8 @@ func (b *builder) build(ctx context.Context, how closure.Build) (map[string]erro
 	nodes := slices.Clone(b.For)
 	for i, n := range nodes {
 		nodes[i].Needs = b.needs(n)
-		if inputs = append(inputs, nodes[i].Needs...); !n.DrvPath.IsZero() {
-			inputs = append(inputs, n.SystemNeed())
+		if inputs = append(inputs, nodes[i].Needs...); n.Derived() {
+			inputs = append(inputs, n.Payload()...)
 		}
 	}
 	line := func(text string) { b.say(report.Progress{Text: text}) }

@@ -100,12 +100,12 @@ func (d Deploy) KeptDays() int { return *cmp.Or(d.KeepDays, new(int)) }
 // BuildsOnHost reports whether the node's host builds the system, given the values of the flags. A
 // node that names a bare store path has nothing to build.
 func (n Node) BuildsOnHost(flags Deploy) bool {
-	return flags.Over(n.Deploy).OnTarget() && !n.DrvPath.IsZero()
+	return flags.Over(n.Deploy).OnTarget() && n.Derived()
 }
 
 // BuildHost names the machine that builds the node's system, given the values of the flags; empty for none.
 func (n Node) BuildHost(flags Deploy) string {
-	if n.DrvPath.IsZero() {
+	if !n.Derived() {
 		return ""
 	}
 	return flags.Over(n.Deploy).Builder()

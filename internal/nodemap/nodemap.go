@@ -101,9 +101,13 @@ type Node struct {
 	// Modules are those whose steps, facts and secrets the node has, in their order.
 	Modules []Module `json:"modules,omitzero"`
 	// Profiles are those that this run selects, in their order.
-	Profiles []Profile `json:"-"`
+	Profiles []Profile `json:"profiles,omitzero"`
+	// ProfilesOrder names all profiles of the map, and the system among them; empty if there is only a toplevel.
+	ProfilesOrder []string `json:"profilesOrder,omitzero"`
+	// NoNixOS says that the node is known to have no NixOS system.
+	NoNixOS bool `json:"noNixOS,omitzero"`
 	// NoSystem says that this run deploys no NixOS system to the node: it has none, or only profiles are selected.
-	NoSystem bool `json:"-"`
+	NoSystem bool `json:"noSystem,omitzero"`
 
 	// Theirs is what another tool's map says about the node; nil in one of ours.
 	Theirs *Theirs `json:"-"`
@@ -112,6 +116,8 @@ type Node struct {
 
 	// Selected is false when the node was left out. It has no system then.
 	Selected bool `json:"selected,omitzero"`
+	// Named says that the operator has selected it by its name.
+	Named bool `json:"-"`
 	// Withheld says that it was left out only because it is Manual.
 	Withheld bool `json:"-"`
 	// MaySkip says that this run skips the node if its host is offline.

@@ -9,6 +9,8 @@ const (
 	Attribute = "nodes"
 	// Configurations is the attribute that stands in for a missing map.
 	Configurations = "nixosConfigurations"
+	// Macs is its counterpart for nix-darwin.
+	Macs = "darwinConfigurations"
 	// Hive is the file in which colmena looks for its hosts where there is no flake.
 	Hive = "hive.nix"
 )

@@ -13,6 +13,8 @@ type Selector struct {
 	// Text is the selector as it was written.
 	Text  string
 	Terms []Term
+	// Profile, if not empty, is the one profile of these nodes that it selects; see [Selector.Readings].
+	Profile string
 }
 
 // Term is one condition of a selector.
@@ -58,25 +60,92 @@ func (t Term) matcher() func(name string, tags []string) bool {
 }
 
 // Select marks the nodes that an inclusion selects, or all if include is nil, and that no exclusion
-// selects. It returns the selectors and terms that match no node, which are probably misspelt.
+// selects; the same goes for their profiles. It returns the selectors and terms that match no node, which are probably misspelt.
 func Select(nodes []Node, include, exclude []Selector) (unmatched []string) {
-	included, unmatched := Matching(nodes, include, true)
-	excluded, more := Matching(nodes, exclude, false)
+	included, unmatched := parts(nodes, include, true)
+	excluded, more := parts(nodes, exclude, false)
 	for i := range nodes {
-		nodes[i].Selected = (include == nil || included[i]) && !excluded[i]
+		nodes[i].Named = included[i].named
+		nodes[i].take(slices.DeleteFunc(slices.Clone(nodes[i].Parts()), func(name string) bool {
+			return include != nil && !included[i].has(name) || excluded[i].has(name)
+		}))
 	}
 	return append(unmatched, more...)
 }
 
-// Names reports whether one of the selectors is just this name.
-func Names(selectors []Selector, name string) bool {
-	return slices.ContainsFunc(selectors, func(s Selector) bool { return s.IsName() && s.Terms[0].Value == name })
+// chosen is what some selectors select of a node.
+type chosen struct {
+	whole, named bool
+	profiles     []string
+}
+
+func (c chosen) has(profile string) bool { return c.whole || slices.Contains(c.profiles, profile) }
+
+// parts is [Matching] for selectors that may end in the name of a profile.
+func parts(nodes []Node, selectors []Selector, each bool) (all []chosen, unmatched []string) {
+	all = make([]chosen, len(nodes))
+	byName := indices(nodes)
+	for _, s := range selectors {
+		matched, missed := s.matching(nodes, byName, each)
+		for _, reading := range s.Readings()[1:] {
+			if len(matched) > 0 {
+				break
+			}
+			if matched, _ = reading.matching(nodes, byName, each); len(matched) > 0 {
+				s, missed = reading, nil
+			}
+		}
+		unmatched = append(unmatched, missed...)
+		for _, i := range matched {
+			c := &all[i]
+			c.whole, c.named, c.profiles = c.whole || s.Profile == "", c.named || s.IsName(), append(c.profiles, s.Profile)
+		}
+	}
+	return all, unmatched
+}
+
+// Readings are what a selector can mean, of which the first that matches counts: nodes, or a profile of nodes.
+// Names can have dots, so web.eu.home is also the profile home of web.eu, and then eu.home of web.
+func (s Selector) Readings() []Selector {
+	all := []Selector{s}
+	last := len(s.Terms) - 1
+	text := s.Terms[last].Text
+	for i := len(text) - 2; i > 0 && s.Profile == ""; i-- {
+		if text[i] != '.' {
+			continue
+		}
+		if term, err := parseTerm(text[:i]); err == nil {
+			all = append(all, Selector{Text: s.Text, Terms: append(slices.Clone(s.Terms[:last]), term), Profile: text[i+1:]})
+		}
+	}
+	return all
+}
+
+// Selectors select again what this run takes of the node.
+func (n Node) Selectors() (all []Selector) {
+	parts := n.SelectedParts()
+	if len(parts) == len(n.Parts()) {
+		return []Selector{SelectorOf(n.Name, "")}
+	}
+	for _, profile := range parts {
+		all = append(all, SelectorOf(n.Name, profile))
+	}
+	return all
+}
+
+// SelectorOf selects one profile of a node, or all of them if that is empty.
+func SelectorOf(node, profile string) Selector {
+	s := Selector{Text: node, Terms: []Term{{Text: node, Kind: ExactName, Value: node}}, Profile: profile}
+	if profile != "" {
+		s.Text += "." + profile
+	}
+	return s
 }
 
 // Withhold leaves out the manual nodes that no inclusion names.
-func Withhold(nodes []Node, include []Selector) {
+func Withhold(nodes []Node) {
 	for i, n := range nodes {
-		if n.Selected && n.Manual && !Names(include, n.Name) {
+		if n.Selected && n.Manual && !n.Named {
 			nodes[i].Selected, nodes[i].Withheld = false, true
 		}
 	}
@@ -100,42 +169,54 @@ func WithheldNote(nodes []Node) []string {
 // match only different nodes is unmatched, too.
 func Matching(nodes []Node, selectors []Selector, each bool) (matched map[int]bool, unmatched []string) {
 	matched = map[int]bool{}
+	byName := indices(nodes)
+	for _, s := range selectors {
+		found, missed := s.matching(nodes, byName, each)
+		for _, i := range found {
+			matched[i] = true
+		}
+		unmatched = append(unmatched, missed...)
+	}
+	return matched, unmatched
+}
+
+func indices(nodes []Node) map[string]int {
 	byName := map[string]int{}
 	for i, n := range nodes {
 		byName[n.Name] = i
 	}
-	for _, s := range selectors {
-		if s.IsName() {
-			i, found := byName[s.Terms[0].Value]
-			if found {
-				matched[i] = true
-			} else {
-				unmatched = append(unmatched, s.Text)
-			}
-			continue
+	return byName
+}
+
+// matching is [Matching] for one selector.
+func (s Selector) matching(nodes []Node, byName map[string]int, each bool) (matched []int, unmatched []string) {
+	has := func(i int) bool { return s.Profile == "" || slices.Contains(nodes[i].Parts(), s.Profile) }
+	if s.IsName() {
+		if i, found := byName[s.Terms[0].Value]; found && has(i) {
+			return []int{i}, nil
 		}
-		count := make([]int, len(nodes)) // how many terms match each node
-		misspelt, selected := false, false
-		for _, t := range s.Terms {
-			matches, some := t.matcher(), false
-			for i, n := range nodes {
-				if matches(n.Name, n.Tags) {
-					count[i]++
-					some = true
-				}
-			}
-			if !some {
-				misspelt, unmatched = true, append(unmatched, t.Text)
+		return nil, []string{s.Text}
+	}
+	count := make([]int, len(nodes)) // how many terms match each node
+	for _, t := range s.Terms {
+		matches, some := t.matcher(), false
+		for i, n := range nodes {
+			if matches(n.Name, n.Tags) {
+				count[i]++
+				some = true
 			}
 		}
-		for i, terms := range count {
-			if terms == len(s.Terms) {
-				matched[i], selected = true, true
-			}
+		if !some {
+			unmatched = append(unmatched, t.Text)
 		}
-		if each && !selected && !misspelt {
-			unmatched = append(unmatched, s.Text)
+	}
+	for i, terms := range count {
+		if terms == len(s.Terms) && has(i) {
+			matched = append(matched, i)
 		}
+	}
+	if each && matched == nil && unmatched == nil {
+		unmatched = []string{s.Text}
 	}
 	return matched, unmatched
 }

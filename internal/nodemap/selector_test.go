@@ -14,10 +14,10 @@ func TestParseSelectors(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []Selector{
-		{"web-*", []Term{{"web-*", NamePattern, "web-.*"}}},
-		{"db.1", []Term{{"db.1", ExactName, "db.1"}}},
-		{"@eu?", []Term{{"@eu?", TagPattern, "eu."}}},
-		{"web* & @eu&db.1", []Term{{"web*", NamePattern, "web.*"}, {"@eu", TagPattern, "eu"}, {"db.1", ExactName, "db.1"}}},
+		{"web-*", []Term{{"web-*", NamePattern, "web-.*"}}, ""},
+		{"db.1", []Term{{"db.1", ExactName, "db.1"}}, ""},
+		{"@eu?", []Term{{"@eu?", TagPattern, "eu."}}, ""},
+		{"web* & @eu&db.1", []Term{{"web*", NamePattern, "web.*"}, {"@eu", TagPattern, "eu"}, {"db.1", ExactName, "db.1"}}, ""},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got\n%s", diff)

@@ -50,5 +50,8 @@ func (n Node) Refusal(deploys bool) string {
 			return u.Reason
 		}
 	}
+	if deploys {
+		return n.onlyForNixOS()
+	}
 	return ""
 }

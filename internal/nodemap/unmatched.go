@@ -34,6 +34,8 @@ func Unmatched(selector string, hint bool, nodes []Node) string {
 		switch {
 		case isTag && n.Name == name:
 			return text + "; for the node of that name, leave out the @"
+		case !isTag && strings.HasPrefix(name, n.Name+".") && len(n.ProfilesOrder) > 0:
+			return text + "; the profiles of " + n.Name + " are " + strings.Join(n.ProfilesOrder, ", ")
 		case !isTag && slices.Contains(n.Tags, name):
 			return text + "; for the tag, write @" + name
 		}

@@ -46,7 +46,7 @@ func (p *Pipeline) buildSystems(ctx context.Context) error {
 func (p *Pipeline) keepPlannedSystems(ctx context.Context) error {
 	return p.startBuilds(ctx, func(_ context.Context, build func(nodemap.Node)) error {
 		for _, n := range p.online() {
-			if !n.Toplevel.IsZero() && p.builds.failed[n.Name] == nil {
+			if len(n.Payload()) > 0 && p.builds.failed[n.Name] == nil {
 				p.deployersPart(build)(n)
 			}
 		}
@@ -54,10 +54,18 @@ func (p *Pipeline) keepPlannedSystems(ctx context.Context) error {
 	})
 }
 
-// buildStepNeeds builds what the steps of the nodes need; mostly that is nothing.
+// buildStepNeeds builds what the steps of the nodes and the scripts of their profiles need; mostly that is nothing.
 func (p *Pipeline) buildStepNeeds(ctx context.Context) error {
-	nodes := slices.DeleteFunc(slices.Clone(p.Nodes), func(n nodemap.Node) bool { return len(n.Needs) == 0 })
-	if len(nodes) == 0 || p.NoSteps {
+	var nodes []nodemap.Node
+	for _, n := range p.Nodes {
+		if p.NoSteps {
+			n.Needs = nil
+		}
+		if len(n.Needs)+len(n.ProfileNeeds()) > 0 {
+			nodes = append(nodes, n)
+		}
+	}
+	if len(nodes) == 0 {
 		return nil
 	}
 	return p.startBuilds(ctx, func(_ context.Context, build func(nodemap.Node)) error {
@@ -72,12 +80,12 @@ func (p *Pipeline) buildStepNeeds(ctx context.Context) error {
 func (p *Pipeline) deployersPart(build func(nodemap.Node)) func(nodemap.Node) {
 	return func(n nodemap.Node) {
 		if p.builtElsewhere(n) {
-			n.Toplevel, n.DrvPath, n.Needs = storepath.Path{}, storepath.Path{}, n.DeployerNeeds()
+			n.Toplevel, n.DrvPath, n.Profiles, n.Needs = storepath.Path{}, storepath.Path{}, nil, n.DeployerNeeds()
 		}
 		if p.NoSteps {
 			n.Needs = nil
 		}
-		if !n.Toplevel.IsZero() || len(n.Needs) > 0 {
+		if len(n.Payload())+len(n.Needs) > 0 {
 			build(n)
 		}
 	}
@@ -171,8 +179,19 @@ func (p *Pipeline) awaitBuilds(ctx context.Context) error {
 	}
 	links := map[string]string{}
 	for _, n := range p.builtHere() {
-		if !n.Toplevel.IsZero() && p.builds.failed[n.Name] == nil {
-			links[filepath.Join(dir, "result-"+n.Name)] = n.Toplevel.String()
+		for _, profile := range append(slices.Clip(n.Profiles), nodemap.Profile{Name: nodemap.SystemProfile, Package: n.Toplevel}) {
+			name := n.Name
+			if profile.Name != nodemap.SystemProfile {
+				name += "." + profile.Name
+			}
+			link := filepath.Join(dir, "result-"+name)
+			switch {
+			case profile.Package.IsZero() || p.builds.failed[n.Name] != nil:
+			case links[link] != "":
+				return fmt.Errorf("--keep-result: %s is the name of both a node and a profile; leave one of them out", name)
+			default:
+				links[link] = profile.Package.String()
+			}
 		}
 	}
 	return flake.Builder{Runner: p.caller().Local()}.Link(ctx, links)
@@ -201,7 +220,7 @@ func watchBuilds(ctx context.Context, d Deployer, nodes []nodemap.Node, built fu
 
 func inStore(ctx context.Context, d Deployer, n nodemap.Node) bool {
 	var paths []string
-	for _, need := range append(slices.Clip(n.Needs), n.SystemNeed()) {
+	for _, need := range append(n.Payload(), n.Needs...) {
 		if _, err := os.Lstat(need.Path.String()); err != nil {
 			return false
 		}

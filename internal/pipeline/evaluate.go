@@ -51,7 +51,7 @@ func (p *Pipeline) evaluateSystems(ctx context.Context, each func(nodemap.Node))
 	nodes := map[string]*nodemap.Node{}
 	for i, n := range p.Nodes {
 		nodes[n.Name] = &p.Nodes[i]
-		if !n.Toplevel.IsZero() {
+		if !n.Toplevel.IsZero() && len(n.Profiles) == 0 {
 			each(n)
 		}
 	}
@@ -61,7 +61,10 @@ func (p *Pipeline) evaluateSystems(ctx context.Context, each func(nodemap.Node))
 	defer p.Flake.Close()
 	err := p.Flake.Systems(ctx, func(evaluated nodemap.Node) {
 		node := nodes[evaluated.Name]
-		node.Toplevel, node.DrvPath, node.System = evaluated.Toplevel, evaluated.DrvPath, evaluated.System
+		if node.Toplevel.IsZero() { // or else --store-path has given it
+			node.Toplevel, node.DrvPath, node.System = evaluated.Toplevel, evaluated.DrvPath, evaluated.System
+		}
+		node.Profiles, node.NoSystem, node.NoNixOS = evaluated.Profiles, evaluated.NoSystem, evaluated.NoNixOS
 		each(*node)
 	})
 	if err != nil {

@@ -63,6 +63,7 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 		Ref: p.Ref, Args: slices.Concat(p.EvalArgs, p.NixArgs), Options: p.NixOptions, Impure: p.Impure, ShowTrace: p.ShowTrace,
 		Include: p.Include, Exclude: p.Exclude, Combined: p.Combined, ForChange: p.ChangesHosts || p.Verb == Plan,
 		SettingsOnly: p.SettingsOnly, AllSettings: p.Overrides.BuildHost != nil || p.PlanFile.hasBuildHosts(), Operator: operator(p.env),
+		Profiles: p.Profiles || p.Verb == Rollback || p.Verb == Status, Listing: p.Listing, Mentioned: p.env.Names(),
 	}
 	if p.Untrusted {
 		ConfineNix(&r)

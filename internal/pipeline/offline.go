@@ -18,7 +18,7 @@ func (p *Pipeline) maySkip(n nodemap.Node) bool {
 		return false
 	case p.SkipOffline != nil:
 		return *p.SkipOffline
-	case !n.Optional || n.Combined || nodemap.Names(p.Include, n.Name):
+	case !n.Optional || n.Combined || n.Named:
 		return false
 	}
 	return !slices.Contains(history.Lasts(p.retried), history.Last{Node: n.Name, Verdict: verdict.Unreachable}) && p.History.Lockout(n.Name).Verdict == ""
@@ -55,6 +55,6 @@ func (p *Pipeline) evaluateOnline(ctx context.Context, each func(nodemap.Node)) 
 // online returns the nodes that have a system, or may get one, and whose hosts are not skipped.
 func (p *Pipeline) online() []nodemap.Node {
 	return slices.DeleteFunc(slices.Clone(p.Nodes), func(n nodemap.Node) bool {
-		return n.EvalError != "" || n.Toplevel.IsZero() && n.Refusal(true) != "" || p.offline[n.Name] != ""
+		return n.EvalError != "" || len(n.Payload()) == 0 && n.Refusal(true) != "" || p.offline[n.Name] != ""
 	})
 }

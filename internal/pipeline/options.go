@@ -49,6 +49,8 @@ type Options struct {
 	Impure, ShowTrace, NoEvalCache    bool
 	EvalTimeout                       time.Duration
 	EvalProcesses                     int // 0 for as many as fit
+	// Profiles asks for all settings of profiles also in a run that evaluates no system. Listing asks for all nodes there are.
+	Profiles, Listing bool
 	// StorePaths are systems that need no evaluation, as NAME=PATH.
 	StorePaths []string
 	// PlanFile decides the map, the nodes and their systems.

@@ -61,10 +61,7 @@ func (p *Pipeline) owners() *session.Owners {
 // systemOf evaluates the system of one node, silently; a zero path if that fails.
 func systemOf(ctx context.Context, o Options, node string) (system storepath.Path) {
 	o.Emit, o.SettingsOnly, o.Exclude, o.StorePaths, o.Retry, o.Accept = func(report.Record) {}, false, nil, nil, nil, nil
-	var err error
-	if o.Include, err = nodemap.ParseSelectors(node); err != nil {
-		return system
-	}
+	o.Include = []nodemap.Selector{nodemap.SelectorOf(node, nodemap.SystemProfile)}
 	p, err := Load(ctx, o)
 	if err != nil {
 		return system

@@ -82,20 +82,19 @@ func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 	p.Dir, p.Ref, p.Impure, p.Combined, p.SettingsOnly = plan.Source.Dir, plan.Source.Ref, plan.Source.Impure, plan.Source.Combined, true
 	p.NoSecrets, p.Overrides = p.NoSecrets || plan.NoSecrets, plan.Generations.Over(p.Overrides)
 	p.planned = map[string]report.Planned{}
-	var selected []string
+	var selected []nodemap.Selector
+	whole := plan.Source.Whole
 	for _, n := range plan.Nodes {
-		p.planned[n.Name], selected = n.Planned, append(selected, n.Name)
+		p.planned[n.Name], selected = n.Planned, append(selected, n.Selectors()...)
+		whole = whole && len(n.ProfilesOrder)+len(n.Profiles) == 0 // it may have only some of them, or be a Mac that needs its name
 		if p.Ref == "" {
 			p.StorePaths = append(p.StorePaths, n.Name+"="+n.Toplevel.String())
 		}
 	}
-	if !plan.Source.Whole && p.Ref != "" && !p.Combined && len(selected) > 0 {
-		p.Include, err = nodemap.ParseSelectors(strings.Join(selected, ","))
+	if !whole && p.Ref != "" && !p.Combined {
+		p.Include = selected
 	}
-	if err == nil {
-		err = p.load(ctx)
-	}
-	if err == nil {
+	if err = p.load(ctx); err == nil {
 		err = p.evaluateAll(ctx)
 	}
 	if err != nil {
@@ -107,7 +106,7 @@ func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 	for i, n := range plan.Nodes {
 		p.Nodes[i].MaySkip = p.SkipOffline != nil && *p.SkipOffline // a host that the plan has seen is expected
 		if n.Planned.Verdict != verdict.Skipped {
-			p.Nodes[i].Toplevel = n.Toplevel
+			p.Nodes[i].Toplevel, p.Nodes[i].Profiles, p.Nodes[i].NoSystem, p.Nodes[i].NoNixOS = n.Toplevel, n.BuiltProfiles(), n.NoSystem, n.NoNixOS
 		}
 		switch n.Planned.Verdict {
 		case verdict.EvalFailed:
@@ -194,8 +193,10 @@ func ReadPlan(d Deployer, name string, now time.Time) (*PlanFile, error) {
 func (f *PlanFile) CheckSystems(ctx context.Context, d Deployer) error {
 	var paths []string
 	for _, n := range f.Nodes {
-		if !n.Toplevel.IsZero() && !n.Planned.Unbuildable() && n.Planned.Verdict != verdict.Skipped && n.Planned.BuildHost == "" {
-			paths = append(paths, n.Toplevel.String())
+		if !n.Planned.Unbuildable() && n.Planned.Verdict != verdict.Skipped && n.Planned.BuildHost == "" {
+			for _, need := range n.Payload() {
+				paths = append(paths, need.Path.String())
+			}
 		}
 	}
 	if len(paths) == 0 {
@@ -207,8 +208,10 @@ func (f *PlanFile) CheckSystems(ctx context.Context, d Deployer) error {
 	}
 	var lines []string
 	for _, n := range f.Nodes {
-		if slices.Contains(invalid, n.Toplevel.String()) {
-			lines = append(lines, "  node "+n.Name+": "+n.Toplevel.String())
+		for _, need := range n.Payload() {
+			if slices.Contains(invalid, need.Path.String()) {
+				lines = append(lines, "  node "+n.Name+": "+need.Path.String())
+			}
 		}
 	}
 	return fmt.Errorf("applying the plan %s: these systems are no longer in this machine's store; plan again:\n%s", f.Name, strings.Join(lines, "\n"))

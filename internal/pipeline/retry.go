@@ -91,7 +91,7 @@ func (p *Pipeline) selectFailed(ctx context.Context, r *flake.Request, systems [
 		m, err = environmentMap(p.env, systems, r.Include, r.Exclude)
 	} else {
 		question := *r
-		question.SettingsOnly = true
+		question.SettingsOnly, question.Profiles = true, false
 		var flakeMap *Flake
 		if flakeMap, err = p.openFlake(ctx, question); err == nil {
 			defer flakeMap.Close()
@@ -108,9 +108,11 @@ func (p *Pipeline) selectFailed(ctx context.Context, r *flake.Request, systems [
 		return NothingToRetry{append(notes, fmt.Sprintf("nothing to retry: no selected node of %s failed in its last recorded run (newest report: %s, started %s)",
 			m.Ref, runs[0].Name, report.When(runs[0].Time)))}
 	}
-	selectors, err := nodemap.ParseSelectors(strings.Join(failed, ","))
-	if err != nil {
-		return err
+	var selectors []nodemap.Selector
+	for _, n := range m.Nodes {
+		if slices.Contains(failed, n.Name) {
+			selectors = append(selectors, n.Selectors()...)
+		}
 	}
 	r.Include, r.Exclude, p.notes, p.retried = selectors, nil, notes, runs
 	return nil

@@ -106,7 +106,9 @@ func useGivenSystems(m nodemap.Map, all []givenSystem) error {
 			problems = append(problems, unknownGiven(g, m.Ref, names(m.Nodes)))
 			continue
 		}
-		if m.Nodes[i].Selected {
+		if n := m.Nodes[i]; n.Selected && n.NoSystem {
+			problems = append(problems, settings.Problem{Source: "--store-path " + g.node, Text: "it names a NixOS system, but this run deploys only profiles to the node: " + strings.Join(n.SelectedParts(), ", ")})
+		} else if n.Selected {
 			m.Nodes[i].Toplevel, m.Nodes[i].DrvPath, m.Nodes[i].System = g.path, storepath.Path{}, ""
 		}
 	}

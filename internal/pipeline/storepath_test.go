@@ -146,3 +146,12 @@ func TestUnusedSystems(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
+
+func TestGivenSystemNeedsANodeThatTakesOne(t *testing.T) {
+	nodes := []nodemap.Node{{Name: "web", ProfilesOrder: []string{"system", "home"}}}
+	nodemap.Select(nodes, []nodemap.Selector{nodemap.SelectorOf("web", "home")}, nil)
+	err := useGivenSystems(nodemap.Map{Nodes: nodes}, []givenSystem{{node: "web"}})
+	if err == nil || !strings.Contains(err.Error(), "deploys only profiles to the node: home") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -3,7 +3,7 @@
 #
 # A reader turns another tool's map into
 # - `names`, those of its nodes,
-# - `node NAME`: { system, settings, ours }. `settings` are the tool's own, as plain data, which package othertools
+# - `node NAME`: { system, settings, ours }, perhaps without a system. `settings` are the tool's own, as plain data, which package othertools
 #   translates. `ours` is a list of sets with fields of our nodes, the shared ones first. `fields` are those that selection needs.
 # - `shared`: the tool's settings of the whole map.
 {
@@ -85,7 +85,7 @@ let
     let
       node = theirs.${name};
     in
-    { toplevel = node.system; } // merge ([ node.fields ] ++ node.ours)
+    (if node ? system then { toplevel = node.system; } else { }) // merge ([ node.fields ] ++ node.ours)
   );
 in
 {
@@ -111,5 +111,8 @@ in
 
   announce =
     mark: names:
-    (contract (if reader == null then value else { nodes = byName names (name: { inherit (nodes.${name}) toplevel; }); })).announce mark names;
+    let
+      asked = byName (map (name: head (builtins.split "/" name)) names) (name: builtins.intersectAttrs { toplevel = null; profiles = null; } nodes.${name});
+    in
+    (contract (if reader == null then value else { nodes = asked; })).announce mark names;
 }

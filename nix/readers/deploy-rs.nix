@@ -1,7 +1,7 @@
 # Reads the output `deploy` of a flake for deploy-rs; see default.nix. The names are those of src/data.rs and flake.nix there.
 deploy:
 let
-  inherit (builtins) all any attrNames elemAt filter head intersectAttrs isString match split;
+  inherit (builtins) all any attrNames elem elemAt filter foldl' head intersectAttrs isString mapAttrs match removeAttrs split;
 
   generic = {
     sshUser = null;
@@ -21,40 +21,96 @@ let
   systemProfile = "/nix/var/nix/profiles/system";
   pathOf = name: profile: if (profile.profilePath or null) != null then profile.profilePath else "/nix/var/nix/profiles/${name}";
 
-  # The lines that activate.nixos writes into its script. Any other line does something that we would leave out.
-  switch = "[$]PROFILE/bin/switch-to-configuration switch";
-  usual = [
+  # The lines of the script around every activation.
+  frame = [
     "(#.*|set -euo pipefail|then|else|fi|cd /tmp)?"
     "(el)?if [[][[] \"[$][{](DRY_ACTIVATE|BOOT):-[}]\" == \"1\" []][]]"
     "echo [^ ]*-activate"
+  ];
+  # The lines that activate.nixos adds. Any other line does something that we would leave out.
+  switch = "[$]PROFILE/bin/switch-to-configuration switch";
+  switching = [
     "[$]PROFILE/bin/switch-to-configuration (switch|boot|dry-activate)"
     "sed -i '/\\^default /d' [^ ]*/loader/loader.conf"
   ];
-  is = line: pattern: match " *(${pattern}) *" line != null;
-  onlySwitches =
-    script:
-    let
-      lines = filter isString (split "\n" (builtins.unsafeDiscardStringContext script));
-    in
-    any (line: is line switch) lines && all (line: any (is line) usual) lines;
+  # That of activate.home-manager and activate.darwin.
+  activating = [ "(HOME=/var/root )?[$]PROFILE/activate" ];
 
-  # A profile's path is a buildEnv of the system, the script that activates it, and deploy-rs's own program. Only
+  # A profile's path is a buildEnv of its content, the script that activates it, and deploy-rs's own program. Only
   # `override` gives its parts with every nixpkgs, and without evaluating that program.
-  systemIn =
-    place: path:
+  unwrap =
+    path:
     let
       parts = (path.override (old: { passthru.parts = old.paths; })).parts;
+      lines = filter isString (split "\n" (builtins.unsafeDiscardStringContext (elemAt parts 1).text or ""));
+      is = line: pattern: match " *(${pattern}) *" line != null;
+      isWrapper = path ? override && match "activatable-.*" (path.name or "") == [ ];
+    in
+    {
+      inherit isWrapper;
+      base = head parts;
+      holds = name: isWrapper && match name (head parts).name != null;
+      runs = pattern: isWrapper && any (line: is line pattern) lines;
+      only = patterns: all (line: any (is line) (frame ++ patterns)) lines;
+    };
+  isNixOS = inner: inner.holds "nixos-system-.*" || inner.runs ".*switch-to-configuration.*";
+
+  # The wrapper is the generation, so that deploy-rs can roll back to it.
+  profileIn =
+    link: user: profile:
+    let
+      inner = unwrap profile.path;
+      kind =
+        if !inner.runs "(.* )?([$]PROFILE|[.])/activate( .*)?" then
+          "custom"
+        else if inner.holds "home-manager-generation" then
+          "home-manager"
+        else if inner.holds "darwin-system-.*" then
+          "darwin"
+        else
+          "custom";
+      usual = kind != "custom" && inner.only activating;
+    in
+    {
+      inherit kind user;
+      link = profile.profilePath or null;
+    }
+    // (
+      # home-manager itself points the link of this name at the bare generation.
+      if usual && kind == "home-manager" && baseNameOf link == "home-manager" then
+        { package = inner.base; }
+      # A Mac also has generations of darwin-rebuild, which lack deploy-rs's script.
+      else if usual && kind == "darwin" && link == systemProfile then
+        { package = profile.path; }
+      else
+        {
+          package = profile.path;
+          activate = ''"$PROFILE/deploy-rs-activate"'';
+        }
+    );
+
+  systemIn =
+    place: user: profile:
+    let
+      inner = unwrap profile.path;
       # Not the configuration itself: deploy-rs turns all of `deploy` into JSON.
       refuse = why: { "$refused" = "${place}.path ${why}; to deploy a NixOS system to it, name that: deploy-ssh.toplevel = self.nixosConfigurations.NAME.config.system.build.toplevel"; };
     in
-    if !(path ? override) || match "activatable-.*" (path.name or "") == null then
+    if !inner.isWrapper then
       refuse "is not made by deploy-rs's activate functions"
-    else if match "darwin-system-.*" (head parts).name != null then
-      { "$refused" = "${place} is a nix-darwin system, which deploy-ssh can't deploy; to leave the node out of runs, add deploy-ssh.manual = true to it"; }
-    else if !onlySwitches (elemAt parts 1).text or "" then
+    else if !isNixOS inner then
+      { "$profile" = profileIn systemProfile user profile; }
+    else if !(inner.runs switch && inner.only switching) then
       refuse "has an activation of its own, which deploy-ssh would not run"
     else
-      head parts;
+      inner.base;
+
+  otherIn =
+    place: name: user: profile:
+    if isNixOS (unwrap profile.path) then
+      { "$refused" = "${place} is a NixOS system outside the system profile, where a host doesn't boot it; name the profile `system`"; }
+    else
+      profileIn (pathOf name profile) user profile;
 in
 {
   tool = "deploy-rs";
@@ -65,26 +121,43 @@ in
     let
       node = deploy.nodes.${name};
       place = "deploy.nodes.${name}";
+      placeOf = profile: "${place}.profiles.${profile}";
       profiles = node.profiles or { };
       systems = filter (profile: pathOf profile profiles.${profile} == systemProfile) (attrNames profiles);
       system = head systems;
-      ours = filter (set: set != { }) [ (deploy.deploy-ssh or { }) (node.deploy-ssh or { }) ];
-      lacksSystem = systems == [ ] && !any (set: set ? toplevel) ours;
+      others = removeAttrs profiles (if systems == [ ] then [ ] else [ system ]);
+      ourName = profile: if systems != [ ] && profile == system then "system" else profile;
+
+      ownerOf =
+        profile:
+        let
+          values = setting: map (set: set.${setting} or null) [ profiles.${profile} node deploy ];
+        in
+        head (filter (user: user != null) (values "user" ++ values "sshUser") ++ [ null ]);
+      # What profilesOrder doesn't name comes last, also the system.
+      order = foldl' (all: profile: if elem profile all then all else all ++ [ profile ]) [ ] (node.profilesOrder or [ ] ++ systems);
     in
-    {
-      inherit ours;
-      system =
-        if lacksSystem then
-          { "$refused" = "${place} has no profile for the NixOS system, and deploy-ssh deploys no other; use deploy-rs for this node"; }
+    (if systems == [ ] then { } else { system = systemIn (placeOf system) (ownerOf system) profiles.${system}; })
+    // {
+      ours = filter (set: set != { }) [ (deploy.deploy-ssh or { }) (node.deploy-ssh or { }) ];
+      fields =
+        if others == { } then
+          { }
         else
-          systemIn "${place}.profiles.${system}" profiles.${system}.path;
-      fields = if lacksSystem then { manual = true; } else { };
+          {
+            profiles = mapAttrs (profile: otherIn (placeOf profile) profile (ownerOf profile)) others;
+            profilesOrder = map ourName order;
+          };
       settings = {
-        inherit lacksSystem;
         hostname = node.hostname or null;
-        otherProfiles = filter (profile: systems == [ ] || profile != system) (attrNames profiles);
-        # The innermost comes first.
-        layers = (if systems == [ ] then [ ] else [ (layer "${place}.profiles.${system}" profiles.${system}) ]) ++ [
+        profiles = builtins.listToAttrs (
+          map (profile: {
+            name = ourName profile;
+            value = layer (placeOf profile) profiles.${profile};
+          }) (attrNames profiles)
+        );
+        # The inner one comes first.
+        layers = [
           (layer place node)
           (layer "deploy" deploy)
         ];

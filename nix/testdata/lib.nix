@@ -8,6 +8,8 @@ rec {
   mergeOneOption = mergeEqualOption;
   types = {
     attrsOf = type: mkOptionType { check = builtins.isAttrs; inherit type; };
+    lazyAttrsOf = types.attrsOf;
+    coercedTo = from: _: to: types.either from to;
     either = a: b: mkOptionType { check = value: a.check value || b.check value; };
     listOf = type: mkOptionType { check = builtins.isList; inherit type; };
     nullOr = type: mkOptionType { check = value: value == null || type.check value; };

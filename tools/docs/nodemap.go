@@ -123,6 +123,7 @@ func nodeMap() string {
 	section("The map", "contract", "")
 	fmt.Fprintf(&b, "\n## defaults\n\n%s", fieldTable(defs, readShape(defs["contract"].Properties.values["defaults"]).Properties))
 	section("A node", "node", "In an attribute set, a node may also be a NixOS configuration itself.")
+	section("A profile", "profile", "A configuration or a package may also stand alone. [Profiles](../profiles.md) explains them.")
 	section("ssh", "entry", "`defaults` takes these, too, except `host` and `hostKey`.")
 	section("A stage", "stage", "One program of `elevate`. [Becoming root](../becoming-root.md) explains them.")
 	section("A step during a reboot", "rebootStep", "The deployer repeats it until it succeeds or the host is back. See [reboots](../reboots.md).")
@@ -189,11 +190,11 @@ Steps, facts and secrets with a configuration. ` + "`deploy-ssh.lib.mkModule { â
 var places = map[string]string{
 	"entry": "ssh", "shared": "ssh", "expect": "expect", "deploy": "deploy", "rollout": "rollout", "node": "a-node",
 	"step": "a-step", "rebootStep": "a-step-during-a-reboot", "check": "a-check", "put": "put", "get": "get", "fact": "a-fact", "password": "a-password",
-	"secret": "a-secret", "source": "a-secret", "module": "a-module",
+	"secret": "a-secret", "source": "a-secret", "module": "a-module", "profile": "a-profile",
 }
 
 // entriesOf has what the entries of sets by name are.
-var entriesOf = map[string]string{"facts": "fact", "secrets": "secret"}
+var entriesOf = map[string]string{"facts": "fact", "secrets": "secret", "profiles": "profile"}
 
 func fieldTable(defs map[string]shape, fields object) string {
 	var rows [][]string

@@ -2,6 +2,7 @@ package othertools
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,13 +12,13 @@ import (
 
 // deployRS is a node of deploy-rs. The defaults and the rules are those of its src/lib.rs and src/deploy.rs.
 type deployRS struct {
-	Hostname      string
-	LacksSystem   bool
-	OtherProfiles []string
-	// Layers are the system profile, the node and the whole map. The first value wins.
+	Hostname string
+	// Profiles have the settings of each profile, by our name for it.
+	Profiles map[string]layer
+	// Layers are the node and the whole map, behind a profile if [deployRS.of] has added one. The first value wins.
 	Layers []layer
 
-	name     string
+	node     nodemap.Node
 	operator Login
 }
 
@@ -39,19 +40,69 @@ func value[T any](n *deployRS, name string, of func(layer) *T, byDefault T) (T, 
 	return byDefault, "deploy-rs's default for " + name
 }
 
-func (n *deployRS) translate(t *translation) {
-	place := "deploy.nodes." + n.name
-	t.Place = place + ".deploy-ssh"
-	t.host(n.Hostname, place+".hostname")
-	n.login(t)
+// of is the node as one of its profiles has it.
+func (n deployRS) of(profile string) *deployRS {
+	if own, theirs := n.Profiles[profile]; theirs {
+		n.Layers = append([]layer{own}, n.Layers...)
+	}
+	return &n
+}
 
-	var words, places []string
+// translate takes the settings of the system, or else of the first profile that the run takes.
+func (n *deployRS) translate(t *translation) {
+	parts := n.node.SelectedParts()
+	if !n.node.Selected {
+		parts = n.node.Parts()
+	}
+	leader := parts[max(0, slices.Index(parts, nodemap.SystemProfile))]
+	n.of(leader).settings(t)
+	for _, profile := range parts {
+		if _, theirs := n.Profiles[profile]; theirs || profile == nodemap.SystemProfile {
+			n.of(profile).agrees(t, n.of(leader), profile)
+			n.of(profile).owner(t, profile == nodemap.SystemProfile && !n.node.NoNixOS)
+		}
+	}
+}
+
+// agrees refuses a profile that needs another connection than the leading one.
+func (n *deployRS) agrees(t *translation, leader *deployRS, profile string) {
+	refuse := func(unless nodemap.WayOut, place, own string) {
+		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Unless: unless, OnlyDeploy: true, Reason: fmt.Sprintf(
+			"%s differs from that of the node's other profiles, and all share one connection; deploy this one alone with --on %s.%s, or add %s.%s",
+			place, n.node.Name, profile, t.Place, own)})
+	}
+	user, _ := n.login()
+	if other, _ := leader.login(); user != other {
+		refuse(nodemap.OwnUser, n.Layers[0].Place+".sshUser", "ssh.user")
+	}
+	words, _ := n.sshOpts()
+	if other, _ := leader.sshOpts(); !slices.Equal(words, other) {
+		refuse(nodemap.OwnOptions, n.Layers[0].Place+".sshOpts", "ssh.options")
+	}
+	remote := func(l layer) *bool { return l.RemoteBuild }
+	own, _ := value(n, "", remote, false)
+	if other, origin := value(leader, "remoteBuild", remote, false); own != other {
+		t.note("%s holds for the profile %s, too", origin, profile)
+	}
+}
+
+func (n *deployRS) sshOpts() (words []string, origin string) {
+	var places []string
 	for _, l := range n.Layers {
 		if len(l.SSHOpts) > 0 {
 			words, places = append(words, l.SSHOpts...), append(places, l.Place+".sshOpts")
 		}
 	}
-	t.flags(words, strings.Join(places, "+")) // ssh takes the user of USER@HOST before that of a flag
+	return words, strings.Join(places, "+")
+}
+
+// settings translates what holds for the whole node.
+func (n *deployRS) settings(t *translation) {
+	place := "deploy.nodes." + n.node.Name
+	t.Place = place + ".deploy-ssh"
+	t.host(n.Hostname, place+".hostname")
+	t.user(n.login())
+	t.flags(n.sshOpts()) // ssh takes the user of USER@HOST before that of a flag
 
 	fast, origin := value(n, "fastConnection", func(l layer) *bool { return l.FastConnection }, false)
 	set(t, &t.Deploy.Substitute, "substitute", !fast, origin)
@@ -70,33 +121,28 @@ func (n *deployRS) translate(t *translation) {
 	if limit, origin := value(n, "activationTimeout", func(l layer) *int { return l.ActivationTimeout }, 0); limit > 0 {
 		set(t, &t.Deploy.SwitchTimeout, "switchTimeout", seconds(limit), origin)
 	}
-
-	if n.LacksSystem {
-		t.note("no profile for the NixOS system, and deploy-ssh deploys no other")
-		return
-	}
-	if len(n.OtherProfiles) > 0 {
-		t.note("leaving out all profiles but the system: %s", strings.Join(n.OtherProfiles, ", "))
-	}
 }
 
-// login translates who logs in, and how that user becomes root.
-func (n *deployRS) login(t *translation) {
-	login, origin := value(n, "sshUser", func(l layer) *string { return l.SSHUser }, "")
-	if login == "" {
-		login, origin = n.operator.User, cmp.Or(n.operator.Origin, origin)
+// login is who logs in.
+func (n *deployRS) login() (user, origin string) {
+	if user, origin = value(n, "sshUser", func(l layer) *string { return l.SSHUser }, ""); user == "" {
+		return n.operator.User, cmp.Or(n.operator.Origin, origin)
 	}
-	t.user(login, origin)
+	return user, origin
+}
 
+// owner translates how the login user becomes the owner of a profile. Our way there leads through root.
+func (n *deployRS) owner(t *translation, isSystem bool) {
+	login, _ := n.login()
 	owner, origin := value(n, "user", func(l layer) *string { return l.User }, login)
 	switch {
-	case owner != nodemap.Root:
+	case isSystem && owner != nodemap.Root:
 		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{
 			Reason: origin + ": the profile belongs to " + owner + ", but a NixOS system needs root; set user = \"root\"", Unless: nodemap.OwnElevate, OnlyDeploy: true,
 		})
-	case login != nodemap.Root:
+	case login != nodemap.Root && login != owner && t.Elevate == nil:
 		sudo, origin := value(n, "sudo", func(l layer) *string { return l.Sudo }, "sudo -u")
-		t.elevate(slices.Concat(strings.Fields(sudo), []string{owner}), origin)
+		t.elevate(slices.Concat(strings.Fields(sudo), []string{nodemap.Root}), origin)
 		if asks, _ := value(n, "interactiveSudo", func(l layer) *bool { return l.InteractiveSudo }, false); asks {
 			t.note("interactiveSudo: deploy-ssh asks for the password only with --ask-password")
 		}

@@ -50,7 +50,7 @@ func (f Found) Translate(m *nodemap.Map, operator Login) error {
 		}
 		var tool interface{ translate(*translation) }
 		if tool = new(colmena); f.Tool == "deploy-rs" {
-			tool = &deployRS{name: n.Name, operator: operator}
+			tool = &deployRS{node: n, operator: operator}
 		}
 		if err := json.Unmarshal(text, tool); err != nil {
 			return fmt.Errorf("%s's settings of the node %s: %w", f.Tool, n.Name, err)

@@ -23,6 +23,7 @@ import (
 const (
 	Contract    = "contract"
 	Environment = "environment"
+	Profile     = "profile"
 )
 
 // Problem is one thing that is wrong in a document.
@@ -355,7 +356,7 @@ var compiled = sync.OnceValue(func() map[string]*jsonschema.Schema {
 		panic(fmt.Sprintf("nix/schema.json: %v", err))
 	}
 	documents := map[string]*jsonschema.Schema{}
-	for _, name := range []string{Contract, Environment} {
+	for _, name := range []string{Contract, Environment, Profile} {
 		documents[name] = c.MustCompile(url + "#/$defs/" + name)
 	}
 	return documents

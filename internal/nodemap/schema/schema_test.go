@@ -95,7 +95,7 @@ func TestUnknownFieldsSayWhatWasMeant(t *testing.T) {
 	for field, want := range map[string]string{
 		`"user"`: "; write ssh.user", `"hostKey"`: "; write ssh.hostKey", `"sshUser"`: "; write ssh.user", `"hostname"`: "; write host",
 		`"targetPort"`: `; write ssh.options = [ "Port=…" ]`, `"configuration"`: "; write toplevel",
-		`"targetHost"`: ", as in colmena, morph and wire; write host (known", `"sshOpts"`: "; write ssh.options; bare", `"profiles"`: ", as in deploy-rs; write toplevel; a node has one profile",
+		`"targetHost"`: ", as in colmena, morph and wire; write host (known", `"sshOpts"`: "; write ssh.options; bare",
 		`"deployment"`: "; write its fields in the node itself", `"allowLocalDeployment"`: "; write local; other machines reach the node over ssh", `"autoRollback"`: "; write deploy.goBack",
 		`"remoteBuild"`: "; write deploy.buildOnTarget", `"buildOnTarget"`: "; write deploy.buildOnTarget", `"targetUser"`: "; write ssh.user (known", `"sudo"`: "; write elevate",
 		`"delta"`: "; write deploy.delta",

@@ -21,9 +21,10 @@ var judged = map[string]struct{ kept, taken string }{
 	"contract.defaults": {"ssh elevate deploy", "before after duringReboot facts secrets modules needs"},
 	"contract.problems": {"path text", ""},
 	"node": {
-		"name host fallbackHosts local tags optional manual dependsOn ssh elevate deploy expect ignoreUnits selected toplevel drvPath system",
+		"name host fallbackHosts local tags optional manual dependsOn ssh elevate deploy expect ignoreUnits selected toplevel drvPath system profiles profilesOrder noNixOS noSystem",
 		"before after duringReboot facts secrets modules needs",
 	},
+	"profile":    {"package kind user link activate", ""},
 	"expect":     {"machineId hostName", ""},
 	"deploy":     {"confirm reboot specialisation keep keepDays settle switchTimeout goBack overwrite substitute delta buildOnTarget", "buildHost"},
 	"rollout":    {"parallel maxFailures canary batch pause strategy selection", ""},

@@ -19,6 +19,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // kind and version are in every plan file. A change of the format that an older program could
@@ -79,6 +80,19 @@ type Node struct {
 	Revision *host.Revision `json:"revision,omitzero"`
 	// Seals are those of the node's secrets and files, by the places that need them.
 	Seals map[string]string `json:"seals,omitzero"`
+}
+
+// BuiltProfiles are the node's profiles without derivations: like its system, they are built and only need a copy.
+func (n Node) BuiltProfiles() (all []nodemap.Profile) {
+	for _, p := range n.Profiles {
+		needs := p.Needs
+		p.DrvPath, p.Output, p.Needs = storepath.Path{}, "", nil
+		for _, need := range needs {
+			p.Needs = append(p.Needs, nodemap.Need{Path: need.Path})
+		}
+		all = append(all, p)
+	}
+	return all
 }
 
 // envelope is the file: the plan and its checksum, which guards against accidental edits, not

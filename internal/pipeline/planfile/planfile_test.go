@@ -243,7 +243,7 @@ func TestForm(t *testing.T) {
 // Every setting of a node is compared, also one that is new.
 func TestEverySettingIsCompared(t *testing.T) {
 	// These select the node or are results of an evaluation, or are empty once settings are complete.
-	left := []string{"name", "tags", "selected", "toplevel", "drvPath", "system", "ssh.host", "needs"}
+	left := []string{"name", "tags", "selected", "toplevel", "drvPath", "system", "ssh.host", "needs", "profiles", "noNixOS", "noSystem"}
 	var walk func(path string, at func(*nodemap.Node) reflect.Value)
 	walk = func(path string, at func(*nodemap.Node) reflect.Value) {
 		of := at(&nodemap.Node{}).Type()

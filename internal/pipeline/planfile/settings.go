@@ -96,10 +96,11 @@ func alike(a, b any) bool {
 	return errX == nil && errY == nil && bytes.Equal(x, y)
 }
 
-// settingsOf removes the node's system, which is not evaluated again, its tags, which only select it, and
+// settingsOf removes the node's system and profiles, which are not evaluated again, its tags, which only select it, and
 // its needs, whose paths are in its steps.
 func settingsOf(n nodemap.Node) nodemap.Node {
 	n.Toplevel, n.DrvPath, n.System, n.Selected, n.Tags, n.Needs = storepath.Path{}, storepath.Path{}, "", false, nil, nil
+	n.Profiles, n.NoSystem, n.NoNixOS = nil, false, false
 	return n
 }
 

@@ -145,11 +145,13 @@ let
     else if wrong != [ ] then
       throw "A definition for option `${showOption path}' is not of type `${option.type.description}'. Definition: ${shown (head wrong)}"
     else
-      option.type.merge path (
-        map (value: {
-          inherit value;
-          file = "<unknown-file>";
-        }) defined
+      option.apply or (value: value) (
+        option.type.merge path (
+          map (value: {
+            inherit value;
+            file = "<unknown-file>";
+          }) defined
+        )
       );
   shown = value: if builtins.isPath value then toString value else if isFunction value then "<function>" else if isAttrs value then "<set>" else toJSON value;
 
@@ -345,6 +347,15 @@ let
           path: definitions:
           (if all (d: a.check d.value) definitions then a else b).merge path definitions;
         getSubOptions = path: a.getSubOptions path // b.getSubOptions path;
+      };
+    coercedTo =
+      from: convert: to:
+      mkOptionType {
+        name = "coercedTo";
+        description = "${to.description} or (${from.description}) convertible to it";
+        check = value: from.check value || to.check value;
+        merge = path: definitions: to.merge path (map (d: if from.check d.value then d // { value = convert d.value; } else d) definitions);
+        inherit (to) getSubOptions;
       };
     submodule =
       module:

@@ -13,6 +13,9 @@ rec {
       name = "activatable-${base.name}";
       paths = [ base { text = "#!/bin/sh\nset -euo pipefail\n${script}\n"; } (throw "deploy-rs's program is evaluated") ];
     };
+  # Other profiles are deployed with their wrapper.
+  wrap = base: script: activate base script // removeAttrs (package "activatable-${base.name}") [ "name" ];
+  home = wrap (package "home-manager-generation") "$PROFILE/activate";
   nixos = name: activate (system name) ''
     if [[ "''${BOOT:-}" == "1" ]]
     then
@@ -23,6 +26,8 @@ rec {
       sed -i '/^default /d' /boot/loader/loader.conf
     fi
   '';
+
+  mac = { hostname = "mac"; sshUser = "root"; profiles.system.path = wrap (package "darwin-system-26.05") "HOME=/var/root $PROFILE/activate"; };
 
   deploy = {
     sshUser = "ann";
@@ -38,11 +43,16 @@ rec {
         confirmTimeout = 45;
         unknownToBoth = throw "read";
         profiles.system = { path = nixos "web"; activationTimeout = 600; };
-        profiles.home.path = throw "another profile is evaluated";
+        profiles.home = { user = "bob"; path = home; };
         deploy-ssh = { optional = true; after = [ { name = "own"; run = "true"; } ]; ssh.options = [ "Compression=yes" ]; };
       };
       db = { hostname = "db.example"; magicRollback = false; profiles.system = { sshUser = "root"; path = nixos "db"; }; };
-      home = { hostname = "laptop"; profiles.home.path = throw "another profile is evaluated"; };
+      home = {
+        hostname = "laptop";
+        profilesOrder = [ "tools" ];
+        profiles.home-manager = { user = "ann"; path = home; };
+        profiles.tools = { user = "ann"; sshUser = "root"; profilePath = "/opt/tools"; path = wrap (package "tools") ":"; };
+      };
       tunnel = { hostname = "tunnel"; sshOpts = [ "-L" "80:localhost:80" ]; profiles.system.path = nixos "tunnel"; };
       custom = { hostname = "custom"; profiles.system.path = activate (system "custom") "if [ -e /x ]; then migrate; fi\n$PROFILE/bin/switch-to-configuration switch"; };
     };

@@ -1,0 +1,65 @@
+package flake
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// readImplied makes a map of a flake's configurations. Beside NixOS hosts, a Mac is a node only for a run that names it:
+// it is mostly the laptop that somebody works on, and few Linux machines can build its system. No other run reads
+// darwinConfigurations, so a mistake there is in nobody's way.
+func (s *Session) readImplied(ctx context.Context, flake string) (document, error) {
+	s.Map.Implied = true
+	hosts, err := s.readUnselected(ctx, flake, nodemap.Configurations)
+	if lacks(err, nodemap.Configurations) {
+		doc, err := s.readOutput(ctx, flake, nodemap.Macs)
+		if lacks(err, nodemap.Macs) {
+			err = &MapError{Ref: flake + "#" + nodemap.Attribute, Cause: ErrNoNodes}
+		}
+		return doc, err
+	} else if err != nil {
+		return hosts, err
+	}
+	r := s.request
+	has := func(name string) bool {
+		return slices.ContainsFunc(hosts.Nodes, func(n nodemap.Node) bool { return n.Name == name })
+	}
+	alone, wrong := hosts.chosen(r, nil)
+	if wrong == nil && !r.Listing && !slices.ContainsFunc(r.Mentioned, func(name string) bool { return !has(name) }) {
+		return alone, nil
+	}
+	macs, err := s.readUnselected(ctx, flake, nodemap.Macs)
+	s.about(flake, nodemap.Configurations)
+	switch {
+	case lacks(err, nodemap.Macs), err != nil && wrong == nil:
+		return alone, wrong
+	case err != nil:
+		return alone, errors.Join(wrong, err)
+	}
+	for _, n := range macs.Nodes {
+		if n.Manual = true; !has(n.Name) {
+			hosts.Nodes, s.macs = append(hosts.Nodes, n), append(s.macs, n.Name)
+		}
+	}
+	r.ForChange = !r.Listing
+	return hosts.chosen(r, nil)
+}
+
+// readUnselected is [Session.readOutput] without the request's selection.
+func (s *Session) readUnselected(ctx context.Context, flake, attribute string) (document, error) {
+	r := s.request
+	s.request.Include, s.request.Exclude, s.request.Combined = nil, nil, false
+	defer func() { s.request.Include, s.request.Exclude, s.request.Combined = r.Include, r.Exclude, r.Combined }()
+	return s.readOutput(ctx, flake, attribute)
+}
+
+// about turns the session to another attribute of the flake.
+func (s *Session) about(flake, attribute string) {
+	s.request.Ref = flake + "#" + attribute
+	if s.answers != nil {
+		s.answers.About(attribute)
+	}
+}
