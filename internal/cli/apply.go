@@ -29,7 +29,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.addReplace()
 	f.addSwitch()
 	f.addAsk()
-	f.addGoBack("return a host to its old system and secrets if the activation or units fail; with =false, leave it as it is then")
+	f.addGoBack("return a host to its old system and secrets if the activation or units fail; --go-back=false turns that off")
 	f.addLogin()
 	f.addNoSecrets("leave the secrets on the hosts as they are, as when you have no key at hand")
 	f.addBuild()
@@ -40,7 +40,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.copy.add(flags)
 	limitVar(flags, &f.CopyTimeout, "copy-timeout", closure.DefaultTimeout, positive, "how long the copy of one closure may take")
 	flags.BoolVar(&f.BuildHostRelay, "build-host-relay", false, "pass the closures through this machine, and let no host log in to the build host")
-	flags.BoolVar(&f.Force, "force", false, "take steps and write secrets even where they are as wanted already; with --reboot, also reboot hosts that have booted their system")
+	flags.BoolVar(&f.Force, "force", false, "run steps and write secrets even if they are up to date; with --reboot, also reboot hosts that have already booted their system")
 	flags.BoolVar(&f.overwrite, "overwrite", false, "deploy even if that undoes somebody else's deploy or rollback")
 	flags.StringVar(&f.planFile, "plan", "", "deploy the systems of the plan in `FILE`, which plan --out wrote, to the hosts that have not changed since")
 }

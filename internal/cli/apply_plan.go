@@ -49,9 +49,9 @@ func (f *applyFlags) takePlan(ctx context.Context, p Process) error {
 	}
 	switch {
 	case plan.Source.NixArgs != (len(f.NixArgs) > 0):
-		how := "with arguments for Nix after --, which a plan file doesn't contain; write the same ones"
+		how := "with arguments for Nix after --, which a plan file doesn't contain; pass the same ones"
 		if !plan.Source.NixArgs {
-			how = "without arguments for Nix; write none"
+			how = "without arguments for Nix; pass none"
 		}
 		return usageError{fmt.Errorf("the plan %s was made %s", f.planFile, how)}
 	case f.Impure && !plan.Source.Impure:
@@ -76,6 +76,6 @@ func sayStale(p Process, results []report.Result) {
 		}
 	}
 	if len(nodes) > 0 {
-		say(p.Stderr, "the plan is out of date for %d of %d nodes, so nothing was written to their hosts; plan again: %s", len(nodes), len(results), strings.Join(nodes, ", "))
+		say(p.Stderr, "the plan is out of date for %d of %d nodes, so nothing was written to their hosts; make a new plan for: %s", len(nodes), len(results), strings.Join(nodes, ", "))
 	}
 }

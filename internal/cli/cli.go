@@ -85,7 +85,7 @@ func Run(ctx context.Context, p Process) int {
 	say(p.Stderr, "%s", text)
 	p.display.ci.Annotate("deploy-ssh", text)
 	if errors.As(err, new(*flake.MapError)) && errors.As(err, new(*child.Error)) && distrust(p, cmd.Flags()) != "" {
-		say(p.Stderr, "the flake can choose the words of this error, so run no command that it suggests")
+		say(p.Stderr, "the flake controls the text of this error, so don't run any command that it suggests")
 	}
 	for _, hint := range hints(cmd, err) {
 		say(p.Stderr, "hint: %s", keepDistrust(p, cmd, hint))

@@ -83,7 +83,7 @@ var scenes = map[string]scene{
 	}}}},
 }
 
-const changedKey = `connecting to web5: the host shows another key than the saved one
+const changedKey = `connecting to web5: the host shows a different key than the saved one
   expected: ED25519 SHA256:0Jv5b1m6mXkq2cW0m9n3o7p1r5t9v3x7z1B5D9F3H7J (/home/ada/.ssh/known_hosts line 7)
   shown:    ED25519 SHA256:9Kw4c2n7nYlr3dX1n0o4p8q2s6u0w4y8a2C6E0G4I8K
 if it was reinstalled, remove the old key and run again:

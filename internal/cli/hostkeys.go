@@ -119,7 +119,7 @@ func pinEntry(n nodemap.Node, id *ssh.Identity, keys []string) string {
 		printLine(&b, "#   %s%s", hostkeys.Fingerprint(key), pinned)
 	}
 	if id.Pinned && !slices.ContainsFunc(keys, isPinned) {
-		printLine(&b, "# WARNING: the node's pin has none of these keys. This may be another machine.")
+		printLine(&b, "# WARNING: none of these keys is pinned for the node. This may be another machine.")
 	}
 	b.WriteString("ssh.hostKey = ''\n")
 	for _, key := range keys {

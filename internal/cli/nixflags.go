@@ -18,7 +18,7 @@ func (f *nixFlags) add(flags *pflag.FlagSet) {
 	f.given = flags.Changed
 	flags.StringArrayVar(&f.inputs, "override-input", nil, "use another flake for an input: `INPUT FLAKE` (as nix), or INPUT=FLAKE; may be repeated")
 	flags.BoolVar(&f.acceptConfig, "accept-flake-config", false, "use the flake's nixConfig for the evaluation and the build (as nix)")
-	flags.BoolVar(&f.refresh, "refresh", false, "download the flake anew (as nix)")
+	flags.BoolVar(&f.refresh, "refresh", false, "download the flake again (as nix)")
 	flags.BoolVar(&f.offline, "offline", false, "download nothing on this machine (as nix)")
 	flags.StringVarP(&f.maxJobs, "max-jobs", "j", "", "run `N` builds at once on this machine (as nix)")
 	flags.StringVar(&f.cores, "cores", "", "let each build use `N` processors (as nix)")

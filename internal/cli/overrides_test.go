@@ -73,7 +73,7 @@ func TestFlagsOverRollout(t *testing.T) {
 			t.Errorf("%s over %s: %+v, %v; want %+v", tt.args, tt.written, got, err, want.Rollout)
 		}
 	}
-	for args, want := range map[string]string{"--strategy parallel": "write with --parallel", "-p 2 --pause 1m": "add --batch or --canary"} {
+	for args, want := range map[string]string{"--strategy parallel": "add --parallel N", "-p 2 --pause 1m": "add --batch or --canary"} {
 		f, written := overMap[nodemap.Rollout](t, args, `{}`)
 		o := f.plain(Process{})
 		if _, err := o.RolloutOver(written); !errors.As(err, new(pipeline.UsageError)) || !strings.Contains(err.Error(), want) {

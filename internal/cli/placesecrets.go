@@ -29,7 +29,7 @@ deploy-ssh reads all secrets before it contacts a host.`,
 	}
 	flags := cmd.Flags()
 	f.add(flags, "print the records of the run as JSON lines instead of the table")
-	flags.BoolVar(&f.Force, "force", false, "write secrets even where they are as wanted already")
+	flags.BoolVar(&f.Force, "force", false, "write secrets even if they are up to date")
 	verboseVar(flags, &f.verbose, "show each phase and all that hosts print")
 	f.addGoBack("return a host to its old secrets if units fail with the new ones")
 	f.addLogin()

@@ -46,6 +46,6 @@ With --retry-failed, each host goes to the generation that its failed rollback c
 	f.addNoSecrets("don't place the secrets that a host loses by a reboot, as when you have no key at hand")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
 	cmd.Flags().Var(count{&f.Generation, 0}, "to", "return to the `GENERATION` of this number (default: the newest one that isn't running)")
-	cmd.Flags().BoolVar(&f.TakeOver, "take-over", false, "don't wait for a deploy that holds a host; that one writes nothing more")
+	cmd.Flags().BoolVar(&f.TakeOver, "take-over", false, "don't wait for a deploy that holds a host; that deploy stops making changes")
 	return cmd
 }

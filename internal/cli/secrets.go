@@ -194,7 +194,7 @@ func editSecret(ctx context.Context, p Process, name string, to audience, fromSt
 	}
 	switch {
 	case text == old && old != "":
-		say(p.Stderr, "%s is as it was", name)
+		say(p.Stderr, "%s is unchanged", name)
 		return nil
 	case strings.TrimSpace(text) == "":
 		return fmt.Errorf("the text is empty, so %s was not written", name)
@@ -209,7 +209,7 @@ func editSecret(ctx context.Context, p Process, name string, to audience, fromSt
 		say(p.Stderr, "note: %s could read it before; are all of them in the map's recipients?", report.Counted(was, "key"))
 	}
 	if created && !fromStdin && strings.Count(text, "\n") == 1 {
-		say(p.Stderr, "note: the secret ends with the line end that editors add; --stdin takes a text exactly as it is")
+		say(p.Stderr, "note: the secret ends with a newline, as editors add one; --stdin takes a text exactly as it is")
 	}
 	noteUntracked(ctx, p, file.Path, name)
 	return nil

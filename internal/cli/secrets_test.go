@@ -78,7 +78,7 @@ func TestEditSecret(t *testing.T) {
 		says                 string
 	}{
 		{"a new file", `printf '%s' "hunter2" >`, "", "hunter2", "wrote db.age, which 1 recipient of .#nodes can read"},
-		{"a line end of the editor", `echo hunter2 >`, "", "hunter2\n", "ends with the line end that editors add"},
+		{"a line end of the editor", `echo hunter2 >`, "", "hunter2\n", "ends with a newline"},
 		{"arguments and quotes", `sh -c 'echo "three  four" >>"$1"' --wait`, first, first + "three  four\n", "wrote db.age"},
 		{"unchanged", "cat", first, first, "db.age is as it was"},
 		{"an editor that replaces the file", `sh -c 'cp "$1" "$1~"; echo new >"$1.new"; mv "$1.new" "$1"' x`, first, "new\n", "wrote db.age"},

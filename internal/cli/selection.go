@@ -23,7 +23,7 @@ const stdinLimit = 5 * time.Minute
 // selection converts --on and --exclude to selectors.
 func (f *mapFlags) selection(ctx context.Context, p Process, r *pipeline.Options) error {
 	if f.All && (len(f.on) > 0 || r.Include != nil) {
-		return usageError{errors.New("--all with a selection of nodes: choose one of them")}
+		return usageError{errors.New("--all with a selection of nodes: use one or the other")}
 	}
 	reader := f.passwords.stdinReader()
 	for _, s := range []struct {

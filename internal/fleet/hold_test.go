@@ -26,7 +26,7 @@ func TestHold(t *testing.T) {
 		{"steps need two", "drain!/", "enable!", nil, "switched", whole, "hold release_hold"},
 		{"the host is held for a while", "drain!/", "enable!", func(_ *Fleet, m *member) { m.heldBy("ann", 50*time.Second) }, "switched", whole, "hold release_hold"},
 		{"the host is held for too long", "drain!/", "", func(_ *Fleet, m *member) { m.heldBy("ann", time.Hour) },
-			"locked: waited 1m0s for the deploy of ann@elsewhere", "", ""},
+			"locked: waited 1m0s for the deploy by ann@elsewhere", "", ""},
 		{"a copy doesn't wait", "", "", func(f *Fleet, m *member) { f.Goal = job.GoalPush; m.heldBy("ann", time.Hour) }, "staged", "n copy", ""},
 		{"the holder brings the same system", "drain!/", "", func(_ *Fleet, m *member) {
 			m.heldBy("ann", 20*time.Second)
@@ -40,7 +40,7 @@ func TestHold(t *testing.T) {
 		}, "switched", "n copy, n test, n test, n finalize", ""},
 		{"another one comes ahead of the steps", "drain!/", "enable!", rival("copy", true), "switched", whole, "hold hold release_hold"},
 		{"another one takes over between the steps", "drain!/> dump!", "", rival("do drain", true),
-			"superseded: the deploy of rival@elsewhere has taken the host over, so this deploy stopped without changing or undoing anything more", "n copy, n do drain, n do dump", "hold hold release_hold"},
+			"superseded: the deploy by rival@elsewhere has taken the host over, so this deploy stopped without changing or undoing anything more", "n copy, n do drain, n do dump", "hold hold release_hold"},
 		{"another one takes over ahead of the boot entry", "", "", rival("finalize", false), "superseded", "n copy, n test, n finalize", "hold release_hold"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

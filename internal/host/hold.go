@@ -35,9 +35,9 @@ func (h Hold) String() string {
 		return "the deploy " + h.Run
 	}
 	if h.Since.IsZero() {
-		return "the deploy of " + h.Deployer.String()
+		return "the deploy by " + h.Deployer.String()
 	}
-	return "the deploy of " + h.Deployer.String() + " from " + minute(h.Since)
+	return "the deploy by " + h.Deployer.String() + " (started " + minute(h.Since) + ")"
 }
 
 // Held says who holds the host; empty if nobody does.

@@ -48,7 +48,7 @@ func TestSummaryFitsAScreen(t *testing.T) {
 		}
 		return results
 	}
-	key := alike("mail", 1, verdict.HostKeyRefused, `connecting to NODE: the host shows another key than the saved one
+	key := alike("mail", 1, verdict.HostKeyRefused, `connecting to NODE: the host shows a different key than the saved one
   expected: ssh-ed25519 SHA256:0Jv5b1m6mXkq2cW0m9n3o7p1r5t9v3x7z1B5D9F3H7J (/home/alice/.ssh/known_hosts:7)
   shown:    ssh-ed25519 SHA256:9Kw4c2n7nYlr3dX1n0o4p8q2s6u0w4y8a2C6E0G4I8K
 if it was reinstalled, remove the old key and run again:

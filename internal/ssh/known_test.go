@@ -234,7 +234,7 @@ func TestAnotherPlace(t *testing.T) {
 				t.Fatal(err)
 			}
 			h.install(t)
-			if _, err := h.connect(t, in(tt.second), Settings{}); err == nil || !strings.Contains(err.Error(), "another key than the saved one") {
+			if _, err := h.connect(t, in(tt.second), Settings{}); err == nil || !strings.Contains(err.Error(), "a different key than the saved one") {
 				t.Errorf("another key: %v", err)
 			}
 		})

@@ -164,7 +164,7 @@ func TestOnlyTheSavedKeyCounts(t *testing.T) {
 		if err == nil {
 			conn.Close()
 		}
-		if h.logins.Load() > 0 || !strings.Contains(fmt.Sprint(err), "another key than the saved one") {
+		if h.logins.Load() > 0 || !strings.Contains(fmt.Sprint(err), "a different key than the saved one") {
 			t.Errorf("%s: %d logins, %v", attack, h.logins.Load(), err)
 		}
 	}

@@ -153,7 +153,7 @@ func (all savedKeys) forget(ctx context.Context, id *Identity, first string) str
 
 // explain is [Identity.explain] for a key that is not among these.
 func (all savedKeys) explain(ctx context.Context, id *Identity, shown hostkeys.Shown) string {
-	return "the host shows another key than the saved one" + all.list() + "\n  shown: " + hostkeys.Fingerprint(shown.Key) +
+	return "the host shows a different key than the saved one" + all.list() + "\n  shown: " + hostkeys.Fingerprint(shown.Key) +
 		all.forget(ctx, id, "if it was reinstalled, remove the old key and run again:")
 }
 

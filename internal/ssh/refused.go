@@ -171,7 +171,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 			pins = append(pins, hostkeys.Fingerprint(key))
 		}
 		where := cmp.Or(pinned.origin, "the node's hostKey")
-		return fmt.Sprintf("%s shows another key than the pinned one\n  expected: %s (%s)\n%s\nif the host was reinstalled, change the pin in %s",
+		return fmt.Sprintf("%s shows a different key than the pinned one\n  expected: %s (%s)\n%s\nif the host was reinstalled, change the pin in %s",
 			who, strings.Join(pins, " or "), where, shown, where)
 	}
 	entries = slices.DeleteFunc(addEntries(entries, host.against(r.Key)), func(e hostkeys.Entry) bool {
@@ -186,19 +186,19 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	switch {
 	case host.unforeseen && !revokes:
 		return fmt.Sprintf("ssh has chosen %s, which it didn't name when the run began, so no key counts for it\n%s\n"+
-			"a Match line or DNS has answered differently; run again", who, shown)
+			"a Match line or DNS now gives a different answer; run again", who, shown)
 	case id.Settings.Untrusted && len(entries) == 0:
 		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, changeNoKey)
 	case id.Settings.Untrusted && !revokes:
-		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, changeNoKey)
+		return fmt.Sprintf("%s shows a different key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, changeNoKey)
 	case !revokes && disputed >= 0 && len(entries) > 0:
 		return fmt.Sprintf("%s shows a key that deploy-ssh has saved, but your known hosts have another one\n  expected: %s\n  shown:    %s\n%s",
 			who, strings.Join(places, "\n  expected: "), host.disputed[disputed], id.client.settle(ctx, host, entries))
 	case !revokes && ignored >= 0 && hostkeys.Exposed(host.ignored[ignored].File):
-		return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n  shown:    %s\n%s",
+		return fmt.Sprintf("%s shows a different key than the saved one\n  expected: %s\n  shown:    %s\n%s",
 			who, strings.Join(places, "\n  expected: "), host.ignored[ignored], protect(host.ignored[ignored].File))
 	case !revokes && len(entries) > 0 && host.savedElsewhere(r.Host):
-		return fmt.Sprintf("%s shows another key than the one saved for %s\n  expected: %s\n%s\n"+
+		return fmt.Sprintf("%s shows a different key than the one saved for %s\n  expected: %s\n%s\n"+
 			"DNS has chosen the name %s (CanonicalizeHostname); if that is the right machine, %s",
 			who, host.knownAs, strings.Join(places, "\n  expected: "), shown, r.Host, pinItsKey)
 	case len(entries) == 0 && r.Node && id.Pinned:
@@ -215,7 +215,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	case revokes:
 		return fmt.Sprintf("%s shows a key that is marked as revoked\n%s\n  revoked:  %s", who, shown, strings.Join(places, "\n  revoked:  "))
 	case slices.ContainsFunc(entries, func(e hostkeys.Entry) bool { return e.File == byCommand }):
-		return fmt.Sprintf("%s shows another key than your KnownHostsCommand names\n  expected: %s\n%s\nif it was reinstalled, change the key where that command gets it",
+		return fmt.Sprintf("%s shows a different key than your KnownHostsCommand names\n  expected: %s\n%s\nif it was reinstalled, change the key where that command gets it",
 			who, strings.Join(places, "\n  expected: "), shown)
 	case slices.ContainsFunc(entries, hostkeys.Entry.Shared):
 		if slices.ContainsFunc(entries, func(e hostkeys.Entry) bool { return e.Marker == "cert-authority" }) {
@@ -229,7 +229,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	if ignored >= 0 {
 		shown += "\nyour ssh has saved that key in " + host.ignored[ignored].File + ", which lacks the expected one"
 	}
-	return fmt.Sprintf("%s shows another key than the saved one\n  expected: %s\n%s\nif it was reinstalled, remove the old key and run again:\n  %s",
+	return fmt.Sprintf("%s shows a different key than the saved one\n  expected: %s\n%s\nif it was reinstalled, remove the old key and run again:\n  %s",
 		who, strings.Join(places, "\n  expected: "), shown, strings.Join(id.client.forget(ctx, entries, r.Host), "\n  "))
 }
 

@@ -282,7 +282,7 @@ exec unshare -m --propagation private sh -c '
 			}
 			if !errors.As(err, &refused) || refused.Kind != remote.HostKeyRefused {
 				log, _ := os.ReadFile(k.log)
-				t.Errorf("a host with another key than the pinned one: %v, want its key refused\n%s", err, log)
+				t.Errorf("a host with a different key than the pinned one: %v, want its key refused\n%s", err, log)
 			}
 		})
 	}

@@ -103,7 +103,7 @@ func (w netWorld) firstLogin(t *testing.T) {
 	defer w.noLogin(t, w.web2)()
 	for _, to := range []*rig.Host{w.web2, w.gw} {
 		w.sh(t, w.gw, leadInside(to))
-		w.deploy(t, "one", pinned("web1", w.web1.HostKey, "ProxyJump=gw")).want(t, "web1", verdict.HostKeyRefused, "another key than the pinned one")
+		w.deploy(t, "one", pinned("web1", w.web1.HostKey, "ProxyJump=gw")).want(t, "web1", verdict.HostKeyRefused, "a different key than the pinned one")
 	}
 }
 
@@ -129,9 +129,9 @@ func (w netWorld) pinnedMachine(t *testing.T) {
 // The pin of a node that is not selected holds for the jump host.
 func (w netWorld) pinnedJump(t *testing.T) {
 	check := w.noLogin(t, w.gw)
-	w.deploy(t, "gateway", pinned("gw", w.web2.HostKey, "Port=22"), "--on web1").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows another key than the pinned one")
+	w.deploy(t, "gateway", pinned("gw", w.web2.HostKey, "Port=22"), "--on web1").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows a different key than the pinned one")
 	w.write(t, w.rig.Deployer, "/root/client.conf", "Match exec \"printenv SSH_WITNESS_LOGIN\"\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n", 0o600)
-	w.deploy(t, "gateway", pinned("gw", w.web2.HostKey, "Port=22"), "--on web1 -F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows another key than the pinned one")
+	w.deploy(t, "gateway", pinned("gw", w.web2.HostKey, "Port=22"), "--on web1 -F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows a different key than the pinned one")
 	check()
 	w.deploy(t, "gateway", pinned("gw", w.gw.HostKey, "Port=22"), "--on web1").want(t, "web1", verdict.Unchanged)
 }
@@ -146,7 +146,7 @@ func (w netWorld) completedJump(t *testing.T) {
 	}
 	check := w.noLogin(t, w.gw)
 	for _, jump := range []string{"gw.lan.", "gw"} {
-		w.deploy(t, "gateway", settings(jump, w.web2.HostKey), "--on web1").want(t, "web1", verdict.HostKeyRefused, "shows another key than the pinned one")
+		w.deploy(t, "gateway", settings(jump, w.web2.HostKey), "--on web1").want(t, "web1", verdict.HostKeyRefused, "shows a different key than the pinned one")
 	}
 	check()
 	for _, jump := range []string{"gw.lan.", "gw"} {
@@ -178,7 +178,7 @@ func (w netWorld) canonicalName(t *testing.T) {
 	defer w.noLogin(t, w.web2)()
 	for _, names := range []string{"short.b.test short.b.test.", "short"} {
 		answer(names, w.web2)
-		w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "another key than the one saved for short.a.test", "DNS has chosen the name "+strings.Fields(names)[0]+" ")
+		w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "a different key than the one saved for short.a.test", "DNS has chosen the name "+strings.Fields(names)[0]+" ")
 	}
 }
 
@@ -188,7 +188,7 @@ func (w netWorld) knownHostsCommand(t *testing.T) {
 		w.write(t, w.rig.Deployer, "/root/.ssh/config", "Host inside\nKnownHostsCommand /bin/echo "+line+"\n", 0o600)
 	}
 	names("inside " + w.web2.HostKey)
-	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than your KnownHostsCommand names", " (KnownHostsCommand)")
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "a different key than your KnownHostsCommand names", " (KnownHostsCommand)")
 	names("inside " + w.web1.HostKey)
 	w.deploy(t, "one", "").want(t, "web1", verdict.Unchanged)
 	w.sh(t, w.rig.Deployer, "echo inside "+w.web1.HostKey+" >>/root/.ssh/known_hosts")
@@ -206,7 +206,7 @@ func (w netWorld) hiddenJump(t *testing.T) {
 	w.deploy(t, "short", "", "-F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "which it didn't name")
 	configure("Host short\nHostName inside\nHostKeyAlias gw\nProxyJump %k\n")
 	w.sh(t, w.rig.Deployer, "echo gw "+w.web2.HostKey+" >/root/.ssh/known_hosts")
-	w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows another key than the saved one")
+	w.deploy(t, "short", "").want(t, "web1", verdict.HostKeyRefused, "the jump host gw shows a different key than the saved one")
 	check()
 }
 
@@ -219,10 +219,10 @@ func (w netWorld) exposedFile(t *testing.T) {
 	defer w.noLogin(t, w.web2)()
 	w.sh(t, w.gw, leadInside(w.web2))
 	plant(w.web2)
-	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one", "others can write to /root/.ssh/known_hosts")
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "a different key than the saved one", "others can write to /root/.ssh/known_hosts")
 	w.fresh(t)
 	plant(w.web1)
-	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one")
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "a different key than the saved one")
 }
 
 // What the user's ssh knows counts wherever it keeps that, but adds no key to one that we have saved.
@@ -233,9 +233,9 @@ func (w netWorld) usersFiles(t *testing.T) {
 	check := w.noLogin(t, w.web2)
 	w.sh(t, w.gw, leadInside(w.web2))
 	w.sh(t, d, "echo inside "+w.web2.HostKey+" >/root/.ssh/known_hosts") // as an ssh with accept-new does
-	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one", "your ssh has saved that key in /root/.ssh/known_hosts")
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "a different key than the saved one", "your ssh has saved that key in /root/.ssh/known_hosts")
 	configure("Host inside\nStrictHostKeyChecking yes\n")
-	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one", "ssh-keygen -f '"+stateKeys+"'")
+	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "a different key than the saved one", "ssh-keygen -f '"+stateKeys+"'")
 	w.sh(t, w.gw, leadInside(w.web1))
 	w.deploy(t, "one", "").want(t, "web1", verdict.HostKeyRefused, "ssh-keygen -f '/root/.ssh/known_hosts'")
 	w.sh(t, w.gw, leadInside(w.web2))
@@ -264,7 +264,7 @@ func (w netWorld) usersFiles(t *testing.T) {
 	configure("Host inside\nUserKnownHostsFile ~/.ssh/other\n")
 	w.write(t, d, "/root/.ssh/other", "inside "+w.web1.HostKey+"\n", 0o600)
 	w.write(t, d, "/root/client.conf", "Host short\nHostName inside\nProxyJump gw\n", 0o600)
-	w.deploy(t, "short", "", "-F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "another key than the saved one")
+	w.deploy(t, "short", "", "-F /root/client.conf").want(t, "web1", verdict.HostKeyRefused, "a different key than the saved one")
 
 	// DEPLOY_SSH_CONFIG replaces the file that revokes.
 	configure("UserKnownHostsFile ~/.ssh/other\n")
@@ -284,7 +284,7 @@ func (w netWorld) usersFiles(t *testing.T) {
 func (w netWorld) banner(t *testing.T) {
 	jump := fmt.Sprint("ProxyJump=gw:", w.ownSSHD(t, w.gw, "Banner /root/banner\n"))
 	w.sh(t, w.gw, leadInside(w.web2)+"; echo 'channel 0: open failed: connect failed: No route to host' >/root/banner; echo 'Received disconnect from inside' >>/root/banner")
-	w.deploy(t, "one", pinned("web1", w.web1.HostKey, jump)).want(t, "web1", verdict.HostKeyRefused, "another key than the pinned one")
+	w.deploy(t, "one", pinned("web1", w.web1.HostKey, jump)).want(t, "web1", verdict.HostKeyRefused, "a different key than the pinned one")
 	w.sh(t, w.gw, `printf 'Host key verification failed.\nrun: ssh-keygen -R inside\n' >/root/banner`)
 	o := w.deploy(t, "one", pinned("web1", w.web1.HostKey, jump, "Port=1"), "--on web1")
 	o.want(t, "web1", verdict.Unreachable, `on the way said: "Host key`)

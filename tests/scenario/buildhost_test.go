@@ -67,7 +67,7 @@ nix-store --init && systemd-run -q --unit=nix-daemon nix-daemon`)
 
 	w.deploy(t, "one", "", "--on web1 --goal build --require-pins").want(t, "web1", verdict.BuildFailed, "not pinned")
 	wrongPin := `{"nodes": {"strong": {"hostKey": "` + w.web1.HostKey + `"}}}`
-	w.deploy(t, "one", wrongPin, "--on web1").want(t, "web1", verdict.BuildFailed, "another key than the pinned one")
+	w.deploy(t, "one", wrongPin, "--on web1").want(t, "web1", verdict.BuildFailed, "a different key than the pinned one")
 	taken := `{"nodes": {"board": {"hostKey": "` + big.HostKey + `"}}}`
 	w.deploy(t, "one", taken, "--on web1").want(t, "web1", verdict.BuildFailed, "pinned for node board")
 

@@ -58,7 +58,7 @@ func (o operators) renewed() {
 }
 
 const (
-	heldBy = `the\s+deploy\s+of\s+root@`
+	heldBy = `the\s+deploy\s+by\s+root@`
 	// takenElsewhere is a script that gives the host to a deploy from another machine.
 	takenElsewhere = `read -r boot </proc/sys/kernel/random/boot_id
 echo "other $boot 999999999 0" '{"user":"root","machine":"elsewhere"}' >/nix/var/deploy-ssh-hold; `

@@ -50,7 +50,7 @@ func showsHostKeys(t *testing.T, w *identities) {
 	}
 	for pin, warns := range map[string]bool{keys[0]: false, w.key2: true} {
 		env := "DEPLOY_SSH_NODES=" + shell.Quote(pinned("web1", pin, fmt.Sprintf("Port=%d", port), "ProxyJump=gw:2222"))
-		if o := w.program(t, env, "hostkeys .#web1"); o.Code != 0 || strings.Contains(o.Stdout, "pin has none of these keys") != warns {
+		if o := w.program(t, env, "hostkeys .#web1"); o.Code != 0 || strings.Contains(o.Stdout, "none of these keys is pinned") != warns {
 			t.Errorf("want a warning about the pin: %v; exit code %d\n%s%s", warns, o.Code, o.Stdout, o.Stderr)
 		}
 	}

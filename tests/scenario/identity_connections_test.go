@@ -174,13 +174,13 @@ func jumps(t *testing.T, w *identities) {
 		o.want(t, "web1", verdict.Unchanged)
 		o.noted(t, "web1", "the jump host gw is reached over a connection that is open already (ControlPath /root/cm-gw)")
 	})
-	t.Run("a hop with another key than the saved one", func(t *testing.T) {
+	t.Run("a hop with a different key than the saved one", func(t *testing.T) {
 		w.fresh(t)
 		w.sh(t, d, "mkdir -p -m 700 /root/.local/state/deploy-ssh")
 		w.write(t, d, saved, "[gw]:2222 "+otherKey+"\n", 0o600)
 		since, sinceGw := w.now(t, w.web1), w.now(t, w.gw)
 		o := w.deploy(t, "web1", pinned("web1", w.key1, "Port=2201", "ProxyJump=gw:2222"))
-		o.want(t, "web1", verdict.HostKeyRefused, "the jump host [gw]:2222 shows another key than the saved one", "("+saved+" line 1)", "shown:    ED25519 SHA256:")
+		o.want(t, "web1", verdict.HostKeyRefused, "the jump host [gw]:2222 shows a different key than the saved one", "("+saved+" line 1)", "shown:    ED25519 SHA256:")
 		if n := w.authRequests(t, w.gw, sinceGw) + w.logged(t, w.web1, since, "Connection from"); n != 0 {
 			t.Errorf("there were %d logins or connections behind the refused hop", n)
 		}
@@ -189,7 +189,7 @@ func jumps(t *testing.T, w *identities) {
 		w.fresh(t)
 		since := w.now(t, w.web1)
 		o := w.deploy(t, "web1", pinned("web1", otherKey, "Port=2201", "ProxyJump=gw:2222"))
-		o.want(t, "web1", verdict.HostKeyRefused, "another key than the pinned one")
+		o.want(t, "web1", verdict.HostKeyRefused, "a different key than the pinned one")
 		if n := w.authRequests(t, w.web1, since); n != 0 {
 			t.Errorf("sshd saw %d login requests, want none", n)
 		}
@@ -283,7 +283,7 @@ func reconnectToAnotherKey(t *testing.T, w *identities) {
 	if err := <-cut; err != nil {
 		t.Fatal(err)
 	}
-	o.want(t, "web1", verdict.Unknown, "another key than the pinned one")
+	o.want(t, "web1", verdict.Unknown, "a different key than the pinned one")
 	since = strings.TrimSpace(since)
 	if n := w.authRequests(t, w.web1, since); n != 0 {
 		t.Errorf("sshd saw %d login requests, want none", n)

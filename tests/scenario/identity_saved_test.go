@@ -265,7 +265,7 @@ func changedKeys(t *testing.T, w *identities) {
 			w.installAgain(t, host, at)
 			before := strings.Count(w.sshdLog(t, host, at), "userauth-request")
 			o := deploy(tt.now)
-			o.want(t, "web1", verdict.HostKeyRefused, "another key than the saved one", "shown:    ED25519 ")
+			o.want(t, "web1", verdict.HostKeyRefused, "a different key than the saved one", "shown:    ED25519 ")
 			if n := strings.Count(w.sshdLog(t, host, at), "userauth-request") - before; n != 0 {
 				t.Errorf("sshd saw %d login requests, want none", n)
 			}

@@ -364,7 +364,7 @@ func (w *planner) switched(t *testing.T) {
 	w.call(t, ".#elsewhere --on web1 --settle 0s", verdict.ExitGood)
 	w.stale(t, "p.plan", "it runs", "test-other", "(in the plan: "+w.first, "boots")
 	text := w.call(t, "--plan p.plan", verdict.ExitFailed)
-	has(t, text.Stderr, "the plan is out of date for 1 of 2 nodes, so nothing was written to their hosts; plan again: web1")
+	has(t, text.Stderr, "the plan is out of date for 1 of 2 nodes, so nothing was written to their hosts; make a new plan for: web1")
 }
 
 func (w *planner) rebooted(t *testing.T) {

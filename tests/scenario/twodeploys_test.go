@@ -54,7 +54,7 @@ func TestFaultsOfTwoDeploys(t *testing.T) {
 			want: verdict.Staged, check: boots("test-good")},
 		{fault: "the profile set by hand while a boot entry is made", attribute: "loader-slow", flags: "--goal boot", at: "^Not checking\\|^updating",
 			during: on(web1, "nix-env -p /nix/var/nix/profiles/system --set $(readlink -f /nix/var/nix/profiles/system-1-link)"), want: verdict.Superseded, code: 1, reason: "test-first"},
-		{fault: "another deploy of the same system", attribute: "slow", before: behind("slow"), after: good, want: verdict.Unchanged, note: "for the deploy of root@"},
+		{fault: "another deploy of the same system", attribute: "slow", before: behind("slow"), after: good, want: verdict.Unchanged, note: "for the deploy by root@"},
 		// The later one has the last word, and waits for the first to end.
 		{fault: "another deploy of another system, and status meanwhile", attribute: "other", before: func(ctx context.Context) error {
 			err := behind("slowPage")(ctx)

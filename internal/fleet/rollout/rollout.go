@@ -97,7 +97,7 @@ func (p Policy) Contradiction() error {
 func (p Policy) Check() error {
 	switch {
 	case p.Strategy == Parallel && p.AtOnce() == 1:
-		return errors.New("--strategy parallel: write with --parallel how many nodes to deploy at once, 2 or more")
+		return errors.New("--strategy parallel: add --parallel N, the number of nodes to deploy at once (2 or more)")
 	case p.pausesNowhere():
 		return fmt.Errorf("--pause %v: all nodes are in one batch; add --batch or --canary", p.Pause)
 	}

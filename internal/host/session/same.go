@@ -40,7 +40,7 @@ type otherMachineError struct {
 
 func (e *otherMachineError) Error() string {
 	if e.now.MachineID == e.was.MachineID {
-		return "it has the same machine id, but another host key and boot id than at the first probe" + e.more
+		return "it has the same machine id, but its host key and boot id have changed since the first probe" + e.more
 	}
 	return fmt.Sprintf("its machine id is %s, and was %s at the first probe", cmp.Or(e.now.MachineID, "unreadable"), e.was.MachineID) + e.more
 }

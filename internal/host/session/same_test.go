@@ -21,7 +21,7 @@ func TestWhoIsAStranger(t *testing.T) {
 	}{
 		{"any reboot", seen("m", "B", "k"), comeback{}, ""},
 		{"another key in one boot", seen("m", "b", "K"), comeback{}, ""},
-		{"a clone", seen("m", "B", "K"), comeback{}, "another host key and boot id"},
+		{"a clone", seen("m", "B", "K"), comeback{}, "its host key and boot id have changed"},
 		{"a new key after our reboot", seen("m", "B", "K"), comeback{wanted: "/new", booted: "/new", fixedBy: "expected"}, ""},
 		{"a clone during our reboot", seen("m", "B", "K"), comeback{wanted: "/new", booted: "/old"}, "has booted /old"},
 		{"a new id after our reboot", seen("M", "B", "k"), ours, ""},

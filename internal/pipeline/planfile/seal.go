@@ -66,7 +66,7 @@ func (n Node) Broken(now map[string]string, sameKey bool) string {
 	}
 	switch {
 	case changed != nil:
-		return "these have another text than in the plan: " + strings.Join(changed, ", ")
+		return "these have changed since the plan was made: " + strings.Join(changed, ", ")
 	case unread != nil:
 		return "the plan has not read " + strings.Join(unread, ", ") + "; for a reboot, plan with the same --reboot"
 	}

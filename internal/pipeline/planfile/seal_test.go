@@ -29,8 +29,8 @@ func TestSeals(t *testing.T) {
 		now        *vault.Vault
 	}{
 		{"nothing", "", holds("hunter2", "k")},
-		{"one of a step's", `these have another text than in the plan: steps."login"`, holds("hunter2", "other")},
-		{"both", `these have another text than in the plan: secrets.db, secrets.same, steps."login"`, holds("", "")},
+		{"one of a step's", `these have changed since the plan was made: steps."login"`, holds("hunter2", "other")},
+		{"both", `these have changed since the plan was made: secrets.db, secrets.same, steps."login"`, holds("", "")},
 		{"a run without secrets", "", nil},
 	} {
 		if got := planned.Broken(ours.Seals(node, tt.now.Get, nil), true); got != tt.want {
