@@ -21,7 +21,7 @@ func faultsOfTheHost(t *testing.T, w scenario.World, r *rig.Rig) {
 	deployer := func(script string) func(context.Context) error { return on(r.Deployer, script) }
 	play(t, w, web1, []row{
 		{fault: "lock held", attribute: "good", flags: budget, before: sh(fmt.Sprintf(hold, 600)), after: sh("kill $(pgrep -f '^sleep 600')"),
-			want: verdict.Locked, code: 1, reason: "through 3 tries", stays: true},
+			want: verdict.Locked, code: 1, reason: "(tried 3 times)", stays: true},
 		{fault: "lock held, old and blocking", attribute: "perl-blocking-lock", flags: budget, before: sh(fmt.Sprintf(hold, 601)), after: sh("kill $(pgrep -f '^sleep 601')"),
 			want: verdict.Locked, code: 1, reason: "sleep 601", stays: true},
 		// The lock of a process that has ended is not listed in a container.
