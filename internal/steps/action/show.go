@@ -19,7 +19,17 @@ import (
 const MostShown = 64 << 10
 
 // Content is what a file has in it on the host, and what a step puts there.
-type Content struct{ Found, Wanted []byte }
+type Content struct {
+	Found, Wanted []byte
+	// Unmatched takes the place of Wanted if the host's file was not read, as when there is none.
+	Unmatched []byte
+}
+
+// Public reports whether everybody on the host can read the file that a step puts.
+func Public(put nodemap.Put) bool {
+	mode, _ := strconv.ParseUint(put.Complete().Mode, 8, 12)
+	return mode&0o004 != 0
+}
 
 // Contents reads files in one exchange. One that is too large, or whose text has secrets, has no
 // content. The same is true of one that not everybody on the host can read, now or as it is wanted: either text may have
@@ -29,8 +39,7 @@ func (a *Actor) Contents(ctx context.Context, files []nodemap.Put) ([]Content, e
 	var asked []int
 	var calls strings.Builder
 	for i, put := range files {
-		mode, _ := strconv.ParseUint(put.Complete().Mode, 8, 12)
-		if len(put.Text.Secrets()) > 0 || put.Absent || mode&0o004 == 0 {
+		if len(put.Text.Secrets()) > 0 || put.Absent || !Public(put) {
 			continue
 		}
 		wanted, err := a.wanted(ctx, put)
@@ -60,7 +69,7 @@ func (a *Actor) Contents(ctx context.Context, files []nodemap.Put) ([]Content, e
 		found, err := base64.StdEncoding.DecodeString(lines[n])
 		found, whole := bytes.CutSuffix(found, []byte("x"))
 		if err != nil || !whole || len(found) > MostShown {
-			all[i] = Content{}
+			all[i] = Content{Unmatched: all[i].Wanted}
 			continue
 		}
 		all[i].Found = found

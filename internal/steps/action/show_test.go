@@ -41,9 +41,12 @@ func TestContents(t *testing.T) {
 	}
 	got, err := a.Contents(t.Context(), files)
 	want := make([]Content, len(files))
-	want[0] = Content{[]byte("one\n\x00two"), []byte("new")}
-	want[1] = Content{[]byte{}, []byte{}}
-	want[2] = Content{[]byte("one\n\x00two"), []byte("from here")}
+	want[0] = Content{Found: []byte("one\n\x00two"), Wanted: []byte("new")}
+	want[1] = Content{Found: []byte{}, Wanted: []byte{}}
+	want[2] = Content{Found: []byte("one\n\x00two"), Wanted: []byte("from here")}
+	for _, i := range []int{3, 5, 6, 7, 8, 9, 10, 11, 12} {
+		want[i].Unmatched = []byte{}
+	}
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Errorf("%v (-want +got)\n%s", err, diff)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/textdiff"
 )
 
 var (
@@ -129,7 +130,7 @@ func TestDiff(t *testing.T) {
 		}
 	}
 	got := Diff("/f", "web1", []byte(long), nil)
-	if lines := strings.Count(got, "\n"); lines != mostLines+1 || !strings.HasSuffix(got, "\n… and 603 more lines\n") {
+	if lines := strings.Count(got, "\n"); lines != textdiff.MostLines+1 || !strings.HasSuffix(got, "\n… and 603 more lines\n") {
 		t.Errorf("a long diff has %d lines and ends with %q", lines, got[len(got)-40:])
 	}
 }
@@ -138,7 +139,7 @@ func TestDiff(t *testing.T) {
 func FuzzDiff(f *testing.F) {
 	f.Add("a\nb\n", "b\na\n")
 	f.Fuzz(func(t *testing.T, found, wanted string) {
-		if diff := Diff("/f", "n", []byte(found), []byte(wanted)); len(diff) > mostBytes+100 || diff == "" && found != wanted && isText([]byte(found)) && isText([]byte(wanted)) {
+		if diff := Diff("/f", "n", []byte(found), []byte(wanted)); len(diff) > textdiff.MostBytes+100 || diff == "" && found != wanted && textdiff.IsText(found) && textdiff.IsText(wanted) {
 			t.Errorf("%d bytes", len(diff))
 		}
 	})

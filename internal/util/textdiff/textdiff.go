@@ -1,0 +1,54 @@
+// Package textdiff makes unified diffs of a bounded length. It is pure.
+package textdiff
+
+import (
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/aymanbagabas/go-udiff"
+)
+
+// MostLines and MostBytes bound a diff.
+const (
+	MostLines = 400
+	MostBytes = 32 << 10
+)
+
+// Diff leads from one text to another.
+type Diff struct {
+	// Text is the unified diff, with its two titles; empty if the texts are the same. A long one ends with a line that says so.
+	Text string
+	// Added and Removed count lines, also those that Text lacks.
+	Added, Removed int
+}
+
+// Unified compares two texts, which have the titles from and to.
+func Unified(from, to, before, after string) Diff {
+	text, err := udiff.ToUnified(from, to, before, udiff.Lines(before, after), udiff.DefaultContextLines)
+	if err != nil {
+		return Diff{}
+	}
+	d, lines, size := Diff{Text: text}, strings.SplitAfter(text, "\n"), 0
+	for i, line := range lines {
+		switch {
+		case i < 2:
+		case strings.HasPrefix(line, "+"):
+			d.Added++
+		case strings.HasPrefix(line, "-"):
+			d.Removed++
+		}
+	}
+	for i, line := range lines[:len(lines)-1] {
+		if size += len(line); i == MostLines || size > MostBytes {
+			d.Text = strings.Join(lines[:i], "") + fmt.Sprintf("… and %d more lines\n", len(lines)-1-i)
+			break
+		}
+	}
+	return d
+}
+
+// IsText reports whether people can read a content.
+func IsText(content string) bool {
+	return utf8.ValidString(content) && !strings.Contains(content, "\x00")
+}
