@@ -15,7 +15,7 @@ var layers = []struct {
 	folders string
 }{
 	{"helpers", false, "util secrets/redact"},
-	{"values", true, "host nodemap verdict/cause fleet/rollout steps/facts steps/match closure/packages"},
+	{"values", true, "host nodemap verdict/cause fleet/rollout steps/facts steps/match closure/packages closure/files"},
 	{"decisions", true, "verdict steps"},
 	{"archives", false, "closure/nar closure/delta closure/binarycache"},
 	{"programs and connections", false, "util/child util/nixtest flake remote ssh secrets/vault steps/command"},

@@ -75,11 +75,11 @@ func (p pkg) sorted() []string { return slices.Sorted(maps.Keys(p.versions)) }
 func group(paths []string) (all map[string]pkg, rest map[string]bool) {
 	all, rest = map[string]pkg{}, map[string]bool{}
 	for _, p := range paths {
-		name, version := Split(p)
-		if version == "" || slices.ContainsFunc(configuration, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+		if !IsPackage(p) {
 			rest[p] = true
 			continue
 		}
+		name, version := Split(p)
 		entry, ok := all[name]
 		if !ok {
 			entry = pkg{map[string]bool{}, map[string]bool{}}
@@ -88,6 +88,12 @@ func group(paths []string) (all map[string]pkg, rest map[string]bool) {
 		entry.paths[p], entry.versions[version] = true, true
 	}
 	return all, rest
+}
+
+// IsPackage reports whether a store path has the name of a package, not that of a part of a configuration.
+func IsPackage(storePath string) bool {
+	name, version := Split(storePath)
+	return version != "" && !slices.ContainsFunc(configuration, func(prefix string) bool { return strings.HasPrefix(name+"-", prefix) })
 }
 
 // configuration has the prefixes of names that NixOS gives to parts of a configuration, and that
