@@ -19,8 +19,9 @@ import (
 
 type planFlags struct {
 	mapFlags
-	dryActivate bool
-	out         string
+	dryActivate                bool
+	out                        string
+	diff, markdown, everything bool
 }
 
 func newPlan(p Process) *cobra.Command {
@@ -29,10 +30,14 @@ func newPlan(p Process) *cobra.Command {
 		Use:   "plan [FLAKE] [flags] [-- NIX ARGS]",
 		Short: "Show what apply would change on each host; change nothing",
 		Long: `Evaluates the map and builds its systems, as apply does, then asks all hosts in
-parallel what they run. It shows which packages change, how much apply would send and
-how much of it the hosts' own caches have, whether there is enough space, which steps
-would run, which changes need a reboot, and which units fail now. It copies nothing to
+parallel what they run. It shows which packages, units and files change, how much apply
+would send, whether there is enough space, which steps would run, which changes need a
+reboot or restart sshd or the network, and which units fail now. It copies nothing to
 a host and changes nothing there.
+
+A change that several hosts have is shown once, and a terminal gets a short form; -v
+shows all. Diffs appear on a terminal, and elsewhere only with --diff. Secrets and files
+that not everybody on the host can read have none.
 
 The map's checks and other commands run, here and on the hosts; --untrusted runs none.
 
@@ -65,13 +70,18 @@ its host does not answer or would refuse the system, or a requirement does not h
 	f.generations.add(flags)
 	f.generations.addKeep(flags)
 	flags.StringVar(&f.out, "out", "", "write the plan to `FILE`, for apply --plan")
-	traceVar(cmd.Flags(), traceMeaning)
+	flags.BoolVar(&f.diff, "diff", false, "show all diffs, also in a pipe, a log, JSON or Markdown; files can hold tokens. --diff=false shows none on a terminal")
+	flags.BoolVar(&f.markdown, "markdown", false, "print the plan as Markdown, for a pull request's comment")
+	verboseVar(flags, &f.everything, "leave nothing out: all packages, files and diffs, and the sizes of each node")
 	return cmd
 }
 
 func (f *planFlags) check() error {
 	if f.NoBuild && f.out != "" {
 		return usageError{errors.New("--out with --no-build: apply --plan needs systems that are built")}
+	}
+	if f.markdown && f.json {
+		return usageError{errors.New("--markdown with --json: choose one")}
 	}
 	return f.generations.check(job.GoalSwitch)
 }
@@ -90,6 +100,7 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 	}
 	defer file.discard()
 	return f.run(ctx, p, pipeline.Plan, func(run *pipeline.Pipeline, out *output) error {
+		f.chooseForm(p, out)
 		all := run.Plan(ctx, f.dryActivate, file != nil)
 		code := summarize(ctx, out, all)
 		if file == nil || ctx.Err() != nil {
@@ -112,6 +123,24 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 		say(p.Stderr, "wrote the plan to %s; %s, run: deploy-ssh apply --plan %s", f.out, next, shell.Line(words...))
 		return out.exit(code)
 	})
+}
+
+// chooseForm tells the output how to show the plan. Some CI services give a job a terminal, and keep all that it shows.
+func (f *planFlags) chooseForm(p Process, out *output) {
+	form := report.PlanForm{All: f.everything, Markdown: f.markdown}
+	if f.diff {
+		form.Diffs = report.AllDiffs
+	} else if f.given("diff") || p.getenv("CI") != "" {
+		form.Diffs = report.NoDiffs
+	}
+	out.mu.Lock()
+	defer out.mu.Unlock()
+	switch h := out.handler.(type) {
+	case *report.Text:
+		h.Plans = form
+	case *report.JSON:
+		h.Diffs = f.diff
+	}
 }
 
 // createFile makes sure, before deploy-ssh contacts a host, that it can write the plan.

@@ -89,9 +89,13 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		return
 	}
 	plan.Describe(p, w.End() == nil)
+	p.HostName = plan.Host.HostName
 	if w.End() == nil && (w.entry.checked == nil || w.Add(*w.entry.checked)) && plan.AsWanted != "" {
 		w.Add(record.Idle{})
 		p.Actions, p.RemovedGenerations = plan.Actions(), plan.Surplus(plan.Host.Generation)
+	}
+	if v, _ := w.outcome(); v == "" || v == verdict.Updated {
+		p.Puts = w.steps.comparePuts(ctx, p.Steps)
 	}
 	switch v, _ := w.outcome(); {
 	case v == verdict.Unchanged || v == verdict.Updated:
@@ -99,6 +103,8 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		p.Warnings = append(p.Warnings, w.steps.unheld(ctx)...)
 	case p.Built && (v == "" || v == verdict.Refused):
 		w.survey(ctx, p)
+	case v == "" && plan.Host.Valid:
+		w.warnUncompared(ctx, p, w.compareOnHost(ctx, p))
 	}
 	if w.End() != nil {
 		return
@@ -130,13 +136,12 @@ func (w *Worker) survey(ctx context.Context, p *report.Planned) {
 		}
 		return err
 	})
-	p.Warnings = append(p.Warnings, record.Reconnected(w.Session.Reconnects())...)
-	switch failure := w.Fail(ctx, err); {
+	defer func() { p.Warnings = append(p.Warnings, record.Reconnected(w.Session.Reconnects())...) }()
+	switch {
 	case errors.Is(err, closure.ErrNotBuilt):
 		p.Built = false
 		return
-	case err != nil && (failure.Class == cause.OtherMachine || failure.Connection && w.End() == nil):
-		w.Add(record.Failed{Failure: failure})
+	case err != nil && w.lost(ctx, err):
 		return
 	case err != nil:
 		p.Warnings = append(p.Warnings, "could not find out what would change: "+err.Error())
@@ -154,6 +159,27 @@ func (w *Worker) survey(ctx context.Context, p *report.Planned) {
 	if s.Refusal != nil && s.Missing > 0 && w.End() == nil {
 		w.Add(record.Copied{Failure: &cause.Failure{Text: s.Refusal.Error(), Cause: cause.Of(s.Refusal)}})
 	}
+	if w.End() != nil {
+		return
+	}
+	p.Files, err = w.compareFiles(ctx, s, p)
+	w.warnUncompared(ctx, p, err)
+}
+
+func (w *Worker) warnUncompared(ctx context.Context, p *report.Planned, err error) {
+	if err != nil && !w.lost(ctx, err) {
+		p.Warnings = append(p.Warnings, "could not compare the files of the systems: "+err.Error())
+	}
+}
+
+// lost ends the node if an error says that its host is gone, or is another machine.
+func (w *Worker) lost(ctx context.Context, err error) bool {
+	failure := w.Fail(ctx, err)
+	if failure.Class != cause.OtherMachine && (!failure.Connection || w.End() != nil) {
+		return false
+	}
+	w.Add(record.Failed{Failure: failure})
+	return true
 }
 
 // nextGeneration is the number that nix-env --set will give the wanted system: that of the newest

@@ -10,13 +10,16 @@ import (
 
 // JSON writes each record as one line.
 type JSON struct {
+	// Diffs lets the texts of files into the records of a plan.
+	Diffs bool
+
 	encoder    *json.Encoder
 	noProgress bool
 }
 
 // NewJSON returns a handler that writes to w, with or without progress records.
 func NewJSON(w io.Writer, noProgress bool) *JSON {
-	return &JSON{NewEncoder(w), noProgress}
+	return &JSON{encoder: NewEncoder(w), noProgress: noProgress}
 }
 
 // NewEncoder returns an encoder whose output is safe on a terminal: it escapes control
@@ -56,6 +59,9 @@ func (v visible) Write(p []byte) (int, error) {
 func (j *JSON) Handle(r Record) error {
 	if r.Progress != nil && j.noProgress {
 		return nil
+	}
+	if r.Planned != nil && j.Diffs {
+		r.Planned = withDiffs(*r.Planned)
 	}
 	return j.encoder.Encode(r)
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -15,6 +16,8 @@ type Planned struct {
 	Node string    `json:"node"`
 	Host string    `json:"host"`
 	User string    `json:"user,omitempty"`
+	// HostName is the host's own name for itself. Changes that differ only in it are shown once.
+	HostName string `json:"-"`
 	// Elevate is how the user becomes root, such as "doas -u ops sudo"; empty without an elevation.
 	Elevate string `json:"elevate,omitempty"`
 	// Verdict is how an apply would end if it would not change the host's system: unchanged, updated, or a
@@ -52,6 +55,10 @@ type Planned struct {
 	Size     *SizeChange       `json:"size,omitempty"`
 	Copy     *ToCopy           `json:"copy,omitempty"`
 	Space    *Space            `json:"space,omitempty"`
+	// Files are the differences in /etc, the units and what these refer to; nil if they were not compared.
+	Files *files.Changes `json:"files,omitempty"`
+	// Puts are the files that steps would change.
+	Puts []files.Change `json:"puts,omitempty"`
 	// Secrets are those of the node that the host doesn't have as wanted, and old ones that the apply would remove.
 	Secrets []PlannedSecret `json:"secrets,omitempty"`
 	// Steps are the steps of the node map that the apply would deal with, in order.

@@ -1,11 +1,11 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -15,68 +15,40 @@ import (
 // defaultWidth is the width of text that does not go to a terminal.
 const defaultWidth = 80
 
-// mostNamed is how many packages of each kind the text names.
-const mostNamed = 40
-
-// plannedText shows what would change on each node, then a table of all. Only single words and
-// lines to paste may be longer than width.
-func plannedText(all []Planned, s Summary, on screen) string {
-	width := cmp.Or(on.width, defaultWidth)
-	on.width = width
-	var failed []Result
-	p := &page{width: width}
-	change, good := 0, 0
-	for _, n := range all {
-		switch {
-		case n.Verdict == "":
-			change++
-			p.changing(n)
-		case n.Verdict == verdict.Updated:
-			change++
-			p.remarks(n)
-		case n.Verdict == verdict.Unchanged:
-			good++
-			p.remarks(n)
-		case n.Now == nil && len(n.Steps) == 0:
-			failed = append(failed, Result{Node: n.Node, Verdict: n.Verdict, Meaning: n.Meaning, Reason: n.Reason, Notes: n.Warnings, Next: n.Next, Commands: n.Commands})
-		default:
-			p.refused(n)
-		}
-	}
-	rows := [][]string{{"NODE", "PLAN", "GENERATION", "PACKAGES", "SIZE", "SEND"}}
-	for _, n := range all {
-		word := planWord(n)
-		if n.Verdict == verdict.Unchanged && len(n.LeftOut) > 0 {
-			word = sameSystem
-		}
-		if n.Verdict != "" {
-			word = on.colours.Of(n.Verdict, word)
-		}
-		rows = append(rows, []string{n.Node, word, plannedGenerations(n), packageCounts(n.Packages), sizeChange(n.Size), toSend(n.Copy)})
-	}
-	p.b.WriteString(Table(rows, unlimited))
-	nodes := "nodes"
-	if len(all) == 1 {
-		nodes = "node"
-	}
-	end := fmt.Sprintf("%d of %d %s would change, %d %s, in %s", change, len(all), nodes, good, matching(all[0].LeftOut), duration(s.Seconds))
-	fails := "apply would fail on"
-	if len(all[0].LeftOut) > 0 { // the cause may be a rule of --untrusted, which apply doesn't have
-		fails = "no plan for"
-	}
-	end += clause("skipped:", someNodes(s.Skipped)) + clause(fails, strings.Join(s.Failed, ", "))
-	if s.Interrupted {
-		end = "interrupted: " + end
-	}
-	p.b.WriteString("\n" + on.failures(failed) + flow("", end, "", width))
-	return p.b.String()
-}
-
-// page is a text under construction, with lines up to width.
+// page is what a plan says about one node. Entries that several nodes have are shown once.
 type page struct {
-	b     strings.Builder
-	width int
+	node Planned
+	// what follows the node's name in its title.
+	what    string
+	entries []entry
+	width   int
 }
+
+// entry is a labelled text.
+type entry struct {
+	label, text string
+	kind        entryKind
+	// key is the same for entries that say the same; empty means the label and the text.
+	key string
+	// count is the number in front of the text of a tally, and one its text for the number 1.
+	count int
+	one   string
+	file  *files.Change
+}
+
+type entryKind int
+
+const (
+	// sentence is broken at blanks, and laidOut not at all.
+	sentence entryKind = iota
+	laidOut
+	// detail is a sentence that differs from host to host anyway. The table has the gist of these.
+	detail
+	// item is one of a list of packages, fileLine a file, and tally a number that may differ between the nodes that share it.
+	item
+	fileLine
+	tally
+)
 
 // labelWidth is the width of the column of labels.
 const labelWidth = 12
@@ -84,37 +56,62 @@ const labelWidth = 12
 // indent begins the later lines of a labelled text.
 var indent = strings.Repeat(" ", 2+labelWidth)
 
-// line writes a labelled text.
+// line adds a labelled text.
 func (p *page) line(label, format string, args ...any) {
-	p.b.WriteString(flow("  "+padded(label, labelWidth), fmt.Sprintf(format, args...), indent, p.width))
+	p.entries = append(p.entries, entry{label: label, text: fmt.Sprintf(format, args...)})
 }
 
-// items writes a labelled list. It breaks lines only between items.
-func (p *page) items(label string, items []string) {
+// items adds a labelled list.
+func (p *page) items(label string, items []string) { p.labelled(label, commaList(items, p.width)) }
+
+// commaList breaks lines only between items.
+func commaList(items []string, width int) string {
 	for i := range items {
 		items[i] = Printable(items[i])
 		if i < len(items)-1 {
 			items[i] += ","
 		}
 	}
-	p.labelled(label, fill(items, p.width-len(indent), indent))
+	return fill(items, width-len(indent), indent)
 }
 
 func (p *page) labelled(label, text string) {
-	fmt.Fprintf(&p.b, "  %-*s%s\n", labelWidth, label, text)
+	p.entries = append(p.entries, entry{label: label, text: text, kind: laidOut})
 }
 
-func (p *page) title(n Planned, what string) {
-	p.b.WriteString(flow("", fmt.Sprintf("%s (%s): %s", n.Node, login(n.User, n.Host)+by(n.Elevate), what), "  ", p.width))
+// added calls add, and returns the entries that it has added.
+func (p *page) added(add func()) []entry {
+	from := len(p.entries)
+	add()
+	return p.entries[from:]
+}
+
+// details marks what add adds as a [detail].
+func (p *page) details(add func()) {
+	entries := p.added(add)
+	for i := range entries {
+		entries[i].kind = detail
+	}
+}
+
+func (p *page) tally(label string, count int, one, text string) {
+	if count > 0 {
+		p.entries = append(p.entries, entry{label: label, text: text, kind: tally, count: count, one: one})
+	}
 }
 
 // changing shows a node that an apply would change.
-func (p *page) changing(n Planned) {
-	p.title(n, actionWords(n.Actions))
-	p.line("system", "%s", systems(n))
-	p.origins(n)
-	if generations := plannedGenerations(n); generations != "-" {
-		p.line("generation", "%s", generations)
+func (p *page) changing(n Planned, verbose bool) {
+	p.what = actionWords(n.Actions)
+	p.details(func() {
+		p.line("system", "%s", systems(n))
+		p.origins(n)
+		if generations := plannedGenerations(n); generations != "-" {
+			p.line("generation", "%s", generations)
+		}
+	})
+	if n.Now != nil && n.Now.Label != "" && n.WantedLabel != "" && n.Now.Label != n.WantedLabel {
+		p.line(versionLabel, "%s → %s", n.Now.Label, n.WantedLabel)
 	}
 	if n.BuildHost != "" {
 		p.line("built on", "%s", n.BuildHost)
@@ -123,38 +120,49 @@ func (p *page) changing(n Planned) {
 		p.line("run", "the specialisation %q; a reboot starts the base system", n.WantedSpecialisation)
 	}
 	p.removals(n)
-	if !n.Built {
+	if !n.Built && n.Packages == nil {
 		p.line("packages", "unknown: the system is not built")
 	}
 	if c := n.Packages; c != nil {
-		p.line("packages", "%d changed, %d added, %d removed, %d rebuilt", len(c.Changed), len(c.Added), len(c.Removed), c.Rebuilt)
+		p.details(func() {
+			p.line("packages", "%d changed, %d added, %d removed, %d rebuilt", len(c.Changed), len(c.Added), len(c.Removed), c.Rebuilt)
+		})
 		p.packages("changed", c.Changed)
 		p.packages("added", c.Added)
 		p.packages("removed", c.Removed)
-		if c.Configuration > 0 {
-			p.line("config", "%d changed paths: units, scripts, /etc", c.Configuration)
+		if c.Configuration > 0 && (n.Files == nil || len(n.Files.Changed)+len(n.Files.Rehashed) == 0) {
+			where := ": units, scripts, /etc"
+			if n.Files != nil {
+				where = ", but /etc and the units stay the same"
+			}
+			p.tally("config", c.Configuration, "changed path"+where, "changed paths"+where)
 		}
 	}
-	if s := n.Size; s != nil {
-		p.line("size", "%s", sizeWords(*s))
-	}
-	if c := n.Copy; c != nil {
-		p.line("copy", "%s", copyWords(*c))
-		if c.Patches != nil {
-			p.line("patches", "%s", patchWords(*c.Patches))
+	p.files(n, verbose)
+	p.details(func() {
+		if s := n.Size; s != nil {
+			p.line("size", "%s", sizeWords(*s))
 		}
-	}
-	if s := n.Space; s != nil {
-		p.line("space", "%s", spaceWords(*s))
-	}
+		if c := n.Copy; c != nil {
+			p.line("copy", "%s", copyWords(*c))
+			if c.Patches != nil {
+				p.line("patches", "%s", patchWords(*c.Patches))
+			}
+		}
+		if s := n.Space; s != nil {
+			p.line("space", "%s", spaceWords(*s))
+		}
+	})
 	p.units(n)
 	p.secrets(n)
 	p.steps(n)
 	p.wayBack(n)
 	p.reboot(n)
 	p.state(n)
-	p.b.WriteByte('\n')
 }
+
+// versionLabel is that of an entry which stands in for the detail "system".
+const versionLabel = "version"
 
 // remarks shows the problems of a node that is as wanted.
 func (p *page) remarks(n Planned) {
@@ -168,14 +176,13 @@ func (p *page) remarks(n Planned) {
 	if n.Verdict == verdict.Updated {
 		what = beside(n) + "; the system is as wanted"
 	}
-	p.title(n, what)
+	p.what = what
 	p.removals(n)
 	p.secrets(n)
 	p.steps(n)
 	p.wayBack(n)
 	p.reboot(n)
 	p.state(n)
-	p.b.WriteByte('\n')
 }
 
 func (p *page) wayBack(n Planned) {
@@ -202,7 +209,7 @@ func (p *page) reboot(n Planned) {
 
 // refused shows a node on which an apply would fail.
 func (p *page) refused(n Planned) {
-	p.title(n, string(n.Verdict))
+	p.what = string(n.Verdict)
 	p.line("meaning", "%s", n.Meaning)
 	if n.Reason != "" {
 		p.line("reason", "%s", n.Reason)
@@ -218,20 +225,29 @@ func (p *page) refused(n Planned) {
 	for _, c := range n.Commands {
 		p.labelled(Printable(c.Purpose), Printable(c.Line))
 	}
-	p.b.WriteByte('\n')
 }
 
-// steps shows what would be done about each step of the node map.
+// steps shows what would be done about each step of the node map. Nodes share all of these lines or none, because their order matters.
 func (p *page) steps(n Planned) {
-	for _, s := range n.Steps {
-		if s.Refuses {
-			continue // it is the reason
+	var all strings.Builder
+	lines := p.added(func() {
+		for _, s := range n.Steps {
+			if s.Refuses {
+				continue // it is the reason
+			}
+			text := s.Title() + ": " + s.String()
+			if s.State == steps.Runs && s.Command != "" {
+				text += ": " + s.Command
+			}
+			p.line(string(s.Part), "%s", text)
+			all.WriteString(string(s.Part) + " " + text + "\n")
 		}
-		text := s.Title() + ": " + s.String()
-		if s.State == steps.Runs && s.Command != "" {
-			text += ": " + s.Command
-		}
-		p.line(string(s.Part), "%s", text)
+	})
+	for i := range lines {
+		lines[i].key = all.String()
+	}
+	for i := range n.Puts {
+		p.file(&n.Puts[i])
 	}
 }
 
@@ -284,18 +300,9 @@ func (p *page) state(n Planned) {
 }
 
 func (p *page) packages(label string, list []packages.Change) {
-	if len(list) == 0 {
-		return
+	for _, c := range list {
+		p.entries = append(p.entries, entry{label: label, text: packageWords(c), kind: item})
 	}
-	var words []string
-	for i, c := range list {
-		if i == mostNamed {
-			words = append(words, fmt.Sprintf("and %d more (--json has all)", len(list)-mostNamed))
-			break
-		}
-		words = append(words, packageWords(c))
-	}
-	p.items(label, words)
 }
 
 func (p *page) units(n Planned) {

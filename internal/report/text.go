@@ -10,7 +10,7 @@ package report
 //     verdict table, of Nix, of ssh and of hosts.
 //   - Control characters in output of a host or a program are made visible, so that no host
 //     can move the cursor or change colours.
-//   - Only verdicts and their counts have colours, and only our commands are bold. Only package live moves the cursor.
+//   - Only verdicts, their counts, and the diffs and alerts of a plan have colours, and only our commands are bold. Only package live moves the cursor.
 
 import (
 	"fmt"
@@ -39,6 +39,9 @@ type Text struct {
 	Board *Board
 	// CI, if not nil, folds what Err gets.
 	CI *CI
+
+	// Plans says how the plans of nodes are shown.
+	Plans PlanForm
 
 	// LongForm is the command that shows the whole summary later. Without one, the summary leaves out no facts.
 	LongForm string
@@ -169,7 +172,7 @@ func (t *Text) summary(s Summary) error {
 		return t.execEnding(s)
 	}
 	if len(t.planned) > 0 {
-		_, err := io.WriteString(t.Out, plannedText(t.planned, s, t.screen()))
+		_, err := io.WriteString(t.Out, t.Plans.text(t.planned, s, t.screen()))
 		return err
 	}
 	_, err := io.WriteString(t.Out, t.resultsText(s))

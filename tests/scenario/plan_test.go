@@ -25,6 +25,16 @@ let
   tool = version: { "uses-tool.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/cat ${builtins.toFile "tool-${version}" "tool\n"}\n"; }; };
   node = name: port: toplevel: { inherit name toplevel; host = name; ssh.options = [ "Port=${toString port}" ]; };
   first = toplevels.mkToplevel { name = "first"; units = tool "1.0"; };
+  configured = text: toplevels.mkToplevel {
+    name = "configured";
+    units."app.service".text = "[Service]\nExecStart=/bin/cat ${builtins.toFile "app.conf" "workers ${text}\n"}\n";
+    etc = { motd = "hello ${text}\n"; key = "hunter-${text}\n"; "key.mode" = "0400\n"; "key.uid" = "+0\n"; "key.gid" = "+0\n"; };
+  };
+  puts = [
+    { name = "note"; put = { path = "/srv/note"; text = "note two\n"; mode = "0644"; }; }
+    { name = "fresh"; put = { path = "/srv/fresh"; text = "fresh two\n"; mode = "0644"; }; }
+    { name = "closed"; put = { path = "/srv/closed"; text = "hunter-put\n"; mode = "0600"; }; }
+  ];
   next = toplevels.mkToplevel { name = "next"; units = tool "1.1"; web.page = "next\n"; payload.incompressible = 3000000; };
   other = toplevels.mkToplevel { name = "other"; units = tool "1.0"; web.page = "other\n"; };
   web1 = node "web1" 2201 next;
@@ -39,6 +49,8 @@ in {
   elsewhere = [ (web1 // { toplevel = other; }) web2 ];
   linked = [ (web2 // { before = [ { name = "motd"; always = true; put = { path = "/root/motd"; file = "${./files}/motd"; }; } ]; }) ];
   loose = [ (web2 // { before = [ { name = "motd"; always = true; put = { path = "/root/motd"; file = "../motd"; }; } ]; }) ];
+  one = map (n: n // { toplevel = configured "one"; }) [ web1 web2 ];
+  two = map (n: n // { toplevel = configured "two"; after = puts; }) [ web1 web2 ];
   bad = [ broken thrown ];
 }
 `
@@ -160,6 +172,48 @@ func TestPlan(t *testing.T) {
 	t.Run("applied", w.applied)
 	t.Run("systems that don't build", w.unbuilt)
 	t.Run("status", w.status)
+	t.Run("diffs", w.diffs)
+}
+
+// The old texts come from the hosts, and get only to where somebody has asked for them.
+func (w *planner) diffs(t *testing.T) {
+	old := w.results(t, "apply .#one --goal test --settle 0s --overwrite -p 2", verdict.ExitGood)["web1"].Toplevel
+	w.sh(t, w.r.Deployer, "nix-store --delete --ignore-liveness "+old+" $(ls -d /nix/store/*-etc-configured) && ! test -e "+old)
+	for _, h := range w.r.Targets {
+		w.sh(t, h, "mkdir -p /srv; echo note one >/srv/note; chmod 644 /srv/note")
+	}
+	before := w.state(t, w.web1)
+	names := []string{
+		"web1, web2: copy, activate", "/etc/motd +1 −1", "app.conf +1 −1 (app.service)", "/etc/key changed (private, not shown)",
+		"/srv/note +1 −1 (step note)", "/srv/fresh added +1 (step fresh)", "/srv/closed added (step closed; private, not shown)",
+	}
+	lines := []string{"-hello one", "+hello two", "-workers one", "+workers two", "-note one", "+note two", "+fresh two"}
+	onTerminal := func(env string) string {
+		return w.sh(t, w.r.Deployer, "cd "+rigworld.Flake+"; TERM=dumb "+env+" script -qec 'stty cols 80 rows 24; deploy-ssh plan .#two' /dev/null")
+	}
+	piped := w.call(t, "plan .#two -v --out /root/two.plan", verdict.ExitGood)
+	for _, tt := range []struct {
+		name, text    string
+		words, absent []string
+	}{
+		{"a terminal", onTerminal("CI="), slices.Concat(names, lines), nil},
+		{"a terminal of a CI job", onTerminal("CI=true"), names, lines},
+		{"a pipe, with -v", piped.Stdout + piped.Stderr, names, append([]string{"debug1", "LC_ALL"}, lines...)},
+		{"a plan file", w.sh(t, w.r.Deployer, "cat /root/two.plan"), []string{`"name": "app.conf"`}, lines},
+		{"JSON", w.call(t, "plan .#two --json", verdict.ExitGood).Stdout, []string{`"name":"app.conf"`}, lines},
+		{"JSON with diffs", w.call(t, "plan .#two --json --diff", verdict.ExitGood).Stdout, lines, nil},
+		{"Markdown with diffs", w.call(t, "plan .#two --markdown --diff", verdict.ExitGood).Stdout, slices.Concat(names, lines, []string{"```diff"}), nil},
+	} {
+		has(t, tt.text, tt.words...)
+		for _, word := range append(tt.absent, "hunter-one", "hunter-two", "+hunter-put") {
+			if strings.Contains(tt.text, word) {
+				t.Errorf("%s has %q:\n%s", tt.name, word, tt.text)
+			}
+		}
+	}
+	if now := w.state(t, w.web1); now != before {
+		t.Errorf("the plans left something on web1 (-before +after):\n%s", cmp.Diff(before, now))
+	}
 }
 
 func (w *planner) changedFile(t *testing.T) {

@@ -1,0 +1,167 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/charmbracelet/x/ansi"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
+)
+
+// files shows which files of the system change.
+func (p *page) files(n Planned, verbose bool) {
+	if n.Files == nil {
+		return
+	}
+	for i := range n.Files.Changed {
+		p.file(&n.Files.Changed[i])
+	}
+	p.tally("hashes", len(n.Files.Rehashed), "file or unit differs only in store paths", "files and units differ only in store paths")
+	if verbose {
+		for _, name := range n.Files.Rehashed {
+			p.entries = append(p.entries, entry{label: "hashes in", text: name, kind: item})
+		}
+	}
+}
+
+// file adds a file. Hosts have the same change if they gain and lose the same lines, whatever stands around these.
+func (p *page) file(c *files.Change) {
+	e := entry{label: "file", text: fileWords(*c), kind: fileLine, file: c}
+	if c.Kind == files.Unit {
+		e.label = "unit"
+	}
+	var key strings.Builder
+	key.WriteString(e.text + "\n")
+	for _, line := range hunkLines(c.Unified) {
+		if !strings.HasPrefix(line, " ") && !strings.HasPrefix(line, "@") {
+			key.WriteString(line + "\n")
+		}
+	}
+	e.key = key.String()
+	p.entries = append(p.entries, e)
+}
+
+var withheldWords = map[files.Withheld]string{
+	files.Private: "private, not shown", files.Secret: "secret, not shown", files.Large: "too large to show", files.Binary: "binary",
+	files.ManyFiles: "a folder, not compared", files.Unread: "not read",
+}
+
+// fileWords is a line such as "nginx.conf +2 −1 (nginx.service)".
+func fileWords(c files.Change) string {
+	text := c.Name
+	if c.State != files.Changed || c.Added+c.Removed == 0 {
+		text += " " + string(c.State)
+	}
+	if c.Added > 0 {
+		text += fmt.Sprintf(" +%d", c.Added)
+	}
+	if c.Removed > 0 {
+		text += fmt.Sprintf(" −%d", c.Removed)
+	}
+	const mostUsers = 3
+	remarks := []string{strings.Join(c.UsedBy, ", "), c.Note, withheldWords[c.Withheld]}
+	switch {
+	case c.Kind == files.Put:
+		remarks[0] = "step " + remarks[0]
+	case len(c.UsedBy) > mostUsers:
+		remarks[0] = fmt.Sprintf("%s and %d more", c.UsedBy[0], len(c.UsedBy)-1)
+	}
+	if c.Package != "" {
+		remarks = append(remarks, "from "+c.Package)
+	}
+	if remarks = slices.DeleteFunc(remarks, func(s string) bool { return s == "" }); len(remarks) > 0 {
+		text += " (" + strings.Join(remarks, "; ") + ")"
+	}
+	return Printable(text)
+}
+
+// hunkLines are the lines of a diff without its two titles.
+func hunkLines(diff string) []string {
+	lines := strings.Split(strings.TrimSuffix(diff, "\n"), "\n")
+	return lines[min(2, len(lines)):]
+}
+
+// diffIndent begins each row of a diff, so that no text of a file stands at the margin.
+const diffIndent = "    "
+
+// diffRows lays a diff out for a screen. Unless whole, long lines lose what is the same before and after.
+func diffRows(diff string, width int, colours Colours, whole bool) []string {
+	lines := hunkLines(diff)
+	for i, line := range lines {
+		lines[i] = strings.ReplaceAll(Printable(line), "\t", "    ")
+	}
+	room := max(width-len(diffIndent)-1, 1)
+	if !whole {
+		trimPairs(lines, room)
+	}
+	var rows []string
+	for _, line := range lines {
+		if line == "" {
+			continue
+		}
+		paint, sign := func(s string) string { return s }, " "
+		switch line[0] {
+		case '+':
+			paint, sign, line = colours.Good, "+", line[1:]
+		case '-':
+			paint, sign, line = colours.Bad, "-", line[1:]
+		case ' ':
+			if line = line[1:]; !whole {
+				line = ansi.Truncate(line, room, "…")
+			}
+		default:
+			sign = ""
+		}
+		for part := range strings.SplitSeq(ansi.Hardwrap(line, room, true), "\n") {
+			rows = append(rows, strings.TrimRight(diffIndent+paint(sign+part), " ")+"\n")
+			sign = "…"
+		}
+	}
+	return rows
+}
+
+// trimPairs shortens each long line that replaces one other line to the place where they differ.
+func trimPairs(lines []string, room int) {
+	const around = 20
+	is := func(i int, sign string) bool { return i >= 0 && i < len(lines) && strings.HasPrefix(lines[i], sign) }
+	for i := range lines {
+		if !is(i, "-") || !is(i+1, "+") || is(i-1, "-") || is(i+2, "+") || max(len(lines[i]), len(lines[i+1])) <= 2*room {
+			continue
+		}
+		was, now := []rune(lines[i][1:]), []rune(lines[i+1][1:])
+		head, tail, shorter := 0, 0, min(len(was), len(now))
+		for head < shorter && was[head] == now[head] {
+			head++
+		}
+		for head+tail < shorter && was[len(was)-1-tail] == now[len(now)-1-tail] {
+			tail++
+		}
+		for k, line := range [][]rune{was, now} {
+			if tail > around {
+				line = append(line[:len(line)-tail+around], '…')
+			}
+			if head > 2*around {
+				line = slices.Concat(line[:around], []rune("…"), line[head-around:])
+			}
+			lines[i+k] = lines[i+k][:1] + string(line)
+		}
+	}
+}
+
+// withDiffs returns a copy whose JSON has the diffs.
+func withDiffs(p Planned) *Planned {
+	reveal := func(changes []files.Change) []files.Change {
+		changes = slices.Clone(changes)
+		for i := range changes {
+			changes[i].Diff = changes[i].Unified
+		}
+		return changes
+	}
+	if p.Puts = reveal(p.Puts); p.Files != nil {
+		p.Files = new(*p.Files)
+		p.Files.Changed = reveal(p.Files.Changed)
+	}
+	return &p
+}

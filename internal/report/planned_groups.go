@@ -1,0 +1,168 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// section has the entries that the same nodes have.
+type section struct {
+	pages   []*page
+	entries []*common
+	// shares is set if its only node is in other sections, too.
+	shares bool
+}
+
+// common is an entry with the nodes that have it.
+type common struct {
+	entry
+	pages []int
+	// most is the largest count of a tally, whose own is the smallest.
+	most int
+	diff string
+}
+
+// anyNode stands for a node's own names in what is the same but for them.
+const anyNode = "<node>"
+
+// impersonal replaces the names of the node in a text.
+func (p *page) impersonal(text string) string {
+	names := []string{p.node.Node, p.node.HostName, p.node.Host}
+	slices.SortFunc(names, func(a, b string) int { return len(b) - len(a) })
+	inWord := func(r rune, _ int) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+	for _, name := range slices.Compact(names) {
+		if name == "" || strings.Contains(anyNode, name) {
+			continue
+		}
+		var b strings.Builder
+		for rest := text; ; {
+			before, after, found := strings.Cut(rest, name)
+			if b.WriteString(before); !found {
+				break
+			}
+			if rest = after; inWord(utf8.DecodeLastRuneInString(b.String())) || inWord(utf8.DecodeRuneInString(after)) {
+				b.WriteString(name)
+			} else {
+				b.WriteString(anyNode)
+			}
+		}
+		text = b.String()
+	}
+	return text
+}
+
+// sections puts each entry with all nodes that have it: first what most nodes have, then single nodes in their order.
+func sections(pages []*page) []*section {
+	// keys has the key of each entry, and users the number of nodes with a key.
+	keysOf := func(p *page, change func(string) string) []string {
+		keys, seen := make([]string, len(p.entries)), map[string]int{}
+		for i, e := range p.entries {
+			key := e.label + "\x00" + change(cmp.Or(e.key, e.text))
+			if v := p.node.Verdict; e.kind == detail || v != "" && v != verdict.Updated && v != verdict.Unchanged {
+				key = p.node.Node + "\x00" + key
+			}
+			seen[key]++
+			keys[i] = key + "\x00" + strconv.Itoa(seen[key])
+		}
+		return keys
+	}
+	exact, loose, users := make([][]string, len(pages)), make([][]string, len(pages)), map[string]int{}
+	for i, p := range pages {
+		exact[i], loose[i] = keysOf(p, func(s string) string { return s }), keysOf(p, p.impersonal)
+		for _, key := range exact[i] {
+			users[key]++
+		}
+	}
+	byKey, ofPage := map[string]*common{}, make([][]*common, len(pages))
+	for i, p := range pages {
+		for k, e := range p.entries {
+			key := "exact" + exact[i][k]
+			if users[exact[i][k]] == 1 {
+				key = "loose" + loose[i][k]
+			}
+			c := byKey[key]
+			switch {
+			case c == nil:
+				if c = (&common{entry: e}); e.file != nil {
+					c.diff = e.file.Unified
+				}
+				byKey[key], ofPage[i] = c, append(ofPage[i], c)
+			case len(c.pages) == 1 && users[exact[i][k]] == 1:
+				first := pages[c.pages[0]]
+				c.text, c.diff = first.impersonal(c.text), first.impersonal(c.diff)
+			}
+			c.pages, c.count, c.most = append(c.pages, i), min(c.count, e.count), max(c.most, e.count)
+		}
+	}
+	var all []*section
+	byNodes, shares := map[string]*section{}, map[int]bool{}
+	for i, p := range pages {
+		for _, c := range ofPage[i] {
+			key := fmt.Sprint(c.pages)
+			if byNodes[key] == nil {
+				byNodes[key] = &section{}
+				for _, k := range c.pages {
+					byNodes[key].pages, shares[k] = append(byNodes[key].pages, pages[k]), shares[k] || len(c.pages) > 1
+				}
+				all = append(all, byNodes[key])
+			}
+			byNodes[key].entries = append(byNodes[key].entries, c)
+		}
+		if own := byNodes[fmt.Sprint([]int{i})]; own != nil {
+			own.shares = shares[i]
+		} else if !shares[i] {
+			all = append(all, &section{pages: []*page{p}})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *section) int { return len(b.pages) - len(a.pages) })
+	return all
+}
+
+func (s *section) nodes() []string {
+	var names []string
+	for _, p := range s.pages {
+		names = append(names, p.node.Node)
+	}
+	return names
+}
+
+// spans names nodes. Three or more whose numbers follow each other become "web1 to web12".
+func spans(nodes []string) string {
+	type numbered struct {
+		name, stem string
+		number     int
+	}
+	var all []numbered
+	first := map[string]int{}
+	for i, name := range nodes {
+		stem := strings.TrimRight(name, "0123456789")
+		number, err := strconv.Atoi(name[len(stem):])
+		if err != nil {
+			stem, number = name, -2
+		}
+		if _, ok := first[stem]; !ok {
+			first[stem] = i
+		}
+		all = append(all, numbered{name, stem, number})
+	}
+	slices.SortStableFunc(all, func(a, b numbered) int { return cmp.Or(first[a.stem]-first[b.stem], cmp.Compare(a.number, b.number)) })
+	var words []string
+	for i := 0; i < len(all); i++ {
+		last := i
+		for last+1 < len(all) && all[last+1].stem == all[i].stem && all[last+1].number == all[last].number+1 {
+			last++
+		}
+		if words = append(words, all[i].name); last-i >= 2 {
+			words[len(words)-1] += " to " + all[last].name
+			i = last
+		}
+	}
+	return strings.Join(words, ", ")
+}
