@@ -93,7 +93,8 @@ func notAsWanted(plan []report.Planned, changing []string) (nodes []string) {
 // is about what happened.
 func (f *mapFlags) showPlan(p Process, tty *os.File, out *output, plan []report.Planned, summary *report.Summary) {
 	p.Stdout, p.display = tty, display{}
-	outputs := []*output{newOutput(p, false, true, f.verbose)}
+	outputs := []*output{newOutput(p, false, true, false)}
+	outputs[0].handler.(*report.Text).Plans.All = f.verbose
 	if f.json {
 		outputs = append(outputs, &output{handler: out.handler, redactor: out.redactor})
 	}

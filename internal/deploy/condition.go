@@ -60,6 +60,17 @@ func findUnits(s *report.Status, p *job.Plan) {
 	}
 }
 
+// findOpenSteps adds the steps that nobody is known to be at. A switch can outlive the deployer that would finish them.
+func findOpenSteps(s *report.Status, p *job.Plan) {
+	var names []string
+	for _, step := range s.OpenSteps {
+		names = append(names, step.Name)
+	}
+	if len(names) > 0 && holder(p) == nil {
+		findFault(s, "open steps: "+strings.Join(names, ", "))
+	}
+}
+
 // findSystem adds how the host differs from the systems that it should run and boot.
 func findSystem(s *report.Status, differences []verdict.Difference) {
 	has := func(kind verdict.Kind) bool {
@@ -82,7 +93,7 @@ func findSystem(s *report.Status, differences []verdict.Difference) {
 		s.Notes = append(s.Notes, "the host went back to its old system, because no login confirmed the last deploy")
 	}
 	for _, d := range differences {
-		if !slices.Contains([]verdict.Kind{verdict.RunsAnother, verdict.BootsAnother, verdict.SwitchUnderWay, verdict.SecretsDiffer}, d.Kind) {
+		if !slices.Contains([]verdict.Kind{verdict.RunsAnother, verdict.BootsAnother, verdict.SwitchUnderWay, verdict.StepsOpen, verdict.SecretsDiffer}, d.Kind) {
 			findFault(s, verdict.Difference{Kind: d.Kind}.String())
 		}
 	}

@@ -33,9 +33,9 @@ func TestCondition(t *testing.T) {
 		{"a new kernel", changes{func(p *job.Plan) { p.Host.RebootPending = []string{"kernel"} }}, nil, report.AwaitsReboot, "new kernel", ""},
 		{"after apply boot", changes{func(p *job.Plan) { p.Host.Running = "/old" }}, nil, report.AwaitsReboot, "boots the wanted system, but runs another", "runs another"},
 		{"after apply test", changes{old, func(p *job.Plan) { p.Host.Running = newSystem }}, nil, report.Drifted, "a reboot starts another system", "boots another"},
-		{"open steps", changes{open}, nil, report.Broken, "steps", "drain"},
+		{"open steps", changes{open}, nil, report.Broken, "open steps: drain", "drain"},
 		{"open steps of a live deploy", changes{open, held, failed}, nil, report.Deploying, "the deploy r is under way", "a deploy is under way"},
-		{"open steps of a killed deploy", changes{open, held, func(p *job.Plan) { p.Orphaned = true }}, nil, report.Broken, "steps", "drain"},
+		{"open steps of a killed deploy", changes{open, held, func(p *job.Plan) { p.Orphaned = true }}, nil, report.Broken, "open steps: drain", "drain"},
 		{"an edited file", nil, &drift.Item{Step: "motd", File: "/etc/motd", State: drift.Differs, ClosedBy: drift.Apply}, report.Drifted, "not as wanted: /etc/motd", ""},
 		{"a requirement", nil, &drift.Item{Step: "healthy", State: drift.Differs}, report.Broken, "check fails: healthy", ""},
 	} {

@@ -89,6 +89,7 @@ func describe(s *report.Status, p *job.Plan) {
 	}
 	findDeploy(s, p)
 	findUnits(s, p)
+	findOpenSteps(s, p)
 	findSystem(s, differences)
 	if h.LacksSecrets() {
 		s.Notes = append(s.Notes, "the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy")

@@ -14,7 +14,7 @@ import (
 func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors map[string]error) []report.Planned {
 	tasks := f.tasks(ctx, nodes, f.Goal)
 	all := f.foresee(ctx, tasks, buildErrors, deploy.PlanOptions{})
-	f.Planned, f.foretold = map[string]report.Planned{}, map[string]*verdict.Decision{}
+	f.Planned, f.foretold = make(map[string]report.Planned), make(map[string]*verdict.Decision)
 	for i, t := range tasks {
 		t.Aim(&all[i])
 		f.Planned[all[i].Node] = all[i]
