@@ -25,10 +25,10 @@ jobs:
           fetch-depth: 0 # tests/releases builds each release
       - run: .ci/run
 
-  # A Mac as the deployer. Tests that need Linux say so and skip.
+  # A Mac as the deployer and as a host. Tests that need Linux say so and skip.
   macos:
     runs-on: macos-15
-    timeout-minutes: 20
+    timeout-minutes: 40
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -39,6 +39,8 @@ jobs:
           go-version: 1.26.x
           check-latest: true
       - run: make unit
+      - uses: cachix/install-nix-action@630ae543ea3a38a9a4166f03376c02c50f408342 # v31.11.0
+      - run: make build && tests/mac/deploy.sh bin/deploy-ssh
 
   lint:
     runs-on: ubuntu-24.04
