@@ -36,6 +36,7 @@ The exit code is 0 if every host has answered, and else 1.`,
 			ctx := cmd.Context()
 			f.takeArguments(cmd, args)
 			// It needs the stages of facts: no system and no secret.
+			f.Profiles = true
 			return f.run(ctx, p, pipeline.Facts, func(run *pipeline.Pipeline, out *output) error {
 				return out.exit(summarize(ctx, out, run.Generations(ctx)))
 			})

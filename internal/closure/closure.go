@@ -50,6 +50,8 @@ type Engine struct {
 	// Delta says when paths travel as patches, which Packer makes. Without a Packer none does.
 	Delta  nodemap.Delta
 	Packer *delta.Packer
+	// Against is the path on the host with whose closure a survey compares; empty means the running system.
+	Against string
 
 	shared *binarycache.Compressors // for all copies; may be nil
 	root   string                   // stands before all store paths; empty outside of tests

@@ -79,7 +79,7 @@ func (e Engine) Survey(ctx context.Context, h Surveyor, toplevel string) (Survey
 func (e Engine) survey(ctx context.Context, h Surveyor, c contents) (Survey, error) {
 	paths, files := c.paths, c.files
 	var answer bytes.Buffer
-	text := e.questions(paths, files, false) + preflightFunctions + shell.WithoutComments(surveyScript)
+	text := shell.Assign(shell.Vars{"against": e.Against}) + e.questions(paths, files, false) + preflightFunctions + shell.WithoutComments(surveyScript)
 	if err := h.Run(ctx, remote.Script{Doing: "asking the host what would change", Text: text, Output: &answer, Most: mostPaths(paths)}); err != nil {
 		return Survey{}, err
 	}

@@ -10,7 +10,7 @@ set -f
 
 # Compares the running closure with the wanted one and prints only paths that one of them has alone.
 # The whole closures would be most of the answer.
-running=$(readlink -f /run/current-system 2>/dev/null)
+running=$(readlink -f "${against:-/run/current-system}" 2>/dev/null)
 if [ -n "$running" ] && [ -e "$running" ] && current=$(nix-store -qR "$running" 2>/dev/null); then
     say running-read yes
     gone=$(printf '%s\n' "$current" "$paths" "$paths" | sort | uniq -u)

@@ -4,21 +4,32 @@ import (
 	"context"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // goBack takes the host back, if the phase has ended in a failure that calls for that. That is the way out of a
 // failure, so an interrupt doesn't end it.
 func (w *Worker) goBack(ctx context.Context) {
 	way := w.WayBack()
-	if way == (record.Way{}) {
+	if way.Stays() {
 		return
 	}
 	w.diagnose(ctx) // afterwards the units have not failed any more
-	if way.Secrets {
+	patient, why, lockedOut := context.WithoutCancel(ctx), w.End().Reason, w.End().Verdict == verdict.NoLogin
+	for _, old := range way.Profiles {
+		w.Log.Line(w.Phase().Name, why+": putting the profile "+old.Name+" back")
+		w.profiles.Return(patient, old)
+	}
+	switch {
+	case way.Secrets:
 		w.Add(record.SecretsRejected{})
 		return
+	case way.System == "":
+		if w.Add(record.ProfilesReturned{}); lockedOut {
+			w.Add(record.LoggedIn{After: "the profiles were put back", Failure: w.profiles.Login(patient)})
+		}
+		return
 	}
-	patient, why := context.WithoutCancel(ctx), w.End().Reason
 	w.Log.Line(w.Phase().Name, why+": going back to the old system")
 	w.secrets.goBack(patient, way.System)
 	w.kind.GoBack(patient, why)

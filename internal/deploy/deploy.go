@@ -24,6 +24,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/script"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
@@ -32,14 +33,16 @@ import (
 // the connection and the log.
 type Worker struct {
 	*profile.Work
-	job     job.Job
-	tools   *Tools
-	kind    profile.Kind
-	steps   *stepper
-	secrets *secrets
-	supply  supply
-	entry   entry
-	hold    holding
+	job   job.Job
+	tools *Tools
+	// kind is that of the node's NixOS system; without one, it is profiles.
+	kind     profile.Kind
+	profiles script.Profiles
+	steps    *stepper
+	secrets  *secrets
+	supply   supply
+	entry    entry
+	hold     holding
 	// held are the records of phases that wait for [Worker.Conclude].
 	held []*report.Phase
 }
@@ -47,10 +50,19 @@ type Worker struct {
 // New prepares the job of a node. built, if not nil, is its system on a build host.
 func New(j job.Job, s *session.Session, t *Tools, built *Elsewhere, send func(report.Record)) *Worker {
 	work := &profile.Work{Record: record.New(j), Session: s, ID: nixos.NewID(), Log: &report.Log{Node: j.Node.Name, Warnings: s.Warnings(), Send: send}}
-	w := &Worker{Work: work, job: j, tools: t, kind: nixos.New(work)}
-	w.steps, w.secrets, w.supply.built = newStepper(work, t, w.kind), newSecrets(work, t, w.kind), built
-	work.Secrets, work.WhileDown = w.secrets, w.steps.whileDown
+	w := &Worker{Work: work, tools: t, profiles: script.Profiles{Work: work}}
+	w.supply.built = built
+	w.equip(j)
 	return w
+}
+
+// equip makes the parts that depend on the job.
+func (w *Worker) equip(j job.Job) {
+	if w.job, w.kind = j, nixos.New(w.Work); j.Node.NoSystem {
+		w.kind = w.profiles
+	}
+	w.steps, w.secrets = newStepper(w.Work, w.tools, w.kind), newSecrets(w.Work, w.tools, w.kind)
+	w.Secrets, w.WhileDown = w.secrets, w.steps.whileDown
 }
 
 // Next is the phase to take now, or [job.Done].
@@ -114,6 +126,8 @@ func (w *Worker) act(ctx context.Context, phase job.Phase) {
 	case report.Restart:
 		w.secrets.Restart(ctx)
 		w.steps.forgetChecks() // they have seen the host with its old secrets
+	case report.ProfilePhase:
+		w.profiles.Take(ctx, phase)
 	case report.Review:
 		w.steps.review(ctx)
 	default: // the activation, the boot entry, the reboot and old generations
@@ -137,6 +151,9 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 		if rejection := w.Rejection(); rejection != nil {
 			w.Note("the host could not record this failure, so the next deploy may report it as unchanged",
 				w.Session.Retry(patient, func() error { return w.kind.Reject(patient, *rejection) }))
+		}
+		if w.PhasesWentWell() {
+			w.profiles.Accept(patient)
 		}
 		if w.cleanUpSteps(patient); w.End().Verdict.Good() && ctx.Err() == nil {
 			for _, note := range w.steps.unheld(ctx) {

@@ -10,7 +10,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/process"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -19,8 +18,11 @@ import (
 
 // entry is how far a node is on its way into its host.
 type entry struct {
-	// script, if it has a text, probes the host in place of the kind's.
+	// script, if it has a text, is the whole probe, and system its part about the NixOS system in place of the kind's.
 	script remote.Script
+	system string
+	// history has the probe list the generations of the other profiles.
+	history bool
 	// unbuilt says that a plan goes without the wanted system.
 	unbuilt bool
 	// triedAt is when the last try to connect or to probe ended.
@@ -72,14 +74,10 @@ func (w *Worker) connect(ctx context.Context) {
 }
 
 func (w *Worker) probe(ctx context.Context) {
-	if w.entry.script.Text == "" {
-		ask := w.secrets.Ask()
-		if w.job.Rollback != nil {
-			ask = "" // it places secrets only after a reboot
-		}
-		w.entry.script = session.Reading(ask + w.kind.Probe())
+	h, failure := w.Session.Probe(ctx, w.reading())
+	if w.turnsOutAMac(ctx, h, failure) {
+		h, failure = w.Session.Probe(ctx, w.reading())
 	}
-	h, failure := w.Session.Probe(ctx, w.entry.script)
 	w.probed(ctx, h, failure)
 }
 

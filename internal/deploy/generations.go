@@ -9,7 +9,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -20,12 +19,20 @@ func (w *Worker) Generations(ctx context.Context) func() report.Profiles {
 		w.Add(record.Foregone{Decision: w.job.Foregone(job.Preamble{})})
 	}
 	r := report.Profiles{Node: node.Name, Profiles: []report.Profile{}}
-	w.entry.script = session.Reading(probe.ObserveGenerations())
+	w.entry.system, w.entry.history = probe.ObserveGenerations(), true
 	r.Time, r.Seconds = w.visit(ctx, func() { r.Notes = slices.Concat(w.Notes(), w.Log.Warnings) })
 	return func() report.Profiles {
 		if w.End() == nil && w.claimLate(&r.Notes) {
-			system, notes := systemProfile(w.Plan().Host)
-			r.Profiles, r.Notes = append(r.Profiles, system), append(r.Notes, notes...)
+			add := func(p report.Profile, notes []string) {
+				r.Profiles, r.Notes = append(r.Profiles, p), append(r.Notes, notes...)
+			}
+			p := w.Plan()
+			if !p.Node.NoSystem {
+				add(systemProfile(p.Host))
+			}
+			for _, want := range p.Profiles() {
+				add(profileGenerations(want, p.Host.ProfileNamed(want.Name)))
+			}
 		}
 		r.Verdict, r.Reason = w.outcome()
 		return r

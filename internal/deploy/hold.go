@@ -60,7 +60,7 @@ func (w *Worker) awaitHost(ctx context.Context) {
 		case <-time.After(pause):
 		}
 		pause = max(w.job.Limits.LockInterval, 100*time.Millisecond)
-		h, failure := w.Session.Probe(ctx, w.entry.script)
+		h, failure := w.Session.Probe(ctx, w.reading())
 		if failure != nil && w.Plan().Host.Hold != nil && slices.Contains([]cause.Class{cause.NoContact, cause.KeyRefused, cause.OtherMachine}, failure.Class) {
 			continue // the holder may reboot it, through an initrd or into a new machine id
 		}
@@ -102,6 +102,9 @@ func (w *Worker) holdFor(ctx context.Context, phase job.Phase, act func()) {
 
 // takeHold reports whether the deploy goes on. The phase meets any other error than a refusal itself.
 func (w *Worker) takeHold(ctx context.Context) bool {
+	if w.job.Node.NoSystem { // a hold needs root and Linux; each profile keeps its own activations apart
+		return true
+	}
 	if w.arm(ctx); w.Plan().Holds {
 		return true
 	}

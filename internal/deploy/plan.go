@@ -42,6 +42,8 @@ func (w *Worker) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 	case !contacted:
 	case w.supply.built != nil:
 		p.Built, p.WantedLabel = true, w.supply.built.System.Label
+	case node.NoSystem:
+		p.Built = profilesBuilt(node)
 	case inStore(p.Wanted):
 		p.Built, p.WantedLabel = true, closure.FileOf(p.Wanted, "nixos-version")
 	default:
@@ -101,12 +103,13 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	case v == verdict.Unchanged || v == verdict.Updated:
 		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
 		p.Warnings = append(p.Warnings, w.steps.unheld(ctx)...)
+	case !plan.SystemDue && (len(plan.Targets) > 0 || plan.Node.NoSystem):
 	case p.Built && (v == "" || v == verdict.Refused):
 		w.survey(ctx, p)
 	case v == "" && plan.Host.Valid:
 		w.warnUncompared(ctx, p, w.compareOnHost(ctx, p))
 	}
-	if w.End() != nil {
+	if w.surveyProfiles(ctx, p); w.End() != nil {
 		return
 	}
 	p.Actions = plan.Actions()
@@ -114,7 +117,7 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	plan.DescribeReboot(p)
 	var err error
 	switch {
-	case !o.DryActivate || !plan.Activates:
+	case !o.DryActivate || !plan.Activates || !plan.SystemDue:
 	case !plan.Host.Valid:
 		p.NoUnits = "the system is not on the host yet, and a plan copies nothing; --goal push brings it there"
 	default:
@@ -127,15 +130,7 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 // survey adds which paths of the closure the host lacks, and how the closure differs from the
 // running one. Without an answer the plan still stands, and says what it lacks.
 func (w *Worker) survey(ctx context.Context, p *report.Planned) {
-	var s closure.Survey
-	err := w.Session.Retry(ctx, func() (err error) {
-		if b := w.supply.buildHost(); b != nil {
-			s, err = w.copier().SurveyFrom(ctx, b, w.Session.Remote, p.Wanted)
-		} else {
-			s, err = w.copier().Survey(ctx, w.Session.Remote, p.Wanted)
-		}
-		return err
-	})
+	s, err := w.surveyOf(ctx, p.Wanted, "")
 	defer func() { p.Warnings = append(p.Warnings, record.Reconnected(w.Session.Reconnects())...) }()
 	switch {
 	case errors.Is(err, closure.ErrNotBuilt):
@@ -150,20 +145,43 @@ func (w *Worker) survey(ctx context.Context, p *report.Planned) {
 	if p.Now.Label = s.Label; s.Before != nil {
 		p.Packages, p.Size = new(packages.Diff(s.Before, s.After)), &report.SizeChange{Before: s.BeforeBytes, After: s.AfterBytes}
 	}
-	p.Copy = &report.ToCopy{
-		Paths: len(s.After), Missing: s.Missing, NarBytes: s.MissingBytes,
-		CachesAsked: s.CachesAsked, InCaches: s.InCaches, InCachesBytes: s.InCachesBytes, Patches: (*report.Patches)(s.Patches),
-	}
+	p.Copy = toCopy(s)
 	p.Space = &report.Space{StoreFree: s.StoreFree, StoreNeeds: s.MissingBytes, BootFree: s.BootFree, BootNeeds: s.BootNeeds}
 	p.NextGeneration, p.Warnings = nextGeneration(w.Plan().Host, s, p.Wanted), append(p.Warnings, s.Notes...)
-	if s.Refusal != nil && s.Missing > 0 && w.End() == nil {
-		w.Add(record.Copied{Failure: &cause.Failure{Text: s.Refusal.Error(), Cause: cause.Of(s.Refusal)}})
-	}
-	if w.End() != nil {
+	if w.foreseeCopy(s); w.End() != nil {
 		return
 	}
 	p.Files, err = w.compareFiles(ctx, s, p)
 	w.warnUncompared(ctx, p, err)
+}
+
+// surveyOf compares the closure of a wanted path with that of a path on the host; empty for its running system.
+func (w *Worker) surveyOf(ctx context.Context, wanted, against string) (s closure.Survey, err error) {
+	engine := w.copier()
+	engine.Against = against
+	err = w.Session.Retry(ctx, func() (err error) {
+		if b := w.supply.buildHost(); b != nil {
+			s, err = engine.SurveyFrom(ctx, b, w.Session.Remote, wanted)
+		} else {
+			s, err = engine.Survey(ctx, w.Session.Remote, wanted)
+		}
+		return err
+	})
+	return s, err
+}
+
+func toCopy(s closure.Survey) *report.ToCopy {
+	return &report.ToCopy{
+		Paths: len(s.After), Missing: s.Missing, NarBytes: s.MissingBytes,
+		CachesAsked: s.CachesAsked, InCaches: s.InCaches, InCachesBytes: s.InCachesBytes, Patches: (*report.Patches)(s.Patches),
+	}
+}
+
+// foreseeCopy ends the node if its copy would fail.
+func (w *Worker) foreseeCopy(s closure.Survey) {
+	if s.Refusal != nil && s.Missing > 0 && w.End() == nil {
+		w.Add(record.Copied{Failure: &cause.Failure{Text: s.Refusal.Error(), Cause: cause.Of(s.Refusal)}})
+	}
 }
 
 func (w *Worker) warnUncompared(ctx context.Context, p *report.Planned, err error) {

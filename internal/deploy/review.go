@@ -27,7 +27,7 @@ func (s *stepper) watch(ctx context.Context, part steps.Part) error {
 	well := len(now.FailedUnits)+len(now.Restarting) == 0 && now.UnitsUnread == ""
 	if !started && !(well && watching == "" && !s.Session.Lost() && time.Since(s.Plan().At) <= recentProbe) {
 		var err error
-		if now, err = s.Session.Reread(ctx, remote.Script{Doing: "reading the host's units", Text: probe.Failures, Timeout: 2 * time.Minute}); err != nil {
+		if now, err = s.Reread(ctx, remote.Script{Doing: "reading the host's units", Text: probe.Failures, Timeout: 2 * time.Minute}); err != nil {
 			return err
 		}
 	}
@@ -42,7 +42,7 @@ func (s *stepper) watch(ctx context.Context, part steps.Part) error {
 func (s *stepper) readSteady(ctx context.Context, system string) (host.Host, error) {
 	settle := s.Plan().Settings.SettleTime()
 	text := probe.ObserveSteady(system, settle, time.Since(cmp.Or(s.Watching().Since, time.Now())))
-	return s.Session.Reread(ctx, remote.Script{Doing: "reading the host's units", Text: text, Timeout: 2*time.Minute + settle})
+	return s.Reread(ctx, remote.Script{Doing: "reading the host's units", Text: text, Timeout: 2*time.Minute + settle})
 }
 
 // review reads the host after the last step.

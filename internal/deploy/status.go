@@ -9,7 +9,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
@@ -31,7 +30,7 @@ func (w *Worker) Status(ctx context.Context) func() report.Status {
 	}
 	blank := report.Status{Node: node.Name, Wanted: node.Toplevel.String(), Host: host.New(), Drift: []string{}, Runs: []string{}, LeftOut: node.LeftOut}
 	s := blank
-	w.entry.script = session.Reading(ask + probe.ObserveAll(s.Wanted))
+	w.entry.system = ask + probe.ObserveAll(s.Wanted)
 	at, seconds := w.visit(ctx, func() {
 		if s.Notes = slices.Concat(w.Notes(), w.Log.Warnings); w.End() == nil {
 			describe(&s, w.Plan())
@@ -91,6 +90,7 @@ func describe(s *report.Status, p *job.Plan) {
 	findUnits(s, p)
 	findOpenSteps(s, p)
 	findSystem(s, differences)
+	findProfiles(s, p)
 	if h.LacksSecrets() {
 		s.Notes = append(s.Notes, "the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy")
 	}

@@ -145,7 +145,7 @@ func (w *Worker) copy(ctx context.Context, p *job.Plan) record.Copied {
 		}
 	}
 	order := closure.Job{
-		Needs: p.StepNeeds(), Derivations: p.BuildsOnHost, From: w.supply.buildHost(), Boots: p.Goal.Boots() && !p.BuildsOnHost,
+		Needs: p.HostNeeds(), Derivations: p.BuildsOnHost, From: w.supply.buildHost(), Boots: p.Goal.Boots() && !p.BuildsOnHost,
 		Meter: say(true), Progress: say(false),
 	}
 	if !p.Host.Valid && p.BuildsOnHost {
@@ -214,7 +214,7 @@ func (w *Worker) build(ctx context.Context) {
 			system = p.Node.SystemNeed()
 		}
 		began, lines := time.Now(), w.Log.FromHost(report.Build)
-		err := w.tools.BuildThere.Run(ctx, w.Session, system, p.StepNeeds(), lines, func(text string) { w.Log.Meter(report.Build, text) })
+		err := w.tools.BuildThere.Run(ctx, w.Session, system, p.HostNeeds(), lines, func(text string) { w.Log.Meter(report.Build, text) })
 		lines.Flush()
 		e = record.Built{Detail: "built on the host in " + time.Since(began).Round(time.Second/10).String(), Failure: w.Fail(ctx, err)}
 	}

@@ -138,7 +138,7 @@ func (r *Run) begin(ctx context.Context, t *task) bool {
 	r.fleet.emit(report.Record{Announce: &report.Announce{
 		Time: time.Now(), Node: t.job.Node.Name, Index: t.position + 1, Total: len(r.nodes),
 		Host: host, User: user, Elevate: t.Session.Elevation(), Toplevel: t.job.Node.Toplevel.String(),
-		Rollback: t.job.Rollback != nil, Combined: t.job.Node.Combined, Failed: t.failed(),
+		Profiles: t.job.ProfileNames(), Rollback: t.job.Rollback != nil, Combined: t.job.Node.Combined, Failed: t.failed(),
 	}})
 	if t.turn(); t.foregone != nil {
 		r.forgo(ctx, t, record.Foregone{Decision: t.foregone})

@@ -49,6 +49,10 @@ type State struct {
 	// Origins say where the running system, that of the profile and that of a switch under way came from, as far as
 	// the host remembers.
 	Origins []Origin `json:"origins,omitempty"`
+	// Profiles are those of the node beside its NixOS system, if the host was asked for them.
+	Profiles []Profile `json:"profiles,omitempty"`
+	// NoSystem says that the reading has left out the NixOS system, because the job is about none.
+	NoSystem bool `json:"-"`
 }
 
 // OpenStep is a step that a deploy has begun and neither done nor undone. Only its name is certain.
@@ -98,6 +102,8 @@ type Host struct {
 	// NixOS says that the host has /etc/NIXOS or an os-release of NixOS: switch-to-configuration
 	// demands one of them.
 	NixOS bool `json:"-"`
+	// Darwin says that the host is a Mac.
+	Darwin bool `json:"-"`
 	// Systemd says that systemd runs the host.
 	Systemd bool `json:"-"`
 	// Tools has the paths of tools on the host, by name.
@@ -283,6 +289,8 @@ type Generation struct {
 // not ended well: the entry may be right and its kernel missing.
 func (h Host) Boots(toplevel string) (boots, proven bool) {
 	switch {
+	case h.NoSystem:
+		return true, true
 	case h.Profile != toplevel:
 		return false, true
 	case h.Loader != "" && h.Container == "" && h.BootEntry != toplevel:

@@ -107,10 +107,10 @@ func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") 
 
 // Story says in a sentence where one of the host's systems came from.
 func (s State) Story(o Origin) string {
-	switch o.System {
-	case s.Running:
+	switch {
+	case o.System == s.Running || s.NoSystem:
 		return "the running system was " + o.String()
-	case s.Profile:
+	case o.System == s.Profile:
 		return "the system for the next boot was " + o.String()
 	}
 	return "a switch is under way to a system " + o.String()

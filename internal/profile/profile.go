@@ -91,6 +91,14 @@ func (w *Work) Note(consequence string, err error) {
 // Look reads the host, even after an interrupt.
 func (w *Work) Look(ctx context.Context) (host.Host, *cause.Failure) {
 	ctx = context.WithoutCancel(ctx)
-	now, err := w.Session.Reread(ctx, session.Reading(probe.Observe(w.Plan().ToBoot())))
+	now, err := w.Reread(ctx, session.Reading(probe.Observe(w.Plan().ToBoot())))
 	return now, w.Fail(ctx, err)
+}
+
+// Reread runs a script that reads a NixOS host. For a node without a system it reads only what any host has.
+func (w *Work) Reread(ctx context.Context, script remote.Script) (host.Host, error) {
+	if w.Plan().Node.NoSystem {
+		script = session.Reading(probe.WithoutSystem)
+	}
+	return w.Session.Reread(ctx, script)
 }

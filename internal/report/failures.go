@@ -81,6 +81,13 @@ func (s screen) failure(group, below []Result) string {
 	if r.Meaning != "" && (s.brevity == long || general && r.HostChanged != verdict.No) {
 		text += flow(under, r.Meaning, under, s.prose())
 	}
+	for _, r := range group {
+		for _, row := range s.profileRows(r) {
+			if s.brevity > long && s.brevity < sampled { // the long form has them in its table
+				text += flow(under+row[0]+"  "+row[1]+"  ", row[2], under, s.width)
+			}
+		}
+	}
 	text += s.notes(under, group)
 	labels := len("go back")
 	for _, same := range commands {
@@ -127,6 +134,9 @@ var changeWords = map[verdict.Changed]string{verdict.No: "host not changed", ver
 func changeOf(r Result) string {
 	if r.Verdict == verdict.Skipped {
 		return "offline"
+	}
+	if r.Verdict == verdict.WentBack && slices.ContainsFunc(r.Profiles, func(p ProfileResult) bool { return p.Verdict == verdict.WentBack }) {
+		return "old profile again"
 	}
 	if r.Verdict == verdict.WentBack && r.To != nil && r.From != nil && r.To.Running == r.From.Running && cmp.Or(r.To.Base, r.To.Running) == r.Toplevel {
 		return "old secrets again"

@@ -1,6 +1,9 @@
 package report
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // The values of [Run.Goal].
 const (
@@ -71,6 +74,8 @@ func opening(goal string, a Announce) string {
 		return "rolling back " + to
 	case a.Rollback:
 		return fmt.Sprintf("%s an earlier generation %s %s", words.doing, words.at, to)
+	case a.Toplevel == "" && len(a.Profiles) > 0:
+		return fmt.Sprintf("%s %s %s %s", words.doing, strings.Join(a.Profiles, ", "), words.at, to)
 	case a.Toplevel == "" && goal == GoalBuild:
 		return "no system to build for " + to
 	case a.Toplevel == "":

@@ -23,6 +23,9 @@ func TestNoFieldOfARecordBeginsALine(t *testing.T) {
 		r := tooltest.Hostile[Record](random, checked)
 		if r.Result != nil {
 			r.Result.Verdict = cmp.Or(r.Result.Verdict, "partial")
+			for i, p := range r.Result.Profiles {
+				r.Result.Profiles[i].Verdict = cmp.Or(p.Verdict, "partial")
+			}
 		}
 		var screen strings.Builder
 		text := &Text{Out: &screen, Err: &screen, Verbose: seed%2 == 0, Width: 80 * random.IntN(2)}

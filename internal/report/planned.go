@@ -28,7 +28,7 @@ type Planned struct {
 	Reason  string          `json:"reason,omitempty"`
 	// Commands are what to run next after a failure, in order.
 	Commands []Command `json:"commands,omitempty"`
-	// Actions are the changes of the apply, in order: "copy", "secrets", "activate", "steps", "boot-entry", "reboot". "steps" is
+	// Actions are the changes of the apply, in order: "copy", "secrets", "activate", "profiles", "steps", "boot-entry", "reboot". "steps" is
 	// what an earlier deploy has left of them.
 	Actions []verdict.Action `json:"actions"`
 
@@ -59,6 +59,8 @@ type Planned struct {
 	Files *files.Changes `json:"files,omitempty"`
 	// Puts are the files that steps would change.
 	Puts []files.Change `json:"puts,omitempty"`
+	// Profiles are those beside the NixOS system that are not as wanted.
+	Profiles []PlannedProfile `json:"profiles,omitempty"`
 	// Secrets are those of the node that the host doesn't have as wanted, and old ones that the apply would remove.
 	Secrets []PlannedSecret `json:"secrets,omitempty"`
 	// Steps are the steps of the node map that the apply would deal with, in order.

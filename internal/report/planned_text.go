@@ -102,7 +102,19 @@ func (p *page) tally(label string, count int, one, text string) {
 
 // changing shows a node that an apply would change.
 func (p *page) changing(n Planned, verbose bool) {
-	p.what = actionWords(n.Actions)
+	if p.what = actionWords(n.Actions); !onlyProfiles(n) && (n.Now == nil || !n.Now.NoSystem) {
+		p.system(n, verbose)
+	}
+	p.profiles(n)
+	p.secrets(n)
+	p.steps(n)
+	p.wayBack(n)
+	p.reboot(n)
+	p.state(n)
+}
+
+// system shows how the NixOS system would change.
+func (p *page) system(n Planned, verbose bool) {
 	p.details(func() {
 		p.line("system", "%s", systems(n))
 		p.origins(n)
@@ -154,11 +166,6 @@ func (p *page) changing(n Planned, verbose bool) {
 		}
 	})
 	p.units(n)
-	p.secrets(n)
-	p.steps(n)
-	p.wayBack(n)
-	p.reboot(n)
-	p.state(n)
 }
 
 // versionLabel is that of an entry which stands in for the detail "system".
@@ -214,7 +221,7 @@ func (p *page) refused(n Planned) {
 	if n.Reason != "" {
 		p.line("reason", "%s", n.Reason)
 	}
-	if n.Now != nil {
+	if n.Now != nil && !n.Now.NoSystem {
 		p.line("system", "%s", systems(n))
 	}
 	p.steps(n)

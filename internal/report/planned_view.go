@@ -335,7 +335,7 @@ func (v *planView) table() [][]string {
 		if n.Verdict != "" {
 			word = v.on.colours.Of(n.Verdict, word)
 		}
-		row := []string{n.Node, word, plannedGenerations(n), packageCounts(n.Packages), sizeChange(n.Size), toSend(n.Copy)}
+		row := []string{n.Node, word, plannedGenerations(n), packageCounts(n.Packages), sizeChange(n.Size), toSend(toCopy(n))}
 		if nodes[word] = append(nodes[word], n.Node); !joins || len(nodes[word]) == 1 {
 			rows = append(rows, row)
 			continue

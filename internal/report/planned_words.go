@@ -24,6 +24,8 @@ func planWord(n Planned) string {
 		return "change"
 	case has(n.Actions, verdict.ActReboot):
 		return "reboot"
+	case onlyProfiles(n):
+		return "profiles"
 	case n.Actions[len(n.Actions)-1] == verdict.ActActivate:
 		return "activate"
 	case has(n.Actions, verdict.ActSteps) && !has(n.Actions, verdict.ActActivate):
@@ -62,7 +64,7 @@ func has(actions []verdict.Action, a verdict.Action) bool {
 }
 
 func actionWords(actions []verdict.Action) string {
-	words := map[verdict.Action]string{verdict.ActCopy: "copy", verdict.ActSecrets: "place secrets", verdict.ActActivate: "activate", verdict.ActSteps: "finish the steps of an earlier deploy", verdict.ActBootEntry: "make the boot entry", verdict.ActReboot: "reboot"}
+	words := map[verdict.Action]string{verdict.ActCopy: "copy", verdict.ActSecrets: "place secrets", verdict.ActActivate: "activate", verdict.ActProfiles: "activate profiles", verdict.ActSteps: "finish the steps of an earlier deploy", verdict.ActBootEntry: "make the boot entry", verdict.ActReboot: "reboot"}
 	var all []string
 	for _, a := range actions {
 		all = append(all, words[a])
@@ -110,7 +112,7 @@ func named(toplevel, label string) string {
 }
 
 func plannedGenerations(n Planned) string {
-	if n.Now == nil {
+	if n.Now == nil || n.Now.NoSystem {
 		return "-"
 	}
 	now := cmp.Or(number(n.Now.Generation), "?")

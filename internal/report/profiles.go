@@ -126,6 +126,9 @@ func generationTable(all []Generation, width int) string {
 		if g.Boots {
 			marks = append(marks, "boots")
 		}
+		if g.Current && !slices.ContainsFunc(all, func(g Generation) bool { return g.Boots || g.Runs && g.Current }) {
+			marks = append(marks, "current")
+		}
 		row := []string{fmt.Sprint(g.Number), g.Time.UTC().Format("2006-01-02 15:04"), cmp.Or(g.Version, systemName(g.Path)), g.Kernel, shortRevision(g.Revision), by}
 		for i, cell := range row {
 			row[i] = cmp.Or(strings.Join(strings.Fields(Printable(cell)), " "), "-")

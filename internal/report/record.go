@@ -82,6 +82,8 @@ type Announce struct {
 	// Elevate is how the user becomes root, such as "doas -u ops sudo"; empty without an elevation.
 	Elevate  string `json:"elevate,omitempty"`
 	Toplevel string `json:"toplevel"`
+	// Profiles names those beside the NixOS system.
+	Profiles []string `json:"profiles,omitempty"`
 	// Rollback is set if the host returns to an earlier generation; Toplevel is then empty.
 	Rollback bool `json:"rollback,omitempty"`
 	// Combined is set if Toplevel is the combined system of all nodes.
@@ -114,7 +116,9 @@ const (
 	Restart  PhaseName = "restart"
 	Switch   PhaseName = "switch"
 	Finalize PhaseName = "finalize"
-	Reboot   PhaseName = "reboot"
+	// ProfilePhase activates a profile beside the NixOS system.
+	ProfilePhase PhaseName = "profile"
+	Reboot       PhaseName = "reboot"
 	// Specialise activates a specialisation after a reboot, and Tidy removes old generations.
 	Specialise PhaseName = "specialise"
 	Tidy       PhaseName = "tidy"
@@ -240,6 +244,8 @@ type Result struct {
 	// From and To are the systems of the host before and after; nil if unknown.
 	From *host.Systems `json:"from,omitempty"`
 	To   *host.Systems `json:"to,omitempty"`
+	// Profiles are those beside the NixOS system, in order.
+	Profiles []ProfileResult `json:"profiles,omitempty"`
 	// Log is the file on the deployer with all that the host and the steps printed; empty without one.
 	Log string `json:"log,omitempty"`
 	// Steps are the steps of the node map that the run has dealt with, in order.
@@ -276,6 +282,8 @@ type Status struct {
 	Condition Condition `json:"condition,omitempty"`
 	// Findings are what people should know about the host, the worst first.
 	Findings []Finding `json:"findings,omitempty"`
+	// WantedProfiles are the packages of the profiles beside it, if they were evaluated.
+	WantedProfiles []WantedProfile `json:"wantedProfiles,omitempty"`
 	// Drift lists how the host differs from what is wanted: first its system, then what belongs beside it.
 	Drift []string `json:"drift"`
 	// LeftOut names what --untrusted has left out. The record then speaks only of the system.

@@ -66,7 +66,7 @@ func (p Progress) fromNix() bool {
 }
 
 func (p Progress) routine() bool {
-	return p.FromHost && (p.Phase == Switch || p.Phase == Finalize || p.Phase == Tidy) && !strings.Contains(strings.ToLower(p.Text), "warning")
+	return p.FromHost && (p.Phase == Switch || p.Phase == Finalize || p.Phase == Tidy || p.Phase == ProfilePhase) && !strings.Contains(strings.ToLower(p.Text), "warning")
 }
 
 func (t *Text) progress(p Progress) error {

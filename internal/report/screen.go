@@ -105,6 +105,9 @@ func (s screen) table(results []Result) string {
 	rows := [][]string{{"NODE", "VERDICT", "GENERATION", "TIME"}}
 	for _, r := range results {
 		rows = append(rows, []string{r.Node, s.verdict(r.Verdict), generations(r), duration(r.Seconds)})
+		for _, p := range r.Profiles {
+			rows = append(rows, []string{p.label(r.Node), s.verdict(p.Verdict), p.generations(), p.caveat()})
+		}
 	}
 	return Table(rows, unlimited)
 }
@@ -124,7 +127,7 @@ func (s screen) successes(good []Result) string {
 		if g := generations(r); g != "-" {
 			took = "generation " + g + ", " + took
 		}
-		rows = append(rows, []string{padded(r.Node, s.names), s.verdict(r.Verdict), took})
+		rows = append(append(rows, []string{padded(r.Node, s.names), s.verdict(r.Verdict), took}), s.profileRows(r)...)
 		verdicts = share(verdicts, r.Node, string(r.Verdict), "")
 	}
 	if s.brevity < folded {

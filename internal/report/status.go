@@ -71,7 +71,7 @@ func stateWord(st Status) string {
 		return string(st.Verdict)
 	case st.Condition.rank() > Fine.rank():
 		return strings.ReplaceAll(string(st.Condition), "-", " ")
-	case st.Wanted == "":
+	case !st.compared():
 		return "seen"
 	case len(st.LeftOut) > 0:
 		return sameSystem
@@ -112,7 +112,7 @@ func statusEnding(all []Status, s Summary) string {
 	good, what := 0, "seen"
 	var others []shared
 	for _, st := range all {
-		if st.Wanted != "" {
+		if st.compared() {
 			what = matching(st.LeftOut)
 		}
 		if severity(st) <= 0 {
@@ -153,7 +153,7 @@ func statusLines(st Status, verbose bool) []string {
 	}
 	var lines []string
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	if verbose {
+	if verbose && (st.Running != "" || len(st.Profiles) == 0) {
 		lines = generationLines(st)
 		say("running: %s", cmp.Or(st.Running, "no NixOS system"))
 		for _, other := range []struct{ what, system string }{
@@ -167,6 +167,7 @@ func statusLines(st Status, verbose bool) []string {
 			say("boot entry: unreadable")
 		}
 	}
+	lines = append(lines, profileLines(st)...)
 	for _, o := range st.Origins {
 		if verbose || o.System == st.Running {
 			say("%s", st.Story(o))

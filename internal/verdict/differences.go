@@ -14,6 +14,7 @@ const (
 	ActCopy      Action = "copy"
 	ActSecrets   Action = "secrets"
 	ActActivate  Action = "activate"
+	ActProfiles  Action = "profiles"
 	ActSteps     Action = "steps"
 	ActBootEntry Action = "boot-entry"
 	ActReboot    Action = "reboot"
@@ -87,7 +88,7 @@ func Differences(toRun, wanted string, h host.Host) []Difference {
 			all = append(all, Difference{kind, detail})
 		}
 	}
-	add(h.Running == "", RunsNone, "")
+	add(h.Running == "" && !h.NoSystem, RunsNone, "")
 	add(h.Running != "" && h.Running != toRun, RunsAnother, "")
 	add(len(h.Lists) > 0, SwitchUnfinished, strings.Join(h.Lists, ", "))
 	if Unproven(h) {

@@ -50,7 +50,10 @@ func Refusal(running, wanted Compatibility, noCheck bool) string {
 
 // Obstacle says why no system can be deployed to the host; empty when one can.
 func Obstacle(h host.Host) string {
+	tools := []string{"nix-store", "nix-env", "systemd-run"}
 	switch {
+	case h.NoSystem:
+		tools = tools[:2]
 	case !h.NixOS:
 		return "the host does not run NixOS: it has no /etc/NIXOS, and its os-release names another system"
 	case h.UID != 0:
@@ -60,7 +63,7 @@ func Obstacle(h host.Host) string {
 	case !h.Systemd:
 		return "this host does not run systemd (/run/systemd/system is missing)"
 	}
-	for _, tool := range []string{"nix-store", "nix-env", "systemd-run"} {
+	for _, tool := range tools {
 		if h.Tools[tool] == "" {
 			return tool + " was not found on the host, neither in the system profile nor on the PATH"
 		}

@@ -32,8 +32,14 @@ func ClaimOn(h host.Host, node string, systems map[string]storepath.Path) *Claim
 		_, known := systems[name]
 		return known && name != node
 	}
-	if has(node) || slices.ContainsFunc(h.Origins, func(o host.Origin) bool { return o.Node() == node }) {
+	stamped := func(p host.Profile) bool { return p.Deployed != nil && p.Deployed.Node == node }
+	if has(node) || slices.ContainsFunc(h.Origins, func(o host.Origin) bool { return o.Node() == node }) || slices.ContainsFunc(h.Profiles, stamped) {
 		return nil
+	}
+	for _, p := range h.Profiles {
+		if o := (host.Origin{Deployed: p.Deployed}); other(o.Node()) {
+			return &Claim{Node: o.Node(), Reason: "this is the host of node " + o.Node() + ": its profile " + p.Name + " was " + o.String()}
+		}
 	}
 	for _, o := range h.Origins {
 		if other(o.Node()) {

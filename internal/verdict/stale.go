@@ -23,6 +23,13 @@ func Moved(then, now host.Host) string {
 		compare("its generation is", fmt.Sprint(then.Generation), fmt.Sprint(now.Generation))
 	}
 	compare("it boots", then.BootEntry, now.BootEntry)
+	for _, p := range now.Profiles {
+		if was := then.ProfileNamed(p.Name); was.Package != p.Package {
+			compare("its profile "+p.Name+" leads to", was.Package, p.Package)
+		} else {
+			compare("its profile "+p.Name+" runs", was.Running, p.Running)
+		}
+	}
 	if then.BootID != now.BootID {
 		moved = append(moved, "it was rebooted")
 	}

@@ -16,6 +16,8 @@ const (
 	Old
 	Wanted
 	Other
+	// None stands for that of a node that has only other profiles.
+	None
 	// whichever stands in texts that are about no certain host.
 	whichever
 )
@@ -43,6 +45,9 @@ func StateOf(probe, last host.Host, toRun, toBoot string) State {
 		}
 		return Other
 	}
+	if probe.NoSystem {
+		return State{Runs: None, Boots: None}
+	}
 	return State{Runs: which(last.Running, probe.Running, toRun), Boots: which(starts(last), starts(probe), toBoot)}
 }
 
@@ -63,6 +68,7 @@ var phrases = map[Which]struct{ runs, boots, rescue string }{
 	Old:       {"The host runs its old system", "A reboot starts the previous default system.", "reboot it"},
 	Wanted:    {"The host runs the wanted system", "A reboot starts the wanted system.", "choose an earlier generation in its boot menu"},
 	Other:     {"The host runs another system", "A reboot starts neither the wanted system nor the previous default.", "use its console"},
+	None:      {"The host has its profiles", "", "use its console"},
 	whichever: {"", "The result says which system a reboot starts.", "reboot it into the old system"},
 }
 
@@ -71,10 +77,13 @@ func (s State) Say(text string) string {
 	if !strings.Contains(text, "{") {
 		return text
 	}
+	if rest, ok := strings.CutPrefix(text, "{runs}, but "); ok && s.Runs == None {
+		text = strings.ToUpper(rest[:1]) + rest[1:]
+	}
 	anything, untouched := "anything was changed on the host", "the host was not touched"
 	if s.Touched {
 		anything, untouched = "the activation", "nothing was activated"
 	}
-	return strings.NewReplacer("{runs}", phrases[s.Runs].runs, "{boots}", phrases[s.Boots].boots, "{rescue}", phrases[s.Boots].rescue,
-		"{anything}", anything, "{untouched}", untouched).Replace(text)
+	return strings.TrimSpace(strings.NewReplacer("{runs}", phrases[s.Runs].runs, "{boots}", phrases[s.Boots].boots, "{rescue}", phrases[s.Boots].rescue,
+		"{anything}", anything, "{untouched}", untouched).Replace(text))
 }

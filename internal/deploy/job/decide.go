@@ -41,9 +41,12 @@ type Plan struct {
 	Reboot string
 	// Activates says that the running host switches to the system.
 	Activates bool
-	// AsWanted says in which way the host's system is as wanted already. It is empty if it isn't, if that can't be
+	// AsWanted says in which way the host's system and profiles are as wanted already. It is empty if they aren't, if that can't be
 	// proved, or if a switch under way may change it.
 	AsWanted string
+	// SystemDue says that the NixOS system is not as wanted, and Targets are the other profiles.
+	SystemDue bool
+	Targets   []Target
 	// Work is what there is to do, as far as steps depend on it. Before and After are the steps that are due if
 	// their guards hold.
 	Work          steps.Work
@@ -72,7 +75,10 @@ func Decide(j Job, k Known) *Plan {
 	p.Differences = verdict.Differences(p.ToRun(), p.ToBoot(), p.Host)
 	p.Reboot = p.rebootReason()
 	p.Activates = p.activates()
-	p.AsWanted = p.asWanted()
+	p.AsWanted, p.Targets = p.asWanted(), p.targets()
+	if p.SystemDue = p.AsWanted == "" && !p.Node.NoSystem; p.ActivatesProfiles() && len(p.DueProfiles()) > 0 {
+		p.AsWanted = ""
+	}
 	p.Work = p.work()
 	p.SecretsDue = p.PlacesSecrets() && (p.Needs(verdict.ActSecrets) || p.Force && len(p.Node.Secrets) > 0) || p.RestoresSecrets()
 	if p.HasSteps() {
@@ -102,8 +108,8 @@ func (p *Plan) ToBoot() string { return p.Node.Toplevel.String() }
 // Needs reports whether the host needs this action to become as wanted.
 func (p *Plan) Needs(action verdict.Action) bool { return verdict.Need(action, p.Differences) }
 
-// Copies reports whether the host may lack the system, or what its steps need. The probe only looks for the system.
-func (p *Plan) Copies() bool { return !p.Host.Valid || len(p.StepNeeds()) > 0 }
+// Copies reports whether the host may lack the system, or what else it needs. The probe only looks for the system.
+func (p *Plan) Copies() bool { return !p.Host.Valid || len(p.HostNeeds()) > 0 }
 
 // chooseSystem takes the toplevel from the host where the map doesn't give it.
 func (p *Plan) chooseSystem() *verdict.Decision {
@@ -115,6 +121,7 @@ func (p *Plan) chooseSystem() *verdict.Decision {
 		return ends(verdict.Unusable, why)
 	}
 	switch {
+	case p.Node.NoSystem:
 	case p.Rollback != nil:
 		chosen, err := storepath.Parse(h.Chosen)
 		switch {
@@ -148,6 +155,8 @@ func (p *Plan) asWanted() string {
 		return "keeps its system"
 	case p.Needs(verdict.ActCopy) || p.Needs(verdict.ActSteps) || verdict.UnderWay(p.Host) || p.Reboot != "":
 		return ""
+	case p.Goal == GoalSwitch && p.Node.NoSystem:
+		return "already has the wanted profiles"
 	case p.Goal == GoalTest && runs:
 		return "already runs the wanted system"
 	case p.Goal == GoalBoot && boots:
@@ -167,7 +176,7 @@ func (p *Plan) admit() *verdict.Decision {
 	if !p.Activates { // only an activation confirms
 		p.note(verdict.PendingReturn(h))
 	}
-	if end := cmp.Or(p.keepsBadSecrets(), p.overwrites()); end != nil {
+	if end := cmp.Or(p.keepsBadSecrets(), p.overwrites(), p.admitProfiles()); end != nil {
 		return end
 	}
 	if end := p.Incompatible(); end != nil {
@@ -182,7 +191,7 @@ func (p *Plan) admit() *verdict.Decision {
 		p.note(what + strings.Join(h.FailedUnits, ", "))
 	}
 	if p.Detail = p.AsWanted; p.Detail == "" {
-		if h.Wrapped && p.Goal.Boots() && p.Rollback == nil {
+		if h.Wrapped && p.SystemDue && p.Goal.Boots() && p.Rollback == nil {
 			p.note("deploy-rs can't roll back to a system that deploy-ssh has deployed; if you return to deploy-rs, first deploy the same system with it")
 		}
 		p.Detail = p.describeDifference()
@@ -224,6 +233,8 @@ func wentBack(h host.Host) string {
 func (p *Plan) describeDifference() string {
 	h := p.Host
 	switch {
+	case !p.SystemDue && len(p.Targets) > 0:
+		return p.describeProfiles()
 	case len(p.Differences) == 0 && p.Reboot != "":
 		return "already runs the wanted system, but waits for a reboot"
 	case len(p.Differences) == 0:

@@ -125,7 +125,9 @@ func New(o Options, node nodemap.Node, here bool) Job {
 	if here {
 		node.Deploy.Reboot = nil // we never reboot this machine, so the map's wish would fail each deploy
 	}
-	j.RebootMode = RebootMode(o.Goal, o.Deploy, node)
+	if j.RebootMode = RebootMode(o.Goal, o.Deploy, node); node.NoSystem {
+		j.withoutSystem()
+	}
 	return j
 }
 
@@ -225,6 +227,8 @@ func (j *Job) Foregone(p Preamble) *verdict.Decision {
 		return ends(verdict.Stale, p.Outdated)
 	case j.Goal == GoalBuild:
 		return ends(verdict.Staged, "built")
+	case j.Goal == GoalSecrets && j.Node.NoSystem:
+		return ends(verdict.Unchanged, "only a NixOS system has secrets")
 	case p.AddressOf != "":
 		return ends(verdict.WrongHost, fmt.Sprintf("it has the same address as node %s, which comes first in the map", p.AddressOf))
 	}

@@ -32,7 +32,7 @@ func (p *Plan) Stamp(now time.Time) string {
 
 // Replaces are the host's systems that may be somebody else's work. A rollback is meant to undo that, and is often urgent.
 func (p *Plan) Replaces() []host.Origin {
-	if p.Source == nil || p.Rollback != nil || !p.Activates && !p.Goal.Boots() || p.AsWanted != "" {
+	if p.Source == nil || p.Rollback != nil || !p.Activates && !p.Goal.Boots() || !p.SystemDue {
 		return nil
 	}
 	h := p.Host

@@ -19,6 +19,8 @@ type Phase struct {
 	Part  steps.Part
 	Step  string
 	Index int
+	// Profile names that of a profile's phase, whose place among them is Index.
+	Profile string
 }
 
 // Writes says what a phase may change.
@@ -35,27 +37,30 @@ const (
 // All phases, in their order. The activation comes first and the boot entry last, so a reboot returns a host to its old
 // system if the activation fails.
 var (
-	Connect     = Phase{Rank: 1, Name: report.Connect}
-	Probe       = Phase{Rank: 2, Name: report.Probe}
-	Wait        = Phase{Rank: 3, Name: report.Wait}
-	Checks      = Phase{Rank: 4, Name: report.Checks}
-	Copy        = Phase{Rank: 5, Name: report.Copy, Writes: Files}
-	Build       = Phase{Rank: 6, Name: report.Build, Writes: Files}
-	DryActivate = Phase{Rank: 7, Name: report.DryActivate, Writes: System}
-	Secrets     = Phase{Rank: 8, Name: report.Secrets, Writes: Files}
-	Before      = Phase{Rank: 9, Name: report.Before, Writes: Files, Part: steps.Before}
-	Switch      = Phase{Rank: 10, Name: report.Switch, Writes: System}
-	Restart     = Phase{Rank: 11, Name: report.Restart, Writes: System}
-	After       = Phase{Rank: 12, Name: report.After, Writes: System, Part: steps.After}
-	Review      = Phase{Rank: 13, Name: report.Review}
-	Finalize    = Phase{Rank: 14, Name: report.Finalize, Writes: System}
-	Reboot      = Phase{Rank: 15, Name: report.Reboot, Writes: System}
-	Specialise  = Phase{Rank: 16, Name: report.Specialise, Writes: System}
-	AfterReboot = Phase{Rank: 17, Name: report.After, Writes: System, Part: steps.After}
-	LateReview  = Phase{Rank: 18, Name: report.Review}
-	Tidy        = Phase{Rank: 19, Name: report.Tidy, Writes: System}
+	Connect       = Phase{Rank: 1, Name: report.Connect}
+	Probe         = Phase{Rank: 2, Name: report.Probe}
+	Wait          = Phase{Rank: 3, Name: report.Wait}
+	Checks        = Phase{Rank: 4, Name: report.Checks}
+	Copy          = Phase{Rank: 5, Name: report.Copy, Writes: Files}
+	Build         = Phase{Rank: 6, Name: report.Build, Writes: Files}
+	DryActivate   = Phase{Rank: 7, Name: report.DryActivate, Writes: System}
+	Secrets       = Phase{Rank: 8, Name: report.Secrets, Writes: Files}
+	Before        = Phase{Rank: 9, Name: report.Before, Writes: Files, Part: steps.Before}
+	FirstProfiles = Phase{Rank: 10, Name: report.ProfilePhase, Writes: System}
+	Switch        = Phase{Rank: 11, Name: report.Switch, Writes: System}
+	Restart       = Phase{Rank: 12, Name: report.Restart, Writes: System}
+	Profiles      = Phase{Rank: 13, Name: report.ProfilePhase, Writes: System}
+	After         = Phase{Rank: 14, Name: report.After, Writes: System, Part: steps.After}
+	Review        = Phase{Rank: 15, Name: report.Review}
+	Finalize      = Phase{Rank: 16, Name: report.Finalize, Writes: System}
+	Reboot        = Phase{Rank: 17, Name: report.Reboot, Writes: System}
+	Specialise    = Phase{Rank: 18, Name: report.Specialise, Writes: System}
+	LateProfiles  = Phase{Rank: 19, Name: report.ProfilePhase, Writes: System}
+	AfterReboot   = Phase{Rank: 20, Name: report.After, Writes: System, Part: steps.After}
+	LateReview    = Phase{Rank: 21, Name: report.Review}
+	Tidy          = Phase{Rank: 22, Name: report.Tidy, Writes: System}
 	// Done stands for the end of all phases.
-	Done = Phase{Rank: 20}
+	Done = Phase{Rank: 23}
 )
 
 // Precedes reports whether a node takes p before other.
@@ -82,7 +87,7 @@ func (p *Plan) phases() []Phase {
 	supplies := changes || p.Copies() && len(p.Before)+len(p.After) > 0
 	secrets := p.SecretsDue && (!reboots || p.Activates) // a reboot would empty their folder
 	// No failed unit may leave the system that a rollback rejects as the one that boots.
-	reviewsLate := reboots || p.Rollback != nil
+	reviewsLate := reboots || p.Rollback != nil || p.Node.NoSystem
 
 	add(Checks, p.HasSteps())
 	add(Copy, supplies)
@@ -90,13 +95,16 @@ func (p *Plan) phases() []Phase {
 	add(DryActivate, p.Goal == GoalDryActivate)
 	add(Secrets, secrets)
 	add(Before, true)
-	add(Switch, changes && p.Activates)
+	all = append(all, p.profilePhases(FirstProfiles)...)
+	add(Switch, p.SystemDue && p.Activates)
 	add(Restart, secrets)
+	all = append(all, p.profilePhases(Profiles)...)
 	add(After, !reboots)
 	add(Review, p.FinishesSteps() && !reviewsLate)
-	add(Finalize, p.Goal.Boots() && (changes || p.InstallBootloader))
+	add(Finalize, p.Goal.Boots() && (p.SystemDue || p.InstallBootloader))
 	add(Reboot, reboots)
 	add(Specialise, reboots && p.Variant.Name != "")
+	all = append(all, p.profilePhases(LateProfiles)...)
 	add(AfterReboot, reboots)
 	add(LateReview, p.FinishesSteps() && reviewsLate)
 	add(Tidy, p.tidies())
@@ -116,9 +124,10 @@ func (p *Plan) Actions() []verdict.Action {
 			all = append(all, action)
 		}
 	}
-	add(verdict.ActCopy, p.Takes(Copy) && p.Needs(verdict.ActCopy))
+	add(verdict.ActCopy, p.Takes(Copy) && (p.Needs(verdict.ActCopy) || p.Rollback == nil && len(p.DueProfiles()) > 0))
 	add(verdict.ActSecrets, p.SecretsDue && (p.Needs(verdict.ActSecrets) || p.AsWanted != ""))
 	add(verdict.ActActivate, p.Takes(Switch) && p.Needs(verdict.ActActivate))
+	add(verdict.ActProfiles, p.ActivatesProfiles() && len(p.DueProfiles()) > 0)
 	add(verdict.ActSteps, p.Takes(After) && p.Needs(verdict.ActSteps))
 	add(verdict.ActBootEntry, p.Takes(Finalize))
 	add(verdict.ActReboot, p.Takes(Reboot))

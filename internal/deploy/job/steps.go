@@ -15,7 +15,9 @@ func (p *Plan) work() steps.Work {
 		return steps.Nothing
 	case (reboots || p.Activates && p.Host.Running != p.ToRun()) && !p.interrupted():
 		return steps.Change
-	case reboots, p.Activates && p.Needs(verdict.ActActivate):
+	case p.changesProfiles() && !(p.interrupted() && p.Needs(verdict.ActBootEntry)): // else the system has changed already
+		return steps.Change
+	case reboots, p.Activates && p.Needs(verdict.ActActivate), p.ActivatesProfiles() && len(p.DueProfiles()) > 0:
 		return steps.Repeat
 	}
 	return steps.Finish

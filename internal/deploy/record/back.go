@@ -14,12 +14,20 @@ type Way struct {
 	System string
 	// Secrets says that only secrets have changed, and that the old ones come back.
 	Secrets bool
+	// Profiles go back first, in this order.
+	Profiles []job.Target
 }
+
+// Stays reports whether nothing goes back.
+func (w Way) Stays() bool { return w.System == "" && !w.Secrets && len(w.Profiles) == 0 }
 
 // WayBack is the one rule for when the failure that has just ended the phases sends the host back. That failure must have been
 // seen to its end on the host, and come before the boot entry: nothing goes back from a verdict that is unknown.
 func (r *Record) WayBack() (way Way) {
 	p, end := r.plan, r.End()
+	if _, login := r.ender().(LoggedIn); login && end != nil && r.Phase().Profile != "" && p.Settings.ConfirmTime() > 0 {
+		return Way{Profiles: r.returnable()} // the open connection may be the last way in
+	}
 	if end == nil || !r.Phase().Precedes(job.Finalize) {
 		return way
 	}
@@ -35,6 +43,9 @@ func (r *Record) WayBack() (way Way) {
 		failed := slices.Contains([]verdict.Verdict{verdict.ActivationFailed, verdict.Partial, verdict.Degraded}, end.Verdict)
 		// A unit that dies of its secret ends the deploy ahead of the check that would have asked for the old one.
 		bySystem, bySecrets = failed && p.GoesBack() && p.Work != steps.Nothing, failed && (p.GoesBack() || p.HasStepThatGoesBack())
+	}
+	if bySystem {
+		way.Profiles = r.returnable()
 	}
 	onlySecrets := p.Rollback == nil && r.KeptSecrets() && r.Last().HasOldSecrets() && p.OnlySecretsGoBack(r.Last().OldSecrets)
 	switch {

@@ -20,7 +20,7 @@ import (
 // comes from its last reading. call is for the commands that the result suggests.
 func Judge(r *Record, call advice.Call) report.Result {
 	p, now, d := r.plan, r.Last(), *r.End()
-	result := report.Result{Node: p.Node.Name, Toplevel: r.job.Node.Toplevel.String(), Combined: p.Node.Combined, Notes: append(r.Notes(), r.harmless()...), Steps: r.Taken()}
+	result := report.Result{Node: p.Node.Name, Toplevel: r.job.Node.Toplevel.String(), Combined: p.Node.Combined, Notes: append(r.Notes(), r.harmless()...), Steps: r.Taken(), Profiles: r.profileResults()}
 	for _, e := range r.entries {
 		if e.alarm != "" {
 			d.Reason = strings.TrimSuffix(e.alarm+"\n"+d.Reason, "\n")
@@ -37,9 +37,11 @@ func Judge(r *Record, call advice.Call) report.Result {
 	d.Cause = r.causeOf(d)
 
 	c := advice.Case{Decision: d, Node: p.Node.Name, Call: call, Root: p.Host.UID == 0, Chosen: p.Host.ChosenGeneration}
+	if p.Rollback != nil && len(p.Targets) == 1 {
+		c.Chosen, c.Selector = p.Targets[0].Chosen, c.Node+"."+p.Targets[0].Name
+	}
 	if r.Answered() {
-		first := p.Host.Systems
-		result.From, c.State = &first, verdict.StateOf(p.Host, now, p.ToRun(), p.ToBoot())
+		result.From, c.State = new(p.Host.Systems), verdict.StateOf(p.Host, now, p.ToRun(), p.ToBoot())
 		c.State.Touched = r.touched()
 	}
 	if r.has(admitted) {
@@ -53,7 +55,9 @@ func Judge(r *Record, call advice.Call) report.Result {
 			r.wayBack(&c, now)
 		}
 	}
-	if d.Verdict == verdict.Refused {
+	if p.Node.NoSystem {
+		result.From, result.To = nil, nil
+	} else if d.Verdict == verdict.Refused && !r.atProfile() {
 		result.Notes = append(result.Notes, verdict.RefusedNotes(p.Host, result.Toplevel)...)
 	}
 	row, advised := d.Verdict.Row(), advice.For(c)
@@ -64,7 +68,9 @@ func Judge(r *Record, call advice.Call) report.Result {
 }
 
 // touched reports whether the deploy may have changed more than the host's store, other than by an activation.
-func (r *Record) touched() bool { return r.acted() || r.has(secretsWritten) || happened[Down](r) }
+func (r *Record) touched() bool {
+	return r.acted() || r.has(secretsWritten|profileTouched) || happened[Down](r)
+}
 
 // unchanged ends the reason of a deploy that has activated nothing.
 func (r *Record) unchanged() string {
@@ -77,6 +83,8 @@ func (r *Record) unchanged() string {
 // hostChanged corrects what a verdict usually says by what this deploy has done.
 func (r *Record) hostChanged(row verdict.Row) verdict.Changed {
 	switch ran := happened[Activated](r) || happened[Finalized](r) || happened[Restarted](r); {
+	case row.HostChanged == verdict.No && (len(r.Switched()) > 0 || ran && r.atProfile()):
+		return verdict.Yes
 	case row.HostChanged == verdict.No && (r.stepStays() || r.has(secretsWritten) && !r.has(secretsAsBefore)):
 		return verdict.Maybe
 	case row.HostChanged == verdict.Yes && row.Class == verdict.Failed && !ran && !r.touched():
@@ -92,7 +100,10 @@ func (r *Record) wayBack(c *advice.Case, last host.Host) {
 		c.OldSecrets, c.Back = true, last.Generation
 		return
 	}
-	if p.Goal == job.GoalSecrets {
+	if old := r.returnable(); len(old) > 0 && !p.SystemDue {
+		c.Profile, c.Back = old[0].Name, old[0].Chosen
+	}
+	if p.Goal == job.GoalSecrets || !p.SystemDue && len(p.Targets) > 0 {
 		return
 	}
 	good := verdict.LastGood(h, p.ToRun())
@@ -187,6 +198,8 @@ func (r *Record) accomplished() verdict.Decision {
 	switch step := r.Untaken(); {
 	case !r.Answered():
 		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not read what the host runs and boots"}
+	case r.unfinishedProfile() != "":
+		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not seen the profile " + r.unfinishedProfile() + " as wanted"}
 	case step != "":
 		return verdict.Decision{Verdict: verdict.AfterFailed, Reason: fmt.Sprintf("no phase failed, but the step %q did not run", step)}
 	case p.FinishesSteps() && r.reviewDue():

@@ -80,6 +80,9 @@ func (r *Record) Report() *report.Phase {
 	}
 	if (p == job.Probe || p == job.Wait) && out.OK && !r.plan.Takes(job.Wait) {
 		out.Generation = r.plan.Host.ChosenGeneration
+		for _, t := range r.plan.Targets {
+			out.Generation = t.Chosen
+		}
 	}
 	return out
 }
@@ -136,7 +139,7 @@ func (why Halted) assess(r *Record) finding {
 	p, phase := r.plan, r.Phase()
 	boots, _ := r.Last().Boots(p.ToBoot())
 	lacksEntry := p.Goal.Boots() && !boots
-	changed := r.HasStarted() || r.acted() || r.has(secretsWritten)
+	changed := r.HasStarted() || r.acted() || r.has(secretsWritten|profileTouched)
 	// Its own Began has the mark, too.
 	wrote := slices.ContainsFunc(r.sincePreceded(), func(e entry) bool { return e.marks&wroteSystem != 0 && e.phase != phase })
 	left := func(v verdict.Verdict, what string) finding {
@@ -148,6 +151,8 @@ func (why Halted) assess(r *Record) finding {
 	switch {
 	case phase == job.Tidy:
 		return Untidied(why).assess(r)
+	case phase.Profile != "":
+		return r.stoppedAtProfile(string(why))
 	case phase == job.Reboot:
 		return ends(verdict.NotRebooted, string(why)+"; the host was not rebooted")
 	case phase == job.Finalize && changed && !lacksEntry && !p.InstallBootloader:

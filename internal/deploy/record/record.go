@@ -53,6 +53,7 @@ const (
 	maintained                       // the boot loader was installed anew, or generations were removed
 	reviewed                         // the host has worked after the steps
 	harmed                           // or it has not
+	profileTouched                   // the activation of a profile may have begun
 	secretsWritten                   // secrets may have changed on the host
 	secretsProven                    // all are as wanted, and the units work that use changed ones
 	secretsAsBefore                  // the host has just those again that the probe found
@@ -74,6 +75,9 @@ type Record struct {
 
 // New begins the record of a job.
 func New(j job.Job) *Record { return &Record{job: j, plan: job.Begin(j)} }
+
+// Restart begins the record of another job, for a host that has turned out to need that. Nothing may have been written.
+func (r *Record) Restart(j job.Job) { r.job, r.plan = j, job.Begin(j) }
 
 // Add appends an event, and reports whether that event lets the deploy go on.
 func (r *Record) Add(e Event) bool {

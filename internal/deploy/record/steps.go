@@ -64,7 +64,7 @@ func (e Stepped) assess(r *Record) finding {
 		return ends(verdict.BeforeFailed, e.Why())
 	case r.plan.Reboot != "":
 		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the wanted system, which it boots by default").because(cause.StepFailed)
-	case e.asksForTheWayBack(r) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets():
+	case e.asksForTheWayBack(r) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets() && len(r.returnable()) == 0:
 		return ends(verdict.AfterFailed, e.Why()+"; there is no old system to go back to")
 	}
 	return ends(verdict.AfterFailed, e.Why())

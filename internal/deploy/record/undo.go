@@ -31,7 +31,7 @@ func (r *Record) StepsCleanup() Cleanup {
 // doesn't make the steps unfinished.
 func (r *Record) stepsComplete() bool {
 	p := r.plan
-	return p.FinishesSteps() && r.ofPhases().Row().Class != verdict.Open && r.Last().Running == p.ToRun() && r.Untaken() == ""
+	return p.FinishesSteps() && r.ofPhases().Row().Class != verdict.Open && r.Last().Running == p.ToRun() && r.Untaken() == "" && r.unfinishedProfile() == ""
 }
 
 // undoDue is false after the deploy has yielded: an undo would bring a host back that the other deploy has taken out.
@@ -39,6 +39,10 @@ func (r *Record) undoDue() bool {
 	p, v, last := r.plan, r.End().Verdict, ""
 	if r.seenAfter() {
 		last = r.Last().Running
+	}
+	// What a profile's verdict says about the host leaves out the system and the other profiles.
+	if r.profileStays() || r.atProfile() && r.Last().Running != p.Host.Running {
+		return false
 	}
 	return !r.yielded() && (r.acted() || v == verdict.WentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, last, len(p.Host.OpenSteps) > 0)
 }

@@ -32,6 +32,9 @@ func Redact(r redact.Redactor, p report.Planned, names map[string]bool) report.P
 	clean.BuildHost = p.BuildHost
 	if now := clean.Now; now != nil {
 		now.Identity, now.Running, now.Profile, now.BootEntry = p.Now.Identity, p.Now.Running, p.Now.Profile, p.Now.BootEntry
+		for i, was := range p.Now.Profiles {
+			now.Profiles[i].Name, now.Profiles[i].Package, now.Profiles[i].Running = was.Name, was.Package, was.Running
+		}
 	}
 	return clean
 }

@@ -168,6 +168,11 @@ func (r *Run) add(record report.Record) {
 		r.Phases = append(r.Phases, *record.Phase)
 	case record.Result != nil:
 		// A later version may have verdicts that this one must not take for good ones.
+		for i, p := range record.Result.Profiles {
+			if !exists(p.Verdict) {
+				record.Result.Profiles[i].Verdict = verdict.Unknown
+			}
+		}
 		if !exists(record.Result.Verdict) {
 			record.Result.Reason = fmt.Sprintf("%s, which this version does not know: %s", record.Result.Verdict, record.Result.Reason)
 			record.Result.Verdict = verdict.Unknown

@@ -29,9 +29,9 @@ END
             set -- "$changer" --reuid "$uid" --regid "$gid" --init-groups -- "$@"
         else
             # A Mac takes 16 groups at most.
-            set -- "$(command -v perl || echo /usr/bin/perl)" -MPOSIX -e '($uid, $gid, $_) = splice @ARGV, 0, 3; @groups = split;
-splice @groups, 16 if @groups > 16; $! = 0; $) = "$gid @groups"; $! or POSIX::setgid($gid) && POSIX::setuid($uid);
-@groups && $< == $uid && $> == $uid && $( == $gid or warn("becoming the user $uid: $!\n"), exit 126; exec @ARGV' -- "$uid" "$gid" "$(id -G "$USER")" "$@"
+            set -- "$(command -v perl || echo /usr/bin/perl)" -MPOSIX -e '($uid, $gid, $_) = splice @ARGV, 0, 3; @groups = split; %own = map { $_ => 1 } $gid, @groups;
+splice @groups, 16 if @groups > 16; $) = "$gid @groups"; POSIX::setgid($gid) && POSIX::setuid($uid);
+@groups && !grep(!$own{$_}, split " ", $)) && $< == $uid && $> == $uid && $( == $gid or warn("becoming the user $uid: $!\n"), exit 126; exec @ARGV' -- "$uid" "$gid" "$(id -G "$USER")" "$@"
         fi
     fi
     LOGNAME=$USER

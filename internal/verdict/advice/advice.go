@@ -31,6 +31,10 @@ type Case struct {
 	BackTo *string
 	// Chosen is the generation that a rollback went to.
 	Chosen int
+	// Selector, if not empty, selects the profile that the rollback was about.
+	Selector string
+	// Profile is the one that Back is about; empty for the NixOS system.
+	Profile string
 }
 
 // Advice is what a result says.
@@ -264,6 +268,9 @@ var byVerdict = map[verdict.Verdict][]command{
 
 // For returns the advice for a case.
 func For(c Case) Advice {
+	if c.Verdict == verdict.Switched && c.State.Runs == verdict.None {
+		return Advice{Meaning: "The host has the wanted profiles."}
+	}
 	if c.Verdict.Good() {
 		return Advice{Reason: c.Reason, Meaning: c.Verdict.Row().Meaning}
 	}

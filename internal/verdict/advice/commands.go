@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -86,7 +87,7 @@ func (c Case) repeat(purpose string, more ...string) report.Command {
 		return report.Command{}
 	case c.Chosen > 0:
 		// "The one before" may be another generation by now.
-		call, which = call.without("on", "exclude", "all", "to"), []string{"--on", c.Node, "--to", strconv.Itoa(c.Chosen)}
+		call, which = call.without("on", "exclude", "all", "to"), []string{"--on", cmp.Or(c.Selector, c.Node), "--to", strconv.Itoa(c.Chosen)}
 	case len(call.only("combined").Flags) > 0:
 		which = nil // there is one node
 	case !call.Retries:
@@ -143,6 +144,9 @@ func generations(c Case) report.Command {
 // goBack names the generation, so that a second paste doesn't go back further.
 func goBack(c Case) report.Command {
 	switch {
+	case c.Profile != "":
+		c.Node += "." + c.Profile
+		return c.other("go back", "rollback", slices.Concat(loginFlags, []string{"no-steps"}), "--to", strconv.Itoa(c.Back))
 	case c.OldSecrets && c.Back > 0: // after a reboot, which the map may ask for, the host would get the new ones again
 		return c.other("go back", "rollback", slices.Concat(loginFlags, []string{"no-steps"}), "--to", strconv.Itoa(c.Back), "--reboot=never")
 	case !c.Left:

@@ -73,6 +73,16 @@ const (
 	OtherPlatform
 	NoGeneration
 	NoUnit // a host is degraded, and no unit is to blame
+	// The subject of these is the profile, but for the last one.
+	UnfitProfile
+	ProfileFailed
+	ProfileLate
+	ProfileReturned
+	ProfileBusy
+	ProfileUnknown
+	ProfileLeft
+	WhichProfile
+	ProfilesReturned
 )
 
 // Cause is why a node failed.

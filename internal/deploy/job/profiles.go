@@ -1,0 +1,145 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// This file has the rules for the profiles beside a NixOS system.
+
+// Target is a profile with the package that it should have.
+type Target struct {
+	nodemap.Profile
+	// Wanted is the map's package, or in a rollback that of the generation Chosen.
+	Wanted string
+	Chosen int
+	// Difference is that of [verdict.ProfileDifference].
+	Difference string
+}
+
+// withoutSystem drops what only a NixOS system has, so that no rule needs to ask.
+func (j *Job) withoutSystem() {
+	j.NoSecrets, j.InstallBootloader, j.RebootMode = true, false, nodemap.RebootNever
+	j.Node.Secrets, j.Settings.Keep, j.Settings.Specialisation, j.Deploy.Specialisation = nil, nil, nil, nil
+	if j.Goal == GoalTest || j.Goal == GoalBoot || j.Goal == GoalDryActivate { // a profile has no such halves
+		j.Goal = GoalPush
+	}
+}
+
+// Profiles are those that the job is about. A rollback takes one thing back: the generation before is another deploy's for each.
+func (j *Job) Profiles() []nodemap.Profile {
+	if j.Goal == GoalSecrets || j.Rollback != nil && !j.Node.NoSystem {
+		return nil
+	}
+	return j.Node.Profiles
+}
+
+// ProfileNames are those of [Job.Profiles].
+func (j *Job) ProfileNames() (names []string) {
+	for _, p := range j.Profiles() {
+		names = append(names, p.Name)
+	}
+	return names
+}
+
+// ActivatesProfiles is false for goals that promise to leave a part undone.
+func (j *Job) ActivatesProfiles() bool { return j.MakesRun() && j.Goal.Boots() }
+
+func (p *Plan) targets() []Target {
+	var all []Target
+	for _, profile := range p.Profiles() {
+		t, has := Target{Profile: profile, Wanted: profile.Package.String()}, p.Host.ProfileNamed(profile.Name)
+		if p.Rollback != nil {
+			g, _ := verdict.Earlier(has, p.Generation())
+			t.Wanted, t.Chosen = g.System, g.Number
+		}
+		t.Difference = verdict.ProfileDifference(t.Kind, t.Wanted, has)
+		all = append(all, t)
+	}
+	return all
+}
+
+// Target returns the one of that name.
+func (p *Plan) Target(name string) Target {
+	return p.Targets[slices.IndexFunc(p.Targets, func(t Target) bool { return t.Name == name })]
+}
+
+// DueProfiles are the targets that are not as wanted.
+func (p *Plan) DueProfiles() []Target {
+	return slices.DeleteFunc(slices.Clone(p.Targets), func(t Target) bool { return t.Difference == "" })
+}
+
+// changesProfiles reports whether a profile gets another package than it has.
+func (p *Plan) changesProfiles() bool {
+	return p.ActivatesProfiles() && slices.ContainsFunc(p.Targets, func(t Target) bool { return t.Wanted != p.Host.ProfileNamed(t.Name).Package })
+}
+
+// HostNeeds are the store paths that the host needs beside its system. A system's activation can make any profile due.
+func (p *Plan) HostNeeds() []nodemap.Need {
+	if len(p.Targets) == 0 || p.AsWanted != "" || len(p.DueProfiles()) == 0 && !p.SystemDue {
+		return p.StepNeeds()
+	}
+	return append(p.Node.ProfileNeeds(), p.StepNeeds()...)
+}
+
+// admitProfiles ends the deploy if the host can't have one of the profiles.
+func (p *Plan) admitProfiles() *verdict.Decision {
+	if p.Rollback != nil && len(p.Targets) > 1 {
+		return refuses("the node has several profiles; name the one that goes back: --on "+p.Node.Name+"."+p.Targets[0].Name, cause.WhichProfile)
+	}
+	if p.Rollback != nil && p.Node.NoSystem && !p.ActivatesProfiles() {
+		return refuses("a profile goes back as a whole, so leave out --goal", 0)
+	}
+	for _, t := range p.Targets {
+		has := p.Host.ProfileNamed(t.Name)
+		switch why := verdict.ProfileObstacle(t.Profile, p.Host); {
+		case why != "":
+			return refuses("the profile "+t.Name+" "+why, cause.UnfitProfile)
+		case p.Rollback == nil:
+		case has.Unread != "":
+			return refuses("the profile "+t.Name+" "+t.Difference, cause.UnfitProfile)
+		case t.Chosen == 0 && p.Generation() > 0:
+			return refuses(fmt.Sprintf("the profile %s has no generation %d", t.Name, p.Generation()), cause.NoGeneration)
+		case t.Chosen == 0:
+			return refuses("the profile "+t.Name+" has no earlier generation to go back to", cause.NoGeneration)
+		}
+	}
+	if p.Rollback != nil && !p.Node.NoSystem && len(p.Node.Profiles) > 0 {
+		p.note("only the system goes back; a profile does with --on " + p.Node.Name + "." + p.Node.Profiles[0].Name)
+	}
+	if due := p.describeProfiles(); due != "" && !p.ActivatesProfiles() {
+		p.note("only the goal switch activates profiles: " + due)
+	}
+	return nil
+}
+
+func (p *Plan) describeProfiles() string {
+	var all []string
+	for _, t := range p.DueProfiles() {
+		all = append(all, "the profile "+t.Name+" "+t.Difference)
+	}
+	return strings.Join(all, "; ")
+}
+
+// profilePhases are those of the profiles that have this place. Steps after the activation come after all profiles, because
+// they may check them. Without such steps the system is finished first, so that no profile keeps it from its boot entry.
+// Each profile has a phase, whatever the probe said of it: what comes before it can change it.
+func (p *Plan) profilePhases(place Phase) []Phase {
+	later := LateProfiles
+	if p.HasSteps() && len(p.Node.After) > 0 && p.Reboot == "" {
+		later = Profiles
+	}
+	var all []Phase
+	for i, t := range p.Targets {
+		if phase := place; p.ActivatesProfiles() && p.AsWanted == "" && (t.First && place == FirstProfiles || !t.First && place == later) {
+			phase.Profile, phase.Index = t.Name, i
+			all = append(all, phase)
+		}
+	}
+	return all
+}

@@ -1,0 +1,128 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// This file has what the verbs read and say of the profiles beside a NixOS system.
+
+// reading is the script of the probe.
+func (w *Worker) reading() remote.Script {
+	e, system := &w.entry, w.entry.system
+	switch {
+	case e.script.Text != "":
+		return e.script
+	case w.job.Node.NoSystem:
+		system = probe.WithoutSystem
+	case system == "" && w.job.Rollback != nil: // it places secrets only after a reboot
+		system = w.kind.Probe()
+	case system == "":
+		system = w.secrets.Ask() + w.kind.Probe()
+	}
+	return session.Reading(w.profiles.Reading(w.job.Rollback != nil || e.history) + system)
+}
+
+// turnsOutAMac changes the job if a host that fails as NixOS is a Mac. A verb that evaluates no toplevel can't know that
+// the node's is a nix-darwin system.
+func (w *Worker) turnsOutAMac(ctx context.Context, h *host.Host, failure *cause.Failure) bool {
+	node := w.job.Node
+	if w.entry.script.Text != "" || node.NoSystem || !node.Toplevel.IsZero() || h != nil && h.NixOS || h == nil && failure.Class != cause.BadAnswer {
+		return false
+	}
+	if who, err := w.Session.Read(ctx, session.Identifying(false)); err != nil || !who.Darwin {
+		return false
+	}
+	j := job.New(w.job.Options, node.AsDarwin(), w.job.Here)
+	w.Record.Restart(j)
+	w.equip(j)
+	return true
+}
+
+// findProfiles adds how the profiles differ from what is wanted or, without an evaluation, from what their links lead to.
+func findProfiles(s *report.Status, p *job.Plan) {
+	for _, want := range p.Profiles() {
+		has, name := p.Host.ProfileNamed(want.Name), "the profile "+want.Name
+		wanted := cmp.Or(want.Package.String(), has.Package)
+		if !want.Package.IsZero() {
+			s.WantedProfiles = append(s.WantedProfiles, report.WantedProfile{Name: want.Name, Package: wanted})
+		}
+		difference := verdict.ProfileDifference(want.Kind, wanted, has)
+		if difference != "" {
+			s.Drift = append(s.Drift, name+" "+difference)
+		}
+		switch own := verdict.ProfileDifference(want.Kind, has.Package, has); {
+		case has.Run.Busy():
+			s.Find(report.Deploying, want.Name+" is being activated")
+		case own != "" && (has.Package != "" || has.Unread != "" || has.Run != nil && has.Unproven()):
+			findFault(s, want.Name+" "+own)
+		case difference != "":
+			s.Find(report.Outdated, want.Name+" "+difference)
+		case p.Node.NoSystem:
+			s.Find(report.Fine, fmt.Sprintf("%s: generation %d", want.Name, has.Generation))
+		}
+	}
+}
+
+// profileGenerations lists those of a profile. The note says what its marks can't.
+func profileGenerations(want nodemap.Profile, has host.Profile) (p report.Profile, notes []string) {
+	p = report.Profile{Name: want.Name, Generations: []report.Generation{}}
+	runs := has.Running != "" && has.Running == has.Starts
+	for _, g := range has.Generations {
+		current := g.Number == has.Generation
+		p.Generations = append(p.Generations, report.Generation{
+			Number: g.Number, Time: g.Time, Path: g.System, Deployed: g.Details.Deployed, Revision: g.Details.Deployed.RevisionName(),
+			Current: current, Runs: current && runs || !runs && g.System == has.Running,
+		})
+	}
+	if why := verdict.ProfileDifference(want.Kind, has.Package, has); why != "" && (has.Unread != "" || has.Package != "") {
+		notes = append(notes, "the profile "+want.Name+" "+why)
+	}
+	return p, notes
+}
+
+// surveyProfiles adds those that an apply would activate, with their packages and what the host lacks of them.
+func (w *Worker) surveyProfiles(ctx context.Context, p *report.Planned) {
+	plan := w.Plan()
+	for _, t := range plan.DueProfiles() {
+		if w.End() != nil || !plan.ActivatesProfiles() {
+			return
+		}
+		one := report.PlannedProfile{Name: t.Name, Kind: string(t.Kind), User: t.User, Wanted: t.Wanted, Generation: t.Chosen, Why: t.Difference}
+		if plan.Rollback == nil { // there the host has named the package
+			switch s, err := w.surveyOf(ctx, t.Wanted, cmp.Or(plan.Host.ProfileNamed(t.Name).Package, os.DevNull)); {
+			case err == nil:
+				if one.Copy = toCopy(s); s.Before != nil {
+					one.Packages = new(packages.Diff(s.Before, s.After))
+				}
+				if !plan.BuildsOnHost {
+					w.foreseeCopy(s)
+				}
+			case !errors.Is(err, closure.ErrNotBuilt) && !w.lost(ctx, err):
+				p.Warnings = append(p.Warnings, "could not find out what would change in the profile "+t.Name+": "+err.Error())
+			}
+		}
+		p.Profiles = append(p.Profiles, one)
+	}
+}
+
+// profilesBuilt reports whether the deployer's store has the packages of all profiles.
+func profilesBuilt(node nodemap.Node) bool {
+	return !slices.ContainsFunc(node.Profiles, func(p nodemap.Profile) bool { return !inStore(p.Package.String()) })
+}

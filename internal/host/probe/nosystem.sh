@@ -1,0 +1,18 @@
+# Reads a host whose NixOS system is not ours to deploy, or that has none. It needs no root, no /proc and no GNU tools.
+say() { printf '%s %s\n' "$1" "$2"; }
+# shellcheck disable=SC3013 # every sh knows -ef
+leads_to() { [ "$1" -ef "$2" ]; }
+[ ! -r /nix/var/deploy-ssh-version ] || say state-version "$(head -n 1 /nix/var/deploy-ssh-version)"
+say no-system yes
+say valid yes
+say machine "$(uname -m)"
+[ ! -e /etc/NIXOS ] || say nixos yes
+for tool in nix-store nix-env; do
+    ! found=$(command -v $tool) || say "tool-$tool" "$found"
+done
+# A system shows which node's machine this is.
+if [ -e /etc/NIXOS ] && [ -e /run/current-system ]; then
+    origin_of "$(readlink -f /run/current-system)"
+    [ ! -r /run/current-system/etc/hostname ] || say system-hostname "$(head -n 1 /run/current-system/etc/hostname)"
+fi
+open_steps

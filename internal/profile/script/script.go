@@ -1,0 +1,132 @@
+// Package script is the kind of profile that a script activates: home-manager, nix-darwin, and the operator's own. It needs
+// only a POSIX shell and Nix on the host, and root only to become another user.
+package script
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+var (
+	//go:embed profile.sh
+	profileScript string
+	//go:embed ask.sh
+	askFunction string
+)
+
+// functions define ask_profile.
+var functions = shell.Assign(shell.Vars{"profile_script": command.Functions + shell.WithoutComments(profileScript)}) +
+	command.Functions + shell.WithoutComments(askFunction)
+
+// Profiles deploys those of one node. For a node without a NixOS system it also implements [profile.Kind].
+type Profiles struct{ *profile.Work }
+
+// Reading stands in front of a script that reads the host, which then also reads the job's profiles.
+func (s Profiles) Reading(history bool) string {
+	text := ""
+	for _, p := range s.Plan().Profiles() {
+		text += s.call(p, "read", shell.Vars{"history": history})
+	}
+	if text == "" {
+		return ""
+	}
+	return functions + text
+}
+
+// call runs a verb of profile.sh.
+func (s Profiles) call(p nodemap.Profile, verb string, more shell.Vars) string {
+	login, _ := s.Session.Login()
+	vars := shell.Vars{"name": p.Name, "kind": p.Kind, "link": p.Link, "activation": p.Activate, "login": login, "history": false}
+	maps.Copy(vars, more)
+	return "ask_profile " + shell.Words(p.Name, cmp.Or(p.User, login), shell.Assign(vars), verb) + "\n"
+}
+
+// ask runs a verb, and returns the profile as that has read it.
+func (s Profiles) ask(ctx context.Context, p nodemap.Profile, verb string, vars shell.Vars) (host.Profile, error) {
+	text := functions + "${hold_id:+hold} || exit\n" + s.call(p, verb, vars) + probe.Identify
+	h, err := s.Session.Reread(ctx, remote.Script{Doing: "activating the profile " + p.Name, Text: text})
+	return h.ProfileNamed(p.Name), err
+}
+
+// Take takes the phase of a profile.
+func (s Profiles) Take(ctx context.Context, phase job.Phase) {
+	p := s.Plan()
+	e := record.ProfileTaken{Target: p.Target(phase.Profile)}
+	vars := shell.Vars{"stamp": "", "open": p.HasSteps() && len(p.Node.After) > 0}
+	if p.Rollback == nil {
+		vars["stamp"] = p.Stamp(time.Now())
+	}
+	if e.ProfileRun = s.bring(ctx, e.Target, vars); s.Add(e) && e.Started && !p.Here {
+		s.Add(record.LoggedIn{After: "the profile " + phase.Profile, Failure: s.Login(ctx)})
+	}
+}
+
+// Return puts a profile back to the generation of the target.
+func (s Profiles) Return(ctx context.Context, old job.Target) {
+	s.Add(record.ProfileReturned{Target: old, ProfileRun: s.bring(ctx, old, shell.Vars{"stamp": "", "open": false})})
+}
+
+// Accept has the host note that the steps after the activations have succeeded.
+func (s Profiles) Accept(ctx context.Context) {
+	for _, open := range s.OpenProfiles() {
+		now, err := s.ask(ctx, s.Plan().Target(open.Name).Profile, "accept", shell.Vars{"link": open.Link, "number": open.Run.Number})
+		if err == nil && now.Unread != "" {
+			err = errors.New(now.Unread)
+		}
+		s.Note("the next deploy activates the profile "+open.Name+" again, because the host did not note that this one went well", err)
+	}
+}
+
+// loginTries is how often a fresh login is tried whose connection fails: an activation can restart sshd.
+const loginTries = 5
+
+// Login implements [profile.Kind].
+func (s Profiles) Login(ctx context.Context) *cause.Failure {
+	script := session.Identifying(s.Session.Remote.Elevates())
+	script.Attended = !script.AsLogin
+	began, err := time.Now(), s.Session.Remote.RunAfterLogin(ctx, script)
+	for try := 1; try < loginTries && remote.IsLost(err) && time.Since(began) < session.ReconnectLimit && pause(ctx, time.Second); try++ {
+		err = s.Session.Remote.RunAfterLogin(ctx, script)
+	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	return s.Fail(ctx, err)
+}
+
+// Probe implements [profile.Kind]. As the methods below, it is about the NixOS system, of which there is none.
+func (Profiles) Probe() string { return probe.WithoutSystem }
+
+func (Profiles) Inspect(context.Context, string, bool) (host.System, error) {
+	return host.System{}, nil
+}
+func (Profiles) Preview(context.Context) (*report.Units, error) { return nil, nil }
+func (Profiles) GoBack(context.Context, string)                 {}
+func (Profiles) Reject(context.Context, record.Rejection) error { return nil }
+
+// pause reports whether the time has passed before ctx ended.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,45 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// onlyProfiles reports whether an apply would change profiles, and leave the NixOS system alone if there is one.
+func onlyProfiles(n Planned) bool {
+	return len(n.Profiles) > 0 && (n.Wanted == "" || !has(n.Actions, verdict.ActActivate) && !has(n.Actions, verdict.ActBootEntry))
+}
+
+// profiles shows those that would be activated.
+func (p *page) profiles(n Planned) {
+	for _, one := range n.Profiles {
+		title := fmt.Sprintf("%s (%s of %s)", one.Name, one.Kind, cmp.Or(one.User, n.User))
+		if one.Generation > 0 {
+			p.line("profile", "%s goes back to generation %d", title, one.Generation)
+		} else {
+			p.line("profile", "%s %s", title, one.Why)
+		}
+		if c := one.Packages; c != nil {
+			p.packages("  changed", c.Changed)
+			p.packages("  added", c.Added)
+			p.packages("  removed", c.Removed)
+		}
+		if one.Copy != nil {
+			p.details(func() { p.line("  copy", "%s", copyWords(*one.Copy)) })
+		}
+	}
+}
+
+// toCopy adds up what the system and the profiles lack. A path that several have counts for each.
+func toCopy(n Planned) *ToCopy {
+	sum := n.Copy
+	for _, one := range n.Profiles {
+		if c := one.Copy; c != nil {
+			was := cmp.Or(sum, &ToCopy{})
+			sum = &ToCopy{Missing: was.Missing + c.Missing, NarBytes: was.NarBytes + c.NarBytes, InCachesBytes: was.InCachesBytes + c.InCachesBytes}
+		}
+	}
+	return sum
+}

@@ -1,0 +1,36 @@
+package advice
+
+import (
+	"maps"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// This file has the advice about profiles beside a NixOS system. The result names the state of each one itself.
+
+const fixProfile = "Fix what the activation's output names, then run again."
+
+func init() {
+	maps.Copy(byCause, map[cause.Kind]row{
+		cause.UnfitProfile:     {"", "Correct the profile or its user, then run again.", []command{explain, again}},
+		cause.ProfileFailed:    {"", fixProfile, []command{again}},
+		cause.ProfileReturned:  {"", fixProfile, []command{again}},
+		cause.ProfileLate:      {"", "Fix what hangs, then run again. If the activation is only slow, raise --switch-timeout.", []command{again, longer}},
+		cause.ProfileBusy:      {"", "Wait until the other activation has ended, then run again.", []command{status, again}},
+		cause.ProfileUnknown:   {"", "Run the same command again: it follows an activation that is still under way.", []command{status, again}},
+		cause.ProfileLeft:      {"", "Run again: it goes on with the profiles that are left.", []command{again}},
+		cause.WhichProfile:     {"", "Name one profile with --on NODE.PROFILE.", nil},
+		cause.ProfilesReturned: {"", "Correct the new profiles, then run again.", []command{again}},
+	})
+	maps.Copy(meanings, map[cause.Kind]string{
+		cause.UnfitProfile:     "{runs}, but a profile can't be activated there. {boots}",
+		cause.ProfileFailed:    "{runs}, but a profile failed and may be half activated. {boots}",
+		cause.ProfileLate:      "{runs}, but a profile took too long and may be half activated. {boots}",
+		cause.ProfileReturned:  "{runs}, but a profile failed and is back on its old generation. {boots}",
+		cause.ProfileBusy:      "{runs}, but another deploy is activating one of its profiles. {boots}",
+		cause.ProfileUnknown:   "The activation of a profile may still be running, and may have succeeded or failed.",
+		cause.ProfileLeft:      "{runs}, but not all of its profiles were activated. {boots}",
+		cause.WhichProfile:     "A rollback takes one profile back, so nothing was changed.",
+		cause.ProfilesReturned: "Something failed after the activation, so the profiles are back on their old generations.",
+	})
+}

@@ -1,0 +1,112 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// ProfileDifference says how a profile differs from one that has activated the wanted package; empty if it doesn't.
+// The words follow "the profile NAME".
+func ProfileDifference(kind nodemap.ProfileKind, wanted string, p host.Profile) string {
+	switch {
+	case p.Unread != "":
+		return "can't be read: " + p.Unread
+	case p.Package == "":
+		return "is not installed"
+	case p.Package != wanted:
+		return fmt.Sprintf("is outdated (generation %d)", p.Generation)
+	case p.Run.Busy():
+		return "is being activated"
+	case p.Unproven():
+		return "was last activated by a deploy that did not end well, or whose end nobody saw"
+	case !runsItsLink(kind, p):
+		return "leads to the wanted generation, which is not the one that runs"
+	}
+	return ""
+}
+
+// runsItsLink is true where no link shows what runs.
+func runsItsLink(kind nodemap.ProfileKind, p host.Profile) bool {
+	return kind == nodemap.ProfileCustom || p.Running != "" && p.Running == p.Starts
+}
+
+// ProfileObstacle says why the host can't have this profile; empty if it can, as far as we know. It compares no platforms, because a
+// derivation names that of its builder.
+func ProfileObstacle(want nodemap.Profile, h host.Host) string {
+	switch p := h.ProfileNamed(want.Name); {
+	case want.Kind == nodemap.ProfileDarwin && !h.Darwin:
+		return "is a nix-darwin system, and the host is no Mac"
+	case h.NixOS && p.Link == "/nix/var/nix/profiles/system":
+		return "would take the place of the host's NixOS system; give it another name or link"
+	case p.Unread != "" && h.NoSystem && h.UID != 0:
+		return fmt.Sprintf("can't be read: %s; the login user has uid %d, and another user's profile needs elevate = \"sudo\"", p.Unread, h.UID)
+	}
+	return ""
+}
+
+// Earlier returns the generation with this number or, for 0, the newest one before the present that has another package.
+func Earlier(p host.Profile, number int) (_ host.Generation, ok bool) {
+	for _, g := range slices.Backward(p.Generations) {
+		if g.Number == number || number == 0 && g.Number < p.Generation && g.System != p.Package {
+			return g, true
+		}
+	}
+	return host.Generation{}, false
+}
+
+// ProfileActivation judges a run by the reading after its end. log has the last lines of the activation.
+func ProfileActivation(kind nodemap.ProfileKind, before, after host.Profile, log []string) Decision {
+	r, name := after.Run, "the profile "+after.Name
+	failed := func(v Verdict, kind cause.Kind, reason string) Decision {
+		return Decision{Verdict: v, Reason: reason + quoted(log), Cause: cause.Cause{Kind: kind, Subject: after.Name}}
+	}
+	switch {
+	case r.State != "ended":
+		return failed(ActivationFailed, cause.ProfileFailed, "the activation of "+name+" was cut off, as by a reboot or a kill")
+	case r.Generation != after.Generation:
+		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("somebody has switched %s to generation %d meanwhile", name, after.Generation)}
+	case r.Status == "0" && after.Package != r.Package:
+		return failed(ActivationFailed, cause.ProfileFailed, "the activation of "+name+" ended well, but its link leads to "+show(after.Package))
+	case r.Status == "0" && !runsItsLink(kind, after):
+		return failed(ActivationFailed, cause.ProfileFailed, fmt.Sprintf("the activation of %s ended well, but %s runs %s", name, kind, show(after.Running)))
+	case r.Status == "0":
+		return Decision{Verdict: Switched}
+	}
+	what, v, why := "the activation of "+name+" "+endedWith(r.Status), ActivationFailed, cause.ProfileFailed
+	if r.Status == host.Late {
+		v, why = TimedOut, cause.ProfileLate
+	}
+	switch {
+	case r.Back == "":
+		return failed(v, why, what+"; its link has not moved")
+	case r.Back == host.Removed:
+		return failed(v, why, what+"; it had no earlier generation, so its link is removed again")
+	case r.Back != "0":
+		return failed(v, why, fmt.Sprintf("%s, and that of its old generation %d %s", what, before.Generation, endedWith(r.Back)))
+	case after.Package != before.Package || !runsItsLink(kind, after):
+		return failed(v, why, fmt.Sprintf("%s, and its old generation %d does not run again", what, before.Generation))
+	}
+	return failed(WentBack, cause.ProfileReturned, fmt.Sprintf("%s, so it went back to generation %d", what, after.Generation))
+}
+
+func endedWith(status string) string {
+	if status == host.Late {
+		return "took longer than --switch-timeout and was stopped"
+	}
+	return "failed with exit status " + status
+}
+
+// ProfileProof says what shows that a profile of this kind is as wanted, and so what doesn't.
+func ProfileProof(p nodemap.Profile, activated bool) string {
+	switch {
+	case p.Kind != nodemap.ProfileCustom:
+		return "link and running generation"
+	case activated && p.Activate != "":
+		return "link and exit status"
+	}
+	return "link"
+}
