@@ -86,7 +86,7 @@ func hunkLines(diff string) []string {
 // diffIndent begins each row of a diff, so that no text of a file stands at the margin.
 const diffIndent = "    "
 
-// diffRows lays a diff out for a screen. Unless whole, long lines lose what is the same before and after.
+// diffRows lays a diff out for a screen. Unless whole, it has no empty lines, and long ones lose what is the same before and after.
 func diffRows(diff string, width int, colours Colours, whole bool) []string {
 	lines := hunkLines(diff)
 	for i, line := range lines {
@@ -94,6 +94,7 @@ func diffRows(diff string, width int, colours Colours, whole bool) []string {
 	}
 	room := max(width-len(diffIndent)-1, 1)
 	if !whole {
+		lines = withoutBlanks(lines)
 		trimPairs(lines, room)
 	}
 	var rows []string
@@ -120,6 +121,15 @@ func diffRows(diff string, width int, colours Colours, whole bool) []string {
 		}
 	}
 	return rows
+}
+
+// withoutBlanks drops empty lines, of which NixOS's templates make dozens in a row, unless only such lines change.
+func withoutBlanks(lines []string) []string {
+	rest := slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return len(strings.TrimRight(line, " ")) <= 1 })
+	if !slices.ContainsFunc(rest, func(line string) bool { return line[0] == '+' || line[0] == '-' }) {
+		return lines
+	}
+	return rest
 }
 
 // trimPairs shortens each long line that replaces one other line to the place where they differ.

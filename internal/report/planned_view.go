@@ -69,6 +69,13 @@ type planView struct {
 	short bool
 }
 
+// plansText is the end of a plan's output.
+func (t *Text) plansText(s Summary) string {
+	form := t.Plans
+	form.All = form.All || t.Verbose
+	return form.text(t.planned, s, t.screen())
+}
+
 // text shows what would change, then a table of all nodes. Only single words and lines to paste may be longer than the width.
 func (f PlanForm) text(all []Planned, s Summary, on screen) string {
 	terminal := on.width > 0 && !f.Markdown

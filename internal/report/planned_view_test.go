@@ -153,6 +153,22 @@ func TestAHostsTextStaysText(t *testing.T) {
 	}
 }
 
+func TestEmptyLinesOfADiff(t *testing.T) {
+	for after, want := range map[string]string{"a\n\n  \nb\n": "     a\n    +b\n", "a\n\n": "     a\n    +\n"} {
+		if got := strings.Join(diffRows(edited("f", "a\n", after).Unified, 80, false, false)[1:], ""); got != want {
+			t.Errorf("%q: %q, want %q", after, got, want)
+		}
+	}
+}
+
+// apply --ask has no flag of its own for that.
+func TestVerboseShowsAWholePlan(t *testing.T) {
+	text := &Text{Verbose: true, Width: 80, planned: updatedFleet()}
+	if got := text.plansText(Summary{}); !strings.Contains(got, "library149 ") {
+		t.Error(got)
+	}
+}
+
 func TestLongDiffs(t *testing.T) {
 	var many []files.Change
 	for i := range 30 {

@@ -172,7 +172,7 @@ func (t *Text) summary(s Summary) error {
 		return t.execEnding(s)
 	}
 	if len(t.planned) > 0 {
-		_, err := io.WriteString(t.Out, t.Plans.text(t.planned, s, t.screen()))
+		_, err := io.WriteString(t.Out, t.plansText(s))
 		return err
 	}
 	_, err := io.WriteString(t.Out, t.resultsText(s))

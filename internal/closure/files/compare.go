@@ -77,7 +77,7 @@ func (c *comparison) read(ctx context.Context) error {
 	for _, p := range c.old.Closure {
 		namesakes[c.old.nameOf(p)] = append(namesakes[c.old.nameOf(p)], p)
 	}
-	old, next := wanted(c.old), wanted(c.new)
+	old, next, seen := wanted(c.old), wanted(c.new), map[string]bool{}
 	for depth := 0; depth <= mostDepth && len(next) > 0; depth++ {
 		read, err := c.new.read(ctx, next)
 		if err != nil {
@@ -88,11 +88,11 @@ func (c *comparison) read(ctx context.Context) error {
 			for _, file := range c.new.references(c.new.contents[p].Text) {
 				root := c.new.root(file)
 				others := namesakes[c.new.nameOf(root)]
-				if c.old.closure[root] && len(others) == 1 {
+				if seen[file] || c.old.closure[root] && len(others) == 1 {
 					continue
 				}
-				next = append(next, file)
-				for _, other := range others {
+				next, seen[file] = append(next, file), true
+				for _, other := range others[:min(len(others), max(mostRead-len(old), 0))] {
 					old = append(old, other+file[len(root):])
 				}
 			}
