@@ -21,6 +21,9 @@ type explainedSecret struct {
 	Mode    string   `json:"mode"`
 	Restart []string `json:"restart"`
 	Origin  string   `json:"origin"`
+	// Path and AfterActivation are those of a key of colmena.
+	Path            string `json:"path,omitempty"`
+	AfterActivation bool   `json:"afterActivation,omitempty"`
 }
 
 // explainedModule is a module of a node, and where the map has it.
@@ -38,6 +41,7 @@ func explainSecrets(n nodemap.Node) []explainedSecret {
 		s := n.Secrets[name]
 		all = append(all, explainedSecret{
 			name, s.String(), or(s.Owner, "root"), or(s.Group, "root"), or(s.Mode, "0400"), orEmpty(s.Restart), n.Origin("secrets." + name),
+			s.Path, s.AfterActivation,
 		})
 	}
 	return all
@@ -58,9 +62,12 @@ func (e explanation) printSecrets(w io.Writer) {
 		if len(s.Restart) > 0 {
 			restart = "restart " + strings.Join(s.Restart, ", ")
 		}
+		if s.AfterActivation {
+			s.Path += ", after the activation"
+		}
 		printLine(w, "  secret %s", s.Name)
 		explainedLines(w, []explainedLine{
-			{"is", s.Source}, {"access", fmt.Sprintf("%s:%s %s", s.Owner, s.Group, s.Mode)}, {"then", restart}, {"from", s.Origin},
+			{"is", s.Source}, {"at", s.Path}, {"access", fmt.Sprintf("%s:%s %s", s.Owner, s.Group, s.Mode)}, {"then", restart}, {"from", s.Origin},
 		})
 	}
 	for _, m := range e.Modules {

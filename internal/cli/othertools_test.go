@@ -46,6 +46,7 @@ func TestOtherTools(t *testing.T) {
 		return folder("flake.nix", `{ outputs = _: with import ./shapes.nix; { nixosConfigurations.web.config.system.build.toplevel = system "web"; `+outputs+` }; }`)
 	}
 	rs, hive, plain := flake("deploy = deploy;"), flake("colmenaHive = hive; colmena = throw \"read\";"), flake("")
+	keys := func(text string) string { return flake("colmenaHive = withKeys { " + text + " };") }
 	lazy := flake(`colmenaHive = hive // { nodes = hive.nodes // { broken = throw "its settings are read"; }; };`)
 	file := folder("hive.nix", "(import ./shapes.nix).raw")
 	configured := flake(`deploy.nodes = builtins.mapAttrs (name: _: {
@@ -87,7 +88,20 @@ func TestOtherTools(t *testing.T) {
 		{hive, "check web alias", 0, []string{`web +ann@10.0.0.3 +2022`, `alias +bob@alias +22`, `env:prod`}},
 		{hive, "explain @eu", 0, []string{`elevate +sudo +deployment.privilegeEscalationCommand`, `Port=2022 +deployment.targetPort`}},
 		{hive, "apply", 2, []string{"--on NAME or --all"}},
-		{hive, "plan --on vault,laptop --no-build", 1, []string{`deployment.keys \(token\)`, `this machine is not the node`}},
+		{hive, "plan --on laptop --no-build", 1, []string{`this machine is not the node`}},
+		{hive, "explain vault", 0, []string{`the option deployment.keys.token.text`, `at +/run/keys/token`}},
+		{keys(`a = { text = "a"; keyFile = "/a"; };`), "check", 2, []string{`keys."a": it has more than one of`}},
+		{keys(`a = { text = "a"; path = "/my keys/a"; };`), "check", 2, []string{`keys."a": the path "/my keys/a" must`}},
+		{keys(`a.text = "a"; b = { text = "b"; path = "/run/keys//a"; };`), "check", 2, []string{`keys."b": the key a has its path`}},
+		{keys(`own.text = "a";`), "check", 2, []string{`keys."own": passthru.deploy-ssh.secrets has this name`}},
+		{keys(`a = { text = "a"; permissions = "u=r"; };`), "secrets --all", 1, []string{`vault +refused`, `"u=r"`}},
+		{keys(`a = { text = "a"; permissions = "u=r"; };`), "plan --no-build", 1, []string{`vault +refused`, `"u=r"`}},
+		{keys(`a.text = "the text of a key"; b = { };`), "secrets --all", 2, []string{`a secret can't be read\s+nodes.vault.secrets.b: .* empty`}},
+		{keys(`a.text = throw "the text of a key";`), "secrets --all", 2, []string{`keys.a.text: the evaluation`}},
+		{keys(`a.keyCommand = [ "touch" "` + contacted + `" ];`), "check", 0, []string{`secret a\b.*\s.*touch`}},
+		{folder("hive.nix", `(import ./shapes.nix).raw // { web.deployment.keys = { a.text = "the text of a key"; b.text = ""; }; }`), "secrets --on web", 2,
+			[]string{`a secret can't be read\s+nodes.web.secrets.b: .* empty`}},
+		{flake(`colmena = raw // { web.deployment.keys.a.text = "a"; };`), "check web", 2, []string{`deployment.keys \(a\); give the flake the output colmenaHive`}},
 		{lazy, "check w*", 0, []string{"1 node checked"}},
 		{lazy, "check @eu", 2, []string{"its settings are read"}},
 		{flake("colmena = raw;"), "check", 0, []string{`web +root@web.example.org +2201`, `db +root@db.example.net +2200`}},
@@ -113,6 +127,9 @@ func TestOtherTools(t *testing.T) {
 		var out bytes.Buffer
 		env := append([]string{"DEPLOY_SSH_CONFIG=" + config, "NIX_SSHOPTS=-C -p 2345"}, store.Runner.Env...)
 		code := Run(t.Context(), Process{Args: strings.Fields(tt.args), Env: env, Dir: tt.dir, Stdout: &out, Stderr: &out})
+		if strings.Contains(out.String(), "the text of a key") {
+			t.Errorf("deploy-ssh %s shows a key:\n%s", tt.args, &out)
+		}
 		for _, want := range tt.want {
 			if code != tt.code || !regexp.MustCompile(want).Match(out.Bytes()) {
 				t.Errorf("deploy-ssh %s: exit code %d, want %d and %s:\n%s", tt.args, code, tt.code, want, &out)

@@ -2,7 +2,9 @@ package deploy
 
 import (
 	"context"
+	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
@@ -55,13 +57,37 @@ func (s *secrets) place(ctx context.Context) {
 	var e record.Placed
 	if p := s.Plan(); p.RestoresSecrets() {
 		e.Failure = s.Fail(ctx, s.restore(ctx, p.ToRun()))
-	} else if e.Names = s.set.Due(p.Host.Secrets, p.Force); len(e.Names) > 0 {
-		e.Failure = s.Fail(ctx, s.Session.Retry(ctx, func() error { return s.set.Place(ctx, s.Session.Remote, e.Names) }))
+	} else if e.Names = s.due(false); len(e.Names) > 0 {
+		e.Failure = s.Fail(ctx, s.write(ctx, e.Names, ""))
 	}
 	if !s.Add(e) && e.Failure.Lost && !e.Failure.Interrupted {
 		now, failure := s.Look(ctx)
 		s.Add(record.Looked{Why: e.Failure.Text, Old: true, Host: now, Failure: failure})
 	}
+}
+
+// due are the secrets to write before the wanted system starts, or after that.
+func (s *secrets) due(afterwards bool) []string {
+	p := s.Plan()
+	starts := p.Takes(job.Switch) || p.Takes(job.Reboot)
+	return slices.DeleteFunc(s.set.Due(p.Host.Secrets, p.Force), func(name string) bool {
+		return afterwards != (starts && p.Node.Secrets[name].AfterActivation)
+	})
+}
+
+func (s *secrets) write(ctx context.Context, names []string, since string) error {
+	return s.Session.Retry(ctx, func() error { return s.set.Place(ctx, s.Session.Remote, names, since) })
+}
+
+// placeLate writes the secrets that have waited for the activation.
+func (s *secrets) placeLate(ctx context.Context) error {
+	names := s.due(true)
+	if len(names) == 0 {
+		return nil
+	}
+	err := s.write(ctx, names, s.Plan().Host.Running)
+	s.Add(record.Placed{Names: names, Failure: s.Fail(ctx, err)})
+	return err
 }
 
 // Replace comes before the host has finished booting, since units may wait for their secrets.
@@ -73,7 +99,7 @@ func (s *secrets) Replace(ctx context.Context, h host.Host) error {
 	if s.Add(record.Placed{Names: due}); len(due) == 0 {
 		return nil
 	}
-	return s.set.Place(ctx, s.Session.Remote, due)
+	return s.set.Place(ctx, s.Session.Remote, due, "")
 }
 
 // Restart also makes sure that people can still log in: one of the units can be what lets them.
@@ -82,6 +108,9 @@ func (s *secrets) Restart(ctx context.Context) {
 	how.Compares, how.Steady = s.RestartReads()
 	var restart verdict.Renewed
 	err := ctx.Err()
+	if err == nil && s.Phase() == job.Restart {
+		err = s.placeLate(ctx)
+	}
 	if err == nil {
 		restart, err = s.settle(ctx, how)
 	}

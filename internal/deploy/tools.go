@@ -64,7 +64,7 @@ type Actor interface {
 // Placer brings the secrets of a node to its host; see [placement.Set].
 type Placer interface {
 	Due(seen []host.Secret, force bool) []string
-	Place(ctx context.Context, h placement.Host, due []string) error
+	Place(ctx context.Context, h placement.Host, due []string, since string) error
 	Settle(ctx context.Context, h placement.Host, how placement.Settling) (verdict.Renewed, error)
 	Restore(ctx context.Context, h placement.Host, next string) error
 	RestoreScript(h placement.Host, next string) string

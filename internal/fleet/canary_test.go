@@ -194,14 +194,14 @@ func (c *canary) fly(number uint64) {
 	local := child.Local{Dir: c.home, Env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + c.home, "DEPLOY_SSH_AGE_KEY_FILE=" + filepath.Join(c.home, "sources/keys")}}
 	if number%100 == 0 {
 		nodes[0].Secrets["broken"] = nodemap.Secret{Source: c.broken}
-		_, err := vault.Open(c.Context(), local, nodes)
+		_, err := vault.Open(c.Context(), local, nodes, nil)
 		if err == nil {
 			c.Fatal("a command that fails has a secret")
 		}
 		c.search("the error", []byte(err.Error()))
 		delete(nodes[0].Secrets, "broken")
 	}
-	secrets, err := vault.Open(c.Context(), local, nodes)
+	secrets, err := vault.Open(c.Context(), local, nodes, nil)
 	c.check(err)
 	synctest.Test(c.T, func(t *testing.T) {
 		f := &flight{canary: c, random: random, vault: secrets, texts: secrets.Secrets(), nodes: nodes}
@@ -440,8 +440,8 @@ type parrotDrawer struct {
 	parrot parrot
 }
 
-func (d parrotDrawer) Place(ctx context.Context, h placement.Host, due []string) error {
-	return errors.Join(d.parrot.fails(20), d.drawer.Place(ctx, h, due))
+func (d parrotDrawer) Place(ctx context.Context, h placement.Host, due []string, since string) error {
+	return errors.Join(d.parrot.fails(20), d.drawer.Place(ctx, h, due, since))
 }
 
 func (d parrotDrawer) Restore(ctx context.Context, h placement.Host, next string) error {

@@ -235,7 +235,9 @@ func (m *machine) reboot() {
 
 func (m *machine) losesSecrets() {
 	for name, state := range m.secrets {
-		if m.secrets[name] = host.SecretMissing; state == host.SecretExtra {
+		if secretNamed(name).Lasts() {
+			m.secrets[name] = cmp.Or(map[host.SecretState]host.SecretState{host.SecretUnproven: host.SecretSame}[state], state)
+		} else if m.secrets[name] = host.SecretMissing; state == host.SecretExtra {
 			delete(m.secrets, name)
 		}
 	}

@@ -419,7 +419,8 @@ func (j *randomJob) chooseSecrets(m *member, node *nodemap.Node, needed bool) {
 	state := func(name string) string { return name + oneOf(j, "", ":same", ":same", ":changed", ":changed") + " " }
 	text := ""
 	if j.random.IntN(5) < 2 || j.goal == job.GoalSecrets || needed && j.random.IntN(4) > 0 {
-		text = state("db") + oneOf(j, "", "", "", "", "", "gone:extra", state("used"), state("used"), state("dies"), state("dies"), state("nobody"), state("full"), state("sshd"))
+		text = state("db") + oneOf(j, "", "", "", "", "", "gone:extra", state("used"), state("used"), state("dies"), state("dies"), state("nobody"), state("full"), state("sshd"),
+			state("disk"), state("post"), state("post"))
 		j.say("secrets " + strings.TrimSpace(text))
 	}
 	m.secrets, node.Secrets = statesOf(text), map[string]nodemap.Secret{}
@@ -430,8 +431,9 @@ func (j *randomJob) chooseSecrets(m *member, node *nodemap.Node, needed bool) {
 		}
 	}
 	for name, state := range m.secrets {
-		if source := (nodemap.Source{File: "/" + name}); state != host.SecretExtra {
-			node.Secrets[name], j.texts[source.Key()] = nodemap.Secret{Source: source, Restart: []string{name + ".service"}}, redact.New("text of "+name)
+		if secret := secretNamed(name); state != host.SecretExtra {
+			secret.Restart = []string{name + ".service"}
+			node.Secrets[name], j.texts[secret.Key()] = secret, redact.New("text of "+name)
 		}
 	}
 }

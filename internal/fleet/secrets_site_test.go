@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -22,10 +23,19 @@ type drawer struct {
 	*placement.Set
 }
 
-func (s drawer) Place(ctx context.Context, _ placement.Host, due []string) error {
+// secretNamed is a secret of a member. "disk" and "post" are keys on its disk, the second one for after the activation.
+func secretNamed(name string) nodemap.Secret {
+	s := nodemap.Secret{Source: nodemap.Source{File: "/" + name}, AfterActivation: name == "post"}
+	if name == "disk" || name == "post" {
+		s.Path = "/var/lib/" + name
+	}
+	return s
+}
+
+func (s drawer) Place(ctx context.Context, _ placement.Host, due []string, since string) error {
 	return s.seam(ctx, "place "+strings.Join(due, ","), func() error {
-		if s.deeds |= didPlace; s.keeps == nil || cmp.Or(s.keptFor, s.runs) != s.runs {
-			s.keeps, s.keptFor = maps.Clone(s.secrets), s.runs
+		if s.deeds |= didPlace; s.keeps == nil || cmp.Or(s.keptFor, s.runs) != cmp.Or(since, s.runs) {
+			s.keeps, s.keptFor = maps.Clone(s.secrets), cmp.Or(since, s.runs)
 		}
 		for _, name := range due {
 			switch name {

@@ -44,8 +44,8 @@ func withSecrets(toplevel string, states map[string]host.SecretState) (nodemap.N
 	texts := map[string]redact.Secret{}
 	for name, state := range states {
 		if state != host.SecretExtra {
-			source := nodemap.Source{File: "/" + name}
-			node.Secrets[name], texts[source.Key()] = nodemap.Secret{Source: source}, redact.New("text of "+name)
+			secret := secretNamed(name)
+			node.Secrets[name], texts[secret.Key()] = secret, redact.New("text of "+name)
 		}
 	}
 	return node, vault.New(texts)
@@ -99,6 +99,13 @@ func TestSecrets(t *testing.T) {
 			"n copy, n place db, n test, n settle, n finalize, n reboot, n identify, n place db, n booted, n settle, n tidy", "", false},
 		{"a reboot, and none is left", "old:extra", "", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
 			"n copy, n finalize, n reboot, n identify, n booted, n tidy", "", false},
+		{"a key for after the activation", "db post", "", "", nil, "switched", "n copy, n place db, n test, n place post, n settle, n finalize, n tidy", "", false},
+		{"and no activation", "db post", "", "", asWanted, "updated", "n place db,post, n settle, n tidy", "", false},
+		{"and the host goes back", "db:changed post:changed", "", "answers?<", nil, `returned: the step "answers": check did not pass: no`,
+			"n copy, n place db, n test, n place post, n settle, n ask answers, n restore /old, n test, n restore, n settle, n tidy", "db:changed post:changed", false},
+		{"a key for the next boot", "disk:changed", "", "", func(f *Fleet, _ *member) { f.Goal = job.GoalBoot }, "staged", "n copy, n place disk, n settle, n finalize, n tidy", "", false},
+		{"keys around a reboot", "disk post", "", "", func(f *Fleet, _ *member) { f.rebootWith(job.GoalBoot, true) }, "switched",
+			"n copy, n place disk, n finalize, n reboot, n identify, n place post, n booted, n settle, n tidy", "", false},
 		{"a reboot during the copy", "db:same", "", "", func(_ *Fleet, m *member) { m.rebootsInCopy = true }, "switched",
 			"n copy, n identify, n place db, n test, n settle, n finalize, n tidy", "", false},
 		{"none are wanted", "db:changed", "", "", func(f *Fleet, _ *member) { f.NoSecrets = true }, "switched", "n copy, n test, n finalize", "db:changed", false},

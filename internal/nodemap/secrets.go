@@ -1,25 +1,40 @@
 package nodemap
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
+	"path"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// Source says where the deployer gets the text of a secret. It has one of Age, Command and File. Secret
+// Source says where the deployer gets the text of a secret. It has one of Age, Command, File and Option. Secret
 // names one of the node's secrets; when the settings are complete, it has the source of that, too.
 type Source struct {
 	// Age is an encrypted file.
 	Age string `json:"age,omitzero"`
 	// Command prints the secret.
 	Command []string `json:"command,omitzero"`
-	// File has the secret in plain text. It is never in the Nix store.
+	// File has the secret in plain text. It is never in the Nix store, unless AsItIs is set.
 	File string `json:"file,omitzero"`
+	// AsItIs takes a file as colmena does: also from the Nix store, and also an encrypted one.
+	AsItIs bool `json:"asItIs,omitzero"`
+	// Option has the text as its value. An evaluation of its own reads that, and nobody keeps its answer.
+	Option KeyText `json:"option,omitzero"`
 	// Secret is the name of another secret of the node.
 	Secret string `json:"secret,omitzero"`
+}
+
+// KeyText is the option `deployment.keys.KEY.text` of a node in a hive of colmena.
+type KeyText struct {
+	Node string `json:"node"`
+	Key  string `json:"key"`
 }
 
 // Key is the same for sources of the same text.
@@ -39,6 +54,8 @@ func (s Source) String() string {
 		return "the age file " + s.Age
 	case s.File != "":
 		return "the file " + s.File
+	case s.Option != KeyText{}:
+		return fmt.Sprintf("the option deployment.keys.%s.text", s.Option.Key)
 	}
 	return "the command " + strings.Join(s.Command, " ")
 }
@@ -63,6 +80,58 @@ type Secret struct {
 	Restart []string `json:"restart,omitzero"`
 	// Module is the module that declares it.
 	Module string `json:"module,omitzero"`
+	// Path is where the host has the file; empty for the folder of deploy-ssh. Only the keys of colmena have one.
+	Path string `json:"path,omitzero"`
+	// AfterActivation has a deploy that starts a system write the file only when that system runs.
+	AfterActivation bool `json:"afterActivation,omitzero"`
+}
+
+// Names, paths and units of secrets stand on lines with other words. A name that begins with a dot is one of ours.
+var (
+	nameRule = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@+=:-]{0,199}$`)
+	userRule = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*\$?$`)
+	unitRule = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@:\\-]*\.[a-z]+$`)
+	pathRule = regexp.MustCompile(`^(/[\pL\pN_.,@+=:~-]+)+$`)
+)
+
+// Check says why a host can't have the secret under this name.
+func (s Secret) Check(name string) error {
+	_, err := strconv.ParseUint(cmp.Or(s.Mode, "0"), 8, 12)
+	switch {
+	case !nameRule.MatchString(name):
+		return errors.New("the name is not that of a file, or begins with a dot")
+	case err != nil:
+		return fmt.Errorf("the mode %q is not an octal number such as 0400", s.Mode)
+	case !userRule.MatchString(cmp.Or(s.Owner, Root)):
+		return fmt.Errorf("the owner %q is not the name of a user", s.Owner)
+	case !userRule.MatchString(cmp.Or(s.Group, Root)):
+		return fmt.Errorf("%q is not the name of a group", s.Group)
+	case s.Path != "" && (!pathRule.MatchString(s.Path) || path.Clean(s.Path) != s.Path):
+		return fmt.Errorf("the path %q must begin with / and have only letters, digits and _.,@+=:~-", s.Path)
+	case strings.HasPrefix(s.Path, "/run/deploy-ssh"):
+		return fmt.Errorf("the path %s belongs to deploy-ssh", s.Path)
+	}
+	for _, unit := range s.Restart {
+		if !unitRule.MatchString(unit) {
+			return fmt.Errorf("restart: %q is not the name of a unit, such as %q", unit, "postgresql.service")
+		}
+	}
+	return nil
+}
+
+// Lasts reports whether the secret is meant to outlast a reboot.
+func (s Secret) Lasts() bool {
+	return s.Path != "" && !slices.ContainsFunc([]string{"/run/", "/var/run/", "/dev/"}, func(memory string) bool { return strings.HasPrefix(s.Path, memory) })
+}
+
+// HasLastingSecrets reports whether the node's next boot can use one of its secrets.
+func (n Node) HasLastingSecrets() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(n.Secrets)), Secret.Lasts)
+}
+
+// LosesSecrets reports whether a reboot removes one of the node's secrets.
+func (n Node) LosesSecrets() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(n.Secrets)), func(s Secret) bool { return !s.Lasts() })
 }
 
 // Text is the content of a file, or a standard input. It may have secrets in it. nil is none.

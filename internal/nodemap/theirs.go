@@ -11,6 +11,8 @@ type Theirs struct {
 	SSH     SSH
 	Elevate Elevation
 	Deploy  Deploy
+	// Secrets are colmena's keys.
+	Secrets map[string]Secret
 	// LocalOnly says that the node has no address: only its own host can deploy it.
 	LocalOnly bool
 	// Origins name each value in the other tool's words, by our name for it, as [Node.Origins] do.

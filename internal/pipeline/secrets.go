@@ -19,10 +19,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 )
 
-// needsSecrets reports whether the run may place, compare or use secrets. An apply that activates nothing doesn't.
+// needsSecrets reports whether the run may place, compare or use secrets. An apply that neither activates nor makes a boot
+// entry doesn't.
 func (o *Options) needsSecrets() bool {
 	if o.Verb == Apply {
-		return o.Goal == job.GoalSwitch || o.Goal == job.GoalTest || o.Overrides.RebootWhen() == nodemap.RebootAlways
+		return o.Goal == job.GoalSwitch || o.Goal == job.GoalTest || o.Goal == job.GoalBoot || o.Overrides.RebootWhen() == nodemap.RebootAlways
 	}
 	return o.Verb != Exec && o.Verb != Facts
 }
@@ -35,10 +36,14 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 	for i := range nodes {
 		n := &nodes[i]
 		reboots := p.Verb != Status && job.RebootMode(p.Goal, p.Overrides, *n) != nodemap.RebootNever
-		if p.NoSecrets || p.Verb == Rollback && !reboots {
+		onlyEntry := p.Verb == Apply && p.Goal == job.GoalBoot && !reboots
+		if p.NoSecrets || p.Verb == Rollback && !reboots || onlyEntry && !n.HasLastingSecrets() {
 			n.Secrets = nil
 		}
-		if p.NoSteps || p.Verb == Secrets {
+		if !p.NoSecrets && (p.Verb != Rollback || reboots) {
+			p.Nodes[i].Unhonoured = refuseBadKeys(n.Unhonoured)
+		}
+		if p.NoSteps || p.Verb == Secrets || onlyEntry {
 			n.Before, n.DuringReboot, n.After = nil, nil, nil
 		} else if !reboots {
 			n.DuringReboot = nil // only a reboot needs a disk's passphrase
@@ -48,7 +53,7 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 		return err
 	}
 	defer p.Pause()()
-	if p.vault, err = vault.Open(ctx, p.Local(), nodes); err != nil {
+	if p.vault, err = vault.Open(ctx, p.Local(), nodes, p.keyTexts); err != nil {
 		return err
 	}
 	p.Redactor.addVault(p.vault, nodes)
@@ -56,6 +61,19 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 		p.Redactor.addVault(vault.AtHand(ctx, p.Local(), p.Nodes), p.Nodes)
 	}
 	return nil
+}
+
+func (p *Pipeline) keyTexts(ctx context.Context, keys []nodemap.KeyText) (map[nodemap.KeyText]redact.Secret, error) {
+	return p.Flake.KeyTexts(ctx, keys)
+}
+
+// refuseBadKeys has a key that we can't place refuse its node in any run about secrets, which would otherwise leave it out.
+func refuseBadKeys(all []nodemap.Unhonoured) []nodemap.Unhonoured {
+	all = slices.Clone(all)
+	for i, u := range all {
+		all[i].OnlyDeploy = u.OnlyDeploy && u.Unless != nodemap.NoSecrets
+	}
+	return all
 }
 
 func elevates(n nodemap.Node) bool { return len(n.Elevate) > 0 }

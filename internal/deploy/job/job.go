@@ -188,9 +188,11 @@ func (j *Job) Step(name string) (nodemap.Step, bool) {
 	return nodemap.Step{}, false
 }
 
-// PlacesSecrets reports whether the job deals with secrets. A rollback does so only after a reboot.
+// PlacesSecrets reports whether the job deals with secrets. A rollback does so only after a reboot, and a job that
+// only makes a boot entry only if that boot can use one.
 func (j *Job) PlacesSecrets() bool {
-	return !j.NoSecrets && (j.Rollback == nil && (j.Goal.Activates() || j.Goal == GoalSecrets) || j.RebootMode != nodemap.RebootNever)
+	own := j.Goal.Activates() || j.Goal == GoalSecrets || j.Goal == GoalBoot && j.Node.HasLastingSecrets()
+	return !j.NoSecrets && (j.Rollback == nil && own || j.RebootMode != nodemap.RebootNever)
 }
 
 // Preamble is what a run has learned about a node before it turns to the host. Each text is empty if it doesn't apply.

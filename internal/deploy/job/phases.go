@@ -93,7 +93,7 @@ func (p *Plan) phases() []Phase {
 	add(Copy, supplies)
 	add(Build, supplies && p.BuildsOnHost)
 	add(DryActivate, p.Goal == GoalDryActivate)
-	add(Secrets, secrets)
+	add(Secrets, secrets || p.SecretsDue && p.Node.HasLastingSecrets())
 	add(Before, true)
 	all = append(all, p.profilePhases(FirstProfiles)...)
 	add(Switch, p.SystemDue && p.Activates)

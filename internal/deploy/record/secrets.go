@@ -12,7 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// Placed is the writing of secrets, before the activation or after our reboot. The host keeps the old ones.
+// Placed is the writing of secrets, around the activation or after our reboot. The host keeps the old ones.
 type Placed struct {
 	Names   []string
 	Failure *cause.Failure
@@ -29,6 +29,7 @@ func (e Placed) assess(r *Record) (f finding) {
 	case r.Phase() == job.Reboot: // [Rebooted] has a failure that lasts
 	case e.Failure == nil:
 		f.detail = "placed " + strings.Join(e.Names, ", ")
+	case r.Phase() == job.Restart: // [Restarted] has the failure
 	case e.Failure.Interrupted:
 		f = ends(verdict.NotStarted, "interrupted while placing the secrets")
 	default:
@@ -48,6 +49,12 @@ func (r *Record) KeptSecrets() bool {
 
 func (r *Record) touchesSecrets() bool { return r.has(secretsWritten) || r.plan.SecretsDue }
 func (r *Record) provenSecrets() bool  { return r.at(secretsProven) > r.at(secretsWritten) }
+
+// probedSinceSecrets reports whether the plan's host was read after this deploy had written secrets.
+func (r *Record) probedSinceSecrets() bool {
+	first := slices.IndexFunc(r.entries, func(e entry) bool { return e.marks&secretsWritten != 0 })
+	return first >= 0 && slices.ContainsFunc(r.entries[first:], func(e entry) bool { _, is := e.event.(Probed); return is })
+}
 
 // RestartReads says what the restart of units with new secrets must find out: after a reboot, all units that don't run. steady
 // says that an activation has just found all services steady, and none failed.
@@ -76,6 +83,14 @@ func (e Restarted) assess(r *Record) finding {
 		e.After.Secrets = nil // they are not meant to be those of the map
 	}
 	e.Wanted, e.Before, e.Ignore = r.toRunNow(), r.Last(), r.ignores(e.After)
+	if p := r.plan; p.Goal == job.GoalBoot && !p.MakesRun() {
+		e.Wanted = p.Host.Running
+		// The next boot makes the new users, and gives them the keys that precede an activation.
+		e.After.Secrets = slices.DeleteFunc(slices.Clone(e.After.Secrets), func(s host.Secret) bool {
+			key := p.Node.Secrets[s.Name]
+			return s.State == host.SecretLate && key.Path != "" && !key.AfterActivation
+		})
+	}
 	d := verdict.Renewal(e.Renewed)
 	which := "new"
 	if r.plan.RestoresSecrets() {
@@ -86,6 +101,9 @@ func (e Restarted) assess(r *Record) finding {
 		names = append(names, u.Name)
 	}
 	f := finding{seen: &e.After, detail: prefixed("restarted with "+which+" secrets: ", strings.Join(names, ", ")), notes: d.Notes, marks: secretsProven}
+	if i := r.at(secretsWritten); i >= 0 && r.entries[i].phase == job.Restart { // the phase has one line for both
+		f.detail = r.entries[i].detail + prefixed("; ", f.detail)
+	}
 	if d.Verdict != verdict.Switched && !f.accepts(r, d) {
 		d.Notes, f.end, f.marks = nil, &d, 0
 	}
@@ -127,7 +145,7 @@ const LostByReboot Note = "the host has rebooted and lost its secrets; deploy-ss
 
 // lostSecrets reports whether a reboot that the deploy has not asked for has emptied the folder of the node's secrets.
 func (r *Record) lostSecrets() bool {
-	return len(r.job.Node.Secrets) > 0 && !happened[Down](r) && r.Last().BootID != r.plan.Host.BootID
+	return r.job.Node.LosesSecrets() && !happened[Down](r) && r.Last().BootID != r.plan.Host.BootID
 }
 
 // SecretsLeft follows [Leave].
@@ -213,11 +231,17 @@ func (e SecretsRestored) assess(r *Record) finding {
 		f.alarm = "NOT RESTORED: the old secrets of the host: " + e.Failure.Text
 		return f
 	case now.BootID != before.BootID:
-		f.note(string(LostByReboot))
+		if r.job.Node.LosesSecrets() || len(r.job.Node.Secrets) == 0 {
+			f.note(string(LostByReboot))
+		}
+		if slices.ContainsFunc(before.Secrets, func(s host.Secret) bool { return r.job.Node.Secrets[s.Name].Lasts() && gone(s) }) {
+			f.alarm, f.marks = "NOT RESTORED: the host has rebooted, which has removed the old texts of the keys on its disk", secretsLost
+		}
 		return f
 	case !before.SecretsOpen && slices.ContainsFunc(before.Secrets, gone):
 		f.alarm, f.marks = "NOT RESTORED: the host's secrets differ from those before the deploy", secretsLost
 		return f
+	case before.SecretsOpen && r.probedSinceSecrets(): // that probe has seen our own
 	case !slices.ContainsFunc(now.Secrets, func(s host.Secret) bool { return !slices.Contains(before.Secrets, s) }):
 		f.marks = secretsAsBefore
 	}

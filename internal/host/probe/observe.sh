@@ -41,7 +41,8 @@ unseen_boot() {
 
 # old_secrets: sets $old_secrets to the system whose secrets the host has kept, or is bringing back; see package placement.
 old_secrets() {
-    for kept in "${root:-}"/run/deploy-ssh-secrets/.old/text/* "${root:-}/run/deploy-ssh-secrets/.old/again"; do
+    for kept in "${root:-}"/run/deploy-ssh-secrets/.old/text/* "${root:-}/run/deploy-ssh-secrets/.old/text/.outside" \
+        "${root:-}/run/deploy-ssh-secrets/.old/again"; do
         [ -e "$kept" ] && read -r old_secrets 2>/dev/null <"${root:-}/run/deploy-ssh-secrets/.old/system" && return
     done
     return 1

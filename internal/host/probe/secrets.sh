@@ -1,7 +1,7 @@
 # Compares the secrets of this host with the wanted ones, if a deployer has set these variables:
 #   salt             stands in front of each text whose digest is made
-#   secrets          a line "NAME OWNER GROUP MODE DIGEST LENGTH ..." for each
-#   secrets_folder   where they are
+#   secrets          a line "NAME OWNER GROUP MODE DIGEST LENGTH FILE ..." for each
+#   secrets_folder   where those are that have no path of their own
 # No digest is printed or stands in an argument, because anybody could try weak passwords with it.
 
 # salted_digest LENGTH FILE: prints the digest of the salt and the file. The owner of a secret can make it endless, or hold a
@@ -13,9 +13,20 @@ salted_digest() {
 # as_wanted FILE: whether it has $owner, $group and $mode. The first two are names or numbers.
 as_wanted() { case $(stat -c ',%U,%u,:,%G,%g,:%a' "$1") in *",$owner,"*:*",$group,"*":$mode") ;; *) return 1 ;; esac; }
 
-# is_listed FILE LIST...: whether one of the lists has the file's inode. Package placement writes them.
+# is_outside FILE: whether a secret has a path of its own.
+# shellcheck disable=SC2154 # the variable is optional
+is_outside() { [ "${1%/*}" != "$secrets_folder" ]; }
+
+# kept_as FILE: sets $kept to where the host keeps the old text of a secret.
+kept_as() { if is_outside "$1"; then kept=$secrets_folder/.old/text/.outside$1; else kept=$secrets_folder/.old/text/${1##*/}; fi; }
+
+# identify FILE [SECRET]: prints what tells this file from others that have been, or will be, at the secret's path. Outside
+# our folder that is its time, because a disk uses inodes again, and a file that comes back is a copy.
+identify() { if is_outside "${2:-$1}"; then stat -c "%.9Y ${2:-$1}" "$1"; else stat -c %i "$1"; fi; }
+
+# is_listed FILE SECRET LIST...: whether one of the lists has the file. Package placement writes them.
 is_listed() {
-    inode=$(stat -c %i "$1" 2>/dev/null) && shift && grep -qsxF -e "$inode" "$@"
+    identity=$(identify "$1" "$2" 2>/dev/null) && shift 2 && grep -qsxF -e "$identity" "$@"
 }
 
 # secret_state FILE: prints how it differs from what is wanted. It is unproven if a failed deploy has left it, and late if
@@ -26,7 +37,7 @@ secret_state() {
         echo missing
     elif [ "$(salted_digest "$length" "$1")" != "$digest  -" ]; then
         echo changed
-    elif [ -e "$secrets_folder/.unproven" ] && is_listed "$1" "$secrets_folder/.unproven"; then
+    elif [ -e "$secrets_folder/.unproven" ] && is_listed "$1" "$1" "$secrets_folder/.unproven"; then
         echo unproven
     elif as_wanted "$1"; then
         echo same
@@ -41,11 +52,11 @@ secret_state() {
 # shellcheck disable=SC2154 # the variables are optional
 secret_states() {
     [ -n "${salt:-}" ] || return 0
-    known=' '
-    while read -r name owner group mode digest length _; do
+    known=' ' outside=''
+    while read -r name owner group mode digest length file _; do
         [ -n "$name" ] || continue
-        known="$known$name "
-        say secret "$(secret_state "$secrets_folder/$name") $name"
+        if is_outside "$file"; then outside="$outside $file"; else known="$known$name "; fi
+        say secret "$(secret_state "$file") $name"
     done <<END
 $secrets
 END
@@ -55,9 +66,10 @@ END
     done
     if [ -e "$secrets_folder/.old" ] || [ -e "$secrets_folder/.new" ]; then say secrets-open yes; fi
     [ -e "$secrets_folder/.unproven" ] || [ -e "$secrets_folder/.old/placed" ] || return 0
-    for file in "$secrets_folder"/*; do
-        [ ! -e "$secrets_folder/.old/text/${file##*/}" ] || file=$secrets_folder/.old/text/${file##*/}
-        if is_listed "$file" "$secrets_folder/.unproven" "$secrets_folder/.old/placed"; then
+    for file in "$secrets_folder"/* $outside; do
+        kept_as "$file"
+        [ -e "$kept" ] || kept=$file
+        if is_listed "$kept" "$file" "$secrets_folder/.unproven" "$secrets_folder/.old/placed"; then
             say secrets-unproven yes
             break
         fi

@@ -2,6 +2,10 @@ package othertools
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,8 +17,10 @@ import (
 type colmena struct {
 	TargetHost, TargetUser                                      *string
 	TargetPort                                                  *int
-	SSHOptions, PrivilegeEscalationCommand, Keys, OtherTags     []string
+	SSHOptions, PrivilegeEscalationCommand, OtherTags           []string
 	BuildOnTarget, AllowLocalDeployment, ReplaceUnknownProfiles bool
+	Name                                                        string
+	Keys                                                        map[string]key
 	// KeyUnits says that the system has colmena's units for its keys.
 	KeyUnits bool
 }
@@ -56,16 +62,61 @@ func (n *colmena) translate(t *translation) {
 		t.note("replaceUnknownProfiles = false protects only hosts that deploy-ssh has deployed before, by git's history")
 	}
 
-	if len(n.Keys) > 0 {
-		keys := nodemap.Unhonoured{Reason: "deploy-ssh doesn't upload deployment.keys (" + some(n.Keys) + "); use colmena for this node", OnlyDeploy: true}
-		if !n.KeyUnits {
-			keys.Reason += ", or give the flake the output colmenaHive, which has the units for keys"
-		} else {
-			keys.Reason, keys.Unless = keys.Reason+", or run colmena upload-keys and add --no-secrets", nodemap.NoSecrets
-		}
-		t.Unhonoured = append(t.Unhonoured, keys)
-	}
+	n.translateKeys(t)
 	if len(n.OtherTags) > 0 {
 		t.note("--on and --exclude can't name the tags %q", n.OtherTags)
+	}
+}
+
+// key is one of `deployment.keys`, without its text. The rules are those of colmena's src/nix/key.rs.
+type key struct {
+	Path, User, Group, Permissions, UploadAt, KeyFile string
+	KeyCommand                                        []string
+	// Ambiguous says that it has several sources, and Taken that one of the node's own secrets has its name.
+	Ambiguous, Taken bool
+}
+
+func (k key) secret(n *colmena, name string) (nodemap.Secret, error) {
+	s := nodemap.Secret{Path: path.Clean(k.Path), Owner: k.User, Group: k.Group, Mode: k.Permissions, AfterActivation: k.UploadAt == "post-activation"}
+	if n.KeyUnits {
+		s.Restart = []string{name + "-key.service"}
+	}
+	switch {
+	case k.Ambiguous:
+		return s, errors.New("it has more than one of text, keyFile and keyCommand")
+	case k.Taken:
+		return s, errors.New("passthru.deploy-ssh.secrets has this name, too")
+	case len(k.KeyCommand) > 0:
+		s.Command = k.KeyCommand
+	case k.KeyFile != "":
+		s.File, s.AsItIs = k.KeyFile, true
+	default:
+		s.Option = nodemap.KeyText{Node: n.Name, Key: name}
+	}
+	return s, s.Check(name)
+}
+
+func (n *colmena) translateKeys(t *translation) {
+	names, paths := slices.Sorted(maps.Keys(n.Keys)), map[string]string{}
+	t.Secrets = map[string]nodemap.Secret{}
+	for _, name := range names {
+		s, err := n.Keys[name].secret(n, name)
+		if other, taken := paths[s.Path]; err == nil && taken {
+			err = fmt.Errorf("the key %s has its path, too", other)
+		}
+		if err != nil {
+			t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{
+				Reason: fmt.Sprintf("deployment.keys.%q: %v; correct it, or add --no-secrets", name, err), Unless: nodemap.NoSecrets, OnlyDeploy: true,
+			})
+			continue
+		}
+		if t.Secrets[name], paths[s.Path] = s, name; strings.HasPrefix(s.File, "/nix/store/") {
+			t.note("the keyFile of %s is in the Nix store, which all users of this machine can read", name)
+		}
+	}
+	if len(names) > 0 && !n.KeyUnits {
+		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{
+			Reason: "only colmena's own modules make the units for deployment.keys (" + some(names) + "); give the flake the output colmenaHive = colmena.lib.makeHive …", OnlyDeploy: true,
+		})
 	}
 }

@@ -31,6 +31,14 @@ func (c *stepChecks) resolve(n *nodemap.Node) {
 		}
 		n.Secrets[name] = secret
 	}
+	if n.Theirs != nil && len(n.Theirs.Secrets) > 0 {
+		all := map[string]nodemap.Secret{}
+		maps.Copy(all, n.Secrets)
+		for name, key := range n.Theirs.Secrets {
+			all[name], n.Origins["secrets."+name] = key, "deployment.keys"
+		}
+		n.Secrets = all
+	}
 	for _, part := range []struct {
 		name  string
 		steps []nodemap.Step

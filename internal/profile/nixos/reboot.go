@@ -54,7 +54,7 @@ func (s system) reboot(ctx context.Context) {
 	if s.End() == nil && s.Add(record.Rebooted{Unplaced: s.Fail(ctx, unplaced)}) { // not earlier, since this run can be killed at any time
 		s.Note("the next deploy will check this boot again", s.Session.Retry(ctx, func() error { return activate.Rebooted(ctx, s.Session.Remote) }))
 	}
-	if !p.PlacesSecrets() && len(p.Node.Secrets) > 0 {
+	if !p.PlacesSecrets() && p.Node.LosesSecrets() {
 		s.Add(record.LostByReboot)
 	}
 }

@@ -2,9 +2,9 @@
 #   .new           files that are not whole yet
 #   .late          "NAME OWNER GROUP MODE" for those whose owner or group the host doesn't have yet; see nix/secrets.nix
 #   .own           what gives those their owners
-#   .unproven      the inodes of secrets that a failed deploy has left; each stays listed until its file is replaced
-#   .old/placed    the inodes of the files that we have placed
-#   .old/text      what the secrets were before
+#   .unproven      the secrets that a failed deploy has left, as `identify` prints them; each stays until its file is replaced
+#   .old/placed    the files that we have placed, in the same way
+#   .old/text      what the secrets were before; below .outside, by their paths, those that are not in this folder
 #   .old/system    the system that ran then
 #   .old/units     "UNIT RUN" for each that uses a changed secret: its last start before the change, or - if it was down
 #   .old/running   the RUN of each unit that ran at the change, or when the old secrets came back
@@ -44,6 +44,32 @@ resolve() {
 
 # own FILE: gives it $owner, $group and $mode.
 own() { chown "$owner:$group" "$1" && chmod "$mode" "$1"; }
+
+# put_outside FILE PATH [COMMAND...]: replaces PATH at once by a copy of FILE with its owner, mode and time. The command gets the
+# copy's name before that. The folder can be a user's, who could swap any name in it, so the copy is made in a folder of root's own.
+# That keeps a link to the replaced file until `release`, so that nobody who watches the file sees it deleted.
+put_outside() (
+    source=$1 target=$2
+    shift 2
+    (umask 022 && mkdir -p "${target%/*}/") && stage=$(mktemp -d "${target%/*}/.deploy-ssh.XXXXXX") || exit
+    trap 'rmdir "$stage" 2>/dev/null' EXIT
+    cd -P "$stage" || exit
+    case $(stat -c %u,%a .) in "$(id -u)",*700) ;; *) echo "others can write to $stage" >&2 && exit 1 ;; esac
+    cp --preserve=ownership,mode,timestamps "$source" ./new && sync ./new && { [ $# = 0 ] || "$@" ./new; } &&
+        { ln -PT "$target" ./old 2>/dev/null || :; } && mv -fT ./new "$target" && exit
+    rm -f ./new ./old
+    exit 1
+)
+
+# placed_outside: prints the paths outside our folder that we have written.
+placed_outside() { sed -n 's/^[^ ]* //p' "$secrets_folder/.old/placed" 2>/dev/null; }
+
+# release: removes the links of put_outside, beside those paths and beside the wanted secrets.
+release() {
+    { placed_outside; printf '%s\n' "$secrets" | cut -d ' ' -f 7; } | while read -r file; do
+        [ -z "$file" ] || ! is_outside "$file" || rm -rf "${file%/*}"/.deploy-ssh.??????
+    done
+}
 
 # describe_uses UNIT...: prints "UNIT STATE RUN" for each, and fails if systemd has not described them all. STATE is its
 # ActiveState, failed also while it waits for its next try or after a failed assertion, or one of these:
@@ -115,7 +141,10 @@ doubt_placed() { [ ! -e ./.old/placed ] || cat ./.old/placed >>./.unproven; }
 # prune_unproven: leaves only the secrets that are still there in that list.
 prune_unproven() {
     [ -e ./.unproven ] || return 0
-    left=$(stat -c %i ./* 2>/dev/null | grep -xF -f ./.unproven)
+    left=$({
+        stat -c %i ./*
+        sed -n 's/^[^ ]* //p' ./.unproven | sort -u | while read -r file; do identify "$file"; done
+    } 2>/dev/null | grep -xF -f ./.unproven)
     case $? in
     0) printf '%s\n' "$left" >./.unproven.new && mv ./.unproven.new ./.unproven ;;
     1) rm ./.unproven ;;

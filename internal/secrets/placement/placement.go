@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +24,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -53,16 +53,11 @@ type Set struct {
 // file is a secret as a host should have it.
 type file struct {
 	name, owner, group, mode string
-	units                    []string
-	text                     string
+	// path is empty for one in [Folder].
+	path  string
+	units []string
+	text  string
 }
-
-// Names of secrets and of units stand on lines with other words. A name that begins with a dot is one of ours.
-var (
-	nameRule = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@+=:-]{0,199}$`)
-	userRule = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*\$?$`)
-	unitRule = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@:\\-]*\.[a-z]+$`)
-)
 
 // New returns the secrets of a node. The vault has their texts.
 func New(node nodemap.Node, secrets *vault.Vault) (*Set, error) {
@@ -79,24 +74,12 @@ func New(node nodemap.Node, secrets *vault.Vault) (*Set, error) {
 }
 
 func newFile(name string, s nodemap.Secret, secrets *vault.Vault) (file, error) {
-	f := file{name: name, owner: cmp.Or(s.Owner, "root"), group: cmp.Or(s.Group, "root"), units: s.Restart}
-	mode, err := strconv.ParseUint(cmp.Or(s.Mode, "0400"), 8, 12)
+	f := file{name: name, owner: cmp.Or(s.Owner, "root"), group: cmp.Or(s.Group, "root"), path: s.Path, units: s.Restart}
+	if err := s.Check(name); err != nil {
+		return f, err
+	}
+	mode, _ := strconv.ParseUint(cmp.Or(s.Mode, "0400"), 8, 12)
 	f.mode = strconv.FormatUint(mode, 8)
-	switch {
-	case !nameRule.MatchString(name):
-		return f, errors.New("the name is not that of a file, or begins with a dot")
-	case err != nil:
-		return f, fmt.Errorf("the mode %q is not an octal number such as 0400", s.Mode)
-	case !userRule.MatchString(f.owner):
-		return f, fmt.Errorf("the owner %q is not the name of a user", s.Owner)
-	case !userRule.MatchString(f.group):
-		return f, fmt.Errorf("%q is not the name of a group", s.Group)
-	}
-	for _, unit := range s.Restart {
-		if !unitRule.MatchString(unit) {
-			return f, fmt.Errorf("restart: %q is not the name of a unit, such as %q", unit, "postgresql.service")
-		}
-	}
 	text, err := secrets.Get(s.Source)
 	f.text = text.Reveal()
 	return f, err
@@ -115,7 +98,7 @@ func (s *Set) Ask() string {
 func (s *Set) vars() shell.Vars {
 	var lines strings.Builder
 	for _, f := range s.files {
-		fmt.Fprintln(&lines, f.name, f.owner, f.group, f.mode, s.digest(f.text), len(f.text), strings.Join(f.units, " "))
+		fmt.Fprintln(&lines, f.name, f.owner, f.group, f.mode, s.digest(f.text), len(f.text), s.root+cmp.Or(f.path, Folder+"/"+f.name), strings.Join(f.units, " "))
 	}
 	return shell.Vars{"salt": s.salt, "secrets": lines.String(), "secrets_folder": s.root + Folder}
 }
@@ -143,8 +126,9 @@ func (s *Set) Due(seen []host.Secret, force bool) []string {
 
 // Place writes the secrets of these names in one exchange, and keeps the old ones. Those whose owner the host
 // doesn't have yet belong to root. An interrupted one leaves each secret as
-// it was or as wanted.
-func (s *Set) Place(ctx context.Context, h Host, due []string) error {
+// it was or as wanted. since is empty before an activation; after one it is the system that ran before, which
+// gets the old secrets if the host goes back.
+func (s *Set) Place(ctx context.Context, h Host, due []string, since string) error {
 	var content bytes.Buffer
 	for _, f := range s.files {
 		if slices.Contains(due, f.name) {
@@ -154,6 +138,7 @@ func (s *Set) Place(ctx context.Context, h Host, due []string) error {
 	vars := s.vars()
 	vars["due"], vars["size"], vars["total"] = strings.Join(due, " "), content.Len(), s.digest(content.String())
 	vars["limit"], vars["own_script"] = command.Seconds(timeout), s.ownText()
+	vars["since"], vars["longest"] = since, input.Secret.Bytes
 	return s.run(ctx, h, remote.Script{Doing: "placing the secrets", Text: s.script(probe.SecretFunctions, placeScript, vars, h), Attended: true, Input: &content})
 }
 

@@ -25,12 +25,14 @@ const system = "/nix/store/00000000000000000000000000000000-nixos-system-web1"
 type here struct {
 	*remote.Runner
 	root string
+	// paths are those of secrets outside the folder.
+	paths map[string]string
 }
 
 func newHost(t *testing.T) here {
 	t.Helper()
 	tooltest.Need(t, "flock", "getent")
-	h := here{remote.New(remotetest.Here{}, remote.Settings{}), t.TempDir()}
+	h := here{remote.New(remotetest.Here{}, remote.Settings{}), t.TempDir(), nil}
 	t.Cleanup(h.Close)
 	// Where a folder can't be mounted in, the one that is there is used.
 	if err := os.MkdirAll(h.folder(), 0o711); err != nil {
@@ -64,7 +66,7 @@ func (h here) wants(texts map[string]string) *Set {
 			if !owned {
 				owner = "0"
 			}
-			s.files = append(s.files, file{name: name, owner: owner, group: "0", mode: "400", text: text})
+			s.files = append(s.files, file{name: name, owner: owner, group: "0", mode: "400", path: h.paths[name], text: text})
 		}
 	}
 	return s
@@ -107,7 +109,7 @@ func (h here) sees(t *testing.T, s *Set, want string) {
 
 func (h here) place(t *testing.T, s *Set) {
 	t.Helper()
-	if err := s.Place(t.Context(), h, s.Due(h.states(t, s), false)); err != nil {
+	if err := s.Place(t.Context(), h, s.Due(h.states(t, s), false), ""); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -194,7 +196,14 @@ func TestRestoreAfterAReboot(t *testing.T) {
 // A secret without a proven text to go back to stays unproven through each failure, until a deploy ends well with it.
 func TestUnproven(t *testing.T) {
 	t.Parallel()
+	t.Run("in the folder", func(t *testing.T) { unproven(t, nil) })
+	t.Run("outside", func(t *testing.T) { unproven(t, map[string]string{"a": "/keys/a", "b": "/keys/deep/b"}) })
+}
+
+func unproven(t *testing.T, paths map[string]string) {
+	t.Parallel()
 	h := newHost(t)
+	h.paths = paths
 	end := func(s *Set, back bool) {
 		t.Helper()
 		if back {
@@ -242,6 +251,49 @@ func TestUnproven(t *testing.T) {
 	end(h.wants(nil), false)
 	if _, err := os.Stat(h.folder()); !os.IsNotExist(err) {
 		t.Errorf("the folder outlasts its secrets: %v", err)
+	}
+}
+
+// Another tool has brought a file, and goes on to replace it between our deploys.
+func TestOutsideWithAnotherTool(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	h.paths = map[string]string{"a": "/key"}
+	key, other := filepath.Join(h.root, "key"), filepath.Join(h.root, "other")
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	uploads := func(text string) { must(errors.Join(os.WriteFile(other, []byte(text), 0o400), os.Rename(other, key))) }
+	with := func(text string) *Set { return h.wants(map[string]string{"a": text}) }
+	uploads("first")
+	h.sees(t, with("first"), "same a")
+	h.place(t, with("ours"))
+	uploads("second")
+	h.place(t, with("ours"))
+	must(with("ours").Restore(t.Context(), h, ""))
+	h.sees(t, with("second"), "same a, open")
+	h.place(t, with("ours"))
+	uploads("third")
+	must(with("ours").Restore(t.Context(), h, ""))
+	h.sees(t, with("third"), "same a, open")
+
+	// A link is replaced, and what it leads to stays as it is.
+	must(errors.Join(os.Rename(key, other), os.Symlink(other, key)))
+	h.sees(t, with("third"), "missing a, open")
+	h.place(t, with("ours"))
+	must(with("ours").Tidy(t.Context(), h, false))
+	h.sees(t, with("ours"), "same a")
+	if text, err := os.ReadFile(other); string(text) != "third" {
+		t.Errorf("the link's target has %q, %v", text, err)
+	}
+
+	// Without the folder, as after a reboot, the end of a deploy still compares.
+	must(with("ours").Tidy(t.Context(), h, false))
+	if err := with("third").Tidy(t.Context(), h, false); !Foreign(err) {
+		t.Errorf("got %v, want to hear of another text", err)
 	}
 }
 
@@ -392,7 +444,7 @@ func TestNewOwnerGetsTheDeployersText(t *testing.T) {
 	if err := os.WriteFile(file, []byte("wrong"), 0); err != nil {
 		t.Fatal(err)
 	}
-	if err := set.Place(t.Context(), h, due); err != nil {
+	if err := set.Place(t.Context(), h, due, ""); err != nil {
 		t.Fatal(err)
 	}
 	h.sees(t, set, "same a, open")

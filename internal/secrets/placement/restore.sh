@@ -22,4 +22,14 @@ for name in ./.old/text/*; do
         mv -fT "$name" "./${name##*/}" || exit
     fi
 done
+# Outside our folder, another tool or the owner can have brought a newer text than ours.
+if [ -d ./.old/text/.outside ]; then
+    # shellcheck disable=SC2044 # the paths have no blanks
+    for file in $(find ./.old/text/.outside -type f -printf '/%P\n'); do
+        kept_as "$file"
+        if [ ! -e "$file" ] || is_listed "$file" "$file" ./.old/placed; then put_outside "$kept" "$file" || exit; fi
+        rm -f "$kept" || exit
+    done
+    rm -rf ./.old/text/.outside
+fi
 prune_unproven

@@ -19,7 +19,7 @@ func TestScripts(t *testing.T) {
 		return more
 	}
 	for name, text := range map[string]string{
-		"place":   s.script(probe.SecretFunctions, placeScript, with(shell.Vars{"due": "db", "size": 3, "limit": 1, "own_script": "x", "total": "x"}), h),
+		"place":   s.script(probe.SecretFunctions, placeScript, with(shell.Vars{"due": "db", "size": 3, "limit": 1, "own_script": "x", "total": "x", "since": "", "longest": 1}), h),
 		"settle":  s.script(probe.Functions+probe.UnitFunctions, settleScript, with(shell.Vars{"toplevel": "/nix/store/x", "settle": 10, "compares": false, "seen_failed": ""}), h),
 		"restore": s.RestoreScript(h, "/nix/store/x"),
 		"own":     s.ownText(),

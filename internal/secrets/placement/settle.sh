@@ -96,9 +96,9 @@ wanted_dependents() {
 }
 
 # casualties STATE: prints the wanted dependents in this state, if a failed deploy has left unproven secrets. That deploy may have
-# brought them down, and its notes are gone.
+# brought them down, and its notes are gone. A secret outside our folder can start them before we have looked.
 casualties() {
-    [ -e "$secrets_folder/.unproven" ] && [ ! -e "$memo/again" ] || return 0
+    { [ -e "$secrets_folder/.unproven" ] || [ -n "$(placed_outside)" ]; } && [ ! -e "$memo/again" ] || return 0
     # shellcheck disable=SC2086 # a list of names
     needy=$(dependents "$runs|failed|$1" $uses) || return
     wanted_beside "$due" "$(printf '%s\n' "$needy" | grep " $1 ")"
@@ -167,13 +167,14 @@ if [ -e "$secrets_folder" ]; then
         notes=./.old/again # The old secrets are back, and so are their owners.
     else
         late=
-        while read -r name owner group mode _ _ units; do
-            if [ -z "$name" ] || [ ! -f "./$name" ]; then
+        while read -r name owner group mode _ _ file units; do
+            if [ -z "$name" ] || [ ! -f "$file" ]; then
                 continue
             elif ! resolve; then
                 late=1
-            elif ! as_wanted "./$name"; then
-                own "./$name" || exit
+            elif ! as_wanted "$file"; then
+                # In a user's folder the file can become a link at any time, and chmod would follow that.
+                if is_outside "$file"; then chown -h "$owner:$group" "$file"; else own "$file"; fi || exit
                 barred="$barred $units" uses="$uses $units"
             fi
         done <<END
@@ -239,6 +240,7 @@ fi
 # Somebody may have stopped these on purpose, so they get only a note.
 needy=$(casualties inactive) || exit
 for unit in $(names_of "$needy"); do say stopped "$unit"; done
+release
 exec 9>&-
 # Mostly the activation has restarted the units already, and has waited for them.
 case $all in *' restarting '* | *' activating '*) steady=0 ;; esac

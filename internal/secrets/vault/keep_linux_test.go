@@ -34,7 +34,7 @@ func TestMemoryIsClosed(t *testing.T) {
 		t.Fatal("the attack doesn't work even without a secret")
 	}
 	node := nodemap.Node{Before: []nodemap.Step{{Stdin: nodemap.Text{{Secret: &nodemap.Source{File: "/etc/passwd"}}}}}}
-	if _, err := Open(t.Context(), child.Local{}, []nodemap.Node{node}); err != nil || reads() {
+	if _, err := Open(t.Context(), child.Local{}, []nodemap.Node{node}, nil); err != nil || reads() {
 		t.Errorf("%v; want memory that nobody can read", err)
 	}
 }

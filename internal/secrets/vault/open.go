@@ -64,23 +64,33 @@ func few(names []string) string {
 	return text
 }
 
-// Open reads the secrets of these nodes, each distinct one once. The deployer's programs run as local says. The error
-// is an [*Error] if secrets can't be read.
-func Open(ctx context.Context, local child.Local, nodes []nodemap.Node) (*Vault, error) {
-	return open(ctx, local, nodes, commandLimit)
+// Evaluate returns the values of options. Its error has none of them.
+type Evaluate func(context.Context, []nodemap.KeyText) (map[nodemap.KeyText]redact.Secret, error)
+
+// Open reads the secrets of these nodes, each distinct one once. The deployer's programs run as local says. evaluate is
+// called once, if any secret is an option. The error is an [*Error] if secrets can't be read.
+func Open(ctx context.Context, local child.Local, nodes []nodemap.Node, evaluate Evaluate) (*Vault, error) {
+	return open(ctx, local, nodes, evaluate, commandLimit)
 }
 
-func open(ctx context.Context, local child.Local, nodes []nodemap.Node, limit time.Duration) (*Vault, error) {
+func open(ctx context.Context, local child.Local, nodes []nodemap.Node, evaluate Evaluate, limit time.Duration) (*Vault, error) {
 	wanted := problems(nodes)
 	if len(wanted) == 0 {
 		return nil, nil
 	}
 	guard()
 	sources := make([]nodemap.Source, len(wanted))
+	var options []nodemap.KeyText
 	for i, p := range wanted {
-		sources[i] = p.Source
+		if sources[i] = p.Source; p.Source.Option != (nodemap.KeyText{}) {
+			options = append(options, p.Source.Option)
+		}
 	}
-	texts, failures := readAll(ctx, local, sources, limit, NewKeys(ctx, local))
+	r := reader{local: local, keys: NewKeys(ctx, local).ring}
+	if len(options) > 0 {
+		r.options, r.unread = evaluate(ctx, options)
+	}
+	texts, failures := r.readAll(ctx, sources, limit)
 	if err := ctx.Err(); err != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -111,7 +121,7 @@ func AtHand(ctx context.Context, local child.Local, nodes []nodemap.Node) *Vault
 		return nil
 	}
 	guard()
-	texts, _ := readAll(ctx, local, sources, handLimit, newKeys(ctx, local, true))
+	texts, _ := reader{local: local, keys: newKeys(ctx, local, true).ring}.readAll(ctx, sources, handLimit)
 	found := map[string]redact.Secret{}
 	for i, text := range texts {
 		if !text.IsZero() {
@@ -122,7 +132,7 @@ func AtHand(ctx context.Context, local child.Local, nodes []nodemap.Node) *Vault
 }
 
 // readAll returns for each source its text, or why it can't be read within the limit.
-func readAll(ctx context.Context, local child.Local, sources []nodemap.Source, limit time.Duration, keys Keys) (texts []redact.Secret, failures []error) {
+func (r reader) readAll(ctx context.Context, sources []nodemap.Source, limit time.Duration) (texts []redact.Secret, failures []error) {
 	if slices.ContainsFunc(sources, func(s nodemap.Source) bool { return len(s.Command) > 0 }) {
 		defer showToChildren()()
 	}
@@ -130,7 +140,7 @@ func readAll(ctx context.Context, local child.Local, sources []nodemap.Source, l
 	read := func(i int) {
 		limited, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %v", limit))
 		defer cancel()
-		texts[i], failures[i] = reader{local, keys.ring}.read(limited, sources[i])
+		texts[i], failures[i] = r.read(limited, sources[i])
 	}
 	// A password manager that is locked asks for each secret by itself if all are read at once. So each program has to
 	// answer once before it is asked for more.

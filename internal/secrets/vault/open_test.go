@@ -199,7 +199,7 @@ func TestOpen(t *testing.T) {
 				p.write(name, text)
 			}
 			p.local.Env = append(p.local.Env, tt.env)
-			v, err := open(t.Context(), p.local, []nodemap.Node{node("web", tt.source)}, 2*time.Second)
+			v, err := open(t.Context(), p.local, []nodemap.Node{node("web", tt.source)}, nil, 2*time.Second)
 			if tt.err != "" {
 				if err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), p.home, "HOME"), tt.err) || !strings.Contains(err.Error(), "nodes.web.secrets.db: ") {
 					t.Fatalf("error %v, want one with %q", err, tt.err)
@@ -234,7 +234,7 @@ func TestOpenManyNodes(t *testing.T) {
 		n.After = []nodemap.Step{{Name: "login", Stdin: nodemap.Text{{Secret: &nodemap.Source{Secret: "db", Command: count.Command}}}}}
 		nodes = append(nodes, n)
 	}
-	if _, err := Open(t.Context(), p.local, nodes); err != nil {
+	if _, err := Open(t.Context(), p.local, nodes, nil); err != nil {
 		t.Fatal(err)
 	}
 	if read, _ := os.ReadFile(filepath.Join(p.home, "count")); string(read) != "x\n" {
@@ -244,14 +244,14 @@ func TestOpenManyNodes(t *testing.T) {
 		nodes[i].Secrets["other"] = nodemap.Secret{Source: nodemap.Source{File: "/nowhere"}}
 	}
 	nodes[0].Secrets["third"] = nodemap.Secret{Source: nodemap.Source{File: "/elsewhere"}}
-	_, err := Open(t.Context(), p.local, nodes)
+	_, err := Open(t.Context(), p.local, nodes, nil)
 	want := `no host was contacted, because 2 secrets can't be read
 nodes.n0.secrets.other, nodes.n1.secrets.other, nodes.n2.secrets.other, nodes.n3.secrets.other, nodes.n4.secrets.other and 2 more: the file /nowhere: no such file or directory
 nodes.n0.secrets.third: the file /elsewhere: no such file or directory`
 	if err == nil || err.Error() != want {
 		t.Errorf("error\n%v\nwant\n%s", err, want)
 	}
-	if v, err := Open(t.Context(), p.local, []nodemap.Node{{Name: "none"}}); v != nil || err != nil {
+	if v, err := Open(t.Context(), p.local, []nodemap.Node{{Name: "none"}}, nil); v != nil || err != nil {
 		t.Errorf("without secrets: %v, %v", v, err)
 	}
 }

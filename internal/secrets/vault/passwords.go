@@ -69,7 +69,7 @@ func Passwords(ctx context.Context, local child.Local, logins []Login, operator 
 			stored, sources = append(stored, w), append(sources, w.source)
 		}
 	}
-	texts, failures := readAll(ctx, local, sources, commandLimit, NewKeys(ctx, local))
+	texts, failures := reader{local: local, keys: NewKeys(ctx, local).ring}.readAll(ctx, sources, commandLimit)
 	var problems []string
 	for i, w := range stored {
 		if err = failures[i]; err == nil || w.optional && errors.Is(err, errEmpty) {

@@ -25,6 +25,9 @@ var errEmpty = errors.New("the secret is empty")
 type reader struct {
 	local child.Local
 	keys  func() (keyring, error)
+	// options has the values of options, and unread is why it has none.
+	options map[nodemap.KeyText]redact.Secret
+	unread  error
 }
 
 // read returns the text of a secret, exactly as its source has it.
@@ -35,6 +38,10 @@ func (r reader) read(ctx context.Context, source nodemap.Source) (redact.Secret,
 	case err != nil:
 	case source.Age != "":
 		text, err = r.readAge(ctx, source.Age)
+	case source.Option != nodemap.KeyText{}:
+		text, err = []byte(r.options[source.Option].Reveal()), r.unread
+	case source.AsItIs:
+		text, err = r.readFile(ctx, source.File, input.Secret)
 	case source.File != "":
 		text, err = r.readPlain(ctx, source.File)
 	case len(source.Command) > 0:

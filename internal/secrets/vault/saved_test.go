@@ -16,7 +16,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	for form, file := range inputtest.Files(encrypted(t, text, true, key.Recipient())) {
 		p := newPlace(t)
 		p.write(".config/sops/age/keys.txt", keyFiles[form])
-		r := reader{p.local, NewKeys(t.Context(), p.local).ring}
+		r := reader{local: p.local, keys: NewKeys(t.Context(), p.local).ring}
 		for _, source := range []nodemap.Source{{Age: p.write("a.age", file)}, {File: p.write("plain", text)}} {
 			if got, err := r.read(t.Context(), source); err != nil || got.Reveal() != text {
 				t.Errorf("%s, %s: got %q, %v", form, source, got.Reveal(), err)

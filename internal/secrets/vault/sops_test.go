@@ -25,11 +25,11 @@ func TestKeyCommandRunsOnce(t *testing.T) {
 			t.Errorf("%s: %v; %d starts so far, want %d", what, err, len(count), want)
 		}
 	}
-	_, err := Open(t.Context(), p.local, []nodemap.Node{node("web", nodemap.Source{Age: "usual.age"})})
+	_, err := Open(t.Context(), p.local, []nodemap.Node{node("web", nodemap.Source{Age: "usual.age"})}, nil)
 	started("another key fits", err, 0)
 	AtHand(t.Context(), p.local, nodes)
 	started("only what is at hand", nil, 0)
-	_, err = Open(t.Context(), p.local, nodes)
+	_, err = Open(t.Context(), p.local, nodes, nil)
 	started("two secrets", err, 1)
 	keys := NewKeys(t.Context(), p.local)
 	for _, name := range []string{"a", "b", "new"} {

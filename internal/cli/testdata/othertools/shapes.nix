@@ -75,6 +75,11 @@ rec {
       replaceUnknownProfiles = true;
     } // deployment;
   };
+  keys = builtins.mapAttrs (name: key: {
+    text = null; keyFile = null; keyCommand = null;
+    path = "/run/keys/${name}"; user = "root"; group = "root"; permissions = "0600"; uploadAt = "pre-activation";
+  } // key);
+  withKeys = given: hive // { nodes.vault = node "vault" { keys = keys given; } [ { deploy-ssh.secrets.own.command = [ "echo" "own secret" ]; } ]; };
   hive = {
     __schema = "v0.5";
     metaConfig.allowApplyAll = false;
@@ -84,7 +89,7 @@ rec {
         { deploy-ssh.expect.hostName = "web"; other = throw "read"; }
       ];
       alias = node "alias" { targetUser = null; } [ ];
-      vault = node "vault" { keys.token.text = "the text of a key"; } [ ];
+      vault = node "vault" { keys = keys { token.text = "the text of a key"; }; } [ ];
       laptop = node "laptop" { targetHost = null; allowLocalDeployment = true; } [ ];
     };
   };

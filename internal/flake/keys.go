@@ -1,0 +1,41 @@
+package flake
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/nix"
+)
+
+// KeyTexts returns the texts of keys of a hive; one that is null is no secret. The answer of Nix goes to no cache. Its
+// other words go nowhere, because an error or a trace can quote a text.
+func (s *Session) KeyTexts(ctx context.Context, keys []nodemap.KeyText) (map[nodemap.KeyText]redact.Secret, error) {
+	ctx, cancel := s.limited(ctx)
+	defer cancel()
+	var list strings.Builder
+	for _, k := range keys {
+		fmt.Fprintf(&list, "(keyText %s %s) ", nixString(k.Node), nixString(k.Key))
+	}
+	quiet := Session{Evaluator: s.Evaluator, request: s.request}
+	quiet.request.Stderr = nil
+	result, err := quiet.eval(ctx, child.Command{}, "--json", "--apply",
+		fmt.Sprintf("value: let inherit ((%s) (if value ? __schema then value else (%s) value)) keyText; in [ %s]", nix.Colmena, nix.Hive, &list))
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	var texts []string
+	if err != nil || json.Unmarshal(result.Stdout, &texts) != nil || len(texts) != len(keys) {
+		return nil, errors.New("the evaluation of the texts has failed; Nix's words may have secrets in them and are not shown: evaluate the option yourself to see them")
+	}
+	all := map[nodemap.KeyText]redact.Secret{}
+	for i, k := range keys {
+		all[k] = redact.New(texts[i])
+	}
+	return all, nil
+}
