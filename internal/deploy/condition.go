@@ -35,12 +35,12 @@ func findFault(s *report.Status, text string) {
 func findDeploy(s *report.Status, p *job.Plan) {
 	switch hold := holder(p); {
 	case hold != nil:
-		s.Find(report.Deploying, hold.String()+" is under way")
+		s.Find(report.Deploying, host.Hold{Run: hold.Run, Deployer: hold.Deployer}.String()+" is under way") // its time would not fit
 	case verdict.UnderWay(p.Host):
 		s.Find(report.Deploying, verdict.Difference{Kind: verdict.SwitchUnderWay}.String())
-	}
-	if s.LastRun != nil && s.LastRun.State == "waiting" {
-		s.Find(report.Deploying, "goes back unless a login confirms it")
+		if s.LastRun != nil && s.LastRun.State == "waiting" {
+			s.Find(report.Deploying, "goes back unless a login confirms it")
+		}
 	}
 }
 

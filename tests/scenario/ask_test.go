@@ -49,8 +49,13 @@ func asksFirst(t *testing.T, w scenario.World, web1 *rig.Host) {
 	if screen := ask("apply .#good", ":", 0); !strings.Contains(screen, "nothing to do") || strings.Contains(screen, "[y/N]") {
 		t.Errorf("with nothing to do:\n%s", screen)
 	}
-	if onHost(state) != before || sh(w.Program+" report --list", 0) != reports {
-		t.Fatal("the host or the reports have changed without a yes")
+	if sh(w.Program+" report --list", 0) != reports {
+		t.Error("a run without a yes has left a report")
+	}
+	sh("echo reviewed >/root/motd", 0)
+	has(t, ask("apply .#putsFile", asked+"echo other >/root/motd; echo y", verdict.ExitFailed), "stale", "put.file has changed")
+	if onHost(state) != before {
+		t.Fatal("the host has changed")
 	}
 
 	has(t, ask("apply .#other --json >/root/records", asked+"echo yes", 0), "would change")

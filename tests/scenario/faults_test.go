@@ -62,6 +62,7 @@ const faultsFlake = `{
     // {
       inherit first;
       same = node first;
+      putsFile = map (n: n // { after = [ { name = "motd"; put = { path = "/root/motd"; file = "/root/motd"; }; } ]; }) (node (toplevels.mkToplevel { name = "puts-file"; }));
       good = node (toplevels.mkToplevel { name = "good"; units = watched "good"; });
       other = node (toplevels.mkToplevel { name = "other"; web.page = "other\n"; units = watched "other"; });
       related = {

@@ -1,10 +1,12 @@
 # details_of TOPLEVEL: prints the kernel, the revision and the stamp of a generation. It runs none of the generation's programs.
 details_of() {
-    # As in nixos-rebuild list-generations, the folder of the modules names the kernel.
-    for modules in "$1"/kernel-modules/lib/modules/*/; do
-        modules=${modules%/}
-        [ -d "$modules" ] && say past-kernel "${modules##*/}"
+    # As in nixos-rebuild list-generations, the folder of the modules names the kernel. One without modules has its package's name.
+    kernel=
+    for modules in "$1"/kernel-modules/lib/modules/*; do
+        [ -d "$modules" ] && kernel=${modules##*/}
     done
+    [ -n "$kernel" ] || kernel=$(readlink "$1/kernel" | sed -n 's|.*-linux[^/0-9]*-\([0-9][^/]*\)/[^/]*$|\1|p')
+    [ -z "$kernel" ] || say past-kernel "$kernel"
     # This script has the answer to nixos-version --json as a text.
     if [ -f "$1/sw/bin/nixos-version" ]; then
         revision=$(head -c 20000 "$1/sw/bin/nixos-version" | sed -n 's/.*"configurationRevision":"\([^"]*\)".*/\1/p')
