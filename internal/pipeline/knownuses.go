@@ -5,23 +5,33 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
-// markKnownUses marks the uses that an earlier run of the map has named, and remembers the others: each is an empty file.
-// Without a place for those, every run names them.
+// mostKnownUses bounds the file of known uses.
+const mostKnownUses = 4096
+
+// markKnownUses marks the uses that an earlier run of the map has named, and remembers the others as digests. It needs no lock
+// and reports no error, because a digest that gets lost only has a use named again.
 func markKnownUses(d Deployer, mapSum string, uses []report.Use) {
-	state, err := ReportDir(d, "")
-	dir := filepath.Join(state, "known_uses")
-	if err != nil || os.MkdirAll(dir, 0o700) != nil {
+	dir, err := ReportDir(d, "")
+	if err != nil {
 		return
 	}
+	file := filepath.Join(dir, "known_uses")
+	text, _ := os.ReadFile(file) // #nosec G304 -- our own state
+	known := strings.Fields(string(text))
+	old := len(known)
 	for i, use := range uses {
-		sum := sha256.Sum256([]byte(use.Kind + "\x00" + use.Place))
-		file, err := os.OpenFile(filepath.Join(dir, fmt.Sprintf("%s-%x", mapSum, sum[:16])), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-		if uses[i].Known = os.IsExist(err); err == nil {
-			_ = file.Close()
+		digest := fmt.Sprintf("%.16x", sha256.Sum256([]byte(mapSum+"\x00"+use.Kind+"\x00"+use.Place)))
+		if uses[i].Known = slices.Contains(known[:old], digest); !uses[i].Known {
+			known = append(known, digest)
 		}
+	}
+	if len(known) > old && os.MkdirAll(dir, 0o700) == nil {
+		_ = os.WriteFile(file, []byte(strings.Join(known[max(0, len(known)-mostKnownUses):], "\n")+"\n"), 0o600)
 	}
 }
