@@ -24,7 +24,7 @@ func TestProfilesOfAMap(t *testing.T) {
 		nodes.vault = { profiles.tools = system "tools" { }; secrets.own.command = [ "true" ]; };
 	}; }`)
 	dir := strings.TrimPrefix(ref, "path:")
-	results := t.TempDir()
+	results, reports := t.TempDir(), t.TempDir()
 	for _, tt := range []struct {
 		args string
 		code int
@@ -37,7 +37,8 @@ func TestProfilesOfAMap(t *testing.T) {
 		{"check", 2, `node vault: .* the secret own needs a NixOS system`},
 		{"check pi", 0, "no problems"},
 		{"__complete apply --on pi,web.", 0, "pi,web.app\t.*\npi,web.system\t"},
-		{"apply build --on pi --no-report", 1, "build-failed"},
+		{"apply build --on pi --report " + reports, 1, "build-failed"},
+		{"apply build --retry-failed --exclude pi.broken --report " + reports, 0, "retrying pi"},
 		{"apply build --on pi.tools,web --no-report --keep-result=" + results, 0, "staged"},
 	} {
 		var out bytes.Buffer

@@ -76,7 +76,7 @@ func TestOtherTools(t *testing.T) {
 		{rs, "explain home.home-manager", 0, []string{`is +home-manager\n +as +ann\n  \S`, `laptop port 2200 as ann`, `elevate +- `}},
 		{rs, "explain home --exclude home.home-manager", 0, []string{`is +custom\n +as +ann\n +link +/opt/tools\n +run `, `as root`}},
 		{rs, "check web.system --exclude home.tools", 0, []string{"1 node checked"}},
-		{flake("deploy.nodes.mac = mac;"), "check --json", 0, []string{`"kind": "darwin",\s+"user": "root",\s+"link": "",\s+"activate": ""`}},
+		{flake("deploy.nodes = { inherit mac; empty = mac // { profiles = { }; }; };"), "check --json", 0, []string{`"kind": "darwin",\s+"user": "root",\s+"link": "",\s+"activate": ""`}},
 		{flake(`deploy.nodes.a = mac // { profiles.web.path = nixos "a"; };`), "check", 2, []string{"a NixOS system outside the system profile"}},
 		{rs, "exec --on tunnel -- true", 1, []string{"no option for -L"}},
 		{rs, ".#deploy", 0, []string{"has 5 nodes", `deploy-ssh apply '?.#deploy`}},

@@ -235,8 +235,8 @@ func (s *systems) answer(name string, text json.RawMessage) error {
 
 // wrong notes problems of the node at a place.
 func (s *systems) wrong(i int, problems ...settings.Problem) {
-	for _, p := range problems {
-		s.problems[i] = append(s.problems[i], p)
+	if len(problems) > 0 {
+		s.problems[i] = append(s.problems[i], problems...)
 	}
 }
 

@@ -92,6 +92,9 @@ func (p *Pipeline) selectFailed(ctx context.Context, r *flake.Request, systems [
 	} else {
 		question := *r
 		question.SettingsOnly, question.Profiles = true, false
+		for _, last := range history.Lasts(runs) {
+			question.Mentioned = append(slices.Clip(question.Mentioned), last.Node)
+		}
 		var flakeMap *Flake
 		if flakeMap, err = p.openFlake(ctx, question); err == nil {
 			defer flakeMap.Close()

@@ -136,12 +136,24 @@ in
         head (filter (user: user != null) (values "user" ++ values "sshUser") ++ [ null ]);
       # What profilesOrder doesn't name comes last, also the system.
       order = foldl' (all: profile: if elem profile all then all else all ++ [ profile ]) [ ] (node.profilesOrder or [ ] ++ systems);
-    in
-    (if systems == [ ] then { } else { system = systemIn (placeOf system) (ownerOf system) profiles.${system}; })
-    // {
       ours = filter (set: set != { }) [ (deploy.deploy-ssh or { }) (node.deploy-ssh or { }) ];
+      # deploy-rs passes over such a node.
+      isEmpty = profiles == { } && !any (set: set ? toplevel || set ? profiles) ours;
+    in
+    (
+      if isEmpty then
+        { system."$refused" = "${place} has no profiles"; }
+      else if systems == [ ] then
+        { }
+      else
+        { system = systemIn (placeOf system) (ownerOf system) profiles.${system}; }
+    )
+    // {
+      inherit ours;
       fields =
-        if others == { } then
+        if isEmpty then
+          { manual = true; }
+        else if others == { } then
           { }
         else
           {
