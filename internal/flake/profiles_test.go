@@ -82,7 +82,6 @@ func TestProfiles(t *testing.T) {
 		{name: "combined", node: `toplevel = nixos; profiles.a = tool;`, change: func(r *Request) { r.Combined = true }, fails: "--combined deploys one NixOS system, and no profiles"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
 			m, err := evaluate(t, store, configurations+`{ nodes.web = { `+tt.node+` }; }`, "nodes", tt.change)
 			said, got := fmt.Sprint(err), ""
 			if err == nil {
@@ -144,7 +143,6 @@ func TestMacsWithoutAMap(t *testing.T) {
 		{outputs: web, on: "mac", want: `"mac" selects no node`},
 	} {
 		t.Run(tt.outputs+tt.on, func(t *testing.T) {
-			t.Parallel()
 			r := Request{Ref: store.Flake(t, configurations+"{ "+tt.outputs+"}"), Listing: tt.listing, SettingsOnly: tt.listing}
 			selecting(t, tt.on, "")(&r)
 			m, err := Evaluator{Runner: store.Runner}.Evaluate(t.Context(), r)
