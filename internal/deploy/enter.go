@@ -23,8 +23,8 @@ type entry struct {
 	system string
 	// history has the probe list the generations of the other profiles.
 	history bool
-	// unbuilt says that a plan goes without the wanted system.
-	unbuilt bool
+	// unbuilt says that a plan goes without the wanted system, and approached that the probe came before it was built.
+	unbuilt, approached bool
 	// triedAt is when the last try to connect or to probe ended.
 	triedAt time.Time
 	// overtaken says that the probe no longer counts, whatever its age.
@@ -88,6 +88,11 @@ func (w *Worker) probed(ctx context.Context, h *host.Host, failure *cause.Failur
 		return
 	}
 	w.entry.slow = w.Session.SlowLogin()
+	w.traceReplaced(ctx)
+}
+
+// traceReplaced finds out whose work the systems are that the deploy replaces.
+func (w *Worker) traceReplaced(ctx context.Context) {
 	traced := record.Traced{}
 	for _, theirs := range w.Plan().Replaces() {
 		ours := w.job.Source.Revisions[w.job.Node.Name]
@@ -138,13 +143,53 @@ func (w *Worker) Claim() bool {
 	return w.Add(record.Claimed{Refusal: refusal, Notes: notes})
 }
 
-// Ahead connects, probes the host and asks what its steps depend on. That changes nothing, so it may come before the node's
-// turn; its records wait for [Worker.Conclude].
-func (w *Worker) Ahead(ctx context.Context) {
+// Approach connects and probes while the node's system still builds. [Worker.Ahead] goes on from there.
+func (w *Worker) Approach(ctx context.Context) {
+	w.contain(func() {
+		if _, err := w.Inspect(ctx); err != nil && (w.secrets.unknown != nil || inStore(w.job.Node.Toplevel.String())) {
+			return // the end of the build may not change that
+		}
+		w.entry.unbuilt, w.entry.approached = true, true
+		defer func() { w.entry.unbuilt = false }()
+		w.meet(ctx)
+	})
+}
+
+// resume adds the built system to what [Worker.Approach] has found, and reports whether that still counts. After a long
+// build only a connection that works does: the host may have come up meanwhile, or a colleague may have deployed.
+func (w *Worker) resume(ctx context.Context) (counts bool) {
+	system, err := w.Inspect(ctx)
+	old := time.Since(w.entry.triedAt) > min(longSupply, w.job.Limits.ProbeAge)
+	if err != nil || old && w.End() != nil || w.End() == nil && !w.Session.Alive() {
+		w.Record, w.held = record.New(w.job), nil
+		return false
+	}
+	switch w.Add(record.Inspected{System: system}); {
+	case old:
+		w.run(ctx, job.Probe)
+	case w.End() == nil && w.Plan().Lineage == nil:
+		w.traceReplaced(ctx)
+	}
+	return true
+}
+
+func (w *Worker) meet(ctx context.Context) {
 	w.Session.Close()
 	w.entry.overtaken, w.entry.pending = false, nil
 	if w.run(ctx, job.Connect); w.End() == nil {
 		w.run(ctx, job.Probe)
+	}
+}
+
+// Ahead connects, probes the host and asks what its steps depend on. That changes nothing, so it may come before the node's
+// turn; its records wait for [Worker.Conclude].
+func (w *Worker) Ahead(ctx context.Context) {
+	resumed := false
+	if w.entry.approached {
+		w.contain(func() { resumed = w.resume(ctx) })
+	}
+	if w.entry.approached = false; !resumed {
+		w.meet(ctx)
 	}
 	if p := w.Plan(); w.End() == nil && p.HasSteps() && p.End == nil {
 		w.contain(func() { w.entry.checked = &record.Checked{Failure: w.Fail(ctx, w.steps.look(ctx))} })

@@ -33,8 +33,8 @@ type ahead struct {
 	// probed is open when the early probe has ended, begun when the turn has come or never will, and passed when copies to
 	// later nodes need not wait for this one.
 	probed, begun, passed *latch
-	// tried and scouted are logins of their own: a trial of the elevation, and the question who the host is.
-	tried, scouted *latch
+	// tried is a trial of the elevation, with a login of its own, and approached the probe while the node's system builds.
+	tried, approached *latch
 	// refused and unmet are how the early probe and the requirements would end the node.
 	refused, unmet *verdict.Decision
 	// changed is how many hosts the run had changed when the probe began. A host that was still
@@ -47,7 +47,7 @@ type ahead struct {
 }
 
 func newAhead() ahead {
-	return ahead{probed: newLatch(), begun: newLatch(), passed: newLatch(), tried: newLatch(), scouted: newLatch(), deciding: &sync.Mutex{}}
+	return ahead{probed: newLatch(), begun: newLatch(), passed: newLatch(), tried: newLatch(), approached: newLatch(), deciding: &sync.Mutex{}}
 }
 
 // latch is [sync.Once] with a channel that is closed afterwards.
@@ -86,10 +86,10 @@ func (t *task) beforeTurn(look func()) {
 	}
 }
 
-// awaitScouts waits for the node's other logins, and lets none begin.
+// awaitScouts waits for the node's earlier logins, and lets none begin.
 func (t *task) awaitScouts() {
 	t.tried.open()
-	t.scouted.open()
+	t.approached.open()
 }
 
 // probe makes the early probe, or waits for the goroutine that does.
@@ -105,6 +105,7 @@ func (f *Fleet) probe(t *task) {
 // abandon ends an early probe that is under way, and lets none begin.
 func (t *task) abandon() {
 	t.release()
+	t.approached.open()
 	t.probed.open()
 }
 
@@ -257,16 +258,35 @@ func (r *Run) earlyCopy(ctx context.Context, t *task) (copyNow func()) {
 	return copyNow
 }
 
+// first returns the nodes whose hosts may be contacted while systems build.
+func (r *Run) first() []*task {
+	if len(r.counted) == 0 || r.lockstep() {
+		return nil
+	}
+	first := r.counted[:min(probesAhead, r.fleet.Rollout.Waves(len(r.counted))[0].To)]
+	return slices.DeleteFunc(slices.Clone(first), func(t *task) bool { return t.foregone != nil })
+}
+
+// second reports whether an earlier node has the same address. Only the builds show which of the two goes there.
+func (t *task) second() bool {
+	return t.Session.Identity != nil && t.Session.Identity.SameAddressAs != ""
+}
+
+// Approach has the first nodes connect and probe while the systems build. Call it before [Run.Deploy].
+func (r *Run) Approach() {
+	for _, t := range slices.DeleteFunc(r.first(), (*task).second) {
+		r.closing.Go(t.approach)
+	}
+}
+
+func (t *task) approach() { t.approached.do(func() { t.Approach(t.lifetime) }) }
+
 // Supply says that a node's system is built while others still build. If the node is among the first ones, its host
 // gets the closure now. Call it before [Run.Deploy].
 func (r *Run) Supply(name string) {
-	if len(r.counted) == 0 || !r.copiesAhead() {
-		return
-	}
-	first := r.counted[:min(probesAhead, r.fleet.Rollout.Waves(len(r.counted))[0].To)]
-	first = slices.DeleteFunc(slices.Clone(first), func(t *task) bool { return t.foregone != nil })
+	first := r.first()
 	i := slices.IndexFunc(first, func(t *task) bool { return t.job.Node.Name == name })
-	if id := r.fleet.Identities[name]; i < 0 || id != nil && id.SameAddressAs != "" {
+	if i < 0 || first[i].second() || !r.copiesAhead() {
 		return
 	}
 	t := first[i]
@@ -283,7 +303,7 @@ func (r *Run) Supply(name string) {
 }
 
 // rivalsAnswered reports whether the node lacks its closure, and all others that could take its machine from it have said
-// who they are. It asks those whose systems still build.
+// who they are.
 func (t *task) rivalsAnswered(others []*task) bool {
 	id := ""
 	t.beforeTurn(func() {
@@ -293,10 +313,8 @@ func (t *task) rivalsAnswered(others []*task) bool {
 	})
 	rivals := slices.DeleteFunc(slices.Clone(others), func(o *task) bool { return id == "" || !t.Session.MayLoseTo(o.Session, id) })
 	sideBySide(rivals, probesAhead, func(o *task) {
-		if o.probed.claimed.Load() {
+		if o.approach(); o.probed.claimed.Load() {
 			<-o.probed.done
-		} else {
-			o.scouted.do(func() { o.identify(o.lifetime) })
 		}
 	})
 	return id != "" && !slices.ContainsFunc(rivals, func(o *task) bool { return !o.Session.Identified() })

@@ -98,6 +98,7 @@ func (j *randomJob) run(ctx context.Context, planned map[string]report.Planned) 
 	j.site.watch(f, j.nodes, func() {
 		run := f.Start(ctx, j.nodes)
 		if j.supplied != "" && unbuilt[j.supplied] == nil {
+			run.Approach()
 			run.Supply(j.supplied)
 			time.Sleep(2500 * time.Millisecond)
 		}

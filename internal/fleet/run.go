@@ -31,7 +31,7 @@ type Run struct {
 	counted []*task
 	// supplying has a token for each copy of [Run.Supply], and oneEnded one after the end of a node.
 	supplying, oneEnded chan struct{}
-	// closing waits for connections that are being closed, for trials of elevations, and for [Run.Supply].
+	// closing waits for connections that are being closed, for trials of elevations, [Run.Approach] and [Run.Supply].
 	closing conc.WaitGroup
 
 	mu     sync.Mutex

@@ -65,7 +65,7 @@ func (r *Run) reportRefused(probed []*task) {
 
 // tryElevation says why the node's user doesn't become root; empty if nothing shows that.
 func (t *task) tryElevation() string {
-	t.scouted.open()
+	t.approached.open()
 	if _, err := t.Inspect(t.lifetime); err != nil {
 		return ""
 	}

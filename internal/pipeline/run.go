@@ -71,6 +71,7 @@ func (p *Pipeline) assemble(context.Context) error {
 func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, error) {
 	run := p.fleet.Start(ctx, p.Nodes)
 	if p.builds.wait != nil {
+		run.Approach()
 		watchBuilds(p.builds.running, p.Deployer, p.builtHere(), run.Supply)
 	}
 	if err := p.awaitBuilds(ctx); err != nil {

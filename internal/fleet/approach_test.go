@@ -1,0 +1,78 @@
+package fleet
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// A host is probed while its system builds, and is judged by the built system and by what it is when the build ends.
+func TestProbeDuringTheBuild(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		build    time.Duration
+		before   func(*member)
+		during   func(m *member, built string) error
+		unbuilt  error
+		want     string
+		probes   int
+		wantFrom string
+	}{
+		{name: "a short build", build: 5 * time.Second, want: "a switched", probes: 1, wantFrom: "/old"},
+		{name: "a colleague deploys during a long one", build: 30 * time.Second, want: "a switched", probes: 2, wantFrom: "/theirs",
+			during: func(m *member, _ string) error { m.touch(func() { m.runs = "/theirs" }); return nil }},
+		{name: "the host comes up during a long one", build: 30 * time.Second, want: "a switched", probes: 1, wantFrom: "/old",
+			before: func(m *member) { m.refuses = off },
+			during: func(m *member, _ string) error { m.touch(func() { m.refuses = nil }); return nil }},
+		{name: "the system is for another processor", build: 5 * time.Second, want: "a refused", probes: 1,
+			during: func(_ *member, built string) error {
+				return os.WriteFile(filepath.Join(built, "system"), []byte("aarch64-linux"), 0o644)
+			}},
+		{name: "it is no system", build: 5 * time.Second, want: "a refused", probes: 1,
+			during: func(_ *member, built string) error { return os.Remove(filepath.Join(built, "nixos-version")) }},
+		{name: "it doesn't build", build: 5 * time.Second, unbuilt: errUnbuilt, want: "a build-failed", probes: 1},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				toplevel := system(t, "new")
+				s, f, nodes := siteOf(t, toplevel, "a")
+				m, err := s.nodes["a"], os.Rename(toplevel, toplevel+".tmp")
+				if tt.before != nil {
+					tt.before(m)
+				}
+				var got fleetRun
+				records := s.watch(f, nodes, func() {
+					run := f.Start(t.Context(), nodes)
+					run.Approach()
+					if time.Sleep(tt.build); !s.has("a connect") || s.has("a copy") {
+						t.Errorf("during the build: %q", s.calls)
+					}
+					if tt.during != nil {
+						err = errors.Join(err, tt.during(m, toplevel+".tmp"))
+					}
+					if err = errors.Join(err, os.Rename(toplevel+".tmp", toplevel)); err != nil {
+						t.Error(err)
+					}
+					got.results = run.Deploy(t.Context(), map[string]error{"a": tt.unbuilt})
+				})
+				if probes := strings.Count(strings.Join(s.calls, ","), "a probe"); got.verdicts() != tt.want || probes != tt.probes {
+					t.Fatalf("%s after %d probes, want %s after %d; calls %q", got.verdicts(), probes, tt.want, tt.probes, s.calls)
+				}
+				if tt.wantFrom == "" && s.has("a copy") || tt.wantFrom != "" && got.results[0].From.Running != tt.wantFrom {
+					t.Errorf("from %+v, want %q; calls %q", got.results[0].From, tt.wantFrom, s.calls)
+				}
+				for _, r := range records {
+					if p := r.Phase; p != nil && p.Name == report.Connect && !p.OK && tt.wantFrom != "" {
+						t.Errorf("a good deploy reports a failed connection: %+v", p)
+					}
+				}
+			})
+		})
+	}
+}
