@@ -21,15 +21,16 @@ const pause = 100 * time.Millisecond
 
 // BuildComing builds systems while others are still being evaluated. Each build has the systems that
 // came during the one before. After a failure it waits for all the others, and leaves out those that
-// need what failed: Nix would try it again. The results are those of [Builder.Build].
+// need what failed: Nix would try it again. The capacity of coming, if it has one, says how many will come. The results are those
+// of [Builder.Build].
 func (b Builder) BuildComing(ctx context.Context, coming <-chan nodemap.Node) (map[string]error, error) {
 	limit := cmp.Or(b.Limit, BuildLimit)
 	left := limit // the time for builds, without the waits between them
 	all := map[string]error{}
 	roots := b.Roots
-	for i := 0; ; i++ {
-		nodes := gather(coming, len(all) > 0)
-		if len(nodes) == 0 {
+	for i, expected := 0, cap(coming); ; i++ {
+		nodes := gather(coming, expected, len(all) > 0)
+		if expected -= len(nodes); len(nodes) == 0 {
 			return all, nil
 		}
 		b.Roots = filepath.Join(roots, strconv.Itoa(i))
@@ -84,8 +85,8 @@ func (b Builder) doomed(ctx context.Context, n nodemap.Node, said []string) erro
 	return nil
 }
 
-// gather returns the nodes that have come, or every one that will come; none at the end.
-func gather(coming <-chan nodemap.Node, every bool) []nodemap.Node {
+// gather returns the nodes that have come, or every one that will come; none at the end. It waits for no more than expected.
+func gather(coming <-chan nodemap.Node, expected int, every bool) []nodemap.Node {
 	var nodes []nodemap.Node
 	for {
 		var enough <-chan time.Time
@@ -97,7 +98,9 @@ func gather(coming <-chan nodemap.Node, every bool) []nodemap.Node {
 			if !more {
 				return nodes
 			}
-			nodes = append(nodes, n)
+			if nodes = append(nodes, n); len(nodes) == expected {
+				return nodes
+			}
 		case <-enough:
 			return nodes
 		}
