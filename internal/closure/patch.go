@@ -128,6 +128,7 @@ func (p *patcher) begin(ctx context.Context) error {
 		return nil
 	}
 	p.Whole = map[string]int{}
+	defer p.packer.Hold()() // the workers get the memory of those that were timed
 	bundles, err := p.choose(&p.Patches)
 	if err != nil {
 		return err
@@ -146,8 +147,9 @@ func (p *patcher) begin(ctx context.Context) error {
 	close(todo)
 	ctx, p.cancel = context.WithCancel(ctx)
 	for range p.packer.Workers() {
+		release := p.packer.Hold()
 		p.workers.Go(func() {
-			defer p.packer.Hold()()
+			defer release()
 			for next := range todo {
 				next.patch, next.err = p.packer.Patch(ctx, next.Bundle)
 				close(next.done)

@@ -21,10 +21,12 @@ import (
 const (
 	// worthPatching is from how many missing bytes on [nodemap.DeltaAuto] thinks of patches.
 	worthPatching = 16 << 20
-	// packRate is how many bytes of archives a worker packs in a second. Whole archives shrink by wholeGain on the
-	// way, and patches by patchGain. So patches pay below 45 Mbit/s for each worker. See docs/benchmarks.md.
-	packRate             = 18e6
+	// A worker packs at most about bestPackRate bytes of archives in a second. Whole archives shrink by wholeGain on the way, and
+	// patches by patchGain. So above 45 Mbit/s for each worker, we need not measure the packing to know that it doesn't pay.
+	bestPackRate         = 18e6
 	wholeGain, patchGain = 3.2, 20
+	// slowLink is in bytes a second. Below it patches go however fast they are packed: such bytes often cost money, too.
+	slowLink = 10e6 / 8
 	// basesTimeout bounds the deployer's download of bases.
 	basesTimeout = 10 * time.Minute
 )
@@ -80,7 +82,16 @@ func (e Engine) thinksOfPatches(missing []narinfo.NarInfo) bool {
 }
 
 // fastEnough is the speed of a link, in bytes a second, from which packing takes longer than sending whole paths.
-func (e Engine) fastEnough() float64 { return packRate * float64(e.Packer.Workers()) / wholeGain }
+func (e Engine) fastEnough() float64 { return bestPackRate * float64(e.Packer.Workers()) / wholeGain }
+
+// fasterWhole returns whether a pair arrives sooner without a patch. The rates of the link and of a worker are in bytes a second.
+func fasterWhole(missing int64, link, pack float64, workers int) func(delta.Pair) bool {
+	whole := link * wholeGain
+	return func(p delta.Pair) bool {
+		// One path has one worker.
+		return pack*float64(workers) < whole || float64(p.New.NarSize)/pack > float64(missing)/whole
+	}
+}
 
 // choosePatches returns the bundles to send. It counts in p why other paths go whole.
 func (t *transfer) choosePatches(ctx context.Context, p *Patches) ([]delta.Bundle, error) {
@@ -100,9 +111,7 @@ func (t *transfer) choosePatches(ctx context.Context, p *Patches) ([]delta.Bundl
 		return nil, err
 	}
 	if rate > 0 {
-		// One path has one worker.
-		whole := float64(narBytes(t.missing)) / wholeGain / rate
-		all = p.without(all, fastLink, func(p delta.Pair) bool { return float64(p.New.NarSize)/packRate > whole })
+		all = p.without(all, fastLink, fasterWhole(narBytes(t.missing), rate, bestPackRate, t.Packer.Workers()))
 		if all, err = t.leaveToCaches(ctx, t.h, t.host.caches, all, rate, p); err != nil {
 			return nil, err
 		}
@@ -123,6 +132,13 @@ func (t *transfer) choosePatches(ctx context.Context, p *Patches) ([]delta.Bundl
 		return nil, err
 	}
 	p.goWhole(len(all)-len(held), notHeld)
+	if len(held) > 0 && rate > slowLink {
+		pack, err := t.Packer.Rate(ctx, delta.Bundles(held))
+		if err != nil {
+			return nil, err
+		}
+		held = p.without(held, fastLink, fasterWhole(narBytes(t.missing), rate, pack*float64(max(t.Hosts, 1)), t.Packer.Workers()))
+	}
 	if len(held) > 0 && rate > 0 {
 		t.job.Progress(fmt.Sprintf("the link carries %s/s, so %d of %d paths go as patches", bytesize.Text(p.LinkRate), len(held), len(t.missing)))
 	}

@@ -17,6 +17,8 @@ const mostWorkers = 4
 type Packer struct {
 	root, dir string
 	turns     chan struct{} // one for each worker
+	timing    chan struct{} // held by who measures or reads rate
+	rate      float64       // 0 until it is measured
 
 	mu    sync.Mutex
 	made  map[request]*entry
@@ -40,7 +42,8 @@ type entry struct {
 // NewPacker makes a packer that keeps patches in a file in dir, which is gone when the process ends. root stands before
 // all store paths; it is empty outside of tests.
 func NewPacker(root, dir string) *Packer {
-	return &Packer{root: root, dir: dir, turns: make(chan struct{}, min(runtime.GOMAXPROCS(0), mostWorkers)), made: map[request]*entry{}}
+	turns := make(chan struct{}, min(runtime.GOMAXPROCS(0), mostWorkers))
+	return &Packer{root: root, dir: dir, turns: turns, timing: make(chan struct{}, 1), made: map[request]*entry{}}
 }
 
 // Workers is how many patches it makes at once.

@@ -30,13 +30,12 @@ type bench struct {
 
 func run(ctx context.Context) error {
 	var b bench
-	links := flag.String("links", "200,50,10", "links in Mbit/s, separated by commas")
-	cases := flag.String("cases", release+","+rebuilt+","+mixed, "how the new generation differs: by point releases, only in its store hashes, or by all new versions")
-	names := flag.String("ways", strings.Join([]string{auto, always, never, nixCopy, cache}, ","), "ways, separated by commas")
+	links := flag.String("links", "10,30,50,100,200", "links in Mbit/s, separated by commas")
+	cases := flag.String("cases", release, "how the new generation differs, separated by commas: by point releases (release), only in its store hashes (rebuilt), or by all new versions (mixed)")
+	names := flag.String("ways", auto+","+always+","+never, "ways, separated by commas; there are also "+nixCopy+" and "+cache)
 	suite := flag.String("suite", "trixie", "Debian release of the hosts and the packages")
 	mb := flag.Int64("mb", 220, "take packages until they have this many MB, unpacked")
-	flag.IntVar(&b.rounds, "rounds", 11, "how often auto and never are measured from 200 Mbit/s on; all else is measured once")
-	flag.BoolVar(&b.all, "all", false, "also measure the slow copies of the later cases: Nix's ways, and never at up to 10 Mbit/s")
+	flag.IntVar(&b.rounds, "rounds", 3, "how often each way is measured on each link; the median counts")
 	flag.DurationVar(&b.limit, "limit", 5*time.Minute, "how long one copy may take")
 	flag.Parse()
 	b.cases, b.ways = strings.Split(*cases, ","), strings.Split(*names, ",")

@@ -29,7 +29,7 @@ func (r row) failed() bool {
 // measure measures one case. On each link the ways take turns, in a new order in each round,
 // so that what else the machine does meets all.
 func (b *bench) measure(ctx context.Context, name string, next generation) ([]row, error) {
-	if b.runs(name, fast, cache) > 0 {
+	if slices.Contains(b.ways, cache) {
 		if err := b.publish(ctx, next); err != nil {
 			return nil, err
 		}
@@ -38,14 +38,12 @@ func (b *bench) measure(ctx context.Context, name string, next generation) ([]ro
 	for _, mbit := range b.links {
 		var rows []row
 		for _, way := range b.ways {
-			if b.runs(name, mbit, way) > 0 {
-				rows = append(rows, row{mbit: mbit, way: way})
-			}
+			rows = append(rows, row{mbit: mbit, way: way})
 		}
 		for round := range b.rounds {
 			var due []*row
 			for i, r := range rows {
-				if round < b.runs(name, mbit, r.way) && !r.failed() {
+				if !r.failed() {
 					due = append(due, &rows[i])
 				}
 			}
