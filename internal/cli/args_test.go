@@ -83,8 +83,9 @@ func TestWithoutReference(t *testing.T) {
 			Args: strings.Fields(tt.args), Env: append([]string{"DEPLOY_SSH_CONFIG=" + config}, store.Runner.Env...),
 			Dir: strings.TrimPrefix(tt.flake, "path:"), Stdout: &out, Stderr: &errs,
 		})
-		tried, shouldTry := os.Remove(contacted) == nil, tt.code == 1 && strings.HasPrefix(tt.args, "exec")
-		if code != tt.code || tried != shouldTry || !strings.Contains(out.String()+errs.String(), tt.want) {
+		// An apply tries the host only while it isn't known yet that its system is none.
+		tried, begins := os.Remove(contacted) == nil, tt.code == 1
+		if code != tt.code || tried && !begins || !tried && begins && strings.HasPrefix(tt.args, "exec") || !strings.Contains(out.String()+errs.String(), tt.want) {
 			t.Errorf("deploy-ssh %s: exit code %d, contacted %v; want %d and %q:\n%s%s", tt.args, code, tried, tt.code, tt.want, &out, &errs)
 		}
 	}
