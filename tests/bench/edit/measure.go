@@ -47,12 +47,10 @@ type sample struct {
 
 // compare has the ways take turns, in a new order in each round, so that what else the machine does meets all.
 func (b *bench) compare(ctx context.Context, c benchCase, ways []way, env ...string) (row, error) {
-	if b.marks == nil { // the first deploy adds the service, and each tool builds what it needs for itself
+	if b.marks == nil { // the first deploy adds the service
 		b.marks = map[change]string{}
-		for _, w := range ways {
-			if _, err := b.deploy(ctx, file, w, env); err != nil {
-				return row{}, err
-			}
+		if _, err := b.deploy(ctx, file, ways[0], env); err != nil {
+			return row{}, err
 		}
 	}
 	r := row{c, make([][]sample, len(ways))}
