@@ -69,7 +69,7 @@ bench: bench-delta ## compares copies by deploy-ssh and by Nix over three links;
 	$(GO) run ./tests/bench -paths 3000 -mib 600 -cases full
 	$(GO) run ./tests/bench -paths 1 -mib 500 -cases full -links loopback
 
-bench-delta: deps ## compares delta copies of real packages with whole copies and a binary cache; takes 20 minutes on an idle machine
+bench-delta: deps ## compares --delta auto with always and never, on real packages; takes 15 minutes on an idle machine
 	$(GO) run ./tests/bench/delta $(DELTA)
 
 HOSTS ?= 20

@@ -25,20 +25,23 @@ func run(ctx context.Context) (err error) {
 	flag.StringVar(&b.program, "program", "deploy-ssh", "the program to measure")
 	flag.IntVar(&b.rounds, "rounds", 5, "how often each command runs; the median counts")
 	hive := flag.String("hive", "", "a flake with a colmena hive: deploy all its nodes at once, beside colmena")
-	fileTrips := flag.String("file", "0s,50ms,100ms", "round trips to add for a changed file")
-	serviceTrips := flag.String("service", "0s", "round trips to add for a changed service")
+	trips := map[change]*string{
+		file:    flag.String("file", "0s,50ms,100ms", "round trips to add for a changed file"),
+		service: flag.String("service", "0s", "round trips to add for a changed service"),
+		nothing: flag.String("nothing", "0s", "round trips to add without a change"),
+	}
 	flag.Parse()
 	flake, name, _ := strings.Cut(flag.Arg(0), "#")
 	if b.module == "" || b.rounds < 1 || *hive == "" && (name == "" || flag.NArg() != 2) || *hive != "" && flag.NArg() != 0 {
 		return errors.New("usage: -module FILE FLAKE#NAME [USER@]HOST, or -module FILE -hive FLAKE")
 	}
-	files, err := casesOf(file, *fileTrips)
-	if err != nil {
-		return err
-	}
-	services, err := casesOf(service, *serviceTrips)
-	if err != nil {
-		return err
+	var cases []benchCase
+	for _, c := range []change{file, service, nothing} {
+		more, err := casesOf(c, *trips[c])
+		if err != nil {
+			return err
+		}
+		cases = append(cases, more...)
 	}
 	original, err := os.ReadFile(b.module)
 	if err != nil {
@@ -51,7 +54,7 @@ func run(ctx context.Context) (err error) {
 	if *hive != "" {
 		return b.wholeHive(ctx, *hive)
 	}
-	return b.oneHost(ctx, flake, name, flag.Arg(1), append(files, services...))
+	return b.oneHost(ctx, flake, name, flag.Arg(1), cases)
 }
 
 // change is what an edit changes.
@@ -60,6 +63,7 @@ type change string
 const (
 	file    change = "a file"
 	service change = "a service"
+	nothing change = "nothing"
 )
 
 // benchCase is a row of the table.

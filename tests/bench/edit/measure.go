@@ -81,6 +81,9 @@ func (b *bench) deploy(ctx context.Context, c change, w way, env []string) (samp
 // try makes an edit that no store has seen, measures a way, and makes sure that the hosts have the edit.
 func (b *bench) try(ctx context.Context, c change, w way, env []string) (sample, error) {
 	mark := strconv.FormatInt(time.Now().UnixNano(), 10)
+	if c == nothing {
+		mark = b.marks[file]
+	}
 	b.marks[c] = mark
 	if err := os.WriteFile(b.module, fmt.Appendf(nil, moduleText, marked, b.marks[file], b.marks[service]), 0o600); err != nil {
 		return sample{}, err
