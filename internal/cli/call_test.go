@@ -71,7 +71,7 @@ func TestSuggestedCommands(t *testing.T) {
 		{"apply .#eu --reboot", advice.Case{Decision: after, Left: true, Back: 2, Rebooted: true}, []string{
 			"rollback .#eu --on db --to 2 --reboot", "apply .#eu --reboot --retry-failed"}},
 		{"apply .#eu", advice.Case{Decision: after, Left: true}, []string{
-			"exec .#eu --on db --root -- nix-env -p /nix/var/nix/profiles/system --list-generations", "apply .#eu --retry-failed"}},
+			"generations .#eu --on db", "apply .#eu --retry-failed"}},
 		{"apply .#eu --confirm 1m", because(cause.NeedsReboot), []string{"apply .#eu --on db --reboot"}},
 		{"apply .#eu --password-file empty", because(cause.PasswordWanted), []string{"apply .#eu --retry-failed --ask-password"}},
 	} {

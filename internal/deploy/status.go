@@ -21,7 +21,7 @@ import (
 // Status asks the host what it runs and boots. Call the returned function when all hosts have answered.
 func (w *Worker) Status(ctx context.Context) func() report.Status {
 	node, ask := w.job.Node, ""
-	if node.EvalError != "" || node.Refusal(true) != "" && node.Toplevel.IsZero() {
+	if node.EvalError != "" || node.Refusal(true) != "" && len(node.Payload()) == 0 {
 		w.Add(record.Foregone{Decision: w.job.Foregone(job.Preamble{})})
 	} else if w.job.NoSecrets {
 		node.Secrets = nil

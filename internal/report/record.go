@@ -244,6 +244,8 @@ type Result struct {
 	// From and To are the systems of the host before and after; nil if unknown.
 	From *host.Systems `json:"from,omitempty"`
 	To   *host.Systems `json:"to,omitempty"`
+	// Only names the selected profiles, with "system", if the run has left out others of the node.
+	Only []string `json:"only,omitempty"`
 	// Profiles are those beside the NixOS system, in order.
 	Profiles []ProfileResult `json:"profiles,omitempty"`
 	// Log is the file on the deployer with all that the host and the steps printed; empty without one.

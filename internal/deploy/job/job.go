@@ -213,7 +213,7 @@ func (j *Job) Foregone(p Preamble) *verdict.Decision {
 	switch refusal := j.Node.Refusal(j.BringsSystem()); {
 	case j.Node.EvalError != "":
 		return ends(verdict.EvalFailed, j.Node.EvalError)
-	case refusal != "" && (j.Goal != GoalBuild || j.Node.Toplevel.IsZero()):
+	case refusal != "" && (j.Goal != GoalBuild || len(j.Node.Payload()) == 0):
 		return refuses(refusal, cause.Unhonoured)
 	case p.Unbuilt != nil && !p.Elsewhere:
 		return ends(verdict.BuildFailed, p.Unbuilt.Error())

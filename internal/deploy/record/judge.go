@@ -32,6 +32,9 @@ func Judge(r *Record, call advice.Call) report.Result {
 			result.RemovedGenerations, _ = e.split()
 		}
 	}
+	if only := p.Node.SelectedParts(); len(only) < len(p.Node.Parts()) {
+		result.Only = only
+	}
 	diagnosed, _ := last[Diagnosed](r)
 	d.Cause.Kind = cmp.Or(d.Cause.Kind, diagnosed.Cause)
 	d.Cause = r.causeOf(d)

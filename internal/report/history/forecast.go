@@ -18,7 +18,7 @@ func Forecast(runs iter.Seq[Run], wanted map[string]string) (changing, before in
 			if r.HostChanged != verdict.No {
 				changed++
 			}
-			if system, ok := wanted[r.Node]; ok && r.To != nil && !seen[r.Node] {
+			if system, ok := wanted[r.Node]; ok && (r.To != nil || system == "" && r.Profiles != nil) && !seen[r.Node] {
 				if seen[r.Node] = true; r.Class == verdict.Good && r.Toplevel == system {
 					changing--
 				}

@@ -31,30 +31,44 @@ func (r Run) LeftUndone() Run {
 // If runs overlapped, the one that worked on the node last counts. The nodes come in the
 // order of the newest run, then of those before.
 func Lasts(runs []Run) []Last {
-	var all []Last
-	var ends []time.Time       // of each of them
-	places := map[string]int{} // by node
+	var order []string
+	deploys := map[string][]report.Result{}
 	for _, run := range runs {
 		results := map[string]report.Result{}
 		for _, r := range run.Results {
 			results[r.Node] = r
 		}
 		for _, node := range run.Nodes {
-			last, end := Last{Node: node}, run.end()
-			if r, ok := results[node]; ok {
-				last.Verdict, last.Good, end = r.Verdict, r.Class == verdict.Good, r.Time
+			r, ok := results[node]
+			if !ok {
+				r.Time = run.end()
 			}
-			at, ok := places[node]
-			switch {
-			case !ok:
-				places[node] = len(all)
-				all, ends = append(all, last), append(ends, end)
-			case end.After(ends[at]):
-				all[at], ends[at] = last, end
+			if deploys[node] == nil {
+				order = append(order, node)
 			}
+			deploys[node] = append(deploys[node], r)
 		}
 	}
+	var all []Last
+	for _, node := range order {
+		r := decisive(deploys[node])
+		all = append(all, Last{Node: node, Verdict: r.Verdict, Good: r.Class == verdict.Good})
+	}
 	return all
+}
+
+// decisive is the last of a node's results, unless that has left out profiles with which an earlier one has failed.
+func decisive(results []report.Result) report.Result {
+	slices.SortStableFunc(results, func(a, b report.Result) int { return b.Time.Compare(a.Time) })
+	var mended []string
+	for _, r := range results {
+		left := slices.ContainsFunc(r.Only, func(name string) bool { return !slices.Contains(mended, name) })
+		if len(r.Only) == 0 || left && r.Class != verdict.Good {
+			return r
+		}
+		mended = append(mended, r.Only...)
+	}
+	return results[0]
 }
 
 // end is the time of the run's last record about a node.

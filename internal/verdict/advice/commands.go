@@ -138,7 +138,7 @@ func status(c Case) report.Command {
 }
 
 func generations(c Case) report.Command {
-	return onHost("history", "nix-env", "-p", systemProfile, "--list-generations")(c)
+	return c.other("history", "generations", loginFlags)
 }
 
 // goBack names the generation, so that a second paste doesn't go back further.
