@@ -102,7 +102,7 @@ func (w *Worker) holdFor(ctx context.Context, phase job.Phase, act func()) {
 
 // takeHold reports whether the deploy goes on. The phase meets any other error than a refusal itself.
 func (w *Worker) takeHold(ctx context.Context) bool {
-	if w.job.Node.NoSystem { // a hold needs root and Linux; each profile keeps its own activations apart
+	if !w.Plan().CanHold() {
 		return true
 	}
 	if w.arm(ctx); w.Plan().Holds {

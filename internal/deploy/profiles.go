@@ -50,6 +50,7 @@ func (w *Worker) turnsOutAMac(ctx context.Context, h *host.Host, failure *cause.
 		return false
 	}
 	j := job.New(w.job.Options, node.AsDarwin(), w.job.Here)
+	j.AssumesMac, j.Lockstep = true, w.job.Lockstep
 	w.Record.Restart(j)
 	w.equip(j)
 	return true
@@ -67,6 +68,7 @@ func findProfiles(s *report.Status, p *job.Plan) {
 		if difference != "" {
 			s.Drift = append(s.Drift, name+" "+difference)
 		}
+		has.OtherScript = false // that is no fault
 		switch own := verdict.ProfileDifference(want.Kind, has.Package, has); {
 		case has.Run.Busy():
 			s.Find(report.Deploying, want.Name+" is being activated")

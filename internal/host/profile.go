@@ -22,6 +22,10 @@ type Profile struct {
 	Deployed *Stamp `json:"deployed,omitempty"`
 	// Unread says why the profile could not be read, such as that its user is missing; empty if it was.
 	Unread string `json:"error,omitempty"`
+	// OtherScript says that Package is the wanted one, but that another script than the map's has activated it.
+	OtherScript bool `json:"-"`
+	// Unbegun says that the run which was asked for has certainly not begun.
+	Unbegun bool `json:"-"`
 	// NoManager says that Package has services for the user's systemd, which doesn't run.
 	NoManager bool `json:"-"`
 	// Generations are the oldest first, if the host was asked for them.
@@ -43,8 +47,11 @@ type ProfileRun struct {
 	Status, Back string
 	// Generation is the one that the link led to at the end.
 	Generation int
-	// Open says that no deploy has seen the steps after it succeed.
-	Open bool
+	// Open says that no deploy has seen the steps after it succeed. Since is then the generation before all such runs, if any.
+	Open  bool
+	Since Generation
+	// Process is the id of that which supervises it.
+	Process int
 }
 
 // Words in the place of an exit status.
@@ -67,7 +74,7 @@ func (p Profile) Unproven() bool {
 	case r.Generation != p.Generation: // another tool has been here since
 		return false
 	}
-	return r.Status == "0" && r.Open || r.Status != "0" && r.Back != "0" && r.Back != Removed
+	return r.Open || r.Status != "0" && r.Back != "0" && r.Back != Removed
 }
 
 // ProfileNamed returns one of [State.Profiles]; an unread one if the host was not asked for it.
@@ -131,7 +138,15 @@ func (p *Profile) parse(name, value string) (ok bool) {
 	case name == "result" && numbered && p.Run != nil:
 		p.Run.Generation, p.Run.Status, p.Run.Back = int(number), PlainName(part[1]), PlainName(strings.Trim(part[2], "-"))
 	case name == "open" && p.Run != nil:
-		p.Run.Open = true
+		if p.Run.Open = true; numbered && plain.MatchString(part[1]) {
+			p.Run.Since = Generation{Number: int(number), System: part[1]}
+		}
+	case name == "process" && numbered && p.Run != nil:
+		p.Run.Process = int(number)
+	case name == "other-script":
+		p.OtherScript = true
+	case name == "unbegun":
+		p.Unbegun = true
 	default:
 		return false
 	}

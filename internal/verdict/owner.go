@@ -32,7 +32,8 @@ func ClaimOn(h host.Host, node string, systems map[string]storepath.Path) *Claim
 		_, known := systems[name]
 		return known && name != node
 	}
-	stamped := func(p host.Profile) bool { return p.Deployed != nil && p.Deployed.Node == node }
+	// A profile's stamp says nothing for a system: a home can move to another machine, and its user can write there.
+	stamped := func(p host.Profile) bool { return h.NoSystem && p.Deployed != nil && p.Deployed.Node == node }
 	if has(node) || slices.ContainsFunc(h.Origins, func(o host.Origin) bool { return o.Node() == node }) || slices.ContainsFunc(h.Profiles, stamped) {
 		return nil
 	}

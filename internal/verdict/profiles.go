@@ -23,6 +23,8 @@ func ProfileDifference(kind nodemap.ProfileKind, wanted string, p host.Profile) 
 		return "is being activated"
 	case p.Unproven():
 		return "was last activated by a deploy that did not end well, or whose end nobody saw"
+	case p.OtherScript:
+		return "has a new activation script"
 	case !runsItsLink(kind, p):
 		return "leads to the wanted generation, which is not the one that runs"
 	}

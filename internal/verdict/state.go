@@ -28,6 +28,8 @@ type State struct {
 	Runs, Boots Which
 	// Touched says that the deploy has changed more than its store: secrets, or something by a step or a reboot.
 	Touched bool
+	// Profiled says that it has activated a profile beside the system.
+	Profiled bool
 }
 
 var anyHost = State{Runs: Wanted, Boots: whichever}
@@ -74,6 +76,11 @@ var phrases = map[Which]struct{ runs, boots, rescue string }{
 
 // Say fills in what a text claims about the host's systems, so that no table can claim it falsely.
 func (s State) Say(text string) string {
+	unactivated := "nothing was activated"
+	if s.Profiled {
+		unactivated = "the system was not activated"
+		text = strings.ReplaceAll(text, "nothing was activated", unactivated)
+	}
 	if !strings.Contains(text, "{") {
 		return text
 	}
@@ -82,7 +89,7 @@ func (s State) Say(text string) string {
 	}
 	anything, untouched := "anything was changed on the host", "the host was not touched"
 	if s.Touched {
-		anything, untouched = "the activation", "nothing was activated"
+		anything, untouched = "the activation", unactivated
 	}
 	return strings.TrimSpace(strings.NewReplacer("{runs}", phrases[s.Runs].runs, "{boots}", phrases[s.Boots].boots, "{rescue}", phrases[s.Boots].rescue,
 		"{anything}", anything, "{untouched}", untouched).Replace(text))

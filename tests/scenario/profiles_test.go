@@ -92,9 +92,14 @@ func TestProfilesWithoutRoot(t *testing.T) {
 	host(0, "test ! -e drained; cat greeting", "^old-one$")
 	run(1, "printf on >steps; "+apply, `debian +after-failed`, `rollback --on debian.app --to 1`)
 	run(1, apply, `debian +after-failed`)
-	host(0, "test -e drained; rm sick")
+	run(1, "printf back >steps; "+apply, `debian +returned`, `debian.app +returned +\d+ → 1`)
+	host(0, "test -e drained; rm sick; cat greeting", "^old-one$")
 	run(0, apply+"; "+apply, `(?s)debian +switched.*debian +unchanged`)
 	host(0, "test ! -e drained")
+
+	t.Log("a new script is a change, and an old generation comes back with its own")
+	run(0, ": >steps; sed -i 's|; ./start|; echo edited|' flake.nix; "+apply, `debian.app +switched`, `\| edited`)
+	run(1, "printf five >app; sed -i 's|; echo edited|; false|' flake.nix; "+apply, `debian.app +returned`, `\| edited`)
 }
 
 // A NixOS host has a profile before its system, and another user's after it.
@@ -115,6 +120,13 @@ func TestProfilesBesideASystem(t *testing.T) {
 	run(1, "printf third >system; printf fails >app; "+apply, `web +returned +2 `, `web.home +unchanged`)
 	run(0, "deploy-ssh rollback --on web", `web +switched +2 → 1`, `only\s+the\s+system\s+goes\s+back`)
 	host(0, "cat /home/alice/greeting", "^three$")
+
+	t.Log("a profile alone leaves the steps of the system's deploy open")
+	host(0, "touch sick")
+	run(1, "printf on >steps; printf one >app; "+apply, `web +after-failed`)
+	host(0, "rm sick")
+	run(1, "deploy-ssh apply --on web.home; : >steps", `web +refused`, `has\s+left\s+steps\s+open`)
+	host(0, "test -e drained")
 
 	t.Log("a profile's stamp keeps another node off the machine")
 	run(1, "sed -i 's/debian = steps .. { ssh.user = \"alice\";/debian = { host = \"web\";/' flake.nix; deploy-ssh apply --on debian.app", `debian +wrong-host`, `host\s+of\s+node\s+web`)
@@ -140,5 +152,7 @@ func TestProfilesOnAMac(t *testing.T) {
 	run(0, "printf slow >darwin; deploy-ssh status --on mac; "+apply, "mac +as wanted", "mac +unchanged")
 	run(0, "deploy-ssh rollback --on mac; deploy-ssh generations --on mac", `mac.system +switched +2 → 1`, `\n1 .* runs\n2 `)
 
+	run(1, "sed -i 's/mac = { ssh/other = { host = \"mac\"; ssh/' flake.nix; deploy-ssh rollback --on other --to 2", `other +wrong-host`)
+	run(0, "sed -i 's/other = { host = \"mac\";/mac = {/' flake.nix")
 	run(1, "sed -i '/Port=2222/{s/2222/22/;s/alice/root/;s/elevate = .sudo.;//;}' flake.nix; "+apply, `mac +refused`, `host\s+is\s+no\s+Mac`)
 }

@@ -47,6 +47,9 @@ func (p *Plan) TakesOver() bool {
 	return p.Host.Hold != nil && (p.Orphaned || p.Rollback != nil && p.Rollback.TakeOver)
 }
 
+// CanHold is false without root or NixOS, where only profiles are deployed. Each of those keeps its own activations apart.
+func (p *Plan) CanHold() bool { return !p.Node.NoSystem || p.Host.NixOS && p.Host.UID == 0 }
+
 // NeedsHold reports whether a phase begins with the hold. On a host that is as wanted, a step takes it only when it acts.
 func (p *Plan) NeedsHold(phase Phase) bool {
 	return phase.Writes != Nothing && DryActivate.Precedes(phase) && (phase.Step == "" || p.Work != steps.Nothing)

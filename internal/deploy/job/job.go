@@ -107,6 +107,8 @@ type Job struct {
 	RebootMode nodemap.Reboot
 	// Here says that the host is the machine that we run on.
 	Here bool
+	// AssumesMac says that only the host has said that the node's system is nix-darwin.
+	AssumesMac bool
 	// Lockstep says that a stop rule can end the job between any two phases.
 	Lockstep bool
 	// BuildsOnHost says that the host builds its system itself. BuildHost names the machine that has built it, if

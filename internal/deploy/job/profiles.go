@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -94,6 +95,16 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 	}
 	if p.Rollback != nil && p.Node.NoSystem && !p.ActivatesProfiles() {
 		return refuses("a profile goes back as a whole, so leave out --goal", 0)
+	}
+	// Nothing here reads the units, so nobody would know whether the host may return to its pool.
+	if p.Node.NoSystem && p.FinishesSteps() && slices.ContainsFunc(p.Host.OpenSteps, func(s host.OpenStep) bool { return s.System != "" }) {
+		return refuses("a deploy of the host's system has left steps open; deploy the whole node, or add --no-steps", 0)
+	}
+	ours := func(g host.Generation) bool {
+		return g.Details.Deployed != nil && g.Details.Deployed.Node == p.Node.Name
+	}
+	if p.AssumesMac && !slices.ContainsFunc(p.Host.ProfileNamed(nodemap.SystemProfile).Generations, ours) {
+		return ends(verdict.WrongHost, "the host is a Mac that deploy-ssh has never deployed as this node, and a rollback evaluates no system that could tell")
 	}
 	for _, t := range p.Targets {
 		has := p.Host.ProfileNamed(t.Name)

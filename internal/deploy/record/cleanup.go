@@ -25,7 +25,7 @@ type Rejection struct {
 // missing boot entry tells the next deploy so. After a reboot, or where no entry was to be made, that one would find the
 // host as wanted, and take its failed units for old failures.
 func (r *Record) Rejection() *Rejection {
-	if r.End().Verdict.Good() || !r.seenAfter() || r.yielded() {
+	if r.End().Verdict.Good() || !r.seenAfter() || r.yielded() || r.endedBehindTheSystem() && len(r.plan.After) == 0 {
 		return nil
 	}
 	p, now, a, open := r.plan, r.Last(), r.activation(), len(r.Open()) > 0

@@ -45,7 +45,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	}
 	if r.Answered() {
 		result.From, c.State = new(p.Host.Systems), verdict.StateOf(p.Host, now, p.ToRun(), p.ToBoot())
-		c.State.Touched = r.touched()
+		c.State.Touched, c.State.Profiled = r.touched(), r.has(profileTouched)
 	}
 	if r.has(admitted) {
 		result.Toplevel = p.ToBoot()

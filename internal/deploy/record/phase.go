@@ -114,6 +114,9 @@ type Interrupted struct{}
 
 func (Interrupted) assess(r *Record) finding {
 	unchanged := r.unchanged()
+	if r.Phase() == job.Switch && r.has(profileTouched) {
+		return stoppedAheadOfTheSystem("interrupted")
+	}
 	switch r.Phase() {
 	case job.DryActivate:
 		return ends(verdict.NotStarted, "interrupted before the dry run"+unchanged)
@@ -151,6 +154,8 @@ func (why Halted) assess(r *Record) finding {
 	switch {
 	case phase == job.Tidy:
 		return Untidied(why).assess(r)
+	case phase == job.Switch && r.has(profileTouched):
+		return stoppedAheadOfTheSystem(string(why))
 	case phase.Profile != "":
 		return r.stoppedAtProfile(string(why))
 	case phase == job.Reboot:

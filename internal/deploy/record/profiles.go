@@ -44,13 +44,20 @@ func (e ProfileRun) decide(t job.Target) verdict.Decision {
 	case why != nil:
 		return because(byClass[why.Class], cause.ProfileLeft, why.Text)
 	case e.Waited > 0:
-		return because(verdict.Locked, cause.ProfileBusy, fmt.Sprintf("waited %v for another activation of %s", e.Waited, name))
+		return because(verdict.Locked, cause.ProfileBusy, fmt.Sprintf("waited %v for another activation of %s%s", e.Waited, name, supervisor(e.Before.Run)))
 	case e.Before.Unread != "":
 		return because(verdict.Refused, cause.UnfitProfile, name+" can't be activated: "+e.Before.Unread)
 	case verdict.ProfileDifference(t.Kind, t.Wanted, e.Before) != "":
 		return because(verdict.Unknown, cause.ProfileUnknown, name+" is not as wanted, and no activation has begun")
 	}
 	return verdict.Decision{Verdict: verdict.Unchanged}
+}
+
+func supervisor(r *host.ProfileRun) string {
+	if !r.Busy() {
+		return ""
+	}
+	return fmt.Sprintf(", which process %d on the host supervises", r.Process)
 }
 
 // ProfileTaken is the phase of a profile.
@@ -110,6 +117,13 @@ func (r *Record) atProfile() bool {
 	return slices.ContainsFunc(r.entries, func(e entry) bool { return e.phase.Profile != "" })
 }
 
+// endedBehindTheSystem reports whether the phases have failed at a profile that follows the system and its secrets. The verdict
+// then says nothing against those.
+func (r *Record) endedBehindTheSystem() bool {
+	over := slices.IndexFunc(r.entries, is[Over])
+	return over >= 0 && !r.PhasesWentWell() && r.entries[over].phase.Profile != "" && job.Switch.Precedes(r.entries[over].phase)
+}
+
 // stoppedAtProfile ends a deploy ahead of a profile that it has not touched.
 func (r *Record) stoppedAtProfile(why string) finding {
 	why += "; the profile " + r.Phase().Profile + " was not activated"
@@ -117,6 +131,11 @@ func (r *Record) stoppedAtProfile(why string) finding {
 		return ends(verdict.NotStarted, why)
 	}
 	return ends(verdict.Partial, why).because(cause.ProfileLeft)
+}
+
+// stoppedAheadOfTheSystem ends a deploy between a profile that comes first and the system.
+func stoppedAheadOfTheSystem(why string) finding {
+	return ends(verdict.Partial, why+"; the system was not activated").because(cause.ProfileLeft)
 }
 
 // profileEnd is how a profile's part of the deploy has ended, and the profile as it was before and as it was last read.
@@ -147,11 +166,13 @@ func (r *Record) profileEnd(t job.Target) (v verdict.Verdict, first host.Profile
 	return v, first, last
 }
 
-// Switched are the profiles that this deploy has activated and not put back, each with the generation that it had.
+// Switched are the profiles that this deploy has activated and not put back, each with its last good generation.
 func (r *Record) Switched() (all []job.Target) {
 	for _, t := range r.plan.Targets {
 		if v, first, _ := r.profileEnd(t); v == verdict.Switched {
-			t.Wanted, t.Chosen = first.Package, first.Generation
+			if t.Wanted, t.Chosen = first.Package, first.Generation; first.Run != nil && first.Run.Open && first.Unproven() {
+				t.Wanted, t.Chosen = first.Run.Since.System, first.Run.Since.Number
+			}
 			all = append(all, t)
 		}
 	}

@@ -133,6 +133,7 @@ func (r *Record) SecretsCleanup() Cleanup {
 	case !r.touchesSecrets():
 	case v.Good() && r.provenSecrets():
 		return Forget
+	case r.endedBehindTheSystem():
 	case p.RestoresSecrets(): // the host keeps its notes for the next try
 	case happened[SecretsRejected](r), (r.has(secretsWritten) || wentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen):
 		return Revert

@@ -10,4 +10,4 @@ import (
 var noSystemScript string
 
 // WithoutSystem is a script that reads any Linux or Mac, but for its NixOS system.
-var WithoutSystem = OpenSteps + shell.WithoutComments(originFunctions+noSystemScript) + Identify
+var WithoutSystem = OpenSteps + HoldFunctions + shell.WithoutComments(originFunctions+noSystemScript) + Identify

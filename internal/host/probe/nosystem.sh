@@ -10,8 +10,9 @@ say machine "$(uname -m)"
 for tool in nix-store nix-env; do
     ! found=$(command -v $tool) || say "tool-$tool" "$found"
 done
-# A system shows which node's machine this is.
+# A system shows which node's machine this is, and a deploy of it may be under way.
 if [ -e /etc/NIXOS ] && [ -e /run/current-system ]; then
+    say_hold
     origin_of "$(readlink -f /run/current-system)"
     [ ! -r /run/current-system/etc/hostname ] || say system-hostname "$(head -n 1 /run/current-system/etc/hostname)"
 fi

@@ -59,7 +59,11 @@ func (n *deployRS) translate(t *translation) {
 	for _, profile := range parts {
 		if _, theirs := n.Profiles[profile]; theirs || profile == nodemap.SystemProfile {
 			n.of(profile).agrees(t, n.of(leader), profile)
-			n.of(profile).owner(t, profile == nodemap.SystemProfile && !n.node.NoNixOS)
+			isSystem := profile == nodemap.SystemProfile && !n.node.NoNixOS
+			n.of(profile).owner(t, isSystem)
+			if magic, _ := value(n.of(profile), "", func(l layer) *bool { return l.MagicRollback }, true); magic && !isSystem {
+				t.note("magicRollback: only a NixOS system goes back by itself; another profile does so only while the connection lasts")
+			}
 		}
 	}
 }

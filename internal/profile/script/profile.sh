@@ -1,14 +1,27 @@
 # Reads and activates one profile, as its user: see the end. It needs a POSIX shell, Nix and become. Its variables are
 #   name, kind, link, activation   the profile as the map has it; link and activation may be empty
+#   wanted                         the map's package; empty if it was not evaluated
 #   history                        1 to list the generations
 #   login                          the login user
-# Runs are numbered. N.run says who began one, and N.result how it ended; with N.open, nobody has seen its steps succeed.
+# Runs are numbered. N.run says who began one, and N.result how it ended; with N.open, nobody has seen its steps succeed, and
+# that has the last generation that was good. stamp.HASH and script.HASH are who brought a package, and with which activation.
 script=$1
 shift
 own=${XDG_STATE_HOME:-$HOME/.local/state} shared=/nix/var/nix/profiles
-boot=$({ cat /proc/sys/kernel/random/boot_id || sysctl -n kern.bootsessionuuid; } 2>/dev/null)
 
 say() { printf '%s %s\n' "$1" "$2"; }
+
+# birth PROCESS: prints a word that tells it from others that get its id: the boot, and when it began; see proc_pid_stat(5).
+birth() {
+    if [ -d /proc/self ]; then
+        cat /proc/sys/kernel/random/boot_id
+        sed 's/.*) //' "/proc/$1/stat" | cut -d ' ' -f 20
+    else
+        sysctl -n kern.bootsessionuuid
+        TZ=UTC ps -o lstart= -p "$1"
+    fi 2>/dev/null | tr -d ' \n'
+    echo .
+}
 
 # locate: sets link, by the rules of home-manager (lib-bash/activation-init.sh) and of deploy-rs (src/bin/activate.rs). Our
 # state lies beside the link, so it has the link's owner and lasts as long.
@@ -52,13 +65,14 @@ inner() { [ -e "$1/activate" ] && found=$(readlink -f "$1/activate") && printf '
 # say_run N: prints "run N STATE ID PACKAGE", with the result if it has one. The process comes first, because it leaves the
 # result as it ends.
 say_run() {
-    [ -r "$state/$1.run" ] && read -r by process began_in of <"$state/$1.run" || return 0
-    run=cut
-    [ "${began_in#-}" != "$boot" ] || ! kill -0 "$process" 2>/dev/null || run=running
+    [ -r "$state/$1.run" ] && read -r by process born of <"$state/$1.run" || return 0
+    run='cut'
+    [ -e "$state/$1.result" ] || ! kill -0 "$process" 2>/dev/null || [ "$born" != "$(birth "$process")" ] || run=running
     [ ! -e "$state/$1.result" ] || run=ended
     say run "$1 $run $by $of"
+    say process "$process"
     [ $run != ended ] || say result "$(cat "$state/$1.result")"
-    [ ! -e "$state/$1.open" ] || say open yes
+    [ ! -e "$state/$1.open" ] || say open "$(cat "$state/$1.open")"
 }
 
 # describe: prints what the link leads to and what runs. Call it after say_run, so that it shows the end of an ended run.
@@ -80,25 +94,40 @@ describe() {
         [ ! -e "$unit" ] || [ -d "/run/user/$(id -u)/systemd" ] || say no-manager yes
         break
     done
-    [ ! -r "$(stamp_of "$holds")" ] || say stamp "$(cat "$(stamp_of "$holds")")"
+    notes_of "$holds"
+    [ ! -r "$stamp_file" ] || say stamp "$(cat "$stamp_file")"
+    [ "$holds" != "$wanted" ] || [ ! -r "$script_file" ] || [ "$(cat "$script_file")" = "$activation." ] || say other-script yes
     [ "$history" = 0 ] || for number in $(numbers "$link-" -link); do
         past=$(readlink "$link-$number-link") || continue
         made=$(stat -c %Y "$link-$number-link" 2>/dev/null || stat -f %m "$link-$number-link" 2>/dev/null)
-        say past "$number ${made:-0} $past $(cat "$(stamp_of "$past")" 2>/dev/null)"
+        notes_of "$past"
+        say past "$number ${made:-0} $past $(cat "$stamp_file" 2>/dev/null)"
     done
     say read yes
 }
 
-# stamp_of PACKAGE: prints the file with its stamp. One with the whole name of a store path would be a gc root.
-stamp_of() {
+# notes_of PACKAGE: sets stamp_file and script_file. A file with the whole name of a store path would be a gc root.
+notes_of() {
     set -- "${1##*/}"
-    printf '%s\n' "$state/stamp.${1%%-*}"
+    stamp_file=$state/stamp.${1%%-*} script_file=$state/script.${1%%-*}
+}
+
+# recall PACKAGE: takes the activation that has brought an earlier generation, if the host still has all that it names.
+recall() {
+    notes_of "$1"
+    [ -r "$script_file" ] || return 0
+    # shellcheck disable=SC2013 # no store path has a blank
+    for named in $(grep -Eo '/nix/store/[0-9a-z]{32}-[0-9A-Za-z+._=-]*[0-9A-Za-z+_=-]' "$script_file"); do
+        [ -e "$named" ] || return 0
+    done
+    activation=$(cat "$script_file") activation=${activation%.}
 }
 
 # bring PACKAGE GENERATION: sets the link and activates. GENERATION is the package's number, or 0 for a new one.
 # shellcheck disable=SC2154 # the variables at the top
 bring() {
     driver=
+    [ "$2" = 0 ] || recall "$1"
     if [ "$kind,$activation" = home-manager, ]; then
         driver=0
         [ ! -r "$1/gen-version" ] || [ "$(cat "$1/gen-version")" -lt 1 ] || driver=1
@@ -144,19 +173,21 @@ attempt() {
 # shellcheck disable=SC2154 # those of begin
 supervise() {
     umask 077
-    echo "$id $$ -$boot $package" >"$state/$id.new" && ln "$state/$id.new" "$state/$number.run"
+    echo "$id $$ $(birth $$) $package" >"$state/$id.new" && ln "$state/$id.new" "$state/$number.run"
     status=$?
     rm -f "$state/$id.new"
     [ $status = 0 ] || exit
     exec >"$state/$number.log" 2>&1
-    [ "$open" = 0 ] || : >"$state/$number.open" || exit
     present
     before=$generation old=$holds newest=$(numbers "$link-" -link | tail -n 1) back=-
+    if [ -n "$since" ] || [ "$open" = 1 ]; then echo "${since:-$before $old}" >"$state/$number.open" || exit; fi
     attempt "$package" "$chosen"
     ended=$status
     present
     if [ "$ended" = 0 ]; then
-        [ -z "$stamp" ] || printf '%s\n' "$stamp" >"$(stamp_of "$package")"
+        notes_of "$package"
+        [ -z "$stamp" ] || printf '%s\n' "$stamp" >"$stamp_file"
+        [ "$chosen" != 0 ] || printf '%s.' "$activation" >"$script_file"
     elif [ "$generation" != "$before" ]; then
         failed=$generation
         printf '\n%s\n' "$going_back"
@@ -170,19 +201,20 @@ supervise() {
         # Or a later rollback would go there.
         [ "$failed" -le "${newest:-0}" ] || [ "$failed" = "$generation" ] || rm -f "$link-$failed-link"
     fi
+    if [ "$ended,$open" = 0,0 ] || { [ "$ended" != 0 ] && [ -z "$since" ]; }; then rm -f "$state/$number.open"; fi
     tidy
     echo
     echo "$generation $ended $back" >"$state/$id.new" && mv -f "$state/$id.new" "$state/$number.result"
 }
 
-# tidy: removes old runs, and the stamps of generations that are gone.
+# tidy: removes old runs, and the notes on generations that are gone.
 tidy() {
     for old_run in $(numbers "$state/" .run); do
         [ "$old_run" -gt $((number - 3)) ] || rm -f "$state/$old_run".*
     done
     # shellcheck disable=SC2012 # only the targets matter, which Nix has named
     kept=$(ls -ld "$link"-*-link 2>/dev/null | sed 's|.*/||')
-    for file in "$state"/stamp.*; do
+    for file in "$state"/stamp.* "$state"/script.*; do
         case $kept in *"${file##*.}"-*) ;; *) rm -f "$file" ;; esac
     done
 }
@@ -192,16 +224,17 @@ tidy() {
 #   package, chosen   the arguments of bring
 #   seconds           how long an activation may take; 0 for no limit
 #   stamp, open       what the host remembers of the deploy; 1 if steps follow
+#   since             what the last run's N.open has, if it is open
 #   going_back        the line that stands in the log before the way back
 begin() {
     [ ! -e "$state/$number.run" ] || return 0
-    mkdir -p "${link%/*}" && (umask 077 && mkdir -p "$state") || exit
     said=$(
+        { mkdir -p "${link%/*}" && (umask 077 && mkdir -p "$state"); } 2>&1 || exit
         if command -v setsid >/dev/null; then set -- setsid; else set -m; fi
         "$@" /bin/sh -c 'eval "$1"' sh "$script" supervise </dev/null 2>&1 &
     )
     [ -e "$state/$number.run" ] || {
-        printf '%s\n' "$said"
+        printf 'unbegun yes\n%s\n' "$said"
         exit 1
     }
 }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ const (
 	goingBack = "deploy-ssh: the activation has failed; putting the profile back"
 	// keptLines is how many lines of a failed activation its result has.
 	keptLines = 8
+	// grace covers the start of two activations, and the time in which a deaf one is killed.
+	grace = 20 * time.Second
 	// quiet is after how long without a line we say what we wait for.
 	quiet = 5 * time.Second
 )
@@ -50,8 +53,11 @@ func (s Profiles) bring(ctx context.Context, t job.Target, vars shell.Vars) (e r
 		case last.Busy():
 			s.Log.Meter(report.ProfilePhase, "waiting for another activation of the profile "+t.Name)
 		default:
-			if last != nil {
+			if run["since"] = ""; last != nil {
 				run["number"] = last.Number + 1
+			}
+			if before.Unproven() && last.Open {
+				run["since"] = fmt.Sprint(last.Since.Number, " ", last.Since.System)
 			}
 			maps.Copy(run, vars)
 			maps.Copy(run, shell.Vars{"id": s.ID, "package": t.Wanted, "chosen": t.Chosen, "seconds": command.Seconds(p.SwitchLimit()), "going_back": goingBack})
@@ -75,11 +81,11 @@ func (s Profiles) follow(ctx context.Context, t job.Target, e *record.ProfileRun
 	for e.Started = true; ; {
 		now, err := s.ask(ctx, t.Profile, verb, vars)
 		switch {
-		case err == nil && now.Unread != "" && verb == "begin":
+		case err == nil && now.Unbegun && now.Unread != "":
 			e.Started, e.Before.Unread = false, now.Unread
 			return
 		case err == nil && (now.Unread != "" || now.Run == nil):
-			err = errors.New("the host has lost its record of the activation " + now.Unread)
+			err = errors.New("the host shows no record of it: " + cmp.Or(now.Unread, "it is gone"))
 		case err == nil && now.Run.ID != id:
 			e.Started = false
 			return
@@ -105,6 +111,11 @@ func (s Profiles) follow(ctx context.Context, t job.Target, e *record.ProfileRun
 		}
 		if !now.Run.Busy() && !now.More {
 			e.After = withoutLog(now)
+			return
+		}
+		// The host keeps the limit for the activation and for the way back, but not for a run that another deploy has begun.
+		if limit := s.Plan().SwitchLimit(); limit > 0 && time.Since(began) > 2*limit+grace {
+			e.Failure = s.Fail(ctx, fmt.Errorf("it outlasts --switch-timeout; process %d on the host supervises it", now.Run.Process))
 			return
 		}
 		if time.Since(spoke) > quiet {

@@ -53,7 +53,7 @@ func (s Profiles) Reading(history bool) string {
 // call runs a verb of profile.sh.
 func (s Profiles) call(p nodemap.Profile, verb string, more shell.Vars) string {
 	login, _ := s.Session.Login()
-	vars := shell.Vars{"name": p.Name, "kind": p.Kind, "link": p.Link, "activation": p.Activate, "login": login, "history": false}
+	vars := shell.Vars{"name": p.Name, "kind": p.Kind, "link": p.Link, "activation": p.Activate, "wanted": p.Package, "login": login, "history": false}
 	maps.Copy(vars, more)
 	return "ask_profile " + shell.Words(p.Name, cmp.Or(p.User, login), shell.Assign(vars), verb) + "\n"
 }

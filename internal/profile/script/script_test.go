@@ -9,7 +9,7 @@ import (
 )
 
 func TestScripts(t *testing.T) {
-	vars := shell.Assign(shell.Vars{"name": "home", "kind": "custom", "link": "", "activation": "", "login": "ann", "history": false})
+	vars := shell.Assign(shell.Vars{"name": "home", "kind": "custom", "link": "", "activation": "", "wanted": "", "login": "ann", "history": false})
 	tooltest.CheckScript(t, "profile", vars+command.Functions+profileScript)
 	tooltest.CheckScript(t, "ask", functions+"ask_profile home ann '' read\n")
 }
