@@ -6,7 +6,7 @@
 user=$1 top=$2 port=$3 tool=$4
 
 mkdir -p "$top" && cd "$top"
-mkdir -p private/var/run private/var/tmp private/tmp usr/bin usr/sbin .linux/bin .linux/sbin
+mkdir -p private/var/db private/var/run private/var/tmp private/tmp usr/bin usr/sbin .linux/bin .linux/sbin
 chmod 1777 private/tmp private/var/tmp
 for folder in dev nix root Users usr/lib usr/lib64 usr/libexec usr/share; do
 	[ ! -d "/$folder" ] || { mkdir -p "$folder" && mount --rbind "/$folder" "$folder"; }
@@ -19,7 +19,7 @@ cp -a /etc private/etc
 rm -rf etc/os-release etc/machine-id etc/hostname etc/systemd etc/debian_version
 sed -i 's/^root:/wheel:/' etc/group etc/gshadow
 printf '%s\n' 'system = aarch64-darwin' 'extra-platforms = x86_64-linux aarch64-linux' >>etc/nix/nix.conf
-printf '%s\n' 'Defaults env_reset' 'Defaults env_keep += "HOME MAIL"' 'root ALL = (ALL) ALL' "$user ALL = (ALL) NOPASSWD: ALL" >etc/sudoers
+printf '%s\n' 'Defaults env_reset, timestampdir=/var/db/sudo' 'Defaults env_keep += "HOME MAIL"' 'root ALL = (ALL) ALL' "$user ALL = (ALL) NOPASSWD: ALL" >etc/sudoers
 
 mkdir -p nix/var/nix/profiles/default/bin
 # Linux's Nix looks for itself in /proc, and its garbage collector complains.
