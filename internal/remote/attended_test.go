@@ -40,7 +40,7 @@ func TestAttended(t *testing.T) {
 			t.Run(shell+"/"+tt.name, func(t *testing.T) {
 				t.Parallel()
 				tooltest.Need(t, shell, "timeout")
-				cmd := exec.CommandContext(t.Context(), shell)
+				cmd := exec.CommandContext(t.Context(), "sh", "-c", "exec "+shell+keepInput)
 				var out bytes.Buffer
 				cmd.Stdout = &out
 				in, err := cmd.StdinPipe()
@@ -50,7 +50,7 @@ func TestAttended(t *testing.T) {
 				if err := cmd.Start(); err != nil {
 					t.Fatal(err)
 				}
-				if _, err := io.WriteString(in, wrap(marker, attendedScript(0)+"patience="+tt.patience+"\n"+tt.script, "3<&0 ")); err != nil {
+				if _, err := io.WriteString(in, wrap(marker, attendedScript(0)+"patience="+tt.patience+"\n"+tt.script)); err != nil {
 					t.Fatal(err)
 				}
 				if tt.deployer != nil {

@@ -82,10 +82,10 @@ const commandPath = `PATH=${PATH:+$PATH:}/run/wrappers/bin:/run/current-system/s
 // commandShell starts the sh that reads a command as the leader of a new process group. The group of the login can
 // have other members: with Tailscale SSH, the server itself. As a child, setsid leads no group and so doesn't fork.
 // Like [CleanShell], the text has no single quote and no newline.
-const commandShell = commandPath + `command -v setsid >/dev/null || exec /bin/sh; setsid /bin/sh; exit`
+const commandShell = commandPath + `command -v setsid >/dev/null || exec /bin/sh` + keepInput + `; setsid /bin/sh` + keepInput + `; exit`
 
 // wrapCommand makes of a command what is sent to sh's standard input, framed on both
-// streams. A watcher beside the command reads the same input: when that ends before the command
+// streams. A watcher beside the command reads the same input, as descriptor 3: when that ends before the command
 // does, the watcher ends the command and all its children. It names the group by the shell's id, not by 0:
 // where the shell leads none, that reaches nobody. The command stays in the foreground,
 // because a shell ignores SIGINT for background jobs. The shell's own message about a command
@@ -93,7 +93,7 @@ const commandShell = commandPath + `command -v setsid >/dev/null || exec /bin/sh
 // replaced printf.
 func wrapCommand(marker string, args []string) string {
 	return "{\n" +
-		"exec 3<&0 </dev/null\n" +
+		"exec </dev/null\n" +
 		"trap : TERM\n" +
 		"( trap : TERM; read -r _ <&3; kill -s TERM -- -$$; sleep 5; kill -s KILL -- -$$ ) >/dev/null 2>&1 &\n" +
 		"watcher=$!\n" +

@@ -35,7 +35,7 @@ func commanded(t *testing.T, sh, text string, hangUp func(end func())) (stdout, 
 	defer end()
 	var body, words bytes.Buffer
 	out, errs = newFrame(marker, &body), newFrame(ofErrors(marker), &words)
-	cmd := exec.Command(sh)
+	cmd := exec.Command("sh", "-c", "exec "+sh+keepInput)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, errs
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {

@@ -37,3 +37,10 @@ func cleanShell() string {
 // shell reads it alike: bash, dash, fish, zsh, tcsh, mksh. It runs behind the elevation, since sudo and PAM
 // add to the environment.
 var scriptShell = "exec /bin/sh -c '" + CleanShell + "' sh"
+
+// keepInput gives a shell that is about to start its standard input as descriptor 3, too. The shell that reads its script from
+// there must not make that copy: bash 3.2, a Mac's sh, frees the buffer of its input once for each (copy_buffered_stream in input.c).
+const keepInput = " 3<&0"
+
+// attendedShell is scriptShell for a script that reads descriptor 3.
+var attendedShell = "exec /bin/sh -c '" + CleanShell + keepInput + "' sh"

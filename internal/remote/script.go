@@ -139,9 +139,9 @@ func (r *Runner) runAlone(ctx context.Context, s Script) error {
 	for began, renewed := time.Now(), false; ; {
 		marker, connection := NewMarker(), r.connections.Load()
 		answer, words := r.answerFrame(marker, s), &child.Tail{Limit: maxWords}
-		command, script := scriptShell, wrap(marker, s.Text, "")
+		command, script := scriptShell, wrap(marker, s.Text)
 		if s.Attended {
-			script = wrap(marker, attendedScript(r.settings.Patience)+s.Text, "3<&0 ")
+			command, script = attendedShell, wrap(marker, attendedScript(r.settings.Patience)+s.Text)
 		}
 		if s.Argument {
 			command, script = command+shell.Argument(script), ""

@@ -15,11 +15,14 @@ import (
 // What stands around each script is clean, too, as it runs.
 func TestScripts(t *testing.T) {
 	for name, text := range map[string]string{
-		"attended":        wrap("marker", attendedScript(time.Minute)+"attended true\n", "3<&0 "),
+		"attended":        wrap("marker", attendedScript(time.Minute)+"attended true\n"),
 		"a shell session": scripts, "its script": framed("marker", "true") + lastLine,
 		"a command": wrapCommand("marker", []string{"echo", "it's"}), "its shell": commandShell, "the clean shell": CleanShell,
 	} {
 		tooltest.CheckScript(t, name, text)
+		if strings.Contains(text, "<&0") && text != commandShell {
+			t.Errorf("%s copies the input that its shell reads; see keepInput", name)
+		}
 	}
 }
 

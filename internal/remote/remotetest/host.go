@@ -154,7 +154,7 @@ func (h *Host) run(ctx context.Context, text string, s remote.Session) error {
 		return fmt.Errorf("the test's host doesn't know how to run this text: %s", text)
 	}
 	script, after := script[:last], script[last:]
-	script = strings.TrimSuffix(strings.TrimSuffix(script, " 3<&0"), "\n)")
+	script = strings.TrimSuffix(script, "\n)")
 	if h.OnScript == nil {
 		return fmt.Errorf("the test's host runs no scripts: %s", script)
 	}
