@@ -34,7 +34,7 @@ func (w *Worker) Status(ctx context.Context) func() report.Status {
 	at, seconds := w.visit(ctx, func() {
 		if s.Notes = slices.Concat(w.Notes(), w.Log.Warnings); w.End() == nil {
 			describe(&s, w.Plan())
-			s.Beside = w.steps.beside(ctx, node)
+			s.Beside = w.steps.beside(ctx, node.PuttingAs(w.Plan().Host.Account))
 			for _, item := range drift.Differing(s.Beside) {
 				s.Drift = append(s.Drift, item.Sentence())
 			}

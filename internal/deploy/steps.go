@@ -21,7 +21,7 @@ import (
 
 // takeStep deals with one step of the node, and looks at the host where that may have changed it.
 func (w *Worker) takeStep(ctx context.Context, phase job.Phase) {
-	step := phase.Part.Of(w.job.Node)[phase.Index]
+	step := phase.Part.Of(w.Plan().Node)[phase.Index]
 	e := record.Stepped{Taken: steps.Taken{Name: step.Name, Module: step.Module, Part: phase.Part, State: steps.Failed}}
 	if err := w.steps.attempt(ctx, step, &e, w.takeHold); w.Plan().Preceded {
 		return

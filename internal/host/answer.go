@@ -28,6 +28,7 @@ var table = []fact{
 	{"hostname", text(func(h *Host) *string { return &h.HostName }), nil},
 	{"system-hostname", text(func(h *Host) *string { return &h.SystemHostName }), nil},
 	{"uid", number(func(h *Host) *int { return &h.UID }), nil},
+	{"account", text(func(h *Host) *string { return &h.Account }), nil},
 	{"machine", text(func(h *Host) *string { return &h.Machine }), nil},
 	{"boot-id", text(func(h *Host) *string { return &h.BootID }), nil},
 	{"machine-id", text(func(h *Host) *string { return &h.MachineID }), nil},

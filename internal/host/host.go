@@ -95,6 +95,8 @@ type Host struct {
 	SystemHostName string `json:"-"`
 	// UID is the login user's id on the host.
 	UID int `json:"-"`
+	// Account is "USER:GROUP" for whoever runs our scripts there. It is read only where we deploy no NixOS system.
+	Account string `json:"-"`
 	// Machine is the kernel's machine name, such as "x86_64"; see uname(2).
 	Machine string `json:"-"`
 	// Container is the container manager's name; empty on a machine or VM.

@@ -67,6 +67,7 @@ func Begin(j Job) *Plan { return &Plan{Job: j, Phases: []Phase{Connect, Probe}} 
 // Decide makes the plan for a host.
 func Decide(j Job, k Known) *Plan {
 	p := Begin(j)
+	p.Node = p.Node.PuttingAs(k.Host.Account)
 	if p.Known = k; j.Goal == GoalVisit {
 		return p
 	}

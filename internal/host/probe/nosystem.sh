@@ -5,6 +5,7 @@ leads_to() { [ "$1" -ef "$2" ]; }
 [ ! -r /nix/var/deploy-ssh-version ] || say state-version "$(head -n 1 /nix/var/deploy-ssh-version)"
 say no-system yes
 say valid yes
+say account "$(id -un):$(id -gn 2>/dev/null)"
 say machine "$(uname -m)"
 [ ! -e /etc/NIXOS ] || say nixos yes
 for tool in nix-store nix-env; do
