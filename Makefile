@@ -29,7 +29,7 @@ vet:
 # test skips these tests and test-slow runs only them, so a new test is in the first until it stands here.
 SLOW = TestAnswerAboutManyPaths TestAttacksOnTheDeployer TestAttacksOnTheWay TestBadBoots TestBecomingRoot TestBootLoaders \
   TestBuildHost TestBuildLog TestCanary TestCensus TestConnections TestCopyCut TestCopyDisturbed TestCopyFrozen TestCopyPatches \
-  TestCopySuites TestDeployerKilled TestDist TestErrorsDocument TestEstimate TestExpensiveComparisons TestFaultsAtTheEnd \
+  TestCopiesAndStepsElsewhere TestCopySuites TestDeployerKilled TestDist TestErrorsDocument TestEstimate TestExpensiveComparisons TestFaultsAtTheEnd \
   TestFaultsOfSystemd TestFaultsOfTheSystem TestFaultsOfTwoDeploys TestFaultsOfUsers TestFaultsThatHide TestFits \
   TestProfilesOnAMac TestProfilesWithoutRoot TestHoldLastsAndEnds TestJobsOfTimers TestOneDeployAtATime TestServicesThatStumble TestSlowCrashLoop TestUsersAndTheirShells \
   TestHostRemembersAFailure TestHostTakenOver TestHostsCannotFillAReport TestKeysOfColmena TestKindsOfUnitsWithASecret TestLogins \

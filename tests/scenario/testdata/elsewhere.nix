@@ -29,6 +29,10 @@
       nodes = {
         single = node "single" "/home/alice/link" { ssh.user = "alice"; };
         user = node "user" "/Users/alice/link" mac;
+        built = mac // {
+          deploy.buildOnTarget = true;
+          profiles.built.package = derivation { name = "built"; system = "aarch64-darwin"; builder = "/bin/sh"; args = [ "-c" "/bin/mkdir $out" ]; };
+        };
         root = node "root" (builtins.readFile ./folder) (mac // { elevate = "sudo"; });
       };
     };
