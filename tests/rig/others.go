@@ -34,7 +34,7 @@ func (h *Host) PoseAsDebian(ctx context.Context, singleUser bool) error {
 // Root can log in. Nix's daemon trusts [User], who needs no password for sudo.
 // RIG_MAC_BASH in the environment can name a program that takes the place of Debian's bash there, such as a bash 3.2.
 func (h *Host) PoseAsMac(ctx context.Context) error {
-	if _, err := h.ok(ctx, Cmd{Args: []string{"sh", "-ec", debianScript, "sh", User, "/Users", "false"}}); err != nil {
+	if _, err := h.ok(ctx, Cmd{Args: []string{"sh", "-ec", "echo extra-platforms = aarch64-darwin >>/etc/nix/nix.conf\n" + debianScript, "sh", User, "/Users", "false"}}); err != nil {
 		return err
 	}
 	if _, err := h.ok(ctx, Cmd{Args: []string{"sh", "-ec", macScript, "sh", User, MacRoot, strconv.Itoa(MacPort), macTool}}); err != nil {

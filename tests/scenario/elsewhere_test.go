@@ -55,11 +55,13 @@ func TestCopiesAndStepsElsewhere(t *testing.T) {
 		})
 	}
 
-	run := rigworld.Script(t, r.Deployer, rigworld.Flake)
-	run(0, "deploy-ssh apply --on built", "built +switched")
-	run(0, "deploy-ssh exec --on user -- id -un; deploy-ssh facts --on user os", "alice\n", "macOS 15.5")
-	run(1, "deploy-ssh facts --on user unit name=sshd", `needs\s+systemd`)
-	run(1, "printf /Users/alice/app >folder; printf 102 >size; deploy-ssh apply --on root --password-file /root/password", `another\s+user\s+can\s+change\s+/Users/alice/app`)
-	run(1, "deploy-ssh apply --on root --password-file /root/wrong", "password")
-	rigworld.Script(t, r.Host("mac"), rig.MacRoot)(0, "test ! -e run; ls -A tmp/ Users/alice/app", "^Users/alice/app:\nconfig\ndrained\nempty\nsleeper\n\ntmp/:\n$")
+	t.Run("builds, commands, facts and refusals", func(t *testing.T) {
+		run := rigworld.Script(t, r.Deployer, rigworld.Flake)
+		run(0, "printf 100 >size; deploy-ssh apply --on built", "built +switched")
+		run(0, "deploy-ssh exec --on user -- id -un; deploy-ssh facts --on user os", "alice\n", "macOS 15.5")
+		run(1, "deploy-ssh facts --on user unit name=sshd", `needs\s+systemd`)
+		run(1, "printf /Users/alice >folder; printf 102 >size; deploy-ssh apply --on root --password-file /root/password", `another\s+user\s+can\s+change\s+/Users/alice`)
+		run(1, "deploy-ssh apply --on root --password-file /root/wrong", "password")
+		rigworld.Script(t, r.Host("mac"), rig.MacRoot)(0, "test ! -e run; test ! -e Users/alice/config; ls -A tmp/", "^$")
+	})
 }
