@@ -212,7 +212,7 @@ func tooLate(limit time.Duration, words string) error {
 
 // notFound is how shells say that a program is missing. The status may be that of another command, as in
 // zpool list | grep tank.
-var notFound = regexp.MustCompile(`(?m)^\S*sh: (line )?\d+: .+: (command )?not found$`)
+var notFound = regexp.MustCompile(`(?m)^\S*sh: ((line )?\d+: .+:|.+: command) not found$`)
 
 // died returns the error of a command that could not run or was killed; nil for an answer of its own.
 func died(status int, words string) error {
