@@ -8,6 +8,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 )
 
 // files shows which files of the system change.
@@ -24,6 +25,32 @@ func (p *page) files(n Planned, verbose bool) {
 			p.entries = append(p.entries, entry{label: "hashes in", text: name, kind: item})
 		}
 	}
+}
+
+// weighty are packages whose versions matter on every host.
+var weighty = []string{"linux", "systemd", "openssh", "openssl", "glibc"}
+
+// byWeight puts first what a short list must not lack: packages with a unit of their name, and the [weighty] ones.
+func byWeight(list []packages.Change, changes *files.Changes) []packages.Change {
+	first := map[string]bool{}
+	for _, name := range weighty {
+		first[name] = true
+	}
+	if changes != nil {
+		names := slices.Clone(changes.Rehashed)
+		for _, c := range changes.Changed {
+			names = append(names, c.Name)
+		}
+		for _, name := range names {
+			if unit, _, isService := strings.Cut(name, ".service"); isService {
+				first[strings.TrimSuffix(unit, "@")] = true
+			}
+		}
+	}
+	those := func(want bool) []packages.Change {
+		return slices.DeleteFunc(slices.Clone(list), func(c packages.Change) bool { return first[c.Name] != want })
+	}
+	return append(those(true), those(false)...)
 }
 
 // file adds a file. Hosts have the same change if they gain and lose the same lines, whatever stands around these.
@@ -86,15 +113,16 @@ func hunkLines(diff string) []string {
 // diffIndent begins each row of a diff, so that no text of a file stands at the margin.
 const diffIndent = "    "
 
-// diffRows lays a diff out for a screen. Unless whole, it has no empty lines, and long ones lose what is the same before and after.
-func diffRows(diff string, width int, colours Colours, whole bool) []string {
+// diffRows lays a diff out for a screen. Unless the lines of context are unlimited, it has no empty lines, and long ones lose what is the same before and after.
+func diffRows(diff string, width int, colours Colours, context int) []string {
+	whole := context == unlimited
 	lines := hunkLines(diff)
 	for i, line := range lines {
 		lines[i] = strings.ReplaceAll(Printable(line), "\t", "    ")
 	}
 	room := max(width-len(diffIndent)-1, 1)
 	if !whole {
-		lines = withoutBlanks(lines)
+		lines = nearChanges(withoutBlanks(lines), context)
 		trimPairs(lines, room)
 	}
 	var rows []string
@@ -130,6 +158,26 @@ func withoutBlanks(lines []string) []string {
 		return lines
 	}
 	return rest
+}
+
+// nearChanges drops the lines of context that are further than this from a change.
+func nearChanges(lines []string, context int) (near []string) {
+	changes := func(line string) bool { return strings.IndexAny(line, "+-") == 0 }
+	for i, line := range lines {
+		switch {
+		case !strings.HasPrefix(line, " ") || slices.ContainsFunc(lines[max(i-context, 0):min(i+context+1, len(lines))], changes):
+			near = append(near, line)
+		case len(near) > 0 && strings.HasPrefix(near[len(near)-1], " ") && gapEnds(lines[i:]):
+			near = append(near, "…")
+		}
+	}
+	return near
+}
+
+// gapEnds reports whether a change follows in the same hunk.
+func gapEnds(lines []string) bool {
+	i := slices.IndexFunc(lines, func(line string) bool { return !strings.HasPrefix(line, " ") })
+	return i >= 0 && strings.IndexAny(lines[i], "+-") == 0
 }
 
 // trimPairs shortens each long line that replaces one other line to the place where they differ.

@@ -139,7 +139,7 @@ func (p *page) system(n Planned, verbose bool) {
 		p.details(func() {
 			p.line("packages", "%d changed, %d added, %d removed, %d rebuilt", len(c.Changed), len(c.Added), len(c.Removed), c.Rebuilt)
 		})
-		p.packages("changed", c.Changed)
+		p.packages("changed", byWeight(c.Changed, n.Files))
 		p.packages("added", c.Added)
 		p.packages("removed", c.Removed)
 		if c.Configuration > 0 && (n.Files == nil || len(n.Files.Changed)+len(n.Files.Rehashed) == 0) {

@@ -44,7 +44,8 @@ const mostNamed = 40
 // cuts are the forms from long to short. None leaves out a warning, a step, a secret or an alert.
 var cuts = []cut{
 	{packages: mostNamed, files: mostNamed},
-	{packages: 20, files: 12, details: true},
+	{packages: mostNamed, files: mostNamed, details: true, table: true},
+	{packages: 20, files: 12, details: true, table: true},
 	{packages: 12, files: 8, details: true, table: true},
 	{packages: 6, files: 4, details: true, table: true, minor: true},
 	{packages: 3, files: 2, details: true, table: true, minor: true},
@@ -134,8 +135,8 @@ func (v *planView) sort() {
 	v.sections = sections(pages)
 }
 
-// fit returns the longest form that leaves some room for diffs, and fills the rest with them: small ones first, and those of
-// packages last. Without a size there is room for all.
+// fit returns the longest form that leaves room for all diffs or, short of the first form, for some. It fills the rest with them: small
+// ones first, and those of packages last. Without a size there is room for all.
 func (v *planView) fit(layout func() string, size func(string) int, room, forDiffs int) string {
 	rows := map[*common][]string{}
 	measure := func(rows []string) int { return size(strings.Join(rows, "")) }
@@ -153,7 +154,7 @@ func (v *planView) fit(layout func() string, size func(string) int, room, forDif
 		if size == nil {
 			break
 		}
-		if left = room - size(text); left >= min(wanted, forDiffs) || i+1 == len(cuts) {
+		if left = room - size(text); left >= wanted || i > 0 && left >= forDiffs || i+1 == len(cuts) {
 			break
 		}
 		v.cut = cuts[i+1]
@@ -183,10 +184,16 @@ func (v *planView) fit(layout func() string, size func(string) int, room, forDif
 }
 
 func (v *planView) diffRows(c *common) []string {
-	if v.Markdown {
+	context := 3
+	switch {
+	case v.Markdown:
 		return []string{PrintableLines(c.diff)}
+	case v.All || v.Diffs == AllDiffs:
+		context = unlimited
+	case v.changing > 1:
+		context = 1
 	}
-	return diffRows(c.diff, v.on.width, v.on.colours, v.All || v.Diffs == AllDiffs)
+	return diffRows(c.diff, v.on.width, v.on.colours, context)
 }
 
 // plain is the plan as text. Its end is what stays on a screen, so the alerts stand there.
@@ -373,7 +380,7 @@ func (v *planView) ending() string {
 	if len(leftOut) > 0 { // the cause may be a rule of --untrusted, which apply doesn't have
 		fails = "no plan for"
 	}
-	end += clause("skipped:", someNodes(s.Skipped)) + clause(fails, strings.Join(s.Failed, ", "))
+	end += clause("skipped:", someNodes(s.Skipped)) + clause(fails, spans(s.Failed))
 	if s.Interrupted {
 		return "interrupted: " + end
 	}

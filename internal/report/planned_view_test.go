@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -155,9 +156,27 @@ func TestAHostsTextStaysText(t *testing.T) {
 
 func TestEmptyLinesOfADiff(t *testing.T) {
 	for after, want := range map[string]string{"a\n\n  \nb\n": "     a\n    +b\n", "a\n\n": "     a\n    +\n"} {
-		if got := strings.Join(diffRows(edited("f", "a\n", after).Unified, 80, false, false)[1:], ""); got != want {
+		if got := strings.Join(diffRows(edited("f", "a\n", after).Unified, 80, false, 3)[1:], ""); got != want {
 			t.Errorf("%q: %q, want %q", after, got, want)
 		}
+	}
+}
+
+func TestLessContext(t *testing.T) {
+	diff := edited("f", "0\n1\na\n2\n3\n4\nb\n5\n6\n", "0\n1\n2\n3\n4\n5\n6\n").Unified
+	if got := strings.Fields(strings.Join(diffRows(diff, 80, false, 1)[1:], "")); fmt.Sprint(got) != "[1 -a 2 … 4 -b 5]" {
+		t.Error(got)
+	}
+}
+
+func TestAShortListNamesServices(t *testing.T) {
+	all := updatedFleet()[:9]
+	for _, n := range all {
+		slices.Reverse(n.Packages.Changed)
+		n.Files.Rehashed[0] = "nginx.service"
+	}
+	if text := plannedText(all, Summary{}, screen{width: 80}); !strings.Contains(text, "nginx 1.28.0 → 1.28.1, linux") || !strings.Contains(text, " more") {
+		t.Error(text)
 	}
 }
 
