@@ -139,7 +139,7 @@ func TestAHostsTextStaysText(t *testing.T) {
 	for line := range strings.Lines(text) {
 		switch bare := strings.TrimSpace(line); {
 		case fence == "" && strings.HasPrefix(line, "```"):
-			fence = strings.TrimRight(bare, "textdif")
+			fence = strings.TrimRight(bare, "texdif")
 		case fence != "" && strings.HasPrefix(bare, fence) && strings.Trim(bare, "`") == "":
 			fence = ""
 		case fence != "":

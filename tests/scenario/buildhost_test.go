@@ -21,7 +21,7 @@ const buildHostFlake = `{
         system = "x86_64-linux";
         builder = "/bin/sh";
         PATH = "/usr/bin";
-        args = [ "-ec" "echo $name at work; mkdir -p $out/bin; cd $out; touch bin/switch-to-configuration; echo ${builtins.toFile name name} >nixos-version; head -c 3M /dev/urandom >noise" ];
+        args = [ "-ec" "echo $name at work; mkdir -p $out/bin $out/etc; cd $out; echo $name >etc/built; touch bin/switch-to-configuration; echo ${builtins.toFile name name} >nixos-version; head -c 3M /dev/urandom >noise" ];
       };
       fleet = name: board: {
         defaults.deploy.buildHost = "nixer@strong";
@@ -83,7 +83,7 @@ nix-store --init && systemd-run -q --unit=nix-daemon nix-daemon`)
 
 	// The host must not fetch from a machine with another key than the one that we have read.
 	w.sh(t, big, "rm /etc/ssh/ssh_host_*.pub; echo "+w.web1.HostKey+" >/etc/ssh/ssh_host_rsa_key.pub")
-	has(t, w.sh(t, r.Deployer, "cd "+rigworld.Flake+" && deploy-ssh plan .#two --on web1 --out /root/plan --json"), `"files":{"changed":[`)
+	has(t, w.sh(t, r.Deployer, "cd "+rigworld.Flake+" && deploy-ssh plan .#two --on web1 --out /root/plan --diff"), "/etc/built added +1", "+two")
 	o = w.program(t, "", "--plan /root/plan --goal push --json").read(t)
 	if c := pushed(o, "relay"); c.FromHere != 2 || c.WireBytes < 3<<20 || !strings.Contains(o.Stdout, "Host key verification failed") {
 		t.Errorf("counted %+v:\n%s", c, o.Stdout)
