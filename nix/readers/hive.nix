@@ -1,5 +1,5 @@
-# Evaluates colmena's raw output `colmena`, or a hive.nix, to the form that colmena.nix reads. Its systems lack the
-# units that colmena adds for keys.
+# Evaluates colmena's raw output `colmena`, or a hive.nix, to the form that colmena.nix reads. The units for keys are
+# ours, so a system with keys is another store path than colmena's.
 given:
 let
   inherit (builtins) attrNames isFunction isList isPath mapAttrs removeAttrs;
@@ -54,6 +54,23 @@ let
       };
     };
 
+  # KEY-key.service becomes active when the key is there and has its owner, whom the same activation may have created.
+  keyUnits =
+    { config, lib, ... }:
+    let
+      each = unit: lib.mapAttrs' (name: key: lib.nameValuePair "${name}-key" (unit key (toString key.path))) config.deployment.keys;
+    in
+    {
+      systemd.paths = each (_: path: { wantedBy = [ "paths.target" ]; pathConfig.PathExists = path; });
+      systemd.services = each (key: path: {
+        serviceConfig = { Type = "oneshot"; RemainAfterExit = true; };
+        script = ''
+          until [ -e ${lib.escapeShellArg path} ]; do sleep 0.5; done
+          chown -h ${lib.escapeShellArgs [ "${key.user}:${key.group}" path ]}
+        '';
+      });
+    };
+
   evaluate =
     first: name: own:
     let
@@ -65,7 +82,7 @@ let
     in
     import (pkgs.path + "/nixos/lib/eval-config.nix") {
       inherit (pkgs.stdenv.hostPlatform) system;
-      modules = [ packages deployment (hive.defaults or { }) ] ++ first ++ (if isList own then own else [ own ]);
+      modules = [ packages deployment keyUnits (hive.defaults or { }) ] ++ first ++ (if isList own then own else [ own ]);
       specialArgs = { inherit name; nodes = neighbours; } // meta.specialArgs or { } // meta.nodeSpecialArgs.${name} or { };
     };
   modules = removeAttrs hive [ "meta" "network" "defaults" ];
@@ -76,7 +93,7 @@ let
 in
 {
   __schema = "v0.5";
-  withoutKeyUnits = true;
+  ownKeyUnits = true;
   metaConfig = meta;
   nodes = if unknown == [ ] then mapAttrs (evaluate [ ]) modules else throw "the hive's `meta` has no option ${toString unknown}";
 }

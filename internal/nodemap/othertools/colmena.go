@@ -21,8 +21,8 @@ type colmena struct {
 	BuildOnTarget, AllowLocalDeployment, ReplaceUnknownProfiles bool
 	Name                                                        string
 	Keys                                                        map[string]key
-	// KeyUnits says that the system has colmena's units for its keys.
-	KeyUnits bool
+	// OwnKeyUnits says that the units for the keys are ours, and not colmena's.
+	OwnKeyUnits bool
 }
 
 func (n *colmena) translate(t *translation) {
@@ -78,9 +78,7 @@ type key struct {
 
 func (k key) secret(n *colmena, name string) (nodemap.Secret, error) {
 	s := nodemap.Secret{Path: path.Clean(k.Path), Owner: k.User, Group: k.Group, Mode: k.Permissions, AfterActivation: k.UploadAt == "post-activation"}
-	if n.KeyUnits {
-		s.Restart = []string{name + "-key.service"}
-	}
+	s.Restart = []string{name + "-key.service"}
 	switch {
 	case k.Ambiguous:
 		return s, errors.New("it has more than one of text, keyFile and keyCommand")
@@ -114,9 +112,7 @@ func (n *colmena) translateKeys(t *translation) {
 			t.note("the keyFile of %s is in the Nix store, which all users of this machine can read", name)
 		}
 	}
-	if len(names) > 0 && !n.KeyUnits {
-		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{
-			Reason: "only colmena's own modules make the units for deployment.keys (" + some(names) + "); give the flake the output colmenaHive = colmena.lib.makeHive …", OnlyDeploy: true,
-		})
+	if len(names) > 0 && n.OwnKeyUnits {
+		t.note("the -key units differ from colmena's, so each tool changes the other's system; with the output colmenaHive they don't")
 	}
 }
