@@ -18,6 +18,7 @@ func newStatus(p Process) *cobra.Command {
   needs reboot  only a reboot brings the wanted system, or its kernel
   drifted       its boot entry, a secret or a step's file is not as wanted
   outdated      it runs another system than the map's
+  restarting    systemd has just restarted a service, as in a crash loop
   deploying     a deploy is under way
   broken        a unit or a requirement fails, or a deploy was left half-way
 

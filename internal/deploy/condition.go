@@ -55,8 +55,8 @@ func findUnits(s *report.Status, p *job.Plan) {
 	if ignored := slices.DeleteFunc(slices.Clone(s.FailedUnits), func(unit string) bool { return !p.Node.Ignores(unit) }); len(ignored) > 0 {
 		s.Find(report.Fine, "failed, but ignored: "+strings.Join(ignored, ", "))
 	}
-	if len(s.Restarting) > 0 {
-		s.Find(report.Fine, "just restarted by systemd: "+strings.Join(s.Restarting, ", "))
+	if crashed := slices.DeleteFunc(slices.Clone(s.Restarting), p.Node.Ignores); len(crashed) > 0 {
+		s.Find(report.Restarting, "just restarted by systemd: "+strings.Join(crashed, ", "))
 	}
 }
 

@@ -30,6 +30,7 @@ func TestCondition(t *testing.T) {
 		{"a dead service", changes{failed}, nil, report.Broken, "failed: web.service", ""},
 		{"a dead service on an old system", changes{old, failed}, nil, report.Broken, "failed: web.service", "boots another"},
 		{"an ignored service", changes{failed, func(p *job.Plan) { p.Node.IgnoreUnits = []string{"web.*"} }}, nil, report.Fine, "failed, but ignored: web.service", ""},
+		{"a crash loop", changes{old, func(p *job.Plan) { p.Host.Restarting = []string{"web.service"} }}, nil, report.Restarting, "web.service", "boots another"},
 		{"a new kernel", changes{func(p *job.Plan) { p.Host.RebootPending = []string{"kernel"} }}, nil, report.AwaitsReboot, "new kernel", ""},
 		{"after apply boot", changes{func(p *job.Plan) { p.Host.Running = "/old" }}, nil, report.AwaitsReboot, "boots the wanted system, but runs another", "runs another"},
 		{"after apply test", changes{old, func(p *job.Plan) { p.Host.Running = newSystem }}, nil, report.Drifted, "a reboot starts another system", "boots another"},

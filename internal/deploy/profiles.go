@@ -72,7 +72,7 @@ func findProfiles(s *report.Status, p *job.Plan) {
 		switch own := verdict.ProfileDifference(want.Kind, has.Package, has); {
 		case has.Run.Busy():
 			s.Find(report.Deploying, want.Name+" is being activated")
-		case own != "" && (has.Package != "" || has.Unread != "" || has.Run != nil && has.Unproven()):
+		case has.Unread != "" || has.Unproven() || own != "" && has.Package != "" && has.Package == wanted:
 			findFault(s, want.Name+" "+own)
 		case difference != "":
 			s.Find(report.Outdated, want.Name+" "+difference)

@@ -15,6 +15,9 @@ func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors m
 	tasks := f.tasks(ctx, nodes, f.Goal)
 	all := f.foresee(ctx, tasks, buildErrors, deploy.PlanOptions{})
 	f.Planned, f.foretold = make(map[string]report.Planned), make(map[string]*verdict.Decision)
+	if f.Offline == nil { // a host that the plan has seen is expected
+		f.Offline = Offline{}
+	}
 	for i, t := range tasks {
 		t.Aim(&all[i])
 		f.Planned[all[i].Node] = all[i]

@@ -14,6 +14,8 @@ const (
 	Outdated Condition = "outdated"
 	// Drifted is one whose boot entry, files or secrets are not as wanted.
 	Drifted Condition = "drifted"
+	// Restarting is one with a service that has crashed in the last minutes, and runs again for now.
+	Restarting Condition = "restarting"
 	// Deploying is one that somebody changes right now.
 	Deploying Condition = "deploying"
 	// Broken is one that needs a person: a unit or a requirement fails, or a deploy was left half-way.
@@ -21,7 +23,7 @@ const (
 )
 
 // conditions has the worst last.
-var conditions = []Condition{Fine, AwaitsReboot, Drifted, Outdated, Deploying, Broken}
+var conditions = []Condition{Fine, AwaitsReboot, Drifted, Outdated, Restarting, Deploying, Broken}
 
 func (c Condition) rank() int { return slices.Index(conditions, c) }
 

@@ -25,6 +25,7 @@ func (p *page) profiles(n Planned) {
 			p.packages("  changed", c.Changed)
 			p.packages("  added", c.Added)
 			p.packages("  removed", c.Removed)
+			p.tally("  config", c.Configuration, "changed path", "changed paths")
 		}
 		if one.Copy != nil {
 			p.details(func() { p.line("  copy", "%s", copyWords(*one.Copy)) })

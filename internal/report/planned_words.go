@@ -44,6 +44,8 @@ func acts(n Planned) bool {
 // beside says what an apply would do beside a system that is as wanted.
 func beside(n Planned) string {
 	switch {
+	case has(n.Actions, verdict.ActBootEntry):
+		return actionWords(n.Actions)
 	case !acts(n) && len(n.Secrets) == 0 && len(n.RemovedGenerations) > 0:
 		return "remove old generations"
 	case !acts(n):

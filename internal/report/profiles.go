@@ -135,6 +135,11 @@ func generationTable(all []Generation, width int) string {
 		}
 		rows = append(rows, append(row, strings.Join(marks, " ")))
 	}
+	if !slices.ContainsFunc(all, func(g Generation) bool { return g.Kernel != "" }) {
+		for _, row := range rows {
+			row[kernelColumn] = ""
+		}
+	}
 	cut := func(most int) func(string) string {
 		return func(cell string) string { return ansi.Truncate(cell, most, "…") }
 	}

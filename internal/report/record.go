@@ -279,7 +279,7 @@ type Status struct {
 	Wanted string `json:"wanted,omitempty"`
 	// WantedSpecialisation is the specialisation of it that should run; empty for the base system.
 	WantedSpecialisation string `json:"wantedSpecialisation,omitempty"`
-	// Condition is the worst one among the findings: "fine", "needs-reboot", "drifted", "outdated", "deploying" or "broken". It is
+	// Condition is the worst one among the findings: "fine", "needs-reboot", "drifted", "outdated", "restarting", "deploying" or "broken". It is
 	// empty if the host did not answer. The exit code follows Drift, not this.
 	Condition Condition `json:"condition,omitempty"`
 	// Findings are what people should know about the host, the worst first.

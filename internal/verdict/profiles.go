@@ -21,12 +21,14 @@ func ProfileDifference(kind nodemap.ProfileKind, wanted string, p host.Profile) 
 		return fmt.Sprintf("is outdated (generation %d)", p.Generation)
 	case p.Run.Busy():
 		return "is being activated"
+	case p.Unproven() && p.Run.State == "ended" && p.Run.Status != "0":
+		return "may be half activated, because its last activation has failed"
 	case p.Unproven():
 		return "was last activated by a deploy that did not end well, or whose end nobody saw"
 	case p.OtherScript:
 		return "has a new activation script"
 	case !runsItsLink(kind, p):
-		return "leads to the wanted generation, which is not the one that runs"
+		return "leads to a generation that is not the running one"
 	}
 	return ""
 }
@@ -45,7 +47,7 @@ func ProfileObstacle(want nodemap.Profile, h host.Host) string {
 	case h.NixOS && p.Link == "/nix/var/nix/profiles/system":
 		return "would take the place of the host's NixOS system; give it another name or link"
 	case p.Unread != "" && h.NoSystem && h.UID != 0:
-		return fmt.Sprintf("can't be read: %s; the login user has uid %d, and another user's profile needs elevate = \"sudo\"", p.Unread, h.UID)
+		return "can't be read: " + p.Unread
 	}
 	return ""
 }

@@ -54,7 +54,7 @@ func TestProfilesWithoutRoot(t *testing.T) {
 	t.Log("failures put the profile back")
 	run(1, "printf fails >app; "+apply, `debian +returned`, "exit status 3", "it does not work", `debian.home +unchanged`, `debian.app +returned`)
 	run(1, "printf one >app; printf hangs >home; "+apply+" --switch-timeout 1s", `debian +returned`, `longer\s+than\s+--switch-timeout`)
-	host(0, `await '! kill -0 $(cat sleeper)'`)
+	host(0, `await '! kill -0 $(cat sleeper)'; ls of-*`, "^of-two\n$")
 	run(1, "printf locks >home; "+apply, `debian +returned`, `after the profile home`)
 	host(0, state, "^two\nhome-manager-2-link\napp-1-link\n$")
 	run(1, "printf lies >home; "+apply, `debian +activation-failed`, `ended\s+well,\s+but\s+home-manager\s+runs`)

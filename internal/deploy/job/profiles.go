@@ -132,6 +132,9 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 func (p *Plan) describeProfiles() string {
 	var all []string
 	for _, t := range p.DueProfiles() {
+		if t.Chosen > 0 {
+			t.Difference = fmt.Sprintf("goes back from generation %d to %d", p.Host.ProfileNamed(t.Name).Generation, t.Chosen)
+		}
 		all = append(all, "the profile "+t.Name+" "+t.Difference)
 	}
 	return strings.Join(all, "; ")

@@ -111,7 +111,7 @@ func (s *Session) recognise(r *remote.Runner, h host.Host) error {
 	if s.Node.Expect.MachineID != "" {
 		back.fixedBy = "the node has expect.machineId; remove that if the id changes with each boot"
 	} else if s.Planned != "" {
-		back.fixedBy = "the plan has the old id; reboot a host whose id changes with each boot without a plan file"
+		back.fixedBy = "the plan has the old id; reboot a host whose id changes with each boot without a plan file or --ask"
 	}
 	if other := stranger(*was, now, back); other != nil {
 		return other

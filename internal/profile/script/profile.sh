@@ -8,6 +8,7 @@
 script=$1
 shift
 own=${XDG_STATE_HOME:-$HOME/.local/state} shared=/nix/var/nix/profiles
+current_home=$own/home-manager/gcroots/current-home
 
 say() { printf '%s %s\n' "$1" "$2"; }
 
@@ -81,7 +82,7 @@ describe() {
     say link "$link"
     [ -z "$holds" ] || say holds "$generation $holds"
     case $kind in
-    home-manager) current=$own/home-manager/gcroots/current-home ;;
+    home-manager) current=$current_home ;;
     darwin) current=/run/current-system ;;
     *) current= ;;
     esac
@@ -194,8 +195,10 @@ supervise() {
         if [ "$before" = 0 ]; then
             rm -f "$link" && back=removed
         else
+            blame_home "$package"
             attempt "$old" "$before"
             back=$status
+            [ "$back" = 0 ] || [ -z "$ran" ] || ln -sfn "$ran" "$current_home"
         fi
         present
         # Or a later rollback would go there.
@@ -205,6 +208,13 @@ supervise() {
     tidy
     echo
     echo "$generation $ended $back" >"$state/$id.new" && mv -f "$state/$id.new" "$state/$number.result"
+}
+
+# blame_home PACKAGE: has home-manager take a failed generation for the running one, and sets ran to the real one. Its next
+# activation then removes the links and services that the failed one has left; it only knows those of current-home.
+blame_home() {
+    ran=
+    [ "$kind" = home-manager ] && found=$(inner "$1") && ran=$(readlink "$current_home") && ln -sfn "$found" "$current_home"
 }
 
 # tidy: removes old runs, and the notes on generations that are gone.

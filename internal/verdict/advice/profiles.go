@@ -23,6 +23,7 @@ func init() {
 		cause.ProfilesReturned: {"", "Correct the new profiles, then run again.", []command{again}},
 	})
 	maps.Copy(meanings, map[cause.Kind]string{
+		cause.NoGeneration:     "The host has no usable generation to go back to, so nothing was changed.",
 		cause.UnfitProfile:     "{runs}, but a profile can't be activated there. {boots}",
 		cause.ProfileFailed:    "{runs}, but a profile failed and may be half activated. {boots}",
 		cause.ProfileLate:      "{runs}, but a profile took too long and may be half activated. {boots}",

@@ -35,6 +35,9 @@
           if [ -e "$HOME/greeting" ] && [ ! -L "$HOME/greeting" ]; then echo "$HOME/greeting is in the way"; exit 1; fi
           [ $# = 2 ] || [ "$state/home-manager/gcroots/current-home" -ef @out@ ] || nix-env -p "$state/nix/profiles/home-manager" --set @out@
           ln -sfn @out@/greeting "$HOME/greeting"
+          # It removes only those links that the running generation has made.
+          [ ! -e "$state/home-manager/gcroots/current-home" ] || rm -f "$HOME/of-$(cat "$state/home-manager/gcroots/current-home/greeting")"
+          ln -sfn @out@/greeting "$HOME/of-${name}"
           ${act name}
           mkdir -p "$state/home-manager/gcroots"
           ln -sfn @out@ "$state/home-manager/gcroots/current-home"
