@@ -50,7 +50,8 @@ func TestProbeDuringTheBuild(t *testing.T) {
 				records := s.watch(f, nodes, func() {
 					run := f.Start(t.Context(), nodes)
 					run.Approach()
-					if time.Sleep(tt.build); !s.has("a connect") || s.has("a copy") {
+					time.Sleep(tt.build)
+					if synctest.Wait(); !s.has("a connect") || s.has("a copy") {
 						t.Errorf("during the build: %q", s.calls)
 					}
 					if tt.during != nil {
