@@ -47,7 +47,9 @@ func (s *stepper) readSteady(ctx context.Context, system string) (host.Host, err
 
 // review reads the host after the last step.
 func (s *stepper) review(ctx context.Context) {
-	s.Log.Meter(report.Review, "waiting until the services are steady")
+	if !s.Plan().Node.NoSystem {
+		s.Log.Meter(report.Review, "waiting until the services are steady")
+	}
 	var now host.Host
 	err := s.watch(ctx, steps.After)
 	if err == nil {
