@@ -142,10 +142,11 @@ bring() {
     case $kind,$activation in
     custom,) ;;
     home-manager,)
-        [ $driver = 0 ] || set -- "$1" "$2" --driver-version 1
-        (package=$1 && shift 2 && exec "$package/activate" "$@") || return
-        present
-        [ "$holds" = "$1" ] || [ $driver = 1 ] || nix-env -p "$link" --set "$1"
+        if [ "$driver" = 1 ]; then
+            "$1/activate" --driver-version 1
+        else
+            "$1/activate" && present && { [ "$holds" = "$1" ] || nix-env -p "$link" --set "$1"; }
+        fi
         ;;
     darwin,)
         # Until 2025 a part ran as an ordinary user (nix-darwin's darwin-rebuild.sh).
