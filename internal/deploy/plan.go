@@ -91,7 +91,7 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		return
 	}
 	plan.Describe(p, w.End() == nil)
-	p.HostName = plan.Host.HostName
+	p.HostName, p.Renaming = plan.Host.HostName, verdict.Renaming(plan.Host, plan.System.HostName)
 	if w.End() == nil && (w.entry.checked == nil || w.Add(*w.entry.checked)) && plan.AsWanted != "" {
 		w.Add(record.Idle{})
 		p.Actions, p.RemovedGenerations = plan.Actions(), plan.Surplus(plan.Host.Generation)

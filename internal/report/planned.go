@@ -16,8 +16,9 @@ type Planned struct {
 	Node string    `json:"node"`
 	Host string    `json:"host"`
 	User string    `json:"user,omitempty"`
-	// HostName is the host's own name for itself. Changes that differ only in it are shown once.
+	// HostName is the host's own name for itself. Renaming is the one of the Warnings that says that it changes.
 	HostName string `json:"-"`
+	Renaming string `json:"-"`
 	// Elevate is how the user becomes root, such as "doas -u ops sudo"; empty without an elevation.
 	Elevate string `json:"elevate,omitempty"`
 	// Verdict is how an apply would end if it would not change the host's system: unchanged, updated, or a

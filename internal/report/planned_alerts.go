@@ -9,20 +9,29 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// alerts say what can cut a host off, each once with its nodes. No short form leaves them out.
+// alerts say what can cut a host off or shows a wrong one, each once with its nodes. No short form leaves them out.
 func alerts(all []Planned) []string {
-	var texts []string
+	var keys, texts []string
 	nodes := map[string][]string{}
 	for _, n := range all {
 		for _, text := range alertsOf(n) {
-			if nodes[text] == nil {
-				texts = append(texts, text)
+			key := text
+			if text == n.Renaming { // hosts that are new from one image share a line
+				if rest, ok := strings.CutSuffix(text, " "+n.Node); ok {
+					key = rest + " " + anyNode
+				}
 			}
-			nodes[text] = append(nodes[text], n.Node)
+			if nodes[key] == nil {
+				keys, texts = append(keys, key), append(texts, text)
+			}
+			nodes[key] = append(nodes[key], n.Node)
 		}
 	}
-	for i, text := range texts {
-		texts[i] = Printable(spans(nodes[text]) + ": " + text)
+	for i, key := range keys {
+		if len(nodes[key]) > 1 {
+			texts[i] = key
+		}
+		texts[i] = Printable(spans(nodes[key]) + ": " + texts[i])
 	}
 	return texts
 }
@@ -30,6 +39,9 @@ func alerts(all []Planned) []string {
 func alertsOf(n Planned) (all []string) {
 	if n.Verdict != "" && n.Verdict != verdict.Updated {
 		return nil
+	}
+	if n.Renaming != "" {
+		all = append(all, n.Renaming)
 	}
 	parts := "new " + strings.Join(n.NeedsReboot, ", ")
 	if slices.Contains(n.NeedsReboot, "kernel") {

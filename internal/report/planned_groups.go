@@ -29,33 +29,40 @@ type common struct {
 	diff string
 }
 
-// anyNode stands for a node's own names in what is the same but for them.
-const anyNode = "<node>"
+// anyNode and anyHost stand for a node's name and its address in what is the same but for them.
+const anyNode, anyHost = "<node>", "<host>"
 
-// impersonal replaces the names of the node in a text.
+// impersonal replaces the name and the address of the node in a text. Another name that the host has for itself stays, because
+// it may be the only sign of a wrong machine.
 func (p *page) impersonal(text string) string {
-	names := []string{p.node.Node, p.node.HostName, p.node.Host}
-	slices.SortFunc(names, func(a, b string) int { return len(b) - len(a) })
-	inWord := func(r rune, _ int) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
-	for _, name := range slices.Compact(names) {
-		if name == "" || strings.Contains(anyNode, name) {
-			continue
-		}
-		var b strings.Builder
-		for rest := text; ; {
-			before, after, found := strings.Cut(rest, name)
-			if b.WriteString(before); !found {
-				break
-			}
-			if rest = after; inWord(utf8.DecodeLastRuneInString(b.String())) || inWord(utf8.DecodeRuneInString(after)) {
-				b.WriteString(name)
-			} else {
-				b.WriteString(anyNode)
-			}
-		}
-		text = b.String()
+	n := p.node
+	switch {
+	case n.Host == n.Node || n.Host == n.HostName:
+		return replaceWord(text, n.Node, anyNode)
+	case len(n.Host) < len(n.Node): // one may be a part of the other
+		return replaceWord(replaceWord(text, n.Node, anyNode), n.Host, anyHost)
 	}
-	return text
+	return replaceWord(replaceWord(text, n.Host, anyHost), n.Node, anyNode)
+}
+
+// replaceWord puts a token wherever a name is not a part of a longer word.
+func replaceWord(text, name, token string) string {
+	if strings.Contains(anyNode+anyHost, name) {
+		return text
+	}
+	inWord := func(r rune, _ int) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+	var b strings.Builder
+	for {
+		before, after, found := strings.Cut(text, name)
+		if b.WriteString(before); !found {
+			return b.String()
+		}
+		if text = after; inWord(utf8.DecodeLastRuneInString(b.String())) || inWord(utf8.DecodeRuneInString(after)) {
+			b.WriteString(name)
+		} else {
+			b.WriteString(token)
+		}
+	}
 }
 
 // sections puts each entry with all nodes that have it: first what most nodes have, then single nodes in their order.

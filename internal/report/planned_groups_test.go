@@ -1,0 +1,41 @@
+package report
+
+import (
+	"strings"
+	"testing"
+)
+
+// Two nodes whose addresses are swapped must not look like two hosts that keep their names.
+func TestAnotherMachinesNameIsShown(t *testing.T) {
+	renamed := func(node, address, from string) Planned {
+		n := switching(node, edited("/etc/hostname", from+"\n", node+"\n"), edited("/etc/listen", "", address+" "+node+"\n"))
+		n.Host, n.HostName = address, from
+		n.Renaming = "the host name changes from " + from + " to " + node
+		n.Warnings = []string{n.Renaming}
+		return n
+	}
+	for name, tt := range map[string]struct {
+		all  []Planned
+		want []string
+	}{
+		"swapped": {
+			[]Planned{renamed("db", "10.0.0.1", "web"), renamed("web", "10.0.0.2", "db")},
+			[]string{"-web\n    +db\n", "-db\n    +web\n", "+<host> <node>\n", "! db: the host name changes from web to db\n", "! web: the host name changes from db to web\n"},
+		},
+		"reached by their old names": {
+			[]Planned{renamed("db", "one", "one"), renamed("web", "two", "two")},
+			[]string{"-one\n    +db\n", "-two\n    +web\n"},
+		},
+		"new from one image": {
+			[]Planned{renamed("db", "10.0.0.1", "nixos"), renamed("web", "10.0.0.2", "nixos")},
+			[]string{"-nixos\n    +<node>\n", "! db, web: the host name changes from nixos to <node>\n"},
+		},
+	} {
+		text := plannedText(tt.all, Summary{}, screen{width: 80})
+		for _, want := range tt.want {
+			if !strings.Contains(text, want) {
+				t.Errorf("%s: no %q in\n%s", name, want, text)
+			}
+		}
+	}
+}
