@@ -124,11 +124,7 @@ func (s *stepper) comparePuts(ctx context.Context, planned []steps.Planned) []fi
 		return all // they differ, and it is not known how
 	}
 	for i, content := range contents {
-		change := &all[asked[i]]
-		if change.State == files.Added && content.Wanted == nil {
-			content.Wanted = content.Unmatched
-		}
-		if content.Wanted != nil {
+		if change := &all[asked[i]]; content.Wanted != nil {
 			change.Withheld = ""
 			change.Compare(string(content.Found), string(content.Wanted))
 		}

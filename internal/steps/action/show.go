@@ -18,11 +18,9 @@ import (
 // MostShown is the size of the largest file that is compared for people.
 const MostShown = 64 << 10
 
-// Content is what a file has in it on the host, and what a step puts there.
+// Content is what a file has in it on the host, and what a step puts there. A missing file has only Wanted.
 type Content struct {
 	Found, Wanted []byte
-	// Unmatched takes the place of Wanted if the host's file was not read, as when there is none.
-	Unmatched []byte
 }
 
 // Public reports whether everybody on the host can read the file that a step puts.
@@ -66,10 +64,13 @@ func (a *Actor) Contents(ctx context.Context, files []nodemap.Put) ([]Content, e
 		return nil, &remote.Error{Kind: remote.Noise, Doing: "reading files that differ", Words: fmt.Sprintf("%d answers to %d questions", len(lines), len(asked))}
 	}
 	for n, i := range asked {
+		if lines[n] == "missing" {
+			continue
+		}
 		found, err := base64.StdEncoding.DecodeString(lines[n])
 		found, whole := bytes.CutSuffix(found, []byte("x"))
 		if err != nil || !whole || len(found) > MostShown {
-			all[i] = Content{Unmatched: all[i].Wanted}
+			all[i] = Content{}
 			continue
 		}
 		all[i].Found = found
