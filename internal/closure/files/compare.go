@@ -24,7 +24,12 @@ type comparison struct {
 	changes []*Change
 	// listed has the changes by the real path of their new file.
 	listed map[string]*Change
+	// compared counts the bytes of the texts that were compared.
+	compared int
 }
+
+// mostCompared bounds the work and the diffs. The limits of a [Store] don't, because any number of names can lead to one file.
+const mostCompared = 2 * MostTexts
 
 // Compare says how the files of two systems differ; nil if one of them has no /etc. It asks the store of the old system, which
 // is a host's, at most twice. updated are the packages whose versions change.
@@ -55,7 +60,7 @@ func Compare(ctx context.Context, before, after System, updated []packages.Chang
 			}
 		}
 	}
-	return c.result(), nil
+	return c.result(ctx)
 }
 
 // read reads what may differ. The new files tell which others they refer to, and the old closure which of its paths have the
@@ -85,7 +90,7 @@ func (c *comparison) read(ctx context.Context) error {
 		}
 		next = nil
 		for _, p := range read {
-			for _, file := range c.new.references(c.new.contents[p].Text) {
+			for _, file := range c.new.referredBy(p) {
 				root := c.new.root(file)
 				others := namesakes[c.new.nameOf(root)]
 				if seen[file] || c.old.closure[root] && len(others) == 1 {
@@ -106,15 +111,18 @@ func (c *comparison) read(ctx context.Context) error {
 func (s *side) withhold(file string) {
 	if c := s.contents[file]; c.Real != "" && !s.private[c.Real] {
 		s.private[c.Real] = true
-		for _, next := range s.references(c.Text) {
+		for _, next := range s.referredBy(file) {
 			s.withhold(next)
 		}
 	}
 }
 
-func (c *comparison) result() *Changes {
+func (c *comparison) result(ctx context.Context) (*Changes, error) {
 	out := &Changes{Changed: []Change{}, Rehashed: []string{}, Disrupted: c.disrupted()}
 	for _, name := range c.names {
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
 		switch change, differs := c.entry(name); {
 		case change != nil:
 			c.add(change, c.new.tree[name].path)
@@ -127,7 +135,10 @@ func (c *comparison) result() *Changes {
 		inTree[n.path] = true
 	}
 	for _, name := range c.names {
-		if was, is := c.old.tree[name], c.new.tree[name]; was != is {
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		if was, is := c.old.tree[name], c.new.tree[name]; was != is && is.path != "" {
 			w := walk{comparison: c, user: cmp.Or(unitOf(name), titled(name).Name), inTree: inTree, seen: map[string]bool{}}
 			w.referred(was.path, is.path)
 		}
@@ -145,7 +156,7 @@ func (c *comparison) result() *Changes {
 		}
 	}
 	slices.SortStableFunc(out.Changed, func(a, b Change) int { return cmp.Compare(a.Package, b.Package) })
-	return out
+	return out, nil
 }
 
 func (c *comparison) add(change *Change, file string) {
@@ -245,7 +256,10 @@ func (c *comparison) contents(change *Change, from, to string) (differs, rehashe
 		change.Withheld, change.Note = Large, bytesize.Text(cmp.Or(is.Size, was.Size))
 	case was.Text == is.Text && change.State == Changed:
 		return false, false
+	case c.compared+len(was.Text)+len(is.Text) > mostCompared:
+		change.Withheld, change.Note = Large, bytesize.Text(cmp.Or(is.Size, was.Size))
 	default:
+		c.compared += len(was.Text) + len(is.Text)
 		before, after := c.steady(c.old, was.Text), c.steady(c.new, is.Text)
 		if before == after && change.State == Changed {
 			return true, true
@@ -274,7 +288,7 @@ type walk struct {
 
 // referred compares the files that two versions of a file refer to. Those with the same name are a pair, in their order.
 func (w walk) referred(from, to string) {
-	was, is := w.old.references(w.old.contents[from].Text), w.new.references(w.new.contents[to].Text)
+	was, is := w.old.referredBy(from), w.new.referredBy(to)
 	gone := slices.DeleteFunc(slices.Clone(was), func(file string) bool { return slices.Contains(is, file) })
 	for _, file := range is {
 		content := w.new.contents[file]
@@ -294,7 +308,7 @@ func (w walk) referred(from, to string) {
 				change.withhold(Private)
 				differs = differs && before != ""
 			}
-			if differs && !rehashed && change.Withheld != Binary && (change.Withheld != Large || !strings.Contains(file, "/bin/")) {
+			if differs && !rehashed && change.Withheld != Binary && (change.Withheld != Large || content.Whole || !strings.Contains(file, "/bin/")) {
 				w.add(change, file)
 			}
 		}

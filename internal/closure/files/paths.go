@@ -50,15 +50,20 @@ func mentions(text, dir string) iter.Seq[mention] {
 // nameOf is a path in the store without the store's folder and the hash.
 func (s *side) nameOf(file string) string { return file[min(len(file), len(s.dir)+hashLength+1):] }
 
-// references are the files that a text names and that may be configuration: not those inside packages.
-func (s *side) references(text string) (all []string) {
-	seen := map[string]bool{}
+// referredBy are the files that a file's text names and that may be configuration: not those inside packages.
+func (s *side) referredBy(from string) []string {
+	all, known := s.referred[from]
+	if known {
+		return all
+	}
+	text, seen := s.contents[from].Text, map[string]bool{}
 	for m := range mentions(text, s.dir) {
 		root, file := text[m.start:m.end], path.Clean(text[m.start:m.endOfFile])
 		if !seen[file] && s.closure[root] && s.root(file) == root && (file == root || !packages.IsPackage(root)) {
 			seen[file], all = true, append(all, file)
 		}
 	}
+	s.referred[from] = all
 	return all
 }
 

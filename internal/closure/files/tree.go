@@ -52,10 +52,12 @@ type side struct {
 	contents map[string]Content
 	// private has the real paths of files that are not shown.
 	private map[string]bool
+	// referred has the answers of referredBy.
+	referred map[string][]string
 }
 
 func newSide(s System, dir string) *side {
-	in := &side{System: s, dir: dir, closure: map[string]bool{}, contents: map[string]Content{}, private: map[string]bool{}}
+	in := &side{System: s, dir: dir, closure: map[string]bool{}, contents: map[string]Content{}, private: map[string]bool{}, referred: map[string][]string{}}
 	in.tree = map[string]node{activate: {path: s.Toplevel + "/activate"}}
 	for _, p := range s.Closure {
 		in.closure[p] = true
