@@ -53,16 +53,17 @@ func byWeight(list []packages.Change, changes *files.Changes) []packages.Change 
 	return append(those(true), those(false)...)
 }
 
-// file adds a file. Hosts have the same change if they gain and lose the same lines, whatever stands around these.
+// file adds a file. Hosts have the same change if they gain and lose the same lines. In whole diffs the lines around these
+// must be the same, too: a setting means something else in another block.
 func (p *page) file(c *files.Change) {
 	e := entry{label: "file", text: fileWords(*c), kind: fileLine, file: c}
 	if c.Kind == files.Unit {
 		e.label = "unit"
 	}
 	var key strings.Builder
-	key.WriteString(e.text + "\n")
+	key.WriteString(e.text + "\n" + c.Rest + "\n")
 	for _, line := range hunkLines(c.Unified) {
-		if !strings.HasPrefix(line, " ") && !strings.HasPrefix(line, "@") {
+		if (p.wholeDiffs || !strings.HasPrefix(line, " ")) && !strings.HasPrefix(line, "@") {
 			key.WriteString(line + "\n")
 		}
 	}

@@ -39,3 +39,27 @@ func TestAnotherMachinesNameIsShown(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatLooksLikeTheSameChange(t *testing.T) {
+	in := func(name, block string) Planned {
+		return switching(name, edited("/etc/ssh/sshd_config", block+"\n", block+"\nPermitRootLogin yes\n"))
+	}
+	blocks := []Planned{in("a", "Match Address 10.0.0.1"), in("b", "Match all"), in("c", "Match all")}
+	long := func(name, last string) Planned {
+		return switching(name, edited("/etc/f", "", strings.Repeat("line\n", 500)+last+"\n"))
+	}
+	for name, tt := range map[string]struct {
+		form PlanForm
+		all  []Planned
+		want string
+	}{
+		"other context, short":    {PlanForm{}, blocks, "a, b, c: copy"},
+		"other context, -v":       {PlanForm{All: true}, blocks, "b, c: copy"},
+		"other context, --diff":   {PlanForm{Diffs: AllDiffs}, blocks, "b, c: copy"},
+		"other ends of cut diffs": {PlanForm{}, []Planned{long("a", "x"), long("b", "y"), long("c", "y")}, "b, c: copy"},
+	} {
+		if text := tt.form.text(tt.all, Summary{}, screen{width: 80}); !strings.HasPrefix(text, tt.want) {
+			t.Errorf("%s: begins with %.40q, want %q", name, text, tt.want)
+		}
+	}
+}

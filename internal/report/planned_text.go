@@ -22,6 +22,8 @@ type page struct {
 	what    string
 	entries []entry
 	width   int
+	// wholeDiffs is set if the lines around a change belong to it.
+	wholeDiffs bool
 }
 
 // entry is a labelled text.

@@ -108,11 +108,14 @@ func (f PlanForm) text(all []Planned, s Summary, on screen) string {
 	return v.fit(layout, nil, 0, 0)
 }
 
+// wholeDiffs reports whether diffs have all their context.
+func (f PlanForm) wholeDiffs() bool { return f.All || f.Diffs == AllDiffs }
+
 // sort makes the sections.
 func (v *planView) sort() {
 	var pages []*page
 	for _, n := range v.all {
-		p := &page{node: n, width: v.on.width}
+		p := &page{node: n, width: v.on.width, wholeDiffs: v.wholeDiffs()}
 		switch {
 		case n.Verdict == "":
 			v.changing++
@@ -188,7 +191,7 @@ func (v *planView) diffRows(c *common) []string {
 	switch {
 	case v.Markdown:
 		return []string{PrintableLines(c.diff)}
-	case v.All || v.Diffs == AllDiffs:
+	case v.wholeDiffs():
 		context = unlimited
 	case v.changing > 1:
 		context = 1

@@ -76,7 +76,7 @@ func TestAnUpdateOfTwelveHostsFitsTwoScreens(t *testing.T) {
 	golden(t, "testdata/plan-update.txt", []byte(text))
 	golden(t, "testdata/plan-update.md", []byte(PlanForm{Markdown: true, Diffs: AllDiffs}.text(updatedFleet()[8:11], Summary{}, terminal)))
 	all := PlanForm{All: true}.text(updatedFleet(), Summary{}, terminal)
-	for word, want := range map[string]int{"library149 ": 1, "systemd-29.service": 1, "+gzip on": 1, "\n  size ": 12, " more": 0, "-v shows": 0} {
+	for word, want := range map[string]int{"library149 ": 1, "systemd-29.service": 1, "+gzip on": 9, "\n  size ": 12, " more": 0, "-v shows": 0} {
 		if got := strings.Count(all, word); got != want {
 			t.Errorf("-v has %q %d times, want %d", word, got, want)
 		}

@@ -229,7 +229,7 @@ func (c *comparison) entry(name string) (_ *Change, differs bool) {
 }
 
 func (c *Change) withhold(why Withheld) {
-	c.Withheld, c.Unified, c.Added, c.Removed, c.Note = why, "", 0, 0, ""
+	c.Withheld, c.Unified, c.Rest, c.Added, c.Removed, c.Note = why, "", "", 0, 0, ""
 }
 
 // link is where a name leads if that is no file of the system; else empty.

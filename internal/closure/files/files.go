@@ -47,6 +47,8 @@ type Change struct {
 	Diff string `json:"diff,omitempty"`
 	// Unified is the diff in memory. No encoder writes it, so it gets into no plan file and no report.
 	Unified string `json:"-"`
+	// Rest is a digest of the lines that a long diff has lost.
+	Rest string `json:"-"`
 }
 
 // Kind is where a file belongs.
@@ -95,7 +97,7 @@ func (c *Change) Compare(before, after string) {
 		to = "/dev/null"
 	}
 	d := textdiff.Unified(from, to, withoutKeys(before), withoutKeys(after))
-	if c.Unified, c.Added, c.Removed = d.Text, d.Added, d.Removed; d.Text == "" && before != after {
+	if c.Unified, c.Rest, c.Added, c.Removed = d.Text, d.Rest, d.Added, d.Removed; d.Text == "" && before != after {
 		c.Withheld = Secret
 	}
 }

@@ -2,6 +2,7 @@
 package textdiff
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -21,6 +22,8 @@ type Diff struct {
 	Text string
 	// Added and Removed count lines, also those that Text lacks.
 	Added, Removed int
+	// Rest is a digest of the lines that Text lacks; empty if it has all.
+	Rest string
 }
 
 // Unified compares two texts, which have the titles from and to.
@@ -42,6 +45,7 @@ func Unified(from, to, before, after string) Diff {
 	for i, line := range lines[:len(lines)-1] {
 		if size += len(line); i == MostLines || size > MostBytes {
 			d.Text = strings.Join(lines[:i], "") + fmt.Sprintf("… and %d more lines\n", len(lines)-1-i)
+			d.Rest = fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(lines[i:], ""))))
 			break
 		}
 	}
