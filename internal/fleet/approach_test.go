@@ -77,3 +77,24 @@ func TestProbeDuringTheBuild(t *testing.T) {
 		})
 	}
 }
+
+// A node whose system doesn't build keeps no other from its machine, whether its host has answered by then or not.
+func TestAFailedBuildClaimsNoMachine(t *testing.T) {
+	toplevel := system(t, "new")
+	for _, connects := range []time.Duration{time.Second, 8 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			s, f, nodes := siteOf(t, toplevel, "a b")
+			s.nodes["a"].id, s.nodes["a"].connects, s.nodes["b"].id = "same", connects, "same"
+			var got fleetRun
+			s.watch(f, nodes, func() {
+				run := f.Start(t.Context(), nodes)
+				run.Approach()
+				time.Sleep(5 * time.Second)
+				got.results = run.Deploy(t.Context(), map[string]error{"a": errUnbuilt})
+			})
+			if want := "a build-failed, b switched"; got.verdicts() != want {
+				t.Errorf("after a login of %v: %s, want %s", connects, got.verdicts(), want)
+			}
+		})
+	}
+}

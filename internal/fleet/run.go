@@ -73,6 +73,7 @@ func (r *Run) Deploy(ctx context.Context, buildErrors map[string]error) []report
 			r.forgo(ctx, t, record.Foregone{Decision: t.foregone})
 		} else if t.foregone = r.fleet.foregone(t.job, buildErrors[t.job.Node.Name], contacted); t.foregone != nil {
 			t.abandon()
+			t.Session.Withdraw() // or its early probe would decide another node's verdict by its speed
 		}
 	}
 	for _, wave := range r.fleet.Rollout.Waves(len(r.counted)) {

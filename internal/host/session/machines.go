@@ -42,6 +42,9 @@ func (s *Session) Claim(id string) (refusal string, notes []string) {
 	return s.machines.assign(id, s.candidate())
 }
 
+// Withdraw lets the node keep no other one from the machine that has answered it.
+func (s *Session) Withdraw() { s.machines.withdraw(s.Node.Name) }
+
 // WouldOwn reports whether Claim would succeed, by the answers so far.
 func (s *Session) WouldOwn(id string) bool {
 	m := s.machines
