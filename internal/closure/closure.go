@@ -52,8 +52,6 @@ type Engine struct {
 	Packer *delta.Packer
 	// Against is the path on the host with whose closure a survey compares; empty means the running system.
 	Against string
-	// Hosts is how many the run has. They mostly lack the same paths, and then share the time that packing takes.
-	Hosts int
 
 	shared *binarycache.Compressors // for all copies; may be nil
 	root   string                   // stands before all store paths; empty outside of tests

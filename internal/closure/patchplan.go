@@ -137,7 +137,7 @@ func (t *transfer) choosePatches(ctx context.Context, p *Patches) ([]delta.Bundl
 		if err != nil {
 			return nil, err
 		}
-		held = p.without(held, fastLink, fasterWhole(narBytes(t.missing), rate, pack*float64(max(t.Hosts, 1)), t.Packer.Workers()))
+		held = p.without(held, fastLink, fasterWhole(narBytes(t.missing), rate, pack, t.Packer.Workers()))
 	}
 	if len(held) > 0 && rate > 0 {
 		t.job.Progress(fmt.Sprintf("the link carries %s/s, so %d of %d paths go as patches", bytesize.Text(p.LinkRate), len(held), len(t.missing)))

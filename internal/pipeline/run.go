@@ -57,7 +57,7 @@ func (p *Pipeline) copier() closure.Engine {
 	e := closure.New(p.Compression)
 	e.Packer = delta.NewPacker("", cmp.Or(p.Getenv("TMPDIR"), "/var/tmp"))
 	e.Runner, e.Options, e.Timeout, e.Via = p.caller().Local(), p.buildOptions, p.CopyTimeout, p.ViaCache
-	e.NoCheck, e.Hosts = p.NoCheck && p.Verb == Apply, len(p.Nodes)
+	e.NoCheck = p.NoCheck && p.Verb == Apply
 	return e
 }
 

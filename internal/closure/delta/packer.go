@@ -17,8 +17,7 @@ const mostWorkers = 4
 type Packer struct {
 	root, dir string
 	turns     chan struct{} // one for each worker
-	timing    chan struct{} // held by who measures or reads rate
-	rate      float64       // 0 until it is measured
+	timing    timing
 
 	mu    sync.Mutex
 	made  map[request]*entry
@@ -43,7 +42,7 @@ type entry struct {
 // all store paths; it is empty outside of tests.
 func NewPacker(root, dir string) *Packer {
 	turns := make(chan struct{}, min(runtime.GOMAXPROCS(0), mostWorkers))
-	return &Packer{root: root, dir: dir, turns: turns, timing: make(chan struct{}, 1), made: map[request]*entry{}}
+	return &Packer{root: root, dir: dir, turns: turns, timing: timing{lock: make(chan struct{}, 1)}, made: map[request]*entry{}}
 }
 
 // Workers is how many patches it makes at once.

@@ -9,19 +9,42 @@ import (
 	"github.com/sourcegraph/conc/pool"
 )
 
-// timedSamples is how many samples each worker packs for [Packer.Rate].
-const timedSamples = 2
+const (
+	// timedSamples is how many samples each worker packs for [Packer.Rate].
+	timedSamples = 2
+	// rateAge is how long a measurement counts: builds may have kept the processors busy.
+	rateAge = 30 * time.Second
+)
 
-// Rate returns how many bytes of archives a worker packs in a second while the others work, too. The first call times the
-// beginnings of the largest bundles, of which there must be one. Later calls get the same answer.
+// timing is what [Packer.Rate] knows. lock guards the rest.
+type timing struct {
+	lock  chan struct{}
+	rate  float64
+	at    time.Time
+	hosts int
+}
+
+// Rate returns how many bytes of archives a worker serves in a second while the others work, too. Call it once for each host that
+// could get patches: a patch mostly serves all of them, so the second one gets twice the measured rate. There must be a bundle.
 func (p *Packer) Rate(ctx context.Context, bundles []Bundle) (float64, error) {
-	if err := acquire(ctx, p.timing); err != nil {
+	t := &p.timing
+	if err := acquire(ctx, t.lock); err != nil {
 		return 0, err
 	}
-	defer func() { <-p.timing }()
-	if p.rate > 0 {
-		return p.rate, nil
+	defer func() { <-t.lock }()
+	if time.Since(t.at) > rateAge {
+		rate, err := p.measure(ctx, bundles)
+		if err != nil {
+			return 0, err
+		}
+		t.rate, t.at = rate, time.Now()
 	}
+	t.hosts++
+	return t.rate * float64(t.hosts), nil
+}
+
+// measure times the beginnings of the largest bundles.
+func (p *Packer) measure(ctx context.Context, bundles []Bundle) (float64, error) {
 	defer p.Hold()()
 	fresh := func(b Bundle) int64 { size, _ := b.Sizes(); return size }
 	bundles = slices.SortedStableFunc(slices.Values(bundles), func(a, b Bundle) int { return cmp.Compare(fresh(b), fresh(a)) })
@@ -40,8 +63,7 @@ func (p *Packer) Rate(ctx context.Context, bundles []Bundle) (float64, error) {
 	for _, one := range all {
 		took += one
 	}
-	p.rate = float64(bytes) / took.Seconds()
-	return p.rate, nil
+	return float64(bytes) / took.Seconds(), nil
 }
 
 // time packs a part and drops it. A new worker first gets its memory, which takes as long as a sample, but only once.

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestRateIsMeasuredOnce(t *testing.T) {
+func TestHostsShareARateUntilItIsOld(t *testing.T) {
 	s := newStore(t)
 	pair := s.pair(t, junk(1, 100<<10), junk(1, 90<<10))
 	lost := pair
@@ -20,7 +20,11 @@ func TestRateIsMeasuredOnce(t *testing.T) {
 	if err := os.Remove(s.root + pair.New.StorePath); err != nil {
 		t.Fatal(err)
 	}
-	if again, err := s.Rate(t.Context(), []Bundle{{pair}}); again != first || err != nil {
+	if again, err := s.Rate(t.Context(), []Bundle{{pair}}); again != 2*first || err != nil {
 		t.Errorf("the second call got %v, and the first %v: %v", again, first, err)
+	}
+	s.timing.at = s.timing.at.Add(-2 * rateAge)
+	if _, err := s.Rate(t.Context(), []Bundle{{pair}}); err == nil {
+		t.Error("an old rate was not measured again")
 	}
 }
