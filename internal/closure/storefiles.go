@@ -30,16 +30,21 @@ type FilesThere struct {
 // Files is the store of the build host.
 func (b *BuildHost) Files(dir string) FilesThere { return FilesThere{patiently{b}, dir} }
 
-// patiently runs scripts on a build host when a session is free.
+// patiently runs scripts on a build host when a session is free. Its errors are only text, so that none passes for the
+// loss of the node that the files are read for.
 type patiently struct{ b *BuildHost }
 
 func (p patiently) Run(ctx context.Context, s remote.Script) error {
-	return p.b.retry(ctx, func() error {
+	err := p.b.retry(ctx, func() error {
 		if answer, ok := s.Output.(*bytes.Buffer); ok {
 			answer.Reset()
 		}
 		return p.b.Host.Run(ctx, s)
 	})
+	if err != nil {
+		return p.b.failure(err)
+	}
+	return nil
 }
 
 // mostFilesAnswer bounds an answer, also unpacked.

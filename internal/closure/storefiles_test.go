@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -319,6 +320,24 @@ func TestBrokenAnswersAboutFiles(t *testing.T) {
 		_, readErr := store.Read(t.Context(), []string{"/a"})
 		if _, listErr := store.List(t.Context(), []files.Folder{{Path: "/a"}}); readErr == nil || listErr == nil {
 			t.Errorf("%q: errors %v and %v", answer, readErr, listErr)
+		}
+	}
+}
+
+// gone is a machine that has stopped answering.
+type gone struct{}
+
+func (gone) Run(context.Context, remote.Script) error { return &remote.Error{Kind: remote.Lost} }
+func (gone) Reopen(context.Context) error             { return &remote.Error{Kind: remote.Unreachable} }
+
+// A plan takes an error of a connection for one of the node's, connects to that again, and calls it unreachable.
+func TestALostBuildHostIsNoLostNode(t *testing.T) {
+	store := (&BuildHost{Name: "builder", Host: gone{}, sessions: make(chan struct{}, 1)}).Files("/nix/store")
+	_, listErr := store.List(t.Context(), []files.Folder{{Path: "/a"}})
+	_, readErr := store.Read(t.Context(), []string{"/a"})
+	for _, err := range []error{listErr, readErr} {
+		if errors.As(err, new(*remote.Error)) || !strings.Contains(fmt.Sprint(err), "build host builder: ") {
+			t.Errorf("%T: %v", err, err)
 		}
 	}
 }
