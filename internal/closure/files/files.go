@@ -4,9 +4,7 @@ package files
 
 import (
 	"context"
-	"regexp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/textdiff"
 )
 
@@ -96,18 +94,10 @@ func (c *Change) Compare(before, after string) {
 	case Removed:
 		to = "/dev/null"
 	}
-	d := textdiff.Unified(from, to, withoutKeys(before), withoutKeys(after))
+	d := textdiff.Unified(from, to, before, after)
 	if c.Unified, c.Rest, c.Added, c.Removed = d.Text, d.Rest, d.Added, d.Removed; d.Text == "" && before != after {
 		c.Withheld = Secret
 	}
-}
-
-// passwordHash matches what crypt(3) and htpasswd make.
-var passwordHash = regexp.MustCompile(`\$(?:[1567y]|2[abxy]|gy|apr1|argon2i?d?)\$[./A-Za-z0-9$=,+]{20,}`)
-
-// withoutKeys hides what is a secret by its form. It needs the whole text: a hunk may have only the middle of a key.
-func withoutKeys(text string) string {
-	return passwordHash.ReplaceAllLiteralString(redact.Redactor{}.Text(text), redact.Mark)
 }
 
 // Limits of what a [Store] reads.

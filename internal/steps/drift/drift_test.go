@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/textdiff"
@@ -113,12 +114,18 @@ func TestParts(t *testing.T) {
 }
 
 func TestDiff(t *testing.T) {
+	key := func(middle string) string {
+		row := strings.Repeat("C", 64) + "\n"
+		return "-----BEGIN PRIVATE KEY-----\n" + strings.Repeat(row, 5) + strings.Repeat(middle, 64) + "\n" + strings.Repeat(row, 5) + "-----END PRIVATE KEY-----\n"
+	}
 	long := strings.Repeat("a long line of a file that has many of them\n", 1000)
 	for _, tt := range []struct{ found, wanted, want string }{
 		{"a\n", "a\n", ""},
 		{"a\nb\nc\n", "a\nB\nc\n", "@@ -1,3 +1,3 @@\n a\n-b\n+B\n c\n"},
 		{"", "a\n", "@@ -0,0 +1 @@\n+a\n"},
 		{"a", "a\n", "@@ -1 +1 @@\n-a\n\\ No newline at end of file\n+a\n"},
+		{"a\nann:$6$salt$" + strings.Repeat("x", 40) + "\n", "b\nann:$6$salt$" + strings.Repeat("y", 40) + "\n", "@@ -1,2 +1,2 @@\n-a\n+b\n ann:" + redact.Mark + "\n"},
+		{key("A"), key("B"), ""},
 		{"a\x00", "a\n", ""},
 		{"a\xff", "a\n", ""},
 	} {
@@ -139,7 +146,10 @@ func TestDiff(t *testing.T) {
 func FuzzDiff(f *testing.F) {
 	f.Add("a\nb\n", "b\na\n")
 	f.Fuzz(func(t *testing.T, found, wanted string) {
-		if diff := Diff("/f", "n", []byte(found), []byte(wanted)); len(diff) > textdiff.MostBytes+100 || diff == "" && found != wanted && textdiff.IsText(found) && textdiff.IsText(wanted) {
+		plain := func(text string) bool {
+			return textdiff.IsText(text) && !strings.Contains(text, "$") && redact.Redactor{}.Text(text) == text
+		}
+		if diff := Diff("/f", "n", []byte(found), []byte(wanted)); len(diff) > textdiff.MostBytes+100 || diff == "" && found != wanted && plain(found) && plain(wanted) {
 			t.Errorf("%d bytes", len(diff))
 		}
 	})

@@ -1,13 +1,16 @@
-// Package textdiff makes unified diffs of a bounded length. It is pure.
+// Package textdiff makes unified diffs of a bounded length, without keys and password hashes. It is pure.
 package textdiff
 
 import (
 	"crypto/sha256"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/aymanbagabas/go-udiff"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 )
 
 // MostLines and MostBytes bound a diff.
@@ -18,7 +21,7 @@ const (
 
 // Diff leads from one text to another.
 type Diff struct {
-	// Text is the unified diff, with its two titles; empty if the texts are the same. A long one ends with a line that says so.
+	// Text is the unified diff, with its two titles; empty if the texts are the same but for secrets. A long one ends with a line that says so.
 	Text string
 	// Added and Removed count lines, also those that Text lacks.
 	Added, Removed int
@@ -28,6 +31,7 @@ type Diff struct {
 
 // Unified compares two texts, which have the titles from and to.
 func Unified(from, to, before, after string) Diff {
+	before, after = withoutKeys(before), withoutKeys(after)
 	text, err := udiff.ToUnified(from, to, before, udiff.Lines(before, after), udiff.DefaultContextLines)
 	if err != nil {
 		return Diff{}
@@ -50,6 +54,14 @@ func Unified(from, to, before, after string) Diff {
 		}
 	}
 	return d
+}
+
+// passwordHash matches what crypt(3) and htpasswd make.
+var passwordHash = regexp.MustCompile(`\$(?:[1567y]|2[abxy]|gy|apr1|argon2i?d?)\$[./A-Za-z0-9$=,+]{20,}`)
+
+// withoutKeys hides what is a secret by its form. It needs the whole text: a hunk may have only the middle of a key.
+func withoutKeys(text string) string {
+	return passwordHash.ReplaceAllLiteralString(redact.Redactor{}.Text(text), redact.Mark)
 }
 
 // IsText reports whether people can read a content.
