@@ -101,7 +101,7 @@ func TestOtherTools(t *testing.T) {
 		{keys(`a.keyCommand = [ "touch" "` + contacted + `" ];`), "check", 0, []string{`secret a\b.*\s.*touch`}},
 		{folder("hive.nix", `(import ./shapes.nix).raw // { web.deployment.keys = { a.text = "the text of a key"; b.text = ""; }; }`), "secrets --on web", 2,
 			[]string{`a secret can't be read\s+nodes.web.secrets.b: .* empty`}},
-		{flake(`colmena = raw // { web.deployment.keys.a.text = "a"; };`), "check web", 0, []string{`the -key units differ from colmena`}},
+		{flake(`colmena = raw // { web.deployment.keys.a.text = "a"; };`), "check web", 0, []string{`1 node checked`}},
 		{lazy, "check w*", 0, []string{"1 node checked"}},
 		{lazy, "check @eu", 2, []string{"its settings are read"}},
 		{flake("colmena = raw;"), "check", 0, []string{`web +root@web.example.org +2201`, `db +root@db.example.net +2200`}},

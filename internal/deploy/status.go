@@ -91,7 +91,7 @@ func describe(s *report.Status, p *job.Plan) {
 	findOpenSteps(s, p)
 	findSystem(s, differences)
 	findProfiles(s, p)
-	if h.LacksSecrets() {
+	if h.LacksSecrets() && h.Running == runs { // another system may not have had any
 		s.Notes = append(s.Notes, "the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy")
 	}
 	if why := job.Lacking(p.Undeclared(h.Needs.Missing)); why != "" && !p.NoSecrets {

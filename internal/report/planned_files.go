@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -142,7 +143,9 @@ func diffRows(diff string, width int, colours Colours, context int) []string {
 				line = ansi.Truncate(line, room, "…")
 			}
 		default:
-			sign = ""
+			if sign = ""; !whole { // its counts include the lines that are left out
+				line = hunkHead.ReplaceAllString(line, "@@ line $1")
+			}
 		}
 		for part := range strings.SplitSeq(ansi.Hardwrap(line, room, true), "\n") {
 			rows = append(rows, strings.TrimRight(diffIndent+paint(sign+part), " ")+"\n")
@@ -151,6 +154,9 @@ func diffRows(diff string, width int, colours Colours, context int) []string {
 	}
 	return rows
 }
+
+// hunkHead has the number of the first new line.
+var hunkHead = regexp.MustCompile(`^@@ -\S+ \+(\d+)\S* @@`)
 
 // withoutBlanks drops empty lines, of which NixOS's templates make dozens in a row, unless only such lines change.
 func withoutBlanks(lines []string) []string {

@@ -220,7 +220,9 @@ func (v *planView) hint() string {
 		return "-v shows all changes, and --diff the lines that change"
 	case hidden && v.Diffs == NoDiffs:
 		return "--diff shows the lines that change"
-	case hidden || v.short:
+	case hidden:
+		return "-v shows all changes, and the lines of the files with …"
+	case v.short:
 		return "-v shows all changes"
 	}
 	return ""
@@ -286,7 +288,11 @@ func (v *planView) body(s *section, minor bool) string {
 			named := 0
 			for _, one := range entries[:run] {
 				if named < v.cut.files && (one.file.Package == "" || !v.cut.details) {
-					line(one.label, one.text)
+					if text := one.text; one.diff != "" && v.diffs[one] == "" && v.Diffs != NoDiffs && !v.Markdown {
+						line(one.label, text+" …") // the hint says how to see it
+					} else {
+						line(one.label, text)
+					}
 					if named, v.shown = named+1, append(v.shown, one); !v.Markdown {
 						b.WriteString(v.diffs[one])
 					}

@@ -17,7 +17,7 @@ var (
 	// a command in brackets, or a word.
 	unbroken = regexp.MustCompile("\\s*(?:\\(?`[^`']+`\\S*|\\(" + programs + ` [^)]+\)\S*|\S+)`)
 	// lastCommand matches a sentence that ends with a colon and a command.
-	lastCommand = regexp.MustCompile(`^(.*?(?:[Oo]n the host|git|[Rr]un|with|after|generations|it|one):)( (?:` + programs + `|sudo|doas|su|run0) .*)$`)
+	lastCommand = regexp.MustCompile(`^(.*?(?:[Oo]n the host(?: as \S+)?|on the deployer|the step's stdin|git|[Rr]un|with|after|generations|it|one):)( (?:` + programs + `|sudo|doas|su|run0|export) .*)$`)
 	// verbatim matches indented lines and those of a builder's log, and field those of them that have a label, such as "  shown: ".
 	verbatim = regexp.MustCompile(`^[\s>]`)
 	field    = regexp.MustCompile(`^  ([a-z]+( [a-z]+)?|nodes\.\S+): `)

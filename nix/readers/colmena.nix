@@ -66,7 +66,6 @@ in
       fields = { tags = filter isName deployment.tags; secrets = listToAttrs commands; } // (if deployment.targetHost == null then { manual = true; } else { });
       settings = intersectAttrs plain deployment // {
         inherit name keys;
-        ownKeyUnits = known ? ownKeyUnits;
         otherTags = filter (tag: !isName tag) deployment.tags;
       };
     };

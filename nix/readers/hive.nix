@@ -93,7 +93,6 @@ let
 in
 {
   __schema = "v0.5";
-  ownKeyUnits = true;
   metaConfig = meta;
   nodes = if unknown == [ ] then mapAttrs (evaluate [ ]) modules else throw "the hive's `meta` has no option ${toString unknown}";
 }

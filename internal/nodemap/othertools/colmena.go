@@ -21,8 +21,6 @@ type colmena struct {
 	BuildOnTarget, AllowLocalDeployment, ReplaceUnknownProfiles bool
 	Name                                                        string
 	Keys                                                        map[string]key
-	// OwnKeyUnits says that the units for the keys are ours, and not colmena's.
-	OwnKeyUnits bool
 }
 
 func (n *colmena) translate(t *translation) {
@@ -111,8 +109,5 @@ func (n *colmena) translateKeys(t *translation) {
 		if t.Secrets[name], paths[s.Path] = s, name; strings.HasPrefix(s.File, "/nix/store/") {
 			t.note("the keyFile of %s is in the Nix store, which all users of this machine can read", name)
 		}
-	}
-	if len(names) > 0 && n.OwnKeyUnits {
-		t.note("the -key units differ from colmena's, so each tool changes the other's system; with the output colmenaHive they don't")
 	}
 }
