@@ -295,7 +295,7 @@ func (w netWorld) banner(t *testing.T) {
 
 func (w netWorld) keyAndSilence(t *testing.T) {
 	defer w.noLogin(t, w.web2)()
-	w.deploy(t, "roaming", pinned("web1", w.web1.HostKey, "ConnectTimeout=5")).want(t, "web1", verdict.Unreachable, "another key")
+	w.deploy(t, "roaming", pinned("web1", w.web1.HostKey, "ConnectTimeout=5")).want(t, "web1", verdict.Unreachable, "a different key")
 }
 
 // The jump host records all that it carries, and adds one byte in the middle of the copy. It counts in the stream, because
@@ -311,7 +311,7 @@ exec nc -N `+w.web1.Addr+` 22 < <(tee -a /root/seen | {
 	w.sh(t, w.gw, leadInside(w.gw)+"; systemd-run -q systemd-socket-activate --inetd -a -l 2200 /root/tap; await 'ss -Hltn | grep :2200'")
 	o := w.deploy(t, "big", pinned("web1", w.web1.HostKey, "ProxyJump=gw", "Port=2200"), "--on web1 --goal push --keepalive-timeout 6s")
 	o.want(t, "web1", verdict.Staged)
-	o.noted(t, "web1", "again")
+	o.noted(t, "web1", "reconnected")
 	w.sh(t, w.gw, "test -d /root/altered")
 	w.sh(t, w.gw, "grep -q SSH-2.0 /root/seen && ! grep -q /nix/store /root/seen")
 	w.sh(t, w.web1, "nix-store --verify-path $(nix-store -qR "+o.results["web1"].Toplevel+")")

@@ -105,7 +105,8 @@ func TestMixedFleet(t *testing.T) {
 	}
 
 	route("add", "laptop") // saves the wait for its answer
-	for _, verb := range []string{"status", "plan --out /root/plan", "facts os", "secrets"} {
+	says("status --on 'lap*'", 0, ", 1 skipped")
+	for _, verb := range []string{"plan --out /root/plan", "facts os", "secrets"} {
 		says(verb+" --on 'lap*'", 0, "; skipped: laptop")
 	}
 	says("exec --on 'lap*' -- true", 0, "; skipped: laptop")

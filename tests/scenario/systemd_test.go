@@ -67,7 +67,7 @@ func TestFaultsOfSystemd(t *testing.T) {
 		{fault: "switch killed (SIGKILL)", attribute: "slow", at: going, during: sh("kill -KILL $(pgrep -f '[.]switch-to-configuration-wrapped test|bin/switch-to-configuration test' | head -1)"),
 			want: verdict.ActivationFailed, code: 1},
 		// On some machines the signal also hits ExecStopPost, and on others it doesn't. An empty script records nothing on either.
-		{fault: "all of the switch killed", attribute: "slow", at: going, during: sh("truncate -s 0 /run/deploy-ssh/*/test.end; systemctl kill -s KILL 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "left no result"},
+		{fault: "all of the switch killed", attribute: "slow", at: going, during: sh("truncate -s 0 /run/deploy-ssh/*/test.end; systemctl kill -s KILL 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "ended without a result"},
 		{fault: "switch stopped by somebody", attribute: "slow", at: going, during: sh("systemctl stop 'deploy-ssh-*-test.service'"), want: verdict.ActivationFailed, code: 1, reason: "signal TERM"},
 		{fault: "activation hangs, limited", attribute: "hangs", flags: "--switch-timeout 4s", want: verdict.TimedOut, code: 1, reason: "run time limit"},
 		{fault: "after the killed ones, confirmed, with a stale reload-list", attribute: "good", flags: "--confirm 5m", before: sh("mkdir -p /run/nixos; echo gone.service >/run/nixos/reload-list"),
