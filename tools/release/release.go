@@ -118,7 +118,7 @@ func (d Dist) shared(ctx context.Context) ([]File, error) {
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, File{Name: name, Mode: 0o644, Data: data})
+		files = append(files, File{Name: name, Mode: 0o644, Data: []byte(withoutDeadLinks(name, string(data), names))})
 	}
 	generated, err := docs.Generate(os.DirFS(d.Source))
 	if err != nil {

@@ -1,0 +1,18 @@
+package release
+
+import "testing"
+
+func TestWithoutDeadLinks(t *testing.T) {
+	for text, want := range map[string]string{
+		"[a](b.md#c), [d](../README.md), [e](#f), [g](https://example.org/h)": "",
+		"see [the rules](../internal/ssh/README.md#pins).":                    "see the rules (`internal/ssh/README.md` in the source).",
+		"[examples/web](../examples/web) shows":                               "`examples/web` in the source shows",
+	} {
+		if want == "" {
+			want = text
+		}
+		if got := withoutDeadLinks("docs/a.md", text, []string{"docs/b.md", "README.md"}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
