@@ -25,6 +25,8 @@ const (
 	// patches by patchGain. So above 45 Mbit/s for each worker, we need not measure the packing to know that it doesn't pay.
 	bestPackRate         = 18e6
 	wholeGain, patchGain = 3.2, 20
+	// usualGain is that of packages with programs. With the best one, whole paths would win on links where they take half as long again.
+	usualGain = 2.6
 	// slowLink is in bytes a second. Below it patches go however fast they are packed: such bytes often cost money, too.
 	slowLink = 10e6 / 8
 	// basesTimeout bounds the deployer's download of bases.
@@ -86,7 +88,7 @@ func (e Engine) fastEnough() float64 { return bestPackRate * float64(e.Packer.Wo
 
 // fasterWhole returns whether a pair arrives sooner without a patch. The rates of the link and of a worker are in bytes a second.
 func fasterWhole(missing int64, link, pack float64, workers int) func(delta.Pair) bool {
-	whole := link * wholeGain
+	whole := link * usualGain
 	return func(p delta.Pair) bool {
 		// One path has one worker.
 		return pack*float64(workers) < whole || float64(p.New.NarSize)/pack > float64(missing)/whole

@@ -18,6 +18,7 @@ func TestPatchesGoWhereTheyAreFaster(t *testing.T) {
 		want       []uint64
 	}{
 		{"a slow link", many, 30, 8, many},
+		{"the same link and slow processors", many, 30, 5.5, many},
 		{"a link that beats these processors", many, 50, 8, nil},
 		{"the same link and faster processors", many, 50, 12, many},
 		{"one path would keep one worker for longer than all take whole", lopsided, 30, 8, lopsided[1:]},
