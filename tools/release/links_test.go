@@ -4,14 +4,14 @@ import "testing"
 
 func TestWithoutDeadLinks(t *testing.T) {
 	for text, want := range map[string]string{
-		"[a](b.md#c), [d](../README.md), [e](#f), [g](https://example.org/h)": "",
+		"[a](ssh.md#c), [d](../README.md), [e](#f), [g](https://example.org/h)": "",
 		"see [the rules](../internal/ssh/README.md#pins).":                    "see the rules (`internal/ssh/README.md` in the source).",
 		"[examples/web](../examples/web) shows":                               "`examples/web` in the source shows",
 	} {
 		if want == "" {
 			want = text
 		}
-		if got := withoutDeadLinks("docs/a.md", text, []string{"docs/b.md", "README.md"}); got != want {
+		if got := withoutDeadLinks("docs/install.md", text, []string{"docs/ssh.md", "README.md"}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
