@@ -64,7 +64,7 @@ func TestSeveralAddresses(t *testing.T) {
 		{name: "pattern against a key", lan: stranger.port, vpn: node.port, known: "v* " + key + "\nlan " + foreign, kind: remote.HostKeyRefused, says: "so keep it"},
 		{name: "list of hosts", lan: stranger.port, vpn: stranger.port, known: "vpn,db " + key, kind: remote.HostKeyRefused, says: "for all of vpn,db"},
 		{name: "stranger on first use", lan: stranger.port, vpn: node.port, kind: remote.HostKeyRefused, says: "different machines"},
-		{name: "stranger and off", lan: stranger.port, vpn: closed, known: "vpn " + key, kind: remote.Unreachable, says: "another key"},
+		{name: "stranger and off", lan: stranger.port, vpn: closed, known: "vpn " + key, kind: remote.Unreachable, says: "a different key"},
 		{name: "off", lan: closed, vpn: closed, kind: remote.Unreachable, says: "vpn"},
 		{name: "revoked", lan: node.port, vpn: node.port, known: "lan " + key + "\n@revoked vpn " + key, kind: remote.HostKeyRefused, says: "revoked"},
 		{name: "revoked under another name", lan: node.port, vpn: node.port, known: "lan " + key + "\n@revoked db " + key, kind: remote.HostKeyRefused, says: "revoked"},

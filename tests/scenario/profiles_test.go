@@ -115,7 +115,7 @@ func TestProfilesBesideASystem(t *testing.T) {
 	run(0, "deploy-ssh plan --on web --out /root/plan; deploy-ssh apply --plan /root/plan", `web +switched +2 `, `web.app +unchanged`, `web.home +switched +none → 1`)
 	host(0, "stat -c %U /home/alice/greeting; readlink /nix/var/nix/profiles/per-user/root/app; ls -d /run/deploy-ssh/*/boot.sh | wc -l", "^alice\napp-1-link\n1\n$")
 
-	run(0, "printf two >home; deploy-ssh plan --on web --out /root/plan; printf three >home; deploy-ssh apply --on web.home", `is outdated \(generation 1\)\n +copy +1 of 1 paths`)
+	run(0, "printf two >home; deploy-ssh plan --on web --out /root/plan; printf three >home; deploy-ssh apply --on web.home", `is outdated \(generation 1\)\n +config +1 changed path\n +copy +1 of 1 paths`)
 	run(1, "deploy-ssh apply --plan /root/plan", `web +stale`, `its\s+profile\s+home\s+leads\s+to`)
 	run(1, "printf third >system; printf fails >app; "+apply, `web +returned +2 `, `web.home +unchanged`)
 	run(0, "deploy-ssh rollback --on web", `web +switched +2 → 1`, `only\s+the\s+system\s+goes\s+back`)
