@@ -5,8 +5,8 @@ import "testing"
 func TestWithoutDeadLinks(t *testing.T) {
 	for text, want := range map[string]string{
 		"[a](ssh.md#c), [d](../README.md), [e](#f), [g](https://example.org/h)": "",
-		"see [the rules](../internal/ssh/README.md#pins).":                    "see the rules (`internal/ssh/README.md` in the source).",
-		"[examples/web](../examples/web) shows":                               "`examples/web` in the source shows",
+		"see [the rules](../internal/ssh/README.md#pins).":                      "see the rules (`internal/ssh/README.md` in the source).",
+		"[examples/web](../examples/web) shows":                                 "`examples/web` in the source shows",
 	} {
 		if want == "" {
 			want = text
