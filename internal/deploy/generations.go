@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -41,7 +42,7 @@ func (w *Worker) Generations(ctx context.Context) func() report.Profiles {
 
 // systemProfile lists the generations of a host's system. The notes say what its marks can't.
 func systemProfile(h host.Host) (p report.Profile, notes []string) {
-	p = report.Profile{Name: report.SystemProfile, Generations: []report.Generation{}}
+	p = report.Profile{Name: nodemap.SystemProfile, Generations: []report.Generation{}}
 	// Several generations can have one system.
 	numberOf := func(system string) (number int) {
 		for _, g := range h.Generations {

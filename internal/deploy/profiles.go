@@ -12,7 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -29,9 +28,7 @@ func (w *Worker) reading() remote.Script {
 	switch {
 	case e.script.Text != "":
 		return e.script
-	case w.job.Node.NoSystem:
-		system = probe.WithoutSystem
-	case system == "" && w.job.Rollback != nil: // it places secrets only after a reboot
+	case w.job.Node.NoSystem, system == "" && w.job.Rollback != nil: // a rollback places secrets only after a reboot
 		system = w.kind.Probe()
 	case system == "":
 		system = w.secrets.Ask() + w.kind.Probe()

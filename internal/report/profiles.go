@@ -11,6 +11,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -26,9 +27,6 @@ type Profiles struct {
 	Notes   []string `json:"notes,omitempty"`
 	Seconds float64  `json:"seconds"`
 }
-
-// SystemProfile is the name of the profile of NixOS.
-const SystemProfile = "system"
 
 // Profile is a Nix profile on a host.
 type Profile struct {
@@ -76,7 +74,7 @@ func profilesText(all []Profiles, s Summary, on screen) string {
 		}
 		for _, p := range n.Profiles {
 			title := n.Node
-			if p.Name != SystemProfile {
+			if p.Name != nodemap.SystemProfile {
 				title += ", profile " + Printable(p.Name)
 			}
 			b.WriteString(title + ":\n" + generationTable(p.Generations, cmp.Or(on.width, defaultWidth)))
