@@ -39,8 +39,9 @@ func TestTimeout(t *testing.T) {
 			"no program": {`timeout 60 'echo a;'; echo $?`, "127\n"},
 			"late":       {`timeout 1 sh -c '(sleep 30; echo left) & wait'; echo $?`, "124\n"},
 			"deaf":       {`timeout -k 1 1 sh -c 'trap "" TERM; sleep 30; echo left'; echo $?`, "137\n"},
-			"told to end": {`mkfifo up; exec_timeout 60 sh -c '(echo >up; sleep 30; echo left) & wait' & read -r _ <up; kill $!; wait $!; echo $?`,
-				"143\n"},
+			// Until it sleeps, GNU's timeout 9.1 may not have noted its child, and then leaves it alone (cleanup in timeout.c).
+			"told to end": {`mkfifo up; exec_timeout 60 sh -c '(echo >up; sleep 30; echo left) & wait' & read -r _ <up
+while read -r _ _ state _ </proc/$!/stat && [ "$state" = R -o "$state" = D ]; do :; done; kill $!; wait $!; echo $?`, "143\n"},
 			"a daemon stays": {`mkfifo go; timeout 60 sh -c '(read -r _ <go; echo left) &'; echo $?; echo >go`, "0\nleft\n"},
 		} {
 			t.Run(tool+"/"+name, func(t *testing.T) {
