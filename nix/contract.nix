@@ -9,7 +9,7 @@
 # - `map`, the same with texts that are nothing but texts.
 # - `systems`, by node. The map's `combined`, one system of all nodes, has the name "". A profile is NODE/NAME, and
 #   NODE/NAME/settings without its package.
-# - `announce`, which prints systems one by one while Nix evaluates them.
+# - `written NAME`, one of those, when the store has its derivations.
 #
 # It promises three things:
 # - It builds nothing. Only files that steps put on hosts are copied to the store.
@@ -35,7 +35,6 @@ let
     elem
     elemAt
     filter
-    foldl'
     fromJSON
     genList
     getContext
@@ -59,8 +58,6 @@ let
     substring
     tail
     toJSON
-    trace
-    tryEval
     typeOf
     unsafeDiscardOutputDependency
     unsafeDiscardStringContext
@@ -574,24 +571,5 @@ in
 
   map = fromJSON (unsafeDiscardStringContext (toJSON answer));
 
-  # Evaluates the named systems in their order, and traces a line for each: the mark, its index, and
-  # the system as JSON, or null if it throws. tryEval catches throw and assert, but not abort and
-  # type errors. A single system is not caught, so that its error is Nix's own.
-  announce =
-    mark: names:
-    foldl' (
-      i: name:
-      let
-        system = deepSeq systems.${name} (seq (unwritten.${name}.written or true) systems.${name});
-        attempt = tryEval system;
-        answer =
-          if length names == 1 then
-            system
-          else if attempt.success then
-            attempt.value
-          else
-            null;
-      in
-      trace "${mark} ${toString i} ${toJSON answer}" (i + 1)
-    ) 0 names;
+  written = name: deepSeq systems.${name} (seq (unwritten.${name}.written or true) systems.${name});
 }

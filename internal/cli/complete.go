@@ -62,7 +62,7 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 	case f.Name == "build-host":
 		return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 			var all []string
-			for _, n := range c.nodes(cmd, args) {
+			for _, n := range c.nodes(cmd, args, word) {
 				all = append(all, word[:strings.Index(word, "@")+1]+n.Name)
 			}
 			return beginning(all, word), nothing
@@ -118,7 +118,7 @@ func (c completer) words(nodes bool) cobra.CompletionFunc {
 			return nil, nothing
 		}
 		var names []string
-		for _, n := range c.nodes(cmd, args) {
+		for _, n := range c.nodes(cmd, args, word) {
 			if !slices.Contains(args, n.Name) {
 				names = append(names, namesOf(n, "", word)...)
 			}
@@ -151,7 +151,7 @@ func (c completer) selectors(cmd *cobra.Command, args []string, word string) ([]
 	}
 	var candidates []string
 	tagged := map[string][]string{}
-	for _, n := range c.nodes(cmd, args) {
+	for _, n := range c.nodes(cmd, args, word) {
 		candidates = append(candidates, namesOf(n, given, word)...)
 		for _, tag := range n.Tags {
 			tagged[tag] = append(tagged[tag], n.Name)
@@ -171,7 +171,7 @@ func (c completer) assignments(cmd *cobra.Command, args []string, word string) (
 		return nil, cobra.ShellCompDirectiveDefault
 	}
 	var names []string
-	for _, n := range c.nodes(cmd, args) {
+	for _, n := range c.nodes(cmd, args, word) {
 		names = append(names, n.Name+"=\t"+or(n.Host, n.Name))
 	}
 	return beginning(names, word), nothing | cobra.ShellCompDirectiveNoSpace | cobra.ShellCompDirectiveKeepOrder
@@ -179,8 +179,9 @@ func (c completer) assignments(cmd *cobra.Command, args []string, word string) (
 
 // nodes evaluates the map on the command line without its systems. It returns no nodes if
 // that takes too long.
-func (c completer) nodes(cmd *cobra.Command, args []string) []nodemap.Node {
+func (c completer) nodes(cmd *cobra.Command, args []string, word string) []nodemap.Node {
 	r := flake.Request{Ref: sortArguments(args, nil, false).ref, SettingsOnly: true, Listing: true}
+	r.NamesOnly = !strings.ContainsAny(word, "@.") // it is no tag and no profile
 	r.Impure, _ = cmd.Flags().GetBool("impure")
 	items, _ := cmd.Flags().GetStringArray("option")
 	for _, item := range items {

@@ -193,6 +193,9 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 	}
 	s.evaluations++
 	result, err := s.eval(ctx, child.Command{}, "--json", "--apply", question)
+	if err == nil && !r.NamesOnly {
+		result, err = s.withUnread(ctx, result)
+	}
 	if err != nil {
 		return document{}, &MapError{Ref: r.Ref, Cause: err}
 	}
@@ -202,7 +205,7 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 			err = &MapError{Ref: r.Ref, Cause: fmt.Errorf("what steps refer to: %w", err)}
 		}
 	}
-	if err == nil && s.answers != nil {
+	if err == nil && s.answers != nil && len(unread(result.Stdout)) == 0 {
 		if doc.Theirs.Tool == "" {
 			question = whole
 		}

@@ -32,6 +32,11 @@ func (r Request) mapExpression() string {
 	return r.reading() + ".answer " + patterns
 }
 
+// shareExpression is [Request.mapExpression] for exactly these nodes of another tool.
+func (r Request) shareExpression(names []string) string {
+	return r.reading() + ".share " + nixList(names)
+}
+
 // namePatterns are regular expressions for the names of all nodes that the request can select; nil if it needs the
 // settings of all nodes, as for a tag.
 func (r Request) namePatterns() (patterns []string) {

@@ -49,6 +49,8 @@ type Request struct {
 	Mentioned []string
 	// AllSettings reads the settings of nodes that are not selected even where that is slow.
 	AllSettings bool
+	// NamesOnly leaves out the settings of any node where they are slow and not in the cache. Such a map is only good for its names.
+	NamesOnly bool
 	// Operator logs in where another tool's map takes the operator's own name.
 	Operator othertools.Login
 	// Args are further arguments for Nix, those after `--`.

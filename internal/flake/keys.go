@@ -1,10 +1,13 @@
 package flake
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -18,6 +21,28 @@ import (
 func (s *Session) KeyTexts(ctx context.Context, keys []nodemap.KeyText) (map[nodemap.KeyText]redact.Secret, error) {
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
+	var nodes []string
+	for _, k := range keys {
+		if !slices.Contains(nodes, k.Node) {
+			nodes = append(nodes, k.Node)
+		}
+	}
+	shares, err := inShares(ctx, s.Processes, nodes, func(ctx context.Context, nodes []string) (keyTexts, error) {
+		return s.keyTexts(ctx, slices.DeleteFunc(slices.Clone(keys), func(k nodemap.KeyText) bool { return !slices.Contains(nodes, k.Node) }))
+	})
+	if err != nil {
+		return nil, cmp.Or(context.Cause(ctx), err)
+	}
+	all := keyTexts{}
+	for _, texts := range shares {
+		maps.Copy(all, texts)
+	}
+	return all, nil
+}
+
+type keyTexts = map[nodemap.KeyText]redact.Secret
+
+func (s *Session) keyTexts(ctx context.Context, keys []nodemap.KeyText) (keyTexts, error) {
 	var list strings.Builder
 	for _, k := range keys {
 		fmt.Fprintf(&list, "(keyText %s %s) ", nixString(k.Node), nixString(k.Key))
@@ -26,14 +51,11 @@ func (s *Session) KeyTexts(ctx context.Context, keys []nodemap.KeyText) (map[nod
 	quiet.request.Stderr = nil
 	result, err := quiet.eval(ctx, child.Command{}, "--json", "--apply",
 		fmt.Sprintf("value: let inherit ((%s) (if value ? __schema then value else (%s) value)) keyText; in [ %s]", nix.Colmena, nix.Hive, &list))
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
 	var texts []string
 	if err != nil || json.Unmarshal(result.Stdout, &texts) != nil || len(texts) != len(keys) {
 		return nil, errors.New("the evaluation of the texts has failed; Nix's words may have secrets in them and are not shown: evaluate the option yourself to see them")
 	}
-	all := map[nodemap.KeyText]redact.Secret{}
+	all := keyTexts{}
 	for i, k := range keys {
 		all[k] = redact.New(texts[i])
 	}

@@ -38,6 +38,7 @@ let
 in
 {
   tool = "colmena";
+  slow = true;
   names = attrNames known.nodes;
   shared = intersectAttrs { allowApplyAll = null; machinesFile = null; } (known.metaConfig or { });
   # The text of a key, for an evaluation whose answer nobody keeps.

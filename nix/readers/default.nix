@@ -5,7 +5,8 @@
 # - `names`, those of its nodes,
 # - `node NAME`: { system, settings, ours }, perhaps without a system. `settings` are the tool's own, as plain data, which package othertools
 #   translates. `ours` is a list of sets with fields of our nodes, the shared ones first. `fields` are those that selection needs.
-# - `shared`: the tool's settings of the whole map.
+# - `shared`: the tool's settings of the whole map,
+# - `slow`, if the settings of each node cost a run of the module system.
 {
   # contract.nix, applied to its request, and the `$defs` of schema.json.
   contract,
@@ -87,32 +88,65 @@ let
     in
     (if node ? system then { toplevel = node.system; } else { }) // merge ([ node.fields ] ++ node.ours)
   );
+
+  # The contract with the settings of some nodes of another tool. `unread` are those for which the program must ask next.
+  reading =
+    read: unread:
+    (contract { nodes = byName reader.names (_: { toplevel = null; }) // byName read (name: nodes.${name}); }).answer
+    // {
+      theirs = {
+        inherit (reader) tool shared;
+        inherit unread;
+        nodes = byName read (name: theirs.${name}.settings);
+      };
+    };
+  # A node that needs other nodes has all of them read.
+  share = names: reading names (if any (name: nodes.${name} ? dependsOn || nodes.${name} ? deploy.buildHost) names then reader.names else [ ]);
+
+  own = contract value;
+  # Each node of another tool has a contract of its own, or the first system would wait for the settings of all.
+  contractOf =
+    system:
+    let
+      name = head (builtins.split "/" system);
+    in
+    if reader == null then own else contract { nodes.${name} = builtins.intersectAttrs { toplevel = null; profiles = null; } nodes.${name}; };
 in
 {
-  # The contract. Another tool's settings can cost a run of the module system for each node, so only those are read whose
-  # names match one of the patterns; null matches all. A node that needs other nodes has all of them read.
+  inherit share;
+
+  # The contract. Of another tool's nodes it reads those whose names match one of the patterns; null matches all.
+  # Where that is slow, it leaves them to several processes, which each ask for a `share`.
   answer =
     patterns:
     let
-      own = (contract value).answer;
       named = filter (name: patterns == null || any (pattern: match pattern name != null) patterns) reader.names;
-      read = if any (name: nodes.${name} ? dependsOn || nodes.${name} ? deploy.buildHost) named then reader.names else named;
     in
     if reader == null then
-      own // (if own.problems != [ ] && unrelated then { theirs.unrelated = if isDerivation value then "package" else "data"; } else { })
+      own.answer // (if own.answer.problems != [ ] && unrelated then { theirs.unrelated = if isDerivation value then "package" else "data"; } else { })
+    else if reader.slow or false && length named > 1 then
+      reading [ ] named
     else
-      (contract { nodes = byName reader.names (_: { toplevel = null; }) // byName read (name: nodes.${name}); }).answer
-      // {
-        theirs = {
-          inherit (reader) tool shared;
-          nodes = byName read (name: theirs.${name}.settings);
-        };
-      };
+      share named;
 
+  # Evaluates the named systems in their order, and traces a line for each: the mark, its index, and
+  # the system as JSON, or null if it throws. tryEval catches throw and assert, but not abort and
+  # type errors. A single system is not caught, so that its error is Nix's own.
   announce =
     mark: names:
-    let
-      asked = byName (map (name: head (builtins.split "/" name)) names) (name: builtins.intersectAttrs { toplevel = null; profiles = null; } nodes.${name});
-    in
-    (contract (if reader == null then value else { nodes = asked; })).announce mark names;
+    builtins.foldl' (
+      i: name:
+      let
+        system = (contractOf name).written name;
+        attempt = builtins.tryEval system;
+        answer =
+          if length names == 1 then
+            system
+          else if attempt.success then
+            attempt.value
+          else
+            null;
+      in
+      builtins.trace "${mark} ${toString i} ${builtins.toJSON answer}" (i + 1)
+    ) 0 names;
 }

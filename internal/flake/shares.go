@@ -1,0 +1,105 @@
+package flake
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"runtime"
+	"slices"
+
+	"github.com/sourcegraph/conc/pool"
+	"github.com/tidwall/gjson"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+)
+
+// shareSize is how many nodes of a hive one run of Nix reads at most. It keeps each node's modules, over 100 MB, until it ends.
+const shareSize = 8
+
+// inShares divides nodes among runs of Nix that work side by side, and returns their answers in the order of the nodes.
+func inShares[Answer any](ctx context.Context, processes int, nodes []string, ask func(context.Context, []string) (Answer, error)) ([]Answer, error) {
+	processes = machineLimits(freeMemory(ctx, child.Local{}, runtime.GOOS), processes).processes
+	shares := slices.Collect(slices.Chunk(nodes, min(shareSize, 1+max(0, len(nodes)-1)/processes)))
+	answers := make([]Answer, len(shares))
+	runs := pool.New().WithMaxGoroutines(processes).WithContext(ctx).WithCancelOnError().WithFirstError()
+	for i, share := range shares {
+		runs.Go(func(ctx context.Context) (err error) {
+			answers[i], err = ask(ctx, share)
+			return err
+		})
+	}
+	return answers, runs.Wait()
+}
+
+// unread are the nodes of another tool whose settings an answer still lacks; see nix/readers/default.nix.
+func unread(answer []byte) (names []string) {
+	read := gjson.GetBytes(answer, "theirs.nodes").Map()
+	for _, name := range gjson.GetBytes(answer, "theirs.unread").Array() {
+		if !read[name.Str].Exists() {
+			names = append(names, name.Str)
+		}
+	}
+	return names
+}
+
+// withUnread asks for those settings, and returns the answer that one run of Nix would have given.
+func (s *Session) withUnread(ctx context.Context, whole child.Result) (child.Result, error) {
+	for names := unread(whole.Stdout); len(names) > 0; names = unread(whole.Stdout) {
+		shares, err := inShares(ctx, s.Processes, names, func(ctx context.Context, names []string) (child.Result, error) {
+			return s.eval(ctx, child.Command{}, "--json", "--apply", s.request.shareExpression(names))
+		})
+		if err != nil {
+			return whole, err
+		}
+		for _, share := range shares {
+			if whole.Stdout, err = join(whole.Stdout, share.Stdout); err != nil {
+				return whole, fmt.Errorf("the answer of nix eval: %w", err)
+			}
+			whole.Stderr = append(whole.Stderr, share.Stderr...)
+		}
+		if slices.Contains(unread(whole.Stdout), names[0]) {
+			return whole, fmt.Errorf("nix eval gave no answer about the node %s", names[0])
+		}
+	}
+	return whole, nil
+}
+
+// partial is an answer about another tool's map, as far as it depends on the nodes that were read.
+type partial struct {
+	Nodes    []json.RawMessage
+	Problems []json.RawMessage
+	Theirs   struct {
+		Tool   string                     `json:"tool"`
+		Shared json.RawMessage            `json:"shared"`
+		Nodes  map[string]json.RawMessage `json:"nodes"`
+		Unread []string                   `json:"unread"`
+	}
+}
+
+// join adds to an answer what another one says about the nodes that it has read.
+func join(answer, share []byte) ([]byte, error) {
+	var fields map[string]any
+	var all, more partial
+	if err := errors.Join(json.Unmarshal(answer, &fields), json.Unmarshal(answer, &all), json.Unmarshal(share, &more)); err != nil {
+		return nil, err
+	}
+	for _, node := range more.Nodes {
+		name := gjson.GetBytes(node, "name").Str
+		i := slices.IndexFunc(all.Nodes, func(n json.RawMessage) bool { return gjson.GetBytes(n, "name").Str == name })
+		if i >= 0 && more.Theirs.Nodes[name] != nil {
+			all.Nodes[i] = node
+		}
+	}
+	for _, p := range more.Problems {
+		if !slices.ContainsFunc(all.Problems, func(known json.RawMessage) bool { return bytes.Equal(known, p) }) {
+			all.Problems = append(all.Problems, p)
+		}
+	}
+	maps.Copy(all.Theirs.Nodes, more.Theirs.Nodes)
+	all.Theirs.Unread = append(all.Theirs.Unread, more.Theirs.Unread...)
+	fields["nodes"], fields["problems"], fields["theirs"] = all.Nodes, all.Problems, all.Theirs
+	return json.Marshal(fields)
+}
