@@ -27,6 +27,8 @@ type Evaluator struct {
 	// Processes is how many runs of Nix may evaluate systems at once; 0 means as many as this machine
 	// has processors and free memory for.
 	Processes int
+	// OwnHeap says that the operator has set [HeapVariable].
+	OwnHeap bool
 }
 
 // ForNix is a reference as Nix gets it.

@@ -18,6 +18,13 @@ import (
 // needs 0.6 GB; a single one may use more.
 const processMemory = 3 << 29 // 1.5 GiB
 
+// HeapVariable sets the size at which Nix's collector first runs; without it that is 384 MiB at most (eval-gc.cc).
+const HeapVariable = "GC_INITIAL_HEAP_SIZE"
+
+// largeHeap spares a system most collections, a tenth of its time, for a fifth more memory. A process then has room for fewer
+// systems, so only the one system of a run gets it.
+const largeHeap = HeapVariable + "=1G"
+
 // limits are what evaluations may use of this machine.
 type limits struct {
 	processes int

@@ -3,9 +3,11 @@ package flake
 import (
 	"os"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 )
 
 func TestMachineLimits(t *testing.T) {
@@ -33,6 +35,30 @@ func TestFreeMemoryOfAMac(t *testing.T) {
 	} {
 		if got := freeMemory(t.Context(), &scripted{t: t, steps: []step{{stdout: answer}}}, "darwin"); got != want {
 			t.Errorf("%q: got %d, want %d", answer, got, want)
+		}
+	}
+}
+
+func TestOnlyASingleSystemGetsALargeHeap(t *testing.T) {
+	if freeMemory(t.Context(), child.Local{}, runtime.GOOS) < 2*processMemory {
+		t.Skip("too little memory is free for such a heap")
+	}
+	store := nixtest.New(t)
+	store.Runner.Env = append(store.Runner.Env, HeapVariable+"=64M")
+	ref := store.Flake(t, `{ nodes = builtins.mapAttrs (_: _: { toplevel = system "heap-${builtins.getEnv "`+HeapVariable+`"}" { }; }) { a = 0; b = 0; }; }`)
+	for _, tt := range []struct {
+		on   string
+		own  bool
+		want string
+	}{{"a", false, "1G"}, {"a", true, "64M"}, {"a,b", false, "64M"}} {
+		r := Request{Ref: ref, Impure: true}
+		selecting(t, tt.on, "")(&r)
+		m, err := Evaluator{Runner: store.Runner, Processes: 1, OwnHeap: tt.own}.Evaluate(t.Context(), r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := m.Nodes[0].Toplevel.String(); !strings.HasSuffix(got, "-heap-"+tt.want) {
+			t.Errorf("%+v: got %s", tt, got)
 		}
 	}
 }

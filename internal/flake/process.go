@@ -21,6 +21,7 @@ type process struct {
 	session *Session
 	share   share
 	memory  int64
+	env     []string
 }
 
 // end is how a process ended.
@@ -70,7 +71,7 @@ func (p process) run(ctx context.Context, events chan<- event) {
 	var running conc.WaitGroup
 	running.Go(func() {
 		defer close(ended)
-		result, err = asking.eval(ctx, child.Command{Started: func(id int) { pid.Store(int64(id)) }},
+		result, err = asking.eval(ctx, child.Command{Env: p.env, Started: func(id int) { pid.Store(int64(id)) }},
 			"--json", "--apply", p.session.request.systemsExpression(traces.mark, p.share.names))
 	})
 	e := end{share: p.share, left: p.share.names, good: map[string]json.RawMessage{}}

@@ -138,7 +138,9 @@ func (o *Options) Evaluator(ctx context.Context, ref string) (flake.Evaluator, *
 		return flake.Evaluator{}, nil, err
 	}
 	runner.Env = slices.Concat(runner.Env, env)
-	return flake.Evaluator{Runner: runner, Exact: exact, Limit: o.EvalTimeout, Cache: o.evalCache(), Processes: o.EvalProcesses}, dir, nil
+	return flake.Evaluator{
+		Runner: runner, Exact: exact, Limit: o.EvalTimeout, Cache: o.evalCache(), Processes: o.EvalProcesses, OwnHeap: o.Getenv(flake.HeapVariable) != "",
+	}, dir, nil
 }
 
 // fetchEnv is for the programs that Nix starts to fetch inputs.
