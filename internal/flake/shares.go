@@ -1,7 +1,6 @@
 package flake
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -63,6 +62,9 @@ func (s *Session) withUnread(ctx context.Context, whole child.Result) (child.Res
 		if slices.Contains(unread(whole.Stdout), names[0]) {
 			return whole, fmt.Errorf("nix eval gave no answer about the node %s", names[0])
 		}
+		if err := s.sameFlake(ctx); err != nil {
+			return whole, err
+		}
 	}
 	return whole, nil
 }
@@ -70,7 +72,7 @@ func (s *Session) withUnread(ctx context.Context, whole child.Result) (child.Res
 // partial is an answer about another tool's map, as far as it depends on the nodes that were read.
 type partial struct {
 	Nodes    []json.RawMessage
-	Problems []json.RawMessage
+	Problems []map[string]string
 	Theirs   struct {
 		Tool   string                     `json:"tool"`
 		Shared json.RawMessage            `json:"shared"`
@@ -94,12 +96,14 @@ func join(answer, share []byte) ([]byte, error) {
 		}
 	}
 	for _, p := range more.Problems {
-		if !slices.ContainsFunc(all.Problems, func(known json.RawMessage) bool { return bytes.Equal(known, p) }) {
+		if !slices.ContainsFunc(all.Problems, func(known map[string]string) bool { return maps.Equal(known, p) }) {
 			all.Problems = append(all.Problems, p)
 		}
 	}
 	maps.Copy(all.Theirs.Nodes, more.Theirs.Nodes)
-	all.Theirs.Unread = append(all.Theirs.Unread, more.Theirs.Unread...)
+	if len(more.Theirs.Unread) > 0 { // it names all nodes
+		all.Theirs.Unread = more.Theirs.Unread
+	}
 	fields["nodes"], fields["problems"], fields["theirs"] = all.Nodes, all.Problems, all.Theirs
 	return json.Marshal(fields)
 }

@@ -1,14 +1,18 @@
 package flake
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -38,7 +42,7 @@ func read(m nodemap.Map) (names []string) {
 }
 
 func TestSettingsOfAHiveInShares(t *testing.T) {
-	k := newKeeping(t, hiveOf(`n12.dependsOn = [ "n29" ];`))
+	k := newKeeping(t, hiveOf(`n12.dependsOn = [ "n29" ]; n13.dependsOn = [ "n29" ];`))
 	for _, tt := range []struct {
 		on                string
 		namesOnly         bool
@@ -47,6 +51,7 @@ func TestSettingsOfAHiveInShares(t *testing.T) {
 		{"n10", false, 1, 1},
 		{"n10,n11", false, 2, 3},
 		{"n12", false, 20, 4}, // it needs another node
+		{"n12,n13", false, 20, 6},
 		{"", true, 0, 1},
 		{"", false, 20, 4}, // the answer before was not saved
 		{"", true, 20, 0},
@@ -73,6 +78,21 @@ func TestMistakesInSeveralShares(t *testing.T) {
 		if !regexp.MustCompile(want).MatchString(fmt.Sprint(err)) {
 			t.Errorf("%s: got %v, want %s", ours, err, want)
 		}
+	}
+}
+
+func TestEditBetweenShares(t *testing.T) {
+	k := newKeeping(t, hiveOf(""))
+	k.run.before = func([]string) {
+		if k.run.evaluations == 3 {
+			if err := os.WriteFile(filepath.Join(k.dir, "new.nix"), nil, 0o600); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	_, err := Evaluator{Runner: k.run, Cache: k.keep, Processes: 1}.Evaluate(t.Context(), Request{Ref: k.ref, SettingsOnly: true})
+	if !errors.Is(err, evaluation.ErrChanged) {
+		t.Errorf("got %v, want %v", err, evaluation.ErrChanged)
 	}
 }
 

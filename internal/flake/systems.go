@@ -183,7 +183,7 @@ func (s *systems) run(ctx context.Context) error {
 
 // sameFlake makes sure that all processes read the same flake. We don't go on with another one, which
 // may be half of an edit.
-func (s *systems) sameFlake(ctx context.Context) error {
+func (s *Session) sameFlake(ctx context.Context) error {
 	if s.answers == nil {
 		return nil
 	}

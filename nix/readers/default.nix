@@ -86,7 +86,9 @@ let
     let
       node = theirs.${name};
     in
-    (if node ? system then { toplevel = node.system; } else { }) // merge ([ node.fields ] ++ node.ours)
+    builtins.addErrorContext "while reading the node ${name}" (
+      (if node ? system then { toplevel = node.system; } else { }) // merge ([ node.fields ] ++ node.ours)
+    )
   );
 
   # The contract with the settings of some nodes of another tool. `unread` are those for which the program must ask next.
@@ -101,7 +103,14 @@ let
       };
     };
   # A node that needs other nodes has all of them read.
-  share = names: reading names (if any (name: nodes.${name} ? dependsOn || nodes.${name} ? deploy.buildHost) names then reader.names else [ ]);
+  share =
+    names:
+    if !any (name: nodes.${name} ? dependsOn || nodes.${name} ? deploy.buildHost) names then
+      reading names [ ]
+    else if reader.slow or false then
+      reading names reader.names
+    else
+      reading reader.names [ ];
 
   own = contract value;
   # Each node of another tool has a contract of its own, or the first system would wait for the settings of all.
