@@ -19,7 +19,8 @@ type Tenure struct {
 	Preceded, Holds bool
 }
 
-// activationWait is how long a deploy with steps waits for an activation, unless its own limit is shorter.
+// activationWait is how long a deploy with steps waits for an activation, unless its own limit is shorter. Steps
+// don't run beside one, because a dump must not be that of a half-migrated database.
 const activationWait = 10 * time.Minute
 
 // Awaited says what the deploy waits for before it decides anew, and for how long at most; empty for nothing.
