@@ -44,7 +44,7 @@ IS_SLOW = '^($(subst $(empty) ,|,$(strip $(SLOW))))$$'
 # Without Go's test cache, which doesn't see the sources of what tests build with `go build`.
 SUITE = RIG=required $(GO) test -race -vet=off -count=1 -p 3 -parallel 6 -timeout 60m $(TESTFLAGS)
 
-test: ## format, vet, unit tests and the main scenarios on real hosts, within ten minutes on two cores
+test: ## format, vet, unit tests and the main scenarios on real hosts, in about ten minutes on two cores
 	$(MAKE) --jobs=2 --output-sync deps vet
 	$(SUITE) -skip $(IS_SLOW) ./tests/... ./...
 
