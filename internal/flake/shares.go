@@ -90,8 +90,10 @@ func join(answer, share []byte) ([]byte, error) {
 	}
 	for _, node := range more.Nodes {
 		name := gjson.GetBytes(node, "name").Str
-		i := slices.IndexFunc(all.Nodes, func(n json.RawMessage) bool { return gjson.GetBytes(n, "name").Str == name })
-		if i >= 0 && more.Theirs.Nodes[name] != nil {
+		if more.Theirs.Nodes[name] == nil {
+			continue // the share has only its name
+		}
+		if i := slices.IndexFunc(all.Nodes, func(n json.RawMessage) bool { return gjson.GetBytes(n, "name").Str == name }); i >= 0 {
 			all.Nodes[i] = node
 		}
 	}
