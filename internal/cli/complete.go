@@ -62,7 +62,7 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 	case f.Name == "build-host":
 		return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 			var all []string
-			for _, n := range c.nodes(cmd, args, word) {
+			for _, n := range c.nodes(cmd, args, "") { // its @ follows a user, and begins no tag
 				all = append(all, word[:strings.Index(word, "@")+1]+n.Name)
 			}
 			return beginning(all, word), nothing
