@@ -121,6 +121,8 @@ type Rollout struct {
 	Strategy    rollout.Strategy `json:"strategy"`
 	// Selection is "all", "explicit" or empty; see [Rollout.Explicit].
 	Selection string `json:"selection"`
+	// Ask makes commands that change hosts ask for confirmation unless --yes is given.
+	Ask bool `json:"ask,omitzero"`
 }
 
 // Explicit reports whether the operator must say which hosts to change.

@@ -27,7 +27,7 @@
       nodes = deploy-ssh.lib.mkNodes {
         inherit (self) nixosConfigurations;
         nodes = import ./nodes.nix;
-        # rollout = { canary = 1; parallel = 4; };
+        rollout.ask = true; # ask before changing a host; --yes skips the question
         # defaults.deploy.confirm = "5m";
       };
 

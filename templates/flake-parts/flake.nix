@@ -24,6 +24,9 @@
         ];
       };
 
+      # Ask before changing a host; --yes skips the question.
+      deploy-ssh.rollout.ask = true;
+
       # What `deploy-ssh apply` deploys; checked by `nix flake check`.
       deploy-ssh.nodes.web = {
         host = "web.example.org";

@@ -27,7 +27,7 @@ var judged = map[string]struct{ kept, taken string }{
 	"profile":    {"package kind user link activate", ""},
 	"expect":     {"machineId hostName", ""},
 	"deploy":     {"confirm reboot specialisation keep keepDays settle switchTimeout goBack overwrite substitute delta buildOnTarget", "buildHost"},
-	"rollout":    {"parallel maxFailures canary batch pause strategy selection", ""},
+	"rollout":    {"parallel maxFailures canary batch pause strategy selection ask", ""},
 	"shared":     {"user", "key options"},
 	"entry":      {"host user hostKey", "key options"},
 	"stage":      {"program user", "password"},
