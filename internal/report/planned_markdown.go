@@ -62,3 +62,9 @@ func fenced(language, text string) string {
 	fence := strings.Repeat("`", longest+1)
 	return fence + language + "\n" + strings.TrimRight(text, "\n") + "\n" + fence + "\n\n"
 }
+
+// resultsMarkdown is the summary of a deploy for a pull request's comment.
+func (t *Text) resultsMarkdown(s Summary) string {
+	plain := Text{results: t.results, goal: t.goal}
+	return fenced("text", plain.resultsText(s))
+}

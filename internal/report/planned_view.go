@@ -15,6 +15,8 @@ type PlanForm struct {
 	All      bool
 	Markdown bool
 	Diffs    Diffs
+	// Prompt says that a question follows, so the last screen must be enough to answer it.
+	Prompt bool
 }
 
 // Diffs says where the texts of files appear. Files in the store hold tokens more often than they should.
