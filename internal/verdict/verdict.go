@@ -239,6 +239,7 @@ const (
 	ExitUnknown     = 3
 	ExitDegraded    = 4
 	ExitDrift       = 5 // only from status: a host is not as wanted
+	ExitChanges     = 6 // only from plan --detailed-exitcode: there is something to deploy
 	ExitInterrupted = 130
 )
 
