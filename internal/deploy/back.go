@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // goBack takes the host back, if the phase has ended in a failure that calls for that. That is the way out of a
@@ -15,7 +14,7 @@ func (w *Worker) goBack(ctx context.Context) {
 		return
 	}
 	w.diagnose(ctx) // afterwards the units have not failed any more
-	patient, why, lockedOut := context.WithoutCancel(ctx), w.End().Reason, w.End().Verdict == verdict.NoLogin
+	patient, why, lockedOut := context.WithoutCancel(ctx), w.End().Reason, w.MayBeLockedOut()
 	for _, old := range way.Profiles {
 		w.Log.Line(w.Phase().Name, why+": putting the profile "+old.Name+" back")
 		w.profiles.Return(patient, old)

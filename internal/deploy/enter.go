@@ -84,7 +84,8 @@ func (w *Worker) probe(ctx context.Context) {
 func (w *Worker) probed(ctx context.Context, h *host.Host, failure *cause.Failure) {
 	w.entry.triedAt, w.entry.slow = time.Now(), ""
 	orphaned := h != nil && h.Hold != nil && process.Ended(h.Hold.Process)
-	if !w.Add(record.Probed{Host: h, At: w.entry.triedAt, Failure: failure, Orphaned: orphaned}) {
+	nested := h != nil && h.Hold != nil && process.IsAncestor(h.Hold.Process)
+	if !w.Add(record.Probed{Host: h, At: w.entry.triedAt, Failure: failure, Orphaned: orphaned, Nested: nested}) {
 		return
 	}
 	w.entry.slow = w.Session.SlowLogin()

@@ -37,6 +37,8 @@ type holding struct {
 	vars     shell.Vars // those of hold.sh; nil before the first phase that needs the hold
 	stop     context.CancelFunc
 	renewing conc.WaitGroup
+	// unanswered says that the request for the lock failed in a way that may still have taken it.
+	unanswered bool
 }
 
 // awaitHost waits for another deploy, and makes the plan anew.
@@ -100,7 +102,7 @@ func (w *Worker) holdFor(ctx context.Context, phase job.Phase, act func()) {
 	}
 }
 
-// takeHold reports whether the deploy goes on. The phase meets any other error than a refusal itself.
+// takeHold takes the lock on the host, and reports whether the deploy has it.
 func (w *Worker) takeHold(ctx context.Context) bool {
 	if !w.Plan().CanHold() {
 		return true
@@ -108,11 +110,17 @@ func (w *Worker) takeHold(ctx context.Context) bool {
 	if w.arm(ctx); w.Plan().Holds {
 		return true
 	}
-	if profile.Taken(w.callHold(ctx, "taking the host", "hold")) {
+	err := w.Session.Retry(ctx, func() error { return w.callHold(ctx, "locking the host", "hold") })
+	switch {
+	case profile.Taken(err):
 		w.Add(record.Preceded{})
-		return false
+	case err != nil:
+		w.hold.unanswered = true
+		w.Add(record.Failed{Failure: w.Fail(ctx, err)})
+	default:
+		w.Add(record.Held{})
 	}
-	return w.Add(record.Held{})
+	return err == nil
 }
 
 // arm has each later script that writes take or check the hold, and keeps that alive.
@@ -132,12 +140,15 @@ func (w *Worker) holdVars() shell.Vars {
 	if p.Source != nil {
 		who.Deployer = p.Source.Deployer
 	}
+	if p.Nested {
+		who = *p.Host.Hold
+	}
 	after := p.Host.LastHold.Run + " "
 	if !p.TakesOver() { // one that has renewed its hold since the probe is alive after all
 		after += p.Host.LastHold.Until + "."
 	}
 	return shell.Vars{
-		"hold_id": w.ID, "hold_who": who.Line(), "hold_after": after,
+		"hold_id": who.Run, "hold_who": who.Line(), "hold_after": after,
 		"hold_lease": int(lease.Seconds()), "hold_reboot": int(p.Limits.Reboot.Seconds()),
 	}
 }
@@ -189,7 +200,9 @@ func (w *Worker) releaseHold(ctx context.Context) {
 	w.hold.stop()
 	w.hold.renewing.Wait()
 	v := w.End().Verdict
-	if released := v.Good() && w.hold.vars["hold_ends"] == true; released || !w.Plan().Holds || v == verdict.Unknown || !w.Session.Alive() {
+	released := v.Good() && w.hold.vars["hold_ends"] == true
+	ours := (w.Plan().Holds || w.hold.unanswered) && !w.Plan().Nested
+	if released || !ours || v == verdict.Unknown || !w.Session.Alive() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseLimit)

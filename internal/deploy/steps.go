@@ -23,8 +23,8 @@ import (
 func (w *Worker) takeStep(ctx context.Context, phase job.Phase) {
 	step := phase.Part.Of(w.Plan().Node)[phase.Index]
 	e := record.Stepped{Taken: steps.Taken{Name: step.Name, Module: step.Module, Part: phase.Part, State: steps.Failed}}
-	if err := w.steps.attempt(ctx, step, &e, w.takeHold); w.Plan().Preceded {
-		return
+	if err := w.steps.attempt(ctx, step, &e, w.takeHold); w.Plan().Preceded || w.End() != nil {
+		return // the step did not get the lock
 	} else if err != nil {
 		e.Saw, e.Failure = err.Error(), w.Fail(ctx, err)
 	}

@@ -70,12 +70,17 @@ func (s *stepper) askGuards(ctx context.Context) {
 }
 
 // unhealthy says why the host must not return to its pool now. Steps and undos can break or repair units, so it updates
-// back. Without a connection or an answer, the last reading counts.
+// back. Without a connection, the last reading counts.
 func (s *stepper) unhealthy(ctx context.Context, back *steps.Back) string {
 	if len(back.Units) > 0 && s.Session.Alive() {
-		if now, err := s.readSteady(ctx, cmp.Or(back.Last.Running, back.Before.Running)); err == nil && now.UnitsUnread == "" {
-			back.Last = now
+		now, err := s.readSteady(ctx, cmp.Or(back.Last.Running, back.Before.Running))
+		switch {
+		case err != nil:
+			return "the host's units could not be checked: " + err.Error()
+		case now.UnitsUnread != "":
+			return "the host's units could not be checked: " + now.UnitsUnread
 		}
+		back.Last = now
 	}
 	return back.Unhealthy()
 }

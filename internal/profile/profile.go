@@ -28,7 +28,7 @@ type Kind interface {
 	Preview(ctx context.Context) (*report.Units, error)
 	// Take takes one of the kind's own phases, and adds its events to the record.
 	Take(ctx context.Context, phase job.Phase)
-	// Login tries a fresh login. It fails only if nobody can get in.
+	// Login tries a new SSH connection. It returns nil only if that worked, so an interrupt is a failure, too.
 	Login(ctx context.Context) *cause.Failure
 	// GoBack activates the old generation again, because of why.
 	GoBack(ctx context.Context, why string)

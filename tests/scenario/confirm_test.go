@@ -47,10 +47,10 @@ func confirmBehindAFirewall(t *testing.T, w scenario.World, r *rig.Rig) {
 		{fault: "logins hang until the host is back", attribute: "dropsNew", flags: "--confirm 3s", before: sh("touch /run/firewall-stays"), at: up,
 			during: sh(`await 'ls /run/deploy-ssh/*-*/back.result'
 rm /run/firewall-stays; for f in -4 -6; do for p in 76 77; do while ip $f rule del pref $p 2>/dev/null; do :; done; done; done`),
-			want: verdict.RolledBack, code: 1, reason: "fresh login", stays: true},
+			want: verdict.RolledBack, code: 1, reason: "within 3s of the activation", stays: true},
 		{fault: "logins hang and the look comes late", attribute: "dropsNew", flags: "--confirm 2s --settle 6s", want: verdict.RolledBack, code: 1, reason: "within 2s of the activation", stays: true},
 		{fault: "the open connection freezes, too", attribute: "dropsAll", flags: "--keepalive-timeout 6s --connect-timeout 10s --reconnect-timeout 30s",
-			want: verdict.RolledBack, code: 1, reason: "no fresh login reached the host within 5s", note: "reconnected", stays: true},
+			want: verdict.RolledBack, code: 1, reason: "within 5s of the activation", note: "reconnected", stays: true},
 		{fault: "fragile", attribute: "fragile", want: verdict.Switched, note: "went back by itself"},
 		{fault: "the old system comes back with a failed unit", attribute: "dropsNew", flags: "--confirm 10s", at: up, during: sh("touch /run/broken"),
 			want: verdict.RolledBack, code: 1, reason: "newly failed: fragile.service", stays: true},

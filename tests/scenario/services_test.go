@@ -163,8 +163,8 @@ func TestUsersAndTheirShells(t *testing.T) {
 		w.apply(t, ".#sudo --settle 0s", 0, "switched")
 	})
 	t.Run("an activation that doesn't end", func(t *testing.T) {
-		w.scripts(t, "hook", "sleep 5")
+		w.scripts(t, "hook", "sleep 7")
 		o := w.call(t, "apply .#other --settle 0s --confirm 3s", 0, "")
-		has(t, o.Stdout+o.Stderr, "the host can't go back until the activation ends", "--switch-timeout")
+		has(t, o.Stdout+o.Stderr, "until the activation ends", "--switch-timeout")
 	})
 }

@@ -141,7 +141,7 @@ func (p *Plan) chooseSystem() *verdict.Decision {
 		switch {
 		case err != nil:
 			return ends(verdict.Unusable, "the host runs no NixOS system: "+err.Error())
-		case verdict.UnderWay(h):
+		case verdict.UnderWay(h) && !p.hasNoSecretsToPlace():
 			return ends(verdict.Locked, "another deploy of this host is under way")
 		}
 		p.Node.Toplevel = running

@@ -15,6 +15,9 @@ import (
 type Tenure struct {
 	// Orphaned says that the probe shows the hold of a process of this user and machine that has ended.
 	Orphaned bool
+	// Nested says that the lock belongs to the deploy-ssh that has started this one, in a step. This run then works under
+	// that lock, and leaves it in place.
+	Nested bool
 	// Preceded says that another deploy has taken the host since the probe, and Holds that this one has.
 	Preceded, Holds bool
 }
@@ -28,11 +31,11 @@ func (p *Plan) Awaited() (what string, limit time.Duration) {
 	h, budget := p.Host, time.Duration(p.Limits.LockAttempts)*p.Limits.LockInterval
 	activation := slices.IndexFunc(h.Runs, func(r host.Run) bool { return r.Name == host.Activating && r.State == "running" })
 	switch {
-	case p.Holds || p.Goal == GoalVisit || !p.Goal.ChangesHosts():
+	case p.Holds || p.Goal == GoalVisit || !p.Goal.ChangesHosts() || p.hasNoSecretsToPlace():
 	case p.Preceded:
 		return "another deploy", budget
 	case p.End != nil && (p.End.Verdict == verdict.Unusable || p.End.Verdict == verdict.Stale): // no wait mends that
-	case h.Hold != nil && !p.TakesOver():
+	case h.Hold != nil && !p.TakesOver() && !p.Nested:
 		return h.Hold.String(), budget
 	// That of a killed deploy, or of a program that takes no hold. Which steps are due depends on what the host runs
 	// afterwards, and a dump must not be made meanwhile.
@@ -45,7 +48,14 @@ func (p *Plan) Awaited() (what string, limit time.Duration) {
 
 // TakesOver reports whether the deploy takes the host from one that holds it.
 func (p *Plan) TakesOver() bool {
-	return p.Host.Hold != nil && (p.Orphaned || p.Rollback != nil && p.Rollback.TakeOver)
+	return p.Host.Hold != nil && !p.Nested && (p.Orphaned || p.Rollback != nil && p.Rollback.TakeOver)
+}
+
+// BesideAnother reports whether another deploy, or an activation that it has left behind, was still at work on the host when this
+// run last probed it, and this run has not replaced that deploy.
+func (p *Plan) BesideAnother() bool {
+	locked := p.Host.Hold != nil && !p.TakesOver()
+	return p.Nested || (!p.Holds && (locked || verdict.UnderWay(p.Host)))
 }
 
 // CanHold is false without root or NixOS, where only profiles are deployed. Each of those keeps its own activations apart.
@@ -63,6 +73,6 @@ func (p *Plan) HoldsByActivation(phase Phase) bool {
 
 // EndsWith reports whether nothing is left to write after the phase, if that makes a good boot entry.
 func (p *Plan) EndsWith(phase Phase) bool {
-	return phase.Name == report.Finalize && phase == p.Phases[len(p.Phases)-1] &&
+	return phase.Name == report.Finalize && phase == p.Phases[len(p.Phases)-1] && !p.Nested &&
 		!p.HasSteps() && len(p.Host.OpenSteps) == 0 && !p.SecretsDue
 }

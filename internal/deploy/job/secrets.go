@@ -24,6 +24,12 @@ func (p *Plan) admitSecrets() *verdict.Decision {
 	return ends(verdict.Unchanged, "")
 }
 
+// hasNoSecretsToPlace reports whether a run of secrets alone has nothing to do, whatever another deploy does meanwhile:
+// neither the node nor its host has any.
+func (p *Plan) hasNoSecretsToPlace() bool {
+	return p.Goal == GoalSecrets && len(p.Node.Secrets) == 0 && len(p.Host.Secrets) == 0 && !p.Host.SecretsOpen
+}
+
 // describeSecrets says how the host's secrets differ from what is wanted.
 func (p *Plan) describeSecrets() string {
 	if p.RestoresSecrets() {

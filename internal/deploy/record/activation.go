@@ -132,14 +132,24 @@ func (e *Activated) ConfirmedAfterAll(r *Record) bool {
 
 // Unconfirmed says why no fresh login counts. That doesn't hide how the switch itself ended.
 func (e *Activated) Unconfirmed(r *Record) string {
+	// A login that hangs behind a firewall gets through when the host has rolled back, and so has no failure of its own.
+	why := fmt.Sprintf("no new SSH connection succeeded within %v of the activation", e.Confirm)
 	if e.Login == nil {
-		return fmt.Sprintf("no fresh login reached the host within %v of the activation", e.Confirm)
+		return why
 	}
-	why := fmt.Sprintf("a fresh login reached the host too late: it waits only %v", e.Confirm)
 	if e.Login.Failure != nil {
-		why = e.Login.Failure.Text
+		why = loginFailure(e.Login.Failure, e.Confirm > 0)
 	}
 	return why + prefixed("; before that: ", e.judgeRun(r, &finding{}).Reason)
+}
+
+// loginFailure describes a failed test login. The error about a changed host key advises replacing the known key, which
+// would be wrong for a host that rolls back to that key.
+func loginFailure(f *cause.Failure, rollsBack bool) string {
+	if rollsBack && f.Class == cause.KeyRefused {
+		return "the test login failed, because the host showed a different host key after the activation"
+	}
+	return f.Text
 }
 
 // baseline is the host with the units that had failed before the first try.
@@ -203,6 +213,8 @@ func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
 			return d
 		}
 		return overrule(back.Verdict, back.Reason)
+	case e.Again != nil && e.Again.Interrupted:
+		return overrule(verdict.Unknown, interruptedLogin+judged)
 	case e.Again != nil:
 		return overrule(verdict.NoLogin, e.Again.Text+judged+"; an earlier login has confirmed the new system, so the host does not go back")
 	case e.Return != nil || login == nil || !e.Run.Seen || *login == Login{}:
@@ -210,7 +222,7 @@ func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
 	case login.Failure == nil:
 		return overrule(verdict.Superseded, "an earlier deploy was not confirmed in time, so the host is going back to its old system"+judged)
 	case login.Failure.Interrupted:
-		return verdict.Decision{Verdict: verdict.Unknown, Reason: "interrupted before a fresh login succeeded" + judged + e.withoutLogin(e.Run.Host)}
+		return verdict.Decision{Verdict: verdict.Unknown, Reason: interruptedLogin + judged + e.withoutLogin(e.Run.Host)}
 	case e.Look != nil && e.Look.Running != r.plan.ToRun():
 		return *left(e.Run.Host, *e.Look, e.Unconfirmed(r))
 	}
@@ -310,15 +322,20 @@ func left(before, now host.Host, why string) *verdict.Decision {
 	return &verdict.Decision{Verdict: verdict.Superseded, Reason: why + "; meanwhile somebody switched the host to " + cmp.Or(now.Running, unreadable)}
 }
 
-// LoggedIn is a fresh login after something that can lock people out.
+const interruptedLogin = "interrupted before a test login succeeded"
+
+// LoggedIn is a test login after something that can lock people out. Only one without a failure has worked.
 type LoggedIn struct {
 	After   string
 	Failure *cause.Failure
 }
 
-func (e LoggedIn) assess(*Record) finding {
-	if e.Failure == nil {
+func (e LoggedIn) assess(r *Record) finding {
+	switch {
+	case e.Failure == nil:
 		return finding{}
+	case e.Failure.Interrupted:
+		return ends(verdict.Unknown, "after "+e.After+": "+interruptedLogin+", so check that you can still log in")
 	}
-	return ends(verdict.NoLogin, "after "+e.After+": "+e.Failure.Text)
+	return ends(verdict.NoLogin, "after "+e.After+": "+loginFailure(e.Failure, r.End() == nil && len(r.lockOutRollback()) > 0))
 }

@@ -25,8 +25,8 @@ func (w Way) Stays() bool { return w.System == "" && !w.Secrets && len(w.Profile
 // seen to its end on the host, and come before the boot entry: nothing goes back from a verdict that is unknown.
 func (r *Record) WayBack() (way Way) {
 	p, end := r.plan, r.End()
-	if _, login := r.ender().(LoggedIn); login && end != nil && r.Phase().Profile != "" && p.Settings.ConfirmTime() > 0 {
-		return Way{Profiles: r.returnable()} // the open connection may be the last way in
+	if r.MayBeLockedOut() {
+		return Way{Profiles: r.lockOutRollback()}
 	}
 	if end == nil || !r.Phase().Precedes(job.Finalize) {
 		return way
@@ -55,6 +55,22 @@ func (r *Record) WayBack() (way Way) {
 		way.System = p.OldSystem()
 	}
 	return way
+}
+
+// MayBeLockedOut reports whether the deploy has ended with a test login that failed or was interrupted.
+func (r *Record) MayBeLockedOut() bool {
+	_, login := r.ender().(LoggedIn)
+	return login && r.End() != nil
+}
+
+// lockOutRollback returns the profiles to roll back if the test login of this phase doesn't succeed. The host has no rollback
+// timer for them, so the open connection may be the last chance. That also applies after Ctrl-C, which is what people press
+// when a login hangs.
+func (r *Record) lockOutRollback() []job.Target {
+	if r.Phase().Profile == "" || r.plan.Settings.ConfirmTime() == 0 {
+		return nil
+	}
+	return r.returnable()
 }
 
 // ender is the event that has ended the deploy.

@@ -74,6 +74,8 @@ type LookedLast struct {
 
 func (e LookedLast) assess(r *Record) (f finding) {
 	switch p := r.plan; {
+	case e.Failure != nil && r.End().Verdict.Good() && p.MakesRun() && p.Work != steps.Nothing && !p.Goal.Boots():
+		return ends(verdict.Unknown, "the connection was lost at the end of the deploy, and a reboot would have undone it: "+e.Failure.Text)
 	case e.Failure != nil:
 		return Note("the connection was lost at the end of the deploy: " + e.Failure.Text).assess(r)
 	case e.Host.BootID == r.Last().BootID:

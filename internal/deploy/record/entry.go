@@ -58,13 +58,14 @@ type Probed struct {
 	Host    *host.Host
 	At      time.Time
 	Failure *cause.Failure
-	// Orphaned is that of [job.Tenure].
-	Orphaned bool
+	// Orphaned and Nested are those of [job.Tenure].
+	Orphaned, Nested bool
 }
 
 func (e Probed) update(k *job.Known) {
 	if e.Host != nil {
 		k.Host, k.At, k.Orphaned, k.Preceded = *e.Host, e.At, e.Orphaned, false
+		k.Nested = e.Nested
 	}
 }
 

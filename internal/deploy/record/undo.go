@@ -18,7 +18,7 @@ import (
 // StepsCleanup says how to end the open steps.
 func (r *Record) StepsCleanup() Cleanup {
 	switch {
-	case len(r.Open()) == 0:
+	case len(r.Open()) == 0, r.plan.Nested && !r.acted(): // the deploy that has started this one finishes or undoes them
 	case r.stepsComplete() && !r.reviewDue():
 		return Forget
 	case !r.stepsComplete() && r.undoDue() && r.Back().Unfit() == "":
@@ -100,7 +100,7 @@ type StepsLeft struct{}
 func (StepsLeft) assess(r *Record) (f finding) {
 	p, open := r.plan, r.Open()
 	switch {
-	case len(open) == 0, p.Host.Hold != nil && !p.Holds && !p.TakesOver(): // they are those of a deploy that goes on
+	case len(open) == 0, p.BesideAnother() && !r.acted(): // they are those of a deploy that goes on
 		return f
 	case r.stepsComplete():
 		f.note("these steps ran, but stay open until a deploy finds the host working after them: " + quoted(open))

@@ -3,10 +3,7 @@ package nixos
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
-
-	"github.com/sourcegraph/conc"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -101,37 +98,41 @@ func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, 
 	}
 }
 
-// overdue says why the host stays where it is, if an activation without a limit outlasts the time for the fresh login. The
-// result ends the watch, and may be called several times.
-func (s system) overdue(r activate.Run) (ended func()) {
-	if r.Confirm == 0 || r.Limit != 0 {
-		return func() {}
-	}
-	over := make(chan struct{})
-	var watch conc.WaitGroup
-	watch.Go(func() {
-		select {
-		case <-over:
-		case <-time.After(r.Confirm):
-			s.Log.Line(report.Switch, "the host can't go back until the activation ends")
-			s.Log.Line(report.Switch, "it has no time limit; --switch-timeout sets one")
+// explainOverdue returns a function that says, once, why the host can't roll back although the activation has taken longer than
+// the time allowed for the test login. Call it only when the host reports that the activation still runs: behind a firewall
+// that has frozen our connection, the activation may be over and the rollback timer running.
+func (s system) explainOverdue(r activate.Run) func() {
+	began, done := time.Now(), r.Confirm == 0 || r.Limit != 0
+	return func() {
+		if done || time.Since(began) < r.Confirm {
+			return
 		}
-	})
-	return sync.OnceFunc(func() { close(over); watch.Wait() })
+		done = true
+		s.Log.Line(report.Switch, "the host can't roll back until the activation ends")
+		s.Log.Line(report.Switch, "it has no time limit; --switch-timeout sets one")
+	}
 }
 
 func (s system) Login(ctx context.Context) *cause.Failure {
-	_, err := activate.Confirm(ctx, s.Session.Remote, s.run(activate.Test, s.Last()))
-	if failure := s.Fail(ctx, err); failure != nil && !failure.Exited && !failure.Interrupted { // on another boot, whoever reads the host next says so
+	before := s.Last()
+	_, err := activate.Confirm(ctx, s.Session.Remote, s.run(activate.Test, before))
+	failure := s.Fail(ctx, err)
+	if failure == nil || failure.Interrupted || !failure.Exited {
 		return failure
 	}
-	return nil
+	// The script refuses to run on another boot. If the host has rebooted, reading it took a new login, and the next
+	// reading that the record gets reports the reboot.
+	if now, unread := s.Look(ctx); unread == nil && now.BootID != before.BootID {
+		return nil
+	}
+	return failure
 }
 
 func (s system) GoBack(ctx context.Context, why string) {
 	p, now := s.Plan(), s.Last()
 	r := s.run(activate.Test, now)
-	r.ID, r.Toplevel = NewID(), p.OldSystem()
+	r.ID, r.Toplevel, r.Base = NewID(), p.OldSystem(), p.Host.BaseOf(p.OldSystem())
+	r.Stamp = "" // the old system keeps the record of the deploy that brought it
 	r.Settle, r.Limit, r.NoCheck = p.Settings.SettleTime(), p.SwitchLimit(), true
 	r.FreshBaseline, r.Retracts = !verdict.Unproven(now), true
 	back := record.WentBack{Why: why, Run: s.supervise(ctx, r, nil)}

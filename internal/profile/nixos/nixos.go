@@ -150,18 +150,16 @@ func (s system) shown() report.PhaseName {
 func (s system) follow(ctx context.Context, r activate.Run, how func(context.Context, activate.Conn, activate.Run, activate.Sink) (activate.Outcome, error), steady func()) record.Run {
 	phase := s.shown()
 	log := s.Log.FromHost(phase)
-	ended := func() {}
-	if login := steady; login != nil {
-		ended = s.overdue(r)
-		steady = func() { ended(); login() }
+	var running func()
+	if steady != nil { // only an activation is followed by a test login
+		running = s.explainOverdue(r)
 	}
-	defer ended()
 	s.Follows.Store(true)
 	defer s.Follows.Store(false)
 	o, err := how(ctx, s.Session.Remote, r, activate.Sink{
-		Log: log, Steady: steady,
+		Log: log, Steady: steady, Running: running,
 		Progress: func(text string) { s.Log.Line(phase, text) },
-		Settling: func() { ended(); s.Log.Meter(phase, "waiting until the services are steady") },
+		Settling: func() { s.Log.Meter(phase, "waiting until the services are steady") },
 		Waiting: func(jobs []string, since time.Duration) {
 			what := "the switch goes on, but systemd has no job running"
 			if len(jobs) > 0 {

@@ -118,6 +118,8 @@ type Sink struct {
 	Waiting func(jobs []string, since time.Duration)
 	// Progress, if not nil, receives what else the run waits for.
 	Progress func(text string)
+	// Running, if not nil, is called every few seconds while the host reports that the run has not ended.
+	Running func()
 	// Settling, if not nil, is called when the wait for services begins.
 	Settling func()
 	// Steady, if not nil, is called after a good end, before the host is probed. It is called again when

@@ -148,6 +148,9 @@ func (a *answer) take(line string) error {
 		a.begun = true
 	case "alive":
 		a.news++
+		if a.sink.Running != nil && !a.over() {
+			a.sink.Running()
+		}
 	case "settling":
 		if a.sink.Settling != nil {
 			a.sink.Settling()
