@@ -1,14 +1,53 @@
 # Reads a hive that colmena's makeHive or hive.nix has evaluated; see default.nix.
 hive:
 let
-  inherit (builtins) any attrNames concatMap elem filter foldl' hasContext intersectAttrs length listToAttrs mapAttrs match;
+  inherit (builtins) any attrNames concatMap concatStringsSep elem filter foldl' hasContext intersectAttrs length listToAttrs mapAttrs match tryEval;
 
   schemas = [ "v0" "v0.20241006" "v0.5" ];
   known =
     if elem hive.__schema schemas then
       hive
     else
-      throw "this colmenaHive has the schema ${hive.__schema}, and deploy-ssh reads ${toString schemas}; update deploy-ssh";
+      throw "this colmenaHive uses schema ${hive.__schema}, but this version of deploy-ssh only supports ${concatStringsSep ", " schemas}; update deploy-ssh";
+
+  # colmena takes only the names from `nodes` (src/nix/hive/mod.rs). In a hive that a flake writes itself, the settings and
+  # the systems can differ from what `nodes` has, so `nodes` counts only where the hive has nothing else.
+  deploymentOf =
+    name:
+    if known ? deploymentConfig then
+      known.deploymentConfig.${name}
+    else if known ? deploymentConfigSelected then
+      (known.deploymentConfigSelected [ name ]).${name}
+    else
+      known.nodes.${name}.config.deployment;
+  systemOf =
+    name:
+    let
+      systems =
+        if known ? evalSelected then
+          known.evalSelected [ name ]
+        else
+          known.toplevel or { ${name} = known.nodes.${name}.config.system.build.toplevel; };
+      refuse = why: { "$refused" = "${why}; correct the hive, or set passthru.deploy-ssh.toplevel in the node"; };
+    in
+    if !(systems ? ${name}) then
+      refuse "the hive has no system for this node"
+    # colmena builds one or the other, depending on its --evaluator.
+    else if known ? evalSelectedDrvPaths && systems.${name} ? drvPath && (known.evalSelectedDrvPaths [ name ]).${name} or null != systems.${name}.drvPath then
+      refuse "the hive's evalSelectedDrvPaths and evalSelected name different systems for this node"
+    else
+      systems.${name};
+
+  # NixOS's option `passthru` takes any value, so colmena doesn't mind ours. Its own merge would keep only one
+  # module's. The module system lists the last module first. An entry of `nodes` may be a placeholder that throws.
+  oursOf =
+    name:
+    let
+      node = known.nodes.${name};
+      isPlaceholder = !(tryEval node).success;
+      definitions = if isPlaceholder then [ ] else node.options.passthru.definitions or [ ];
+    in
+    concatMap (set: if set ? deploy-ssh then [ set.deploy-ssh ] else [ ]) definitions;
 
   plain = {
     targetHost = null;
@@ -24,8 +63,9 @@ let
 
   # A key without its text, which must reach no cache, log or plan.
   readKey =
-    ours: name: key:
+    ours: name: given:
     let
+      key = { text = null; keyFile = null; keyCommand = null; } // given;
       sources = filter (source: source != null) [ key.keyFile key.keyCommand ];
     in
     {
@@ -39,18 +79,16 @@ in
 {
   tool = "colmena";
   slow = true;
-  names = attrNames known.nodes;
+  names = filter (name: (known.deploymentConfig or known.nodes) ? ${name}) (attrNames known.nodes);
   shared = intersectAttrs { allowApplyAll = null; machinesFile = null; } (known.metaConfig or { });
   # The text of a key, for an evaluation whose answer nobody keeps.
-  keyText = node: key: known.nodes.${node}.config.deployment.keys.${key}.text;
+  keyText = node: key: (deploymentOf node).keys.${key}.text;
   node =
     name:
     let
-      node = known.nodes.${name};
-      inherit (node.config) deployment;
-      # NixOS's option `passthru` takes any value, so colmena doesn't mind ours. Its own merge would keep only one
-      # module's. The module system lists the last module first.
-      ours = concatMap (set: if set ? deploy-ssh then [ set.deploy-ssh ] else [ ]) (node.options.passthru.definitions or [ ]);
+      # colmena reads the settings as JSON, where a missing value is null.
+      deployment = { targetHost = null; tags = [ ]; keys = { }; } // deploymentOf name;
+      ours = oursOf name;
       keys = mapAttrs (readKey ours) deployment.keys;
       # The contract finds out what the commands of secrets need in the store.
       commands = concatMap (
@@ -62,7 +100,7 @@ in
       ) (attrNames keys);
     in
     {
-      system = node;
+      system = systemOf name;
       ours = foldl' (all: set: [ set ] ++ all) [ ] ours;
       fields = { tags = filter isName deployment.tags; secrets = listToAttrs commands; } // (if deployment.targetHost == null then { manual = true; } else { });
       settings = intersectAttrs plain deployment // {

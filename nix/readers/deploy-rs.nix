@@ -1,7 +1,7 @@
 # Reads the output `deploy` of a flake for deploy-rs; see default.nix. The names are those of src/data.rs and flake.nix there.
 deploy:
 let
-  inherit (builtins) all any attrNames elem elemAt filter foldl' head intersectAttrs isString mapAttrs match removeAttrs split;
+  inherit (builtins) all any attrNames elem filter foldl' head intersectAttrs isList isString length mapAttrs match removeAttrs split tail toJSON;
 
   generic = {
     sshUser = null;
@@ -21,37 +21,114 @@ let
   systemProfile = "/nix/var/nix/profiles/system";
   pathOf = name: profile: if (profile.profilePath or null) != null then profile.profilePath else "/nix/var/nix/profiles/${name}";
 
-  # The lines of the script around every activation.
-  frame = [
-    "(#.*|set -euo pipefail|then|else|fi|cd /tmp)?"
-    "(el)?if [[][[] \"[$][{](DRY_ACTIVATE|BOOT):-[}]\" == \"1\" []][]]"
-    "echo [^ ]*-activate"
-  ];
-  # The lines that activate.nixos adds. Any other line does something that we would leave out.
-  switch = "[$]PROFILE/bin/switch-to-configuration switch";
-  switching = [
-    "[$]PROFILE/bin/switch-to-configuration (switch|boot|dry-activate)"
-    "sed -i '/\\^default /d' [^ ]*/loader/loader.conf"
-  ];
-  # That of activate.home-manager and activate.darwin.
-  activating = [ "(HOME=/var/root )?[$]PROFILE/activate" ];
+  is = pattern: line: match pattern line != null;
+  linesOf =
+    text:
+    let
+      trim = line: head (match "[[:space:]]*(.*[^[:space:]])[[:space:]]*" line);
+      lines = filter isString (split "\n" (builtins.unsafeDiscardStringContext text));
+    in
+    map trim (filter (line: !is "[[:space:]]*(#.*)?" line) lines);
 
-  # A profile's path is a buildEnv of its content, the script that activates it, and deploy-rs's own program. Only
-  # `override` gives its parts with every nixpkgs, and without evaluating that program.
+  # Splits a script at its outermost `if` and `case` statements. It returns a list of { statement, condition, line }: the
+  # number of the statement and the head of the branch that the line is in, or null and "" outside of any.
+  placeLines =
+    lines:
+    let
+      opens = line: is "(if|case) .*" line && !is ".*[; ](fi|esac)" line;
+      closes = is "fi|esac";
+      step =
+        state: line:
+        let
+          place = { inherit line; inherit (state) condition; statement = if state.depth == 0 then null else state.count; };
+          keep = state // { placed = state.placed ++ [ place ]; };
+        in
+        if opens line && state.depth == 0 then
+          state // { depth = 1; count = state.count + 1; condition = line; }
+        else if opens line then
+          keep // { depth = state.depth + 1; }
+        else if closes line && state.depth > 1 then
+          keep // { depth = state.depth - 1; }
+        else if state.depth != 1 then
+          keep
+        else if closes line then
+          state // { depth = 0; condition = ""; }
+        else if is "elif .*|else|[^ ()]+[)]" line then
+          state // { condition = line; }
+        else if is "then|;;" line then
+          state
+        else
+          keep;
+    in
+    (foldl' step { depth = 0; count = 0; condition = ""; placed = [ ]; } lines).placed;
+
+  # deploy-rs's wrapper chooses a branch by variables such as DRY_ACTIVATE, and the default branch is the user's script.
+  # This returns the lines of that branch as `activation`, and as `modes` those of the branches for a dry run, `boot`
+  # and `test`, which a user can replace too. Everything else is deploy-rs's own and may change with any release.
+  # Without such a statement there is no telling who wrote what, so every line counts.
+  branchesOf =
+    lines:
+    let
+      placed = placeLines lines;
+      under = variables: place: is ".*[$][{]?(${variables})([^A-Za-z0-9_].*)?" place.condition;
+      isMode = under "DRY_ACTIVATE|BOOT|TEST";
+      isDefault = place: is "else|[*][)]" place.condition;
+      statementOf = place: filter (other: other.statement == place.statement) placed;
+      wrappers = filter (any isDefault) (map statementOf (filter (under "DRY_ACTIVATE") placed));
+      select = wanted: places: map (place: place.line) (filter wanted places);
+      # A switch under a condition of the user's own is not the standard activation, so such a condition counts as a line.
+      conditions = map (place: place.condition) (filter (place: place.statement != null && !any isMode (statementOf place)) placed);
+    in
+    if wrappers != [ ] then
+      { activation = select isDefault (head wrappers); modes = select isMode (head wrappers); }
+    else
+      { activation = conditions ++ select (place: !isMode place) placed; modes = select isMode placed; };
+
+  # The commands of activate.nixos, whose work deploy-ssh does itself.
+  switch = "${profileVariable}/bin/switch-to-configuration\"? switch";
+  profileVariable = "\"?[$][{]?PROFILE[}]?\"?";
+  harmless = "set -[euxo]+( pipefail)?|cd /(tmp)?";
+  switching = "${harmless}|${switch}|sed -i '/\\^default /d' [^ ;&|]*/loader/loader.conf";
+  # A mode that nobody has defined prints the path of the script.
+  inOtherModes = "${switching}|${profileVariable}/bin/switch-to-configuration\"? (boot|test|dry-activate)|echo [^;&|<>`(]*|exit( 0)?|:";
+  # The command of activate.home-manager and activate.darwin.
+  activating = "${harmless}|(HOME=/var/root )?${profileVariable}/activate\"?";
+
+  # A profile's path is a buildEnv of its content, the script that activates it, and deploy-rs's own program, which must
+  # not be evaluated. Current nixpkgs exposes that list, and older ones reveal it only to `override`.
+  partsOf =
+    path:
+    if isList (path.paths or null) then
+      path.paths
+    else if path ? passthru.paths then
+      path.passthru.paths
+    else if path ? chosenOutputs then
+      map (chosen: head chosen.paths) path.chosenOutputs
+    else if path ? override then
+      (path.override (old: { passthru.parts = old.paths; })).parts
+    else
+      [ ];
+  scriptIn =
+    parts:
+    if parts == [ ] then
+      ""
+    else if (head parts) ? text && (head parts).destination or "/deploy-rs-activate" == "/deploy-rs-activate" then
+      (head parts).text
+    else
+      scriptIn (tail parts);
   unwrap =
     path:
     let
-      parts = (path.override (old: { passthru.parts = old.paths; })).parts;
-      lines = filter isString (split "\n" (builtins.unsafeDiscardStringContext (elemAt parts 1).text or ""));
-      is = line: pattern: match " *(${pattern}) *" line != null;
-      isWrapper = path ? override && match "activatable-.*" (path.name or "") == [ ];
+      parts = partsOf path;
+      isWrapper = is "activatable-.*" (path.name or "") && length parts > 1;
+      lines = if isWrapper then linesOf (scriptIn (tail parts)) else [ ];
     in
-    {
+    branchesOf lines
+    // {
       inherit isWrapper;
       base = head parts;
-      holds = name: isWrapper && match name (head parts).name != null;
-      runs = pattern: isWrapper && any (line: is line pattern) lines;
-      only = patterns: all (line: any (is line) (frame ++ patterns)) lines;
+      holds = name: isWrapper && is name (head parts).name;
+      runs = pattern: any (is pattern) lines;
     };
   isNixOS = inner: inner.holds "nixos-system-.*" || inner.runs ".*switch-to-configuration.*";
 
@@ -61,7 +138,7 @@ let
     let
       inner = unwrap profile.path;
       kind =
-        if !inner.runs "(.* )?([$]PROFILE|[.])/activate( .*)?" then
+        if !inner.runs "(.* )?(${profileVariable}|[.])/activate\"?( .*)?" then
           "custom"
         else if inner.holds "home-manager-generation" then
           "home-manager"
@@ -69,14 +146,14 @@ let
           "darwin"
         else
           "custom";
-      usual = kind != "custom" && inner.only activating;
+      usual = kind != "custom" && inner.activation != [ ] && all (is activating) inner.activation;
     in
     {
       inherit kind user;
       link = profile.profilePath or null;
     }
     // (
-      # home-manager itself points the link of this name at the bare generation.
+      # home-manager itself points the link of this name at the bare generation, or moves it: see profile.sh.
       if usual && kind == "home-manager" && baseNameOf link == "home-manager" then
         { package = inner.base; }
       # A Mac also has generations of darwin-rebuild, which lack deploy-rs's script.
@@ -89,26 +166,39 @@ let
         }
     );
 
+  # Names only the program, because arguments and assignments can contain secrets.
+  quote =
+    line:
+    let
+      program = match "([A-Za-z0-9_./$-]+)( .*)?" line;
+    in
+    if program == null then "" else " (the first custom line starts with ${toJSON (baseNameOf (head program))})";
+
   systemIn =
     place: user: profile:
     let
       inner = unwrap profile.path;
-      # Not the configuration itself: deploy-rs turns all of `deploy` into JSON.
-      refuse = why: { "$refused" = "${place}.path ${why}; to deploy a NixOS system to it, name that: deploy-ssh.toplevel = self.nixosConfigurations.NAME.config.system.build.toplevel"; };
+      own = filter (line: !is switching line) inner.activation ++ filter (line: !is inOtherModes line) inner.modes;
+      # The advice names the toplevel and not the configuration, because deploy-rs turns all of `deploy` into JSON.
+      refuse = why: {
+        "$refused" = "${place}.path ${why}; to deploy the NixOS system with its standard activation, set deploy-ssh.toplevel = self.nixosConfigurations.NAME.config.system.build.toplevel in the node";
+      };
     in
     if !inner.isWrapper then
-      refuse "is not made by deploy-rs's activate functions"
+      refuse "was not made by one of deploy-rs's activate functions"
     else if !isNixOS inner then
       { "$profile" = profileIn systemProfile user profile; }
-    else if !(inner.runs switch && inner.only switching) then
-      refuse "has an activation of its own, which deploy-ssh would not run"
+    else if own != [ ] then
+      refuse "has an activation of its own, which deploy-ssh would not run${quote (head own)}"
+    else if !any (is switch) inner.activation then
+      refuse "has an activation of its own, which doesn't run `switch-to-configuration switch`"
     else
       inner.base;
 
   otherIn =
     place: name: user: profile:
     if isNixOS (unwrap profile.path) then
-      { "$refused" = "${place} is a NixOS system outside the system profile, where a host doesn't boot it; name the profile `system`"; }
+      { "$refused" = "${place} is a NixOS system outside the system profile, so the host would never boot it; rename the profile to `system` and remove its profilePath"; }
     else
       profileIn (pathOf name profile) user profile;
 in
