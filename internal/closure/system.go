@@ -44,15 +44,38 @@ func Inspect(toplevel string) (host.System, error) {
 // otherThing matches the names of packages with a version, and of what people mistake for a system.
 var otherThing = regexp.MustCompile(`^(activatable-|darwin-system-|home-manager-generation)|-[0-9]+[.][0-9]`)
 
-// PlainlyNoSystem says why a store path is no NixOS system, as far as that shows without a build; empty if it may be one.
+const useAConfiguration = "set it to a NixOS configuration, such as self.nixosConfigurations.NAME"
+
+// looksLikeNoSystem is a guess from the name. A NixOS system can have any name, so it proves nothing.
+func looksLikeNoSystem(toplevel storepath.Path) bool {
+	name := toplevel.Name()
+	return !strings.HasPrefix(name, "nixos-system-") && otherThing.MatchString(name)
+}
+
+func isBuilt(toplevel storepath.Path) bool {
+	_, err := os.Stat(toplevel.String())
+	return err == nil
+}
+
+// PlainlyNoSystem returns an error message if a toplevel with a suspicious name is already built and is not a NixOS
+// system. Otherwise it returns "".
 func PlainlyNoSystem(toplevel storepath.Path) string {
-	if name := toplevel.Name(); strings.HasPrefix(name, "nixos-system-") || !otherThing.MatchString(name) {
+	if !looksLikeNoSystem(toplevel) || !isBuilt(toplevel) {
 		return ""
 	}
 	if _, err := Inspect(toplevel.String()); err == nil {
 		return ""
 	}
-	return "its toplevel is " + toplevel.Name() + ", not a NixOS system; write a NixOS configuration, such as self.nixosConfigurations.NAME"
+	return "its toplevel is " + toplevel.Name() + ", not a NixOS system; " + useAConfiguration
+}
+
+// SuspiciousName returns a warning if a toplevel isn't built yet and its name suggests that it is not a NixOS system.
+// Otherwise it returns "".
+func SuspiciousName(toplevel storepath.Path) string {
+	if toplevel.IsZero() || !looksLikeNoSystem(toplevel) || isBuilt(toplevel) {
+		return ""
+	}
+	return "its toplevel is named " + toplevel.Name() + ", which doesn't look like a NixOS system; if it isn't one, " + useAConfiguration
 }
 
 func filesIn(toplevel string) func(file string) string {
