@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -78,6 +79,8 @@ type PlannedProfile struct {
 	// Packages and Copy are those of [Planned], for this profile.
 	Packages *packages.Changes `json:"packages,omitempty"`
 	Copy     *ToCopy           `json:"copy,omitempty"`
+	// Files are the differences in its files and programs; nil if they were not compared.
+	Files *files.Changes `json:"files,omitempty"`
 }
 
 // WantedProfile is the package that the map has for a profile.

@@ -241,6 +241,8 @@ type Result struct {
 	Toplevel string `json:"toplevel,omitempty"`
 	// Combined is set if Toplevel is the combined system of all nodes.
 	Combined bool `json:"combined,omitempty"`
+	// Revision is the commit of the flake that was deployed, with "-dirty" if files differed; empty without one.
+	Revision string `json:"revision,omitempty"`
 	// From and To are the systems of the host before and after; nil if unknown.
 	From *host.Systems `json:"from,omitempty"`
 	To   *host.Systems `json:"to,omitempty"`

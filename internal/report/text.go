@@ -175,6 +175,10 @@ func (t *Text) summary(s Summary) error {
 		_, err := io.WriteString(t.Out, t.plansText(s))
 		return err
 	}
+	if t.Plans.Markdown {
+		_, err := io.WriteString(t.Out, t.resultsMarkdown(s))
+		return err
+	}
 	_, err := io.WriteString(t.Out, t.resultsText(s))
 	return err
 }
