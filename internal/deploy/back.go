@@ -25,11 +25,11 @@ func (w *Worker) goBack(ctx context.Context) {
 		return
 	case way.System == "":
 		if w.Add(record.ProfilesReturned{}); lockedOut {
-			w.Add(record.LoggedIn{After: "the profiles were put back", Failure: w.profiles.Login(patient)})
+			w.Add(record.LoggedIn{After: "the profiles were rolled back", Failure: w.profiles.Login(patient)})
 		}
 		return
 	}
-	w.Log.Line(w.Phase().Name, why+": going back to the old system")
+	w.Log.Line(w.Phase().Name, why+": rolling back to the old system")
 	w.secrets.goBack(patient, way.System)
 	w.kind.GoBack(patient, why)
 }

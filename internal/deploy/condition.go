@@ -39,7 +39,7 @@ func findDeploy(s *report.Status, p *job.Plan) {
 	case verdict.UnderWay(p.Host):
 		s.Find(report.Deploying, verdict.Difference{Kind: verdict.SwitchUnderWay}.String())
 		if s.LastRun != nil && s.LastRun.State == "waiting" {
-			s.Find(report.Deploying, "goes back unless a login confirms it")
+			s.Find(report.Deploying, "rolls back unless a login confirms it")
 		}
 	}
 }
@@ -67,7 +67,7 @@ func findOpenSteps(s *report.Status, p *job.Plan) {
 		names = append(names, step.Name)
 	}
 	if len(names) > 0 && holder(p) == nil {
-		findFault(s, "open steps: "+strings.Join(names, ", "))
+		findFault(s, "unfinished steps: "+strings.Join(names, ", "))
 	}
 }
 
@@ -83,14 +83,14 @@ func findSystem(s *report.Status, differences []verdict.Difference) {
 	case runsOther && s.BaseOf(s.Running) == s.Wanted:
 		s.Find(report.Outdated, cmp.Or(s.ShouldRun(), "runs another system"))
 	case runsOther && !bootsOther && s.WantedSpecialisation == "":
-		s.Find(report.AwaitsReboot, "boots the wanted system, but runs another")
+		s.Find(report.AwaitsReboot, "the new system starts at the next boot")
 	case runsOther:
 		s.Find(report.Outdated, "runs "+cmp.Or(s.Provenance(), "another system"))
 	case bootsOther && !has(verdict.RunsNone):
 		s.Find(report.Drifted, "a reboot starts another system")
 	}
 	if run := s.LastRun; run.GoesBack() && run.State == "ended" && run.System == s.Running {
-		s.Notes = append(s.Notes, "the host went back to its old system, because no login confirmed the last deploy")
+		s.Notes = append(s.Notes, "the host rolled back to its old system, because no login confirmed the last deploy")
 	}
 	for _, d := range differences {
 		if !slices.Contains([]verdict.Kind{verdict.RunsAnother, verdict.BootsAnother, verdict.SwitchUnderWay, verdict.StepsOpen, verdict.SecretsDiffer}, d.Kind) {
@@ -121,6 +121,6 @@ func findBeside(s *report.Status) {
 		}
 	}
 	if len(differ) > 0 {
-		s.Find(report.Drifted, "not as wanted: "+strings.Join(differ, ", "))
+		s.Find(report.Drifted, "out of date: "+strings.Join(differ, ", "))
 	}
 }

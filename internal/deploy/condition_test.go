@@ -25,19 +25,19 @@ func TestCondition(t *testing.T) {
 		// first is the first finding, and drift a part of the last drift; empty for none.
 		first, drift string
 	}{
-		{"as wanted", nil, nil, report.Fine, "", ""},
+		{"up to date", nil, nil, report.Fine, "", ""},
 		{"an old system", changes{old}, nil, report.Outdated, "runs old", "boots another"},
 		{"a dead service", changes{failed}, nil, report.Broken, "failed: web.service", ""},
 		{"a dead service on an old system", changes{old, failed}, nil, report.Broken, "failed: web.service", "boots another"},
 		{"an ignored service", changes{failed, func(p *job.Plan) { p.Node.IgnoreUnits = []string{"web.*"} }}, nil, report.Fine, "failed, but ignored: web.service", ""},
 		{"a crash loop", changes{old, func(p *job.Plan) { p.Host.Restarting = []string{"web.service"} }}, nil, report.Restarting, "web.service", "boots another"},
 		{"a new kernel", changes{func(p *job.Plan) { p.Host.RebootPending = []string{"kernel"} }}, nil, report.AwaitsReboot, "new kernel", ""},
-		{"after apply boot", changes{func(p *job.Plan) { p.Host.Running = "/old" }}, nil, report.AwaitsReboot, "boots the wanted system, but runs another", "runs another"},
+		{"after apply boot", changes{func(p *job.Plan) { p.Host.Running = "/old" }}, nil, report.AwaitsReboot, "the new system starts at the next boot", "runs another"},
 		{"after apply test", changes{old, func(p *job.Plan) { p.Host.Running = newSystem }}, nil, report.Drifted, "a reboot starts another system", "boots another"},
-		{"open steps", changes{open}, nil, report.Broken, "open steps: drain", "drain"},
+		{"open steps", changes{open}, nil, report.Broken, "unfinished steps: drain", "drain"},
 		{"open steps of a live deploy", changes{open, held, failed}, nil, report.Deploying, "the deploy r is under way", "a deploy is under way"},
-		{"open steps of a killed deploy", changes{open, held, func(p *job.Plan) { p.Orphaned = true }}, nil, report.Broken, "open steps: drain", "drain"},
-		{"an edited file", nil, &drift.Item{Step: "motd", File: "/etc/motd", State: drift.Differs, ClosedBy: drift.Apply}, report.Drifted, "not as wanted: /etc/motd", ""},
+		{"open steps of a killed deploy", changes{open, held, func(p *job.Plan) { p.Orphaned = true }}, nil, report.Broken, "unfinished steps: drain", "drain"},
+		{"an edited file", nil, &drift.Item{Step: "motd", File: "/etc/motd", State: drift.Differs, ClosedBy: drift.Apply}, report.Drifted, "out of date: /etc/motd", ""},
 		{"a requirement", nil, &drift.Item{Step: "healthy", State: drift.Differs}, report.Broken, "check fails: healthy", ""},
 	} {
 		p := &job.Plan{}

@@ -48,8 +48,8 @@ func TestNextGeneration(t *testing.T) {
 func TestStatusOfALoaderThatFailed(t *testing.T) {
 	for _, tt := range []struct{ loader, entry, unmade, want string }{
 		{"", "", "", ""},
-		{"", "", newSystem, "the boot loader's last run did not end well"},
-		{"grub", newSystem, newSystem, "the boot loader's last run did not end well"},
+		{"", "", newSystem, "the last boot loader update failed"},
+		{"grub", newSystem, newSystem, "the last boot loader update failed"},
 		{"grub", "/old", newSystem, "boots another system"},
 	} {
 		var h host.Host

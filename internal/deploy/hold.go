@@ -174,7 +174,7 @@ func (w *Worker) keepHold(ctx context.Context) {
 			case <-tick:
 			}
 			if !w.Follows.Load() && runner.Alive() { // the next script that writes finds out what a failure has cost
-				_ = runner.Run(ctx, remote.Script{Doing: "renewing the hold", Text: "renew_hold\n", Timeout: lease / 2, Beside: true})
+				_ = runner.Run(ctx, remote.Script{Doing: "renewing the lock", Text: "renew_hold\n", Timeout: lease / 2, Beside: true})
 			}
 		}
 	})
@@ -185,7 +185,7 @@ func (w *Worker) stillHolds(ctx context.Context) bool {
 	// A hold runs out while the connection is lost, and an undo on the deployer checks none.
 	asks := w.Session.Alive() || w.StepsCleanup() == record.Revert
 	if !w.Plan().Holds || w.End().Verdict.Good() || !asks ||
-		!profile.Taken(w.Session.Retry(ctx, func() error { return w.callHold(ctx, "checking the hold", "hold") })) {
+		!profile.Taken(w.Session.Retry(ctx, func() error { return w.callHold(ctx, "checking the lock", "hold") })) {
 		return true
 	}
 	now, failure := w.Look(ctx)

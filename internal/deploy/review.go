@@ -48,7 +48,7 @@ func (s *stepper) readSteady(ctx context.Context, system string) (host.Host, err
 // review reads the host after the last step.
 func (s *stepper) review(ctx context.Context) {
 	if !s.Plan().Node.NoSystem {
-		s.Log.Meter(report.Review, "waiting until the services are steady")
+		s.Log.Meter(report.Review, "waiting for the services to settle")
 	}
 	var now host.Host
 	err := s.watch(ctx, steps.After)

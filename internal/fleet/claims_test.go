@@ -94,8 +94,8 @@ var oracleClaims = []oracleClaim{
 	{"a login has worked", func(h hearing) bool { return h.good() && h.did(didActivate) }, func(h hearing) bool {
 		return h.m.flawOf(h.is.Running) != flawLocksOut && !h.m.turnedAway
 	}},
-	{"the host will not go back", hearing.good, func(h hearing) bool {
-		return h.says("takes the host back") || !h.runs || !slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.state == "waiting" })
+	{"the host will not roll back", hearing.good, func(h hearing) bool {
+		return h.says("rolls the host back") || !h.runs || !slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.state == "waiting" })
 	}},
 	{"has freed the host", func(h hearing) bool { return h.good() && !h.m.faulted && !h.m.dead }, func(h hearing) bool { return !h.m.ownsHold() || !h.m.held() }},
 	{"wrote only with the hold", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.trespassed }},
@@ -134,7 +134,7 @@ var oracleClaims = []oracleClaim{
 	inWords(func(h hearing) bool { return !h.did(didActivate) }, "nothing was activated"),
 	inWords(func(h hearing) bool { return !h.wrote() || h.Verdict == verdict.WrongHost && h.seemsAnother() }, "host was not changed", "host was not touched", "nothing was written", "nothing was changed", "before anything was changed", "before the host was changed"),
 	inWords(func(h hearing) bool { return h.m.deeds == 0 && h.From == nil }, "host was not contacted"),
-	inWords(func(h hearing) bool { return !h.did(didReboot) }, "host was not rebooted", "reboot that was asked for did not begin"),
+	inWords(func(h hearing) bool { return !h.did(didReboot) }, "host was not rebooted", "requested reboot did not start"),
 
 	// Words about the host.
 	inWords(func(h hearing) bool {
@@ -144,26 +144,26 @@ var oracleClaims = []oracleClaim{
 		}
 		return !h.did(didActivate|didMakeEntry) && (len(h.m.members) > 1 || h.From == nil || h.is.Running == from.Running && h.is.BootEntry == from.BootEntry)
 	}, "runs and boots what it did before"),
-	{"the host runs the wanted system", func(h hearing) bool {
-		return strings.HasPrefix(h.Meaning, "The host runs the wanted system")
+	{"the host runs the new system", func(h hearing) bool {
+		return strings.HasPrefix(h.Meaning, "The host runs the new system")
 	}, hearing.runsWanted},
-	inWords(func(h hearing) bool { return !h.runsWanted() || h.m.systems[h.Toplevel].special != "" }, "does not run the wanted system"),
+	inWords(func(h hearing) bool { return !h.runsWanted() || h.m.systems[h.Toplevel].special != "" }, "does not run the new system"),
 	inWords(func(h hearing) bool {
 		return h.did(didActivate) && (h.is.Running != rivalSystem || h.From.Running == rivalSystem || h.first.Running == rivalSystem)
-	}, "went back to its old system"),
+	}, "rolled back to its old system"),
 	inWords(func(h hearing) bool {
-		return h.is.BootEntry != h.Toplevel || h.says("unless a note says otherwise") && h.says("leads to the wanted system already", "a reboot starts the wanted system")
+		return h.is.BootEntry != h.Toplevel || h.says("unless a note says otherwise") && h.says("already points to the new system", "a reboot starts the new system")
 	}, "a reboot starts another system"),
 	inWords(func(h hearing) bool {
 		return h.is.BootEntry != h.Toplevel && h.is.BootEntry == h.From.BootEntry
-	}, "a reboot starts the previous default system"),
+	}, "a reboot starts the previous system"),
 	inWords(func(h hearing) bool { return h.is.BootEntry != h.Toplevel && h.is.BootEntry != h.From.BootEntry }, "a reboot starts neither"),
 	inWords(func(h hearing) bool { return h.is.Running == h.From.Running }, "the host runs its old system"),
 	inWords(func(h hearing) bool { return h.is.Running != h.From.Running }, "the host runs another system"),
 	inWords(func(h hearing) bool { return h.is.BootEntry == h.Toplevel },
-		"boot entry leads to the wanted system", "the host boots this system", "the boot entry is made;", "the boot entry is made,", "wanted system, which it boots", "a reboot starts the wanted system"),
+		"is set to boot the new system", "the host boots this system", "the boot entry is made;", "the boot entry is made,", "new system, which it boots", "a reboot starts the new system"),
 	inWords(func(h hearing) bool {
-		return h.is.BootEntry != h.Toplevel || h.says("starts the same system\n", "a reboot starts the same system", "a reboot starts the wanted system")
+		return h.is.BootEntry != h.Toplevel || h.says("starts the same system\n", "a reboot starts the same system", "a reboot starts the new system")
 	},
 		"if you can't reach the host, reboot it"),
 	inWords(hearing.hasRebooted, "the host rebooted", "the host had rebooted", "the host has rebooted"),
@@ -172,14 +172,14 @@ var oracleClaims = []oracleClaim{
 			return s.by == unprompted && s.Running != h.first.Running && h.m.baseOf(s.Running) != h.Toplevel && s.reboots == h.is.reboots
 		}) ||
 			h.ever(func(s hostSnapshot) bool { return s.Running == rivalSystem }) || slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.name == "back" && r.tries > 0 })
-	}, "another switch has since changed the host"),
-	inWords(func(h hearing) bool { return h.m.turnedAway || !h.is.letsIn }, "a fresh login fails"),
+	}, "somebody else has since switched the host"),
+	inWords(func(h hearing) bool { return h.m.turnedAway || !h.is.letsIn }, "new ssh logins fail"),
 	inWords(func(h hearing) bool {
 		return slices.ContainsFunc(h.is.failed, func(unit string) bool { return strings.Contains(h.Reason, unit) }) || h.m.flawOf(h.is.Running) == flawStops
 	}, "fix these units"),
 	inWords(func(h hearing) bool {
 		return h.runsWanted() && slices.Contains(slices.Collect(maps.Values(h.is.secrets)), host.SecretChanged)
-	}, "went back to the old ones"),
+	}, "the old ones were restored"),
 	inWords(hearing.unitIsDown, "some units are down"),
 	inWords(func(h hearing) bool {
 		return h.hasOldSecrets(false) || h.hasRebooted() || h.m.faulted || h.says("earlier deploy that did not succeed")

@@ -40,7 +40,7 @@ func TestHold(t *testing.T) {
 		}, "switched", "n copy, n test, n test, n finalize", ""},
 		{"another one comes ahead of the steps", "drain!/", "enable!", rival("copy", true), "switched", whole, "hold hold release_hold"},
 		{"another one takes over between the steps", "drain!/> dump!", "", rival("do drain", true),
-			"superseded: the deploy by rival@elsewhere has taken the host over, so this deploy stopped without changing or undoing anything more", "n copy, n do drain, n do dump", "hold hold release_hold"},
+			"superseded: the deploy by rival@elsewhere has taken over the host's lock, so this deploy stopped without changing or undoing anything more", "n copy, n do drain, n do dump", "hold hold release_hold"},
 		{"another one takes over ahead of the boot entry", "", "", rival("finalize", false), "superseded", "n copy, n test, n finalize", "hold release_hold"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -102,7 +102,7 @@ var table = []fact{
 		for _, s := range h.OpenSteps {
 			steps = append(steps, fmt.Sprintf("%s (%s, begun by %s)", s.Name, cmp.Or(s.Part, "?"), cmp.Or(s.Run, "?")))
 		}
-		return named("open steps: ", steps)
+		return named("unfinished steps: ", steps)
 	}},
 	{"failed-before-steps", list(func(h *Host) *[]string { return &h.FailedBeforeSteps }), nil},
 	{"secret", many(parseSecret), nil},

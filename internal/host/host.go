@@ -261,13 +261,13 @@ const Activating = "test"
 func (r Run) Describe() string {
 	switch {
 	case r.State == "waiting":
-		return "the host goes back to " + r.System + " unless a fresh login confirms the new system in time"
+		return "the host rolls back to " + r.System + " unless a test login confirms the new system in time"
 	case r.State == "running":
 		return "is running"
 	case r.State == "cut":
 		return "was cut off"
 	case r.GoesBack() && (r.ExitStatus == "0" || r.ExitStatus == "4"):
-		return "the host went back to " + r.System + ", since no fresh login had confirmed the new system in time"
+		return "the host rolled back to " + r.System + ", since no test login had confirmed the new system in time"
 	}
 	return "ended with " + r.ExitStatus
 }

@@ -62,5 +62,5 @@ func matching(leftOut []string) string {
 	if len(leftOut) > 0 {
 		return "with the " + sameSystem
 	}
-	return "as wanted"
+	return "up to date"
 }

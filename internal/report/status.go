@@ -76,7 +76,7 @@ func stateWord(st Status) string {
 	case len(st.LeftOut) > 0:
 		return sameSystem
 	}
-	return "as wanted"
+	return "up to date"
 }
 
 func (s screen) state(st Status) string {

@@ -47,7 +47,7 @@ gone  unreachable  timed out
 }
 
 func TestAHostThatWasNotComparedIsOnlySeen(t *testing.T) {
-	if text := statusTable([]Status{{Node: "n", Condition: Fine}}, Summary{}, false, screen{}); !strings.Contains(text, "1 node seen") || strings.Contains(text, "as wanted") {
+	if text := statusTable([]Status{{Node: "n", Condition: Fine}}, Summary{}, false, screen{}); !strings.Contains(text, "1 node seen") || strings.Contains(text, "up to date") {
 		t.Error(text)
 	}
 }

@@ -47,7 +47,7 @@ func Activation(a Activated) Decision {
 	case after.BootID != before.BootID && !moved:
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted during the switch and runs " + show(after.Running)}
 	case after.BootID != before.BootID:
-		return Decision{Verdict: Unknown, Reason: "the host rebooted during the switch and runs the wanted system, but deploy-ssh did not see how the switch ended"}
+		return Decision{Verdict: Unknown, Reason: "the host rebooted during the switch and runs the new system, but deploy-ssh did not see how the switch ended"}
 	case s.Superseded:
 		return Decision{Verdict: Superseded, Reason: "the switch did not start, because somebody had switched the host to another system: " + show(after.Running)}
 	case s.StillRunning:
@@ -78,11 +78,11 @@ func Activation(a Activated) Decision {
 	case exited && code == 1 && s.Messages.Check != "" && before.Running == after.Running:
 		return Decision{Verdict: Refused, Reason: s.Messages.failedCheck()}
 	case !moved && a.TakenBack:
-		return Decision{Verdict: Superseded, Reason: "an earlier deploy was not confirmed, so the host went back to " + after.Running}
+		return Decision{Verdict: Superseded, Reason: "an earlier deploy was not confirmed, so the host rolled back to " + after.Running}
 	case !moved && s.Reached == wanted:
-		return Decision{Verdict: Superseded, Reason: "the activation reached the wanted system, but since then somebody has switched the host to " + show(after.Running)}
+		return Decision{Verdict: Superseded, Reason: "the host had switched to the new system, but since then somebody has switched the host to " + show(after.Running)}
 	case !moved && after.Running != before.Running && after.Running != "":
-		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("%s, and the host runs %s, which is neither the wanted system nor the one before", s.ending(), after.Running)}
+		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("%s, and the host runs %s, which is neither the new system nor the one before", s.ending(), after.Running)}
 	case !moved:
 		return Decision{Verdict: ActivationFailed,
 			Reason: cmp.Or(s.snippets(), "the host did not switch to the new system\n") + fmt.Sprintf("%s, and the host runs %s", s.ending(), show(after.Running)) + left(after.Lists)}
@@ -111,7 +111,7 @@ const StillFailing = "still failing, as before this deploy: "
 func (a Activated) units(newly []string) Decision {
 	s, before, after, damage := a.Switch, a.Before, a.After, a.Damage.without(a.ignores)
 	if after.UnitsUnread != "" {
-		return Decision{Verdict: Unknown, Reason: "the host runs the wanted system, but its units could not be listed: " + after.UnitsUnread}
+		return Decision{Verdict: Unknown, Reason: "the host runs the new system, but its units could not be listed: " + after.UnitsUnread}
 	}
 	ignored := minus(filter(after.FailedUnits, a.ignores), a.Untouched)
 	old := minus(intersect(after.FailedUnits, before.FailedUnits), ignored)
@@ -189,7 +189,7 @@ func Reboot(a Activated) Decision {
 		d.Verdict, d.Reason = Degraded, strings.TrimSuffix(named("activation snippets failed (see journalctl -b): ", log.Snippets)+"; "+d.Reason, "; ")
 	}
 	if d.Verdict == Degraded {
-		d.Reason = "after the reboot into the wanted system: " + d.Reason
+		d.Reason = "after the reboot into the new system: " + d.Reason
 	}
 	return d
 }
@@ -249,14 +249,14 @@ func RebootNote(h host.Host, wanted string) string {
 	case h.Base:
 		return fmt.Sprintf("a reboot starts the previous base system, not its specialisation %q", h.Specialisation)
 	case wanted:
-		return "a reboot starts the wanted system, not the one that ran before: an earlier deploy made its boot entry"
+		return "a reboot starts the new system, not the one that ran before: an earlier deploy made its boot entry"
 	}
 	name := leads
 	if leads == h.Profile && h.Generation > 0 {
 		name = fmt.Sprintf("generation %d", h.Generation)
 	}
 	if leads == LastGood(h, wanted) {
-		return "a reboot goes back to " + name
+		return "a reboot returns to " + name
 	}
 	return "a reboot starts " + name + ", not the system that ran before: an earlier deploy made its boot entry"
 }

@@ -29,7 +29,7 @@ func TestDifferences(t *testing.T) {
 		all   string
 		drift int
 	}{
-		{"as wanted", asWanted(), "[]", 0},
+		{"up to date", asWanted(), "[]", 0},
 		{"a container", asWanted(func(h *host.Host) { h.Loader, h.BootEntry, h.Container = "", "", "lxc" }), "[]", 0},
 		{"another system", asWanted(func(h *host.Host) { h.Running = "/old" }), "[runs another system]", 1},
 		{"no system", asWanted(func(h *host.Host) { h.Running = "" }), "[runs no NixOS system]", 1},
@@ -38,23 +38,23 @@ func TestDifferences(t *testing.T) {
 		{"a deploy goes on", asWanted(run("test", "running")), "[a switch is under way]", 1},
 		{"a deploy waits for a login", asWanted(run("back", "waiting")), "[a switch is under way]", 1},
 		{"a deploy has ended", asWanted(run("test", "ended")), "[]", 0},
-		{"open steps", asWanted(func(h *host.Host) { h.OpenSteps = []host.OpenStep{{Name: "drain"}, {Name: "dump"}} }), "[steps of an earlier deploy are neither done nor undone (drain, dump)]", 1},
+		{"open steps", asWanted(func(h *host.Host) { h.OpenSteps = []host.OpenStep{{Name: "drain"}, {Name: "dump"}} }), "[an earlier deploy left steps unfinished (drain, dump)]", 1},
 		{"secrets", asWanted(func(h *host.Host) {
 			h.Secrets, h.SecretsOpen = []host.Secret{{Name: "a", State: host.SecretSame}, {Name: "b", State: host.SecretLate}, {Name: "c", State: host.SecretExtra}}, true
-		}), "[its secrets are not as wanted (late: b; extra: c) a deploy that placed secrets did not end well, so units may still use the old ones]", 2},
+		}), "[its secrets are out of date (late: b; extra: c) a deploy failed after placing secrets, so units may still use the old ones]", 2},
 		{"another profile", asWanted(func(h *host.Host) { h.Profile = "/old" }), "[boots another system]", 1},
 		{"another boot entry", asWanted(func(h *host.Host) { h.BootEntry = "/old" }), "[boots another system]", 1},
 		{"an unreadable entry", asWanted(func(h *host.Host) { h.Loader, h.BootEntry = "", "" }), "[the boot entry can't be read]", 0},
-		{"the loader failed", asWanted(func(h *host.Host) { h.UnmadeEntry = "/new" }), "[the boot loader's last run did not end well]", 1},
+		{"the loader failed", asWanted(func(h *host.Host) { h.UnmadeEntry = "/new" }), "[the last boot loader update failed]", 1},
 		{"the loader runs", asWanted(func(h *host.Host) { h.UnmadeEntry = "/new" }, run("boot", "running")), "[a switch is under way]", 1},
 		{"collected since", asWanted(func(h *host.Host) { h.Valid = false }), "[the host's store does not have the whole system]", 0},
-		{"an activation that failed", asWanted(unproven("/old", "/new")), "[the last activation did not end well, or nobody saw its end]", 1},
-		{"the second one that failed", asWanted(unproven("/old", "/x", "/new")), "[the last activation did not end well, or nobody saw its end]", 1},
-		{"the first one of two", asWanted(unproven("/old", "/new", "/x")), "[the last activation did not end well, or nobody saw its end (/x)]", 1},
-		{"another one that failed", asWanted(unproven("/new", "/x")), "[the last activation did not end well, or nobody saw its end (/x)]", 1},
+		{"an activation that failed", asWanted(unproven("/old", "/new")), "[the last activation failed or was not confirmed]", 1},
+		{"the second one that failed", asWanted(unproven("/old", "/x", "/new")), "[the last activation failed or was not confirmed]", 1},
+		{"the first one of two", asWanted(unproven("/old", "/new", "/x")), "[the last activation failed or was not confirmed (/x)]", 1},
+		{"another one that failed", asWanted(unproven("/new", "/x")), "[the last activation failed or was not confirmed (/x)]", 1},
 		{"one that failed before somebody else's switch", asWanted(unproven("/old", "/x")), "[]", 0},
 		{"one that failed before a switch that doesn't boot", asWanted(unproven("/old", "/x"), func(h *host.Host) { h.BootEntry = "/old" }),
-			"[the last activation did not end well, or nobody saw its end (/x) boots another system]", 2},
+			"[the last activation failed or was not confirmed (/x) boots another system]", 2},
 	} {
 		got := Differences("/new", "/new", tt.host)
 		if fmt.Sprint(got) != tt.all || len(Drift(got)) != tt.drift {

@@ -13,7 +13,7 @@ func Finalization(wanted string, before host.Host, profileError string, s Switch
 	d := finalization(wanted, before, profileError, s, after, seen)
 	// A loader can fail after it has written the entry. Nobody must reboot in the hope of the old system.
 	if d.Verdict == Unfinalized && seen && after.BootEntry == wanted {
-		d.Notes = append(d.Notes, "the default boot entry leads to the wanted system already, but the boot loader's files may be incomplete")
+		d.Notes = append(d.Notes, "the default boot entry already points to the new system, but the boot loader's files may be incomplete")
 	}
 	return d
 }
@@ -26,10 +26,10 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 	case s.NotScheduled != "":
 		return Decision{Verdict: Unfinalized, Reason: s.NotScheduled}
 	case !seen:
-		return Decision{Verdict: Unknown, Reason: "deploy-ssh could not read whether the host boots the wanted system; the unit is " + s.Unit}
+		return Decision{Verdict: Unknown, Reason: "deploy-ssh could not read whether the host boots the new system; the unit is " + s.Unit}
 	case after.BootID != before.BootID && after.Running == wanted && boots && proven:
 		// The host has booted from the entry, which proves it.
-		return Decision{Verdict: Switched, Notes: []string{"the host rebooted into the wanted system while its boot entry was being made"}}
+		return Decision{Verdict: Switched, Notes: []string{"the host rebooted into the new system while its boot entry was being made"}}
 	case after.BootID != before.BootID:
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted while its boot entry was being made, and runs " + show(after.Running)}
 	case after.Running != before.Running:

@@ -41,21 +41,21 @@ func Return(r Returned) Decision {
 	after := r.After
 	switch {
 	case !r.Seen:
-		return Decision{Verdict: Unknown, Reason: r.Why + "; deploy-ssh did not see the host go back to its old system"}
+		return Decision{Verdict: Unknown, Reason: r.Why + "; deploy-ssh did not see the host roll back to its old system"}
 	case after.BootID != r.Before.BootID:
 		return Decision{Verdict: Rebooted, Reason: fmt.Sprintf("%s; then the host rebooted, and it runs %s", r.Why, show(after.Running))}
 	case after.Running == r.Before.Running:
 		return Decision{Verdict: RolledBack, Reason: r.Why + r.trouble()}
 	case after.Running != r.Wanted:
-		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("%s; the host now runs %s, which is neither the wanted system nor the one before", r.Why, show(after.Running))}
+		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("%s; the host now runs %s, which is neither the new system nor the one before", r.Why, show(after.Running))}
 	case r.Switch.StillRunning:
-		return Decision{Verdict: Unknown, Reason: fmt.Sprintf("%s; the host is still going back (unit %s)", r.Why, r.Switch.Unit)}
+		return Decision{Verdict: Unknown, Reason: fmt.Sprintf("%s; the host is still rolling back (unit %s)", r.Why, r.Switch.Unit)}
 	case r.Switch.LockHeld:
-		return Decision{Verdict: NoLogin, Reason: r.Why + "; the host could not go back: " + lockReason(r.Switch)}
+		return Decision{Verdict: NoLogin, Reason: r.Why + "; the host could not roll back: " + lockReason(r.Switch)}
 	case !r.Switch.Ended:
-		return Decision{Verdict: NoLogin, Reason: fmt.Sprintf("%s; the host did not go back: unit %s ended without a result", r.Why, r.Switch.Unit)}
+		return Decision{Verdict: NoLogin, Reason: fmt.Sprintf("%s; the host did not roll back: unit %s ended without a result", r.Why, r.Switch.Unit)}
 	}
-	return Decision{Verdict: NoLogin, Reason: r.Why + "; the host did not go back: " + r.Switch.ending()}
+	return Decision{Verdict: NoLogin, Reason: r.Why + "; the host did not roll back: " + r.Switch.ending()}
 }
 
 // trouble says what went wrong although the host runs its old system again; empty when nothing did.
@@ -90,7 +90,7 @@ func (r Returned) trouble() string {
 func PendingReturn(h host.Host) string {
 	for _, r := range h.Runs {
 		if r.State == "waiting" {
-			return "an earlier deploy (run " + r.ID + ") takes the host back to " + r.System + " unless a deploy confirms the new system in time"
+			return "an earlier deploy (run " + r.ID + ") rolls the host back to " + r.System + " unless a deploy confirms the new system in time"
 		}
 	}
 	return ""

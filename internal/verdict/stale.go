@@ -18,7 +18,7 @@ func Moved(then, now host.Host) string {
 	}
 	compare("its machine id is", then.MachineID, now.MachineID)
 	compare("it runs", then.Running, now.Running)
-	compare("its system profile leads to", then.Profile, now.Profile)
+	compare("its system profile points to", then.Profile, now.Profile)
 	if then.Profile == now.Profile {
 		compare("its generation is", fmt.Sprint(then.Generation), fmt.Sprint(now.Generation))
 	}

@@ -25,7 +25,7 @@ func TestMoved(t *testing.T) {
 	}{
 		{"nothing", "m", seen("b", "/a", "/a", "/a", 7), nil},
 		{"what a plan doesn't rest on", "m", unwell, nil},
-		{"a switch", "m", seen("b", "/b", "/b", "/b", 8), []string{"runs /b", "profile leads to /b", "boots /b"}},
+		{"a switch", "m", seen("b", "/b", "/b", "/b", 8), []string{"runs /b", "profile points to /b", "boots /b"}},
 		{"a test of another system", "m", seen("b", "/b", "/a", "/a", 7), []string{"it runs /b (in the plan: /a)"}},
 		{"a reboot", "m", seen("c", "/a", "/a", "/a", 7), []string{"rebooted"}},
 		{"another machine", "n", seen("b", "/a", "/a", "/a", 7), []string{"machine id is n"}},

@@ -67,9 +67,9 @@ func starts(h host.Host) string {
 
 var phrases = map[Which]struct{ runs, boots, rescue string }{
 	Unread:    {"deploy-ssh can't tell which system the host runs", "deploy-ssh can't tell which system a reboot starts.", "use its console"},
-	Old:       {"The host runs its old system", "A reboot starts the previous default system.", "reboot it"},
-	Wanted:    {"The host runs the wanted system", "A reboot starts the wanted system.", "choose an earlier generation in its boot menu"},
-	Other:     {"The host runs another system", "A reboot starts neither the wanted system nor the previous default.", "use its console"},
+	Old:       {"The host runs its old system", "A reboot starts the previous system.", "reboot it"},
+	Wanted:    {"The host runs the new system", "A reboot starts the new system.", "choose an earlier generation in its boot menu"},
+	Other:     {"The host runs another system", "A reboot starts neither the new system nor the previous one.", "use its console"},
 	None:      {"The host has its profiles", "", "use its console"},
 	whichever: {"", "The result says which system a reboot starts.", "reboot it into the old system"},
 }

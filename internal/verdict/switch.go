@@ -95,7 +95,7 @@ func (s Switch) ending() string {
 	n, exited := s.code()
 	text := "switch-to-configuration ended with exit code " + s.ExitStatus
 	if !exited {
-		text = fmt.Sprintf("switch-to-configuration was ended by signal %s", s.ExitStatus)
+		text = fmt.Sprintf("switch-to-configuration was killed by signal %s", s.ExitStatus)
 	}
 	if exited && n == 0 {
 		return "switch-to-configuration ended with exit code 0"

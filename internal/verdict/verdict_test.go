@@ -311,14 +311,14 @@ func TestRebootNote(t *testing.T) {
 		want string
 	}{
 		{"boots what runs", systems("old", "old", "grub", "old"), ""},
-		{"boots the wanted system", systems("old", "new", "grub", "new"), "starts the wanted system"},
+		{"boots the new system", systems("old", "new", "grub", "new"), "starts the new system"},
 		{"boots a third", systems("old", "third", "grub", "third"), "starts third,"},
-		{"runs the wanted system, which was never made to boot", systems("new", "old", "grub", "old"), "goes back to old"},
-		{"after a failed try of another system", failedTry("old"), "a reboot goes back to generation 2"},
+		{"runs the wanted system, which was never made to boot", systems("new", "old", "grub", "old"), "returns to old"},
+		{"after a failed try of another system", failedTry("old"), "a reboot returns to generation 2"},
 		{"after a failed try, with a generation that never ran", failedTry("third"), "a reboot starts generation 2, not"},
 		{"the entry was not made", systems("old", "new", "grub", "old"), ""},
 		{"a loader that can't be read", systems("old", "new", "", ""), ""},
-		{"a container", container("old", "new"), "starts the wanted system"},
+		{"a container", container("old", "new"), "starts the new system"},
 		{"a container with a third", container("old", "third"), "starts third,"},
 		{"no profile", systems("old", "", "grub", "old"), ""},
 	} {

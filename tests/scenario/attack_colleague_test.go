@@ -76,7 +76,7 @@ func TestAttacksOnTheDeployer(t *testing.T) {
 		const take = "ls /tmp | sed -n s/^ran-//p; rm -f /tmp/ran-*"
 		want(t, "what ran", strings.Join(strings.Fields(sh(t, r.Deployer, take)+" "+sh(t, r.Host("web1"), take)), " "), marks)
 	}
-	run(t, 0, "deploy-ssh status; deploy-ssh check", "as wanted", "!this machine")
+	run(t, 0, "deploy-ssh status; deploy-ssh check", "up to date", "!this machine")
 
 	t.Run("commands", func(t *testing.T) {
 		run(t, 0, "deploy-ssh check .#same", `check of step "here" \(web1\) runs\n.*ran-check`, "secret db", "fact mine", "!ran-host")

@@ -109,7 +109,7 @@ func TestHostTakenOver(t *testing.T) {
 	t.Run("it invents an open step", func(t *testing.T) {
 		lie(t)
 		w.sh(t, taken, "mkdir -p /nix/var/deploy-ssh; echo 20260101T000000-00000000 before "+private+" restore >/nix/var/deploy-ssh/steps")
-		has(t, w.program(t, "", "apply .#guarded --json").Stdout, "neither finished nor undone")
+		has(t, w.program(t, "", "apply .#guarded --json").Stdout, "unfinished steps:")
 		w.sh(t, r.Deployer, "[ ! -e /root/restored ] && touch /root/allowed")
 		w.program(t, "", "apply .#guarded --json").read(t).want(t, "taken", verdict.BeforeFailed)
 		w.sh(t, r.Deployer, "[ -e /root/restored ]")

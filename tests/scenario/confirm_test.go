@@ -51,7 +51,7 @@ rm /run/firewall-stays; for f in -4 -6; do for p in 76 77; do while ip $f rule d
 		{fault: "logins hang and the look comes late", attribute: "dropsNew", flags: "--confirm 2s --settle 6s", want: verdict.RolledBack, code: 1, reason: "within 2s of the activation", stays: true},
 		{fault: "the open connection freezes, too", attribute: "dropsAll", flags: "--keepalive-timeout 6s --connect-timeout 10s --reconnect-timeout 30s",
 			want: verdict.RolledBack, code: 1, reason: "within 5s of the activation", note: "reconnected", stays: true},
-		{fault: "fragile", attribute: "fragile", want: verdict.Switched, note: "went back by itself"},
+		{fault: "fragile", attribute: "fragile", want: verdict.Switched, note: "rolled back by itself"},
 		{fault: "the old system comes back with a failed unit", attribute: "dropsNew", flags: "--confirm 10s", at: up, during: sh("touch /run/broken"),
 			want: verdict.RolledBack, code: 1, reason: "newly failed: fragile.service", stays: true},
 	})
@@ -74,14 +74,14 @@ func confirmWithoutDeployer(t *testing.T, w scenario.World, r *rig.Rig) {
 		t.Fatal(err)
 	}
 	if out, err := web1.Sh(ctx, "await '[ -e /run/deploy-ssh/*-*/back.result ]'; cat /run/deploy-ssh/*-*/back.log /run/deploy-ssh/*-*/back.result; grep -q 'exit-status 0' /run/deploy-ssh/*-*/back.result"); err != nil {
-		t.Fatalf("the host did not go back: %v\n%s", err, out)
+		t.Fatalf("the host did not roll back: %v\n%s", err, out)
 	}
 	if after := running(t, ctx, web1); after != before {
 		t.Errorf("the host %s, before: %s", after, before)
 	}
 	status, err := w.Deployer.Run(ctx, "cd "+w.Flake+" && "+w.Program+" status .#slower")
-	if err != nil || !strings.Contains(status.Stdout, "the host went back to ") {
-		t.Errorf("status does not say that the host went back: %v\n%s%s", err, status.Stdout, status.Stderr)
+	if err != nil || !strings.Contains(status.Stdout, "the host rolled back to ") {
+		t.Errorf("status does not say that the host rolled back: %v\n%s%s", err, status.Stdout, status.Stderr)
 	}
 }
 
@@ -114,7 +114,7 @@ func confirmedByALaterDeploy(t *testing.T, w scenario.World, r *rig.Rig) {
 		}
 		// The time of the first deploy's confirmation passes.
 		if out, err := web1.Sh(ctx, "await '! systemctl list-units --plain --no-legend \"deploy-ssh-*-back.service\" | grep -q .'"); err != nil {
-			t.Fatalf("the unit that goes back is still there: %s%v", out, err)
+			t.Fatalf("the unit that rolls back is still there: %s%v", out, err)
 		}
 		if after := running(t, ctx, web1); after != fmt.Sprintf("runs %s, boots %[1]s, lists []", got.Toplevel) {
 			t.Errorf("after the time of the earlier deploy the host %s, want %s", after, got.Toplevel)
@@ -133,8 +133,8 @@ func settingsInTheMap(t *testing.T, w scenario.World) {
 		{"deploy-ssh explain .#layered", 0, []string{`confirm +7m0s +.#layered defaults.deploy`, `confirm +0s +.#layered nodes.own.deploy`,
 			`buildOnTarget +false +.#layered nodes.own.deploy`, `settle +3s +built-in`, `maxFailures +0 +.#layered rollout`}, "rollout.batch"},
 		{"deploy-ssh plan .#layered --on web1 --json", 0, []string{`"built":false`}, `"verdict"`},
-		{"deploy-ssh .#layered --on web1 --settle 0 --json", 0, []string{"built on the host", "goes back in 7m0s"}, "goes back in 2m0s"},
-		{"deploy-ssh plan .#layered --on own --replace web1 --out /root/plan && deploy-ssh apply --plan /root/plan --settle 0 --json", 0, []string{`"switched"`}, "goes back"},
+		{"deploy-ssh .#layered --on web1 --settle 0 --json", 0, []string{"built on the host", "rolls back in 7m0s"}, "rolls back in 2m0s"},
+		{"deploy-ssh plan .#layered --on own --replace web1 --out /root/plan && deploy-ssh apply --plan /root/plan --settle 0 --json", 0, []string{`"switched"`}, "rolls back"},
 		{"DEPLOY_SSH_USER=nobody deploy-ssh rollback .#layered --json", 1, []string{`"not-started".*max-failures 0`}, `"switched"`},
 	} {
 		out, err := w.Deployer.Run(t.Context(), "cd "+w.Flake+" && "+tt.call)

@@ -44,7 +44,7 @@ func TestCopiesAndStepsElsewhere(t *testing.T) {
 			run(0, "printf 30000000 >size; deploy-ssh plan"+on, `config \(`+user)
 			run(0, "deploy-ssh apply --json"+on, `"by":"`+c.large+`[^"]*"`, `"verdict":"switched"`)
 			host(0, "stat -c '%U:%G %a %s' config empty; cat drained; test ! -e "+c.notes, "^"+c.account+" 640 16\n"+c.account+" 644 0\n"+user+"\ninput\n$")
-			run(0, "cat /root/got/"+c.node+"/config; deploy-ssh status"+on+"; deploy-ssh apply"+on, "^size = 30000000\n", "as wanted", "unchanged")
+			run(0, "cat /root/got/"+c.node+"/config; deploy-ssh status"+on+"; deploy-ssh apply"+on, "^size = 30000000\n", "up to date", "unchanged")
 
 			host(0, "touch fails; rm empty")
 			run(1, "printf 100 >size; deploy-ssh apply --json"+on, `"by":"direct[^"]*"`, `"verdict":"before-failed"`)

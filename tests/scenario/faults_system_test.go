@@ -68,7 +68,7 @@ func TestFaultsThatHide(t *testing.T) {
 			}},
 		// A system that is booted already, after others whose activation failed, is no repair either.
 		{fault: "boot entry first", attribute: "broken2", flags: "--goal boot", want: verdict.Staged},
-		{fault: "then an activation that fails", attribute: "broken2", want: verdict.Degraded, code: 4, reason: "fault.service", note: "a reboot starts the wanted system"},
+		{fault: "then an activation that fails", attribute: "broken2", want: verdict.Degraded, code: 4, reason: "fault.service", note: "a reboot starts the new system"},
 		{fault: "and is no better when looked at again", attribute: "broken2", want: verdict.Degraded, code: 4, reason: "fault.service"},
 		{fault: "failed units can't be listed", attribute: "blind", flags: "--settle 4s", after: sh("chmod +x /usr/bin/systemctl"), want: verdict.Unknown, code: 3, reason: "could not be listed"},
 		{fault: "deployer killed while units settle", attribute: "dies6", flags: "--settle 8s", before: func(ctx context.Context) error {

@@ -91,7 +91,7 @@ func TestOneDeployAtATime(t *testing.T) {
 	o.begin("a", ".#a", "grep -qs drain /root/steps")
 	o.signal("a", "KILL")
 	o.ends("a")
-	o.deployer(0, "rm /root/gate-a-drain; deploy-ssh .#a --lock-attempts 1", `web +switched`, "took the host over")
+	o.deployer(0, "rm /root/gate-a-drain; deploy-ssh .#a --lock-attempts 1", `web +switched`, "took over the lock")
 	o.took("a drain,a drain,a enable")
 
 	t.Log("a rollback takes over from a living one if it is told to")
@@ -99,7 +99,7 @@ func TestOneDeployAtATime(t *testing.T) {
 	o.begin("b", ".#b", "grep -qs enable /root/steps")
 	o.deployer(1, "deploy-ssh rollback .#b --lock-attempts 1", "locked", "--take-over")
 	o.deployer(0, "deploy-ssh rollback .#b --take-over --no-steps --lock-attempts 1; rm /root/gate-b-enable")
-	o.ends("b", "superseded", "has taken the host over")
+	o.ends("b", "superseded", "has taken over the host's lock")
 	o.took("b drain,b enable")
 	o.web(0, "readlink -f /run/current-system /nix/var/nix/profiles/system", "-a\n.*-a\n")
 

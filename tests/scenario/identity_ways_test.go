@@ -22,7 +22,7 @@ func otherWays(t *testing.T, w *identities) {
 	if n := w.authRequests(t, w.web2, since); n != 0 {
 		t.Errorf("the stranger saw %d login requests", n)
 	}
-	if !strings.Contains(o.Stderr, "ssh web1 | debug1: ") || !strings.Contains(o.Stderr, "sh | # trying a fresh login") {
+	if !strings.Contains(o.Stderr, "ssh web1 | debug1: ") || !strings.Contains(o.Stderr, "sh | # trying a test login") {
 		t.Errorf("-vv showed:\n%s", o.Stderr)
 	}
 

@@ -81,7 +81,7 @@ func TestHostRemembersAFailure(t *testing.T) {
 	// Another system fails while the steps of the running one are open.
 	deploy(".#stays --reboot", 4, "health")
 	for range 2 {
-		deploy(".#returns", 1, returned, "neither finished nor undone")
+		deploy(".#returns", 1, returned, "unfinished steps:")
 		w.sh(t, w1, "test -e /root/drained")
 	}
 	deploy(".#stays", 1, "health")

@@ -133,7 +133,7 @@ func TestBadBoots(t *testing.T) {
 	deploy(".#down --reboot", 4, `did not start: app.service`)
 	deploy(".#repaired", 0, "switched")
 	deploy(".#broken", 4, "app.service")
-	deploy(".#broken --reboot", 4, `after the reboot into the wanted system: did not start: app.service"`)
+	deploy(".#broken --reboot", 4, `after the reboot into the new system: did not start: app.service"`)
 	deploy(".#quiet --reboot", 0, "journal lacks the start of this boot")
 	if out := w.call(t, ".#repaired --reboot --settle 0s", 0, "").Stdout; strings.Contains(out, "journal") {
 		t.Errorf("a healthy boot has a note: %s", out)

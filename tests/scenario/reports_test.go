@@ -127,7 +127,7 @@ func TestReports(t *testing.T) {
 	want(nodes, "web1 switched")
 	shown, errs = call(0, "deploy-ssh .#all --combined; deploy-ssh exec .#all --combined -- uname -n; deploy-ssh status .#all --combined")
 	contains(errs, "combined: one system of all 2 nodes goes to web1, the first", "the combined system, to root@web1")
-	contains(shown, "web1  unchanged ", "web1 | web1\n", "web1  as wanted")
+	contains(shown, "web1  unchanged ", "web1 | web1\n", "web1  up to date")
 	after, err := r.Host("web2").Sh(ctx, "readlink -f /run/current-system")
 	if err != nil || after != before {
 		t.Errorf("web2 runs %s, and ran %s (%v)", after, before, err)

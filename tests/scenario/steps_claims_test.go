@@ -14,7 +14,7 @@ import (
 // fails on a host that runs the wanted system and has no failed unit.
 func (w *stepsWorld) claims(t *testing.T) {
 	w2, w3 := w.r.Host("w2"), w.r.Host("w3")
-	oldEntry := []string{"not touched", "starts the previous default", "starts another system", "entry was not made", "entry is the old one"}
+	oldEntry := []string{"not touched", "starts the previous system", "starts another system", "entry was not made", "entry is the old one"}
 
 	t.Run("locked out after a reboot", func(t *testing.T) {
 		w.sh(t, w3, "echo 'mv /root/.ssh /root/away' >/root/one; : >/root/two")

@@ -148,7 +148,7 @@ func (w *wayOut) secretByGoBack(t *testing.T) {
 	good := w.begin(t, `etc.motd = "checked";`, `after = [ { name = "logs in"; check.run = "! grep wrong /root/started"; goBack = true; } ];`)
 	for _, password := range []string{"deadly", "wrong"} {
 		w.password(t, password)
-		has(t, w.ends(t, "apply .#map", verdict.WentBack).Meaning, "went back to the old ones")
+		has(t, w.ends(t, "apply .#map", verdict.WentBack).Meaning, "the old ones were restored")
 		want(t, "after the password "+password, w.is(t), good)
 	}
 	w.wants(t, `etc.motd = "checked";`, "deploy.goBack = true;")

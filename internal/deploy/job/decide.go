@@ -129,7 +129,7 @@ func (p *Plan) chooseSystem() *verdict.Decision {
 		case h.Chosen == "" && p.Generation() > 0:
 			return refuses(fmt.Sprintf("the host has no generation %d (deploy-ssh generations lists them)", p.Generation()), cause.NoGeneration)
 		case h.Chosen == "":
-			return refuses("the host has no earlier generation to go back to", cause.NoGeneration)
+			return refuses("the host has no earlier generation to roll back to", cause.NoGeneration)
 		case !h.Valid:
 			return refuses(fmt.Sprintf("generation %d (%s) is incomplete in the host's store, or the store did not answer", h.ChosenGeneration, h.Chosen), cause.NoGeneration)
 		case err != nil:
@@ -157,9 +157,9 @@ func (p *Plan) asWanted() string {
 	case p.Needs(verdict.ActCopy) || p.Needs(verdict.ActSteps) || verdict.UnderWay(p.Host) || p.Reboot != "":
 		return ""
 	case p.Goal == GoalSwitch && p.Node.NoSystem:
-		return "already has the wanted profiles"
+		return "the profiles are up to date"
 	case p.Goal == GoalTest && runs:
-		return "already runs the wanted system"
+		return "already runs this system"
 	case p.Goal == GoalBoot && boots:
 		return fmt.Sprintf("generation %d already boots", p.Host.Generation)
 	case p.Goal == GoalSwitch && runs && boots && p.Variant.Name != "":
@@ -224,7 +224,7 @@ func wentBack(h host.Host) string {
 			continue
 		}
 		if back := h.WayBack(r.ID); back.GoesBack() && back.State == "ended" && back.System == h.Running && r.System != h.Running {
-			return "no login confirmed an earlier deploy (run " + r.ID + "), so the host went back by itself"
+			return "no login confirmed an earlier deploy (run " + r.ID + "), so the host rolled back by itself"
 		}
 		break
 	}
@@ -237,13 +237,13 @@ func (p *Plan) describeDifference() string {
 	case !p.SystemDue && len(p.Targets) > 0:
 		return p.describeProfiles()
 	case len(p.Differences) == 0 && p.Reboot != "":
-		return "already runs the wanted system, but waits for a reboot"
+		return "already runs this system, but waits for a reboot"
 	case len(p.Differences) == 0:
-		return "already runs and boots the wanted system"
+		return "already runs and boots this system"
 	case p.Differences[0].Kind == verdict.RunsNone:
 		return p.Differences[0].String()
 	case p.Differences[0].Kind != verdict.RunsAnother:
-		return "already runs the wanted system, but " + p.Differences[0].String()
+		return "already runs this system, but " + p.Differences[0].String()
 	case h.Specialisation != "" && h.Base == h.Profile:
 		return fmt.Sprintf("runs the specialisation %q of generation %d", h.Specialisation, h.Generation)
 	case h.Running != h.Profile: // an activation that failed leaves a host running a system of no generation

@@ -40,16 +40,16 @@ func TestDescribeDifference(t *testing.T) {
 		{"another system", "/old", "/old", "grub", "/old", "", "", "runs /old, generation 7"},
 		{"half a switch", "/tried", "/old", "grub", "/old", "", "", "runs /tried, which is not generation 7"},
 		{"no system", "", "", "grub", "", "", "", "runs no NixOS system"},
-		{"as wanted", newSystem, newSystem, "grub", newSystem, "", "", "already runs and boots the wanted system"},
-		{"as wanted, in a container", newSystem, newSystem, "", "", "lxc", "", "already runs and boots the wanted system"},
-		{"another profile", newSystem, "/old", "grub", "/old", "", "", "already runs the wanted system, but boots another system"},
-		{"another boot entry", newSystem, newSystem, "grub", "/old", "", "", "already runs the wanted system, but boots another system"},
-		{"an unknown loader", newSystem, newSystem, "", "", "", "", "already runs the wanted system, but the boot entry can't be read"},
-		{"an unknown loader that failed", newSystem, newSystem, "", "", "", newSystem, "already runs the wanted system, but the boot loader's last run did not end well"},
-		{"a loader that failed after the entry", newSystem, newSystem, "grub", newSystem, "", newSystem, "already runs the wanted system, but the boot loader's last run did not end well"},
-		{"a loader that failed before the entry", newSystem, newSystem, "grub", "/old", "", newSystem, "already runs the wanted system, but boots another system"},
-		{"a container's loader that failed", newSystem, newSystem, "", "", "lxc", newSystem, "already runs the wanted system, but the boot loader's last run did not end well"},
-		{"a loader that failed for another system", newSystem, newSystem, "grub", newSystem, "", "/old", "already runs and boots the wanted system"},
+		{"up to date", newSystem, newSystem, "grub", newSystem, "", "", "already runs and boots this system"},
+		{"up to date, in a container", newSystem, newSystem, "", "", "lxc", "", "already runs and boots this system"},
+		{"another profile", newSystem, "/old", "grub", "/old", "", "", "already runs this system, but boots another system"},
+		{"another boot entry", newSystem, newSystem, "grub", "/old", "", "", "already runs this system, but boots another system"},
+		{"an unknown loader", newSystem, newSystem, "", "", "", "", "already runs this system, but the boot entry can't be read"},
+		{"an unknown loader that failed", newSystem, newSystem, "", "", "", newSystem, "already runs this system, but the last boot loader update failed"},
+		{"a loader that failed after the entry", newSystem, newSystem, "grub", newSystem, "", newSystem, "already runs this system, but the last boot loader update failed"},
+		{"a loader that failed before the entry", newSystem, newSystem, "grub", "/old", "", newSystem, "already runs this system, but boots another system"},
+		{"a container's loader that failed", newSystem, newSystem, "", "", "lxc", newSystem, "already runs this system, but the last boot loader update failed"},
+		{"a loader that failed for another system", newSystem, newSystem, "grub", newSystem, "", "/old", "already runs and boots this system"},
 	} {
 		p := decide(Options{}, usable(func(h *host.Host) {
 			h.Running, h.Profile, h.Loader, h.BootEntry, h.Container, h.UnmadeEntry = tt.running, tt.profile, tt.loader, tt.entry, tt.container, tt.unmade
@@ -58,7 +58,7 @@ func TestDescribeDifference(t *testing.T) {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 		// Nothing is left to do only where all of it is proven.
-		if done := tt.want == "already runs and boots the wanted system"; (p.AsWanted != "") != done {
+		if done := tt.want == "already runs and boots this system"; (p.AsWanted != "") != done {
 			t.Errorf("%s: already done: %q", tt.name, p.AsWanted)
 		}
 	}
@@ -101,7 +101,7 @@ func TestHostWarnings(t *testing.T) {
 	want := []string{
 		"another deploy is under way: run x, test of /c",
 		"a switch was not finished (start-list)",
-		"the last activation did not end well, or nobody saw its end",
+		"the last activation failed or was not confirmed",
 		"the host boots a different system than it runs",
 	}
 	if diff := cmp.Diff(want, warnings(ill)); diff != "" {
@@ -138,7 +138,7 @@ func TestWentBackIsNewsUntilTheNextActivation(t *testing.T) {
 	h.Running = "/old"
 	h.Runs = []host.Run{{ID: "1", Name: "test", State: "ended", System: "/new"}, {ID: "1", Name: "back", State: "ended", System: "/old"}}
 	if note := wentBack(h); note == "" {
-		t.Errorf("right after the host went back: %q", note)
+		t.Errorf("right after the host rolled back: %q", note)
 	}
 	h.Runs = append(h.Runs, host.Run{ID: "2", Name: "test", State: "ended", System: "/old"})
 	if note := wentBack(h); note != "" {
@@ -162,9 +162,9 @@ func TestStale(t *testing.T) {
 		{"as planned", map[string]report.Planned{"n": seen("m", "/a")}, "/a", ""},
 		{"moved", map[string]report.Planned{"n": seen("m", "/b")}, "/a", "it runs /a"},
 		{"not in the plan", map[string]report.Planned{"x": seen("m", "/a")}, "/a", "not in the plan"},
-		{"as wanted by now", map[string]report.Planned{"n": seen("m", "/b")}, newSystem, ""},
-		{"as wanted, but another machine", map[string]report.Planned{"n": seen("n", "/a")}, newSystem, "machine id"},
-		{"as wanted, but not seen", map[string]report.Planned{"n": {Verdict: verdict.Unreachable}}, newSystem, "has not seen"},
+		{"up to date by now", map[string]report.Planned{"n": seen("m", "/b")}, newSystem, ""},
+		{"up to date, but another machine", map[string]report.Planned{"n": seen("n", "/a")}, newSystem, "machine id"},
+		{"up to date, but not seen", map[string]report.Planned{"n": {Verdict: verdict.Unreachable}}, newSystem, "has not seen"},
 	} {
 		got := ""
 		if end := decide(Options{Planned: tt.planned}, running(tt.runs)).End; end != nil && end.Verdict == verdict.Stale {
@@ -208,7 +208,7 @@ func TestOldSystem(t *testing.T) {
 	})
 	h.Unproven = &host.Activation{Before: "/old", Systems: []string{newSystem}}
 	if got := decide(Options{}, h).OldSystem(); got != "/old" {
-		t.Errorf("after a failed activation the host would go back to %q", got)
+		t.Errorf("after a failed activation the host would roll back to %q", got)
 	}
 }
 

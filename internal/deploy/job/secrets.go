@@ -20,7 +20,7 @@ func (p *Plan) admitSecrets() *verdict.Decision {
 		p.Detail = p.describeSecrets()
 		return nil
 	}
-	p.Detail = "the secrets are as wanted"
+	p.Detail = "the secrets are up to date"
 	return ends(verdict.Unchanged, "")
 }
 

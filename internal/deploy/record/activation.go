@@ -181,7 +181,7 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 	if d.Verdict == verdict.Unknown && !e.Run.Seen && (e.Login == nil || *e.Login != Login{}) {
 		d.Reason += e.withoutLogin(e.From)
 		if e.Confirm > 0 && !e.Run.Switch.Ended && r.plan.SwitchLimit() == 0 {
-			d.Notes = append(d.Notes, "if the activation hangs, the host never goes back; --switch-timeout sets a limit")
+			d.Notes = append(d.Notes, "if the activation hangs, the host never rolls back; --switch-timeout sets a limit")
 		}
 	}
 	if f.accepts(r, d) {
@@ -195,7 +195,7 @@ func (e *Activated) withoutLogin(h host.Host) string {
 	if e.Confirm == 0 {
 		return prefixed("\n", verdict.PendingReturn(h))
 	}
-	return fmt.Sprintf("\nwithout a new login, the host goes back to its old system %v after the activation; to keep the new one, run the same command again", e.Confirm)
+	return fmt.Sprintf("\nthe host rolls back to its old system %v after the activation, unless you run the same command again to confirm the new one", e.Confirm)
 }
 
 // judgeLogin overrules the decision about the switch if no fresh login has confirmed it.
@@ -209,18 +209,18 @@ func (e *Activated) judgeLogin(r *Record, d verdict.Decision) verdict.Decision {
 		back := e.Return.judgeReturn(e.Return.returned(r, e.baseline(r), e.Old, e.Unconfirmed(r)))
 		way := e.Return.Host.WayBack(e.ID)
 		if idle := e.Return.Switch.LockHeld || way != nil && !way.GoesBack(); back.Verdict == verdict.RolledBack && d.Verdict == verdict.Locked && idle { // it has never left
-			d.Notes = append(d.Notes, "no fresh login reached the host in time either")
+			d.Notes = append(d.Notes, "the test login did not succeed in time either")
 			return d
 		}
 		return overrule(back.Verdict, back.Reason)
 	case e.Again != nil && e.Again.Interrupted:
 		return overrule(verdict.Unknown, interruptedLogin+judged)
 	case e.Again != nil:
-		return overrule(verdict.NoLogin, e.Again.Text+judged+"; an earlier login has confirmed the new system, so the host does not go back")
+		return overrule(verdict.NoLogin, e.Again.Text+judged+"; an earlier login has confirmed the new system, so the host does not roll back")
 	case e.Return != nil || login == nil || !e.Run.Seen || *login == Login{}:
 		return d
 	case login.Failure == nil:
-		return overrule(verdict.Superseded, "an earlier deploy was not confirmed in time, so the host is going back to its old system"+judged)
+		return overrule(verdict.Superseded, "an earlier deploy was not confirmed in time, so the host is rolling back to its old system"+judged)
 	case login.Failure.Interrupted:
 		return verdict.Decision{Verdict: verdict.Unknown, Reason: interruptedLogin + judged + e.withoutLogin(e.Run.Host)}
 	case e.Look != nil && e.Look.Running != r.plan.ToRun():
@@ -299,7 +299,7 @@ type Looked struct {
 }
 
 func (e Looked) assess(r *Record) finding {
-	system, name := r.toRunNow(), "the wanted system"
+	system, name := r.toRunNow(), "the new system"
 	if e.Old {
 		system, name = r.plan.Host.Running, "its old system"
 	}

@@ -145,7 +145,7 @@ func (e Rebooted) assess(r *Record) (f finding) {
 		Damage: verdict.CompareBoot(booted.Before.Units, now.Units),
 	})
 	if e.Unplaced != nil && d.Verdict != verdict.Rebooted {
-		return ends(verdict.Degraded, "after the reboot into the wanted system: "+e.Unplaced.Text).because(cause.SecretsAmiss)
+		return ends(verdict.Degraded, "after the reboot into the new system: "+e.Unplaced.Text).because(cause.SecretsAmiss)
 	}
 	if f.note(d.Notes...); d.Verdict != verdict.Switched && !f.accepts(r, d) {
 		return finding{end: &d}

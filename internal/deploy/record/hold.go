@@ -22,9 +22,9 @@ func (Held) assess(r *Record) (f finding) {
 	switch p := r.plan; {
 	case !p.TakesOver():
 	case p.Orphaned:
-		f.note("took the host over from " + p.Host.Hold.String() + ", whose process has ended")
+		f.note("took over the lock from " + p.Host.Hold.String() + ", whose process has exited")
 	default:
-		f.note("took the host over from " + p.Host.Hold.String())
+		f.note("took over the lock from " + p.Host.Hold.String())
 	}
 	return f
 }
@@ -75,7 +75,7 @@ func (e Ousted) assess(r *Record) finding {
 	if e.Host.Hold != nil {
 		by = e.Host.Hold.String()
 	}
-	f := ends(verdict.Superseded, by+" has taken the host over, so this deploy stopped without changing or undoing anything more")
+	f := ends(verdict.Superseded, by+" has taken over the host's lock, so this deploy stopped without changing or undoing anything more")
 	if f.note(prefixed("this deploy's own result was: ", r.End().Reason)); e.Failure == nil {
 		f.seen = &e.Host
 	}

@@ -202,7 +202,7 @@ func (r *Record) accomplished() verdict.Decision {
 	case !r.Answered():
 		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not read what the host runs and boots"}
 	case r.unfinishedProfile() != "":
-		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not seen the profile " + r.unfinishedProfile() + " as wanted"}
+		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not seen the profile " + r.unfinishedProfile() + " up to date"}
 	case step != "":
 		return verdict.Decision{Verdict: verdict.AfterFailed, Reason: fmt.Sprintf("no phase failed, but the step %q did not run", step)}
 	case p.FinishesSteps() && r.reviewDue():

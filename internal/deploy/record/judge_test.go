@@ -60,7 +60,7 @@ func TestNoPhaseProvesADeploy(t *testing.T) {
 func TestMeaningComesFromTheLastReading(t *testing.T) {
 	old, lockout := on("/old", "/old"), LoggedIn{Failure: &cause.Failure{Text: "refused"}}
 	for boots, want := range map[string]string{
-		"/old": "the previous default system.", wanted: "starts the wanted system.", "/third": "neither the wanted system nor the previous default.", "": "can't tell which system a reboot starts.",
+		"/old": "the previous system.", wanted: "starts the new system.", "/third": "neither the new system nor the previous one.", "": "can't tell which system a reboot starts.",
 	} {
 		got := Judge(after(nodemap.Node{}, probed(old), activation(old, on(wanted, "/old")), Looked{Host: on(wanted, boots)}, lockout), advice.Call{})
 		if got.Verdict != verdict.NoLogin || !strings.HasSuffix(got.Meaning, want) || strings.Contains(got.Next, "reboot it") != (boots == "/old") {

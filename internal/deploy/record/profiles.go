@@ -36,7 +36,7 @@ func (e ProfileRun) decide(t job.Target) verdict.Decision {
 	case e.After != nil:
 		return verdict.ProfileActivation(t.Kind, e.Before, *e.After, e.Log)
 	case e.Started && why.Interrupted:
-		return because(verdict.Unknown, cause.ProfileUnknown, "interrupted during the activation of "+name+", which goes on")
+		return because(verdict.Unknown, cause.ProfileUnknown, "interrupted during the activation of "+name+", which continues on the host")
 	case e.Started:
 		return because(verdict.Unknown, cause.ProfileUnknown, "deploy-ssh has not seen the end of the activation of "+name+": "+why.Text)
 	case why != nil && why.Interrupted:
@@ -48,7 +48,7 @@ func (e ProfileRun) decide(t job.Target) verdict.Decision {
 	case e.Before.Unread != "":
 		return because(verdict.Refused, cause.UnfitProfile, name+" can't be activated: "+e.Before.Unread)
 	case verdict.ProfileDifference(t.Kind, t.Wanted, e.Before) != "":
-		return because(verdict.Unknown, cause.ProfileUnknown, name+" is not as wanted, and no activation has begun")
+		return because(verdict.Unknown, cause.ProfileUnknown, name+" is out of date, but its activation did not start")
 	}
 	return verdict.Decision{Verdict: verdict.Unchanged}
 }
@@ -73,7 +73,7 @@ func (e ProfileTaken) assess(r *Record) (f finding) {
 	}
 	switch d.Verdict {
 	case verdict.Unchanged:
-		f.detail = "the profile " + e.Target.Name + " is as wanted"
+		f.detail = "the profile " + e.Target.Name + " is up to date"
 	case verdict.Switched:
 		f.detail = fmt.Sprintf("the profile %s has generation %d", e.Target.Name, e.After.Generation)
 		if e.After.NoManager {
@@ -95,7 +95,7 @@ type ProfileReturned struct {
 
 func (e ProfileReturned) assess(*Record) finding {
 	if d := e.decide(e.Target); !d.Verdict.Good() {
-		return finding{alarm: "NOT PUT BACK: " + d.Reason}
+		return finding{alarm: "NOT ROLLED BACK: " + d.Reason}
 	}
 	return finding{}
 }

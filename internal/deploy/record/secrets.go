@@ -75,7 +75,7 @@ func (e Restarted) assess(r *Record) finding {
 	case why.Interrupted:
 		return ends(verdict.Unknown, "interrupted before deploy-ssh could check that the units work with their changed secrets")
 	case why.Lost:
-		return ends(verdict.Unknown, why.Text+"; the host ran the wanted system when it was last seen")
+		return ends(verdict.Unknown, why.Text+"; the host ran the new system when it was last seen")
 	default:
 		return ends(verdict.Degraded, why.Text)
 	}
@@ -236,7 +236,7 @@ func (e SecretsRestored) assess(r *Record) finding {
 			f.note(string(LostByReboot))
 		}
 		if slices.ContainsFunc(before.Secrets, func(s host.Secret) bool { return r.job.Node.Secrets[s.Name].Lasts() && gone(s) }) {
-			f.alarm, f.marks = "NOT RESTORED: the host has rebooted, which has removed the old texts of the keys on its disk", secretsLost
+			f.alarm, f.marks = "NOT RESTORED: the host has rebooted, which has removed the old contents of the keys on its disk", secretsLost
 		}
 		return f
 	case !before.SecretsOpen && slices.ContainsFunc(before.Secrets, gone):

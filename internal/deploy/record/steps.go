@@ -63,9 +63,9 @@ func (e Stepped) assess(r *Record) finding {
 	case e.Part == steps.Before:
 		return ends(verdict.BeforeFailed, e.Why())
 	case r.plan.Reboot != "":
-		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the wanted system, which it boots by default").because(cause.StepFailed)
+		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the new system, which it boots by default").because(cause.StepFailed)
 	case e.asksForTheWayBack(r) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets() && len(r.returnable()) == 0:
-		return ends(verdict.AfterFailed, e.Why()+"; there is no old system to go back to")
+		return ends(verdict.AfterFailed, e.Why()+"; there is no old system to roll back to")
 	}
 	return ends(verdict.AfterFailed, e.Why())
 }
@@ -219,7 +219,7 @@ func (e Reviewed) assess(r *Record) finding {
 	case why != nil && why.Interrupted:
 		return ends(verdict.Unknown, "interrupted before deploy-ssh could check the host after the steps")
 	case why != nil:
-		return ends(verdict.Unknown, AllSucceeded+"; "+why.Text+"; the host ran the wanted system when it was last seen")
+		return ends(verdict.Unknown, AllSucceeded+"; "+why.Text+"; the host ran the new system when it was last seen")
 	}
 	p, w, now := r.plan, r.Watching(), r.Last()
 	now.FailedUnits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(now.FailedUnits, r.lateUnits()))))
@@ -229,7 +229,7 @@ func (e Reviewed) assess(r *Record) finding {
 		return f
 	}
 	if len(harm.Units) > 0 && len(p.Host.OpenSteps) > 0 {
-		f.note("an earlier deploy left steps open, so every unit that has failed since then counts")
+		f.note("an earlier deploy left steps unfinished, so every unit that has failed since then counts")
 	}
 	if boots, _ := now.Boots(p.ToBoot()); boots {
 		harm.Reason += "; the host boots this system"

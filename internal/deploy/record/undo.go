@@ -103,7 +103,7 @@ func (StepsLeft) assess(r *Record) (f finding) {
 	case len(open) == 0, p.BesideAnother() && !r.acted(): // they are those of a deploy that goes on
 		return f
 	case r.stepsComplete():
-		f.note("these steps ran, but stay open until a deploy finds the host working after them: " + quoted(open))
+		f.note("these steps ran, but count as unfinished until a deploy finds the host working after them: " + quoted(open))
 		return f
 	case r.undoDue():
 		f.note("no step was undone, because services may be down: " + r.Back().Unfit())
@@ -119,7 +119,7 @@ type StepsForgotten struct{ Failure *cause.Failure }
 
 func (e StepsForgotten) assess(r *Record) (f finding) {
 	if e.Failure != nil {
-		f.note("all steps are done, but the host still lists them as open, so the next deploy repeats the after steps: " + e.Failure.Text)
+		f.note("all steps are done, but the host still lists them as unfinished, so the next deploy repeats the after steps: " + e.Failure.Text)
 	} else {
 		f.note(r.skippedNote(), r.goneNote(r.Open()))
 	}
@@ -174,7 +174,7 @@ func (e StepsReverted) assess(r *Record) (f finding) {
 			end.Verdict, f.end = verdict.BeforeFailed, &end
 		}
 	case e.Failure != nil:
-		f.note("the host still lists the steps as open: " + e.Failure.Text)
+		f.note("the host still lists the steps as unfinished: " + e.Failure.Text)
 	default:
 		f.note(r.goneNote(slices.DeleteFunc(r.Open(), func(name string) bool { return slices.Contains(stay, name) })))
 	}
@@ -235,7 +235,7 @@ func (r *Record) leftOpen(open []string) string {
 	if r.job.NoSteps {
 		who = "a deploy without --no-steps"
 	}
-	return "steps left open (neither finished nor undone): " + quoted(open) + "; " + who + " finishes them" + prefixed(", or you can undo them by hand:\n", strings.Join(commands, "\n"))
+	return "unfinished steps: " + quoted(open) + "; " + who + " finishes them" + prefixed(", or you can undo them by hand:\n", strings.Join(commands, "\n"))
 }
 
 // byHand is the undo of a step for people: where it runs and, to the end of the line, the whole command, with the

@@ -51,7 +51,7 @@ func TestMeaningNamesTheCause(t *testing.T) {
 	for want, events := range map[string][]Event{
 		"Another switch held the host's lock until the last try;": {locked},
 		"Another deploy is in progress":                           {Waited{InVain: true}},
-		"Units broke":                                             {ended("4", failing("a.service")), back},
+		"Units failed":                                            {ended("4", failing("a.service")), back},
 		"The activation failed, so":                               {ended("2", failing()), back},
 		"A step after the activation failed, so":                  {ended("0", failing()), Stepped{Taken: steps.Taken{Part: steps.After}, Failure: &cause.Failure{}}, back},
 	} {
@@ -75,7 +75,7 @@ func TestTakeoverOfAnEndedDeployIsNoted(t *testing.T) {
 	probe := probed(h)
 	probe.Orphaned = true
 	notes := after(nodemap.Node{}, probe, Began{Phase: job.Switch}, Held{}).Notes()
-	if want := "took the host over from the deploy r1, whose process has ended"; !slices.Contains(notes, want) {
+	if want := "took over the lock from the deploy r1, whose process has exited"; !slices.Contains(notes, want) {
 		t.Errorf("%q, want %q", notes, want)
 	}
 }

@@ -34,7 +34,7 @@ func (s system) activate(ctx context.Context, from host.Host, id string) {
 
 	// A deployer that is killed can't say these later, and a log keeps the first text of a meter.
 	if r.Confirm > 0 {
-		s.Log.Meter(report.Switch, fmt.Sprintf("activating; after its end it goes back in %v unless we log in", r.Confirm))
+		s.Log.Meter(report.Switch, fmt.Sprintf("activating; after its end it rolls back in %v unless we log in", r.Confirm))
 	}
 	if p.Here {
 		local.OutliveTerminal()
@@ -48,7 +48,7 @@ func (s system) activate(ctx context.Context, from host.Host, id string) {
 	s.confirm(ctx, r, login, &e)
 	switch goesOn := s.Add(e); {
 	case goesOn && !e.Accepts:
-		s.Note("the next deploy activates again, because the host did not take note that this activation went well", activate.Accept(ctx, s.Session.Remote, r))
+		s.Note("the next deploy activates again, because the host could not record that this activation succeeded", activate.Accept(ctx, s.Session.Remote, r))
 	case !goesOn && r.Entry && s.Session.Alive():
 		_ = activate.Dismiss(ctx, s.Session.Remote, r)
 	}
@@ -77,7 +77,7 @@ func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, 
 	default:
 		s.Log.Meter(report.Switch, "trying a new login")
 		if r.Confirm > 0 && !login.endsWithin(usualLogin) {
-			s.Log.Line(report.Switch, fmt.Sprintf("no new login yet; trying for up to %v, then the host goes back", r.Confirm))
+			s.Log.Line(report.Switch, fmt.Sprintf("no new login yet; trying for up to %v, then the host rolls back", r.Confirm))
 		}
 		wait()
 		switch failure := e.Login.Failure; {
@@ -92,7 +92,7 @@ func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, 
 			return
 		}
 	}
-	s.Log.Line(report.Switch, e.Unconfirmed(s.Record)+": waiting for the host to go back to its old system")
+	s.Log.Line(report.Switch, e.Unconfirmed(s.Record)+": waiting for the host to roll back to its old system")
 	if e.Return = new(s.follow(ctx, r, activate.Return, nil)); e.ConfirmedAfterAll(s.Record) {
 		e.Again = s.Login(ctx)
 	}
@@ -138,6 +138,6 @@ func (s system) GoBack(ctx context.Context, why string) {
 	back := record.WentBack{Why: why, Run: s.supervise(ctx, r, nil)}
 	proves := back.Proves(s.Record)
 	if s.Add(back); proves {
-		s.Note("the next deploy activates again, because the host did not take note that it went back well", activate.Accept(ctx, s.Session.Remote, r))
+		s.Note("the next deploy activates again, because the host could not record that its rollback succeeded", activate.Accept(ctx, s.Session.Remote, r))
 	}
 }

@@ -159,9 +159,9 @@ func (s system) follow(ctx context.Context, r activate.Run, how func(context.Con
 	o, err := how(ctx, s.Session.Remote, r, activate.Sink{
 		Log: log, Steady: steady, Running: running,
 		Progress: func(text string) { s.Log.Line(phase, text) },
-		Settling: func() { s.Log.Meter(phase, "waiting until the services are steady") },
+		Settling: func() { s.Log.Meter(phase, "waiting for the services to settle") },
 		Waiting: func(jobs []string, since time.Duration) {
-			what := "the switch goes on, but systemd has no job running"
+			what := "the switch is still running, but systemd has no job running"
 			if len(jobs) > 0 {
 				what = "systemd is still busy with: " + strings.Join(jobs, ", ")
 			}

@@ -64,7 +64,7 @@ const systemProfile = "/nix/var/nix/profiles/system"
 
 var makeRoom = onHost("make room", "nix-collect-garbage")
 
-const mayFail = " To allow a unit to fail, add it to the node's ignoreUnits."
+const mayFail = " Units in the node's ignoreUnits may fail."
 
 var byCause = map[cause.Kind]row{
 	cause.UnknownName: {"the name SUBJECT does not resolve",
@@ -113,7 +113,7 @@ var byCause = map[cause.Kind]row{
 		"Add the key to your ssh agent; start ssh-agent first if none runs.",
 		[]command{unlock, again}},
 	cause.TurnedAway: {"SUBJECT closes the connection before a login",
-		"sshd does that when it has too many connections, and for a while after several failed logins from your address. Wait a minute, then run again. If that doesn't help, check that the port leads to a running sshd.",
+		"sshd does that when it has too many connections, and for a while after several failed logins from your address. Wait a minute, then run again. If that doesn't help, check that sshd listens on that port.",
 		[]command{again}},
 	cause.LoginHeld: {"the host answered, but the login did not finish",
 		"If the host, your agent or a security key asks for approval, give it while deploy-ssh waits; --login-timeout sets how long. Otherwise check the host's load and its user database.",
@@ -189,7 +189,7 @@ var byCause = map[cause.Kind]row{
 		"Fix these units or the step that broke them, then run again. To finish anyway, add --accept-degraded." + mayFail,
 		[]command{journal, goBack, again, accept}},
 	cause.FailedUnits: {"",
-		"Fix these units and run again, or go back with deploy-ssh rollback." + mayFail,
+		"Fix these units and run again, or use deploy-ssh rollback." + mayFail,
 		[]command{journal, goBack, again, accept}},
 	cause.UnitsSentBack: {"",
 		"Fix what breaks these units in the new system, then run again." + mayFail + " To debug them on the host, add --go-back=false.",
@@ -199,11 +199,11 @@ var byCause = map[cause.Kind]row{
 	cause.SwitchLock:         {"", "Wait for that switch to end, or stop it, then run again.", []command{again}},
 	cause.OtherDeploy:        {"", "Wait for that deploy to end, or stop it, then run again.", []command{again}},
 	cause.SwitchCheck:        {"", "Fix the error, then run again. To skip the host's pre-switch checks, add --no-check.", []command{log, again}},
-	cause.OtherPlatform:      {"", "Check that the node leads to the right host, or correct nixpkgs.hostPlatform in its system.", []command{explain, again}},
+	cause.OtherPlatform:      {"", "Check that the node points to the right host, or correct nixpkgs.hostPlatform in its system.", []command{explain, again}},
 	cause.NoGeneration:       {"", "Choose a generation that the host has with --to, or deploy an earlier revision of your flake.", []command{generations}},
 	cause.StepFailed:         {"", "Fix the error and run again, which repeats the steps after the reboot.", []command{goBack, again}},
 	cause.Halted:             {"", "Fix the nodes that failed, then run again to finish this one.", []command{goBack, again}},
-	cause.NoUnit:             {"", "Fix the error and run again, or go back with deploy-ssh rollback.", []command{log, goBack, again}},
+	cause.NoUnit:             {"", "Fix the error and run again, or roll back with deploy-ssh rollback.", []command{log, goBack, again}},
 	cause.SecretsAmiss: {"",
 		"Check that the system has each secret's owner and group, and that nothing else changes these files. Then run again.",
 		[]command{goBack, again}},
@@ -217,7 +217,7 @@ var byCause = map[cause.Kind]row{
 		[]command{again}},
 	cause.AwaitedSecrets: {"", "Make sure that the node map has these secrets, then place them with deploy-ssh secrets.", nil},
 	cause.RollbackSecrets: {"",
-		"Place them with deploy-ssh secrets, from a map that has them, then run again. To go back without them, add --no-secrets.",
+		"Place them with deploy-ssh secrets, from a map that has them, then run again. To roll back without them, add --no-secrets.",
 		[]command{again}},
 	cause.NewSecrets: {"",
 		"Fix these units or their secrets, then run again.",
@@ -235,10 +235,10 @@ var meanings = map[cause.Kind]string{
 	cause.SessionHangs:       "The host is up, and nothing was changed on it.",
 	cause.LostSecrets:        "The host's secrets are not as the map declares them.",
 	cause.SecretsAmiss:       "{runs}, but its secrets are not as the map declares them. {boots}",
-	cause.RejectedSecrets:    "The host did not work with its new secrets, so it went back to the old ones.",
-	cause.UnitsSentBack:      "Units broke with the new system, so the host went back to its old system.",
-	cause.StepSentBack:       "A step after the activation failed, so the host went back to its old system.",
-	cause.ActivationSentBack: "The activation failed, so the host went back to its old system.",
+	cause.RejectedSecrets:    "The host did not work with its new secrets, so the old ones were restored.",
+	cause.UnitsSentBack:      "Units failed, so the host was rolled back to its old system.",
+	cause.StepSentBack:       "A step after the activation failed, so the host was rolled back to its old system.",
+	cause.ActivationSentBack: "The activation failed, so the host was rolled back to its old system.",
 	cause.SwitchLock:         "Another switch held the host's lock until the last try; nothing was activated.",
 	cause.OtherDeploy:        "Another deploy is in progress on the host; nothing was activated.",
 	cause.StepFailed:         "{runs}, but a step after the reboot failed. {boots}",
@@ -269,7 +269,7 @@ var byVerdict = map[verdict.Verdict][]command{
 // For returns the advice for a case.
 func For(c Case) Advice {
 	if c.Verdict == verdict.Switched && c.State.Runs == verdict.None {
-		return Advice{Meaning: "The host has the wanted profiles."}
+		return Advice{Meaning: "The host's profiles are up to date."}
 	}
 	if c.Verdict.Good() {
 		return Advice{Reason: c.Reason, Meaning: c.Verdict.Row().Meaning}

@@ -18,20 +18,20 @@ func init() {
 		cause.ProfileLate:      {"", "Fix what hangs, then run again. If the activation is only slow, raise --switch-timeout.", []command{again, longer}},
 		cause.ProfileBusy:      {"", "Wait until the other activation has ended, then run again.", []command{status, again}},
 		cause.ProfileUnknown:   {"", "Run the same command again: it follows an activation that is still under way.", []command{status, again}},
-		cause.ProfileLeft:      {"", "Run again: it goes on with the profiles that are left.", []command{again}},
+		cause.ProfileLeft:      {"", "Run again: it continues with the remaining profiles.", []command{again}},
 		cause.WhichProfile:     {"", "Name one profile with --on NODE.PROFILE.", nil},
 		cause.ProfilesReturned: {"", "Correct the new profiles, then run again.", []command{again}},
 	})
 	maps.Copy(meanings, map[cause.Kind]string{
-		cause.NoGeneration:     "The host has no usable generation to go back to, so nothing was changed.",
+		cause.NoGeneration:     "The host has no usable generation to roll back to, so nothing was changed.",
 		cause.UnfitProfile:     "{runs}, but a profile can't be activated there. {boots}",
 		cause.ProfileFailed:    "{runs}, but a profile failed and may be half activated. {boots}",
 		cause.ProfileLate:      "{runs}, but a profile took too long and may be half activated. {boots}",
-		cause.ProfileReturned:  "{runs}, but a profile failed and is back on its old generation. {boots}",
+		cause.ProfileReturned:  "{runs}, but a profile failed and was rolled back to its old generation. {boots}",
 		cause.ProfileBusy:      "{runs}, but another deploy is activating one of its profiles. {boots}",
 		cause.ProfileUnknown:   "The activation of a profile may still be running, and may have succeeded or failed.",
 		cause.ProfileLeft:      "{runs}, but not all of its profiles were activated. {boots}",
-		cause.WhichProfile:     "A rollback takes one profile back, so nothing was changed.",
-		cause.ProfilesReturned: "Something failed after the activation, so the profiles are back on their old generations.",
+		cause.WhichProfile:     "A rollback works on one profile at a time, so nothing was changed.",
+		cause.ProfilesReturned: "Something failed after the activation, so the profiles were rolled back to their old generations.",
 	})
 }

@@ -272,7 +272,7 @@ func Confirm(ctx context.Context, login FreshLogin, r Run) (Answer, error) {
 		ctx, cancel = context.WithTimeoutCause(ctx, r.Confirm, fmt.Errorf("none succeeded within %v of the activation", r.Confirm))
 		defer cancel()
 	}
-	script := remote.Script{Doing: "trying a fresh login", Text: confirmScript(r), Attended: true}
+	script := remote.Script{Doing: "trying a test login", Text: confirmScript(r), Attended: true}
 	var failed error
 	for try := 0; try < 2 || r.goesBack(); try++ {
 		if try > 0 {
