@@ -16,7 +16,7 @@ func (w *Worker) goBack(ctx context.Context) {
 	w.diagnose(ctx) // afterwards the units have not failed any more
 	patient, why, lockedOut := context.WithoutCancel(ctx), w.End().Reason, w.MayBeLockedOut()
 	for _, old := range way.Profiles {
-		w.Log.Line(w.Phase().Name, why+": putting the profile "+old.Name+" back")
+		w.Log.Doing(w.Phase().Name, "rolling back the profile "+old.Name+": "+why)
 		w.profiles.Return(patient, old)
 	}
 	switch {
@@ -29,7 +29,7 @@ func (w *Worker) goBack(ctx context.Context) {
 		}
 		return
 	}
-	w.Log.Line(w.Phase().Name, why+": rolling back to the old system")
+	w.Log.Doing(w.Phase().Name, "rolling back to the old system: "+why)
 	w.secrets.goBack(patient, way.System)
 	w.kind.GoBack(patient, why)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
 // Status asks the host what it runs and boots. Call the returned function when all hosts have answered.
@@ -48,8 +49,31 @@ func (w *Worker) Status(ctx context.Context) func() report.Status {
 		}
 		s.Time, s.Seconds = at, seconds
 		s.Verdict, s.Reason = w.outcome()
+		w.advise(&s)
 		return s
 	}
+}
+
+// advise adds the next step for a host that did not answer, or that is broken.
+func (w *Worker) advise(s *report.Status) {
+	if s.Verdict != "" {
+		s.Next = w.judge(w.tools.Call).Next
+		return
+	}
+	if s.Condition != report.Broken {
+		return
+	}
+	h := s.Host
+	broken := advice.Broken{
+		Node: s.Node, Call: w.tools.Call, Root: h.UID == 0,
+		Units:      slices.DeleteFunc(slices.Clone(h.FailedUnits), w.job.Node.Ignores),
+		Unfinished: len(s.Drift) > 0,
+	}
+	// A deploy that failed has not moved the profile, so its generation is the last one that worked.
+	if verdict.Unproven(h) && h.Unproven.Before == h.Profile && h.Running != h.Profile {
+		broken.Back = h.Generation
+	}
+	s.Commands = advice.ForBroken(broken)
 }
 
 // deployUnderWay stands for the steps and secrets that a deploy has not finished yet.

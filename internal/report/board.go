@@ -36,6 +36,8 @@ type task struct {
 	phase PhaseName
 	since time.Time
 	text  string
+	// rollback is when the host's rollback timer runs out.
+	rollback time.Time
 }
 
 // widestName keeps one long name from pushing the text of all lines off the screen.
@@ -86,9 +88,11 @@ func (b *Board) progress(p Progress) {
 	case p.Verdict != "":
 		b.end(p.Node, p.Verdict)
 	case p.fromNix():
+	case i >= 0 && !p.RollbackAt.IsZero():
+		b.tasks[i].rollback = p.RollbackAt
 	case i >= 0:
 		if p.Begins {
-			b.tasks[i].since = p.Time
+			b.tasks[i].since, b.tasks[i].rollback = p.Time, time.Time{}
 		}
 		b.tasks[i].phase, b.tasks[i].text = p.Phase, p.Text
 		if p.FromHost || p.FromStep {
@@ -123,7 +127,11 @@ func (b *Board) Lines(now time.Time, most int, interrupted bool) []string {
 	age := func(t time.Time) string { return max(0, now.Sub(t)).Truncate(time.Second).String() }
 	var lines []string
 	for _, t := range b.tasks[:max(0, min(len(b.tasks), most-1))] {
-		line := fmt.Sprintf("%-8s %5s  %s", t.phase, age(t.since), headline(t.text))
+		text := headline(t.text)
+		if left := t.rollback.Sub(now).Round(time.Second); left > 0 {
+			text = b.Colours.Unknown("rollback in "+left.String()) + "  " + text
+		}
+		line := fmt.Sprintf("%-8s %5s  %s", t.phase, age(t.since), text)
 		if t.node != "" {
 			line = fmt.Sprintf("%-*s  %s", b.names, Printable(t.node), line)
 		}
@@ -131,7 +139,7 @@ func (b *Board) Lines(now time.Time, most int, interrupted bool) []string {
 	}
 	switch {
 	case interrupted:
-		return append(lines, b.Colours.Unknown("stopping")+": a running switch continues and may go back; Ctrl-C again quits now")
+		return append(lines, b.Colours.Unknown("stopping")+": a running switch continues and may roll back; Ctrl-C again quits now")
 	case b.total == 0:
 		return lines
 	}

@@ -72,14 +72,14 @@ func byAdvice(results []Result) (groups [][]Result) {
 // under indents what belongs to a node. Long names must not take the room of commands.
 func (s screen) under() string { return strings.Repeat(" ", min(s.names, 6)+2) }
 
-// failure explains a group of [byAdvice]: what happened, what that means and what to do. below are
+// failure explains a group of [byAdvice]: the cause, the state of the host, and what to do. below are
 // the results that follow it.
 func (s screen) failure(group, below []Result) string {
 	r, under, commands := group[0], s.under(), jointCommands(group)
+	label := s.labeller(commands)
 	text := s.reasons(group)
-	general := s.brevity < terse || len(commands) == 0
-	if r.Meaning != "" && (s.brevity == long || general && r.HostChanged != verdict.No) {
-		text += flow(under, r.Meaning, under, s.prose())
+	if state := s.hostState(r); state != "" {
+		text += flow(label("state"), state, label(""), s.prose())
 	}
 	for _, r := range group {
 		for _, row := range s.profileRows(r) {
@@ -88,19 +88,25 @@ func (s screen) failure(group, below []Result) string {
 			}
 		}
 	}
-	text += s.notes(under, group)
-	labels := len("go back")
-	for _, same := range commands {
-		labels = max(labels, columns(same[0].Purpose))
-	}
-	label := func(word string) string { return under + padded(Printable(word), labels+2) }
-	if log := logOf(group); log != "" && s.brevity < terse {
-		text += label("output") + Printable(log) + "\n"
+	for _, note := range s.noteTexts(group, "", false) {
+		text += flow(label("note"), note, label(""), s.width)
 	}
 	// One command only runs again; several are the verdict's advice, filled in. A command that removes a key needs its warning.
-	if r.Next != "" && !s.clips(r) && (s.brevity == long || r.Verdict == verdict.HostKeyRefused || general && len(commands) < 2 || r.Next != r.Verdict.Row().Next) {
+	general := len(commands) == 0 || (s.brevity < terse && len(commands) == 1)
+	if r.Next != "" && !s.clips(r) && (s.brevity == long || r.Verdict == verdict.HostKeyRefused || general || r.Next != r.Verdict.Row().Next) {
 		text += flow(label("next"), r.Next, label(""), s.prose())
 	}
+	text += s.commands(commands, below)
+	if log := logOf(group); log != "" && s.brevity < terse {
+		text += label("log") + Printable(log) + "\n"
+	}
+	return text
+}
+
+// commands shows each command on a line of its own, however long that is. A terse summary leaves out those that
+// the results below repeat.
+func (s screen) commands(commands [][]Command, below []Result) (text string) {
+	label := s.labeller(commands)
 	for _, same := range commands {
 		for i, c := range same {
 			if s.brevity >= sampled && i == fewCommands {
@@ -108,11 +114,46 @@ func (s screen) failure(group, below []Result) string {
 				break
 			}
 			if s.brevity < terse || !slices.ContainsFunc(below, func(r Result) bool { return slices.Contains(r.Commands, c) }) {
-				text += label(c.Purpose) + s.colours.Bold(PrintableLines(c.Line)) + "\n"
+				text += label(c.Label()) + s.colours.Bold(PrintableLines(c.Line)) + "\n"
 			}
 		}
 	}
 	return text
+}
+
+// labeller returns a function that indents a label, and pads it so that the text after it lines up with these commands.
+func (s screen) labeller(commands [][]Command) func(word string) string {
+	width := len("state")
+	for _, same := range commands {
+		width = max(width, columns(same[0].Label()))
+	}
+	return func(word string) string { return s.under() + padded(Printable(word), width+2) }
+}
+
+// labels has the words for people where they differ from a purpose, which scripts may depend on.
+var labels = map[string]string{"again": "retry", "go back": "roll back", "look": "inspect", "make room": "clean up", "longer": "or wait", "protect": "fix"}
+
+// Label says in a word or two what the command is for.
+func (c Command) Label() string { return cmp.Or(labels[c.Purpose], c.Purpose) }
+
+// tagged reports whether a few words beside the verdict say what became of the host. Otherwise [screen.hostState] does.
+func (s screen) tagged() bool { return s.brevity == long || s.brevity >= terse }
+
+// hostState says what became of a failed node's host; empty if the summary has no room for it.
+func (s screen) hostState(r Result) string {
+	switch {
+	case s.brevity == long:
+		return r.Meaning
+	case s.brevity >= terse && (len(r.Commands) > 0 || r.HostChanged == verdict.No):
+		return ""
+	case r.Verdict == verdict.Skipped:
+		return "The host is offline."
+	case r.HostChanged == verdict.No:
+		return "The host was not changed."
+	case r.HostChanged != "" && r.Verdict.Row().HostChanged == verdict.No:
+		return r.Meaning + " Earlier parts of the deploy may have changed the host."
+	}
+	return r.Meaning
 }
 
 // logOf is the file with the output of a group's host, or the folder if there are several; empty without one.
@@ -136,13 +177,13 @@ func changeOf(r Result) string {
 		return "offline"
 	}
 	if r.Verdict == verdict.WentBack && slices.ContainsFunc(r.Profiles, func(p ProfileResult) bool { return p.Verdict == verdict.WentBack }) {
-		return "old profile again"
+		return "profile rolled back"
 	}
 	if r.Verdict == verdict.WentBack && r.To != nil && r.From != nil && r.To.Running == r.From.Running && cmp.Or(r.To.Base, r.To.Running) == r.Toplevel {
-		return "old secrets again"
+		return "old secrets restored"
 	}
 	if r.Verdict == verdict.RolledBack || r.Verdict == verdict.WentBack {
-		return "old system again"
+		return "back on the old system"
 	}
 	return changeWords[r.HostChanged]
 }
@@ -203,7 +244,7 @@ func (s screen) reasons(group []Result) string {
 			text += s.shorten(group[0], s.trace(nodes, group[first].Reason))
 		}
 		word := s.verdict(v)
-		if change := changeOf(group[0]); change != "" {
+		if change := changeOf(group[0]); change != "" && s.tagged() {
 			word += " (" + change + ")"
 		}
 		names := strings.TrimSuffix(flow("", s.list(nodes), "", s.width), "\n")

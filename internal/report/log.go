@@ -40,6 +40,16 @@ func (l *Log) Begins(phase PhaseName, step string) {
 // Line passes on a line of a phase.
 func (l *Log) Line(phase PhaseName, text string) { l.Say(Progress{Phase: phase, Text: text}) }
 
+// Doing says what a phase is doing now, where the result will say how that ended.
+func (l *Log) Doing(phase PhaseName, text string) {
+	l.Say(Progress{Phase: phase, Text: text, Transient: true})
+}
+
+// Countdown says how long the host's rollback timer still runs; 0 says that it has stopped.
+func (l *Log) Countdown(phase PhaseName, left time.Duration) {
+	l.Say(Progress{Phase: phase, RollbackAt: time.Now().Add(left), Meter: true})
+}
+
 // Meter says how far a phase is, or what it still waits for.
 func (l *Log) Meter(phase PhaseName, text string) {
 	l.Say(Progress{Phase: phase, Text: text, Meter: true})

@@ -213,6 +213,11 @@ type Progress struct {
 	Begins bool `json:"begins,omitempty"`
 	// Meter is set if Text says how far the phase is, so that the next such text replaces it.
 	Meter bool `json:"meter,omitempty"`
+	// Transient is set if Text only says what is happening now. The live view shows it, but leaves no line behind.
+	Transient bool `json:"transient,omitempty"`
+	// RollbackAt is about when the host rolls back unless a login confirms the new system. Text is then empty. A time
+	// that has passed ends the countdown.
+	RollbackAt time.Time `json:"rollbackAt,omitzero"`
 	// Verdict is set when a node has ended whose result waits for those of earlier nodes. Text is then
 	// its reason, and Phase is empty.
 	Verdict verdict.Verdict `json:"verdict,omitempty"`
@@ -254,6 +259,10 @@ type Result struct {
 	Log string `json:"log,omitempty"`
 	// Steps are the steps of the node map that the run has dealt with, in order.
 	Steps []steps.Taken `json:"steps,omitempty"`
+	// Rollback is set if the run was a rollback.
+	Rollback bool `json:"rollback,omitempty"`
+	// Changes is what a successful deploy did to units and secrets; nil if it did nothing to them.
+	Changes *Changes `json:"changes,omitempty"`
 	// Rebooted says that the host was seen in another boot at the end than at its probe.
 	Rebooted bool `json:"rebooted,omitempty"`
 	// RemovedGenerations are the numbers of the old generations that the run has removed.
@@ -286,6 +295,9 @@ type Status struct {
 	Condition Condition `json:"condition,omitempty"`
 	// Findings are what people should know about the host, the worst first.
 	Findings []Finding `json:"findings,omitempty"`
+	// Next and Commands say what to do about a host that is broken or did not answer.
+	Next     string    `json:"next,omitempty"`
+	Commands []Command `json:"commands,omitempty"`
 	// WantedProfiles are the packages of the profiles beside it, if they were evaluated.
 	WantedProfiles []WantedProfile `json:"wantedProfiles,omitempty"`
 	// Drift lists how the host differs from what is wanted: first its system, then what belongs beside it.

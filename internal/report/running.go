@@ -14,7 +14,7 @@ const (
 	// meterInterval is the least time between two plain lines of one meter.
 	meterInterval = 15 * time.Second
 	// heldLines is how much of its activation's output a failed node shows above the live view.
-	heldLines = 20
+	heldLines = 8
 )
 
 // shown is what [Text] remembers of a node, or of the whole run, while it runs.
@@ -66,7 +66,10 @@ func (p Progress) fromNix() bool {
 }
 
 func (p Progress) routine() bool {
-	return p.FromHost && (p.Phase == Switch || p.Phase == Finalize || p.Phase == Tidy || p.Phase == ProfilePhase) && !strings.Contains(strings.ToLower(p.Text), "warning")
+	activating := p.Phase == Switch || p.Phase == Finalize || p.Phase == Tidy || p.Phase == ProfilePhase
+	// The summary names failed units, with their cause.
+	warning := strings.Contains(strings.ToLower(p.Text), "warning") && !strings.HasPrefix(p.Text, "warning: the following units failed")
+	return p.FromHost && activating && !warning
 }
 
 func (t *Text) progress(p Progress) error {
@@ -76,6 +79,8 @@ func (t *Text) progress(p Progress) error {
 		return t.finished(p.Time, p.Node, p.Verdict, p.Text)
 	case p.Begins:
 		s.metered = time.Time{}
+		return nil
+	case !p.RollbackAt.IsZero(), p.Transient && t.brief():
 		return nil
 	case t.NoProgress, p.Meter && (t.Board != nil || p.Time.Sub(s.metered) < meterInterval):
 		return nil
@@ -94,6 +99,15 @@ func (t *Text) progress(p Progress) error {
 
 var storeHash = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-`)
 
+// outputExplains reports whether the end of the host's output may say more about a failure than its reason does.
+func outputExplains(v verdict.Verdict, reason string) bool {
+	switch v {
+	case verdict.Refused, verdict.TimedOut, verdict.ActivationFailed, verdict.Partial, verdict.Unfinalized:
+		return !strings.Contains(reason, "\n"+verdict.QuoteMark)
+	}
+	return false
+}
+
 // finished shows once how a node ended. The summary has the rest of the reason.
 func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason string) error {
 	s := t.shownOf(node)
@@ -109,8 +123,8 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 	if len(t.active) == 0 {
 		t.CI.Unfold(at)
 	}
-	if v == verdict.Degraded || v == verdict.RolledBack {
-		held = nil // the activation itself went well, and the summary has the cause
+	if !outputExplains(v, reason) {
+		held = nil
 	}
 	var err error
 	if !v.Good() {

@@ -72,16 +72,18 @@ func (s screen) summary(results []Result, done string, sum Summary) string {
 		s.names = max(s.names, columns(r.Node))
 		if r.Verdict.Good() {
 			good = append(good, r)
-		} else {
+		} else if s.brevity == long {
 			bad = append(bad, r)
+		} else {
+			bad = append(bad, withoutRepeats(r))
 		}
 	}
 	var parts []string
 	list := s.list
 	if s.brevity == long {
-		parts = append(parts, s.table(results), s.notes("", good))
+		parts = append(parts, s.table(results), s.sharedChanges(good)+s.notes("", good))
 	} else {
-		parts = append(parts, s.successes(good)+s.notes("", good))
+		parts = append(parts, s.successes(good))
 		list = someNodes
 	}
 	groups := byAdvice(bad)
@@ -91,7 +93,7 @@ func (s screen) summary(results []Result, done string, sum Summary) string {
 	sum.FailedBy = GroupByVerdict(results)
 	end, between := endingWith(len(results), len(good), done, sum, list), "\n"
 	if s.brevity >= terse {
-		end, between = end+"\nthe long form: "+s.longForm, ""
+		end, between = end+"\nfull details: "+s.longForm, ""
 	}
 	parts = append(parts, flow("", end, "", s.width))
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), between)
@@ -112,56 +114,79 @@ func (s screen) table(results []Result) string {
 	return Table(rows, unlimited)
 }
 
-// successes names the good nodes.
+// successes names the good nodes, and says what was done to them.
 func (s screen) successes(good []Result) string {
-	var rows [][]string
+	if s.brevity >= folded {
+		return s.foldedSuccesses(good) + s.notes("", good)
+	}
+	verdicts := 0
+	for _, r := range good {
+		verdicts = max(verdicts, len(r.Verdict))
+	}
+	var b strings.Builder
+	for _, r := range good {
+		head := padded(r.Node, s.names) + "  " + padded(s.verdict(r.Verdict), verdicts) + "  "
+		b.WriteString(flow(head, outcomeText(r), s.under(), s.width))
+		for _, line := range s.changeLines(r) {
+			b.WriteString(flow(s.under(), line, s.under()+"  ", s.width))
+		}
+		if len(good) == 1 {
+			b.WriteString(s.notes(s.under(), good))
+		}
+		b.WriteString(Table(s.profileRows(r), s.width))
+	}
+	if len(good) > 1 {
+		b.WriteString(s.notes("", good))
+	}
+	return b.String()
+}
+
+// foldedSuccesses names the good nodes of one verdict together.
+func (s screen) foldedSuccesses(good []Result) string {
 	var verdicts []shared
 	for _, r := range good {
-		took := duration(r.Seconds)
-		if r.Rebooted {
-			took = "rebooted, " + took
-		}
-		if r.To != nil && r.To.Specialisation != "" {
-			took = fmt.Sprintf("specialisation %q, %s", r.To.Specialisation, took)
-		}
-		if g := generations(r); g != "-" {
-			took = "generation " + g + ", " + took
-		}
-		rows = append(append(rows, []string{padded(r.Node, s.names), s.verdict(r.Verdict), took}), s.profileRows(r)...)
 		verdicts = share(verdicts, r.Node, string(r.Verdict), "")
-	}
-	if s.brevity < folded {
-		return Table(rows, s.width)
 	}
 	var b strings.Builder
 	for _, v := range verdicts {
 		head := fmt.Sprintf("%d %s: ", len(v.nodes), s.verdict(verdict.Verdict(v.key)))
 		b.WriteString(flow(head, someNodes(v.nodes), "  ", s.width))
 	}
+	if s.brevity < terse {
+		b.WriteString(s.sharedChanges(good))
+	}
 	return b.String()
 }
 
-// notes shows each note once. Below a failure, which under indents, it names the nodes only if some
+// notes shows each note once. Below the nodes' own line, which under indents, it names the nodes only if some
 // don't have the note.
 func (s screen) notes(under string, results []Result) string {
+	var b strings.Builder
+	for _, text := range s.noteTexts(results, "note: ", under == "") {
+		b.WriteString(flow(under, text, under+"  ", s.width))
+	}
+	return b.String()
+}
+
+// noteTexts has each note of the results once, after word. The nodes come first if named is set, or if some lack the note.
+func (s screen) noteTexts(results []Result, word string, named bool) (texts []string) {
 	var notes []shared
 	for _, r := range results {
 		for _, note := range r.Notes {
 			notes = share(notes, r.Node, s.key(r.Node, note), note)
 		}
 	}
-	var b strings.Builder
 	for _, n := range notes {
-		text := "note: " + n.text
+		text := word + n.text
 		switch {
 		case n.varies:
 			text = n.nodes[0] + ": " + text + "\nsimilar: " + s.list(n.nodes[1:])
-		case under == "" || len(n.nodes) < len(results):
+		case named || len(n.nodes) < len(results):
 			text = s.list(n.nodes) + ": " + text
 		}
-		b.WriteString(flow(under, text, under+"  ", s.width))
+		texts = append(texts, text)
 	}
-	return b.String()
+	return texts
 }
 
 // key is equal for the texts that are shown as one.

@@ -99,7 +99,7 @@ func TestSummaryKeepsDifferences(t *testing.T) {
 	results := alike("web", 60, verdict.Unreachable, "NODE: no route")
 	results[20].Reason, results[30].Next, results[40].HostChanged = "unknown name", "Start the jump host.", verdict.Maybe
 	got := summaryOf(Text{Width: 80}, results)
-	for _, want := range []string{"web21  unreachable (host not changed)  unknown name", "web31: no route\n       next     Start the jump host.", "web41  unreachable (host may have changed)"} {
+	for _, want := range []string{"web21  unreachable (host not changed)  unknown name", "web31: no route\n       next   Start the jump host.", "web41  unreachable (host may have changed)"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in:\n%s", want, got)
 		}

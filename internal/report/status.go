@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/charmbracelet/x/ansi"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -21,7 +19,7 @@ func statusTable(all []Status, s Summary, verbose bool, on screen) string {
 	for _, st := range all {
 		rows = append(rows, []string{st.Node, on.state(st), cmp.Or(number(st.Generation), "-"), Printable(gistOf(st))})
 		if st.Verdict != "" {
-			failed = append(failed, Result{Node: st.Node, Verdict: st.Verdict, Reason: st.Reason, Notes: st.Notes})
+			failed = append(failed, Result{Node: st.Node, Verdict: st.Verdict, Reason: st.Reason, Notes: st.Notes, Next: st.Next, Commands: st.Commands})
 			continue
 		}
 		notes := st.Notes
@@ -29,28 +27,69 @@ func statusTable(all []Status, s Summary, verbose bool, on screen) string {
 			notes = append(slices.Clip(notes), "left out: "+strings.Join(st.LeftOut, ", "))
 		}
 		answered = append(answered, Result{Node: st.Node, Notes: notes})
-		if lines := statusLines(st, verbose); len(lines) > 0 {
-			details += fmt.Sprintf("\n%s:\n%s", st.Node, flow("  ", strings.Join(lines, "\n"), "  ", on.width))
-		}
+		details += on.statusDetails(st, verbose)
 	}
 	notes := on.notes("", answered)
 	if notes != "" {
 		notes = "\n" + notes
 	}
-	return cutTable(rows, cmp.Or(on.width, unlimited)) + notes + details + "\n" + on.failures(failed) + flow("", statusEnding(all, s), "", on.width)
+	return wrappedTable(rows, on.width) + notes + details + "\n" + on.failures(failed) + flow("", statusEnding(all, s), "", on.width)
 }
 
-// cutTable has one line for each row, and cuts the last column to the width. That keeps a few letters even if it is too wide then.
-func cutTable(rows [][]string, width int) string {
-	const least = 8
-	room := width
-	for i := range len(rows[0]) - 1 {
-		room -= columns(slices.MaxFunc(rows, func(a, b []string) int { return cmp.Compare(columns(a[i]), columns(b[i])) })[i]) + 2
+// statusDetails is what follows the table about one host, ending with the commands that help; empty if the table says it all.
+func (s screen) statusDetails(st Status, verbose bool) string {
+	lines := statusLines(st, verbose)
+	if s.width > 0 && !verbose && st.Condition == Broken {
+		lines = briefStatusLines(st)
 	}
+	text := s.commands(jointCommands([]Result{{Node: st.Node, Commands: st.Commands}}), nil)
+	if len(lines) > 0 {
+		text = flow("  ", strings.Join(lines, "\n"), "  ", s.width) + text
+	}
+	if text == "" {
+		return ""
+	}
+	return "\n" + st.Node + ":\n" + text
+}
+
+// briefStatusLines are those details of a broken host that its row in the table lacks.
+func briefStatusLines(st Status) (lines []string) {
+	for _, o := range st.Origins {
+		if o.System == st.Running {
+			lines = append(lines, st.Story(o))
+		}
+	}
+	if should := st.ShouldRun(); should != "" {
+		lines = append(lines, should)
+	}
+	lines = append(lines, besideLines(st, false)...)
+	rest := st.Host
+	rest.FailedUnits, rest.OpenSteps, rest.RebootPending = nil, nil, nil
+	return append(lines, rest.Remarks()...)
+}
+
+// wrappedTable is a table whose last column continues on further lines, so that nothing is cut off.
+func wrappedTable(rows [][]string, width int) string {
+	last := len(rows[0]) - 1
+	widths := make([]int, last)
 	for _, row := range rows {
-		row[len(row)-1] = ansi.Truncate(strings.ReplaceAll(row[len(row)-1], "\t", " "), max(room, least), "…")
+		for i := range widths {
+			widths[i] = max(widths[i], columns(row[i]))
+		}
 	}
-	return Table(rows, unlimited)
+	var b strings.Builder
+	for _, row := range rows {
+		head := ""
+		for i, width := range widths {
+			head += padded(row[i], width+2)
+		}
+		under := strings.Repeat(" ", columns(head))
+		if len(under) > width*2/3 { // long names leave no room for a column
+			under = "    "
+		}
+		b.WriteString(flow(head, row[last], under, width))
+	}
+	return b.String()
 }
 
 // severity is higher for a host with worse news.

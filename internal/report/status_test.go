@@ -9,8 +9,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// Each host has one line on a terminal, the worst last, and only a broken one has details.
-func TestStatusHasOneLineForEachHost(t *testing.T) {
+// Each host has one row on a terminal, the worst last. Nothing is cut off, and a broken host gets its commands.
+func TestStatusHasOneRowForEachHost(t *testing.T) {
 	of := func(node string, findings ...Finding) Status {
 		st := Status{Node: node, Wanted: "/nix/store/a", Condition: Fine}
 		st.Generation, st.Running, st.Label = 4, "/nix/store/a", "26.05"
@@ -21,20 +21,22 @@ func TestStatusHasOneLineForEachHost(t *testing.T) {
 	}
 	db := of("db", Finding{Outdated, "runs 25.11"}, Finding{Broken, "failed: postgresql.service"})
 	db.FailedUnits = []string{"postgresql.service"}
-	old := of("old", Finding{Outdated, "runs " + strings.Repeat("long ", 20)})
+	db.Commands = []Command{{"look", "deploy-ssh exec db --root -- journalctl -u postgresql -n 50"}}
+	old := of("old", Finding{Outdated, "runs " + strings.Repeat("long ", 12) + "end"})
 	old.Drift, old.Notes = []string{"runs another system"}, []string{"saved its host key"}
 	all := []Status{{Node: "gone", Verdict: verdict.Unreachable, Reason: "timed out"}, db, old, of("new", Finding{AwaitsReboot, "new kernel"}), of("web")}
 	want := `NODE  STATE         GEN  DETAILS
 web   as wanted     4    26.05
 new   needs reboot  4    new kernel
-old   outdated      4    runs long long long long long long long long long long…
+old   outdated      4    runs long long long long long long long long long long
+                         long long end
 db    broken        4    failed: postgresql.service; outdated
 gone  unreachable   -
 
 old: note: saved its host key
 
 db:
-  failed units: postgresql.service
+  inspect  deploy-ssh exec db --root -- journalctl -u postgresql -n 50
 
 gone  unreachable  timed out
 

@@ -74,6 +74,8 @@ func (t *Text) Handle(r Record) error {
 		t.goal = r.Run.Goal
 	}
 	switch {
+	case r.Run != nil && t.brief():
+		return nil // the live view shows the evaluation
 	case r.Run != nil && r.Run.Source == settings.KeyNodes:
 		return t.say("", "taking the nodes from the environment, without an evaluation")
 	case r.Run != nil && r.Run.Source == nodemap.DefaultFlake: // which of its attributes has the map is not known yet
@@ -98,7 +100,9 @@ func (t *Text) Handle(r Record) error {
 	case r.Result != nil:
 		return t.result(*r.Result)
 	case r.Status != nil:
-		t.statuses = append(t.statuses, *r.Status)
+		status := *r.Status
+		status.Notes = t.notable(status.Notes)
+		t.statuses = append(t.statuses, status)
 		return nil
 	case r.Generations != nil:
 		t.profiles = append(t.profiles, *r.Generations)
@@ -141,7 +145,7 @@ func (t *Text) phase(p Phase) error {
 			return err
 		}
 	}
-	for _, note := range p.Notes {
+	for _, note := range t.notable(p.Notes) {
 		if err := t.say(p.Node, "note: %s", note); err != nil {
 			return err
 		}
@@ -150,6 +154,9 @@ func (t *Text) phase(p Phase) error {
 }
 
 func (t *Text) result(r Result) error {
+	if r.Verdict.Good() {
+		r.Notes = t.notable(r.Notes)
+	}
 	t.results = append(t.results, r)
 	return t.finished(r.Time, r.Node, r.Verdict, r.Reason)
 }

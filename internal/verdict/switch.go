@@ -47,8 +47,17 @@ type Switch struct {
 	Tries int
 	// Messages are what the switch itself said about its failure.
 	Messages Messages
+	// Changes are what the switch said that it did.
+	Changes Changes
 	// LastLines are the last few lines of the log that don't only report progress.
 	LastLines []string
+}
+
+// Changes are the units and secrets that a switch names in its log, by what it did to them. A unit that it stopped and
+// started again is in both lists. Only sops-nix names secrets there.
+type Changes struct {
+	Stopped, Started, Restarted, Reloaded, NotRestarted []string
+	Secrets, RemovedSecrets                             []string
 }
 
 // Messages are the lines of a switch's log that carry meaning.
@@ -59,10 +68,10 @@ type Messages struct {
 	// ActivateFailed says that `activate` failed. The exit code can hide it: a failed unit turns
 	// the 2 into a 4, even if it had failed before.
 	ActivateFailed bool
-	// Snippets are the activation snippets that failed. BeforeFailure is the line before the first of these
-	// failures, or before that of a pre-switch check.
+	// Snippets are the activation snippets that failed. BeforeFailure has the lines that may explain the first of these
+	// failures, or that of a pre-switch check.
 	Snippets      []string
-	BeforeFailure string
+	BeforeFailure []string
 	// LoaderFailed says that the boot loader's installer failed.
 	LoaderFailed bool
 	// RefusedJobs are the lines "Failed to start|restart|reload|stop UNIT".
@@ -112,17 +121,11 @@ func (s Switch) snippets() string {
 	if len(m.Snippets) == 0 {
 		return ""
 	}
-	return "activation snippet '" + m.Snippets[0] + "' failed" + m.lastWords() + named("\nother failed snippets: ", m.Snippets[1:]) + "\n"
+	return "activation snippet '" + m.Snippets[0] + "' failed" + quoted(m.BeforeFailure) + named("\nother failed snippets: ", m.Snippets[1:]) + "\n"
 }
 
-func (m Messages) failedCheck() string { return "pre-switch check failed: " + m.Check + m.lastWords() }
-
-// lastWords quotes the line before a failure, which is often its cause.
-func (m Messages) lastWords() string {
-	if m.BeforeFailure == "" {
-		return ""
-	}
-	return quoted([]string{m.BeforeFailure})
+func (m Messages) failedCheck() string {
+	return "pre-switch check failed: " + m.Check + quoted(m.BeforeFailure)
 }
 
 // loader is the first lines of a reason, if the boot loader's installer has failed with a message.

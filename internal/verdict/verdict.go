@@ -95,6 +95,9 @@ type Row struct {
 	Next string `json:"next,omitempty"`
 }
 
+// FixAndRetry is the next step where the reason already says all there is to say.
+const FixAndRetry = "Fix the error, then run again."
+
 // What a row says about the systems of a host stands in braces: only [State.Say] knows that.
 var table = []Row{
 	{Unchanged, Good, No,
@@ -111,7 +114,7 @@ var table = []Row{
 		""},
 	{EvalFailed, Failed, No,
 		"The node's system does not evaluate; the host was not contacted.",
-		"Fix the error, then run again."},
+		FixAndRetry},
 	{BuildFailed, Failed, No,
 		"The node's system does not build; nothing was activated.",
 		"Fix the derivation that failed, then run again."},
@@ -132,7 +135,7 @@ var table = []Row{
 		"Fix the password or the host's rule for becoming root, then run again."},
 	{Unusable, Failed, No,
 		"The login works, but deploy-ssh can't switch the host with it.",
-		"Fix the error, then run again."},
+		FixAndRetry},
 	{WrongHost, Failed, No,
 		"The host that answered is not this node's; nothing was written to it.",
 		"Fix the node's address or its expect setting, then run again."},
@@ -141,7 +144,7 @@ var table = []Row{
 		"Make a new plan, read it, and apply that one."},
 	{Refused, Failed, No,
 		"The host, or a check before the switch, refused this system; nothing was activated.",
-		"Fix the error, then run again."},
+		FixAndRetry},
 	{Unmet, Failed, No,
 		"A requirement is not met, or a step can't be checked or run; nothing was written to the host.",
 		"Fix the error, then run again. To deploy without any steps, add --no-steps."},

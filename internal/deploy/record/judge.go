@@ -43,6 +43,14 @@ func Judge(r *Record, call advice.Call) report.Result {
 	if p.Rollback != nil && len(p.Targets) == 1 {
 		c.Chosen, c.Selector = p.Targets[0].Chosen, c.Node+"."+p.Targets[0].Name
 	}
+	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
+	result.Rollback = p.Rollback != nil
+	if p.Source != nil && !result.Rollback {
+		result.Revision = (&host.Stamp{Revision: p.Source.Revisions[p.Node.Name]}).RevisionName()
+	}
+	if d.Verdict.Good() {
+		result.Changes = r.changes()
+	}
 	if r.Answered() {
 		result.From, c.State = new(p.Host.Systems), verdict.StateOf(p.Host, now, p.ToRun(), p.ToBoot())
 		c.State.Touched, c.State.Profiled = r.touched(), r.has(profileTouched)

@@ -34,7 +34,7 @@ func (s system) activate(ctx context.Context, from host.Host, id string) {
 
 	// A deployer that is killed can't say these later, and a log keeps the first text of a meter.
 	if r.Confirm > 0 {
-		s.Log.Meter(report.Switch, fmt.Sprintf("activating; after its end it rolls back in %v unless we log in", r.Confirm))
+		s.Log.Meter(report.Switch, fmt.Sprintf("activating; then it rolls back in %v unless a test login works", r.Confirm))
 	}
 	if p.Here {
 		local.OutliveTerminal()
@@ -42,10 +42,24 @@ func (s system) activate(ctx context.Context, from host.Host, id string) {
 	}
 	login := newLogin(ctx, s.Session.Remote, r)
 	defer login.close()
-	if e.Run = s.supervise(ctx, r, login.begin); s.collected(e.Run) {
+	timer, overdue := &countdown{log: s.Log, limit: r.Confirm, busy: time.Now()}, s.explainOverdue(r)
+	defer timer.stop()
+	e.Run = s.follow(ctx, r, activate.Supervise, activate.Sink{
+		Running: func() {
+			timer.running()
+			overdue()
+		},
+		Settling: timer.running,
+		Lost:     timer.lost,
+		Steady: func() {
+			timer.start()
+			login.begin()
+		},
+	})
+	if s.collected(e.Run) {
 		return
 	}
-	s.confirm(ctx, r, login, &e)
+	s.confirm(ctx, r, login, timer, &e)
 	switch goesOn := s.Add(e); {
 	case goesOn && !e.Accepts:
 		s.Note("the next deploy activates again, because the host could not record that this activation succeeded", activate.Accept(ctx, s.Session.Remote, r))
@@ -55,7 +69,7 @@ func (s system) activate(ctx context.Context, from host.Host, id string) {
 }
 
 // confirm waits for the fresh login, which also tells a host that waits for one. Without it, it follows the host back.
-func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, e *record.Activated) {
+func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, timer *countdown, e *record.Activated) {
 	now := e.Run.Host
 	wait := func() {
 		answer, err := login.wait()
@@ -75,9 +89,10 @@ func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, 
 	case now.BootID != r.BootID, r.Confirm == 0 && now.Running != r.Toplevel && verdict.PendingReturn(now) == "":
 		return
 	default:
-		s.Log.Meter(report.Switch, "trying a new login")
+		timer.start()
+		s.Log.Meter(report.Switch, "trying a test login")
 		if r.Confirm > 0 && !login.endsWithin(usualLogin) {
-			s.Log.Line(report.Switch, fmt.Sprintf("no new login yet; trying for up to %v, then the host rolls back", r.Confirm))
+			s.Log.Doing(report.Switch, fmt.Sprintf("no test login yet; trying for up to %v", r.Confirm))
 		}
 		wait()
 		switch failure := e.Login.Failure; {
@@ -92,8 +107,8 @@ func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, 
 			return
 		}
 	}
-	s.Log.Line(report.Switch, e.Unconfirmed(s.Record)+": waiting for the host to roll back to its old system")
-	if e.Return = new(s.follow(ctx, r, activate.Return, nil)); e.ConfirmedAfterAll(s.Record) {
+	s.Log.Doing(report.Switch, "waiting for the host to roll back: "+e.Unconfirmed(s.Record))
+	if e.Return = new(s.follow(ctx, r, activate.Return, activate.Sink{})); e.ConfirmedAfterAll(s.Record) {
 		e.Again = s.Login(ctx)
 	}
 }
@@ -108,8 +123,7 @@ func (s system) explainOverdue(r activate.Run) func() {
 			return
 		}
 		done = true
-		s.Log.Line(report.Switch, "the host can't roll back until the activation ends")
-		s.Log.Line(report.Switch, "it has no time limit; --switch-timeout sets one")
+		s.Log.Line(report.Switch, "the host can't roll back until the activation ends, which has no time limit; --switch-timeout sets one")
 	}
 }
 
@@ -135,7 +149,7 @@ func (s system) GoBack(ctx context.Context, why string) {
 	r.Stamp = "" // the old system keeps the record of the deploy that brought it
 	r.Settle, r.Limit, r.NoCheck = p.Settings.SettleTime(), p.SwitchLimit(), true
 	r.FreshBaseline, r.Retracts = !verdict.Unproven(now), true
-	back := record.WentBack{Why: why, Run: s.supervise(ctx, r, nil)}
+	back := record.WentBack{Why: why, Run: s.supervise(ctx, r)}
 	proves := back.Proves(s.Record)
 	if s.Add(back); proves {
 		s.Note("the next deploy activates again, because the host could not record that its rollback succeeded", activate.Accept(ctx, s.Session.Remote, r))

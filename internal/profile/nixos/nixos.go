@@ -67,7 +67,7 @@ func (s system) Take(ctx context.Context, phase job.Phase) {
 	case phase == job.DryActivate:
 		r := s.run(activate.DryActivate, p.Host)
 		r.Limit = cmp.Or(p.SwitchLimit(), job.ContainerSwitchLimit) // it changes nothing, so it may be stopped on every host
-		s.Add(record.DryRan{Run: s.supervise(ctx, r, nil)})
+		s.Add(record.DryRan{Run: s.supervise(ctx, r)})
 	case phase == job.Switch:
 		s.activate(ctx, p.Host, s.ID)
 	case phase == job.Finalize:
@@ -97,7 +97,7 @@ func (s system) finalize(ctx context.Context) {
 	p := s.Plan()
 	r := s.run(activate.Boot, p.Host)
 	r.Running, r.Generation, r.Accepts = s.Last().Running, p.Host.ChosenGeneration, s.EntryAccepts()
-	if run := s.supervise(ctx, r, nil); !s.collected(run) {
+	if run := s.supervise(ctx, r); !s.collected(run) {
 		s.Add(record.Finalized{Run: run})
 	}
 }
@@ -113,7 +113,7 @@ func (s system) tidy(ctx context.Context) {
 	}
 	r := s.run(activate.Boot, before)
 	r.ID, r.Surplus, r.InstallBootloader = NewID(), p.Surplus(before.Generation), false
-	if s.Add(record.Tidied{Run: s.supervise(ctx, r, nil)}) {
+	if s.Add(record.Tidied{Run: s.supervise(ctx, r)}) {
 		now, err := s.Session.Read(ctx, session.Reading(probe.ObserveAll(p.ToBoot())))
 		s.Add(record.Pruned{Surplus: r.Surplus, Host: now, Failure: s.Fail(ctx, err)})
 	}
@@ -133,9 +133,9 @@ func (s system) run(action activate.Action, on host.Host) activate.Run {
 	return r
 }
 
-// supervise starts a run and follows it. steady, if not nil, is that of [activate.Sink].
-func (s system) supervise(ctx context.Context, r activate.Run, steady func()) record.Run {
-	return s.follow(ctx, r, activate.Supervise, steady)
+// supervise starts a run and follows it.
+func (s system) supervise(ctx context.Context, r activate.Run) record.Run {
+	return s.follow(ctx, r, activate.Supervise, activate.Sink{})
 }
 
 // shown is the phase under which a run's output appears.
@@ -146,22 +146,23 @@ func (s system) shown() report.PhaseName {
 	return s.Phase().Name
 }
 
-// follow passes on what a run says.
-func (s system) follow(ctx context.Context, r activate.Run, how func(context.Context, activate.Conn, activate.Run, activate.Sink) (activate.Outcome, error), steady func()) record.Run {
+// follow passes on what a run says. The caller's sink gets the events that an activation needs to know of.
+func (s system) follow(ctx context.Context, r activate.Run, how func(context.Context, activate.Conn, activate.Run, activate.Sink) (activate.Outcome, error), also activate.Sink) record.Run {
 	phase := s.shown()
 	log := s.Log.FromHost(phase)
-	var running func()
-	if steady != nil { // only an activation is followed by a test login
-		running = s.explainOverdue(r)
-	}
 	s.Follows.Store(true)
 	defer s.Follows.Store(false)
 	o, err := how(ctx, s.Session.Remote, r, activate.Sink{
-		Log: log, Steady: steady, Running: running,
-		Progress: func(text string) { s.Log.Line(phase, text) },
-		Settling: func() { s.Log.Meter(phase, "waiting for the services to settle") },
+		Log: log, Steady: also.Steady, Running: also.Running, Lost: also.Lost,
+		Progress: func(text string) { s.Log.Doing(phase, text) },
+		Settling: func() {
+			if also.Settling != nil {
+				also.Settling()
+			}
+			s.Log.Meter(phase, "waiting for the services to settle")
+		},
 		Waiting: func(jobs []string, since time.Duration) {
-			what := "the switch is still running, but systemd has no job running"
+			what := "the switch is still running, but systemd has no jobs"
 			if len(jobs) > 0 {
 				what = "systemd is still busy with: " + strings.Join(jobs, ", ")
 			}

@@ -25,6 +25,8 @@ type Case struct {
 	Back int
 	// OldSecrets says that the host has kept secrets to which that generation can return, although it runs.
 	OldSecrets bool
+	// NoTimer says that the operator has turned the rollback timer off, as people do to change how they log in.
+	NoTimer bool
 	// Rebooted says that the host has booted the new system.
 	Rebooted bool
 	// BackTo is the specialisation of that generation, "" for its base; nil if the deploy has to do with none.
@@ -64,7 +66,11 @@ const systemProfile = "/nix/var/nix/profiles/system"
 
 var makeRoom = onHost("make room", "nix-collect-garbage")
 
-const mayFail = " Units in the node's ignoreUnits may fail."
+const mayFail = " To allow a unit to fail, list it in ignoreUnits."
+
+// changedLogin is for a lock-out that may be intended. A reboot comes last, because it would undo an intended change.
+const changedLogin = "If you changed the SSH port, address or key on purpose, don't reboot: put the new value in the node and run again to finish. " +
+	"Otherwise fix what blocks SSH; if you can't reach the host, {rescue}."
 
 var byCause = map[cause.Kind]row{
 	cause.UnknownName: {"the name SUBJECT does not resolve",
@@ -189,10 +195,10 @@ var byCause = map[cause.Kind]row{
 		"Fix these units or the step that broke them, then run again. To finish anyway, add --accept-degraded." + mayFail,
 		[]command{journal, goBack, again, accept}},
 	cause.FailedUnits: {"",
-		"Fix these units and run again, or use deploy-ssh rollback." + mayFail,
+		"Fix these units, roll back, or list them in ignoreUnits.",
 		[]command{journal, goBack, again, accept}},
 	cause.UnitsSentBack: {"",
-		"Fix what breaks these units in the new system, then run again." + mayFail + " To debug them on the host, add --go-back=false.",
+		"Fix these units, or list them in ignoreUnits. To debug them on the host, retry with --go-back=false.",
 		[]command{journal, again, accept}},
 	cause.StepSentBack:       {"", "Fix the step or what it checks, then run again.", []command{log, again}},
 	cause.ActivationSentBack: {"", "Read the switch's log, fix the new system, then run again.", []command{log, again}},
@@ -290,13 +296,16 @@ func For(c Case) Advice {
 			r.commands = []command{again}
 		}
 	}
+	if c.Verdict == verdict.NoLogin && c.NoTimer {
+		r = row{next: c.State.Say(changedLogin), commands: []command{again}}
+	}
 	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject).Replace
 	a := Advice{Reason: c.Reason, Meaning: cmp.Or(c.State.Say(meanings[c.Cause.Kind]), general.Meaning), Next: cmp.Or(fill(r.next), general.Next)}
 	if r.headline != "" {
 		a.Reason = fill(r.headline) + "\n" + a.Reason
 	}
 	if c.Log != "" && c.Verdict != verdict.Degraded && c.Cause.Kind != cause.UnitsSentBack { // there the units' journals say more
-		a.Reason += "\nlog on the host: " + c.Log
+		a.Reason += report.HostLog + c.Log
 	}
 	for _, command := range r.commands {
 		if made := command(c); made.Line != "" {

@@ -37,6 +37,8 @@ var (
 	mapFlags      = []string{"impure", "ssh-config", "host-key-check", "target-host", "sudo", "override-input", "accept-flake-config", "offline"}
 	passwordFlags = []string{"ask-password", "password-file"}
 	loginFlags    = slices.Concat(mapFlags, passwordFlags, []string{"require-pins", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout"})
+	// statusFlags also decide what a host is compared with.
+	statusFlags = slices.Concat(loginFlags, []string{"store-path", "no-secrets", "specialisation", "no-specialisation"})
 )
 
 func (c Call) filter(keep bool, names []string) Call {
@@ -134,7 +136,7 @@ func longer(c Case) report.Command {
 func explain(c Case) report.Command { return c.other("look", "explain", mapFlags) }
 
 func status(c Case) report.Command {
-	return c.other("look", "status", slices.Concat(loginFlags, []string{"store-path", "no-secrets", "specialisation", "no-specialisation"}))
+	return c.other("look", "status", statusFlags)
 }
 
 func generations(c Case) report.Command {

@@ -120,6 +120,8 @@ type Sink struct {
 	Progress func(text string)
 	// Running, if not nil, is called every few seconds while the host reports that the run has not ended.
 	Running func()
+	// Lost, if not nil, is called when the connection is lost, before a new one is tried.
+	Lost func()
 	// Settling, if not nil, is called when the wait for services begins.
 	Settling func()
 	// Steady, if not nil, is called after a good end, before the host is probed. It is called again when
@@ -202,7 +204,10 @@ func follow(ctx context.Context, conn Conn, r Run, unit string, sink Sink, text 
 		if reconnects > 0 {
 			pause(ctx)
 		}
-		watch.report(fmt.Sprintf("lost contact with the host; trying to connect again for up to %v", left.Round(time.Second)))
+		if sink.Lost != nil {
+			sink.Lost()
+		}
+		watch.report(fmt.Sprintf("lost contact with the host; reconnecting for up to %v", left.Round(time.Second)))
 		if err := reopen(ctx, conn, left); err != nil {
 			return answer.outcome(reconnects), err
 		}

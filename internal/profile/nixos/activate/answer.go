@@ -232,7 +232,7 @@ func (a *answer) finish() error {
 
 func (a *answer) outcome(reconnects int) Outcome {
 	a.log.flush()
-	a.sw.Messages, a.sw.LastLines = a.log.messages, a.log.last
+	a.sw.Messages, a.sw.Changes, a.sw.LastLines = a.log.messages, a.log.changes, a.log.last
 	if a.sw.Ended && (a.sw.ServiceResult == "" || a.sw.ExitCode == "") {
 		// An empty record, as on a full /run, doesn't prove that the run has ended.
 		a.sw.Ended, a.sw.Gone = false, true

@@ -2,6 +2,7 @@ package activate
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -16,7 +17,8 @@ import (
 type logScanner struct {
 	messages verdict.Messages
 	last     []string // see [verdict.Switch.LastLines]
-	previous string   // the line before this one, if it is among them
+	changes  verdict.Changes
+	recent   []string // the lines since the last one that reported progress
 	line     []byte
 	skip     bool // the rest of an overlong line
 
@@ -54,6 +56,7 @@ func (s *logScanner) flush() {
 	if len(s.line) > 0 {
 		line := strings.TrimRight(strings.ToValidUTF8(string(s.line), "�"), "\r")
 		s.take(line)
+		s.takeChanges(line)
 		s.remember(strings.TrimSpace(line))
 	}
 	s.line, s.skip = s.line[:0], false
@@ -66,13 +69,80 @@ const loaderFailed = "Failed to install bootloader"
 
 // remember keeps a line that may explain a failure which the log reports later.
 func (s *logScanner) remember(line string) {
-	s.previous = ""
-	if line == "" || len(line) > maxQuote || strings.HasSuffix(line, "...") ||
-		hasAnyPrefix(line, loaderFailed, "deploy-ssh: ", "Not checking switch inhibitors", "Checking switch inhibitors") {
+	switch {
+	case line == "" || len(line) > maxQuote || hasAnyPrefix(line, loaderFailed, "deploy-ssh: "):
+	case strings.HasSuffix(line, "...") || hasAnyPrefix(line, "Not checking switch inhibitors", "Checking switch inhibitors"):
+		s.recent = nil
+	default:
+		s.last = append(s.last[max(0, len(s.last)-maxQuotes+1):], line)
+		if len(s.recent) == maxRecent { // the first lines and the last ones matter most
+			s.recent = slices.Delete(s.recent, maxRecent/2, maxRecent/2+1)
+		}
+		s.recent = append(s.recent, line)
+	}
+}
+
+const maxRecent = 40
+
+var (
+	// alarming matches a line that announces a problem.
+	alarming = regexp.MustCompile(`(?i)\b(error|warning|fatal|failed)\b`)
+	// routine matches what NixOS and the programs of agenix print whether or not it helps.
+	routine = regexp.MustCompile(`^(stopping|NOT restarting) the following |^(age: report unexpected|\[ Did rage not|\[ Tell us: )`)
+)
+
+// explaining picks the lines that best explain the failure which follows them. The last one alone often doesn't: a
+// script continues after its first error, and a check can end with a question.
+func explaining(lines []string) []string {
+	lines = slices.DeleteFunc(slices.Clone(lines), routine.MatchString)
+	if len(lines) == 0 {
+		return nil
+	}
+	const most = maxQuotes + 1
+	if len(lines) <= most {
+		return lines
+	}
+	first := slices.IndexFunc(lines, alarming.MatchString)
+	if first < 0 || first >= len(lines)-most {
+		return lines[len(lines)-most:]
+	}
+	// An error matters more than an earlier warning, which may be about something else.
+	rest := lines[first+1 : len(lines)-1]
+	next := max(0, slices.IndexFunc(rest, func(line string) bool { return strings.Contains(strings.ToLower(line), "error") }))
+	return slices.Concat(lines[first:first+1], rest[next:min(next+most-2, len(rest))], lines[len(lines)-1:])
+}
+
+// takeChanges notes what the switch, or sops-nix, says that it does.
+func (s *logScanner) takeChanges(line string) {
+	what, names, _ := strings.Cut(line, ": ")
+	var list *[]string
+	switch c := &s.changes; what {
+	case "stopping the following units":
+		list = &c.Stopped
+	case "starting the following units", "the following new units were started":
+		list = &c.Started
+	case "restarting the following units":
+		list = &c.Restarted
+	case "reloading the following units":
+		list = &c.Reloaded
+	case "NOT restarting the following changed units":
+		list = &c.NotRestarted
+	case "adding secret", "adding secrets", "modifying secret", "modifying secrets":
+		list = &c.Secrets
+	case "removing secret", "removing secrets":
+		list = &c.RemovedSecrets
+	default:
 		return
 	}
-	s.previous, s.last = line, append(s.last[max(0, len(s.last)-maxQuotes+1):], line)
+	for name := range strings.SplitSeq(names, ", ") {
+		if len(name) <= maxName {
+			*list = add(*list, strings.Clone(name))
+		}
+	}
 }
+
+// maxName is the longest name that systemd allows for a unit.
+const maxName = 255
 
 // again is how run.sh announces another try. What the log said before no longer matters.
 const again = "; trying once more in "
@@ -111,7 +181,7 @@ func (s *logScanner) take(line string) {
 		w.ActivateFailed, w.LastError = true, line
 	case strings.HasPrefix(line, "Activation script snippet '") && strings.Contains(line, "' failed ("):
 		if len(w.Snippets) == 0 {
-			w.BeforeFailure = s.previous
+			w.BeforeFailure = explaining(s.recent)
 		}
 		name, _, _ := strings.Cut(strings.TrimPrefix(line, "Activation script snippet '"), "' failed (")
 		w.ActivateFailed, w.LastError, w.Snippets = true, line, add(w.Snippets, name)
@@ -121,7 +191,7 @@ func (s *logScanner) take(line string) {
 		name := strings.TrimSuffix(strings.TrimPrefix(line, "warning: user activation for "), " failed")
 		w.UserActivation = add(w.UserActivation, name)
 	case strings.HasPrefix(line, "Pre-switch check '") && strings.HasSuffix(line, "' failed"):
-		w.BeforeFailure = s.previous
+		w.BeforeFailure = explaining(s.recent)
 		w.Check = strings.TrimSuffix(strings.TrimPrefix(line, "Pre-switch check '"), "' failed")
 	case strings.HasPrefix(line, "Pre-switch checks failed"):
 		if w.Check == "" {

@@ -1,0 +1,71 @@
+package record
+
+import (
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// changes lists the units and secrets that a successful deploy has changed; nil if there are none.
+func (r *Record) changes() *report.Changes {
+	var c report.Changes
+	for _, entry := range r.sincePreceded() {
+		switch e := entry.event.(type) {
+		case Activated:
+			log := e.Run.Switch.Changes
+			for _, unit := range log.Stopped {
+				// NixOS restarts most units by stopping them before the activation and starting them after it.
+				if slices.Contains(log.Started, unit) {
+					c.Restarted = append(c.Restarted, unit)
+				} else {
+					c.Stopped = append(c.Stopped, unit)
+				}
+			}
+			c.Restarted = append(c.Restarted, log.Restarted...)
+			c.Reloaded = append(c.Reloaded, log.Reloaded...)
+			c.Started = append(c.Started, log.Started...)
+			c.NotRestarted = append(c.NotRestarted, log.NotRestarted...)
+			c.Secrets = append(c.Secrets, log.Secrets...)
+			c.RemovedSecrets = append(c.RemovedSecrets, log.RemovedSecrets...)
+		case Restarted:
+			for _, unit := range e.Restarted {
+				c.Restarted = append(c.Restarted, unit.Name)
+			}
+		case Placed:
+			c.Secrets = append(c.Secrets, e.Names...)
+		}
+	}
+	if _, kept := last[SecretsKept](r); r.plan.SecretsDue && !r.plan.RestoresSecrets() && !kept {
+		for _, secret := range r.plan.Host.Secrets {
+			if secret.State == host.SecretExtra {
+				c.RemovedSecrets = append(c.RemovedSecrets, secret.Name)
+			}
+		}
+	}
+	c.Restarted = notableUnits(c.Restarted, nil)
+	c.Reloaded = notableUnits(c.Reloaded, c.Restarted)
+	c.Started = notableUnits(c.Started, c.Restarted)
+	c.Stopped = notableUnits(c.Stopped, slices.Concat(c.Restarted, c.Started))
+	c.NotRestarted = notableUnits(c.NotRestarted, c.Restarted)
+	c.Secrets, c.RemovedSecrets = sortedOnce(c.Secrets), sortedOnce(c.RemovedSecrets)
+	if reflect.ValueOf(c).IsZero() {
+		return nil
+	}
+	return &c
+}
+
+// notableUnits sorts units, without the named ones and without those that any switch or login may start.
+func notableUnits(units, named []string) []string {
+	return sortedOnce(slices.DeleteFunc(units, func(unit string) bool {
+		return slices.Contains(named, unit) ||
+			slices.Contains([]string{".target", ".slice", ".scope", ".device"}, path.Ext(unit)) ||
+			unit == "systemd-tmpfiles-resetup.service" ||
+			strings.HasPrefix(unit, "deploy-ssh-") && strings.Count(unit, "-") == 4 // our own runs
+	}))
+}
+
+func sortedOnce(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

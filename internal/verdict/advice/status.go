@@ -1,0 +1,37 @@
+package advice
+
+import "github.com/deploy-ssh/deploy-ssh/internal/report"
+
+// Broken describes a host that status has found broken.
+type Broken struct {
+	Node string
+	Call Call
+	// Root says that the login leads to root on the host.
+	Root bool
+	// Units have failed.
+	Units []string
+	// Back is the generation that the host ran before a deploy that failed; 0 if there is none.
+	Back int
+	// Unfinished says that a deploy would change the host, or finish an earlier one.
+	Unfinished bool
+}
+
+// ForBroken returns the commands that help with a broken host.
+func ForBroken(b Broken) (commands []report.Command) {
+	c := Case{Node: b.Node, Call: b.Call, Root: b.Root, Left: b.Back > 0, Back: b.Back}
+	c.Units = b.Units
+	inspect := journal(c)
+	if inspect.Line == "" {
+		inspect = c.other("look", "status", statusFlags, "--verbose")
+	}
+	all := []report.Command{inspect, goBack(c)}
+	if b.Unfinished {
+		all = append(all, c.other("deploy", "apply", statusFlags))
+	}
+	for _, command := range all {
+		if command.Line != "" {
+			commands = append(commands, command)
+		}
+	}
+	return commands
+}
