@@ -16,8 +16,6 @@ import (
 type applyFlags struct {
 	mapFlags
 	planFile string
-	// withoutVerb says that the command line has no verb, which only a map of ours may lack.
-	withoutVerb bool
 }
 
 // errNeedsVerb ends a command line without a verb at another tool's map. Somebody who tries us must not deploy by accident.
@@ -71,7 +69,7 @@ func (f *applyFlags) checkBuildHost() error {
 
 func newApply(p Process, f *applyFlags) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "apply [GOAL] [FLAKE] [flags] [-- NIX ARGS]",
+		Use:   "apply [GOAL] [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Deploy the nodes of a map",
 		Long: `Evaluates the node map and builds each system. For each node, in list order, it then
 copies the closure to the host, places its secrets, activates the system there, checks
@@ -95,25 +93,28 @@ to its old system two minutes after the switch (--confirm).`,
   deploy-ssh apply --plan fleet.plan
   deploy-ssh apply --on web --target-host ann@10.0.0.2 --sudo`,
 		Args: refOrPlan,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			a := f.takeArguments(cmd, args)
-			if err := cmp.Or(f.takeGoal(p, a), f.check()); err != nil {
-				return err
-			}
-			if f.given("plan") {
-				if err := f.takePlan(cmd.Context(), p); err != nil {
-					return err
-				}
-			}
-			f.Accept = func(m nodemap.Map) error {
-				if f.withoutVerb && m.Tool != "" {
-					return errNeedsVerb
-				}
-				return checkGoalWord(m, a.goal)
-			}
-			return f.deploy(cmd.Context(), p, pipeline.Apply)
-		},
+		RunE: func(cmd *cobra.Command, args []string) error { return f.apply(cmd, p, args) },
 	}
 	f.add(cmd.Flags())
 	return cmd
+}
+
+// apply runs the verb apply, and the verbs that are short for it.
+func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) error {
+	a := f.takeArguments(cmd, args)
+	if err := cmp.Or(f.takeGoal(p, a), f.check()); err != nil {
+		return err
+	}
+	if f.given("plan") {
+		if err := f.takePlan(cmd.Context(), p); err != nil {
+			return err
+		}
+	}
+	f.Accept = func(m nodemap.Map) error {
+		if f.withoutVerb && m.Tool != "" {
+			return errNeedsVerb
+		}
+		return f.checkGoalWord(p, m, a)
+	}
+	return f.deploy(cmd.Context(), p, pipeline.Apply)
 }

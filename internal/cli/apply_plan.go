@@ -15,17 +15,17 @@ import (
 )
 
 // decidedByPlan are the flags of apply that make no sense with --plan.
-var decidedByPlan = []string{"on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target",
-	"build-host", "specialisation", "no-specialisation", "keep", "keep-days", "replace"}
+var decidedByPlan = []string{"flake", "on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target",
+	"build-host", "specialisation", "no-specialisation", "keep-generations", "keep-days", "replace"}
 
-// refOrPlan is [refAndNixArgs], but accepts no reference beside --plan.
+// refOrPlan is [refAndNodes], but accepts no reference beside --plan.
 func refOrPlan(cmd *cobra.Command, args []string) error {
 	if !cmd.Flags().Changed("plan") {
-		return refAndNixArgs(cmd, args)
+		return refAndNodes(cmd, args)
 	}
 	own, _ := atDash(cmd, args)
 	if _, own = cutGoal(cmd, own, nil); len(own) > 0 {
-		return usageError{fmt.Errorf("%q with --plan: the plan names its map", own[0])}
+		return usageError{fmt.Errorf("%q with --plan: the plan names its map and its nodes", own[0])}
 	}
 	for _, name := range decidedByPlan {
 		if cmd.Flags().Changed(name) {

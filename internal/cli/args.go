@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -10,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
@@ -47,6 +45,13 @@ func argumentsOf(cmd *cobra.Command, args []string) arguments {
 		nix = given // a command follows --
 	}
 	goal, own := cutGoal(cmd, own, nix)
+	if flake, _ := cmd.Flags().GetString("flake"); flake != "" {
+		own = slices.Concat([]string{flake}, own)
+	}
+	// The reference may follow the nodes. An argument of a fact, such as path=/var, only looks like one.
+	if i := slices.IndexFunc(own, isRef); i > 0 && !noFlake(nix) && !strings.Contains(own[i], "=") {
+		own = slices.Concat(own[i:i+1], own[:i], own[i+1:])
+	}
 	a := sortArguments(own, nix, cmd.Flags().Changed("store-path"))
 	a.goal = goal
 	return a
@@ -74,73 +79,91 @@ func isRef(word string) bool {
 	return strings.Contains(word, "#") || nodemap.IsFlake(word) || nodemap.IsHive(word)
 }
 
-// refAndNodes accepts a flake reference or none, any number of nodes and, after `--`, arguments for Nix.
+// refAndNodes accepts an optional flake reference, any number of nodes and, after `--`, arguments for Nix.
 func refAndNodes(cmd *cobra.Command, args []string) error {
-	if a := argumentsOf(cmd, args); a.ref == "" && len(a.nix) > 0 {
+	a := argumentsOf(cmd, args)
+	if a.ref == "" && len(a.nix) > 0 {
 		return usageError{fmt.Errorf("%q: arguments for Nix need a flake reference, because with --store-path alone deploy-ssh evaluates nothing", a.nix)}
+	}
+	for _, word := range a.words {
+		if err := checkNodeWord(cmd, a, word); err != nil {
+			return usageError{err}
+		}
 	}
 	return nil
 }
 
-// refAndNixArgs is [refAndNodes] without nodes.
-func refAndNixArgs(cmd *cobra.Command, args []string) error {
-	a := argumentsOf(cmd, args)
-	if err := cmp.Or(refAndNodes(cmd, args), detachedValue(cmd, a)); err != nil || len(a.words) == 0 {
-		return err
+// checkNodeWord refuses an argument that can't select nodes, or that was probably meant as something else.
+func checkNodeWord(cmd *cobra.Command, a arguments, word string) error {
+	switch verb := nearest.Word(word, verbsOf(cmd)); {
+	case word == "":
+		return errors.New("an argument is empty; name a node or a flake, or remove the argument")
+	case isRef(word) && a.named:
+		return fmt.Errorf("expected one flake reference, got %q and %q (arguments for Nix go after --)", a.ref, word)
+	case !cmd.HasParent():
+		return notACommand(cmd, a)
+	case verb != "":
+		return fmt.Errorf("%q is not a command; did you mean %q? For a node of that name, use --on %[1]s", word, verb)
+	case a.goal != "" && isGoal(word):
+		return fmt.Errorf("%q and %q are both goals; for a node of that name, use --on NODE", a.goal, word)
+	case word == nodemap.Attribute && !a.named && !inspectsMap(cmd):
+		return fmt.Errorf("%q is not a flake reference; did you mean %q? For a node of that name, use --on %[1]s", word, ".#"+word)
 	}
-	return usageError{unexpected(cmd, a)}
+	_, err := nodemap.ParseSelectors(word)
+	return err
 }
 
-// unexpected says what to write in place of words that a verb doesn't take.
-func unexpected(cmd *cobra.Command, a arguments) error {
-	word := a.words[0]
-	on, _ := cmd.Flags().GetStringArray("on")
-	exclude, _ := cmd.Flags().GetStringArray("exclude")
-	if row, theirs := peers.Find(peers.Verb, word); theirs {
-		// Pasted without the rest of the line, the command would reach all nodes.
-		if more := a.named || len(a.words) > 1 || cmd.Flags().NFlag() > 0; more && strings.HasPrefix(row.Ours, "deploy-ssh ") && !strings.Contains(row.Ours, "--on") {
-			row.Ours += " --on " + shell.Line(or(strings.Join(on, ","), "NODES")) + " …"
-		}
-		return fmt.Errorf("unknown command %q, known from %s; %s", word, row.Names(), row.Remedy())
-	}
-	var verbs []string
+// inspectsMap reports whether a verb only inspects the map, so that a misread argument can't reach a host.
+func inspectsMap(cmd *cobra.Command) bool {
+	return slices.Contains([]string{"check", "explain", "hostkeys", "list"}, cmd.Name())
+}
+
+// verbsOf returns the names of a command's subcommands, with their aliases.
+func verbsOf(cmd *cobra.Command) (verbs []string) {
 	for _, verb := range cmd.Commands() {
-		verbs = append(verbs, verb.Name())
+		verbs = append(append(verbs, verb.Name()), verb.Aliases...)
 	}
-	nodes := slices.DeleteFunc(slices.Clone(a.words), isRef)
-	list := strings.Join(slices.Concat(on, exclude, nodes), ",")
-	verbless := !cmd.HasParent()
-	switch verb := nearest.Word(word, verbs); {
-	case word == "":
-		return errors.New("an argument is empty; write a flake reference, or leave the argument out")
-	case len(nodes) == 0:
-		return fmt.Errorf("write one flake reference, not %d: %q (arguments for Nix go after --)", 1+len(a.words), append([]string{a.ref}, a.words...))
-	case verb == word && a.named && verbless:
-		return fmt.Errorf("write the command first: deploy-ssh %s %s …", verb, shell.Line(a.ref))
-	case guessedVerbs[word] != "" && verbless:
+	return verbs
+}
+
+// notACommand explains a word on a command line that has no verb. The word may be a misspelt command that changes
+// nothing, and people paste what an error suggests, so for an unknown word it never suggests a deploy.
+func notACommand(cmd *cobra.Command, a arguments) error {
+	word := a.words[0]
+	if row, theirs := peers.Find(peers.Verb, word); theirs {
+		return unknownVerb(cmd, a, row)
+	}
+	switch verb := nearest.Word(word, verbsOf(cmd)); {
+	case verb == word && a.named:
+		return fmt.Errorf("the command comes first: deploy-ssh %s %s …", verb, shell.Line(a.ref))
+	case guessedVerbs[word] != "":
 		return fmt.Errorf("%q is not a command; %s", word, guessedVerbs[word])
-	case verb != "" && (verbless || !a.named):
+	case verb != "":
 		return fmt.Errorf("%q is not a command; did you mean %q?", word, verb)
-	case verbless && !a.named && len(on)+len(exclude) > 0:
+	case cmd.Flags().Changed("on") || cmd.Flags().Changed("exclude"):
 		return fmt.Errorf("%q is not a command; deploy-ssh --help lists them", word)
-	case len(on) > 0 && len(exclude) > 0:
-		return fmt.Errorf("unexpected %q: separate the nodes of --on and --exclude with commas", word)
-	case len(exclude) > 0:
-		return fmt.Errorf("unexpected %q: to leave out several nodes, write --exclude %s", word, list)
-	case len(on) > 0 || a.named:
-		return fmt.Errorf("unexpected %q: write --on %s to select nodes", word, list)
-	case word == nodemap.Attribute:
-		return fmt.Errorf("%q is not a flake reference; did you mean %q?", word, ".#"+word)
 	}
-	text, call := fmt.Sprintf("%q is neither a command nor a flake reference", word), cmd.CommandPath()
-	if verbless { // the word may be meant as a command that changes nothing
-		text, call = text+"\n  for the commands: deploy-ssh --help", call+" plan"
+	words := a.words
+	if a.named {
+		words = slices.Concat([]string{a.ref}, words)
 	}
-	text += fmt.Sprintf("\n  to select nodes:  %s --on %s", call, list)
-	if len(a.words) == 1 && !strings.ContainsAny(word, "@,*") {
-		text += fmt.Sprintf("\n  to name a flake:  %s ./%s", call, word)
+	text := fmt.Sprintf("%q is not a command; deploy-ssh --help lists them", word)
+	text += "\n  if it is a node, put a command first:  deploy-ssh plan " + shell.Line(words...)
+	if len(words) == 1 && !strings.ContainsAny(word, "@,*") {
+		text += "\n  if it is a flake, write it as a path:  deploy-ssh plan ./" + word
 	}
 	return errors.New(text)
+}
+
+// unknownVerb says what to use instead of another tool's verb.
+func unknownVerb(cmd *cobra.Command, a arguments, row peers.Row) error {
+	// Pasted without the rest of the line, the command would reach all nodes.
+	more := a.named || len(a.words) > 1 || cmd.Flags().NFlag() > 0
+	if more && strings.HasPrefix(row.Ours, "deploy-ssh ") && !strings.Contains(row.Ours, "NODE") {
+		on, _ := cmd.Flags().GetStringArray("on")
+		row.Ours += " --on " + shell.Line(or(strings.Join(on, ","), "NODES")) + " …"
+	}
+	return fmt.Errorf("unknown command %q, known from %s; %s", a.words[0], row.Names(), row.Remedy())
 }
 
 // verbPath is the program's name with the verb, which is apply if there is none.
@@ -158,29 +181,6 @@ func noArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// detachedValue refuses a word that may be meant as the value of a flag. If the value is
-// optional, it must follow the flag after =.
-func detachedValue(cmd *cobra.Command, a arguments) error {
-	words := a.words
-	if nodemap.IsFlake(a.ref) && a.ref != nodemap.DefaultFlake {
-		words = append(slices.Clone(words), a.ref)
-	}
-	i := slices.IndexFunc(words, func(word string) bool { return !strings.Contains(word, "#") })
-	if i < 0 {
-		return nil
-	}
-	var err error
-	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if f.Name == "reboot" && new(nodemap.Reboot).Set(words[i]) != nil {
-			return // it has three values, and this is none of them
-		}
-		if f.Value.Type() != "bool" && f.NoOptDefVal != "" && f.Value.String() == f.NoOptDefVal {
-			err = usageError{fmt.Errorf("if %q is the value of --%s, write --%[2]s=%[1]s; if it is a flake, write %[1]s#nodes", words[i], f.Name)}
-		}
-	})
-	return err
-}
-
 var flakeURL = regexp.MustCompile(`^((github|gitlab|sourcehut):[\w.~-]+/|([a-z]+\+)?(https?|ssh|file)://)`)
 
 // strayPassword refuses the word after --ask-password unless it is surely no password: a flag, the
@@ -190,7 +190,7 @@ func strayPassword(cmd *cobra.Command, p Process) error {
 		if word == "--" || strings.HasPrefix(p.Args[0], cobra.ShellCompRequestCmd) {
 			break
 		}
-		if i == 0 || p.Args[i-1] != "--ask-password" || word == cmd.Name() || isFlag(cmd, word) || flakeURL.MatchString(word) {
+		if i == 0 || !asksPassword(p.Args[i-1]) || word == cmd.Name() || cmd.HasAlias(word) || isFlag(cmd, word) || flakeURL.MatchString(word) {
 			continue
 		}
 		dir, _, _ := strings.Cut(strings.TrimPrefix(word, "path:"), "#")
@@ -199,6 +199,12 @@ func strayPassword(cmd *cobra.Command, p Process) error {
 		}
 	}
 	return nil
+}
+
+// asksPassword reports whether a word is --ask-password or one of its aliases.
+func asksPassword(word string) bool {
+	name, isFlag := strings.CutPrefix(word, "--")
+	return isFlag && (name == "ask-password" || slices.Contains(flagAliases["ask-password"], name))
 }
 
 // isFlag reports whether a word is one flag of the command, such as --on=web, -v or -p4.
@@ -217,3 +223,5 @@ func cut(item string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(item, "=")
 	return name, value, ok && name != ""
 }
+
+var refAndNixArgs = refAndNodes

@@ -41,7 +41,7 @@ func TestWithoutReference(t *testing.T) {
 		return store.Flake(t, `{ nixosConfigurations = { web.config.system.build.toplevel = system "web" { }; iso.config.system.build.toplevel = system "iso" { }; }; `+nodes+` }`)
 	}
 	mapped, unmapped := with(`nodes.web = { host = "10.0.0.2"; tags = [ "eu" ]; toplevel = system "web" { }; };`), with("")
-	const choose = "--on NAME or --all"
+	const choose = "or pass --all"
 	for _, tt := range []struct {
 		flake, args string
 		code        int // 1 if the run begins: no host answers, and no system is one of NixOS

@@ -14,33 +14,84 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// addAsk adds the flag of the verbs that can show their plan first.
+// addAsk adds the flags of the verbs that can show their plan first.
 func (f *mapFlags) addAsk() {
-	f.set.BoolVar(&f.ask, "ask", false, "show the plan on the terminal, ask once, and do exactly what it shows")
+	f.set.BoolVar(&f.ask, "ask", false, "show the plan and ask before changing anything (default: the map's rollout.ask, or "+keyAsk+")")
+	f.set.BoolVarP(&f.yes, "yes", "y", false, "don't ask, even if asking is the default")
 }
 
-// terminal opens the terminal for --ask; nil without that flag. It is not standard input or output, so that those may be pipes.
-func (f *mapFlags) terminal(verb pipeline.Verb) (*os.File, error) {
-	switch {
-	case !f.ask:
-		return nil, nil
-	case !f.Goal.ChangesHosts():
-		return nil, usageError{fmt.Errorf("--ask with --goal %s: that goal changes nothing that hosts run or boot", f.Goal)}
+// asker has the terminal on which a run asks. That is /dev/tty, so that standard input and output may be pipes.
+type asker struct {
+	// tty is nil if the run doesn't ask.
+	tty *os.File
+}
+
+func (a *asker) close() { _ = a.tty.Close() }
+
+// asking decides whether the run asks: by its flags, or else by the variable, or else by the map. It opens the terminal as
+// soon as it knows, so that a run without one fails before it evaluates a system or contacts a host.
+func (f *mapFlags) asking(p Process, verb pipeline.Verb) (*asker, error) {
+	a := &asker{}
+	switch variable := p.getenv(keyAsk); {
+	case f.ask && f.yes:
+		return nil, usageError{errors.New("--ask and --yes can't be used together")}
+	case f.ask && !f.Goal.ChangesHosts():
+		return nil, usageError{fmt.Errorf("--ask with --goal %s: there is nothing to confirm, because that goal doesn't change what hosts run or boot", f.Goal)}
+	case f.ask:
+		return a, a.open(verb, "--ask: there is no terminal to ask on, so no host was contacted")
+	case f.yes || f.given("ask") || verb == pipeline.Secrets || !f.Goal.ChangesHosts():
+	case f.PlanFile != nil || p.nested(): // somebody has already agreed: to the plan, or to the outer run
+	case variable == "1":
+		return a, a.openByDefault(p, verb, keyAsk+"=1")
+	case variable == "":
+		accept := f.Accept
+		f.Accept = func(m nodemap.Map) error {
+			if accept != nil {
+				if err := accept(m); err != nil {
+					return err
+				}
+			}
+			if !m.Rollout.Ask {
+				return nil
+			}
+			return a.openByDefault(p, verb, "the map's rollout.ask")
+		}
 	}
-	tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
-	if err == nil {
-		return tty, nil
+	return a, nil
+}
+
+// openByDefault opens the terminal for a run that asks without --ask. Some CI services give a job a terminal, on which
+// the question would wait for ever.
+func (a *asker) openByDefault(p Process, verb pipeline.Verb, source string) error {
+	const text = "%s requires a confirmation, but %s, so no host was contacted\n  to continue without asking, add --yes"
+	if p.inCI() {
+		return fmt.Errorf(text, source, "this is a CI job (CI is set)")
 	}
-	text := "--ask: there is no terminal to ask on, so no host was contacted"
+	return a.open(verb, fmt.Sprintf(text, source, "there is no terminal to ask on"))
+}
+
+// open opens the terminal, or fails with the given text.
+func (a *asker) open(verb pipeline.Verb, failure string) (err error) {
+	if a.tty, err = os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil {
+		return nil
+	}
 	if verb == pipeline.Apply {
-		text += "\n  to review in a script: deploy-ssh plan --out FILE, then apply --plan FILE"
+		failure += "\n  to review in a script: deploy-ssh plan --out FILE, then apply --plan FILE"
 	}
-	return nil, errors.New(text)
+	return errors.New(failure)
+}
+
+// nested reports whether a front-end, such as the OpenTofu module, or a step of another deploy has started the program.
+func (p Process) nested() bool {
+	// A step always has DEPLOY_OLD_SYSTEM, though it may be empty. A user's own script may well set DEPLOY_NODE.
+	inStep := slices.ContainsFunc(p.Env, func(v string) bool { return strings.HasPrefix(v, "DEPLOY_OLD_SYSTEM=") })
+	return inStep && p.getenv("DEPLOY_NODE") != "" || p.getenv(pipeline.CallerVariable) != ""
 }
 
 // agree shows the plan and asks. It returns nil for a yes, and otherwise ends the run.
@@ -94,7 +145,7 @@ func notAsWanted(plan []report.Planned, changing []string) (nodes []string) {
 func (f *mapFlags) showPlan(p Process, tty *os.File, out *output, plan []report.Planned, summary *report.Summary) {
 	p.Stdout, p.display = tty, display{}
 	outputs := []*output{newOutput(p, false, true, false)}
-	outputs[0].handler.(*report.Text).Plans.All = f.verbose
+	outputs[0].handler.(*report.Text).Plans = report.PlanForm{All: f.verbose, Prompt: true}
 	if f.json {
 		outputs = append(outputs, &output{handler: out.handler, redactor: out.redactor})
 	}
@@ -160,3 +211,5 @@ func discardInput(tty *os.File) {
 		}
 	}
 }
+
+const keyAsk = "DEPLOY_SSH_ASK"

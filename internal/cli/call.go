@@ -70,7 +70,7 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 
 // givenValues are the values that the command line gave a flag.
 func givenValues(f *pflag.Flag) []string {
-	if !f.Changed {
+	if !f.Changed || ownFlag(f) != f || f.Name == "flake" { // the reference is repeated as an argument
 		return nil
 	}
 	if list, ok := f.Value.(pflag.SliceValue); ok {

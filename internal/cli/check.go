@@ -35,6 +35,11 @@ It also lists what the map can run, read and write on this machine.`,
 						say(p.Stderr, "warning: %s", note)
 					}
 				}
+				for _, n := range m.Nodes {
+					if warning := closure.SuspiciousName(n.Toplevel); warning != "" {
+						say(p.Stderr, "warning: node %s: %s", n.Name, warning)
+					}
+				}
 				all := explanations(m)
 				problems := undeployable(m.Nodes)
 				if f.json {

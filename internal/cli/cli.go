@@ -167,11 +167,15 @@ and --untrusted runs none.`,
 	root.SetHelpFunc(help)
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate(), widthOfHelp(p.Stdout)))
 	root.SetFlagErrorFunc(flagError)
+	plan := newPlan(p)
+	plan.Aliases = []string{"diff"}
 	root.AddCommand(
-		apply, newPlan(p), newRollback(p), newStatus(p), newGenerations(p), newFacts(p), newExec(p), newReport(p),
-		newCheck(p), newExplain(p), newHostKeys(p), newSecrets(p),
-		newSchema(p), newVersion(p), newCompletion(p.direct()),
+		apply, newSwitch(p), newBoot(p), newBuild(p), plan, newRollback(p), newSecrets(p),
+		newList(p), newStatus(p), newGenerations(p), newFacts(p), newReport(p), newSSH(p), newExec(p),
+		newCheck(p), newExplain(p), newHostKeys(p), newSchema(p), newVersion(p), newCompletion(p.direct()),
 	)
+	addAliases(root)
+	checkWords(root, joinOptions(p.Args))
 	addCompletions(root, p)
 	return root
 }
@@ -184,7 +188,7 @@ func Root() *cobra.Command {
 // Parse checks a command line in a document: its verb, its flags and their values, and the
 // form of its arguments. It runs nothing, so it misses flags that contradict one another.
 func Parse(args []string) error {
-	root := Root()
+	root := newRoot(Process{Args: args, Stdout: io.Discard, Stderr: io.Discard})
 	cmd, rest, err := root.Find(joinOptions(args))
 	if err != nil {
 		return err

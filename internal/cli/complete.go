@@ -35,7 +35,7 @@ func addCompletions(root *cobra.Command, p Process) {
 	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
 		c := completer{p: p}
 		if cmd.ValidArgsFunction == nil && strings.Contains(cmd.Use, "[FLAKE") {
-			cmd.ValidArgsFunction = c.words(strings.Contains(cmd.Use, "[NODE"))
+			cmd.ValidArgsFunction = c.words(strings.Contains(cmd.Use, "NODE"))
 		} else if cmd.ValidArgsFunction == nil && cmd.ValidArgs == nil {
 			cmd.ValidArgsFunction = cobra.NoFileCompletions
 		}
@@ -111,19 +111,18 @@ func (c completer) words(nodes bool) cobra.CompletionFunc {
 		if given := c.p.Args; slices.Contains(given[:max(0, len(given)-1)], "--") {
 			return nil, cobra.ShellCompDirectiveDefault // arguments for Nix
 		}
-		if len(args) == 0 && (!nodes || isRef(word) || word == "~") {
+		if !slices.ContainsFunc(args, isRef) && (isRef(word) || word == "~" || !nodes && len(args) == 0) {
 			return c.references(cmd.Context(), word)
 		}
 		if !nodes {
 			return nil, nothing
 		}
-		var names []string
-		for _, n := range c.nodes(cmd, args, word) {
-			if !slices.Contains(args, n.Name) {
-				names = append(names, namesOf(n, "", word)...)
-			}
-		}
-		return beginning(names, word), nothing | cobra.ShellCompDirectiveKeepOrder
+		names, directive := c.selectors(cmd, args, word)
+		return slices.DeleteFunc(names, func(candidate string) bool {
+			name, _, _ := strings.Cut(candidate, "\t")
+			// As an argument of apply, the node "test" would be the goal.
+			return slices.Contains(args, name) || cmd.Name() == "apply" && isGoal(name)
+		}), directive
 	}
 }
 
@@ -180,7 +179,14 @@ func (c completer) assignments(cmd *cobra.Command, args []string, word string) (
 // nodes evaluates the map on the command line without its systems. It returns no nodes if
 // that takes too long.
 func (c completer) nodes(cmd *cobra.Command, args []string, word string) []nodemap.Node {
-	r := flake.Request{Ref: sortArguments(args, nil, false).ref, SettingsOnly: true, Listing: true}
+	r := flake.Request{Ref: nodemap.DefaultFlake, SettingsOnly: true, Listing: true}
+	given, _ := cmd.Flags().GetString("flake")
+	if i := slices.IndexFunc(args, isRef); i >= 0 {
+		given = args[i]
+	}
+	if isRef(given) {
+		r.Ref = given
+	}
 	r.NamesOnly = !strings.ContainsAny(word, "@.") // it is no tag and no profile
 	r.Impure, _ = cmd.Flags().GetBool("impure")
 	items, _ := cmd.Flags().GetStringArray("option")

@@ -19,7 +19,7 @@ func newExec(p Process) *cobra.Command {
 	f := &mapFlags{}
 	var c deploy.Command
 	cmd := &cobra.Command{
-		Use:   "exec [FLAKE] [flags] -- COMMAND [ARG...]",
+		Use:   "exec [FLAKE] [NODE...] [flags] -- COMMAND [ARG...]",
 		Short: "Run a command on nodes",
 		Long: `Runs a command on each node's host as the login user. It prints each line of the
 output with the node's name in front, and keeps standard output and standard error
@@ -33,7 +33,7 @@ stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
 		Args:    refAndCommand,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			_, c.Args = atDash(cmd, args)
-			f.Ref = argumentsOf(cmd, args).ref
+			f.takeArguments(cmd, args)
 			return f.exec(cmd.Context(), p, c)
 		},
 	}
@@ -44,11 +44,16 @@ stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
 	flags.BoolVar(&c.Root, "root", false, "run the command as root; a login user other than root needs the node's elevate setting")
 	parallelVar(flags, &c.Parallel, "run the command on")
 	limitVar(flags, &c.Limit, "timeout", time.Hour, 0, "how long the command may take on a node; 0 for no limit")
-	flags.StringArrayVar(&f.NixArgs, "nix-arg", nil, "pass `ARGUMENT` to Nix, because the command follows -- here; may be repeated")
+	f.addNixArg()
 	return cmd
 }
 
-// refAndCommand accepts a flake reference or none and, after `--`, a command.
+// addNixArg adds the flag of the verbs that take a command after `--`.
+func (f *mapFlags) addNixArg() {
+	f.set.StringArrayVar(&f.NixArgs, "nix-arg", nil, "pass `ARGUMENT` to Nix (here, -- introduces the command); may be repeated")
+}
+
+// refAndCommand accepts an optional flake reference, nodes and, after `--`, a command.
 func refAndCommand(cmd *cobra.Command, args []string) error {
 	const how = "write the command to run after --, as in: deploy-ssh exec --on web -- uptime"
 	switch _, command := atDash(cmd, args); {
@@ -57,7 +62,7 @@ func refAndCommand(cmd *cobra.Command, args []string) error {
 	case command[0] == "" || strings.HasPrefix(command[0], "-"):
 		return usageError{fmt.Errorf("%q is not a program; %s", command[0], how)}
 	}
-	return refAndNixArgs(cmd, args)
+	return refAndNodes(cmd, args)
 }
 
 func (f *mapFlags) exec(ctx context.Context, p Process, c deploy.Command) error {

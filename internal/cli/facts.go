@@ -2,10 +2,12 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
 )
@@ -13,7 +15,7 @@ import (
 func newFacts(p Process) *cobra.Command {
 	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
 	cmd := &cobra.Command{
-		Use:   "facts [FLAKE] [FACT [ARG=VALUE...]]... [flags] [-- NIX ARGS]",
+		Use:   "facts [FLAKE] [NODE...] [FACT [ARG=VALUE...]]... [flags] [-- NIX ARGS]",
 		Short: "Show facts about hosts, side by side; change nothing",
 		Long: `Reads facts from each host: built-in ones, and those that the node map defines. The
 arguments of a fact follow its name. Without a fact it reads all that need no
@@ -29,9 +31,19 @@ The exit code is 0 if all facts were read, and else 1.`,
   deploy-ssh facts memory --on @eu --json`,
 		Args: refAndFacts,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			wanted, err := parseFacts(f.takeArguments(cmd, args).words)
+			a := argumentsOf(cmd, args)
+			f.Ref, f.NixArgs = a.ref, a.nix
+			wanted, err := parseFacts(a.words)
 			if err != nil {
 				return usageError{err}
+			}
+			f.Accept = func(m nodemap.Map) error {
+				var nodes []string
+				if wanted, nodes = cutNodes(wanted, m); len(nodes) == 0 {
+					return nil
+				}
+				f.selectNodes(nodes...)
+				return errSelectionChanged
 			}
 			ctx := cmd.Context()
 			return f.run(ctx, p, pipeline.Facts, func(run *pipeline.Pipeline, out *output) error {
@@ -47,6 +59,22 @@ The exit code is 0 if all facts were read, and else 1.`,
 	f.addLogin()
 	traceVar(cmd.Flags(), traceMeaning)
 	return cmd
+}
+
+// cutNodes takes the nodes from the front of the arguments. Only the map can tell them from facts, which win.
+func cutNodes(words []facts.Wanted, m nodemap.Map) (wanted []facts.Wanted, nodes []string) {
+	for i, word := range words {
+		_, isFact := facts.Find(word.Name)
+		_, shared := m.Steps.Facts[word.Name]
+		own := slices.ContainsFunc(m.Nodes, func(n nodemap.Node) bool { _, has := n.Facts[word.Name]; return has })
+		selectors, err := nodemap.ParseSelectors(word.Name)
+		matched, _ := nodemap.Matching(m.Nodes, selectors, true)
+		if isFact || shared || own || len(word.Args) > 0 || err != nil || len(matched) == 0 && selectors[0].IsName() {
+			return words[i:], nodes
+		}
+		nodes = append(nodes, word.Name)
+	}
+	return nil, nodes
 }
 
 // factList names the built-in facts with their arguments.

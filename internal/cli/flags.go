@@ -29,7 +29,7 @@ var flagGroups = []struct {
 	title string
 	names []string
 }{
-	{"Selection", []string{"on", "all", "exclude", "retry-failed", "skip-offline", "combined"}},
+	{"Selection", []string{"flake", "on", "all", "exclude", "retry-failed", "skip-offline", "combined"}},
 	{"Command", []string{"root", "timeout"}},
 	{"Evaluation and build", []string{
 		"untrusted", "plan", "store-path", "no-eval", "no-build", "build-host", "build-on-target", "keep-result", "print-build-logs",
@@ -40,22 +40,22 @@ var flagGroups = []struct {
 		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Switch", []string{"ask", "goal", "to", "dry-activate", "confirm", "go-back", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace"}},
-	{"Generations", []string{"specialisation", "no-specialisation", "keep", "keep-days", "install-bootloader"}},
+	{"Switch", []string{"ask", "yes", "goal", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace"}},
+	{"Generations", []string{"specialisation", "no-specialisation", "keep-generations", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config"}},
 	{"Becoming root", []string{"sudo", "ask-password", "password-file", "password-fd"}},
-	{"Output", []string{"json", "diff", "markdown", "out", "verbose", "no-progress", "report", "no-report"}},
+	{"Output", []string{"json", "diff", "markdown", "detailed-exitcode", "out", "verbose", "no-progress", "report", "no-report"}},
 	{"Limits", []string{
 		"eval-timeout", "build-timeout", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout",
 		"copy-timeout", "probe-age", "lock-attempts", "lock-interval", "take-over", "switch-timeout", "reconnect-timeout",
-		"settle", "boot-timeout", "reboot-timeout",
+		"settle-time", "boot-timeout", "reboot-timeout",
 	}},
 }
 
 // commonFlags are those that --help shows without "all".
 var commonFlags = []string{
-	"on", "all", "exclude", "retry-failed", "root", "timeout", "to", "goal", "reboot", "confirm", "dry-activate", "ask", "plan", "out", "diff",
+	"all", "exclude", "retry-failed", "root", "timeout", "to", "goal", "reboot", "confirm-timeout", "dry-activate", "ask", "yes", "plan", "out", "diff",
 	"parallel", "canary", "max-failures", "no-eval", "no-build", "build-on-target", "ask-password", "verbose", "json",
 }
 
@@ -65,14 +65,17 @@ type mapFlags struct {
 	pipeline.Options
 	// set has all flags of the verb.
 	set *pflag.FlagSet
+	// withoutVerb says that the command line has no verb, as in `deploy-ssh .#nodes`.
+	withoutVerb bool
 
 	json, noProgress, verbose      bool
+	resultsAsMarkdown              bool
 	on, exclude, nixOptionItems    []string
 	targetHost                     string
 	skipOffline                    bool
 	nix                            nixFlags
 	passwords                      passwordFlags
-	noReport, retry, ask           bool
+	noReport, retry, ask, yes      bool
 	onTarget, overwrite, goBack    bool
 	copy                           copyFlags
 	generations                    generationFlags
@@ -88,6 +91,7 @@ func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
 	f.set, f.Compression = flags, binarycache.DefaultCompression
 	flags.BoolVar(&f.json, "json", false, jsonMeaning)
 	flags.StringArrayVar(&f.on, "on", nil, "only the nodes that match `NAME,GLOB,@TAG`: @a&@b selects nodes that have both tags, and - reads names from standard input; may be repeated. The nodes keep the map's order")
+	flags.String("flake", "", "use this `FLAKE`, or FLAKE#NODE (as in nixos-rebuild); the same as giving it as an argument")
 	flags.BoolVar(&f.All, "all", false, "all nodes; to change hosts, you need this or --on if the flake has no node map or its rollout.selection is explicit")
 	flags.StringArrayVar(&f.exclude, "exclude", nil, "leave out the nodes that match `NAME,GLOB,@TAG`, as for --on")
 	flags.BoolVar(&f.Combined, "combined", false, "use the map's combined system, on the host of the first node, instead of the nodes' own systems")
@@ -130,7 +134,7 @@ func (f *mapFlags) addReplace() {
 }
 
 // addGoBack adds the flag of the verbs that bring something new to hosts.
-func (f *mapFlags) addGoBack(usage string) { f.set.BoolVar(&f.goBack, "go-back", false, usage) }
+func (f *mapFlags) addGoBack(usage string) { f.set.BoolVar(&f.goBack, "auto-rollback", false, usage) }
 
 // addNoSecrets adds the flag of the verbs that deal with the secrets of nodes.
 func (f *mapFlags) addNoSecrets(usage string) {
@@ -237,11 +241,12 @@ func (f *mapFlags) addSwitch() {
 	flags := f.set
 	f.Goal = job.GoalSwitch
 	flags.StringVar(&f.ReportDir, "report", "", "keep the report of this run in `DIR`"+defaultReportDir)
+	flags.BoolVar(&f.resultsAsMarkdown, "markdown", false, markdownMeaning)
 	flags.BoolVar(&f.noReport, "no-report", false, "keep no report of this run")
 	flags.BoolVar(&f.retry, "retry-failed", false, "only the nodes whose last recorded run of this command failed, was skipped or was cut off")
 	flags.Var(&f.Goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
 	rebootVar(flags, &f.reboot, "boot the new system instead of switching to it, and wait for the host; `WHEN` is always, needed (only for what a switch can't bring, such as a kernel) or never")
-	limitVar(flags, &f.confirm, "confirm", nodemap.DefaultConfirm, 0, "the host returns to its old system by itself if no new login succeeds within this time after the activation; 0 turns that off")
+	limitVar(flags, &f.confirm, "confirm-timeout", nodemap.DefaultConfirm, 0, "the host returns to its old system by itself if no new login succeeds within this time after the activation; 0 turns that off")
 	flags.BoolVar(&f.NoCheck, "no-check", false, "skip the hosts' pre-switch checks and inhibitors, and the check of free space")
 	flags.BoolVar(&f.AcceptDegraded, "accept-degraded", false, "make the boot entry even if units have failed")
 	flags.BoolVar(&f.NoSteps, "no-steps", false, "take none of the nodes' steps: no check, no requirement and no action around the activation")
@@ -253,7 +258,7 @@ func (f *mapFlags) addSwitch() {
 	*l = job.DefaultLimits()
 	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how often to try for a host that another deploy holds, and for its switch lock")
 	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between these tries")
-	limitVar(flags, &f.settle, "settle", nodemap.DefaultSettle, 0, "how long a service that the switch has started must run before it counts as working, if it doesn't tell systemd when it is ready (Type=simple, exec or idle)")
+	limitVar(flags, &f.settle, "settle-time", nodemap.DefaultSettle, 0, "how long a service that the switch has started must run before it counts as working, if it doesn't tell systemd when it is ready (Type=simple, exec or idle)")
 	limitVar(flags, &f.switchTimeout, "switch-timeout", 0, 0, "how long the activation may run, and steps wait for that of another deploy (default: no limit; in a container "+job.ContainerSwitchLimit.String()+")")
 	limitVar(flags, &l.Finalize, "boot-timeout", l.Finalize, positive, "how long making the boot entry may take")
 	limitVar(flags, &l.Reboot, "reboot-timeout", l.Reboot, positive, "how long a host may take to answer again after a reboot")
@@ -273,11 +278,14 @@ func (f *mapFlags) checkSwitch() error {
 	if f.noReport && f.ReportDir != "" {
 		return usageError{errors.New("--report with --no-report: choose one of them")}
 	}
+	if f.resultsAsMarkdown && f.json {
+		return usageError{errors.New("--markdown and --json can't be used together")}
+	}
 	if err := f.checkReboot(); err != nil {
 		return err
 	}
 	switch {
-	case f.given("confirm") && f.confirm > 0 && f.Goal != job.GoalTest && f.Goal != job.GoalSwitch:
+	case f.given("confirm-timeout") && f.confirm > 0 && f.Goal != job.GoalTest && f.Goal != job.GoalSwitch:
 		return usageError{fmt.Errorf("--confirm with --goal %s: only test and switch activate anything", f.Goal)}
 	}
 	if f.InstallBootloader && !f.Goal.Covers(job.GoalBoot) {
@@ -302,6 +310,8 @@ func (f *mapFlags) checkSwitch() error {
 	}
 	return nil
 }
+
+const markdownMeaning = "print the results as Markdown, for a pull request comment"
 
 const defaultReportDir = " (default: deploy-ssh in $XDG_STATE_HOME or ~/.local/state)"
 

@@ -28,7 +28,7 @@ func (f *generationFlags) add(flags *pflag.FlagSet) {
 
 // addKeep adds the flags of the verbs that make generations.
 func (f *generationFlags) addKeep(flags *pflag.FlagSet) {
-	flags.Var(count{&f.keep, 0}, "keep", "after a good deploy, remove all but the newest `N` generations, and collect no garbage; 0 keeps all")
+	flags.Var(count{&f.keep, 0}, "keep-generations", "after a good deploy, remove all but the newest `N` generations, and collect no garbage; 0 keeps all")
 	flags.Var(count{&f.keepDays, 0}, "keep-days", "let --keep spare the generations of the last `N` days, too")
 }
 
@@ -52,7 +52,7 @@ func (f *generationFlags) check(goal job.Goal) error {
 func (f *generationFlags) over(others nodemap.Deploy) nodemap.Deploy {
 	return nodemap.Deploy{
 		Specialisation: ifGiven(f.given("specialisation") || f.base, f.name),
-		Keep:           ifGiven(f.given("keep"), f.keep),
+		Keep:           ifGiven(f.given("keep-generations"), f.keep),
 		KeepDays:       ifGiven(f.given("keep-days"), f.keepDays),
 	}.Over(others)
 }

@@ -14,26 +14,28 @@ import (
 )
 
 const (
-	neverAsks  = "leave it out: deploy-ssh asks only with --ask"
-	listsNodes = "deploy-ssh without arguments lists the nodes"
-	byTag      = "write --on @TAG"
+	listsNodes = "deploy-ssh list shows the nodes"
+	byTag      = "select the nodes with a tag as @TAG, as in --on @eu"
+	onlyAsking = "this command never asks for confirmation"
 )
 
 // guessedFlags answers flags that people try because many programs have them.
 var guessedFlags = map[string]string{
-	"yes": neverAsks, "y": neverAsks, "tag": byTag, "tags": byTag,
-	"patches": "write --delta always, auto or never",
-	"local":   "write local = true in the node", "skip-unreachable": "write --skip-offline",
-	"ask": "only apply and rollback ask first; for a password, write --ask-password",
+	"yes": onlyAsking, "y": onlyAsking, "tag": byTag, "tags": byTag,
+	"patches": "use --delta always, auto or never",
+	"local":   "set local = true in the node",
+	"ask":     "only deploys and rollbacks ask for confirmation; for a password, use --ask-password",
 }
 
 // guessedVerbs does the same for commands.
 var guessedVerbs = map[string]string{
-	"nodes": listsNodes, "list": listsNodes, "ls": listsNodes,
-	"history": "write deploy-ssh generations", "gens": "write deploy-ssh generations",
-	"diff": "write deploy-ssh plan", "log": "write deploy-ssh report", "logs": "write deploy-ssh report", "keys": "write deploy-ssh secrets",
-	"reboot": "write deploy-ssh apply --on NODE --reboot --force, which also deploys", "gc": "write deploy-ssh exec --on NODE --root -- nix-store --gc",
-	"init": "write nix flake init -t SOURCE, with the checkout or git URL of deploy-ssh", "ssh": "write deploy-ssh exec --on NODE -- COMMAND",
+	"nodes": listsNodes, "hosts": listsNodes, "ls": listsNodes,
+	"history": "try deploy-ssh generations", "gens": "try deploy-ssh generations",
+	"log": "try deploy-ssh report --list", "logs": "try deploy-ssh report", "keys": "try deploy-ssh secrets",
+	"shell": "try deploy-ssh ssh NODE", "undo": "try deploy-ssh rollback NODE", "revert": "try deploy-ssh rollback NODE",
+	"reboot": "try deploy-ssh apply NODE --reboot --force, which also deploys",
+	"gc":     "try deploy-ssh exec NODE --root -- nix-store --gc",
+	"init":   "try nix flake init -t SOURCE, where SOURCE is a checkout or the git URL of deploy-ssh",
 }
 
 // flagError explains an error about flags. For an unknown flag it names the nearest one, or
@@ -41,7 +43,7 @@ var guessedVerbs = map[string]string{
 func flagError(cmd *cobra.Command, err error) error {
 	var invalid *pflag.InvalidValueError
 	if errors.As(err, &invalid) {
-		if invalid.GetFlag().Name == "ask-password" {
+		if ownFlag(invalid.GetFlag()).Name == "ask-password" {
 			return errAskValue
 		}
 		return usageError{invalidValue{invalid}}
@@ -50,8 +52,8 @@ func flagError(cmd *cobra.Command, err error) error {
 	if !errors.As(err, &unknown) {
 		return usageError{err}
 	}
-	if row, theirs := peers.Find(peers.Verb, cmd.Flags().Arg(0)); theirs && !strings.HasPrefix(row.Ours, "deploy-ssh") {
-		return usageError{unexpected(cmd, arguments{words: cmd.Flags().Args()})}
+	if row, theirs := peers.Find(peers.Verb, cmd.Flags().Arg(0)); theirs && !cmd.HasParent() && !strings.HasPrefix(row.Ours, "deploy-ssh") {
+		return usageError{unknownVerb(cmd, arguments{words: cmd.Flags().Args()}, row)}
 	}
 	name := unknown.GetSpecifiedName()
 	if answer, ok := guessedFlags[name]; ok {
@@ -67,15 +69,18 @@ func flagError(cmd *cobra.Command, err error) error {
 		return usageError{fmt.Errorf("%w, as in %s; %s", err, row.Names(), row.Remedy())}
 	}
 	if name == "password" && cmd.Flags().Lookup("ask-password") != nil {
-		return usageError{fmt.Errorf("%w; others could see a password in an argument, so use --ask-password or --password-file", err)}
+		return usageError{fmt.Errorf("%w; other users could see a password on the command line, so use --ask-password or --password-file", err)}
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
-	hint := nearest.Hint("--"+name, names)
+	hint := ""
+	if near := nearest.Word("--"+name, names); near != "" {
+		hint = fmt.Sprintf("; did you mean %q?", "--"+ownFlag(cmd.Flags().Lookup(near[2:])).Name)
+	}
 	if cmd.Flags().Lookup("nix-arg") != nil {
-		hint += "\n  a flag of Nix: --nix-arg=" + shell.Line("--"+name) + "; a setting of Nix: --option NAME VALUE"
+		hint += "\n  to pass a flag to Nix, use --nix-arg=" + shell.Line("--"+name) + "; for a Nix setting, use --option NAME VALUE"
 	} else if cmd.Flags().Lookup("option") != nil {
-		hint += "\n  a flag of Nix goes after --; for builds, write --option NAME VALUE"
+		hint += "\n  flags for Nix go after --; for a build setting, use --option NAME VALUE"
 	}
 	return usageError{fmt.Errorf("%w%s", err, hint)}
 }

@@ -44,7 +44,7 @@ func FlagGroups(flags *pflag.FlagSet) []FlagGroup {
 	}
 	rest := unsorted()
 	flags.VisitAll(func(f *pflag.Flag) {
-		if !grouped[f.Name] {
+		if !grouped[f.Name] && !f.Hidden {
 			rest.AddFlag(f)
 		}
 	})
@@ -64,7 +64,7 @@ func brief(cmd *cobra.Command) bool { return cmd.HasParent() && many(cmd.Flags()
 func pick(flags *pflag.FlagSet, names []string) *pflag.FlagSet {
 	set := unsorted()
 	for _, name := range names {
-		if f := flags.Lookup(name); f != nil {
+		if f := flags.Lookup(name); f != nil && !f.Hidden {
 			set.AddFlag(f)
 		}
 	}
@@ -123,7 +123,7 @@ func help(cmd *cobra.Command, _ []string) {
 
 // ContactsHosts reports whether a command contacts hosts, so that its exit code depends on them.
 func ContactsHosts(cmd *cobra.Command) bool {
-	return slices.Contains([]string{cmd.Root().Name(), "apply", "plan", "rollback", "status", "generations", "facts", "exec"}, cmd.Name())
+	return slices.Contains([]string{cmd.Root().Name(), "apply", "switch", "boot", "plan", "rollback", "status", "generations", "facts", "exec"}, cmd.Name())
 }
 
 // helpTail lists the environment variables and the exit codes.

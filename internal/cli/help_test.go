@@ -40,7 +40,7 @@ func TestHelp(t *testing.T) {
 			}
 			rest = after
 		}
-		if has := strings.Contains(text, "-timeout duration"); has != slices.Contains(tt.groups, "Limits") {
+		if has := strings.Contains(text, "--connect-timeout"); has != slices.Contains(tt.groups, "Limits") {
 			t.Errorf("deploy-ssh %s: limits without their group, or a group without limits:\n%s", tt.args, text)
 		}
 	}
@@ -61,7 +61,11 @@ func TestHelpOfEveryVerb(t *testing.T) {
 			})
 		}
 		all := 0
-		cmd.LocalFlags().VisitAll(func(*pflag.Flag) { all++ })
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if !f.Hidden {
+				all++
+			}
+		})
 		if seen != all {
 			t.Errorf("%s: the groups have %d flags, the command %d", cmd.Name(), seen, all)
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -21,14 +20,26 @@ import (
 
 // This file leads from the flags to package pipeline.
 
+// errSelectionChanged has a run start again, because the map has shown that some arguments are nodes.
+var errSelectionChanged = errors.New("the selection has changed")
+
 // run takes a verb through the pipeline. finish does the verb's own part, and ends with [output.exit].
 func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finish func(*pipeline.Pipeline, *output) error) error {
 	f.Verb = verb
+	f.MapAndNode = func(node string) error { return f.mapAndNode(p, node) }
 	out := f.begin(p)
 	defer out.close()
-	o, err := f.options(ctx, p, out)
-	if err == nil {
-		err = pipeline.Run(ctx, o, func(run *pipeline.Pipeline) error { return finish(run, out) })
+	attempt := func() error {
+		f.identifyMap(p, out)
+		o, err := f.options(ctx, p, out)
+		if err != nil {
+			return err
+		}
+		return pipeline.Run(ctx, o, func(run *pipeline.Pipeline) error { return finish(run, out) })
+	}
+	err := f.orAsNode(attempt)
+	if errors.Is(err, errSelectionChanged) {
+		err = attempt()
 	}
 	if nothing, ok := errors.AsType[pipeline.NothingToRetry](err); ok {
 		out.emit(report.Record{Plan: &report.Plan{Nodes: []string{}, Notes: nothing.Notes}})
@@ -44,14 +55,14 @@ func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finis
 func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) error {
 	f.ChangesHosts = f.Goal != job.GoalBuild && f.PlanFile == nil
 	f.BecomesRoot = f.Goal != job.GoalBuild
-	tty, err := f.terminal(verb)
+	ask, err := f.asking(p, verb)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = tty.Close() }()
+	defer ask.close()
 	return f.run(ctx, p, verb, func(run *pipeline.Pipeline, out *output) error {
-		if tty != nil {
-			if err := run.Preview(ctx, func(plan []report.Planned) error { return f.agree(ctx, p, tty, out, plan) }); err != nil {
+		if ask.tty != nil {
+			if err := run.Preview(ctx, func(plan []report.Planned) error { return f.agree(ctx, p, ask.tty, out, plan) }); err != nil {
 				return err
 			}
 		}
@@ -69,10 +80,26 @@ func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) er
 // begin starts the records of a run and, if it switches hosts, its report. The caller must close the output.
 func (f *mapFlags) begin(p Process) *output {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
-	there, goal := p.deployer(), string(f.Goal)
+	if text, ok := out.handler.(*report.Text); ok {
+		text.Plans.Markdown = f.resultsAsMarkdown
+	}
+	goal := string(f.Goal)
 	if f.Verb == pipeline.Plan || f.Verb == pipeline.Status || f.Verb == pipeline.Facts {
 		out.answers, goal = true, ""
 	}
+	head := history.Head{Verb: string(f.Verb), Goal: goal, Reboot: string(f.reboot), Time: out.began, To: f.Generation, Retry: f.retry}
+	if (f.Verb == pipeline.Apply || f.Verb == pipeline.Rollback) && !f.noReport {
+		out.keep(p, f.ReportDir, head)
+	}
+	f.Retry = ifGiven(f.retry, head)
+	out.start(f.Ref, goal)
+	return out
+}
+
+// identifyMap sets up everything that depends on which map the run uses: its earlier reports, the map's checksum in
+// this run's report, and the commands that results suggest.
+func (f *mapFlags) identifyMap(p Process, out *output) {
+	there := p.deployer()
 	switch f.Verb {
 	case pipeline.Plan, pipeline.Apply, pipeline.Rollback, pipeline.Secrets:
 		f.Call = callOf(p, f.set, string(f.Verb), f.Ref, f.NixArgs)
@@ -85,36 +112,34 @@ func (f *mapFlags) begin(p Process) *output {
 			f.Call = advice.Call{}
 		}
 	}
-	head := history.Head{
-		Verb: string(f.Verb), Map: pipeline.MapSum(there, f.Ref, f.NixArgs, f.Combined), Goal: goal, Reboot: string(f.reboot),
-		Time: out.began, To: f.Generation, Retry: f.retry,
+	sum := pipeline.MapSum(there, f.Ref, f.NixArgs, f.Combined)
+	out.history = pipeline.Recall(p.deployer(), f.ReportDir, sum)
+	if f.Retry != nil {
+		f.Retry.Map = sum
 	}
-	if (f.Verb == pipeline.Apply || f.Verb == pipeline.Rollback) && !f.noReport {
-		out.keep(p, f.ReportDir, head)
+	if out.kept != nil {
+		out.kept.Head().Map = sum
 	}
-	f.Retry, out.history = ifGiven(f.retry, head), pipeline.Recall(p.deployer(), f.ReportDir, head.Map)
-	out.start(f.Ref, goal)
-	return out
 }
 
 // load reads the map for a verb that logs in nowhere. Standard output is for its answer alone. The caller must close what it returns.
 func (f *mapFlags) load(ctx context.Context, p Process) (*pipeline.Pipeline, error) {
 	quiet := p
 	quiet.Stdout = io.Discard
-	o, err := f.options(ctx, p, newOutput(quiet, false, f.noProgress, false))
-	if err != nil {
-		return nil, err
-	}
-	return pipeline.Load(ctx, o)
+	var m *pipeline.Pipeline
+	err := f.orAsNode(func() error {
+		o, err := f.options(ctx, p, newOutput(quiet, false, f.noProgress, false))
+		if err == nil {
+			m, err = pipeline.Load(ctx, o)
+		}
+		return err
+	})
+	return m, err
 }
 
 // checked loads and checks the nodes that args name, or all nodes, and calls show.
-func (f *mapFlags) checked(cmd *cobra.Command, p Process, args []string, show func(*pipeline.Pipeline) error) (err error) {
-	if a := f.takeArguments(cmd, args); len(a.words) > 0 {
-		if f.Include, err = nodemap.ParseSelectors(strings.Join(a.words, ",")); err != nil {
-			return usageError{err}
-		}
-	}
+func (f *mapFlags) checked(cmd *cobra.Command, p Process, args []string, show func(*pipeline.Pipeline) error) error {
+	f.takeArguments(cmd, args)
 	m, err := f.load(cmd.Context(), p)
 	if err != nil {
 		return err
@@ -126,11 +151,19 @@ func (f *mapFlags) checked(cmd *cobra.Command, p Process, args []string, show fu
 	return show(m)
 }
 
-// takeArguments notes which map the command line names.
+// takeArguments notes the map and the nodes that the arguments name.
 func (f *mapFlags) takeArguments(cmd *cobra.Command, args []string) arguments {
 	a := argumentsOf(cmd, args)
 	f.Ref, f.NixArgs = a.ref, a.nix
+	f.selectNodes(a.words...)
 	return a
+}
+
+// selectNodes treats nodes that were given as arguments like values of --on, so that there is only one kind of selection.
+func (f *mapFlags) selectNodes(words ...string) {
+	for _, word := range words {
+		_ = f.set.Set("on", word) // the flag accepts any string
+	}
 }
 
 // options returns what the flags ask of the pipeline.
@@ -179,11 +212,11 @@ func (f *mapFlags) plain(p Process) pipeline.Options {
 	})
 	// A flag wins over the map if the operator wrote it. The goal build contacts no node, so none builds its own system.
 	o.Overrides = f.generations.over(nodemap.Deploy{
-		Confirm:       ifGiven(f.given("confirm"), nodemap.Duration(f.confirm)),
+		Confirm:       ifGiven(f.given("confirm-timeout"), nodemap.Duration(f.confirm)),
 		Reboot:        ifGiven(f.reboot != "", f.reboot),
-		Settle:        ifGiven(f.given("settle"), nodemap.Duration(f.settle)),
+		Settle:        ifGiven(f.given("settle-time"), nodemap.Duration(f.settle)),
 		SwitchTimeout: ifGiven(f.given("switch-timeout"), nodemap.Duration(f.switchTimeout)),
-		GoBack:        ifGiven(f.given("go-back"), f.goBack),
+		GoBack:        ifGiven(f.given("auto-rollback"), f.goBack),
 		Overwrite:     ifGiven(f.given("overwrite"), f.overwrite),
 		BuildOnTarget: ifGiven(f.given("build-on-target") || f.Goal == job.GoalBuild, f.onTarget),
 		Delta:         ifGiven(f.copy.delta != "", f.copy.delta),

@@ -48,16 +48,49 @@ const firstSteps = `deploy-ssh updates NixOS hosts over SSH. There is no flake i
   deploy-ssh --help          list all commands
 `
 
-// overview shows the nodes of a map, and the commands that come next.
-// It evaluates no system and contacts no host.
+func newList(p Process) *cobra.Command {
+	f := &mapFlags{}
+	cmd := &cobra.Command{
+		Use:   "list [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
+		Short: "List the nodes, with their addresses and tags",
+		Long: `Lists the nodes of a flake in deploy order, with their addresses and tags. Give it nodes,
+globs or tags to see what they select. It evaluates no system and contacts no host.`,
+		Example: `  deploy-ssh list
+  deploy-ssh list @eu
+  deploy-ssh list ../fleet --json`,
+		Args: refAndNodes,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f.takeArguments(cmd, args)
+			return f.list(cmd.Context(), p)
+		},
+	}
+	f.add(cmd.Flags(), "print the nodes as JSON")
+	return cmd
+}
+
+// overview is what the program shows without a verb: the nodes or, outside a flake, how to begin.
 func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 	if ref == nodemap.DefaultFlake && !pipeline.HasFlake(p.deployer()) && !pipeline.HasFile(p.deployer(), nodemap.Hive) {
 		_, err := io.WriteString(p.Stdout, firstSteps)
 		return err
 	}
-	f := &mapFlags{}
+	f := &mapFlags{withoutVerb: true}
 	f.add(unsorted(), "") // for the limits
-	f.nix, f.Ref, f.SettingsOnly, f.Listing = nix, ref, true, true
+	f.nix, f.Ref = nix, ref
+	return f.list(ctx, p)
+}
+
+// listedNode is a node in the answer of list --json.
+type listedNode struct {
+	Node string `json:"node"`
+	// Destination is [USER@]HOST[:PORT], as far as the map names them.
+	Destination string   `json:"destination"`
+	Tags        []string `json:"tags"`
+}
+
+// list shows the selected nodes and the commands that come next. It evaluates no system and contacts no host.
+func (f *mapFlags) list(ctx context.Context, p Process) error {
+	f.SettingsOnly, f.Listing = true, true
 	m, err := f.load(ctx, p)
 	if err != nil {
 		return err
@@ -69,25 +102,44 @@ func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 	for _, remark := range m.Flake.Map.Remarks {
 		say(p.Stderr, "%s", remark)
 	}
-	return showOverview(p.Stdout, ref, nix.typed(), m.Flake.Map, m.Nodes)
+	switch {
+	case f.json:
+		all := []listedNode{}
+		for _, n := range m.Nodes {
+			all = append(all, listedNode{n.Name, destination(n), append([]string{}, n.Tags...)})
+		}
+		return printJSON(p.Stdout, all)
+	case !f.withoutVerb:
+		return listNodes(p.Stdout, "", m.Nodes)
+	}
+	return showOverview(p.Stdout, f.Ref, f.nix.typed(), m.Flake.Map, m.Nodes)
+}
+
+// listNodes writes one line for each node.
+func listNodes(w io.Writer, indent string, nodes []nodemap.Node) error {
+	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
+	for _, n := range nodes {
+		about := append([]string{destination(n)}, n.Tags...)
+		fmt.Fprintf(table, "%s%s\t%s\n", indent, n.Name, report.Printable(strings.Join(append([]string{strings.Join(about, "  @")}, traits(n)...), "  ")))
+	}
+	return table.Flush()
 }
 
 func showOverview(w io.Writer, ref string, flags []string, m nodemap.Map, nodes []nodemap.Node) error {
-	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintf(table, "%s has %s:\n\n", m.Ref, report.Counted(len(nodes), "node"))
-	for _, n := range nodes {
-		about := append([]string{destination(n)}, n.Tags...)
-		fmt.Fprintf(table, "  %s\t%s\n", n.Name, report.Printable(strings.Join(append([]string{strings.Join(about, "  @")}, traits(n)...), "  ")))
+	fmt.Fprintf(w, "%s has %s:\n\n", m.Ref, report.Counted(len(nodes), "node"))
+	if err := listNodes(w, "  ", nodes); err != nil {
+		return err
 	}
+	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	on := ""
 	if ref != nodemap.DefaultFlake {
 		on = " " + shell.Line(ref)
 	}
+	if m.Implied || m.Rollout.Explicit() {
+		on += " NODE"
+	}
 	if len(flags) > 0 {
 		on += " " + shell.Line(flags...)
-	}
-	if m.Implied || m.Rollout.Explicit() {
-		on += " --on NAME"
 	}
 	if slices.ContainsFunc(nodes, func(n nodemap.Node) bool { return n.Refusal(true) != "" }) {
 		fmt.Fprint(table, "\ndeploy-ssh check says why a node is refused.\n")

@@ -16,21 +16,19 @@ import (
 
 func TestFlagsOfOthers(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
-		{".#nodes --use-remote-sudo", "unknown flag: --use-remote-sudo, as in nixos-rebuild; write --sudo"},
-		{"plan --keep-going", "a flag of Nix goes after --"},
-		{".#nodes --no-substitutes", "write --no-substitute"},
-		{".#nodes --magic-rollback false", "write --confirm 2m"},
-		{"status .#nodes --magic-rollback", "write --confirm 2m"},
-		{"switch", `unknown command "switch", known from nixos-rebuild, colmena, wire and morph; write deploy-ssh apply` + "\n"},
+		{".#nodes --elevate", "unknown flag: --elevate, as in nixos-rebuild; write --sudo"},
+		{"plan --keep-going", "flags for Nix go after --"},
+		{".#nodes --magic-rollback false", "--confirm-timeout 2m"},
+		{"status .#nodes --magic-rollback", "--confirm-timeout 2m"},
+		{"test", `unknown command "test", known from nixos-rebuild, colmena, wire and morph; write deploy-ssh apply --goal test` + "\n"},
 		{"repl", "write nix repl"},
-		{"exec --ask", "only apply and rollback ask"},
-		{"apply --interactive", "--ask"},
+		{"exec --ask", "--ask-password"},
+		{"apply -i", "--ask"},
 		{"apply push --ask", "--ask with --goal push"},
-		{"apply --yes", "asks only with --ask"},
-		{"-y", "asks only with --ask"},
-		{"apply --tag eu", "write --on @TAG"},
+		{"secrets --yes", "never asks"},
+		{"apply --tag eu", "--on @eu"},
 		{"-s .#web", "for --skip-checks of deploy-rs: leave it out"},
-		{"boot .#nodes", "--goal boot"},
+		{"push .#nodes", "--goal push"},
 	} {
 		code, stdout, stderr := run(t, strings.Fields(tt.args)...)
 		if code != verdict.ExitUsage || stdout != "" || !strings.Contains(stderr, tt.want) {
@@ -68,8 +66,8 @@ func TestOursExists(t *testing.T) {
 				t.Errorf("%s %s: %s: no such variable", r.Kind, r.Theirs, r.Ours)
 			}
 		}
-		if r.Kind == peers.Verb && slices.Contains(verbs, r.Theirs) {
-			t.Errorf("the verb %s is ours as well", r.Theirs)
+		if r.Kind == peers.Verb && slices.Contains(verbs, r.Theirs) != r.Shared {
+			t.Errorf("the verb %s must be marked as shared exactly if it is ours as well", r.Theirs)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func (f *mapFlags) checkReboot() error {
 		return usageError{fmt.Errorf("--reboot with --goal %s: only boot and switch make the boot entry that a reboot would start", f.Goal)}
 	case f.reboot == nodemap.RebootNeeded && f.Goal != job.GoalSwitch:
 		return usageError{fmt.Errorf("--reboot=needed with --goal %s: it switches the hosts that need no reboot, so leave the goal out", f.Goal)}
-	case always && !f.given("goal") && f.given("confirm") && f.confirm > 0:
+	case always && !f.given("goal") && f.given("confirm-timeout") && f.confirm > 0:
 		return usageError{errors.New("--confirm with --reboot: a host can't go back from a reboot; add --goal switch to activate the system first")}
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 
 func newReport(p Process) *cobra.Command {
 	var dir, html string
-	var list, asJSON bool
+	var list, asJSON, markdown bool
 	cmd := &cobra.Command{
 		Use:   "report [RUN] [flags]",
 		Short: "Show the results of an earlier run",
@@ -34,6 +34,8 @@ hosts. Only you can read the file, because logs can contain secrets.`, history.M
 				return usageError{fmt.Errorf("name one run, not %d: %q", len(args), args)}
 			case html != "" && (list || asJSON):
 				return usageError{errors.New("--html writes the page of one run; leave out --list and --json")}
+			case markdown && (list || asJSON || html != ""):
+				return usageError{errors.New("--markdown can't be used with --list, --json or --html")}
 			case list && len(args) > 0:
 				return usageError{fmt.Errorf("%q with --list: --list shows all runs", args[0])}
 			}
@@ -69,6 +71,8 @@ hosts. Only you can read the file, because logs can contain secrets.`, history.M
 				return fmt.Errorf("another run has just removed the report %s", runs[0].Name)
 			case html != "":
 				return writePage(p, loaded[0], html)
+			case markdown:
+				return replay(&report.Text{Out: p.Stdout, Err: io.Discard, Plans: report.PlanForm{Markdown: true}}, loaded[0].Ending())
 			}
 			return showRun(p.Stdout, p.colours(p.Stdout), loaded[0], history.Logs(where, loaded[0]), asJSON)
 		},
@@ -76,13 +80,14 @@ hosts. Only you can read the file, because logs can contain secrets.`, history.M
 	cmd.Flags().StringVar(&dir, "report", "", "read the reports in `DIR`"+defaultReportDir)
 	cmd.Flags().BoolVar(&list, "list", false, "list the runs, the newest first")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the run's records as JSON lines, or the list as JSON")
+	cmd.Flags().BoolVar(&markdown, "markdown", false, markdownMeaning)
 	cmd.Flags().StringVar(&html, "html", "", "write the run as one HTML page to `FILE`; - is standard output")
 	return cmd
 }
 
 // Answers has a value of each type that a verb prints as one JSON document, by that verb. Other verbs print records.
 func Answers() map[string]any {
-	return map[string]any{"explain": []explanation{}, "hostkeys": shownKeys{}, "report --list": []listed{}}
+	return map[string]any{"explain": []explanation{}, "hostkeys": shownKeys{}, "list": []listedNode{}, "report --list": []listed{}}
 }
 
 // listed is a run in the list of runs.
@@ -145,6 +150,10 @@ func showRun(w io.Writer, colours report.Colours, run history.Run, logs string, 
 		}
 		handler, records = &report.Text{Out: w, Err: io.Discard, Verbose: true, Width: widthOf(w), OutColours: colours}, run.Ending()
 	}
+	return replay(handler, records)
+}
+
+func replay(handler report.Handler, records []report.Record) error {
 	for _, r := range records {
 		if err := handler.Handle(r); err != nil {
 			return err

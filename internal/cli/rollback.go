@@ -12,7 +12,7 @@ import (
 func newRollback(p Process) *cobra.Command {
 	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
 	cmd := &cobra.Command{
-		Use:   "rollback [FLAKE] [flags] [-- NIX ARGS]",
+		Use:   "rollback [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Return hosts to an earlier generation",
 		Long: `Switches each host back to an earlier generation of its own system profile: the
 newest one whose system isn't running, or the one that --to names. After a failed
@@ -26,7 +26,7 @@ that deploy has changed only secrets, the host keeps its generation.
 With --retry-failed, each host goes to the generation that its failed rollback chose.`,
 		Example: `  deploy-ssh rollback --on web
   deploy-ssh rollback --on web --to 41 --ask`,
-		Args: refAndNixArgs,
+		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.checkSwitch(); err != nil {
 				return err

@@ -10,7 +10,7 @@ import (
 func newStatus(p Process) *cobra.Command {
 	f := &mapFlags{}
 	cmd := &cobra.Command{
-		Use:   "status [FLAKE] [flags] [-- NIX ARGS]",
+		Use:   "status [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show which hosts are outdated, broken or need a reboot",
 		Long: `Asks each host what it runs and boots, and shows one line for each, the worst last:
 
@@ -31,7 +31,7 @@ The exit code is 5 if a host differs from the map, 1 if one does not answer, and
 A failed unit or a kernel that waits for a reboot is no such difference.`,
 		Example: `  deploy-ssh status
   deploy-ssh status --no-eval --json`,
-		Args: refAndNixArgs,
+		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.generations.check(job.GoalSwitch); err != nil {
 				return err

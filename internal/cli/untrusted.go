@@ -21,7 +21,7 @@ const untrustedMeaning = "for a branch that you review: run none of the map's co
 
 // looking are the verbs that accept --untrusted.
 var looking = []string{
-	"plan", "status", "generations", "facts", "check", "explain", "hostkeys",
+	"list", "plan", "status", "generations", "facts", "check", "explain", "hostkeys",
 	"report", "schema", "version", "completion", "help", cobra.ShellCompRequestCmd,
 }
 
@@ -53,7 +53,7 @@ func distrust(p Process, flags *pflag.FlagSet) string {
 }
 
 // suggestion matches the start of a command that reads a map, with the flag that makes it harmless if that follows.
-var suggestion = regexp.MustCompile(`deploy-ssh (?:apply|plan|status|generations|facts|check|explain|hostkeys|rollback|exec|secrets(?: edit| rekey)?)\b( --help| --untrusted)?`)
+var suggestion = regexp.MustCompile(`deploy-ssh (?:apply|switch|boot|build|list|diff|ssh|plan|status|generations|facts|check|explain|hostkeys|rollback|exec|secrets(?: edit| rekey)?)\b( --help| --untrusted)?`)
 
 // keepDistrust adds --untrusted to the commands that an error suggests, if the command line has it. It also looks at the
 // raw arguments, because a mistake in an earlier flag ends the parsing.
@@ -77,8 +77,11 @@ func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 	}
 	if verb := strings.Fields(verbPath(cmd))[1]; !slices.Contains(looking, verb) {
 		look, lift := []string{"deploy-ssh", "plan", "--untrusted"}, "leave out"
-		if a := argumentsOf(cmd, args); a.named && cmd.Flags().Lookup("on") != nil {
-			look = append(look, a.ref)
+		if a := argumentsOf(cmd, args); cmd.Flags().Lookup("on") != nil {
+			if a.named {
+				look = append(look, a.ref)
+			}
+			look = append(look, a.words...)
 		}
 		for _, flag := range []string{"on", "exclude"} {
 			if nodes, _ := cmd.Flags().GetStringArray(flag); len(nodes) > 0 {
@@ -93,7 +96,7 @@ func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 	given := slices.Clone(argumentsOf(cmd, args).nix)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if f.Value.Type() != "bool" || f.Value.String() == "true" {
-			given = append(given, "--"+f.Name)
+			given = append(given, "--"+ownFlag(f).Name)
 		}
 	})
 	for _, flag := range given {

@@ -21,6 +21,8 @@ type Command struct {
 	Limit time.Duration
 	// Parallel is how many nodes it runs on at once, at least 1.
 	Parallel int
+	// Attach, if not nil, runs in place of Args with the operator's own terminal. It returns the exit status.
+	Attach func(context.Context, *session.Session) (int, error)
 }
 
 // errTooLong is the cause of a context whose command took too long.
@@ -40,10 +42,7 @@ func (w *Worker) Exec(ctx context.Context, c Command) (e report.Exec) {
 			limited, cancel = context.WithTimeoutCause(ctx, c.Limit, errTooLong)
 		}
 		defer cancel()
-		stdout, stderr := w.output(report.Stdout), w.output(report.Stderr)
-		status, err := w.Session.Remote.Exec(limited, remote.Command{Doing: "running the command", Args: c.Args, Root: c.Root, Stdout: stdout, Stderr: stderr})
-		stdout.Flush()
-		stderr.Flush()
+		status, err := w.runCommand(limited, c)
 		if w.Add(record.Executed{Failure: w.Fail(ctx, err), TimedOut: errors.Is(err, errTooLong), Limit: c.Limit}) {
 			e.Status = &status // one that nobody saw is never reported
 		}
@@ -51,6 +50,18 @@ func (w *Worker) Exec(ctx context.Context, c Command) (e report.Exec) {
 	e.Node, e.Notes = w.job.Node.Name, w.Notes()
 	e.Verdict, e.Reason = w.outcome()
 	return e
+}
+
+// runCommand runs the command and returns its exit status.
+func (w *Worker) runCommand(ctx context.Context, c Command) (int, error) {
+	if c.Attach != nil {
+		return c.Attach(ctx, w.Session)
+	}
+	stdout, stderr := w.output(report.Stdout), w.output(report.Stderr)
+	status, err := w.Session.Remote.Exec(ctx, remote.Command{Doing: "running the command", Args: c.Args, Root: c.Root, Stdout: stdout, Stderr: stderr})
+	stdout.Flush()
+	stderr.Flush()
+	return status, err
 }
 
 // output passes on what a command prints.

@@ -99,19 +99,35 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	if p.Accept != nil {
 		err = p.Accept(m)
 	}
-	return m, cmp.Or(err, p.checkChosen(m, r), useGivenSystems(m, systems))
+	if err := cmp.Or(err, p.checkChosen(m, r)); err != nil {
+		return m, err
+	}
+	if p.MapAndNode != nil && p.ChangesHosts && !p.All && r.Include == nil && !p.Combined {
+		if node := p.Flake.AlsoNode(ctx); node != "" {
+			err = p.MapAndNode(node)
+		}
+	}
+	return m, cmp.Or(err, useGivenSystems(m, systems))
 }
 
 // checkChosen refuses to change hosts that neither a map nor the operator has chosen.
 func (p *Pipeline) checkChosen(m nodemap.Map, r flake.Request) error {
-	if !m.Implied && !m.Rollout.Explicit() || !p.ChangesHosts || p.All || r.Include != nil {
+	if !p.ChangesHosts || p.All || r.Include != nil {
+		return nil
+	}
+	var why string
+	switch {
+	case m.Implied:
+		why = "the flake has no node map, and " + m.Ref + " may include installers and test machines"
+	case m.Rollout.Explicit():
+		why = m.Ref + ` has rollout.selection = "explicit"`
+	case p.NeedsNodes != "":
+		why = fmt.Sprintf("unlike nixos-rebuild %s, deploy-ssh %[1]s doesn't default to this machine", p.NeedsNodes)
+	default:
 		return nil
 	}
 	nodes, _ := m.Chosen()
-	if !m.Implied {
-		return fmt.Errorf("choose hosts with --on NAME or --all\n  %s has rollout.selection = \"explicit\"\n  --all means: %s", m.Ref, report.Some(names(nodes)))
-	}
-	return fmt.Errorf("the flake has no node map, so choose hosts with --on NAME or --all\n  %s may include installers and test machines\n  --all means: %s", m.Ref, report.Some(names(nodes)))
+	return fmt.Errorf("name the nodes that you want, or pass --all\n  %s\n  --all means: %s", why, report.Some(names(nodes)))
 }
 
 // completeSettings puts the environment's settings over the map's, and those of the options over both.

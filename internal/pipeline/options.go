@@ -57,11 +57,16 @@ type Options struct {
 	PlanFile *PlanFile
 	// Accept, if not nil, may refuse a flake's map.
 	Accept func(nodemap.Map) error
+	// MapAndNode, if not nil, decides about a run that would change all hosts of a map such as .#web, when the flake's
+	// default map has a node of that name.
+	MapAndNode func(node string) error
 
 	Include, Exclude []nodemap.Selector
 	// ChangesHosts needs Include or All where a flake has no node map, or where its map says so.
 	ChangesHosts, All bool
 	SkipOffline       *bool
+	// NeedsNodes is the name of a verb that needs Include or All with any map; empty for the other verbs.
+	NeedsNodes string
 	// History has the kept runs of the map. Retry selects the nodes for which the runs in ReportDir leave such a run to do.
 	History   History
 	Retry     *history.Head

@@ -37,7 +37,8 @@ func TestFind(t *testing.T) {
 		{Flag, "no-reexec", "leave it out: deploy-ssh builds only the systems"},
 		{Flag, "targethost", ""},
 		{Field, "tags", ""},
-		{Verb, "switch", "write deploy-ssh apply"},
+		{Verb, "deploy", "write deploy-ssh apply"},
+		{Verb, "switch", ""},
 	} {
 		row, found := Find(tt.kind, tt.name)
 		if found != (tt.remedy != "") || found && row.Remedy() != tt.remedy {

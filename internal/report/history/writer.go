@@ -31,6 +31,9 @@ func NewWriter(dir string, head Head) *Writer {
 	return &Writer{dir: dir, head: head}
 }
 
+// Head returns the report's first line, which the caller may change until the first node's turn.
+func (w *Writer) Head() *Head { return &w.head }
+
 // maxText is the length in bytes up to which a report keeps a text.
 const maxText = 64 << 10
 

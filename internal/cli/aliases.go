@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// flagAliases are other names that flags accept: those of earlier releases, and those that other tools use for the same
+// thing. Help shows only the flag's own name.
+var flagAliases = map[string][]string{
+	"auto-rollback":    {"go-back"},
+	"confirm-timeout":  {"confirm"},
+	"settle-time":      {"settle"},
+	"keep-generations": {"keep"},
+
+	"ask":                       {"interactive"},
+	"ask-password":              {"ask-sudo-password", "ask-elevate-password"},
+	"batch":                     {"batch-size"},
+	"build-on-target":           {"remote-build"},
+	"no-secrets":                {"no-keys"},
+	"no-substitute":             {"no-substitutes"},
+	"report":                    {"report-dir"},
+	"skip-offline":              {"skip-unreachable"},
+	"substitute-on-destination": {"use-substitutes"},
+	"sudo":                      {"use-remote-sudo"},
+	"switch-timeout":            {"activation-timeout"},
+	"to":                        {"generation"},
+	"yes":                       {"auto-approve"},
+}
+
+// alias is the value of a hidden flag that sets another flag, so that the rest of the program sees only that one.
+type alias struct{ flag *pflag.Flag }
+
+func (a alias) Type() string { return a.flag.Value.Type() }
+
+func (a alias) String() string { return a.flag.Value.String() }
+
+func (a alias) Set(text string) error {
+	a.flag.Changed = true
+	return a.flag.Value.Set(text)
+}
+
+// addAliases adds the [flagAliases] to the program and its verbs.
+func addAliases(root *cobra.Command) {
+	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
+		for name, others := range flagAliases {
+			f := cmd.Flags().Lookup(name)
+			if f == nil {
+				continue
+			}
+			for _, other := range others {
+				cmd.Flags().AddFlag(&pflag.Flag{Name: other, Value: alias{f}, Usage: f.Usage, DefValue: f.DefValue, NoOptDefVal: f.NoOptDefVal, Hidden: true})
+			}
+		}
+	}
+}
+
+// ownFlag returns the flag that an alias stands for, and any other flag as it is.
+func ownFlag(f *pflag.Flag) *pflag.Flag {
+	if a, ok := f.Value.(alias); ok {
+		return a.flag
+	}
+	return f
+}

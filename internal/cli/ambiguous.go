@@ -1,0 +1,128 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// This file deals with words that can mean a node or something else: a goal, as in `apply test`, or an output of the
+// flake, as in `apply .#web`.
+
+func isGoal(word string) bool { return slices.Contains(job.Goals(), job.Goal(word)) }
+
+// cutGoal takes the goal out of the words of apply, as in `apply boot`.
+func cutGoal(cmd *cobra.Command, own, nix []string) (goal string, others []string) {
+	for i, word := range own {
+		attribute := i == 0 && noFlake(nix)
+		if cmd.Name() == "apply" && !attribute && isGoal(word) {
+			return word, slices.Concat(own[:i], own[i+1:])
+		}
+	}
+	return "", own
+}
+
+// takeGoal makes a goal that was written as a word the value of --goal.
+func (f *applyFlags) takeGoal(p Process, a arguments) error {
+	if a.goal == "" {
+		return nil
+	}
+	if f.given("goal") && string(f.Goal) != a.goal {
+		return usageError{fmt.Errorf("the goal %q conflicts with --goal %s; for a node of that name, use --on %[1]s", a.goal, f.Goal)}
+	}
+	if isFlakeDir(p, a.goal) && !a.named {
+		return usageError{fmt.Errorf("%q is a goal and a flake; write --goal %[1]s or ./%[1]s", a.goal)}
+	}
+	return f.set.Set("goal", a.goal)
+}
+
+func isFlakeDir(p Process, dir string) bool {
+	_, err := os.Stat(p.path(filepath.Join(dir, "flake.nix")))
+	return err == nil
+}
+
+// checkGoalWord handles `apply test` when test is also a node or a tag. A script keeps the goal and gets a warning, but
+// only if its flags choose the hosts or the goal contacts none. Otherwise `apply "$node"` would reach the whole fleet.
+func (f *applyFlags) checkGoalWord(p Process, m nodemap.Map, a arguments) error {
+	var kind, selector string
+	for _, n := range m.Nodes {
+		if n.Name == a.goal {
+			kind, selector = "node", a.goal
+			break
+		}
+		if slices.Contains(n.Tags, a.goal) {
+			kind, selector = "tag", "@"+a.goal
+		}
+	}
+	if kind == "" {
+		return nil
+	}
+	spellings := fmt.Sprintf("\n  for the goal, write --goal %s\n  for the %s, write --on %s", a.goal, kind, selector)
+	chosen := len(a.words) == 0 && slices.ContainsFunc([]string{"on", "all", "retry-failed", "plan"}, f.given)
+	if p.interactive() || !chosen && f.Goal != job.GoalBuild {
+		return usageError{fmt.Errorf("%q is a goal and a %s, so nothing was deployed%s", a.goal, kind, spellings)}
+	}
+	say(p.Stderr, "warning: %q is a goal and a %s; using it as the goal%s", a.goal, kind, spellings)
+	return nil
+}
+
+// mapAndNode handles `apply .#web` when web is an output with a node map, and also a node of the flake's default map.
+func (f *mapFlags) mapAndNode(p Process, node string) error {
+	flake, _, _ := strings.Cut(f.Ref, "#")
+	forNode := shell.Line(flake, "--on", node)
+	if flake == nodemap.DefaultFlake {
+		forNode = shell.Line("--on", node)
+	}
+	spellings := fmt.Sprintf("\n  for all nodes of that map, write %s --all\n  for the node, write %s", shell.Line(f.Ref), forNode)
+	if p.interactive() {
+		return usageError{fmt.Errorf("%q is a node map and a node, so no host was contacted%s", node, spellings)}
+	}
+	say(p.Stderr, "warning: %q is a node map and a node; using it as the map%s", node, spellings)
+	return nil
+}
+
+// interactive reports whether a person has typed the command. Some CI services give their jobs a terminal.
+func (p Process) interactive() bool {
+	return isTTY(p.Stdin) && !p.inCI() && !p.nested()
+}
+
+func (p Process) inCI() bool { return !slices.Contains([]string{"", "false", "0"}, p.getenv("CI")) }
+
+// orAsNode calls attempt. If that fails because the flake has no output such as .#web, it selects the node web of the
+// flake's default map and calls attempt again. Beside any other selection the word must have meant a map, and without a
+// verb a node deploys nothing, so these keep their error.
+func (f *mapFlags) orAsNode(attempt func() error) error {
+	err := attempt()
+	ref, node := flake.NodeInRef(f.Ref)
+	selects := slices.ContainsFunc([]string{"on", "all", "exclude", "combined", "retry-failed", "plan"}, f.given)
+	if node == "" || selects || f.withoutVerb || !flake.LacksOutput(err, f.Ref) {
+		return err
+	}
+	f.Ref = ref
+	f.selectNodes(node)
+	second := attempt()
+	if errors.Is(second, flake.ErrNoNodes) {
+		return err
+	}
+	if errors.As(second, new(*flake.MapError)) {
+		return fmt.Errorf("the flake has no output %q, so deploy-ssh looked for a node of that name:\n%w", node, second)
+	}
+	return second
+}
+
+// safeAsArgument reports whether every verb reads this name as a node when it is an argument.
+func safeAsArgument(node string) bool {
+	reserved := isGoal(node) || slices.Contains([]string{nodemap.Attribute, "true", "false"}, node)
+	return !reserved && !isRef(node) && !strings.HasPrefix(node, "-") && nearest.Word(node, []string{"edit", "rekey"}) == ""
+}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+)
+
+// This file has the verbs of nixos-rebuild, which are short for apply with a goal.
+
+func newSwitch(p Process) *cobra.Command {
+	return withGoal(p, job.GoalSwitch, &cobra.Command{
+		Use:   "switch [FLAKE] NODE... [flags] [-- NIX ARGS]",
+		Short: "Deploy the named nodes, like nixos-rebuild switch",
+		Long: `Builds each node's system, copies it to the host, activates it and makes it the boot
+default. This is apply --goal switch, except that you must name the nodes or pass --all:
+unlike nixos-rebuild, it never defaults to this machine.`,
+		Example: `  deploy-ssh switch web
+  deploy-ssh switch --all
+  deploy-ssh switch --flake .#web --target-host root@10.0.0.2`,
+	})
+}
+
+func newBoot(p Process) *cobra.Command {
+	return withGoal(p, job.GoalBoot, &cobra.Command{
+		Use:   "boot [FLAKE] NODE... [flags] [-- NIX ARGS]",
+		Short: "Make the new system the boot default, without activating it",
+		Long: `Builds each node's system, copies it to the host and makes it the boot default. The host
+keeps running its current system until it reboots. This is apply --goal boot, except that
+you must name the nodes or pass --all.`,
+		Example: `  deploy-ssh boot web
+  deploy-ssh boot web --reboot`,
+	})
+}
+
+func newBuild(p Process) *cobra.Command {
+	return withGoal(p, job.GoalBuild, &cobra.Command{
+		Use:   "build [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
+		Short: "Build the nodes' systems without contacting their hosts",
+		Long:  `Builds the systems of the named nodes, or of all nodes. This is apply --goal build.`,
+		Example: `  deploy-ssh build
+  deploy-ssh build web --keep-result`,
+	})
+}
+
+// withGoal completes a verb that is apply with a fixed goal.
+func withGoal(p Process, goal job.Goal, cmd *cobra.Command) *cobra.Command {
+	f := &applyFlags{}
+	f.add(cmd.Flags())
+	f.NeedsNodes = cmd.Name()
+	hidden := []string{"goal"}
+	switch goal {
+	case job.GoalBuild:
+		hidden = append(hidden, "ask", "yes", "plan", "reboot", "confirm-timeout", "auto-rollback", "canary", "max-failures", "parallel", "build-on-target", "ask-password")
+	case job.GoalBoot:
+		hidden = append(hidden, "confirm-timeout")
+	}
+	for _, name := range hidden {
+		cmd.Flags().Lookup(name).Hidden = true
+	}
+	cmd.Args = refOrPlan
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if f.given("goal") && f.Goal != goal {
+			return usageError{fmt.Errorf("%s conflicts with --goal %s; use deploy-ssh apply --goal %[2]s", goal, f.Goal)}
+		}
+		if err := f.set.Set("goal", string(goal)); err != nil {
+			return err
+		}
+		return f.apply(cmd, p, args)
+	}
+	return cmd
+}

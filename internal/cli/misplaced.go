@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// checkWords adds the checks that all verbs with a node map share to their own checks of arguments.
+func checkWords(root *cobra.Command, line []string) {
+	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
+		if !many(cmd.Flags()) {
+			continue
+		}
+		own := cmd.Args
+		cmd.Args = func(cmd *cobra.Command, args []string) error {
+			a := argumentsOf(cmd, args)
+			if err := cmp.Or(verbOrAttribute(cmd, a), misplaced(cmd, a, line)); err != nil {
+				return usageError{err}
+			}
+			return own(cmd, args)
+		}
+	}
+}
+
+// laterVerbs were added after the first release, in which these words could name the attribute of a file.
+var laterVerbs = []string{"generations", "switch", "boot", "build", "list", "diff"}
+
+// verbOrAttribute refuses `deploy-ssh list -- -f FILE`, in which the word can be the map's attribute. A script that means
+// a deploy must not get a list and the exit code 0.
+func verbOrAttribute(cmd *cobra.Command, a arguments) error {
+	verb := cmp.Or(cmd.CalledAs(), cmd.Name())
+	if !noFlake(a.nix) || a.named || !slices.Contains(laterVerbs, verb) {
+		return nil
+	}
+	return fmt.Errorf(`with a file for Nix, %q can be the command or the map's attribute
+  for the command:    deploy-ssh %[1]s nodes -- …
+  for the attribute:  put a command in front of it`, verb)
+}
+
+// misplaced refuses an argument that may have been meant as the value of the flag before it. In `--exclude db web`,
+// reading web as a node would deploy the very host that the user wanted to leave alone.
+func misplaced(cmd *cobra.Command, a arguments, line []string) error {
+	if flake, _ := cmd.Flags().GetString("flake"); cmd.Flags().Changed("flake") && !isRef(flake) {
+		return fmt.Errorf("--flake %q: expected a path or URL, such as . or .#web", flake)
+	}
+	for _, f := range flagsWithWords(cmd, line) {
+		nodes := slices.DeleteFunc(slices.Clone(f.words), func(word string) bool { return !slices.Contains(a.words, word) })
+		switch word := f.words[0]; {
+		case f.Value.Type() == "bool" && len(nodes) > 0 && (word == "true" || word == "false") && !inspectsMap(cmd):
+			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
+		case f.Name == "reboot" && f.value == f.NoOptDefVal && new(nodemap.Reboot).Set(word) == nil:
+			return fmt.Errorf("the value of --reboot needs an equals sign: write --reboot=%s", word)
+		case f.Name == "keep-result" && f.value == f.NoOptDefVal && (len(nodes) > 0 || word == a.ref && nodemap.IsFlake(word) && word != "."):
+			return fmt.Errorf("if %q is the value of --keep-result, write --keep-result=%[1]s; if it is a node or a flake, put it before the flag", word)
+		case len(nodes) == 0 || inspectsMap(cmd) || cmd.Name() == "facts" || !cmd.HasParent():
+		case f.Name == "exclude" || f.Name == "replace":
+			list := shell.Line(strings.Join(slices.Concat([]string{f.value}, nodes), ","))
+			return fmt.Errorf("%q after --%s is ambiguous\n  to pass it to the flag too, write --%[2]s %s\n  to select the node, put it before the flag", nodes[0], f.Name, list)
+		}
+	}
+	return nil
+}
+
+// flagWithWords is a flag on the command line, with its value and the arguments between it and the next flag.
+type flagWithWords struct {
+	*pflag.Flag
+	value string
+	words []string
+}
+
+// flagsWithWords returns the flags that arguments follow. It parses the line again, because pflag forgets the positions.
+func flagsWithWords(cmd *cobra.Command, line []string) []flagWithWords {
+	set := unsorted()
+	set.AddFlagSet(cmd.Flags())
+	var flags []flagWithWords
+	var starts []int
+	// This sets no value, and cobra has already reported any mistake.
+	_ = set.ParseAll(line, func(f *pflag.Flag, value string) error {
+		flags = append(flags, flagWithWords{Flag: f, value: value})
+		starts = append(starts, set.NArg())
+		return nil
+	})
+	words := set.Args()
+	if dash := set.ArgsLenAtDash(); dash >= 0 {
+		words = words[:dash]
+	}
+	starts = append(starts, len(words))
+	for i := range flags {
+		flags[i].words = words[starts[i]:starts[i+1]]
+	}
+	return slices.DeleteFunc(flags, func(f flagWithWords) bool { return len(f.words) == 0 })
+}

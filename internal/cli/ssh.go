@@ -1,0 +1,158 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// exitNoLogin is ssh's exit code for a failed connection. Any other may be the shell's own.
+const exitNoLogin = 255
+
+func newSSH(p Process) *cobra.Command {
+	f := &mapFlags{}
+	cmd := &cobra.Command{
+		Use:   "ssh [FLAKE] NODE [flags] [-- COMMAND]",
+		Short: "Open a shell on a node's host",
+		Long: `Opens an interactive shell on a node's host. It connects the way a deploy does, with the
+node's user, key, ssh options, jump hosts and pinned host key. The login never prompts,
+so a key with a passphrase must be in your ssh agent.
+
+With a command after --, it runs that instead. As with ssh, the login shell interprets
+the command, and it gets your terminal and standard input. To run a command on several
+nodes, use exec.
+
+The exit code is that of the shell or command, or 255 if the login fails.`,
+		Example: `  deploy-ssh ssh web
+  deploy-ssh ssh web -- journalctl -fu nginx`,
+		Args: refAndOneNode,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			_, command := atDash(cmd, args)
+			f.takeArguments(cmd, args)
+			return f.shell(cmd.Context(), p, strings.Join(command, " "))
+		},
+	}
+	flags := cmd.Flags()
+	f.add(flags, "")
+	f.addLogin()
+	traceVar(flags, traceMeaning)
+	f.addNixArg()
+	for _, name := range []string{"json", "all", "exclude", "on", "skip-offline", "sudo", "ask-password", "password-file", "password-fd"} {
+		flags.Lookup(name).Hidden = true
+	}
+	return cmd
+}
+
+// refAndOneNode accepts an optional flake reference, one node and, after `--`, a command.
+func refAndOneNode(cmd *cobra.Command, args []string) error {
+	a := argumentsOf(cmd, args)
+	_, inRef := flake.NodeInRef(a.ref)
+	switch {
+	case len(a.words) > 1:
+		return usageError{fmt.Errorf("ssh takes one node; a command goes after --, as in: deploy-ssh ssh %s -- %s", shell.Line(a.words[0]), shell.Line(a.words[1:]...))}
+	case len(a.words) == 0 && inRef == "" && !cmd.Flags().Changed("on"):
+		return usageError{errors.New("name the node to log in to, as in: deploy-ssh ssh web")}
+	case cmd.Flags().Changed("json"):
+		return usageError{errors.New("ssh has no JSON output; use exec --json")}
+	case cmd.Flags().Changed("sudo"):
+		return usageError{errors.New("ssh opens the login user's shell; run sudo there, or use exec --root")}
+	}
+	return refAndNodes(cmd, args)
+}
+
+// shell enters the host as exec does, so that the same checks protect against the wrong machine, and then hands over the terminal.
+func (f *mapFlags) shell(ctx context.Context, p Process, command string) error {
+	f.SettingsOnly, f.BecomesRoot = true, false
+	return f.run(ctx, p, pipeline.Exec, func(run *pipeline.Pipeline, out *output) error {
+		if len(run.Nodes) != 1 {
+			return usageError{fmt.Errorf("ssh takes one node, but %d are selected: %s", len(run.Nodes), report.Some(nodeNames(run.Nodes)))}
+		}
+		code := -1
+		all := run.Exec(ctx, deploy.Command{Parallel: 1, Attach: func(ctx context.Context, s *session.Session) (int, error) {
+			p.display.end()
+			for _, warning := range s.Warnings() {
+				say(p.Stderr, "warning: %s", warning)
+			}
+			status, err := attach(ctx, p, s, command)
+			if err == nil {
+				code = status
+				out.silence()
+			}
+			return status, err
+		}})
+		if code < 0 {
+			code = exitNoLogin
+			summarize(ctx, out, all)
+		}
+		if ctx.Err() != nil {
+			code = verdict.ExitInterrupted
+		}
+		return out.exit(code)
+	})
+}
+
+// silence drops the rest of a run's records.
+func (o *output) silence() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.handler = report.NewJSON(io.Discard, true)
+}
+
+// attach runs a shell on the session's host with this process's standard streams, and returns its exit code.
+func attach(ctx context.Context, p Process, s *session.Session, command string) (int, error) {
+	p = p.direct()
+	name, args := "ssh", s.AttachArgs(command, isTTY(p.Stdin) && isTTY(p.Stdout))
+	if s.Here() {
+		name, args = or(p.getenv("SHELL"), "sh"), nil
+		if command != "" {
+			args = []string{"-c", command}
+		}
+	}
+	path, err := p.local().Find(name)
+	if err != nil {
+		return 0, err
+	}
+	// Unlike our other children, this one stays in our process group, because it needs the terminal.
+	cmd := exec.CommandContext(ctx, path, args...) // #nosec G204 -- ssh, or the user's own shell
+	cmd.Env, cmd.Dir = p.Env, p.Dir
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.Stdin, p.Stdout, p.Stderr
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGHUP) }
+	cmd.WaitDelay = child.Grace
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		return 0, err
+	}
+	if code := cmd.ProcessState.ExitCode(); code >= 0 {
+		return code, nil
+	}
+	return exitNoLogin, nil // a signal has ended it
+}
+
+func isTTY(stream any) bool {
+	file, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd()))
+}
+
+func nodeNames(nodes []nodemap.Node) (names []string) {
+	for _, n := range nodes {
+		names = append(names, n.Name)
+	}
+	return names
+}
