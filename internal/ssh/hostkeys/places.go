@@ -108,16 +108,17 @@ func Choose(o Origin, inspect func(path string) FileState) Places {
 	if o.KeyFile != "" {
 		beside = []string{filepath.Join(filepath.Dir(o.KeyFile), besideKey)}
 	}
-	for _, path := range slices.Concat(beside, o.states(), o.temporary(), o.Remembered) {
+	candidates := slices.Concat(beside, o.states(), o.temporary())
+	for _, path := range slices.Concat(candidates, o.Remembered) {
 		if path == p.Write || slices.Contains(p.Read, path) || slices.Contains(p.Untrusted, path) {
 			continue
 		}
 		// Others can put what they like into a shared temporary directory.
-		temporary, remembered := slices.Contains(o.temporary(), path), slices.Contains(o.Remembered, path)
+		temporary := slices.Contains(o.temporary(), path)
 		switch state := inspect(path); {
 		case state == Untrusted && !temporary:
 			p.Untrusted = append(p.Untrusted, path)
-		case (state == Writable || state == Free) && p.Write == "" && !remembered:
+		case (state == Writable || state == Free) && p.Write == "" && slices.Contains(candidates, path):
 			p.Write = path
 		case state == Writable, state == ReadOnly:
 			p.Read = append(p.Read, path)

@@ -46,6 +46,12 @@ func TestChoose(t *testing.T) {
 		{"another key file", withKey, map[string]FileState{beside: Free, state: Writable}, Places{Write: beside, Read: []string{state}, Index: index}},
 		{"a key file that moved", with(func(o *Origin) { o.Remembered = []string{beside} }), map[string]FileState{beside: Writable, state: Free},
 			Places{Write: state, Read: []string{beside}, Index: index}},
+		{"a later run with a key file", with(func(o *Origin) { o.KeyFile, o.Remembered = "/keys/id", []string{beside} }),
+			map[string]FileState{beside: Writable, state: Writable}, Places{Write: beside, Read: []string{state}, Index: index}},
+		{"a file beside the key that was deleted", with(func(o *Origin) { o.KeyFile, o.Remembered = "/keys/id", []string{beside} }),
+			map[string]FileState{beside: Free, state: Free}, Places{Write: beside, Index: index}},
+		{"another node's file is never written", with(func(o *Origin) { o.Remembered = []string{beside} }), map[string]FileState{beside: Writable},
+			Places{Read: []string{beside}}},
 		{"a home that can't be written", me, map[string]FileState{temp: Free}, Places{Write: temp}},
 		{"a home that can't be written any more", me, map[string]FileState{state: ReadOnly, temp: Free}, Places{Write: temp, Read: []string{state}}},
 		{"a home that can't be written, another TMPDIR", with(func(o *Origin) { o.Temp = "/run/shell" }), map[string]FileState{another: Free, temp: Writable},
@@ -166,6 +172,9 @@ func TestPlaces(t *testing.T) {
 	}
 	if err := os.WriteFile(places.Write, []byte("web1 "+keyA+"\n"), 0o600); err != nil {
 		t.Fatal(err)
+	}
+	if later := Find(withKey); later.Write != places.Write {
+		t.Errorf("a later run saves new keys in %q, want %q", later.Write, places.Write)
 	}
 	without := withKey
 	without.KeyFile = ""
