@@ -22,11 +22,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
-// kind and version are in every plan file. A change of the format that an older program could
-// misread needs a new version.
+// kind and version are in every plan file. A new field needs no new version, because [Decode] reports a field that it
+// doesn't know as coming from a newer program. A field that is removed or changes its meaning does need one.
 const (
 	kind    = "deploy-ssh plan"
-	version = 2
+	version = 3
 )
 
 // MaxAge is how old a plan may be to be applied.
@@ -126,6 +126,24 @@ func sum(body []byte) string {
 	return hex.EncodeToString(digest[:])
 }
 
+// canonical undoes what editors and formatters such as jq do to JSON: it removes white space, and escapes <, > and & again.
+func canonical(text []byte) ([]byte, error) {
+	var compact, escaped bytes.Buffer
+	if err := json.Compact(&compact, text); err != nil {
+		return nil, err
+	}
+	json.HTMLEscape(&escaped, compact.Bytes())
+	return escaped.Bytes(), nil
+}
+
+// unknownField returns the quoted name of the field that a strict decoder refused. encoding/json has no type for that error.
+func unknownField(err error) (string, bool) {
+	if err == nil {
+		return "", false
+	}
+	return strings.CutPrefix(err.Error(), "json: unknown field ")
+}
+
 // Decode reads a plan file. It refuses a plan that is too old at the time now.
 func Decode(text []byte, now time.Time) (Plan, error) {
 	var e envelope
@@ -136,20 +154,23 @@ func Decode(text []byte, now time.Time) (Plan, error) {
 	case e.Kind != kind:
 		return Plan{}, errors.New("it is not a plan of deploy-ssh")
 	case e.Version > version:
-		return Plan{}, fmt.Errorf("its version is %d, made by a newer deploy-ssh; this one reads version %d", e.Version, version)
+		return Plan{}, fmt.Errorf("its version is %d, made by a newer deploy-ssh; this one reads up to version %d, so upgrade, or plan again with this one", e.Version, version)
 	case e.Version < 1:
 		return Plan{}, fmt.Errorf("its version is %d, which no deploy-ssh writes", e.Version)
 	}
-	var body bytes.Buffer
-	if err := json.Compact(&body, e.Plan); err != nil || sum(body.Bytes()) != e.Sum {
+	body, err := canonical(e.Plan)
+	if err != nil || sum(body) != e.Sum {
 		return Plan{}, errors.New("it was changed after it was made, or is damaged: its checksum is wrong; plan again")
 	}
 	var p Plan
-	var err error
 	if e.Version == 1 {
-		p, err = fromVersion1(body.Bytes())
+		p, err = fromVersion1(body)
 	} else {
-		err = one(body.Bytes(), &p, true)
+		err = one(body, &p, true)
+	}
+	if field, ok := unknownField(err); ok && e.Version == version {
+		// The checksum is right, so the field is neither damage nor an edit.
+		return Plan{}, fmt.Errorf("it was made by a newer deploy-ssh, and has the field %s that this one doesn't know; upgrade, or plan again with this one", field)
 	}
 	if err == nil {
 		err = p.check()
