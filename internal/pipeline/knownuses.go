@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
 
 // mostKnownUses bounds the file of known uses.
@@ -23,7 +24,7 @@ func markKnownUses(d Deployer, mapSum string, uses []report.Use) {
 	}
 	file := filepath.Join(dir, "known_uses")
 	text, _ := os.ReadFile(file) // #nosec G304 -- our own state
-	known := strings.Fields(string(text))
+	known := strings.Fields(input.Lines(string(text)))
 	old := len(known)
 	for i, use := range uses {
 		digest := fmt.Sprintf("%.16x", sha256.Sum256([]byte(mapSum+"\x00"+use.Kind+"\x00"+use.Place)))

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/question"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
 
 // checkSeals finds out, by node, whether the plan file still holds for its secrets and files.
@@ -57,6 +58,10 @@ func sealer(d Deployer) (planfile.Sealer, error) {
 		}
 		key, err = os.ReadFile(path) // somebody else may have made it at the same time
 	}
+	// Earlier releases wrote random bytes, which must be taken as they are.
+	if len(key) != planfile.KeySize {
+		key = []byte(input.Value(string(input.Decode(key))))
+	}
 	if err == nil && len(key) != planfile.KeySize {
 		err = fmt.Errorf("%s has %d bytes instead of %d; remove it", path, len(key), planfile.KeySize)
 	}
@@ -76,9 +81,8 @@ func makeKey(path string) error {
 		return err
 	}
 	defer func() { _ = os.Remove(file.Name()) }()
-	key := make([]byte, planfile.KeySize)
-	_, _ = rand.Read(key) // never fails, see crypto/rand
-	_, err = file.Write(key)
+	// The key is text, so that it survives an editor. It has no newline, because earlier releases check the file's size.
+	_, err = file.WriteString((rand.Text() + rand.Text())[:planfile.KeySize])
 	if err := cmp.Or(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}

@@ -3,8 +3,10 @@
 package input
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
+	"io"
 	"regexp"
 	"strings"
 	"unicode"
@@ -30,6 +32,21 @@ func Decode(raw []byte) []byte {
 		units = append(units, order.Uint16(raw))
 	}
 	return append([]byte(string(utf16.Decode(units))), raw...)
+}
+
+// NewReader is [Decode] for a file of which the caller may need only the beginning. UTF-16 is read at once, so
+// from must have a limit.
+func NewReader(from io.Reader) (*bufio.Reader, error) {
+	text := bufio.NewReader(from)
+	start, _ := text.Peek(len(mark)) // the next read returns the error again
+	if !bytes.HasPrefix(start, []byte(littleEndian)) && !bytes.HasPrefix(start, []byte(bigEndian)) {
+		if string(start) == mark {
+			_, _ = text.Discard(len(mark))
+		}
+		return text, nil
+	}
+	raw, err := io.ReadAll(text)
+	return bufio.NewReader(bytes.NewReader(Decode(raw))), err
 }
 
 var (
