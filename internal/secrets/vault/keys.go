@@ -58,7 +58,7 @@ func NewKeys(ctx context.Context, local child.Local) Keys { return newKeys(ctx, 
 // newKeys with atHand leaves out the keys for which it would have to wait: those in pipes, and those of commands.
 func newKeys(ctx context.Context, local child.Local, atHand bool) Keys {
 	return Keys{local, sync.OnceValues(func() (keyring, error) {
-		read := os.ReadFile
+		read := readKeyFile
 		if atHand {
 			read = readRegular
 		}
@@ -66,6 +66,16 @@ func newKeys(ctx context.Context, local child.Local, atHand bool) Keys {
 		ring.more = sopsKeys(ctx, local, atHand)
 		return ring, err
 	})}
+}
+
+// readKeyFile reads a file of keys, which may be a pipe.
+func readKeyFile(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }()
+	return input.Secret.Read(file)
 }
 
 // lockedKey is an ssh key with a passphrase. The private part is not needed to know which files it opens.

@@ -156,6 +156,8 @@ func TestOpen(t *testing.T) {
 		{"a key of a plugin", with(ageFile(encrypted(t, text, false, mine.Recipient())), keysFile, "AGE-PLUGIN-YUBIKEY-1QYQSQQ\n"), x, "", "line 1 of HOME/.config/sops/age/keys.txt needs the program age-plugin-yubikey"},
 		{"no key file where one is named", ageFile(encrypted(t, text, false, mine.Recipient())), x, "DEPLOY_SSH_AGE_KEY_FILE=/nowhere", "DEPLOY_SSH_AGE_KEY_FILE: open /nowhere: no such file"},
 		{"a damaged key", with(ageFile(encrypted(t, text, false, mine.Recipient())), "k", "\nAGE-SECRET-KEY-1HUNTER2"), x, "DEPLOY_SSH_AGE_KEY_FILE=k", "line 2 of HOME/k is no private key"},
+		{"an endless key file", forMine(), x, "DEPLOY_SSH_AGE_KEY_FILE=/dev/zero", "the limit for a secret is 1 MiB"},
+		{"sops: an endless command", forMine(), x, "SOPS_AGE_KEY_CMD=yes hunter2", "the limit for a secret is 1 MiB"},
 		{"sops: keys in a line", forMine(), x, "SOPS_AGE_KEY=# mine\n" + other.String() + " " + mine.String(), ""},
 		{"sops: a file", with(forMine(), "k", keys), x, "SOPS_AGE_KEY_FILE=k", ""},
 		{"sops: a command", with(forMine(), "my $k", keys), x, `SOPS_AGE_KEY_CMD=cat "my $k"`, ""},
@@ -185,6 +187,7 @@ func TestOpen(t *testing.T) {
 		{"asks", nil, sh("read answer </dev/tty && echo hunter2"), "", "unlock it first"},
 		{"reads its input", nil, sh("read answer; echo hunter2 >&2; exit 1"), "", "exit code 1"},
 		{"hangs", nil, sh("echo hunter2; exec sleep 100"), "", "took longer than 2s"},
+		{"keeps printing", nil, sh("while :; do yes hunter2; done"), "", "the limit for a secret is 1 MiB"},
 		{"is not there", nil, nodemap.Source{Command: []string{"no-such-program", "x"}}, "", "no program no-such-program"},
 
 		{"a file", map[string]string{"plain": text}, nodemap.Source{File: "plain"}, "", ""},

@@ -150,7 +150,7 @@ func (r reader) run(ctx context.Context, words []string) ([]byte, error) {
 		return nil, fmt.Errorf("there is no program %s in PATH", words[0])
 	}
 	result, err := r.local.Run(ctx, child.Command{
-		Name: words[0], Args: words[1:], Subject: "it",
+		Name: words[0], Args: words[1:], Subject: "it", Limit: input.Secret,
 		// GnuPG's agent asks on the terminal that this names.
 		Env: []string{"GPG_TTY="},
 	})
@@ -163,6 +163,8 @@ func (r reader) run(ctx context.Context, words []string) ([]byte, error) {
 	}
 	again := "; what it printed may have secrets in it and is not shown: run it yourself to see that"
 	switch {
+	case errors.As(err, new(*input.TooLarge)):
+		return nil, fmt.Errorf("it prints too much: %w", failed.Cause)
 	case asks(failed.Stderr):
 		return nil, errors.New("it wants to ask something on the terminal, which a run never does; unlock it first, by running it yourself")
 	case failed.ExitCode == 127:

@@ -37,10 +37,11 @@ func (a *Actor) get(ctx context.Context, step nodemap.Step) error {
 		return fmt.Errorf("%s: %w", doing, err)
 	}
 	defer func() { _ = folder.Remove(part) }()
-	vars := shell.Vars{"folder": path.Dir(path.Clean(step.Get.Path)), "name": name, "limit": command.Seconds(limit)}
+	most := cmp.Or(a.most, MostGot)
+	vars := shell.Vars{"most": most, "folder": path.Dir(path.Clean(step.Get.Path)), "name": name, "limit": command.Seconds(limit)}
 	err = a.Host.Run(ctx, remote.Script{
 		Doing: doing, Text: shell.Assign(vars) + shell.WithoutComments(placeFunctions+getScript),
-		Output: file, Most: cmp.Or(a.most, MostGot), Timeout: a.bound(limit),
+		Output: file, Most: most, Timeout: a.bound(limit),
 	})
 	if closed := file.Close(); err != nil || closed != nil {
 		return cmp.Or(err, closed)

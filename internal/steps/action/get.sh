@@ -1,4 +1,4 @@
-# Prints the file $folder/$name.
+# Prints the file $folder/$name, unless it has more than $most bytes.
 enter || exit
 while [ -L "./$name" ]; do
     follow "$name" || exit
@@ -7,6 +7,11 @@ while [ -L "./$name" ]; do
     enter || exit
 done
 if [ -f "./$name" ]; then
+    size=$(stat -c %s "./$name") || exit
+    if [ "$size" -gt "$most" ]; then
+        echo "it has $size bytes, but the limit for a file that a step gets is $most bytes" >&2
+        exit 1
+    fi
     content "$limit"
 elif [ -e "./$name" ]; then
     echo "it is a $(stat -c %F "./$name")" >&2

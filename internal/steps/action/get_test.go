@@ -28,6 +28,7 @@ $(printf '$(id)')"`},
 		{name: "a link on the deployer", path: "log", before: "mkdir -p to/web1; echo kept >kept; ln -s ../../kept to/web1/log; ln -s ../../kept to/web1/.log.part"},
 		{name: "a folder", path: "to", before: "mkdir to", err: "it is a directory"},
 		{name: "a fifo", path: "fifo", before: "mkfifo fifo", err: "it is a fifo"},
+		{name: "too large", path: "large", before: "truncate -s 1073741825 large", err: "it has 1073741825 bytes, but the limit"},
 		{name: "nothing", path: "none", err: "it is not there"},
 		{name: "a node that leads away", path: "log", node: "../web1", err: "path escapes"},
 	} {

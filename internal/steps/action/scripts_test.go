@@ -28,7 +28,7 @@ func TestScripts(t *testing.T) {
 		"remember": a.script(rememberScript, step, shell.Vars{}),
 		"run":      command.Functions + "attended() { attended=$!; }\n" + a.script(runScript, step, run),
 		"put":      a.script(placeFunctions+putScript, step, put), "restore": a.script(placeFunctions+restoreScript, step, place()),
-		"show": "files='' most=1\n" + showScript, "get": shell.Assign(place()) + "limit=3\n" + placeFunctions + getScript, "here": hereScript,
+		"show": "files='' most=1\n" + showScript, "get": shell.Assign(place()) + "limit=3 most=1\n" + placeFunctions + getScript, "here": hereScript,
 	} {
 		tooltest.CheckScript(t, name, text)
 	}

@@ -11,7 +11,7 @@ question() {
 }
 
 # ask FILE NEEDS NAMED LIMIT USER PROGRAMS ...: writes the answer to FILE.output, FILE.words and FILE.status. A
-# command that prints without end loses its output, and mostly ends by that. What it leaves behind is ended, too,
+# command that prints too much is killed. What a command leaves behind is ended, too,
 # because that may keep its output open.
 ask() {
     file=$1 limit=$4 user=$5 programs=$6 lacking=
@@ -33,12 +33,22 @@ ask() {
             {
                 become "$limit" "$user" "$programs" /bin/sh -c "$begin" sh "$@" 2>&3 3>&- &
                 command=$!
+                echo "$command" >"$file.pid"
                 wait "$command"
                 echo "$?" >"$file.end"
                 kill -s KILL -- "-$command" 2>/dev/null
-            } | timeout "$((limit + 7))" head -c "$((most + 1))" >"$file.output"
+            } | keep_output
         } 3>&1 | timeout "$((limit + 7))" tail -c "$words" >"$file.words"
     } 4>&1 | timeout "$((limit + 7))" dd bs=1 count=8 2>/dev/null >"$file.status" # at once: a daemon can keep the pipes open
+}
+
+# keep_output saves the output of ask's command, and kills the command if it passes the limit. Closing the pipe
+# would not be enough: a shell loop goes on after its commands die of SIGPIPE.
+keep_output() {
+    timeout "$((limit + 7))" head -c "$((most + 1))" >"$file.output"
+    if [ ! -s "$file.end" ] && [ "$(wc -c <"$file.output")" -gt "$most" ] && read -r command <"$file.pid"; then
+        kill -s KILL -- "-$command" 2>/dev/null
+    fi
 }
 
 [ -w "$scratch" ] || scratch=${TMPDIR:-/tmp} # without root, or on a Mac

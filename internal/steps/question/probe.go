@@ -6,7 +6,6 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"regexp"
@@ -24,6 +23,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -248,7 +248,6 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 	if p.here != nil {
 		return p.here(ctx)
 	}
-	out := &bounded{}
 	local, err := command.OnDeployer(ctx, a.Local, p.Place, steps.Variables(a.Node, a.OldSystem), p.texts()...)
 	if errors.As(err, new(*command.UnverifiedError)) {
 		err = notBuilt{err}
@@ -257,12 +256,12 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 		return said{err: err}
 	}
 	result, err := local.Run(ctx, child.Command{
-		Name: "/bin/sh", Args: append([]string{"-c", `"$@"`, "sh"}, p.words...), Env: p.args, Stdout: out,
+		Name: "/bin/sh", Args: append([]string{"-c", `"$@"`, "sh"}, p.words...), Env: p.args, Limit: input.Limit{Of: "an answer", Bytes: mostOutput},
 	})
-	s := said{output: out.text, words: string(result.Stderr[max(0, len(result.Stderr)-mostWords):])}
+	s := said{output: result.Stdout, words: string(result.Stderr[max(0, len(result.Stderr)-mostWords):])}
 	var failed *child.Error
 	switch {
-	case out.over:
+	case errors.As(err, new(*input.TooLarge)):
 		s.err = fmt.Errorf("it prints more than %s", bytesize.Text(mostOutput))
 	case err == nil:
 		s.err = died(0, s.words)
@@ -281,20 +280,6 @@ func (a *Asker) runHere(ctx context.Context, p probe) said {
 type notBuilt struct{ error }
 
 func (notBuilt) Is(target error) bool { return target == ErrNotCopied }
-
-// bounded keeps what one answer may have, and refuses more.
-type bounded struct {
-	text []byte
-	over bool
-}
-
-func (b *bounded) Write(p []byte) (int, error) {
-	if b.over = b.over || len(b.text)+len(p) > mostOutput; b.over {
-		return 0, io.ErrShortWrite
-	}
-	b.text = append(b.text, p...)
-	return len(p), nil
-}
 
 // valid refuses what no program can get.
 func (p probe) valid() error {

@@ -80,6 +80,28 @@ var bad = map[string]struct {
 	"nothing asked":                    {nodemap.Check{Name: "empty"}, "empty: it asks nothing"},
 }
 
+// A command that survives its closed pipe is stopped when it passes the limit of size, not at its limit of time.
+func TestEndlessOutput(t *testing.T) {
+	for _, sh := range tooltest.Shells(t) {
+		for _, on := range []string{"host", "deployer"} {
+			t.Run(sh+"/"+on, func(t *testing.T) {
+				t.Parallel()
+				a, _ := asker(t, sh)
+				survived := t.TempDir() + "/survived"
+				check := run("yes || :; sleep 20; touch " + shell.Quote(survived))
+				check.On = on
+				got, err := a.Ask(t.Context(), []nodemap.Check{check})
+				if err != nil || got[0].Err == nil || !strings.Contains(got[0].Err.Error(), "it prints more than") {
+					t.Errorf("got %+v, %v", got, err)
+				}
+				if _, err := os.Stat(survived); err == nil {
+					t.Error("the command was not stopped")
+				}
+			})
+		}
+	}
+}
+
 func TestRun(t *testing.T) {
 	for _, sh := range tooltest.Shells(t) {
 		for _, on := range []string{"host", "deployer"} {

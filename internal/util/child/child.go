@@ -11,6 +11,7 @@ package child
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,16 +28,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
 
 // Grace is how long a cancelled child may take to end after SIGTERM
 // before it and its process group are killed.
 const Grace = 5 * time.Second
 
-const (
-	maxStdout = 256 << 20
-	maxStderr = 1 << 20
-)
+const maxStderr = 1 << 20
 
 // Command describes one run of a program.
 // Only Name is required.
@@ -52,8 +51,11 @@ type Command struct {
 	// Stdin is what the child reads; nil means /dev/null.
 	Stdin io.Reader
 	// Stdout receives standard output as it comes. Nil means that it is
-	// returned in [Result] instead, at most 256 MiB of it.
+	// returned in [Result] instead.
 	Stdout io.Writer
+	// Limit bounds the standard output that is returned in [Result]; zero means [input.Output].
+	// A child that prints more is stopped at once, and the cause of its error is an [*input.TooLarge].
+	Limit input.Limit
 	// Stderr receives a copy of standard error as it comes; nil means none.
 	// The end of it is in [Result] either way.
 	Stderr io.Writer
@@ -246,7 +248,9 @@ func (l Local) Find(name string) (string, error) {
 
 // Run implements [Runner].
 func (l Local) Run(ctx context.Context, c Command) (Result, error) {
-	stdout := &head{limit: maxStdout}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	stdout := &capture{limit: cmp.Or(c.Limit, input.Output), stop: stop}
 	if c.Stdout == nil {
 		c.Stdout = stdout
 	}
@@ -268,11 +272,10 @@ func (l Local) Run(ctx context.Context, c Command) (Result, error) {
 		// Whatever of the group outlived its leader goes with it.
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 	}
-	result := Result{Stdout: stdout.buf, Stderr: stderr.Bytes()}
-	if err == nil && stdout.over {
-		err = fmt.Errorf("more than %d MiB on standard output", maxStdout>>20)
-		return result, &Error{Subject: c.subject(), Stderr: stderr.Text(), Cause: err}
+	if stdout.err != nil {
+		return Result{Stderr: stderr.Bytes()}, &Error{Subject: c.subject(), ExitCode: -1, Stderr: stderr.Text(), Cause: stdout.err}
 	}
+	result := Result{Stdout: stdout.buf.Bytes(), Stderr: stderr.Bytes()}
 	if err == nil {
 		return result, nil
 	}
@@ -295,22 +298,22 @@ func (c Command) subject() string {
 	return c.Name
 }
 
-// head keeps the first limit bytes and remembers that there were more.
-type head struct {
-	buf   []byte
-	limit int
-	over  bool
+// capture keeps a child's output, and stops the child when that passes the limit. Closing the pipe would not be
+// enough: a shell loop goes on after its commands die of SIGPIPE.
+type capture struct {
+	limit input.Limit
+	stop  context.CancelCauseFunc
+	buf   bytes.Buffer
+	err   error
 }
 
-func (h *head) Write(p []byte) (int, error) {
-	room := h.limit - len(h.buf)
-	if len(p) > room {
-		h.over = true
-		h.buf = append(h.buf, p[:room]...)
-		return len(p), nil
+func (c *capture) Write(p []byte) (int, error) {
+	if size := int64(c.buf.Len() + len(p)); size > c.limit.Bytes {
+		c.err = &input.TooLarge{Limit: c.limit, Size: size, Unfinished: true}
+		c.stop(c.err)
+		return 0, c.err
 	}
-	h.buf = append(h.buf, p...)
-	return len(p), nil
+	return c.buf.Write(p)
 }
 
 // Tail is a writer that keeps the last lines, Limit bytes at most.

@@ -13,9 +13,11 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
 
-var local = Local{Env: []string{"PATH=/usr/bin:/bin", "SSH_ASKPASS=/bin/false"}}
+var local = Local{Env: []string{"PATH=" + os.Getenv("PATH"), "SSH_ASKPASS=/bin/false"}}
 
 func TestRun(t *testing.T) {
 	for _, tt := range []struct {
@@ -44,6 +46,31 @@ func TestRun(t *testing.T) {
 				t.Errorf("error %q, code %d, want %q, %d", err, failed.ExitCode, tt.err, tt.code)
 			}
 		})
+	}
+}
+
+func TestOutputLimit(t *testing.T) {
+	limit := input.Limit{Of: "a test", Bytes: 4}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for script, tooLarge := range map[string]bool{
+		"printf 1234":                 false,
+		"printf 12345":                true,
+		"printf 12345; sleep 600":     true,
+		"while :; do yes; done":       true,
+		"yes & printf 1; exec yes no": true,
+	} {
+		got, err := local.Run(ctx, Command{Name: "sh", Args: []string{"-c", script}, Limit: limit})
+		if errors.As(err, new(*input.TooLarge)) != tooLarge || (len(got.Stdout) == 0) != tooLarge {
+			t.Errorf("%s: got the output %q and the error %v", script, got.Stdout, err)
+		}
+		if ctx.Err() != nil {
+			t.Fatalf("%s was not stopped", script)
+		}
+	}
+	_, err := local.Run(ctx, Command{Name: "yes"})
+	if err == nil || !strings.Contains(err.Error(), "the limit for a program's output is 256 MiB") {
+		t.Errorf("without a limit of its own: %v", err)
 	}
 }
 

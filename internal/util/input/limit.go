@@ -27,6 +27,8 @@ var (
 	Names  = Limit{"a list of nodes", 1 << 20}
 	Report = Limit{"a report", ReportBytes}
 	Plan   = Limit{"a plan", 256 << 20}
+	// Output is for programs that have no smaller limit, such as Nix.
+	Output = Limit{"a program's output", 256 << 20}
 )
 
 // TooLarge refuses an input by its size.
