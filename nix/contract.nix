@@ -18,13 +18,13 @@
 #   schema can refuse them by name.
 {
   # The `$defs` of schema.json, which say what fields there are. This reads only `properties`,
-  # `additionalProperties`, `items`, `anyOf`, `$ref`, `readOnly`, `x-store` and `x-private`.
+  # `additionalProperties`, `items`, `anyOf`, `$ref`, `readOnly`, `x-alias`, `x-store` and `x-private`.
   definitions,
   # The functions in uses.nix and profiles.nix.
   uses,
   profilesWith,
 }:
-value:
+input:
 let
   inherit (builtins)
     all
@@ -41,6 +41,7 @@ let
     groupBy
     hasAttr
     head
+    intersectAttrs
     isAttrs
     isList
     isString
@@ -159,7 +160,7 @@ let
     else if whole."x-store" or false && (isDerivation v || typeOf v == "path") then
       "${if isDerivation v && !(v.outputSpecified or false) then v.bin or v else v}"
     else if isAttrs v && !isDerivation v && whole ? properties then
-      mapAttrs (name: field: if hasAttr name whole.properties then fields whole.properties.${name} field else null) (
+      mapAttrs (name: _: if hasAttr name whole.properties then fieldOf whole.properties.${name} v name else null) (
         removeAttrs v ([ "__toString" ] ++ filter (name: hasAttr name whole.properties && v.${name} == null) (attrNames v))
       )
     else if isAttrs v && !isDerivation v && isAttrs (whole.additionalProperties or null) then
@@ -172,6 +173,18 @@ let
       )
     else
       plain v;
+
+  # One field of a set. If the set also uses the field's older name, the two values must agree.
+  fieldOf =
+    schema: set: name:
+    let
+      alias = schema."x-alias";
+      isSet = v: v != null && v != [ ];
+    in
+    if schema ? "x-alias" && isSet (set.${alias} or null) && isSet set.${name} && set.${alias} != set.${name} then
+      { "$nix" = "two different values (`${alias}` is an older name of this field; remove it)"; }
+    else
+      fields schema set.${name};
 
   # What a text refers to.
   needsOf =
@@ -235,6 +248,11 @@ let
 
   # -- the map ---------------------------------------------------------------
 
+  # A short map has its settings beside the nodes. An entry with a system of its own is a node, whatever its name.
+  isSetting = name: input ? ${name} && !(isConfiguration input.${name} || input.${name} ? toplevel || input.${name} ? profiles);
+  shortSettings = if isAttrs input && !(input ? nodes) && !isDerivation input then filter isSetting [ "defaults" "rollout" "recipients" "order" ] else [ ];
+  value = if shortSettings == [ ] then input else intersectAttrs (setOf shortSettings) input // { nodes = removeAttrs input shortSettings; };
+
   hasNodes = isAttrs value && value ? nodes;
   given = if hasNodes then value.nodes else value;
   hasOrder = hasNodes && (value.order or null) != null;
@@ -243,8 +261,6 @@ let
   mapProblems =
     if isDerivation value || isConfiguration value || !(isList value || isAttrs value) then
       [ (problem "" "found ${kind value}; ${wanted}") ]
-    else if !hasNodes && isAttrs value && (value ? defaults || value ? order) then
-      [ (problem "" "found `${if value ? defaults then "defaults" else "order"}` but no `nodes`; ${wanted}") ]
     else if isDerivation given || isConfiguration given || !(isList given || isAttrs given) then
       [ (problem "nodes" "found ${kind given}; wanted a list of nodes, or an attribute set of nodes by name") ]
     else if (if isList given then given == [ ] else attrNames given == [ ]) then
@@ -430,9 +446,13 @@ let
     if result ? problem then { problem = problem path result.problem; } else result;
 
   hasToplevel = entry: isConfiguration entry.node || entry.node ? toplevel;
+  # Only the caller can see the flake's nixosConfigurations. It drops this problem if they include `configuration`.
   noToplevel =
     entry:
-    problem entry.path "the node has no `toplevel`; add its system: a derivation, a NixOS configuration, or a store path";
+    problem entry.path "the node has no `toplevel`; add its system: a derivation, a NixOS configuration, or a store path"
+    // {
+      configuration = entry.name;
+    };
   systemOf =
     entry:
     let
@@ -441,7 +461,7 @@ let
     in
     if toplevel == null && entry.profiles.names != [ ] then
       { system = unwritten."${entry.name}/${head entry.profiles.names}".system or null; } # for modules
-    else if !hasToplevel entry then
+    else if toplevel == null then
       { problem = noToplevel entry; }
     else if toplevel ? "$profile" || profiles.kindOf toplevel == "darwin" then # the first is from a reader
       profiles.read path true toplevel."$profile" or toplevel
@@ -494,6 +514,7 @@ let
       defaults
       definitions
       fields
+      hasCombined
       isConfiguration
       kind
       problem

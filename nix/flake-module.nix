@@ -41,6 +41,8 @@ in
                 self.nixosConfigurations.${name} or (
                   if config.profiles != { } then
                     null
+                  else if builtins.elem name [ "defaults" "rollout" ] then
+                    throw "deploy-ssh.nodes.${name} is not a node; write deploy-ssh.${name}"
                   else
                     throw "deploy-ssh.nodes.${name}: there is no nixosConfigurations.${name}; add it, `toplevel` or `profiles`"
                 )

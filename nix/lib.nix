@@ -100,15 +100,20 @@ in
 
   # checks returns a flake's checks of a node map, by system:
   #
-  #   checks = deploy-ssh.lib.checks self.nodes;
+  #   checks = deploy-ssh.lib.checks self;
   #
+  # Given only the map, as in `checks self.nodes`, it can't tell whether a node without `toplevel` has a configuration.
   # The evaluation fails with all problems of a map that the program would refuse. It evaluates no
   # NixOS system and builds one line of text.
   checks =
-    map:
+    given:
     let
+      isFlake = given ? outputs && given ? sourceInfo;
+      map = if isFlake then given.nodes or (throw "deploy-ssh.lib.checks: the flake has no output `nodes`; pass the node map itself") else given;
       contract = (check.contract map).map;
-      problems = (import ./validate.nix).contract contract;
+      hasDefault = p: p ? configuration && (!isFlake || given ? nixosConfigurations.${p.configuration});
+      explained = p: if p ? configuration then p // { text = "there is no nixosConfigurations.${p.configuration}, and ${p.text}"; } else p;
+      problems = builtins.map explained (filter (p: !hasDefault p) ((import ./validate.nix).contract contract));
       lines = builtins.map (p: "\n  ${if p.path == "" then "" else "${p.path}: "}${p.text}") problems;
       derivationFor =
         system:
@@ -137,7 +142,7 @@ in
   #   nixosConfigurations   the systems by name, as in the flake's output
   #   nodes                 nodes by name, or a list of nodes in deploy order, each with its
   #                         `name`; docs/reference/node-map.md has their fields
-  #   defaults              shared settings: { ssh = { user, key, options }; elevate; deploy }
+  #   defaults              shared settings: { ssh = { user, port, key, options }; elevate; deploy }
   #   rollout               how to go through the nodes: { parallel = 4; maxFailures = "5%"; }
   #   order                 the node names in deploy order, when `nodes` is no list
   #   combined              one system of all nodes, for --combined: a configuration, a
@@ -151,7 +156,22 @@ in
   mkNodes =
     args:
     let
-      given =
+      # `nodes` may be a short map, with its settings beside the nodes.
+      isSetting =
+        name:
+        isAttrs (written.nodes or null)
+        && written.nodes ? ${name}
+        && !(hasAttr name configurations || written.nodes.${name} ? toplevel || written.nodes.${name} ? profiles || written.nodes.${name} ? config);
+      shortSettings = filter isSetting [ "defaults" "rollout" "recipients" "order" ];
+      given = builtins.foldl' (
+        all: name:
+        if written ? ${name} then
+          throw "deploy-ssh.lib.mkNodes: `${name}` is given twice, in `nodes` and beside it. Keep one of them"
+        else
+          all // { ${name} = written.nodes.${name}; nodes = builtins.removeAttrs all.nodes [ name ]; }
+      ) written shortSettings;
+
+      written =
         if !isAttrs args then
           refuse "its argument" (kind args) "an attribute set" "Write mkNodes { nixosConfigurations = self.nixosConfigurations; }"
         else
@@ -167,7 +187,7 @@ in
 
       configurations =
         let
-          v = given.nixosConfigurations or { };
+          v = written.nixosConfigurations or { };
         in
         if isAttrs v && (v.type or null) != "derivation" then
           v

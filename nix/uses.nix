@@ -4,6 +4,7 @@
   defaults,
   definitions,
   fields,
+  hasCombined,
   isConfiguration,
   kind,
   problem,
@@ -125,15 +126,16 @@ let
       sshOf = v: if isAttrs (v.ssh or null) then v.ssh else { };
       first = texts: head (filter (text: text != null && text != "") texts);
       toplevel = if isConfiguration entry.node then entry.node else node.toplevel or null;
+      needsToplevel = throw "${entry.path}: a module uses this node's system, so the map must name it: toplevel = self.nixosConfigurations.${entry.name};";
       destination = destinationOf (first [ ((sshOf node).host or null) (node.host or null) entry.name ]);
     in
     {
       inherit (entry) name;
-      inherit toplevel;
+      toplevel = if node ? toplevel || node ? profiles || hasCombined || isConfiguration entry.node then toplevel else needsToplevel;
       inherit (destination) host;
       user = first [ ((sshOf node).user or null) destination.user ((sshOf defaults).user or null) "root" ];
       tags = if (node.tags or null) == null then [ ] else node.tags;
-      system = toplevel.pkgs.stdenv.hostPlatform.system or systems.${entry.name}.system;
+      system = toplevel.pkgs.stdenv.hostPlatform.system or systems.${entry.name}.system or needsToplevel;
     };
 in
 {

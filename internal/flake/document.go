@@ -29,12 +29,19 @@ type document struct {
 	Recipients []string
 	// Combined is nil where the map has none.
 	Combined *struct{}
-	Problems []problem
+	Problems []finding
 	Theirs   othertools.Found
 }
 
 // problem is what nix/contract.nix says is wrong, and where.
 type problem struct{ Path, Text string }
+
+// finding is a problem that the flake may resolve.
+type finding struct {
+	problem
+	// Configuration names a node that has no system. The NixOS configuration of that name is its default.
+	Configuration string
+}
 
 func (p problem) of(ref string) settings.Problem {
 	return settings.Problem{Source: ref, Path: p.Path, Text: p.Text}
@@ -57,14 +64,20 @@ func decode(r Request, answer []byte) (document, error) {
 		}
 	}
 	var doc document
-	if err := json.Unmarshal(answer, &doc); err != nil {
+	renamed, err := schema.WithStoredNames(schema.Contract, answer)
+	if err == nil {
+		err = json.Unmarshal(renamed, &doc)
+	}
+	if err != nil {
 		if len(found) == 0 {
 			return document{}, &MapError{Ref: ref, Cause: fmt.Errorf("the answer of nix eval: %w", err)}
 		}
 		doc = readable(answer)
 	}
 	for _, p := range doc.Problems {
-		problems = append(problems, p.of(ref))
+		if !r.configurations.has(p.Configuration) {
+			problems = append(problems, r.configurations.explain(p).of(ref))
+		}
 	}
 	return doc.chosen(r, problems)
 }
@@ -107,7 +120,7 @@ func readable(answer []byte) document {
 	var doc document
 	doc.Theirs.Unrelated, doc.Theirs.Tool = gjson.GetBytes(answer, "theirs.unrelated").String(), gjson.GetBytes(answer, "theirs.tool").String()
 	gjson.GetBytes(answer, "problems").ForEach(func(_, p gjson.Result) bool {
-		doc.Problems = append(doc.Problems, problem{p.Get("path").String(), p.Get("text").String()})
+		doc.Problems = append(doc.Problems, finding{problem{p.Get("path").String(), p.Get("text").String()}, p.Get("configuration").String()})
 		return true
 	})
 	gjson.GetBytes(answer, "nodes").ForEach(func(_, node gjson.Result) bool {

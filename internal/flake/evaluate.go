@@ -56,6 +56,8 @@ type Session struct {
 	answers *evaluation.Answers
 	// macs are the nodes that come from the flake's darwinConfigurations, if others don't.
 	macs []string
+	// defaulted are the nodes whose systems are the flake's NixOS configurations of the same name.
+	defaulted []string
 	// evaluations counts the runs of nix eval.
 	evaluations int
 }
@@ -96,6 +98,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	}
 	s.Map.Ref, s.Map.Ordered, s.Map.Defaults, s.Map.Elevate = r.Ref, doc.Ordered, doc.Defaults.SSH, doc.Defaults.Elevate
 	s.Map.Steps, s.Map.Nodes, s.Map.Combined = doc.Defaults.Steps, doc.Nodes, r.Combined
+	s.defaulted = doc.withoutSystem()
 	s.Map.Recipients, s.Map.Deploy, s.Map.Rollout = doc.Recipients, doc.Defaults.Deploy, doc.Rollout
 	err = doc.Theirs.Translate(&s.Map, r.Operator)
 	if err == nil && s.answers != nil && slices.Contains(r.Args, "--accept-flake-config") {
@@ -181,7 +184,7 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 		}
 		if err == nil && answer != nil {
 			var doc document
-			if doc, err = decode(r, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && locateNeeds(doc.needs()) == nil {
+			if doc, err = s.decode(ctx, answer.Stdout); err == nil && s.has(ctx, doc, answer.Stdout) && locateNeeds(doc.needs()) == nil {
 				_, _ = io.WriteString(r.stderr(), answer.Stderr)
 				return doc, nil
 			}
@@ -201,7 +204,7 @@ func (s *Session) readMap(ctx context.Context) (document, error) {
 	if err != nil {
 		return document{}, &MapError{Ref: r.Ref, Cause: err}
 	}
-	doc, err := decode(r, result.Stdout)
+	doc, err := s.decode(ctx, result.Stdout)
 	if err == nil {
 		if err = locateNeeds(doc.needs()); err != nil {
 			err = &MapError{Ref: r.Ref, Cause: fmt.Errorf("what steps refer to: %w", err)}

@@ -60,6 +60,11 @@ func (r Request) namePatterns() (patterns []string) {
 
 // systemsExpression is the text for --apply that traces the named systems, each behind the mark.
 func (r Request) systemsExpression(mark string, names []string) string {
+	if r.byConfiguration {
+		// Only the named configurations are touched, so that a mistake in another one doesn't matter.
+		return fmt.Sprintf("value: let names = %s; nodes = map (name: { inherit name; toplevel = value.${name}; }) names; in ((%s) false nodes).announce %s names",
+			nixList(names), front(), nixString(mark))
+	}
 	return r.reading() + ".announce " + nixString(mark) + " " + nixList(names)
 }
 

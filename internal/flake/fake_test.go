@@ -200,7 +200,7 @@ func TestEvaluateErrors(t *testing.T) {
 				"problems":[{"path":"nodes.db","text":"found a list"}]}`}},
 			"the node map .#nodes can't be used:\n" +
 				"  defaults.ssh: found the number 1; wanted an object with fields\n" +
-				"  nodes.web.ssh.x: unknown field \"x\" (known: host, hostKey, key, options, user)\n" +
+				"  nodes.web.ssh.x: unknown field \"x\" (known: host, hostKey, key, options, port, user)\n" +
 				"  nodes.db: found a list\n" +
 				"  \"wbe\" selects no node; did you mean \"web\"?",
 		},

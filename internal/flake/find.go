@@ -52,9 +52,12 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 	}
 
 	var unrelated error
+	var bare *document // a map of nothing but names, which could also be somebody's data
 	if s.recalled(absent) == nil {
 		doc, err := s.readMap(ctx)
-		if doc.Theirs.Unrelated != "" {
+		if doc.Theirs.Unrelated != "" && err == nil {
+			bare = &doc
+		} else if doc.Theirs.Unrelated != "" {
 			unrelated = err
 		} else if !lacks(err, nodemap.Attribute) {
 			return doc, err
@@ -67,11 +70,13 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 	case err != nil:
 		return document{}, err
 	case len(others) > 0:
-		if unrelated != nil {
+		if unrelated != nil || bare != nil {
 			s.remark("the flake's `%s` is no node map", nodemap.Attribute)
 		}
 		s.remark("taking %s#%s; to take another map, name it: %[1]s#%[3]s", flake, others[0], alternative(others))
 		return s.readOutput(ctx, flake, others[0])
+	case bare != nil:
+		return *bare, nil
 	case unrelated != nil:
 		return document{}, unrelated
 	}
@@ -157,7 +162,7 @@ func (s *Session) Misplaced(ctx context.Context) (notes []string) {
 	}
 	for _, field := range []string{"defaults", "rollout"} {
 		if isPackage, err := s.isPackage(ctx, flake, field); !isPackage && err == nil {
-			notes = append(notes, fmt.Sprintf("deploy-ssh doesn't read the flake's output `%s`; in the map it is nodes = { %[1]s = …; nodes = …; }", field))
+			notes = append(notes, fmt.Sprintf("deploy-ssh doesn't read the flake's output `%s`; move it into the map: nodes.%[1]s = …", field))
 		}
 	}
 	return notes

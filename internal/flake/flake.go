@@ -62,6 +62,11 @@ type Request struct {
 	// Stderr returns a writer for what one run of Nix prints, as it comes. Several runs write at the
 	// same time. Nil means that nobody reads it.
 	Stderr func() io.Writer
+
+	// configurations are the flake's, once a node without a system has made the session ask for them.
+	configurations *configurationNames
+	// byConfiguration says that Ref names the flake's nixosConfigurations, to supply the systems of such nodes.
+	byConfiguration bool
 }
 
 func (r Request) stderr() io.Writer {

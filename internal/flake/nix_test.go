@@ -254,7 +254,7 @@ func TestEvaluateRefusals(t *testing.T) {
 		{"empty set", `{ nodes.nodes = {}; }`, "", []string{"nodes: there are no nodes"}},
 		{"the map throws", `{ nodes = throw "the whole map"; }`, "", []string{"evaluating", "the whole map"}},
 		{"a setting throws", `{ nodes.a = { toplevel = system "a" {}; ssh.user = throw "who"; }; }`, "", []string{"evaluating", "who"}},
-		{"defaults without nodes", `{ nodes = { defaults = {}; web = {}; }; }`, "", []string{"found `defaults` but no `nodes`"}},
+		{"no default system", `{ nodes = { defaults = {}; web = {}; }; }`, "", []string{"the flake has no nixosConfigurations.web"}},
 		{
 			"many at once", `{ nodes = { defaults.ssh.hostKey = abort ""; defalts = abort ""; nodes = [
 			  { name = "web"; toplevel = 5; hots = abort ""; ssh = { user = 5; key = ./key; opts = abort ""; }; }

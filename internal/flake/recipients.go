@@ -30,7 +30,7 @@ func (e Evaluator) Recipients(ctx context.Context, r Request) ([]string, error) 
 		return nil, &MapError{Ref: r.Ref, Cause: errors.New("`recipients` is not a list of public keys")}
 	}
 	if len(keys) == 0 {
-		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the map has no `recipients`; write the public keys of those who may read its secrets beside its `nodes`: { recipients = [ \"ssh-ed25519 AAAA… alice\" ]; nodes = …; }\nWith another tool's map, " + ownOutput)}
+		return nil, &MapError{Ref: r.Ref, Cause: errors.New("the map has no `recipients`; write the public keys of those who may read its secrets beside the nodes: recipients = [ \"ssh-ed25519 AAAA… alice\" ];\nWith another tool's map, " + ownOutput)}
 	}
 	return keys, nil
 }

@@ -28,7 +28,7 @@ const combined = ""
 type system struct {
 	Toplevel, DrvPath storepath.Path
 	System            string
-	Problem           *problem
+	Problem           *finding
 	// Refused is why another tool's node has no system that we can deploy.
 	Refused string
 	// Profile is set if it is one. Toplevel is its package then, which is this Output of the derivation.
@@ -69,6 +69,8 @@ type systems struct {
 	answered bool
 	// floating are the places of the systems whose paths only their builds show.
 	floating []int
+	// withoutSystem are the nodes that wait for [systems.askConfigurations].
+	withoutSystem []finding
 }
 
 // Systems evaluates the systems of the selected nodes and adds them to the map; those that fail get
@@ -90,15 +92,21 @@ func (s *systems) evaluate(ctx context.Context) error {
 		for _, name := range s.request.questions(n) {
 			s.places[name] = i
 			s.open[i]++
-			if slices.Contains(s.macs, n.Name) {
+			switch {
+			case slices.Contains(s.macs, n.Name):
 				macs = append(macs, name)
-			} else {
+			case slices.Contains(s.defaulted, name):
+				s.withoutSystem = append(s.withoutSystem, finding{Configuration: name})
+			default:
 				wanted = append(wanted, name)
 			}
 		}
 	}
 	s.total = len(s.places)
 	if err := s.ask(ctx, wanted); err != nil {
+		return err
+	}
+	if err := s.askConfigurations(ctx); err != nil {
 		return err
 	}
 	if flake, attribute, _ := strings.Cut(s.request.Ref, "#"); macs != nil {
@@ -212,6 +220,9 @@ func (s *systems) answer(name string, text json.RawMessage) error {
 	i := s.places[name]
 	node := &s.Map.Nodes[i]
 	switch {
+	case answer.Problem != nil && answer.Problem.Configuration != "" && s.Map.Tool == "" && !s.request.byConfiguration:
+		s.withoutSystem = append(s.withoutSystem, *answer.Problem)
+		return nil
 	case answer.Problem != nil:
 		s.wrong(i, answer.Problem.of(s.request.Ref))
 	case answer.Refused != "":
@@ -340,5 +351,8 @@ func (s *systems) saved(ctx context.Context, wanted []string) []string {
 			_, _ = io.WriteString(s.request.stderr(), part.Stderr)
 		}
 	}
-	return slices.DeleteFunc(wanted, func(name string) bool { _, left := s.places[name]; return !left })
+	return slices.DeleteFunc(wanted, func(name string) bool {
+		_, left := s.places[name]
+		return !left || slices.ContainsFunc(s.withoutSystem, func(f finding) bool { return f.Configuration == name })
+	})
 }

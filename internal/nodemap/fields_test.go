@@ -16,6 +16,7 @@ import (
 func TestFieldsAreTheSchema(t *testing.T) {
 	type definition struct {
 		Ref        string                `json:"$ref"`
+		Alias      string                `json:"x-alias"`
 		Properties map[string]definition `json:"properties"`
 	}
 	var document struct {
@@ -27,6 +28,9 @@ func TestFieldsAreTheSchema(t *testing.T) {
 	var want []string
 	var walk func(path string, d definition)
 	walk = func(path string, d definition) {
+		if d.Alias != "" { // the struct has the older name
+			return
+		}
 		if d.Ref != "" {
 			d = document.Defs[strings.TrimPrefix(d.Ref, "#/$defs/")]
 		}

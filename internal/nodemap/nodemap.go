@@ -187,6 +187,8 @@ type SSH struct {
 	Host string `json:"host,omitzero"`
 	// User is the login name.
 	User string `json:"user,omitzero"`
+	// Port is the SSH port. Once a node's settings are complete it is 0, and Options has the port.
+	Port int `json:"port,omitzero"`
 	// Key is the path of the private key file on the deployer; "" leaves the choice to ssh.
 	Key string `json:"key,omitzero"`
 	// HostKey holds the pinned public keys of the host, one a line; see [SSH.HostKeys].

@@ -23,15 +23,10 @@
         ];
       };
 
-      # What `deploy-ssh apply` deploys: every configuration, with these settings.
-      nodes = deploy-ssh.lib.mkNodes {
-        inherit (self) nixosConfigurations;
-        nodes = import ./nodes.nix;
-        rollout.ask = true; # ask before changing a host; --yes skips the question
-        # defaults.deploy.confirm = "5m";
-      };
+      # What `deploy-ssh apply` deploys.
+      nodes = import ./nodes.nix;
 
       # `nix flake check` refuses a node map that deploy-ssh would refuse.
-      checks = deploy-ssh.lib.checks self.nodes;
+      checks = deploy-ssh.lib.checks self;
     };
 }

@@ -1,13 +1,20 @@
-# How the hosts are reached, by name. deploy-ssh's docs/reference/node-map.md lists all fields.
+# The hosts to deploy. Each one gets the NixOS configuration of the same name.
+# deploy-ssh's docs/reference/node-map.md lists all fields.
 {
+  # Ask before changing a host; --yes skips the question.
+  rollout.ask = true;
+
+  # Settings for every host:
+  # defaults.deploy.autoRollback = true;
+
   web = {
     host = "web.example.org";
-    # ssh.options = [ "Port=2222" ];
+    # ssh.port = 2222;
 
-    # The key that `deploy-ssh hostkeys` prints: no other host gets a login.
+    # Pin the key that `deploy-ssh hostkeys` prints, so that no other machine can pose as this one.
     # ssh.hostKey = "ssh-ed25519 AAAA…";
 
-    # Once the host has been deployed to: the user that hosts/web.nix makes.
+    # After the first deploy, log in as the user that hosts/web.nix creates:
     # ssh.user = "deploy";
     # elevate = "sudo";
   };

@@ -30,12 +30,12 @@
       # What `deploy-ssh apply` deploys; checked by `nix flake check`.
       deploy-ssh.nodes.web = {
         host = "web.example.org";
-        # ssh.options = [ "Port=2222" ];
+        # ssh.port = 2222;
 
-        # The key that `deploy-ssh hostkeys` prints: no other host gets a login.
+        # Pin the key that `deploy-ssh hostkeys` prints, so that no other machine can pose as this one.
         # ssh.hostKey = "ssh-ed25519 AAAA…";
 
-        # Once the host has been deployed to: the user that hosts/web.nix makes.
+        # After the first deploy, log in as the user that hosts/web.nix creates:
         # ssh.user = "deploy";
         # elevate = "sudo";
       };

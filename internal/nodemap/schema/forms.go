@@ -21,7 +21,7 @@ func noForm(e *jsonschema.ValidationError, root any) []Problem {
 		return nil // it has no fields at all, which is a problem of its own
 	}
 	if object, ok := found.(map[string]any); ok && rule == "oneSource" {
-		if slices.ContainsFunc(slices.Collect(maps.Keys(object)), func(name string) bool { return !slices.Contains(properties("secret", ""), name) }) {
+		if slices.ContainsFunc(slices.Collect(maps.Keys(object)), func(name string) bool { return At(definitions()["secret"], []string{"properties", name}) == nil }) {
 			return nil // an unknown field is a problem of its own
 		}
 		given := "nothing"

@@ -25,10 +25,10 @@ func TestCheckContract(t *testing.T) {
 			name:     "unknown fields everywhere",
 			document: `{` + head + `,"noeds":null,"defaults":{"user":null,"ssh":{"hostKey":null}},"nodes":[{"name":"web","hots":null,"ssh":{"option":null}}]}`,
 			want: []string{
-				`defaults.ssh.hostKey: unknown field "hostKey" (known: key, options, user)`,
+				`defaults.ssh.hostKey: unknown field "hostKey" (known: key, options, port, user)`,
 				`defaults.user: unknown field "user"; write ssh.user (known: after, before, deploy, duringReboot, elevate, facts, modules, secrets, ssh)`,
 				`nodes[0].hots: unknown field "hots"; did you mean "host"? (known: ` + strings.Join(properties("node", "#/$defs/node"), ", ") + `)`,
-				`nodes[0].ssh.option: unknown field "option"; did you mean "options"? (known: host, hostKey, key, options, user)`,
+				`nodes[0].ssh.option: unknown field "option"; did you mean "options"? (known: host, hostKey, key, options, port, user)`,
 				`noeds: unknown field "noeds"; did you mean "nodes"? (known: combined, defaults, nodes, order, recipients, rollout)`,
 			},
 		},
@@ -75,7 +75,7 @@ func TestCheckContract(t *testing.T) {
 func TestUnknownFieldsSayWhatWasMeant(t *testing.T) {
 	for _, test := range []struct{ document, want string }{
 		{`{"nodes":{"web":{"hots":1}}}`, `; did you mean "host"?`},
-		{`{"nodes":{"web":{"Port":1}}}`, `; write options = [ "Port=…" ]`},
+		{`{"nodes":{"web":{"Port":1}}}`, `; write port`},
 		{`{"nodes":{"web":{"ProxyJump":1}}}`, `; an option of ssh_config is an item of options: options = [ "ProxyJump=…" ]`},
 		{`{"nodes":{"web":{"sshOpts":1}}}`, `, as in deploy-rs; write options; bare Key=Value`},
 		{`{"nodes":{"web":{"targetPort":1}}}`, `, as in colmena, morph and wire; write options = [ "Port=…" ]; the port`},
@@ -83,8 +83,8 @@ func TestUnknownFieldsSayWhatWasMeant(t *testing.T) {
 		{`{"nodes":{"web":{"magicRollback":1}}}`, `, as in deploy-rs; write deploy.confirm in the flake's map; on by default`},
 		{`{"nodes":{"web":{"hostname":1}}}`, `; write host`},
 		{`{"nodes":{"web":{"ssh":1}}}`, `; its fields stand here without it`},
-		{`{"nodes":{"web":{"zzz":1}}}`, `unknown field "zzz" (known: elevate, host, hostKey, key, options, user)`},
-		{`{"nodes":{"web":{"":1}}}`, `unknown field "" (known: elevate, host, hostKey, key, options, user)`},
+		{`{"nodes":{"web":{"zzz":1}}}`, `unknown field "zzz" (known: elevate, host, hostKey, key, options, port, user)`},
+		{`{"nodes":{"web":{"":1}}}`, `unknown field "" (known: elevate, host, hostKey, key, options, port, user)`},
 	} {
 		problems, err := Check(Environment, []byte(test.document))
 		if err != nil || len(problems) != 1 || !strings.Contains(problems[0].Text, test.want) {
@@ -115,7 +115,7 @@ func TestFieldsOfOthersElsewhere(t *testing.T) {
 		`{` + head + `,"defaults":{"sshUser":null},"nodes":[]}`:       `defaults.sshUser: unknown field "sshUser", as in deploy-rs; write ssh.user (known`,
 		`{` + head + `,"defaults":{"targetHost":null},"nodes":[]}`:    `defaults.targetHost: unknown field "targetHost" (known`,
 		`{` + head + `,"defaults":{"ssh":{"sudo":null}},"nodes":[]}`:  `defaults.ssh.sudo: unknown field "sudo" (known`,
-		`{` + head + `,"defaults":{"ssh":{"port":null}},"nodes":[]}`:  `defaults.ssh.port: unknown field "port"; write options = [ "Port=…" ] (known`,
+		`{` + head + `,"defaults":{"ssh":{"Port":null}},"nodes":[]}`:  `defaults.ssh.Port: unknown field "Port"; write port (known`,
 		`{` + head + `,"defaults":{"buildHost":null},"nodes":[]}`:     `write deploy.buildHost`,
 		`{` + head + `,"defaults":{"magicRollback":null},"nodes":[]}`: `write deploy.confirm`,
 	} {

@@ -23,15 +23,15 @@ func unknownField(name string, known []string) string {
 var synonyms = map[string]string{
 	"address": "host", "username": "ssh.user", "login": "ssh.user", "user": "ssh.user",
 	"identityfile": "ssh.key", "sshkey": "ssh.key", "keyfile": "ssh.key", "privatekey": "ssh.key", "key": "ssh.key",
-	"opts": "ssh.options", "options": "ssh.options", "port": portOption, "sshport": portOption,
+	"opts": "ssh.options", "options": "ssh.options", "port": "ssh.port", "sshport": "ssh.port",
 	"hostpublickey": "ssh.hostKey", "publickey": "ssh.hostKey", "publichostkey": "ssh.hostKey", "hostkey": "ssh.hostKey",
-	"confirm": "deploy.confirm", "settle": "deploy.settle", "buildhost": "deploy.buildHost", "reboot": "deploy.reboot",
-	"keep": "deploy.keep", "keepdays": "deploy.keepDays", "overwrite": "deploy.overwrite", "substitute": "deploy.substitute",
+	"confirm": "deploy.confirmTimeout", "confirmtimeout": "deploy.confirmTimeout", "settle": "deploy.settleTime", "settletime": "deploy.settleTime",
+	"goback": "deploy.autoRollback", "autorollback": "deploy.autoRollback", "keepgenerations": "deploy.keepGenerations",
+	"buildhost": "deploy.buildHost", "reboot": "deploy.reboot",
+	"keep": "deploy.keepGenerations", "keepdays": "deploy.keepDays", "overwrite": "deploy.overwrite", "substitute": "deploy.substitute",
 	"specialisation": "deploy.specialisation", "delta": "deploy.delta",
 	"system": "toplevel", "configuration": "toplevel", "config": "toplevel",
 }
-
-const portOption = `ssh.options = [ "Port=…" ]`
 
 // meant ends the sentence: `; write …`, `; did you mean …`, or nothing.
 func meant(name string, known []string) string {

@@ -70,6 +70,18 @@ func (d destination) contradicts(s nodemap.SSH) error {
 	if i := slices.IndexFunc(s.Options, isPort); i >= 0 && d.port != "" && s.Options[i][len("Port="):] != d.port {
 		return fmt.Errorf("the host has the port %s, but the options have %s; keep one of them", d.port, s.Options[i])
 	}
+	if d.port != "" && s.Port != 0 && strconv.Itoa(s.Port) != d.port {
+		return fmt.Errorf("the host has the port %s, but `port` is %d; keep one of them", d.port, s.Port)
+	}
+	return nil
+}
+
+// checkOnePort refuses settings whose `port` and Port option differ.
+func checkOnePort(s nodemap.SSH) error {
+	i := slices.IndexFunc(s.Options, isPort)
+	if i >= 0 && s.Port != 0 && s.Options[i][len("Port="):] != strconv.Itoa(s.Port) {
+		return fmt.Errorf("the port is %d, but the options have %s; keep one of them", s.Port, s.Options[i])
+	}
 	return nil
 }
 

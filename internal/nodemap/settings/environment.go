@@ -27,6 +27,8 @@ const (
 	KeyPasswordCommand = "DEPLOY_SSH_PASSWORD_COMMAND" // #nosec G101 -- the name of a variable
 	KeyEvalProcesses   = "DEPLOY_SSH_EVAL_PROCESSES"
 	KeyUntrusted       = "DEPLOY_SSH_UNTRUSTED"
+	// KeyAsk turns the question before a change on or off, whatever the map says.
+	KeyAsk = "DEPLOY_SSH_ASK"
 )
 
 const keyPrefix = "DEPLOY_SSH_"
@@ -84,6 +86,12 @@ var Keys = []Key{
 	key(KeyUntrusted, "1", func(env *Environment, value string) []Problem {
 		if env.Untrusted = value == "1"; !env.Untrusted && value != "0" {
 			return []Problem{{Source: KeyUntrusted, Text: fmt.Sprintf("%q: wanted 1 or 0", value)}}
+		}
+		return nil
+	}),
+	key(KeyAsk, "1", func(_ *Environment, value string) []Problem {
+		if value != "1" && value != "0" {
+			return []Problem{{Source: KeyAsk, Text: fmt.Sprintf("%q: expected 1 or 0", value)}}
 		}
 		return nil
 	}),

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -159,9 +160,12 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 	if node.Host == "" {
 		node.Host, node.Origins["host"] = node.Name, nodemap.OriginNodeName
 	}
-	// The port of a destination holds until a layer names another one, also if a layer replaces the options.
+	// A port from `port` or a URL applies until a layer names another one, even if a layer replaces the options.
 	var ported layer
 	for _, l := range slices.Concat(shared, own) {
+		if l.Port != 0 {
+			l.port, l.Port = strconv.Itoa(l.Port), 0
+		}
 		l.over(&node)
 		if l.port != "" || slices.ContainsFunc(l.Options, isPort) {
 			ported = l
@@ -274,6 +278,7 @@ func (l layer) check() []Problem {
 	}
 	add("host", CheckDestination(l.Host))
 	add("user", CheckUser(l.User))
+	add("port", checkOnePort(l.SSH))
 	add("key", CheckKey(l.Key))
 	_, err := ParseHostKeys(l.HostKey)
 	add("hostKey", err)

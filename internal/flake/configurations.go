@@ -1,0 +1,127 @@
+package flake
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
+)
+
+// configurationNames are the names in a flake's nixosConfigurations. A node with neither `toplevel` nor `profiles` gets
+// the configuration of its own name. The expression that reads a map can't see the flake's other outputs, so we ask
+// for them separately. Nil means that the map isn't in a flake, or that nobody has asked.
+type configurationNames struct{ names []string }
+
+func (c *configurationNames) has(name string) bool {
+	return c != nil && name != "" && slices.Contains(c.names, name)
+}
+
+// explain adds to the problem of a node without a system that there is no default for it.
+func (c *configurationNames) explain(f finding) problem {
+	if c == nil || f.Configuration == "" {
+		return f.problem
+	}
+	hint := nearest.Hint(f.Configuration, c.names)
+	if hint == "" {
+		hint = nearest.Hint(f.Configuration, []string{"defaults", "rollout", "recipients"})
+	}
+	if hint == "" {
+		hint = "; add that configuration, or set `toplevel` to a NixOS configuration, a derivation or a store path"
+	}
+	return problem{f.Path, fmt.Sprintf("the node has no `toplevel`, and the flake has no %s.%s%s", nodemap.Configurations, f.Configuration, hint)}
+}
+
+// decode reads Nix's answer about the map, and looks up the flake's configurations if a node needs one.
+func (s *Session) decode(ctx context.Context, answer []byte) (document, error) {
+	r := s.request
+	r.configurations = nil
+	needed := gjson.GetBytes(answer, `problems.#(configuration!="")`).Exists()
+	if needed && !gjson.GetBytes(answer, "theirs.tool").Exists() {
+		var err error
+		if r.configurations, err = s.configurations(ctx); err != nil {
+			return document{}, err
+		}
+	}
+	return decode(r, answer)
+}
+
+// configurations asks for the names of the flake's NixOS configurations. The error is a [*MapError].
+func (s *Session) configurations(ctx context.Context) (*configurationNames, error) {
+	if !strings.Contains(s.request.Ref, "#") {
+		return nil, nil
+	}
+	names, err := s.namesIn(ctx, nodemap.Configurations)
+	return &configurationNames{names}, err
+}
+
+// namesIn returns the attribute names of one of the flake's outputs; none if there is no such output.
+func (s *Session) namesIn(ctx context.Context, output string) (names []string, err error) {
+	question := "which names are in " + output + "?"
+	if text := s.recalled(question); text != nil && json.Unmarshal(text, &names) == nil {
+		return names, nil
+	}
+	flake, _, _ := strings.Cut(s.request.Ref, "#")
+	asking := Session{Evaluator: s.Evaluator, request: s.request}
+	asking.request.Ref, asking.request.Stderr = flake+"#"+output, nil
+	answer, err := asking.eval(ctx, child.Command{}, "--json", "--apply", "builtins.attrNames")
+	switch {
+	case err == nil:
+		err = json.Unmarshal(answer.Stdout, &names)
+	case lacks(err, output):
+		err = nil
+	}
+	if err != nil {
+		return nil, &MapError{Ref: asking.request.Ref, Cause: err}
+	}
+	s.remember(question, names)
+	return names, nil
+}
+
+// withoutSystem names the nodes of a usable map that take their systems from the flake's configurations.
+func (doc document) withoutSystem() (names []string) {
+	for _, f := range doc.Problems {
+		names = append(names, f.Configuration)
+	}
+	return names
+}
+
+// askConfigurations evaluates the default systems of the nodes that have none in the map.
+func (s *systems) askConfigurations(ctx context.Context) error {
+	if len(s.withoutSystem) == 0 {
+		return nil
+	}
+	limited, cancel := s.limited(ctx)
+	known, err := s.configurations(limited)
+	cancel()
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, f := range s.withoutSystem {
+		if known.has(f.Configuration) {
+			names = append(names, f.Configuration)
+			continue
+		}
+		s.wrong(s.places[f.Configuration], known.explain(f).of(s.request.Ref))
+		s.progress(f.Configuration)
+	}
+	s.withoutSystem = nil
+	if len(names) == 0 {
+		return nil
+	}
+	flake, attribute, _ := strings.Cut(s.request.Ref, "#")
+	s.about(flake, nodemap.Configurations)
+	s.request.byConfiguration = true
+	defer func() {
+		s.about(flake, attribute)
+		s.request.byConfiguration = false
+	}()
+	return s.ask(ctx, names)
+}
