@@ -44,7 +44,7 @@ func (h hearing) runsWanted() bool {
 // wrote reports whether the deploy has left the host other than it was.
 func (h hearing) wrote() bool {
 	lost := h.is.reboots != h.first.reboots
-	return h.did(didActivate|didSetProfile|didMakeEntry|didReboot) || len(h.m.stays) > 0 || h.did(didPlace) && !lost && !h.hasOldSecrets(true)
+	return h.did(didActivate|didSetProfile|didMakeEntry|didReboot) || len(h.m.stays) > 0 || h.changedProfiles() || h.did(didPlace) && !lost && !h.hasOldSecrets(true)
 }
 
 // hasOldSecrets reports whether no secret of the deploy has replaced an old one or, if only is set, is there at all.
@@ -71,16 +71,18 @@ func (h hearing) ever(was func(hostSnapshot) bool) bool {
 	return slices.ContainsFunc(h.m.history[h.m.since:], was)
 }
 
+func (h hearing) switchedSystem() bool { return h.Verdict == verdict.Switched && !h.m.wants.NoSystem }
+
 func (h hearing) hasRebooted() bool { return h.is.reboots != h.first.reboots }
 
 var oracleClaims = []oracleClaim{
 	// Good verdicts, and so the exit code 0.
 	{"its class is that of its verdict", func(hearing) bool { return true }, func(h hearing) bool { return h.Class == h.Verdict.Row().Class }},
-	{"runs what was asked for", func(h hearing) bool { return h.good() && h.runs || h.Verdict == verdict.Switched }, func(h hearing) bool {
+	{"runs what was asked for", func(h hearing) bool { return (h.good() && h.runs) || h.switchedSystem() }, func(h hearing) bool {
 		return h.runsWanted() && (h.specialisation == nil || (*h.specialisation == "") == (h.is.Running == h.Toplevel))
 	}},
-	{"boots what was asked for", func(h hearing) bool { return h.good() && h.boots || h.Verdict == verdict.Switched }, hearing.bootsWanted},
-	{"stores what was asked for", func(h hearing) bool { return h.good() && h.goal == job.GoalPush }, func(h hearing) bool {
+	{"boots what was asked for", func(h hearing) bool { return (h.good() && h.boots) || h.switchedSystem() }, hearing.bootsWanted},
+	{"stores what was asked for", func(h hearing) bool { return h.good() && h.goal == job.GoalPush && !h.m.wants.NoSystem }, func(h hearing) bool {
 		return h.m.stores(h.Toplevel) || slices.Contains(h.m.site.heard[h.Node], "FAULT: "+string(faultGarbage))
 	}},
 	{"has its secrets", func(h hearing) bool { return h.good() && h.secrets && !h.lenient }, func(h hearing) bool {
@@ -91,8 +93,15 @@ var oracleClaims = []oracleClaim{
 			return !slices.Contains(h.first.failed, unit) && !h.m.wants.Ignores(unit) && !h.says(unit)
 		})
 	}},
-	{"a login has worked", func(h hearing) bool { return h.good() && h.did(didActivate) }, func(h hearing) bool {
-		return h.m.flawOf(h.is.Running) != flawLocksOut && !h.m.turnedAway
+	{"a new login has worked since the last change", hearing.good, func(h hearing) bool { return h.m.untested == "" && !h.m.turnedAway }},
+	{"the deploy has locked nobody out", func(h hearing) bool { return h.good() && h.m.deeds != 0 }, func(h hearing) bool {
+		return h.is.letsIn || h.m.faulted
+	}},
+	{"the rollback lets people in again", func(h hearing) bool { return h.Verdict == verdict.WentBack || h.Verdict == verdict.RolledBack }, func(h hearing) bool {
+		return h.is.letsIn || h.m.lockedOut || h.m.down // no rollback undoes a step or a fault
+	}},
+	{"a login has failed", func(h hearing) bool { return h.Verdict == verdict.NoLogin }, func(h hearing) bool {
+		return h.m.turnedAway || !h.is.letsIn || h.m.faulted
 	}},
 	{"the host will not roll back", hearing.good, func(h hearing) bool {
 		return h.says("rolls the host back") || !h.runs || !slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.state == "waiting" })
@@ -101,14 +110,14 @@ var oracleClaims = []oracleClaim{
 	{"wrote only with the hold", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.trespassed }},
 	{"spoke to one machine", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.strayed }},
 	{"went no further than the goal", func(hearing) bool { return true }, func(h hearing) bool {
-		return (h.runs || !h.did(didActivate|didReboot|didStep)) && (h.boots || !h.did(didRunLoader))
+		return (h.runs || h.profiles || !h.did(didActivate|didReboot|didStep)) && (h.boots || !h.did(didRunLoader))
 	}},
 
 	// Fields. An initrd answers that no system runs, which the history does not have.
 	{"hostChanged is no", func(h hearing) bool { return h.HostChanged == verdict.No }, func(h hearing) bool { return !h.wrote() }},
 	{"hostChanged is yes", func(h hearing) bool { return h.HostChanged == verdict.Yes }, func(h hearing) bool {
 		// Nobody knows how far a call came that has failed.
-		return h.m.deeds != 0 || h.m.faulted || h.is.Systems != h.first.Systems || !slices.Equal(h.is.open, h.first.open) || slices.Contains(h.m.site.heard[h.Node], "follow test")
+		return h.m.deeds != 0 || h.m.faulted || h.is.Systems != h.first.Systems || !slices.Equal(h.is.open, h.first.open) || h.followed()
 	}},
 	{"from was read", func(h hearing) bool { return h.From != nil && h.From.Running != "" }, func(h hearing) bool {
 		return len(h.m.readings) == 0 || slices.ContainsFunc(h.m.readings, func(at int) bool { return h.read(h.From, at) })

@@ -9,14 +9,17 @@ import (
 // hostFault is something that happens once in the middle of a deploy.
 type hostFault struct {
 	kind faultKind
-	// at is a call, such as "test" or "do drain", or "phase NAME" for the record of that phase. The fault passes over the
-	// first skips of these. late says that it strikes when the call has had its effect, before the answer.
+	// at is a call, such as "test" or "do drain", "phase NAME" for the record of that phase, or anyMoment. The fault passes
+	// over the first skips of these. late says that it strikes when the call has had its effect, before the answer.
 	at    string
 	skips int
 	late  bool
 	// next, if not nil, waits for its moment when this one has struck.
 	next *hostFault
 }
+
+// anyMoment stands for every call, login and phase.
+const anyMoment = "anything"
 
 type faultKind string
 
@@ -30,6 +33,7 @@ const (
 	faultRival     faultKind = "somebody switches to another system"
 	faultRivalStep faultKind = "another deploy begins a step"
 	faultRivalHold faultKind = "another deploy takes the host for half a minute"
+	faultRivalHome faultKind = "somebody switches the profiles"
 	faultUnit      faultKind = "a unit fails"
 	faultNoUnits   faultKind = "systemd lists no units"
 	faultLockOut   faultKind = "sshd lets nobody in"
@@ -58,7 +62,10 @@ func (m *member) meets(event string, late bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f := m.fault
-	if f == nil || f.late != late || !strings.HasPrefix(strings.Replace(event, "accept finalize", "finalize", 1)+" ", f.at+" ") {
+	if f == nil || f.late != late {
+		return
+	}
+	if f.at != anyMoment && !strings.HasPrefix(strings.Replace(event, "accept finalize", "finalize", 1)+" ", f.at+" ") {
 		return
 	}
 	if f.skips--; f.skips >= 0 {
@@ -89,6 +96,10 @@ func (m *member) meets(event string, late bool) {
 		m.open = append(m.open, "rival before "+rivalSystem+" theirs")
 	case faultRivalHold:
 		m.heldBy("rival", 30*time.Second)
+	case faultRivalHome:
+		for _, p := range m.profiles {
+			p.switchTo(rivalPackage)
+		}
 	case faultUnit:
 		m.fail("db.service")
 	case faultOutage:
@@ -114,6 +125,7 @@ func (m *member) meets(event string, late bool) {
 		m.losesSecrets()
 	case faultSwapped:
 		m.dead, m.id, m.cloned = true, "id-stranger", false
+		m.gone = m.gone || m.os == macOS // nothing but the host key tells Macs apart, and ssh refuses another one
 	}
 	m.remember(unprompted)
 }

@@ -48,7 +48,7 @@ var errTaken = &remote.ExitError{Doing: "talking to the host", Status: 75, Words
 func (m *member) takeHold() error {
 	v := m.prelude
 	if v == nil {
-		m.trespassed = true
+		m.trespassed = m.os == "" && !m.user // only root on NixOS can take the lock
 		return nil
 	}
 	if h := m.hold; h.id != "" && h.id != v["hold_id"] && !strings.HasPrefix(fmt.Sprint(h.id, " ", h.until.Unix(), "."), v["hold_after"]) {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
 // fakeRun is a supervised run on a machine, as run.sh and back.sh of package activate do it.
@@ -149,6 +151,7 @@ func (m *machine) try(r *fakeRun) {
 	default:
 		if r.vars["restore"] != "" {
 			m.restoreSecrets(r.toplevel)
+			m.badKey = m.badKey && m.secrets["sshd"] == host.SecretSame
 		}
 		m.activate(r)
 	}
@@ -181,6 +184,7 @@ func (m *machine) activate(r *fakeRun) {
 		return
 	}
 	m.after(takes, func() {
+		r.by.risks("the activation of " + r.toplevel)
 		status := 0
 		switch {
 		case flaw == flawKilled:

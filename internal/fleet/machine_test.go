@@ -20,6 +20,9 @@ type machine struct {
 	id, container string
 	// cloned says that it gives the machine id of all clones in place of id, and forgets that it gives a new one in each boot.
 	cloned, forgets bool
+	// os is empty for NixOS. user says that logins are not root's.
+	os   string
+	user bool
 	// members are the nodes that lead here.
 	members []*member
 
@@ -32,6 +35,8 @@ type machine struct {
 	// systems describes those that have more than a name, and flaws those that don't work here.
 	systems map[string]fakeSystem
 	flaws   map[string]systemFlaw
+	// profiles are those beside the system, by name. Their packages can have flaws, too.
+	profiles map[string]*fakeProfile
 	// origins are the stamps, by "SYSTEM deployed", "SYSTEM rolled-back" and "SYSTEM foreign".
 	origins map[string]string
 
@@ -62,6 +67,10 @@ type machine struct {
 	switches, installs, restarts time.Duration
 	// down says that it is booting, and lockedOut that it lets nobody in until the next boot.
 	down, lockedOut bool
+	// badKey says that sshd was restarted with a secret with which it lets nobody in.
+	badKey bool
+	// drops says that a login that fails gets no answer, and so hangs until its time limit.
+	drops bool
 	// agenda is what will happen by itself in this boot, and now the time of what happens.
 	agenda []hostEvent
 	now    time.Time
@@ -176,7 +185,9 @@ func (m *machine) stores(system string) bool {
 }
 
 // letsIn reports whether a new login succeeds.
-func (m *machine) letsIn() bool { return !m.down && !m.lockedOut && m.flawOf(m.runs) != flawLocksOut }
+func (m *machine) letsIn() bool {
+	return !m.down && !m.lockedOut && !m.badKey && m.flawOf(m.runs) != flawLocksOut && !m.profileLocksOut()
+}
 
 func (m *machine) fail(unit string) {
 	if !slices.Contains(m.failed, unit) {
@@ -223,6 +234,10 @@ func (m *machine) reboot() {
 	m.losesSecrets()
 	m.agenda, m.supervised, m.unproven, m.accepted, m.activated = nil, nil, nil, nil, ""
 	m.halfway, m.unmade, m.lockedOut, m.down = false, "", false, true
+	m.badKey = false
+	for _, p := range m.profiles {
+		p.cutRuns()
+	}
 	m.repair("dies.service", "db.service")
 	if m.booted = m.boots; m.flawOf(m.boots) == flawFallback {
 		m.booted = earlier
@@ -297,7 +312,10 @@ func (m *machine) identity() string {
 // identified is what identify.sh prints.
 func (m *machine) identified() string {
 	var f factLines
-	f.say("uid", "0")
+	f.say("uid", map[bool]string{false: "0", true: "1000"}[m.user])
+	if m.os == macOS { // it has neither a machine id nor a boot id
+		return f.String() + "darwin yes\nobserved yes\n"
+	}
 	f.say("boot-id", m.bootID())
 	f.say("booted", m.booted)
 	return f.String() + m.identity()

@@ -81,12 +81,18 @@ func assignmentsOf(script string) (vars shellVars, rest string) {
 		if !ok || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_") != "" {
 			return vars, script
 		}
-		end := strings.IndexByte(quoted, '\'')
-		for strings.HasPrefix(quoted[end:], `'\''`) {
-			end += 4 + strings.IndexByte(quoted[end+4:], '\'')
-		}
-		vars[name], script = strings.ReplaceAll(quoted[:end], `'\''`, "'"), strings.TrimPrefix(quoted[end+1:], "\n")
+		vars[name], script = unquote(quoted)
+		script = strings.TrimPrefix(script, "\n")
 	}
+}
+
+// unquote reads a word of shell.Quote from a text that begins behind its opening quote.
+func unquote(quoted string) (word, rest string) {
+	end := strings.IndexByte(quoted, '\'')
+	for strings.HasPrefix(quoted[end:], `'\''`) {
+		end += 4 + strings.IndexByte(quoted[end+4:], '\'')
+	}
+	return strings.ReplaceAll(quoted[:end], `'\''`, "'"), quoted[end+1:]
 }
 
 // passTime waits, unless ctx ends first.
@@ -189,7 +195,7 @@ func (m *member) reopen(ctx context.Context) (err error) {
 		} else if m.inInitrd = m.locked.Load() && m.reboots > 0; m.inInitrd && !m.sharesKey {
 			err = &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting"}
 		} else {
-			m.dead = false
+			m.dead, m.untested = false, ""
 		}
 	})
 	return err
@@ -203,7 +209,10 @@ func (m *member) command(_ context.Context, _ string, stdout, _ io.Writer) (int,
 	return 0, err
 }
 
-// login is a fresh login, which knows only confirm.sh.
+// connectTimeout is how long ssh waits for a host that drops its packets.
+const connectTimeout = 10 * time.Second
+
+// login is a fresh login, which knows only confirm.sh and identify.sh.
 func (m *member) login(ctx context.Context) (_ remote.Connection, err error) {
 	if err := passTime(ctx, 3*m.latency); err != nil {
 		return nil, err
@@ -220,19 +229,32 @@ func (m *member) login(ctx context.Context) (_ remote.Connection, err error) {
 			err = &remote.Error{Kind: remote.Unreachable, Doing: "connecting", Words: "nobody answers"}
 		}
 	})
-	if err != nil {
+	if err != nil && m.drops {
+		m.meets("hanging login", true)
+		err = cmp.Or(passTime(ctx, connectTimeout), err)
+	}
+	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return nil, err
 	}
 	return &remotetest.Host{OnScript: func(ctx context.Context, text string, output io.Writer) (int, error) {
-		if !strings.Contains(text, "answer=confirmed") {
+		var vars shellVars
+		if strings.Contains(text, "answer=confirmed") {
+			vars, _ = assignmentsOf(text[strings.Index(text, "boot_id='"):])
+		} else if !strings.Contains(text, probe.Identify) {
 			panic("a fresh login does not expect this script:\n" + text)
 		}
-		vars, _ := assignmentsOf(text[strings.Index(text, "boot_id='"):])
 		answer := ""
 		m.touch(func() {
-			if m.turnedAway = false; vars["boot_id"] == m.bootID() {
+			switch {
+			case m.denies: // the login shell, or sudo, fails
+				m.denies, m.turnedAway = false, true
+				return
+			case vars == nil:
+				answer = strings.TrimSpace(m.identified())
+			case vars["boot_id"] == m.bootID():
 				answer = m.confirm(vars["id"])
 			}
+			m.turnedAway, m.untested = false, ""
 		})
 		m.meets("login", true)
 		var cut bool
@@ -272,20 +294,36 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 		_, err := io.WriteString(output, initrd)
 		return 0, err
 	}
-	vars, body := assignmentsOf(strings.TrimPrefix(text, probe.HostKeys))
+	profiles, text := profileCallsOf(strings.TrimPrefix(text, probe.HostKeys))
+	if len(profiles) == 1 && profiles[0].verb != "read" {
+		return exited(m.actOnProfile(ctx, profiles[0], output))
+	}
+	vars, body := assignmentsOf(text)
 	if _, follows := vars["offset"]; follows {
 		return exited(m.supervise(ctx, vars, output))
 	}
 	var f factLines
 	seen := -1
 	call, effect := m.understand(vars, body, &f, &status, func(toplevel string) {
-		f.WriteString(m.observation(toplevel, vars["salt"] != ""))
+		if text == probe.WithoutSystem {
+			f.WriteString(m.withoutSystem())
+		} else {
+			f.WriteString(m.observation(toplevel, vars["salt"] != ""))
+		}
 		seen = m.shows()
 	})
-	if err := m.exchange(ctx, call, func() error { effect(); return nil }); err != nil {
+	err = m.exchange(ctx, call, func() error {
+		for _, c := range profiles {
+			m.answerProfile(&f, c)
+		}
+		effect()
+		return nil
+	})
+	if err != nil {
 		return exited(err)
 	}
 	m.delivered(ctx, seen)
+	m.deliveredProfiles(ctx, seen, profiles)
 	_, err = io.WriteString(output, f.String())
 	return status, err
 }
@@ -296,6 +334,8 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 	given := func(name string) bool { _, ok := vars[name]; return ok }
 	toplevel := vars["toplevel"]
 	switch {
+	case has("\nsay no-system yes\n"):
+		return "probe", func() { observe("") }
 	case has("choose_generation"):
 		return "probe", func() {
 			number := m.choose(vars.number("generation"))

@@ -27,11 +27,12 @@ type hostTruth struct {
 	open        []string
 	secrets     map[string]host.SecretState
 	generations map[int]string
+	profiles    map[string]profileTruth
 }
 
 func (a hostTruth) equal(b hostTruth) bool {
 	return a.Systems == b.Systems && a.id == b.id && a.reboots == b.reboots && a.letsIn == b.letsIn && slices.Equal(a.failed, b.failed) &&
-		slices.Equal(a.open, b.open) && maps.Equal(a.secrets, b.secrets) && maps.Equal(a.generations, b.generations)
+		slices.Equal(a.open, b.open) && maps.Equal(a.secrets, b.secrets) && maps.Equal(a.generations, b.generations) && maps.Equal(a.profiles, b.profiles)
 }
 
 // hostSnapshot is a machine at a moment, and what has brought it there.
@@ -53,6 +54,7 @@ func (m *machine) remember(by snapshotCause) {
 	now := hostTruth{
 		Systems: host.Systems{Running: m.runs, Profile: m.profile, BootEntry: m.boots, Generation: m.generation},
 		id:      m.id, reboots: m.reboots, failed: m.failed, letsIn: m.letsIn(), open: m.open, secrets: m.secrets, generations: m.generations,
+		profiles: m.profileTruths(),
 	}
 	if by == wasRead || len(m.history) == 0 || !now.equal(m.history[len(m.history)-1].hostTruth) {
 		now.open, now.secrets, now.generations = slices.Clone(m.open), maps.Clone(m.secrets), maps.Clone(m.generations)
@@ -77,6 +79,7 @@ const (
 	didReboot
 	didPlace
 	didStep
+	didProfile
 )
 
 // witness is what a member has seen of the present run.
@@ -92,10 +95,22 @@ type witness struct {
 	trespassed bool
 	// stays are the steps that have acted and are not undone, and undone the others.
 	stays, undone []string
+	// activatedProfiles are those that the deploy has begun to activate. profileReadings are like readings, by profile.
+	activatedProfiles []*fakeProfile
+	profileReadings   map[string][]int
 	// turnedAway says that the last fresh login failed.
 	turnedAway bool
+	// untested is the last thing that the deploy has done that can lock people out, until a new login succeeds.
+	untested string
 	// faulted says that a fault has struck, struck that no answer has come since, and killed that the deployer is dead.
 	faulted, struck, killed bool
+}
+
+// risks notes that the member's deploy has done something after which logins may fail. A stranger's deploy has no member.
+func (m *member) risks(what string) {
+	if m != nil {
+		m.untested = what
+	}
 }
 
 // delivered notes that a reading has reached the deployer; -1 stands for none.
@@ -113,10 +128,12 @@ type hearing struct {
 	m *member
 	// first is the machine before the run, and is a state in which claims may hold.
 	first, is hostTruth
-	// What was asked for. runs and boots say whether that is about the running system and the boot entry.
-	goal                          job.Goal
-	runs, boots, secrets, lenient bool
-	specialisation                *string
+	// What was asked for. runs, boots and profiles say whether that is about the running system, the boot entry and the
+	// other profiles.
+	goal                                    job.Goal
+	runs, boots, profiles, secrets, lenient bool
+	rollback                                *job.Rollback
+	specialisation                          *string
 }
 
 // consultOracle fails the test if a result among the records is untrue. It returns the known untruths, by node.
@@ -163,11 +180,25 @@ func hearingOf(f *Fleet, m *member, r report.Result) hearing {
 	h.boots = h.goal == job.GoalSwitch || h.goal == job.GoalBoot
 	h.runs = h.goal == job.GoalSwitch || h.goal == job.GoalTest || h.goal == job.GoalBoot && f.Deploy.Reboot != nil && *f.Deploy.Reboot == "always"
 	h.secrets = (h.runs || h.goal == job.GoalSecrets) && !f.NoSecrets && f.Rollback == nil
+	h.rollback, h.profiles = f.Rollback, h.runs && h.boots && f.Rollback == nil
+	if m.wants.NoSystem {
+		h.runs, h.boots, h.secrets, h.profiles = false, false, false, h.goal == job.GoalSwitch
+	}
 	return h
 }
 
 // lastReading is the place in the history of the last reading, or else of the beginning.
 func (m *member) lastReading() int { return slices.Max(append([]int{m.since}, m.readings...)) }
+
+// statesSince are the states in which a claim may hold about something that was last read at this place in the history.
+func (m *member) statesSince(reading int) (states []hostTruth) {
+	for i := reading; i < len(m.history); i++ {
+		if i == len(m.history)-1 || m.history[i+1].by == unprompted || len(m.members) > 1 {
+			states = append(states, m.history[i].hostTruth)
+		}
+	}
+	return states
+}
 
 // hear tries each claim that the result makes.
 func (s *site) hear(h hearing) (known []string) {
@@ -176,20 +207,15 @@ func (s *site) hear(h hearing) (known []string) {
 	if m.killed {
 		return nil // nobody reads this result
 	}
-	var states []hostTruth
-	for i := m.lastReading(); i < len(m.history); i++ {
-		if i == len(m.history)-1 || m.history[i+1].by == unprompted || len(m.members) > 1 {
-			states = append(states, m.history[i].hostTruth)
-		}
-	}
-	for _, c := range oracleClaims {
+	states := m.statesSince(m.lastReading())
+	for _, c := range slices.Concat(oracleClaims, profileClaims) {
 		if !c.made(h) || slices.ContainsFunc(states, func(is hostTruth) bool { h.is = is; return c.holds(h) }) {
 			continue
 		}
 		untruth := string(h.Verdict) + ": " + c.name
 		known = append(known, untruth)
-		s.t.Errorf("untrue: %s\n%s", untruth, fmt.Sprintf("%s: %s\nmeaning: %s\nnext: %s\nnotes: %q\nfrom %+v to %+v\nthe machine was %+v\nand is %+v\ncalls: %s",
-			h.Node, h.Reason, h.Meaning, h.Next, h.Notes, h.From, h.To, h.first, h.is, strings.Join(slices.Compact(slices.Clone(s.heard[h.Node])), ", ")))
+		s.t.Errorf("untrue: %s\n%s", untruth, fmt.Sprintf("%s: %s\nmeaning: %s\nnext: %s\nnotes: %q\nfrom %+v to %+v\nprofiles: %s\nthe machine was %+v\nand is %+v\nno login since: %s\ncalls: %s",
+			h.Node, h.Reason, h.Meaning, h.Next, h.Notes, h.From, h.To, h.profileVerdicts(), h.first, h.is, m.untested, strings.Join(slices.Compact(slices.Clone(s.heard[h.Node])), ", ")))
 	}
 	return known
 }

@@ -76,7 +76,9 @@ func (j *randomJob) play(ctx context.Context) {
 		time.Sleep(j.waits)
 		for _, m := range s.nodes {
 			if j.then == "repaired" {
-				m.touch(func() { m.quirks, m.flaws, m.copyFails, m.refuses, m.lockedOut = quirks{}, nil, false, nil, false })
+				m.touch(func() {
+					m.quirks, m.flaws, m.copyFails, m.refuses, m.lockedOut, m.badKey = quirks{}, nil, false, nil, false, false
+				})
 			}
 		}
 		if j.then == "rollback" {

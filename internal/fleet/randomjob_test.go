@@ -75,6 +75,8 @@ type randomJob struct {
 	random *rand.Rand
 	// ids chooses the kinds of machine id, apart from all else.
 	ids *rand.Rand
+	// profileDice chooses all about profiles, so that a job without any stays the same when that changes.
+	profileDice *rand.Rand
 	// words describe it.
 	words []string
 
@@ -92,6 +94,8 @@ type randomJob struct {
 	racy bool
 	// sideBySide says that several nodes work at once.
 	sideBySide bool
+	// single says that the job has one node.
+	single bool
 
 	// calm says that little but the fault is wrong, so that the deploy gets to late moments.
 	calm   bool
@@ -124,10 +128,11 @@ func (j *randomJob) say(words string) {
 
 func newRandomJob(s *site, store fakeStore, seed uint64) *randomJob {
 	j := &randomJob{site: s, store: store, random: rand.New(rand.NewPCG(seed, 51)), texts: map[string]redact.Secret{}, unbuilt: map[string]error{}}
-	j.ids = rand.New(rand.NewPCG(seed, 1))
+	j.ids, j.profileDice = rand.New(rand.NewPCG(seed, 1)), rand.New(rand.NewPCG(seed, 2))
 	j.words = []string{fmt.Sprintf("job %d:", seed)}
 	j.calm = j.maybe(3, "calm")
 	count := oneOf(j, 1, 1, 1, 1, 2, 2, 3, 4)
+	j.single = count == 1
 	j.chooseFlags(count)
 	// Nodes mostly share their steps, as those of a map do.
 	before, after := j.chooseSteps()
@@ -262,6 +267,9 @@ func (j *randomJob) addNode(i int, before, after string) {
 		if m.cloned = j.ids.IntN(3) == 0; m.cloned {
 			j.say("is a clone")
 		}
+		if m.drops = j.ids.IntN(2) == 0; m.drops {
+			j.say("logins that fail hang")
+		}
 		if m.forgets = j.ids.IntN(8) == 0; m.forgets {
 			j.say("has a new id in each boot")
 		}
@@ -322,6 +330,7 @@ func (j *randomJob) addNode(i int, before, after string) {
 	if !j.racy && j.maybe(80, "does not evaluate") {
 		node.EvalError = "error: no"
 	}
+	j.chooseProfiles(m, &node)
 	j.nodes = append(j.nodes, node)
 }
 
@@ -469,6 +478,17 @@ func (j *randomJob) faultFor(node nodemap.Node) *hostFault {
 	if len(node.After) > 0 {
 		moments = append(moments, "ask", "probe", "accept", "close", "phase after", "phase review")
 	}
+	if node.NoSystem {
+		moments = slices.DeleteFunc(moments, func(at string) bool {
+			return slices.Contains([]string{"test", "finalize", "phase switch", "phase finalize"}, at)
+		})
+	}
+	for range node.Profiles {
+		moments = append(moments, "profile prepare", "profile begin", "profile begin", "profile follow", "profile follow", "profile accept", "phase profile", "login")
+	}
+	if j.victim.mayLockOut(node) {
+		moments = append(moments, slices.Repeat([]string{"hanging login"}, len(moments)/2)...)
+	}
 	if len(node.Secrets) > 0 {
 		moments = append(moments, "place", "place", "settle", "settle", "tidy", "tidy", "phase secrets", "phase restart")
 	}
@@ -491,11 +511,20 @@ func (j *randomJob) faultFor(node nodemap.Node) *hostFault {
 	if len(j.nodes) == 1 {
 		kinds = append(kinds, faultKill, faultKill, faultKill)
 	}
+	if len(node.Profiles) > 0 {
+		kinds = append(kinds, faultRivalHome, faultRivalHome)
+	}
+	if j.victim.os != "" {
+		kinds = slices.DeleteFunc(kinds, func(kind faultKind) bool { return kind == faultRival || kind == faultRivalTest })
+	}
 	f := &hostFault{kind: oneOf(j, kinds...), at: oneOf(j, moments...), late: oneOf(j, false, true)}
 	switch at := f.at; {
 	case at == "test" && j.random.IntN(8) == 0:
 		f.kind, f.late = faultOutage, true
+	case at == "hanging login":
+		f.kind, f.late = oneOf(j, f.kind, faultInterrupt), true
 	case at == "login":
+		f.skips = oneOf(j, 0, 0, min(len(node.Profiles)+len(node.Secrets)+len(node.After), 1))
 		f.kind = oneOf(j, f.kind, f.kind, faultTimeUp, faultLastLogin, faultReboot)
 	case at == "place" && strings.Contains(j.words[0], "--reboot"):
 		f.skips = j.random.IntN(2)

@@ -69,7 +69,10 @@ func (s drawer) Settle(ctx context.Context, _ placement.Host, how placement.Sett
 				all.Restarted = append(all.Restarted, verdict.Restarted{Name: name + ".service", Before: "active", After: "active"})
 			}
 		}
-		s.lockedOut = s.lockedOut || renewed("sshd")
+		if len(all.Restarted) > 0 {
+			s.risks("the restart of units with new secrets")
+		}
+		s.badKey = renewed("sshd") || (s.badKey && s.secrets["sshd"] == host.SecretSame)
 		var f factLines
 		s.sayDown(&f)
 		if all.After, err = host.Parse([]byte(f.String() + s.observation(how.Toplevel, true))); err != nil {

@@ -185,6 +185,9 @@ func (h hand) Do(ctx context.Context, step nodemap.Step, output io.Writer) error
 			h.stays = append(h.stays, step.Name)
 		}
 		h.deeds |= didStep
+		if !step.OnDeployer() {
+			h.risks("the step " + step.Name)
+		}
 		return h.act(step)
 	})
 	if acted {
@@ -209,7 +212,7 @@ func (h hand) note(step nodemap.Step) error {
 	switch {
 	case step.Run.Words[0] == "yield" || slices.ContainsFunc(h.open, foreign):
 		return &remote.ExitError{Doing: "dump", Status: 75, Words: "another deploy"}
-	case !slices.Contains(systems, h.runs):
+	case !a.Node.NoSystem && !slices.Contains(systems, h.runs):
 		return &remote.ExitError{Doing: step.Name, Status: 75, Words: "somebody has switched the host to " + h.runs + " meanwhile"}
 	}
 	h.forget(step.Name)

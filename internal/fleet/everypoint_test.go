@@ -1,0 +1,120 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// sweptJob is a deploy of one node, which [TestFaultAtEveryPoint] repeats.
+type sweptJob struct {
+	name string
+	// system is what the NixOS host has to do: "new", "same" or "reboot". Without a system it is "none", or another OS.
+	system string
+	goal   job.Goal
+	// secrets, after and profiles are as statesOf, stepsOf and profileNamed read them.
+	secrets, after, profiles string
+	// locksOut is the profile whose new package lets nobody in, or "nixos".
+	locksOut string
+	// want is the verdict without a fault.
+	want verdict.Verdict
+}
+
+// play deploys with the fault, and reports whether that has struck.
+func (j sweptJob) play(t *testing.T, toplevel string, fault *hostFault) (result report.Result, struck bool) {
+	s := newSite(t)
+	m := s.add("n")
+	m.secrets, m.drops, m.switches, m.fault = statesOf(j.secrets), true, 4*time.Second, fault
+	node, v := withSecrets(toplevel, m.secrets)
+	node.After = stepsOf(j.after)
+	switch j.system {
+	case "new":
+	case "reboot":
+		node.Deploy.Reboot = when("always")
+	case "same":
+		m.runs, m.profile, m.boots = toplevel, toplevel, toplevel
+	case otherLinux, macOS:
+		m.leaveNixOS(j.system)
+		dropSystem(&node)
+	default:
+		dropSystem(&node)
+	}
+	for name := range strings.FieldsSeq(j.profiles) {
+		p := profileNamed(name)
+		node.Profiles = append(node.Profiles, p)
+		m.addProfile(name, p.Kind, packageOf(name, "old"))
+	}
+	m.holds["health"] = false
+	m.flaws = map[string]systemFlaw{packageOf(j.locksOut, "new"): flawLocksOut}
+	if j.locksOut == "nixos" {
+		m.flaws[toplevel] = flawLocksOut
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	s.interrupt = cancel
+	f := s.fleetWith(func(f *Fleet) { f.Vault, f.Goal = v, j.goal })
+	return s.apply(ctx, f, []nodemap.Node{node}, nil)[0], m.faulted
+}
+
+// TestFaultAtEveryPoint interrupts a deploy, fails a call and cuts the connection, before and during each call and login in
+// turn. The oracle judges the results. A deploy that locks everybody out must not succeed, whatever happens.
+func TestFaultAtEveryPoint(t *testing.T) {
+	t.Parallel()
+	toplevel := system(t, "new")
+	for _, j := range []sweptJob{
+		{name: "everything", system: "new", secrets: "used:changed", after: "warm!", profiles: "home", want: verdict.Switched},
+		{name: "a secret", system: "same", secrets: "used:changed", want: verdict.Updated},
+		{name: "profiles alone", system: otherLinux, after: "warm!", profiles: "home app", want: verdict.Switched},
+		{name: "a step rolls all back", system: "new", after: "health?<", profiles: "home", want: verdict.WentBack},
+		{name: "a system locks out", system: "new", locksOut: "nixos", want: verdict.RolledBack},
+		{name: "a secret locks out", system: "same", secrets: "sshd:changed", want: verdict.NoLogin},
+		{name: "a secret locks out with the verb secrets", system: "same", goal: job.GoalSecrets, secrets: "sshd:changed", want: verdict.NoLogin},
+		{name: "a secret locks out beside a new system", system: "new", secrets: "sshd:changed", want: verdict.NoLogin},
+		{name: "a secret locks out after a reboot", system: "reboot", secrets: "sshd:changed", want: verdict.NoLogin},
+		{name: "a step locks out", system: "same", after: "firewall^*", want: verdict.NoLogin},
+		{name: "a step locks out without a system", system: "none", after: "firewall^", profiles: "app", want: verdict.NoLogin},
+		{name: "a home locks out beside a system", system: "new", profiles: "home", locksOut: "home", want: verdict.WentBack},
+		{name: "a custom profile locks out", system: otherLinux, profiles: "home app", locksOut: "app", want: verdict.WentBack},
+		{name: "nix-darwin locks out", system: macOS, profiles: "system", locksOut: "system", want: verdict.WentBack},
+	} {
+		t.Run(j.name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				if r, _ := j.play(t, toplevel, nil); r.Verdict != j.want {
+					t.Fatalf("without a fault: %s (%s), want %s", r.Verdict, r.Reason, j.want)
+				}
+			})
+			for _, kind := range []faultKind{faultInterrupt, faultDenied, faultLost} {
+				for _, late := range []bool{false, true} {
+					j.sweep(t, toplevel, hostFault{kind: kind, at: anyMoment, late: late})
+				}
+			}
+		})
+	}
+}
+
+// sweep moves a fault through the deploy until that ends before the fault's moment.
+func (j sweptJob) sweep(t *testing.T, toplevel string, fault hostFault) {
+	// Later moments only repeat the tries to log in to a host that lets nobody in.
+	const most = 60
+	for struck := true; struck && fault.skips < most; fault.skips++ {
+		struck = false
+		t.Run(fmt.Sprint(fault), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var r report.Result
+				r, struck = j.play(t, toplevel, new(fault))
+				if r.Verdict.Good() && !j.want.Good() {
+					t.Errorf("the verdict is %s, and %s without the fault", r.Verdict, j.want)
+				}
+			})
+		})
+	}
+}

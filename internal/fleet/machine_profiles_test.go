@@ -1,0 +1,346 @@
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+)
+
+// fakeProfile is a home-manager, nix-darwin or custom profile on a machine, as profile.sh of package script sees it.
+type fakeProfile struct {
+	kind nodemap.ProfileKind
+	// generations are the packages by number, and generation is the one that the link leads to; 0 without a link.
+	generations map[int]string
+	generation  int
+	// running is what home-manager or nix-darwin say that they have activated last.
+	running string
+	// active is the package whose activation has completed. It is empty while the profile is half activated. No script
+	// prints it: only the oracle knows.
+	active string
+	// noUser says that the profile's user does not exist, and readOnly that no run can be recorded.
+	noUser, readOnly bool
+	// stamps and scripts are the deploy record and the activation script of each package.
+	stamps, scripts map[string]string
+	runs            []*fakeProfileRun
+}
+
+// fakeProfileRun is an activation of a profile, with its rollback.
+type fakeProfileRun struct {
+	number         int
+	id, pkg, state string
+	// result and open are the files of those names.
+	result, open string
+	log          []string
+	// by is the member whose deploy has started it; nil for a stranger's.
+	by *member
+}
+
+// What goes wrong when a profile's package is activated. flawHangs, flawKilled and flawLocksOut apply to packages, too.
+const (
+	flawExits systemFlaw = "the activation fails"
+	flawIdle  systemFlaw = "the activation succeeds and does nothing"
+)
+
+// rivalPackage is what other people put into a profile.
+const rivalPackage = "/nix/store/00000000000000000000000000000004-rival-profile"
+
+// packageOf is the store path of a version of a profile.
+func packageOf(profile, version string) string {
+	return "/nix/store/" + strings.Repeat("0", 32) + "-" + profile + "-" + version
+}
+
+// addProfile gives the machine a profile whose generations are these packages. The last one is active.
+func (m *machine) addProfile(name string, kind nodemap.ProfileKind, packages ...string) *fakeProfile {
+	p := &fakeProfile{kind: kind, generations: map[int]string{}, stamps: map[string]string{}, scripts: map[string]string{}}
+	for _, pkg := range packages {
+		p.switchTo(pkg)
+	}
+	if m.profiles == nil {
+		m.profiles = map[string]*fakeProfile{}
+	}
+	m.profiles[name] = p
+	return p
+}
+
+func (p *fakeProfile) linked() string { return p.generations[p.generation] }
+
+func (p *fakeProfile) newest() int {
+	return slices.Max(append(slices.Collect(maps.Keys(p.generations)), 0))
+}
+
+// set is nix-env --set, which reuses the newest generation if that has the package.
+func (p *fakeProfile) set(pkg string) {
+	p.generation = p.newest()
+	if p.linked() != pkg {
+		p.generation++
+		p.generations[p.generation] = pkg
+	}
+}
+
+// switchTo is a successful deploy by another tool.
+func (p *fakeProfile) switchTo(pkg string) {
+	p.set(pkg)
+	p.running, p.active = pkg, pkg
+}
+
+// run returns the run with this number, or the last one for 0; nil if there is none.
+func (p *fakeProfile) run(number int) *fakeProfileRun {
+	for _, r := range slices.Backward(p.runs) {
+		if number == 0 || r.number == number {
+			return r
+		}
+	}
+	return nil
+}
+
+// cutRuns is what a reboot does to a profile.
+func (p *fakeProfile) cutRuns() {
+	for _, r := range p.runs {
+		if r.state == "running" {
+			r.state = "cut"
+		}
+	}
+}
+
+// beginProfileRun is begin and supervise of profile.sh.
+func (m *machine) beginProfileRun(by *member, p *fakeProfile, vars shellVars) {
+	r := &fakeProfileRun{number: vars.number("number"), id: vars["id"], pkg: vars["package"], state: "running", by: by}
+	p.runs = append(p.runs, r)
+	before, old, newest := p.generation, p.linked(), p.newest()
+	if vars["since"] != "" || vars.is("open") {
+		r.open = cmp.Or(vars["since"], fmt.Sprint(before, " ", old))
+	}
+	end := func(status, back string) {
+		if (status == "0" && !vars.is("open")) || (status != "0" && vars["since"] == "") {
+			r.open = ""
+		}
+		r.state, r.result = "ended", fmt.Sprint(p.generation, " ", status, " ", back)
+	}
+	m.attempt(p, r, r.pkg, vars.number("chosen"), vars.seconds("seconds"), func(status string) {
+		failed := p.generation
+		endRollback := func(back string) {
+			if failed > newest && failed != p.generation {
+				delete(p.generations, failed)
+			}
+			end(status, back)
+		}
+		switch {
+		case status == "0":
+			p.stamps[r.pkg] = cmp.Or(vars["stamp"], p.stamps[r.pkg])
+			if vars.number("chosen") == 0 {
+				p.scripts[r.pkg] = vars["activation"]
+			}
+			end(status, "-")
+		case failed == before:
+			end(status, "-")
+		case before == 0:
+			r.log, p.generation = append(r.log, vars["going_back"]), 0
+			endRollback(host.Removed)
+		default:
+			r.log = append(r.log, vars["going_back"])
+			m.attempt(p, r, old, before, vars.seconds("seconds"), endRollback)
+		}
+	})
+}
+
+// attempt sets the link and activates a package, in the given generation or else in a new one. Unless the run is killed, it
+// calls then with the exit status.
+func (m *machine) attempt(p *fakeProfile, r *fakeProfileRun, pkg string, generation int, limit time.Duration, then func(status string)) {
+	if generation == 0 {
+		p.set(pkg)
+	} else {
+		p.generation = generation
+	}
+	p.active, r.log = "", append(r.log, "activating "+pkg)
+	if r.by != nil {
+		r.by.deeds |= didProfile
+		r.by.activatedProfiles = append(r.by.activatedProfiles, p)
+	}
+	flaw, takes, status := m.flaws[pkg], m.switches/4, "0"
+	switch flaw {
+	case flawExits:
+		status = "1"
+	case flawHangs:
+		takes = 10 * time.Minute
+	}
+	if limit > 0 && takes > limit {
+		takes, status = limit, host.Late
+	}
+	m.after(takes, func() {
+		r.by.risks("the activation of " + pkg)
+		if flaw == flawKilled {
+			r.state = "cut"
+			return
+		}
+		// Somebody who has switched the profile meanwhile has the last word.
+		if status == "0" && flaw != flawIdle && p.linked() == pkg {
+			p.running, p.active = pkg, pkg
+		}
+		then(status)
+	})
+}
+
+// profileLocksOut reports whether an active profile keeps people from logging in.
+func (m *machine) profileLocksOut() bool {
+	for _, p := range m.profiles {
+		if m.flaws[p.running] == flawLocksOut {
+			return true
+		}
+	}
+	return false
+}
+
+// profileCall is a call of ask_profile.
+type profileCall struct {
+	name, user, verb string
+	vars             shellVars
+}
+
+// profileCallsOf takes the calls of ask_profile, and the functions in front of them, out of a script.
+func profileCallsOf(script string) (calls []profileCall, rest string) {
+	const call = "ask_profile '"
+	begin, first := strings.Index(script, "profile_script='"), strings.Index(script, "\n"+call)
+	if begin < 0 || first < 0 {
+		return nil, script
+	}
+	for rest = script[first+1:]; strings.HasPrefix(rest, call); {
+		rest = strings.TrimPrefix(rest, "ask_profile ")
+		var words [4]string
+		for i := range words {
+			words[i], rest = unquote(rest[1:])
+			rest = rest[1:] // a space, or the end of the line
+		}
+		vars, _ := assignmentsOf(words[2])
+		calls = append(calls, profileCall{words[0], words[1], words[3], vars})
+	}
+	return calls, script[:begin] + rest
+}
+
+// answerProfile does what a verb of profile.sh does, and prints its answer.
+func (m *member) answerProfile(f *factLines, c profileCall) {
+	var own factLines
+	defer func() {
+		f.say("profile-name", c.name)
+		f.say("of-profile", strings.Split(own.String(), "\n")...)
+	}()
+	p, number := m.profiles[c.name], c.vars.number("number")
+	if p == nil {
+		p = m.addProfile(c.name, nodemap.ProfileKind(c.vars["kind"]))
+	}
+	if p.noUser {
+		own.WriteString("the host has no user " + c.user + "\n")
+		return
+	}
+	switch c.verb {
+	case "read", "prepare", "follow":
+	case "begin":
+		if p.readOnly {
+			own.WriteString("unbegun yes\nmkdir: Read-only file system\n")
+			return
+		}
+		if p.run(number) == nil {
+			m.beginProfileRun(m, p, c.vars)
+		}
+	case "accept":
+		p.run(number).open = ""
+		own.say("read", "yes")
+		return
+	default:
+		panic("the host in memory does not know the verb " + c.verb + " of profile.sh")
+	}
+	if r := p.run(number); r != nil {
+		own.say("run", fmt.Sprint(r.number, " ", r.state, " ", r.id, " ", r.pkg))
+		own.say("process", "7")
+		own.say("result", r.result)
+		own.say("open", r.open)
+		if number > 0 {
+			own.say("log", r.log[min(c.vars.number("seen"), len(r.log)):]...)
+		}
+	}
+	p.describe(&own, c)
+}
+
+// describe is the function of that name in profile.sh.
+func (p *fakeProfile) describe(f *factLines, c profileCall) {
+	f.say("link", cmp.Or(c.vars["link"], "/nix/var/nix/profiles/per-user/root/"+c.name))
+	f.sayIf(p.generation > 0, "holds", fmt.Sprint(p.generation, " ", p.linked()))
+	if p.kind != nodemap.ProfileCustom {
+		f.say("running", p.running)
+		f.say("starts", p.linked())
+	}
+	f.say("stamp", p.stamps[p.linked()])
+	script, known := p.scripts[p.linked()]
+	f.sayIf(known && p.linked() == c.vars["wanted"] && script != c.vars["activation"], "other-script", "yes")
+	for _, number := range slices.Sorted(maps.Keys(p.generations)) {
+		pkg := p.generations[number]
+		f.sayIf(c.vars.is("history"), "past", fmt.Sprint(number, " ", 946000000+number, " ", pkg, " ", p.stamps[pkg]))
+	}
+	f.say("read", "yes")
+}
+
+// actOnProfile runs a script that has one call of ask_profile, with another verb than "read".
+func (m *member) actOnProfile(ctx context.Context, c profileCall, output io.Writer) error {
+	if c.verb == "follow" {
+		// The script waits up to a second. A longer wait spares the test hundreds of calls for an activation that hangs.
+		wait := time.Second
+		m.touch(func() {
+			if len(m.agenda) > 0 {
+				wait = min(20*time.Second, time.Until(m.agenda[0].at))
+			}
+		})
+		if err := passTime(ctx, wait); err != nil {
+			return err
+		}
+	}
+	var f factLines
+	seen := -1
+	err := m.exchange(ctx, "profile "+c.verb+" "+c.name, func() error {
+		if err := m.takeHold(); err != nil {
+			return err
+		}
+		m.answerProfile(&f, c)
+		f.WriteString(m.identified())
+		seen = m.shows()
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if c.verb != "accept" {
+		m.deliveredProfiles(ctx, seen, []profileCall{c})
+	}
+	_, err = io.WriteString(output, f.String())
+	return err
+}
+
+// withoutSystem is what nosystem.sh prints.
+func (m *machine) withoutSystem() string {
+	var f factLines
+	f.WriteString("no-system yes\nvalid yes\nmachine x86_64\nhostname m\ntool-nix-store /x\ntool-nix-env /x\n")
+	if m.os == "" {
+		f.say("nixos", "yes")
+		f.say("hold", m.sayHold())
+	}
+	f.say("open-step", m.open...)
+	return f.String() + m.identified()
+}
+
+// The systems of machines that don't run NixOS.
+const (
+	otherLinux = "another Linux"
+	macOS      = "macOS"
+)
+
+// leaveNixOS makes the machine one with another system.
+func (m *machine) leaveNixOS(os string) {
+	m.os, m.generation, m.generations = os, 0, map[int]string{}
+	m.runs, m.profile, m.boots, m.booted = "", "", "", ""
+}
