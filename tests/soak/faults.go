@@ -16,9 +16,20 @@ type fault struct {
 	blinds, fails bool
 	// reboots says that the host boots anew by the fault; inShop, that it hits only where the shop starts.
 	reboots, inShop bool
+	// inProfile says that it hits only a profile; rollsBack, that a deploy must undo its system as well as its profiles.
+	inProfile, rollsBack bool
+}
+
+// fits reports whether the fault can hit a deploy of this way.
+func (f fault) fits(w way) bool {
+	if f.inProfile {
+		return w.hasProfiles()
+	}
+	return w != profiles || f.set == ""
 }
 
 const repair = `[ ! -e /var/soak/loop ] || { rm /var/soak/loop; systemctl stop worker; systemctl reset-failed worker || :; }
+[ ! -e /root/.ssh/away ] || mv /root/.ssh/away /root/.ssh/authorized_keys
 rm -rf /var/soak; while umount -l /boot 2>/dev/null; do :; done`
 
 var faults = []fault{
@@ -37,7 +48,10 @@ var faults = []fault{
 	{name: "step fails", set: "mkdir -p /var/soak; touch /var/soak/step", fails: true},
 	{name: "service fails", set: "mkdir -p /var/soak; touch /var/soak/service", fails: true, inShop: true},
 	{name: "crash loop", set: "mkdir -p /var/soak; touch /var/soak/loop", fails: true},
-	{name: "health check fails", set: "mkdir -p /var/soak; touch /var/soak/check", fails: true},
+	{name: "health check fails", set: "mkdir -p /var/soak; touch /var/soak/check", fails: true, rollsBack: true},
+	{name: "profile's activation killed", strike: script(killProfileRuns), inProfile: true},
+	{name: "profile fails", set: breakProfile("/home/alice/active", "home"), fails: true, inProfile: true},
+	{name: "profile locks out", set: breakProfile("/root/active", "login"), fails: true, inProfile: true},
 	{name: swappedAddress}, // see swap.go
 	{name: "/boot is read-only", set: "mount --bind -o ro /boot /boot", fails: true},
 }

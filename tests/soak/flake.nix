@@ -1,5 +1,6 @@
-# The fleet of the soak. `.#round-N` brings every host to a system that none has seen before. A file in /var/soak on a
-# host makes a step or a service fail there, also after a reboot.
+# The fleet of the soak. `.#round-N` brings every host to a system that none has seen before. `.#beside-N` adds two
+# profiles, and `.#profiles-N` has only those. A file in /var/soak on a host makes a step, a service or a profile fail there,
+# also after a reboot.
 {
   outputs = { self }:
     let
@@ -69,8 +70,43 @@
           secrets.password = { file = "/root/soak/password-${name}"; restart = [ "shop.service" ]; };
         }) hosts;
       };
+      # Its activation notes its package in $HOME/active when it has run to its end. `flawed NAME` tests whether
+      # /var/soak/NAME is there and names another package, so that the rollback to that one works.
+      package = name: n: work: derivation {
+        name = "${name}-round-${toString n}";
+        system = "x86_64-linux";
+        builder = "/bin/sh";
+        PATH = "/usr/bin:/bin";
+        script = ''
+          #!/bin/sh -e
+          flawed() { [ -e "/var/soak/$1" ] && [ "$(cat "/var/soak/$1")" != ${placeholder "out"} ]; }
+          : >"$HOME/active"
+          sleep 0.3
+          ${work}
+          echo ${placeholder "out"} >"$HOME/active"
+        '';
+        args = [ "-ec" ''mkdir $out; echo 1 >$out/gen-version; printf %s "$script" >$out/activate; chmod +x $out/activate'' ];
+      };
+      profiles = n: {
+        home.user = "alice";
+        home.kind = "home-manager";
+        home.package = package "home" n ''
+          if flawed home; then exit 1; fi
+          mkdir -p "$HOME/.local/state/home-manager/gcroots"
+          ln -sfn ${placeholder "out"} "$HOME/.local/state/home-manager/gcroots/current-home"
+        '';
+        app.activate = "./activate";
+        app.package = package "app" n ''
+          [ ! -e "$HOME/.ssh/away" ] || mv "$HOME/.ssh/away" "$HOME/.ssh/authorized_keys"
+          if flawed login; then mv "$HOME/.ssh/authorized_keys" "$HOME/.ssh/away"; fi
+        '';
+      };
+      withProfiles = n: nodes: map (node: node // { profiles = profiles n; profilesOrder = [ "home" "app" ]; }) nodes;
+      beside = n: round n // { nodes = map (node: node // { profilesOrder = [ "system" "home" "app" ]; }) (withProfiles n (round n).nodes); };
+      profilesAlone = n: { nodes = withProfiles n (map (node: { inherit (node) name host; }) (round n).nodes); };
+      everyRound = name: nodeMap: listToAttrs (genList (n: { name = "${name}-${toString n}"; value = nodeMap n; }) rounds);
       # Each node has a system of its own here, because nodes that share one may share a machine.
       swapped = round 0 // { nodes = map (n: n // { toplevel = toplevels.mkToplevel { name = "own-${n.name}"; }; }) (round 0).nodes; };
     in
-    { first = system 0; inherit swapped; } // listToAttrs (genList (n: { name = "round-${toString n}"; value = round n; }) rounds);
+    { first = system 0; inherit swapped; } // everyRound "round" round // everyRound "beside" beside // everyRound "profiles" profilesAlone;
 }

@@ -55,9 +55,9 @@ type group struct {
 
 // calm plays three rounds without faults, which don't count. The first one removes what has expired. The second one removes
 // the generations that the first has kept as a way back. The third follows a garbage collection, and removes the stamps of
-// the systems that are gone.
+// the systems and profiles that are gone.
 func (g *group) calm(ctx context.Context) error {
-	for _, text := range []string{ageScript, ":", "nix-store --gc"} {
+	for _, text := range []string{ageScript, ":", dropOldProfiles + "; nix-store --gc"} {
 		if err := each(ctx, g.targets, func(t *target, ctx context.Context) error {
 			if err := t.rest(ctx); err != nil {
 				return err
@@ -66,7 +66,7 @@ func (g *group) calm(ctx context.Context) error {
 		}); err != nil {
 			return err
 		}
-		if err := g.apply(ctx, g.nextRound(plain), "--keep 1"); err != nil {
+		if err := g.apply(ctx, g.nextRound(beside), "--keep 1"); err != nil {
 			return err
 		}
 	}
@@ -138,8 +138,12 @@ func (g *group) chooseFaults(deploys []*deploy) {
 		if g.random.IntN(100) >= g.percent {
 			continue
 		}
-		usual := cmp.Or(g.usual[d.way], g.usual[plain])
-		d.fault, d.moment = g.faults[g.random.IntN(len(g.faults))], time.Duration(g.random.Float64()*float64(usual))
+		possible := slices.DeleteFunc(slices.Clone(g.faults), func(f fault) bool { return !f.fits(d.way) })
+		if len(possible) == 0 {
+			return
+		}
+		usual := cmp.Or(g.usual[d.way], g.usual[beside])
+		d.fault, d.moment = possible[g.random.IntN(len(possible))], time.Duration(g.random.Float64()*float64(usual))
 		if d.fault.signal != "" {
 			for _, other := range deploys {
 				other.fault, other.moment = d.fault, d.moment
@@ -224,8 +228,8 @@ func (g *group) call(ctx context.Context, deploys []*deploy, options string) (ri
 	if deploys[0].way == two {
 		round = deploys[0].round
 	}
-	fmt.Fprintf(&script, "echo $$ >%s\nexec env --default-signal=INT SOAK_PID=$$ deploy-ssh %s .#round-%d --json -p 0 %s %s </dev/null\n",
-		g.pidFile(), deploys[0].way.command(round), round, limits, options)
+	fmt.Fprintf(&script, "echo $$ >%s\nexec env --default-signal=INT SOAK_PID=$$ deploy-ssh %s %s --json -p 0 %s %s </dev/null\n",
+		g.pidFile(), deploys[0].way.command(round), deploys[0].way.nodeMap(round), limits, options)
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("the run has not ended after %v", patience))
 	defer cancel()
 	return g.rig.Deployer.Run(ctx, rig.Cmd{

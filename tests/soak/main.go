@@ -55,7 +55,7 @@ func main() {
 	flag.IntVar(&s.percent, "percent", 30, "how many of a hundred deploys get a fault")
 	flag.Uint64Var(&s.seed, "seed", uint64(time.Now().Unix()), "chooses the faults; the machine's timing still differs from call to call")
 	only := flag.String("only", "", "only the faults whose names contain this")
-	one := flag.String("way", "", "only rounds of this way: apply, reboot, rollback, lockstep or two")
+	one := flag.String("way", "", "only rounds of this way: apply, reboot, rollback, lockstep, two, beside or profiles")
 	flag.Parse()
 	s.ways = slices.DeleteFunc(slices.Clone(ways), func(w way) bool { return *one != "" && w != way(*one) })
 	if way(*one) == rollback {

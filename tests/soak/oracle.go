@@ -26,8 +26,11 @@ type state struct {
 	// Front is the number that the service's dependent has read; empty if that is down.
 	Front string
 	// Active is about the service, Open about steps and old secrets that the host keeps, Busy about a switch,
-	// a boot entry, a way back or a reboot. InPool is what the steps on the deployer have left.
+	// a boot entry, a rollback, a reboot or the activation of a profile. InPool is what the steps on the deployer have left.
 	Active, Open, Busy, InPool bool
+	// Home is a home-manager profile, and App a custom one. LetsIn says that App has left the deployer's key in its place.
+	Home, App profile
+	LetsIn    bool
 }
 
 // deploy is one node of one run.
@@ -65,7 +68,7 @@ func (d *deploy) definite() bool { return d.result != nil && d.result.Verdict !=
 // abandoned reports whether a signal has ended the run while a command was on its way. That command may start its step, its
 // switch or its boot entry only after the oracle's look.
 func (d *deploy) abandoned() bool {
-	return d.fault.signal == "KILL" && d.result == nil || d.fault.signal != "" && !d.definite() && strings.Contains(d.said(), "left the switch running")
+	return (d.fault.signal == "KILL" && d.result == nil) || (d.fault.signal != "" && d.result != nil && !d.definite())
 }
 
 // hit reports whether the fault came before the result.
@@ -111,6 +114,10 @@ func (d *deploy) said() string {
 
 // judge returns the promises that the deploy has broken.
 func (d *deploy) judge() (broken findings) {
+	if d.way == profiles {
+		return d.judgeWithoutSystem()
+	}
+	broken = d.judgeProfiles()
 	must := broken.unless
 	before, after := d.before, d.after
 	// A power cut can follow the program's last look, and an earlier deploy can end during this one. Both change
@@ -138,13 +145,21 @@ func (d *deploy) judge() (broken findings) {
 	if v.Good() {
 		// Without its secret the shop doesn't start, and a rollback brings none.
 		serves := d.secret() != ""
-		must(!d.fault.fails || d.fault.inShop && !serves, "a deploy that must fail ended well")
+		spared := (d.fault.inShop && !serves) || (d.fault.inProfile && !d.activatedProfiles())
+		must(!d.fault.fails || spared, "a deploy that must fail ended well")
 		must(d.wanted(after.Runs) && d.wanted(after.Boots) && d.wanted(after.Profile), "the host doesn't run and boot the wanted system")
 		must(d.way != reboot || d.wanted(after.Booted), "the host has not booted the wanted system")
 		must(cut || after.Secret == d.secret() && (after.Active && started || !serves), "the service doesn't run with its secret")
 		must(cut || after.Front == d.secret(), "the dependent doesn't run with the secret")
 		must(after.InPool && d.wanted(after.Pooled), "the host is out of the pool, or has never left it")
 		must(!after.Open || d.admits() || d.way == rollback && before.Open, "the host keeps open steps or old secrets, and the result doesn't say so")
+	}
+	if d.endedAtProfile() && v != verdict.Unknown { // the verdict is about the profile
+		must(d.result.HostChanged != verdict.No || d.wanted(before.Runs) || before.Busy, "the system has changed, and the result denies it")
+		must(after.Boots == before.Boots || before.Busy || (d.has(after.Home) && d.has(after.App)), "the boot entry was made without the profiles")
+		if v == verdict.WentBack || v.Row().HostChanged == verdict.No {
+			return append(broken, d.falseClaims()...)
+		}
 	}
 	if v.Row().HostChanged == verdict.No && alone {
 		must(after.Runs == before.Runs && after.Boots == before.Boots && after.Profile == before.Profile && !rebooted, "the host was changed")

@@ -123,9 +123,52 @@ func TestOracle(t *testing.T) {
 	}
 }
 
+// The oracle names each kind of false verdict about profiles.
+func TestOracleOfProfiles(t *testing.T) {
+	old, next, half := profile{"p-round-1", "p-round-1"}, profile{"p-round-2", "p-round-2"}, profile{Link: "p-round-2"}
+	for _, tt := range []struct {
+		node, app verdict.Verdict
+		after     profile
+		but       func(*deploy)
+		want      string
+	}{
+		{verdict.Switched, verdict.Switched, next, nil, ""},
+		{verdict.Switched, verdict.Switched, half, nil, "not linked and active"},
+		{verdict.Switched, verdict.Switched, next, func(d *deploy) { d.after.LetsIn = false }, "nobody can log in"},
+		{verdict.Switched, verdict.Switched, next, func(d *deploy) { d.after.Runs = "another" }, "something else"},
+		{verdict.Switched, verdict.Switched, next, func(d *deploy) { d.fault.fails = true }, "must fail"},
+		{verdict.Switched, verdict.Unchanged, next, nil, "was not up to date"},
+		{verdict.WentBack, verdict.WentBack, old, nil, ""},
+		{verdict.WentBack, verdict.WentBack, profile{Link: old.Link}, nil, "no working old package"},
+		{verdict.WentBack, verdict.WentBack, old, func(d *deploy) { d.after.LetsIn = false }, "nobody can log in"},
+		{verdict.WentBack, verdict.WentBack, old, func(d *deploy) { d.struck = time.Time{} }, "without a fault"},
+		{verdict.Partial, verdict.NotStarted, half, nil, "has changed"},
+		{verdict.Unreachable, verdict.NotStarted, old, func(d *deploy) { d.result.HostChanged = verdict.No }, "denies it"},
+		{verdict.ActivationFailed, verdict.ActivationFailed, half, nil, ""},
+		{verdict.ActivationFailed, verdict.ActivationFailed, half, func(d *deploy) { d.result.Profiles[1].To = &host.Profile{Package: old.Link} }, "not as the result shows"},
+		{verdict.Unknown, verdict.Unknown, half, nil, "could be asked"},
+		{verdict.Switched, verdict.Switched, next, func(d *deploy) { d.way = plain }, "without profiles has changed one"},
+	} {
+		d := &deploy{
+			way: profiles, round: 2, struck: time.Unix(1, 0),
+			before: state{Home: old, App: old, LetsIn: true}, after: state{Home: next, App: tt.after, LetsIn: true},
+			result: &report.Result{
+				Verdict: tt.node, Time: time.Unix(2, 0),
+				Profiles: []report.ProfileResult{{Name: "home", Verdict: verdict.Switched}, {Name: "app", Verdict: tt.app}},
+			},
+		}
+		if tt.but != nil {
+			tt.but(d)
+		}
+		if got := strings.Join(d.judge(), "; "); !strings.Contains(got, tt.want) || (tt.want == "" && got != "") {
+			t.Errorf("the oracle says %q, want %q:\n%v", got, tt.want, d)
+		}
+	}
+}
+
 // An abandoned deploy makes the oracle laxer for the next one, so nothing else may pass for one.
 func TestAbandoned(t *testing.T) {
-	left := &report.Result{Verdict: verdict.Unknown, Reason: "left the switch running"}
+	left := &report.Result{Verdict: verdict.Unknown}
 	for _, tt := range []struct {
 		signal string
 		result *report.Result
@@ -135,7 +178,7 @@ func TestAbandoned(t *testing.T) {
 		{"KILL", &report.Result{Verdict: verdict.Switched}, false},
 		{"INT", left, true},
 		{"INT", nil, false},
-		{"INT", &report.Result{Verdict: verdict.Unknown}, false},
+		{"INT", &report.Result{Verdict: verdict.NotStarted}, false},
 		{"", left, false},
 	} {
 		if d := (&deploy{fault: fault{signal: tt.signal}, result: tt.result}); d.abandoned() != tt.want {

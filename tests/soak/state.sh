@@ -13,6 +13,7 @@ for unit in /run/systemd/units/invocation:deploy-ssh-*-boot.service; do
 	id=${unit#*:deploy-ssh-}
 	[ ! -e "/run/deploy-ssh/${id%-boot.service}/boot.sh" ] || busy=true
 done
+if grep -qszx supervise /proc/[0-9]*/cmdline; then busy=true; fi
 case $(systemctl is-system-running) in running | degraded) ;; *) busy=true ;; esac
 if [ -e /run/deploy-ssh/lock ] && ! flock -n /run/deploy-ssh/lock true; then busy=true; fi
 [ ! -L /run/systemd/units/invocation:shop.service ] || active=true
@@ -40,6 +41,16 @@ read -r boot </proc/sys/kernel/random/boot_id
 last /var/lib/shop && started=$line
 last /var/lib/dumps && dumped=$line
 [ ! -L /run/systemd/units/invocation:front.service ] || { last /var/lib/front && front=$line; }
+# profile LINK HOME: prints what a profile points to, and what was activated.
+profile() {
+	last "$2/active"
+	printf '{"Link": "%s", "Active": "%s"}' "$(readlink -e "$1")" "$line"
+}
+home=$(profile /home/alice/.local/state/nix/profiles/home-manager /home/alice)
+app=$(profile /nix/var/nix/profiles/per-user/root/app /root)
+lets_in=false
+[ ! -e /root/.ssh/authorized_keys ] || lets_in=true
 printf '%s\n' "{\"Boot\": \"$boot\", \"Runs\": \"$runs\", \"Boots\": \"${boots%/init}\", \"Profile\": \"$profile\",
 \"Booted\": \"$booted\", \"Earlier\": \"$earlier\", \"Kept\": \"$kept\", \"KeptFor\": \"$kept_for\",
+\"Home\": $home, \"App\": $app, \"LetsIn\": $lets_in,
 \"Secret\": \"$serial\", \"Started\": \"$started\", \"Front\": \"$front\", \"Dumped\": \"$dumped\", \"Active\": $active, \"Open\": $open, \"Busy\": $busy}"

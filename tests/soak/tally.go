@@ -64,7 +64,7 @@ func (t *tally) print(out io.Writer) {
 		rows = append(rows, f.name)
 	}
 	t.table(out, "fault", rows...)
-	t.table(out, "way", string(plain), string(reboot), string(rollback), string(lockstep), string(two))
+	t.table(out, "way", string(plain), string(reboot), string(rollback), string(lockstep), string(two), string(beside), string(profiles))
 }
 
 func (t *tally) table(out io.Writer, heading string, rows ...string) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -18,7 +19,7 @@ func (g *group) twoOperators(ctx context.Context, first []*deploy) error {
 		out     rig.Result
 	}
 	second := g.nextRound(two)
-	both := []*operator{{deploys: first}, {deploys: second, after: time.Duration(g.random.Float64() * float64(g.usual[plain]))}}
+	both := []*operator{{deploys: first}, {deploys: second, after: time.Duration(g.random.Float64() * float64(cmp.Or(g.usual[plain], g.usual[beside])))}}
 	g.begun.Add(int64(len(first) + len(second)))
 	for i, d := range second {
 		d.serial = first[i].serial // they share the secret's file

@@ -16,10 +16,24 @@ const (
 	lockstep way = "lockstep"
 	// two has two operators; see two.go.
 	two way = "two"
+	// beside deploys two profiles beside the system, and profiles only those; see profiles.go.
+	beside   way = "beside"
+	profiles way = "profiles"
 )
 
 // ways has each one as often as it is drawn.
-var ways = []way{plain, plain, plain, reboot, rollback, lockstep, two}
+var ways = []way{plain, plain, beside, beside, profiles, reboot, rollback, lockstep, two}
+
+func (w way) hasProfiles() bool { return w == beside || w == profiles }
+
+// nodeMap is the flake's attribute for a round.
+func (w way) nodeMap(round int) string {
+	name := "round"
+	if w.hasProfiles() {
+		name = string(w)
+	}
+	return ".#" + name + "-" + strconv.Itoa(round)
+}
 
 // stopRule is that of lockstep: one node's fault halts the others wherever they are.
 const stopRule = "--max-failures 0"
@@ -33,8 +47,10 @@ func (w way) command(round int) string {
 		return reboots
 	case w == reboot:
 		return reboots + " --goal switch" + wayBack
-	case w == two:
+	case w == two || w == beside:
 		return plain.command(round)
+	case w == profiles: // a deploy of the system may have left unfinished steps
+		return plain.command(round) + " --no-steps"
 	case w == lockstep:
 		return "apply --strategy lockstep " + stopRule + wayBack
 	}
@@ -44,7 +60,7 @@ func (w way) command(round int) string {
 // chooseWay draws the way of a new round. Nobody can tell where a rollback should take a host that is still changing.
 func (g *group) chooseWay() way {
 	w := g.ways[g.random.IntN(len(g.ways))]
-	if (w == rollback || w == two) && g.busy() {
+	if (w == rollback || w == two || w == profiles) && g.busy() {
 		return plain
 	}
 	return w
