@@ -68,7 +68,10 @@ func (j sweptJob) play(t *testing.T, toplevel string, fault *hostFault) (result 
 // turn. The oracle judges the results. A deploy that locks everybody out must not succeed, whatever happens.
 func TestFaultAtEveryPoint(t *testing.T) {
 	t.Parallel()
-	toplevel := system(t, "new")
+	toplevel, kinds := system(t, "new"), []faultKind{faultInterrupt, faultDenied, faultLost}
+	if testing.Short() {
+		kinds = kinds[:1]
+	}
 	for _, j := range []sweptJob{
 		{name: "everything", system: "new", secrets: "used:changed", after: "warm!", profiles: "home", want: verdict.Switched},
 		{name: "a secret", system: "same", secrets: "used:changed", want: verdict.Updated},
@@ -92,7 +95,7 @@ func TestFaultAtEveryPoint(t *testing.T) {
 					t.Fatalf("without a fault: %s (%s), want %s", r.Verdict, r.Reason, j.want)
 				}
 			})
-			for _, kind := range []faultKind{faultInterrupt, faultDenied, faultLost} {
+			for _, kind := range kinds {
 				for _, late := range []bool{false, true} {
 					j.sweep(t, toplevel, hostFault{kind: kind, at: anyMoment, late: late})
 				}

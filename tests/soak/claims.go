@@ -11,12 +11,12 @@ import (
 // What a result can say about the boot entry, in the program's words.
 var (
 	bootsWanted = []string{
-		"runs the wanted system and boots it", "entry leads to the wanted system", "a reboot starts the wanted system",
+		"runs the new system and boots it", "is set to boot the new system", "a reboot starts the new system",
 		"the host boots this system", "which it boots", "the boot entry is made", "the boot entry was made before that",
-		"after the reboot into the wanted system", "the rest of the deploy is done",
+		"after the reboot into the new system", "the rest of the deploy is done",
 	}
 	bootsAsBefore = []string{
-		"boot entry was not touched", "boot entry were not touched", "starts the previous default", "boots what it did before",
+		"boot entry was not touched", "boot entry were not touched", "starts the previous system", "boots what it did before",
 		"boot entry was not made", "before the boot entry was made",
 	}
 	bootsAnother = []string{"a reboot starts another system", "a reboot starts neither"}
@@ -34,14 +34,14 @@ func (d *deploy) falseClaims() (broken findings) {
 	text := d.said() + "; " + r.Meaning
 	same, wanted, saysWanted := after.Boots == before.Boots || before.Busy, d.wanted(after.Boots), mentions(text, bootsWanted...)
 
-	broken.unless(wanted || !saysWanted, "the result says that the host boots the wanted system")
+	broken.unless(wanted || !saysWanted, "the result says that the host boots the new system")
 	broken.unless(same || !mentions(text, bootsAsBefore...), "the result says that the boot entry is as before")
-	broken.unless(!wanted || saysWanted || !mentions(text, bootsAnother...) && r.Verdict != verdict.Unfinalized, "the result hides that the host boots the wanted system")
+	broken.unless(!wanted || saysWanted || !mentions(text, bootsAnother...) && r.Verdict != verdict.Unfinalized, "the result hides that the host boots the new system")
 	// Otherwise a new wording would pass unchecked.
 	known := slices.Concat(bootsWanted, bootsAsBefore, bootsAnother, bootsUnread)
 	broken.unless(!mentions(r.Meaning, "boot entry", "reboot starts", " boots") || mentions(r.Meaning, known...), "claims.go doesn't know what this means for the boot entry: "+r.Meaning)
 
-	broken.unless(!d.wanted(after.Runs) || !mentions(r.Meaning, "does not run the wanted system"), "the result denies that the host runs the wanted system")
+	broken.unless(!d.wanted(after.Runs) || !mentions(r.Meaning, "does not run the new system"), "the result denies that the host runs the new system")
 	broken.unless(!mentions(r.Next, "these units") || strings.Contains(r.Reason, ".service"), "the advice is about units, and the reason names none")
 	broken.unless(!r.Rebooted || d.rebooted(), "the result says that the host has rebooted")
 	broken.unless(r.Toplevel == "" || d.wanted(r.Toplevel), "the result is about another system than the wanted one")

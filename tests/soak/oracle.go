@@ -147,8 +147,8 @@ func (d *deploy) judge() (broken findings) {
 		serves := d.secret() != ""
 		spared := (d.fault.inShop && !serves) || (d.fault.inProfile && !d.activatedProfiles())
 		must(!d.fault.fails || spared, "a deploy that must fail ended well")
-		must(d.wanted(after.Runs) && d.wanted(after.Boots) && d.wanted(after.Profile), "the host doesn't run and boot the wanted system")
-		must(d.way != reboot || d.wanted(after.Booted), "the host has not booted the wanted system")
+		must(d.wanted(after.Runs) && d.wanted(after.Boots) && d.wanted(after.Profile), "the host doesn't run and boot the new system")
+		must(d.way != reboot || d.wanted(after.Booted), "the host has not booted the new system")
 		must(cut || after.Secret == d.secret() && (after.Active && started || !serves), "the service doesn't run with its secret")
 		must(cut || after.Front == d.secret(), "the dependent doesn't run with the secret")
 		must(after.InPool && d.wanted(after.Pooled), "the host is out of the pool, or has never left it")
@@ -180,12 +180,12 @@ func (d *deploy) judge() (broken findings) {
 	case verdict.Unknown:
 		must(d.fault.blinds, "the result is unknown, although the host could be asked")
 	case verdict.WentBack, verdict.RolledBack, verdict.Superseded:
-		must(!d.wanted(after.Runs), "the host runs the wanted system")
+		must(!d.wanted(after.Runs), "the host runs the new system")
 	case verdict.Rebooted:
 		// These two make the boot entry ahead of their last phases, so a power cut can start the wanted system.
-		must(!d.wanted(after.Runs) || !triesFirst, "the host runs the wanted system")
+		must(!d.wanted(after.Runs) || !triesFirst, "the host runs the new system")
 	case verdict.Degraded, verdict.Partial, verdict.AfterFailed, verdict.NoLogin:
-		must(d.wanted(after.Runs) || cut, "the host doesn't run the wanted system")
+		must(d.wanted(after.Runs) || cut, "the host doesn't run the new system")
 	case verdict.NotRebooted:
 		must(d.way == reboot && d.wanted(after.Boots) && (!rebooted || cut), "the host has rebooted, or was not ready to")
 	}
@@ -203,7 +203,7 @@ func (d *deploy) judge() (broken findings) {
 
 // admits reports whether the result says that steps or secrets are left half done.
 func (d *deploy) admits() bool {
-	for _, words := range []string{"NOT UNDONE", "NOT RESTORED", "neither finished nor undone", "but stay open", "the host still has"} {
+	for _, words := range []string{"NOT UNDONE", "NOT RESTORED", "unfinished steps:", "but stay open", "the host still has"} {
 		if strings.Contains(d.said(), words) {
 			return true
 		}

@@ -38,7 +38,7 @@ func TestOracle(t *testing.T) {
 	says := func(reason, meaning, next string) func(*deploy) {
 		return func(d *deploy) { d.result.Reason, d.result.Meaning, d.result.Next = reason, meaning, next }
 	}
-	const oldEntry = "A reboot starts the previous default system."
+	const oldEntry = "A reboot starts the previous system."
 	for _, tt := range []struct {
 		verdict verdict.Verdict
 		after   state
@@ -69,13 +69,13 @@ func TestOracle(t *testing.T) {
 		{verdict.Superseded, before, func(d *deploy) { overtaken(d); d.before.Busy = false }, "without a fault"},
 		{verdict.Superseded, before, overtaken, ""},
 		{verdict.Superseded, before, func(d *deploy) { overtaken(d); d.result.Reason = "somebody else" }, "without a fault"},
-		{verdict.Superseded, done, overtaken, "runs the wanted"},
-		{verdict.RolledBack, done, nil, "runs the wanted"},
+		{verdict.Superseded, done, overtaken, "runs the new"},
+		{verdict.RolledBack, done, nil, "runs the new"},
 		{verdict.Degraded, before, nil, "doesn't run the wanted"},
 		{verdict.Degraded, done, nil, "nothing has broken it"},
 		{verdict.Degraded, done, func(d *deploy) { d.after.Active = false }, ""},
 		{verdict.AfterFailed, done, nil, "entry was touched"},
-		{verdict.Unfinalized, done, nil, "boots the wanted"},
+		{verdict.Unfinalized, done, nil, "boots the new"},
 		{verdict.Rebooted, before, nil, "has not rebooted"},
 		{verdict.Unknown, done, nil, "could be asked"},
 		{verdict.Unknown, done, func(d *deploy) { d.fault.blinds = true }, ""},
@@ -98,13 +98,13 @@ func TestOracle(t *testing.T) {
 		{verdict.Unfinalized, halted, in(lockstep, stopped, func(d *deploy) { d.otherFailed = false }), "without a fault"},
 		{verdict.Unfinalized, done, in(lockstep, stopped), "hides"},
 
-		{verdict.Rebooted, done, power, "runs the wanted"},
+		{verdict.Rebooted, done, power, "runs the new"},
 		{verdict.Rebooted, booted, in(reboot, power), ""},
-		{verdict.Rebooted, booted, in(reboot, power, says("", "The host does not run the wanted system.", "")), "denies"},
+		{verdict.Rebooted, booted, in(reboot, power, says("", "The host does not run the new system.", "")), "denies"},
 		{verdict.NoLogin, booted, in(reboot), ""},
 		{verdict.NoLogin, booted, in(reboot, says("", "The system profile and the boot entry were not touched.", "")), "as before"},
 		{verdict.Degraded, booted, in(reboot, says("", oldEntry, "")), "as before"},
-		{verdict.Degraded, booted, in(reboot, says("the host boots this system", "A reboot starts the wanted system.", "")), ""},
+		{verdict.Degraded, booted, in(reboot, says("the host boots this system", "A reboot starts the new system.", "")), ""},
 		{verdict.Degraded, booted, in(reboot, says("a step failed", "", "Fix these units.")), "names none"},
 		{verdict.Degraded, booted, in(reboot, says("shop.service failed", "", "Fix these units.")), ""},
 		{verdict.Unfinalized, halted, says("the host boots this system", "", ""), "says that the host boots"},
