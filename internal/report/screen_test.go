@@ -98,7 +98,7 @@ Host key verification failed.`, again)
 func TestSummaryKeepsDifferences(t *testing.T) {
 	results := alike("web", 60, verdict.Unreachable, "NODE: no route")
 	results[20].Reason, results[30].Next, results[40].HostChanged = "unknown name", "Start the jump host.", verdict.Maybe
-	got := summaryOf(Text{Width: 80}, results)
+	got := summaryOf(Text{Width: 80, LongForm: "deploy-ssh report"}, results)
 	for _, want := range []string{"web21  unreachable (host not changed)  unknown name", "web31: no route\n       next   Start the jump host.", "web41  unreachable (host may have changed)"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in:\n%s", want, got)
@@ -112,9 +112,13 @@ func TestSelecting(t *testing.T) {
 		"deploy-ssh exec --on a -- x --on a y": "deploy-ssh exec --on a,b -- x --on a y",
 		"deploy-ssh rollback --on ab":          "",
 		"deploy-ssh exec -- x --on a":          "",
+		"deploy-ssh rollback a --to 3":         "deploy-ssh rollback a b --to 3",
+		"deploy-ssh status ./fleet a":          "deploy-ssh status ./fleet a b",
+		"deploy-ssh apply --replace a":         "",
+		"deploy-ssh exec -- a":                 "",
 		"other --on a":                         "",
 	} {
-		if got := selecting(line, "a", "a,b"); got != cmp.Or(want, line) {
+		if got := selecting(line, "a", []string{"a", "b"}); got != cmp.Or(want, line) {
 			t.Errorf("%q became %q", line, got)
 		}
 	}

@@ -51,7 +51,7 @@ func someNodes(nodes []string) string {
 }
 
 // jointCommands returns the commands of several nodes, each once, by purpose. Calls of deploy-ssh
-// that differ only in the node after --on become one call for all these nodes.
+// that differ only in their node become one call for all these nodes.
 func jointCommands(results []Result) [][]Command {
 	var purposes []string
 	lines := map[string][]shared{}
@@ -60,23 +60,35 @@ func jointCommands(results []Result) [][]Command {
 			if lines[c.Purpose] == nil {
 				purposes = append(purposes, c.Purpose)
 			}
-			lines[c.Purpose] = share(lines[c.Purpose], r.Node, selecting(c.Line, r.Node, ""), c.Line)
+			lines[c.Purpose] = share(lines[c.Purpose], r.Node, selecting(c.Line, r.Node, nil), c.Line)
 		}
 	}
 	all := make([][]Command, len(purposes))
 	for i, purpose := range purposes {
 		for _, s := range lines[purpose] {
-			all[i] = append(all[i], Command{purpose, selecting(s.text, s.nodes[0], strings.Join(s.nodes, ","))})
+			all[i] = append(all[i], Command{purpose, selecting(s.text, s.nodes[0], s.nodes)})
 		}
 	}
 	return all
 }
 
 // selecting changes a call of deploy-ssh that selects one node so that it selects others.
-func selecting(line, node, others string) string {
-	before, after, found := strings.Cut(line+" ", " --on "+node+" ")
-	if !found || !strings.HasPrefix(line, "deploy-ssh ") || strings.Contains(before+" ", " -- ") {
+func selecting(line, node string, others []string) string {
+	words := strings.Split(line, " ")
+	if words[0] != "deploy-ssh" {
 		return line
 	}
-	return strings.TrimSuffix(before+" --on "+others+" "+after, " ")
+	flags := false
+	for i := 2; i < len(words) && words[i] != "--"; i++ {
+		switch {
+		case words[i] == node && words[i-1] == "--on":
+			words[i] = strings.Join(others, ",")
+			return strings.Join(words, " ")
+		case words[i] == node && !flags && i <= 3: // after the verb, or after the flake
+			words[i] = strings.Join(others, " ")
+			return strings.Join(words, " ")
+		}
+		flags = flags || strings.HasPrefix(words[i], "-")
+	}
+	return line
 }

@@ -56,7 +56,7 @@ func TestTeams(t *testing.T) {
 
 	// After a degraded rollback, the newest generation that doesn't run is the one that the host has just left.
 	sh(t, web1, "touch /run/breaks-a1")
-	bob(4, "deploy-ssh rollback", "degraded", `output +/root/\S+\.logs/web1\.log`)
+	bob(4, "deploy-ssh rollback", "degraded", `log +/root/\S+\.logs/web1\.log`)
 	bob(0, `cd "$(deploy-ssh report | sed -n 's/^output of the hosts: //p')"; stat -c %a . web1.log; cat web1.log`, "^700\n600\n", `switch \| .*app.service`)
 	sh(t, web1, "rm /run/breaks-a1")
 	bob(0, "deploy-ssh rollback --retry-failed")

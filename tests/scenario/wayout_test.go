@@ -154,7 +154,7 @@ func (w *wayOut) secretByGoBack(t *testing.T) {
 	w.wants(t, `etc.motd = "checked";`, "deploy.goBack = true;")
 	w.password(t, "deadly")
 	has(t, w.call(t, "plan .#map", 0).Stdout, "to its old secrets")
-	has(t, w.call(t, "secrets .#map", verdict.ExitFailed).Stdout, "returned (old secrets again)")
+	has(t, w.call(t, "secrets .#map", verdict.ExitFailed).Stdout, "returned (old secrets restored)")
 	want(t, "with the setting", w.is(t), good)
 	w.password(t, "good")
 	w.call(t, "status .#map", 0)

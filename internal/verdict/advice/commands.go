@@ -22,6 +22,8 @@ type Call struct {
 	Reaches, Repeats, Retries bool
 	// Variables name the settings that came from the environment.
 	Variables []string
+	// Bare, if not nil, reports whether a node's name can be an argument. Other nodes are selected with --on.
+	Bare func(node string) bool
 	// Caller is the command of a front-end that has made this call; people repeat that one.
 	Caller string
 }
@@ -49,11 +51,18 @@ func (c Call) filter(keep bool, names []string) Call {
 func (c Call) only(names ...string) Call    { return c.filter(true, names) }
 func (c Call) without(names ...string) Call { return c.filter(false, names) }
 
-// line calls a verb with the call's arguments and more.
-func (c Call) line(verb string, more ...string) string {
+// line calls a verb on a node, with the call's arguments and more. Without a node, the flags select the nodes.
+func (c Call) line(verb, node string, more ...string) string {
 	words := []string{"deploy-ssh", verb}
 	if c.Ref != "" {
 		words = append(words, c.Ref)
+	}
+	switch {
+	case node == "":
+	case c.Bare != nil && c.Bare(node):
+		words = append(words, node) // before the flags, because some of them would take it as their value
+	default:
+		more = slices.Concat([]string{"--on", node}, more)
 	}
 	for _, f := range c.Flags {
 		words = append(words, f.Words...)
@@ -76,12 +85,12 @@ func (c Case) other(purpose, verb string, flags []string, more ...string) report
 	if !c.Call.Reaches {
 		return report.Command{}
 	}
-	return report.Command{Purpose: purpose, Line: c.Call.only(flags...).line(verb, append([]string{"--on", c.Node}, more...)...)}
+	return report.Command{Purpose: purpose, Line: c.Call.only(flags...).line(verb, c.Node, more...)}
 }
 
 // repeat calls the same verb again.
 func (c Case) repeat(purpose string, more ...string) report.Command {
-	call, which := c.Call.without("retry-failed"), []string{"--retry-failed"}
+	call, node, which := c.Call.without("retry-failed"), "", []string{"--retry-failed"}
 	switch {
 	case call.Caller != "" && len(more) == 0:
 		return report.Command{Purpose: purpose, Line: call.Caller}
@@ -89,13 +98,14 @@ func (c Case) repeat(purpose string, more ...string) report.Command {
 		return report.Command{}
 	case c.Chosen > 0:
 		// "The one before" may be another generation by now.
-		call, which = call.without("on", "exclude", "all", "to"), []string{"--on", cmp.Or(c.Selector, c.Node), "--to", strconv.Itoa(c.Chosen)}
+		call, node = call.without("on", "exclude", "all", "to"), cmp.Or(c.Selector, c.Node)
+		which = []string{"--to", strconv.Itoa(c.Chosen)}
 	case len(call.only("combined").Flags) > 0:
 		which = nil // there is one node
 	case !call.Retries:
-		call, which = call.without("on", "exclude", "all"), []string{"--on", c.Node}
+		call, node, which = call.without("on", "exclude", "all"), c.Node, nil
 	}
-	return report.Command{Purpose: purpose, Line: call.line(call.Verb, append(which, more...)...)}
+	return report.Command{Purpose: purpose, Line: call.line(call.Verb, node, append(which, more...)...)}
 }
 
 func again(c Case) report.Command { return c.repeat("again") }

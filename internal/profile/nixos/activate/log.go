@@ -71,6 +71,10 @@ const loaderFailed = "Failed to install bootloader"
 func (s *logScanner) remember(line string) {
 	switch {
 	case line == "" || len(line) > maxQuote || hasAnyPrefix(line, loaderFailed, "deploy-ssh: "):
+	case strings.HasPrefix(line, "decrypting '"): // agenix goes on with the next secret, and fails at the end
+		if !slices.ContainsFunc(s.recent, isError) {
+			s.recent = []string{line}
+		}
 	case strings.HasSuffix(line, "...") || hasAnyPrefix(line, "Not checking switch inhibitors", "Checking switch inhibitors"):
 		s.recent = nil
 	default:
@@ -91,6 +95,8 @@ var (
 	routine = regexp.MustCompile(`^(stopping|NOT restarting) the following |^(age: report unexpected|\[ Did rage not|\[ Tell us: )`)
 )
 
+func isError(line string) bool { return strings.Contains(strings.ToLower(line), "error") }
+
 // explaining picks the lines that best explain the failure which follows them. The last one alone often doesn't: a
 // script continues after its first error, and a check can end with a question.
 func explaining(lines []string) []string {
@@ -108,7 +114,7 @@ func explaining(lines []string) []string {
 	}
 	// An error matters more than an earlier warning, which may be about something else.
 	rest := lines[first+1 : len(lines)-1]
-	next := max(0, slices.IndexFunc(rest, func(line string) bool { return strings.Contains(strings.ToLower(line), "error") }))
+	next := max(0, slices.IndexFunc(rest, isError))
 	return slices.Concat(lines[first:first+1], rest[next:min(next+most-2, len(rest))], lines[len(lines)-1:])
 }
 

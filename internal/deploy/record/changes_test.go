@@ -1,0 +1,47 @@
+package record
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+func TestChanges(t *testing.T) {
+	old := on("/old", "/old")
+	e := activation(old, on(wanted, wanted))
+	if got := Judge(after(nodemap.Node{}, probed(old), e, Over{}), advice.Call{}).Changes; got != nil {
+		t.Errorf("a switch that named nothing: %+v", got)
+	}
+	e.Run.Switch.Changes = verdict.Changes{
+		Stopped:   []string{"nginx.service", "gone.service"},
+		Started:   []string{"nginx.service", "new.timer", "multi-user.target", "systemd-tmpfiles-resetup.service", "deploy-ssh-20260101T000000-ab-boot.service"},
+		Restarted: []string{"sshd.service"}, Reloaded: []string{"dbus.service"}, Secrets: []string{"token"},
+	}
+	want := &report.Changes{
+		Restarted: []string{"nginx.service", "sshd.service"}, Reloaded: []string{"dbus.service"},
+		Started: []string{"new.timer"}, Stopped: []string{"gone.service"}, Secrets: []string{"token"},
+	}
+	if diff := cmp.Diff(want, Judge(after(nodemap.Node{}, probed(old), e, Over{}), advice.Call{}).Changes); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
+// Whoever turns the rollback timer off may be moving sshd to another port, and a reboot would undo that.
+func TestAdviceAfterALockOutWithoutATimer(t *testing.T) {
+	old := on("/old", "/old")
+	e := activation(old, on(wanted, "/old"))
+	e.Login.Failure = &cause.Failure{Text: "Connection refused"}
+	r := after(nodemap.Node{}, probed(old), e, Over{})
+	r.plan.Settings.Confirm = new(nodemap.Duration)
+	got := Judge(r, advice.Call{Verb: "apply", Repeats: true, Retries: true})
+	if intended, _, _ := strings.Cut(got.Next, "Otherwise"); got.Verdict != verdict.NoLogin || !strings.Contains(intended, "don't reboot") || len(got.Commands) != 1 {
+		t.Errorf("%s: %s %v", got.Verdict, got.Next, got.Commands)
+	}
+}

@@ -1,0 +1,63 @@
+package activate
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func scan(log string) *logScanner {
+	s := &logScanner{}
+	s.Write([]byte(log))
+	s.flush()
+	return s
+}
+
+// The line before a failure is often a question, or a consequence of the real error.
+func TestLogQuotesTheCause(t *testing.T) {
+	const failedSnippet = "Activation script snippet 'agenixInstall' failed (1)\n"
+	const consequences = "chmod: cannot access 'a.tmp'\nmv: cannot stat 'a.tmp'\n"
+	for name, tt := range map[string]struct{ log, cause string }{
+		"a check that asks": {
+			"WARNING: this upgrades the database\n\nDo you want to continue? [y/N]\nPre-switch check 'db' failed\n", "upgrades the database"},
+		"a long check that asks": {
+			"WARNING: this upgrades the database\n" + strings.Repeat("  a table\n", 90) + "Continue? [y/N]\nPre-switch check 'db' failed\n", "upgrades the database"},
+		"age has no matching key": {
+			"decrypting 'a.age' to 'a'...\nage: error: no identity matched\nage: report unexpected or unhelpful errors\n" + consequences + failedSnippet, "no identity matched"},
+		"a later secret works": {
+			"decrypting 'a.age' to 'a'...\nage: error: no identity matched\n" + consequences + "decrypting 'b.age' to 'b'...\n" + failedSnippet, "no identity matched"},
+		"rage has no key": {
+			"decrypting 'a.age' to 'a'...\n[agenix] WARNING: no readable identities\nError: Missing identities.\nPass one with -i.\n\n\n" + consequences + failedSnippet, "no readable identities"},
+		"an unrelated warning comes first": {
+			"warning: not applying UID change\na\nb\nc\nerror: no such file\nd\ne\nf\n" + failedSnippet, "no such file"},
+	} {
+		quoted := scan(tt.log).messages.BeforeFailure
+		if !strings.Contains(strings.Join(quoted, "\n"), tt.cause) || len(quoted) > 4 {
+			t.Errorf("%s: %q", name, quoted)
+		}
+	}
+}
+
+func TestLogChanges(t *testing.T) {
+	got := scan(`stopping the following units: a.service, b.service
+NOT restarting the following changed units: getty@tty1.service
+modifying secrets: db, token
+removing secret: old
+reloading the following units: dbus.service
+restarting the following user units: theirs.service
+restarting the following units: sshd.service
+starting the following units: a.service
+the following new units were started: c.timer
+would restart the following units: dry.service
+`).changes
+	want := verdict.Changes{
+		Stopped: []string{"a.service", "b.service"}, Started: []string{"a.service", "c.timer"}, Restarted: []string{"sshd.service"},
+		Reloaded: []string{"dbus.service"}, NotRestarted: []string{"getty@tty1.service"}, Secrets: []string{"db", "token"}, RemovedSecrets: []string{"old"},
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
+	}
+}

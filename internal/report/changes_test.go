@@ -1,0 +1,126 @@
+package report
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// screenOf shows records on a terminal, and returns what stays on its two streams.
+func screenOf(t *testing.T, text *Text, records ...Record) (stdout, stderr string) {
+	t.Helper()
+	var out, errs strings.Builder
+	text.Out, text.Err = &out, &errs
+	for _, r := range records {
+		if err := text.Handle(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return out.String(), errs.String()
+}
+
+func terminal() *Text {
+	return &Text{Width: 80, ErrWidth: 80, LongForm: "deploy-ssh report", Board: &Board{Width: func() int { return 80 }}}
+}
+
+func TestGoodDeploySaysWhatItDid(t *testing.T) {
+	r := Result{
+		Node: "web", Verdict: verdict.Switched, From: &host.Systems{Generation: 5}, To: &host.Systems{Generation: 4}, Rollback: true,
+		Changes: &Changes{Restarted: []string{"nginx.service"}, Secrets: []string{"token"}, Stopped: []string{"old\n\x1b[2J.service"}},
+		Notes:   []string{"probed again: the first probe was 70 s old", "reboot advised for the new kernel"},
+	}
+	for name, text := range map[string]*Text{"terminal": terminal(), "log": {}, "verbose": {Width: 80, Verbose: true}} {
+		out, _ := screenOf(t, text, Record{Result: &r}, Record{Summary: &Summary{}})
+		for _, want := range []string{"switched", "rolled back from generation 5 to 4", "restarted: nginx.service", "secrets: token", "reboot advised", `old\n\x1b[2J`} {
+			if !strings.Contains(out, want) {
+				t.Errorf("%s lacks %q:\n%s", name, want, out)
+			}
+		}
+		if strings.Contains(out, "probed again") != text.Verbose {
+			t.Errorf("%s:\n%s", name, out)
+		}
+	}
+}
+
+func TestChangesOfAFleetFitAScreen(t *testing.T) {
+	results := alike("web", 12, verdict.Switched, "")
+	for i := range results {
+		results[i].Changes = &Changes{}
+		for n := range 40 {
+			results[i].Changes.Restarted = append(results[i].Changes.Restarted, fmt.Sprintf("u%d.service", n))
+		}
+	}
+	if got := summaryOf(*terminal(), results); strings.Count(got, "u0.service") != 1 || !strings.Contains(got, "and 32 more") || height(got, 80) > screenRows {
+		t.Error(got)
+	}
+	if got := summaryOf(Text{}, results); !strings.Contains(got, "u39.service") {
+		t.Errorf("a log lacks a unit:\n%s", got)
+	}
+}
+
+func TestFailureSaysEachThingOnce(t *testing.T) {
+	const hostLog = "/run/deploy-ssh/1/test.log"
+	row := verdict.Degraded.Row()
+	r := Result{
+		Node: "web", Verdict: row.Verdict, HostChanged: row.HostChanged, Meaning: "The host runs it.", Log: "/state/web.log",
+		Reason:   "app.service failed: no database\nfailed units: app.service; did not start: b.service" + HostLog + hostLog,
+		Commands: []Command{{"look", "deploy-ssh exec web -- tail " + hostLog}, {"go back", "deploy-ssh rollback web --to 4"}},
+	}
+	hostSays := func(text string) Record {
+		return Record{Progress: &Progress{Node: "web", Phase: Switch, Text: text, FromHost: true}}
+	}
+	out, errs := screenOf(t, terminal(), Record{Run: &Run{Source: "."}}, Record{Plan: &Plan{Nodes: []string{"web"}}}, Record{Announce: &Announce{Node: "web"}},
+		hostSays("warning: the following units failed: app.service"), Record{Progress: &Progress{Node: "web", Text: "app.service: rolling back", Transient: true}},
+		Record{Result: &r}, Record{Summary: &Summary{}})
+	if errs != "" || strings.Count(out, "app.service") != 1 || strings.Contains(out, hostLog) {
+		t.Errorf("%s%s", errs, out)
+	}
+	rest := out
+	for _, want := range []string{"no database", "b.service", r.Meaning, "deploy-ssh rollback web --to 4", r.Log} {
+		var found bool
+		if _, rest, found = strings.Cut(rest, want); !found {
+			t.Fatalf("%q is missing or out of order:\n%s", want, out)
+		}
+	}
+
+	// Nothing else names the second unit, or leads to a log.
+	r.Reason, r.Log, r.Commands = "app.service failed: no database\nfailed units: app.service, c.service"+HostLog+hostLog, "", nil
+	if out := summaryOf(*terminal(), []Result{r}); !strings.Contains(out, "c.service") || !strings.Contains(out, hostLog) {
+		t.Error(out)
+	}
+}
+
+func TestHostOutputStaysOnlyIfItExplainsAFailure(t *testing.T) {
+	for v, stays := range map[verdict.Verdict]bool{verdict.Unknown: false, verdict.NoLogin: false, verdict.WentBack: false, verdict.Partial: true} {
+		_, errs := screenOf(t, terminal(), Record{Progress: &Progress{Node: "web", Phase: Switch, Text: "setting up /etc...", FromHost: true}},
+			Record{Result: &Result{Node: "web", Verdict: v}})
+		if strings.Contains(errs, "setting up") != stays {
+			t.Errorf("%s: %q", v, errs)
+		}
+	}
+}
+
+func TestCountdown(t *testing.T) {
+	text, now := terminal(), time.Unix(100, 0)
+	text.Out, text.Err = io.Discard, io.Discard
+	view := func(after time.Duration, p Progress) string {
+		p.Node, p.Phase = "web", Switch
+		if err := text.Handle(Record{Progress: &p}); err != nil {
+			t.Fatal(err)
+		}
+		return text.Board.Lines(now.Add(after), 10, false)[0]
+	}
+	screenOf(t, text, Record{Announce: &Announce{Node: "web", Time: now}})
+	view(0, Progress{RollbackAt: now.Add(30 * time.Second), Meter: true})
+	if line := view(7*time.Second, Progress{Text: "lost contact", Transient: true}); !strings.Contains(line, "rollback in 23s") || !strings.Contains(line, "lost contact") {
+		t.Error(line)
+	}
+	if line := view(8*time.Second, Progress{RollbackAt: now.Add(8 * time.Second), Meter: true}); strings.Contains(line, "rollback") {
+		t.Errorf("after the timer has stopped: %s", line)
+	}
+}

@@ -1,0 +1,30 @@
+package advice
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestForBroken(t *testing.T) {
+	call := Call{Reaches: true, Bare: func(node string) bool { return node != "test" }}
+	withFlags := call
+	withFlags.Ref, withFlags.Flags = "./fleet", []Flag{{"ask-password", []string{"--ask-password"}}, {"on", []string{"--on", "@eu"}}}
+	for _, tt := range []struct {
+		broken Broken
+		want   []string
+	}{
+		{Broken{Node: "web", Call: call, Root: true, Units: []string{"app.service"}}, []string{"deploy-ssh exec web --root -- journalctl -u app -n 50"}},
+		{Broken{Node: "web", Call: call, Back: 4, Unfinished: true}, []string{"deploy-ssh status web --verbose", "deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
+		{Broken{Node: "test", Call: call, Unfinished: true}, []string{"deploy-ssh status --on test --verbose", "deploy-ssh apply --on test"}},
+		{Broken{Node: "web", Call: withFlags}, []string{"deploy-ssh status ./fleet web --ask-password --verbose"}},
+		{Broken{Node: "web", Units: []string{"app.service"}, Unfinished: true}, nil},
+	} {
+		var got []string
+		for _, c := range ForBroken(tt.broken) {
+			got = append(got, c.Line)
+		}
+		if !slices.Equal(got, tt.want) {
+			t.Errorf("%q, want %q", got, tt.want)
+		}
+	}
+}
