@@ -27,6 +27,6 @@ func Generations(numbers []int) string {
 // removals shows which generations an apply would remove.
 func (p *page) removals(n Planned) {
 	if len(n.RemovedGenerations) > 0 {
-		p.line("tidy", "would remove %s, and collect no garbage", Generations(n.RemovedGenerations))
+		p.line("cleanup", "would remove %s, without collecting garbage", Generations(n.RemovedGenerations))
 	}
 }

@@ -183,7 +183,7 @@ var table = []Row{
 		"Fix what blocks SSH logins; if you can't reach the host, {rescue}."},
 	{RolledBack, Failed, Maybe,
 		"The host rolled back to its old system by itself, because no new SSH login succeeded in time.",
-		"Fix what blocks SSH in the new system. If you changed the address, port, key or password on purpose, deploy with --confirm 0, then again with the new settings."},
+		"Fix what blocks SSH in the new system. If you changed the address, port, key or password on purpose, deploy with --confirm-timeout 0, then again with the new settings."},
 	{AfterFailed, Failed, Yes,
 		"{runs}, but a step after the activation failed. {boots}",
 		"Fix the error and run again, which repeats the steps after the activation. Or roll back with deploy-ssh rollback."},

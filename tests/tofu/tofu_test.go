@@ -240,7 +240,7 @@ func TestOpenTofu(t *testing.T) {
 	out, calls = w.apply(1, "")
 	w.want("calls", calls, "[n1 n2]")
 	w.want("n2 runs", strings.Fields(w.runs())[1], "n2-two")
-	for _, words := range []string{`module.node["n1"]`, "activation-failed", "Failed to run activate script", "The activation failed.", "failed: n1", "again    tofu apply"} {
+	for _, words := range []string{`module.node["n1"]`, "activation-failed", "Failed to run activate script", "The activation failed.", "failed: n1", "retry  tofu apply"} {
 		if !strings.Contains(out, words) {
 			t.Errorf("the output of the failure lacks %q:\n%s", words, out)
 		}

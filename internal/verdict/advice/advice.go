@@ -198,7 +198,7 @@ var byCause = map[cause.Kind]row{
 		"Fix these units, roll back, or list them in ignoreUnits.",
 		[]command{journal, goBack, again, accept}},
 	cause.UnitsSentBack: {"",
-		"Fix these units, or list them in ignoreUnits. To debug them on the host, retry with --go-back=false.",
+		"Fix these units, or list them in ignoreUnits. To debug them on the host, retry with --auto-rollback=false.",
 		[]command{journal, again, accept}},
 	cause.StepSentBack:       {"", "Fix the step or what it checks, then run again.", []command{log, again}},
 	cause.ActivationSentBack: {"", "Read the switch's log, fix the new system, then run again.", []command{log, again}},

@@ -118,7 +118,7 @@ func againAsking(c Case) report.Command {
 }
 
 func reboot(c Case) report.Command {
-	c.Call = c.Call.without("goal", "reboot", "confirm")
+	c.Call = c.Call.without("goal", "reboot", "confirm-timeout")
 	c.Call.Retries = false // that would reboot the other failed nodes, too
 	return c.repeat("reboot", "--reboot")
 }

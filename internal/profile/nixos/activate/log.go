@@ -70,12 +70,12 @@ const loaderFailed = "Failed to install bootloader"
 // remember keeps a line that may explain a failure which the log reports later.
 func (s *logScanner) remember(line string) {
 	switch {
-	case line == "" || len(line) > maxQuote || hasAnyPrefix(line, loaderFailed, "deploy-ssh: "):
+	case line == "" || len(line) > maxQuote || strings.HasPrefix(line, loaderFailed):
 	case strings.HasPrefix(line, "decrypting '"): // agenix goes on with the next secret, and fails at the end
 		if !slices.ContainsFunc(s.recent, isError) {
 			s.recent = []string{line}
 		}
-	case strings.HasSuffix(line, "...") || hasAnyPrefix(line, "Not checking switch inhibitors", "Checking switch inhibitors"):
+	case strings.HasSuffix(line, "...") || hasAnyPrefix(line, "deploy-ssh: ", "Not checking switch inhibitors", "Checking switch inhibitors"):
 		s.recent = nil
 	default:
 		s.last = append(s.last[max(0, len(s.last)-maxQuotes+1):], line)
