@@ -161,12 +161,23 @@ let
   // lib.genAttrs [
     "coreutils"
     "curl"
+    "dash"
+    "getent"
+    "gitMinimal"
     "gopls"
+    "groff"
     "installShellFiles"
+    "mksh"
     "nix"
     "nixfmt-tree"
     "openssh"
     "openssl"
+    "perl"
+    "procps"
+    "shellcheck-minimal"
+    "tmux"
+    "util-linux"
+    "zstd"
   ] (name: inert name { });
 in
 pkgs
