@@ -1,7 +1,7 @@
 package history
 
 import (
-	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -127,10 +127,15 @@ func read(path string, records bool) (Run, error) {
 
 // parse reads the text of a report: its head and, if records is set, its records.
 func (r *Run) parse(text io.Reader, records bool) error {
-	lines := bufio.NewReader(text)
-	for first := true; ; first = false {
+	lines, err := input.NewReader(text)
+	if err != nil {
+		return err
+	}
+	for first := true; ; {
 		line, err := lines.ReadBytes('\n')
 		switch {
+		case errors.Is(err, io.EOF) && json.Valid(line):
+			// An editor has removed the final newline.
 		case errors.Is(err, io.EOF) && !first:
 			// The program ended before it had written the whole last line.
 			return nil
@@ -138,6 +143,8 @@ func (r *Run) parse(text io.Reader, records bool) error {
 			return errNotReport
 		case err != nil:
 			return err
+		case len(bytes.TrimSpace(line)) == 0:
+			continue
 		}
 		if first {
 			if json.Unmarshal(line, &r.Head) != nil || r.Version != version {
@@ -146,6 +153,7 @@ func (r *Run) parse(text io.Reader, records bool) error {
 			if !records {
 				return nil
 			}
+			first = false
 			continue
 		}
 		var record report.Record
