@@ -51,7 +51,7 @@ func TestWithoutReference(t *testing.T) {
 		{mapped, "apply .#nodes", 1, "10.0.0.2"},
 		{mapped, "apply --retry-failed", 1, "retrying web"},
 		{mapped, "apply --goal build --json", 0, `"cache":"hit"`},
-		{mapped, "exec -- true", 1, "evaluating the flake in this folder"},
+		{mapped, "exec -- true", 1, "10.0.0.2"},
 		{unmapped, "", 0, ".#nixosConfigurations has 2 nodes"},
 		{unmapped, "apply", 2, "--all means: iso, web"},
 		{unmapped, ". --exclude iso", 2, choose},

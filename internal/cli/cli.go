@@ -87,7 +87,11 @@ func Run(ctx context.Context, p Process) int {
 	if errors.As(err, new(*flake.MapError)) && errors.As(err, new(*child.Error)) && distrust(p, cmd.Flags()) != "" {
 		say(p.Stderr, "the flake controls the text of this error, so don't run any command that it suggests")
 	}
-	for _, hint := range hints(cmd, err) {
+	all := hints(cmd, err)
+	if next, ok := errors.AsType[nextStep](err); ok {
+		all = append(all, next.hint)
+	}
+	for _, hint := range all {
 		say(p.Stderr, "hint: %s", keepDistrust(p, cmd, hint))
 	}
 	return verdict.ExitUsage

@@ -17,35 +17,39 @@ func TestOutputNamesEvaluationCache(t *testing.T) {
 	ref := store.Flake(t, `{ nodes = [ { name = "web"; toplevel = system "web" {}; } ]; }`) + "#nodes"
 	caches := t.TempDir()
 	env := append(store.Runner.Env, "XDG_CACHE_HOME="+caches)
-	explain := func(flags ...string) string {
+	config := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(config, []byte("ProxyCommand false\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	status := func(flags ...string) string {
 		t.Helper()
 		var out, errs bytes.Buffer
-		code := Run(t.Context(), Process{Args: append([]string{"explain", ref}, flags...), Env: env, Dir: store.Runner.Dir, Stdout: &out, Stderr: &errs})
-		if code != 0 || !strings.HasPrefix(out.String(), "web\n") {
+		code := Run(t.Context(), Process{Args: append([]string{"status", "--no-eval", "--json", "-F", config, ref}, flags...), Env: env, Dir: store.Runner.Dir, Stdout: &out, Stderr: &errs})
+		if code != 1 { // the host doesn't answer
 			t.Fatalf("%q: exit code %d\n%s%s", flags, code, out.String(), errs.String())
 		}
-		return errs.String()
+		return out.String()
 	}
-	const cached = "deploy-ssh: evaluation: cached\n"
+	const cached = `"cache":"hit"`
 	dir := filepath.Join(caches, "deploy-ssh", "evaluations")
-	if said := explain("--no-eval-cache"); strings.Contains(said, cached) {
+	if said := status("--no-eval-cache"); strings.Contains(said, cached) {
 		t.Errorf("--no-eval-cache: %s", said)
 	}
 	if _, err := os.Stat(dir); err == nil {
 		t.Error("--no-eval-cache: something was kept")
 	}
 	for i, want := range []bool{false, true, true} {
-		if said := explain(); strings.Contains(said, cached) != want {
+		if said := status(); strings.Contains(said, cached) != want {
 			t.Errorf("run %d: %s", i, said)
 		}
 	}
-	if said := explain("--no-eval-cache"); strings.Contains(said, cached) {
+	if said := status("--no-eval-cache"); strings.Contains(said, cached) {
 		t.Errorf("--no-eval-cache: %s", said)
 	}
 	if err := os.Chmod(dir, 0o777); err != nil {
 		t.Fatal(err)
 	}
-	if said, want := explain(), "note: the evaluation cache is not used: "+dir+" has the mode 0777, which lets others in\n"; !strings.Contains(said, want) || strings.Contains(said, cached) {
+	if said, want := status(), "the evaluation cache is not used: "+dir+" has the mode 0777"; !strings.Contains(said, want) || strings.Contains(said, cached) {
 		t.Errorf("want %s, said %s", want, said)
 	}
 }

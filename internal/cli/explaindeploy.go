@@ -39,7 +39,7 @@ func explainDeploy(n nodemap.Node) namedSettings {
 func explainRollout(r nodemap.Rollout, source string) namedSettings {
 	return onlySet(source+" rollout", map[string]any{
 		"parallel": r.Parallel, "maxFailures": r.MaxFailures.String(), "canary": r.Canary, "batch": r.Batch, "pause": r.Pause, "strategy": r.Strategy,
-		"selection": r.Selection,
+		"selection": r.Selection, "ask": r.Ask,
 	})
 }
 

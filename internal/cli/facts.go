@@ -15,7 +15,7 @@ import (
 func newFacts(p Process) *cobra.Command {
 	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
 	cmd := &cobra.Command{
-		Use:   "facts [FLAKE] [NODE...] [FACT [ARG=VALUE...]]... [flags] [-- NIX ARGS]",
+		Use:   "facts [FLAKE] [NODE...] [FACT [ARG=VALUE...]]... [flags]",
 		Short: "Show facts about hosts, side by side; change nothing",
 		Long: `Reads facts from each host: built-in ones, and those that the node map defines. The
 arguments of a fact follow its name. Without a fact it reads all that need no
@@ -32,7 +32,7 @@ The exit code is 0 if all facts were read, and else 1.`,
 		Args: refAndFacts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a := argumentsOf(cmd, args)
-			f.Ref, f.NixArgs = a.ref, a.nix
+			f.Ref, f.NixArgs, f.otherWords, f.afterDash = a.ref, a.nix, a.words, a.nix
 			wanted, err := parseFacts(a.words)
 			if err != nil {
 				return usageError{err}

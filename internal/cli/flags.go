@@ -67,6 +67,8 @@ type mapFlags struct {
 	set *pflag.FlagSet
 	// withoutVerb says that the command line has no verb, as in `deploy-ssh .#nodes`.
 	withoutVerb bool
+	// otherWords are the arguments that are neither the reference nor nodes, and afterDash those after `--`.
+	otherWords, afterDash []string
 
 	json, noProgress, verbose      bool
 	resultsAsMarkdown              bool

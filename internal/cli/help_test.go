@@ -54,7 +54,9 @@ func TestHelpOfEveryVerb(t *testing.T) {
 		seen := 0
 		for _, g := range groups {
 			g.Flags.VisitAll(func(f *pflag.Flag) {
-				seen++
+				if !f.Hidden {
+					seen++
+				}
 				if g.Title == "Other" && f.Name != "help" {
 					t.Errorf("%s: --%s has no group; give it one in flagGroups", cmd.Name(), f.Name)
 				}

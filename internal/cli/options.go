@@ -48,7 +48,7 @@ func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finis
 		}
 		return out.exit(summarize(ctx, out, []report.Result{}))
 	}
-	return err
+	return f.withNextStep(ctx, p, out.history, err)
 }
 
 // deploy is [mapFlags.run] for the verbs that change hosts. The hosts don't wait for whoever reads the output.
@@ -155,6 +155,7 @@ func (f *mapFlags) checked(cmd *cobra.Command, p Process, args []string, show fu
 func (f *mapFlags) takeArguments(cmd *cobra.Command, args []string) arguments {
 	a := argumentsOf(cmd, args)
 	f.Ref, f.NixArgs = a.ref, a.nix
+	_, f.afterDash = atDash(cmd, args)
 	f.selectNodes(a.words...)
 	return a
 }
@@ -186,6 +187,9 @@ func (f *mapFlags) options(ctx context.Context, p Process, out *output) (o pipel
 	t := &tracer{p: p}
 	o.History, o.Emit, o.Pause, o.Banner, o.Redactor = out.history, out.emit, p.display.pause, t.banner, p.redactor
 	o.Say = func(format string, args ...any) { say(p.Stderr, format, args...) }
+	if out.kept != nil {
+		o.Origin = out.noteOrigin
+	}
 	if traces(f.set) {
 		o.Trace = t.trace
 	}

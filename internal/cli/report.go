@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -66,7 +65,7 @@ hosts. Only you can read the file, because logs can contain secrets.`, history.M
 			case err != nil:
 				return err
 			case list:
-				return listRuns(p.Stdout, loaded, asJSON)
+				return listRuns(p.Stdout, p.colours(p.Stdout), loaded, asJSON)
 			case len(loaded) == 0:
 				return fmt.Errorf("another run has just removed the report %s", runs[0].Name)
 			case html != "":
@@ -88,33 +87,6 @@ hosts. Only you can read the file, because logs can contain secrets.`, history.M
 // Answers has a value of each type that a verb prints as one JSON document, by that verb. Other verbs print records.
 func Answers() map[string]any {
 	return map[string]any{"explain": []explanation{}, "hostkeys": shownKeys{}, "list": []listedNode{}, "report --list": []listed{}}
-}
-
-// listed is a run in the list of runs.
-type listed struct {
-	Run     string    `json:"run"`
-	Time    time.Time `json:"time"`
-	Verb    string    `json:"verb"`
-	Goal    string    `json:"goal"`
-	Source  string    `json:"source"`
-	Outcome string    `json:"outcome"`
-}
-
-func listRuns(w io.Writer, runs []history.Run, asJSON bool) error {
-	all := []listed{}
-	for _, run := range runs {
-		all = append(all, listed{run.Name, run.Time, run.Verb, run.Goal, run.Source, outcome(run)})
-	}
-	if asJSON {
-		return printJSON(w, all)
-	}
-	// The name contains the start time. The longest column comes last.
-	rows := [][]string{{"RUN", "VERB", "GOAL", "OUTCOME", "MAP"}}
-	for _, l := range all {
-		rows = append(rows, []string{l.Run, l.Verb, l.Goal, l.Outcome, report.Printable(l.Source)})
-	}
-	_, err := io.WriteString(w, report.Table(rows, widthOf(w)))
-	return err
 }
 
 // outcome describes how a run ended in a few words.

@@ -9,8 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/google/go-cmp/cmp"
-
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -20,10 +19,14 @@ import (
 func TestListOfRuns(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "reports")
 	began := time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
+	origin := history.Origin{
+		By: &host.Deployer{User: "ann", Machine: "laptop"}, Subject: "web: enable nginx",
+		Revision: &host.Revision{Commit: strings.Repeat("1a", 20), Dirty: true},
+	}
 	keep := func(verb, goal, source string, end *report.Summary, verdicts ...verdict.Verdict) {
 		t.Helper()
 		began = began.Add(time.Minute)
-		w := history.NewWriter(dir, history.Head{Verb: verb, Map: "m", Goal: goal, Time: began})
+		w := history.NewWriter(dir, history.Head{Verb: verb, Map: "m", Goal: goal, Time: began, Origin: origin})
 		defer w.Close()
 		plan := &report.Plan{}
 		records := []report.Record{{Run: &report.Run{Source: source, Goal: goal}}, {Plan: plan}}
@@ -41,6 +44,7 @@ func TestListOfRuns(t *testing.T) {
 		}
 	}
 	keep("apply", "switch", ".#nodes", &report.Summary{}, verdict.Switched, verdict.Unchanged)
+	origin = history.Origin{} // as in the reports of earlier releases
 	keep("apply", "build", "github:example/a-fleet-of-hosts/main#deploy.nodes", &report.Summary{}, verdict.Staged, verdict.BuildFailed)
 	keep("rollback", "dry-activate", ".#nodes", &report.Summary{Interrupted: true}, verdict.Staged, verdict.NotStarted)
 	keep("apply", "boot", ".#nodes", nil, verdict.Staged)
@@ -54,23 +58,21 @@ func TestListOfRuns(t *testing.T) {
 			t.Errorf("%d columns: %s", n, line)
 		}
 	}
-	got := strings.Split(strings.ReplaceAll(out, fmt.Sprintf(".000Z-%d", os.Getpid()), ".Z"), "\n")
-	for i, line := range got {
-		got[i] = strings.Join(strings.Fields(line), " ")
-	}
-	want := []string{
-		"RUN VERB GOAL OUTCOME MAP",
-		"20260131T120400.Z apply boot 1 of 1 succeeded, cut off .#nodes",
-		"20260131T120300.Z rollback dry-activate 1 of 2 dry-activated, interrupted", ".#nodes",
-		"20260131T120200.Z apply build 1 of 2 built", "github:example/a-fleet-of-hosts/main#deploy.nodes",
-		"20260131T120100.Z apply switch 2 of 2 succeeded .#nodes", "",
-	}
-	// The length of the process id decides where a row is broken.
-	if diff := cmp.Diff(strings.Join(want, " "), strings.Join(got, " ")); diff != "" {
-		t.Errorf("(-want +got):\n%s\n%s", diff, out)
+	entries := strings.Split(out, "\n\n")
+	for i, facts := range [][]string{
+		{"run 20260131T120400.000Z-", "apply --goal boot: 1 of 1 succeeded, cut off", "staged: web0"},
+		{"rollback --goal dry-activate: 1 of 2 dry-activated, interrupted", "not-started: web1"},
+		{"github:example/a-fleet-of-hosts/main#deploy.nodes", "built: web0", "build-failed: web1"},
+		{report.When(began.Add(-3 * time.Minute)), "ann@laptop", "1a1a1a1a (with uncommitted changes) web: enable nginx", "apply: 2 of 2 succeeded", "switched: web0"},
+	} {
+		for _, fact := range facts {
+			if len(entries) != 4 || !strings.Contains(entries[i], fact) {
+				t.Fatalf("entry %d lacks %q:\n%s", i, fact, out)
+			}
+		}
 	}
 
-	_, out, _ = call(t, nil, "report", strings.Fields(out)[5], "--report", dir)
+	_, out, _ = call(t, nil, "report", strings.Fields(out)[1], "--report", dir)
 	if !strings.Contains(out, "apply .#nodes, goal boot, started 2026-01-31") || !strings.HasSuffix(out, "\n1 node succeeded, in 0.0s\n") {
 		t.Errorf("a run is shown as\n%s", out)
 	}

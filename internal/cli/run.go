@@ -148,6 +148,16 @@ func (o *output) keep(p Process, given string, head history.Head) {
 	}
 }
 
+// noteOrigin adds who deploys which revision to the run's report.
+func (o *output) noteOrigin(origin history.Origin) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.kept != nil {
+		origin.Subject = o.redactor.Text(origin.Subject)
+		o.kept.Head().Origin = origin
+	}
+}
+
 func (o *output) setLongForm(command string) {
 	if text, ok := o.handler.(*report.Text); ok {
 		text.LongForm = command

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"time"
+	"unicode"
 
 	"golang.org/x/sys/unix"
 
@@ -65,7 +66,7 @@ func (f *mapFlags) selection(ctx context.Context, p Process, r *pipeline.Options
 	return nil
 }
 
-// namesFromStdin reads names that are separated by white space.
+// namesFromStdin reads names that are separated by white space or commas.
 func namesFromStdin(ctx context.Context, stdin io.Reader) ([]string, error) {
 	if stdin == nil {
 		return nil, nil
@@ -82,7 +83,7 @@ func namesFromStdin(ctx context.Context, stdin io.Reader) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading names from standard input: %w", err)
 	}
-	return strings.Fields(input.Lines(string(text))), nil
+	return strings.FieldsFunc(input.Lines(string(text)), func(r rune) bool { return r == ',' || unicode.IsSpace(r) }), nil
 }
 
 // isTerminal reports whether a person would have to type what the file contains.

@@ -28,6 +28,8 @@ func TestSelection(t *testing.T) {
 		{name: "none"},
 		{name: "flags", on: []string{"web,@a&@b", "db*"}, exclude: []string{"@x"}, wantOn: "web,@a&@b,db*", wantExclude: "@x"},
 		{name: "names a line", on: []string{"-"}, stdin: "web\n  db\r\n\n@eu\tx*\n", wantOn: "web,db,@eu,x*"},
+		{name: "commas", on: []string{"-"}, stdin: "web, db,\n@eu,x", wantOn: "web,db,@eu,x"},
+		{name: "only a comma", on: []string{"-"}, stdin: ",", err: "standard input names no node"},
 		{name: "among others", on: []string{"a,-,b"}, stdin: "web db", wantOn: "a,web,db,b"},
 		{name: "excluded", on: []string{"@eu"}, exclude: []string{" - "}, stdin: "web", wantOn: "@eu", wantExclude: "web"},
 		{name: "nobody is excluded", exclude: []string{"-"}, stdin: "\n"},

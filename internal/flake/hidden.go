@@ -30,8 +30,13 @@ var (
 
 const leadsOut = " is a link that leads out of the flake, where Nix does not follow it; move its target into the flake, or make that an input"
 
-// withHidden returns Nix's error or, if that is about a file that is in the flake's folder, why Nix doesn't see it.
+// withHidden returns Nix's error in terms of the user's own folder.
 func (s *Session) withHidden(ctx context.Context, words string) string {
+	return s.withOwnFiles(ctx, s.whyHidden(ctx, words))
+}
+
+// whyHidden returns Nix's error or, if that is about a file that is in the flake's folder, why Nix doesn't see it.
+func (s *Session) whyHidden(ctx context.Context, words string) string {
 	inCopy, inTree, target := missingInCopy.FindStringSubmatch(words), missingInTree.FindStringSubmatch(words), unreachable.FindStringSubmatch(words)
 	if inCopy == nil && inTree == nil && target == nil {
 		return words

@@ -72,9 +72,6 @@ func (p *Pipeline) evaluateSystems(ctx context.Context, each func(nodemap.Node))
 	}
 	how := p.Flake.Map.Evaluation
 	phase := &report.Phase{Time: time.Now(), Name: report.Evaluate, OK: true, Seconds: time.Since(p.Flake.began).Seconds(), Cache: cacheUse(how), Notes: how.Warnings}
-	if how.Cached {
-		phase.Detail = "evaluation: cached"
-	}
 	p.Emit(report.Record{Phase: phase})
 	for _, n := range p.Flake.Map.Nodes {
 		if node := nodes[n.Name]; n.Selected {

@@ -167,6 +167,11 @@ func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
 // inheritRollout completes the options of the rollout with the map's values.
 func (p *Pipeline) inheritRollout(context.Context) (err error) {
 	p.Rollout, err = p.RolloutOver(p.Map.Rollout)
+	// Elsewhere the order is rarely worth a line, but the alphabet is a poor way to choose canaries.
+	byName := !p.Map.Ordered && p.Map.Tool == "" && !slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return len(n.DependsOn) > 0 })
+	if canaries := p.Rollout.Canary; byName && canaries > 0 && canaries < len(p.Nodes) {
+		p.notes = append(p.notes, "the map has no `order`, so the canaries are the first nodes by name: "+report.Some(names(p.Nodes[:canaries])))
+	}
 	return err
 }
 

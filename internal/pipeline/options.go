@@ -126,6 +126,8 @@ type Output struct {
 	Trace  func(node, source, text string)
 	// DescribeUses is set if the verb's answer says what the map can do on this machine, so that no record has to.
 	DescribeUses func([]SharedUse) string
+	// Origin, if not nil, learns who deploys which revision, before the first host is contacted.
+	Origin func(history.Origin)
 	// Redactor learns each secret that the run reads.
 	Redactor *Redactor
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -33,7 +34,22 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 		}
 	}
 	s.Deployer, p.source = p.checkout.Deployer(ctx), s
+	if p.Origin != nil {
+		p.Origin(p.origin(ctx))
+	}
 	return nil
+}
+
+// origin describes the run for its report. All nodes that have a revision have the same one.
+func (p *Pipeline) origin(ctx context.Context) history.Origin {
+	o := history.Origin{By: &p.source.Deployer}
+	for _, revision := range p.source.Revisions {
+		if p.Verb == Apply && revision.Valid() {
+			o.Revision, o.Subject = revision, p.checkout.Subject(ctx, revision.Commit)
+			break
+		}
+	}
+	return o
 }
 
 // owners tells the machines of a map's nodes apart, by the systems that are evaluated by now, and by others on demand.

@@ -117,7 +117,7 @@ func TestMixedFleet(t *testing.T) {
 	says("apply --on @test", 2, "manual nodes, which need --on NAME: vault")
 	says("check web", 0, "doesn't read the flake's output `rollout`")
 	says("apply test", 2, `"test" is a goal and a tag`)
-	says("apply .#guarded --exclude web", 2, "choose hosts with --on NAME or --all")
+	says("apply .#guarded --exclude web", 2, "or pass --all")
 
 	route("del", "laptop")
 	if err := r.Host("laptop").Boot(t.Context()); err != nil {

@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
@@ -57,6 +58,15 @@ type Head struct {
 	Goal   string    `json:"goal"`
 	Reboot string    `json:"rebootWhen,omitempty"`
 	Time   time.Time `json:"time"`
+	Origin
+}
+
+// Origin says who started a run, and what it deployed. Reports of earlier releases have none of it.
+type Origin struct {
+	By *host.Deployer `json:"by,omitempty"`
+	// Revision is that of the deployed flake, and Subject the first line of its commit message. A rollback has neither.
+	Revision *host.Revision `json:"revision,omitempty"`
+	Subject  string         `json:"subject,omitempty"`
 }
 
 // list returns the names of the reports' files, the newest first.

@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+// This file keeps a broken flake from getting in the way of a rollback. It only suggests a command with an earlier
+// commit, because the addresses and host keys in an old map may be out of date.
+
+// nextStep is an error with a hint that only the failed run can give.
+type nextStep struct {
+	error
+	hint string
+}
+
+func (e nextStep) Unwrap() error { return e.error }
+
+// searchLimit bounds the search for a commit that evaluates.
+const searchLimit = 30 * time.Second
+
+const byHand = "to roll a host back without the flake, log in with ssh and run as root:\n  nixos-rebuild switch --rollback"
+
+// withNextStep adds a hint to an error about the node map. The run is over, so it may change the flags.
+func (f *mapFlags) withNextStep(ctx context.Context, p Process, h pipeline.History, err error) error {
+	bad, ok := errors.AsType[*flake.MapError](err)
+	if !ok || ctx.Err() != nil || distrust(p, f.set) != "" {
+		return err
+	}
+	for _, word := range f.on {
+		if isFlakeDir(p, word) && bad.Ref == nodemap.WithAttribute(nodemap.DefaultFlake) {
+			return nextStep{err, fmt.Sprintf("%q was read as a node; for the flake in that folder, write ./%[1]s", word)}
+		}
+	}
+	if !slices.Contains([]pipeline.Verb{pipeline.Rollback, pipeline.Exec, pipeline.Status, pipeline.Facts}, f.Verb) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, searchLimit)
+	defer cancel()
+	if !f.flakeIsBroken(ctx, p, bad) {
+		return err
+	}
+	if source, _, _ := strings.Cut(f.Ref, "#"); !noFlake(f.NixArgs) {
+		// If the word after # is a node, its deploys are in the history of the default map.
+		ofDefault := pipeline.Recall(p.deployer(), f.ReportDir, pipeline.MapSum(p.deployer(), source, nil, false))
+		for _, revision := range pipeline.EarlierRevisions(ctx, p.deployer(), source, h, ofDefault) {
+			// The attribute is gone once it has turned out to be a node.
+			_, attribute, _ := strings.Cut(f.Ref, "#")
+			f.Ref = strings.TrimSuffix(revision.Flake+"#"+attribute, "#")
+			if f.loads(ctx, p) {
+				return nextStep{err, describeRevision(revision) + "\n  " + f.commandLine(p)}
+			}
+		}
+	}
+	if f.Verb == pipeline.Rollback {
+		return nextStep{err, byHand}
+	}
+	return err
+}
+
+// flakeIsBroken reports whether the error is the fault of the flake, and not of the command line or of this machine. A
+// node that was removed on purpose must not come back through an earlier commit.
+func (f *mapFlags) flakeIsBroken(ctx context.Context, p Process, bad *flake.MapError) bool {
+	if bad.Cause != nil {
+		nix, ok := errors.AsType[*child.Error](bad)
+		return ok && nix.Cause == nil && !flake.LacksOutput(bad, bad.Ref)
+	}
+	whole := *f
+	whole.on, whole.exclude = nil, nil
+	return !whole.loads(ctx, p)
+}
+
+// loads reports whether the map evaluates and has the selected nodes. It prints nothing and contacts no host.
+func (f *mapFlags) loads(ctx context.Context, p Process) bool {
+	p.Stdin, p.Stderr, p.display = nil, io.Discard, display{}
+	f.Accept, f.MapAndNode, f.Retry, f.ChangesHosts, f.DescribeUses = nil, nil, nil, false, describeUses
+	m, err := f.load(ctx, p)
+	if err == nil {
+		m.Close()
+	}
+	return err == nil
+}
+
+func describeRevision(r pipeline.EarlierRevision) string {
+	which := "the newest commit that evaluates"
+	if !r.Deployed.IsZero() {
+		which = "which you deployed on " + report.When(r.Deployed)
+	}
+	return fmt.Sprintf("if this can't wait, use the node map of commit %.8s, %s. Its addresses and host keys may be out of date.", r.Commit, which)
+}
+
+// commandLine repeats the run's command with its present reference. If an argument may be secret, or came from standard
+// input, the line ends in an ellipsis, which is no valid argument.
+func (f *mapFlags) commandLine(p Process) string {
+	call := callOf(p, f.set, string(f.Verb), f.Ref, f.NixArgs)
+	words := []string{"deploy-ssh", f.set.Name(), f.Ref}
+	fromStdin := slices.Contains(strings.Split(strings.Join(slices.Concat(f.on, f.exclude), ","), ","), "-")
+	if !call.Repeats || fromStdin {
+		return shell.Line(words...) + " …"
+	}
+	words = append(words, f.otherWords...)
+	for _, flag := range call.Flags {
+		words = append(words, flag.Words...)
+	}
+	if len(f.afterDash) > 0 {
+		words = slices.Concat(words, []string{"--"}, f.afterDash)
+	}
+	return shell.Line(words...)
+}

@@ -1,0 +1,89 @@
+package pipeline
+
+import (
+	"context"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// EarlierRevision is a commit of a local flake that may still evaluate when the working tree doesn't.
+type EarlierRevision struct {
+	// Flake refers to the flake at this commit, without an attribute.
+	Flake, Commit string
+	// Deployed is when it was last deployed from here; zero if the reports don't say so.
+	Deployed time.Time
+}
+
+// recentCommits is how far back from HEAD [EarlierRevisions] goes. Each commit that is tried costs an evaluation.
+const recentCommits = 5
+
+// EarlierRevisions returns the commits to try for a flake that doesn't evaluate: the last one that was deployed, then the
+// newest ones. There are none unless the flake is in a local git repository.
+func EarlierRevisions(ctx context.Context, d Deployer, flake string, histories ...History) (all []EarlierRevision) {
+	dir, query, _ := strings.Cut(flake, "?")
+	for _, scheme := range []string{"git+file://", "git+file:", "path:"} {
+		dir = strings.TrimPrefix(dir, scheme)
+	}
+	parameters, _ := url.ParseQuery(query)
+	dir, _ = filepath.Abs(filepath.Join(d.Path(dir), parameters.Get("dir")))
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return nil
+	}
+	git := &checkout.Checkout{Local: d.Local(), Dir: flakeRoot(real(dir))}
+	top, prefix, shallow := git.Place(ctx)
+	if top == "" {
+		return nil
+	}
+	add := func(commit string, deployed time.Time) {
+		if slices.ContainsFunc(all, func(r EarlierRevision) bool { return r.Commit == commit }) {
+			return
+		}
+		ref := "git+file://" + (&url.URL{Path: top}).EscapedPath() + "?rev=" + commit
+		if prefix != "" {
+			ref += "&dir=" + (&url.URL{Path: prefix}).EscapedPath()
+		}
+		if shallow {
+			ref += "&shallow=1"
+		}
+		if parameters.Has("submodules") {
+			ref += "&submodules=" + parameters.Get("submodules")
+		}
+		all = append(all, EarlierRevision{ref, commit, deployed})
+	}
+	for _, h := range histories {
+		if revision, when := h.lastDeployed(); revision != nil {
+			add(revision.Commit, when)
+		}
+	}
+	for _, commit := range git.Recent(ctx, recentCommits) {
+		add(commit, time.Time{})
+	}
+	return all
+}
+
+// lastDeployed returns the revision of the newest run that deployed a host successfully; nil if there is none. If that
+// had uncommitted changes, its commit is not what the hosts got, and HEAD is at least as close to them.
+func (h History) lastDeployed() (*host.Revision, time.Time) {
+	if h.runs == nil {
+		return nil, time.Time{}
+	}
+	for run := range h.runs {
+		deployed := slices.ContainsFunc(run.Results, func(r report.Result) bool { return r.Verdict.Good() })
+		if !deployed || !run.Revision.Valid() || effect(run.Goal) != changes {
+			continue
+		}
+		if run.Revision.Dirty {
+			break
+		}
+		return run.Revision, run.Time
+	}
+	return nil, time.Time{}
+}
