@@ -40,7 +40,7 @@ func TestStatusByModule(t *testing.T) {
 				text := part.Module + ":"
 				for _, item := range part.Items {
 					text += " " + string(item.State)
-					if want := "--- " + item.File + " on n\n+++ " + item.File + " as wanted\n@@ -1 +1 @@\n-old\n+new\n"; item.State == drift.Differs && item.Diff != want {
+					if want := "--- " + item.File + " on n\n+++ " + item.File + " in the flake\n@@ -1 +1 @@\n-old\n+new\n"; item.State == drift.Differs && item.Diff != want {
 						t.Errorf("%s: the diff is %q", item.File, item.Diff)
 					}
 				}

@@ -399,7 +399,7 @@ func TestPlannedSteps(t *testing.T) {
 		if asked := strings.Count(s.did(), " ask "); asked != 4 {
 			t.Errorf("%d exchanges for a plan and a status: %s", asked, s.did())
 		}
-		if !strings.Contains(drift, `"dataset": does not hold`) || !strings.Contains(drift, `"healthy": does not hold`) || strings.Contains(drift, "drain") || strings.Contains(drift, "disk") {
+		if !strings.Contains(drift, `"dataset": check fails`) || !strings.Contains(drift, `"healthy": check fails`) || strings.Contains(drift, "drain") || strings.Contains(drift, "disk") {
 			t.Errorf("drift:\n%s", drift)
 		}
 		s.nodes["n"].holds["lacks undo"] = true

@@ -213,7 +213,7 @@ func (w *stepsWorld) unhealthy(t *testing.T) {
 	has(t, strings.Join(by["w1"].Notes, "\n"), `"out of the pool"`, "on the deployer: export DEPLOY_NODE=w1; /root/pool enable")
 	want(t, "out of the pool", w.drained(t), "w1")
 	status := w.call(t, "status .#third --on w1", verdict.ExitDrift)
-	has(t, status.Stdout, "out of the pool", "healthy: does not hold: ", "it coughs", "boots another system")
+	has(t, status.Stdout, "out of the pool", "healthy: check fails: ", "it coughs", "boots another system")
 	w.sh(t, w1, "rm /root/sick")
 	w.told(t)
 	got, _ = w.apply(t, ".#third --on w1", 0)
@@ -236,7 +236,7 @@ func (w *stepsWorld) drift(t *testing.T) {
   page: 0 of 3 in sync
     text: /run/page differs: mode: 0664 → 0644
       --- /run/page on w1
-      +++ /run/page as wanted
+      +++ /run/page in the flake
       @@ -1,3 +1,3 @@
        a
       -B

@@ -52,7 +52,7 @@ func TestTeams(t *testing.T) {
 	ann(1, "deploy-ssh apply --plan /root/plan", "does not contain that commit")
 	ann(1, "deploy-ssh apply", `deployed by Bob \(root@.*from revision [0-9a-f]{8}`, "git -C /root/ann pull", "deploy-ssh apply --on web1 --overwrite")
 	sh(t, web1, "! ls -d /nix/store/*a2b1")
-	ann(0, "git pull -q --rebase; deploy-ssh apply; deploy-ssh status", `web1 +as wanted .* revision [0-9a-f]{8}, by Ann on `)
+	ann(0, "git pull -q --rebase; deploy-ssh apply; deploy-ssh status", `web1 +up to date .* revision [0-9a-f]{8}, by Ann on `)
 
 	// After a degraded rollback, the newest generation that doesn't run is the one that the host has just left.
 	sh(t, web1, "touch /run/breaks-a1")

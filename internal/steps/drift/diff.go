@@ -9,5 +9,5 @@ func Diff(path, node string, found, wanted []byte) string {
 	if !textdiff.IsText(before) || !textdiff.IsText(after) {
 		return ""
 	}
-	return textdiff.Unified(path+" on "+node, path+" as wanted", before, after).Text
+	return textdiff.Unified(path+" on "+node, path+" in the flake", before, after).Text
 }

@@ -218,9 +218,9 @@ func (i Item) String() string {
 	case len(i.Changes) > 0:
 		return what
 	case what == "":
-		return "does not hold"
+		return "check fails"
 	}
-	return "does not hold: " + what
+	return "check fails: " + what
 }
 
 // OtherContent reports whether it is a file with another content than the wanted one.

@@ -41,9 +41,9 @@ func TestCompare(t *testing.T) {
 			"differs /etc/motd differs: mode: 0600 → 0644; another content apply"},
 		{motd, false, steps.Seen{Check: &steps.Answer{Saw: "file path=/etc/motd doesn't exist", Missing: true}}, "missing /etc/motd is missing apply"},
 		{motd, true, steps.Seen{Check: &steps.Answer{Missing: true}}, "missing /etc/motd is missing change"},
-		{old, false, steps.Seen{Check: &steps.Answer{Saw: "exists: true (wanted false)"}}, "extra /etc/old is left over apply"},
+		{old, false, steps.Seen{Check: &steps.Answer{Saw: "exists: true (expected false)"}}, "extra /etc/old is left over apply"},
 		{old, false, steps.Seen{Check: &steps.Answer{Holds: true}}, "same in sync "},
-		{pool, false, steps.Seen{Check: &steps.Answer{Saw: "inactive"}}, "differs does not hold: inactive apply"},
+		{pool, false, steps.Seen{Check: &steps.Answer{Saw: "inactive"}}, "differs check fails: inactive apply"},
 		{pool, false, steps.Seen{Check: &steps.Answer{Saw: "…", Differs: []match.Difference{mode}}}, "differs mode: 0600 → 0644 apply"},
 		{answers, true, steps.Seen{Check: &steps.Answer{Saw: "there is no such unit", Missing: true}}, "missing there is no such unit "},
 		// What nobody could read is not in sync.
@@ -130,7 +130,7 @@ func TestDiff(t *testing.T) {
 		{"a\xff", "a\n", ""},
 	} {
 		if tt.want != "" {
-			tt.want = "--- /f on web1\n+++ /f as wanted\n" + tt.want
+			tt.want = "--- /f on web1\n+++ /f in the flake\n" + tt.want
 		}
 		if diff := cmp.Diff(tt.want, Diff("/f", "web1", []byte(tt.found), []byte(tt.wanted))); diff != "" {
 			t.Errorf("%q and %q (-want +got)\n%s", tt.found, tt.wanted, diff)

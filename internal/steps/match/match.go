@@ -122,8 +122,8 @@ type Difference struct {
 	To   string `json:"to,omitempty"`
 }
 
-// String says it for an error, such as "mode: 0600 (wanted 0644)".
-func (d Difference) String() string { return d.text("%s (wanted %s)") }
+// String says it for an error, such as "mode: 0600 (expected 0644)".
+func (d Difference) String() string { return d.text("%s (expected %s)") }
 
 // Change says it for a comparison, such as "mode: 0600 → 0644".
 func (d Difference) Change() string { return d.text("%s → %s") }
@@ -203,7 +203,7 @@ func leaves(e *jsonschema.ValidationError) []*jsonschema.ValidationError {
 	return all
 }
 
-// describe says what is wrong at one place, such as "groups: docker, users (wanted one that is wheel)".
+// describe says what is wrong at one place, such as "groups: docker, users (expected one that is wheel)".
 func (p *Pattern) describe(value any, e *jsonschema.ValidationError) []Difference {
 	place, found := "", schema.At(value, e.InstanceLocation)
 	for _, name := range e.InstanceLocation {

@@ -11,16 +11,16 @@ func TestIs(t *testing.T) {
 		{`"a"`, `"a"`, ""},
 		{`1`, `1.0`, ""},
 		{`{"a":1,"b":[true,null]}`, `{"b":[true,null],"a":1}`, ""},
-		{`"a"`, `"b"`, "b (wanted a)"},
-		{`"1"`, `1`, `1 (wanted "1")`},
-		{`"1"`, `"2"`, `2 (wanted 1)`},
-		{`"1"`, `""`, `"" (wanted "1")`},
-		{`null`, `false`, "false (wanted null)"},
-		{`[]`, `["a b","c"]`, "a b, c (wanted none)"},
-		{`true`, `"a\nb"`, `"a\nb" (wanted true)`},
-		{`{"exists":false}`, `{"exists":true}`, "exists: true (wanted false)"},
+		{`"a"`, `"b"`, "b (expected a)"},
+		{`"1"`, `1`, `1 (expected "1")`},
+		{`"1"`, `"2"`, `2 (expected 1)`},
+		{`"1"`, `""`, `"" (expected "1")`},
+		{`null`, `false`, "false (expected null)"},
+		{`[]`, `["a b","c"]`, "a b, c (expected none)"},
+		{`true`, `"a\nb"`, `"a\nb" (expected true)`},
+		{`{"exists":false}`, `{"exists":true}`, "exists: true (expected false)"},
 		{`{}`, `{"a\n  next  b":1}`, `"a\n  next  b" not wanted`},
-		{`{"a":{"b":1,"c":2,"d":1.0}}`, `{"a":{"b":2,"d":1,"e":0}}`, "a.b: 2 (wanted 1); no a.c; a.e not wanted"},
+		{`{"a":{"b":1,"c":2,"d":1.0}}`, `{"a":{"b":2,"d":1,"e":0}}`, "a.b: 2 (expected 1); no a.c; a.e not wanted"},
 	} {
 		p, err := Is(json.RawMessage(tt.want))
 		if err != nil {
@@ -50,22 +50,22 @@ const alice = `{"name":"alice","groups":["docker","users"],"uid":1000}`
 func TestLike(t *testing.T) {
 	for _, tt := range []struct{ schema, found, differs string }{
 		{`{"properties":{"groups":{"contains":{"const":"users"}}}}`, alice, ""},
-		{`{"properties":{"groups":{"contains":{"const":"wheel"}}}}`, alice, "groups: docker, users (wanted one that is wheel)"},
-		{`{"properties":{"uid":{"minimum":2000},"name":{"enum":["bob","eve"]}}}`, alice, "name: alice (wanted one of bob, eve); uid: 1000 (wanted at least 2000)"},
-		{`{"properties":{"name":{"pattern":"^b"}}}`, alice, "name: alice (wanted a match of ^b)"},
-		{`{"properties":{"a/b %~":{"const":1}}}`, `{"a/b %~":2}`, "a/b %~: 2 (wanted 1)"},
-		{`{"not":{"required":["name"]}}`, alice, alice2 + ` (wanted not {"required":["name"]})`},
-		{`{"anyOf":[{"const":1},{"const":2}]}`, `3`, `3 (wanted {"anyOf":[{"const":1},{"const":2}]})`},
-		{`{"type":["string","null"]}`, `3`, `3 (wanted the type null or string)`},
-		{`{"properties":{"x":{"format":"ipv4"}}}`, `{"x":"1.2.3"}`, `x: 1.2.3 (wanted the format ipv4)`},
+		{`{"properties":{"groups":{"contains":{"const":"wheel"}}}}`, alice, "groups: docker, users (expected one that is wheel)"},
+		{`{"properties":{"uid":{"minimum":2000},"name":{"enum":["bob","eve"]}}}`, alice, "name: alice (expected one of bob, eve); uid: 1000 (expected at least 2000)"},
+		{`{"properties":{"name":{"pattern":"^b"}}}`, alice, "name: alice (expected a match of ^b)"},
+		{`{"properties":{"a/b %~":{"const":1}}}`, `{"a/b %~":2}`, "a/b %~: 2 (expected 1)"},
+		{`{"not":{"required":["name"]}}`, alice, alice2 + ` (expected not {"required":["name"]})`},
+		{`{"anyOf":[{"const":1},{"const":2}]}`, `3`, `3 (expected {"anyOf":[{"const":1},{"const":2}]})`},
+		{`{"type":["string","null"]}`, `3`, `3 (expected the type null or string)`},
+		{`{"properties":{"x":{"format":"ipv4"}}}`, `{"x":"1.2.3"}`, `x: 1.2.3 (expected the format ipv4)`},
 		{`{"additionalProperties":false,"properties":{"x":true}}`, `{"x":1,"y":2}`, `y not wanted`},
-		{`false`, `1`, `1 (wanted none)`},
+		{`false`, `1`, `1 (expected none)`},
 		// What the draft lets pass.
 		{`{"properties":{"shell":{}}}`, alice, "no shell"},
 		{`{"properties":{"shell":false}}`, alice, ""},
-		{`{"properties":{"groups":{"contains":{"const":"wheel"}}}}`, `{"groups":null}`, "groups: null (wanted the type array)"},
-		{`{"properties":{"a":{}}}`, `"text"`, "text (wanted the type object)"},
-		{`{"minimum":1}`, `"2"`, `"2" (wanted the type number)`},
+		{`{"properties":{"groups":{"contains":{"const":"wheel"}}}}`, `{"groups":null}`, "groups: null (expected the type array)"},
+		{`{"properties":{"a":{}}}`, `"text"`, "text (expected the type object)"},
+		{`{"minimum":1}`, `"2"`, `"2" (expected the type number)`},
 		{`{"items":{"properties":{"a":{"const":1}}}}`, `[{"a":1},{}]`, "no 1.a"},
 	} {
 		p, err := Like(json.RawMessage(tt.schema))
@@ -86,7 +86,7 @@ func TestSchema(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for found, want := range map[string]string{alice: "", `{"shell":1}`: "shell: 1 (wanted the type string)"} {
+	for found, want := range map[string]string{alice: "", `{"shell":1}`: "shell: 1 (expected the type string)"} {
 		if got, err := p.Differs(json.RawMessage(found)); Join(got) != want || err != nil {
 			t.Errorf("%s: %q, %v", found, got, err)
 		}

@@ -135,9 +135,9 @@ func (a *Asker) factCheck(ctx context.Context, c nodemap.Check) (probe, judge, e
 		case err != nil:
 			return steps.Answer{Err: err}
 		case len(differs) == 0:
-			return steps.Answer{Holds: true, Saw: "as wanted"}
+			return steps.Answer{Holds: true, Saw: "as expected"}
 		case f.secret:
-			return steps.Answer{Saw: "not as wanted; the fact is secret"}
+			return steps.Answer{Saw: "not as expected; the fact is secret"}
 		case absent(value) && slices.ContainsFunc(differs, func(d match.Difference) bool { return d.From == "" }):
 			return steps.Answer{Saw: facts.Wanted{Name: c.Fact, Args: c.Args}.String() + " doesn't exist", Missing: true}
 		}

@@ -55,7 +55,7 @@ func TestOwnFacts(t *testing.T) {
 		{"lacking", own(`true`, arg("who")), nil, ``, "lacking: the fact lacking needs the argument who"},
 		{"surplus", own(`true`, arg("who")), map[string]string{"who": "a", "why": "b"}, ``, `surplus who=a why=b: the fact surplus has no argument why; did you mean "who"?`},
 		{"garbage", own("echo no pools", schema(`{"type":"object"}`)), nil, ``, `garbage: it prints no JSON: "no pools"`},
-		{"wrong", own("echo 5", schema(`{"type":"object"}`)), nil, ``, `wrong: its answer is not what its schema says: 5 (wanted the type object)`},
+		{"wrong", own("echo 5", schema(`{"type":"object"}`)), nil, ``, `wrong: its answer is not what its schema says: 5 (expected the type object)`},
 		{"failed", own("echo oh >&2; exit 3"), nil, ``, `failed: exit status 3: oh`},
 		{"pipe", own("zpool-x list | cat"), nil, ``, `pipe: it can't run: `},
 		{"complaint", own("ls /nowhere | cat"), nil, ``, `complaint: it prints nothing and says: ls: `},
@@ -101,12 +101,12 @@ func TestFactChecks(t *testing.T) {
 		check nodemap.Check
 		want  string
 	}{
-		{is("pools", `["tank"]`), "true as wanted <nil>"},
-		{matches("pools", `{"contains":{"const":"home"}}`), "false tank (wanted one that is home) <nil>"},
+		{is("pools", `["tank"]`), "true as expected <nil>"},
+		{matches("pools", `{"contains":{"const":"home"}}`), "false tank (expected one that is home) <nil>"},
 		{matches("pools", `{"contians":{}}`), `false  pools: contians is not a keyword of JSON Schema; did you mean "contains"?`},
 		{nodemap.Check{Fact: "pools"}, "false  pools: it says neither what the fact is nor what it matches"},
-		{is("key", `"hunter2"`), "true as wanted <nil>"},
-		{is("key", `"hunter3"`), "false not as wanted; the fact is secret <nil>"},
+		{is("key", `"hunter2"`), "true as expected <nil>"},
+		{is("key", `"hunter3"`), "false not as expected; the fact is secret <nil>"},
 		{nodemap.Check{Fact: "user", Args: map[string]string{"name": "root"}, Matches: json.RawMessage(`{"properties":{"uid":{"const":0},"shel":{}}}`)}, "false no shel <nil>"},
 	} {
 		got, err := a.Ask(t.Context(), []nodemap.Check{tt.check})
@@ -191,31 +191,31 @@ func TestImpliedBy(t *testing.T) {
 		}
 	}
 	absent := nodemap.Put{Path: path, Absent: true}
-	expect("nothing there", absent, "absent: true, as wanted")
-	expect("nothing there", put, "as wanted: false, file path="+path+" doesn't exist")
+	expect("nothing there", absent, "absent: true, as expected")
+	expect("nothing there", put, "up to date: false, file path="+path+" doesn't exist")
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	expect("as wanted", put, "as wanted: true, as wanted")
-	expect("as wanted, from a file", from, "as wanted: true, as wanted")
-	expect("unwanted", absent, "absent: false, exists: true (wanted false)")
+	expect("as wanted", put, "up to date: true, as expected")
+	expect("as wanted, from a file", from, "up to date: true, as expected")
+	expect("unwanted", absent, "absent: false, exists: true (expected false)")
 	if err := os.WriteFile(path, []byte("other"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	from.Mode = "0600"
-	expect("changed", from, "as wanted: false, mode: 0644 (wanted 0600); another content")
+	expect("changed", from, "up to date: false, mode: 0644 (expected 0600); another content")
 	password := nodemap.Put{Path: path, Text: nodemap.Text{{Secret: &pin}}, Owner: uid, Group: gid, Mode: "0644"}
-	expect("as wanted, with a secret", password, "as wanted: true, as wanted")
+	expect("as wanted, with a secret", password, "up to date: true, as expected")
 	password.Text = append(nodemap.Plain("pin="), password.Text...)
-	expect("changed, with a secret", password, "as wanted: false, another content")
+	expect("changed, with a secret", password, "up to date: false, another content")
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	expect("a secret that is missing", password, "as wanted: false, file path="+path+" doesn't exist")
+	expect("a secret that is missing", password, "up to date: false, file path="+path+" doesn't exist")
 	if err := os.Symlink(source, path); err != nil {
 		t.Fatal(err)
 	}
-	expect("a link", from, "as wanted: false, target: "+source+" (wanted none)")
+	expect("a link", from, "up to date: false, target: "+source+" (expected none)")
 	if _, err := ImpliedBy(t.Context(), child.Local{}, nodemap.Put{Path: path, Text: nodemap.Plain(text), Mode: "rw"}, nil); err == nil {
 		t.Error("the mode rw is accepted")
 	}

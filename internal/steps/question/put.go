@@ -24,7 +24,7 @@ func ImpliedBy(ctx context.Context, local child.Local, put nodemap.Put, secrets 
 	put = put.Complete()
 	wanted := map[string]any{"target": false}
 	is := func(field string, value any) { wanted[field] = map[string]any{"const": value} }
-	check := nodemap.Check{Name: put.Path + " is as wanted", Fact: "file", Args: map[string]string{"path": put.Path}}
+	check := nodemap.Check{Name: put.Path + " is up to date", Fact: "file", Args: map[string]string{"path": put.Path}}
 	if put.Absent {
 		check.Name = put.Path + " is absent"
 		is("exists", false)

@@ -19,7 +19,7 @@ func init() {
 		cause.ProfileBusy:      {"", "Wait until the other activation has ended, then run again.", []command{status, again}},
 		cause.ProfileUnknown:   {"", "Run the same command again: it follows an activation that is still under way.", []command{status, again}},
 		cause.ProfileLeft:      {"", "Run again: it continues with the remaining profiles.", []command{again}},
-		cause.WhichProfile:     {"", "Name one profile with --on NODE.PROFILE.", nil},
+		cause.WhichProfile:     {"", "Name one profile as NODE.PROFILE.", nil},
 		cause.ProfilesReturned: {"", "Correct the new profiles, then run again.", []command{again}},
 	})
 	maps.Copy(meanings, map[cause.Kind]string{
