@@ -555,6 +555,7 @@ let
   # Unknown fields, by name.
   answer =
     (if isMap && hasNodes then mapAttrs (_: _: null) (removeAttrs value (attrNames definitions.contract.properties)) else { })
+    // (if isMap && !hasNodes && all (entry: isConfiguration entry.node) sound then { onlyConfigurations = true; } else { })
     // {
       version = 1;
       inherit ordered;

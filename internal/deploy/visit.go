@@ -44,7 +44,7 @@ func (w *Worker) outcome() (verdict.Verdict, string) {
 // needsRoot reports whether the visit goes on, which it does only as root.
 func (w *Worker) needsRoot(because string) bool {
 	if uid := w.Plan().Host.UID; w.End() == nil && uid != 0 {
-		why := fmt.Sprintf("%s the login user has uid %d, and the node has no elevate setting that says how to become root", because, uid)
+		why := fmt.Sprintf("%s the login user has uid %d, so pass --sudo or set `elevate` for the node", because, uid)
 		w.Add(record.Failed{Failure: &cause.Failure{Class: cause.NotRoot, Text: why}})
 	}
 	return w.End() == nil

@@ -59,7 +59,11 @@ func (b Builder) BuildComing(ctx context.Context, coming <-chan nodemap.Node) (m
 // failures are Nix's errors about the nodes that did not build, each once.
 func failures(nodes map[string]error) (said []string) {
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		for _, p := range paragraphs(words(nodes[name])) {
+		all := words(nodes[name])
+		if strings.HasPrefix(all, "cannot build on '") {
+			continue // Nix may reach the builder next time, and the error alone would hide that cause
+		}
+		for _, p := range paragraphs(all) {
 			if !slices.Contains(said, p) {
 				said = append(said, p)
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/nixlog"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
 // Builder builds the systems of nodes.
@@ -230,7 +231,7 @@ func (b Builder) blame(ctx context.Context, links string, wanted []nodemap.Need,
 			cut = append(cut, n)
 			continue
 		}
-		failed[n] = &child.Error{Subject: "building " + n.Target(), ExitCode: 1, Stderr: own}
+		failed[n] = &child.Error{Subject: "building " + n.Target(), ExitCode: 1, Stderr: diagnosis.WithDownBuilders(own, words(joint))}
 	}
 	return cut, nil
 }

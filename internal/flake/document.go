@@ -17,8 +17,10 @@ import (
 
 // document is the contract; its shape is in nix/schema.json.
 type document struct {
-	Ordered  bool
-	Defaults struct {
+	Ordered bool
+	// OnlyConfigurations says that the map is nothing but a set of configurations.
+	OnlyConfigurations bool
+	Defaults           struct {
 		SSH     nodemap.SSH
 		Elevate nodemap.Elevation
 		Deploy  nodemap.Deploy
@@ -86,7 +88,9 @@ func decode(r Request, answer []byte) (document, error) {
 func (doc document) chosen(r Request, problems []settings.Problem) (document, error) {
 	ref := r.Ref
 	doc.Nodes = slices.Clone(doc.Nodes)
+	unmatched := map[string]int{}
 	for i, selector := range nodemap.Select(doc.Nodes, r.Include, r.Exclude) {
+		unmatched[selector] = len(problems)
 		// Each hint compares with every name, and nobody reads more of them.
 		problems = append(problems, settings.Problem{Source: ref, Text: nodemap.Unmatched(selector, i < 20, doc.Nodes)})
 	}
@@ -109,7 +113,7 @@ func (doc document) chosen(r Request, problems []settings.Problem) (document, er
 		problems = append(problems, settings.Problem{Source: ref, Text: strings.Join(why, "; ")})
 	}
 	if len(problems) > 0 {
-		return document{Theirs: doc.Theirs}, &MapError{Ref: ref, Problems: problems}
+		return document{Theirs: doc.Theirs}, &MapError{Ref: ref, Problems: problems, unmatched: unmatched}
 	}
 	return doc, nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
 // Evaluator evaluates node maps.
@@ -94,6 +95,8 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	if err != nil {
 		s.Close()
 		s.explainPaths(ctx, err)
+		s.explainSelection(ctx, err)
+		s.explainNoMap(ctx, err)
 		return nil, s.explain(ctx, r, err)
 	}
 	s.Map.Ref, s.Map.Ordered, s.Map.Defaults, s.Map.Elevate = r.Ref, doc.Ordered, doc.Defaults.SSH, doc.Defaults.Elevate
@@ -237,7 +240,7 @@ func (s *Session) eval(ctx context.Context, c child.Command, args ...string) (ch
 		}
 		if failed.Cause == nil && r.Stderr != nil {
 			// The operator has seen what Nix printed before its error.
-			failed.Stderr = fromError(failed.Stderr)
+			failed.Stderr = diagnosis.WithDownBuilders(fromError(failed.Stderr), failed.Stderr)
 		}
 		failed.Stderr = s.withHidden(ctx, failed.Stderr)
 	}

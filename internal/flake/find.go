@@ -60,6 +60,7 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 		} else if doc.Theirs.Unrelated != "" {
 			unrelated = err
 		} else if !lacks(err, nodemap.Attribute) {
+			s.warnOfConfigurations(doc)
 			return doc, err
 		} else {
 			s.remember(absent, true)

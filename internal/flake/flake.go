@@ -84,6 +84,9 @@ type MapError struct {
 	// Cause is Nix's own error when there is no map to judge. It is a
 	// [*child.Error] where a program failed.
 	Cause error
+
+	// unmatched has the index in Problems of each selector that matches no node.
+	unmatched map[string]int
 }
 
 // Error names the reference, then lists the problems or quotes Nix.

@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -21,6 +20,9 @@ type Map struct {
 	Ref string
 	// Implied says that the flake has no map, so that its [Configurations] are the nodes.
 	Implied bool
+	// Unvetted says that the map was found by its name alone and is nothing but a set of configurations. Flakes keep
+	// such sets for other purposes, so it may include guests and installers.
+	Unvetted bool
 	// Tool is the other tool whose map this is; empty for one of ours.
 	Tool string
 	// Builders is the value of Nix's setting `builders` that such a map asks for; empty for none.
@@ -235,9 +237,7 @@ func (m Map) Notes() []string {
 	case m.Combined:
 		return []string{m.combination(nodes[0].Name)}
 	case m.Implied:
-		return []string{"the flake has no node map; taking " + m.Ref + ", with each name as its host"}
-	case !m.Ordered && m.Tool == "" && len(nodes) > 1 && !slices.ContainsFunc(m.Nodes, func(n Node) bool { return len(n.DependsOn) > 0 }):
-		return []string{m.Ref + " is an attribute set without `order`: the nodes go by name"}
+		return []string{"the flake has no node map; using " + m.Ref + ", with each name as its address"}
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func TestNotes(t *testing.T) {
 		m    Map
 		want string
 	}{
-		{"by name", Map{Nodes: []Node{a, b}}, ".#nodes is an attribute set without `order`: the nodes go by name"},
+		{"by name", Map{Nodes: []Node{a, b}}, ""},
 		{"one node by name", Map{Nodes: []Node{a, left}}, ""},
 		{"a list", Map{Ordered: true, Nodes: []Node{a, b}}, ""},
 		{"combined, one node", Map{Combined: true, Ordered: true, Nodes: []Node{a}}, "combined: one system of all nodes goes to a"},

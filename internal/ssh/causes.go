@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/sys/unix"
@@ -92,6 +93,9 @@ func (c *Client) whyRefused(ctx context.Context, e Effective, m messages) cause.
 	}
 	if skipped := cmp.Or(c.lockedKey(ctx, e), c.openKey(e)); skipped.Kind != 0 {
 		return skipped
+	}
+	if expired := outOfDate(c.certificates(ctx, e), time.Now()); expired.Kind != 0 {
+		return expired
 	}
 	switch {
 	case c.nothingToShow(ctx, e):

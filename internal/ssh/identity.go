@@ -197,7 +197,9 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	} else if by := bypasses(id.Effective, s, id.expectedCommand()); by != nil {
 		id.Notes = append(id.Notes, "a host with an unknown key may get a login, because of "+strings.Join(by, ", "))
 	}
-	if to := id.Effective.Get("hostname"); !strings.EqualFold(to, s.Host) {
+	if to := id.Effective.Get("hostname"); isSpellingOf(s.Host, to) {
+		id.Notes = append(id.Notes, fmt.Sprintf("ssh reads %s as the address %s", s.Host, to))
+	} else if !strings.EqualFold(to, s.Host) {
 		by := "HostName"
 		if id.Effective.canonicalizes() && !hasOption(s, by) {
 			by = "HostName or CanonicalizeHostname"

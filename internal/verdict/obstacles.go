@@ -57,7 +57,7 @@ func Obstacle(h host.Host) string {
 	case !h.NixOS:
 		return "the host does not run NixOS: it has no /etc/NIXOS, and its os-release names another system"
 	case h.UID != 0:
-		return fmt.Sprintf("the login user has uid %d; switching a system needs root, so add elevate = \"sudo\" (or doas, su, run0) to the node", h.UID)
+		return fmt.Sprintf("the login user has uid %d; switching a system needs root, so pass --sudo", h.UID)
 	case h.UnitsUnread != "":
 		return "systemd could not list the host's failed units: " + h.UnitsUnread
 	case !h.Systemd:

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
@@ -67,29 +69,36 @@ func CheckHost(host string) error {
 	shown := schema.Shown("host", host)
 	if _, rest, found := strings.Cut(host, "://"); found {
 		rest, _, _ = strings.Cut(rest, "/")
-		return fmt.Errorf("it is a URL; write the host alone%s, and a user and a port in their own places: user = \"…\", options = [ \"Port=…\" ]",
+		return fmt.Errorf("it is a URL; write only the host%s, and set ssh.user and ssh.port",
 			suggestion(rest[strings.LastIndex(rest, "@")+1:]))
 	}
 	if err := schema.Padded("host", host); err != nil {
 		return err
 	}
 	if at := strings.LastIndexByte(host, '@'); at > 0 && CheckUser(host[:at]) == nil {
-		return fmt.Errorf("%shas a user in front; write the host alone%s, and the user in its own place: user = %q", shown, suggestion(host[at+1:]), host[:at])
+		return fmt.Errorf("%sincludes a user; write only the host%s, and set ssh.user = %q", shown, suggestion(host[at+1:]), host[:at])
 	}
 	if name, port, found := cutPort(host); found {
-		return fmt.Errorf("%shas a port; write the host alone%s, and the port as an option: options = [ \"Port=%s\" ]", shown, suggestion(name), port)
+		return fmt.Errorf("%sincludes a port; write only the host%s, and set ssh.port = %s", shown, suggestion(name), port)
 	}
 	// The schema's patterns can't express a backslash.
 	if !schema.Matches("host", bare) || strings.ContainsAny(bare, `\[]@`) || hasBlank(bare) || hasControl(bare) {
 		return fmt.Errorf("%swanted %s", shown, schema.Description("host"))
 	}
 	if network := withNetmask.FindStringSubmatch(bare); network != nil && isAddress(network[1]) {
-		return fmt.Errorf("%shas the size of a network behind the address; write the host alone%s", shown, suggestion(network[1]))
+		return fmt.Errorf("%sincludes a netmask; write only the host%s", shown, suggestion(network[1]))
 	}
 	switch {
 	case isAddress(bare):
-	case likeIPv4.MatchString(bare) && !isOctal(bare):
-		return fmt.Errorf("%sis not an IPv4 address, which has four numbers from 0 to 255", shown)
+	case strings.HasSuffix(bare, "/"):
+		return fmt.Errorf("%sends with a slash; write only the host%s", shown, suggestion(strings.TrimRight(bare, "/")))
+	case likeIPv4.MatchString(bare):
+		if err := checkIPv4(bare); err != nil {
+			return fmt.Errorf("%s%w", shown, err)
+		}
+	case likeSCP.MatchString(bare):
+		name, _, _ := strings.Cut(bare, ":")
+		return fmt.Errorf("%sis a destination for scp; write only the host%s", shown, suggestion(name))
 	case likeIPv6.MatchString(bare) || bare != host:
 		return fmt.Errorf("%sis not an IPv6 address", shown)
 	}
@@ -98,12 +107,39 @@ func CheckHost(host string) error {
 
 var (
 	withNetmask = regexp.MustCompile(`^(.*)/([0-9]*|255[.][0-9.]+)$`)
-	likeIPv4    = regexp.MustCompile(`^[0-9]*([.][0-9]*){3,}$`)
+	likeIPv4    = regexp.MustCompile(`^[0-9]*([.][0-9]*){2,}$`)
+	likeSCP     = regexp.MustCompile(`^[^:]+:([/~].*)?$`)
 	// Another name with a colon can be an alias, such as lxc:web.
 	likeIPv6 = regexp.MustCompile(`^:|::|:$|^[[:xdigit:]]*(:[[:xdigit:]]*){2,}(%.*)?$`)
-	// isOctal finds a number with a zero in front. ssh takes that, and the C library decides what it means.
-	isOctal = regexp.MustCompile(`(^|[.])0[0-9]`).MatchString
 )
+
+// checkIPv4 refuses numbers with dots that ssh would read as another address than people do. It uses inet_aton(3), which
+// takes a leading zero for octal and fills in missing numbers.
+func checkIPv4(host string) error {
+	parts := strings.Split(host, ".")
+	var decimal, actual []string
+	for _, part := range parts {
+		meant, err := strconv.ParseUint(part, 10, 8)
+		if err != nil || len(parts) > 4 {
+			return errors.New("is not an IPv4 address, which has four numbers from 0 to 255")
+		}
+		decimal = append(decimal, strconv.FormatUint(meant, 10))
+		if read, err := strconv.ParseUint(part, 0, 8); err == nil {
+			actual = append(actual, strconv.FormatUint(read, 10))
+		}
+	}
+	switch {
+	case len(parts) == 3 && len(actual) == 3:
+		return fmt.Errorf("has only three numbers, so ssh would connect to %s; write all four", strings.Join(slices.Insert(actual, 2, "0"), "."))
+	case len(parts) == 3:
+		return errors.New("has only three numbers; write all four")
+	case len(actual) < 4:
+		return fmt.Errorf("has leading zeros, which ssh takes for octal numbers; write %q", strings.Join(decimal, "."))
+	case !slices.Equal(actual, decimal):
+		return fmt.Errorf("has leading zeros, which mean octal, so ssh would connect to %s; write %q", strings.Join(actual, "."), strings.Join(decimal, "."))
+	}
+	return nil
+}
 
 func isAddress(host string) bool {
 	_, err := netip.ParseAddr(host)

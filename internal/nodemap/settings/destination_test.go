@@ -63,7 +63,7 @@ func TestLayersOverADestination(t *testing.T) {
 		{host: "ssh://web/x", want: "has a path"},
 		{host: "ssh://fd00::1:22", want: "with brackets"},
 		{host: "ann@web:22", want: "has a port"},
-		{host: "ann@10.0.0.2/24", want: "has the size of a network"},
+		{host: "ann@10.0.0.2/24", want: "includes a netmask"},
 		{host: "ann@-oProxyCommand", want: "wanted a host name"},
 		{host: "ann@", want: "wanted a host name"},
 	} {

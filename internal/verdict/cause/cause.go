@@ -22,7 +22,7 @@ const (
 	RunFull
 	BootFull
 	LoaderLacksRoom
-	UnusedKernels // the files, which fill /boot, separated by blanks
+	UnusedKernels // the files, which fill /boot, separated by spaces
 	DeployerMemory
 	HostMemory
 	OthersWork      // the flake's repository on the deployer, if there is one
@@ -83,6 +83,12 @@ const (
 	ProfileLeft
 	WhichProfile
 	ProfilesReturned
+	BuilderDown        // the remote builder
+	ForeignImport      // the platform of a derivation that the evaluation must build
+	MissingFeature     // the system features that no builder has
+	DeployerStoreFull  // a build ran out of disk space
+	CertificateExpired // where the certificate is, and when it expired or will become valid
+	NeedsRoot
 )
 
 // Cause is why a node failed.
