@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -27,6 +28,10 @@ func (m *machine) profileTruths() map[string]profileTruth {
 		}
 	}
 	return all
+}
+
+func (s hostSnapshot) hasRivalProfile() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.profiles)), func(p profileTruth) bool { return p.linked == rivalPackage })
 }
 
 // deliveredProfiles notes that a reading of these profiles has reached the deployer.

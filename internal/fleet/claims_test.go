@@ -177,7 +177,7 @@ var oracleClaims = []oracleClaim{
 		"if you can't reach the host, reboot it"),
 	inWords(hearing.hasRebooted, "the host rebooted", "the host had rebooted", "the host has rebooted"),
 	inWords(func(h hearing) bool {
-		return h.m.hold.id == "rival" || h.ever(func(s hostSnapshot) bool {
+		return h.m.hold.id == "rival" || h.ever(hostSnapshot.hasRivalProfile) || h.ever(func(s hostSnapshot) bool {
 			return s.by == unprompted && s.Running != h.first.Running && h.m.baseOf(s.Running) != h.Toplevel && s.reboots == h.is.reboots
 		}) ||
 			h.ever(func(s hostSnapshot) bool { return s.Running == rivalSystem }) || slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.name == "back" && r.tries > 0 })

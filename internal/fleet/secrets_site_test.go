@@ -72,7 +72,8 @@ func (s drawer) Settle(ctx context.Context, _ placement.Host, how placement.Sett
 		if len(all.Restarted) > 0 {
 			s.risks("the restart of units with new secrets")
 		}
-		s.badKey = renewed("sshd") || (s.badKey && s.secrets["sshd"] == host.SecretSame)
+		replaced := s.keeps["sshd"] == host.SecretChanged || s.keeps["sshd"] == host.SecretMissing
+		s.badKey = s.secrets["sshd"] == host.SecretSame && (s.badKey || replaced)
 		var f factLines
 		s.sayDown(&f)
 		if all.After, err = host.Parse([]byte(f.String() + s.observation(how.Toplevel, true))); err != nil {

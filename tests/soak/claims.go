@@ -11,7 +11,7 @@ import (
 // What a result can say about the boot entry, in the program's words.
 var (
 	bootsWanted = []string{
-		"runs the new system and boots it", "is set to boot the new system", "a reboot starts the new system",
+		"runs the new system and boots it", "is set to boot the new system", "already points to the new system", "a reboot starts the new system",
 		"the host boots this system", "which it boots", "the boot entry is made", "the boot entry was made before that",
 		"after the reboot into the new system", "the rest of the deploy is done",
 	}

@@ -203,7 +203,7 @@ func (d *deploy) judge() (broken findings) {
 
 // admits reports whether the result says that steps or secrets are left half done.
 func (d *deploy) admits() bool {
-	for _, words := range []string{"NOT UNDONE", "NOT RESTORED", "unfinished steps:", "but stay open", "the host still has"} {
+	for _, words := range []string{"NOT UNDONE", "NOT RESTORED", "unfinished steps:", "count as unfinished", "are still on the host"} {
 		if strings.Contains(d.said(), words) {
 			return true
 		}

@@ -219,13 +219,15 @@ func (r *Record) accomplished() verdict.Decision {
 		return verdict.Decision{Verdict: verdict.Degraded, Reason: "no phase failed, but deploy-ssh has not checked that the host works with its secrets"}
 	}
 	d := verdict.Accomplished(verdict.Aim{System: p.ToBoot(), Variant: p.ToRun(), Runs: p.MakesRun(), Boots: p.Goal.Boots()}, &last)
+	// A profile that was due at the probe can be up to date in its turn, because another deploy has activated it.
+	activatedNothing := p.Work == steps.Nothing || (d.Verdict == verdict.Switched && !p.SystemDue && len(r.Switched()) == 0)
 	switch {
 	case !d.Verdict.Good():
 	case p.Reboot != "" && last.BootID == p.Host.BootID:
 		return verdict.Decision{Verdict: verdict.NotRebooted, Reason: "no phase failed, but the host has not rebooted"}
-	case p.Work == steps.Nothing && (r.acted() || r.provenSecrets() || r.has(maintained)):
+	case activatedNothing && (r.acted() || r.provenSecrets() || r.has(maintained)):
 		return verdict.Decision{Verdict: verdict.Updated}
-	case p.Work == steps.Nothing:
+	case activatedNothing:
 		return verdict.Decision{Verdict: verdict.Unchanged}
 	case d.Verdict == verdict.Staged:
 		for _, e := range r.entries {

@@ -231,7 +231,7 @@ func (e Reviewed) assess(r *Record) finding {
 	if len(harm.Units) > 0 && len(p.Host.OpenSteps) > 0 {
 		f.note("an earlier deploy left steps unfinished, so every unit that has failed since then counts")
 	}
-	if boots, _ := now.Boots(p.ToBoot()); boots {
+	if boots, _ := now.Boots(p.ToBoot()); boots && !p.Node.NoSystem {
 		harm.Reason += "; the host boots this system"
 	}
 	f.end, f.marks = harm, harmed
