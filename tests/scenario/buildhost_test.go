@@ -73,7 +73,7 @@ nix-store --init && systemd-run -q --unit=nix-daemon nix-daemon`)
 
 	o := w.deploy(t, "one", "", "--exclude strong --goal push -L")
 	o.want(t, "orphan", verdict.BuildFailed, "build host big", "refused")
-	o.want(t, "board", verdict.BuildFailed, "deploy.buildOnTarget = true;")
+	o.want(t, "board", verdict.BuildFailed, "no builder")
 	if c := pushed(o, "build host"); c.FromBuildHost != 2 || c.WireBytes != 0 {
 		t.Errorf("counted %+v", c)
 	}

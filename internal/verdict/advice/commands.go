@@ -117,6 +117,12 @@ func againAsking(c Case) report.Command {
 	return c.repeat("again", "--ask-password")
 }
 
+func againWithSudo(c Case) report.Command {
+	c.Call = c.Call.without("sudo")
+	c.Call.Retries = false // the other failed nodes may log in as root, or lack sudo
+	return c.repeat("again", "--sudo")
+}
+
 func reboot(c Case) report.Command {
 	c.Call = c.Call.without("goal", "reboot", "confirm-timeout")
 	c.Call.Retries = false // that would reboot the other failed nodes, too
