@@ -20,6 +20,7 @@ type display struct {
 	stdout, stderr io.Writer
 	interrupted    func() bool
 	now            func() time.Time
+	home           string
 }
 
 // shownScreen is the screen that [Abandon] clears.
@@ -29,7 +30,7 @@ var shownScreen atomic.Pointer[live.Screen]
 func (p Process) withDisplay(ctx context.Context) Process {
 	d := display{
 		ci: report.NewCI(p.getenv, p.Stderr), stdout: p.Stdout, stderr: p.Stderr,
-		interrupted: func() bool { return ctx.Err() != nil }, now: time.Now,
+		interrupted: func() bool { return ctx.Err() != nil }, now: time.Now, home: p.getenv("HOME"),
 	}
 	p.Stdout, p.Stderr = report.Guard(p.getenv, p.Stdout), report.Guard(p.getenv, p.Stderr)
 	// Some CI services give a job a terminal, and keep every frame.
@@ -52,7 +53,7 @@ func (p Process) direct() Process {
 
 // begin lets a run's text use the display.
 func (d display) begin(text *report.Text) {
-	text.CI = d.ci
+	text.CI, text.Home = d.ci, d.home
 	if d.screen == nil || text.NoProgress {
 		return
 	}

@@ -95,6 +95,16 @@ func TestFailureSaysEachThingOnce(t *testing.T) {
 	}
 }
 
+func TestLogPathStaysOnOneLine(t *testing.T) {
+	const log = "/.local/state/deploy-ssh/run-20260131T120000.000Z-1234567.logs/web1.log"
+	text := terminal()
+	text.Home = "/home/alice"
+	got := summaryOf(*text, []Result{{Node: "web1", Verdict: verdict.Partial, Log: text.Home + log}})
+	if !strings.Contains(got, " ~"+log+"\n") || height(got, 80) != strings.Count(got, "\n") {
+		t.Error(got)
+	}
+}
+
 func TestHostOutputStaysOnlyIfItExplainsAFailure(t *testing.T) {
 	for v, stays := range map[verdict.Verdict]bool{verdict.Unknown: false, verdict.NoLogin: false, verdict.WentBack: false, verdict.Partial: true} {
 		_, errs := screenOf(t, terminal(), Record{Progress: &Progress{Node: "web", Phase: Switch, Text: "setting up /etc...", FromHost: true}},

@@ -98,9 +98,22 @@ func (s screen) failure(group, below []Result) string {
 	}
 	text += s.commands(commands, below)
 	if log := logOf(group); log != "" && s.brevity < terse {
-		text += label("log") + Printable(log) + "\n"
+		text += s.logLine(label("log"), Printable(log))
 	}
 	return text
+}
+
+// logLine shows the path of a log after its label. It gives up the indentation if that makes the path fit on the line.
+func (s screen) logLine(label, log string) string {
+	if rest, ok := strings.CutPrefix(log, s.home+"/"); ok && s.home != "" && s.brevity > long {
+		log = "~/" + rest
+	}
+	for _, head := range []string{label, s.under() + "log  ", "log  "} {
+		if columns(head+log) <= s.width {
+			return head + log + "\n"
+		}
+	}
+	return label + log + "\n"
 }
 
 // commands shows each command on a line of its own, however long that is. A terse summary leaves out those that

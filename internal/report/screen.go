@@ -40,12 +40,12 @@ type screen struct {
 	brevity brevity
 	// names is the width of the column of nodes.
 	names int
-	// longForm is that of [Text].
-	longForm string
+	// longForm and home are those of [Text].
+	longForm, home string
 }
 
 func (t *Text) screen() screen {
-	return screen{width: t.Width, colours: t.OutColours, longForm: t.LongForm}
+	return screen{width: t.Width, colours: t.OutColours, longForm: t.LongForm, home: t.Home}
 }
 
 // resultsText is the summary of a deploy. A terminal gets the fullest short form that fits a small

@@ -46,6 +46,9 @@ type Text struct {
 	// LongForm is the command that shows the whole summary later. Without one, the summary leaves out no facts.
 	LongForm string
 
+	// Home, if not empty, is the folder that a terminal shows as ~ in the path of a log.
+	Home string
+
 	// Width and ErrWidth are the widths of Out and Err; 0 for a stream that is not a terminal.
 	Width, ErrWidth int
 	// OutColours and ErrColours are the colours of the two streams.

@@ -51,6 +51,12 @@ func (c Call) filter(keep bool, names []string) Call {
 func (c Call) only(names ...string) Call    { return c.filter(true, names) }
 func (c Call) without(names ...string) Call { return c.filter(false, names) }
 
+// selectsOnly reports whether the call has named this node and no other.
+func (c Call) selectsOnly(node string) bool {
+	on := c.only("on").Flags
+	return len(on) == 1 && slices.Equal(on[0].Words, []string{"--on", node})
+}
+
 // line calls a verb on a node, with the call's arguments and more. Without a node, the flags select the nodes.
 func (c Call) line(verb, node string, more ...string) string {
 	words := []string{"deploy-ssh", verb}
@@ -102,7 +108,7 @@ func (c Case) repeat(purpose string, more ...string) report.Command {
 		which = []string{"--to", strconv.Itoa(c.Chosen)}
 	case len(call.only("combined").Flags) > 0:
 		which = nil // there is one node
-	case !call.Retries:
+	case !call.Retries, call.selectsOnly(c.Node):
 		call, node, which = call.without("on", "exclude", "all"), c.Node, nil
 	}
 	return report.Command{Purpose: purpose, Line: call.line(call.Verb, node, append(which, more...)...)}
