@@ -57,7 +57,7 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 		return Decision{Verdict: Unfinalized,
 			Reason: fmt.Sprintf("the boot loader still starts another system%s\nswitch-to-configuration ended with exit code 0, but the default entry of %s boots %s", quoted(s.LastLines), after.Loader, show(after.BootEntry)) + spent(after.SpentEntry) + newestOnly(after.Loader)}
 	case !proven:
-		notes = append(notes, "deploy-ssh can't read the boot entry on this host (unknown boot loader, or a default that is chosen at boot), so it could not verify it; the system profile is set")
+		notes = append(notes, "the system profile is set, but deploy-ssh can't tell this boot loader's default entry and could not verify it")
 	}
 	return Decision{Verdict: Switched, Notes: notes}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -43,7 +44,7 @@ func (run *Run) explain(d verdict.Decision) verdict.Decision {
 	switch {
 	case d.Verdict != verdict.Unknown || run.Failure == nil:
 	case run.Failure.Interrupted:
-		d.Reason = "interrupted; deploy-ssh left the switch running" + prefixed(" in ", run.Switch.Unit)
+		d.Reason = advice.LeftRunning + prefixed(" in ", run.Switch.Unit)
 	default:
 		d.Reason += "\n" + run.Failure.Text
 	}
@@ -148,6 +149,9 @@ func (e *Activated) Unconfirmed(r *Record) string {
 func loginFailure(f *cause.Failure, rollsBack bool) string {
 	if rollsBack && f.Class == cause.KeyRefused {
 		return "the test login failed, because the host showed a different host key after the activation"
+	}
+	if why, ok := strings.CutPrefix(f.Text, "trying a test login: "); ok {
+		return "the test login failed: " + why
 	}
 	return f.Text
 }

@@ -68,6 +68,9 @@ var makeRoom = onHost("make room", "nix-collect-garbage")
 
 const mayFail = " To allow a unit to fail, list it in ignoreUnits."
 
+// LeftRunning begins the reason of a deploy that was interrupted during a switch.
+const LeftRunning = "interrupted; deploy-ssh left the switch running"
+
 // changedLogin is for a lock-out that may be intended. A reboot comes last, because it would undo an intended change.
 const changedLogin = "If you changed the SSH port, address or key on purpose, don't reboot: put the new value in the node and run again to finish. " +
 	"Otherwise fix what blocks SSH; if you can't reach the host, {rescue}."
@@ -319,6 +322,9 @@ func For(c Case) Advice {
 	}
 	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject).Replace
 	a := Advice{Reason: c.Reason, Meaning: cmp.Or(c.State.Say(meanings[c.Cause.Kind]), general.Meaning), Next: cmp.Or(fill(r.next), general.Next)}
+	if strings.HasPrefix(c.Reason, LeftRunning) {
+		a.Meaning = "The switch may still succeed or fail on the host."
+	}
 	if r.headline != "" {
 		a.Reason = fill(r.headline) + "\n" + a.Reason
 	}
