@@ -1,6 +1,10 @@
 # Builds $targets, whose derivations this host has, so that it has $results. $system is the system among
 # them, if there is one.
 set -f
+# On a Mac, the daemon has the resource limits, certificates and proxy that builds need, so darwin-rebuild uses it even as root.
+if [ -S /nix/var/nix/daemon-socket/socket ] && [ "$(uname -s)" = Darwin ]; then
+    export NIX_REMOTE="${NIX_REMOTE:-daemon}"
+fi
 links=/nix/var/nix/gcroots/deploy-ssh-copy kept=
 if [ -w /nix/var/nix/gcroots ]; then
     # The copy has protected the derivations by a folder with the name of the first one.

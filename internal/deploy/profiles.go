@@ -69,10 +69,12 @@ func findProfiles(s *report.Status, p *job.Plan) {
 		switch own := verdict.ProfileDifference(want.Kind, has.Package, has); {
 		case has.Run.Busy():
 			s.Find(report.Deploying, want.Name+" is being activated")
-		case has.Unread != "" || has.Unproven() || own != "" && has.Package != "" && has.Package == wanted:
+		case has.Unread != "" || has.Unproven() || (own != "" && has.Package != "" && has.Has(wanted)):
 			findFault(s, want.Name+" "+own)
 		case difference != "":
 			s.Find(report.Outdated, want.Name+" "+difference)
+		case p.Node.NoSystem && has.Specialisation != "":
+			s.Find(report.Fine, fmt.Sprintf("%s: generation %d, specialisation %s", want.Name, has.Generation, has.Specialisation))
 		case p.Node.NoSystem:
 			s.Find(report.Fine, fmt.Sprintf("%s: generation %d", want.Name, has.Generation))
 		}
@@ -82,7 +84,7 @@ func findProfiles(s *report.Status, p *job.Plan) {
 // profileGenerations lists those of a profile. The note says what its marks can't.
 func profileGenerations(want nodemap.Profile, has host.Profile) (p report.Profile, notes []string) {
 	p = report.Profile{Name: want.Name, Generations: []report.Generation{}}
-	runs := has.Running != "" && has.Running == has.Starts
+	runs := has.RunsItsLink()
 	for _, g := range has.Generations {
 		current := g.Number == has.Generation
 		p.Generations = append(p.Generations, report.Generation{

@@ -18,6 +18,10 @@ type Profile struct {
 	// activation of Package. A custom profile has neither.
 	Running string `json:"running,omitempty"`
 	Starts  string `json:"-"`
+	// Specialisation is the name of the one that a home runs, if any. Base is the package that offers it: Package, or an
+	// earlier generation if home-manager has pointed the link at the specialisation itself.
+	Specialisation string `json:"specialisation,omitempty"`
+	Base           string `json:"-"`
 	// Deployed is the deploy that brought Package; nil if deploy-ssh did not.
 	Deployed *Stamp `json:"deployed,omitempty"`
 	// Unread says why the profile could not be read, such as that its user is missing; empty if it was.
@@ -63,6 +67,15 @@ const (
 // Busy reports whether the run is under way.
 func (r *ProfileRun) Busy() bool { return r != nil && r.State == "running" }
 
+// Has reports whether the link leads to the package, or to the specialisation of it that is running.
+func (p Profile) Has(pkg string) bool { return p.Package == pkg || (p.Base != "" && p.Base == pkg) }
+
+// RunsItsLink reports whether home-manager or nix-darwin last activated the generation that the link leads to, or a
+// specialisation of it.
+func (p Profile) RunsItsLink() bool {
+	return p.Running != "" && (p.Running == p.Starts || p.Specialisation != "")
+}
+
 // Unproven reports whether our last activation has left the profile in a state that nobody has seen work.
 func (p Profile) Unproven() bool {
 	r := p.Run
@@ -85,7 +98,7 @@ func (s State) ProfileNamed(name string) Profile {
 	return Profile{Name: name, Unread: unanswered}
 }
 
-const unanswered = "the host gave no answer about it"
+const unanswered = "the host did not report on it"
 
 func parseProfileName(h *Host, name string) error {
 	h.Profiles = append(h.Profiles, Profile{Name: name, Unread: unanswered})
@@ -125,6 +138,8 @@ func (p *Profile) parse(name, value string) (ok bool) {
 		p.Running = value
 	case name == "starts" && plain.MatchString(value):
 		p.Starts = value
+	case name == "specialisation" && plain.MatchString(part[0]) && part[1] != "":
+		p.Base, p.Specialisation = part[0], PlainName(strings.TrimPrefix(value, part[0]+" "))
 	case name == "stamp":
 		p.Deployed = parseStamp(value)
 	case name == "past" && numbered && plain.MatchString(part[2]):
@@ -135,7 +150,11 @@ func (p *Profile) parse(name, value string) (ok bool) {
 		}
 	case name == "run" && numbered && plain.MatchString(part[3]):
 		p.Run = &ProfileRun{Number: int(number), State: part[1], ID: PlainName(part[2]), Package: part[3]}
-	case name == "result" && numbered && p.Run != nil:
+		if p.Run.State == "ended" {
+			p.Run.State = "cut" // until a readable result follows
+		}
+	case name == "result" && numbered && part[2] != "" && p.Run != nil:
+		p.Run.State = "ended"
 		p.Run.Generation, p.Run.Status, p.Run.Back = int(number), PlainName(part[1]), PlainName(strings.Trim(part[2], "-"))
 	case name == "open" && p.Run != nil:
 		if p.Run.Open = true; numbered && plain.MatchString(part[1]) {

@@ -24,3 +24,13 @@ func TestProfileLinesStayWithTheirProfile(t *testing.T) {
 		t.Error("a profile without an answer counts as read")
 	}
 }
+
+func TestRunWithoutAReadableResultIsUnproven(t *testing.T) {
+	for _, result := range []string{"", "of-profile result \n", "of-profile result 7\n", "of-profile result x 0 -\n"} {
+		h, err := host.Parse([]byte("profile-name a\nof-profile run 2 ended id /nix/store/p\n" + result +
+			"of-profile holds 7 /nix/store/p\nof-profile read yes\nobserved yes\n"))
+		if err != nil || !h.ProfileNamed("a").Unproven() {
+			t.Errorf("%q: %+v, %v", result, h.ProfileNamed("a").Run, err)
+		}
+	}
+}

@@ -17,25 +17,25 @@ func ProfileDifference(kind nodemap.ProfileKind, wanted string, p host.Profile) 
 		return "can't be read: " + p.Unread
 	case p.Package == "":
 		return "is not installed"
-	case p.Package != wanted:
+	case !p.Has(wanted):
 		return fmt.Sprintf("is outdated (generation %d)", p.Generation)
 	case p.Run.Busy():
 		return "is being activated"
 	case p.Unproven() && p.Run.State == "ended" && p.Run.Status != "0":
-		return "may be half activated, because its last activation has failed"
+		return "may be partly activated, because its last activation failed"
 	case p.Unproven():
-		return "was last activated by a deploy that did not end well, or whose end nobody saw"
+		return "was last activated by a deploy that failed or did not finish"
 	case p.OtherScript:
 		return "has a new activation script"
 	case !runsItsLink(kind, p):
-		return "leads to a generation that is not the running one"
+		return "points to a generation that is not the active one"
 	}
 	return ""
 }
 
 // runsItsLink is true where no link shows what runs.
 func runsItsLink(kind nodemap.ProfileKind, p host.Profile) bool {
-	return kind == nodemap.ProfileCustom || p.Running != "" && p.Running == p.Starts
+	return kind == nodemap.ProfileCustom || p.RunsItsLink()
 }
 
 // ProfileObstacle says why the host can't have this profile; empty if it can, as far as we know. It compares no platforms, because a
@@ -43,9 +43,9 @@ func runsItsLink(kind nodemap.ProfileKind, p host.Profile) bool {
 func ProfileObstacle(want nodemap.Profile, h host.Host) string {
 	switch p := h.ProfileNamed(want.Name); {
 	case want.Kind == nodemap.ProfileDarwin && !h.Darwin:
-		return "is a nix-darwin system, and the host is no Mac"
+		return "is a nix-darwin system, but the host is not a Mac"
 	case h.NixOS && p.Link == "/nix/var/nix/profiles/system":
-		return "would take the place of the host's NixOS system; give it another name or link"
+		return "would replace the host's NixOS system; give it a different name or link"
 	case p.Unread != "" && h.NoSystem && h.UID != 0:
 		return "can't be read: " + p.Unread
 	}
@@ -55,7 +55,7 @@ func ProfileObstacle(want nodemap.Profile, h host.Host) string {
 // Earlier returns the generation with this number or, for 0, the newest one before the present that has another package.
 func Earlier(p host.Profile, number int) (_ host.Generation, ok bool) {
 	for _, g := range slices.Backward(p.Generations) {
-		if g.Number == number || number == 0 && g.Number < p.Generation && g.System != p.Package {
+		if g.Number == number || (number == 0 && g.Number < p.Generation && !p.Has(g.System)) {
 			return g, true
 		}
 	}
@@ -70,13 +70,13 @@ func ProfileActivation(kind nodemap.ProfileKind, before, after host.Profile, log
 	}
 	switch {
 	case r.State != "ended":
-		return failed(ActivationFailed, cause.ProfileFailed, "the activation of "+name+" was cut off, as by a reboot or a kill")
+		return failed(ActivationFailed, cause.ProfileFailed, "the activation of "+name+" was cut off, for example by a reboot or a signal")
 	case r.Generation != after.Generation:
-		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("somebody has switched %s to generation %d meanwhile", name, after.Generation)}
+		return Decision{Verdict: Superseded, Reason: fmt.Sprintf("someone else switched %s to generation %d during the deploy", name, after.Generation)}
 	case r.Status == "0" && after.Package != r.Package:
-		return failed(ActivationFailed, cause.ProfileFailed, "the activation of "+name+" ended well, but its link leads to "+show(after.Package))
+		return failed(ActivationFailed, cause.ProfileFailed, "the activation of "+name+" exited successfully, but the profile points to "+show(after.Package))
 	case r.Status == "0" && !runsItsLink(kind, after):
-		return failed(ActivationFailed, cause.ProfileFailed, fmt.Sprintf("the activation of %s ended well, but %s runs %s", name, kind, show(after.Running)))
+		return failed(ActivationFailed, cause.ProfileFailed, fmt.Sprintf("the activation of %s exited successfully, but the active generation of %s is %s", name, kind, show(after.Running)))
 	case r.Status == "0":
 		return Decision{Verdict: Switched}
 	}
@@ -86,15 +86,15 @@ func ProfileActivation(kind nodemap.ProfileKind, before, after host.Profile, log
 	}
 	switch {
 	case r.Back == "":
-		return failed(v, why, what+"; its link has not moved")
+		return failed(v, why, what+"; the profile still points to the same generation")
 	case r.Back == host.Removed:
-		return failed(v, why, what+"; it had no earlier generation, so its link is removed again")
+		return failed(v, why, what+"; it had no earlier generation, so the profile was removed")
 	case r.Back != "0":
-		return failed(v, why, fmt.Sprintf("%s, and that of its old generation %d %s", what, before.Generation, endedWith(r.Back)))
+		return failed(v, why, fmt.Sprintf("%s, and the rollback to generation %d %s", what, before.Generation, endedWith(r.Back)))
 	case after.Package != before.Package || !runsItsLink(kind, after):
-		return failed(v, why, fmt.Sprintf("%s, and its old generation %d does not run again", what, before.Generation))
+		return failed(v, why, fmt.Sprintf("%s, and generation %d is not active after the rollback", what, before.Generation))
 	}
-	return failed(WentBack, cause.ProfileReturned, fmt.Sprintf("%s, so it went back to generation %d", what, after.Generation))
+	return failed(WentBack, cause.ProfileReturned, fmt.Sprintf("%s, so it was rolled back to generation %d", what, after.Generation))
 }
 
 func endedWith(status string) string {

@@ -40,12 +40,12 @@ func TestProfilesWithoutRoot(t *testing.T) {
 	run(5, "deploy-ssh status --on debian", "debian +outdated")
 	run(0, apply, `debian +switched`, `debian.home +switched +none → 1`, `debian.app +switched +none → 1 +checked only link and exit status`)
 	host(0, state+"; cat activations", "^old-one\nhome-manager-1-link\napp-1-link\nold-one\napp-one\napp-one\n$")
-	run(0, apply+"; deploy-ssh status --on debian", `debian +unchanged`, `debian.app +unchanged +1 +checked only link\n`, "debian +as wanted")
+	run(0, apply+"; deploy-ssh status --on debian", `debian +unchanged`, `debian.app +unchanged +1 +checked only link\n`, "debian +up to date")
 
 	t.Log("a file in home-manager's way stops the later profile, with both drivers")
 	host(0, "rm greeting; echo mine >greeting")
-	run(1, "printf old-two >home; printf two >app; "+apply, `debian +activation-failed`, "is in the way", `link\s+has\s+not\s+moved`, `debian.app +not-started`)
-	run(1, "printf two >home; "+apply, `debian +activation-failed`, `its\s+old\s+generation\s+1\s+failed`)
+	run(1, "printf old-two >home; printf two >app; "+apply, `debian +activation-failed`, "is in the way", `same\s+generation`, `debian.app +not-started`)
+	run(1, "printf two >home; "+apply, `debian +activation-failed`, `rollback\s+to\s+generation\s+1\s+failed`)
 	host(0, state+"; ls "+profiles+"; rm greeting", "^mine\n\nhome-manager-1-link\napp-1-link\napp\napp-1-link\nhome-manager\nhome-manager-1-link\n$")
 	run(5, "deploy-ssh status --on debian", "debian +broken")
 	run(0, "deploy-ssh apply --on debian.home --json", `"name":"home","kind":"home-manager","verdict":"switched","proved":"link and running generation"`)
@@ -57,10 +57,10 @@ func TestProfilesWithoutRoot(t *testing.T) {
 	host(0, `await '! kill -0 $(cat sleeper)'; ls of-*`, "^of-two\n$")
 	run(1, "printf locks >home; "+apply, `debian +returned`, `after the profile home`)
 	host(0, state, "^two\nhome-manager-2-link\napp-1-link\n$")
-	run(1, "printf lies >home; "+apply, `debian +activation-failed`, `ended\s+well,\s+but\s+home-manager\s+runs`)
+	run(1, "printf lies >home; "+apply, `debian +activation-failed`, `exited\s+successfully,\s+but\s+the\s+active\s+generation`)
 
 	t.Log("an activation outlives its connection and its deployer")
-	run(0, "printf slow-one >home; "+inBackground("--on debian"))
+	run(0, "printf slow-one >home; "+inBackground("--on debian -v"))
 	host(0, "await '[ -e waiting ]'; "+cut+"; touch go")
 	run(0, afterBackground, `debian +switched`, "went on", `lost\s+the\s+connection`)
 	run(0, "printf slow-two >home; "+inBackground("--on debian"))
@@ -109,7 +109,7 @@ func TestProfilesBesideASystem(t *testing.T) {
 	run, host := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/root")
 	const apply = "deploy-ssh apply --on web"
 
-	run(1, profileVersions+"; printf second >system; "+apply, `web +refused +1 → 2`, `web.app +switched`, `no\s+user\s+alice`, "host changed", `A\s+reboot\s+starts\s+the\s+wanted\s+system`)
+	run(1, profileVersions+"; printf second >system; "+apply, `web +refused +1 → 2`, `web.app +switched`, `no\s+user\s+alice`, "host changed", `A\s+reboot\s+starts\s+the\s+new\s+system`)
 	host(0, "useradd --create-home alice; systemd-run --quiet --unit nix-daemon nix-daemon; await '[ -S /nix/var/nix/daemon-socket/socket ]'")
 	run(0, apply+" --goal test", `web +unchanged`, `only\s+the\s+goal\s+switch`)
 	run(0, "deploy-ssh plan --on web --out /root/plan; deploy-ssh apply --plan /root/plan", `web +switched +2 `, `web.app +unchanged`, `web.home +switched +none → 1`)
@@ -118,14 +118,14 @@ func TestProfilesBesideASystem(t *testing.T) {
 	run(0, "printf two >home; deploy-ssh plan --on web --out /root/plan; printf three >home; deploy-ssh apply --on web.home", `is outdated \(generation 1\)\n +config +1 changed path\n +copy +1 of 1 paths`)
 	run(1, "deploy-ssh apply --plan /root/plan", `web +stale`, `its\s+profile\s+home\s+leads\s+to`)
 	run(1, "printf third >system; printf fails >app; "+apply, `web +returned +2 `, `web.home +unchanged`)
-	run(0, "deploy-ssh rollback --on web", `web +switched +2 → 1`, `only\s+the\s+system\s+goes\s+back`)
+	run(0, "deploy-ssh rollback --on web", `web +switched +2 → 1`, `only\s+the\s+system\s+is\s+rolled\s+back`)
 	host(0, "cat /home/alice/greeting", "^three$")
 
 	t.Log("a profile alone leaves the steps of the system's deploy open")
 	host(0, "touch sick")
 	run(1, "printf on >steps; printf one >app; "+apply, `web +after-failed`)
 	host(0, "rm sick")
-	run(1, "deploy-ssh apply --on web.home; : >steps", `web +refused`, `has\s+left\s+steps\s+open`)
+	run(1, "deploy-ssh apply --on web.home; : >steps", `web +refused`, `left\s+unfinished\s+steps`)
 	host(0, "test -e drained")
 
 	t.Log("a profile's stamp keeps another node off the machine")
@@ -143,16 +143,23 @@ func TestProfilesOnAMac(t *testing.T) {
 	const apply = "deploy-ssh apply --on mac"
 
 	run(0, profileVersions+"; printf old >darwin; deploy-ssh plan --on mac; "+apply, `mac.system +switched +none → 1`, "activating old as root")
-	run(0, "printf slow >darwin; "+inBackground("--on mac"))
+	run(0, "printf slow >darwin; "+inBackground("--on mac -v"))
 	host(0, "await '[ -e waiting ]'; kill $(pgrep -u alice sshd); touch go")
 	run(0, afterBackground, `mac.system +switched +1 → 2`, `lost\s+the\s+connection`)
 	host(0, "cat "+rig.MacRoot+"/private/tmp/activate-user; touch go", "^alice\n$")
 	run(1, "printf hangs >darwin; "+apply+" --switch-timeout 2s", `mac +returned`, `longer\s+than\s+--switch-timeout`)
 	host(0, `await '! kill -0 $(cat sleeper)'`)
-	run(0, "printf slow >darwin; deploy-ssh status --on mac; "+apply, "mac +as wanted", "mac +unchanged")
+
+	t.Log("a rollback removes the launchd jobs of the failed generation, unless that never got as far as installing them")
+	const daemons = rig.MacRoot + "/private/tmp/daemons"
+	host(0, "ls "+daemons+"; touch go "+daemons+"/early", "^slow\n$")
+	run(1, "printf early >darwin; "+apply, `mac +returned`)
+	host(0, "ls "+daemons, "^early\nslow\n$")
+
+	run(0, "printf slow >darwin; deploy-ssh status --on mac; "+apply, "mac +up to date", "mac +unchanged")
 	run(0, "deploy-ssh rollback --on mac; deploy-ssh generations --on mac", `mac.system +switched +2 → 1`, `\n1 .* runs\n2 `)
 
 	run(1, "sed -i 's/mac = { ssh/other = { host = \"mac\"; ssh/' flake.nix; deploy-ssh rollback --on other --to 2", `other +wrong-host`)
 	run(0, "sed -i 's/other = { host = \"mac\";/mac = {/' flake.nix")
-	run(1, "sed -i '/Port=2222/{s/2222/22/;s/alice/root/;s/elevate = .sudo.;//;}' flake.nix; "+apply, `mac +refused`, `host\s+is\s+no\s+Mac`)
+	run(1, "sed -i '/Port=2222/{s/2222/22/;s/alice/root/;s/elevate = .sudo.;//;}' flake.nix; "+apply, `mac +refused`, `host\s+is\s+not\s+a\s+Mac`)
 }

@@ -77,7 +77,7 @@ func (p *Plan) DueProfiles() []Target {
 
 // changesProfiles reports whether a profile gets another package than it has.
 func (p *Plan) changesProfiles() bool {
-	return p.ActivatesProfiles() && slices.ContainsFunc(p.Targets, func(t Target) bool { return t.Wanted != p.Host.ProfileNamed(t.Name).Package })
+	return p.ActivatesProfiles() && slices.ContainsFunc(p.Targets, func(t Target) bool { return !p.Host.ProfileNamed(t.Name).Has(t.Wanted) })
 }
 
 // HostNeeds are the store paths that the host needs beside its system. A system's activation can make any profile due.
@@ -91,20 +91,20 @@ func (p *Plan) HostNeeds() []nodemap.Need {
 // admitProfiles ends the deploy if the host can't have one of the profiles.
 func (p *Plan) admitProfiles() *verdict.Decision {
 	if p.Rollback != nil && len(p.Targets) > 1 {
-		return refuses("the node has several profiles; name the one that goes back: --on "+p.Node.Name+"."+p.Targets[0].Name, cause.WhichProfile)
+		return refuses("the node has several profiles; choose the one to roll back, for example --on "+p.Node.Name+"."+p.Targets[0].Name, cause.WhichProfile)
 	}
 	if p.Rollback != nil && p.Node.NoSystem && !p.ActivatesProfiles() {
-		return refuses("a profile goes back as a whole, so leave out --goal", 0)
+		return refuses("--goal doesn't apply to the rollback of a profile; leave it out", 0)
 	}
 	// Nothing here reads the units, so nobody would know whether the host may return to its pool.
 	if p.Node.NoSystem && p.FinishesSteps() && slices.ContainsFunc(p.Host.OpenSteps, func(s host.OpenStep) bool { return s.System != "" }) {
-		return refuses("a deploy of the host's system has left steps open; deploy the whole node, or add --no-steps", 0)
+		return refuses("an earlier deploy of the host's system left unfinished steps; deploy the whole node, or add --no-steps", 0)
 	}
 	ours := func(g host.Generation) bool {
 		return g.Details.Deployed != nil && g.Details.Deployed.Node == p.Node.Name
 	}
 	if p.AssumesMac && !slices.ContainsFunc(p.Host.ProfileNamed(nodemap.SystemProfile).Generations, ours) {
-		return ends(verdict.WrongHost, "the host is a Mac that deploy-ssh has never deployed as this node, and a rollback evaluates no system that could tell")
+		return ends(verdict.WrongHost, "the host is a Mac that deploy-ssh has never deployed as this node, so it may be the wrong machine")
 	}
 	for _, t := range p.Targets {
 		has := p.Host.ProfileNamed(t.Name)
@@ -117,11 +117,11 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 		case t.Chosen == 0 && p.Generation() > 0:
 			return refuses(fmt.Sprintf("the profile %s has no generation %d", t.Name, p.Generation()), cause.NoGeneration)
 		case t.Chosen == 0:
-			return refuses("the profile "+t.Name+" has no earlier generation to go back to", cause.NoGeneration)
+			return refuses("the profile "+t.Name+" has no earlier generation to roll back to", cause.NoGeneration)
 		}
 	}
 	if p.Rollback != nil && !p.Node.NoSystem && len(p.Node.Profiles) > 0 {
-		p.note("only the system goes back; a profile does with --on " + p.Node.Name + "." + p.Node.Profiles[0].Name)
+		p.note("only the system is rolled back; to roll back a profile, use --on " + p.Node.Name + "." + p.Node.Profiles[0].Name)
 	}
 	if due := p.describeProfiles(); due != "" && !p.ActivatesProfiles() {
 		p.note("only the goal switch activates profiles: " + due)
@@ -133,7 +133,7 @@ func (p *Plan) describeProfiles() string {
 	var all []string
 	for _, t := range p.DueProfiles() {
 		if t.Chosen > 0 {
-			t.Difference = fmt.Sprintf("goes back from generation %d to %d", p.Host.ProfileNamed(t.Name).Generation, t.Chosen)
+			t.Difference = fmt.Sprintf("rolls back from generation %d to %d", p.Host.ProfileNamed(t.Name).Generation, t.Chosen)
 		}
 		all = append(all, "the profile "+t.Name+" "+t.Difference)
 	}

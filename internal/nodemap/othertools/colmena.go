@@ -57,12 +57,12 @@ func (n *colmena) translate(t *translation) {
 	set(t, &t.Deploy.BuildOnTarget, "buildOnTarget", n.BuildOnTarget, "deployment.buildOnTarget")
 	set(t, &t.Deploy.Overwrite, "overwrite", n.ReplaceUnknownProfiles, "deployment.replaceUnknownProfiles")
 	if !n.ReplaceUnknownProfiles {
-		t.note("replaceUnknownProfiles = false protects only hosts that deploy-ssh has deployed before, by git's history")
+		t.note("replaceUnknownProfiles = false only protects hosts that deploy-ssh has deployed before, and compares their git revisions")
 	}
 
 	n.translateKeys(t)
 	if len(n.OtherTags) > 0 {
-		t.note("--on and --exclude can't name the tags %q", n.OtherTags)
+		t.note("the tags %q contain characters that --on and --exclude don't support", n.OtherTags)
 	}
 }
 
@@ -81,7 +81,7 @@ func (k key) secret(n *colmena, name string) (nodemap.Secret, error) {
 	case k.Ambiguous:
 		return s, errors.New("it has more than one of text, keyFile and keyCommand")
 	case k.Taken:
-		return s, errors.New("passthru.deploy-ssh.secrets has this name, too")
+		return s, errors.New("passthru.deploy-ssh.secrets already has a secret with this name")
 	case len(k.KeyCommand) > 0:
 		s.Command = k.KeyCommand
 	case k.KeyFile != "":
@@ -98,7 +98,7 @@ func (n *colmena) translateKeys(t *translation) {
 	for _, name := range names {
 		s, err := n.Keys[name].secret(n, name)
 		if other, taken := paths[s.Path]; err == nil && taken {
-			err = fmt.Errorf("the key %s has its path, too", other)
+			err = fmt.Errorf("the key %s has the same path", other)
 		}
 		if err != nil {
 			t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{

@@ -62,7 +62,7 @@ func (n *deployRS) translate(t *translation) {
 			isSystem := profile == nodemap.SystemProfile && !n.node.NoNixOS
 			n.of(profile).owner(t, isSystem)
 			if magic, _ := value(n.of(profile), "", func(l layer) *bool { return l.MagicRollback }, true); magic && !isSystem {
-				t.note("magicRollback: only a NixOS system goes back by itself; another profile does so only while the connection lasts")
+				t.note("magicRollback: only a NixOS system has a rollback timer on the host; other profiles are rolled back only if the SSH connection stays open")
 			}
 		}
 	}
@@ -72,7 +72,7 @@ func (n *deployRS) translate(t *translation) {
 func (n *deployRS) agrees(t *translation, leader *deployRS, profile string) {
 	refuse := func(unless nodemap.WayOut, place, own string) {
 		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Unless: unless, OnlyDeploy: true, Reason: fmt.Sprintf(
-			"%s differs from that of the node's other profiles, and all share one connection; deploy this one alone with --on %s.%s, or add %s.%s",
+			"%s differs from the node's other profiles, but they all share one connection; deploy this profile alone with --on %s.%s, or set %s.%s",
 			place, n.node.Name, profile, t.Place, own)})
 	}
 	user, _ := n.login()
@@ -86,7 +86,7 @@ func (n *deployRS) agrees(t *translation, leader *deployRS, profile string) {
 	remote := func(l layer) *bool { return l.RemoteBuild }
 	own, _ := value(n, "", remote, false)
 	if other, origin := value(leader, "remoteBuild", remote, false); own != other {
-		t.note("%s holds for the profile %s, too", origin, profile)
+		t.note("%s also applies to the profile %s", origin, profile)
 	}
 }
 

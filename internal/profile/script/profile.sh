@@ -8,7 +8,12 @@
 script=$1
 shift
 own=${XDG_STATE_HOME:-$HOME/.local/state} shared=/nix/var/nix/profiles
-current_home=$own/home-manager/gcroots/current-home
+# The link to the generation that was activated last.
+case $kind in
+home-manager) current=$own/home-manager/gcroots/current-home ;;
+darwin) current=/run/current-system ;;
+*) current= ;;
+esac
 
 say() { printf '%s %s\n' "$1" "$2"; }
 
@@ -42,6 +47,26 @@ locate() {
     state=${link%/*}/.deploy-ssh/${link##*/}
 }
 
+# survey: finds the link at the start of a deploy, and reads the profile. Later verbs are given that link.
+survey() {
+    locate
+    # An activation deletes these links as soon as the newer folder exists (migrateProfile in activation-init.sh).
+    if [ "$kind" = home-manager ] && [ -d "$own/nix/profiles" ]; then
+        case $link in
+        "$shared/per-user/$USER/home-manager" | "$own/home-manager/profiles/home-manager")
+            link=$own/nix/profiles/home-manager
+            locate
+            ;;
+        esac
+    fi
+    if [ -e "$state" ] && { [ ! -r "$state" ] || [ ! -x "$state" ]; }; then
+        echo "$USER can't read the records of earlier activations in $state"
+        exit 1
+    fi
+    say_run "$(numbers "$state/" .run | tail -n 1)"
+    describe
+}
+
 # present: sets generation and holds to the number and the store path that the link leads to; 0 and nothing without one.
 present() {
     generation=0 holds=
@@ -63,13 +88,38 @@ numbers() {
 # inner FOLDER: prints the generation whose activation is in a folder. deploy-rs wraps one in a folder of links.
 inner() { [ -e "$1/activate" ] && found=$(readlink -f "$1/activate") && printf '%s\n' "${found%/*}"; }
 
+# find_specialisation: sets special to the name of the specialisation that a home runs, and base to the package that offers it.
+# Both are empty without one. Call it after present.
+# shellcheck disable=SC3013 # every sh knows -ef
+find_specialisation() {
+    special='' base=''
+    [ "$kind" = home-manager ] || return 0
+    # The last match wins: the current generation, or else the newest one.
+    for candidate in $(numbers "$link-" -link) "$generation"; do
+        for offered in "$link-$candidate-link"/specialisation/*; do
+            [ ! "$offered" -ef "$current" ] || special=${offered##*/} base=$(readlink "$link-$candidate-link")
+        done
+    done
+}
+
+# variant_of PACKAGE: prints the folder of its specialisation $special, or else the package itself.
+variant_of() {
+    [ -z "$special" ] || [ ! -x "$1/specialisation/$special/activate" ] || set -- "$1/specialisation/$special"
+    printf '%s\n' "$1"
+}
+
 # say_run N: prints "run N STATE ID PACKAGE", with the result if it has one. The process comes first, because it leaves the
 # result as it ends.
 say_run() {
-    [ -r "$state/$1.run" ] && read -r by process born of <"$state/$1.run" || return 0
+    [ -e "$state/$1.run" ] || return 0
+    # A power cut can leave these files empty, which proves nothing about the run.
+    if ! read -r by process born of <"$state/$1.run" || [ -z "$of" ]; then
+        say run "$1 cut unknown /"
+        return 0
+    fi
     run='cut'
     [ -e "$state/$1.result" ] || ! kill -0 "$process" 2>/dev/null || [ "$born" != "$(birth "$process")" ] || run=running
-    [ ! -e "$state/$1.result" ] || run=ended
+    [ ! -s "$state/$1.result" ] || run=ended
     say run "$1 $run $by $of"
     say process "$process"
     [ $run != ended ] || say result "$(cat "$state/$1.result")"
@@ -77,27 +127,30 @@ say_run() {
 }
 
 # describe: prints what the link leads to and what runs. Call it after say_run, so that it shows the end of an ended run.
+# shellcheck disable=SC3013 # every sh knows -ef
 describe() {
     present
     say link "$link"
     [ -z "$holds" ] || say holds "$generation $holds"
-    case $kind in
-    home-manager) current=$current_home ;;
-    darwin) current=/run/current-system ;;
-    *) current= ;;
-    esac
     if [ -n "$current" ]; then
         ! found=$(inner "$current") || say running "$found"
         ! found=$(inner "$link") || say starts "$found"
+    fi
+    # `home-manager switch --specialisation` leaves the link at the base, but running the specialisation's own script moves it.
+    find_specialisation
+    if [ -n "$special" ] && { [ "$base" = "$holds" ] || [ "$link" -ef "$current" ]; }; then
+        say specialisation "$base $special"
+    else
+        base=$holds
     fi
     # home-manager then skips the services, and still ends well (modules/systemd.nix).
     for unit in "$link"/home-files/.config/systemd/user/*.wants/*; do
         [ ! -e "$unit" ] || [ -d "/run/user/$(id -u)/systemd" ] || say no-manager yes
         break
     done
-    notes_of "$holds"
+    notes_of "$base"
     [ ! -r "$stamp_file" ] || say stamp "$(cat "$stamp_file")"
-    [ "$holds" != "$wanted" ] || [ ! -r "$script_file" ] || [ "$(cat "$script_file")" = "$activation." ] || say other-script yes
+    [ "$base" != "$wanted" ] || [ ! -e "$script_file" ] || [ "$(cat "$script_file")" = "$activation." ] || say other-script yes
     [ "$history" = 0 ] || for number in $(numbers "$link-" -link); do
         past=$(readlink "$link-$number-link") || continue
         made=$(stat -c %Y "$link-$number-link" 2>/dev/null || stat -f %m "$link-$number-link" 2>/dev/null)
@@ -124,30 +177,52 @@ recall() {
     activation=$(cat "$script_file") activation=${activation%.}
 }
 
-# bring PACKAGE GENERATION: sets the link and activates. GENERATION is the package's number, or 0 for a new one.
-# shellcheck disable=SC2154 # the variables at the top
+# driver_of FOLDER: prints 1 if a generation of home-manager can leave the link to its caller, and otherwise 0.
+driver_of() {
+    if [ -r "$1/gen-version" ] && [ "$(cat "$1/gen-version")" -ge 1 ]; then echo 1; else echo 0; fi
+}
+
+activate_home() {
+    if [ "$(driver_of "$1")" = 1 ]; then "$1/activate" --driver-version 1; else "$1/activate"; fi
+}
+
+# restore_link PACKAGE GENERATION: leads the link back to the package, which has that number, or 0 if the link wasn't set. With
+# its old driver, home-manager points the link at what it has activated: a specialisation, or the inside of deploy-rs's wrapper.
+# shellcheck disable=SC3013 # every sh knows -ef
+restore_link() {
+    present
+    [ "$holds" != "$1" ] || return 0
+    if [ "$2" = 0 ]; then
+        nix-env -p "$link" --set "$1"
+    elif [ "$generation" -gt "$2" ]; then
+        for activated in "$1" "$1"/specialisation/*; do
+            [ "$activated/activate" -ef "$link/activate" ] || continue
+            nix-env -p "$link" --switch-generation "$2" && rm -f "$link-$generation-link"
+            return
+        done
+    fi
+}
+
+# bring PACKAGE GENERATION: sets the link and activates. GENERATION is the package's number, or 0 for a new one. A home keeps
+# the specialisation $special.
+# shellcheck disable=SC2016,SC2154,SC3013 # the variables at the top; the name of a script; every sh knows -ef
 bring() {
-    driver=
     [ "$2" = 0 ] || recall "$1"
-    if [ "$kind,$activation" = home-manager, ]; then
-        driver=0
-        [ ! -r "$1/gen-version" ] || [ "$(cat "$1/gen-version")" -lt 1 ] || driver=1
+    if [ -e "$1/deploy-rs-activate" ]; then
+        export TEST=0
+    elif [ -n "$current" ] && [ "$activation" = '"$PROFILE/deploy-rs-activate"' ]; then
+        activation= # home-manager or darwin-rebuild has made this generation, without deploy-rs's script
     fi
     # The old driver sets the link itself, after its checks.
+    generation=0 variant=$(variant_of "$1")
     if [ "$2" != 0 ]; then
-        nix-env -p "$link" --switch-generation "$2" || return
-    elif [ "$driver" != 0 ]; then
-        nix-env -p "$link" --set "$1" || return
+        nix-env -p "$link" --switch-generation "$2" && present || return
+    elif [ "$kind,$activation" != home-manager, ] || [ "$(driver_of "$1")" = 1 ] || [ "$variant" != "$1" ]; then
+        nix-env -p "$link" --set "$1" && present || return
     fi
     case $kind,$activation in
     custom,) ;;
-    home-manager,)
-        if [ "$driver" = 1 ]; then
-            "$1/activate" --driver-version 1
-        else
-            "$1/activate" && present && { [ "$holds" = "$1" ] || nix-env -p "$link" --set "$1"; }
-        fi
-        ;;
+    home-manager,) activate_home "$variant" && restore_link "$1" "$generation" ;;
     darwin,)
         # Until 2025 a part ran as an ordinary user (nix-darwin's darwin-rebuild.sh).
         if [ -x "$1/activate-user" ] && ! grep -q '^# nix-darwin: deprecated$' "$1/activate-user"; then
@@ -157,7 +232,11 @@ bring() {
         ;;
     *)
         [ ! -d "$link" ] || cd "$link" || return
-        PROFILE=$link DRY_ACTIVATE=0 BOOT=0 /bin/sh -e -c "$activation"
+        PROFILE=$link DRY_ACTIVATE=0 BOOT=0 /bin/sh -e -c "$activation" || return
+        [ "$kind" = home-manager ] || return 0
+        # A script that has chosen a specialisation itself is left alone.
+        if [ "$variant" != "$1" ] && [ "$1/activate" -ef "$current/activate" ]; then activate_home "$variant" || return; fi
+        restore_link "$1" "$generation"
         ;;
     esac
 }
@@ -165,7 +244,7 @@ bring() {
 # attempt PACKAGE GENERATION: is bring within $seconds. It sets status, to "late" after that time.
 # shellcheck disable=SC2154 # those of begin
 attempt() {
-    (become "$seconds" "$USER" '' /bin/sh -c 'eval "$1"' sh "$script" bring "$1" "$2")
+    (become "$seconds" "$USER" '' /bin/sh -c 'eval "$1"' sh "$script" bring "$1" "$2" "$special")
     status=$?
     case $seconds,$status in 0,*) ;; *,124 | *,137) status=late ;; esac
 }
@@ -181,6 +260,7 @@ supervise() {
     [ $status = 0 ] || exit
     exec >"$state/$number.log" 2>&1
     present
+    find_specialisation
     before=$generation old=$holds newest=$(numbers "$link-" -link | tail -n 1) back=-
     if [ -n "$since" ] || [ "$open" = 1 ]; then echo "${since:-$before $old}" >"$state/$number.open" || exit; fi
     attempt "$package" "$chosen"
@@ -196,14 +276,17 @@ supervise() {
         if [ "$before" = 0 ]; then
             rm -f "$link" && back=removed
         else
-            blame_home "$package"
+            blame "$(variant_of "$package")"
             attempt "$old" "$before"
             back=$status
-            [ "$back" = 0 ] || [ -z "$ran" ] || ln -sfn "$ran" "$current_home"
+            [ "$back" = 0 ] || [ -z "$ran" ] || ln -sfn "$ran" "$current"
         fi
         present
-        # Or a later rollback would go there.
-        [ "$failed" -le "${newest:-0}" ] || [ "$failed" = "$generation" ] || rm -f "$link-$failed-link"
+        # Or a later rollback would go there. home-manager may have added a generation behind ours.
+        for added in $(numbers "$link-" -link); do
+            if [ "$added" -le "${newest:-0}" ] || [ "$added" = "$generation" ]; then continue; fi
+            if [ "$added" = "$failed" ] || [ "$(readlink "$link-$added-link")" = "$package" ]; then rm -f "$link-$added-link"; fi
+        done
     fi
     if [ "$ended,$open" = 0,0 ] || { [ "$ended" != 0 ] && [ -z "$since" ]; }; then rm -f "$state/$number.open"; fi
     tidy
@@ -211,11 +294,15 @@ supervise() {
     echo "$generation $ended $back" >"$state/$id.new" && mv -f "$state/$id.new" "$state/$number.result"
 }
 
-# blame_home PACKAGE: has home-manager take a failed generation for the running one, and sets ran to the real one. Its next
-# activation then removes the links and services that the failed one has left; it only knows those of current-home.
-blame_home() {
+# blame FOLDER: marks a failed generation as the running one, and sets ran to the real one. home-manager and nix-darwin remove
+# only the links, services and launchd jobs of the running generation, so the rollback would otherwise leave those of the failed one.
+# shellcheck disable=SC3013 # every sh knows -ef
+blame() {
     ran=
-    [ "$kind" = home-manager ] && found=$(inner "$1") && ran=$(readlink "$current_home") && ln -sfn "$found" "$current_home"
+    [ -n "$current" ] && found=$(inner "$1") || return 0
+    # nix-darwin sets up /etc before launchd. If it failed earlier, jobs with the same names are somebody else's.
+    [ "$kind" != darwin ] || [ ! -e /etc/static ] || [ ! -e "$found/etc" ] || [ /etc/static -ef "$found/etc" ] || return 0
+    ran=$(readlink "$current") && ln -sfn "$found" "$current"
 }
 
 # tidy: removes old runs, and the notes on generations that are gone.
@@ -265,21 +352,15 @@ follow() {
 }
 
 case $1 in
-read)
-    locate
-    say_run "$(numbers "$state/" .run | tail -n 1)"
-    describe
-    ;;
+read) survey ;;
 prepare)
     # With this call Nix makes the folder by which home-manager chooses the link, as it does in an activation.
     [ "$kind" != home-manager ] || nix-env -q >/dev/null 2>&1
-    locate
-    say_run "$(numbers "$state/" .run | tail -n 1)"
-    describe
+    survey
     ;;
 begin) locate && begin && follow ;;
 follow) locate && follow ;;
 accept) locate && rm -f "$state/$number.open" && say read yes ;;
 supervise) locate && supervise ;;
-bring) locate && bring "$2" "$3" ;;
+bring) special=$4 && locate && bring "$2" "$3" ;;
 esac

@@ -21,7 +21,7 @@ import (
 
 const (
 	// goingBack stands in a log between the activation that has failed and that of the old generation.
-	goingBack = "deploy-ssh: the activation has failed; putting the profile back"
+	goingBack = "deploy-ssh: the activation failed; rolling back the profile"
 	// keptLines is how many lines of a failed activation its result has.
 	keptLines = 8
 	// grace covers the start of two activations, and the time in which a deaf one is killed.
@@ -44,9 +44,10 @@ func (s Profiles) bring(ctx context.Context, t job.Target, vars shell.Vars) (e r
 		run := shell.Vars{"link": before.Link, "number": 1, "seen": 0}
 		switch last := before.Run; {
 		case last.Busy() && last.Package == t.Wanted:
-			s.Log.Line(report.ProfilePhase, "following an activation of the profile "+t.Name+" that is under way")
+			s.Log.Line(report.ProfilePhase, "following an activation of the profile "+t.Name+" that is already running")
 			run["number"] = last.Number
-			if s.follow(ctx, t, &e, last.ID, "follow", run); e.After == nil || e.After.Run.Status == "0" && e.After.Run.Open == vars["open"] {
+			s.follow(ctx, t, &e, last.ID, "follow", run)
+			if e.After == nil || (e.After.Run.Status == "0" && e.After.Run.Open == vars["open"] && !e.After.OtherScript) {
 				return e
 			}
 			continue // we have not seen what it began with, so a run of our own says more
@@ -85,13 +86,13 @@ func (s Profiles) follow(ctx context.Context, t job.Target, e *record.ProfileRun
 			e.Started, e.Before.Unread = false, now.Unread
 			return
 		case err == nil && (now.Unread != "" || now.Run == nil):
-			err = errors.New("the host shows no record of it: " + cmp.Or(now.Unread, "it is gone"))
+			err = errors.New("the host has no record of it: " + cmp.Or(now.Unread, "it is gone"))
 		case err == nil && now.Run.ID != id:
 			e.Started = false
 			return
 		}
 		if remote.IsLost(err) && time.Since(heard) < s.Plan().Limits.Reconnect && pause(ctx, time.Second) {
-			s.Log.Meter(report.ProfilePhase, "the connection is lost, and the activation goes on; connecting again")
+			s.Log.Meter(report.ProfilePhase, "lost the connection; reconnecting while the activation continues")
 			continue
 		}
 		if e.Failure = s.Fail(ctx, err); err != nil {
@@ -115,7 +116,7 @@ func (s Profiles) follow(ctx context.Context, t job.Target, e *record.ProfileRun
 		}
 		// The host keeps the limit for the activation and for the way back, but not for a run that another deploy has begun.
 		if limit := s.Plan().SwitchLimit(); limit > 0 && time.Since(began) > 2*limit+grace {
-			e.Failure = s.Fail(ctx, fmt.Errorf("it outlasts --switch-timeout; process %d on the host supervises it", now.Run.Process))
+			e.Failure = s.Fail(ctx, fmt.Errorf("it is still running after --switch-timeout, supervised by process %d on the host", now.Run.Process))
 			return
 		}
 		if time.Since(spoke) > quiet {

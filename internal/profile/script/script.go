@@ -7,6 +7,7 @@ import (
 	"context"
 	_ "embed"
 	"errors"
+	"fmt"
 	"maps"
 	"time"
 
@@ -73,8 +74,34 @@ func (s Profiles) Take(ctx context.Context, phase job.Phase) {
 	if p.Rollback == nil {
 		vars["stamp"] = p.Stamp(time.Now())
 	}
-	if e.ProfileRun = s.bring(ctx, e.Target, vars); s.Add(e) && e.Started && !p.Here {
+	e.ProfileRun = s.bring(ctx, e.Target, vars)
+	succeeded := s.Add(e)
+	if e.After == nil {
+		return
+	}
+	s.noteSpecialisation(e.Before, *e.After)
+	switch {
+	case p.Here:
+	case succeeded:
 		s.Add(record.LoggedIn{After: "the profile " + phase.Profile, Failure: s.Login(ctx)})
+	case ctx.Err() == nil:
+		// A failed activation can lock people out too, and its rollback may not repair that.
+		failed := s.End().Reason
+		if failure := s.Login(ctx); failure != nil {
+			s.Add(record.Note(failed))
+			s.Add(record.LoggedIn{After: "the failed activation of the profile " + phase.Profile, Failure: failure})
+		}
+	}
+}
+
+// noteSpecialisation says what has become of the specialisation that a home was running.
+func (s Profiles) noteSpecialisation(before, after host.Profile) {
+	switch name := before.Specialisation; {
+	case name == "" || after.Run.Status != "0":
+	case name == after.Specialisation:
+		s.Add(record.Note(fmt.Sprintf("the profile %s keeps its specialisation %q", after.Name, name)))
+	default:
+		s.Add(record.Note(fmt.Sprintf("the profile %s no longer runs the specialisation %q", after.Name, name)))
 	}
 }
 
@@ -90,7 +117,7 @@ func (s Profiles) Accept(ctx context.Context) {
 		if err == nil && now.Unread != "" {
 			err = errors.New(now.Unread)
 		}
-		s.Note("the next deploy activates the profile "+open.Name+" again, because the host did not note that this one went well", err)
+		s.Note("the next deploy activates the profile "+open.Name+" again, because the host could not record that this activation succeeded", err)
 	}
 }
 
@@ -104,9 +131,6 @@ func (s Profiles) Login(ctx context.Context) *cause.Failure {
 	began, err := time.Now(), s.Session.Remote.RunAfterLogin(ctx, script)
 	for try := 1; try < loginTries && remote.IsLost(err) && time.Since(began) < session.ReconnectLimit && pause(ctx, time.Second); try++ {
 		err = s.Session.Remote.RunAfterLogin(ctx, script)
-	}
-	if ctx.Err() != nil {
-		return nil
 	}
 	return s.Fail(ctx, err)
 }

@@ -48,9 +48,17 @@
           #!/bin/sh -e
           [ "$(id -u)" = 0 ]
           [ -e /run ] || ln -s private/var/run /run
+          case ${name} in *early*) exit 2 ;; esac
+          ln -sfn @out@/etc /etc/static
+          # It removes only the launchd jobs of the running generation.
+          mkdir -p /tmp/daemons
+          [ ! -e /run/current-system ] || rm -f "/tmp/daemons/$(cat /run/current-system/daemon)"
+          touch /tmp/daemons/${name}
           ${act name}
           ln -sfn @out@ /run/current-system
         '';
+        daemon = name;
+        etc = name;
         activate-user = "#!/bin/sh\n${if name == "old" then "" else "# nix-darwin: deprecated\n"}id -un >>/tmp/activate-user\n";
       })));
       app = { package = package "app" { start = "#!/bin/sh -e\n${act "app-${version "app"}"}"; }; activate = ''"$PROFILE/start"; ./start''; };
