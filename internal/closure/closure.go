@@ -78,11 +78,13 @@ type Host interface {
 
 // Job is one closure to bring to one host.
 type Job struct {
+	// Run is the id of the deploy.
+	Run string
 	// Toplevel is the path whose closure this is: a system, or the derivation of a system that
 	// the host builds itself. It is empty if the host has its system and lacks only Needs.
 	Toplevel string
 	// Needs are what steps need beside the system: more paths to bring with their closures. They are
-	// protected from the host's garbage collector for longer than a deploy takes.
+	// protected from the host's garbage collector until [Release].
 	Needs []nodemap.Need
 	// Runs is the system that the host runs, whose closure it so has; empty if that isn't known.
 	Runs string

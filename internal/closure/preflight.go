@@ -125,7 +125,7 @@ func (j Job) protectNeeds() string {
 	for _, need := range j.Needs {
 		needs = append(needs, need.Path.String())
 	}
-	return shell.Assign(shell.Vars{"needs": strings.Join(needs, "\n"), "name": filepath.Base(j.roots()[0])}) + shell.WithoutComments(needsScript)
+	return shell.Assign(shell.Vars{"needs": strings.Join(needs, "\n"), "run": j.Run}) + shell.WithoutComments(needsScript)
 }
 
 // mostPaths is how many bytes a host may answer to a question about paths: a few lines about each.

@@ -27,6 +27,7 @@ func TestScripts(t *testing.T) {
 		"build":     Build{Logs: true}.text(nodemap.Need{Path: storepath.MustParse(nartest.Small), DrvPath: storepath.MustParse(nartest.Small + ".drv"), Output: "out"}, nil),
 		"system":    systemText(nartest.Small),
 		"needs":     Job{Needs: []nodemap.Need{{Path: storepath.MustParse(nartest.Small)}}}.protectNeeds(),
+		"release":   Release{Job: Job{Toplevel: nartest.Small}, KeepFor: "web"}.text(),
 		"own port":  ownPortText(40000, "root"),
 		"bases":     basesScript,
 		"link":      linkScript,

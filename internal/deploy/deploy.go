@@ -166,6 +166,7 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 		}
 		w.diagnose(ctx)
 	})
+	w.contain(func() { w.releaseRoots(ctx) })
 	w.contain(func() { w.releaseHold(ctx) })
 	if copied != "" {
 		w.Add(copied)

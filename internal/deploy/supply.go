@@ -35,6 +35,8 @@ type supply struct {
 	early *earlyCopy
 	// silent is set while the turn has not come to the copy, whose progress nobody sees then.
 	silent atomic.Bool
+	// ordered is the last copy that has begun; nil without one.
+	ordered atomic.Pointer[closure.Job]
 }
 
 // earlyCopy has the events of a copy that began before its node's turn. They belong to it until done is closed.
@@ -145,7 +147,7 @@ func (w *Worker) copy(ctx context.Context, p *job.Plan) record.Copied {
 		}
 	}
 	order := closure.Job{
-		Needs: p.HostNeeds(), Derivations: p.BuildsOnHost, From: w.supply.buildHost(), Boots: p.Goal.Boots() && !p.BuildsOnHost,
+		Run: w.ID, Needs: p.HostNeeds(), Derivations: p.BuildsOnHost, From: w.supply.buildHost(), Boots: p.Goal.Boots() && !p.BuildsOnHost,
 		Meter: say(true), Progress: say(false),
 	}
 	if !p.Host.Valid && p.BuildsOnHost {
@@ -157,6 +159,7 @@ func (w *Worker) copy(ctx context.Context, p *job.Plan) record.Copied {
 	if p.Host.UID == 0 && !p.Here {
 		order.Runs = p.Host.Running
 	}
+	w.supply.ordered.Store(&order)
 	var sent closure.Sent
 	var err error
 	began := time.Now()

@@ -20,7 +20,7 @@ var KeptOnHosts = []Kept{
 	{"/nix/var/deploy-ssh", "open steps, the units that had failed before them, and the files that they replaced; removed when the steps are done or undone"},
 	{"/nix/var/deploy-ssh-reboot", "the units that were failed or down before a reboot, until a deploy has seen how it ended"},
 	{"/nix/var/deploy-ssh-patches.*", "scratch of patches"},
-	{"/nix/var/nix/gcroots/deploy-ssh-*", "roots for a copied system until the profile leads to it, and for a week for profiles and for what steps need"},
+	{"/nix/var/nix/gcroots/deploy-ssh-*", "garbage collector roots: for a new system until its deploy has ended or while it runs without a generation, and for the programs and profiles of the last good deploy"},
 	{"/nix/var/nix/profiles/deploy-ssh-removed-*", "links of removed generations, until the boot menu is rid of them"},
 	{"*/.deploy-ssh/*", "beside the link of each other profile: its last three activations, and a stamp for each generation"},
 	{"/run/deploy-ssh", "a folder for each run with its scripts, log and result; the lock; notes about an activation or boot entry that has not ended well"},

@@ -36,8 +36,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 		result.Only = only
 	}
 	diagnosed, _ := last[Diagnosed](r)
-	d.Cause.Kind = cmp.Or(d.Cause.Kind, diagnosed.Cause)
-	d.Cause = r.causeOf(d)
+	d.Cause = r.Cause()
 
 	c := advice.Case{Decision: d, Node: p.Node.Name, Call: call, Root: p.Host.UID == 0, Chosen: p.Host.ChosenGeneration}
 	if p.Rollback != nil && len(p.Targets) == 1 {
@@ -125,6 +124,14 @@ func (r *Record) wayBack(c *advice.Case, last host.Host) {
 			c.BackTo = &name
 		}
 	}
+}
+
+// Cause is that of the deploy's end, with what the host has said about it.
+func (r *Record) Cause() cause.Cause {
+	d := *r.End()
+	diagnosed, _ := last[Diagnosed](r)
+	d.Cause.Kind = cmp.Or(d.Cause.Kind, diagnosed.Cause)
+	return r.causeOf(d)
 }
 
 // causeOf adds the causes that follow from the whole deploy.

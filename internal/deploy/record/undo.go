@@ -27,6 +27,12 @@ func (r *Record) StepsCleanup() Cleanup {
 	return Leave
 }
 
+// LeavesStepsOpen reports whether steps are still unfinished after the cleanup.
+func (r *Record) LeavesStepsOpen() bool {
+	reverted, ok := last[StepsReverted](r)
+	return len(r.Open()) > 0 && !happened[StepsForgotten](r) && (!ok || len(reverted.Stay) > 0 || r.stepStays())
+}
+
 // stepsComplete reports whether the host runs the wanted system, and all due steps were taken. Later trouble with secrets
 // doesn't make the steps unfinished.
 func (r *Record) stepsComplete() bool {

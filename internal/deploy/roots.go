@@ -1,0 +1,42 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// releaseRoots lets the host's garbage collector have what the deploy no longer needs. The run that makes a boot entry does
+// that itself for the system, so a plain deploy that succeeds needs no exchange for it.
+func (w *Worker) releaseRoots(ctx context.Context) {
+	p, end := w.Plan(), w.End()
+	if w.tools.Copy != nil || !w.Answered() || p.Host.UID != 0 || !w.Session.Alive() {
+		return
+	}
+	release := closure.Release{Job: closure.Job{Run: w.ID}, System: p.ToBoot(), Lock: w.ID, Full: w.Cause().Kind == cause.StoreFull || w.Cause().Kind == cause.NoInodes}
+	order := w.supply.ordered.Load()
+	if order != nil {
+		release.Job = *order
+	}
+	switch good := end.Verdict.Good(); {
+	case order == nil && !p.Holds: // it has made no roots
+		return
+	case end.Verdict == verdict.Unknown || end.Verdict == verdict.WrongHost: // the host may still be changing, or is not ours
+		return
+	case good && !p.Goal.ChangesHosts(): // a later deploy uses what this one has pushed
+		return
+	case good && len(release.Job.Needs) == 0 && (p.Goal.Boots() || order == nil):
+		return
+	case good || w.LeavesStepsOpen():
+		// Status runs the checks of the steps, and people undo unfinished ones by hand.
+		release.KeepFor = fmt.Sprint(p.Node.Name, p.Node.SelectedParts(), p.HasSteps())
+	}
+	if p.Nested {
+		release.Lock = p.Host.Hold.Run
+	}
+	// A failure changes no verdict, and a later deploy tries again.
+	_ = release.Run(context.WithoutCancel(ctx), w.Session)
+}
