@@ -92,7 +92,17 @@ keep_observation() {
         printf '%s\n' "$seen"
     } >"$dir/$name.found.new" 2>/dev/null && mv "$dir/$name.found.new" "$dir/$name.found"
 }
+# release_undone: after a rollback, lets the garbage collector have the system that was undone, also without a deployer. The undo of
+# an unfinished step may still need it.
+release_undone() {
+    root=/nix/var/nix/gcroots/deploy-ssh-$id last=/nix/var/nix/gcroots/deploy-ssh-copy/last
+    leads_to /run/current-system "$toplevel" && [ ! -e /nix/var/deploy-ssh/steps ] || return 0
+    ! specialises "$toplevel" "$root" || return 0
+    ! leads_to $last "$root" || rm -f $last
+    rm -f "$root"
+}
 case $name in
+back) trap release_undone EXIT ;;
 boot) trap keep_observation EXIT ;;
 # Somebody may take the host back to the old system before the deployer probes it.
 test) trap 'say reached "$(readlink -f /run/current-system)" >"$dir/$name.why"' EXIT ;;
@@ -109,8 +119,22 @@ other_holder() {
 # logged_since BYTE TEXT: whether a line of the log after that byte begins with TEXT.
 logged_since() { tail -c "+$(($1 + 1))" "$log" | grep -q "^$2"; }
 
+# user_left STATUS BYTE: whether a switch whose log starts after BYTE failed only because a user logged out meanwhile. It says
+# so once for each exit status. After a user's last session, logind lists the user for some seconds longer than the user's
+# systemd runs, which gives status 4. If the user is gone between the list and the questions about it, the switch stops
+# half-way with status 1, and the next one finishes its work. See "Reload user units" in switch-to-configuration-ng.
+user_left() {
+    case $user_retried in *"$1"*) return 1 ;; esac
+    case $1 in
+    1) logged_since "$2" 'Error: Failed to get GID for ' || logged_since "$2" 'Error: Failed to get runtime directory for ' ;;
+    4) logged_since "$2" 'warning: user activation for ' ;;
+    *) false ;;
+    esac || return 1
+    ! logged_since "$2" 'warning: the following units failed: ' && ! logged_since "$2" 'Failed to ' && user_retried=$user_retried$1
+}
+
 try=0
-list_moved=no user_retried=no
+list_moved=no user_retried=
 exec 9>>$base/lock
 while :; do
     try=$((try + 1))
@@ -169,6 +193,7 @@ while :; do
             exit 0
         fi
         [ -z "$surplus" ] || restore_generations
+        [ "$name" != test ] || forget_refused $status "$before"
         # An interrupted switch can leave a unit to reload that this system doesn't have. Every
         # switch fails on it until the list is gone.
         if [ $list_moved = no ] && [ -s /run/nixos/reload-list ] && logged_since "$before" 'Error: Failed to get unit '; then
@@ -176,11 +201,7 @@ while :; do
             printf 'deploy-ssh: moved /run/nixos/reload-list aside, which an interrupted switch left; it names: %s\n' "$(tr '\n' ' ' </run/nixos/reload-list)"
             mv /run/nixos/reload-list "$dir/reload-list" && continue
         fi
-        # After a user's last session, logind lists the user for some seconds longer than the
-        # user's systemd runs. The activation for the user fails then.
-        if [ $status = 4 ] && [ $user_retried = no ] && logged_since "$before" 'warning: user activation for ' &&
-            ! logged_since "$before" 'warning: the following units failed: ' && ! logged_since "$before" 'Failed to '; then
-            user_retried=yes
+        if user_left $status "$before"; then
             echo 'deploy-ssh: only the activation for a user failed, who may have just logged out; trying once more in 12 s'
             sleep 12 9>&- && continue
         fi

@@ -281,10 +281,12 @@ remove_old_runs() {
     copied=/nix/var/nix/gcroots/deploy-ssh-copy
     if leads_to $copied/last "$toplevel"; then
         rm -f $copied/last
-    elif [ -L $copied/last ]; then
-        # A deploy that never finished leaves such a link, too. It goes after a day.
-        find $copied/last -prune -mtime +0 -exec rm -f {} +
     fi
+    # A deploy that never finished leaves such links, too. They go after a day.
+    for left in "$copied"/*; do
+        [ -L "$left" ] || [ -e "$left" ] || continue
+        find "$left" -prune -mtime +0 -exec rm -rf {} +
+    done
     for other in "$base"/*/; do
         other=${other%/}
         [ -d "$other" ] || continue

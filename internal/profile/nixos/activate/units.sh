@@ -35,7 +35,14 @@ baseline() {
         return 1
     fi
     printf '%s %s\n%s\n%s\n%s\n' "$old" "$toplevel" "$failed" "$(failing)" "$states" >$note.new &&
-        mv $note.new $note
+        mv $note.new $note && noted=yes
+}
+
+# forget_refused STATUS BYTE: removes the note that baseline has just made, if the switch refused to begin: it ended with
+# STATUS, and its log starts after BYTE. Nothing was activated, so the host is no worse than before.
+forget_refused() {
+    [ "${noted:-}" = yes ] && [ "$link" = "$(current_link)" ] || return 0
+    if [ "$1" = 100 ] || logged_since "$2" 'Pre-switch checks failed'; then rm -f $note; fi
 }
 
 # note_clock: notes for unit_clock how many milliseconds the uptime is ahead of systemd's timestamps. This
