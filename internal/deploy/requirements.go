@@ -25,7 +25,11 @@ func (s *stepper) recheck(ctx context.Context) {
 	answers, unasked := s.ask(ctx, checks)
 	for i, step := range held {
 		err := unasked
-		if err == nil && !answers[i].Holds {
+		switch {
+		case err != nil || answers[i].Holds:
+		case s.MayBeTemporary(step):
+			s.Add(record.Note(fmt.Sprintf("the check %q passed at its turn, but no longer does after the later steps", step.Name)))
+		default:
 			err = s.holdsAgain(ctx, step)
 		}
 		if err != nil {

@@ -102,6 +102,29 @@ func (r *Record) Taken() []steps.Taken {
 	return all
 }
 
+// MayBeTemporary reports whether a requirement that has passed may be meant to fail after the later steps.
+func (r *Record) MayBeTemporary(requirement nodemap.Step) bool {
+	var earlier, later []steps.Acted
+	side := &earlier
+	for _, t := range r.Taken() {
+		step, known := r.job.Step(t.Name)
+		// A step whose check passed may have acted in a deploy that was cut off.
+		acted := t.Changed || slices.Contains(r.Open(), t.Name)
+		switch {
+		case t.Name == requirement.Name:
+			side = &later
+		case known && acted && step.Get == nil:
+			*side = append(*side, steps.Acted{Step: step, Part: t.Part})
+		}
+	}
+	for _, step := range r.job.Node.Before {
+		if slices.Contains(r.Open(), step.Name) { // also those of an earlier deploy, which this one finishes
+			earlier = append(earlier, steps.Acted{Step: step, Part: steps.Before})
+		}
+	}
+	return steps.MayBeTemporary(requirement, earlier, later)
+}
+
 func find(all []steps.Taken, name string) *steps.Taken {
 	if i := slices.IndexFunc(all, func(t steps.Taken) bool { return t.Name == name }); i >= 0 {
 		return &all[i]
