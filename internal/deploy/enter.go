@@ -161,7 +161,10 @@ func (w *Worker) Approach(ctx context.Context) {
 func (w *Worker) resume(ctx context.Context) (counts bool) {
 	system, err := w.Inspect(ctx)
 	old := time.Since(w.entry.triedAt) > min(longSupply, w.job.Limits.ProbeAge)
-	if err != nil || old && w.End() != nil || w.End() == nil && !w.Session.Alive() {
+	ended := w.End() != nil
+	// The built system may show that the node has the host's name after all.
+	doubted := ended && w.End().Cause.Kind == cause.OthersMachine
+	if err != nil || doubted || (ended && old) || (!ended && !w.Session.Alive()) {
 		w.Record, w.held = record.New(w.job), nil
 		return false
 	}

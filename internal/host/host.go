@@ -317,6 +317,22 @@ func (h Host) WayBack(id string) *Run {
 	return nil
 }
 
+// LastRollback returns the run in which the host's rollback timer has undone the last activation. It is nil unless that run
+// has ended and the host still runs the system that it restored.
+func (h Host) LastRollback() *Run {
+	for _, r := range slices.Backward(h.Runs) {
+		if r.Name != Activating {
+			continue
+		}
+		back := h.WayBack(r.ID)
+		if back.GoesBack() && back.State == "ended" && back.System == h.Running && r.System != h.Running {
+			return back
+		}
+		break
+	}
+	return nil
+}
+
 // ActiveRun returns the run of that name that works on toplevel right now; nil when there is none.
 func (h Host) ActiveRun(name, toplevel string) *Run {
 	for i, r := range h.Runs {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -54,7 +55,11 @@ func (p *Pipeline) origin(ctx context.Context) history.Origin {
 
 // owners tells the machines of a map's nodes apart, by the systems that are evaluated by now, and by others on demand.
 func (p *Pipeline) owners() *session.Owners {
-	o := &session.Owners{Systems: map[string]storepath.Path{}, Replaced: p.Replace}
+	o := &session.Owners{Systems: map[string]storepath.Path{}, Replaced: p.Replace, Alternatives: p.Map.Alternatives}
+	o.HostName = func(toplevel storepath.Path) string {
+		system, _ := closure.Inspect(toplevel.String()) // one that isn't built has no name
+		return system.HostName
+	}
 	for _, name := range p.leftOut {
 		o.Systems[name] = storepath.Path{}
 	}

@@ -144,12 +144,30 @@ func UnderWay(h host.Host) bool {
 }
 
 // Unproven reports whether an activation was begun on the host that has not ended well. It no
-// longer counts once somebody has brought the host to a third system, which it runs and boots.
+// longer counts once the host has rolled it back cleanly, or once somebody has brought the host to a third system, which
+// it runs and boots.
 func Unproven(h host.Host) bool {
-	if h.Unproven == nil {
+	if h.Unproven == nil || rolledBackCleanly(h) {
 		return false
 	}
 	boots, proven := h.Boots(h.BaseOf(h.Running))
 	third := !slices.Contains(h.Unproven.Systems, h.Running) && h.Running != h.Unproven.Before
 	return !(third && boots && proven)
+}
+
+// rolledBackCleanly reports whether the host's rollback timer has undone the last activation, and left the host as it was
+// before all those that did not end well.
+func rolledBackCleanly(h host.Host) bool {
+	note, back := h.Unproven, h.LastRollback()
+	if back == nil || (back.ExitStatus != "0" && back.ExitStatus != "4") {
+		return false
+	}
+	asBefore := h.Running == note.Before && !slices.Contains(note.Systems, h.Running) && len(h.Lists) == 0
+	sameActivation := len(note.Systems) > 0 && slices.ContainsFunc(h.Runs, func(r host.Run) bool {
+		return r.ID == back.ID && r.Name == host.Activating && r.System == note.Systems[len(note.Systems)-1]
+	})
+	newlyFailed := filter(minus(h.FailedUnits, note.FailedBefore), func(unit string) bool { return !belongsToUser(unit) })
+	// Exit code 4 means that a unit failed, which only an older failure excuses.
+	explained := back.ExitStatus == "0" || len(h.FailedUnits) > 0
+	return asBefore && sameActivation && h.UnitsUnread == "" && len(newlyFailed) == 0 && explained
 }

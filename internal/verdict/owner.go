@@ -3,6 +3,7 @@ package verdict
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -67,6 +68,23 @@ func isImage(h host.Host) bool {
 // isNamed reports whether a system may be that of a host with this name.
 func isNamed(system storepath.Path, name string) bool {
 	return strings.HasPrefix(system.Name(), "nixos-system-"+name+"-")
+}
+
+// labelStart matches the release with which the default system.nixos.label begins.
+var labelStart = regexp.MustCompile(`^\d\d\.\d\d`)
+
+// KeepsHostName reports whether a system has the host name of the one that the host runs, and whether that name says
+// anything. built is the host name in the system's /etc; if that is empty, the name of its store path must show it.
+func KeepsHostName(h host.Host, system storepath.Path, built string) bool {
+	name := h.SystemHostName
+	if name == "" || name == unnamedHost {
+		return false
+	}
+	if built != "" {
+		return built == name
+	}
+	label, named := strings.CutPrefix(system.Name(), "nixos-system-"+name+"-")
+	return named && labelStart.MatchString(label)
 }
 
 // Holds reports whether the claim stands, given the toplevels of the node and of the claiming one; a zero path is one

@@ -75,3 +75,22 @@ func TestClaimHolds(t *testing.T) {
 		}
 	}
 }
+
+func TestKeepsHostName(t *testing.T) {
+	for _, c := range []struct {
+		running, system, built string
+		want                   bool
+	}{
+		{"web", "web", "", true},
+		{"web", "db", "", false},
+		{"web", "web-2", "", false},
+		{"web", "web-debug", "web", true},
+		{"web", "web", "db", false},
+		{"nixos", "nixos", "nixos", false},
+		{"", "", "", false},
+	} {
+		if got := KeepsHostName(host.Host{SystemHostName: c.running}, systemNamed("a", c.system), c.built); got != c.want {
+			t.Errorf("%+v: %t", c, got)
+		}
+	}
+}

@@ -219,14 +219,8 @@ func (p *Plan) note(texts ...string) {
 // wentBack reports that the host returned to its old system because nobody confirmed a new one.
 // The deployer of that run may have been gone by then. After a later activation it is no news.
 func wentBack(h host.Host) string {
-	for _, r := range slices.Backward(h.Runs) {
-		if r.Name != host.Activating {
-			continue
-		}
-		if back := h.WayBack(r.ID); back.GoesBack() && back.State == "ended" && back.System == h.Running && r.System != h.Running {
-			return "no login confirmed an earlier deploy (run " + r.ID + "), so the host rolled back by itself"
-		}
-		break
+	if back := h.LastRollback(); back != nil {
+		return "no login confirmed an earlier deploy (run " + back.ID + "), so the host rolled back by itself"
 	}
 	return ""
 }

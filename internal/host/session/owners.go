@@ -18,12 +18,24 @@ type Owners struct {
 	Evaluate func(ctx context.Context, node string) storepath.Path
 	// Replaced are the nodes whose machines the operator gives away.
 	Replaced []string
+	// Alternatives reports whether the map allows two nodes to be configurations for one machine, and HostName returns the host
+	// name of a system that is built, or else nothing.
+	Alternatives func(a, b string) bool
+	HostName     func(storepath.Path) string
 }
 
 // claim returns the claim of another node that keeps this one from the host; nil if there is none.
 func (o *Owners) claim(ctx context.Context, node string, h host.Host) *verdict.Claim {
 	claim := verdict.ClaimOn(h, node, o.Systems)
-	if claim == nil || slices.Contains(o.Replaced, claim.Node) || !claim.Holds(o.system(ctx, node), o.system(ctx, claim.Node)) {
+	if claim == nil || slices.Contains(o.Replaced, claim.Node) {
+		return nil
+	}
+	ours := o.system(ctx, node)
+	// A mistyped address is the other node's, too, but then the systems have different host names.
+	if o.Alternatives(node, claim.Node) && !ours.IsZero() && verdict.KeepsHostName(h, ours, o.HostName(ours)) {
+		return nil
+	}
+	if !claim.Holds(ours, o.system(ctx, claim.Node)) {
 		return nil
 	}
 	return claim
