@@ -138,6 +138,7 @@ func (r *Record) Cause() cause.Cause {
 func (r *Record) causeOf(d verdict.Decision) cause.Cause {
 	p, v := r.plan, d.Verdict
 	killed := (v == verdict.EvalFailed || v == verdict.BuildFailed || v == verdict.CopyFailed) && diagnosis.Killed(d.Reason)
+	builders := diagnosis.Builders(v, d.Reason)
 	switch {
 	case d.Cause.Kind == cause.UnusedKernels && p.Host.BootEntry != p.Host.Profile: // one of them may be what the host boots
 		return cause.Cause{Kind: cause.BootFull}
@@ -148,8 +149,12 @@ func (r *Record) causeOf(d verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: cause.BuildHostMemory, Subject: p.BuildHost}
 	case killed:
 		return cause.Cause{Kind: cause.DeployerMemory}
-	case v == verdict.BuildFailed && !p.BuildsOnHost && diagnosis.ForeignPlatform(d.Reason) != "":
-		return cause.Cause{Kind: cause.NoBuilder, Subject: diagnosis.ForeignPlatform(d.Reason)}
+	case builders.Kind == cause.BuilderDown, builders.Kind != 0 && (!p.BuildsOnHost || v == verdict.EvalFailed):
+		return builders
+	case (v == verdict.EvalFailed || v == verdict.BuildFailed) && !r.Answered() && p.BuildHost == "" && diagnosis.DiskFull(d.Reason):
+		return cause.Cause{Kind: cause.DeployerStoreFull}
+	case v == verdict.Unusable && r.Answered() && p.Host.NixOS && !p.Host.NoSystem && p.Host.UID > 0 && p.Goal != job.GoalPush:
+		return cause.Cause{Kind: cause.NeedsRoot}
 	case v == verdict.BuildFailed && len(p.Node.LeftOut) > 0:
 		return cause.Cause{Kind: cause.UntrustedBuild}
 	case v == verdict.Refused && happened[Activated](r):
