@@ -67,7 +67,7 @@ variable "triggers" {
 }
 
 variable "flags" {
-  description = "Further flags of deploy-ssh apply, such as [\"--confirm\", \"5m\"]. Their change alone makes no call."
+  description = "Further flags of deploy-ssh apply, such as [\"--confirm-timeout\", \"5m\"]. Their change alone makes no call."
   type        = list(string)
   default     = []
 

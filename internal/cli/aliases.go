@@ -12,6 +12,7 @@ var flagAliases = map[string][]string{
 	"confirm-timeout":  {"confirm"},
 	"settle-time":      {"settle"},
 	"keep-generations": {"keep"},
+	"force-unlock":     {"take-over"},
 
 	"ask":                       {"interactive"},
 	"ask-password":              {"ask-sudo-password", "ask-elevate-password"},

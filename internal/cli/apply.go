@@ -19,36 +19,36 @@ type applyFlags struct {
 }
 
 // errNeedsVerb ends a command line without a verb at another tool's map. Somebody who tries us must not deploy by accident.
-var errNeedsVerb = usageError{errors.New("the command is missing; to deploy another tool's map, write deploy-ssh apply with these arguments")}
+var errNeedsVerb = usageError{errors.New("the command is missing; to deploy from another tool's configuration, write deploy-ssh apply with these arguments")}
 
 func (f *applyFlags) add(flags *pflag.FlagSet) {
-	f.mapFlags.add(flags, "print the records of the run as JSON lines instead of the table")
+	f.mapFlags.add(flags, "print JSON lines instead of text")
 	f.addStorePath()
 	f.addReplace()
 	f.addSwitch()
 	f.addAsk()
-	f.addGoBack("return a host to its old system and secrets if the activation or units fail; --go-back=false turns that off")
+	f.addGoBack("roll a host back to its old system and secrets if the activation or a unit fails")
 	f.addLogin()
-	f.addNoSecrets("leave the secrets on the hosts as they are, as when you have no key at hand")
+	f.addNoSecrets("don't touch the secrets on the hosts, for example if you don't have the decryption key")
 	f.addBuild()
 	f.generations.addKeep(flags)
-	flags.BoolVar(&f.onTarget, "build-on-target", false, "let each host build its own system, with its own Nix settings")
-	flags.StringVar(&f.KeepResult, "keep-result", "", "protect the built systems from the garbage collector with links result-NODE in `DIR` (default: the working directory)")
+	flags.BoolVar(&f.onTarget, "build-on-target", false, "build each system on its own host")
+	flags.StringVar(&f.KeepResult, "keep-result", "", "keep the built systems from garbage collection with result-NODE links in `DIR` (default: the current folder)")
 	flags.Lookup("keep-result").NoOptDefVal = "."
 	f.copy.add(flags)
-	limitVar(flags, &f.CopyTimeout, "copy-timeout", closure.DefaultTimeout, positive, "how long the copy of one closure may take")
-	flags.BoolVar(&f.BuildHostRelay, "build-host-relay", false, "pass the closures through this machine, and let no host log in to the build host")
-	flags.BoolVar(&f.Force, "force", false, "run steps and write secrets even if they are up to date; with --reboot, also reboot hosts that have already booted their system")
-	flags.BoolVar(&f.overwrite, "overwrite", false, "deploy even if that undoes somebody else's deploy or rollback")
-	flags.StringVar(&f.planFile, "plan", "", "deploy the systems of the plan in `FILE`, which plan --out wrote, to the hosts that have not changed since")
+	limitVar(flags, &f.CopyTimeout, "copy-timeout", closure.DefaultTimeout, positive, "time limit for copying one closure")
+	flags.BoolVar(&f.BuildHostRelay, "build-host-relay", false, "copy closures from the build host through this machine, so that hosts never log in to the build host")
+	flags.BoolVar(&f.Force, "force", false, "run steps and upload secrets even if they are up to date; with --reboot, also reboot hosts that have already booted their system")
+	flags.BoolVar(&f.overwrite, "overwrite", false, "deploy even if this undoes someone else's deploy or rollback")
+	flags.StringVar(&f.planFile, "plan", "", "deploy exactly what plan --out saved in `FILE`, skipping hosts that have changed since")
 }
 
 func (f *applyFlags) check() error {
 	switch {
 	case f.onTarget && f.Goal == job.GoalBuild:
-		return usageError{errors.New("--build-on-target with --goal build: that goal contacts no host; --goal push builds on the hosts and activates nothing")}
+		return usageError{errors.New("--build-on-target can't be used with --goal build: that goal contacts no host; --goal push builds on the hosts and activates nothing")}
 	case f.onTarget && f.KeepResult != "":
-		return usageError{errors.New("--keep-result with --build-on-target: the hosts build the systems, and their system profiles keep them")}
+		return usageError{errors.New("--keep-result can't be used with --build-on-target: the hosts build the systems, and their system profiles keep them")}
 	}
 	return cmp.Or(f.checkCopy(), f.checkBuildHost(), f.checkSwitch())
 }
@@ -58,11 +58,11 @@ func (f *applyFlags) checkBuildHost() error {
 	switch {
 	case f.Overrides.Builder() == "":
 	case f.onTarget:
-		return usageError{errors.New("--build-host with --build-on-target: choose one, or set deploy.buildHost and deploy.buildOnTarget node by node")}
+		return usageError{errors.New("--build-host can't be used with --build-on-target: choose one, or set deploy.buildHost and deploy.buildOnTarget for individual nodes")}
 	case f.KeepResult != "":
-		return usageError{errors.New("--keep-result with --build-host: this machine never gets the systems")}
+		return usageError{errors.New("--keep-result can't be used with --build-host: the systems never reach this machine")}
 	case f.copy.via.to != "":
-		return usageError{errors.New("--via-cache with --build-host: this machine has nothing to push; let the build host push to a substituter of the hosts")}
+		return usageError{errors.New("--via-cache can't be used with --build-host: this machine has nothing to push; let the build host push to a substituter of the hosts")}
 	}
 	return nil
 }
@@ -70,28 +70,26 @@ func (f *applyFlags) checkBuildHost() error {
 func newApply(p Process, f *applyFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "apply [GOAL] [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
-		Short: "Deploy the nodes of a map",
-		Long: `Evaluates the node map and builds each system. For each node, in list order, it then
-copies the closure to the host, places its secrets, activates the system there, checks
-the host, and makes the boot entry. The node's steps come before and after the
-activation. When a node fails, deploy-ssh still deploys the next ones.
+		Short: "Deploy the named nodes, or all nodes",
+		Long: `Builds each node's system, then deploys the nodes one at a time, in the order of the map.
+For each one it copies the closure, uploads secrets, activates the system, checks that units
+and SSH still work, and only then makes it the boot default. If a node fails, the
+remaining nodes are still deployed. Hosts that are up to date are left alone, except
+for changed secrets and steps whose checks fail.
 
-GOAL is a value of --goal: apply boot means apply --goal boot.
+NODE is a name, a glob such as 'web-*', or a tag such as @eu. GOAL is a value of --goal,
+so "apply test web" activates web's system without making it the boot default.
 
-A host that already runs and boots its system costs one connection and one command. It
-still gets secrets that have changed, and each step after the activation whose check no
-longer holds.
-If the connection is lost or the deployer dies, the switch continues on the host.
-Run the same command again to follow it: without that new login, the host goes back
-to its old system two minutes after the switch (--confirm).`,
+If the connection drops, the activation continues on the host; run the same command again
+to follow it. If nobody can log in within two minutes after the activation, the host rolls
+back by itself (--confirm-timeout).`,
 		Example: `  deploy-ssh apply
-  deploy-ssh apply --ask
-  deploy-ssh apply --on 'web-*' --exclude web-3
-  deploy-ssh apply --confirm 0
-  deploy-ssh apply --reboot=needed
+  deploy-ssh apply web db --ask
+  deploy-ssh apply 'web-*' --exclude web-3
+  deploy-ssh apply @eu --reboot=needed
   deploy-ssh apply ../fleet#staging --json
   deploy-ssh apply --plan fleet.plan
-  deploy-ssh apply --on web --target-host ann@10.0.0.2 --sudo`,
+  deploy-ssh apply web --target-host ann@10.0.0.2 --sudo`,
 		Args: refOrPlan,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.apply(cmd, p, args) },
 	}

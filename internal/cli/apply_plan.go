@@ -25,11 +25,11 @@ func refOrPlan(cmd *cobra.Command, args []string) error {
 	}
 	own, _ := atDash(cmd, args)
 	if _, own = cutGoal(cmd, own, nil); len(own) > 0 {
-		return usageError{fmt.Errorf("%q with --plan: the plan names its map and its nodes", own[0])}
+		return usageError{fmt.Errorf("%q can't be used with --plan: the plan names its map and its nodes", own[0])}
 	}
 	for _, name := range decidedByPlan {
 		if cmd.Flags().Changed(name) {
-			return usageError{fmt.Errorf("--%s with --plan: the plan says which nodes get which systems; for anything else make another plan", name)}
+			return usageError{fmt.Errorf("--%s can't be used with --plan: the plan decides which nodes get which systems; to change that, make a new plan", name)}
 		}
 	}
 	return nil
@@ -41,7 +41,7 @@ func (f *applyFlags) takePlan(ctx context.Context, p Process) error {
 		return err
 	}
 	if f.Goal == job.GoalBuild {
-		return usageError{fmt.Errorf("--goal build with --plan: the plan's systems are built already")}
+		return usageError{fmt.Errorf("--goal build can't be used with --plan: the plan's systems are already built")}
 	}
 	plan, err := pipeline.ReadPlan(p.deployer(), f.planFile, time.Now())
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/peers"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/nearest"
@@ -45,8 +46,8 @@ func argumentsOf(cmd *cobra.Command, args []string) arguments {
 		nix = given // a command follows --
 	}
 	goal, own := cutGoal(cmd, own, nix)
-	if flake, _ := cmd.Flags().GetString("flake"); flake != "" {
-		own = slices.Concat([]string{flake}, own)
+	if ref, _ := cmd.Flags().GetString("flake"); ref != "" {
+		own = slices.Concat([]string{ref}, own)
 	}
 	// The reference may follow the nodes. An argument of a fact, such as path=/var, only looks like one.
 	if i := slices.IndexFunc(own, isRef); i > 0 && !noFlake(nix) && !strings.Contains(own[i], "=") {
@@ -100,6 +101,8 @@ func checkNodeWord(cmd *cobra.Command, a arguments, word string) error {
 		return errors.New("an argument is empty; name a node or a flake, or remove the argument")
 	case isRef(word) && a.named:
 		return fmt.Errorf("expected one flake reference, got %q and %q (arguments for Nix go after --)", a.ref, word)
+	case word == morphFile:
+		return flake.ErrMorph
 	case !cmd.HasParent():
 		return notACommand(cmd, a)
 	case verb != "":

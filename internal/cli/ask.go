@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -22,7 +23,7 @@ import (
 
 // addAsk adds the flags of the verbs that can show their plan first.
 func (f *mapFlags) addAsk() {
-	f.set.BoolVar(&f.ask, "ask", false, "show the plan and ask before changing anything (default: the map's rollout.ask, or "+keyAsk+")")
+	f.set.BoolVar(&f.ask, "ask", false, "show the plan and ask before changing anything (default: the map's rollout.ask, or "+settings.KeyAsk+")")
 	f.set.BoolVarP(&f.yes, "yes", "y", false, "don't ask, even if asking is the default")
 }
 
@@ -38,17 +39,17 @@ func (a *asker) close() { _ = a.tty.Close() }
 // soon as it knows, so that a run without one fails before it evaluates a system or contacts a host.
 func (f *mapFlags) asking(p Process, verb pipeline.Verb) (*asker, error) {
 	a := &asker{}
-	switch variable := p.getenv(keyAsk); {
+	switch variable := p.getenv(settings.KeyAsk); {
 	case f.ask && f.yes:
 		return nil, usageError{errors.New("--ask and --yes can't be used together")}
 	case f.ask && !f.Goal.ChangesHosts():
-		return nil, usageError{fmt.Errorf("--ask with --goal %s: there is nothing to confirm, because that goal doesn't change what hosts run or boot", f.Goal)}
+		return nil, usageError{fmt.Errorf("--ask can't be used with --goal %s: there is nothing to confirm, because that goal doesn't change what hosts run or boot", f.Goal)}
 	case f.ask:
 		return a, a.open(verb, "--ask: there is no terminal to ask on, so no host was contacted")
 	case f.yes || f.given("ask") || verb == pipeline.Secrets || !f.Goal.ChangesHosts():
 	case f.PlanFile != nil || p.nested(): // somebody has already agreed: to the plan, or to the outer run
 	case variable == "1":
-		return a, a.openByDefault(p, verb, keyAsk+"=1")
+		return a, a.openByDefault(p, verb, settings.KeyAsk+"=1")
 	case variable == "":
 		accept := f.Accept
 		f.Accept = func(m nodemap.Map) error {
@@ -211,5 +212,3 @@ func discardInput(tty *os.File) {
 		}
 	}
 }
-
-const keyAsk = "DEPLOY_SSH_ASK"

@@ -32,7 +32,7 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 		return advice.Call{}
 	}
 	// A suggested rollback names its node and generation, so that the reader sees where it leads.
-	c := advice.Call{Verb: verb, NixArgs: nixArgs, Reaches: ref != "", Repeats: true, Retries: verb == "apply"}
+	c := advice.Call{Verb: verb, NixArgs: nixArgs, Reaches: ref != "", Repeats: true, Retries: verb == "apply", Bare: safeAsArgument}
 	if ref != nodemap.DefaultFlake && ref != nodemap.DefaultFlake+"#"+nodemap.Attribute || flags.Changed("store-path") {
 		c.Ref = ref
 	}

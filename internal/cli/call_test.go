@@ -39,40 +39,40 @@ func TestSuggestedCommands(t *testing.T) {
 		return advice.Case{Decision: verdict.Decision{Verdict: verdict.Refused, Cause: cause.Cause{Kind: kind}}}
 	}
 	plain, after := because(0), verdict.Decision{Verdict: verdict.AfterFailed}
-	const look = "--on db --root -- journalctl -u billing -n 50"
+	const look = "--root -- journalctl -u billing -n 50"
 	for _, tt := range []struct {
 		call string
 		of   advice.Case
 		want []string
 	}{
-		{"apply .#nodes", degraded, []string{"exec " + look, "rollback --on db --to 2", "apply --retry-failed", "apply --on db --accept-degraded"}},
+		{"apply .#nodes", degraded, []string{"exec db " + look, "rollback db --to 2", "apply --retry-failed", "apply db --accept-degraded"}},
 		{"apply .#eu -F cfg --goal test --on @a -- --refresh", degraded, []string{
-			"exec .#eu --ssh-config cfg --nix-arg=--refresh " + look, "rollback .#eu --ssh-config cfg --on db --to 2 -- --refresh",
-			"apply .#eu --goal test --on @a --ssh-config cfg --retry-failed -- --refresh", "apply .#eu --goal test --ssh-config cfg --on db --accept-degraded -- --refresh"}},
-		{"apply .#eu --option access-tokens=secret", degraded, []string{"exec .#eu " + look, "rollback .#eu --on db --to 2"}},
+			"exec .#eu db --ssh-config cfg --nix-arg=--refresh " + look, "rollback .#eu db --ssh-config cfg --to 2 -- --refresh",
+			"apply .#eu --goal test --on @a --ssh-config cfg --retry-failed -- --refresh", "apply .#eu db --goal test --ssh-config cfg --accept-degraded -- --refresh"}},
+		{"apply .#eu --option access-tokens=secret", degraded, []string{"exec .#eu db " + look, "rollback .#eu db --to 2"}},
 		{"apply .#eu -- --argstr token secret", degraded, nil},
 		{"apply git+https://me:secret@example.org/x#eu", degraded, nil},
 		{"apply .#eu --via-cache https://me:secret@example.org", plain, nil},
 		{"apply .#eu --combined", degraded, []string{"apply .#eu --combined", "apply .#eu --combined --accept-degraded"}},
-		{"plan .#eu --untrusted", because(cause.UnusedKernels), []string{"plan .#eu --untrusted --on db"}},
+		{"plan .#eu --untrusted", because(cause.UnusedKernels), []string{"plan .#eu db --untrusted"}},
 		{"plan .#eu --out all.plan", because(cause.NeedsReboot), nil},
-		{"secrets .#eu", degraded, []string{"exec .#eu " + look, "rollback .#eu --on db --to 2", "secrets .#eu --on db"}},
+		{"secrets .#eu", degraded, []string{"exec .#eu db " + look, "rollback .#eu db --to 2", "secrets .#eu db"}},
 		{"apply .#eu --retry-failed --max-failures 5% --keep-result=d", plain, []string{"apply .#eu --keep-result=d --max-failures 5% --retry-failed"}},
-		{"apply .#eu --no-report --on @a", plain, []string{"apply .#eu --no-report --on db"}},
-		{"apply .#eu --on - --password-fd 3", plain, []string{"apply .#eu --ask-password --on db"}},
-		{"rollback .#eu", plain, []string{"rollback .#eu --on db"}},
+		{"apply .#eu --no-report --on @a", plain, []string{"apply .#eu db --no-report"}},
+		{"apply .#eu --on - --password-fd 3", plain, []string{"apply .#eu db --ask-password"}},
+		{"rollback .#eu", plain, []string{"rollback .#eu db"}},
 		{"apply .#eu --option max-jobs=1", plain, []string{"apply .#eu --option max-jobs=1 --retry-failed"}},
-		{"secrets .#eu", plain, []string{"secrets .#eu --on db"}},
-		{"rollback .#eu", advice.Case{Decision: after, Chosen: 4}, []string{"rollback .#eu --on db --to 4"}},
+		{"secrets .#eu", plain, []string{"secrets .#eu db"}},
+		{"rollback .#eu", advice.Case{Decision: after, Chosen: 4}, []string{"rollback .#eu db --to 4"}},
 		{"apply .#eu --reboot=never", advice.Case{Decision: after, Left: true, Back: 2}, []string{
-			"rollback .#eu --on db --to 2 --reboot=never", "apply .#eu --reboot=never --retry-failed"}},
+			"rollback .#eu db --to 2 --reboot=never", "apply .#eu --reboot=never --retry-failed"}},
 		{"apply .#eu --reboot=needed", advice.Case{Decision: after, Left: true, Back: 2}, []string{
-			"rollback .#eu --on db --to 2 --reboot=needed", "apply .#eu --reboot=needed --retry-failed"}},
+			"rollback .#eu db --to 2 --reboot=needed", "apply .#eu --reboot=needed --retry-failed"}},
 		{"apply .#eu --reboot", advice.Case{Decision: after, Left: true, Back: 2, Rebooted: true}, []string{
-			"rollback .#eu --on db --to 2 --reboot", "apply .#eu --reboot --retry-failed"}},
+			"rollback .#eu db --to 2 --reboot", "apply .#eu --reboot --retry-failed"}},
 		{"apply .#eu", advice.Case{Decision: after, Left: true}, []string{
-			"generations .#eu --on db", "apply .#eu --retry-failed"}},
-		{"apply .#eu --confirm 1m", because(cause.NeedsReboot), []string{"apply .#eu --on db --reboot"}},
+			"generations .#eu db", "apply .#eu --retry-failed"}},
+		{"apply .#eu --confirm 1m", because(cause.NeedsReboot), []string{"apply .#eu db --reboot"}},
 		{"apply .#eu --password-file empty", because(cause.PasswordWanted), []string{"apply .#eu --retry-failed --ask-password"}},
 	} {
 		if diff := cmp.Diff(tt.want, suggested(t, tt.call, tt.of)); diff != "" {

@@ -20,11 +20,13 @@ func newCheck(p Process) *cobra.Command {
 	f.DescribeUses = describeUses
 	cmd := &cobra.Command{
 		Use:   "check [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
-		Short: "Check the map, the settings and the key files; contact no host",
-		Long: `Evaluates each node's system, combines its layers of settings, and has OpenSSH check
-the options, key files and jump hosts. It shows all problems of all nodes at once.
-It builds nothing, reads no secret and contacts no host, so run it before a commit and in CI.
-It also lists what the map can run, read and write on this machine.`,
+		Short: "Check the configuration without contacting any host",
+		Long: `Evaluates each node's system and settings, and has OpenSSH validate the options, key files
+and jump hosts. It reports all problems at once, and lists what the map can run, read and
+write on this machine.
+
+It builds nothing, reads no secrets and contacts no host, so it is safe to run before
+a commit and in CI.`,
 		Example: `  deploy-ssh check
   deploy-ssh check web --json`,
 		Args: refAndNodes,

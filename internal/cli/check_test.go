@@ -39,7 +39,7 @@ db    joe@10.0.0.2   2222  gw, a@b:33  as saved in /f
 web1  root@10.0.0.1  22    -           as pinned
 db    joe@10.0.0.2   2222  gw, a@b:33  as saved in /f
 
-STEP, NOT TRIED  PART    NODES
+STEP (NOT RUN)   PART    NODES
 out of the pool  before  web1
 answers          after   web1, db
 

@@ -132,23 +132,21 @@ func newRoot(p Process) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "deploy-ssh [FLAKE [flags] [-- NIX ARGS]]",
 		Short: "Update NixOS hosts over SSH",
-		Long: `deploy-ssh evaluates a flake's node map, builds each node's system, copies its
-closure over SSH, switches the host to it, makes the boot entry, and reports the
-result that it reads on the host. It deploys one node at a time, in list order.
+		Long: `deploy-ssh builds NixOS systems from a flake, deploys them over SSH, and reports what
+each host actually runs afterwards.
 
-FLAKE is a path or URL; without one, commands take the flake in this folder. The node map
-is the flake's attribute nodes, unless you write FLAKE#NODES. Without one, deploy-ssh reads
-the flake's map for colmena or deploy-rs, or else its nixosConfigurations, where each name
-is a host. FLAKE may also be colmena's hive.nix.
+It uses the flake in the current folder unless you give a path or URL. The hosts come
+from the flake's node map (the output "nodes", or FLAKE#NODES), from a colmena or
+deploy-rs configuration, or else from nixosConfigurations.
 
-A map can run commands on this machine, also for plan and status. check lists them,
-and --untrusted runs none.`,
-		Example: `  deploy-ssh                        list the nodes; contact no host
-  deploy-ssh plan                   show what would change
-  deploy-ssh apply                  deploy all nodes, in list order
-  deploy-ssh apply --ask            show the plan, and ask first
-  deploy-ssh apply --on web,@eu     only these
-  deploy-ssh apply --goal boot      only make the boot entries`,
+A node map can run commands on this machine, even for plan and status. To review a
+flake that you don't trust, add --untrusted.`,
+		Example: `  deploy-ssh list              list the nodes
+  deploy-ssh plan web          show what a deploy of web would change
+  deploy-ssh apply web         deploy web
+  deploy-ssh apply             deploy all nodes, one after the other
+  deploy-ssh status @eu        check the hosts with the tag eu
+  deploy-ssh rollback web      roll web back to its previous generation`,
 		Args: withoutVerb,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if lists(cmd, args) {
@@ -173,15 +171,23 @@ and --untrusted runs none.`,
 	root.SetFlagErrorFunc(flagError)
 	plan := newPlan(p)
 	plan.Aliases = []string{"diff"}
-	root.AddCommand(
-		apply, newSwitch(p), newBoot(p), newBuild(p), plan, newRollback(p), newSecrets(p),
-		newList(p), newStatus(p), newGenerations(p), newFacts(p), newReport(p), newSSH(p), newExec(p),
-		newCheck(p), newExplain(p), newHostKeys(p), newSchema(p), newVersion(p), newCompletion(p.direct()),
-	)
+	addGroup(root, "Deploy:", apply, newSwitch(p), newBoot(p), newBuild(p), plan, newRollback(p), newSecrets(p))
+	addGroup(root, "Inspect hosts:", newStatus(p), newGenerations(p), newFacts(p), newSSH(p), newExec(p), newReport(p))
+	addGroup(root, "Inspect the configuration:", newList(p), newCheck(p), newExplain(p), newHostKeys(p))
+	root.AddCommand(newSchema(p), newVersion(p), newCompletion(p.direct()))
 	addAliases(root)
 	checkWords(root, joinOptions(p.Args))
 	addCompletions(root, p)
 	return root
+}
+
+// addGroup adds commands that help lists under one title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+	}
+	root.AddCommand(commands...)
 }
 
 // Root returns the program's commands, for man pages and the reference. Don't run them.

@@ -58,7 +58,7 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 	case f.Name == "goal":
 		return fixed(goalWords()...)
 	case f.Name == "reboot":
-		return fixed("always\tboot each new system", "needed\tonly for what a switch can't bring", "never\twhatever the map says")
+		return fixed("always\tboot each new system", "needed\tonly if a switch is not enough", "never\teven if the map asks for it")
 	case f.Name == "build-host":
 		return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 			var all []string
@@ -88,8 +88,8 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 // goalWords are the goals, each with what it adds to the one before.
 func goalWords() []string {
 	meanings := map[job.Goal]string{
-		job.GoalBuild: "contacts no host", job.GoalPush: "copies", job.GoalDryActivate: "shows what a switch would do",
-		job.GoalTest: "activates, no boot entry", job.GoalBoot: "boot entry, no activation", job.GoalSwitch: "activates and makes the boot entry",
+		job.GoalBuild: "only builds", job.GoalPush: "builds and copies", job.GoalDryActivate: "shows what a switch would do",
+		job.GoalTest: "activates, keeps the boot default", job.GoalBoot: "sets the boot default, no activation", job.GoalSwitch: "activates and sets the boot default",
 	}
 	var words []string
 	for _, goal := range job.Goals() {

@@ -14,9 +14,9 @@ func newCompletion(p Process) *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish",
 		Short: "Print the completion script for a shell",
-		Long: `With this script a shell completes verbs, flags, goals, flake attributes, and the names
-and tags of nodes. It reads the nodes from the node map, without evaluating their systems
-or contacting a host. Packages install the scripts. Without a package, load them with
+		Long: `Prints a script that completes commands, flags, goals, flake attributes, and the names
+and tags of nodes. Completion reads the node map, but evaluates no system and contacts no
+host. Packages install the script for you; otherwise, load it with
 
   bash: source <(deploy-ssh completion bash)
   zsh:  source <(deploy-ssh completion zsh)
@@ -25,7 +25,7 @@ or contacting a host. Packages install the scripts. Without a package, load them
 		ValidArgs: []string{"bash", "zsh", "fish"},
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || !slices.Contains(cmd.ValidArgs, args[0]) {
-				return usageError{fmt.Errorf("write one shell: %s", strings.Join(cmd.ValidArgs, ", "))}
+				return usageError{fmt.Errorf("name one shell: %s", strings.Join(cmd.ValidArgs, ", "))}
 			}
 			return nil
 		},

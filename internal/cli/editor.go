@@ -41,7 +41,7 @@ func editText(ctx context.Context, p Process, name, text string) (string, error)
 		return "", fmt.Errorf("reading what the editor wrote: %w; nothing was changed", err)
 	}
 	if string(changed) == text && time.Since(began) < time.Second {
-		say(p.Stderr, "the editor ended at once; if it has a window of its own, tell it to wait, as in EDITOR='code --wait'")
+		say(p.Stderr, "the editor exited immediately; if it opens its own window, tell it to wait, as in EDITOR='code --wait'")
 	}
 	return string(changed), nil
 }
@@ -58,7 +58,7 @@ func editorOf(p Process) (string, error) {
 			return editor, nil
 		}
 	}
-	return "", errors.New("there is no editor; name one in EDITOR, or use --stdin")
+	return "", errors.New("no editor was found; set EDITOR, or use --stdin")
 }
 
 // runEditor starts an editor and waits for its end.

@@ -120,7 +120,7 @@ func TestMistakesBeforeSystems(t *testing.T) {
 		{[]string{"--on", "wbe"}, "", `"wbe" selects no node; did you mean "web"?`},
 		{nil, `DEPLOY_SSH_NODES={"nodes":{"wbe":{}}}`, `nodes.wbe: the flake has no such node; did you mean "web"?`},
 		{[]string{"--store-path", "wbe=" + store.Dir + "/x"}, "", "wbe"},
-		{nil, "DEPLOY_SSH_EVAL_PROCESSES=0", "wanted a whole number, at least 1"},
+		{nil, "DEPLOY_SSH_EVAL_PROCESSES=0", "a whole number, at least 1"},
 		{nil, "DEPLOY_SSH_KEY=/nowhere/key", "/nowhere/key"},
 	} {
 		var out, errs bytes.Buffer
@@ -136,8 +136,8 @@ func TestMistakesBeforeSystems(t *testing.T) {
 // Secrets are read before a system is evaluated, also by a program that has to be built for that.
 func TestProgramsThatReadSecrets(t *testing.T) {
 	for _, tt := range []struct{ name, builder, want string }{
-		{"one that builds", `printf '#!/bin/sh\necho read >%s; echo secret' MARKER >$out; chmod +x $out`, "building what reads the secrets of web"},
-		{"one that doesn't", "echo no; exit 1", "building what reads the secrets of web: building"},
+		{"one that builds", `printf '#!/bin/sh\necho read >%s; echo secret' MARKER >$out; chmod +x $out`, "read the secrets of web"},
+		{"one that doesn't", "echo no; exit 1", "read the secrets of web: building"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			store := nixtest.New(t)

@@ -20,17 +20,19 @@ func newExec(p Process) *cobra.Command {
 	var c deploy.Command
 	cmd := &cobra.Command{
 		Use:   "exec [FLAKE] [NODE...] [flags] -- COMMAND [ARG...]",
-		Short: "Run a command on nodes",
-		Long: `Runs a command on each node's host as the login user. It prints each line of the
-output with the node's name in front, and keeps standard output and standard error
-apart. It evaluates no system.
+		Short: "Run a command on several hosts",
+		Long: `Runs a command as the login user on each selected host, and prefixes every line of
+output with the node's name. Standard output and standard error stay separate. For an
+interactive shell, use "deploy-ssh ssh".
 
-Write the command after --: a program and its arguments. No shell interprets them; if
-you need one, write -- sh -c 'uptime | cut -c1-9'. The command's standard input is
-empty. If the run is interrupted, takes too long or loses its connection, the host
-stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
-		Example: "  deploy-ssh exec -- uptime\n  deploy-ssh exec --on @eu -p 20 --root -- systemctl restart nginx",
-		Args:    refAndCommand,
+Put the program and its arguments after --. No shell interprets them; if you need one,
+write -- sh -c 'uptime | cut -c1-9'. The command's standard input is empty. If the run is
+interrupted, times out or loses its connection, the host stops the command (SIGTERM,
+then SIGKILL after 5 seconds).`,
+		Example: `  deploy-ssh exec -- uptime
+  deploy-ssh exec web -- journalctl -u nginx -n 20
+  deploy-ssh exec @eu -p 20 --root -- systemctl restart nginx`,
+		Args: refAndCommand,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			_, c.Args = atDash(cmd, args)
 			f.takeArguments(cmd, args)
@@ -41,9 +43,9 @@ stops the command (SIGTERM, then SIGKILL after 5 seconds).`,
 	f.add(flags, "print each line of output and each exit status as a JSON line")
 	verboseVar(flags, &f.verbose, "also show the commands that exited with 0")
 	f.addLogin()
-	flags.BoolVar(&c.Root, "root", false, "run the command as root; a login user other than root needs the node's elevate setting")
+	flags.BoolVar(&c.Root, "root", false, "run the command as root; other login users need --sudo or the node's elevate setting")
 	parallelVar(flags, &c.Parallel, "run the command on")
-	limitVar(flags, &c.Limit, "timeout", time.Hour, 0, "how long the command may take on a node; 0 for no limit")
+	limitVar(flags, &c.Limit, "timeout", time.Hour, 0, "time limit for the command on each host; 0 for no limit")
 	f.addNixArg()
 	return cmd
 }
@@ -55,7 +57,7 @@ func (f *mapFlags) addNixArg() {
 
 // refAndCommand accepts an optional flake reference, nodes and, after `--`, a command.
 func refAndCommand(cmd *cobra.Command, args []string) error {
-	const how = "write the command to run after --, as in: deploy-ssh exec --on web -- uptime"
+	const how = "put the command to run after --, as in: deploy-ssh exec web -- uptime"
 	switch _, command := atDash(cmd, args); {
 	case len(command) == 0:
 		return usageError{errors.New(how)}
@@ -72,7 +74,7 @@ func (f *mapFlags) exec(ctx context.Context, p Process, c deploy.Command) error 
 		code := summarize(ctx, out, all)
 		missing := slices.ContainsFunc(all, func(e report.Exec) bool { return e.Status != nil && *e.Status == 127 })
 		if missing && len(c.Args) == 1 && strings.ContainsAny(c.Args[0], " |;&<>$") {
-			say(p.Stderr, "hint: %q is taken as the name of a program; to run it in a shell, write -- sh -c '…'", c.Args[0])
+			say(p.Stderr, "hint: %q was treated as the name of a program; to run it in a shell, write -- sh -c '…'", c.Args[0])
 		}
 		return out.exit(code)
 	})

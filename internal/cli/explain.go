@@ -21,10 +21,10 @@ func newExplain(p Process) *cobra.Command {
 	f.SettingsOnly, f.Profiles, f.DescribeUses = true, true, describeUses
 	cmd := &cobra.Command{
 		Use:   "explain [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
-		Short: "Show where each setting comes from; contact no host",
-		Long: `Shows where each setting of a node comes from (a built-in value, the map's
-defaults, the node's entry, the environment), where ssh will connect to, which host
-key it will accept, and the ssh_config that every connection uses.`,
+		Short: "Show a node's settings and where they come from",
+		Long: `Shows each setting of a node with its source: a built-in default, the map's defaults,
+the node's own entry, or the environment. It also shows where ssh will connect, which
+host key it will accept, and the generated ssh_config. It contacts no host.`,
 		Example: `  deploy-ssh explain web
   deploy-ssh explain --json`,
 		Args: refAndNodes,
@@ -165,7 +165,7 @@ func explanations(m *pipeline.Pipeline) []explanation {
 		e.Uses, e.LeftOut = m.Uses[n.Name], n.LeftOut
 		e.Turn, e.Profiles = explainTurn(n, m.Map.Ref), explainProfiles(n)
 		if e.Here {
-			e.Deploy["confirm"] = setting[any]{"0s", "this machine never goes back"}
+			e.Deploy["confirm"] = setting[any]{"0s", "a local deploy has no rollback timer"}
 		}
 		all = append(all, e)
 	}
@@ -224,14 +224,14 @@ func (e explanation) print(w io.Writer) error {
 	}
 	printLine(&b, "  ssh connects to %s", e.destination())
 	for _, next := range e.Fallbacks {
-		printLine(&b, "  or else, with the same host key, to %s", next)
+		printLine(&b, "  or, as a fallback with the same host key, to %s", next)
 	}
 	printLine(&b, "  host key: %s", e.HostKey)
 	if len(e.KnownHosts) > 0 {
 		printLine(&b, "  known hosts: %s", strings.Join(e.KnownHosts, ", "))
 	}
 	if e.SavedKeys != "" {
-		printLine(&b, "  saves new host keys, also those of jump hosts, in %s", e.SavedKeys)
+		printLine(&b, "  saves new host keys, including those of jump hosts, in %s", e.SavedKeys)
 	}
 	for _, why := range e.Refusals {
 		printLine(&b, "  refused: %s", why)

@@ -14,7 +14,7 @@ type namedSettings map[string]setting[any]
 
 func (s namedSettings) rows(prefix string, row func(name, value, origin string)) {
 	for _, name := range slices.Sorted(maps.Keys(s)) {
-		row(prefix+name, or(fmt.Sprint(s[name].Value), "none"), s[name].Origin)
+		row(prefix+or(documentedNames[name], name), or(fmt.Sprint(s[name].Value), "none"), s[name].Origin)
 	}
 }
 
@@ -58,3 +58,6 @@ func onlySet(origin string, values map[string]any) namedSettings {
 	}
 	return all
 }
+
+// documentedNames are the usual names of the settings whose JSON keys keep an older name.
+var documentedNames = map[string]string{"goBack": "autoRollback", "confirm": "confirmTimeout", "settle": "settleTime", "keep": "keepGenerations"}

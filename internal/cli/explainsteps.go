@@ -105,7 +105,7 @@ func uncheckedSteps(w io.Writer, all []explanation) error {
 		return nil
 	}
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "\nSTEP, NOT TRIED\tPART\tNODES")
+	fmt.Fprintln(table, "\nSTEP (NOT RUN)\tPART\tNODES")
 	for _, key := range order {
 		fmt.Fprintf(table, "%s\t%s\n", key, report.Some(nodes[key]))
 	}

@@ -16,19 +16,19 @@ func newFacts(p Process) *cobra.Command {
 	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
 	cmd := &cobra.Command{
 		Use:   "facts [FLAKE] [NODE...] [FACT [ARG=VALUE...]]... [flags]",
-		Short: "Show facts about hosts, side by side; change nothing",
-		Long: `Reads facts from each host: built-in ones, and those that the node map defines. The
-arguments of a fact follow its name. Without a fact it reads all that need no
-argument. It evaluates no system.
+		Short: "Show facts about hosts side by side",
+		Long: `Reads facts from each host, both built-in ones and those that the node map defines, and
+changes nothing. Nodes come before the facts, and a fact's arguments follow its name.
+If you name no fact, it reads all that need no argument.
 
 The built-in facts are:
 
 ` + factList() + `
 
-The exit code is 0 if all facts were read, and else 1.`,
+The exit code is 0 if every fact could be read, and 1 otherwise.`,
 		Example: `  deploy-ssh facts
-  deploy-ssh facts os disk path=/var user name=alice
-  deploy-ssh facts memory --on @eu --json`,
+  deploy-ssh facts web os disk path=/var user name=alice
+  deploy-ssh facts @eu memory --json`,
 		Args: refAndFacts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a := argumentsOf(cmd, args)
@@ -108,15 +108,15 @@ func parseFacts(words []string) ([]facts.Wanted, error) {
 		name, value, isArg := cut(word)
 		switch {
 		case !isArg && (word == "" || strings.Contains(word, "=")):
-			return nil, fmt.Errorf("%q is neither a fact nor an argument of one, which is written NAME=VALUE", word)
+			return nil, fmt.Errorf("%q is neither a fact nor an argument of the form NAME=VALUE", word)
 		case !isArg:
 			all = append(all, facts.Wanted{Name: word, Args: map[string]string{}})
 		case len(all) == 0:
-			return nil, fmt.Errorf("%q: write the name of the fact before its arguments, as in: user name=alice", word)
+			return nil, fmt.Errorf("%q: put the fact's name before its arguments, as in: user name=alice", word)
 		default:
 			args := all[len(all)-1].Args
 			if _, twice := args[name]; twice {
-				return nil, fmt.Errorf("%q: the fact %s has this argument already; name the fact again to ask twice", word, all[len(all)-1].Name)
+				return nil, fmt.Errorf("%q: the fact %s already has this argument; repeat the name of the fact to read it twice", word, all[len(all)-1].Name)
 			}
 			args[name] = value
 		}

@@ -40,15 +40,15 @@ var flagGroups = []struct {
 		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Switch", []string{"ask", "yes", "goal", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace"}},
+	{"Activation", []string{"ask", "yes", "goal", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace", "force-unlock"}},
 	{"Generations", []string{"specialisation", "no-specialisation", "keep-generations", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config"}},
 	{"Becoming root", []string{"sudo", "ask-password", "password-file", "password-fd"}},
 	{"Output", []string{"json", "diff", "markdown", "detailed-exitcode", "out", "verbose", "no-progress", "report", "no-report"}},
-	{"Limits", []string{
+	{"Time limits", []string{
 		"eval-timeout", "build-timeout", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout",
-		"copy-timeout", "probe-age", "lock-attempts", "lock-interval", "take-over", "switch-timeout", "reconnect-timeout",
+		"copy-timeout", "probe-age", "lock-attempts", "lock-interval", "switch-timeout", "reconnect-timeout",
 		"settle-time", "boot-timeout", "reboot-timeout",
 	}},
 }
@@ -92,47 +92,47 @@ func (f *mapFlags) given(flag string) bool { return f.set.Changed(flag) }
 func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
 	f.set, f.Compression = flags, binarycache.DefaultCompression
 	flags.BoolVar(&f.json, "json", false, jsonMeaning)
-	flags.StringArrayVar(&f.on, "on", nil, "only the nodes that match `NAME,GLOB,@TAG`: @a&@b selects nodes that have both tags, and - reads names from standard input; may be repeated. The nodes keep the map's order")
+	flags.StringArrayVar(&f.on, "on", nil, "select the nodes that match `NAME,GLOB,@TAG`, like NODE arguments; @a&@b needs both tags, and - reads names from standard input; may be repeated")
 	flags.String("flake", "", "use this `FLAKE`, or FLAKE#NODE (as in nixos-rebuild); the same as giving it as an argument")
-	flags.BoolVar(&f.All, "all", false, "all nodes; to change hosts, you need this or --on if the flake has no node map or its rollout.selection is explicit")
-	flags.StringArrayVar(&f.exclude, "exclude", nil, "leave out the nodes that match `NAME,GLOB,@TAG`, as for --on")
-	flags.BoolVar(&f.Combined, "combined", false, "use the map's combined system, on the host of the first node, instead of the nodes' own systems")
+	flags.BoolVar(&f.All, "all", false, "select all nodes, where a selection is required")
+	flags.StringArrayVar(&f.exclude, "exclude", nil, "skip the nodes that match `NAME,GLOB,@TAG`")
+	flags.BoolVar(&f.Combined, "combined", false, "use the map's combined system on the first node's host, instead of each node's own system")
 	flags.BoolVar(&f.noProgress, "no-progress", false, "hide the output of Nix and the hosts")
 	flags.BoolVar(&f.Untrusted, "untrusted", false, untrustedMeaning)
-	flags.BoolVar(&f.Impure, "impure", false, "let the evaluation read the deployer's environment (as nix)")
+	flags.BoolVar(&f.Impure, "impure", false, "let the evaluation read environment variables and files outside the flake (as in nix)")
 	flags.BoolVar(&f.NoEvalCache, "no-eval-cache", false, "don't use or save cached evaluations")
-	countVar(flags, &f.EvalProcesses, "eval-processes", "", 0, "evaluate systems in `N` processes at once (default: that of "+settings.KeyEvalProcesses+", or as many as this machine has processors and free memory for)")
-	flags.BoolVar(&f.ShowTrace, "show-trace", false, "show Nix's trace of evaluation errors (as nix)")
-	flags.StringArrayVar(&f.nixOptionItems, "option", nil, "set the Nix option `NAME VALUE` (as nix), or NAME=VALUE; may be repeated")
+	countVar(flags, &f.EvalProcesses, "eval-processes", "", 0, "evaluate systems in `N` processes at once (default: "+settings.KeyEvalProcesses+", or as many as the CPUs and free memory allow)")
+	flags.BoolVar(&f.ShowTrace, "show-trace", false, "show the full trace of evaluation errors (as in nix)")
+	flags.StringArrayVar(&f.nixOptionItems, "option", nil, "set the Nix option `NAME VALUE` (as in nix), or NAME=VALUE; may be repeated")
 	flags.StringVarP(&f.SSH.Config, "ssh-config", "F", "", "use the ssh client configuration in `FILE` for every connection, instead of "+settings.KeyConfig)
-	limitVar(flags, &f.EvalTimeout, "eval-timeout", flake.EvaluationLimit, positive, "how long the map, and each system, may take to evaluate")
-	flags.Var(&f.SSH.HostKeyCheck, "host-key-check", "the `RULE` for a host whose key is neither pinned nor saved: strict refuses it, accept-new saves its key (default: accept-new, unless your own ssh is strict)")
-	limitVar(flags, &f.SSH.ConnectTimeout, "connect-timeout", 15*time.Second, time.Second, "how long each try to connect may take")
-	limitVar(flags, &f.SSH.LoginTimeout, "login-timeout", 150*time.Second, time.Second, "how long connecting and logging in may take together")
-	limitVar(flags, &f.SSH.Keepalive, "keepalive-timeout", 30*time.Second, 4*time.Second, "how long a connection may be silent before it counts as lost, on jump hosts too; at least 4s")
-	limitVar(flags, &f.SSH.CommandTimeout, "command-timeout", 2*time.Minute, time.Second, "how long each remote command other than the switch may take")
+	limitVar(flags, &f.EvalTimeout, "eval-timeout", flake.EvaluationLimit, positive, "time limit for evaluating the map, and for each system")
+	flags.Var(&f.SSH.HostKeyCheck, "host-key-check", "the `RULE` for a host whose key is neither pinned nor saved: strict refuses it, accept-new saves its key (default: accept-new, unless your ssh config is strict)")
+	limitVar(flags, &f.SSH.ConnectTimeout, "connect-timeout", 15*time.Second, time.Second, "time limit for each connection attempt")
+	limitVar(flags, &f.SSH.LoginTimeout, "login-timeout", 150*time.Second, time.Second, "time limit for connecting and logging in together")
+	limitVar(flags, &f.SSH.Keepalive, "keepalive-timeout", 30*time.Second, 4*time.Second, "how long a connection, or one to a jump host, may be silent before it counts as lost; at least 4s")
+	limitVar(flags, &f.SSH.CommandTimeout, "command-timeout", 2*time.Minute, time.Second, "time limit for each remote command other than the activation")
 	f.nix.add(flags)
-	flags.StringVar(&f.targetHost, "target-host", "", "reach the one selected node at `[USER@]HOST`, with the flags of ssh in NIX_SSHOPTS (as nixos-rebuild)")
-	flags.BoolVar(&f.Sudo, "sudo", false, "become root with sudo on the selected nodes (as nixos-rebuild)")
+	flags.StringVar(&f.targetHost, "target-host", "", "connect to the single selected node at `[USER@]HOST`, with the ssh flags in NIX_SSHOPTS (as in nixos-rebuild)")
+	flags.BoolVar(&f.Sudo, "sudo", false, "become root with sudo on the selected nodes (as in nixos-rebuild)")
 }
 
 // addStorePath adds the flag of the verbs that need the nodes' systems.
 func (f *mapFlags) addStorePath() {
-	f.set.StringArrayVar(&f.StorePaths, "store-path", nil, "use the system at `NAME=PATH`, a path in this machine's store, instead of evaluating the node's own; may be repeated. "+
-		"Without a flake reference deploy-ssh evaluates nothing: it takes the nodes from "+settings.KeyNodes+", in the order of these flags")
+	f.set.StringArrayVar(&f.StorePaths, "store-path", nil, "use an existing system for a node, as `NAME=PATH`, instead of evaluating it; may be repeated. "+
+		"Without a flake reference, the nodes come from "+settings.KeyNodes+", in the order of these flags")
 }
 
 // addLogin adds the flags of the verbs that log in to hosts.
 func (f *mapFlags) addLogin() {
 	f.BecomesRoot = true
 	f.passwords.add(f.set)
-	f.set.BoolVar(&f.RequirePins, "require-pins", false, "refuse nodes whose host key is not pinned, or whose pin a setting weakens, without contacting them")
-	f.set.BoolVar(&f.skipOffline, "skip-offline", false, "skip hosts that can't be reached, as if all nodes were optional; with =false, skip none")
+	f.set.BoolVar(&f.RequirePins, "require-pins", false, "don't contact nodes whose host key isn't pinned, or whose pin an ssh setting weakens")
+	f.set.BoolVar(&f.skipOffline, "skip-offline", false, "skip unreachable hosts, as if all nodes were optional; with =false, skip none")
 }
 
 // addReplace adds the flag of the verbs that refuse another node's machine.
 func (f *mapFlags) addReplace() {
-	f.set.StringSliceVar(&f.Replace, "replace", nil, "go on although a host is the machine of `NODE`, another node of the map, as after swapping the names of two nodes; may be repeated")
+	f.set.StringSliceVar(&f.Replace, "replace", nil, "continue even if a host turns out to be the machine of another `NODE`, for example after you swapped two names; may be repeated")
 }
 
 // addGoBack adds the flag of the verbs that bring something new to hosts.
@@ -145,9 +145,9 @@ func (f *mapFlags) addNoSecrets(usage string) {
 
 // addBuild adds the flags of the verbs that build systems.
 func (f *mapFlags) addBuild() {
-	f.set.Var(buildHost{&f.Overrides}, "build-host", "build on `[USER@]HOST`, which may be a node's name, and send the closures from there; '' for no build host")
-	f.set.BoolVarP(&f.BuildLogs, "print-build-logs", "L", false, "show the builders' output (as nix)")
-	limitVar(f.set, &f.BuildTimeout, "build-timeout", flake.BuildLimit, positive, "how long the build of all systems may take")
+	f.set.Var(buildHost{&f.Overrides}, "build-host", "build on `[USER@]HOST`, which may be a node's name, and copy the closures from there; '' turns off the map's build host")
+	f.set.BoolVarP(&f.BuildLogs, "print-build-logs", "L", false, "show the build logs (as in nix)")
+	limitVar(f.set, &f.BuildTimeout, "build-timeout", flake.BuildLimit, positive, "time limit for building all systems")
 }
 
 // buildHost is the value of --build-host.
@@ -174,10 +174,10 @@ type copyFlags struct {
 }
 
 func (f *copyFlags) add(flags *pflag.FlagSet) {
-	flags.StringVar(&f.compress, "compress", binarycache.DefaultCompression.String(), "compress what this machine sends with `MODE`: zstd, zstd:LEVEL or none")
-	flags.Var(&f.delta, "delta", "send patches against a host's old paths; `WHEN` is auto (over slow links; the default), always or never")
-	flags.BoolVar(&f.substitute, "substitute-on-destination", true, "let hosts fetch what their own substituters have")
-	flags.BoolVar(&f.noSubstitute, "no-substitute", false, "send everything that a host lacks from this machine")
+	flags.StringVar(&f.compress, "compress", binarycache.DefaultCompression.String(), "compress uploads with `MODE`: zstd, zstd:LEVEL or none")
+	flags.Var(&f.delta, "delta", "send binary patches against paths that the host already has; `WHEN` is auto (on slow links; the default), always or never")
+	flags.BoolVar(&f.substitute, "substitute-on-destination", true, "let hosts download paths from their own substituters")
+	flags.BoolVar(&f.noSubstitute, "no-substitute", false, "upload every missing path from this machine, and don't use the hosts' substituters")
 	f.via.add(flags)
 }
 
@@ -198,10 +198,10 @@ type viaFlags struct {
 }
 
 func (f *viaFlags) add(flags *pflag.FlagSet) {
-	flags.StringVar(&f.to, "via-cache", "", "push each closure once to the binary cache at `URL` (s3://, https://, http:// or file://) and let the hosts fetch it there; this machine sends it to hosts that can't")
-	flags.StringVar(&f.from, "via-cache-fetch", "", "let hosts fetch from this `URL`, if that of --via-cache is not for them: a folder, or one with a password for pushes")
-	flags.StringArrayVar(&f.keys, "via-cache-key", nil, "let hosts trust `PUBLICKEY` of that cache for this one command; may be repeated (default: the keys that they trust already)")
-	flags.StringVar(&f.push, "via-cache-push", "", "push with `COMMAND` instead of nix copy, such as 'attic push prod'; its last argument is the system's store path")
+	flags.StringVar(&f.to, "via-cache", "", "push each closure once to the binary cache at `URL` (s3://, https://, http:// or file://) and let the hosts download it; hosts that can't get it from this machine")
+	flags.StringVar(&f.from, "via-cache-fetch", "", "the `URL` from which hosts download, if that of --via-cache is a local folder or contains push credentials")
+	flags.StringArrayVar(&f.keys, "via-cache-key", nil, "let hosts trust the cache's `PUBLICKEY` for this command only; may be repeated (default: the keys that they already trust)")
+	flags.StringVar(&f.push, "via-cache-push", "", "push with `COMMAND` instead of nix copy, such as 'attic push prod'; the system's store path is appended")
 }
 
 // check reads the flags. Its errors don't repeat a URL, which may contain a password.
@@ -209,7 +209,7 @@ func (f *viaFlags) check() error {
 	if f.to == "" {
 		for flag, given := range map[string]bool{"via-cache-fetch": f.from != "", "via-cache-key": len(f.keys) > 0, "via-cache-push": f.push != ""} {
 			if given {
-				return usageError{fmt.Errorf("--%s without --via-cache: name the cache, too", flag)}
+				return usageError{fmt.Errorf("--%s needs --via-cache", flag)}
 			}
 		}
 		return nil
@@ -225,14 +225,14 @@ func (f *viaFlags) check() error {
 		}
 	}
 	if f.via.To.Local() && f.from == "" {
-		return usageError{errors.New("--via-cache file://…: hosts can't read this machine's folders; name the URL that they can read with --via-cache-fetch (the same one if all have the folder mounted)")}
+		return usageError{errors.New("--via-cache file://…: hosts can't read this machine's folders; pass a URL that they can read with --via-cache-fetch (the same URL if they all mount the folder)")}
 	}
 	if f.via.SharesPushPassword() {
-		return usageError{errors.New("--via-cache: each host would get the password or token with which you push, and could spoil the cache for the others; name the URL for hosts with --via-cache-fetch (the same one if you accept that)")}
+		return usageError{errors.New("--via-cache: each host would get the password or token that you push with, and could poison the cache for the others; pass a read-only URL with --via-cache-fetch (or the same URL to accept the risk)")}
 	}
 	for _, key := range f.keys {
 		if _, err := signature.ParsePublicKey(key); err != nil {
-			return usageError{fmt.Errorf("--via-cache-key %q: write NAME:BASE64, as nix key convert-secret-to-public prints it: %w", key, err)}
+			return usageError{fmt.Errorf("--via-cache-key %q: expected NAME:BASE64, as printed by nix key convert-secret-to-public: %w", key, err)}
 		}
 	}
 	return nil
@@ -242,43 +242,43 @@ func (f *viaFlags) check() error {
 func (f *mapFlags) addSwitch() {
 	flags := f.set
 	f.Goal = job.GoalSwitch
-	flags.StringVar(&f.ReportDir, "report", "", "keep the report of this run in `DIR`"+defaultReportDir)
+	flags.StringVar(&f.ReportDir, "report", "", "save the report of this run in `DIR`"+defaultReportDir)
 	flags.BoolVar(&f.resultsAsMarkdown, "markdown", false, markdownMeaning)
-	flags.BoolVar(&f.noReport, "no-report", false, "keep no report of this run")
-	flags.BoolVar(&f.retry, "retry-failed", false, "only the nodes whose last recorded run of this command failed, was skipped or was cut off")
+	flags.BoolVar(&f.noReport, "no-report", false, "don't save a report of this run")
+	flags.BoolVar(&f.retry, "retry-failed", false, "select the nodes for which the last run of this command failed, was skipped or was cut off")
 	flags.Var(&f.Goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
-	rebootVar(flags, &f.reboot, "boot the new system instead of switching to it, and wait for the host; `WHEN` is always, needed (only for what a switch can't bring, such as a kernel) or never")
-	limitVar(flags, &f.confirm, "confirm-timeout", nodemap.DefaultConfirm, 0, "the host returns to its old system by itself if no new login succeeds within this time after the activation; 0 turns that off")
-	flags.BoolVar(&f.NoCheck, "no-check", false, "skip the hosts' pre-switch checks and inhibitors, and the check of free space")
-	flags.BoolVar(&f.AcceptDegraded, "accept-degraded", false, "make the boot entry even if units have failed")
-	flags.BoolVar(&f.NoSteps, "no-steps", false, "take none of the nodes' steps: no check, no requirement and no action around the activation")
-	verboseVar(flags, &f.verbose, "show each phase and all that hosts print")
-	flags.BoolVar(&f.InstallBootloader, "install-bootloader", false, "install the boot loader itself anew, also on hosts that are as wanted")
+	rebootVar(flags, &f.reboot, "reboot into the new system and wait for the host; `WHEN` is always, needed (for example for a new kernel) or never")
+	limitVar(flags, &f.confirm, "confirm-timeout", nodemap.DefaultConfirm, 0, "roll back automatically if no new SSH login succeeds this long after the activation; 0 turns it off")
+	flags.BoolVar(&f.NoCheck, "no-check", false, "skip the hosts' pre-switch checks, their switch inhibitors and the check for free disk space")
+	flags.BoolVar(&f.AcceptDegraded, "accept-degraded", false, "make the new system the boot default even if units have failed")
+	flags.BoolVar(&f.NoSteps, "no-steps", false, "skip the nodes' steps: all checks, requirements and actions before and after the activation")
+	verboseVar(flags, &f.verbose, "show each phase and the hosts' output")
+	flags.BoolVar(&f.InstallBootloader, "install-bootloader", false, "reinstall the boot loader, even on hosts that are up to date")
 	f.generations.add(flags)
 
 	l := &f.Limits
 	*l = job.DefaultLimits()
-	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how often to try for a host that another deploy holds, and for its switch lock")
-	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between these tries")
-	limitVar(flags, &f.settle, "settle-time", nodemap.DefaultSettle, 0, "how long a service that the switch has started must run before it counts as working, if it doesn't tell systemd when it is ready (Type=simple, exec or idle)")
-	limitVar(flags, &f.switchTimeout, "switch-timeout", 0, 0, "how long the activation may run, and steps wait for that of another deploy (default: no limit; in a container "+job.ContainerSwitchLimit.String()+")")
-	limitVar(flags, &l.Finalize, "boot-timeout", l.Finalize, positive, "how long making the boot entry may take")
-	limitVar(flags, &l.Reboot, "reboot-timeout", l.Reboot, positive, "how long a host may take to answer again after a reboot")
-	limitVar(flags, &l.ProbeAge, "probe-age", l.ProbeAge, positive, "how old the facts about a host may be when the first write begins; older ones are read again")
-	limitVar(flags, &l.Reconnect, "reconnect-timeout", l.Reconnect, positive, "how long to try to reconnect after a connection is lost during a switch, on top of --confirm; before a switch 30s at most")
+	countVar(flags, &l.LockAttempts, "lock-attempts", "", l.LockAttempts, "how many times to try for a host's deploy lock or switch lock")
+	limitVar(flags, &l.LockInterval, "lock-interval", l.LockInterval, positive, "how long to wait between attempts to get a lock")
+	limitVar(flags, &f.settle, "settle-time", nodemap.DefaultSettle, 0, "how long a newly started service must stay up to count as working, if it doesn't notify systemd (Type=simple, exec or idle)")
+	limitVar(flags, &f.switchTimeout, "switch-timeout", 0, 0, "time limit for the activation, and for steps that wait for another deploy's activation (default: none; in a container "+job.ContainerSwitchLimit.String()+")")
+	limitVar(flags, &l.Finalize, "boot-timeout", l.Finalize, positive, "time limit for updating the boot loader")
+	limitVar(flags, &l.Reboot, "reboot-timeout", l.Reboot, positive, "how long to wait for a host to come back after a reboot")
+	limitVar(flags, &l.ProbeAge, "probe-age", l.ProbeAge, positive, "read a host's state again before the first change if the last reading is older than this")
+	limitVar(flags, &l.Reconnect, "reconnect-timeout", l.Reconnect, positive, "how long to keep reconnecting if the connection drops during the activation, on top of --confirm-timeout; at most 30s before the activation")
 
 	p := &f.Rollout
 	parallelVar(flags, &p.Parallel, "deploy")
-	flags.Var(count{&p.Canary, 0}, "canary", "deploy the first `N` nodes, and the rest only if all of these succeed")
-	flags.Var(count{&p.Batch, 0}, "batch", "deploy `N` nodes, wait until all of them have ended, then deploy the next N")
-	limitVar(flags, &p.Pause, "pause", 0, 0, "how long to wait after the canaries and between batches; without either, between nodes")
-	flags.Var(&p.MaxFailures, "max-failures", "how many nodes may fail, as a number or a percentage; after more failures no further node starts (default: all)")
-	flags.Var(&p.Strategy, "strategy", "serial, parallel, or lockstep: every node finishes a phase before any starts the next (default serial; with --parallel, parallel)")
+	flags.Var(count{&p.Canary, 0}, "canary", "deploy the first `N` nodes, and continue only if they all succeed")
+	flags.Var(count{&p.Batch, 0}, "batch", "deploy in batches of `N` nodes, and finish each batch before the next")
+	limitVar(flags, &p.Pause, "pause", 0, 0, "how long to wait after the canaries and between batches, or else between nodes")
+	flags.Var(&p.MaxFailures, "max-failures", "stop starting nodes after more than this number or percentage have failed (default: no limit)")
+	flags.Var(&p.Strategy, "strategy", "serial, parallel, or lockstep, in which all nodes finish a phase before any starts the next (default: serial; with --parallel, parallel)")
 }
 
 func (f *mapFlags) checkSwitch() error {
 	if f.noReport && f.ReportDir != "" {
-		return usageError{errors.New("--report with --no-report: choose one of them")}
+		return usageError{errors.New("--report and --no-report can't be used together")}
 	}
 	if f.resultsAsMarkdown && f.json {
 		return usageError{errors.New("--markdown and --json can't be used together")}
@@ -288,10 +288,10 @@ func (f *mapFlags) checkSwitch() error {
 	}
 	switch {
 	case f.given("confirm-timeout") && f.confirm > 0 && f.Goal != job.GoalTest && f.Goal != job.GoalSwitch:
-		return usageError{fmt.Errorf("--confirm with --goal %s: only test and switch activate anything", f.Goal)}
+		return usageError{fmt.Errorf("--confirm-timeout can't be used with --goal %s: only test and switch activate anything", f.Goal)}
 	}
 	if f.InstallBootloader && !f.Goal.Covers(job.GoalBoot) {
-		return usageError{fmt.Errorf("--install-bootloader with --goal %s: only boot and switch run the boot loader's installer", f.Goal)}
+		return usageError{fmt.Errorf("--install-bootloader can't be used with --goal %s: only boot and switch update the boot loader", f.Goal)}
 	}
 	if err := f.generations.check(f.Goal); err != nil {
 		return err
@@ -303,7 +303,7 @@ func (f *mapFlags) checkSwitch() error {
 			given bool
 		}{{"max-failures", p.MaxFailures.Given}, {"canary", p.Canary > 0}, {"batch", p.Batch > 0}, {"pause", p.Pause > 0}, {"strategy", p.Strategy != ""}} {
 			if flag.given {
-				return usageError{fmt.Errorf("--%s with --goal build: that goal builds all systems at once and contacts no host", flag.name)}
+				return usageError{fmt.Errorf("--%s can't be used with --goal build: that goal builds all systems at once and contacts no host", flag.name)}
 			}
 		}
 	}
@@ -340,9 +340,9 @@ func (l limit) Set(text string) error {
 	case err != nil:
 		return errors.New("write a number with its unit, such as 30s or 5m")
 	case value < l.least && l.least == positive:
-		return errors.New("write a duration above zero, such as 30s")
+		return errors.New("expected a duration above zero, such as 30s")
 	case value < l.least:
-		return fmt.Errorf("write at least %v", l.least)
+		return fmt.Errorf("must be at least %v", l.least)
 	}
 	*l.value = value
 	return nil
@@ -380,7 +380,7 @@ func (c count) Set(text string) error {
 	case err != nil:
 		return errors.New("write a whole number")
 	case value < c.least:
-		return fmt.Errorf("write at least %d", c.least)
+		return fmt.Errorf("must be at least %d", c.least)
 	}
 	*c.value = value
 	return nil

@@ -22,14 +22,14 @@ type generationFlags struct {
 
 func (f *generationFlags) add(flags *pflag.FlagSet) {
 	f.set = flags
-	flags.StringVar(&f.name, "specialisation", "", "hosts should run the specialisation `NAME`, and still boot the base system (default: the one that each runs now)")
-	flags.BoolVar(&f.base, "no-specialisation", false, "hosts should run the base system, also those that run a specialisation now")
+	flags.StringVar(&f.name, "specialisation", "", "activate the specialisation `NAME`; the base system stays the boot default (default: the one that each host runs now)")
+	flags.BoolVar(&f.base, "no-specialisation", false, "activate the base system, even on hosts that run a specialisation now")
 }
 
 // addKeep adds the flags of the verbs that make generations.
 func (f *generationFlags) addKeep(flags *pflag.FlagSet) {
-	flags.Var(count{&f.keep, 0}, "keep-generations", "after a good deploy, remove all but the newest `N` generations, and collect no garbage; 0 keeps all")
-	flags.Var(count{&f.keepDays, 0}, "keep-days", "let --keep spare the generations of the last `N` days, too")
+	flags.Var(count{&f.keep, 0}, "keep-generations", "after a successful deploy, delete all but the newest `N` generations (this doesn't collect garbage); 0 keeps all")
+	flags.Var(count{&f.keepDays, 0}, "keep-days", "with --keep-generations, also keep the generations of the last `N` days")
 }
 
 func (f *generationFlags) given(flag string) bool { return f.set != nil && f.set.Changed(flag) }
@@ -37,13 +37,13 @@ func (f *generationFlags) given(flag string) bool { return f.set != nil && f.set
 func (f *generationFlags) check(goal job.Goal) error {
 	switch named := f.given("specialisation"); {
 	case named && f.base:
-		return usageError{errors.New("--specialisation with --no-specialisation: choose one of them")}
+		return usageError{errors.New("--specialisation and --no-specialisation can't be used together")}
 	case named && f.name == "":
-		return usageError{errors.New("--specialisation without a name: for the base system write --no-specialisation")}
+		return usageError{errors.New("--specialisation needs a name; for the base system, use --no-specialisation")}
 	case strings.ContainsFunc(f.name, func(r rune) bool { return r == '/' || unicode.IsControl(r) }):
-		return usageError{fmt.Errorf("--specialisation %q: write the NAME of specialisation.NAME, which has no slash and no control character", f.name)}
+		return usageError{fmt.Errorf("--specialisation %q: expected the NAME of specialisation.NAME, without slashes or control characters", f.name)}
 	case f.keep > 0 && !goal.Covers(job.GoalBoot):
-		return usageError{fmt.Errorf("--keep with --goal %s: only boot and switch make a generation", goal)}
+		return usageError{fmt.Errorf("--keep-generations can't be used with --goal %s: only boot and switch create a generation", goal)}
 	}
 	return nil
 }

@@ -87,18 +87,41 @@ func usageTemplate(template string, width int) string {
 func flagUsages(cmd *cobra.Command, width int) string {
 	if !cmd.HasParent() && !wantsAll(cmd) {
 		own := pick(cmd.Flags(), []string{"help", "version"})
-		return "Flags:\n" + own.FlagUsagesWrapped(width) +
-			"\n\"deploy-ssh FLAKE\" is short for \"deploy-ssh apply FLAKE\".\n" +
-			"\"deploy-ssh --help all\" adds all flags, variables and exit codes."
+		return "Flags:\n" + describeFlags(own, width) +
+			"\n\"deploy-ssh FLAKE\" without a command deploys all nodes of that flake.\n" +
+			"\"deploy-ssh --help all\" lists all flags, variables and exit codes."
 	}
 	if brief(cmd) {
-		return "Common flags:\n" + pick(cmd.Flags(), commonFlags).FlagUsagesWrapped(width) +
+		return "Common flags:\n" + describeFlags(pick(cmd.Flags(), commonFlags), width) +
 			"\n\"" + cmd.CommandPath() + " --help all\" lists all flags and time limits."
 	}
 	var b strings.Builder
 	for _, g := range FlagGroups(cmd.LocalFlags()) {
-		fmt.Fprintf(&b, "%s:\n%s\n", g.Title, g.Flags.FlagUsagesWrapped(width))
+		fmt.Fprintf(&b, "%s:\n%s\n", g.Title, describeFlags(g.Flags, width))
 	}
+	return b.String()
+}
+
+// flagColumn is where the descriptions of flags begin. pflag would let the longest flag decide, which leaves too little room.
+const flagColumn = 26
+
+// describeFlags lists the visible flags. A long one has its description on the next line.
+func describeFlags(flags *pflag.FlagSet, width int) string {
+	var b strings.Builder
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
+		line := pick(flags, []string{f.Name}).FlagUsages()
+		start := strings.Index(line, "--")
+		spelling, description, _ := strings.Cut(line[start:], "   ")
+		term := line[:start] + spelling
+		if len(term)+2 > flagColumn {
+			b.WriteString(term + "\n")
+			term = ""
+		}
+		b.WriteString(hanging(fmt.Sprintf("%-*s", flagColumn, term), description, width))
+	})
 	return b.String()
 }
 

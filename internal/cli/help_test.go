@@ -17,11 +17,11 @@ func TestHelp(t *testing.T) {
 		groups []string
 	}{
 		{"--help", false, []string{"Flags"}},
-		{"apply --help all", true, []string{"Selection", "Evaluation and build", "Copy", "Switch", "Rollout", "Connection", "Output", "Limits", "Other"}},
-		{"rollback --help all", true, []string{"Selection", "Evaluation and build", "Switch", "Rollout", "Connection", "Output", "Limits", "Other"}},
-		{"exec --help all", true, []string{"Selection", "Command", "Evaluation and build", "Rollout", "Connection", "Output", "Limits", "Other"}},
-		{"check --help all", false, []string{"Selection", "Evaluation and build", "Connection", "Output", "Limits", "Other"}},
-		{"--help all", true, []string{"Selection", "Limits"}},
+		{"apply --help all", true, []string{"Selection", "Evaluation and build", "Copy", "Activation", "Rollout", "Connection", "Output", "Time limits", "Other"}},
+		{"rollback --help all", true, []string{"Selection", "Evaluation and build", "Activation", "Rollout", "Connection", "Output", "Time limits", "Other"}},
+		{"exec --help all", true, []string{"Selection", "Command", "Evaluation and build", "Rollout", "Connection", "Output", "Time limits", "Other"}},
+		{"check --help all", false, []string{"Selection", "Evaluation and build", "Connection", "Output", "Time limits", "Other"}},
+		{"--help all", true, []string{"Selection", "Time limits"}},
 		{"apply --help", false, []string{"Common flags"}},
 		{"help plan", false, []string{"Common flags"}},
 		{"schema --help", false, []string{"Flags"}},
@@ -40,7 +40,7 @@ func TestHelp(t *testing.T) {
 			}
 			rest = after
 		}
-		if has := strings.Contains(text, "--connect-timeout"); has != slices.Contains(tt.groups, "Limits") {
+		if has := strings.Contains(text, "--connect-timeout"); has != slices.Contains(tt.groups, "Time limits") {
 			t.Errorf("deploy-ssh %s: limits without their group, or a group without limits:\n%s", tt.args, text)
 		}
 	}

@@ -22,8 +22,8 @@ func newHostKeys(p Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "hostkeys [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Print the nodes' host keys, without logging in",
-		Long: `Prints the hosts' keys, ready to paste as ssh.hostKey. An attacker in the network can
-present other keys, so compare the fingerprints with those on the hosts.`,
+		Long: `Prints each host's public keys, ready to paste into the node map as ssh.hostKey. An attacker
+on the network could present other keys, so compare the fingerprints with those on the hosts.`,
 		Example: `  deploy-ssh hostkeys
   deploy-ssh hostkeys web --json`,
 		Args: refAndNodes,
@@ -33,7 +33,7 @@ present other keys, so compare the fingerprints with those on the hosts.`,
 			})
 		},
 	}
-	f.add(cmd.Flags(), "print the keys in the form of "+settings.KeyNodes)
+	f.add(cmd.Flags(), "print the keys as JSON, in the format of "+settings.KeyNodes)
 	traceVar(cmd.Flags(), "ssh's debug log")
 	return cmd
 }
@@ -75,7 +75,7 @@ func showHostKeys(ctx context.Context, p Process, asJSON bool, m *pipeline.Pipel
 			revoked := id.Revokes(key)
 			if revoked {
 				failed = true
-				say(p.Stderr, "%s: the host shows a revoked key, which is left out:\n  %s", n.Name, hostkeys.Fingerprint(key))
+				say(p.Stderr, "%s: the host shows a revoked key, which is omitted:\n  %s", n.Name, hostkeys.Fingerprint(key))
 			}
 			return revoked
 		})

@@ -10,13 +10,13 @@ func newGenerations(p Process) *cobra.Command {
 	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
 	cmd := &cobra.Command{
 		Use:   "generations [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
-		Short: "List the generations on each host; change nothing",
-		Long: `Lists the generations of each host's system, the newest last: number, date, version,
-kernel, revision and who deployed it. It marks the one that runs and the one that the
-next boot starts. rollback --to takes these numbers. It evaluates no system.
+		Short: "List the generations on each host",
+		Long: `Lists each host's system generations, the newest last, with their number, date, version,
+kernel, git revision and who deployed them. It marks the running generation and the boot
+default. Pass a number to "rollback --to" to return to that generation.
 
-The exit code is 0 if every host has answered, and else 1.`,
-		Example: `  deploy-ssh generations --on web
+The exit code is 0 if every host answered, and 1 otherwise.`,
+		Example: `  deploy-ssh generations web
   deploy-ssh generations --json`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {

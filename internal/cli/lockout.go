@@ -16,7 +16,7 @@ func (o *output) explainLockout(r report.Record) {
 			return
 		}
 		if last := o.history.Lockout(node); last.Verdict == verdict.Unknown {
-			text := fmt.Sprintf("the deploy of %s ended as unknown and may have cut the host off; no later deploy has shown otherwise", report.When(last.Time))
+			text := fmt.Sprintf("the deploy of %s lost contact with this host (unknown) and may have cut it off; no deploy has reached it since", report.When(last.Time))
 			if v == verdict.Unreachable {
 				text += ". If it is only offline, --skip-offline skips it"
 			}

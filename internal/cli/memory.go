@@ -33,7 +33,7 @@ func memoryDir(ctx context.Context, p Process) (path string, remove func(), err 
 		}
 		return path, func() { eject(); _ = dir.Close() }, nil
 	}
-	return "", nil, fmt.Errorf("there is no folder in memory for the text; use --stdin, or name one in XDG_RUNTIME_DIR\n%w", errors.Join(why...))
+	return "", nil, fmt.Errorf("there is no in-memory folder for the plaintext; use --stdin, or set XDG_RUNTIME_DIR to one\n%w", errors.Join(why...))
 }
 
 const (
@@ -64,7 +64,7 @@ func onRAMDisk(ctx context.Context, p Process, runner child.Runner, dir string) 
 	if err == nil {
 		eject = func() {
 			if _, err := run("/usr/bin/hdiutil", "detach", "-force", device); err != nil {
-				say(p.Stderr, "warning: the RAM disk for the text is still there: %v\nremove it with: hdiutil detach -force %s", err, device)
+				say(p.Stderr, "warning: the RAM disk for the plaintext could not be removed: %v\nremove it with: hdiutil detach -force %s", err, device)
 			}
 		}
 		_, err = run("/sbin/newfs_hfs", "-M", "700", device)
@@ -73,7 +73,7 @@ func onRAMDisk(ctx context.Context, p Process, runner child.Runner, dir string) 
 		_, err = run("/sbin/mount", "-t", "hfs", "-o", "nobrowse", device, dir)
 	}
 	if err != nil {
-		say(p.Stderr, "warning: making a RAM disk: %v\nthe text is in a private folder on the disk while you edit it; --stdin keeps it in memory", err)
+		say(p.Stderr, "warning: making a RAM disk: %v\nthe plaintext is in a private folder on disk while you edit it; --stdin keeps it in memory", err)
 	}
 	return eject
 }

@@ -36,10 +36,10 @@ func TestRAMDisk(t *testing.T) {
 	)
 	for _, tt := range []struct{ device, fails, calls, says string }{
 		{disk, "", mount + detach, ""},
-		{disk, "hdiutil attach", attach, "on the disk"},
-		{"/dev/disk4\n/dev/disk4s1\n", "", attach, "on the disk"},
-		{disk, "newfs_hfs", format + detach, "on the disk"},
-		{disk, "mount", mount + detach, "on the disk"},
+		{disk, "hdiutil attach", attach, "on disk"},
+		{"/dev/disk4\n/dev/disk4s1\n", "", attach, "on disk"},
+		{disk, "newfs_hfs", format + detach, "on disk"},
+		{disk, "mount", mount + detach, "on disk"},
 		{disk, "hdiutil detach", mount + detach, "remove it with: hdiutil detach -force /dev/disk4"},
 	} {
 		var said bytes.Buffer

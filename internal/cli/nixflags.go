@@ -16,13 +16,13 @@ type nixFlags struct {
 
 func (f *nixFlags) add(flags *pflag.FlagSet) {
 	f.given = flags.Changed
-	flags.StringArrayVar(&f.inputs, "override-input", nil, "use another flake for an input: `INPUT FLAKE` (as nix), or INPUT=FLAKE; may be repeated")
-	flags.BoolVar(&f.acceptConfig, "accept-flake-config", false, "use the flake's nixConfig for the evaluation and the build (as nix)")
-	flags.BoolVar(&f.refresh, "refresh", false, "download the flake again (as nix)")
-	flags.BoolVar(&f.offline, "offline", false, "download nothing on this machine (as nix)")
-	flags.StringVarP(&f.maxJobs, "max-jobs", "j", "", "run `N` builds at once on this machine (as nix)")
-	flags.StringVar(&f.cores, "cores", "", "let each build use `N` processors (as nix)")
-	flags.StringVar(&f.builders, "builders", "", "build on these `MACHINES` (as nix)")
+	flags.StringArrayVar(&f.inputs, "override-input", nil, "override a flake input: `INPUT FLAKE` (as in nix), or INPUT=FLAKE; may be repeated")
+	flags.BoolVar(&f.acceptConfig, "accept-flake-config", false, "use the flake's nixConfig for the evaluation and the build (as in nix)")
+	flags.BoolVar(&f.refresh, "refresh", false, "download the flake again (as in nix)")
+	flags.BoolVar(&f.offline, "offline", false, "download nothing on this machine (as in nix)")
+	flags.StringVarP(&f.maxJobs, "max-jobs", "j", "", "run `N` builds at once on this machine (as in nix)")
+	flags.StringVar(&f.cores, "cores", "", "let each build use `N` CPU cores (as in nix)")
+	flags.StringVar(&f.builders, "builders", "", "build on these `MACHINES` (as in nix)")
 }
 
 // onlyNixFlags reports whether the operator has written no other flags than these.
@@ -49,7 +49,7 @@ func (f *nixFlags) args() (args []string, err error) {
 	for _, item := range f.inputs {
 		input, flake, ok := cut(item)
 		if !ok {
-			return nil, usageError{fmt.Errorf("--override-input %q: write an input and a flake", item)}
+			return nil, usageError{fmt.Errorf("--override-input %q: expected an input and a flake", item)}
 		}
 		args = append(args, "--override-input", input, flake)
 	}

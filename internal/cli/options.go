@@ -177,7 +177,7 @@ func (f *mapFlags) options(ctx context.Context, p Process, out *output) (o pipel
 	for _, item := range f.nixOptionItems {
 		name, value, ok := cut(item)
 		if !ok {
-			return o, usageError{fmt.Errorf("--option %q: write a name and a value", item)}
+			return o, usageError{fmt.Errorf("--option %q: expected a name and a value", item)}
 		}
 		o.NixOptions = append(o.NixOptions, [2]string{name, value})
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -38,13 +39,16 @@ func withoutVerb(cmd *cobra.Command, args []string) error {
 	if on, _ := cmd.Flags().GetBool("untrusted"); on {
 		return usageError{errors.New("the command is missing; to see what the map can do, run:\n  deploy-ssh check --untrusted")}
 	}
-	return usageError{errors.New("the command is missing; to deploy, write deploy-ssh apply with these flags")}
+	return usageError{errors.New("the command is missing; to deploy, run deploy-ssh apply with these flags")}
 }
+
+// morphFile is where morph has its hosts.
+const morphFile = "network.nix"
 
 const firstSteps = `deploy-ssh updates NixOS hosts over SSH. There is no flake in this folder.
 
-  nix flake init -t SOURCE   start one; SOURCE is deploy-ssh's checkout or URL
-  deploy-ssh plan FLAKE      see what another would change
+  nix flake init -t SOURCE   create one; SOURCE is deploy-ssh's checkout or URL
+  deploy-ssh plan FLAKE      preview a deploy of a flake elsewhere
   deploy-ssh --help          list all commands
 `
 
@@ -71,6 +75,9 @@ globs or tags to see what they select. It evaluates no system and contacts no ho
 // overview is what the program shows without a verb: the nodes or, outside a flake, how to begin.
 func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 	if ref == nodemap.DefaultFlake && !pipeline.HasFlake(p.deployer()) && !pipeline.HasFile(p.deployer(), nodemap.Hive) {
+		if pipeline.HasFile(p.deployer(), morphFile) {
+			return flake.ErrMorph
+		}
 		_, err := io.WriteString(p.Stdout, firstSteps)
 		return err
 	}
@@ -101,6 +108,9 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 	}
 	for _, remark := range m.Flake.Map.Remarks {
 		say(p.Stderr, "%s", remark)
+	}
+	for _, warning := range m.Flake.Map.Evaluation.Warnings {
+		say(p.Stderr, "note: %s", warning)
 	}
 	switch {
 	case f.json:
@@ -135,17 +145,17 @@ func showOverview(w io.Writer, ref string, flags []string, m nodemap.Map, nodes 
 	if ref != nodemap.DefaultFlake {
 		on = " " + shell.Line(ref)
 	}
-	if m.Implied || m.Rollout.Explicit() {
+	if m.Implied || m.Unvetted || m.Rollout.Explicit() {
 		on += " NODE"
 	}
 	if len(flags) > 0 {
 		on += " " + shell.Line(flags...)
 	}
 	if slices.ContainsFunc(nodes, func(n nodemap.Node) bool { return n.Refusal(true) != "" }) {
-		fmt.Fprint(table, "\ndeploy-ssh check says why a node is refused.\n")
+		fmt.Fprint(table, "\ndeploy-ssh check explains why a node is refused.\n")
 	}
 	if m.Implied {
-		fmt.Fprint(table, "\nThe flake has no node map, so each configuration's name is its host.\n")
+		fmt.Fprint(table, "\nThe flake has no node map, so each configuration's name is used as its hostname.\n")
 	}
 	fmt.Fprintf(table, `
 No host was contacted. Next:

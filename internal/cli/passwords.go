@@ -31,13 +31,13 @@ type passwordFlags struct {
 
 func (f *passwordFlags) add(flags *pflag.FlagSet) {
 	f.given = flags.Changed
-	flags.BoolVar(&f.ask, "ask-password", false, "ask on the terminal for the passwords that sudo, doas, su or run0 need, before the first host is contacted")
+	flags.BoolVar(&f.ask, "ask-password", false, "ask for the password for sudo, doas, su or run0 before contacting any host")
 	flags.StringVar(&f.file, "password-file", "", "read the password for sudo, doas, su or run0 from `FILE`; - is standard input")
-	flags.StringVar(&f.fd, "password-fd", "", "read that password from the open file descriptor `N`")
+	flags.StringVar(&f.fd, "password-fd", "", "read the password from the open file descriptor `N`")
 }
 
 // errAskValue doesn't repeat the value, which is probably the password. No other error about these flags does.
-var errAskValue = usageError{errors.New("--ask-password takes no value: it asks on the terminal. Write other words before it; to select nodes, write --on NAME")}
+var errAskValue = usageError{errors.New("--ask-password takes no value: it asks on the terminal. Put nodes and other arguments before it")}
 
 // check must run before the first child starts, which would inherit the descriptor.
 func (f *passwordFlags) check(p Process) (err error) {
@@ -46,14 +46,14 @@ func (f *passwordFlags) check(p Process) (err error) {
 	}
 	switch file, fd := f.given("password-file"), f.given("password-fd"); {
 	case f.ask && (file || fd) || file && fd:
-		return usageError{errors.New("choose one of --ask-password, --password-file and --password-fd")}
+		return usageError{errors.New("use only one of --ask-password, --password-file and --password-fd")}
 	case fd:
 		f.from = "--password-fd"
 		return f.useDescriptor(f.fd)
 	case !file:
 		return nil
 	case f.file == "":
-		return usageError{errors.New("--password-file: the name of the file is empty")}
+		return usageError{errors.New("--password-file: the file name is empty")}
 	}
 	f.from = "--password-file"
 	if f.file == "-" || f.file == "/dev/stdin" {
@@ -70,7 +70,7 @@ func (f *passwordFlags) useDescriptor(number string) error {
 	fd, err := strconv.Atoi(number)
 	switch {
 	case err != nil || fd == unix.Stdout || fd == unix.Stderr || !inherited(fd):
-		return usageError{fmt.Errorf("%s: wanted a descriptor that is open for reading, as in --password-fd 3 3<FILE", f.from)}
+		return usageError{fmt.Errorf("%s: expected a file descriptor that is open for reading, as in --password-fd 3 3<FILE", f.from)}
 	case term.IsTerminal(fd):
 		return usageError{fmt.Errorf("%s: a terminal would show the password; use --ask-password", f.from)}
 	}

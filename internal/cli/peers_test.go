@@ -24,7 +24,7 @@ func TestFlagsOfOthers(t *testing.T) {
 		{"repl", "write nix repl"},
 		{"exec --ask", "--ask-password"},
 		{"apply -i", "--ask"},
-		{"apply push --ask", "--ask with --goal push"},
+		{"apply push --ask", "with --goal push"},
 		{"secrets --yes", "never asks"},
 		{"apply --tag eu", "--on @eu"},
 		{"-s .#web", "for --skip-checks of deploy-rs: leave it out"},

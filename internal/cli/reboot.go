@@ -20,11 +20,11 @@ func (f *mapFlags) checkReboot() error {
 	always := f.reboot == nodemap.RebootAlways
 	switch {
 	case always && f.Goal != job.GoalBoot && f.Goal != job.GoalSwitch:
-		return usageError{fmt.Errorf("--reboot with --goal %s: only boot and switch make the boot entry that a reboot would start", f.Goal)}
+		return usageError{fmt.Errorf("--reboot can't be used with --goal %s: only boot and switch change what a host boots", f.Goal)}
 	case f.reboot == nodemap.RebootNeeded && f.Goal != job.GoalSwitch:
-		return usageError{fmt.Errorf("--reboot=needed with --goal %s: it switches the hosts that need no reboot, so leave the goal out", f.Goal)}
+		return usageError{fmt.Errorf("--reboot=needed can't be used with --goal %s: hosts that need no reboot are switched, so remove the goal", f.Goal)}
 	case always && !f.given("goal") && f.given("confirm-timeout") && f.confirm > 0:
-		return usageError{errors.New("--confirm with --reboot: a host can't go back from a reboot; add --goal switch to activate the system first")}
+		return usageError{errors.New("--confirm-timeout can't be used with --reboot: a host can't roll back by itself after a reboot; add --goal switch to activate the system first")}
 	}
 	return nil
 }

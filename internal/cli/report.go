@@ -18,25 +18,30 @@ func newReport(p Process) *cobra.Command {
 	var list, asJSON, markdown bool
 	cmd := &cobra.Command{
 		Use:   "report [RUN] [flags]",
-		Short: "Show the results of an earlier run",
-		Long: fmt.Sprintf(`Shows the results of an earlier run again. If the run was cut off, it shows what was
-known by then. Without RUN it shows the last run. The name of a run starts with its
-start time in UTC. deploy-ssh contacts no host for this. It keeps reports of the last
-%d runs of apply and rollback, and beside each a folder with what the hosts printed.
+		Short: "Show the results of earlier runs",
+		Long: fmt.Sprintf(`Shows the results of the last deploy or rollback again, or those of RUN. For a run that
+was cut off, it shows what was known by then. --list shows all runs, like git log: when,
+who, which commit, and what happened on which hosts.
 
---html writes one page with a timeline of each node, copy rates and the logs of the
-hosts. Only you can read the file, because logs can contain secrets.`, history.MaxRuns),
-		Example: "  deploy-ssh report\n  deploy-ssh report --list\n  deploy-ssh report --html run.html\n  deploy-ssh report 20260131T120000.000Z-1234 --json",
+Reports are kept on this machine for the last %d runs, each with the output of its
+hosts. A run's name begins with its start time in UTC.
+
+--html writes a page with a timeline for each node, copy rates and the hosts' logs.
+Only you can read that file, because logs can contain secrets.`, history.MaxRuns),
+		Example: `  deploy-ssh report
+  deploy-ssh report --list
+  deploy-ssh report --html run.html
+  deploy-ssh report 20260131T120000.000Z-1234 --json`,
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 1:
-				return usageError{fmt.Errorf("name one run, not %d: %q", len(args), args)}
+				return usageError{fmt.Errorf("expected one run, got %d: %q", len(args), args)}
 			case html != "" && (list || asJSON):
-				return usageError{errors.New("--html writes the page of one run; leave out --list and --json")}
+				return usageError{errors.New("--html can't be used with --list or --json")}
 			case markdown && (list || asJSON || html != ""):
 				return usageError{errors.New("--markdown can't be used with --list, --json or --html")}
 			case list && len(args) > 0:
-				return usageError{fmt.Errorf("%q with --list: --list shows all runs", args[0])}
+				return usageError{fmt.Errorf("%q can't be used with --list: --list shows all runs", args[0])}
 			}
 			return nil
 		},
@@ -77,7 +82,7 @@ hosts. Only you can read the file, because logs can contain secrets.`, history.M
 		},
 	}
 	cmd.Flags().StringVar(&dir, "report", "", "read the reports in `DIR`"+defaultReportDir)
-	cmd.Flags().BoolVar(&list, "list", false, "list the runs, the newest first")
+	cmd.Flags().BoolVar(&list, "list", false, "list all runs, newest first")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the run's records as JSON lines, or the list as JSON")
 	cmd.Flags().BoolVar(&markdown, "markdown", false, markdownMeaning)
 	cmd.Flags().StringVar(&html, "html", "", "write the run as one HTML page to `FILE`; - is standard output")

@@ -13,39 +13,39 @@ func newRollback(p Process) *cobra.Command {
 	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true}}
 	cmd := &cobra.Command{
 		Use:   "rollback [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
-		Short: "Return hosts to an earlier generation",
-		Long: `Switches each host back to an earlier generation of its own system profile: the
-newest one whose system isn't running, or the one that --to names. After a failed
-switch, a host may run another system than its current generation; it then returns to
-that generation. rollback evaluates, builds and copies no system, only programs that
-the nodes' steps need.
+		Short: "Roll hosts back to an earlier generation",
+		Long: `Switches each host to its previous generation, or to the one given with --to; "deploy-ssh
+generations" lists them. If a failed deploy left a host running a system that never
+became a generation, the host returns to its current generation instead.
 
-Secrets that a failed deploy has replaced come back with the system that used them. If
-that deploy has changed only secrets, the host keeps its generation.
+The old system is already on the host, so no system is evaluated, built or copied, only
+programs that the nodes' steps need. Secrets that a failed deploy replaced are restored
+together with the system that used them. If that deploy changed only secrets, the host
+stays on its generation.
 
 With --retry-failed, each host goes to the generation that its failed rollback chose.`,
-		Example: `  deploy-ssh rollback --on web
-  deploy-ssh rollback --on web --to 41 --ask`,
+		Example: `  deploy-ssh rollback web
+  deploy-ssh rollback web --to 41 --ask`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.checkSwitch(); err != nil {
 				return err
 			}
 			if f.Goal == job.GoalBuild || f.Goal == job.GoalPush {
-				return usageError{fmt.Errorf("--goal %s: an earlier generation is on the host already", f.Goal)}
+				return usageError{fmt.Errorf("rollback has no --goal %s, because earlier generations are on the host already", f.Goal)}
 			}
 			f.takeArguments(cmd, args)
 			return f.deploy(cmd.Context(), p, pipeline.Rollback)
 		},
 	}
-	f.add(cmd.Flags(), "print the records of the run as JSON lines instead of the table")
+	f.add(cmd.Flags(), "print JSON lines instead of text")
 	f.addSwitch()
 	f.addAsk()
 	f.addLogin()
 	f.addReplace()
-	f.addNoSecrets("don't place the secrets that a host loses by a reboot, as when you have no key at hand")
+	f.addNoSecrets("don't upload secrets again after a reboot, for example if you don't have the decryption key")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
-	cmd.Flags().Var(count{&f.Generation, 0}, "to", "return to the `GENERATION` of this number (default: the newest one that isn't running)")
-	cmd.Flags().BoolVar(&f.TakeOver, "take-over", false, "don't wait for a deploy that holds a host; that deploy stops making changes")
+	cmd.Flags().Var(count{&f.Generation, 0}, "to", "roll back to this `GENERATION` number (default: the newest one that isn't running)")
+	cmd.Flags().BoolVar(&f.TakeOver, "force-unlock", false, "take the lock from a deploy that is in progress instead of waiting; that deploy makes no further changes")
 	return cmd
 }

@@ -77,7 +77,7 @@ func (o *output) emit(r report.Record) {
 	if r.Summary != nil {
 		o.backlog.drain()
 		if n := o.backlog.dropped; n > 0 {
-			say(o.stderr, "warning: hosts printed faster than the output was read, so it lacks %s of progress", report.Counted(n, "line"))
+			say(o.stderr, "warning: hosts printed faster than the output was read, so it is missing %s of progress", report.Counted(n, "line"))
 		}
 	}
 }

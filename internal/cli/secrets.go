@@ -33,16 +33,18 @@ func newSecretsEdit(p Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "edit FILE [FLAKE#NODES] [flags] [-- NIX ARGS]",
 		Short: "Edit an encrypted file in your editor",
-		Long: `Opens the text of an age file in $VISUAL or $EDITOR and encrypts it for the recipients of
-the node map, which is .#nodes unless you name another one. The file may be a new one.
-deploy-ssh keeps the text in memory alone, on macOS on a RAM disk. But VS Code saves a
-history of files on disk: use another editor for secrets. An unchanged text writes nothing.`,
+		Long: `Decrypts an age file, opens it in $VISUAL or $EDITOR, and encrypts the result for the
+recipients of the node map (.#nodes unless you name another). The file doesn't have to
+exist yet, and it isn't rewritten if you change nothing.
+
+The plaintext stays in memory (on macOS, on a RAM disk). VS Code keeps a history of
+edited files on disk, so use another editor for secrets.`,
 		Example: `  deploy-ssh secrets edit secrets/db.age
   pass show db | deploy-ssh secrets edit --stdin secrets/db.age`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			files, _, err := filesAndMap(cmd, p, args)
 			if err == nil && len(files) != 1 {
-				return usageError{fmt.Errorf("write one file, not %d; an argument with a # names the node map", len(files))}
+				return usageError{fmt.Errorf("expected one file, got %d; an argument with a # names the node map", len(files))}
 			}
 			return err
 		},
@@ -55,22 +57,22 @@ history of files on disk: use another editor for secrets. An unchanged text writ
 			return editSecret(cmd.Context(), p, files[0], to, fromStdin)
 		},
 	}
-	cmd.Flags().BoolVar(&fromStdin, "stdin", false, "take the new text from standard input instead of an editor")
+	cmd.Flags().BoolVar(&fromStdin, "stdin", false, "read the new content from standard input instead of opening an editor")
 	return cmd
 }
 
 func newSecretsRekey(p Process) *cobra.Command {
 	return &cobra.Command{
 		Use:   "rekey FILE... [FLAKE#NODES] [-- NIX ARGS]",
-		Short: "Encrypt files again, after the map's recipients have changed",
-		Long: `Encrypts age files for the present recipients of the node map, which is .#nodes unless you
-name another one. Somebody who is no recipient any more can still read old copies, such as
-those in git: change the secrets, too.`,
+		Short: "Re-encrypt files after the map's recipients have changed",
+		Long: `Re-encrypts age files for the current recipients of the node map (.#nodes unless you name
+another). A removed recipient can still read old copies, such as those in git, so change
+the secrets themselves too.`,
 		Example: `  deploy-ssh secrets rekey secrets/*.age`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			files, _, err := filesAndMap(cmd, p, args)
 			if err == nil && len(files) == 0 {
-				return usageError{errors.New("name the files to encrypt again, such as secrets/*.age")}
+				return usageError{errors.New("name the files to re-encrypt, such as secrets/*.age")}
 			}
 			return err
 		},
@@ -104,7 +106,7 @@ func filesAndMap(cmd *cobra.Command, p Process, args []string) (files []string, 
 		case mayBeFile(p, arg):
 			return nil, request, usageError{fmt.Errorf("%q has a #, so it names the node map, but it can also be a file here; rename the file", arg)}
 		case request.Ref != "":
-			return nil, request, usageError{fmt.Errorf("write one node map, not %q and %q", request.Ref, arg)}
+			return nil, request, usageError{fmt.Errorf("expected one node map, got %q and %q", request.Ref, arg)}
 		default:
 			request.Ref = arg
 		}
@@ -197,7 +199,7 @@ func editSecret(ctx context.Context, p Process, name string, to audience, fromSt
 		say(p.Stderr, "%s is unchanged", name)
 		return nil
 	case strings.TrimSpace(text) == "":
-		return fmt.Errorf("the text is empty, so %s was not written", name)
+		return fmt.Errorf("the content is empty, so %s was not written", name)
 	}
 	was := file.Readers()
 	created := file.New
@@ -209,7 +211,7 @@ func editSecret(ctx context.Context, p Process, name string, to audience, fromSt
 		say(p.Stderr, "note: %s could read it before; are all of them in the map's recipients?", report.Counted(was, "key"))
 	}
 	if created && !fromStdin && strings.Count(text, "\n") == 1 {
-		say(p.Stderr, "note: the secret ends with a newline, as editors add one; --stdin takes a text exactly as it is")
+		say(p.Stderr, "note: the secret ends with a newline, as most editors add one; --stdin stores its input exactly as it is")
 	}
 	noteUntracked(ctx, p, file.Path, name)
 	return nil
@@ -236,7 +238,7 @@ func noteUntracked(ctx context.Context, p Process, path, name string) {
 		return
 	}
 	if known, err := git("ls-files", "--", filepath.Base(path)); err == nil && known == "" {
-		say(p.Stderr, "note: Nix sees the file only after: git add %s", shell.Line(name))
+		say(p.Stderr, "note: Nix won't see the file until you run: git add %s", shell.Line(name))
 	}
 }
 
@@ -267,9 +269,9 @@ func rekey(ctx context.Context, p Process, names []string, to audience) error {
 	}
 	for i, file := range files {
 		if err := file.Write(file.Text, to.recipients); err != nil {
-			return fmt.Errorf("%w\n%d of %s were encrypted again", err, i, report.Counted(len(files), "file"))
+			return fmt.Errorf("%w\n%d of %s were re-encrypted", err, i, report.Counted(len(files), "file"))
 		}
 	}
-	say(p.Stderr, "encrypted %s again, for %s", report.Counted(len(files), "file"), to)
+	say(p.Stderr, "re-encrypted %s for %s", report.Counted(len(files), "file"), to)
 	return nil
 }

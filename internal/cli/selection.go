@@ -24,7 +24,7 @@ const stdinLimit = 5 * time.Minute
 // selection converts --on and --exclude to selectors.
 func (f *mapFlags) selection(ctx context.Context, p Process, r *pipeline.Options) error {
 	if f.All && (len(f.on) > 0 || r.Include != nil) {
-		return usageError{errors.New("--all with a selection of nodes: use one or the other")}
+		return usageError{errors.New("--all can't be used with a selection of nodes: use one or the other")}
 	}
 	reader := f.passwords.stdinReader()
 	for _, s := range []struct {
@@ -40,7 +40,7 @@ func (f *mapFlags) selection(ctx context.Context, p Process, r *pipeline.Options
 					continue
 				}
 				if reader != "" {
-					return usageError{fmt.Errorf("--%s %q: --%s reads standard input already", s.flag, text, reader)}
+					return usageError{fmt.Errorf("--%s %q: --%s already reads standard input", s.flag, text, reader)}
 				}
 				reader = s.flag
 				names, err := namesFromStdin(ctx, p.Stdin)
@@ -73,7 +73,7 @@ func namesFromStdin(ctx context.Context, stdin io.Reader) ([]string, error) {
 	}
 	if file, ok := stdin.(*os.File); ok {
 		if isTerminal(file) {
-			return nil, errors.New("standard input is a terminal; write the names to a pipe or a file")
+			return nil, errors.New("standard input is a terminal; pipe the names in, or redirect them from a file")
 		}
 		ctx, cancel := context.WithTimeoutCause(ctx, stdinLimit, fmt.Errorf("standard input did not end within %v", stdinLimit))
 		defer cancel()

@@ -12,25 +12,26 @@ func newStatus(p Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show which hosts are outdated, broken or need a reboot",
-		Long: `Asks each host what it runs and boots, and shows one line for each, the worst last:
+		Long: `Asks each host what it runs and boots, and prints one line per host, the worst last:
 
-  as wanted     nothing to do
-  needs reboot  only a reboot brings the wanted system, or its kernel
-  drifted       its boot entry, a secret or a step's file is not as wanted
-  outdated      it runs another system than the map's
+  up to date    nothing to do
+  needs reboot  the new system or its kernel takes effect after a reboot
+  drifted       its boot default, a secret or a managed file differs
+  outdated      it runs a different system than the flake describes
   restarting    systemd has just restarted a service, as in a crash loop
-  deploying     a deploy is under way
-  broken        a unit or a requirement fails, or a deploy was left half-way
+  deploying     a deploy is in progress
+  broken        a unit or a requirement fails, or a deploy didn't finish
 
-Details follow for broken hosts; -v has them for all. status reads everything from
-the host, so a host that can't be reached has no status.
+Broken hosts get details and the commands to run next; -v shows details for all hosts.
+Everything is read from the hosts, so an unreachable host has no status.
 
-The map's checks and other commands run, here and on the hosts; --untrusted runs none.
+status runs the map's checks, here and on the hosts, unless you pass --untrusted.
 
-The exit code is 5 if a host differs from the map, 1 if one does not answer, and else 0.
-A failed unit or a kernel that waits for a reboot is no such difference.`,
+The exit code is 5 if a host differs from the flake, 1 if one doesn't answer, and 0
+otherwise. A failed unit or a kernel that waits for a reboot doesn't count as a difference.`,
 		Example: `  deploy-ssh status
-  deploy-ssh status --no-eval --json`,
+  deploy-ssh status web -v
+  deploy-ssh status @eu --no-eval --json`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.generations.check(job.GoalSwitch); err != nil {
@@ -46,8 +47,8 @@ A failed unit or a kernel that waits for a reboot is no such difference.`,
 	f.add(cmd.Flags(), "print each status as a JSON line")
 	f.addStorePath()
 	verboseVar(cmd.Flags(), &f.verbose, "show each host's systems, generations and earlier deploys, and the diffs of files")
-	cmd.Flags().BoolVar(&f.SettingsOnly, "no-eval", false, "evaluate no system, and show only what hosts run")
-	f.addNoSecrets("don't compare the secrets on the hosts, as when you have no key at hand")
+	cmd.Flags().BoolVar(&f.SettingsOnly, "no-eval", false, "only show what the hosts run, without evaluating the flake's systems")
+	f.addNoSecrets("don't compare the secrets on the hosts, for example if you don't have the decryption key")
 	f.addLogin()
 	f.generations.add(cmd.Flags())
 	return cmd

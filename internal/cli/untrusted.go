@@ -17,7 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
-const untrustedMeaning = "for a branch that you review: run none of the map's commands, here or on hosts, and read none of its secrets; commands that change anything refuse it"
+const untrustedMeaning = "for reviewing a flake: don't run the map's commands, here or on hosts, and don't read its secrets; only read-only commands accept it"
 
 // looking are the verbs that accept --untrusted.
 var looking = []string{
@@ -25,13 +25,13 @@ var looking = []string{
 	"report", "schema", "version", "completion", "help", cobra.ShellCompRequestCmd,
 }
 
-const passwordNeedsTrust = "the map chooses the host that gets the password"
+const passwordNeedsTrust = "the map decides which host gets the password"
 
 // needTrust are the flags that --untrusted refuses, ours and Nix's, with the reasons.
 var needTrust = map[string]string{
 	"--dry-activate":        "it runs the new system's scripts as root on the hosts",
 	"--out":                 "a plan without steps and secrets can't be applied",
-	"--build-host":          "the map chooses where that name leads",
+	"--build-host":          "the map decides which machine that name refers to",
 	"--ask-password":        passwordNeedsTrust,
 	"--password-file":       passwordNeedsTrust,
 	"--password-fd":         passwordNeedsTrust,
@@ -76,7 +76,7 @@ func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	if verb := strings.Fields(verbPath(cmd))[1]; !slices.Contains(looking, verb) {
-		look, lift := []string{"deploy-ssh", "plan", "--untrusted"}, "leave out"
+		look, lift := []string{"deploy-ssh", "plan", "--untrusted"}, "remove"
 		if a := argumentsOf(cmd, args); cmd.Flags().Lookup("on") != nil {
 			if a.named {
 				look = append(look, a.ref)
@@ -91,7 +91,7 @@ func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 		if by == settings.KeyUntrusted {
 			lift = "unset"
 		}
-		return fmt.Errorf("%s with %s: it needs a map that you trust. Once you have read the map and trust it, %s %[2]s. To look, run:\n  %[4]s", verb, by, lift, shell.Line(look...))
+		return fmt.Errorf("%s can't be used with %s: this command needs a map that you trust. Once you have reviewed the map, %s %[2]s. To preview the changes, run:\n  %[4]s", verb, by, lift, shell.Line(look...))
 	}
 	given := slices.Clone(argumentsOf(cmd, args).nix)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -101,11 +101,11 @@ func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 	})
 	for _, flag := range given {
 		if why := needTrust[flag]; why != "" {
-			return usageError{fmt.Errorf("%s with %s: %s", flag, by, why)}
+			return usageError{fmt.Errorf("%s can't be used with %s: %s", flag, by, why)}
 		}
 	}
 	if f := cmd.Flags().Lookup("host-key-check"); f != nil && f.Value.String() == string(ssh.AcceptNew) {
-		return usageError{fmt.Errorf("--host-key-check accept-new with %s: the map could save a stranger's key under the name of your host; connect once from a branch that you trust", by)}
+		return usageError{fmt.Errorf("--host-key-check accept-new can't be used with %s: the map could save a stranger's key under the name of your host; connect once from a branch that you trust", by)}
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func useLines(use trust.Use, where string) string {
 // refusalHints say how to go on without the settings that --untrusted refuses.
 func refusalHints(r *trust.Refusal) []string {
 	return []string{
-		"to leave these nodes out, add --exclude " + strings.Join(r.Nodes, ","),
-		"or put your own options in their place, such as Port=22 for a host that you reach directly. That hides the options above from check and explain, and they count again when you unset it:\n  export " + settings.KeyOverlay + `='{"nodes":{"` + r.Nodes[0] + `":{"options":["Port=22"]}}}'`,
+		"to skip these nodes, add --exclude " + strings.Join(r.Nodes, ","),
+		"or replace the options with your own, such as Port=22 for a host that you can reach directly. This hides the options above from check and explain until you unset the variable:\n  export " + settings.KeyOverlay + `='{"nodes":{"` + r.Nodes[0] + `":{"options":["Port=22"]}}}'`,
 	}
 }

@@ -18,7 +18,7 @@ var (
 func newVersion(p Process) *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
-		Short:   "Print the version and its commit",
+		Short:   "Print the version and git commit",
 		Example: `  deploy-ssh version`,
 		Args:    noArgs,
 		RunE: func(*cobra.Command, []string) error {

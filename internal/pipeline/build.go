@@ -188,7 +188,7 @@ func (p *Pipeline) awaitBuilds(ctx context.Context) error {
 			switch {
 			case profile.Package.IsZero() || p.builds.failed[n.Name] != nil:
 			case links[link] != "":
-				return fmt.Errorf("--keep-result: %s is the name of both a node and a profile; leave one of them out", name)
+				return fmt.Errorf("--keep-result: %s is the name of both a node and a profile; deselect one of them", name)
 			default:
 				links[link] = profile.Package.String()
 			}

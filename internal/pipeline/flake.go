@@ -44,7 +44,7 @@ func (p *Pipeline) openFlake(ctx context.Context, r flake.Request) (*Flake, erro
 		case err != nil:
 			return nil, err
 		case m.Map.Implied && HasFile(p.Deployer, "flake.nix"):
-			m.Map.Remarks = append(m.Map.Remarks, "ignoring the addresses and users in hive.nix; to use them, name ./hive.nix")
+			m.Map.Remarks = append(m.Map.Remarks, "ignoring the addresses and users in hive.nix; to use them, pass ./hive.nix as the flake")
 			return m, nil
 		case !m.Map.Implied && (m.Map.Tool == "" || HasFile(p.Deployer, "flake.nix")):
 			return m, nil

@@ -60,7 +60,7 @@ func searchAsNix(start, path, flake string) (exact string, err error) {
 			}
 			if public && !slices.Contains(known, owner(found)) {
 				return "", fmt.Errorf("looking for the flake of %s: Nix would use %s, which belongs to user %d, in a folder where others can add files. "+
-					"Go to your own flake, or name its folder exactly:\n  deploy-ssh check path:FOLDER", start, file, owner(found))
+					"Change to the folder of your own flake, or give its exact path:\n  deploy-ssh check path:FOLDER", start, file, owner(found))
 			}
 			if name == ".git" {
 				return "", nil
@@ -74,7 +74,7 @@ func searchAsNix(start, path, flake string) (exact string, err error) {
 			if wanted[0] == ".git" {
 				return exact, nil
 			}
-			return "", fmt.Errorf("looking for the flake: there is no flake.nix in %s or above it. Go to your flake, or name it:\n  deploy-ssh check ./FOLDER", start)
+			return "", fmt.Errorf("looking for the flake: there is no flake.nix in %s or above it. Change to your flake's folder, or give its path:\n  deploy-ssh check ./FOLDER", start)
 		}
 		if dir == filepath.Dir(dir) {
 			return "", nil

@@ -89,5 +89,5 @@ func ReportDir(d Deployer, given string) (string, error) {
 	case filepath.IsAbs(home):
 		return filepath.Join(home, ".local/state/deploy-ssh"), nil
 	}
-	return "", errors.New("neither XDG_STATE_HOME nor HOME is an absolute path; name a directory with --report DIR")
+	return "", errors.New("neither XDG_STATE_HOME nor HOME is an absolute path; pass a directory with --report DIR")
 }

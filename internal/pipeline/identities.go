@@ -23,7 +23,7 @@ import (
 // evaluation. A plan file has no evaluation left.
 func (p *Pipeline) prepareLogins(ctx context.Context) (err error) {
 	if (p.Passwords.Ask != nil || p.Passwords.File != "") && !slices.ContainsFunc(p.Nodes, elevates) && p.PlanFile == nil {
-		p.Say(`note: no password is read, because no selected node has elevate = "sudo" or the like`)
+		p.Say(`note: no password is needed, because no selected node sets elevate (such as elevate = "sudo")`)
 	}
 	if p.PlanFile != nil || slices.ContainsFunc(p.Nodes, func(n nodemap.Node) bool { return elevates(n) || n.MaySkip }) {
 		return p.prepareLoginsNow(ctx)
@@ -207,7 +207,7 @@ func readableConfig(d Deployer, given string) (string, error) {
 // rereadable says why a file doesn't give its text to each reader. A pipe gives it only to the first.
 func rereadable(path string) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && path != os.DevNull {
-		return fmt.Errorf("%s is not a regular file; write the text to one, because each connection reads it", path)
+		return fmt.Errorf("%s is not a regular file; save the configuration in one, because every connection reads it again", path)
 	}
 	_, err := os.ReadFile(path)
 	return err

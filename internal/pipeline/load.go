@@ -42,7 +42,7 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	}
 	for _, name := range p.Replace {
 		if !slices.Contains(names(p.Map.Nodes), name) {
-			return UsageError{fmt.Errorf("--replace %q: the map has no such node; a node that has left the map needs no flag", name)}
+			return UsageError{fmt.Errorf("--replace %q: the map has no such node; you don't need this flag for a node that was removed from the map", name)}
 		}
 	}
 	p.Nodes, p.leftOut = p.Map.Chosen()
@@ -71,13 +71,13 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	switch {
 	case !p.Combined:
 	case r.Include != nil || r.Exclude != nil:
-		return m, UsageError{errors.New("--combined with a selection of nodes: the combined system is that of all nodes")}
+		return m, UsageError{errors.New("--combined can't be used with a selection of nodes: the combined system covers all nodes")}
 	case len(systems) > 0:
-		return m, UsageError{errors.New("--combined with --store-path: the map provides the combined system")}
+		return m, UsageError{errors.New("--combined can't be used with --store-path: the map provides the combined system")}
 	case r.Ref == "":
-		return m, UsageError{errors.New("--combined without a flake reference: only a flake's map has a combined system")}
+		return m, UsageError{errors.New("--combined needs a flake reference: only a flake's map has a combined system")}
 	case p.Retry != nil:
-		return m, UsageError{errors.New("--combined with --retry-failed: there is only one host; run the command without --retry-failed")}
+		return m, UsageError{errors.New("--combined can't be used with --retry-failed: there is only one host; run the command without --retry-failed")}
 	}
 	if p.Retry != nil {
 		if err := p.selectFailed(ctx, &r, systems); err != nil {
@@ -146,11 +146,11 @@ func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
 	switch flags := othertools.ReadFlags(strings.Fields(p.Getenv("NIX_SSHOPTS"))); {
 	case p.TargetHost == nil:
 	case *p.TargetHost == "": // as from a variable that is not set
-		return m, UsageError{errors.New("--target-host is empty; write [USER@]HOST")}
+		return m, UsageError{errors.New("--target-host is empty; expected [USER@]HOST")}
 	case len(selected) != 1:
-		return m, UsageError{fmt.Errorf("--target-host is the address of one node, but %d are selected; choose one with --on: %s", len(selected), report.Some(names(selected)))}
+		return m, UsageError{fmt.Errorf("--target-host is the address of one node, but %d are selected; name one of them: %s", len(selected), report.Some(names(selected)))}
 	case flags.Unknown != "" || flags.Config != "":
-		return m, fmt.Errorf("NIX_SSHOPTS: deploy-ssh has no option for %s; write a file of ssh_config, and name it with --ssh-config", cmp.Or(flags.Unknown, "-F"))
+		return m, fmt.Errorf("NIX_SSHOPTS: deploy-ssh doesn't support %s; put the setting in an ssh_config file and pass that with --ssh-config", cmp.Or(flags.Unknown, "-F"))
 	default:
 		layer("NIX_SSHOPTS", settings.Entry{SSH: nodemap.SSH{User: flags.User, Options: flags.Options}})
 		layer("--target-host", settings.Entry{SSH: nodemap.SSH{Host: *p.TargetHost}})

@@ -45,19 +45,19 @@ func againstPlanted(d Deployer, untrusted bool) ([]string, error) {
 		public := err == nil && isPublic(info)
 		switch {
 		case public && dir != start && strings.Contains(dir, ":"): // git's list of folders has no escape for it
-			return nil, fmt.Errorf("reading the flake: others can plant a repository for git in %q, and its path has a colon, so git's search can't end there. "+
+			return nil, fmt.Errorf("reading the flake: other users could create a git repository in %q, and because its path contains a colon, git can't be told to stop searching there. "+
 				"Run deploy-ssh from another folder, such as the top of a git checkout", dir)
 		case public && dir != start:
 			const ceiling = "GIT_CEILING_DIRECTORIES"
 			return []string{ceiling + "=" + dir + ":" + d.Getenv(ceiling)}, nil
 		case has(".git") && untrusted && inMercurial(dir):
-			return nil, fmt.Errorf("reading the flake: %q is in or below a folder with .hg. A branch of Mercurial can commit it, and its config can run commands. "+
-				"Copy the flake without .git to a folder outside that checkout, and name it:\n  deploy-ssh check --untrusted path:FOLDER", filepath.Join(dir, ".git"))
+			return nil, fmt.Errorf("reading the flake: %q is in or below a folder with .hg. A Mercurial branch could have committed it, and its config can run commands. "+
+				"Copy the flake without .git to a folder outside that checkout, and give its path:\n  deploy-ssh check --untrusted path:FOLDER", filepath.Join(dir, ".git"))
 		case has(".git") && !public: // no branch of git can contain that
 			return nil, nil
 		case (untrusted || public) && has("HEAD") && (has("refs") || has("commondir")):
-			return nil, fmt.Errorf("reading the flake: git takes %q for a repository, whose config can run commands. "+
-				"Go to the top of your checkout, and name the flake from there:\n  deploy-ssh check ./FOLDER", dir)
+			return nil, fmt.Errorf("reading the flake: git would treat %q as a repository, whose config can run commands. "+
+				"Change to the top of your checkout, and give the flake's path from there:\n  deploy-ssh check ./FOLDER", dir)
 		}
 	}
 	return nil, nil

@@ -35,7 +35,7 @@ func earlierRuns(d Deployer, given string, next history.Head) ([]history.Run, er
 		return r.Verb != next.Verb || r.Map != next.Map || effect(r.Goal) != effect(next.Goal) && effect(r.Goal) != changes
 	})
 	if i := slices.IndexFunc(same, func(r history.Run) bool { return r.Running }); i >= 0 {
-		return nil, UsageError{fmt.Errorf("--retry-failed: a run of this map is still running (report %s, started %s); wait until it has ended", same[i].Name, report.When(same[i].Time))}
+		return nil, UsageError{fmt.Errorf("--retry-failed: a run of this map is still running (report %s, started %s); wait for it to finish", same[i].Name, report.When(same[i].Time))}
 	}
 	runs, err := history.Load(dir, same...)
 	if err != nil {
@@ -44,7 +44,7 @@ func earlierRuns(d Deployer, given string, next history.Head) ([]history.Run, er
 	if len(runs) == 0 {
 		others := "there are no other reports either"
 		if len(heads) > 0 {
-			others = "deploy-ssh report --list shows the reports that exist"
+			others = "deploy-ssh report --list shows the existing reports"
 		}
 		return nil, UsageError{fmt.Errorf("--retry-failed: %s has no report of an earlier %s of this map; %s", dir, next.Verb, others)}
 	}
@@ -149,7 +149,7 @@ func lastFailed(lasts []history.Last, nodes []nodemap.Node) (failed, notes []str
 	}{
 		{"retrying ", again},
 		{"not retrying nodes that are no longer in the map: ", gone},
-		{"not retrying nodes without a recorded run that went this far: ", unknown},
+		{"not retrying nodes that have no recorded run with this goal: ", unknown},
 	} {
 		if len(group.nodes) > 0 {
 			notes = append(notes, group.text+report.Some(group.nodes))

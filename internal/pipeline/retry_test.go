@@ -30,7 +30,7 @@ func TestRetried(t *testing.T) {
 	if diff := cmp.Diff([]string{"cut", "failed"}, left); diff != "" {
 		t.Errorf("left to do (-want +got):\n%s", diff)
 	}
-	want := "retrying cut (cut off), failed (locked)\nnot retrying nodes that are no longer in the map: gone (unreachable)\nnot retrying nodes without a recorded run that went this far: new"
+	want := "retrying cut (cut off), failed (locked)\nnot retrying nodes that are no longer in the map: gone (unreachable)\nnot retrying nodes that have no recorded run with this goal: new"
 	if diff := cmp.Diff(want, strings.Join(notes, "\n")); diff != "" {
 		t.Errorf("notes (-want +got):\n%s", diff)
 	}

@@ -130,7 +130,7 @@ func (p *Pipeline) buildSources(ctx context.Context, nodes []nodemap.Node, needs
 	if len(lacking) == 0 {
 		return nil
 	}
-	p.Say("building what reads the secrets of %s", report.Some(names(lacking)))
+	p.Say("building the programs that read the secrets of %s", report.Some(names(lacking)))
 	dir, err := ssh.NewRunDir(p.Getenv)
 	if err != nil {
 		return err
@@ -146,7 +146,7 @@ func (p *Pipeline) buildSources(ctx context.Context, nodes []nodemap.Node, needs
 	}
 	var all []error
 	for _, name := range slices.Sorted(maps.Keys(failed)) {
-		all = append(all, fmt.Errorf("building what reads the secrets of %s: %w", name, failed[name]))
+		all = append(all, fmt.Errorf("building the programs that read the secrets of %s: %w", name, failed[name]))
 	}
 	return errors.Join(all...)
 }

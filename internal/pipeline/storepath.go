@@ -72,9 +72,9 @@ func parseOneGiven(item, dir string) (givenSystem, error) {
 	name, path, _ := strings.Cut(item, "=")
 	switch {
 	case name == "" || path == "":
-		return givenSystem{}, fmt.Errorf("write a node's name and a store path, NAME=%s/…", storepath.Dir)
+		return givenSystem{}, fmt.Errorf("write a node's name and a store path, as NAME=%s/…", storepath.Dir)
 	case !schema.Matches("name", name):
-		return givenSystem{}, fmt.Errorf("the node %swanted %s", schema.Shown("name", name), schema.Description("name"))
+		return givenSystem{}, fmt.Errorf("the node %sexpected %s", schema.Shown("name", name), schema.Description("name"))
 	}
 	if !strings.HasPrefix(path, storepath.Dir+"/") {
 		if !filepath.IsAbs(path) {
@@ -90,9 +90,9 @@ func parseOneGiven(item, dir string) (givenSystem, error) {
 	system, err := storepath.Parse(path)
 	switch {
 	case err != nil || filepath.Dir(path) != storepath.Dir:
-		return givenSystem{}, fmt.Errorf("%s is not a store path; write that of a whole system, %s/HASH-nixos-system-…", path, storepath.Dir)
+		return givenSystem{}, fmt.Errorf("%s is not a store path; expected the path of a whole system, %s/HASH-nixos-system-…", path, storepath.Dir)
 	case strings.HasSuffix(path, ".drv"):
-		return givenSystem{}, fmt.Errorf("%s is a derivation, not a system; build it first, and write the path that this prints: nix-store --realise %[1]s", path)
+		return givenSystem{}, fmt.Errorf("%s is a derivation, not a system; build it first, and pass the path that this prints: nix-store --realise %[1]s", path)
 	}
 	return givenSystem{name, system}, nil
 }
@@ -174,7 +174,7 @@ func environmentMap(env settings.Environment, all []givenSystem, include, exclud
 		m.Nodes[i].Selected, m.Nodes[i].Toplevel = true, systems[n.Name]
 		if m.Nodes[i].Toplevel.IsZero() {
 			problems = append(problems, settings.Problem{Source: "node " + n.Name,
-				Text: fmt.Sprintf("it has no system, and there is no flake to take one from; name one with --store-path %s=PATH", n.Name)})
+				Text: fmt.Sprintf("it has no system, and there is no flake to take one from; pass one with --store-path %s=PATH", n.Name)})
 		}
 	}
 	if !selected && len(problems) == 0 {

@@ -13,7 +13,7 @@ import (
 )
 
 // NoUntrustedFile says why an untrusted map must be a flake.
-const NoUntrustedFile = "Nix lets a file read your other files"
+const NoUntrustedFile = "outside a flake, Nix code can read any of your files"
 
 // ConfineNix makes a request fit for an untrusted flake. The operator's own options come last, and so win.
 func ConfineNix(r *flake.Request) {

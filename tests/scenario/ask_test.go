@@ -46,6 +46,9 @@ func asksFirst(t *testing.T, w scenario.World, web1 *rig.Host) {
 	if screen := sh("echo y | setsid -w "+w.Program+" apply .#slow --ask", verdict.ExitUsage); !strings.Contains(screen, "no terminal") || strings.Contains(screen, "evaluating") {
 		t.Errorf("without a terminal:\n%s", screen)
 	}
+	has(t, sh("DEPLOY_SSH_ASK=1 setsid -w "+w.Program+" apply .#slow", verdict.ExitUsage), "DEPLOY_SSH_ASK", "--yes")
+	byDefault := shell.Line("CI= DEPLOY_SSH_ASK=1 " + w.Program + " switch .#slow web1")
+	has(t, sh("rm -f /root/screen; { "+asked+"echo n; } | TERM=dumb script -qefc "+byDefault+" /root/screen", verdict.ExitFailed), "Deploy web1?", "cancelled")
 	if screen := ask("apply .#good", ":", 0); !strings.Contains(screen, "nothing to do") || strings.Contains(screen, "[y/N]") {
 		t.Errorf("with nothing to do:\n%s", screen)
 	}

@@ -50,7 +50,7 @@ func TestTeams(t *testing.T) {
 		git clone -q -c user.name=Ann . /root/ann; printf b2 >bob; git commit -qam B; deploy-ssh apply`)
 	ann(1, "printf a2 >ann; git commit -qam C; deploy-ssh plan --out /root/plan", "refused", "Bob")
 	ann(1, "deploy-ssh apply --plan /root/plan", "does not contain that commit")
-	ann(1, "deploy-ssh apply", `deployed by Bob \(root@.*from revision [0-9a-f]{8}`, "git -C /root/ann pull", "deploy-ssh apply --on web1 --overwrite")
+	ann(1, "deploy-ssh apply", `deployed by Bob \(root@.*from revision [0-9a-f]{8}`, "git -C /root/ann pull", "deploy-ssh apply web1 --overwrite")
 	sh(t, web1, "! ls -d /nix/store/*a2b1")
 	ann(0, "git pull -q --rebase; deploy-ssh apply; deploy-ssh status", `web1 +up to date .* revision [0-9a-f]{8}, by Ann on `)
 

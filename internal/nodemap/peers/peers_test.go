@@ -33,7 +33,7 @@ func TestFind(t *testing.T) {
 	}{
 		{Field, "targetHost", "write host"},
 		{Field, "TARGETHOST", "write host"},
-		{Field, "targetPort", `write ssh.options = [ "Port=…" ]; the port is an option`},
+		{Field, "targetPort", "write ssh.port"},
 		{Flag, "no-reexec", "leave it out: deploy-ssh builds only the systems"},
 		{Flag, "targethost", ""},
 		{Field, "tags", ""},

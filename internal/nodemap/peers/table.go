@@ -21,10 +21,10 @@ const (
 var table = []Row{
 	{Kind: Field, Tools: colmenaKind, In: "deployment", Theirs: "targetHost", Ours: "host"},
 	{Kind: Field, Tools: colmenaKind, In: "deployment", Theirs: "targetUser", Ours: "ssh.user"},
-	{Kind: Field, Tools: colmenaKind, In: "deployment", Theirs: "targetPort", Ours: `ssh.options = [ "Port=…" ]`, Note: "the port is an option"},
+	{Kind: Field, Tools: colmenaKind, In: "deployment", Theirs: "targetPort", Ours: "ssh.port"},
 	{Kind: Field, Tools: colmenaKind, In: "deployment", Theirs: "tags", Ours: "tags", Shared: true},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "sshOptions", Ours: "ssh.options", Note: "bare Key=Value items, without -o"},
-	{Kind: Field, Tools: wire, In: "deployment", Theirs: "target", Ours: "host", Note: "the user goes into ssh.user, the port into ssh.options, and further hosts into fallbackHosts"},
+	{Kind: Field, Tools: wire, In: "deployment", Theirs: "target", Ours: "host", Note: "the user goes into ssh.user, the port into ssh.port, and further hosts into fallbackHosts"},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "privilegeEscalationCommand", Ours: "elevate", Note: "\"sudo\", \"doas\", \"su\" or \"run0\""},
 	{Kind: Field, Tools: colmenaWire, In: "deployment", Theirs: "buildOnTarget", Ours: "deploy.buildOnTarget", Note: onTarget},
 	{Kind: Field, Tools: []Tool{Morph}, In: "deployment", Theirs: "substituteOnDestination", Ours: "deploy.substitute", Note: "it is the default"},
@@ -70,7 +70,7 @@ var table = []Row{
 	{Kind: SecretField, Tools: []Tool{Morph, Wire}, In: "keys.NAME", Theirs: "source", Ours: "file", Note: "it is a path on this machine, as a string; use command for a program and age for an encrypted file"},
 	{Kind: SecretField, Tools: wire, In: "keys.NAME", Theirs: "environment", Note: "the program has the environment of deploy-ssh; command = [ \"env\" \"A=b\" … ] adds to it"},
 	{Kind: SecretField, Tools: morph, In: "secrets.NAME", Theirs: "destination", Note: inRun},
-	{Kind: SecretField, Tools: morph, In: "secrets.NAME", Theirs: "action", Ours: "restart", Note: "it lists the units to restart when the content changes; for anything else, use a step"},
+	{Kind: SecretField, Tools: morph, In: "secrets.NAME", Theirs: "action", Ours: "restartUnits", Note: "it lists the units to restart when the content changes; for anything else, use a step"},
 	{Kind: SecretField, Tools: morph, In: "secrets.NAME", Theirs: "mkDirs", Note: "leave it out: the folder always exists"},
 
 	{Kind: Flag, Tools: rebuild, Theirs: "use-remote-sudo", Ours: "--sudo", Shared: true},
