@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/files/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -48,13 +49,13 @@ func (p patiently) Run(ctx context.Context, s remote.Script) error {
 }
 
 // mostFilesAnswer bounds an answer, also unpacked.
-const mostFilesAnswer = 2 * files.MostTexts
+const mostFilesAnswer = 4 * files.MostTexts
 
 var errFilesAnswer = errors.New("reading the files of a system: the answer is incomplete")
 
 func (f FilesThere) text(calls string) string {
 	return shell.Assign(shell.Vars{
-		"store": f.Dir, "calls": calls, "most_text": files.MostText, "most_texts": files.MostTexts, "most_digested": files.MostDigested,
+		"store": f.Dir, "calls": calls, "most_text": files.MostText, "most_digested": files.MostDigested, "most_digests": files.MostDigests,
 	}) + shell.WithoutComments(storeFilesScript)
 }
 
@@ -67,7 +68,7 @@ func (f FilesThere) ask(ctx context.Context, calls string) (string, error) {
 	var text strings.Builder
 	var err error
 	r := base64.NewDecoder(base64.StdEncoding, &answer)
-	if pack == "gzip\n" {
+	if pack == "gzip -1\n" {
 		r, err = gzip.NewReader(r)
 	}
 	if err == nil {
@@ -92,80 +93,193 @@ func (f FilesThere) Systems(ctx context.Context, toplevels ...string) ([]files.S
 	var all []files.System
 	for _, toplevel := range toplevels {
 		label, rest, _ := strings.Cut(answer, "\n")
-		paths, rest, complete := strings.Cut(rest, "\n\n")
-		if answer = rest; !complete {
+		text, rest, complete := strings.Cut(rest, "\n\n")
+		answer = rest
+		lines := strings.Split(text, "\n")
+		if !complete || len(lines)%2 != 0 {
 			return nil, errFilesAnswer
 		}
-		all = append(all, files.System{Store: f, Toplevel: toplevel, Label: label, Closure: strings.Split(paths, "\n")})
+		s := files.System{Store: f, Toplevel: toplevel, Label: label, Closure: lines[:len(lines)/2], Sizes: map[string]int64{}}
+		for i, path := range s.Closure {
+			if s.Sizes[path], err = strconv.ParseInt(lines[len(s.Closure)+i], 10, 64); err != nil {
+				return nil, errFilesAnswer
+			}
+		}
+		all = append(all, s)
 	}
 	return all, nil
 }
 
-// List implements [files.Store].
-func (f FilesThere) List(ctx context.Context, folders []files.Folder) ([]files.Listing, error) {
-	var calls strings.Builder
-	for _, folder := range folders {
-		calls.WriteString("list " + shell.Words(folder.Path, folder.Unless, strconv.Itoa(folder.Most+1)) + "\n")
+// Units reads the state of the host's units.
+func (f FilesThere) Units(ctx context.Context) (units.Host, error) {
+	answer, err := f.ask(ctx, "units")
+	if err != nil {
+		return units.Host{}, err
 	}
-	answer, err := f.ask(ctx, calls.String())
+	if !strings.HasSuffix(answer, "\nend\n") {
+		return units.Host{}, errors.New("systemctl did not list the units")
+	}
+	h := units.Host{States: map[string]string{}}
+	pending := map[string]*[]string{"start": &h.Start, "restart": &h.Restart, "reload": &h.Reload}
+	for line := range strings.Lines(answer) {
+		switch fields := strings.Fields(line); {
+		case len(fields) >= 4 && fields[0] == "unit" && fields[3] != "inactive":
+			h.States[fields[1]] = fields[3]
+		case len(fields) == 2 && pending[fields[0]] != nil:
+			*pending[fields[0]] = append(*pending[fields[0]], fields[1])
+		case line == "diverged\n":
+			h.Diverged = true
+		}
+	}
+	return h, nil
+}
+
+// mostInBatch keeps the arguments of find far below the limit of any system.
+const mostInBatch = 1000
+
+// List implements [files.Store]. Small folders share the processes that list them.
+func (f FilesThere) List(ctx context.Context, folders []files.Folder) ([]files.Listing, error) {
+	var batches [][]string
+	var calls strings.Builder
+	for rest := folders; len(rest) > 0; {
+		batch, most := []string{rest[0].Path}, files.MostEntries
+		if rest[0].Small {
+			most = files.MostListed
+			for len(batch) < min(len(rest), mostInBatch) && rest[len(batch)].Small {
+				batch = append(batch, rest[len(batch)].Path)
+			}
+		}
+		fmt.Fprintf(&calls, "list %d %s\n", most+1, shell.Words(batch...))
+		batches, rest = append(batches, batch), rest[len(batch):]
+	}
+	answer, err := f.ask(ctx, fmt.Sprintf("{\n%s} 2>/dev/null | head -n %d\necho end", &calls, files.MostListed))
 	if err != nil {
 		return nil, err
 	}
-	all := make([]files.Listing, len(folders))
-	for i := range all {
-		all[i].Real, answer, _ = strings.Cut(answer, "\x00")
-		for {
-			entry, rest, ended := strings.Cut(answer, "\x00")
-			if answer = rest; ended && entry == "" {
-				break
-			}
-			kind, entry, _ := strings.Cut(entry, " ")
-			name, link, ok := strings.Cut(entry, "/./")
-			if !ok || !ended || len(all[i].Entries) > folders[i].Most {
-				return nil, errFilesAnswer
-			}
-			all[i].Entries = append(all[i].Entries, files.Entry{Name: name, Link: link, Folder: kind == "d"})
+	answer, complete := strings.CutSuffix("\n"+answer, "\nend\n")
+	if !complete {
+		return nil, errFilesAnswer
+	}
+	// What follows the last "listed" was cut off by the limit.
+	parts := strings.Split(answer+"\n", "\nlisted")
+	var all []files.Listing
+	for i, batch := range batches {
+		lines := ""
+		if i < len(parts)-1 {
+			lines = strings.TrimPrefix(parts[i], "\n")
 		}
+		all = append(all, f.parseListings(batch, lines)...)
 	}
 	return all, nil
+}
+
+// parseListings sorts the lines of ls into the folders of a batch.
+func (f FilesThere) parseListings(batch []string, lines string) []files.Listing {
+	all := make([]files.Listing, len(batch))
+	index := map[string]int{}
+	for i, folder := range batch {
+		index[folder] = i
+	}
+	broken := map[int]bool{}
+	i := 0
+	for line := range strings.Lines(lines) {
+		line = strings.TrimSuffix(line, "\n")
+		if line == "failed" {
+			return make([]files.Listing, len(batch))
+		}
+		e, ok := f.parseEntry(line)
+		if len(batch) > 1 && e.Path != "" {
+			name, _, _ := strings.Cut(strings.TrimPrefix(e.Path, f.Dir+"/"), "/")
+			i = index[f.Dir+"/"+name]
+		}
+		if !ok || !strings.HasPrefix(e.Path+"/", batch[i]+"/") { // a name has a line break in it
+			broken[i] = true
+		}
+		all[i] = append(all[i], e)
+	}
+	for i := range all {
+		if broken[i] || len(all[i]) > files.MostEntries {
+			all[i] = nil
+		}
+	}
+	return all
+}
+
+// parseEntry reads a line of ls -ldn: the mode, the number of links, the owner, the group, the size, the time and the path.
+func (f FilesThere) parseEntry(line string) (e files.Entry, ok bool) {
+	at := strings.Index(line, " "+f.Dir+"/")
+	fields := strings.Fields(line[:max(at, 0)])
+	if len(fields) < 5 || len(fields[0]) < 10 {
+		return e, false
+	}
+	size, err := strconv.Atoi(fields[4])
+	if err != nil || size < 0 {
+		return e, false
+	}
+	e.Path = line[at+1:]
+	switch mode := fields[0]; mode[0] {
+	case 'd':
+		e.Folder = true
+	case 'l': // its size is the length of its text, which may itself contain an arrow
+		start := max(len(e.Path)-size, 0)
+		name, found := strings.CutSuffix(e.Path[:start], " -> ")
+		if !found {
+			return e, false
+		}
+		e.Path, e.Link = name, e.Path[start:]
+	default:
+		e.Size, e.Executable = int64(size), mode[3] == 'x'
+	}
+	return e, true
 }
 
 // Read implements [files.Store].
-func (f FilesThere) Read(ctx context.Context, paths []string) ([]files.Content, error) {
+func (f FilesThere) Read(ctx context.Context, paths []string, texts bool) ([]files.Content, error) {
 	lines := make([]string, len(paths))
 	for i, path := range paths {
-		if lines[i] = path; strings.Contains(path, "\n") { // no file, for the script
+		lines[i] = path
+		if strings.Contains(path, "\n") { // no file, for the script
 			lines[i] = "/"
 		}
 	}
-	answer, err := f.ask(ctx, "contents "+shell.Quote(strings.Join(lines, "\n")))
+	answer, err := f.ask(ctx, fmt.Sprintf("contents %d %s", textRoom(texts), shell.Quote(strings.Join(lines, "\n"))))
 	if err != nil {
 		return nil, err
 	}
-	head, texts, complete := strings.Cut(answer, "\ntexts\n")
-	if lines = strings.SplitN(head, "\n", 3*len(paths)+1); !complete || len(lines) < len(paths) {
+	head, rest, complete := strings.Cut(answer, "\ntexts\n")
+	lines = strings.SplitN(head, "\n", 3*len(paths)+1)
+	if !complete || len(lines) < len(paths) {
 		return nil, errFilesAnswer
 	}
 	found := map[string]files.Content{}
+	var digested []string
 	for _, line := range lines[len(paths):] {
 		kind, line, _ := strings.Cut(line, " ")
 		value, path, _ := strings.Cut(line, " ")
-		path = strings.TrimPrefix(path, " ")
-		c := found[path]
-		if kind == "sum" {
-			c.Digest = value
-		} else if c.Size, err = strconv.ParseInt(value, 10, 64); err != nil || c.Size < 0 {
+		if kind == "sum" && len(digested) > 0 {
+			if c := found[digested[0]]; !c.Whole {
+				c.Digest = value
+				found[c.Real] = c
+			}
+			digested = digested[1:]
+			continue
+		}
+		c := files.Content{Real: path, Folder: kind == "folder", Whole: kind == "text"}
+		c.Size, err = strconv.ParseInt(value, 10, 64)
+		if err != nil || c.Size < 0 || (c.Whole && c.Size > min(files.MostText, int64(len(rest)))) {
 			return nil, errFilesAnswer
 		}
-		if c.Real = path; kind == "text" {
-			if c.Size > min(files.MostText, int64(len(texts))) {
-				return nil, errFilesAnswer
-			}
-			c.Whole, c.Text, texts = true, texts[:c.Size], texts[c.Size:]
+		if c.Whole {
+			c.Text, rest = rest[:c.Size], rest[c.Size:]
 		}
-		found[path] = c
+		if kind == "digest" {
+			digested = append(digested, path)
+		}
+		if !found[path].Whole { // several links can lead to one file
+			found[path] = c
+		}
 	}
-	if texts != "" {
+	if rest != "" || len(digested) > 0 {
 		return nil, errFilesAnswer
 	}
 	all := make([]files.Content, len(paths))
@@ -173,4 +287,12 @@ func (f FilesThere) Read(ctx context.Context, paths []string) ([]files.Content, 
 		all[i] = found[lines[i]]
 	}
 	return all, nil
+}
+
+// textRoom is how many bytes of text an answer may have. Without room, even an empty file gets a digest.
+func textRoom(texts bool) int64 {
+	if texts {
+		return files.MostTexts
+	}
+	return -1
 }

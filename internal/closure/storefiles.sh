@@ -1,58 +1,83 @@
-# Lists folders and reads files of the store $store for a comparison of two systems. $calls says which. It writes nothing.
+# Lists folders and reads files of the store $store for a comparison of two systems. $calls says which. It writes nothing, and
+# works with the tools of GNU and of macOS. The number of processes doesn't grow with that of the files.
 LC_ALL=C
 export LC_ALL
-
-# list PATH UNLESS MOST: prints the real path, at most MOST entries "KIND NAME/./LINK", and an empty one, each ended by a NUL. KIND is d for a
-# link to a folder by its store path. No link below the folder is followed: one can lead to any file system.
-list() {
-    (
-        cd -P -- "$1" 2>/dev/null || PWD=
-        case $PWD in "$store"/*) ;; *) printf '\000' && exit ;; esac
-        printf '%s\000' "$PWD"
-        [ "$PWD" = "$2" ] && exit
-        find . -lname "$store/*" -xtype d -printf 'd %P/./%l\0' -o \( -type l -o -type f \) -printf 'f %P/./%l\0' 2>/dev/null | head -z -n "$3"
-    )
-    printf '\000'
-}
+unset QUOTING_STYLE TIME_STYLE BLOCK_SIZE LS_BLOCK_SIZE CLICOLOR_FORCE
+set -f
 
 # each COMMAND…: calls it with the lines of its input.
-each() { xargs -r -d '\n' "$@"; }
+each() { tr '\n' '\000' | xargs -0 -r "$@"; }
 
-# contents PATHS: prints the real path of each, "text|digest|size SIZE PATH" for each regular file in the store, the digests
-# of large ones, a line "texts" and the texts, one after the other. The number of processes doesn't grow with that of the files.
-contents() {
-    real=$(printf '%s\n' "$1" | each realpath -m --) || return
-    printf '%s\n' "$real"
-    room=$most_texts
-    # shellcheck disable=SC2016 # the inner shell expands it
-    files=$(printf '%s\n' "$real" | sort -u | grep "^$store/" |
-        each sh -c 'find "$@" -maxdepth 0 -type f -perm -004 -printf "%s %p\n" 2>/dev/null' - |
-        while IFS=' ' read -r size file; do
-            if [ "$size" -le "$most_text" ] && [ "$size" -le "$room" ]; then
-                room=$((room - size))
-                printf 'text %s %s\n' "$size" "$file"
-            elif [ "$size" -le "$most_digested" ]; then
-                printf 'digest %s %s\n' "$size" "$file"
-            else
-                printf 'size %s %s\n' "$size" "$file"
-            fi
-        done)
-    [ -z "$files" ] || printf '%s\n' "$files"
-    printf '%s\n' "$files" | sed -n 's/^digest [0-9]* //p' | each sha256sum -z -- | tr '\000' '\n' | sed 's/^/sum /'
-    echo texts
-    printf '%s\n' "$files" | sed -n 's/^text [0-9]* //p' | each cat --
+# list MOST PATH…: prints a line of ls for each of the first MOST entries, and "listed". No link is followed: one can lead to any
+# file system.
+list() {
+    most=$1
+    shift
+    find "$@" -print0 2>/dev/null | tr '\n\000' '\000\n' | head -n "$most" | tr '\n\000' '\000\n' | xargs -0 -r ls -ldn || echo failed
+    echo listed
 }
 
-# system TOPLEVEL: prints its version, its closure and an empty line.
+sums() {
+    if command -v sha256sum >/dev/null; then each sha256sum; else each shasum -a 256; fi
+}
+
+# contents ROOM PATHS: prints the real path of each, then "folder|text|digest|size SIZE PATH" for each folder and world-readable
+# file in the store, the digests in that order, a line "texts" and the texts, one after the other. ROOM bounds the texts.
+contents() {
+    room=$1 digest_room=$most_digests
+    real=$(printf '%s\n' "$2" | while IFS= read -r file; do
+        [ -e "$file" ] || file=/
+        printf '%s\n' "$file"
+    done | each readlink -f) || return
+    printf '%s\n' "$real"
+    files=$(printf '%s\n' "$real" | grep "^$store/" | each ls -ldn |
+        while IFS= read -r line; do
+            # shellcheck disable=SC2086 # the fields of the line
+            set -- $line
+            size=$5 how=size
+            case $1 in
+            (d*) how=folder ;;
+            (-??????r*)
+                if [ "$size" -le "$most_text" ] && [ "$size" -le "$room" ]; then
+                    room=$((room - size)) how=text
+                elif [ "$size" -le "$most_digested" ] && [ "$size" -le "$digest_room" ]; then
+                    digest_room=$((digest_room - size)) how=digest
+                fi
+                ;;
+            (*) continue ;;
+            esac
+            printf '%s %s %s\n' "$how" "$size" "$store/${line#* "$store"/}"
+        done)
+    [ -z "$files" ] || printf '%s\n' "$files"
+    printf '%s\n' "$files" | sed -n 's/^digest [0-9]* //p' | sums | sed 's/^\\//; s/ .*//; s/^/sum /'
+    echo texts
+    printf '%s\n' "$files" | sed -n 's/^text [0-9]* //p' | each cat
+}
+
+# system TOPLEVEL: prints its version, its closure, the size of each path and an empty line.
 system() {
     label=
     [ -r "$1/nixos-version" ] && IFS= read -r label <"$1/nixos-version"
     printf '%s\n' "$label"
-    nix-store -qR "$1" && echo
+    closure=$(nix-store -qR "$1") || return
+    printf '%s\n' "$closure"
+    printf '%s\n' "$closure" | each nix-store -q --size && echo
+}
+
+# units: prints the state of each unit that is not inactive, and what an interrupted switch has left to do.
+units() {
+    states=$(SYSTEMD_COLORS=0 systemctl list-units --full --plain --no-legend --no-pager) || return
+    printf '%s\n' "$states" | sed 's/^/unit /'
+    for action in start restart reload; do
+        [ ! -f "/run/nixos/$action-list" ] || sed "s/^/$action /" "/run/nixos/$action-list"
+        echo
+    done
+    [ "$(readlink -f /etc/systemd/system)" = "$(readlink -f /run/current-system/etc/systemd/system)" ] || echo diverged
+    echo end
 }
 
 command -v find >/dev/null || { echo "the host has no find" >&2; exit 127; }
 pack='cat'
-command -v gzip >/dev/null && pack='gzip'
+command -v gzip >/dev/null && pack='gzip -1'
 echo "$pack"
-eval "$calls" | $pack | base64 -w 0
+eval "$calls" | $pack | base64 | tr -d '\n'

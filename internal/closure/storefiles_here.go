@@ -3,6 +3,7 @@ package closure
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -35,67 +36,89 @@ func (f FilesHere) resolve(realDir, path string) (string, fs.FileInfo) {
 
 // List implements [files.Store].
 func (f FilesHere) List(ctx context.Context, folders []files.Folder) ([]files.Listing, error) {
-	realDir, err := filepath.EvalSymlinks(f.Dir)
-	if err != nil {
-		return nil, err
-	}
-	all := make([]files.Listing, len(folders))
+	all, room := make([]files.Listing, len(folders)), files.MostListed
 	for i, folder := range folders {
-		real, info := f.resolve(realDir, folder.Path)
-		if info == nil || !info.IsDir() {
-			continue
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
 		}
-		l := &all[i]
-		if l.Real = real; real == folder.Unless {
-			continue
-		}
-		err := filepath.WalkDir(real, func(path string, d fs.DirEntry, err error) error {
-			switch {
-			case err != nil || d.IsDir():
-				return err
-			case len(l.Entries) > folder.Most:
-				return fs.SkipAll
-			}
-			e := files.Entry{Name: path[len(real)+1:]}
-			if d.Type() == fs.ModeSymlink {
-				e.Link, err = os.Readlink(path)
-			}
-			if strings.HasPrefix(e.Link, f.Dir+"/") {
-				target, _ := os.Stat(path)
-				e.Folder = target != nil && target.IsDir()
-			}
-			l.Entries = append(l.Entries, e)
-			return err
-		})
-		if err != nil {
+		listing, err := listHere(nil, folder.Path, min(files.MostEntries, room))
+		room -= len(listing)
+		switch {
+		case err == nil:
+			all[i] = listing
+		case !errors.Is(err, errTooManyFiles) && !errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		}
 	}
-	return all, ctx.Err()
+	return all, nil
+}
+
+var errTooManyFiles = errors.New("too many files")
+
+// listHere appends a path and all that is below it.
+func listHere(listing files.Listing, path string, most int) (files.Listing, error) {
+	if len(listing) >= most {
+		return listing, errTooManyFiles
+	}
+	info, err := os.Lstat(path)
+	if err != nil {
+		return listing, err
+	}
+	switch {
+	case info.Mode().Type() == fs.ModeSymlink:
+		link, err := os.Readlink(path)
+		return append(listing, files.Entry{Path: path, Link: link}), err
+	case !info.IsDir():
+		return append(listing, files.Entry{Path: path, Size: info.Size(), Executable: info.Mode()&0o100 != 0}), nil
+	}
+	listing = append(listing, files.Entry{Path: path, Folder: true})
+	dir, err := os.Open(path) // #nosec G304 -- a folder in the store
+	if err != nil {
+		return listing, err
+	}
+	names, err := dir.Readdirnames(most + 1 - len(listing))
+	_ = dir.Close()
+	if err != nil && !errors.Is(err, io.EOF) {
+		return listing, err
+	}
+	if len(listing)+len(names) > most {
+		return listing, errTooManyFiles
+	}
+	for _, name := range names {
+		if listing, err = listHere(listing, path+"/"+name, most); err != nil {
+			return listing, err
+		}
+	}
+	return listing, nil
 }
 
 // Read implements [files.Store].
-func (f FilesHere) Read(ctx context.Context, paths []string) ([]files.Content, error) {
+func (f FilesHere) Read(ctx context.Context, paths []string, texts bool) ([]files.Content, error) {
 	realDir, err := filepath.EvalSymlinks(f.Dir)
 	if err != nil {
 		return nil, err
 	}
-	all, room := make([]files.Content, len(paths)), int64(files.MostTexts)
+	all := make([]files.Content, len(paths))
+	room, digestRoom := textRoom(texts), int64(files.MostDigests)
 	for i, path := range paths {
 		real, info := f.resolve(realDir, path)
-		if info == nil || !info.Mode().IsRegular() || info.Mode()&0o004 == 0 {
+		if info == nil || (!info.IsDir() && (!info.Mode().IsRegular() || info.Mode()&0o004 == 0)) {
 			continue
 		}
 		c := &all[i]
-		switch c.Real, c.Size = real, info.Size(); {
+		c.Real, c.Size, c.Folder = real, info.Size(), info.IsDir()
+		switch {
 		case ctx.Err() != nil:
 			err = ctx.Err()
+		case c.Folder:
 		case c.Size <= min(files.MostText, room):
 			var text []byte
 			text, err = os.ReadFile(real) // #nosec G304 -- a file in the store
-			c.Whole, c.Text, room = true, string(text), room-c.Size
-		case c.Size <= files.MostDigested:
+			c.Whole, c.Text = true, string(text)
+			room -= c.Size
+		case c.Size <= min(files.MostDigested, digestRoom):
 			c.Digest, err = digestOf(real)
+			digestRoom -= c.Size
 		}
 		if err != nil {
 			return nil, err

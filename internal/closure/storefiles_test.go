@@ -26,17 +26,27 @@ type draft struct {
 	t          testing.TB
 	dir        string
 	closure    []string
+	sizes      map[string]int64
 	etc, units map[string]string
+	// top are the entries of the system itself, and programs those of its PATH.
+	top, programs map[string]string
+	activate      string
 }
 
 func newDraft(t testing.TB, dir string) *draft {
-	return &draft{t: t, dir: dir, etc: map[string]string{}, units: map[string]string{}}
+	return &draft{t: t, dir: dir, sizes: map[string]int64{}, etc: map[string]string{}, units: map[string]string{}, top: map[string]string{}, programs: map[string]string{}}
 }
 
 // path adds a store path, whose hash depends on its content. The name "" is the path itself, and a text "->X" is a link.
 func (d *draft) path(name string, content map[string]string) string {
 	root := fmt.Sprintf("%s/%.16x-%s", d.dir, sha256.Sum256(fmt.Append(nil, name, content)), name)
+	if d.sizes[root] > 0 {
+		return root
+	}
 	d.closure = append(d.closure, root)
+	for _, text := range content {
+		d.sizes[root] += int64(len(text)) + 150
+	}
 	if _, err := os.Lstat(root); err == nil {
 		return root
 	}
@@ -75,8 +85,11 @@ func (d *draft) system(label string) files.System {
 	d.units["default.target"] = "->multi-user.target"
 	d.etc["etc/systemd/system"] = "->" + d.path("system-units", d.units)
 	etc := d.path("etc", d.etc)
-	toplevel := d.path("nixos-system-web-"+label, map[string]string{"etc": "->" + etc + "/etc", "activate": "setup " + etc + "/etc\n"})
-	return files.System{Toplevel: toplevel, Label: label, Closure: d.closure}
+	d.programs["bin/sh"] = "->" + d.path("bash-5.3", map[string]string{"bin/sh": "\x00"}) + "/bin/sh"
+	d.top["sw"] = "->" + d.path("system-path", d.programs)
+	d.top["etc"], d.top["activate"] = "->"+etc+"/etc", "setup "+etc+"/etc\n"+d.activate
+	toplevel := d.path("nixos-system-web-"+label, d.top)
+	return files.System{Toplevel: toplevel, Label: label, Closure: d.closure, Sizes: d.sizes}
 }
 
 // countingShell counts exchanges.
@@ -97,7 +110,8 @@ func storeDir(t testing.TB) string {
 }
 
 // told is a comparison in lines, with the lines that its diffs add and remove.
-func told(c *files.Changes, dir string) (all []string) {
+func told(comparison *files.Comparison, dir string) (all []string) {
+	c := comparison.Changes
 	for _, f := range c.Changed {
 		words := []string{string(f.Kind), f.Name, string(f.State), strings.Join(f.UsedBy, ","), f.Package, f.Note, string(f.Withheld)}
 		for i, line := range strings.Split(f.Unified, "\n") {
@@ -106,6 +120,12 @@ func told(c *files.Changes, dir string) (all []string) {
 			}
 		}
 		all = append(all, strings.ReplaceAll(strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " "), dir, ""))
+	}
+	for _, i := range c.Items {
+		all = append(all, strings.Join(append([]string{string(i.Kind), i.Name, string(i.State)}, i.Details...), " "))
+	}
+	for _, u := range c.Uncompared {
+		all = append(all, "uncompared "+u.Name+": "+u.Reason)
 	}
 	for _, name := range c.Rehashed {
 		all = append(all, "rehashed "+name)
@@ -175,6 +195,7 @@ func TestComparedFiles(t *testing.T) {
 			d.mode("opened", map[string]string{"one": "0600", "two": "0644"}[v])
 			d.inEtc("public", v+"\n")
 			d.mode("public", "0444")
+			d.top["copy"] = "->" + d.path("lowerdir", map[string]string{"odd": "hunter " + v + "\n"})
 			d.inEtc("odd", "hunter "+v+"\n")
 			d.mode("odd", "u=r")
 			kept := d.inEtc("kept", "hunter\n")
@@ -183,13 +204,14 @@ func TestComparedFiles(t *testing.T) {
 			}
 		}, []string{
 			"etc /etc/odd changed private", "etc /etc/opened changed mode 0600 → 0644 private", "etc /etc/private changed app.service private",
-			"etc /etc/public changed -one +two", "etc /etc/user added +/…-etc-kept", "store included changed /etc/private,app.service private", "rehashed app.service",
+			"etc /etc/public changed -one +two", "etc /etc/user added +/…-etc-kept", "store included changed /etc/private,app.service private",
+			"system copy/odd changed private", "rehashed app.service",
 		}},
 		{"secrets by their form", func(d *draft, v string, _ bool) {
 			d.inEtc("key.pem", key(v))
 			d.inEtc("users", "ann:$6$salt$"+strings.Repeat(v, 20)+"\nshell "+v+"\n")
 			d.unit("app.service", "X-Restart-Triggers="+d.file("X-Restart-Triggers-app", "hunter "+v)+"\n")
-		}, []string{"etc /etc/key.pem changed secret", "etc /etc/users changed -shell one +shell two", "store X-Restart-Triggers-app changed app.service private", "rehashed app.service"}},
+		}, []string{"etc /etc/key.pem changed secret", "etc /etc/users changed -shell one +shell two", "store X-Restart-Triggers-app changed app.service trigger", "rehashed app.service"}},
 		{"large and binary", func(d *draft, v string, _ bool) {
 			d.inEtc("binary", "\x00"+v)
 			d.inEtc("large", strings.Repeat(v+"\n", 50_000))
@@ -203,28 +225,82 @@ func TestComparedFiles(t *testing.T) {
 				d.etc["etc/stranger"] = "->" + newDraft(d.t, d.dir).file("stranger", "hunter2\n")
 			}
 		}, []string{
-			"etc /etc/direct added a link to " + outside + "/file", "etc /etc/folder added a link to /…-folder folder", "etc /etc/indirect added a link to /…-indirect",
+			"etc /etc/direct added a link to " + outside + "/file", "etc /etc/folder added a link to " + outside,
+			"etc /etc/indirect added a link to " + outside + "/file",
 			"etc /etc/link changed link /run/one → /run/two", "etc /etc/stranger added a link to /…-stranger",
 		}},
 		{"folders", func(d *draft, v string, isNew bool) {
 			d.etc["etc/rules.d"] = "->" + d.path("rules", map[string]string{"a/1.rules": v + "\n", "2.rules": "same\n"})
 			many := map[string]string{}
 			for i := range 301 {
-				many[fmt.Sprint(i)] = v
+				many[fmt.Sprint(i)] = "same\n"
 			}
-			d.etc["etc/source"] = "->" + d.path("source", many)
+			many["7"] = v + "\n"
+			d.etc["etc/many"] = "->" + d.path("many", many)
+		}, []string{"etc /etc/rules.d/a/1.rules changed -one +two", "etc /etc/many/7 changed -one +two"}},
+		{"a web root", func(d *draft, v string, _ bool) {
+			root := d.path("www", map[string]string{"index.html": v + "\n", "a -> b.css": "same\n", v + " -> .png": "\x00", "link": "->x -> " + v})
+			d.unit("nginx.service", "ExecStart=nginx "+d.file("nginx.conf", "root "+root+";\n")+"\n")
+		}, []string{
+			"store www/index.html changed nginx.service -one +two", "store www/link changed nginx.service link x -> one → x -> two",
+			"store www/one -> .png removed nginx.service binary", "store www/two -> .png added nginx.service binary", "rehashed nginx.service",
+		}},
+		{"a file beside the one that is named", func(d *draft, v string, _ bool) {
+			d.inEtc("app", d.path("conf", map[string]string{"main": "include other\n", "other": v + "\n"})+"/main\n")
+		}, []string{"store conf/other changed /etc/app -one +two", "rehashed /etc/app"}},
+		{"the flake's source", func(d *draft, v string, _ bool) {
+			d.inEtc("registry", d.path("source", map[string]string{"hosts/web.nix": "hunter " + v, "token": "hunter " + v}))
+		}, []string{"store source/hosts/web.nix changed /etc/registry folder", "store source/token changed /etc/registry folder", "rehashed /etc/registry"}},
+		{"two files that trade places", func(d *draft, v string, _ bool) {
+			both := map[string]string{"one": d.file("conf", "one\n"), "two": d.file("conf", "two\n")}
+			d.inEtc("app", both[v]+"\n")
+		}, []string{"store conf changed /etc/app -one +two", "rehashed /etc/app"}},
+		{"a file that only a package refers to", func(d *draft, v string, _ bool) {
+			d.path("wrapper-"+map[string]string{"one": "1", "two": "2"}[v], map[string]string{"bin/x": d.file("init.lua", "hunter "+v)})
+		}, []string{"store init.lua changed unread"}},
+		{"a name with a number in it", func(d *draft, v string, _ bool) {
+			d.activate = d.path("renew-2fa", map[string]string{"bin/renew": v + "\n"}) + "/bin/renew\n"
+		}, []string{"store renew changed activation script -one +two"}},
+		{"encrypted secrets", func(d *draft, v string, _ bool) {
+			sops := "db:\n    password: ENC[AES256_GCM,data:" + v + "]\nsame: ENC[AES256_GCM,data:x]\n" + v + ": ENC[AES256_GCM,data:y]\nsops:\n    mac: ENC[AES256_GCM,data:" + v + "]\n"
+			d.activate = d.file("token.age", "age-encryption.org/v1\n"+v) + " " + d.file("secrets.yaml", sops) + "\n"
+		}, []string{"store secrets.yaml changed activation script db/password changed, one removed, two added encrypted", "store token.age changed activation script encrypted"}},
+		{"programs", func(d *draft, v string, isNew bool) {
+			jq := d.path("jq-1.8", map[string]string{"bin/jq": "\x00"})
+			font := d.path("font-2", map[string]string{"share/font": "\x00"})
+			d.programs["bin/hello"] = "->" + d.path("hello", map[string]string{"bin/hello": "echo " + v + "\n"}) + "/bin/hello"
 			if isNew {
-				many = map[string]string{"0": v}
+				d.programs["bin/jq"], d.programs["share/font"] = "->"+jq+"/bin/jq", "->"+font+"/share/font"
+			} else {
+				d.etc["etc/profiles/per-user/ann"] = "->" + d.path("user-environment", map[string]string{"bin": "->" + jq + "/bin"})
 			}
-			d.etc["etc/shrinks"] = "->" + d.path("shrinks", many)
-		}, []string{"etc /etc/rules.d/a/1.rules changed -one +two", "rehashed /etc/shrinks", "rehashed /etc/source"}},
+		}, []string{"program hello changed -echo one +echo two", "package font added", "program jq added", "program jq removed for ann"}},
+		{"users and kernel parameters", func(d *draft, v string, _ bool) {
+			d.activate = d.file("users-groups.json", strings.ReplaceAll(
+				`{"groups":[{"name":"wheel","members":["V"]}],"users":[{"name":"V","uid":null},{"name":"ann","password":"hunter-V","shell":"/bin/V"}]}`, "V", v))
+			d.top["kernel-params"] = "quiet " + map[string]string{"one": "", "two": "mitigations=off"}[v]
+		}, []string{
+			"store users-groups.json changed activation script secret", "system kernel-params changed -quiet  +quiet mitigations=off", "group wheel changed gains two loses one",
+			"kernel-parameter mitigations=off added", "user ann changed password changed shell one → two", "user one removed", "user two added",
+		}},
+		{"JSON on one line", func(d *draft, v string, _ bool) {
+			d.inEtc("app.json", `{"a":1,"b":{"c":"`+v+`"},"d":2}`)
+		}, []string{`etc /etc/app.json changed -  "c": "one" +  "c": "two"`}},
+		{"a home", func(d *draft, v string, _ bool) {
+			d.top["home-files"] = "->" + d.path("home-manager-files", map[string]string{".config/git/config": "->" + d.file("hm_gitconfig", v+"\n")})
+		}, []string{"home ~/.config/git/config changed -one +two"}},
+		{"a specialisation", func(d *draft, v string, _ bool) {
+			shared := "->" + d.inEtc("shared", v+"\n")
+			etc := d.path("etc", map[string]string{"etc/shared": shared, "etc/key": "hunter " + v, "etc/key.mode": "0400", "etc/key.uid": "0"})
+			d.top["specialisation/debug"] = "->" + d.path("nixos-system-web-debug", map[string]string{"etc": "->" + etc + "/etc"})
+		}, []string{"etc /etc/shared changed -one +two", "system specialisation/debug/etc/key changed private"}},
 		{"sshd and the network", func(d *draft, v string, isNew bool) {
 			triggers := d.file("X-Restart-Triggers-sshd", d.inEtc("ssh/sshd_config", "Port "+v+"\n"))
-			d.unit("sshd.service", "X-Restart-Triggers="+triggers+"\n")
-			d.unit("firewall.service", "ExecStart="+v+"\nX-ReloadIfChanged=true\n")
-			d.unit("iwd.service", "Description="+v+"\n")
-			d.unit("NetworkManager.service", "ExecStart="+v+"\n")
-			d.units["NetworkManager.service.d/overrides.conf"] = "->" + d.file("overrides", "X-RestartIfChanged=false\n")
+			d.unit("sshd.service", "[Unit]\nX-Restart-Triggers="+triggers+"\n")
+			d.unit("firewall.service", "[Service]\nExecStart="+v+"\nX-ReloadIfChanged=true\n")
+			d.unit("iwd.service", "[Unit]\nDescription="+v+"\n")
+			d.unit("NetworkManager.service", "[Service]\nExecStart="+v+"\n")
+			d.units["NetworkManager.service.d/overrides.conf"] = "->" + d.file("overrides", "[Service]\nX-RestartIfChanged=false\n")
 			if !isNew {
 				d.unit("dhcpcd.service", "Nice=1\n")
 			}
@@ -247,7 +323,7 @@ func TestComparedFiles(t *testing.T) {
 				exchanges := 0
 				both[0].Store, both[1].Store = FilesThere{countingShell{&exchanges}, dir}, newStore
 				changes, err := files.Compare(t.Context(), both[0], both[1], packages.Diff(both[0].Closure, both[1].Closure).Changed)
-				if err != nil || exchanges > 2 {
+				if err != nil || (exchanges > 2 && tt.name != "folders" && tt.name != "programs") || exchanges > 5 {
 					t.Fatalf("%v after %d exchanges", err, exchanges)
 				}
 				if diff := cmp.Diff(tt.want, told(changes, dir)); diff != "" {
@@ -288,7 +364,7 @@ func TestHugeFilesTakeNoMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff([]string{"etc /etc/huge changed 8589.9 MB large", "etc /etc/large changed 33.6 MB large"}, told(changes, filepath.Dir(after.Toplevel))); diff != "" {
+	if diff := cmp.Diff([]string{"etc /etc/large changed 33.6 MB large", "uncompared /etc/huge: too large, 8589.9 MB"}, told(changes, filepath.Dir(after.Toplevel))); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
 	if used := to.TotalAlloc - from.TotalAlloc; used > 8<<20 {
@@ -317,7 +393,7 @@ func (s saying) Run(_ context.Context, script remote.Script) error {
 func TestBrokenAnswersAboutFiles(t *testing.T) {
 	for _, answer := range []string{"", "/a\n", "/a\ntext 5 /a\ntexts\nabc", "/a\ntext 1 /a\ntexts\nabc", "/a\ntext -1 /a\ntexts\n", "/a\x00f name"} {
 		store := FilesThere{saying(answer), "/nix/store"}
-		_, readErr := store.Read(t.Context(), []string{"/a"})
+		_, readErr := store.Read(t.Context(), []string{"/a"}, true)
 		if _, listErr := store.List(t.Context(), []files.Folder{{Path: "/a"}}); readErr == nil || listErr == nil {
 			t.Errorf("%q: errors %v and %v", answer, readErr, listErr)
 		}
@@ -334,7 +410,7 @@ func (gone) Reopen(context.Context) error             { return &remote.Error{Kin
 func TestALostBuildHostIsNoLostNode(t *testing.T) {
 	store := (&BuildHost{Name: "builder", Host: gone{}, sessions: make(chan struct{}, 1)}).Files("/nix/store")
 	_, listErr := store.List(t.Context(), []files.Folder{{Path: "/a"}})
-	_, readErr := store.Read(t.Context(), []string{"/a"})
+	_, readErr := store.Read(t.Context(), []string{"/a"}, true)
 	for _, err := range []error{listErr, readErr} {
 		if errors.As(err, new(*remote.Error)) || !strings.Contains(fmt.Sprint(err), "build host builder: ") {
 			t.Errorf("%T: %v", err, err)

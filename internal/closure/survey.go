@@ -34,6 +34,8 @@ type Survey struct {
 	Before, After []string
 	// BeforeBytes and AfterBytes are their unpacked sizes.
 	BeforeBytes, AfterBytes int64
+	// Sizes has the unpacked size of each path of both.
+	Sizes map[string]int64
 	// Label is the running system's nixos-version; empty when it has none.
 	Label string
 	// Newest is the number of the host's newest generation, NewestSystem its system; 0 and "" when
@@ -187,7 +189,7 @@ func parseSurvey(output []byte) (preflight, surveyed, error) {
 func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 	s := Survey{
 		Label: said.label, Newest: said.newest, NewestSystem: said.newestSystem,
-		StoreFree: lacks.storeFree, BootFree: lacks.bootFree, CachesAsked: said.cachesAsked,
+		StoreFree: lacks.storeFree, BootFree: lacks.bootFree, CachesAsked: said.cachesAsked, Sizes: map[string]int64{},
 	}
 	set := func(list []string) map[string]bool {
 		in := map[string]bool{}
@@ -200,6 +202,7 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 	for _, p := range paths {
 		// #nosec G115 -- parsePathInfo limits the sum
 		size := int64(p.NarSize)
+		s.Sizes[p.StorePath] = size
 		s.After, s.AfterBytes = append(s.After, p.StorePath), s.AfterBytes+size
 		if said.runningRead && !came[p.StorePath] {
 			s.Before, s.BeforeBytes = append(s.Before, p.StorePath), s.BeforeBytes+size
@@ -213,7 +216,8 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 	}
 	if said.runningRead {
 		s.Before = append(s.Before, said.gone...)
-		for _, size := range said.goneSizes {
+		for i, size := range said.goneSizes {
+			s.Sizes[said.gone[i]] = size
 			s.BeforeBytes += size
 		}
 	}

@@ -73,13 +73,15 @@ func TestCompare(t *testing.T) {
 	want := Survey{
 		After: []string{kept, new, fetched}, AfterBytes: 123, Before: []string{kept, old}, BeforeBytes: 107,
 		Missing: 2, MissingBytes: 23, CachesAsked: true, InCaches: 1, InCachesBytes: 3, StoreFree: 5000, BootFree: -1,
+		Sizes: map[string]int64{kept: 100, old: 7, new: 20, fetched: 3},
 	}
 	// What a cache has of no part of the closure is not counted.
 	said := surveyed{runningRead: true, gone: []string{old}, goneSizes: []int64{7}, came: []string{new, fetched}, cachesAsked: true, inCache: []string{fetched, pathOf("e", "else")}}
 	if diff := cmp.Diff(want, compare(closure, lacks, said)); diff != "" {
 		t.Errorf("survey (-want +got):\n%s", diff)
 	}
-	want = Survey{After: want.After, AfterBytes: 123, Missing: 2, MissingBytes: 23, StoreFree: 5000, BootFree: -1}
+	delete(want.Sizes, old)
+	want = Survey{After: want.After, Sizes: want.Sizes, AfterBytes: 123, Missing: 2, MissingBytes: 23, StoreFree: 5000, BootFree: -1}
 	if diff := cmp.Diff(want, compare(closure, lacks, surveyed{})); diff != "" {
 		t.Errorf("of a host that doesn't know what it runs (-want +got):\n%s", diff)
 	}

@@ -5,316 +5,271 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"maps"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 )
+
+// Comparison is the result of [Compare].
+type Comparison struct {
+	Changes *Changes
+	// switching is nil for systems without units.
+	switching *switching
+}
 
 // comparison is the state of [Compare].
 type comparison struct {
-	old, new *side
+	*reader
 	// updated has the names of the packages whose versions change.
 	updated map[string]bool
-	// names are those of both trees, sorted, without attributes.
-	names   []string
-	changes []*Change
-	// listed has the changes by the real path of their new file.
-	listed map[string]*Change
+	// gone and came are the store paths that only the old and only the new system has, without packages, smallest first.
+	gone, came []string
+	// ownPath has these as a set.
+	ownPath map[string]bool
+
+	// pairs are all so far, queue those that are not yet compared, and later those to compare after all others.
+	pairs, queue, later []*pair
+	// first has the first pair that led to two nodes.
+	first map[[2]node]*pair
 	// compared counts the bytes of the texts that were compared.
 	compared int
+	items    []Item
+
+	rounds     int
+	prefetched bool
 }
 
-// mostCompared bounds the work and the diffs. The limits of a [Store] don't, because any number of names can lead to one file.
-const mostCompared = 2 * MostTexts
+const (
+	// mostCompared bounds the work and the diffs. The limits of a [Store] don't, because any number of names can lead to one file.
+	mostCompared = 2 * MostTexts
+	// mostRounds bounds the exchanges with the stores.
+	mostRounds = 24
+	// tinyPackage is a size up to which something with a version in its name is more likely a script than a package.
+	tinyPackage = 16 << 10
+)
 
-// Compare says how the files of two systems differ; nil if one of them has no /etc. It asks the store of the old system, which
-// is a host's, at most twice. updated are the packages whose versions change.
-func Compare(ctx context.Context, before, after System, updated []packages.Change) (*Changes, error) {
-	dir := path.Dir(after.Toplevel) + "/"
-	c := &comparison{old: newSide(before, dir), new: newSide(after, dir), updated: map[string]bool{}, listed: map[string]*Change{}}
+// Compare accounts for each store path that only one of two systems has. Packages are left to package packages, and updated are
+// those whose versions change. Every other path ends up changed, rebuilt or uncompared.
+//
+// It walks both systems side by side from the top, through folders, links and the store paths that files mention. That gives
+// each file its partner and the name that people know it by. What the walk doesn't reach is paired by name.
+func Compare(ctx context.Context, before, after System, updated []packages.Change) (*Comparison, error) {
+	c := &comparison{reader: newReader(before, after), updated: map[string]bool{}, first: map[[2]node]*pair{}}
 	for _, p := range updated {
 		c.updated[p.Name] = true
 	}
-	folders, err := c.new.explore(ctx)
-	if err != nil || len(folders) == 0 {
+	c.findDiffering()
+	for _, root := range slices.Concat(c.came, c.gone) {
+		c.toList.ask(root)
+	}
+	if err := c.fetch(ctx); err != nil {
 		return nil, err
 	}
-	if found, err := c.old.follow(ctx, c.new, folders); !found {
+	c.add(nil, &pair{kind: Top, role: topRole, old: before.Toplevel, new: after.Toplevel})
+	switching := &switching{}
+	if err := c.walk(ctx, switching); err != nil {
 		return nil, err
 	}
-	both := maps.Clone(c.old.tree)
-	maps.Copy(both, c.new.tree)
-	c.names = slices.Sorted(maps.Keys(both))
-	if err := c.read(ctx); err != nil {
+	c.pairByName()
+	if err := c.walk(ctx, switching); err != nil {
 		return nil, err
 	}
-	c.names = slices.DeleteFunc(c.names, func(name string) bool { return c.old.isAttribute(name) || c.new.isAttribute(name) })
-	for _, s := range []*side{c.old, c.new} {
-		for _, name := range c.names {
-			if s.restricted(name) {
-				s.withhold(s.tree[name].path)
-			}
-		}
+	out := &Comparison{Changes: c.result()}
+	if switching.hasUnits {
+		out.switching = switching
+		out.Changes.Disrupted = switching.disrupted()
 	}
-	return c.result(ctx)
-}
-
-// read reads what may differ. The new files tell which others they refer to, and the old closure which of its paths have the
-// same names. So the old store gets one question, however deep the references go.
-func (c *comparison) read(ctx context.Context) error {
-	wanted := func(s *side) (paths []string) {
-		var first []string // if there are too many, these must be among them
-		for _, name := range c.names {
-			switch p := s.tree[name].path; {
-			case s.isAttribute(name) || s.hasMode(name) || vitalRole(unitOf(name)) != "":
-				first = append(first, p)
-			case c.old.tree[name] != c.new.tree[name]:
-				paths = append(paths, p)
-			}
-		}
-		return append(first, paths...)
-	}
-	namesakes := map[string][]string{}
-	for _, p := range c.old.Closure {
-		namesakes[c.old.nameOf(p)] = append(namesakes[c.old.nameOf(p)], p)
-	}
-	old, next, seen := wanted(c.old), wanted(c.new), map[string]bool{}
-	for depth := 0; depth <= mostDepth && len(next) > 0; depth++ {
-		read, err := c.new.read(ctx, next)
-		if err != nil {
-			return err
-		}
-		next = nil
-		for _, p := range read {
-			for _, file := range c.new.referredBy(p) {
-				root := c.new.root(file)
-				others := namesakes[c.new.nameOf(root)]
-				if seen[file] || c.old.closure[root] && len(others) == 1 {
-					continue
-				}
-				next, seen[file] = append(next, file), true
-				for _, other := range others[:min(len(others), max(mostRead-len(old), 0))] {
-					old = append(old, other+file[len(root):])
-				}
-			}
-		}
-	}
-	_, err := c.old.read(ctx, old)
-	return err
-}
-
-// withhold marks a file as private, and all that it refers to.
-func (s *side) withhold(file string) {
-	if c := s.contents[file]; c.Real != "" && !s.private[c.Real] {
-		s.private[c.Real] = true
-		for _, next := range s.referredBy(file) {
-			s.withhold(next)
-		}
-	}
-}
-
-func (c *comparison) result(ctx context.Context) (*Changes, error) {
-	out := &Changes{Changed: []Change{}, Rehashed: []string{}, Disrupted: c.disrupted()}
-	for _, name := range c.names {
-		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
-		}
-		switch change, differs := c.entry(name); {
-		case change != nil:
-			c.add(change, c.new.tree[name].path)
-		case differs && name != activate:
-			out.Rehashed = append(out.Rehashed, titled(name).Name)
-		}
-	}
-	inTree := map[string]bool{}
-	for _, n := range c.new.tree {
-		inTree[n.path] = true
-	}
-	for _, name := range c.names {
-		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
-		}
-		if was, is := c.old.tree[name], c.new.tree[name]; was != is && is.path != "" {
-			w := walk{comparison: c, user: cmp.Or(unitOf(name), titled(name).Name), inTree: inTree, seen: map[string]bool{}}
-			w.referred(was.path, is.path)
-		}
-	}
-	units := map[string]bool{}
-	for _, change := range c.changes {
-		if change.Kind == Unit && change.State != Changed {
-			units[change.Name] = true
-		}
-	}
-	for _, change := range c.changes {
-		// The link by which a target wants a unit comes and goes with the unit.
-		if folder := path.Ext(path.Dir(change.Name)); change.Kind != Unit || folder != ".wants" && folder != ".requires" || !units[path.Base(change.Name)] {
-			out.Changed = append(out.Changed, *change)
-		}
-	}
-	slices.SortStableFunc(out.Changed, func(a, b Change) int { return cmp.Compare(a.Package, b.Package) })
 	return out, nil
 }
 
-func (c *comparison) add(change *Change, file string) {
-	c.changes = append(c.changes, change)
-	if real := c.new.contents[file].Real; real != "" {
-		c.listed[real] = change
-	}
-}
-
-// titled begins the change of a name in a tree.
-func titled(name string) Change {
-	if unit, ok := strings.CutPrefix(name, unitsFolder+"/"); ok {
-		return Change{Name: unit, Path: name, Kind: Unit}
-	} else if name == activate {
-		return Change{Name: "activation script", Path: "/run/current-system/activate", Kind: Activation}
-	}
-	return Change{Name: name, Path: name, Kind: Etc}
-}
-
-// entry compares a name of the trees. Without a change, differs says that store paths in it do.
-func (c *comparison) entry(name string) (_ *Change, differs bool) {
-	was, had := c.old.tree[name]
-	is, has := c.new.tree[name]
-	change, owner := titled(name), c.new.root(is.path)
-	var notes []string
-	switch {
-	case !had:
-		change.State = Added
-	case !has:
-		change.State, owner = Removed, c.old.root(was.path)
-	default:
-		change.State = Changed
-		for _, a := range attributes {
-			if from, to := c.old.attribute(name, a.suffix), c.new.attribute(name, a.suffix); from != to && (a.word == "mode" || from != "" && to != "") {
-				notes = append(notes, a.word+" "+cmp.Or(from, "none")+" → "+cmp.Or(to, "none"))
+// findDiffering sets gone and came.
+func (c *comparison) findDiffering() {
+	namesakes := map[string]map[*side]bool{}
+	var all []string
+	for _, root := range slices.Concat(c.old.Closure, c.new.Closure) {
+		if c.differs(root) {
+			name := c.nameOf(root)
+			if namesakes[name] == nil {
+				namesakes[name] = map[*side]bool{}
 			}
+			namesakes[name][c.holder(root)] = true
+			all = append(all, root)
 		}
 	}
-	if owner != "" && owner != c.new.Toplevel && packages.IsPackage(owner) && owner != cmp.Or(is.path, was.path) {
-		change.Package, _ = packages.Split(owner)
-	}
-	substantial := len(notes) > 0 || change.State != Changed
-	if was != is {
-		from, to := c.link(c.old, was), c.link(c.new, is)
-		switch {
-		case from == to:
-		case from != "" && to != "":
-			notes = append(notes, "link "+from+" → "+to)
-		case to != "":
-			notes = append(notes, "a link to "+to)
-		default:
-			notes = append(notes, "was a link to "+from)
-		}
-		if substantial = substantial || from != to; was.folder || is.folder {
-			change.Withheld = ManyFiles
-		}
-		var rehashed bool
-		if differs = was.link != is.link; from == "" && had || to == "" && has {
-			differs, rehashed = c.contents(&change, was.path, is.path)
-			substantial = substantial || differs && !rehashed
-		}
-	}
-	if c.old.restricted(name) || c.new.restricted(name) {
-		change.withhold(Private)
-	}
-	if change.Note = strings.Join(slices.DeleteFunc(append(notes, change.Note), func(n string) bool { return n == "" }), "; "); !substantial {
-		return nil, differs
-	}
-	return &change, true
-}
-
-func (c *Change) withhold(why Withheld) {
-	c.Withheld, c.Unified, c.Rest, c.Added, c.Removed, c.Note = why, "", "", 0, 0, ""
-}
-
-// link is where a name leads if that is no file of the system; else empty.
-func (c *comparison) link(s *side, n node) string {
-	if content, read := s.contents[n.path]; read && content.Real == "" {
-		return c.steady(s, n.path)
-	}
-	return c.steady(s, n.link)
-}
-
-// contents compares two files, of which one may be missing. rehashed says that they differ only in store paths.
-func (c *comparison) contents(change *Change, from, to string) (differs, rehashed bool) {
-	was, hasOld := c.old.contents[from]
-	is, hasNew := c.new.contents[to]
-	switch {
-	case was.Real == is.Real && hasOld && hasNew:
-		return false, false
-	case from != "" && !hasOld || to != "" && !hasNew:
-		change.Withheld = Unread
-	case was.Real != "" && !was.Whole || is.Real != "" && !is.Whole:
-		if was.Size == is.Size && was.digest() != "" && was.digest() == is.digest() {
-			return false, false
-		}
-		change.Withheld, change.Note = Large, bytesize.Text(cmp.Or(is.Size, was.Size))
-	case was.Text == is.Text && change.State == Changed:
-		return false, false
-	case c.compared+len(was.Text)+len(is.Text) > mostCompared:
-		change.Withheld, change.Note = Large, bytesize.Text(cmp.Or(is.Size, was.Size))
-	default:
-		c.compared += len(was.Text) + len(is.Text)
-		before, after := c.steady(c.old, was.Text), c.steady(c.new, is.Text)
-		if before == after && change.State == Changed {
-			return true, true
-		}
-		change.Compare(before, after)
-	}
-	if c.old.private[was.Real] || c.new.private[is.Real] {
-		change.withhold(Private)
-	}
-	return true, false
-}
-
-func (c Content) digest() string {
-	if c.Whole {
-		return fmt.Sprintf("%x", sha256.Sum256([]byte(c.Text)))
-	}
-	return c.Digest
-}
-
-// walk follows the references of one name in the trees.
-type walk struct {
-	*comparison
-	user         string
-	inTree, seen map[string]bool
-}
-
-// referred compares the files that two versions of a file refer to. Those with the same name are a pair, in their order.
-func (w walk) referred(from, to string) {
-	was, is := w.old.referredBy(from), w.new.referredBy(to)
-	gone := slices.DeleteFunc(slices.Clone(was), func(file string) bool { return slices.Contains(is, file) })
-	for _, file := range is {
-		content := w.new.contents[file]
-		if content.Real == "" || slices.Contains(was, file) || w.seen[file] {
+	slices.SortFunc(all, func(a, b string) int { return cmp.Or(cmp.Compare(c.size(a), c.size(b)), cmp.Compare(a, b)) })
+	c.ownPath = map[string]bool{}
+	for _, root := range all {
+		tiny := c.size(root) > 0 && c.size(root) <= tinyPackage && len(namesakes[c.nameOf(root)]) == 2
+		if packages.IsPackage(root) && !tiny && root != c.holder(root).Toplevel {
 			continue
 		}
-		w.seen[file] = true
-		change, before := &Change{Name: path.Base(w.new.nameOf(file)), Path: file, Kind: Referred, State: Added}, ""
-		if i := slices.IndexFunc(gone, func(old string) bool { return w.old.nameOf(old) == w.new.nameOf(file) }); i >= 0 {
-			change.State, before = Changed, gone[i]
-			gone = slices.Delete(gone, i, i+1)
+		c.ownPath[root] = true
+		if c.holder(root) == c.new {
+			c.came = append(c.came, root)
+		} else {
+			c.gone = append(c.gone, root)
 		}
-		if w.listed[content.Real] == nil && (!w.inTree[file] || before != "") {
-			differs, rehashed := w.contents(change, before, file)
-			// A trigger can be the text of any file, and a binary is a program that was built anew.
-			if strings.HasPrefix(change.Name, "X-Re") && strings.Contains(change.Name, "-Triggers") {
-				change.withhold(Private)
-				differs = differs && before != ""
-			}
-			if differs && !rehashed && change.Withheld != Binary && (change.Withheld != Large || content.Whole || !strings.Contains(file, "/bin/")) {
-				w.add(change, file)
-			}
-		}
-		if listed := w.listed[content.Real]; listed != nil && listed.Name != w.user && !slices.Contains(listed.UsedBy, w.user) {
-			listed.UsedBy = append(listed.UsedBy, w.user)
-		}
-		w.referred(before, file)
 	}
+}
+
+// inPackage reports whether a path is part of a package, whose content is not compared.
+func (c *comparison) inPackage(file string) bool {
+	root := c.root(file)
+	return root != "" && !c.ownPath[root] && packages.IsPackage(root)
+}
+
+// walk compares the pairs in the queue and all that they lead to.
+func (c *comparison) walk(ctx context.Context, s *switching) error {
+	for {
+		var blocked []*pair
+		for len(c.queue) > 0 {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			p := c.queue[0]
+			c.queue = c.queue[1:]
+			if !c.step(p) {
+				blocked = append(blocked, p)
+			}
+		}
+		c.queue = blocked
+		s.collect(c)
+		switch {
+		case c.waiting() && c.rounds < mostRounds:
+			c.rounds++
+			c.prefetch()
+			if err := c.fetch(ctx); err != nil {
+				return err
+			}
+		case len(blocked)+len(c.later) == 0:
+			return nil
+		default:
+			for _, p := range blocked {
+				p.uncompared = "too deeply nested"
+			}
+			c.queue, c.later = c.later, nil
+		}
+	}
+}
+
+// Store paths up to these limits are read whole, before it is known what refers to them.
+const (
+	prefetchedFiles = 500
+	prefetchedBytes = 256 << 10
+)
+
+// prefetch adds the small differing files to the first question for files, so that following references needs no more exchanges.
+func (c *comparison) prefetch() {
+	if c.prefetched || len(c.toList.open) > 0 {
+		return
+	}
+	c.prefetched = true
+	for _, root := range slices.Concat(c.came, c.gone) {
+		var files []string
+		var size int64
+		c.below(root, func(e Entry) {
+			if e.Link == "" && e.Size <= MostText {
+				files = append(files, e.Path)
+				size += e.Size
+			}
+		})
+		if len(files) <= prefetchedFiles && size <= prefetchedBytes {
+			for _, file := range files {
+				c.content(file)
+			}
+		}
+	}
+}
+
+// pairByName queues the differing store paths that no pair covers as a whole.
+func (c *comparison) pairByName() {
+	covered := map[string]bool{}
+	for _, p := range c.pairs {
+		if p.whole {
+			covered[p.old], covered[p.new], covered[p.was.path], covered[p.is.path] = true, true, true, true
+		}
+	}
+	isCovered := func(root string) bool { return covered[root] }
+	gone := slices.DeleteFunc(slices.Clone(c.gone), isCovered)
+	came := slices.DeleteFunc(slices.Clone(c.came), isCovered)
+	// Among several with one name, those that differ only in store paths belong together.
+	var pairs [][2]string
+	alike := map[[sha256.Size]byte][]string{}
+	for _, root := range gone {
+		key := c.fingerprint(c.old, root)
+		alike[key] = append(alike[key], root)
+	}
+	var paired []string
+	for _, root := range came {
+		if key := c.fingerprint(c.new, root); len(alike[key]) > 0 {
+			pairs = append(pairs, [2]string{alike[key][0], root})
+			paired = append(paired, alike[key][0], root)
+			alike[key] = alike[key][1:]
+		}
+	}
+	for _, both := range append(pairs, c.match(except(gone, paired), except(came, paired))...) {
+		c.add(nil, &pair{kind: Referred, old: both[0], new: both[1], name: c.nameOf(cmp.Or(both[1], both[0])), unreached: true})
+	}
+}
+
+// fingerprint sums up what is known of a store path, without the hashes in it.
+func (c *comparison) fingerprint(s *side, root string) [sha256.Size]byte {
+	text := []byte(c.steady(s, root))
+	c.below(root, func(e Entry) {
+		text = fmt.Appendf(text, "%s %d %s", e.Path[len(root):], e.Size, c.steady(s, e.Link+c.contents[e.Path].Text))
+	})
+	return sha256.Sum256(text)
+}
+
+// match pairs the paths that have the same name, in their order. One without a partner is paired with the empty string.
+func (c *comparison) match(old, new []string) (pairs [][2]string) {
+	groups := map[string]*[2][]string{}
+	var order []string
+	add := func(s *side, index int, paths []string) {
+		for _, p := range paths {
+			name := c.steady(s, p)
+			if groups[name] == nil {
+				groups[name] = &[2][]string{}
+				order = append(order, name)
+			}
+			groups[name][index] = append(groups[name][index], p)
+		}
+	}
+	add(c.new, 1, new)
+	add(c.old, 0, old)
+	for _, name := range order {
+		was, is := groups[name][0], groups[name][1]
+		if len(was) != len(is) {
+			was, is = except(was, is), except(is, was)
+		}
+		for i := range max(len(was), len(is)) {
+			var both [2]string
+			if i < len(was) {
+				both[0] = was[i]
+			}
+			if i < len(is) {
+				both[1] = is[i]
+			}
+			if both[0] != both[1] {
+				pairs = append(pairs, both)
+			}
+		}
+	}
+	return pairs
+}
+
+// except returns the strings of a list that another one lacks.
+func except(list, other []string) []string {
+	has := map[string]bool{}
+	for _, s := range other {
+		has[s] = true
+	}
+	return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return has[s] })
+}
+
+// union returns the sorted strings of two lists, each once.
+func union(a, b []string) []string {
+	all := slices.Concat(a, b)
+	slices.Sort(all)
+	return slices.Compact(all)
 }

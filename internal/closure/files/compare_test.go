@@ -22,23 +22,23 @@ func (l linked) system() System {
 	return System{Store: l, Toplevel: store + l.name, Closure: []string{store + l.name, store + "text"}}
 }
 
-func (l linked) List(context.Context, []Folder) ([]Listing, error) {
-	etc := Listing{Real: store + l.name + "/etc"}
-	for i := range l.links {
-		etc.Entries = append(etc.Entries, Entry{Name: fmt.Sprint(i), Link: store + "text"})
+func (l linked) List(_ context.Context, folders []Folder) (all []Listing, _ error) {
+	for _, f := range folders {
+		listing := Listing{{Path: f.Path, Folder: true}, {Path: f.Path + "/etc", Folder: true}}
+		for i := range l.links {
+			listing = append(listing, Entry{Path: fmt.Sprint(f.Path, "/etc/", i), Link: store + "text"})
+		}
+		all = append(all, listing)
 	}
-	return []Listing{etc}, nil
+	return all, nil
 }
 
-func (l linked) Read(_ context.Context, paths []string) (all []Content, _ error) {
+func (l linked) Read(_ context.Context, paths []string, _ bool) (all []Content, _ error) {
 	if l.onRead != nil {
 		l.onRead()
 	}
 	for _, p := range paths {
-		text := ""
-		if p == store+"text" {
-			text = strings.Repeat(strings.Repeat("-", 1023)+"\n", MostText/1024)
-		}
+		text := strings.Repeat(strings.Repeat("-", 1023)+"\n", MostText/1024)
 		all = append(all, Content{Real: p, Size: int64(len(text)), Whole: true, Text: text})
 	}
 	return all, nil
@@ -54,7 +54,7 @@ func TestManyLinksToOneFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		diffs, large := 0, 0
-		for _, c := range changes.Changed {
+		for _, c := range changes.Changes.Changed {
 			switch {
 			case c.State != state:
 			case c.Unified != "":
@@ -72,7 +72,7 @@ func TestManyLinksToOneFile(t *testing.T) {
 func TestAnInterruptEndsAComparison(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_, err := Compare(ctx, linked{name: "old", links: 1, onRead: cancel}.system(), linked{name: "new"}.system(), nil)
+	_, err := Compare(ctx, linked{name: "old", links: 1}.system(), linked{name: "new", onRead: cancel}.system(), nil)
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
 	}

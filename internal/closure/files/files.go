@@ -1,9 +1,9 @@
-// Package files compares the files of two NixOS systems: /etc, the units, the activation script, and the configuration
-// files in the store that these refer to. It is pure: a [Store] reads for it.
+// Package files accounts for all store paths that differ between two systems or profiles, and describes the differences as
+// files, users, programs and kernel parameters. It is pure: a [Store] reads for it.
 package files
 
 import (
-	"context"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/textdiff"
 )
@@ -17,6 +17,45 @@ type Changes struct {
 	Rehashed []string `json:"rehashed"`
 	// Disrupted are the units of sshd and the network that an activation would restart, reload or stop, if they run.
 	Disrupted []Disruption `json:"disrupted,omitempty"`
+	// Items are the users, groups, kernel parameters and programs that change.
+	Items []Item `json:"items,omitempty"`
+	// Uncompared are the files and folders that may have changed, but were not compared.
+	Uncompared []Uncompared `json:"uncompared,omitempty"`
+	// Rebuilt counts the new store paths, other than packages, that differ only in the store paths that they refer to.
+	Rebuilt int `json:"rebuilt,omitempty"`
+}
+
+// Item is a change in the terms of a configuration.
+type Item struct {
+	// Kind is "user", "group", "kernel-parameter", "program" for one in the PATH, or "package" for one that is installed
+	// without a program.
+	Kind ItemKind `json:"kind"`
+	Name string   `json:"name"`
+	// State is "added", "removed" or "changed".
+	State State `json:"state"`
+	// Details say what changes, or whose PATH it is. They never contain a password.
+	Details []string `json:"details,omitempty"`
+}
+
+// ItemKind is what an [Item] is.
+type ItemKind string
+
+const (
+	User            ItemKind = "user"
+	Group           ItemKind = "group"
+	KernelParameter ItemKind = "kernel-parameter"
+	Command         ItemKind = "program"
+	Installed       ItemKind = "package"
+)
+
+// Uncompared is a file or a folder whose store path differs, and whose content is unknown.
+type Uncompared struct {
+	Name string `json:"name"`
+	Path string `json:"path"`
+	// UsedBy names the units and files that refer to it.
+	UsedBy []string `json:"usedBy,omitempty"`
+	// Reason names the limit that it exceeds.
+	Reason string `json:"reason"`
 }
 
 // Change is a file that differs.
@@ -25,7 +64,8 @@ type Change struct {
 	Name string `json:"name"`
 	// Path is where it is.
 	Path string `json:"path"`
-	// Kind is "etc", "unit", "activation", "store" for a file that one of these refers to, or "put" for the file of a step.
+	// Kind is "etc", "unit", "activation", "program" for one in the PATH, "home" for a file of home-manager, "system" for
+	// another file at the top of the system, "store" for any other file in the store, or "put" for the file of a step.
 	Kind Kind `json:"kind"`
 	// State is "added", "removed" or "changed".
 	State State `json:"state"`
@@ -33,10 +73,16 @@ type Change struct {
 	UsedBy []string `json:"usedBy,omitempty"`
 	// Package names the package that brings it; empty if the configuration does.
 	Package string `json:"package,omitempty"`
+	// Folder is the name of the folder that it is in, if the configuration refers to that as a whole.
+	Folder string `json:"folder,omitempty"`
+	// More is set if this entry only counts further changed files, which are too many to name.
+	More int `json:"more,omitempty"`
+	// Summarized is set if an item or another file already says what changes in this one.
+	Summarized bool `json:"summarized,omitempty"`
 	// Note says what differs beside its text, such as its mode.
 	Note string `json:"note,omitempty"`
-	// Withheld says why it has no diff: "private" if not everybody on the host can read it, "secret", "large", "binary",
-	// "folder" for a folder with too many files, or "unread".
+	// Withheld says why it has no diff: "private" if not everybody on the host can read it, "secret", "encrypted", "large",
+	// "binary", "folder" for a file in a source tree or among too many others, "trigger" for a restart trigger, or "unread".
 	Withheld Withheld `json:"withheld,omitempty"`
 	// Added and Removed count the lines of its diff.
 	Added   int `json:"added"`
@@ -58,6 +104,9 @@ const (
 	Activation Kind = "activation"
 	Referred   Kind = "store"
 	Put        Kind = "put"
+	Program    Kind = "program"
+	Home       Kind = "home"
+	Top        Kind = "system"
 )
 
 // State is what becomes of a file.
@@ -79,15 +128,28 @@ const (
 	Binary    Withheld = "binary"
 	ManyFiles Withheld = "folder"
 	Unread    Withheld = "unread"
+	Encrypted Withheld = "encrypted"
+	Trigger   Withheld = "trigger"
 )
 
 // Compare adds how the two texts of a file differ.
 func (c *Change) Compare(before, after string) {
+	if encrypted(before) || encrypted(after) {
+		c.Withheld = Encrypted
+		if c.State == Changed {
+			c.addNote(changedKeys(before, after))
+		}
+		return
+	}
 	if !textdiff.IsText(before) || !textdiff.IsText(after) {
 		c.Withheld = Binary
 		return
 	}
-	from, to := c.Name, c.Name
+	if a, b := unfolded(before), unfolded(after); a != b {
+		before, after = a, b
+	}
+	title := strings.ReplaceAll(c.Name, "\n", `\n`)
+	from, to := title, title
 	switch c.State {
 	case Added:
 		from = "/dev/null"
@@ -100,56 +162,14 @@ func (c *Change) Compare(before, after string) {
 	}
 }
 
-// Limits of what a [Store] reads.
-const (
-	// MostText is the size of the largest file that is compared line by line, and MostTexts that of all texts of one answer.
-	MostText  = 128 << 10
-	MostTexts = 8 << 20
-	// MostDigested is the size of the largest file that is read at all.
-	MostDigested = 64 << 20
-)
-
-// Store reads in a Nix store. Each call is one exchange, and has one answer for each question. It lists no folder and reads no
-// file outside of the store, wherever a link leads.
-type Store interface {
-	List(context.Context, []Folder) ([]Listing, error)
-	Read(ctx context.Context, paths []string) ([]Content, error)
+func (c *Change) addNote(note string) {
+	if c.Note != "" && note != "" {
+		c.Note += "; "
+	}
+	c.Note += note
 }
 
-// Folder asks for the files and links below a path.
-type Folder struct {
-	Path string
-	// Unless is a real path whose entries are known.
-	Unless string
-	// Most bounds the entries.
-	Most int
-}
-
-// Listing is the content of a folder.
-type Listing struct {
-	// Real is its path without links; empty if it is no folder in the store.
-	Real string
-	// Entries has one more than was asked for if there are too many.
-	Entries []Entry
-}
-
-// Entry is a file or a link, at any depth.
-type Entry struct {
-	// Name is its path below the folder.
-	Name string
-	// Link is the text of a link; empty for a file.
-	Link string
-	// Folder is set for a link that names a folder by its store path.
-	Folder bool
-}
-
-// Content is what a file has in it.
-type Content struct {
-	// Real is its path without links; empty if it is no regular file in the store.
-	Real string
-	Size int64
-	// Whole is set if Text is its content. Otherwise Digest is its SHA-256, or empty if it is too large for that.
-	Whole  bool
-	Text   string
-	Digest string
+// withhold removes all that shows the content of the file.
+func (c *Change) withhold(why Withheld) {
+	c.Withheld, c.Unified, c.Rest, c.Added, c.Removed, c.Note = why, "", "", 0, 0, ""
 }

@@ -47,23 +47,31 @@ func mentions(text, dir string) iter.Seq[mention] {
 	}
 }
 
-// nameOf is a path in the store without the store's folder and the hash.
-func (s *side) nameOf(file string) string { return file[min(len(file), len(s.dir)+hashLength+1):] }
-
-// referredBy are the files that a file's text names and that may be configuration: not those inside packages.
-func (s *side) referredBy(from string) []string {
-	all, known := s.referred[from]
-	if known {
-		return all
+// root is the store path that has a file; empty for a file elsewhere.
+func (r *reader) root(file string) string {
+	rest, ok := strings.CutPrefix(file, r.dir)
+	if !ok {
+		return ""
 	}
-	text, seen := s.contents[from].Text, map[string]bool{}
-	for m := range mentions(text, s.dir) {
+	if i := strings.IndexByte(rest, '/'); i >= 0 {
+		return file[:len(r.dir)+i]
+	}
+	return file
+}
+
+// nameOf is a path in the store without the store's folder and the hash.
+func (r *reader) nameOf(file string) string { return file[min(len(file), len(r.dir)+hashLength+1):] }
+
+// references are the files and folders of a system that a text names, each once.
+func (r *reader) references(s *side, text string) (all []string) {
+	seen := map[string]bool{}
+	for m := range mentions(text, r.dir) {
 		root, file := text[m.start:m.end], path.Clean(text[m.start:m.endOfFile])
-		if !seen[file] && s.closure[root] && s.root(file) == root && (file == root || !packages.IsPackage(root)) {
-			seen[file], all = true, append(all, file)
+		if !seen[file] && s.closure[root] && r.root(file) == root {
+			seen[file] = true
+			all = append(all, file)
 		}
 	}
-	s.referred[from] = all
 	return all
 }
 
@@ -75,17 +83,17 @@ const shortestLabel = 8
 func (c *comparison) steady(s *side, text string) string {
 	var b strings.Builder
 	at := 0
-	for m := range mentions(text, s.dir) {
+	for m := range mentions(text, c.dir) {
 		root := text[m.start:m.end]
-		name := s.nameOf(root)
-		if pkg, version := packages.Split(root); version != "" && c.updated[pkg] {
+		name := c.nameOf(root)
+		if pkg, version := packages.Split(root); version != "" && c.updated[pkg] && strings.HasPrefix(name, pkg+"-"+version) {
 			name = pkg + "-…" + name[len(pkg)+1+len(version):]
 		}
 		if root == s.Toplevel {
 			name = "nixos-system"
 		}
 		b.WriteString(text[at:m.start])
-		b.WriteString(s.dir + "…-" + name)
+		b.WriteString(c.dir + "…-" + name)
 		at = m.end
 	}
 	b.WriteString(text[at:])

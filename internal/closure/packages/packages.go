@@ -26,6 +26,8 @@ type Changes struct {
 	// Rebuilt counts the packages that have the same versions but other store paths, because their
 	// inputs or their configuration changed.
 	Rebuilt int `json:"rebuilt"`
+	// RebuiltNames names them.
+	RebuiltNames []string `json:"rebuiltNames,omitempty"`
 	// Configuration counts the new paths that are not packages: units, scripts, /etc.
 	Configuration int `json:"configuration"`
 }
@@ -59,6 +61,7 @@ func Diff(before, after []string) Changes {
 			c.Changed = append(c.Changed, change)
 		case !maps.Equal(old[name].paths, new[name].paths):
 			c.Rebuilt++
+			c.RebuiltNames = append(c.RebuiltNames, name)
 		}
 	}
 	return c
@@ -93,12 +96,20 @@ func group(paths []string) (all map[string]pkg, rest map[string]bool) {
 // IsPackage reports whether a store path has the name of a package, not that of a part of a configuration.
 func IsPackage(storePath string) bool {
 	name, version := Split(storePath)
-	return version != "" && !slices.ContainsFunc(configuration, func(prefix string) bool { return strings.HasPrefix(name+"-", prefix) })
+	if version == "" || slices.Contains(fileTypes, path.Ext(version)) {
+		return false
+	}
+	return !slices.ContainsFunc(configuration, func(prefix string) bool { return strings.HasPrefix(name+"-", prefix) })
 }
 
 // configuration has the prefixes of names that NixOS gives to parts of a configuration, and that
 // can hold a number which looks like a version.
-var configuration = []string{"nixos-system-", "unit-", "X-Restart-Triggers-", "X-Reload-Triggers-"}
+var configuration = []string{"nixos-system-", "unit-", "X-Restart-Triggers-", "X-Reload-Triggers-", "etc-", "darwin-system-", "hm_"}
+
+// fileTypes end the names of configuration files such as nginx-10.conf.
+var fileTypes = []string{
+	".age", ".cfg", ".conf", ".crt", ".env", ".ini", ".json", ".pem", ".plist", ".rules", ".service", ".sh", ".toml", ".txt", ".xml", ".yaml", ".yml",
+}
 
 // outputs are the outputs whose names nixpkgs adds to a store path: all but a package's first one.
 var outputs = []string{

@@ -55,7 +55,7 @@ func TestDiff(t *testing.T) {
 		},
 		Added:   []Change{{Name: "bare", After: []string{"2"}}, {Name: "came", After: []string{"0.1"}}},
 		Removed: []Change{{Name: "gone", Before: []string{"2.0"}}},
-		Rebuilt: 1,
+		Rebuilt: 1, RebuiltNames: []string{"rebuilt"},
 		// etc, systemd's folder of units, the toplevel, a unit
 		Configuration: 4,
 	}

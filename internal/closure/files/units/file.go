@@ -1,0 +1,141 @@
+package units
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// setting names a key in a section of a unit file.
+type setting struct{ section, key string }
+
+// definition is a unit file together with its drop-ins.
+type definition struct {
+	sections map[string]bool
+	values   map[setting][]string
+}
+
+// parse reads a unit file and then its drop-ins. An empty value resets a key, and [Install] is ignored.
+func parse(texts ...string) definition {
+	d := definition{sections: map[string]bool{}, values: map[setting][]string{}}
+	for _, text := range texts {
+		section := ""
+		for line := range strings.Lines(strings.ReplaceAll(text, "\\\n", " ")) {
+			line = strings.TrimSpace(line)
+			switch {
+			case line == "" || line[0] == '#' || line[0] == ';':
+			case line[0] == '[':
+				section = strings.Trim(line, "[]")
+				if section != "Install" {
+					d.sections[section] = true
+				}
+			case d.sections[section]:
+				key, value, _ := strings.Cut(line, "=")
+				d.assign(setting{section, strings.TrimSpace(key)}, strings.TrimSpace(value))
+			}
+		}
+	}
+	return d
+}
+
+func (d definition) assign(s setting, value string) {
+	if value == "" {
+		d.values[s] = nil
+		return
+	}
+	d.values[s] = append(d.values[s], value)
+}
+
+// flag is the last value of a boolean setting.
+func (d definition) flag(section, key string, byDefault bool) bool {
+	values := d.values[setting{section, key}]
+	if len(values) == 0 {
+		return byDefault
+	}
+	return slices.Contains([]string{"1", "yes", "true", "on"}, values[len(values)-1])
+}
+
+// words returns the space-separated values of some keys.
+func (d definition) words(section string, keys ...string) (all []string) {
+	for _, key := range keys {
+		for _, value := range d.values[setting{section, key}] {
+			all = append(all, strings.Fields(value)...)
+		}
+	}
+	return all
+}
+
+// conditional reports whether systemd may decide not to start the unit.
+func (d definition) conditional() bool {
+	for s := range d.values {
+		if s.section == "Unit" && strings.HasPrefix(s.key, "Condition") {
+			return true
+		}
+	}
+	return false
+}
+
+// need is what it takes to bring a running unit up to date. A larger one includes the smaller ones.
+type need int
+
+const (
+	nothing need = iota
+	reload
+	restart
+)
+
+// descriptive are the keys of [Unit] that don't affect a running unit.
+var descriptive = []string{
+	"Description", "Documentation", "OnFailure", "OnSuccess", "OnFailureJobMode", "IgnoreOnIsolate", "StopWhenUnneeded",
+	"RefuseManualStart", "RefuseManualStop", "AllowIsolate", "CollectMode", "SourcePath",
+}
+
+var (
+	reloadTriggers = setting{"Unit", "X-Reload-Triggers"}
+	execReload     = setting{"Service", "ExecReload"}
+	mountOptions   = setting{"Mount", "Options"}
+)
+
+// needs compares two versions of a unit.
+func needs(before, after definition) need {
+	added, removed := before.lacks(after), after.lacks(before)
+	if len(added) > 1 || slices.ContainsFunc(added, after.essential) || slices.ContainsFunc(removed, before.essential) {
+		return restart
+	}
+	all := maps.Clone(before.values)
+	maps.Copy(all, after.values)
+	most := nothing
+	for s := range all {
+		was, had := before.values[s]
+		is, has := after.values[s]
+		switch {
+		case had == has && slices.Equal(was, is):
+		case s.section == "Unit" && slices.Contains(descriptive, s.key):
+		case s == reloadTriggers || s == execReload:
+			if has {
+				most = reload
+			}
+		case s == mountOptions && had && has:
+			most = reload
+		default:
+			return restart
+		}
+	}
+	return most
+}
+
+// lacks returns the sections that only the other definition has.
+func (d definition) lacks(other definition) (sections []string) {
+	for section := range other.sections {
+		if !d.sections[section] {
+			sections = append(sections, section)
+		}
+	}
+	return sections
+}
+
+// essential reports whether adding or removing a section restarts the unit, whatever else is in it.
+func (d definition) essential(section string) bool {
+	_, reloads := d.values[execReload]
+	return section != "Unit" && (section != "Service" || !reloads)
+}
