@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,22 +23,23 @@ type planFlags struct {
 	dryActivate                bool
 	out                        string
 	diff, markdown, everything bool
+	detailedExitCode           bool
 }
 
 func newPlan(p Process) *cobra.Command {
 	f := &planFlags{}
 	cmd := &cobra.Command{
-		Use:   "plan [FLAKE] [flags] [-- NIX ARGS]",
+		Use:   "plan [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show what apply would change on each host; change nothing",
-		Long: `Evaluates the map and builds its systems, as apply does, then asks all hosts in
-parallel what they run. It shows which packages, units and files change, how much apply
-would send, whether there is enough space, which steps would run, which changes need a
-reboot or restart sshd or the network, and which units fail now. It copies nothing to
-a host and changes nothing there.
+		Long: `Evaluates the map and builds its systems, as apply does, then compares them with what
+each host runs. It shows which packages, files, users and secrets change, which units
+would stop, start, restart or reload, which steps would run, which changes need a
+reboot, and how much apply would send. Anything that could not be compared is listed
+as such. It copies nothing to a host and changes nothing there.
 
-A change that several hosts have is shown once, and a terminal gets a short form; -v
-shows all. Diffs appear on a terminal, and elsewhere only with --diff. Secrets and files
-that not everybody on the host can read have none.
+A change that several hosts share is shown once, and a terminal gets a short form; -v
+shows everything. Diffs appear on a terminal, and elsewhere only with --diff. Secrets
+and files that are not world-readable on the host never get a diff.
 
 The map's checks and other commands run, here and on the hosts; --untrusted runs none.
 
@@ -45,9 +47,11 @@ The map's checks and other commands run, here and on the hosts; --untrusted runs
 file, and only to hosts that have not changed since.
 
 The exit code is 0 if apply would deploy every node, and 1 if it would fail on one:
-its host does not answer or would refuse the system, or a requirement does not hold.`,
-		Example: "  deploy-ssh plan --out fleet.plan\n  deploy-ssh apply --plan fleet.plan",
-		Args:    refAndNixArgs,
+its host does not answer or would refuse the system, or a requirement is not met.
+With --detailed-exitcode, 0 means that all hosts are up to date, and 6 that there are
+changes to deploy.`,
+		Example: "  deploy-ssh plan\n  deploy-ssh plan web\n  deploy-ssh plan --markdown --detailed-exitcode\n  deploy-ssh plan --out fleet.plan\n  deploy-ssh apply --plan fleet.plan",
+		Args:    refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.takeArguments(cmd, args)
 			return f.plan(cmd.Context(), p)
@@ -59,12 +63,12 @@ its host does not answer or would refuse the system, or a requirement does not h
 	f.addReplace()
 	f.addBuild()
 	flags.BoolVar(&f.NoBuild, "no-build", false, "build nothing; the plan shows only the path of a system that is not built")
-	flags.BoolVar(&f.dryActivate, "dry-activate", false, "ask hosts that already have the new system which units a switch would stop, restart and start (this briefly takes the host's switch lock)")
+	flags.BoolVar(&f.dryActivate, "dry-activate", false, "instead of predicting what happens to units, run the dry activation on hosts that already have the new system (this briefly takes the host's switch lock)")
 	flags.BoolVar(&f.copy.noSubstitute, "no-substitute", false, "don't count on the hosts' substituters, for apply --no-substitute")
 	flags.Var(&f.copy.delta, "delta", "estimate what patches save, for apply --delta; `WHEN` is auto (for large copies; the default), always or never")
 	rebootVar(flags, &f.reboot, "show which hosts apply --reboot would reboot, and why; `WHEN` is always, needed or never")
 	f.addNoSecrets("don't compare the secrets on the hosts, for apply --no-secrets")
-	f.addGoBack("show which hosts apply --go-back would return to their old system or secrets after a failure")
+	f.addGoBack("show which hosts apply --auto-rollback would roll back to their old system or secrets after a failure")
 	f.addLogin()
 	flags.BoolVar(&f.overwrite, "overwrite", false, "plan to deploy even if that undoes somebody else's deploy or rollback")
 	f.generations.add(flags)
@@ -72,6 +76,7 @@ its host does not answer or would refuse the system, or a requirement does not h
 	flags.StringVar(&f.out, "out", "", "write the plan to `FILE`, for apply --plan")
 	flags.BoolVar(&f.diff, "diff", false, "show all diffs, also in a pipe, a log, JSON or Markdown; files can hold tokens. --diff=false shows none on a terminal")
 	flags.BoolVar(&f.markdown, "markdown", false, "print the plan as Markdown, for a pull request's comment")
+	flags.BoolVar(&f.detailedExitCode, "detailed-exitcode", false, "exit with 6 instead of 0 if there are changes to deploy")
 	verboseVar(flags, &f.everything, "leave nothing out: all packages, files and diffs, and the sizes of each node")
 	return cmd
 }
@@ -102,7 +107,12 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 	return f.run(ctx, p, pipeline.Plan, func(run *pipeline.Pipeline, out *output) error {
 		f.chooseForm(p, out)
 		all := run.Plan(ctx, f.dryActivate, file != nil)
-		code := summarize(ctx, out, all)
+		summary := report.Summarize(all, ctx.Err() != nil, time.Since(out.began))
+		if f.detailedExitCode && summary.ExitCode == verdict.ExitGood && slices.ContainsFunc(all, report.Planned.Changes) {
+			summary.ExitCode = verdict.ExitChanges
+		}
+		out.emit(report.Record{Summary: summary})
+		code := summary.ExitCode
 		if file == nil || ctx.Err() != nil {
 			return out.exit(code)
 		}
@@ -111,7 +121,7 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 			return exitCode(verdict.ExitFailed)
 		}
 		next, words := "to apply it", []string{f.out}
-		if code != verdict.ExitGood {
+		if len(summary.Failed) > 0 {
 			next = "it has nodes that would fail, so fix them and plan again. To apply it as it is"
 		}
 		if f.targetHost != "" {

@@ -31,7 +31,7 @@ func (w *Worker) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 	node, contacted := w.job.Node, w.End() == nil
 	blank := func() report.Planned {
 		return report.Planned{
-			Node: node.Name, Host: node.Host, User: node.SSH.User, Wanted: node.Toplevel.String(), BuildHost: w.job.BuildHost,
+			Revision: w.revision(), Node: node.Name, Host: node.Host, User: node.SSH.User, Wanted: node.Toplevel.String(), BuildHost: w.job.BuildHost,
 			Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{}, LeftOut: node.LeftOut,
 		}
 	}
@@ -83,6 +83,14 @@ func (w *Worker) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 	}
 }
 
+// revision names the commit that the node's system was made from; empty without one.
+func (w *Worker) revision() string {
+	if w.job.Source == nil || w.job.Rollback != nil {
+		return ""
+	}
+	return (&host.Stamp{Revision: w.job.Source.Revisions[w.job.Node.Name]}).RevisionName()
+}
+
 // describe fills in what the probe and the plan say.
 func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions) {
 	plan := w.Plan()
@@ -109,7 +117,8 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	case v == "" && plan.Host.Valid:
 		w.warnUncompared(ctx, p, w.compareOnHost(ctx, p))
 	}
-	if w.surveyProfiles(ctx, p); w.End() != nil {
+	w.planProfiles(ctx, p)
+	if w.End() != nil {
 		return
 	}
 	p.Actions = plan.Actions()
@@ -119,7 +128,7 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	switch {
 	case !o.DryActivate || !plan.Activates || !plan.SystemDue:
 	case !plan.Host.Valid:
-		p.NoUnits = "the system is not on the host yet, and a plan copies nothing; --goal push brings it there"
+		p.NoUnits = "the system is not on the host yet; copy it there with apply --goal push"
 	default:
 		if p.Units, err = w.kind.Preview(ctx); err != nil {
 			p.NoUnits = err.Error()
@@ -151,8 +160,7 @@ func (w *Worker) survey(ctx context.Context, p *report.Planned) {
 	if w.foreseeCopy(s); w.End() != nil {
 		return
 	}
-	p.Files, err = w.compareFiles(ctx, s, p)
-	w.warnUncompared(ctx, p, err)
+	w.warnUncompared(ctx, p, w.compareFiles(ctx, s, p))
 }
 
 // surveyOf compares the closure of a wanted path with that of a path on the host; empty for its running system.

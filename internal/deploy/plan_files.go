@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/files/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -14,40 +15,89 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/action"
 )
 
-// compareFiles says how the files of the running system differ from those of the one to run; nil if there is nothing to compare.
-func (w *Worker) compareFiles(ctx context.Context, s closure.Survey, p *report.Planned) (changes *files.Changes, err error) {
+// compareFiles adds how the running system differs from the one to run, and what that means for the units.
+func (w *Worker) compareFiles(ctx context.Context, s closure.Survey, p *report.Planned) error {
 	plan := w.Plan()
 	if p.Packages == nil || plan.ToRun() == "" || plan.ToRun() == plan.Host.Running {
-		return nil, nil
+		return nil
 	}
-	dir := path.Dir(plan.ToRun())
-	after := files.System{Store: closure.FilesHere{Dir: dir}, Toplevel: plan.ToRun(), Label: p.WantedLabel, Closure: s.After}
-	if b := w.supply.buildHost(); b != nil {
-		after.Store = b.Files(dir)
-	}
-	before := files.System{Store: closure.FilesThere{Host: w.Session, Dir: dir}, Toplevel: plan.Host.Running, Label: s.Label, Closure: s.Before}
-	err = w.Session.Retry(ctx, func() (err error) {
-		changes, err = files.Compare(ctx, before, after, p.Packages.Changed)
-		return err
-	})
-	return changes, err
+	before, after := w.surveyed(s, plan.Host.Running, plan.ToRun())
+	after.Label = p.WantedLabel
+	return w.compareSystems(ctx, p, before, after)
 }
 
-// compareOnHost adds packages and files for a system that only the host has, such as the one of a rollback.
+// compareOnHost does the same for a system that only the host has, such as the one of a rollback, and adds its packages.
 func (w *Worker) compareOnHost(ctx context.Context, p *report.Planned) error {
 	plan := w.Plan()
 	if plan.ToRun() == "" || plan.Host.Running == "" || plan.ToRun() == plan.Host.Running {
 		return nil
 	}
-	return w.Session.Retry(ctx, func() error {
-		both, err := closure.FilesThere{Host: w.Session, Dir: path.Dir(plan.ToRun())}.Systems(ctx, plan.Host.Running, plan.ToRun())
-		if err != nil {
-			return err
-		}
-		p.Now.Label, p.WantedLabel, p.Packages = both[0].Label, both[1].Label, new(packages.Diff(both[0].Closure, both[1].Closure))
-		p.Files, err = files.Compare(ctx, both[0], both[1], p.Packages.Changed)
+	before, after, err := w.bothOnHost(ctx, plan.Host.Running, plan.ToRun())
+	if err != nil {
+		return err
+	}
+	p.Now.Label, p.WantedLabel = before.Label, after.Label
+	p.Packages = new(packages.Diff(before.Closure, after.Closure))
+	return w.compareSystems(ctx, p, before, after)
+}
+
+func (w *Worker) compareSystems(ctx context.Context, p *report.Planned, before, after files.System) error {
+	comparison, err := w.compare(ctx, before, after, p.Packages)
+	if err != nil {
+		return err
+	}
+	p.Files = comparison.Changes
+	if !w.Plan().Activates {
+		return nil
+	}
+	if !comparison.HasUnits() {
+		p.Predicted = &units.Prediction{Unknown: []string{"the unit files of the two systems could not be compared"}}
+		return nil
+	}
+	var state units.Host
+	err = w.Session.Retry(ctx, func() (err error) {
+		state, err = w.hostStore(before.Toplevel).Units(ctx)
 		return err
 	})
+	if err == nil {
+		p.Predicted = new(comparison.Predict(state))
+	} else if !w.lost(ctx, err) {
+		p.Predicted = &units.Prediction{Unknown: []string{"could not find out which units run: " + err.Error()}}
+	}
+	return nil
+}
+
+func (w *Worker) compare(ctx context.Context, before, after files.System, changes *packages.Changes) (c *files.Comparison, err error) {
+	err = w.Session.Retry(ctx, func() (err error) {
+		c, err = files.Compare(ctx, before, after, changes.Changed)
+		return err
+	})
+	return c, err
+}
+
+func (w *Worker) hostStore(storePath string) closure.FilesThere {
+	return closure.FilesThere{Host: w.Session, Dir: path.Dir(storePath)}
+}
+
+// surveyed describes the two closures of a survey: the old one on the host, and the new one where it was built.
+func (w *Worker) surveyed(s closure.Survey, old, wanted string) (before, after files.System) {
+	before = files.System{Store: w.hostStore(wanted), Toplevel: old, Label: s.Label, Closure: s.Before, Sizes: s.Sizes}
+	after = files.System{Store: closure.FilesHere{Dir: path.Dir(wanted)}, Toplevel: wanted, Closure: s.After, Sizes: s.Sizes}
+	if b := w.supply.buildHost(); b != nil {
+		after.Store = b.Files(path.Dir(wanted))
+	}
+	return before, after
+}
+
+func (w *Worker) bothOnHost(ctx context.Context, old, wanted string) (before, after files.System, err error) {
+	err = w.Session.Retry(ctx, func() error {
+		both, err := w.hostStore(wanted).Systems(ctx, old, wanted)
+		if err == nil {
+			before, after = both[0], both[1]
+		}
+		return err
+	})
+	return before, after, err
 }
 
 // filesToPut returns the steps that may put a file, and what the host has there now. A deploy reads the checks of steps after the

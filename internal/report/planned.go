@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/files/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -39,6 +40,8 @@ type Planned struct {
 	Wanted      string `json:"wanted,omitempty"`
 	WantedLabel string `json:"wantedLabel,omitempty"`
 	Built       bool   `json:"built"`
+	// Revision is the commit of the flake, with "-dirty" if files differed; empty without one.
+	Revision string `json:"revision,omitempty"`
 	// BuildHost names the machine whose store has the closure in place of the deployer's; else empty.
 	BuildHost string `json:"buildHost,omitempty"`
 	// WantedSpecialisation is the specialisation that would run; empty for the base system.
@@ -56,7 +59,7 @@ type Planned struct {
 	Size     *SizeChange       `json:"size,omitempty"`
 	Copy     *ToCopy           `json:"copy,omitempty"`
 	Space    *Space            `json:"space,omitempty"`
-	// Files are the differences in /etc, the units and what these refer to; nil if they were not compared.
+	// Files are the differences in all other store paths; nil if they were not compared.
 	Files *files.Changes `json:"files,omitempty"`
 	// Puts are the files that steps would change.
 	Puts []files.Change `json:"puts,omitempty"`
@@ -68,6 +71,9 @@ type Planned struct {
 	Steps []steps.Planned `json:"steps,omitempty"`
 	// LeftOut names what --untrusted has left out. The record then speaks only of the system.
 	LeftOut []string `json:"leftOut,omitempty"`
+	// Predicted is what the activation would do to units, going by the unit files and the units that run; nil if the systems
+	// were not compared, or if nothing is activated.
+	Predicted *units.Prediction `json:"predictedUnits,omitempty"`
 	// Units is the result of a dry activation; nil without one. If one was requested, NoUnits
 	// says why there is none.
 	Units   *Units `json:"units,omitempty"`
@@ -88,6 +94,9 @@ type Planned struct {
 func (p Planned) Unbuildable() bool {
 	return p.Verdict == verdict.EvalFailed || p.Verdict == verdict.BuildFailed
 }
+
+// Changes reports whether an apply would change something on the host.
+func (p Planned) Changes() bool { return p.Verdict == "" || p.Verdict == verdict.Updated }
 
 // PlannedSecret is a secret that the host doesn't have as wanted. Nothing here depends on its text.
 type PlannedSecret struct {

@@ -43,7 +43,7 @@ func alertsOf(n Planned) (all []string) {
 	if n.Renaming != "" {
 		all = append(all, n.Renaming)
 	}
-	parts := "new " + strings.Join(n.NeedsReboot, ", ")
+	parts := "new " + bootParts(n.NeedsReboot)
 	if slices.Contains(n.NeedsReboot, "kernel") {
 		parts = "new kernel" + kernelVersions(n)
 	}

@@ -12,22 +12,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 )
 
-// files shows which files of the system change.
-func (p *page) files(n Planned, verbose bool) {
-	if n.Files == nil {
-		return
-	}
-	for i := range n.Files.Changed {
-		p.file(&n.Files.Changed[i])
-	}
-	p.tally("hashes", len(n.Files.Rehashed), "file or unit differs only in store paths", "files and units differ only in store paths")
-	if verbose {
-		for _, name := range n.Files.Rehashed {
-			p.entries = append(p.entries, entry{label: "hashes in", text: name, kind: item})
-		}
-	}
-}
-
 // weighty are packages whose versions matter on every host.
 var weighty = []string{"linux", "systemd", "openssh", "openssl", "glibc"}
 
@@ -56,11 +40,8 @@ func byWeight(list []packages.Change, changes *files.Changes) []packages.Change 
 
 // file adds a file. Hosts have the same change if they gain and lose the same lines. In whole diffs the lines around these
 // must be the same, too: a setting means something else in another block.
-func (p *page) file(c *files.Change) {
-	e := entry{label: "file", text: fileWords(*c), kind: fileLine, file: c}
-	if c.Kind == files.Unit {
-		e.label = "unit"
-	}
+func (p *page) file(label, text string, c *files.Change) {
+	e := entry{label: label, text: Printable(text), kind: fileLine, file: c}
 	var key strings.Builder
 	key.WriteString(e.text + "\n" + c.Rest + "\n")
 	for _, line := range hunkLines(c.Unified) {
@@ -74,36 +55,50 @@ func (p *page) file(c *files.Change) {
 
 var withheldWords = map[files.Withheld]string{
 	files.Private: "private, not shown", files.Secret: "secret, not shown", files.Large: "too large to show", files.Binary: "binary",
-	files.ManyFiles: "a folder, not compared", files.Unread: "not read",
+	files.Unread: "not shown", files.Encrypted: "encrypted",
 }
 
 // fileWords is a line such as "nginx.conf +2 −1 (nginx.service)".
 func fileWords(c files.Change) string {
-	text := c.Name
-	if c.State != files.Changed || c.Added+c.Removed == 0 {
-		text += " " + string(c.State)
-	}
-	if c.Added > 0 {
-		text += fmt.Sprintf(" +%d", c.Added)
-	}
-	if c.Removed > 0 {
-		text += fmt.Sprintf(" −%d", c.Removed)
-	}
-	const mostUsers = 3
-	remarks := []string{strings.Join(c.UsedBy, ", "), c.Note, withheldWords[c.Withheld]}
-	switch {
-	case c.Kind == files.Put:
+	remarks := []string{someUsers(c.UsedBy), c.Note, withheldWords[c.Withheld]}
+	if c.Kind == files.Put {
 		remarks[0] = "step " + remarks[0]
-	case len(c.UsedBy) > mostUsers:
-		remarks[0] = fmt.Sprintf("%s and %d more", c.UsedBy[0], len(c.UsedBy)-1)
 	}
 	if c.Package != "" {
 		remarks = append(remarks, "from "+c.Package)
 	}
-	if remarks = slices.DeleteFunc(remarks, func(s string) bool { return s == "" }); len(remarks) > 0 {
-		text += " (" + strings.Join(remarks, "; ") + ")"
+	return nameAndExtent(c.Name, c) + bracketed(remarks...)
+}
+
+// nameAndExtent is the name of a file, and how much of it changes.
+func nameAndExtent(name string, c files.Change) string {
+	if c.State != files.Changed || c.Added+c.Removed == 0 {
+		name += " " + string(c.State)
 	}
-	return Printable(text)
+	if c.Added > 0 {
+		name += fmt.Sprintf(" +%d", c.Added)
+	}
+	if c.Removed > 0 {
+		name += fmt.Sprintf(" −%d", c.Removed)
+	}
+	return name
+}
+
+func someUsers(users []string) string {
+	const most = 3
+	if len(users) > most {
+		return fmt.Sprintf("%s and %d more", users[0], len(users)-1)
+	}
+	return strings.Join(users, ", ")
+}
+
+// bracketed joins the remarks that are not empty, to follow a name.
+func bracketed(remarks ...string) string {
+	remarks = slices.DeleteFunc(slices.Clone(remarks), func(s string) bool { return s == "" })
+	if len(remarks) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(remarks, "; ") + ")"
 }
 
 // hunkLines are the lines of a diff without its two titles.
@@ -224,9 +219,17 @@ func withDiffs(p Planned) *Planned {
 		}
 		return changes
 	}
-	if p.Puts = reveal(p.Puts); p.Files != nil {
-		p.Files = new(*p.Files)
-		p.Files.Changed = reveal(p.Files.Changed)
+	revealAll := func(c *files.Changes) *files.Changes {
+		if c == nil {
+			return nil
+		}
+		c = new(*c)
+		c.Changed = reveal(c.Changed)
+		return c
+	}
+	p.Puts, p.Files, p.Profiles = reveal(p.Puts), revealAll(p.Files), slices.Clone(p.Profiles)
+	for i := range p.Profiles {
+		p.Profiles[i].Files = revealAll(p.Profiles[i].Files)
 	}
 	return &p
 }

@@ -71,7 +71,7 @@ func sections(pages []*page) []*section {
 	keysOf := func(p *page, change func(string) string) []string {
 		keys, seen := make([]string, len(p.entries)), map[string]int{}
 		for i, e := range p.entries {
-			key := e.label + "\x00" + change(cmp.Or(e.key, e.text))
+			key := e.label + e.remark + "\x00" + change(cmp.Or(e.key, e.text))
 			if v := p.node.Verdict; e.kind == detail || v != "" && v != verdict.Updated && v != verdict.Unchanged {
 				key = p.node.Node + "\x00" + key
 			}

@@ -3,68 +3,137 @@ package report
 import (
 	"fmt"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
 )
 
-// longestComment leaves some of the 65,536 characters that GitHub takes in a comment.
-const longestComment = 60_000
-
-// markdown is the plan for a pull request's comment. Every text of a host or a map stands in a code block, where no tag, link or
-// mention means anything.
+// markdown is the plan for a pull request's comment: the alerts, a table of all hosts, and the changes of each group of hosts.
 func (v *planView) markdown() string {
 	var blocks []string
-	v.eachSection(func(title, body string, files []*common) {
-		block, diffs := fenced("text", flow("", title, "  ", v.on.width)+body), ""
-		for _, c := range files {
-			diffs += v.diffs[c]
-		}
-		if diffs != "" {
-			block += "<details><summary>Diffs</summary>\n\n" + fenced("diff", diffs) + "</details>\n\n"
-		}
-		blocks = append(blocks, block)
-	})
-	var b strings.Builder
-	fmt.Fprintf(&b, "### deploy-ssh plan: %d of %s would change", v.changing, Counted(len(v.all), "node"))
-	if n := len(v.sum.Failed); n > 0 {
-		fmt.Fprintf(&b, ", %d would fail", n)
-	}
-	b.WriteString("\n\n")
-	if all := alerts(v.all); len(all) > 0 {
-		b.WriteString(fenced("diff", "! "+strings.Join(all, "\n! ")+"\n")) // which GitHub shows in orange
-	}
-	b.WriteString(fenced("text", Table(v.table(), unlimited)+"\n"+flow("", v.ending(), "", v.on.width)))
 	if len(v.failed) > 0 {
-		blocks = append([]string{fenced("text", v.on.failures(v.failed))}, blocks...)
-	}
-	for i, block := range blocks {
-		// The diffs have been fitted, but for the markup around them.
-		if v.diffs != nil && !v.All && b.Len()+len(block) > longestComment+5000 {
-			fmt.Fprintf(&b, "This comment has no room for %s.\n\n", Counted(len(blocks)-i, "more part"))
-			v.short = true
-			break
+		var nodes []string
+		for _, r := range v.failed {
+			nodes = append(nodes, r.Node)
 		}
-		b.WriteString(block)
+		blocks = append(blocks, collapsed(spans(nodes), ": no plan", fenced("text", v.on.failures(v.failed)), true))
 	}
+	v.eachSection(func(title sectionTitle, rows []row) {
+		var body strings.Builder
+		for _, r := range rows {
+			label := strings.TrimLeft(r.label, " ")
+			nesting := r.label[:len(r.label)-len(label)]
+			text := prose(r.sentence())
+			if r.laidOut {
+				text = prose(strings.Join(strings.Fields(r.text), " "))
+			}
+			fmt.Fprintf(&body, "%s- **%s** %s\n", nesting, prose(label), text)
+			if diff := v.diffs[r.file]; diff != "" {
+				body.WriteString("\n" + fenced("diff", diff))
+			}
+		}
+		blocks = append(blocks, collapsed(title.nodes, title.rest, body.String(), false))
+	})
+
+	var revisions []string
+	for _, n := range v.all {
+		revisions = append(revisions, n.Revision)
+	}
+	head := "### " + prose(strings.TrimSuffix(v.ending(), ".")) + "\n\n" + revisionLine(revisions)
+	if all := alerts(v.all); len(all) > 0 {
+		head += "> [!WARNING]\n"
+		for _, alert := range all {
+			head += "> - " + prose(alert) + "\n"
+		}
+		head += "\n"
+	}
+	most := longestComment + 5000 // the diffs have been fitted, but for the markup around them
+	if v.diffs == nil || v.All {
+		most = unlimited
+	}
+	text, complete := comment(head+markdownTable(v.overview()), blocks, most)
+	v.short = v.short || !complete
 	if hint := v.hint(); hint != "" {
-		b.WriteString(strings.NewReplacer("-v", "`plan -v`", "--diff", "`plan --diff`").Replace(hint) + ".\n")
+		text += strings.NewReplacer("-v", "`plan -v`", "--diff", "`plan --diff`", " marked with …", ".").Replace(hint) + "\n"
 	}
-	return b.String()
+	return text
 }
 
-// fenced is a code block that no line of its text can end.
-func fenced(language, text string) string {
-	longest, run := 2, 0
-	for _, r := range text {
-		if run++; r != '`' {
-			run = 0
+// overview has a row for all hosts with the same figures.
+func (v *planView) overview() [][]string {
+	var same []shared
+	cells := map[string][]string{}
+	for _, n := range v.all {
+		row := []string{rowWord(n), packageSums(n), changedFiles(n), unitSums(n), toSend(toCopy(n))}
+		key := strings.Join(row, "\x00")
+		same, cells[key] = share(same, n.Node, key, key), row
+	}
+	rows := [][]string{{"Hosts", "Plan", "Packages", "Other changes", "Units", "To send"}}
+	for _, s := range same {
+		rows = append(rows, append([]string{spans(s.nodes)}, cells[s.key]...))
+	}
+	return rows
+}
+
+// sum is a number and what it counts.
+type sum struct {
+	count int
+	words string
+}
+
+func sums(all ...sum) string {
+	var words []string
+	for _, s := range all {
+		if s.count > 0 {
+			words = append(words, fmt.Sprintf("%d %s", s.count, s.words))
 		}
-		longest = max(longest, run)
 	}
-	fence := strings.Repeat("`", longest+1)
-	return fence + language + "\n" + strings.TrimRight(text, "\n") + "\n" + fence + "\n\n"
+	return strings.Join(words, ", ")
 }
 
-// resultsMarkdown is the summary of a deploy for a pull request's comment.
-func (t *Text) resultsMarkdown(s Summary) string {
-	plain := Text{results: t.results, goal: t.goal}
-	return fenced("text", plain.resultsText(s))
+func packageSums(n Planned) string {
+	c := n.Packages
+	if c == nil {
+		return ""
+	}
+	return sums(sum{len(c.Changed), "changed"}, sum{len(c.Added), "added"}, sum{len(c.Removed), "removed"}, sum{c.Rebuilt, "rebuilt"})
+}
+
+func changedFiles(n Planned) string {
+	all := []*files.Changes{n.Files}
+	for _, p := range n.Profiles {
+		all = append(all, p.Files)
+	}
+	changed, uncompared := len(n.Puts)+len(n.Secrets), 0
+	for _, c := range all {
+		if c == nil {
+			continue
+		}
+		changed += len(c.Items)
+		uncompared += len(c.Uncompared)
+		for _, file := range c.Changed {
+			if !file.Summarized {
+				changed += max(file.More, 1)
+			}
+		}
+	}
+	return sums(sum{changed, "changed"}, sum{uncompared, "not compared"})
+}
+
+func unitSums(n Planned) string {
+	u := expectedUnits(n)
+	if u == nil {
+		return ""
+	}
+	e := effectsOf(*u)
+	text := sums(
+		sum{len(e.restart) + len(e.onDemand) + len(u.Dependents) - len(u.StayDown), "to restart"}, sum{len(e.reload), "to reload"},
+		sum{len(e.start), "to start"}, sum{len(e.stop) + len(u.StayDown), "to stop"},
+	)
+	switch {
+	case len(u.Unknown) == 0:
+		return text
+	case text == "":
+		return "unknown"
+	}
+	return text + ", maybe more"
 }

@@ -13,23 +13,18 @@ func onlyProfiles(n Planned) bool {
 }
 
 // profiles shows those that would be activated.
-func (p *page) profiles(n Planned) {
+func (p *page) profiles(n Planned, verbose bool) {
 	for _, one := range n.Profiles {
 		title := fmt.Sprintf("%s (%s of %s)", one.Name, one.Kind, cmp.Or(one.User, n.User))
 		if one.Generation > 0 {
-			p.line("profile", "%s goes back to generation %d", title, one.Generation)
+			p.line("profile", "%s rolls back to generation %d", title, one.Generation)
 		} else {
 			p.line("profile", "%s %s", title, one.Why)
-		}
-		if c := one.Packages; c != nil {
-			p.packages("  changed", c.Changed)
-			p.packages("  added", c.Added)
-			p.packages("  removed", c.Removed)
-			p.tally("  config", c.Configuration, "changed path", "changed paths")
 		}
 		if one.Copy != nil {
 			p.details(func() { p.line("  copy", "%s", copyWords(*one.Copy)) })
 		}
+		p.contents("  ", one.Packages, one.Files, verbose)
 	}
 }
 

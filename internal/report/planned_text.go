@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -36,6 +35,8 @@ type entry struct {
 	count int
 	one   string
 	file  *files.Change
+	// remark follows a list.
+	remark string
 }
 
 type entryKind int
@@ -50,6 +51,8 @@ const (
 	item
 	fileLine
 	tally
+	// fact is one of a list that even the shortest form has: units, users, secrets and the like.
+	fact
 )
 
 // labelWidth is the width of the column of labels.
@@ -107,7 +110,7 @@ func (p *page) changing(n Planned, verbose bool) {
 	if p.what = actionWords(n.Actions); !onlyProfiles(n) && (n.Now == nil || !n.Now.NoSystem) {
 		p.system(n, verbose)
 	}
-	p.profiles(n)
+	p.profiles(n, verbose)
 	p.secrets(n)
 	p.steps(n)
 	p.wayBack(n)
@@ -135,24 +138,8 @@ func (p *page) system(n Planned, verbose bool) {
 	}
 	p.removals(n)
 	if !n.Built && n.Packages == nil {
-		p.line("packages", "unknown: the system is not built")
+		p.line("changes", "unknown: the system is not built, so packages, files and units were not compared")
 	}
-	if c := n.Packages; c != nil {
-		p.details(func() {
-			p.line("packages", "%d changed, %d added, %d removed, %d rebuilt", len(c.Changed), len(c.Added), len(c.Removed), c.Rebuilt)
-		})
-		p.packages("changed", byWeight(c.Changed, n.Files))
-		p.packages("added", c.Added)
-		p.packages("removed", c.Removed)
-		if c.Configuration > 0 && (n.Files == nil || len(n.Files.Changed)+len(n.Files.Rehashed) == 0) {
-			where := ": units, scripts, /etc"
-			if n.Files != nil {
-				where = ", but /etc and the units stay the same"
-			}
-			p.tally("config", c.Configuration, "changed path"+where, "changed paths"+where)
-		}
-	}
-	p.files(n, verbose)
 	p.details(func() {
 		if s := n.Size; s != nil {
 			p.line("size", "%s", sizeWords(*s))
@@ -167,6 +154,7 @@ func (p *page) system(n Planned, verbose bool) {
 			p.line("space", "%s", spaceWords(*s))
 		}
 	})
+	p.contents("", n.Packages, n.Files, verbose)
 	p.units(n)
 }
 
@@ -178,12 +166,12 @@ func (p *page) remarks(n Planned) {
 	if n.Verdict == verdict.Unchanged && len(n.LeftOut) == 0 && len(n.NeedsReboot) == 0 && len(n.Warnings) == 0 && len(n.Steps) == 0 && (n.Now == nil || len(n.Now.FailedUnits) == 0) {
 		return
 	}
-	what := "as wanted"
+	what := "up to date"
 	if len(n.LeftOut) > 0 {
 		what = sameSystem
 	}
 	if n.Verdict == verdict.Updated {
-		what = beside(n) + "; the system is as wanted"
+		what = beside(n) + "; the system is up to date"
 	}
 	p.what = what
 	p.removals(n)
@@ -197,9 +185,9 @@ func (p *page) remarks(n Planned) {
 func (p *page) wayBack(n Planned) {
 	switch n.GoesBack {
 	case "system":
-		p.line("goes back", "to its old system if the activation or a unit fails")
+		p.line("rollback", "to the old system if the activation or a unit fails")
 	case "secrets":
-		p.line("goes back", "to its old secrets if a unit fails with the new ones")
+		p.line("rollback", "to the old secrets if a unit fails with the new ones")
 	}
 }
 
@@ -209,7 +197,7 @@ func (p *page) reboot(n Planned) {
 	case n.Reboot != "":
 		p.line("reboot", "yes: %s", n.Reboot)
 	case len(n.NeedsReboot) > 0:
-		p.line("reboot", "advised for the new %s", strings.Join(n.NeedsReboot, ", "))
+		p.line("reboot", "needed for the new %s", bootParts(n.NeedsReboot))
 	}
 	for _, s := range n.DuringReboot {
 		p.line("meanwhile", "%s: %s", s.Title(), s.Command)
@@ -232,7 +220,7 @@ func (p *page) refused(n Planned) {
 		p.line("next", "%s", n.Next)
 	}
 	for _, c := range n.Commands {
-		p.labelled(Printable(c.Purpose), Printable(c.Line))
+		p.labelled(Printable(c.Label()), Printable(c.Line))
 	}
 }
 
@@ -256,7 +244,7 @@ func (p *page) steps(n Planned) {
 		lines[i].key = all.String()
 	}
 	for i := range n.Puts {
-		p.file(&n.Puts[i])
+		p.file("file", fileWords(n.Puts[i]), &n.Puts[i])
 	}
 }
 
@@ -267,8 +255,8 @@ func (p *page) secrets(n Planned) {
 		words string
 		state host.SecretState
 	}{
-		{"place", host.SecretMissing}, {"change", host.SecretChanged}, {"set the owner and mode of", host.SecretLate},
-		{"replace the unproven", host.SecretUnproven}, {"remove", host.SecretExtra},
+		{"add", host.SecretMissing}, {"update", host.SecretChanged}, {"set the owner and mode of", host.SecretLate},
+		{"rewrite the unconfirmed", host.SecretUnproven}, {"remove", host.SecretExtra},
 	} {
 		var names []string
 		for _, s := range n.Secrets {
@@ -291,7 +279,7 @@ func (p *page) secrets(n Planned) {
 func (p *page) state(n Planned) {
 	if n.Now != nil {
 		if len(n.Now.FailedUnits) > 0 {
-			p.line("failed now", "%s", strings.Join(n.Now.FailedUnits, ", "))
+			p.line("failing", "%s", strings.Join(n.Now.FailedUnits, ", "))
 		}
 		if len(n.Now.Restarting) > 0 && !slices.Contains(n.Warnings, n.Now.Restarts()) {
 			p.line("warning", "%s", n.Now.Restarts())
@@ -305,37 +293,5 @@ func (p *page) state(n Planned) {
 	}
 	for _, w := range n.Warnings {
 		p.line("warning", "%s", w)
-	}
-}
-
-func (p *page) packages(label string, list []packages.Change) {
-	for _, c := range list {
-		p.entries = append(p.entries, entry{label: label, text: packageWords(c), kind: item})
-	}
-}
-
-func (p *page) units(n Planned) {
-	if n.NoUnits != "" {
-		p.line("units", "unknown: %s", n.NoUnits)
-	}
-	u := n.Units
-	if u == nil {
-		return
-	}
-	none := true
-	for _, kind := range []struct {
-		word  string
-		names []string
-	}{{"stop", u.Stop}, {"restart", u.Restart}, {"reload", u.Reload}, {"start", u.Start}, {"change but keep running:", u.Kept}} {
-		if len(kind.names) > 0 {
-			p.items("units", append([]string{"would " + kind.word + " " + kind.names[0]}, kind.names[1:]...))
-			none = false
-		}
-	}
-	switch {
-	case u.Systemd:
-		p.line("units", "would restart systemd")
-	case none:
-		p.line("units", "would stop, restart, reload and start none")
 	}
 }

@@ -27,7 +27,7 @@ func TestSystems(t *testing.T) {
 		n    Planned
 		want string
 	}{
-		{"as wanted", Planned{Now: seen(path(a, "web-1"), "1"), Wanted: path(a, "web-1"), WantedLabel: "1"}, "web-1, as wanted"},
+		{"as wanted", Planned{Now: seen(path(a, "web-1"), "1"), Wanted: path(a, "web-1"), WantedLabel: "1"}, "web-1, up to date"},
 		{"another name", Planned{Now: seen(path(a, "web-1"), "1"), Wanted: path(b, "web-2"), WantedLabel: "2"}, "web-1 → web-2"},
 		{"another label", Planned{Now: seen(path(a, "web"), "1"), Wanted: path(b, "web"), WantedLabel: "2"}, "web (1) → web (2)"},
 		{"another hash alone", Planned{Now: seen(path(a, "web-1"), "1"), Wanted: path(b, "web-1"), WantedLabel: "1"}, "web-1, 0a1b2c3d → 9z8y7x6w"},
@@ -62,17 +62,17 @@ func TestUpdatesOfAWantedSystem(t *testing.T) {
 		}
 		secrets.Secrets = append(secrets.Secrets, planned)
 	}
-	want := `a (a): take steps; the system is as wanted
+	want := `a (a): run steps; the system is up to date
   after       certificate (it expires): will run: renew
 
-b (b): as wanted
+b (b): up to date
   after       certificate (it expires): check passes
 
-c (c): place secrets; the system is as wanted
-  secrets     would place token, key
-  secrets     would change db-password
+c (c): update secrets; the system is up to date
+  secrets     would add token, key
+  secrets     would update db-password
   secrets     would set the owner and mode of late
-  secrets     would replace the unproven left
+  secrets     would rewrite the unconfirmed left
   secrets     would remove old-token
   secrets     would restart, if active: postgresql.service, web.service
 
@@ -81,7 +81,7 @@ a     update     -           -         -     -
 b     unchanged  -           -         -     -
 c     update     -           -         -     -
 
-2 of 3 nodes would change, 1 as wanted, in 0.0s
+Plan: 2 hosts to update, 1 up to date.
 `
 	if diff := cmp.Diff(want, plannedText([]Planned{node("a", verdict.Updated, steps.Runs), node("b", verdict.Unchanged, steps.Holds), secrets}, Summary{}, screen{width: 0})); diff != "" {
 		t.Errorf("-want +got\n%s", diff)

@@ -30,14 +30,16 @@ const (
 
 // cut says what a form of a plan leaves out.
 type cut struct {
-	// packages and files bound each list of a section.
-	packages, files int
-	// details leaves out those of all nodes, if there are several, and the files that packages bring.
+	// packages, files and facts bound each list of a section; 0 facts means all.
+	packages, files, facts int
+	// details leaves out those of all nodes, if there are several, and the files of minor interest.
 	details bool
 	// table has one row for all nodes with the same plan.
 	table bool
 	// minor leaves out the packages and tallies of all sections but the first. The table counts packages.
 	minor bool
+	// recap leaves out all details and tallies.
+	recap bool
 }
 
 // mostNamed is how many packages of each kind, and how many files, the longest form names.
@@ -65,6 +67,8 @@ type planView struct {
 	changing, good int
 
 	cut cut
+	// isRecap is set for the summary before a question. It joins the hosts on which a file changes, however it does.
+	isRecap bool
 	// diffs has the diffs that are shown, laid out.
 	diffs map[*common]string
 	// shown are the files that the last layout has named, and short is set if it has left something out.
@@ -99,15 +103,57 @@ func (f PlanForm) text(all []Planned, s Summary, on screen) string {
 	case f.Diffs == AllDiffs:
 		v.cut.files = unlimited
 	case terminal && v.changing > 1:
-		return v.fit(v.plain, rows, 2*screenRows, screenRows/2)
+		return v.forPrompt(v.fit(v.plain, rows, 2*screenRows, screenRows/2))
 	case terminal:
-		return v.fit(v.plain, rows, 4*screenRows, 2*screenRows)
+		return v.forPrompt(v.fit(v.plain, rows, 4*screenRows, 2*screenRows))
 	}
-	layout := v.plain
 	if f.Markdown {
-		layout = v.markdown
+		return v.fit(v.markdown, nil, 0, 0)
 	}
-	return v.fit(layout, nil, 0, 0)
+	return v.forPrompt(v.fit(v.plain, nil, 0, 0))
+}
+
+// promptRows is what a small terminal shows above a question.
+const promptRows = screenRows - 1
+
+// recaps are the forms of the summary before a question, from long to short.
+var recaps = []cut{
+	{packages: 12, files: 12, facts: 20},
+	{packages: 6, files: 8, facts: 12, table: true},
+	{packages: 3, files: 5, facts: 8, table: true, minor: true},
+	{packages: 2, files: 3, facts: 4, table: true, minor: true},
+	{packages: 1, files: 1, facts: 2, table: true, minor: true},
+}
+
+// forPrompt makes sure that the screen above a question has what matters. A plan that is too long for it loses its details or,
+// if that is not enough, ends with a summary.
+func (v *planView) forPrompt(text string) string {
+	if !v.Prompt || height(text, v.on.width) <= promptRows {
+		return text
+	}
+	if !v.All {
+		v.cut.recap = true
+		if brief := v.plain(); height(brief, v.on.width) <= promptRows {
+			return brief
+		}
+		v.cut.recap = false
+	}
+	long, hint := v.sectionsText(), v.hint()
+	summary := &planView{PlanForm: PlanForm{Diffs: NoDiffs}, on: v.on, all: v.all, sum: v.sum, isRecap: true}
+	summary.sort()
+	var recap string
+	for _, cut := range recaps {
+		cut.details, cut.recap = true, true
+		summary.cut = cut
+		recap = "Summary (the details are above):\n" + strings.ReplaceAll(summary.sectionsText(), "\n\n", "\n") + "\n" + summary.closing("")
+		if height(recap, v.on.width) <= promptRows {
+			break
+		}
+	}
+	if hint != "" {
+		long += flow("", hint, "", v.on.width) + "\n"
+	}
+	return long + recap
 }
 
 // wholeDiffs reports whether diffs have all their context.
@@ -133,6 +179,11 @@ func (v *planView) sort() {
 		default:
 			p.refused(n)
 		}
+		for i, e := range p.entries {
+			if v.isRecap && e.kind == fileLine {
+				p.entries[i].key = ""
+			}
+		}
 		if p.what != "" || len(p.entries) > 0 {
 			pages = append(pages, p)
 		}
@@ -152,7 +203,7 @@ func (v *planView) fit(layout func() string, size func(string) int, room, forDif
 			if rows[c] == nil && c.diff != "" && v.Diffs != NoDiffs {
 				rows[c] = v.diffRows(c)
 			}
-			if size != nil && c.file.Package == "" {
+			if size != nil && !c.file.Minor() {
 				wanted += measure(rows[c])
 			}
 		}
@@ -165,7 +216,10 @@ func (v *planView) fit(layout func() string, size func(string) int, room, forDif
 		v.cut = cuts[i+1]
 	}
 	slices.SortStableFunc(v.shown, func(a, b *common) int {
-		return cmp.Or(cmp.Compare(a.file.Package, b.file.Package), len(rows[a])-len(rows[b]))
+		if a.file.Minor() != b.file.Minor() {
+			return a.file.Rank() - b.file.Rank()
+		}
+		return len(rows[a]) - len(rows[b])
 	})
 	v.diffs = map[*common]string{}
 	const fewest = 6
@@ -192,7 +246,7 @@ func (v *planView) diffRows(c *common) []string {
 	context := 3
 	switch {
 	case v.Markdown:
-		return []string{PrintableLines(c.diff)}
+		return []string{PrintableLines(strings.Join(hunkLines(c.diff), "\n"))}
 	case v.wholeDiffs():
 		context = unlimited
 	case v.changing > 1:
@@ -201,17 +255,48 @@ func (v *planView) diffRows(c *common) []string {
 	return diffRows(c.diff, v.on.width, v.on.colours, context)
 }
 
-// plain is the plan as text. Its end is what stays on a screen, so the alerts stand there.
+// plain is the plan as text.
 func (v *planView) plain() string {
+	sections := v.sectionsText()
+	return sections + v.closing(v.hint())
+}
+
+func (v *planView) sectionsText() string {
 	var b strings.Builder
-	v.eachSection(func(title, body string, _ []*common) { b.WriteString(flow("", title, "  ", v.on.width) + body + "\n") })
+	v.eachSection(func(title sectionTitle, rows []row) {
+		b.WriteString(flow("", Printable(title.nodes+title.rest), "  ", v.on.width))
+		for _, r := range rows {
+			b.WriteString(v.rowText(r))
+		}
+		b.WriteString("\n")
+	})
+	return b.String()
+}
+
+func (v *planView) rowText(r row) string {
+	head := "  " + padded(r.label, labelWidth)
+	tooLong := func(word string) bool { return columns(word) >= v.on.width-len(indent) }
+	switch {
+	case r.laidOut:
+		return head + r.text + "\n"
+	case r.list != nil && r.text == "" && !slices.ContainsFunc(r.list, tooLong):
+		return head + commaList(r.list, v.on.width) + "\n"
+	case r.file != nil && r.file.diff != "" && v.diffs[r.file] == "" && v.Diffs != NoDiffs:
+		return flow(head, r.text+" …", indent, v.on.width) // the hint says how to see it
+	}
+	return flow(head, r.sentence(), indent, v.on.width) + v.diffs[r.file]
+}
+
+// closing is what stays on a screen, so the alerts are there.
+func (v *planView) closing(hint string) string {
+	var b strings.Builder
 	b.WriteString(Table(v.table(), unlimited) + "\n" + v.on.failures(v.failed))
 	for _, alert := range alerts(v.all) {
 		for line := range strings.Lines(flow("! ", alert, "  ", v.on.width)) {
 			b.WriteString(v.on.colours.Unknown(strings.TrimSuffix(line, "\n")) + "\n")
 		}
 	}
-	return b.String() + flow("", strings.TrimPrefix(v.hint()+"\n"+v.ending(), "\n"), "", v.on.width)
+	return b.String() + flow("", strings.TrimPrefix(hint+"\n"+v.ending(), "\n"), "", v.on.width)
 }
 
 // hint says how to see what the last layout lacks.
@@ -219,101 +304,130 @@ func (v *planView) hint() string {
 	hidden := slices.ContainsFunc(v.shown, func(c *common) bool { return c.diff != "" && v.diffs[c] == "" })
 	switch {
 	case hidden && v.Diffs == NoDiffs && v.short:
-		return "-v shows all changes, and --diff the lines that change"
+		return "Use -v to list all changes, and --diff to see the changed lines."
 	case hidden && v.Diffs == NoDiffs:
-		return "--diff shows the lines that change"
+		return "Use --diff to see the changed lines."
 	case hidden:
-		return "-v shows all changes, and the lines of the files with …"
+		return "Use -v to see all changes, including the diffs of the files marked with …"
 	case v.short:
-		return "-v shows all changes"
+		return "Use -v to list all changes."
 	}
 	return ""
 }
 
-// eachSection lays out the sections that have something to say, and names the files in each.
-func (v *planView) eachSection(show func(title, body string, files []*common)) {
+// sectionTitle names hosts, and then says in our own words what would happen to them.
+type sectionTitle struct{ nodes, rest string }
+
+// eachSection lays out the sections that have something to say.
+func (v *planView) eachSection(show func(title sectionTitle, rows []row)) {
 	v.shown, v.short = nil, false
 	told := map[*page]bool{}
 	for i, s := range v.sections {
-		from := len(v.shown)
-		body := v.body(s, v.cut.minor && i > 0)
+		rows := v.rows(s, v.cut.minor && i > 0)
 		first := s.pages[0]
-		if body == "" && (s.shares || len(s.pages) > 1) {
+		if len(rows) == 0 && (s.shares || len(s.pages) > 1) {
 			continue
 		}
-		title := fmt.Sprintf("%s (%s): %s", first.node.Node, login(first.node.User, first.node.Host)+by(first.node.Elevate), first.what)
+		title := sectionTitle{fmt.Sprintf("%s (%s)", first.node.Node, login(first.node.User, first.node.Host)+by(first.node.Elevate)), ": " + first.what}
 		alike := !slices.ContainsFunc(s.pages, func(p *page) bool { return p.what != first.what })
 		news := slices.ContainsFunc(s.pages, func(p *page) bool { return !told[p] })
 		switch {
 		case len(s.pages) > 1 && alike && news:
-			title = spans(s.nodes()) + ": " + first.what
+			title.nodes = spans(s.nodes())
 		case len(s.pages) > 1 || !news && !v.All:
-			title = spans(s.nodes()) + ":"
+			title = sectionTitle{spans(s.nodes()), ":"}
 			if !news {
-				title += " also"
+				title.rest += " also"
 			}
 		}
 		for _, p := range s.pages {
 			told[p] = told[p] || alike
 		}
-		show(Printable(title), body, v.shown[from:])
+		show(title, rows)
 	}
 }
 
-// body lays out the entries of a section.
-func (v *planView) body(s *section, minor bool) string {
-	var b strings.Builder
-	line := func(label, text string) {
-		b.WriteString(flow("  "+padded(label, labelWidth), text, indent, v.on.width))
+// row is a labelled line of a section, as text or Markdown shows it.
+type row struct {
+	label string
+	// text follows the list, if there is one.
+	list    []string
+	text    string
+	laidOut bool
+	file    *common
+}
+
+func (r row) sentence() string {
+	if r.list == nil {
+		return r.text
 	}
-	labelled := func(label, text string) { fmt.Fprintf(&b, "  %-*s%s\n", labelWidth, label, text) }
-	details := v.All || len(s.pages) == 1 && !s.shares && (!v.cut.details || v.changing == 1)
+	return Printable(strings.Join(r.list, ", ")) + bracketed(r.text)
+}
+
+// rows chooses what the present cut shows of a section.
+func (v *planView) rows(s *section, minor bool) (rows []row) {
+	details := v.All || len(s.pages) == 1 && !s.shares && (!v.cut.details || v.changing == 1) && !v.cut.recap && !v.Markdown
 	for entries := s.entries; len(entries) > 0; {
 		e, run := entries[0], 1
-		for run < len(entries) && entries[run].kind == e.kind && (e.kind == fileLine || e.kind == item && entries[run].label == e.label) {
+		for run < len(entries) && e.continuedBy(entries[run].entry) {
 			run++
 		}
 		switch {
-		case e.kind == detail && !details, e.label == versionLabel && details && len(s.pages) == 1:
+		case e.kind == detail && !details, e.label == versionLabel && details && len(s.pages) == 1, e.kind == tally && v.cut.recap:
 		case minor && (e.kind == item || e.kind == tally):
 			v.short = true
 		case e.kind == item:
-			var words []string
-			for _, one := range entries[:min(run, v.cut.packages)] {
-				words = append(words, one.text)
-			}
-			if run > len(words) {
-				words, v.short = append(words, fmt.Sprintf("and %d more", run-len(words))), true
-			}
-			labelled(e.label, commaList(words, v.on.width))
+			rows = append(rows, v.listRow(entries[:run], v.cut.packages))
+		case e.kind == fact:
+			rows = append(rows, v.listRow(entries[:run], cmp.Or(v.cut.facts, unlimited)))
 		case e.kind == fileLine:
-			named := 0
-			for _, one := range entries[:run] {
-				if named < v.cut.files && (one.file.Package == "" || !v.cut.details) {
-					if text := one.text; one.diff != "" && v.diffs[one] == "" && v.Diffs != NoDiffs && !v.Markdown {
-						line(one.label, text+" …") // the hint says how to see it
-					} else {
-						line(one.label, text)
-					}
-					if named, v.shown = named+1, append(v.shown, one); !v.Markdown {
-						b.WriteString(v.diffs[one])
-					}
-				}
-			}
-			if rest := entries[named:run]; len(rest) > 0 {
-				v.short = true
-				line("files", moreFiles(rest))
-			}
+			rows = append(rows, v.fileRows(entries[:run])...)
 		case e.kind == tally:
-			line(e.label, e.tallied())
-		case e.kind == laidOut:
-			labelled(e.label, e.text)
+			rows = append(rows, row{label: e.label, text: e.tallied()})
 		default:
-			line(e.label, e.text)
+			rows = append(rows, row{label: e.label, text: e.text, laidOut: e.kind == laidOut})
 		}
 		entries = entries[run:]
 	}
-	return b.String()
+	return rows
+}
+
+// continuedBy reports whether two entries belong to one list.
+func (e entry) continuedBy(next entry) bool {
+	isList := e.kind == item || e.kind == fact
+	return e.kind == next.kind && (e.kind == fileLine || (isList && e.label == next.label && e.remark == next.remark))
+}
+
+func (v *planView) listRow(entries []*common, most int) row {
+	r := row{label: entries[0].label, text: entries[0].remark}
+	for _, e := range entries[:min(len(entries), most)] {
+		r.list = append(r.list, e.text)
+	}
+	if more := len(entries) - len(r.list); more > 0 {
+		r.list = append(r.list, fmt.Sprintf("and %d more", more))
+		v.short = true
+	}
+	return r
+}
+
+func (v *planView) fileRows(entries []*common) (rows []row) {
+	var rest []*common
+	for _, e := range entries {
+		// Files of minor interest give way to others, but are named if there is nothing else.
+		givesWay := e.file.Minor() && v.cut.details && (!entries[0].file.Minor() || e.file.Package != "")
+		if len(rows) >= v.cut.files || givesWay {
+			rest = append(rest, e)
+			continue
+		}
+		rows = append(rows, row{label: e.label, text: e.text, file: e})
+		v.shown = append(v.shown, e)
+	}
+	if len(rest) > 0 {
+		v.short = true
+		label := entries[0].label
+		rows = append(rows, row{label: strings.TrimSuffix(label, strings.TrimSpace(label)) + "files", text: moreFiles(rest)})
+	}
+	return rows
 }
 
 // moreFiles counts files that are not named.
@@ -347,16 +461,23 @@ func (c *common) tallied() string {
 	return fmt.Sprintf("%d %s", c.count, c.text)
 }
 
+func rowWord(n Planned) string {
+	if n.Verdict == verdict.Unchanged && len(n.LeftOut) > 0 {
+		return sameSystem
+	}
+	return planWord(n)
+}
+
 // table has a row for each node, or for each plan.
 func (v *planView) table() [][]string {
 	rows := [][]string{{"NODE", "PLAN", "GENERATION", "PACKAGES", "SIZE", "SEND"}}
-	const fewRows = 8
+	fewRows := 8
+	if v.cut.recap {
+		fewRows = 2
+	}
 	nodes, joins := map[string][]string{}, v.cut.table && len(v.all) > fewRows
 	for _, n := range v.all {
-		word := planWord(n)
-		if n.Verdict == verdict.Unchanged && len(n.LeftOut) > 0 {
-			word = sameSystem
-		}
+		word := rowWord(n)
 		if n.Verdict != "" {
 			word = v.on.colours.Of(n.Verdict, word)
 		}
@@ -376,24 +497,40 @@ func (v *planView) table() [][]string {
 	for _, row := range rows[1:] {
 		if names := nodes[row[1]]; joins && len(names) > 1 {
 			if row[0], v.short = spans(names), true; columns(row[0]) > longestNames {
-				row[0] = Counted(len(names), "node")
+				row[0] = Counted(len(names), "host")
 			}
 		}
 	}
 	return rows
 }
 
+// counts says how many hosts would change, such as "Plan: 4 hosts to update, 2 up to date".
+func (v *planView) counts() string {
+	same := matching(v.all[0].LeftOut)
+	switch {
+	case v.good == len(v.all):
+		return fmt.Sprintf("No changes: %s %s", Counted(v.good, "host"), same)
+	case v.good == 0:
+		return fmt.Sprintf("Plan: %s to update", Counted(v.changing, "host"))
+	}
+	return fmt.Sprintf("Plan: %s to update, %d %s", Counted(v.changing, "host"), v.good, same)
+}
+
 // ending is the last line.
 func (v *planView) ending() string {
-	s, leftOut := v.sum, v.all[0].LeftOut
-	end := fmt.Sprintf("%d of %s would change, %d %s, in %s", v.changing, Counted(len(v.all), "node"), v.good, matching(leftOut), duration(s.Seconds))
-	fails := "apply would fail on"
-	if len(leftOut) > 0 { // the cause may be a rule of --untrusted, which apply doesn't have
-		fails = "no plan for"
+	end := v.counts() + "."
+	if len(v.sum.Skipped) > 0 {
+		end += " Skipped as offline: " + someNodes(v.sum.Skipped) + "."
 	}
-	end += clause("skipped:", someNodes(s.Skipped)) + clause(fails, spans(s.Failed))
-	if s.Interrupted {
-		return "interrupted: " + end
+	switch {
+	case len(v.sum.Failed) == 0:
+	case len(v.all[0].LeftOut) > 0: // the cause may be a rule of --untrusted, which apply doesn't have
+		end += " There is no plan for " + spans(v.sum.Failed) + "."
+	default:
+		end += " Apply would fail on " + spans(v.sum.Failed) + "."
+	}
+	if v.sum.Interrupted {
+		return "Interrupted. " + end
 	}
 	return end
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/files/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -62,7 +63,18 @@ func updatedFleet() (all []Planned) {
 		}
 		n.Files.Rehashed = strings.Fields(strings.Repeat("some.service ", 60+i))
 		n.Files.Disrupted = []files.Disruption{{Unit: "dhcpcd.service", Role: files.Network, Action: files.Restart}, {Unit: "sshd.service", Role: files.SSHD, Action: files.Restart}}
+		n.Revision, n.Files.Rebuilt = "0123456789abcdef0123456789abcdef01234567", 60+i
+		restarted := []string{"dhcpcd.service", own.Name + ".service", "sshd.service"}
+		n.Predicted = &units.Prediction{Stop: restarted, Start: restarted}
 		all = append(all, n)
+	}
+	return all
+}
+
+func withFewFiles(all []Planned) []Planned {
+	for _, n := range all {
+		n.Files.Changed = n.Files.Changed[:len(n.Files.Changed)-28]
+		n.Packages.Changed = n.Packages.Changed[:4]
 	}
 	return all
 }
@@ -74,7 +86,7 @@ func TestAnUpdateOfTwelveHostsFitsTwoScreens(t *testing.T) {
 		t.Errorf("%d rows", rows)
 	}
 	golden(t, "testdata/plan-update.txt", []byte(text))
-	golden(t, "testdata/plan-update.md", []byte(PlanForm{Markdown: true, Diffs: AllDiffs}.text(updatedFleet()[8:11], Summary{}, terminal)))
+	golden(t, "testdata/plan-update.md", []byte(PlanForm{Markdown: true, Diffs: AllDiffs}.text(withFewFiles(updatedFleet()[8:11]), Summary{}, terminal)))
 	all := PlanForm{All: true}.text(updatedFleet(), Summary{}, terminal)
 	for word, want := range map[string]int{"library149 ": 1, "systemd-29.service": 1, "+gzip on": 9, "\n  size ": 12, " more": 0, "-v shows": 0} {
 		if got := strings.Count(all, word); got != want {
@@ -134,22 +146,11 @@ func TestAHostsTextStaysText(t *testing.T) {
 	n.Warnings, n.Reboot, n.NeedsReboot = []string{evil}, evil, []string{evil}
 	all := []Planned{n, {Node: "b", Verdict: verdict.Unreachable, Reason: evil}}
 	text := PlanForm{Markdown: true, Diffs: AllDiffs}.text(all, Summary{}, screen{})
-	// CommonMark ends a block at a line of as many backticks, after up to three blanks.
-	fence, inside := "", 0
-	for line := range strings.Lines(text) {
-		switch bare := strings.TrimSpace(line); {
-		case fence == "" && strings.HasPrefix(line, "```"):
-			fence = strings.TrimRight(bare, "texdif")
-		case fence != "" && strings.HasPrefix(bare, fence) && strings.Trim(bare, "`") == "":
-			fence = ""
-		case fence != "":
-			inside += strings.Count(line, "@octocat")
-		case strings.ContainsAny(line, "@`") || strings.Contains(line, "FORGED"):
-			t.Errorf("outside of a code block: %q", line)
-		}
+	if bare := outsideOfCode(text); strings.ContainsAny(bare, "@`") || strings.Contains(bare, "FORGED") || strings.Contains(bare, "<img") {
+		t.Errorf("outside of code:\n%s", bare)
 	}
 	onScreen := PlanForm{}.text(all, Summary{}, screen{width: 80})
-	if fence != "" || inside < 5 || strings.ContainsAny(text+onScreen, "\x1b\r") || regexp.MustCompile("(?m)^[#`<@]").MatchString(onScreen) {
+	if strings.Count(text, "@octocat") < 5 || strings.ContainsAny(text+onScreen, "\x1b\r") || regexp.MustCompile("(?m)^[#`<@]").MatchString(onScreen) {
 		t.Errorf("%s\n%s", text, onScreen)
 	}
 }

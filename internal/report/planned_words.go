@@ -49,11 +49,11 @@ func beside(n Planned) string {
 	case !acts(n) && len(n.Secrets) == 0 && len(n.RemovedGenerations) > 0:
 		return "remove old generations"
 	case !acts(n):
-		return "place secrets"
+		return "update secrets"
 	case !has(n.Actions, verdict.ActSecrets):
-		return "take steps"
+		return "run steps"
 	}
-	return "place secrets, take steps"
+	return "update secrets, run steps"
 }
 
 func has(actions []verdict.Action, a verdict.Action) bool {
@@ -66,12 +66,17 @@ func has(actions []verdict.Action, a verdict.Action) bool {
 }
 
 func actionWords(actions []verdict.Action) string {
-	words := map[verdict.Action]string{verdict.ActCopy: "copy", verdict.ActSecrets: "place secrets", verdict.ActActivate: "activate", verdict.ActProfiles: "activate profiles", verdict.ActSteps: "finish the steps of an earlier deploy", verdict.ActBootEntry: "make the boot entry", verdict.ActReboot: "reboot"}
+	words := map[verdict.Action]string{verdict.ActCopy: "copy", verdict.ActSecrets: "update secrets", verdict.ActActivate: "activate", verdict.ActProfiles: "activate profiles", verdict.ActSteps: "finish the steps of an earlier deploy", verdict.ActBootEntry: "make the boot entry", verdict.ActReboot: "reboot"}
 	var all []string
 	for _, a := range actions {
 		all = append(all, words[a])
 	}
 	return strings.Join(all, ", ")
+}
+
+// bootParts names the parts of a system that only a reboot brings.
+func bootParts(parts []string) string {
+	return strings.NewReplacer("kernel-params", "kernel parameters", "kernel-modules", "kernel modules").Replace(strings.Join(parts, ", "))
 }
 
 func systems(n Planned) string {
@@ -83,7 +88,7 @@ func systems(n Planned) string {
 	case n.Now != nil && n.Wanted != "" && (n.Now.Base == n.Wanted || n.Now.Running == n.Wanted && n.WantedSpecialisation != ""):
 		return named(n.Wanted, n.WantedLabel) + ", the same base"
 	case n.Now != nil && n.Now.Running == n.Wanted:
-		return now + ", as wanted"
+		return now + ", up to date"
 	case n.Wanted == "":
 		return now
 	}

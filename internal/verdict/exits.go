@@ -15,7 +15,8 @@ func Exits() []Exit {
 		{ExitUsage, "usage, map or settings error; no host was changed"},
 		{ExitUnknown, "no node failed, but the result of one is unknown"},
 		{ExitDegraded, "no node failed, but units failed on one"},
-		{ExitDrift, "only from status: a host is not as wanted"},
+		{ExitDrift, "only from status: a host is out of date"},
+		{ExitChanges, "only from plan --detailed-exitcode: no node would fail, and there are changes to deploy"},
 		{ExitInterrupted, "interrupted"},
 	}
 }

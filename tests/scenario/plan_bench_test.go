@@ -55,7 +55,7 @@ func BenchmarkPlan(b *testing.B) {
 			}
 			turn := func() (ours, theirs time.Duration) {
 				if ours = plan("deploy-ssh plan --diff", "+two"); *otherProgram != "" {
-					theirs = plan("other plan", "2 of 2 nodes would change")
+					theirs = plan("other plan --diff", "+two")
 				}
 				return ours, theirs
 			}

@@ -280,7 +280,7 @@ func (w *planner) describes(t *testing.T) {
 	}
 	text := w.call(t, "plan .#all --out all.plan", verdict.ExitFailed)
 	has(t, text.Stdout, "web1 (root@web1): copy, activate, make the boot entry", "generation  1 → 2", "tool 1.0 → 1.1",
-		"closed  unreachable  web1 port 1 refuses", "1 of 3 nodes would change, 1 as wanted")
+		"closed  unreachable  web1 port 1 refuses", "Plan: 1 host to update, 1 up to date.")
 	for line := range strings.Lines(text.Stdout) {
 		if len([]rune(line)) > 81 && strings.Contains(strings.TrimSpace(line), " ") {
 			t.Errorf("longer than 80 columns: %q", line)
@@ -295,6 +295,9 @@ func (w *planner) describes(t *testing.T) {
 	}
 	if now := w.state(t, w.web2); now != web2 {
 		t.Errorf("the plan left something on web2 (-before +after):\n%s", cmp.Diff(web2, now))
+	}
+	for args, code := range map[string]int{".#nodes": verdict.ExitChanges, ".#nodes --on web2": verdict.ExitGood, ".#all": verdict.ExitFailed} {
+		w.call(t, "plan --detailed-exitcode "+args, code)
 	}
 	if p := w.plans(t, ".#all --no-build --on web1", verdict.ExitGood)["web1"]; !p.Built || p.Copy == nil {
 		t.Errorf("what is built already is not known with --no-build: %+v", p)
@@ -343,7 +346,7 @@ func (w *planner) files(t *testing.T) {
 		{"writable by others", "cp good.plan x.plan; chmod 666 x.plan", "--plan x.plan", "users other than its owner"},
 		{"another user's", "cp good.plan x.plan; chmod 600 x.plan; chown 1234 x.plan", "--plan x.plan", "another user"},
 		{"a map beside it", "", ".#nodes --plan good.plan", "the plan names its map"},
-		{"nodes beside it", "", "--plan good.plan --on web1", "--on with --plan"},
+		{"nodes beside it", "", "--plan good.plan --on web1", "can't be used with --plan"},
 		{"a build", "", "--plan good.plan --goal build", "built"},
 		{"arguments for Nix", "", "--plan good.plan -- --refresh", "without arguments for Nix"},
 	} {
@@ -450,6 +453,9 @@ func (w *planner) dry(t *testing.T) {
 	if p.Units == nil || p.NoUnits != "" || !slices.Contains(slices.Concat(p.Units.Restart, p.Units.Start, p.Units.Stop), "nginx.service") {
 		t.Errorf("units %+v, %q", p.Units, p.NoUnits)
 	}
+	if u := p.Predicted; u == nil || p.Units == nil || fmt.Sprint(u.Stop, u.Start, u.Restart, u.Reload) != fmt.Sprint(p.Units.Stop, p.Units.Start, p.Units.Restart, p.Units.Reload) {
+		t.Errorf("predicted %+v, but the dry activation says %+v", u, p.Units)
+	}
 	if p.Copy == nil || p.Copy.Missing != 0 || fmt.Sprint(p.Actions) != "[activate boot-entry]" {
 		t.Errorf("%v, to copy %+v", p.Actions, p.Copy)
 	}
@@ -528,5 +534,5 @@ func (w *planner) status(t *testing.T) {
 	if run := web1.LastRun; run == nil || run.Name != "boot" || run.State != "ended" || run.ExitStatus != "0" || run.System != web1.Running {
 		t.Errorf("web1's last run: %+v", run)
 	}
-	has(t, w.call(t, "status .#nodes -v", verdict.ExitGood).Stdout, "web1  as wanted  3", "booted: ", "generation 1 of ", "(wanted, runs, boots)")
+	has(t, w.call(t, "status .#nodes -v", verdict.ExitGood).Stdout, "web1  up to date  3", "booted: ", "generation 1 of ", "(wanted, runs, boots)")
 }

@@ -81,9 +81,9 @@ func (p *Plan) movedSincePlan() string {
 	case secrets != "":
 		return secrets
 	case p.Rollback != nil && p.Host.Chosen != planned.Wanted:
-		return fmt.Sprintf("it would go back to %s (in the plan: %s)", cmp.Or(p.Host.Chosen, "no generation"), planned.Wanted)
+		return fmt.Sprintf("it would roll back to %s (in the plan: %s)", cmp.Or(p.Host.Chosen, "no generation"), planned.Wanted)
 	case p.Rollback != nil && len(planned.Profiles) == 1 && p.Target(planned.Profiles[0].Name).Wanted != planned.Profiles[0].Wanted:
-		return "its profile " + planned.Profiles[0].Name + " would go back to another generation than in the plan"
+		return "its profile " + planned.Profiles[0].Name + " would roll back to another generation than in the plan"
 	// A host that is as wanted by now stays as it is, whoever changed it. So a plan that was applied
 	// in part can be applied again. It must be the same machine.
 	case p.AsWanted != "" && (p.End == nil || p.End.Verdict.Good()) && planned.Now.MachineID == p.Host.MachineID:

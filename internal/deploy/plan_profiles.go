@@ -1,0 +1,68 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// planProfiles adds the profiles that an apply would activate, with what changes in them and what the host lacks of them.
+func (w *Worker) planProfiles(ctx context.Context, p *report.Planned) {
+	plan := w.Plan()
+	for _, t := range plan.DueProfiles() {
+		if w.End() != nil || !plan.ActivatesProfiles() {
+			return
+		}
+		one := report.PlannedProfile{Name: t.Name, Kind: string(t.Kind), User: t.User, Wanted: t.Wanted, Generation: t.Chosen, Why: t.Difference}
+		err := w.compareProfile(ctx, &one, plan.Host.ProfileNamed(t.Name).Package)
+		if err != nil && !errors.Is(err, closure.ErrNotBuilt) && !w.lost(ctx, err) {
+			p.Warnings = append(p.Warnings, "could not find out what would change in the profile "+t.Name+": "+err.Error())
+		}
+		p.Profiles = append(p.Profiles, one)
+	}
+}
+
+// compareProfile compares a profile with the package that the host has now, if any.
+func (w *Worker) compareProfile(ctx context.Context, p *report.PlannedProfile, current string) error {
+	plan := w.Plan()
+	differs := current != "" && p.Wanted != "" && current != p.Wanted
+	var before, after files.System
+	var err error
+	switch {
+	case plan.Rollback == nil:
+		s, err := w.surveyOf(ctx, p.Wanted, cmp.Or(current, os.DevNull))
+		if err != nil {
+			return err
+		}
+		p.Copy = toCopy(s)
+		if !plan.BuildsOnHost {
+			w.foreseeCopy(s)
+		}
+		if s.Before == nil {
+			return nil
+		}
+		before, after = w.surveyed(s, current, p.Wanted)
+	case !differs:
+		return nil
+	default:
+		if before, after, err = w.bothOnHost(ctx, current, p.Wanted); err != nil {
+			return err
+		}
+	}
+	p.Packages = new(packages.Diff(before.Closure, after.Closure))
+	if !differs || w.End() != nil {
+		return nil
+	}
+	comparison, err := w.compare(ctx, before, after, p.Packages)
+	if err != nil {
+		return err
+	}
+	p.Files = comparison.Changes
+	return nil
+}
