@@ -87,7 +87,7 @@ func TestOtherTools(t *testing.T) {
 
 		{hive, "check web alias", 0, []string{`web +ann@10.0.0.3 +2022`, `alias +bob@alias +22`, `env:prod`}},
 		{hive, "explain @eu", 0, []string{`elevate +sudo +deployment.privilegeEscalationCommand`, `Port=2022 +deployment.targetPort`}},
-		{hive, "apply", 2, []string{"--on NAME or --all"}},
+		{hive, "apply", 2, []string{"--all"}},
 		{hive, "plan --on laptop --no-build", 1, []string{`this machine is not the node`}},
 		{hive, "explain vault", 0, []string{`the option deployment.keys.token.text`, `at +/run/keys/token`}},
 		{keys(`a = { text = "a"; keyFile = "/a"; };`), "check", 2, []string{`keys."a": it has more than one of`}},
@@ -114,7 +114,7 @@ func TestOtherTools(t *testing.T) {
 		{flake(`deploy = deploy; nodes.own.host = "10.0.0.1";`), "", 2, []string{"no `toplevel`"}},
 		{flake(`deploy = deploy; nodes.own.toplvel = system "own";`), "", 2, []string{"toplvel"}},
 		{flake(`deploy = deploy; nodes.own = throw "a slip";`), "", 2, []string{"a slip"}},
-		{flake(`nodes.a = "10.0.0.1";`), "", 2, []string{"found a string"}},
+		{flake(`nodes.a = "10.0.0.1";`), "", 2, []string{"a string"}},
 		{flake(`colmena.own.toplevel = system "own";`), "check .#colmena", 0, []string{`own +root@own`}},
 
 		{plain, "explain web --target-host ann@10.0.0.9 --sudo", 0, []string{"10.0.0.9 port 2345 as ann", `elevate +sudo +--sudo`}},

@@ -3,13 +3,9 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
@@ -96,31 +92,6 @@ func profileGenerations(want nodemap.Profile, has host.Profile) (p report.Profil
 		notes = append(notes, "the profile "+want.Name+" "+why)
 	}
 	return p, notes
-}
-
-// surveyProfiles adds those that an apply would activate, with their packages and what the host lacks of them.
-func (w *Worker) surveyProfiles(ctx context.Context, p *report.Planned) {
-	plan := w.Plan()
-	for _, t := range plan.DueProfiles() {
-		if w.End() != nil || !plan.ActivatesProfiles() {
-			return
-		}
-		one := report.PlannedProfile{Name: t.Name, Kind: string(t.Kind), User: t.User, Wanted: t.Wanted, Generation: t.Chosen, Why: t.Difference}
-		if plan.Rollback == nil { // there the host has named the package
-			switch s, err := w.surveyOf(ctx, t.Wanted, cmp.Or(plan.Host.ProfileNamed(t.Name).Package, os.DevNull)); {
-			case err == nil:
-				if one.Copy = toCopy(s); s.Before != nil {
-					one.Packages = new(packages.Diff(s.Before, s.After))
-				}
-				if !plan.BuildsOnHost {
-					w.foreseeCopy(s)
-				}
-			case !errors.Is(err, closure.ErrNotBuilt) && !w.lost(ctx, err):
-				p.Warnings = append(p.Warnings, "could not find out what would change in the profile "+t.Name+": "+err.Error())
-			}
-		}
-		p.Profiles = append(p.Profiles, one)
-	}
 }
 
 // profilesBuilt reports whether the deployer's store has the packages of all profiles.

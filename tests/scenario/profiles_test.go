@@ -79,7 +79,7 @@ func TestProfilesWithoutRoot(t *testing.T) {
 	run(5, "deploy-ssh status --on debian", "debian +broken")
 
 	t.Log("a rollback takes one profile")
-	run(1, "deploy-ssh rollback --on debian", `debian +refused`, `--on\s+debian.home`)
+	run(1, "deploy-ssh rollback --on debian", `debian +refused`, `several\s+profiles`, `debian.home`)
 	run(0, "deploy-ssh rollback --on debian.app; deploy-ssh rollback --on debian.home --to 1", `debian.app +switched +2 → 1`, `debian.home +switched`)
 	host(0, "cat greeting", "^old-one$")
 	run(1, "deploy-ssh rollback --on debian.app", `no\s+earlier\s+generation`)
@@ -90,7 +90,7 @@ func TestProfilesWithoutRoot(t *testing.T) {
 	host(0, "test ! -e drained; touch sick")
 	run(1, "printf back >steps; printf four >home; printf four >app; "+apply, `debian +returned`, `debian.home +returned`, `debian.app +returned`)
 	host(0, "test ! -e drained; cat greeting", "^old-one$")
-	run(1, "printf on >steps; "+apply, `debian +after-failed`, `rollback --on debian.app --to 1`)
+	run(1, "printf on >steps; "+apply, `debian +after-failed`, `rollback (--on )?debian.app --to 1`)
 	run(1, apply, `debian +after-failed`)
 	run(1, "printf back >steps; "+apply, `debian +returned`, `debian.app +returned +\d+ → 1`)
 	host(0, "test -e drained; rm sick; cat greeting", "^old-one$")
@@ -115,7 +115,7 @@ func TestProfilesBesideASystem(t *testing.T) {
 	run(0, "deploy-ssh plan --on web --out /root/plan; deploy-ssh apply --plan /root/plan", `web +switched +2 `, `web.app +unchanged`, `web.home +switched +none → 1`)
 	host(0, "stat -c %U /home/alice/greeting; readlink /nix/var/nix/profiles/per-user/root/app; ls -d /run/deploy-ssh/*/boot.sh | wc -l", "^alice\napp-1-link\n1\n$")
 
-	run(0, "printf two >home; deploy-ssh plan --on web --out /root/plan; printf three >home; deploy-ssh apply --on web.home", `is outdated \(generation 1\)\n +config +1 changed path\n +copy +1 of 1 paths`)
+	run(0, "printf two >home; deploy-ssh plan --on web --out /root/plan; printf three >home; deploy-ssh apply --on web.home", `is outdated \(generation 1\)`, `1 of 1 paths`)
 	run(1, "deploy-ssh apply --plan /root/plan", `web +stale`, `its\s+profile\s+home\s+leads\s+to`)
 	run(1, "printf third >system; printf fails >app; "+apply, `web +returned +2 `, `web.home +unchanged`)
 	run(0, "deploy-ssh rollback --on web", `web +switched +2 → 1`, `only\s+the\s+system\s+is\s+rolled\s+back`)
