@@ -57,7 +57,7 @@ func (w *Worker) Status(ctx context.Context) func() report.Status {
 // advise adds the next step for a host that did not answer, or that is broken.
 func (w *Worker) advise(s *report.Status) {
 	if s.Verdict != "" {
-		s.Next = w.judge(w.tools.Call).Next
+		s.Next = w.judge(advice.Call{}).Next
 		return
 	}
 	if s.Condition != report.Broken {

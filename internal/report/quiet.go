@@ -12,7 +12,7 @@ var routineNotes = []string{
 	"lost the connection and reconnected",
 	"lost the connection during the switch and reconnected",
 	"connected on the second attempt",
-	"paths went whole instead of as patches",
+	"paths were sent in full instead of as patches",
 	"sending everything in one command failed",
 }
 

@@ -67,8 +67,9 @@ func (p Progress) fromNix() bool {
 
 func (p Progress) routine() bool {
 	activating := p.Phase == Switch || p.Phase == Finalize || p.Phase == Tidy || p.Phase == ProfilePhase
-	// The summary names failed units, with their cause.
-	warning := strings.Contains(strings.ToLower(p.Text), "warning") && !strings.HasPrefix(p.Text, "warning: the following units failed")
+	// The result covers these two: it names failed units, and a user's activation that has failed again on the second try.
+	judged := strings.HasPrefix(p.Text, "warning: the following units failed") || strings.HasPrefix(p.Text, "warning: user activation for")
+	warning := !judged && strings.Contains(strings.ToLower(p.Text), "warning")
 	return p.FromHost && activating && !warning
 }
 
