@@ -53,8 +53,8 @@ func (c Call) without(names ...string) Call { return c.filter(false, names) }
 
 // selectsOnly reports whether the call has named this node and no other.
 func (c Call) selectsOnly(node string) bool {
-	on := c.only("on").Flags
-	return len(on) == 1 && slices.Equal(on[0].Words, []string{"--on", node})
+	selection := c.only("on", "exclude").Flags
+	return len(selection) == 1 && slices.Equal(selection[0].Words, []string{"--on", node})
 }
 
 // line calls a verb on a node, with the call's arguments and more. Without a node, the flags select the nodes.

@@ -28,3 +28,17 @@ func TestForBroken(t *testing.T) {
 		}
 	}
 }
+
+// A retry needs no earlier report if one node was named, but must not add a profile that was excluded.
+func TestRetryOfOneNode(t *testing.T) {
+	on, exclude := Flag{"on", []string{"--on", "web"}}, Flag{"exclude", []string{"--exclude", "web.home"}}
+	for want, flags := range map[string][]Flag{
+		"deploy-ssh apply web": {on},
+		"deploy-ssh apply --on web --exclude web.home --retry-failed": {on, exclude},
+	} {
+		call := Call{Verb: "apply", Flags: flags, Repeats: true, Retries: true, Bare: func(string) bool { return true }}
+		if got := again(Case{Node: "web", Call: call}).Line; got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
