@@ -216,7 +216,7 @@ func TestFromDeployer(t *testing.T) {
 		{nodemap.Check{URL: server.URL + "/slow", Timeout: nodemap.Duration(time.Second)}, steps.Answer{Saw: "no answer within 1s"}},
 		{nodemap.Check{Port: port}, steps.Answer{Holds: true, Saw: "open"}},
 		{nodemap.Check{Port: closed.Addr().(*net.TCPAddr).Port}, steps.Answer{Saw: "dial tcp " + closed.Addr().String() + ": connect: connection refused"}},
-		{nodemap.Check{Fact: "url", Args: map[string]string{"url": server.URL}, Is: json.RawMessage(`{"status":200}`)}, steps.Answer{Holds: true, Saw: "as wanted"}},
+		{nodemap.Check{Fact: "url", Args: map[string]string{"url": server.URL}, Is: json.RawMessage(`{"status":200}`)}, steps.Answer{Holds: true, Saw: "as expected"}},
 	} {
 		tt.check.On = "deployer"
 		got, err := a.Ask(t.Context(), []nodemap.Check{tt.check})
