@@ -32,7 +32,7 @@ func TestOutputHasNoPassword(t *testing.T) {
 		var text bytes.Buffer
 		Run(t.Context(), Process{
 			Args: append(strings.Fields(verb), "git+"+url+"#nodes"), Dir: t.TempDir(), Stdout: &text, Stderr: &text,
-			Env: []string{"PATH=" + bin + ":/usr/bin:/bin", "TMPDIR=" + t.TempDir(), "HOME=" + t.TempDir()},
+			Env: []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "TMPDIR=" + t.TempDir(), "HOME=" + t.TempDir()},
 		})
 		got := text.String()
 		if strings.Contains(got, "t0ps") || !strings.Contains(got, "fetching 'https://xxxxx@git.example") || !strings.Contains(got, "unable to download 'https://xxxxx@git.example") {

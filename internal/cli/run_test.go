@@ -48,7 +48,7 @@ func TestOutputThatCannotBeWritten(t *testing.T) {
 		var errs bytes.Buffer
 		code := Run(t.Context(), Process{
 			Args: strings.Fields(verb + " --store-path web=" + pathA), Dir: t.TempDir(), Stdout: full{}, Stderr: &errs,
-			Env: []string{"PATH=" + bin + ":/usr/bin:/bin", `DEPLOY_SSH_NODES={"nodes":{"web":{"host":"127.0.0.1","options":["Port=1"]}}}`, "TMPDIR=" + t.TempDir()},
+			Env: []string{"PATH=" + bin + ":" + os.Getenv("PATH"), `DEPLOY_SSH_NODES={"nodes":{"web":{"host":"127.0.0.1","options":["Port=1"]}}}`, "TMPDIR=" + t.TempDir()},
 		})
 		if code != verdict.ExitFailed || !strings.Contains(errs.String(), "writing the output: no space left") {
 			t.Errorf("%s: exit code %d\n%s", verb, code, errs.String())

@@ -39,7 +39,7 @@ func TestWithoutFlake(t *testing.T) {
 		{args: "--store-path web=" + pathA, nodes: `DEPLOY_SSH_NODES={"nodes":{"web":{"hots":"a"}}}`, err: []string{"hots", "host"}},
 	} {
 		var out, errs bytes.Buffer
-		code := Run(t.Context(), Process{Args: strings.Fields(tt.args), Env: []string{"PATH=" + bin + ":/usr/bin:/bin", tt.nodes}, Dir: t.TempDir(), Stdout: &out, Stderr: &errs})
+		code := Run(t.Context(), Process{Args: strings.Fields(tt.args), Env: []string{"PATH=" + bin + ":" + os.Getenv("PATH"), tt.nodes}, Dir: t.TempDir(), Stdout: &out, Stderr: &errs})
 		if code != verdict.ExitUsage {
 			t.Errorf("%s: exit code %d\n%s%s", tt.args, code, out.String(), errs.String())
 		}

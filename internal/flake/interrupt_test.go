@@ -15,7 +15,7 @@ import (
 // An interrupted evaluation ends all its processes.
 func TestInterruptedEvaluation(t *testing.T) {
 	store := nixtest.New(t)
-	ref := store.Flake(t, `{ nodes = let slow = name: { inherit name; toplevel = system (builtins.readFile (system "slow" { PATH = "/bin:/usr/bin"; args = [ "-c" "sleep 600" ]; })) { }; };
+	ref := store.Flake(t, `{ nodes = let slow = name: { inherit name; toplevel = system (builtins.readFile (system "slow" { PATH = "`+os.Getenv("PATH")+`"; args = [ "-c" "sleep 600" ]; })) { }; };
 	  in [ { name = "a"; toplevel = system "a" { }; } (slow "b") (slow "c") (slow "d") ]; }`) + "#nodes"
 	s, err := Evaluator{Runner: store.Runner, Processes: 2}.Open(t.Context(), Request{Ref: ref})
 	if err != nil {

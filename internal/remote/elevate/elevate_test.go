@@ -59,7 +59,11 @@ type machine struct {
 func newMachine(t *testing.T, programs map[string]string) *machine {
 	m := &machine{T: t, dir: t.TempDir(), sh: "/bin/sh"}
 	m.write("right", right)
-	m.write("printf", "#!/bin/sh\n"+`echo "$*" >>"${0%/*}/seen"; exec /usr/bin/printf "$@"`)
+	printf, err := exec.LookPath("printf")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.write("printf", "#!/bin/sh\n"+`echo "$*" >>"${0%/*}/seen"; exec `+shell.Quote(printf)+` "$@"`)
 	for name, body := range programs {
 		m.write(name, prelude+body)
 	}

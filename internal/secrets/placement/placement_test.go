@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -64,9 +65,9 @@ func (h here) wants(texts map[string]string) *Set {
 		if text, ok := texts[name]; ok {
 			text, owner, owned := strings.Cut(text, " of ")
 			if !owned {
-				owner = "0"
+				owner = strconv.Itoa(os.Getuid())
 			}
-			s.files = append(s.files, file{name: name, owner: owner, group: "0", mode: "400", path: h.paths[name], text: text})
+			s.files = append(s.files, file{name: name, owner: owner, group: strconv.Itoa(os.Getgid()), mode: "400", path: h.paths[name], text: text})
 		}
 	}
 	return s
@@ -385,17 +386,22 @@ func TestPlace(t *testing.T) {
 	for b := range 256 {
 		all += string([]byte{byte(b)})
 	}
-	first := h.wants(map[string]string{"a": all, "b": "", "c": "c of no-such-user"})
+	// A secret whose owner doesn't exist yet goes to root, which only root can do.
+	third, state := "c of no-such-user", "late c"
+	if os.Getuid() != 0 {
+		third, state = "c", "same c"
+	}
+	first := h.wants(map[string]string{"a": all, "b": "", "c": third})
 	h.sees(t, first, "missing a, missing b, missing c")
 	h.place(t, first)
-	h.sees(t, first, "same a, same b, late c, open")
+	h.sees(t, first, "same a, same b, "+state+", open")
 	if text, err := os.ReadFile(filepath.Join(h.folder(), "a")); err != nil || string(text) != all {
 		t.Errorf("%q, %v", text, err)
 	}
 	if err := first.Tidy(t.Context(), h, false); err != nil {
 		t.Fatal(err)
 	}
-	h.sees(t, first, "same a, same b, late c")
+	h.sees(t, first, "same a, same b, "+state)
 
 	second := h.wants(map[string]string{"a": all + "\n", "b": "b"})
 	h.sees(t, second, "changed a, changed b, extra c")
@@ -405,12 +411,12 @@ func TestPlace(t *testing.T) {
 		if err := second.Restore(t.Context(), h, ""); err != nil {
 			t.Fatal(err)
 		}
-		h.sees(t, first, "same a, same b, late c, open")
+		h.sees(t, first, "same a, same b, "+state+", open")
 	}
 	if err := second.Tidy(t.Context(), h, true); err != nil {
 		t.Fatal(err)
 	}
-	h.sees(t, first, "same a, same b, late c")
+	h.sees(t, first, "same a, same b, "+state)
 	h.place(t, second)
 	h.runs(t, "new")
 	if err := second.Restore(t.Context(), h, ""); err != nil {

@@ -64,6 +64,11 @@ func shellHere(t testing.TB, folder, script string) {
 
 func TestPut(t *testing.T) {
 	me := fmt.Sprintf("%d:%d", os.Getuid(), os.Getgid())
+	// Nix's sandbox lets nobody set the setuid bit, so there the test uses the sticky bit.
+	special, letter := "4", "u"
+	if os.Chmod(t.TempDir(), os.ModeSetuid|0o700) != nil {
+		special, letter = "1", "t"
+	}
 	all := "\x00\xff\r\n"
 	for b := range 256 {
 		all += string([]byte{byte(b)})
@@ -79,14 +84,14 @@ func TestPut(t *testing.T) {
 		{name: "new", want: "it -rw-r----- ME \"text\"\n"},
 		{name: "any bytes", step: func(f string) nodemap.Step { return put(f, all) }, want: fmt.Sprintf("it -rw-r----- ME %q\n", all)},
 		{name: "empty", step: func(f string) nodemap.Step { return put(f, "") }, want: "it -rw-r----- ME \"\"\n"},
-		{name: "another text", before: "echo old >it; chmod 4755 it", want: "it -rw-r----- ME \"text\"\n"},
+		{name: "another text", before: "echo old >it; chmod " + special + "755 it", want: "it -rw-r----- ME \"text\"\n"},
 		{name: "another mode", before: "printf text >it; chmod 600 it", want: "it -rw-r----- ME \"text\"\n"},
 		{name: "as wanted", before: "printf text >it; chmod 640 it"},
 		{name: "special mode", step: func(f string) nodemap.Step {
 			s := put(f, "text")
-			s.Put.Mode = "4711"
+			s.Put.Mode = special + "711"
 			return s
-		}, want: "it urwx--x--x ME \"text\"\n"},
+		}, want: "it " + letter + "rwx--x--x ME \"text\"\n"},
 		{name: "a link", before: "echo old >other; ln -s other it", want: "it -rw-r----- ME \"text\"\nother -rw-r--r-- ME \"old\\n\"\n"},
 		{name: "a link to nothing", before: "ln -s /nowhere it", want: "it -rw-r----- ME \"text\"\n"},
 		{name: "a folder", before: "mkdir it", err: "/it is a directory, which no file replaces"},
@@ -290,8 +295,11 @@ func TestRestoreAttributes(t *testing.T) {
 func TestLinkDuringChdir(t *testing.T) {
 	t.Parallel()
 	const astray = `cd() { command cd "$@"; case $PWD in */d | */.deploy-ssh-k) was=$PWD; command cd "$top/private"; PWD=$was ;; esac; }`
+	// Only root is wary by itself.
+	setUp := "mkdir d private; top=$PWD key=k\n" + placeFunctions + "wary=1\n"
+	shellHere(t, t.TempDir(), setUp+"folder=$top/d; enter; workshop")
 	for _, attack := range []string{"folder=$top/d; ! enter", "folder=$top; enter; ! workshop"} {
-		shellHere(t, t.TempDir(), "mkdir d private; top=$PWD key=k\n"+placeFunctions+astray+"\n"+attack)
+		shellHere(t, t.TempDir(), setUp+astray+"\n"+attack)
 	}
 }
 
