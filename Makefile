@@ -9,7 +9,7 @@ RELEASE = $(GO) run ./tools/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick unit vet test test-slow demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors fmt lint fuzz
+.PHONY: build quick unit vet test test-slow test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors fmt lint fuzz
 
 build: ## compiles the program into bin/
 	$(PLAIN) build -trimpath -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
@@ -50,6 +50,21 @@ test: ## format, vet, unit tests and the main scenarios on real hosts, in about 
 
 test-slow: deps ## all other tests
 	$(SUITE) -run $(IS_SLOW) ./tests/... ./...
+
+test-sandbox: ## runs the unit tests as the flake's check go does: in Nix's sandbox, without root, /usr/bin or a network
+	tests/sandbox/build.sh $(TESTFLAGS)
+
+# One process that evaluates all checks keeps their memory while the virtual machines run.
+NIX_SYSTEM = $$(nix eval --impure --raw --expr builtins.currentSystem)
+CHECKS ?= $$(nix eval --raw .\#checks.$$system --apply 'all: toString (builtins.attrNames all)')
+
+flake-check: ## builds the flake's checks one at a time, which needs less memory than nix flake check; CHECKS='go modules' selects some
+	@system=$(NIX_SYSTEM) && checks="$(CHECKS)" && [ -n "$$checks" ] || exit 1; \
+	  failed=; for check in $$checks; do \
+	    echo "checks.$$system.$$check"; \
+	    nix build --no-link --print-build-logs ".#checks.$$system.$$check" || failed="$$failed $$check"; \
+	  done; \
+	  [ -z "$$failed" ] || { echo "failed checks:$$failed" >&2; exit 1; }
 
 demo: deps ## makes three real hosts, updates them one after the other and leaves them running
 	$(RIG) demo

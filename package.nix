@@ -6,6 +6,20 @@
   installShellFiles,
   buildGoModule,
   buildGo126Module ? buildGoModule,
+  # For the check.
+  dash,
+  getent,
+  gitMinimal,
+  groff,
+  mksh,
+  nix,
+  openssh,
+  perl,
+  procps,
+  shellcheck-minimal,
+  tmux,
+  util-linux,
+  zstd,
   # The short hash that `deploy-ssh version` names; "" where the sources have none.
   sourceCommit ? "",
 }:
@@ -83,9 +97,26 @@ in
     };
   };
 
-  # What can be tested in Nix's sandbox: neither root nor a network is there.
+  # The unit tests. Nix's sandbox has no root, no network and no /usr/bin.
+  # `make test-sandbox` builds this derivation with Debian's programs.
   check = go {
     pname = "deploy-ssh-check";
+    # The programs that the tests run, in addition to those of stdenv.
+    nativeBuildInputs = [
+      dash
+      getent
+      gitMinimal
+      groff
+      mksh
+      nix
+      openssh
+      perl
+      procps
+      shellcheck-minimal
+      tmux
+      util-linux
+      zstd
+    ];
     buildPhase = ''
       runHook preBuild
       unformatted=$(gofmt -l cmd internal tools nix tests)
@@ -94,7 +125,8 @@ in
         exit 1
       fi
       go vet ./...
-      go test ./cmd/... ./internal/... ./tools/... ./nix/...
+      # With RIG=required, a test whose program is missing fails instead of being skipped.
+      RIG=required go test -vet=off -timeout 30m $checkFlags ./cmd/... ./internal/... ./tools/... ./nix/...
       runHook postBuild
     '';
     doCheck = false;
