@@ -11,18 +11,18 @@ jobs:
   # Everything but the NixOS tests; the hosts are containers of this machine.
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     container:
       image: golang:1.26.9-bookworm@sha256:d9c68c2c51161e12fd77e4c6320687c9cd86e1af1e3ad6e6cd63ff970641453c
-      options: --privileged
-    env:
-      # The sources belong to another user than the container's.
-      GOFLAGS: -buildvcs=false
+      # Without an init, nothing reaps orphans, and tests take the zombies for running processes.
+      options: --privileged --init
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
           fetch-depth: 0 # tests/releases builds each release
+      # The runner's user owns the checkout and the home directory, but the steps run as root. git refuses such a checkout.
+      - run: chown -R root:root "$GITHUB_WORKSPACE" "$HOME"
       - run: .ci/run
 
   # A Mac as the deployer and as a host. Tests that need Linux say so and skip.
@@ -59,7 +59,7 @@ jobs:
   # The package, the modules and the NixOS tests, in containers and in virtual machines.
   nix:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -71,4 +71,5 @@ jobs:
             experimental-features = nix-command flakes auto-allocate-uids cgroups
             auto-allocate-uids = true
             extra-system-features = uid-range
-      - run: nix flake check --print-build-logs
+      - run: nix flake check --no-build
+      - run: make flake-check

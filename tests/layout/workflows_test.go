@@ -40,6 +40,7 @@ func TestWorkflowsCallOwnCommands(t *testing.T) {
 			words := strings.Fields(m[1])
 			switch {
 			case len(words) == 1 && words[0] == ".ci/run":
+			case len(words) > 1 && words[0] == "chown": // prepares the runner's container
 			case len(words) > 1 && words[0] == "make" && targets[words[1]]:
 			case len(words) > 2 && words[0] == "nix" && words[1] == "flake" && words[2] == "check":
 			case len(words) > 2 && words[0] == "gh" && words[1] == "release" && words[2] == "create":
