@@ -244,7 +244,7 @@ let
       }) texts
     );
 
-  wanted = "wanted a node map: a list of nodes, an attribute set of nodes by name, or an attribute set with `nodes`";
+  wanted = "expected a node map: an attribute set of nodes by name, such as { web.host = \"web.example.org\"; }, or a list of nodes";
 
   # -- the map ---------------------------------------------------------------
 
@@ -260,13 +260,13 @@ let
 
   mapProblems =
     if isDerivation value || isConfiguration value || !(isList value || isAttrs value) then
-      [ (problem "" "found ${kind value}; ${wanted}") ]
+      [ (problem "" "got ${kind value}, but ${wanted}") ]
     else if isDerivation given || isConfiguration given || !(isList given || isAttrs given) then
-      [ (problem "nodes" "found ${kind given}; wanted a list of nodes, or an attribute set of nodes by name") ]
+      [ (problem "nodes" "got ${kind given}, but expected a list of nodes, or an attribute set of nodes by name") ]
     else if (if isList given then given == [ ] else attrNames given == [ ]) then
       [ (problem (if hasNodes then "nodes" else "") "there are no nodes; ${wanted}") ]
     else if hasNodes then
-      map (name: problem name "this field is the program's own result, not an input; remove it") (
+      map (name: problem name "deploy-ssh computes this field itself; remove it") (
         filter (name: hasAttr name value) mapResults
       )
     else
@@ -292,11 +292,11 @@ let
       place = "nodes[${toString i}]";
     in
     if !isNode node || isConfiguration node then
-      broken place "found ${kind node}; wanted a node: { name = \"…\"; toplevel = …; }"
+      broken place "got ${kind node}, but expected a node: { name = \"…\"; toplevel = …; }"
     else if !(node ? name) then
       broken place "the node has no `name`; a list entry needs one: { name = \"…\"; toplevel = …; }"
     else if !isString node.name then
-      broken "${place}.name" "found ${kind node.name}; wanted a string"
+      broken "${place}.name" "got ${kind node.name}, but expected a string"
     else
       entry (unsafeDiscardStringContext node.name) (nodePath (unsafeDiscardStringContext node.name)) node // { inherit place; }
   ) (length given);
@@ -308,11 +308,11 @@ let
       path = nodePath name;
     in
     if !isNode node then
-      broken path "found ${kind node}; wanted a node: { toplevel = …; }, or a NixOS configuration"
+      broken path "got ${kind node}, but expected a node: { toplevel = …; }, or a NixOS configuration"
     else if !isConfiguration node && (node.name or null) != null && node.name != name then
-      broken "${path}.name" "found ${
+      broken "${path}.name" "got ${
         if isString node.name then toJSON node.name else kind node.name
-      }; the attribute's name is the node's name; remove the field"
+      }; a node is named after its attribute, so remove this field"
     else
       entry name path (if isConfiguration node && node.class or null == "darwin" then { profiles.system = node; } else node) // { place = path; }
   );
@@ -326,7 +326,7 @@ let
     else if isList given then
       [ (problem "order" "`nodes` is a list, which has an order already; remove `order`") ]
     else if !isList order || !all isString order then
-      [ (problem "order" "found ${if isList order then "a list of other things" else kind order}; wanted a list of node names") ]
+      [ (problem "order" "got ${if isList order then "a list with items that aren't strings" else kind order}, but expected a list of node names") ]
     else
       concatMap (
         name:
@@ -367,7 +367,7 @@ let
     same:
     map (
       entry:
-      problem entry.place "the name ${toJSON entry.name} is taken by ${(head same).place}; every node has its own name"
+      problem entry.place "the name ${toJSON entry.name} is taken by ${(head same).place}; node names must be unique"
     ) (tail same)
   ) (attrValues (groupBy (entry: entry.name) sound));
 
@@ -422,19 +422,19 @@ let
     else if readPackage v != null then
       readPackage v
     else if v ? activationPackage then
-      { problem = "found ${kind v}, which is no system; write it as the node's `profiles.home`"; }
+      { problem = "got ${kind v}, which is not a system; use it as the node's `profiles.home`"; }
     else if isConfiguration v then
       if !(v.config ? system.build.toplevel) then
         throw "the NixOS configuration has no config.system.build.toplevel"
       else if isDerivation v.config.system.build.toplevel then
         readDerivation v.config.system.build.toplevel
       else
-        { problem = "config.system.build.toplevel is ${kind v.config.system.build.toplevel}; wanted a derivation"; }
+        { problem = "config.system.build.toplevel is ${kind v.config.system.build.toplevel}; expected a derivation"; }
     else
       {
-        problem = "found ${
+        problem = "got ${
           if isString v then "the string ${toJSON (unsafeDiscardStringContext v)}" else kind v
-        }; wanted a system: a derivation, a NixOS configuration, or a store path ${storeDir}/…";
+        }, but expected a system: a derivation, a NixOS configuration, or a store path ${storeDir}/…";
       };
 
   # A system, or a problem as `map` has them.
@@ -547,7 +547,7 @@ let
       if isConfiguration entry.node then
         [ ]
       else
-        map (name: problem "${entry.path}.${name}" "this field is the program's own result, not an input; remove it") (
+        map (name: problem "${entry.path}.${name}" "deploy-ssh computes this field itself; remove it") (
           filter (name: hasAttr name entry.node) nodeResults
         )
     );

@@ -57,17 +57,17 @@ in
     defaults = mkOption {
       type = ours.mapDefaults;
       default = { };
-      description = "Settings of all nodes that say nothing else.";
+      description = "Default settings for all nodes.";
     };
     rollout = mkOption {
       type = ours.rollout;
       default = { };
-      description = "How `apply` and `rollback` go through the nodes; flags win.";
+      description = "How `apply` and `rollback` work through the nodes. Flags override these settings.";
     };
     order = mkOption {
       type = types.nullOr (types.listOf ours.name);
       default = null;
-      description = "Names in deploy order; without it, nodes go by name.";
+      description = "Node names in deploy order. By default, nodes are sorted by name.";
     };
     combined = mkOption {
       type = types.nullOr ours.toplevel;

@@ -18,7 +18,7 @@ let
     ;
 
   refuse = argument: found: wanted: remedy:
-    throw "deploy-ssh.lib.mkNodes: ${argument}: found ${found}; wanted ${wanted}. ${remedy}";
+    throw "deploy-ssh.lib.mkNodes: ${argument}: got ${found}, but expected ${wanted}. ${remedy}";
 
   kind = v: {
     bool = "a boolean";
@@ -54,7 +54,7 @@ let
           else if !check.matches "option" item then
             refuse place (check.shown item) check.definitions.option.description "Write \"Port=2222\", say"
           else if check.refused item != null then
-            refuse place (check.shown item) "an option that the program doesn't set itself" "Remove it: ${check.refused item}"
+            refuse place (check.shown item) "an option that deploy-ssh doesn't set itself" "Remove it: ${check.refused item}"
           else
             item
         ) (length ssh.options);

@@ -31,8 +31,8 @@ let
 
   # What a module has, and what its `make` returns, in the words of an error.
   arguments = {
-    name = "a text such as \"postgres\"";
-    version = "a text such as \"1.0\"";
+    name = "a string such as \"postgres\"";
+    version = "a string such as \"1.0\"";
     config = "the fields of the configuration, each a JSON Schema: { major = { type = \"integer\"; default = 17; }; }";
     make = "a function { config, node }: { secrets = { }; facts = { }; before = [ ]; after = [ ]; }";
   };
@@ -50,13 +50,13 @@ let
     let
       has = name: module.${name} or null != null;
       wrong = path: text: [ { inherit path text; } ];
-      missing = name: if has name then [ ] else wrong name "it is missing; wanted ${arguments.${name}}";
-      found = name: wrong name "found ${schemas.shown module.${name}}; wanted ${arguments.${name}}";
+      missing = name: if has name then [ ] else wrong name "it is missing; expected ${arguments.${name}}";
+      found = name: wrong name "got ${schemas.shown module.${name}}, but expected ${arguments.${name}}";
       wants = functionArgs module.make;
       foreign = filter (name: !(elem name [ "config" "name" "node" ]) && !wants.${name}) (attrNames wants);
     in
     if !isAttrs module || (module.type or null) == "derivation" then
-      wrong "" "found ${kind module}; wanted { name, config, make }"
+      wrong "" "got ${kind module}, but expected { name, config, make }"
     else
       map (name: {
         path = name;
@@ -69,7 +69,7 @@ let
         if !has "make" || isFunction module.make && foreign == [ ] then
           [ ]
         else if isFunction module.make then
-          wrong "make" "it wants ${concatStringsSep ", " foreign}; wanted ${arguments.make}"
+          wrong "make" "it takes ${concatStringsSep ", " foreign}; expected ${arguments.make}"
         else
           found "make"
       )
@@ -79,7 +79,7 @@ let
         else if !isAttrs module.config || module.config ? _type then
           found "config"
         else if isString (module.config.type or null) && isAttrs (module.config.properties or null) then
-          wrong "config" "found a whole JSON Schema; write only the fields that it has in `properties`, as in config = { major = { type = \"integer\"; }; }"
+          wrong "config" "got a whole JSON Schema; write only the fields that it has in `properties`, as in config = { major = { type = \"integer\"; }; }"
         else
           concatMap (name: schemas.wrong "config.${name}" module.config.${name}) (attrNames module.config)
       );
@@ -126,7 +126,7 @@ in
           [
             {
               path = "";
-              text = "found ${kind configuration}; wanted the module's configuration, an attribute set";
+              text = "got ${kind configuration}, but expected the module's configuration, an attribute set";
             }
           ]
         else
@@ -157,7 +157,7 @@ in
               text = "its `make`${place} returned ${text}";
             }
           ];
-          wrong = found: returning "${found}; wanted ${form}";
+          wrong = found: returning "${found}; expected ${form}";
         in
         if !isAttrs returned || returned ? _type || (returned.type or null) == "derivation" then
           { problems = wrong (kind returned); }
@@ -166,7 +166,7 @@ in
             problems = concatMap (
               part:
               if !(hasAttr part parts) then
-                returning "`${part}`; wanted ${form}${nearest.hint part (attrNames parts)}"
+                returning "`${part}`; expected ${form}${nearest.hint part (attrNames parts)}"
               else if !parts.${part} returned.${part} then
                 wrong "${kind returned.${part}} as `${part}`"
               else

@@ -108,7 +108,7 @@ func TestMkNodesCombined(t *testing.T) {
 		{"by its name", configurations + ` combined = "all";`, "db", ""},
 		{"a derivation", `nodes.db.host = "x"; nixosConfigurations.db = { options = { }; config = abort "db"; }; combined = system "all";`, "db", ""},
 		{"a configuration", configurations + ` nodes = [ { name = "db"; } ]; combined = { options = { }; config.system.build.toplevel = system "all"; };`, "db", ""},
-		{"no such name", configurations + ` combined = "al";`, "", `combined: found "al"; wanted a system, or the name of a configuration (there are: all, db)`},
+		{"no such name", configurations + ` combined = "al";`, "", `combined: got "al", but expected a system, or the name of a configuration (there are: all, db)`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			out, err := eval(t, store, `let made = contract (lib.mkNodes { `+test.arguments+` }); in made.map // { system = made.systems."".toplevel; }`)
@@ -146,23 +146,23 @@ func TestMkNodesForcesNoSystem(t *testing.T) {
 func TestMkNodesErrors(t *testing.T) {
 	store := nixtest.New(t)
 	for argument, want := range map[string]string{
-		`[ ]`:                                "mkNodes: its argument: found a list; wanted an attribute set. Write mkNodes {",
+		`[ ]`:                                "mkNodes: its argument: got a list, but expected an attribute set. Write mkNodes {",
 		`{ }`:                                "found neither `nodes` nor `nixosConfigurations`",
-		`{ nods = { }; }`:                    "found the unknown nods; wanted only nixosConfigurations, nodes, defaults, order",
-		`{ nodes = 5; }`:                     "mkNodes: nodes: found a number; wanted an attribute set by node name, or a list of nodes",
-		`{ nodes = [ { toplevel = 1; } ]; }`: "mkNodes: nodes[0]: found a node without `name`; wanted a node with a name. Write { name",
-		`{ nodes = [ 5 ]; }`:                 "mkNodes: nodes[0]: found a number; wanted a node with a name",
-		`{ nodes.web = system "x"; }`:        "mkNodes: nodes.web: found a package; wanted the settings of a node",
+		`{ nods = { }; }`:                    "got the unknown nods, but expected only nixosConfigurations, nodes, defaults, order",
+		`{ nodes = 5; }`:                     "mkNodes: nodes: got a number, but expected an attribute set by node name, or a list of nodes",
+		`{ nodes = [ { toplevel = 1; } ]; }`: "mkNodes: nodes[0]: got a node without `name`, but expected a node with a name. Write { name",
+		`{ nodes = [ 5 ]; }`:                 "mkNodes: nodes[0]: got a number, but expected a node with a name",
+		`{ nodes.web = system "x"; }`:        "mkNodes: nodes.web: got a package, but expected the settings of a node",
 		`{ nodes.rollout.parallel = 2; rollout.batch = 1; }`:                                   "`rollout` is given twice",
 		`{ nodes.web = { }; }`:                                                                 "mkNodes: nodes.web: found no `toplevel` and no configuration of this name (there are: none)",
-		`{ nodes.web = { toplevel = 1; ssh.options = [ "Port=1" "-p 22" ]; }; }`:               "mkNodes: nodes.web.ssh.options[1]: found \"-p 22\"; wanted a bare Key=Value option of ssh_config, such as Port=2222: ",
-		`{ nodes = [ { name = "w.1"; toplevel = 1; ssh.options = [ "logLevel=QUIET" ]; } ]; }`: "mkNodes: nodes.\"w.1\".ssh.options[0]: found \"logLevel=QUIET\"; wanted an option that the program doesn't set itself. Remove it: the program reads from ssh",
-		`{ nodes.web.toplevel = 1; defaults.ssh.options = [ 5 ]; }`:                            "mkNodes: defaults.ssh.options[0]: found a number; wanted a bare Key=Value",
-		`{ nodes.web = { toplevel = 1; ssh.options = [ "A BEGIN PRIVATE KEY hunter2" ]; }; }`:  "mkNodes: nodes.web.ssh.options[0]: found a private key; wanted a bare",
-		`{ nixosConfigurations = system "x"; }`:                                                "mkNodes: nixosConfigurations: found a package; wanted an attribute set of NixOS configurations",
+		`{ nodes.web = { toplevel = 1; ssh.options = [ "Port=1" "-p 22" ]; }; }`:               "mkNodes: nodes.web.ssh.options[1]: got \"-p 22\", but expected a bare Key=Value option of ssh_config, such as Port=2222: ",
+		`{ nodes = [ { name = "w.1"; toplevel = 1; ssh.options = [ "logLevel=QUIET" ]; } ]; }`: "mkNodes: nodes.\"w.1\".ssh.options[0]: got \"logLevel=QUIET\", but expected an option that deploy-ssh doesn't set itself. Remove it: deploy-ssh reads ssh's log",
+		`{ nodes.web.toplevel = 1; defaults.ssh.options = [ 5 ]; }`:                            "mkNodes: defaults.ssh.options[0]: got a number, but expected a bare Key=Value",
+		`{ nodes.web = { toplevel = 1; ssh.options = [ "A BEGIN PRIVATE KEY hunter2" ]; }; }`:  "mkNodes: nodes.web.ssh.options[0]: got a private key, but expected a bare",
+		`{ nixosConfigurations = system "x"; }`:                                                "mkNodes: nixosConfigurations: got a package, but expected an attribute set of NixOS configurations",
 	} {
 		_, err := eval(t, store, `map (lib.mkNodes `+argument+`)`)
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "found \"A BEGIN") {
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "got \"A BEGIN") {
 			t.Errorf("%s: got %v\nwant %s", argument, err, want)
 		}
 	}

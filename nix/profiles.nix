@@ -92,16 +92,16 @@ let
       found = readPackage generation;
       script = if isString (given.activate or null) then given.activate else "";
       wrong = text: { problem = problem (if isLong && v ? package then "${path}.package" else path) text; };
-      wanted = "wanted a home-manager or nix-darwin configuration, a package, a store path, or { package = …; activate = \"…\"; }";
+      wanted = "expected a home-manager or nix-darwin configuration, a package, a store path, or { package = …; activate = \"…\"; }";
     in
     if v ? "$refused" then # by a reader of another tool's map
       { refused = v."$refused"; }
     else if !(long ? package) then
-      wrong "found an attribute set without `package`; ${wanted}"
+      wrong "got an attribute set without `package`, but ${wanted}"
     else if !(given ? kind) && what == "nixos" then
-      wrong "found a NixOS system, which needs more care than a profile gets; write it as the node's `toplevel`"
+      wrong "got a NixOS system, which can't be deployed as a profile; use it as the node's `toplevel`"
     else if withPackage && found == null then
-      wrong "found ${if isString generation then "the string ${toJSON (unsafeDiscardStringContext generation)}" else kind generation}; ${wanted}"
+      wrong "got ${if isString generation then "the string ${toJSON (unsafeDiscardStringContext generation)}" else kind generation}, but ${wanted}"
     else
       (if withPackage then found // { output = head ((head (attrValues (getContext "${generation}") ++ [ { } ])).outputs or [ "" ]); } else { })
       // {
@@ -131,13 +131,13 @@ in
       inherit names;
       order = filter isName (filter (name: name == "system") rest ++ filter (name: elem name parts) given ++ filter (name: name != "system") rest);
       problems =
-        when (!isSet) "profiles" "found ${kind set}; wanted profiles by name, as in profiles.home = self.homeConfigurations.NAME"
+        when (!isSet) "profiles" "got ${kind set}, but expected profiles by name, as in profiles.home = self.homeConfigurations.NAME"
         ++ when (hasToplevel && elem "system" names) "profiles.system" "`system` is the name of the node's `toplevel`; choose another name, or remove one of them"
         ++ concatMap (
           name:
-          when (!isName name) "profiles.${toJSON name}" "wanted a name of letters, digits, `_`, `-` and dots, such as `home`"
+          when (!isName name) "profiles.${toJSON name}" "expected a name of letters, digits, `_`, `-` and dots, such as `home`"
         ) names
-        ++ when (!isOrder) "profilesOrder" "found ${if isList written then "a list of other things" else kind written}; wanted a list of names of profiles"
+        ++ when (!isOrder) "profilesOrder" "got ${if isList written then "a list with items that aren't strings" else kind written}, but expected a list of names of profiles"
         ++ concatMap (name: when (!elem name parts) "profilesOrder" "there is no profile ${toJSON name}") given
         ++ when (!all (name: length (filter (other: other == name) given) == 1) given) "profilesOrder" "a profile is named twice";
     };

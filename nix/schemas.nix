@@ -106,7 +106,7 @@ let
           [
             {
               path = at;
-              text = "found ${shown v.${name}}; wanted ${keyword.text}";
+              text = "got ${shown v.${name}}, but expected ${keyword.text}";
             }
           ]
         else
@@ -114,9 +114,9 @@ let
       ) (filter (name: hasAttr name keywords) (attrNames v));
     in
     if !isAttrs v || isDerivation v then
-      found "found ${shown v}; wanted ${example}"
+      found "got ${shown v}, but expected ${example}"
     else if v ? _type then
-      found "found ${if v._type == "option-type" then "a type" else "an option"} of the module system; wanted ${example}"
+      found "got ${if v._type == "option-type" then "a type" else "an option"} of the module system, but expected ${example}"
     else if unknown != [ ] then
       map (name: {
         path = "${path}.${name}";
@@ -183,7 +183,7 @@ let
       v
       // {
         __toString =
-          _: throw "the secret ${path} can't be a part of a text; write a list, as in text = [ \"password=\" ${path} ]";
+          _: throw "the secret ${path} can't be interpolated into a string; write a list, as in text = [ \"password=\" ${path} ]";
       }
     else
       mapAttrs (name: guard "${path}.${name}" (fieldOf schema name)) v;

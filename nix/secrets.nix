@@ -59,7 +59,7 @@ in
               type = types.str;
               default = "${folder}/${name}";
               readOnly = true;
-              description = "Where the host has the secret.";
+              description = "The path of the secret on the host.";
             };
           };
         }

@@ -52,19 +52,19 @@ in
     user = mkOption {
       type = user;
       default = "deploy";
-      description = "The login user, which is made unless it is root.";
+      description = "The login user. It is created unless it is root.";
     };
     authorizedKeys = mkOption {
       type = types.listOf types.str;
       default = [ ];
-      description = "Public keys that log in as this user, each a line without options.";
+      description = "Public keys that may log in as this user, each one line without options.";
     };
     restrict = mkOption {
       type = types.bool;
       default = true;
       description = ''
-        Whether the keys open no terminal, no agent and no X11, and listen on the host's
-        loopback alone. They still run commands: with `elevate`, any command as root.
+        Whether to deny these keys a terminal, agent forwarding and X11 forwarding, and let them listen
+        only on the host's loopback address. They can still run commands; with `elevate`, any command as root.
       '';
     };
     elevate = mkOption {
@@ -72,8 +72,8 @@ in
       default = "sudo";
       description = ''
         How the login user becomes root. For `sudo` and `doas` it gets a rule for the one
-        program that deploy-ssh starts, `/bin/sh`. It is root all the same, since that
-        shell runs what it is sent. `su` needs root's password, and `run0` a polkit rule of yours.
+        program that deploy-ssh starts, `/bin/sh`. That is still full root access, because the
+        shell runs any command. `su` needs root's password, and `run0` needs your own polkit rule.
       '';
     };
     needsPassword = mkOption {
@@ -88,14 +88,14 @@ in
       type = types.bool;
       default = false;
       description = ''
-        Whether the store takes unsigned paths from this user. A user who becomes root
-        by `elevate` needs it for nothing.
+        Whether the Nix store accepts unsigned paths from this user. A user who becomes root
+        through `elevate` doesn't need this.
       '';
     };
     host = mkOption {
       type = types.nullOr host;
       default = null;
-      description = "Where deployers reach this host; without it, the node's name.";
+      description = "The address at which deployers reach this host. Defaults to the node's name.";
     };
     hostKey = mkOption {
       type = types.nullOr hostKey;

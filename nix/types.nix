@@ -50,7 +50,7 @@ let
         definition.description
         + (
           if rule == "option" then
-            ", and none of the keywords ${concatStringsSep ", " (attrNames definition."x-refused")}, which are the program's own"
+            ", and none of the keywords ${concatStringsSep ", " (attrNames definition."x-refused")}, which deploy-ssh sets itself"
           else
             ""
         );
@@ -196,7 +196,7 @@ let
       mkOption {
         type = nullOr type;
         default = null;
-        description = describe schema + (if inherits then " Null inherits." else "");
+        description = describe schema + (if inherits then " If null, the value is inherited." else "");
       }
     else
       mkOption {
@@ -241,7 +241,7 @@ let
       order = mkOption {
         type = nullOr (listOf name);
         default = null;
-        description = "Names in deploy order, when `nodes` is an attribute set.";
+        description = "Node names in deploy order, when `nodes` is an attribute set.";
       };
       combined = mkOption {
         type = nullOr toplevel;

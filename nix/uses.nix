@@ -48,7 +48,7 @@ let
             if isAttrs item && item._type or null == "deploy-ssh module" then
               "the module ${item.name} has no configuration; write (${item.name} { })"
             else
-              "found ${kind item}; wanted a module with its configuration, ${example}. `lib.mkModule` makes such modules; those of NixOS belong in the node's system"
+              "got ${kind item}, but expected a module with its configuration, ${example}. `lib.mkModule` makes such modules; those of NixOS belong in the node's system"
           )
       ) (length v);
       modules = filter (item: item ? module) items;
@@ -62,7 +62,7 @@ let
     else if !isList v then
       {
         modules = [ ];
-        problems = [ (problem path "found ${kind v}; wanted a list of modules with their configurations, ${example}") ];
+        problems = [ (problem path "got ${kind v}, but expected a list of modules with their configurations, ${example}") ];
       }
     else
       {
@@ -71,7 +71,7 @@ let
           filter (item: !(item ? module)) items
           ++ map (
             item:
-            problem item.path "the module is there twice; write one configuration for both, or another name for one: (${item.module.name} { … }) // { name = \"…\"; }"
+            problem item.path "the module is used twice; merge the two configurations, or rename one: (${item.module.name} { … }) // { name = \"…\"; }"
           ) again
           ++ concatMap (item: map (at item.path) item.module.problems) modules;
       };

@@ -81,7 +81,7 @@ let
     else if isList v then
       "a list"
     else if isString v then
-      if elem rule [ "password" "secret" "source" ] then "a text, which everybody could read" else check.shown v
+      if elem rule [ "password" "secret" "source" ] then "a string, which anyone could read in the Nix store" else check.shown v
     else
       toJSON v;
 
@@ -116,7 +116,7 @@ let
           null = "null";
           number = "a number";
           object = "an attribute set";
-          string = "a text";
+          string = "a string";
         }.${type}) (filter (type: type != "null" || list schema.type == [ "null" ]) (list (schema.type or "object")))
       )
       + concatStringsSep " and" (
@@ -168,7 +168,7 @@ let
     let
       type = typeName value;
       found = text: [ { inherit path text; } ];
-      wrong = found "found ${shown rule value}; wanted ${wanted rule schema}";
+      wrong = found "got ${shown rule value}, but expected ${wanted rule schema}";
       under = form: judge form path value;
       # Of several forms, the ones that the value has or seems to have.
       fitting = filter (form: admits (resolve form).schema type);
@@ -183,7 +183,7 @@ let
     else if !all (name: !(schema ? ${name}) || keywords.${name} value schema.${name}) (attrNames keywords) then
       wrong
     else if rule == "option" && check.refused value != null then
-      found "found ${shown rule value}; ${check.refused value}"
+      found "got ${shown rule value}; ${check.refused value}"
     else
       referral
       ++ concatMap under (schema.allOf or [ ])
@@ -199,7 +199,7 @@ let
         if !(schema ? oneOf) || length (held schema.oneOf) == 1 then
           [ ]
         else if type == "object" && schema ? description then
-          found "found ${if value == { } then "nothing" else quoted (attrNames value)}; wanted ${schema.description}"
+          found "got ${if value == { } then "nothing" else quoted (attrNames value)}, but expected ${schema.description}"
         else if length (held schema.oneOf) > 1 || fitting schema.oneOf == [ ] then
           wrong
         else

@@ -207,7 +207,7 @@ func TestChecksSayWhatIsWrong(t *testing.T) {
 	for _, want := range []string{
 		"deploy-ssh.lib.checks: the node map is refused:",
 		`nodes.web.hots: unknown field; did you mean "host"? (known: after, before, dependsOn, deploy, duringReboot, elevate, expect, facts, fallbackHosts, host, ignoreUnits, local, manual, modules, name, optional, profiles, profilesOrder, secrets, ssh, tags, toplevel)`,
-		`nodes.web.ssh.options[0]: found "-p 22"; wanted a bare Key=Value option`,
+		`nodes.web.ssh.options[0]: got "-p 22", but expected a bare Key=Value option`,
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v\nwant %s", err, want)

@@ -39,11 +39,11 @@ func hints(cmd *cobra.Command, err error) []string {
 	case errors.As(err, &usage), errors.As(err, new(pipeline.UsageError)):
 		return []string{helpOf(cmd, err) + " explains the command"}
 	case errors.Is(err, flake.ErrNoNodes):
-		return []string{"if another attribute has the node map, name it, as in .#fleet"}
+		return []string{"if the node map is in another output, name it, as in .#fleet"}
 	case errors.As(err, &unusable) && strings.Contains(err.Error(), "does not provide attribute"):
 		flake, name, _ := strings.Cut(unusable.Ref, "#")
 		if name == nodemap.Attribute {
-			return []string{"leave out #" + name + " to take the flake's " + nodemap.Configurations}
+			return []string{"leave out #" + name + " to use the flake's " + nodemap.Configurations}
 		}
 		if cmd.Flags().Lookup("on") == nil {
 			return nil
@@ -61,7 +61,7 @@ func hints(cmd *cobra.Command, err error) []string {
 		if given, _ := cmd.Flags().GetBool("no-secrets"); given {
 			return []string{"--no-secrets doesn't cover the secrets of steps and passwords; apply and rollback leave steps out with --no-steps"}
 		}
-		return []string{"--no-secrets leaves the secrets on the hosts as they are"}
+		return []string{"--no-secrets leaves the hosts' current secrets in place"}
 	case errors.As(err, &program) && program.Killed():
 		return []string{"this machine has probably run out of memory. " + advice.FreeMemory}
 	case errors.Is(err, exec.ErrNotFound):

@@ -50,11 +50,11 @@ func ParseCacheURL(text string) (CacheURL, error) {
 		}
 		return CacheURL{}, fmt.Errorf("it is not a URL: %w", err)
 	case !slices.Contains(schemes, u.Scheme):
-		return CacheURL{}, fmt.Errorf("a binary cache is wanted, which begins with %s://", strings.Join(schemes, ":// or "))
+		return CacheURL{}, fmt.Errorf("expected a binary cache URL, which begins with %s://", strings.Join(schemes, ":// or "))
 	case u.Scheme == "file" && (u.Host != "" || !strings.HasPrefix(u.Path, "/")):
-		return CacheURL{}, errors.New("a folder is wanted, file:///PATH")
+		return CacheURL{}, errors.New("expected a directory, as in file:///PATH")
 	case u.Scheme != "file" && u.Host == "":
-		return CacheURL{}, fmt.Errorf("a host is wanted after %s://", u.Scheme)
+		return CacheURL{}, fmt.Errorf("expected a host after %s://", u.Scheme)
 	}
 	return CacheURL{redact.New(text), u}, nil
 }

@@ -9,8 +9,8 @@ import (
 
 // waysOut is advice for a store that accepts only signed paths.
 const waysOut = `
-The host's store accepts unsigned paths only from trusted users. One of these helps:
-  - become root: log in as root, or set elevate = "sudo" (or "doas") for the node
+The host's store accepts unsigned paths only from trusted users. Do one of these:
+  - become root: log in as root, pass --sudo, or set elevate = "sudo" (or "doas") for the node
   - trust the login user: add it to nix.settings.trusted-users on the host (without NixOS: trusted-users in /etc/nix/nix.conf)
   - let the host build: --build-on-target
   - sign what is built: secret-key-files on the deployer, and the public key in nix.settings.trusted-public-keys on the host`

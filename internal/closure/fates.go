@@ -8,7 +8,7 @@ import (
 )
 
 // notTaken is why a path went whole although the host has rebuilt it, as when its hash is wrong.
-const notTaken = "the host's Nix did not take the rebuilt path"
+const notTaken = "the host's Nix rejected the rebuilt path"
 
 // fates reads from the output of patch.sh what becomes of each path. The script's success says too little, because Nix
 // turns to the next cache when it refuses an archive.

@@ -276,7 +276,7 @@ func (p *patcher) failed(paths int, why string) {
 	case paths == 0:
 	case p.Whole[why] > 0:
 	case len(p.notes) < mostFailures:
-		p.notes = append(p.notes, "paths went whole instead of as patches: "+why)
+		p.notes = append(p.notes, "paths were sent in full instead of as patches: "+why)
 	default:
 		why = "further failures"
 	}

@@ -48,7 +48,7 @@ type Patches struct {
 // Reasons for which paths go whole.
 const (
 	noBase      = "the host has no older path of that name"
-	notHeld     = "this machine lacks the base, or has it with another hash"
+	notHeld     = "this machine lacks the old path, or has it with a different hash"
 	compressed  = "the content is compressed"
 	savesLittle = "a patch saves too little"
 	fastLink    = "the link is fast"
@@ -184,7 +184,7 @@ func candidates(ctx context.Context, h Surveyor, host preflight, paths, missing 
 	case !host.zstd:
 		return nil, errors.New("the host has no zstd")
 	case host.noScratch:
-		return nil, errors.New("only root can rebuild paths in /nix/var; set elevate for the node")
+		return nil, errors.New("only root can rebuild paths in /nix/var; pass --sudo or set elevate for the node")
 	}
 	return all, nil
 }

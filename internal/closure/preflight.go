@@ -108,7 +108,7 @@ func (p preflight) cachesLackAll() bool {
 func (t *transfer) ask(ctx context.Context) error {
 	var answer bytes.Buffer
 	text := t.job.protectNeeds() + t.questions(t.paths, t.files, t.asksForDirect(t.job)) + preflightFunctions + "preflight\n"
-	err := t.h.Run(ctx, remote.Script{Doing: "asking the host what it lacks", Text: text, Output: &answer, Most: mostPaths(t.paths)})
+	err := t.h.Run(ctx, remote.Script{Doing: "asking the host which paths it needs", Text: text, Output: &answer, Most: mostPaths(t.paths)})
 	if err == nil {
 		t.host, err = parsePreflight(answer.Bytes())
 	}

@@ -33,7 +33,7 @@ func TestParseCacheURL(t *testing.T) {
 		{in: "/srv/cache", err: "begins with http://"},
 		{in: "ssh-ng://root@cache", err: "begins with http://"},
 		{in: "file://srv/cache", err: "file:///PATH"},
-		{in: "https:///x", err: "a host is wanted"},
+		{in: "https:///x", err: "expected a host"},
 		{in: "https://u:secret@c x", err: `' '; write it as %20`},
 		{in: "https://u:sec#ret@c", err: `'#'; write it as %23`},
 		{in: "https://u:sec'ret@c", err: `'\''; write it as %27`},

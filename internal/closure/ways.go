@@ -77,7 +77,7 @@ type whyNot struct {
 	note string // for [Sent.Notes]
 }
 
-func (w whyNot) Error() string { return cmp.Or(w.note, w.why, "no way is left") }
+func (w whyNot) Error() string { return cmp.Or(w.note, w.why, "every copy method failed") }
 
 // take takes one way after the other, until one is done.
 func (t *transfer) take(ctx context.Context, ways ...way) (err error) {

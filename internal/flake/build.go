@@ -182,7 +182,7 @@ func (b Builder) compare(ctx context.Context, wanted []nodemap.Need, links []str
 	failed := map[nodemap.Need]error{}
 	for i, n := range wanted {
 		if i >= len(links) {
-			failed[n] = fmt.Errorf("building %s: nix-store named no result", n.Target())
+			failed[n] = fmt.Errorf("building %s: nix-store printed no output path", n.Target())
 			continue
 		}
 		path, err := b.resolve(ctx, links[i])

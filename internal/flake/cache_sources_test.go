@@ -145,7 +145,7 @@ func TestAnEditDuringTheEvaluation(t *testing.T) {
 		}
 		k.run.before = func([]string) { k.write("name", "two") }
 		_, err = Evaluator{Runner: k.run, Cache: k.keep}.Evaluate(t.Context(), Request{Ref: k.ref})
-		if want := "evaluating " + k.ref + ": the flake changed while it was evaluated, so its systems would not belong together; run the command again"; err == nil || err.Error() != want {
+		if want := "evaluating " + k.ref + ": the flake changed while it was evaluated, so its systems could come from different versions; run the command again"; err == nil || err.Error() != want {
 			t.Errorf("an edit meanwhile: got %v, want %s", err, want)
 		}
 		undone()

@@ -146,7 +146,7 @@ func TestWithoutGuardOrCache(t *testing.T) {
 	k.write("name", "one")
 	k.run.Runner = failing{k.store.Runner, "metadata"}
 	m, _ := k.evaluate(nil)
-	if w := m.Evaluation.Warnings; len(w) != 1 || !strings.Contains(w[0], "an edit during the evaluation goes unnoticed") {
+	if w := m.Evaluation.Warnings; len(w) != 1 || !strings.Contains(w[0], "edits made while it runs won't be detected") {
 		t.Errorf("without metadata: warned %q", w)
 	}
 	k.run.Runner = failing{k.store.Runner, "--version"}

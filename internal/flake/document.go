@@ -109,7 +109,7 @@ func (doc document) chosen(r Request, problems []settings.Problem) (document, er
 		doc.Nodes[0].Combined = true
 	}
 	if len(problems) == 0 && !slices.ContainsFunc(doc.Nodes, func(n nodemap.Node) bool { return n.Selected }) {
-		why := append([]string{"the selection leaves no node"}, nodemap.WithheldNote(doc.Nodes)...)
+		why := append([]string{"no node is left after the selection"}, nodemap.WithheldNote(doc.Nodes)...)
 		problems = append(problems, settings.Problem{Source: ref, Text: strings.Join(why, "; ")})
 	}
 	if len(problems) > 0 {

@@ -83,7 +83,7 @@ func (e Evaluator) Evaluate(ctx context.Context, r Request) (nodemap.Map, error)
 // error if that ended first. The caller must close the session.
 func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	if r.Ref == "" || strings.HasPrefix(r.Ref, "-") {
-		return nil, &MapError{Ref: r.Ref, Cause: fmt.Errorf("%q is not a flake reference; wanted one such as .#nodes", r.Ref)}
+		return nil, &MapError{Ref: r.Ref, Cause: fmt.Errorf("%q is not a flake reference; expected one such as .#nodes", r.Ref)}
 	}
 	s := &Session{Evaluator: e, request: r}
 	s.request.Ref = nodemap.WithAttribute(r.Ref)
@@ -135,7 +135,7 @@ func (s *Session) openCache(ctx context.Context) {
 	var err error
 	if s.answers, err = s.Cache.Open(ctx, s.Runner, q); err != nil {
 		s.Map.Evaluation.Uncached = firstLine(err)
-		s.warn("the evaluation is not cached, and an edit during the evaluation goes unnoticed: %s", firstLine(err))
+		s.warn("the evaluation won't be cached, and edits made while it runs won't be detected: %s", firstLine(err))
 	} else if err := s.answers.Off(); err != nil {
 		s.uncached(err)
 	}
@@ -300,7 +300,7 @@ func (e Evaluator) explain(ctx context.Context, r Request, err error) error {
 		args := append(append([]string{"eval", "--json"}, evaluation.Features...), r.flags()...)
 		args = append(append(args, "--apply", "_: true", e.ForNix(flake+"#"+taken)), r.Args...)
 		if _, failed := e.Runner.Run(ctx, child.Command{Name: "nix", Args: args, Subject: "nix eval"}); failed == nil {
-			bad.Problems[0].Text = fmt.Sprintf("Nix took %s: %s", taken, bad.Problems[0].Text)
+			bad.Problems[0].Text = fmt.Sprintf("Nix resolved this to %s: %s", taken, bad.Problems[0].Text)
 			return bad
 		}
 	}

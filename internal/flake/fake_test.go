@@ -171,7 +171,7 @@ func TestEvaluateWithLittleMemory(t *testing.T) {
 			if err != nil || brief(m) != test.want {
 				t.Fatalf("got %s, %v; want %s", brief(m), err, test.want)
 			}
-			if w := m.Evaluation.Warnings; len(w) != 1 || !strings.Contains(w[0], "the memory ran out") {
+			if w := m.Evaluation.Warnings; len(w) != 1 || !strings.Contains(w[0], "ran out of memory") {
 				t.Errorf("warned %q", w)
 			}
 			const reason = "this machine has too little free memory to evaluate the system, even alone: nix eval: signal: killed"
@@ -197,11 +197,11 @@ func TestEvaluateErrors(t *testing.T) {
 		{
 			"wrong shapes and problems together", ".#nodes",
 			[]step{{stdout: `{"version":1,"ordered":true,"defaults":{"ssh":1},"nodes":[{"name":"web","ssh":{"x":null}}],
-				"problems":[{"path":"nodes.db","text":"found a list"}]}`}},
+				"problems":[{"path":"nodes.db","text":"got a list"}]}`}},
 			"the node map .#nodes can't be used:\n" +
-				"  defaults.ssh: found the number 1; wanted an object with fields\n" +
+				"  defaults.ssh: got the number 1, but expected a set of fields\n" +
 				"  nodes.web.ssh.x: unknown field \"x\" (known: host, hostKey, key, options, port, user)\n" +
-				"  nodes.db: found a list\n" +
+				"  nodes.db: got a list\n" +
 				"  \"wbe\" selects no node; did you mean \"web\"?",
 		},
 		{

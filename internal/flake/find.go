@@ -72,9 +72,9 @@ func (s *Session) findMap(ctx context.Context, ref string) (document, error) {
 		return document{}, err
 	case len(others) > 0:
 		if unrelated != nil || bare != nil {
-			s.remark("the flake's `%s` is no node map", nodemap.Attribute)
+			s.remark("the flake's `%s` is not a node map", nodemap.Attribute)
 		}
-		s.remark("taking %s#%s; to take another map, name it: %[1]s#%[3]s", flake, others[0], alternative(others))
+		s.remark("using %s#%s; to use another map, name it: %[1]s#%[3]s", flake, others[0], alternative(others))
 		return s.readOutput(ctx, flake, others[0])
 	case bare != nil:
 		return *bare, nil

@@ -53,7 +53,7 @@ func (s *Session) keyTexts(ctx context.Context, keys []nodemap.KeyText) (keyText
 		fmt.Sprintf("value: let inherit ((%s) (if value ? __schema then value else (%s) value)) keyText; in [ %s]", nix.Colmena, nix.Hive, &list))
 	var texts []string
 	if err != nil || json.Unmarshal(result.Stdout, &texts) != nil || len(texts) != len(keys) {
-		return nil, errors.New("the evaluation of the texts has failed; Nix's words may have secrets in them and are not shown: evaluate the option yourself to see them")
+		return nil, errors.New("evaluating the keys' `text` failed; Nix's error may contain secrets, so it is hidden. Evaluate the option yourself to see it")
 	}
 	all := keyTexts{}
 	for i, k := range keys {

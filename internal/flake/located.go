@@ -74,7 +74,7 @@ func (b Builder) locate(ctx context.Context, link string, f floating) (storepath
 		return storepath.Path{}, err
 	}
 	if len(links) != 1 {
-		return storepath.Path{}, fmt.Errorf("building %v: nix-store named no result", f.need.DrvPath)
+		return storepath.Path{}, fmt.Errorf("building %v: nix-store printed no output path", f.need.DrvPath)
 	}
 	path, err := b.resolve(ctx, links[0])
 	if err != nil {

@@ -87,7 +87,7 @@ func TestEvaluateCombined(t *testing.T) {
 		{name: "abort", value: nodes + `combined = abort "no system";`, want: "web:failed db:left-out", fails: "no system"},
 		{name: "none", value: `nodes = [ { name = "web"; toplevel = abort "web"; } ];`, fails: "has no `combined`"},
 		{name: "null", value: nodes + `combined = null;`, fails: "has no `combined`"},
-		{name: "no system", value: nodes + `combined = 1;`, fails: "combined: found a number; wanted a system"},
+		{name: "no system", value: nodes + `combined = 1;`, fails: "combined: got a number, but expected a system"},
 		{name: "no map for it", value: `web.toplevel = system "w" {};`, fails: "has no `combined`"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -245,11 +245,11 @@ func TestEvaluateRefusals(t *testing.T) {
 		want              []string
 	}{
 		{"no such attribute", `{ other = 1; }`, "", []string{"does not provide attribute"}},
-		{"a package", `{ packages.` + nixtest.Platform() + `.nodes = system "p" {}; nodes = []; }`, "", []string{"Nix took packages." + nixtest.Platform() + ".nodes: found a package (p); wanted a node map"}},
+		{"a package", `{ packages.` + nixtest.Platform() + `.nodes = system "p" {}; nodes = []; }`, "", []string{"Nix took packages." + nixtest.Platform() + ".nodes: got a package (p), but expected a node map"}},
 		{"a map among the packages", `{ legacyPackages.` + nixtest.Platform() + `.nodes = {}; }`, "", []string{"Nix took legacyPackages." + nixtest.Platform() + ".nodes: there are no nodes"}},
-		{"a function", `{ nodes = x: x; }`, "", []string{"#nodes: found a function; wanted a node map"}},
-		{"a text", `{ nodes = "web"; }`, "", []string{"found a string; wanted a node map"}},
-		{"a configuration", `{ nodes = { options = {}; config = abort ""; }; }`, "", []string{"found a NixOS configuration; wanted a node map"}},
+		{"a function", `{ nodes = x: x; }`, "", []string{"#nodes: got a function, but expected a node map"}},
+		{"a text", `{ nodes = "web"; }`, "", []string{"got a string, but expected a node map"}},
+		{"a configuration", `{ nodes = { options = {}; config = abort ""; }; }`, "", []string{"got a NixOS configuration, but expected a node map"}},
 		{"empty list", `{ nodes = []; }`, "", []string{"there are no nodes"}},
 		{"empty set", `{ nodes.nodes = {}; }`, "", []string{"nodes: there are no nodes"}},
 		{"the map throws", `{ nodes = throw "the whole map"; }`, "", []string{"evaluating", "the whole map"}},
@@ -268,48 +268,48 @@ func TestEvaluateRefusals(t *testing.T) {
 				`defaults.ssh.hostKey: a pinned host key belongs to one node`,
 				`defalts: unknown field "defalts"; did you mean "defaults"?`,
 				`nodes.web.hots: unknown field "hots"; did you mean "host"?`,
-				`nodes.web.ssh.user: found the number 5; wanted a string`,
-				`nodes.web.ssh.key: found a Nix path; wanted a string`,
+				`nodes.web.ssh.user: got the number 5, but expected a string`,
+				`nodes.web.ssh.key: got a Nix path, but expected a string`,
 				`nodes.web.ssh.opts: unknown field "opts"`,
 				`nodes[1]: the name "web" is taken by nodes[0]`,
-				`"a b": wanted a name of letters`,
+				`"a b": expected a name of letters`,
 				"nodes[3]: the node has no `name`",
 				"nodes.no: the node has no `toplevel`",
-				"nodes.drv.drvPath: this field is the program's own result",
-				"nodes[6]: found a string; wanted a node",
+				"nodes.drv.drvPath: deploy-ssh computes this field",
+				"nodes[6]: got a string, but expected a node",
 			},
 		},
 		{
 			"wrong toplevels beside an abort", `{ nodes = { a.toplevel = abort "a"; b.toplevel = 5; c.toplevel = [ ]; d.toplevel = "/etc/passwd"; }; }`, "",
-			[]string{"nodes.b.toplevel: found a number; wanted a system", "nodes.c.toplevel: found a list", `nodes.d.toplevel: found the string "/etc/passwd"; wanted a system`},
+			[]string{"nodes.b.toplevel: got a number, but expected a system", "nodes.c.toplevel: got a list", `nodes.d.toplevel: got the string "/etc/passwd", but expected a system`},
 		},
 		{
 			"order", `{ nodes = { nodes = { a.toplevel = 1; b.toplevel = 1; }; order = [ "a" "a" "x" ]; }; }`, "a",
 			[]string{`order: the node "b" is missing`, `order: there is no node "x"`, "order: a node is named twice"},
 		},
 		{"settings that are none", `{ nodes = { a = { toplevel = system "a" {}; ssh = x: x; }; b = { toplevel = system "b" {}; ssh = "b"; tags = "t"; }; }; }`, "", []string{
-			"nodes.a.ssh: found a function; wanted an object with fields",
-			`nodes.b.ssh: found the string "b"; wanted an object`, `nodes.b.tags: found the string "t"; wanted a list`,
+			"nodes.a.ssh: got a function, but expected a set of fields",
+			`nodes.b.ssh: got the string "b", but expected a set`, `nodes.b.tags: got the string "t", but expected a list`,
 		}},
-		{"defaults that are none", `{ nodes = { defaults = system "d" {}; nodes.a.toplevel = system "a" {}; }; }`, "", []string{"defaults: found a package (d); wanted an object"}},
+		{"defaults that are none", `{ nodes = { defaults = system "d" {}; nodes.a.toplevel = system "a" {}; }; }`, "", []string{"defaults: got a package (d), but expected a set"}},
 		{"identity, units and elevation that are none", `{ nodes = { defaults.elevate = "sux"; nodes.a = { toplevel = system "a" {}; elevate = true;
 		  expect = { machineId = "0123"; hostname = abort ""; hostName = "a b"; }; ignoreUnits = [ "nginx" 5 "a.service" ]; }; nodes.b = { toplevel = system "b" {}; expect = "b"; ignoreUnits = "x*"; }; }; }`, "", []string{
-			"defaults.elevate: \"sux\": wanted the program that makes the login user root: `sudo`, `doas`, `su` or `run0`",
-			"nodes.a.elevate: found the boolean true; wanted how the login user becomes root",
-			`nodes.a.expect.machineId: "0123": wanted a machine id`,
+			"defaults.elevate: \"sux\": expected the program that makes the login user root: `sudo`, `doas`, `su` or `run0`",
+			"nodes.a.elevate: got the boolean true, but expected how the login user becomes root",
+			`nodes.a.expect.machineId: "0123": expected a machine id`,
 			`nodes.a.expect.hostname: unknown field "hostname"; did you mean "hostName"?`,
-			`nodes.a.expect.hostName: "a b": wanted a host name`,
-			`nodes.a.ignoreUnits[0]: "nginx": wanted a unit's full name`,
-			"nodes.a.ignoreUnits[1]: found the number 5; wanted a string",
-			`nodes.b.expect: found the string "b"; wanted an object`,
-			`nodes.b.ignoreUnits: found the string "x*"; wanted a list`,
+			`nodes.a.expect.hostName: "a b": expected a host name`,
+			`nodes.a.ignoreUnits[0]: "nginx": expected a unit's full name`,
+			"nodes.a.ignoreUnits[1]: got the number 5, but expected a string",
+			`nodes.b.expect: got the string "b", but expected a set`,
+			`nodes.b.ignoreUnits: got the string "x*", but expected a list`,
 		}},
 		{"order of a list", `{ nodes = { nodes = [ { name = "a"; toplevel = system "a" {}; } ]; order = [ "a" ]; }; }`, "", []string{"remove `order`"}},
-		{"another name inside", `{ nodes.web = { name = "db"; toplevel = system "a" {}; }; }`, "", []string{`nodes.web.name: found "db"`}},
+		{"another name inside", `{ nodes.web = { name = "db"; toplevel = system "a" {}; }; }`, "", []string{`nodes.web.name: got "db"`}},
 		{"nothing selected", `{ nodes.web.toplevel = abort ""; }`, "wbe,@t", []string{`"wbe" selects no node; did you mean "web"?`, `"@t" selects no node`}},
 		{"a tag that no node has", `{ nodes = [ { name = "web"; toplevel = abort ""; tags = [ "europe" "www" ]; } ]; }`, "web&@euorpe", []string{`"@euorpe" selects no node; did you mean "@europe"?`}},
 		{"tags that no node has together", `{ nodes = [ { name = "web"; toplevel = abort ""; tags = [ "a" ]; } { name = "db"; toplevel = abort ""; tags = [ "b" ]; } ]; }`, "@a&@b", []string{`"@a&@b" selects no node: none matches all of its terms`}},
-		{"packages as nodes", `{ nodes.hello = system "hello" {}; }`, "", []string{"nodes.hello: found a package (hello); wanted a node"}},
+		{"packages as nodes", `{ nodes.hello = system "hello" {}; }`, "", []string{"nodes.hello: got a package (hello), but expected a node"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			m, err := evaluate(t, store, test.outputs, "nodes", selecting(t, test.on, ""))
@@ -329,7 +329,7 @@ func TestEvaluateRefusals(t *testing.T) {
 func TestEvaluateExcludingAll(t *testing.T) {
 	store := nixtest.New(t)
 	_, err := evaluate(t, store, `{ nodes.web.toplevel = abort ""; }`, "nodes", selecting(t, "", "*"))
-	if err == nil || !strings.Contains(err.Error(), "the selection leaves no node") {
+	if err == nil || !strings.Contains(err.Error(), "no node is left after the selection") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -112,7 +112,7 @@ func TestModules(t *testing.T) {
 
 	_, err = evaluate(`mjor = 16; major = "16";`)
 	for _, want := range []string{
-		`nodes.db.modules.postgres.major: found "16"; wanted a whole number`, `nodes.db.modules.postgres.mjor: unknown field; did you mean "major"? (known: major, password, tool)`,
+		`nodes.db.modules.postgres.major: got "16", but expected a whole number`, `nodes.db.modules.postgres.mjor: unknown field; did you mean "major"? (known: major, password, tool)`,
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got  %v\nwant %s", err, want)
@@ -125,7 +125,7 @@ func TestWrongShapeHidesNothing(t *testing.T) {
 	_, err := evaluate(t, nixtest.New(t), `{ nodes = {
 	  a = { toplevel = 1; before = [ { name = "a"; run = 5; } ]; }; b.tags = [ "t" ]; c.toplevel = 1;
 	}; }`, "nodes", selecting(t, "@t,c", ""))
-	for _, want := range []string{"nodes.a.before[0].run: found the number 5; wanted a script", "nodes.b: the node has no `toplevel`"} {
+	for _, want := range []string{"nodes.a.before[0].run: got the number 5, but expected a script", "nodes.b: the node has no `toplevel`"} {
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "selects no") {
 			t.Errorf("got  %v\nwant %s", err, want)
 		}

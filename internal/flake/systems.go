@@ -199,7 +199,7 @@ func (s *Session) sameFlake(ctx context.Context) error {
 	defer cancel()
 	err := s.answers.Unchanged(ctx)
 	if errors.Is(err, evaluation.ErrChanged) {
-		return fmt.Errorf("%w, so its systems would not belong together; run the command again", err)
+		return fmt.Errorf("%w, so its systems could come from different versions; run the command again", err)
 	}
 	if err != nil {
 		return fmt.Errorf("finding out whether the flake changed while it was evaluated: %w", err)
@@ -241,7 +241,7 @@ func (s *systems) answer(name string, text json.RawMessage) error {
 	case len(node.Profiles) > 0: // its toplevel is null
 		*node = node.WithoutNixOS()
 	default:
-		s.wrong(i, problem{schema.Location([]string{"nodes", name, "toplevel"}), "it is null, so the selection leaves nothing of the node"}.of(s.request.Ref))
+		s.wrong(i, problem{schema.Location([]string{"nodes", name, "toplevel"}), "it is null, so there is nothing to deploy for this selection"}.of(s.request.Ref))
 	}
 	s.progress(name)
 	return nil
@@ -290,7 +290,7 @@ func (s *systems) ended(e end) error {
 	}
 	if e.how == killed && !s.short {
 		s.short = true
-		s.warn("a run of nix eval was killed because the memory ran out; fewer systems are evaluated at once, which takes longer")
+		s.warn("a run of nix eval ran out of memory; evaluating fewer systems at once, which takes longer")
 	}
 	if s.queue.ended(e.how, e.share, e.left) {
 		name := e.left[0]
@@ -304,7 +304,7 @@ func (s *systems) ended(e end) error {
 	if e.how == stuck {
 		s.stuck = append(s.stuck, e.left[0])
 		if !s.answered && len(s.stuck) >= maxStuck && len(s.queue.waiting) > 0 {
-			return fmt.Errorf("no system is evaluated, and those of %s took longer than %v each (--eval-timeout)", strings.Join(s.stuck, ", "), s.limit())
+			return fmt.Errorf("no system has finished evaluating, and those of %s took longer than %v each (--eval-timeout)", strings.Join(s.stuck, ", "), s.limit())
 		}
 	}
 	return nil

@@ -99,7 +99,7 @@ func (s Secret) Check(name string) error {
 	_, err := strconv.ParseUint(cmp.Or(s.Mode, "0"), 8, 12)
 	switch {
 	case !nameRule.MatchString(name):
-		return errors.New("the name is not that of a file, or begins with a dot")
+		return errors.New("the name must be a file name that doesn't begin with a dot")
 	case err != nil:
 		return fmt.Errorf("the mode %q is not an octal number such as 0400", s.Mode)
 	case !userRule.MatchString(cmp.Or(s.Owner, Root)):

@@ -162,7 +162,7 @@ func WithheldNote(nodes []Node) []string {
 	if names == nil {
 		return nil
 	}
-	return []string{"leaving out manual nodes, which need --on NAME: " + strings.Join(names, ", ")}
+	return []string{"skipping manual nodes, which must be selected by name: " + strings.Join(names, ", ")}
 }
 
 // Matching says which nodes any of the selectors selects. If each must select a node, one whose terms
@@ -251,12 +251,12 @@ func parseSelector(item string) (Selector, error) {
 	return s, nil
 }
 
-var errNegation = errors.New("there is no `!`; leave nodes out with --exclude")
+var errNegation = errors.New("`!` is not supported; use --exclude to leave nodes out")
 
 func parseTerm(text string) (Term, error) {
 	glob, tag := strings.CutPrefix(text, "@")
 	if glob == "" {
-		return Term{}, fmt.Errorf("%q selects nothing; wanted a node name, a glob such as web-*, or @TAG", text)
+		return Term{}, fmt.Errorf("%q selects nothing; expected a node name, a glob such as web-*, or @TAG", text)
 	}
 	var pattern strings.Builder
 	for _, r := range glob {

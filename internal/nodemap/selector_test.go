@@ -35,7 +35,7 @@ func TestParseSelectors(t *testing.T) {
 		"[a-z]": "the character '['",
 		"a|b":   "the character '|'",
 		"@a@b":  "the character '@'",
-		"!web":  `"!web": there is no ` + "`!`" + `; leave nodes out with --exclude`,
+		"!web":  `"!web": there is no ` + "`!`" + `use --exclude`,
 		"@a&!b": `"@a&!b": "!b": there is no`,
 	} {
 		got, err := ParseSelectors(list)

@@ -43,7 +43,7 @@ func (t Taken) Empty() bool { return len(t.Keys)+len(t.MachineIDs) == 0 }
 
 // Refusal says whose machine the one with this id and these host keys is; empty if nobody's.
 func (t Taken) Refusal(machineID string, keys ...string) string {
-	const remedy = "; if this node means that machine or a copy of it, pin its host key, too"
+	const remedy = "; if this node really is that machine or a clone of it, pin its host key too"
 	for _, key := range keys {
 		if node := t.Keys[key]; node != "" {
 			return "the host has the key that is pinned for node " + node + remedy

@@ -58,8 +58,8 @@ func TestLoginPrintsAndFails(t *testing.T) {
 	t.Parallel()
 	for login, want := range map[string]string{
 		"echo hello; echo go away >&2; exit 1": "testing: the login runs no command; it prints \"hello\"\ngo away",
-		"echo hello; exit 127":                 "testing: the login shell can't run /bin/sh (exit status 127): it says nothing",
-		"echo hello; kill -KILL $$":            "testing: the connection ended before the answer was whole",
+		"echo hello; exit 127":                 "testing: the login shell can't run /bin/sh (exit status 127): it printed no message",
+		"echo hello; kill -KILL $$":            "testing: the connection ended before the answer was complete",
 	} {
 		if err := over(t, after(login)).Run(t.Context(), Script{Doing: "testing", Text: ":"}); err == nil || err.Error() != want {
 			t.Errorf("%s: %v, want %s", login, err, want)

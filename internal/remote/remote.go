@@ -107,7 +107,7 @@ func (r *Runner) FirstAnswer() time.Duration { return time.Duration(r.answer.Loa
 func (r *Runner) Vet(check func(context.Context, *Runner) error) { r.vet = check }
 
 // errUnvetted is the failure of a session over a connection that has not passed its check.
-var errUnvetted = errors.New("the connection was lost, and no new one has led to the same machine")
+var errUnvetted = errors.New("the connection was lost, and reconnecting did not reach the same machine")
 
 // Reopen replaces a connection that was lost. Scripts that run over the old one are lost, too.
 func (r *Runner) Reopen(ctx context.Context) error {

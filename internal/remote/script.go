@@ -61,7 +61,7 @@ var ErrNotCued = errors.New("the script was not started")
 // script did.
 func (r *Runner) Run(ctx context.Context, s Script) error {
 	if strings.ContainsRune(s.Text, 0) {
-		return fmt.Errorf("%s: a text for the host contains a NUL character, which no shell reads", s.Doing)
+		return fmt.Errorf("%s: a string for the host contains a NUL character, which shells can't handle", s.Doing)
 	}
 	ctx, cancel := limit(ctx, cmp.Or(s.Timeout, r.settings.Timeout))
 	defer cancel()
@@ -197,9 +197,9 @@ func (r *Runner) judge(ctx context.Context, doing string, answer *frame, words s
 	case answer.begun && answer.failed != nil:
 		return fmt.Errorf("%s: %w", doing, answer.failed)
 	case !answer.begun && strings.Contains(answer.before(), answer.marker()+" begin\r"):
-		return &Error{Kind: Noise, Doing: doing, Words: "something on the host changes its output: lines come back with other line ends"}
+		return &Error{Kind: Noise, Doing: doing, Words: "something on the host changes its output: lines arrive with different line endings"}
 	case answer.failed != nil:
-		return &Error{Kind: Noise, Doing: doing, Words: fmt.Sprintf("the login prints on standard output without end: %q", noise)}
+		return &Error{Kind: Noise, Doing: doing, Words: fmt.Sprintf("the login shell keeps printing to standard output: %q", noise)}
 	case answer.ended && answer.status != 0:
 		return &ExitError{Doing: doing, Status: answer.status, Words: strings.TrimSpace(said)}
 	case answer.ended:
@@ -214,12 +214,12 @@ func (r *Runner) judge(ctx context.Context, doing string, answer *frame, words s
 	}
 	if !answer.begun && r.Alive() && (status == 126 || status == 127) {
 		// With these a shell reports that it can't run a command.
-		return &Error{Kind: Noise, Doing: doing, Words: fmt.Sprintf("the login shell can't run /bin/sh (exit status %d): %s", status, cmp.Or(said, "it says nothing"))}
+		return &Error{Kind: Noise, Doing: doing, Words: fmt.Sprintf("the login shell can't run /bin/sh (exit status %d): %s", status, cmp.Or(said, "it printed no message"))}
 	}
 	if noise != "" && r.Alive() && status != NoStatus {
 		return &Error{Kind: Noise, Doing: doing, Words: strings.TrimSpace(fmt.Sprintf("the login runs no command; it prints %q\n%s", noise, said))}
 	}
-	return &Error{Kind: Lost, Doing: doing, Words: cmp.Or(said, "the connection ended before the answer was whole")}
+	return &Error{Kind: Lost, Doing: doing, Words: cmp.Or(said, "the connection ended before the answer was complete")}
 }
 
 func withoutBlankLines(text string) string {

@@ -51,7 +51,7 @@ func TestShell(t *testing.T) {
 				{"(sleep 0.2; echo late) & echo early", "early\n", 1},
 				{"echo 'not late'", "not late\n", 1},
 				{"echo '# whole'\n", "# whole\n", 1},
-				{"kill -KILL $$; sleep 0.1", "testing: the connection ended before the answer was whole", 1},
+				{"kill -KILL $$; sleep 0.1", "testing: the connection ended before the answer was complete", 1},
 				{"echo again", "again\n", 2},
 				{"sleep 1", "testing: no answer within 200ms", 2},
 				{"echo and again", "and again\n", 3},
@@ -120,7 +120,7 @@ func TestShellLacksStream(t *testing.T) {
 		{"exec 2>/dev/null", "echo words >&2; exit 3", "testing: exit status 3"},
 		{"exec 2>&-", "echo here", "here\n"},
 		{"exec 2>&1", "echo here", "here\n"},
-		{"exec >/dev/null", "echo here", "testing: the connection ended before the answer was whole"},
+		{"exec >/dev/null", "echo here", "testing: the connection ended before the answer was complete"},
 	} {
 		t.Run(tt.login, func(t *testing.T) {
 			t.Parallel()
@@ -151,7 +151,7 @@ func TestShellEndsIdle(t *testing.T) {
 		sessions           int32
 	}{
 		{"before the script", "", "two\n", 2},
-		{"in it", "\nM begin\n", "testing: the connection ended before the answer was whole", 1},
+		{"in it", "\nM begin\n", "testing: the connection ended before the answer was complete", 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()

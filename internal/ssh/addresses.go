@@ -23,7 +23,7 @@ const headStart = time.Second
 // another port or jump host for it.
 func (id *Identity) prepareFallbacks(ctx context.Context) error {
 	if len(id.Settings.Fallbacks) > 0 && hasOption(id.Settings, "HostName") && !strings.Contains(optionValue(id.Settings, "HostName"), "%h") {
-		return &SettingsError{[]Problem{{Field: "options", Index: -1, Text: "HostName would lead all of fallbackHosts to one address; write that address as the node's host"}}}
+		return &SettingsError{[]Problem{{Field: "options", Index: -1, Text: "HostName would send all fallbackHosts to the same address; write that address as the node's host"}}}
 	}
 	for _, host := range id.Settings.Fallbacks {
 		s := id.Settings
@@ -210,7 +210,7 @@ func passedOver(all []*attempt, won *attempt) []string {
 		what := " did not answer"
 		switch a.failure().Kind {
 		case remote.HostKeyRefused:
-			what = " showed another host key and got no login"
+			what = " presented a different host key, so no login was tried"
 		case remote.LoginRefused:
 			what = " refused the login"
 		}
@@ -226,7 +226,7 @@ func passedOver(all []*attempt, won *attempt) []string {
 // off looks like from a foreign network, so that counts as unreachable. A node whose key has changed looks the same,
 // so it does not count as offline.
 func noAddress(all []*attempt) error {
-	e := &remote.Error{Kind: remote.HostKeyRefused, Doing: fmt.Sprintf("trying %d addresses", len(all)), Words: "none let us in"}
+	e := &remote.Error{Kind: remote.HostKeyRefused, Doing: fmt.Sprintf("trying %d addresses", len(all)), Words: "none accepted the login"}
 	for _, a := range all {
 		e.Awake = e.Awake || a.failure().Awake || a.failure().Kind == remote.HostKeyRefused
 		switch failed := a.failure(); {

@@ -85,7 +85,7 @@ func TestSeveralAddresses(t *testing.T) {
 				if c.Address() != tt.at || !strings.Contains(fmt.Sprint(c.Notes), tt.says) {
 					t.Errorf("connected to %s, notes %q", c.Address(), c.Notes)
 				}
-			} else if tt.at != "" || !errors.As(err, &failed) || failed.Kind != tt.kind || !strings.Contains(err.Error(), tt.says) || strings.Contains(err.Error(), "on the way said") {
+			} else if tt.at != "" || !errors.As(err, &failed) || failed.Kind != tt.kind || !strings.Contains(err.Error(), tt.says) || strings.Contains(err.Error(), "a proxy said") {
 				t.Errorf("got %#v", err)
 			}
 			saved, _ := os.ReadFile(dir + "/known")

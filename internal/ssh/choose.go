@@ -220,6 +220,6 @@ func hasKey(entries []hostkeys.Entry, key string) bool {
 
 // protect is the advice about a key in a file that others can write to.
 func protect(file string) string {
-	return "others can write to " + file + " or its folder, so its key doesn't count\n" +
-		"if the host's /etc/ssh has that key, let only yourself write there, or pin it"
+	return "others can write to " + file + " or its folder, so its key is ignored\n" +
+		"if the host's /etc/ssh has that key, make the file writable only by you, or pin the key"
 }

@@ -70,7 +70,7 @@ func (c *Client) settle(ctx context.Context, host *checked, expected []hostkeys.
 	if !slices.ContainsFunc(expected, stays) {
 		advice += ", or remove the other:\n  " + strings.Join(c.forget(ctx, expected, host.knownAs), "\n  ")
 	}
-	return advice + "\nif not, somebody else answers; remove the shown key:\n  " + strings.Join(c.forget(ctx, host.disputed, host.knownAs), "\n  ")
+	return advice + "\nif not, another machine is answering; remove the shown key:\n  " + strings.Join(c.forget(ctx, host.disputed, host.knownAs), "\n  ")
 }
 
 // keepShared is the advice where [Client.forget] would remove a line that is [hostkeys.Entry.Shared].

@@ -70,7 +70,7 @@ func (id *Identity) show(lines []string) {
 	if len(lines) == 0 {
 		return
 	}
-	text := "the login waits; a host or program on the way says:"
+	text := "the login is waiting; the host or a proxy says:"
 	for _, line := range lines {
 		text += "\n  " + strconv.Quote(line)
 	}
@@ -80,7 +80,7 @@ func (id *Identity) show(lines []string) {
 }
 
 // errHeld ends a login so that a patient one takes its place.
-var errHeld = errors.New("the host holds the login")
+var errHeld = errors.New("the login is waiting for the host")
 
 // patience are the arguments with which ssh waits so long for an answer in a login; nil if it does anyway. It gives up
 // after ServerAliveInterval times ServerAliveCountMax (ssh_packet_set_timeout in ssh.c). Not every login gets them,

@@ -51,7 +51,7 @@ func TestLoginThatWaitsForAPerson(t *testing.T) {
 	var logins, followed, shown atomic.Int32
 	id := guarded(t, c, Settings{Waiting: func(text string) {
 		n := logins.Load()
-		if want := fmt.Sprintf("the login waits; a host or program on the way says:\n  \"# visit http://login.example/a/%d\"", n); text != want {
+		if want := fmt.Sprintf("the login is waiting; the host or a proxy says:\n  \"# visit http://login.example/a/%d\"", n); text != want {
 			t.Errorf("shown:\n%s\nwant:\n%s", text, want)
 		}
 		shown.Add(1)

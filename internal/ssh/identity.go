@@ -195,7 +195,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	if id.Pinned {
 		id.Weakened = weakened(id.Effective, s, id.files)
 	} else if by := bypasses(id.Effective, s, id.expectedCommand()); by != nil {
-		id.Notes = append(id.Notes, "a host with an unknown key may get a login, because of "+strings.Join(by, ", "))
+		id.Notes = append(id.Notes, "ssh may log in to a host with an unknown key, because of "+strings.Join(by, ", "))
 	}
 	if to := id.Effective.Get("hostname"); isSpellingOf(s.Host, to) {
 		id.Notes = append(id.Notes, fmt.Sprintf("ssh reads %s as the address %s", s.Host, to))
@@ -215,7 +215,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 		id.Notes = append(id.Notes, c.misreadKeys(ctx, id.Effective)...)
 	}
 	if id.Effective.Get("serveraliveinterval") == "0" {
-		id.Notes = append(id.Notes, fmt.Sprintf("the keepalive is off (ServerAliveInterval 0, %s): a connection that is cut off looks open for ever", setterOf(s, "ServerAliveInterval")))
+		id.Notes = append(id.Notes, fmt.Sprintf("the keepalive is off (ServerAliveInterval 0, %s): a broken connection would never be detected", setterOf(s, "ServerAliveInterval")))
 	}
 	if err := id.prepareFallbacks(ctx); err != nil {
 		return nil, err
@@ -415,7 +415,7 @@ func (id *Identity) hops(ctx context.Context) ([]Problem, error) {
 			return []Problem{{Text: fmt.Sprintf("jump host %s: %s", hops[0], err)}}, nil
 		}
 	}
-	return []Problem{{Field: "options", Index: -1, Text: fmt.Sprintf("more than %d jump hosts, in a circle perhaps", maxHops)}}, nil
+	return []Problem{{Field: "options", Index: -1, Text: fmt.Sprintf("more than %d jump hosts; they may form a loop", maxHops)}}, nil
 }
 
 func (id *Identity) askHop(ctx context.Context, h Hop, more ...string) (Effective, error) {

@@ -28,7 +28,7 @@ func (c *Client) checkKey(ctx context.Context, path, agent string) error {
 	defer cancel()
 	info, err := os.Stat(path)
 	if err == nil && info.IsDir() {
-		return fmt.Errorf("%s is a directory; wanted a private key file", path)
+		return fmt.Errorf("%s is a directory; expected a private key file", path)
 	}
 	var text []byte
 	if err == nil {
@@ -114,7 +114,7 @@ func (c *Client) inAgent(ctx context.Context, public ssh.PublicKey, agent string
 			return nil
 		}
 	}
-	return errors.New("the agent does not hold it")
+	return errors.New("the agent does not have it")
 }
 
 // agentSocket is the socket of the agent that ssh would ask (ssh_config(5),

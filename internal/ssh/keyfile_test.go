@@ -88,7 +88,7 @@ func TestCheckKey(t *testing.T) {
 		{"garbage", garbage, "", "has no private key that ssh can read"},
 		{"a passphrase, no agent", locked, "", "has a passphrase, which deploy-ssh never asks for, and there is no agent"},
 		{"a passphrase, in the agent", locked, held, ""},
-		{"a passphrase, not in the agent", other, held, "the agent does not hold it"},
+		{"a passphrase, not in the agent", other, held, "the agent does not have it"},
 		{"a passphrase, a dead agent", locked, "/nonexistent/agent", "the agent does not answer"},
 		{"a passphrase, no keys in the agent", locked, agent(t), "the agent holds no keys"},
 		{"a public key, in the agent", locked + ".pub", held, ""},

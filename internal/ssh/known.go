@@ -170,7 +170,7 @@ func (id *Identity) unchecked(h Hop, e Effective) []string {
 	if by == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("the jump host %s may get a login with an unknown key, because of %s", h.Host, strings.Join(by, ", "))}
+	return []string{fmt.Sprintf("ssh may log in to the jump host %s despite an unknown key, because of %s", h.Host, strings.Join(by, ", "))}
 }
 
 // open reports whether a control socket is there. ssh uses such a connection without checking a key.

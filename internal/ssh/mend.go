@@ -72,9 +72,9 @@ func noKey(text, words string) error {
 	clean, flaw := input.Key(text)
 	switch {
 	case strings.TrimSpace(clean) == "":
-		return errors.New("it is empty; if it comes from a variable, this job may not get that")
+		return errors.New("it is empty; if it comes from a CI variable, this job may not have access to it")
 	case strings.HasPrefix(clean, "PuTTY-User-Key-File"):
-		return errors.New("it is a key of PuTTY; convert it with puttygen -O private-openssh")
+		return errors.New("it is a PuTTY key; convert it with puttygen -O private-openssh")
 	case !strings.Contains(clean, "-----BEGIN"):
 		return errors.New("it has no line -----BEGIN … PRIVATE KEY-----")
 	case !strings.Contains(clean, "-----END"):
@@ -85,7 +85,7 @@ func noKey(text, words string) error {
 	return errors.New(words)
 }
 
-var errMend = errors.New("mend the file, or name it in `key` or DEPLOY_SSH_KEY, which read such a file")
+var errMend = errors.New("fix the file, or set it as ssh.key or DEPLOY_SSH_KEY, which accept such files")
 
 // misreadKeys are notes about the key files that ssh finds by itself, and passes over for their form. Another key may do.
 func (c *Client) misreadKeys(ctx context.Context, e Effective) (notes []string) {

@@ -163,5 +163,5 @@ func quotation(lines []string) string {
 	if len(text) > maxQuoted {
 		text = strings.ToValidUTF8(text[:maxQuoted], "") + "…"
 	}
-	return fmt.Sprintf("a host or program on the way said: %q", text)
+	return fmt.Sprintf("the host or a proxy said: %q", text)
 }

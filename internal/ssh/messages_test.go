@@ -144,7 +144,7 @@ func meetWith(t *testing.T, s Settings) *remote.Error {
 func unadvised(t *testing.T, failed *remote.Error) {
 	t.Helper()
 	for line := range strings.Lines(failed.Words) {
-		if strings.Contains(line, "evil") && !strings.HasPrefix(line, `a host or program on the way said: "`) {
+		if strings.Contains(line, "evil") && !strings.HasPrefix(line, `the host or a proxy said: "`) {
 			t.Errorf("the host's words are taken for ours:\n%s", failed.Words)
 		}
 	}

@@ -18,7 +18,7 @@ func (id *Identity) namedFiles(ctx context.Context) []Problem {
 	var problems []Problem
 	for i, item := range id.Settings.Options {
 		if err := id.namedFile(ctx, item); err != nil && id.Settings.SpareKeys {
-			id.Notes = append(id.Notes, fmt.Sprintf("ssh passes over %s: %s", optionKey(item), err))
+			id.Notes = append(id.Notes, fmt.Sprintf("ssh ignores %s: %s", optionKey(item), err))
 		} else if err != nil {
 			problems = append(problems, Problem{Field: "options", Index: i, Text: fmt.Sprintf("%q: %s", item, err)})
 		}

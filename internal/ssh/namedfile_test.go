@@ -62,7 +62,7 @@ func TestFilesThatOptionsName(t *testing.T) {
 		{"IdentityFile=~/nonexistent/id", "", missing(home + "/nonexistent/id")},
 		{"IdentityFile=${KEYS}/nonexistent", "", missing(folder + "/nonexistent")},
 		{"IdentityFile=${NOTHING}/id", "", "ssh can't expand it: vdollar_percent_expand: env var ${NOTHING} has no value; invalid environment variable expansion"},
-		{"IdentityFile=" + quoted(folder), "", folder + " is a directory; wanted a private key file"},
+		{"IdentityFile=" + quoted(folder), "", folder + " is a directory; expected a private key file"},
 		{"IdentityFile=" + quoted(key+".pub"), "", key + ".pub is a public key, so an agent must hold its private half: there is no agent"},
 		{"CertificateFile=/nonexistent/c", "", "the certificate file /nonexistent/c can't be read: no such file or directory"},
 		{"CertificateFile=" + quoted(key+".pub"), "", "the certificate file " + key + ".pub has no certificate that ssh can read"},

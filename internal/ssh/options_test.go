@@ -107,7 +107,7 @@ func TestPrepareNamesTheItem(t *testing.T) {
 			{Field: "options", Index: -1, Text: loopText("jumphost loop via 10.0.0.1", "10.0.0.1")},
 		}},
 		{"jumps in a circle", Settings{Host: "web1", User: "root", ClientConfig: write(t, "Host web1\n  ProxyJump a\nHost a\n  ProxyJump b\nHost b\n  ProxyJump a\n")}, []Problem{
-			{Field: "options", Index: -1, Text: "more than 16 jump hosts, in a circle perhaps"},
+			{Field: "options", Index: -1, Text: "more than 16 jump hosts; they may form a loop"},
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -68,7 +68,7 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 			break
 		}
 		if e.Known = c.identity.whyRefused(ctx, m); e.Known.Kind == cause.NoKey {
-			e.Words += "\nthere was nothing to log in with: no key file is set (key, or DEPLOY_SSH_KEY), no agent has a key, and none of ssh's default key files is there"
+			e.Words += "\nthere was nothing to log in with: no key file is set (ssh.key or DEPLOY_SSH_KEY), no agent has a key, and none of ssh's default key files exists"
 		}
 	}
 	return e
@@ -154,7 +154,7 @@ func (id *Identity) compare(s hostkeys.Shown, entries []hostkeys.Entry) keyStatu
 }
 
 // changeNoKey takes the place of all advice about keys under --untrusted.
-const changeNoKey = "the map may lead this name to another machine, so change no key for it; connect once from a branch that you trust"
+const changeNoKey = "the map may point this name at another machine, so don't change its saved key; connect once from a branch that you trust"
 
 // explain says which key was expected, which one the host showed, and what to change if the new
 // one is right. It contains no text of the host.
@@ -185,7 +185,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	disputed := slices.IndexFunc(host.disputed, func(e hostkeys.Entry) bool { return e.Key == r.Key })
 	switch {
 	case host.unforeseen && !revokes:
-		return fmt.Sprintf("ssh has chosen %s, which it didn't name when the run began, so no key counts for it\n%s\n"+
+		return fmt.Sprintf("ssh has chosen %s, which it didn't name when the run began, so no key is trusted for it\n%s\n"+
 			"a Match line or DNS now gives a different answer; run again", who, shown)
 	case id.Settings.Untrusted && len(entries) == 0:
 		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, changeNoKey)
@@ -202,7 +202,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 			"DNS has chosen the name %s (CanonicalizeHostname); if that is the right machine, %s",
 			who, host.knownAs, strings.Join(places, "\n  expected: "), shown, r.Host, pinItsKey)
 	case len(entries) == 0 && r.Node && id.Pinned:
-		return fmt.Sprintf("%s shows a key that is not in the known hosts, which take the place of its pin\n%s\n  set by:   %s\nremove that setting, or add the key there",
+		return fmt.Sprintf("%s shows a key that is not in the known hosts, which override its pin\n%s\n  set by:   %s\nremove that setting, or add the key there",
 			who, shown, strings.Join(id.Weakened, ", "))
 	case len(entries) == 0:
 		settings := id.Settings

@@ -52,7 +52,7 @@ func NewRunDir(getenv func(string) string) (*RunDir, error) {
 		}
 		why = append(why, fmt.Sprintf("%s: %v", base, unwrapped(err)))
 	}
-	return nil, fmt.Errorf("there is no folder for ssh's configuration and control sockets; name one in TMPDIR\n  %s", strings.Join(why, "\n  "))
+	return nil, fmt.Errorf("there is no usable directory for ssh's configuration and control sockets; set TMPDIR to one\n  %s", strings.Join(why, "\n  "))
 }
 
 // NewRunDirIn is [NewRunDir] in a folder of the caller's choice.

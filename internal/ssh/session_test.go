@@ -184,9 +184,9 @@ func TestSession(t *testing.T) {
 		{name: "big words beside it", does: serve, script: "head -c 5000000 /dev/zero >&2; echo out", want: "out\n"},
 		{name: "a failure", does: serve, script: "echo why >&2; exit 7", want: "testing: why", exit: 7},
 		{name: "no session", does: serve, places: -1, want: "testing: the session was refused: Session open refused by peer", kind: remote.Lost},
-		{name: "no command", does: func(a asked) { _ = a.request.Reply(false, nil) }, want: "testing: the connection ended before the answer was whole", or: "testing: exec request failed", kind: remote.Lost},
+		{name: "no command", does: func(a asked) { _ = a.request.Reply(false, nil) }, want: "testing: the connection ended before the answer was complete", or: "testing: exec request failed", kind: remote.Lost},
 		{name: "no shell", does: func(a asked) { a.accept(); _, _ = a.channel.Stderr().Write([]byte("no such shell\n")); a.exit(127) }, want: "testing: the login shell can't run /bin/sh (exit status 127): no such shell", kind: remote.Noise},
-		{name: "cut off", does: func(a asked) { a.accept(); _ = a.channel.Close() }, want: "testing: the connection ended before the answer was whole", kind: remote.Lost},
+		{name: "cut off", does: func(a asked) { a.accept(); _ = a.channel.Close() }, want: "testing: the connection ended before the answer was complete", kind: remote.Lost},
 		{name: "killed", does: func(a asked) {
 			a.accept()
 			_, _ = a.channel.SendRequest("exit-signal", false, ssh.Marshal(struct {
@@ -196,7 +196,7 @@ func TestSession(t *testing.T) {
 				Tag     string
 			}{"KILL", false, "", ""}))
 			_ = a.channel.Close()
-		}, want: "testing: the connection ended before the answer was whole", kind: remote.Lost},
+		}, want: "testing: the connection ended before the answer was complete", kind: remote.Lost},
 		{name: "noise", does: func(a asked) { _, _ = a.channel.Write([]byte("welcome\n")); serve(a) }, script: "echo here", want: "here\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

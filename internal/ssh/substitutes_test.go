@@ -78,7 +78,7 @@ func TestUncheckedJumpHostIsSaid(t *testing.T) {
 	t.Parallel()
 	config := write(t, "Host gw\n StrictHostKeyChecking no\n NoHostAuthenticationForLocalhost yes\n")
 	id := prepared(t, Settings{Host: "web1", User: "root", HostKeys: []string{anyKey}, Options: []string{"ProxyJump=gw"}, ClientConfig: config})
-	want := fmt.Sprintf("the jump host gw may get a login with an unknown key, because of NoHostAuthenticationForLocalhost yes (client configuration %s), StrictHostKeyChecking no", config)
+	want := fmt.Sprintf("ssh may log in to the jump host gw despite an unknown key, because of NoHostAuthenticationForLocalhost yes (client configuration %s), StrictHostKeyChecking no", config)
 	if notes := strings.Join(id.Notes, "\n"); !strings.Contains(notes, want) || id.Weakened != nil {
 		t.Errorf("the notes are %q, want %q; the pin is weakened by %q", notes, want, id.Weakened)
 	}

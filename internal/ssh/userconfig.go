@@ -142,7 +142,7 @@ func (id *Identity) replacedReadings(ctx context.Context, to login) []Effective 
 		return all
 	}
 	why, _, _ := strings.Cut(err.Error(), "\n")
-	id.Notes = union(id.Notes, []string{"ssh can't read one of its own configurations, so the known hosts that this one names neither count nor revoke: " + strings.TrimSpace(why)})
+	id.Notes = union(id.Notes, []string{"ssh can't read one of its own configurations, so the known_hosts files named there are ignored: " + strings.TrimSpace(why)})
 	// One may be sound.
 	own, _ := id.readings(ctx, to, quoted(id.client.home("~/.ssh/config")))
 	system, _ := id.readings(ctx, to, id.client.system.path)

@@ -170,7 +170,7 @@ systemd-run --unit=nix-daemon nix-daemon`)
 		}},
 		{"a wrong byte", func(t *testing.T, w *identities) {
 			wrapZstd(t, w, `zstd.real "$@" | perl -0777 -pe 'substr($_, 2000000, 1) ^= "x" if length > 2000000'`)
-			if c := w.pushPatches(t, "").wentWhole(t, w, "Nix did not take"); c.Patches.Paths == 0 {
+			if c := w.pushPatches(t, "").wentWhole(t, w, "Nix rejected"); c.Patches.Paths == 0 {
 				t.Error("want the other paths as patches")
 			}
 		}},
@@ -368,7 +368,7 @@ func basesOfTheDeployer(t *testing.T, w *identities) {
 	remove := "nix-store --delete --ignore-liveness $(nix-store -q --referrers-closure " + base + ")"
 	t.Run("missing", func(t *testing.T) {
 		w.sh(t, d, remove)
-		w.pushPatches(t, "").wentWhole(t, w, "this machine lacks the base")
+		w.pushPatches(t, "").wentWhole(t, w, "this machine lacks the old path")
 	})
 	t.Run("another hash", func(t *testing.T) {
 		w.forgetPushed(t)

@@ -27,7 +27,7 @@ func hostSendsWithoutEnd(t *testing.T, w *identities) {
 	}{
 		{"lines in an answer", begins + "exec yes 'failed a.service'", "", verdict.Unusable, "reading the host's state: the host sends more than 4.2 MB"},
 		{"one line in an answer", begins + "exec tr '\\0' x </dev/zero", "", verdict.Unusable, "reading the host's state: the host sends more than 4.2 MB"},
-		{"a login that prints", "exec yes", "", verdict.Unusable, "the login prints on standard output"},
+		{"a login that prints", "exec yes", "", verdict.Unusable, "keeps printing to standard output"},
 		{"errors", "exec yes >&2", "--command-timeout 5s", verdict.Unreachable, "no answer within 5s"},
 		{"errors beside an answer", begins + "exec yes >&2", "--command-timeout 5s", verdict.Unreachable, "no answer within 5s"},
 	} {

@@ -341,7 +341,7 @@ func readOnly(t *testing.T, w *identities) {
 			w.readOnlyDir(t, dir)
 		}
 		o := deploy("")
-		for _, words := range []string{"name one in TMPDIR", "/tmp: read-only file system", "/root/.local/state/deploy-ssh: read-only file system"} {
+		for _, words := range []string{"set TMPDIR", "/tmp: read-only file system", "/root/.local/state/deploy-ssh: read-only file system"} {
 			if o.Code != verdict.ExitUsage || !strings.Contains(o.Stderr, words) {
 				t.Errorf("exit code %d, want 2 and %q:\n%s", o.Code, words, o.Stderr)
 			}

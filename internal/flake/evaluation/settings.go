@@ -43,10 +43,10 @@ func checkSettings(answer []byte) error {
 	case nil:
 	case []any:
 		if len(plugins) > 0 {
-			return errors.New("there are plugins of Nix (plugin-files)")
+			return errors.New("Nix plugins are loaded (plugin-files)")
 		}
 	default:
-		return errors.New("there are plugins of Nix (plugin-files)")
+		return errors.New("Nix plugins are loaded (plugin-files)")
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func CompileConfiguration(fields []byte) (*Configuration, error) {
 	}
 	properties, ok := parsed.(map[string]any)
 	if !ok {
-		return nil, fmt.Errorf("found %s; wanted schemas by name", describe(parsed))
+		return nil, fmt.Errorf("got %s, but expected schemas by name", describe(parsed))
 	}
 	if err := onlyOurReferences(properties); err != nil {
 		return nil, err

@@ -28,14 +28,14 @@ func noForm(e *jsonschema.ValidationError, root any) []Problem {
 		if len(object) > 0 {
 			given = "`" + strings.Join(slices.Sorted(maps.Keys(object)), "`, `") + "`"
 		}
-		return []Problem{{Path: e.InstanceLocation, Rule: rule, Text: fmt.Sprintf("found %s; wanted %s", given, wanted)}}
+		return []Problem{{Path: e.InstanceLocation, Rule: rule, Text: fmt.Sprintf("got %s, but expected %s", given, wanted)}}
 	}
 	for _, form := range e.Causes {
 		if !isNote(found) && !otherType(form, len(e.InstanceLocation)) {
 			return collect(form, root, e.InstanceLocation, nil)
 		}
 	}
-	return []Problem{{Path: e.InstanceLocation, Rule: rule, Text: fmt.Sprintf("found %s; wanted %s", describe(found), wanted)}}
+	return []Problem{{Path: e.InstanceLocation, Rule: rule, Text: fmt.Sprintf("got %s, but expected %s", describe(found), wanted)}}
 }
 
 // otherType reports whether a form is for values of another type than the one at this depth.
@@ -69,7 +69,7 @@ func aboutElevate(path []string, found any, wanted, text string) string {
 	case set && !isNote(found) && len(path) == 0:
 		return text + "; an `elevate` replaces that of `defaults` as a whole"
 	case !set && (slices.Contains(path, "password") || strings.Contains(value, " ")):
-		return "wanted " + wanted + "; never write a password here, because everybody could read it"
+		return "expected " + wanted + "; never write a password here, because anyone can read the Nix store"
 	}
 	return text
 }
@@ -83,7 +83,7 @@ func isStored(rule string) bool {
 // described names a value by its kind, as describe does. It doesn't show what may be a secret.
 func described(url string, value any) string {
 	if _, text := value.(string); text && isSecret(url) {
-		return "a text, which everybody could read"
+		return "a string, which anyone could read in the Nix store"
 	}
 	return describe(value)
 }

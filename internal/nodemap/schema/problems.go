@@ -21,7 +21,7 @@ func collect(e *jsonschema.ValidationError, root any, above []string, problems [
 		path := append(placeOf(e, above), names.Property)
 		return append(problems, Problem{
 			Path: path, Rule: "name", Value: names.Property,
-			Text: Shown("name", names.Property) + "wanted " + Description("name"),
+			Text: Shown("name", names.Property) + "expected " + Description("name"),
 		})
 	}
 	switch e.ErrorKind.(type) {
@@ -40,7 +40,7 @@ func collect(e *jsonschema.ValidationError, root any, above []string, problems [
 	switch k := e.ErrorKind.(type) {
 	case *kind.AdditionalProperties:
 		if isNote(found) {
-			p.Text = fmt.Sprintf("found %s; wanted %s", describe(found), wantedTypes([]string{"object"}, e.SchemaURL))
+			p.Text = fmt.Sprintf("got %s, but expected %s", describe(found), wantedTypes([]string{"object"}, e.SchemaURL))
 			break
 		}
 		for _, name := range k.Properties {
@@ -53,10 +53,10 @@ func collect(e *jsonschema.ValidationError, root any, above []string, problems [
 		}
 		return problems
 	case *kind.Type:
-		p.Text = fmt.Sprintf("found %s; wanted %s", described(e.SchemaURL, found), wantedTypes(k.Want, e.SchemaURL)) + converted(rule, found, k.Want)
+		p.Text = fmt.Sprintf("got %s, but expected %s", described(e.SchemaURL, found), wantedTypes(k.Want, e.SchemaURL)) + converted(rule, found, k.Want)
 	case *kind.Pattern, *kind.Not:
 		p.Value = found
-		p.Text = Shown(rule, found) + "wanted " + Description(rule)
+		p.Text = Shown(rule, found) + "expected " + Description(rule)
 		text, _ := found.(string)
 		if err := Padded(rule, text); err != nil {
 			p.Text = err.Error()
@@ -64,14 +64,14 @@ func collect(e *jsonschema.ValidationError, root any, above []string, problems [
 	case *kind.Required:
 		p.Text = fmt.Sprintf("the field %s is missing", strings.Join(k.Missing, ", "))
 	case *kind.Const:
-		p.Text = fmt.Sprintf("found %s; wanted %v", describe(found), k.Want)
+		p.Text = fmt.Sprintf("got %s, but expected %v", describe(found), k.Want)
 	default:
 		wanted := describedAt(e.SchemaURL)
 		if wanted == "" {
 			_, reason, _ := strings.Cut(e.Error(), "': ")
 			wanted = "another value: " + reason
 		}
-		p.Text = fmt.Sprintf("found %s; wanted %s", described(e.SchemaURL, found), wanted)
+		p.Text = fmt.Sprintf("got %s, but expected %s", described(e.SchemaURL, found), wanted)
 	}
 	if inElevate := slices.Index(p.Path, "elevate"); inElevate >= 0 {
 		p.Text = aboutElevate(p.Path[inElevate+1:], found, describedAt(e.SchemaURL), p.Text)
@@ -86,14 +86,14 @@ func Padded(rule, text string) error {
 	if bare == text || bare == "" || pattern == nil || !pattern.MatchString(bare) {
 		return nil
 	}
-	what := "blanks around it; remove them"
+	what := "spaces around it; remove them"
 	switch {
 	case strings.HasPrefix(text, "\ufeff"):
-		what = "a byte order mark in front; save its file as UTF-8 without one"
+		what = "a byte order mark at the start; save the file as UTF-8 without one"
 	case strings.Contains(text, "\r"):
-		what = "a line end of Windows; take the text of a file with lib.trim"
+		what = "a Windows line ending; use lib.trim on the contents of a file"
 	case strings.Contains(text, "\n"):
-		what = "a line end; take the text of a file with lib.trim"
+		what = "a newline; use lib.trim on the contents of a file"
 	}
 	return fmt.Errorf("%shas %s", Shown(rule, text), what)
 }
@@ -196,7 +196,7 @@ func isNote(value any) bool {
 // wantedTypes names the types that a schema admits.
 func wantedTypes(types []string, url string) string {
 	names := map[string]string{
-		"array": "a list", "object": "an object with fields", "string": "a string",
+		"array": "a list", "object": "a set of fields", "string": "a string",
 		"boolean": "true or false", "integer": "a whole number", "number": "a number",
 	}
 	var words []string
@@ -207,7 +207,7 @@ func wantedTypes(types []string, url string) string {
 	}
 	text := strings.Join(words, " or ")
 	switch about := describedAt(url); {
-	case isSecret(url), isStored(ruleOf(url)), about == "a text":
+	case isSecret(url), isStored(ruleOf(url)), about == "a string":
 		return about
 	case about != "" && text == "a string":
 		text += ": " + about

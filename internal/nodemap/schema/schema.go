@@ -72,7 +72,7 @@ func Check(document string, data []byte) ([]Problem, error) {
 func notes(value any, path []string, problems []Problem) []Problem {
 	at := func(step string) []string { return append(path[:len(path):len(path)], step) }
 	if isNote(value) {
-		return append(problems, Problem{Path: path, Text: fmt.Sprintf("found %s; wanted %s", describe(value), Description("value"))})
+		return append(problems, Problem{Path: path, Text: fmt.Sprintf("got %s, but expected %s", describe(value), Description("value"))})
 	}
 	switch v := value.(type) {
 	case map[string]any:

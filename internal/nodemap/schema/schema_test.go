@@ -35,12 +35,12 @@ func TestCheckContract(t *testing.T) {
 		{
 			name:     "what JSON can't carry",
 			document: `{` + head + `,"defaults":{},"nodes":[{"name":"web","ssh":{"key":{"$nix":"a Nix path"}}}]}`,
-			want:     []string{`nodes[0].ssh.key: found a Nix path; wanted a string: ` + Description("key")},
+			want:     []string{`nodes[0].ssh.key: got a Nix path, but expected a string: ` + Description("key")},
 		},
 		{
 			name:     "another version",
 			document: `{"version":2,"ordered":true,"problems":[],"defaults":{},"nodes":[]}`,
-			want:     []string{"version: found the number 2; wanted 1"},
+			want:     []string{"version: got the number 2, but expected 1"},
 		},
 		{
 			name:     "nothing",
@@ -51,8 +51,8 @@ func TestCheckContract(t *testing.T) {
 			name:     "illegal names",
 			document: `{` + head + `,"defaults":{},"nodes":[{"name":"-a","tags":["x y"]}]}`,
 			want: []string{
-				`nodes[0].name: "-a": wanted ` + Description("name"),
-				`nodes[0].tags[0]: "x y": wanted ` + Description("name"),
+				`nodes[0].name: "-a": expected ` + Description("name"),
+				`nodes[0].tags[0]: "x y": expected ` + Description("name"),
 			},
 		},
 	} {
@@ -76,13 +76,13 @@ func TestUnknownFieldsSayWhatWasMeant(t *testing.T) {
 	for _, test := range []struct{ document, want string }{
 		{`{"nodes":{"web":{"hots":1}}}`, `; did you mean "host"?`},
 		{`{"nodes":{"web":{"Port":1}}}`, `; write port`},
-		{`{"nodes":{"web":{"ProxyJump":1}}}`, `; an option of ssh_config is an item of options: options = [ "ProxyJump=…" ]`},
+		{`{"nodes":{"web":{"ProxyJump":1}}}`, `; ssh_config options go in a list: options = [ "ProxyJump=…" ]`},
 		{`{"nodes":{"web":{"sshOpts":1}}}`, `, as in deploy-rs; write options; bare Key=Value`},
 		{`{"nodes":{"web":{"targetPort":1}}}`, `, as in colmena, morph and wire; write options = [ "Port=…" ]; the port`},
 		{`{"nodes":{"web":{"profiles":1}}}`, `unknown field "profiles" (known:`},
 		{`{"nodes":{"web":{"magicRollback":1}}}`, `, as in deploy-rs; write deploy.confirm in the flake's map; on by default`},
 		{`{"nodes":{"web":{"hostname":1}}}`, `; write host`},
-		{`{"nodes":{"web":{"ssh":1}}}`, `; its fields stand here without it`},
+		{`{"nodes":{"web":{"ssh":1}}}`, `; write its fields here directly, without the ssh prefix`},
 		{`{"nodes":{"web":{"zzz":1}}}`, `unknown field "zzz" (known: elevate, host, hostKey, key, options, port, user)`},
 		{`{"nodes":{"web":{"":1}}}`, `unknown field "" (known: elevate, host, hostKey, key, options, port, user)`},
 	} {

@@ -36,7 +36,7 @@ var synonyms = map[string]string{
 // meant ends the sentence: `; write …`, `; did you mean …`, or nothing.
 func meant(name string, known []string) string {
 	if name == "ssh" && slices.Contains(known, "user") {
-		return "; its fields stand here without it"
+		return "; write its fields here directly, without the ssh prefix"
 	}
 	if strings.Contains(strings.ToLower(name), "password") && (slices.Contains(known, "elevate") || slices.Contains(known, "options")) {
 		return `; a login needs a key; for sudo pass --ask-password, or write elevate = { program = "sudo"; password.file = "…"; }`
@@ -62,7 +62,7 @@ func meant(name string, known []string) string {
 		return hint
 	}
 	if slices.Contains(known, "options") && name != "" && name[0] >= 'A' && name[0] <= 'Z' && Matches("option", name+"=x") {
-		return fmt.Sprintf(`; an option of ssh_config is an item of options: options = [ "%s=…" ]`, name)
+		return fmt.Sprintf(`; ssh_config options go in a list: options = [ "%s=…" ]`, name)
 	}
 	return ""
 }

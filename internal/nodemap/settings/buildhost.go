@@ -19,7 +19,7 @@ func ParseBuildHost(text string) (user, host string, err error) {
 	if host == "" || at == 0 || strings.Contains(text, "/") || strings.Contains(user, ":") || !schema.Matches("host", host) ||
 		cmp.Or(CheckUser(user), CheckHost(host)) != nil {
 		// The text may be a URL with a password, so the error doesn't repeat it.
-		return "", "", errors.New("write a node's name or a host, with or without USER@; a port belongs in the node's ssh.options or in your ssh_config")
+		return "", "", errors.New("expected a node's name or a host, optionally with USER@; a port belongs in the node's ssh.port or in your ssh_config")
 	}
 	return user, host, nil
 }

@@ -23,14 +23,14 @@ func CheckOption(item string) error {
 	wanted := schema.Description("option")
 	switch {
 	case strings.HasPrefix(item, "-"):
-		return fmt.Errorf("%sis in command-line form; wanted %s%s", shown, wanted, bareForm(item))
+		return fmt.Errorf("%sis in command-line form; expected %s%s", shown, wanted, bareForm(item))
 	case found && keyword != "" && strings.Trim(value, " ") == "":
-		return fmt.Errorf("%shas no value; wanted %s", shown, wanted)
+		return fmt.Errorf("%shas no value; expected %s", shown, wanted)
 	case !schema.Matches("option", item) || hasControl(item):
 		if err := schema.Padded("option", item); err != nil && bareForm(item) == "" {
-			return fmt.Errorf("%w; wanted %s", err, wanted)
+			return fmt.Errorf("%w; expected %s", err, wanted)
 		}
-		return fmt.Errorf("%swanted %s%s", shown, wanted, bareForm(item))
+		return fmt.Errorf("%sexpected %s%s", shown, wanted, bareForm(item))
 	}
 	if why, found := schema.RefusedKeywords()[strings.ToLower(keyword)]; found {
 		return fmt.Errorf("%sthe keyword %s can't be set here: %s", shown, keyword, why)
@@ -46,7 +46,7 @@ var flags = map[string]string{
 // bareForm guesses what the writer of a wrong item meant. The result ends an error.
 func bareForm(item string) string {
 	if strings.HasPrefix(item, "-F") {
-		return "; a file of ssh_config is given with " + KeyConfig
+		return "; to use an ssh_config file, set " + KeyConfig
 	}
 	text := strings.TrimPrefix(item, "-o")
 	if len(item) > 2 && flags[item[:2]] != "" {
@@ -83,7 +83,7 @@ func CheckHost(host string) error {
 	}
 	// The schema's patterns can't express a backslash.
 	if !schema.Matches("host", bare) || strings.ContainsAny(bare, `\[]@`) || hasBlank(bare) || hasControl(bare) {
-		return fmt.Errorf("%swanted %s", shown, schema.Description("host"))
+		return fmt.Errorf("%sexpected %s", shown, schema.Description("host"))
 	}
 	if network := withNetmask.FindStringSubmatch(bare); network != nil && isAddress(network[1]) {
 		return fmt.Errorf("%sincludes a netmask; write only the host%s", shown, suggestion(network[1]))
@@ -176,7 +176,7 @@ func CheckUser(user string) error {
 		return err
 	}
 	if !schema.Matches("user", user) || strings.HasSuffix(user, `\`) || hasControl(user) {
-		return fmt.Errorf("%swanted %s", schema.Shown("user", user), schema.Description("user"))
+		return fmt.Errorf("%sexpected %s", schema.Shown("user", user), schema.Description("user"))
 	}
 	return nil
 }
@@ -186,9 +186,9 @@ func CheckUser(user string) error {
 func CheckKey(path string) error {
 	switch {
 	case schema.IsPrivateKey(path):
-		return errors.New("this is a private key itself; wanted the path of its file (and take a new key: this one has been in plain sight)")
+		return errors.New("this is the private key itself; expected the path of its file (replace this key, because it has been exposed)")
 	case !schema.Matches("key", path) || hasControl(path):
-		return cmp.Or(schema.Padded("key", path), fmt.Errorf("wanted %s", schema.Description("key")))
+		return cmp.Or(schema.Padded("key", path), fmt.Errorf("expected %s", schema.Description("key")))
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func TestCompleteChecksNodesThatAreLeftOut(t *testing.T) {
 func TestCompleteRefusesUnitsThatTheSchemaCannot(t *testing.T) {
 	m := nodemap.Map{Ref: ".#nodes", Nodes: []nodemap.Node{{Name: "a", IgnoreUnits: []string{"a.service", "[ab].service"}}}}
 	_, err := Complete(m, Environment{})
-	if err == nil || !strings.Contains(err.Error(), `.#nodes nodes.a.ignoreUnits[1]: "[ab].service": wanted a unit's full name`) {
+	if err == nil || !strings.Contains(err.Error(), `.#nodes nodes.a.ignoreUnits[1]: "[ab].service": expected a unit's full name`) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -22,7 +22,7 @@ func ordered(source string, nodes []nodemap.Node) (sorted []nodemap.Node, proble
 		}
 		path = append(path, n.Name)
 		if state[i] == open {
-			wrong(fmt.Sprintf("nodes wait for each other (%s); remove one of these dependencies", strings.Join(path[slices.Index(path, n.Name):], " → ")))
+			wrong(fmt.Sprintf("nodes depend on each other (%s); remove one of these dependencies", strings.Join(path[slices.Index(path, n.Name):], " → ")))
 		}
 		if state[i] != unseen {
 			return

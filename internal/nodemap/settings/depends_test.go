@@ -17,7 +17,7 @@ func TestOrdered(t *testing.T) {
 		"a<b<c b<d c<d d":   "d b<d c<d a<d<b<c",
 		"w<@d d2 d1":        "d2 d1 w<d2<d1",
 		"me<* a b":          "a b me<a<b",
-		"x<a a<b b<a":       "map nodes.a.dependsOn: nodes wait for each other (a → b → a); remove one of these dependencies",
+		"x<a a<b b<a":       "map nodes.a.dependsOn: nodes depend on each other (a → b → a); remove one of these dependencies",
 		"web<ruoter router": `map nodes.web.dependsOn: "ruoter" selects no node; did you mean "router"?`,
 	} {
 		var all []nodemap.Node

@@ -38,12 +38,12 @@ func parseDestination(text string) (d destination, err error) {
 		}
 		if host, port, found := cutPort(d.host); found {
 			if number, err := strconv.ParseUint(port, 10, 16); err != nil || number == 0 {
-				return d, fmt.Errorf("%swanted a port from 1 to 65535", shown)
+				return d, fmt.Errorf("%sexpected a port from 1 to 65535", shown)
 			}
 			d.host, d.port = host, strings.TrimLeft(port, "0")
 		}
 		if strings.Contains(d.host, ":") && unbracket(d.host) == d.host {
-			return d, fmt.Errorf("%swanted ssh://HOST:PORT, with brackets around an IPv6 address", shown)
+			return d, fmt.Errorf("%sexpected ssh://HOST:PORT, with brackets around an IPv6 address", shown)
 		}
 		d.host = strings.TrimSuffix(d.host, ".") // as ssh does in this form
 	}
@@ -51,7 +51,7 @@ func parseDestination(text string) (d destination, err error) {
 		return d, err
 	}
 	if d.host == "" && text != "" || !schema.Matches("host", text) {
-		return d, fmt.Errorf("%swanted %s", shown, schema.Description("host"))
+		return d, fmt.Errorf("%sexpected %s", shown, schema.Description("host"))
 	}
 	return d, nil
 }

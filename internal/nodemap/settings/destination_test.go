@@ -59,13 +59,13 @@ func TestLayersOverADestination(t *testing.T) {
 		{host: "ann@web", own: nodemap.SSH{User: "bob"}, want: "the host has the user \"ann\", but `user` is \"bob\""},
 		{host: "ssh://web:3", own: nodemap.SSH{Options: []string{"port=4"}}, want: "the host has the port 3, but the options have port=4"},
 		{host: "ssh://ann:hunter2@web", want: "has a password"},
-		{host: "ssh://web:65536", want: "wanted a port"},
+		{host: "ssh://web:65536", want: "expected a port"},
 		{host: "ssh://web/x", want: "has a path"},
 		{host: "ssh://fd00::1:22", want: "with brackets"},
-		{host: "ann@web:22", want: "has a port"},
+		{host: "ann@web:22", want: "includes a port"},
 		{host: "ann@10.0.0.2/24", want: "includes a netmask"},
-		{host: "ann@-oProxyCommand", want: "wanted a host name"},
-		{host: "ann@", want: "wanted a host name"},
+		{host: "ann@-oProxyCommand", want: "expected a host name"},
+		{host: "ann@", want: "expected a host name"},
 	} {
 		var environ []string
 		if tt.overlay != "" {

@@ -17,11 +17,11 @@ func checkElevation(e nodemap.Elevation) error {
 		place := slices.Index(stageOrder, stage.Program)
 		switch p := stage.Password; {
 		case len(e) > 1 && place <= last:
-			return fmt.Errorf("found %s; several programs must be in the order doas, sudo, su, each at most once", e)
+			return fmt.Errorf("got %s; several programs must be in the order doas, sudo, su, each at most once", e)
 		case i == len(e)-1 && stage.Target() != nodemap.Root:
-			return fmt.Errorf("%s ends as the user %s, but a deploy needs root; remove `user` from the last program. To run a step as %[2]s, write as = %[2]q in the step", e, stage.User)
+			return fmt.Errorf("%s ends as the user %s, but a deploy needs root; remove `user` from the last program. To run a step as %[2]s, set user = %[2]q in the step", e, stage.User)
 		case count(p.Age != "", len(p.Command) > 0, p.File != "", p.Name != "") > 1:
-			return fmt.Errorf("the password for %s has several sources; wanted one of `age`, `command`, `file` and `name`", stage.Program)
+			return fmt.Errorf("the password for %s has several sources; expected one of `age`, `command`, `file` and `name`", stage.Program)
 		}
 		last = place
 	}

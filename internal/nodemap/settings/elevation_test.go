@@ -56,8 +56,8 @@ func TestFormsOfElevation(t *testing.T) {
 		{`{"program":"sudo","pasword":{}}`, "", `did you mean "password"`},
 		{`{"program":"sudo","password":{"file":"a","name":"b"}}`, "", "several sources"},
 		{`{"program":"sudo","password":"hunter2"}`, "", "never write a password here"},
-		{`{"program":"sudo","password":{"command":"echo hunter2"}}`, "", "password.command: wanted a program"},
-		{`"echo hunter2 | sudo -S"`, "", "wanted the program"},
+		{`{"program":"sudo","password":{"command":"echo hunter2"}}`, "", "password.command: expected a program"},
+		{`"echo hunter2 | sudo -S"`, "", "expected the program"},
 	} {
 		var m nodemap.Map
 		env, err := ParseEnvironment([]string{KeyNodes + `={"defaults":{"elevate":` + test.written + `}}`})

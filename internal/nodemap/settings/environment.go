@@ -79,13 +79,13 @@ var Keys = []Key{
 	key(KeyEvalProcesses, "N", func(env *Environment, value string) []Problem {
 		var err error
 		if env.EvalProcesses, err = strconv.Atoi(value); err != nil || env.EvalProcesses < 1 {
-			return []Problem{{Source: KeyEvalProcesses, Text: fmt.Sprintf("%q: wanted a whole number, at least 1", value)}}
+			return []Problem{{Source: KeyEvalProcesses, Text: fmt.Sprintf("%q: expected a whole number, at least 1", value)}}
 		}
 		return nil
 	}),
 	key(KeyUntrusted, "1", func(env *Environment, value string) []Problem {
 		if env.Untrusted = value == "1"; !env.Untrusted && value != "0" {
-			return []Problem{{Source: KeyUntrusted, Text: fmt.Sprintf("%q: wanted 1 or 0", value)}}
+			return []Problem{{Source: KeyUntrusted, Text: fmt.Sprintf("%q: expected 1 or 0", value)}}
 		}
 		return nil
 	}),
@@ -198,7 +198,7 @@ func readMap(source string) func(*Environment, string) []Problem {
 	return func(env *Environment, text string) []Problem {
 		found, err := schema.Check(schema.Environment, []byte(text))
 		if err != nil && !strings.Contains(text, "{") {
-			return problem(source, errors.New("this is not JSON; wanted the map itself, {…}, not the name of a file"))
+			return problem(source, errors.New("this is not JSON; expected the map itself, {…}, not the name of a file"))
 		}
 		if err != nil {
 			return problem(source, err)

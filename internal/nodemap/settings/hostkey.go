@@ -20,7 +20,7 @@ import (
 // known_hosts file, which an option names.
 func ParseHostKeys(text string) ([]string, error) {
 	if schema.IsPrivateKey(text) {
-		return nil, errors.New("this is a private key; wanted the public one, from the .pub file (and take a new key: this one has been in plain sight)")
+		return nil, errors.New("this is a private key; expected the public one, from the .pub file (replace this key, because it has been exposed)")
 	}
 	var keys, problems []string
 	lines := strings.Split(text, "\n")
@@ -44,7 +44,7 @@ func ParseHostKeys(text string) ([]string, error) {
 	case len(problems) > 0:
 		return nil, errors.New(strings.Join(problems, "; "))
 	case len(keys) == 0 && text != "":
-		return nil, fmt.Errorf("there is no key in it; wanted %s", schema.Description("hostKey"))
+		return nil, fmt.Errorf("there is no key in it; expected %s", schema.Description("hostKey"))
 	}
 	return keys, nil
 }
@@ -81,7 +81,7 @@ func parseHostKey(words []string) (string, error) {
 			return "", err
 		}
 	}
-	return "", fmt.Errorf("this is not a whole public key line; wanted %s", schema.Description("hostKey"))
+	return "", fmt.Errorf("this is not a complete public key line; expected %s", schema.Description("hostKey"))
 }
 
 var errNoKey = errors.New("not a key")
@@ -93,7 +93,7 @@ func publicKey(words []string) (string, error) {
 		return "", errNoKey
 	}
 	if words[0] == "ssh-dss" {
-		return "", errors.New("this is a DSA key, which ssh takes no more; pin another key of the host")
+		return "", errors.New("this is a DSA key, which ssh no longer accepts; pin another key of the host")
 	}
 	// The parser skips options in front and goes on to later lines; here is neither.
 	key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(words[0] + " " + words[1]))
@@ -101,7 +101,7 @@ func publicKey(words []string) (string, error) {
 		return "", errNoKey
 	}
 	if certificate, ok := key.(*ssh.Certificate); ok {
-		return "", fmt.Errorf("this is a host certificate, which will expire; pin the key that it is about, %q, or its authority: put a @cert-authority line into a known_hosts file and name that with the option UserKnownHostsFile=PATH",
+		return "", fmt.Errorf("this is a host certificate, which will expire; pin the key that it certifies, %q, or its authority: put a @cert-authority line into a known_hosts file and name that with the option UserKnownHostsFile=PATH",
 			marshal(certificate.Key))
 	}
 	return marshal(key), nil

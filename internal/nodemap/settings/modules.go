@@ -61,7 +61,7 @@ func addNamed[T any](c *stepChecks, node *nodemap.Node, part, place string, all,
 	for _, name := range slices.Sorted(maps.Keys(more)) {
 		at := schema.Location([]string{name})
 		if _, taken := all[name]; taken {
-			c.add(strings.TrimPrefix(place, c.source+" ")+"."+part+"."+at, "the name is taken by %s.%s; give one of them another name", c.path(*node, part+"."+name), at)
+			c.add(strings.TrimPrefix(place, c.source+" ")+"."+part+"."+at, "the name is taken by %s.%s; rename one of them", c.path(*node, part+"."+name), at)
 			continue
 		}
 		all[name] = more[name]

@@ -69,7 +69,7 @@ func (c *stepChecks) declaredSource(declared map[string]nodemap.Secret, at, name
 			return source
 		}
 		if slices.Contains(seen, source.Secret) {
-			c.add(at+".secret", "the secret is its own source: %s", strings.Join(append(seen, source.Secret), " → "))
+			c.add(at+".secret", "the secret refers to itself: %s", strings.Join(append(seen, source.Secret), " → "))
 			return source
 		}
 		seen, source = append(seen, source.Secret), next.Source
@@ -113,11 +113,11 @@ func (c *stepChecks) text(secrets map[string]nodemap.Secret, at string, text nod
 // secret itself.
 func (c *stepChecks) unknownSecret(secrets map[string]nodemap.Secret, at, name string) {
 	known := slices.Sorted(maps.Keys(secrets))
-	c.add(at+".secret", "`secrets` has none of this name%s (known: %s)", nearest.Hint(name, known), cmp.Or(strings.Join(known, ", "), "none"))
+	c.add(at+".secret", "`secrets` has no entry with this name%s (known: %s)", nearest.Hint(name, known), cmp.Or(strings.Join(known, ", "), "none"))
 }
 
 func (c *stepChecks) notEmpty(at string, s nodemap.Source) {
 	if s.Age == "" && s.File == "" && (len(s.Command) == 0 || s.Command[0] == "") {
-		c.add(at, "the source is empty; wanted %s", schema.Description("oneSource"))
+		c.add(at, "the source is empty; expected %s", schema.Description("oneSource"))
 	}
 }

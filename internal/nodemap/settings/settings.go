@@ -82,7 +82,7 @@ func Complete(m nodemap.Map, env Environment) (nodemap.Map, error) {
 		problems = append(problems, l.check()...)
 	}
 	if err := m.Rollout.Policy().Check(); err != nil {
-		problems = append(problems, Problem{Source: m.Ref, Path: "rollout", Text: "its values don't work together. As flags they mean " + err.Error()})
+		problems = append(problems, Problem{Source: m.Ref, Path: "rollout", Text: "these settings conflict. In terms of flags: " + err.Error()})
 	}
 	steps := newStepChecks(m.Ref)
 	nodes := make([]nodemap.Node, len(m.Nodes))

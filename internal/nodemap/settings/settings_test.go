@@ -173,9 +173,9 @@ func TestCompleteRefuses(t *testing.T) {
 		env        Environment
 		want       string
 	}{
-		{"web", "web:22", Environment{}, `nodes.web.host: "web:22": has a port`},
+		{"web", "web:22", Environment{}, `nodes.web.host: "web:22": includes a port`},
 		{"web", "", Environment{Maps: []Map{{Source: KeyNodes, Defaults: Entry{SSH: nodemap.SSH{Options: []string{"-v"}}}}}}, `DEPLOY_SSH_NODES defaults.options[0]: "-v": is in command-line form`},
-		{"web", "", Environment{Maps: []Map{{Source: KeyNodes, Nodes: map[string]Entry{"web": {SSH: nodemap.SSH{HostKey: "x"}}}}}}, "DEPLOY_SSH_NODES nodes.web.hostKey: this is not a whole public key line"},
+		{"web", "", Environment{Maps: []Map{{Source: KeyNodes, Nodes: map[string]Entry{"web": {SSH: nodemap.SSH{HostKey: "x"}}}}}}, "DEPLOY_SSH_NODES nodes.web.hostKey: this is not a complete public key line"},
 	} {
 		_, err := Complete(nodemap.Map{Nodes: []nodemap.Node{{Name: test.name, Host: test.host}}}, test.env)
 		var bad *Error

@@ -59,11 +59,11 @@ func (c *stepChecks) node(n nodemap.Node) {
 		for i, step := range part.steps {
 			at := path(part.name + schema.Index(i))
 			if other := taken[step.Name]; other != "" {
-				c.add(at+".name", "%q is taken by %s; each step of a node has its own name", step.Name, other)
+				c.add(at+".name", "%q is taken by %s; step names must be unique within a node", step.Name, other)
 			}
 			taken[step.Name] = cmp.Or(taken[step.Name], at)
 			if step.GoBack && part.name == "before" {
-				c.add(at+".goBack", "the host has its old system still; this is for steps in `after`")
+				c.add(at+".autoRollback", "there is nothing to roll back before the activation; this is only for steps in `after`")
 			}
 			c.step(n, at, step)
 		}
@@ -86,9 +86,9 @@ func (c *stepChecks) step(n nodemap.Node, at string, s nodemap.Step) {
 	}
 	switch {
 	case len(actions) > 1:
-		c.add(at, "it has %s; a step has one action, so make it two steps", strings.Join(actions, " and "))
+		c.add(at, "it has %s; a step can have only one action, so split it into two steps", strings.Join(actions, " and "))
 	case len(actions) == 0 && s.Check == nil:
-		c.add(at, "it does nothing; wanted an action (run, put or get) or a check")
+		c.add(at, "it does nothing; expected an action (run, put or get) or a check")
 	}
 	for _, wrong := range []struct {
 		field string
@@ -96,13 +96,13 @@ func (c *stepChecks) step(n nodemap.Node, at string, s nodemap.Step) {
 		why   string
 	}{
 		{"undo", !s.Undo.IsZero() && len(actions) == 0, "there is no action to undo"},
-		{"undo", !s.Undo.IsZero() && s.Put != nil, "`put` brings the old file back by itself; remove this"},
-		{"stdin", s.Stdin != nil && s.Run.IsZero(), "only `run` has a standard input"},
+		{"undo", !s.Undo.IsZero() && s.Put != nil, "`put` restores the old file by itself; remove this"},
+		{"stdin", s.Stdin != nil && s.Run.IsZero(), "only `run` reads standard input"},
 		{"within", s.Within != 0 && s.Check == nil && s.Put == nil, "there is no check to wait for"},
-		{"as", s.As != "" && s.Run.IsZero() && s.Undo.IsZero(), "only `run` and `undo` run as somebody; a check has an `as` of its own"},
+		{"as", s.As != "" && s.Run.IsZero() && s.Undo.IsZero(), "this applies only to `run` and `undo`; a check has its own `user`"},
 		{"as", s.As != "" && s.OnDeployer(), "on the deployer, commands run as the user who started deploy-ssh"},
-		{"on", s.OnDeployer() && len(actions) == 0, "only `run` and `undo` run there; a check has an `on` of its own"},
-		{"programs", len(s.Programs) > 0 && s.Run.IsZero() && s.Undo.IsZero(), "only `run` and `undo` find them; a check has `programs` of its own"},
+		{"on", s.OnDeployer() && len(actions) == 0, "this applies only to `run` and `undo`; a check has its own `on`"},
+		{"programs", len(s.Programs) > 0 && s.Run.IsZero() && s.Undo.IsZero(), "this applies only to `run` and `undo`; a check has its own `programs`"},
 		{"on", s.OnDeployer() && s.Put != nil, "`put` is for files on the host"},
 		{"on", s.OnDeployer() && s.Get != nil, "`get` is for files on the host"},
 	} {
@@ -120,7 +120,7 @@ func (c *stepChecks) step(n nodemap.Node, at string, s nodemap.Step) {
 			}
 		}
 		if contents != 1 {
-			c.add(at+".put", "wanted one of text, file and absent = true")
+			c.add(at+".put", "expected one of text, file and absent = true")
 		}
 	}
 	c.check(n, at+".when", s.When)
@@ -145,9 +145,9 @@ func (c *stepChecks) check(n nodemap.Node, at string, check *nodemap.Check) {
 	}
 	switch {
 	case len(asks) > 1:
-		c.add(at, "it has %s; a check asks one thing", strings.Join(asks, " and "))
+		c.add(at, "it has %s; a check can test only one thing", strings.Join(asks, " and "))
 	case len(asks) == 0:
-		c.add(at, "it asks nothing; wanted run, unit, port, url or fact")
+		c.add(at, "the check tests nothing; expected run, unit, port, url or fact")
 	}
 	if check.As != "" && check.OnDeployer() {
 		c.add(at+".as", "on the deployer, commands run as the user who started deploy-ssh")
@@ -155,9 +155,9 @@ func (c *stepChecks) check(n nodemap.Node, at string, check *nodemap.Check) {
 	c.command(at+".run", check.Run)
 	switch {
 	case check.Fact == "" && (len(check.Args) > 0 || check.Is != nil || check.Matches != nil):
-		c.add(at, "args, is and matches are about a fact, but it names none")
+		c.add(at, "`args`, `equals` and `matches` need a `fact`")
 	case check.Fact != "" && (check.Is == nil) == (check.Matches == nil):
-		c.add(at, "wanted either `is`, the value that the fact must have, or `matches`, a JSON Schema")
+		c.add(at, "expected either `equals`, the value that the fact must have, or `matches`, a JSON Schema")
 	}
 	if check.Fact != "" {
 		c.addError(at+".fact", facts.Check(n.Facts, check.Fact, check.Args))
@@ -171,7 +171,7 @@ func (c *stepChecks) check(n nodemap.Node, at string, check *nodemap.Check) {
 // fact checks a fact of the map's own.
 func (c *stepChecks) fact(at, name string, f nodemap.Fact) {
 	if _, taken := facts.Find(name); taken {
-		c.add(at, "there is a built-in fact of this name; take another one")
+		c.add(at, "there is a built-in fact with this name; choose another name")
 	}
 	if f.Run.IsZero() {
 		c.add(at+".run", "there is no command")

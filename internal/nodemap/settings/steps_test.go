@@ -101,33 +101,33 @@ func TestNeedsOfANode(t *testing.T) {
 
 func TestWrongSteps(t *testing.T) {
 	for _, tt := range []struct{ name, defaults, own, want string }{
-		{"two actions", "", `{"before":[{"name":"a","run":"true","get":{"path":"/a","to":"b"}}]}`, `nodes.web.before[0]: it has run and get; a step has one action, so make it two steps`},
-		{"nothing", "", `{"before":[{"name":"a"}]}`, `nodes.web.before[0]: it does nothing; wanted an action (run, put or get) or a check`},
-		{"the same name twice", "", `{"before":[{"name":"a","run":"true"}],"after":[{"name":"a","run":"true"}]}`, `nodes.web.after[0].name: "a" is taken by nodes.web.before[0]; each step of a node has its own name`},
-		{"a default's name in the other part", `{"before":[{"name":"a","run":"true"}]}`, `{"after":[{"name":"a","run":"true"}]}`, `nodes.web.after[0].name: "a" is taken by defaults.before[0]; each step of a node has its own name`},
+		{"two actions", "", `{"before":[{"name":"a","run":"true","get":{"path":"/a","to":"b"}}]}`, `nodes.web.before[0]: it has run and get; a step can have only one action, so split it into two steps`},
+		{"nothing", "", `{"before":[{"name":"a"}]}`, `nodes.web.before[0]: it does nothing; expected an action (run, put or get) or a check`},
+		{"the same name twice", "", `{"before":[{"name":"a","run":"true"}],"after":[{"name":"a","run":"true"}]}`, `nodes.web.after[0].name: "a" is taken by nodes.web.before[0]; step names must be unique within a node`},
+		{"a default's name in the other part", `{"before":[{"name":"a","run":"true"}]}`, `{"after":[{"name":"a","run":"true"}]}`, `nodes.web.after[0].name: "a" is taken by defaults.before[0]; step names must be unique within a node`},
 		{"undo without an action", "", `{"before":[{"name":"a","check":{"port":80},"undo":"true"}]}`, `nodes.web.before[0].undo: there is no action to undo`},
-		{"undo of put", "", `{"before":[{"name":"a","put":{"path":"/a","text":""},"undo":"true"}]}`, "nodes.web.before[0].undo: `put` brings the old file back by itself; remove this"},
-		{"goBack before", "", `{"before":[{"name":"a","run":"true","goBack":true}]}`, "nodes.web.before[0].goBack: the host has its old system still; this is for steps in `after`"},
+		{"undo of put", "", `{"before":[{"name":"a","put":{"path":"/a","text":""},"undo":"true"}]}`, "nodes.web.before[0].undo: `put` restores the old file by itself; remove this"},
+		{"goBack before", "", `{"before":[{"name":"a","run":"true","goBack":true}]}`, "nodes.web.before[0].autoRollback: there is nothing to roll back before the activation; this is only for steps in `after`"},
 		{"as on the deployer", "", `{"before":[{"name":"a","run":"true","on":"deployer","as":"joe"}]}`, "nodes.web.before[0].as: on the deployer, commands run as the user who started deploy-ssh"},
-		{"a check on the deployer", "", `{"before":[{"name":"a","check":{"run":"test -e b"},"on":"deployer"}]}`, "nodes.web.before[0].on: only `run` and `undo` run there; a check has an `on` of its own"},
-		{"programs of a check", "", `{"before":[{"name":"a","check":{"run":"b"},"programs":["/nix/store/00000000000000000000000000000000-b"]}]}`, "nodes.web.before[0].programs: only `run` and `undo` find them; a check has `programs` of its own"},
+		{"a check on the deployer", "", `{"before":[{"name":"a","check":{"run":"test -e b"},"on":"deployer"}]}`, "nodes.web.before[0].on: this applies only to `run` and `undo`; a check has its own `on`"},
+		{"programs of a check", "", `{"before":[{"name":"a","check":{"run":"b"},"programs":["/nix/store/00000000000000000000000000000000-b"]}]}`, "nodes.web.before[0].programs: this applies only to `run` and `undo`; a check has its own `programs`"},
 		{"put on the deployer", "", `{"before":[{"name":"a","put":{"path":"/a","absent":true},"on":"deployer"}]}`, "nodes.web.before[0].on: `put` is for files on the host"},
-		{"two contents", "", `{"before":[{"name":"a","put":{"path":"/a","text":"","file":"b"}}]}`, "nodes.web.before[0].put: wanted one of text, file and absent = true"},
-		{"two questions", "", `{"before":[{"name":"a","check":{"port":80,"url":"http://a"}}]}`, "nodes.web.before[0].check: it has port and url; a check asks one thing"},
-		{"no question", "", `{"before":[{"name":"a","when":{"name":"x"},"run":"true"}]}`, "nodes.web.before[0].when: it asks nothing; wanted run, unit, port, url or fact"},
-		{"once for all nodes", `{"before":[{"name":"a"}]}`, ``, `defaults.before[0]: it does nothing; wanted an action (run, put or get) or a check`},
+		{"two contents", "", `{"before":[{"name":"a","put":{"path":"/a","text":"","file":"b"}}]}`, "nodes.web.before[0].put: expected one of text, file and absent = true"},
+		{"two questions", "", `{"before":[{"name":"a","check":{"port":80,"url":"http://a"}}]}`, "nodes.web.before[0].check: it has port and url; a check can test only one thing"},
+		{"no question", "", `{"before":[{"name":"a","when":{"name":"x"},"run":"true"}]}`, "nodes.web.before[0].when: the check tests nothing; expected run, unit, port, url or fact"},
+		{"once for all nodes", `{"before":[{"name":"a"}]}`, ``, `defaults.before[0]: it does nothing; expected an action (run, put or get) or a check`},
 
 		{"a fact that nobody has", "", `{"after":[{"name":"a","check":{"fact":"usr","args":{"name":"x"},"is":1}}]}`, `nodes.web.after[0].check.fact: there is no fact "usr"; did you mean "user"? (known: disk,`},
 		{"one of the map's own", "", `{"after":[{"name":"a","check":{"fact":"pol","is":1}}],"facts":{"pool":{"run":"true"}}}`, `nodes.web.after[0].check.fact: there is no fact "pol"; did you mean "pool"? (known: pool, disk,`},
 		{"an argument is missing", "", `{"after":[{"name":"a","check":{"fact":"user","is":1}}]}`, `nodes.web.after[0].check.fact: the fact user needs the argument name: login name`},
 		{"an unknown argument", "", `{"after":[{"name":"a","check":{"fact":"user","args":{"name":"a","nme":"b"},"is":1}}]}`, `nodes.web.after[0].check.fact: the fact user has no argument nme; did you mean "name"?`},
 		{"arguments of an own fact", "", `{"after":[{"name":"a","check":{"fact":"pool","args":{"NAM":"x"},"is":1}}],"facts":{"pool":{"run":"true","args":["NAME"]}}}`, `nodes.web.after[0].check.fact: the fact pool has no argument NAM; did you mean "NAME"?`},
-		{"a fact without a comparison", "", `{"after":[{"name":"a","check":{"fact":"os"}}]}`, "nodes.web.after[0].check: wanted either `is`, the value that the fact must have, or `matches`, a JSON Schema"},
-		{"a comparison without a fact", "", `{"after":[{"name":"a","check":{"port":80,"is":true}}]}`, "nodes.web.after[0].check: args, is and matches are about a fact, but it names none"},
+		{"a fact without a comparison", "", `{"after":[{"name":"a","check":{"fact":"os"}}]}`, "nodes.web.after[0].check: expected either `equals`, the value that the fact must have, or `matches`, a JSON Schema"},
+		{"a comparison without a fact", "", `{"after":[{"name":"a","check":{"port":80,"is":true}}]}`, "nodes.web.after[0].check: `args`, `equals` and `matches` need a `fact`"},
 		{"a wrong schema", "", `{"after":[{"name":"a","check":{"fact":"os","matches":{"propertys":{}}}}]}`, `nodes.web.after[0].check.matches: propertys is not a keyword of JSON Schema; did you mean "properties"?`},
-		{"a field in the place of a keyword", "", `{"after":[{"name":"a","check":{"fact":"user","args":{"name":"x"},"matches":{"groups":{"contains":{"const":"wheel"}}}}}]}`, "nodes.web.after[0].check.matches: groups is not a keyword of JSON Schema; a field of the fact stands below `properties`"},
+		{"a field in the place of a keyword", "", `{"after":[{"name":"a","check":{"fact":"user","args":{"name":"x"},"matches":{"groups":{"contains":{"const":"wheel"}}}}}]}`, "nodes.web.after[0].check.matches: groups is not a keyword of JSON Schema; the fact's fields go under `properties`"},
 		{"a wrong schema of a fact", "", `{"facts":{"a":{"run":"true","schema":{"type":5}}}}`, `nodes.web.facts.a.schema: not a JSON Schema`},
-		{"the name of a built-in fact", "", `{"facts":{"user":{"run":"true"}}}`, `nodes.web.facts.user: there is a built-in fact of this name; take another one`},
+		{"the name of a built-in fact", "", `{"facts":{"user":{"run":"true"}}}`, `nodes.web.facts.user: there is a built-in fact with this name; choose another name`},
 
 		{"a script", "", `{"before":[{"name":"a","run":"true\nif true; then\n  echo )\nfi"}]}`, "nodes.web.before[0].run: line 3, column 8: "},
 		{"a script that ends early", "", `{"before":[{"name":"a","run":"echo 'x"}]}`, "nodes.web.before[0].run: line 1, column 6: reached EOF without closing quote `'`"},
@@ -252,7 +252,7 @@ func TestModules(t *testing.T) {
 
 	for _, tt := range []struct{ name, own, want string }{
 		{"a name of the node", `"secrets":{"db":{"file":"/a"}},"modules":[` + module("pg", "false", `,"secrets":{"db":{"file":"/b"}}`) + `]`,
-			"nodes.web.modules.pg.secrets.db: the name is taken by nodes.web.secrets.db; give one of them another name"},
+			"nodes.web.modules.pg.secrets.db: the name is taken by nodes.web.secrets.db; rename one of them"},
 		{"a name of all nodes", `"modules":[` + module("pg", "true", `,"secrets":{"tls":{"file":"/b"}}`) + `]`,
 			"defaults.modules.pg.secrets.tls: the name is taken by defaults.secrets.tls; give"},
 		{"a name of another module", `"modules":[` + module("a", "false", `,"facts":{"x":{"run":"a"}}`) + "," + module("b", "false", `,"facts":{"x":{"run":"b"}}`) + `]`,
@@ -260,7 +260,7 @@ func TestModules(t *testing.T) {
 		{"a step with its name", `"before":[{"name":"pg: dump","run":"a"}],"modules":[` + module("pg", "false", `,"before":[{"name":"dump","run":"a"}]`) + `]`,
 			`nodes.web.before[0].name: "pg: dump" is taken by nodes.web.modules.pg.before[0]; each`},
 		{"a configuration that Nix let pass", `"modules":[{"name":"pg","place":"nodes.web.modules.pg","config":{"a":"äöü"},"fields":{"a":{"type":"string","maxLength":2}}}]`,
-			`nodes.web.modules.pg.a: found the string "äöü"; wanted another value: maxLength: got 3, want 2`},
+			`nodes.web.modules.pg.a: got the string "äöü", but expected another value: maxLength: got 3, want 2`},
 	} {
 		_, err := Complete(nodemap.Map{Ref: ".#nodes", Steps: shared, Nodes: []nodemap.Node{nodeOf(tt.own)}}, Environment{})
 		if err == nil || !strings.HasPrefix(err.Error(), ".#nodes "+tt.want) || strings.Contains(err.Error(), "\n") {
@@ -271,14 +271,14 @@ func TestModules(t *testing.T) {
 
 func TestSecretsByName(t *testing.T) {
 	for _, tt := range []struct{ name, own, want string }{
-		{"none of this name", `{"secrets":{"db-password":{"file":"/a"}},"before":[{"name":"a","run":"x","stdin":["y",{"secret":"db-pasword"}]}]}`,
-			"nodes.web.before[0].stdin[1].secret: `secrets` has none of this name; did you mean \"db-password\"? (known: db-password)"},
+		{"no entry with this name", `{"secrets":{"db-password":{"file":"/a"}},"before":[{"name":"a","run":"x","stdin":["y",{"secret":"db-pasword"}]}]}`,
+			"nodes.web.before[0].stdin[1].secret: `secrets` has no entry with this name; did you mean \"db-password\"? (known: db-password)"},
 		{"the secret itself", `{"before":[{"name":"a","put":{"path":"/a","text":{"secret":"hunter2"}}}]}`,
-			"nodes.web.before[0].put.text.secret: `secrets` has none of this name (known: none)"},
-		{"a circle", `{"secrets":{"a":{"secret":"b"},"b":{"secret":"a"},"c":{"file":"/c"}}}`, `nodes.web.secrets.a.secret: the secret is its own source: a → b → a`},
+			"nodes.web.before[0].put.text.secret: `secrets` has no entry with this name (known: none)"},
+		{"a circle", `{"secrets":{"a":{"secret":"b"},"b":{"secret":"a"},"c":{"file":"/c"}}}`, `nodes.web.secrets.a.secret: the secret refers to itself: a → b → a`},
 		{"a wrong name behind a name", `{"secrets":{"a":{"secret":"nowhere"},"b":{"secret":"a"}},"before":[{"name":"a","run":"x","stdin":{"secret":"b"}}]}`,
-			"nodes.web.secrets.a.secret: `secrets` has none of this name (known: a, b)"},
-		{"an empty source", `{"secrets":{"a":{"age":""}}}`, "nodes.web.secrets.a: the source is empty; wanted one of `age`"},
+			"nodes.web.secrets.a.secret: `secrets` has no entry with this name (known: a, b)"},
+		{"an empty source", `{"secrets":{"a":{"age":""}}}`, "nodes.web.secrets.a: the source is empty; expected one of `age`"},
 		{"no unit", `{"secrets":{"a":{"file":"/a","restart":[""]}}}`, "nodes.web.secrets.a.restart[0]: the unit has no name"},
 	} {
 		own := stepsOf(t, tt.own)

@@ -12,7 +12,7 @@ func CheckUnit(glob string) error {
 	// Unit names are ASCII, and the schema's patterns can't express a closing bracket.
 	ascii := !strings.ContainsFunc(glob, func(r rune) bool { return r == 0 || r > 0x7e })
 	if !ascii || !schema.Matches("unit", glob) || strings.Contains(glob, "]") {
-		return fmt.Errorf("%swanted %s", schema.Shown("unit", glob), schema.Description("unit"))
+		return fmt.Errorf("%sexpected %s", schema.Shown("unit", glob), schema.Description("unit"))
 	}
 	return nil
 }

@@ -30,10 +30,10 @@ func (e *Elevator) refusal(stage int, how ending, status int, words string) *rem
 	words = lastLines(e.redactor.Text(words))
 
 	what := fmt.Sprintf("%s refused %s", s, caller)
-	check := fmt.Sprintf("check the password from %s; a host gets one try\n"+
+	check := fmt.Sprintf("check the password from %s; it is tried only once per host\n"+
 		"is the account locked? On the host: passwd -S %s; faillock --user %[2]s", password.From, account)
 	if password.proven.Load() {
-		check = "the password worked earlier in this run; if the deploy changes it, deploy with --confirm 0, then again with the new one"
+		check = "the password worked earlier in this run; if the deploy changes it, deploy with --confirm-timeout 0, then again with the new one"
 	}
 	give := "pass --ask-password"
 	if password.From != "" {
@@ -52,10 +52,10 @@ func (e *Elevator) refusal(stage int, how ending, status int, words string) *rem
 	case how == barred:
 		what, advice = "the host runs no command for "+caller, expiry+caller
 	case how == stranger:
-		what, words = "another machine answers than at first, so it gets no password", ""
+		what, words = "a different machine is answering now, so the password was not sent", ""
 	case how == stalled:
 		what = fmt.Sprintf("%s did not accept the password of %s within %v", s.Program, account, e.limit)
-		advice = "deploy-ssh answers no second question, such as for a new password or a code\ntry it on the host: " + s.String() + trial(s)
+		advice = "deploy-ssh can't answer a second prompt, such as for a new password or a code\ntry it on the host: " + s.String() + trial(s)
 	case how == askedAgain:
 		what, advice = fmt.Sprintf("%s rejected the password of %s", s.Program, account), check
 		known.Kind = cause.PasswordRejected

@@ -60,7 +60,7 @@ func (m Machine) Differs(n nodemap.Node) string {
 	case name != "" && name != m.HostName:
 		return fmt.Sprintf("its host name is %s, not %s", m.HostName, name)
 	case id != "" && id != m.ID:
-		return "its machine id is not that of expect.machineId"
+		return "its machine id differs from expect.machineId"
 	case id != "" || pinned:
 		return ""
 	case len(pins) > 0:

@@ -69,7 +69,7 @@ func (a *Actor) Do(ctx context.Context, step nodemap.Step, output io.Writer) err
 	case !step.OnDeployer():
 		return a.runOnHost(ctx, step, step.Run, stdin.Reveal(), a.line(step), output)
 	}
-	if err := a.note(ctx, "noting the step", step, a.line(step)); err != nil {
+	if err := a.note(ctx, "recording the step", step, a.line(step)); err != nil {
 		return err
 	}
 	return a.runHere(ctx, step, step.Run, stdin.Reveal(), output)
@@ -107,15 +107,15 @@ func (a *Actor) Undo(ctx context.Context, step nodemap.Step, output io.Writer) e
 			return err
 		}
 		// The step is undone, whatever has become of the host. If that keeps its note, Close says so.
-		_ = a.note(ctx, "forgetting the step", step, "")
+		_ = a.note(ctx, "clearing the record of the step", step, "")
 		return nil
 	}
-	return a.note(ctx, "forgetting the step", step, "")
+	return a.note(ctx, "clearing the record of the step", step, "")
 }
 
 // Remember updates FailedBefore on a host that has open steps. Each action does so by itself.
 func (a *Actor) Remember(ctx context.Context) error {
-	return a.Host.Run(ctx, remote.Script{Doing: "noting the failed units", Text: a.script(rememberScript, nodemap.Step{}, shell.Vars{}), Timeout: a.bound(0)})
+	return a.Host.Run(ctx, remote.Script{Doing: "recording the failed units", Text: a.script(rememberScript, nodemap.Step{}, shell.Vars{}), Timeout: a.bound(0)})
 }
 
 // Close has the host forget the steps of this deploy and of earlier ones, because they are done or undone. Only keep stay open,
@@ -131,7 +131,7 @@ func (a *Actor) Close(ctx context.Context, keep ...host.OpenStep) error {
 		kept.WriteString(step.Line() + "\n")
 	}
 	vars := shell.Vars{"runs": strings.Join(runs, " "), "kept": kept.String()}
-	return a.Host.Run(ctx, remote.Script{Doing: "forgetting the steps", Text: a.script(closeScript, nodemap.Step{}, vars), Timeout: a.bound(0)})
+	return a.Host.Run(ctx, remote.Script{Doing: "clearing the record of the steps", Text: a.script(closeScript, nodemap.Step{}, vars), Timeout: a.bound(0)})
 }
 
 // Disturbed reports whether a step was not begun because another deploy is at work on the host.

@@ -88,7 +88,7 @@ func TestRun(t *testing.T) {
 		{"input", nodemap.Step{Run: nodemap.Command{Words: []string{"cat"}}, Stdin: nodemap.Plain(all + "\x00no end")}, all + "\x00no end", ""},
 		{"long input", nodemap.Step{Run: nodemap.Command{Words: []string{"wc", "-c"}}, Stdin: nodemap.Plain(strings.Repeat("x", 1<<20))}, "1048576\n", ""},
 		{"unread input", nodemap.Step{Run: nodemap.Command{Words: []string{"true"}}, Stdin: nodemap.Plain(strings.Repeat("x", 1<<20))}, "", ""},
-		{"too long", nodemap.Step{Run: nodemap.Command{Script: "echo waiting; sleep 60"}, Timeout: nodemap.Duration(time.Second)}, "waiting\n", "it took longer than 1s and was ended: waiting"},
+		{"too long", nodemap.Step{Run: nodemap.Command{Script: "echo waiting; sleep 60"}, Timeout: nodemap.Duration(time.Second)}, "waiting\n", "it took longer than 1s and was stopped: waiting"},
 		{"its own 124", nodemap.Step{Run: nodemap.Command{Script: "exit 124"}}, "", "exit status 124"},
 	} {
 		for where, place := range places {
@@ -263,7 +263,7 @@ func TestLost(t *testing.T) {
 	}{
 		{nodemap.Step{Run: nodemap.Command{Words: []string{"drain"}}}, "drain: the cable is cut; the host stops the command; what it has done is unknown"},
 		{nodemap.Step{Put: &nodemap.Put{Path: "/x", Text: nodemap.Plain(text)}}, "put /x (root:root, 0644): the cable is cut; the file is either unchanged or fully updated"},
-		{nodemap.Step{Run: nodemap.Command{Words: []string{"drain"}}, Place: nodemap.Place{On: "deployer"}}, "noting the step: the cable is cut"},
+		{nodemap.Step{Run: nodemap.Command{Words: []string{"drain"}}, Place: nodemap.Place{On: "deployer"}}, "recording the step: the cable is cut"},
 	} {
 		a := actor(t)
 		a.Host = remote.New(&remotetest.Host{OnScript: func(context.Context, string, io.Writer) (int, error) {

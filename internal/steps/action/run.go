@@ -44,7 +44,7 @@ func (a *Actor) runOnHost(ctx context.Context, step nodemap.Step, c nodemap.Comm
 	case !errors.As(err, &exit):
 		return unseen(err, "the host stops the command; what it has done is unknown")
 	case exit.Words != "":
-		return err // it didn't begin
+		return err // it didn't start
 	}
 	how := fmt.Sprintf("exit status %d", exit.Status)
 	switch {
@@ -86,7 +86,7 @@ func (a *Actor) runHere(ctx context.Context, step nodemap.Step, c nodemap.Comman
 }
 
 func tooLong(limit time.Duration) string {
-	return fmt.Sprintf("it took longer than %v and was ended", limit)
+	return fmt.Sprintf("it took longer than %v and was stopped", limit)
 }
 
 // failed is the error of a command that ended without success.

@@ -143,7 +143,7 @@ func compare(step nodemap.Step, seen steps.Seen, by Closer) Item {
 	case seen.Guard != nil && seen.Guard.Err != nil:
 		item.Saw = "when " + seen.Guard.Err.Error()
 	case check == nil:
-		item.Saw = "nobody has asked for it"
+		item.Saw = "it was not checked"
 	case check.Err != nil:
 		item.Saw = check.Err.Error()
 	case check.Holds:
@@ -159,7 +159,7 @@ func compare(step nodemap.Step, seen steps.Seen, by Closer) Item {
 }
 
 func secret(name string, state host.SecretState) Item {
-	item := Item{Secret: name, State: Unread, Saw: "the host was not asked for it", ClosedBy: Apply}
+	item := Item{Secret: name, State: Unread, Saw: "it was not checked on the host", ClosedBy: Apply}
 	is := func(state State, saw string) Item {
 		item.State, item.Saw = state, saw
 		return item
@@ -172,7 +172,7 @@ func secret(name string, state host.SecretState) Item {
 	case host.SecretLate:
 		return is(Differs, "another owner, group or mode")
 	case host.SecretUnproven:
-		return is(Differs, "unproven, left by a failed deploy")
+		return is(Differs, "unverified, left by a failed deploy")
 	case host.SecretMissing:
 		return is(Missing, "")
 	case host.SecretExtra:

@@ -47,11 +47,11 @@ func TestCompare(t *testing.T) {
 		{pool, false, steps.Seen{Check: &steps.Answer{Saw: "…", Differs: []match.Difference{mode}}}, "differs mode: 0600 → 0644 apply"},
 		{answers, true, steps.Seen{Check: &steps.Answer{Saw: "there is no such unit", Missing: true}}, "missing there is no such unit "},
 		// What nobody could read is not in sync.
-		{answers, false, steps.Seen{}, "unread no answer: nobody has asked for it "},
+		{answers, false, steps.Seen{}, "unread no answer: it was not checked "},
 		{answers, false, steps.Seen{Check: &steps.Answer{Err: errors.New("too slow")}}, "unread no answer: too slow "},
 		{motd, false, steps.Seen{Check: &steps.Answer{Err: errors.New("too slow")}}, "unread no answer: too slow apply"},
 		{guarded, false, steps.Seen{Guard: &steps.Answer{Err: errors.New("too slow")}}, "unread no answer: when too slow "},
-		{guarded, false, steps.Seen{}, "unread no answer: nobody has asked for it "},
+		{guarded, false, steps.Seen{}, "unread no answer: it was not checked "},
 		{guarded, false, steps.Seen{Guard: &steps.Answer{}}, ""},
 	} {
 		node := nodemap.Node{After: []nodemap.Step{tt.step}}

@@ -57,7 +57,7 @@ const (
 	Number Kind = "number"
 	Bytes  Kind = "number of bytes"
 	Flag   Kind = "true or false"
-	List   Kind = "list of texts"
+	List   Kind = "list of strings"
 )
 
 // Salt is an argument of the fact "file".
@@ -79,12 +79,12 @@ var Facts = []Fact{
 		{"type", Text, "such as ext4"},
 		{"size", Bytes, ""},
 		{"used", Bytes, ""},
-		{"free", Bytes, "that others than root can use"},
-		{"usedPercent", Number, "as df has it"},
+		{"free", Bytes, "available to users other than root"},
+		{"usedPercent", Number, "as df reports it"},
 	}, nil},
-	{"file", "a file or directory, also behind a link", []Arg{
+	{"file", "a file or directory; symlinks are followed", []Arg{
 		{Name: "path", Text: "its absolute path", pattern: "/.*", wanted: "an absolute path"},
-		{Name: Salt, Text: "a text that stands in front of the content for the digest, so that nobody can guess the content by it", Optional: true},
+		{Name: Salt, Text: "a string that is prepended to the content before hashing, so that the digest doesn't reveal the content", Optional: true},
 	}, []Field{
 		{"exists", Flag, ""},
 		{"type", Text, "file, directory or other"},
@@ -94,14 +94,14 @@ var Facts = []Fact{
 		{"group", Text, "name of the group"},
 		{"uid", Number, "number of the user"},
 		{"gid", Number, "number of the group"},
-		{"sha256", Text, "of the content in hexadecimal digits, for files up to 1 GiB that are no secrets"},
+		{"sha256", Text, "of the content in hexadecimal digits, for files up to 1 GiB that aren't secrets"},
 		{"target", Text, "where the path itself leads, if it is a link"},
 	}, shell.Vars{"largest": MostHashed}},
 	{"group", "a group of users", []Arg{{Name: "name", Text: "its name"}}, []Field{
 		{"exists", Flag, ""},
 		{"name", Text, ""},
 		{"gid", Number, ""},
-		{"members", List, "users who have it beside their main group"},
+		{"members", List, "users who have it as a supplementary group"},
 	}, nil},
 	{"hardware", "the machine", nil, []Field{
 		{"processors", Number, "that can be used"},
@@ -154,7 +154,7 @@ var Facts = []Fact{
 		{"exists", Flag, ""},
 		{"path", Text, ""},
 	}, nil},
-	{"unit", "a systemd unit, in systemd's words", []Arg{{Name: "name", Text: "its name, such as nginx.service", pattern: `[^*?\[]+`, wanted: "the name of one unit"}}, []Field{
+	{"unit", "a systemd unit, as systemctl show reports it", []Arg{{Name: "name", Text: "its name, such as nginx.service", pattern: `[^*?\[]+`, wanted: "the name of one unit"}}, []Field{
 		{"load", Text, "such as loaded, not-found or masked"},
 		{"active", Text, "such as active, inactive or failed"},
 		{"sub", Text, "such as running or exited"},
@@ -241,7 +241,7 @@ func (f Fact) Complete(args map[string]string) (map[string]string, error) {
 		case value == "":
 			return nil, fmt.Errorf("the fact %s needs the argument %s: %s", f.Name, arg.Name, arg.Text)
 		case arg.pattern != "" && !regexp.MustCompile("^(?s:"+arg.pattern+")$").MatchString(value):
-			return nil, fmt.Errorf("the argument %s of the fact %s is %q; wanted %s", arg.Name, f.Name, value, arg.wanted)
+			return nil, fmt.Errorf("the argument %s of the fact %s is %q; expected %s", arg.Name, f.Name, value, arg.wanted)
 		}
 		complete[arg.Name] = value
 	}
@@ -297,7 +297,7 @@ func (f Fact) answer(values map[string][]string) (json.RawMessage, error) {
 		}
 		text, err := json.Marshal(value)
 		if err != nil || !fits {
-			return nil, fmt.Errorf("the field %s is %.100q; wanted the type %s", field.Name, texts[0], field.Kind)
+			return nil, fmt.Errorf("the field %s is %.100q; expected the type %s", field.Name, texts[0], field.Kind)
 		}
 		if len(object) > 1 {
 			object = append(object, ',')

@@ -135,7 +135,7 @@ func (d Difference) text(both string) string {
 	case d.From == "":
 		return "no " + d.At
 	case d.To == "":
-		return d.At + " not wanted"
+		return d.At + " not expected"
 	case d.At == "":
 		return fmt.Sprintf(both, d.From, d.To)
 	}
@@ -415,7 +415,7 @@ func tighten(schema any, place string) (any, error) {
 			strict[keyword] = tight
 		case !slices.Contains(byName, keyword) && !slices.Contains(others, keyword):
 			known := slices.Concat(schemas, lists, byName, others)
-			hint := cmp.Or(nearest.Hint(keyword, known), "; a field of the fact stands below `properties`")
+			hint := cmp.Or(nearest.Hint(keyword, known), "; the fact's fields go under `properties`")
 			err = fmt.Errorf("%s is not a keyword of JSON Schema%s", here, hint)
 		}
 		if err != nil {

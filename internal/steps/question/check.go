@@ -119,7 +119,7 @@ func (a *Asker) factCheck(ctx context.Context, c nodemap.Check) (probe, judge, e
 	case c.Matches != nil:
 		pattern, err = match.Like(c.Matches)
 	default:
-		err = errors.New("it says neither what the fact is nor what it matches")
+		err = errors.New("it has neither `equals` nor `matches`")
 	}
 	if err != nil {
 		return probe{}, nil, err

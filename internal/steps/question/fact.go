@@ -74,13 +74,13 @@ func (f fact) value(s said) (json.RawMessage, error) {
 	var value json.RawMessage
 	if err == nil && len(bytes.TrimSpace(s.output)) == 0 && lastLines(s.words) != "" {
 		// The last command of a pipe may succeed although the first one didn't run.
-		err = fmt.Errorf("it prints nothing and says: %s", lastLines(s.words))
+		err = fmt.Errorf("it printed no answer, only: %s", lastLines(s.words))
 	}
 	if err == nil {
 		value, err = f.read(s.output)
 	}
 	if err != nil && f.secret {
-		return nil, fmt.Errorf("no answer (exit status %d); its words are not shown, because the fact is secret", s.status)
+		return nil, fmt.Errorf("no answer (exit status %d); its output is hidden, because the fact is secret", s.status)
 	}
 	return value, err
 }
@@ -129,7 +129,7 @@ func readOwn(ctx context.Context, output []byte, schema *match.Pattern) (json.Ra
 	}
 	wrong, err := compare(ctx, schema, text)
 	if len(wrong) > 0 {
-		err = errors.New("its answer is not what its schema says: " + match.Join(wrong))
+		err = errors.New("its answer doesn't match its schema: " + match.Join(wrong))
 	}
 	if err != nil {
 		return nil, err

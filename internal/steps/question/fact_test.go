@@ -55,13 +55,13 @@ func TestOwnFacts(t *testing.T) {
 		{"lacking", own(`true`, arg("who")), nil, ``, "lacking: the fact lacking needs the argument who"},
 		{"surplus", own(`true`, arg("who")), map[string]string{"who": "a", "why": "b"}, ``, `surplus who=a why=b: the fact surplus has no argument why; did you mean "who"?`},
 		{"garbage", own("echo no pools", schema(`{"type":"object"}`)), nil, ``, `garbage: it prints no JSON: "no pools"`},
-		{"wrong", own("echo 5", schema(`{"type":"object"}`)), nil, ``, `wrong: its answer is not what its schema says: 5 (expected the type object)`},
+		{"wrong", own("echo 5", schema(`{"type":"object"}`)), nil, ``, `wrong: its answer doesn't match its schema: 5 (expected the type object)`},
 		{"failed", own("echo oh >&2; exit 3"), nil, ``, `failed: exit status 3: oh`},
 		{"pipe", own("zpool-x list | cat"), nil, ``, `pipe: it can't run: `},
-		{"complaint", own("ls /nowhere | cat"), nil, ``, `complaint: it prints nothing and says: ls: `},
+		{"complaint", own("ls /nowhere | cat"), nil, ``, `complaint: it printed no answer, only: ls: `},
 		{"secret", own("echo hunter2", confidential), nil, `"hunter2"`, ""},
-		{"broken", own("echo hunter2; echo hunter2 >&2; exit 1", confidential), nil, ``, "broken: no answer (exit status 1); its words are not shown, because the fact is secret"},
-		{"unlike", own("echo hunter2", confidential, schema(`{}`)), nil, ``, "unlike: no answer (exit status 0); its words are not shown, because the fact is secret"},
+		{"broken", own("echo hunter2; echo hunter2 >&2; exit 1", confidential), nil, ``, "broken: no answer (exit status 1); its output is hidden, because the fact is secret"},
+		{"unlike", own("echo hunter2", confidential, schema(`{}`)), nil, ``, "unlike: no answer (exit status 0); its output is hidden, because the fact is secret"},
 	}
 	a.Node.Facts = map[string]nodemap.Fact{}
 	var wanted []facts.Wanted
@@ -104,7 +104,7 @@ func TestFactChecks(t *testing.T) {
 		{is("pools", `["tank"]`), "true as expected <nil>"},
 		{matches("pools", `{"contains":{"const":"home"}}`), "false tank (expected one that is home) <nil>"},
 		{matches("pools", `{"contians":{}}`), `false  pools: contians is not a keyword of JSON Schema; did you mean "contains"?`},
-		{nodemap.Check{Fact: "pools"}, "false  pools: it says neither what the fact is nor what it matches"},
+		{nodemap.Check{Fact: "pools"}, "false  pools: it has neither `equals` nor `matches`"},
 		{is("key", `"hunter2"`), "true as expected <nil>"},
 		{is("key", `"hunter3"`), "false not as expected; the fact is secret <nil>"},
 		{nodemap.Check{Fact: "user", Args: map[string]string{"name": "root"}, Matches: json.RawMessage(`{"properties":{"uid":{"const":0},"shel":{}}}`)}, "false no shel <nil>"},

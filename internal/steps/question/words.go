@@ -26,5 +26,5 @@ func orSilent(words string) string {
 	if words = lastLines(words); words != "" {
 		return words
 	}
-	return "it says nothing"
+	return "it printed no message"
 }
