@@ -78,9 +78,9 @@ func TestUnknownFieldsSayWhatWasMeant(t *testing.T) {
 		{`{"nodes":{"web":{"Port":1}}}`, `; write port`},
 		{`{"nodes":{"web":{"ProxyJump":1}}}`, `; ssh_config options go in a list: options = [ "ProxyJump=…" ]`},
 		{`{"nodes":{"web":{"sshOpts":1}}}`, `, as in deploy-rs; write options; bare Key=Value`},
-		{`{"nodes":{"web":{"targetPort":1}}}`, `, as in colmena, morph and wire; write options = [ "Port=…" ]; the port`},
+		{`{"nodes":{"web":{"targetPort":1}}}`, `, as in colmena, morph and wire; write port`},
 		{`{"nodes":{"web":{"profiles":1}}}`, `unknown field "profiles" (known:`},
-		{`{"nodes":{"web":{"magicRollback":1}}}`, `, as in deploy-rs; write deploy.confirm in the flake's map; on by default`},
+		{`{"nodes":{"web":{"magicRollback":1}}}`, `, as in deploy-rs; write deploy.confirmTimeout in the flake's map`},
 		{`{"nodes":{"web":{"hostname":1}}}`, `; write host`},
 		{`{"nodes":{"web":{"ssh":1}}}`, `; write its fields here directly, without the ssh prefix`},
 		{`{"nodes":{"web":{"zzz":1}}}`, `unknown field "zzz" (known: elevate, host, hostKey, key, options, port, user)`},
@@ -94,9 +94,9 @@ func TestUnknownFieldsSayWhatWasMeant(t *testing.T) {
 	node := `{` + head + `,"defaults":{},"nodes":[{"name":"web",%s:null}]}`
 	for field, want := range map[string]string{
 		`"user"`: "; write ssh.user", `"hostKey"`: "; write ssh.hostKey", `"sshUser"`: "; write ssh.user", `"hostname"`: "; write host",
-		`"targetPort"`: `; write ssh.options = [ "Port=…" ]`, `"configuration"`: "; write toplevel",
+		`"targetPort"`: "; write ssh.port", `"configuration"`: "; write toplevel",
 		`"targetHost"`: ", as in colmena, morph and wire; write host (known", `"sshOpts"`: "; write ssh.options; bare",
-		`"deployment"`: "; write its fields in the node itself", `"allowLocalDeployment"`: "; write local; other machines reach the node over ssh", `"autoRollback"`: "; write deploy.goBack",
+		`"deployment"`: "; write its fields in the node itself", `"allowLocalDeployment"`: "; write local; other machines reach the node over ssh", `"autoRollback"`: "; write deploy.autoRollback",
 		`"remoteBuild"`: "; write deploy.buildOnTarget", `"buildOnTarget"`: "; write deploy.buildOnTarget", `"targetUser"`: "; write ssh.user (known", `"sudo"`: "; write elevate",
 		`"delta"`: "; write deploy.delta",
 	} {
