@@ -147,14 +147,14 @@ func TestMkNodesErrors(t *testing.T) {
 	store := nixtest.New(t)
 	for argument, want := range map[string]string{
 		`[ ]`:                                "mkNodes: its argument: got a list, but expected an attribute set. Write mkNodes {",
-		`{ }`:                                "found neither `nodes` nor `nixosConfigurations`",
+		`{ }`:                                "got neither `nodes` nor `nixosConfigurations`",
 		`{ nods = { }; }`:                    "got the unknown nods, but expected only nixosConfigurations, nodes, defaults, order",
 		`{ nodes = 5; }`:                     "mkNodes: nodes: got a number, but expected an attribute set by node name, or a list of nodes",
 		`{ nodes = [ { toplevel = 1; } ]; }`: "mkNodes: nodes[0]: got a node without `name`, but expected a node with a name. Write { name",
 		`{ nodes = [ 5 ]; }`:                 "mkNodes: nodes[0]: got a number, but expected a node with a name",
 		`{ nodes.web = system "x"; }`:        "mkNodes: nodes.web: got a package, but expected the settings of a node",
 		`{ nodes.rollout.parallel = 2; rollout.batch = 1; }`:                                   "`rollout` is given twice",
-		`{ nodes.web = { }; }`:                                                                 "mkNodes: nodes.web: found no `toplevel` and no configuration of this name (there are: none)",
+		`{ nodes.web = { }; }`:                                                                 "mkNodes: nodes.web: got no `toplevel` and no configuration of this name (there are: none)",
 		`{ nodes.web = { toplevel = 1; ssh.options = [ "Port=1" "-p 22" ]; }; }`:               "mkNodes: nodes.web.ssh.options[1]: got \"-p 22\", but expected a bare Key=Value option of ssh_config, such as Port=2222: ",
 		`{ nodes = [ { name = "w.1"; toplevel = 1; ssh.options = [ "logLevel=QUIET" ]; } ]; }`: "mkNodes: nodes.\"w.1\".ssh.options[0]: got \"logLevel=QUIET\", but expected an option that deploy-ssh doesn't set itself. Remove it: deploy-ssh reads ssh's log",
 		`{ nodes.web.toplevel = 1; defaults.ssh.options = [ 5 ]; }`:                            "mkNodes: defaults.ssh.options[0]: got a number, but expected a bare Key=Value",

@@ -64,7 +64,7 @@ func TestParseEnvironmentProblems(t *testing.T) {
 		{"wrong type", `DEPLOY_SSH_NODES={"nodes":{"web":{"user":5}}}`, "DEPLOY_SSH_NODES nodes.web.user: got the number 5, but expected a string: a user name"},
 		{"options as text", `DEPLOY_SSH_NODES={"nodes":{"web":{"options":"Port=1"}}}`, `nodes.web.options: got the string "Port=1", but expected a list, as in [ "Port=1" ]`},
 		{"illegal name", `DEPLOY_SSH_NODES={"nodes":{"a b":{}}}`, `DEPLOY_SSH_NODES nodes."a b": "a b": expected a name of letters`},
-		{"key in the map", `DEPLOY_SSH_NODES={"nodes":{"w":{"key":"BEGIN PRIVATE KEY\nhunter2"}}}`, "nodes.w.key: this is a private key"},
+		{"key in the map", `DEPLOY_SSH_NODES={"nodes":{"w":{"key":"BEGIN PRIVATE KEY\nhunter2"}}}`, "nodes.w.key: this is the private key"},
 		{"key in a wrong place", `DEPLOY_SSH_NODES={"nodes":{"w":"BEGIN PRIVATE KEY\nhunter2"}}`, "nodes.w: got a private key, but expected a set"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

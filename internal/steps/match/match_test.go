@@ -19,8 +19,8 @@ func TestIs(t *testing.T) {
 		{`[]`, `["a b","c"]`, "a b, c (expected none)"},
 		{`true`, `"a\nb"`, `"a\nb" (expected true)`},
 		{`{"exists":false}`, `{"exists":true}`, "exists: true (expected false)"},
-		{`{}`, `{"a\n  next  b":1}`, `"a\n  next  b" not wanted`},
-		{`{"a":{"b":1,"c":2,"d":1.0}}`, `{"a":{"b":2,"d":1,"e":0}}`, "a.b: 2 (expected 1); no a.c; a.e not wanted"},
+		{`{}`, `{"a\n  next  b":1}`, `"a\n  next  b" not expected`},
+		{`{"a":{"b":1,"c":2,"d":1.0}}`, `{"a":{"b":2,"d":1,"e":0}}`, "a.b: 2 (expected 1); no a.c; a.e not expected"},
 	} {
 		p, err := Is(json.RawMessage(tt.want))
 		if err != nil {
@@ -37,7 +37,7 @@ func TestChange(t *testing.T) {
 		"mode: 0600 → 0644": {"mode", "0600", "0644"},
 		"1 → 2":             {"", "1", "2"},
 		"no shell":          {At: "shell"},
-		"target not wanted": {At: "target", From: "/etc/shadow"},
+		"target not expected": {At: "target", From: "/etc/shadow"},
 	} {
 		if got := d.Change(); got != want {
 			t.Errorf("%+v: %q; want %q", d, got, want)
@@ -58,7 +58,7 @@ func TestLike(t *testing.T) {
 		{`{"anyOf":[{"const":1},{"const":2}]}`, `3`, `3 (expected {"anyOf":[{"const":1},{"const":2}]})`},
 		{`{"type":["string","null"]}`, `3`, `3 (expected the type null or string)`},
 		{`{"properties":{"x":{"format":"ipv4"}}}`, `{"x":"1.2.3"}`, `x: 1.2.3 (expected the format ipv4)`},
-		{`{"additionalProperties":false,"properties":{"x":true}}`, `{"x":1,"y":2}`, `y not wanted`},
+		{`{"additionalProperties":false,"properties":{"x":true}}`, `{"x":1,"y":2}`, `y not expected`},
 		{`false`, `1`, `1 (expected none)`},
 		// What the draft lets pass.
 		{`{"properties":{"shell":{}}}`, alice, "no shell"},
