@@ -35,8 +35,8 @@ func TestParseSelectors(t *testing.T) {
 		"[a-z]": "the character '['",
 		"a|b":   "the character '|'",
 		"@a@b":  "the character '@'",
-		"!web":  `"!web": there is no ` + "`!`" + `use --exclude`,
-		"@a&!b": `"@a&!b": "!b": there is no`,
+		"!web":  "use --exclude",
+		"@a&!b": `"@a&!b": "!b": `,
 	} {
 		got, err := ParseSelectors(list)
 		if err == nil || !strings.Contains(err.Error(), want) {

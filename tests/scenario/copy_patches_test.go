@@ -373,7 +373,7 @@ func basesOfTheDeployer(t *testing.T, w *identities) {
 	t.Run("another hash", func(t *testing.T) {
 		w.forgetPushed(t)
 		meanwhile(t, w, d, fmt.Sprintf(`mkdir %[1]s && printf '%[1]s\n\n0\n' | nix-store --register-validity`, base), remove)
-		w.pushPatches(t, "").wentWhole(t, w, "another hash")
+		w.pushPatches(t, "").wentWhole(t, w, "a different hash")
 	})
 	t.Run("fetched", func(t *testing.T) {
 		w.forgetPushed(t)

@@ -47,7 +47,7 @@ func TestFactsWithEndlessDifferences(t *testing.T) {
 	}
 	for answer, end := range map[string]string{
 		long + "[" + strings.Repeat("1,", 2000) + "1]}": "and more",
-		long + "{" + names.String() + `"a":1}}`:         "not wanted",
+		long + "{" + names.String() + `"a":1}}`:         "not expected",
 		`{"a":{` + names.String() + `"a":1}}`:           "and more",
 	} {
 		if _, err := readOwn(t.Context(), []byte(answer), lists); err == nil || len(err.Error()) > 20_000 || !strings.HasSuffix(err.Error(), end) {
