@@ -34,9 +34,9 @@ func TestIs(t *testing.T) {
 
 func TestChange(t *testing.T) {
 	for want, d := range map[string]Difference{
-		"mode: 0600 → 0644": {"mode", "0600", "0644"},
-		"1 → 2":             {"", "1", "2"},
-		"no shell":          {At: "shell"},
+		"mode: 0600 → 0644":   {"mode", "0600", "0644"},
+		"1 → 2":               {"", "1", "2"},
+		"no shell":            {At: "shell"},
 		"target not expected": {At: "target", From: "/etc/shadow"},
 	} {
 		if got := d.Change(); got != want {
