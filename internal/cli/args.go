@@ -226,5 +226,3 @@ func cut(item string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(item, "=")
 	return name, value, ok && name != ""
 }
-
-var refAndNixArgs = refAndNodes

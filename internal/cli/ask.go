@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -51,18 +50,7 @@ func (f *mapFlags) asking(p Process, verb pipeline.Verb) (*asker, error) {
 	case variable == "1":
 		return a, a.openByDefault(p, verb, settings.KeyAsk+"=1")
 	case variable == "":
-		accept := f.Accept
-		f.Accept = func(m nodemap.Map) error {
-			if accept != nil {
-				if err := accept(m); err != nil {
-					return err
-				}
-			}
-			if !m.Rollout.Ask {
-				return nil
-			}
-			return a.openByDefault(p, verb, "the map's rollout.ask")
-		}
+		f.AskFirst = func() error { return a.openByDefault(p, verb, "the map's rollout.ask") }
 	}
 	return a, nil
 }

@@ -93,6 +93,13 @@ func (f *mapFlags) loads(ctx context.Context, p Process) bool {
 	return err == nil
 }
 
+// suggestNoEval tells somebody whose systems don't evaluate how to see the hosts anyway.
+func (f *mapFlags) suggestNoEval(p Process) {
+	if !f.json && !f.given("no-eval") && f.set.Set("no-eval", "true") == nil {
+		say(p.Stderr, "hint: to see the hosts without evaluating their systems, run:\n  %s", f.commandLine(p))
+	}
+}
+
 func describeRevision(r pipeline.EarlierRevision) string {
 	which := "the newest commit that evaluates"
 	if !r.Deployed.IsZero() {
@@ -105,7 +112,10 @@ func describeRevision(r pipeline.EarlierRevision) string {
 // input, the line ends in an ellipsis, which is no valid argument.
 func (f *mapFlags) commandLine(p Process) string {
 	call := callOf(p, f.set, string(f.Verb), f.Ref, f.NixArgs)
-	words := []string{"deploy-ssh", f.set.Name(), f.Ref}
+	words := []string{"deploy-ssh", f.set.Name()}
+	if f.Ref != "" && (f.Ref != nodemap.DefaultFlake || f.given("store-path")) {
+		words = append(words, f.Ref)
+	}
 	fromStdin := slices.Contains(strings.Split(strings.Join(slices.Concat(f.on, f.exclude), ","), ","), "-")
 	if !call.Repeats || fromStdin {
 		return shell.Line(words...) + " …"

@@ -62,6 +62,11 @@ func TestCommandAfterABrokenFlake(t *testing.T) {
 		t.Errorf("the list of runs lacks the commit or the user:\n%s", list)
 	}
 
+	write("nodes.nix", `node: { web = node "web" // { toplevel = throw "typo"; }; }`)
+	if _, _, stderr, _ := f.run(t, nil, "status web"); !strings.Contains(stderr, "deploy-ssh status --no-eval --on web\n") {
+		t.Errorf("status has no next step for a system that doesn't evaluate:\n%s", stderr)
+	}
+
 	commit(`node: { web = node "web" }`)
 	suggests("rollback web --to 3", "at nodes.nix:1:", second, " --on web --to 3")
 	suggests("exec .#web -- uptime", "at nodes.nix:1:", second, " --on web -- uptime")

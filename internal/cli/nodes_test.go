@@ -158,6 +158,9 @@ func TestRetryAfterNodeInRef(t *testing.T) {
 func TestAskingByDefault(t *testing.T) {
 	t.Parallel()
 	f := newFleetOnPaper(t, `{ nodes = { rollout.ask = true; nodes.web = node "web"; }; plain.web = node "web"; }`)
+	if _, _, stderr, _ := f.run(t, nil, "CI=true switch"); !strings.Contains(stderr, "--all") {
+		t.Errorf("the missing selection must come first:\n%s", stderr)
+	}
 	for line, asks := range map[string]bool{
 		"apply": true, "switch web": true, "boot .#web": true, "rollback web": true, "DEPLOY_NODE=web apply": true,
 		"apply --yes": false, "rollback web -y": false, "apply --ask=false": false, "build": false, "apply push": false, "secrets": false,

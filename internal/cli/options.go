@@ -101,7 +101,7 @@ func (f *mapFlags) begin(p Process) *output {
 func (f *mapFlags) identifyMap(p Process, out *output) {
 	there := p.deployer()
 	switch f.Verb {
-	case pipeline.Plan, pipeline.Apply, pipeline.Rollback, pipeline.Secrets:
+	case pipeline.Plan, pipeline.Apply, pipeline.Rollback, pipeline.Secrets, pipeline.Status:
 		f.Call = callOf(p, f.set, string(f.Verb), f.Ref, f.NixArgs)
 	}
 	if plan := f.PlanFile; plan != nil {

@@ -85,8 +85,8 @@ func (f *mapFlags) shell(ctx context.Context, p Process, command string) error {
 		if len(run.Nodes) != 1 {
 			return usageError{fmt.Errorf("ssh takes one node, but %d are selected: %s", len(run.Nodes), report.Some(nodeNames(run.Nodes)))}
 		}
-		code := -1
-		all := run.Exec(ctx, deploy.Command{Parallel: 1, Attach: func(ctx context.Context, s *session.Session) (int, error) {
+		code := exitNoLogin // the node's record then says why
+		run.Exec(ctx, deploy.Command{Parallel: 1, Attach: func(ctx context.Context, s *session.Session) (int, error) {
 			p.display.end()
 			for _, warning := range s.Warnings() {
 				say(p.Stderr, "warning: %s", warning)
@@ -98,10 +98,6 @@ func (f *mapFlags) shell(ctx context.Context, p Process, command string) error {
 			}
 			return status, err
 		}})
-		if code < 0 {
-			code = exitNoLogin
-			summarize(ctx, out, all)
-		}
 		if ctx.Err() != nil {
 			code = verdict.ExitInterrupted
 		}

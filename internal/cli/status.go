@@ -1,10 +1,14 @@
 package cli
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func newStatus(p Process) *cobra.Command {
@@ -40,7 +44,12 @@ otherwise. A failed unit or a kernel that waits for a reboot doesn't count as a 
 			ctx := cmd.Context()
 			f.takeArguments(cmd, args)
 			return f.run(ctx, p, pipeline.Status, func(run *pipeline.Pipeline, out *output) error {
-				return out.exit(summarize(ctx, out, run.Status(ctx)))
+				all := run.Status(ctx)
+				code := summarize(ctx, out, all)
+				if slices.ContainsFunc(all, func(s report.Status) bool { return s.Verdict == verdict.EvalFailed }) {
+					f.suggestNoEval(p)
+				}
+				return out.exit(code)
 			})
 		},
 	}

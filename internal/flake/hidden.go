@@ -28,7 +28,7 @@ var (
 	missingInMap = regexp.MustCompile(`the path (.+), where Nix finds no file \(([^)]*)\)`)
 )
 
-const leadsOut = " is a link that leads out of the flake, where Nix does not follow it; move its target into the flake, or make that an input"
+const leadsOut = " is a link that leads out of the flake, so Nix does not follow it; move its target into the flake, or make it a flake input"
 
 // withHidden returns Nix's error in terms of the user's own folder.
 func (s *Session) withHidden(ctx context.Context, words string) string {

@@ -57,6 +57,8 @@ type Options struct {
 	PlanFile *PlanFile
 	// Accept, if not nil, may refuse a flake's map.
 	Accept func(nodemap.Map) error
+	// AskFirst, if not nil, is called when the map wants a run to be confirmed. It fails if nobody can be asked.
+	AskFirst func() error
 	// MapAndNode, if not nil, decides about a run that would change all hosts of a map such as .#web, when the flake's
 	// default map has a node of that name.
 	MapAndNode func(node string) error

@@ -78,6 +78,7 @@ func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 		// load
 		{!fromFile, p.load},
 		{fromFile, p.loadPlanned},
+		{p.AskFirst != nil, p.prepareAsking},
 		{switches, p.inheritRollout},
 		{true, p.prepareLogins},
 		{!newSystems && !fromFile, p.evaluateAll},

@@ -8,6 +8,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
+// prepareAsking fails before any system is evaluated if the map wants a confirmation that nobody can give.
+func (p *Pipeline) prepareAsking(context.Context) error {
+	if !p.Map.Rollout.Ask {
+		return nil
+	}
+	return p.AskFirst()
+}
+
 // Preview says what [Pipeline.Deploy] would do, and calls agree with that. After a yes, Deploy does exactly that or leaves a host
 // alone, as with a plan file. The systems, secrets and passwords stay those that the run has read.
 func (p *Pipeline) Preview(ctx context.Context, agree func([]report.Planned) error) error {

@@ -40,7 +40,7 @@ func asksFirst(t *testing.T, w scenario.World, web1 *rig.Host) {
 	const state = "ls /nix/store /run/deploy-ssh; readlink /run/current-system /nix/var/nix/profiles/system; cat /nix/var/deploy-ssh-hold"
 	before, reports := onHost(state), sh(w.Program+" report --list", 0)
 
-	has(t, ask("apply .#slow", "echo y; "+asked+"echo", verdict.ExitFailed), "would change", "Deploy web1? [y/N]", "cancelled")
+	has(t, ask("apply .#slow", "echo y; "+asked+"echo", verdict.ExitFailed), "1 host to update", "Deploy web1? [y/N]", "cancelled")
 	has(t, ask("apply .#slow", asked+`printf 'y\004\004'`, verdict.ExitFailed), "cancelled")
 	has(t, ask("apply .#slow", asked+`printf '\003'; await 'grep -q interrupted /root/screen' >&2`, verdict.ExitInterrupted), "no host was changed")
 	if screen := sh("echo y | setsid -w "+w.Program+" apply .#slow --ask", verdict.ExitUsage); !strings.Contains(screen, "no terminal") || strings.Contains(screen, "evaluating") {
@@ -61,7 +61,7 @@ func asksFirst(t *testing.T, w scenario.World, web1 *rig.Host) {
 		t.Fatal("the host has changed")
 	}
 
-	has(t, ask("apply .#other --json >/root/records", asked+"echo yes", 0), "would change")
+	has(t, ask("apply .#other --json >/root/records", asked+"echo yes", 0), "1 host to update")
 	var planned, result string
 	for line := range strings.Lines(sh("cat /root/records", 0)) {
 		var r report.Record
@@ -84,5 +84,5 @@ func asksFirst(t *testing.T, w scenario.World, web1 *rig.Host) {
 	has(t, ask("rollback .#good", asked+"echo y", 0), "2 → 1", "Roll back web1? [y/N]", "switched")
 	// The host runs and boots what it did, but the way back leads elsewhere.
 	sh(w.Program+" rollback .#good --to 3 --settle 0s", 0)
-	has(t, ask("rollback .#good", meanwhile("exec .#good -- rm /nix/var/nix/profiles/system-2-link"), verdict.ExitFailed), "3 → 2", "stale", "it would go back to")
+	has(t, ask("rollback .#good", meanwhile("exec .#good -- rm /nix/var/nix/profiles/system-2-link"), verdict.ExitFailed), "3 → 2", "stale", "it would roll back to")
 }

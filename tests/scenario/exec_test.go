@@ -98,12 +98,12 @@ func TestExec(t *testing.T) {
 	}
 
 	t.Run("ssh", func(t *testing.T) {
-		out, errs := call(t, 7, `echo piped | deploy-ssh ssh .#plain web1 -- 'id -un; cat; exit 7'`)
-		want(t, out+errs, "oper\npiped\n")
+		out, _ := call(t, 7, `echo piped | deploy-ssh ssh .#plain web1 -- 'id -un; cat; exit 7'`)
+		want(t, out, "oper\npiped\n")
 		out, _ = call(t, 3, `echo 'tty; exit 3' | TERM=dumb script -qec 'deploy-ssh ssh web2' /dev/null | tr -d '\033'; exit ${PIPESTATUS[1]}`)
 		has(t, out, "/dev/pts/")
-		for args, why := range map[string]string{".#pinned web2": "host key", ".#stranger web1": "web9", "web1 --require-pins": "not pinned"} {
-			out, errs = call(t, 255, "deploy-ssh ssh "+args+" -- echo logged-in")
+		for args, why := range map[string]string{".#pinned web2": "host-key-refused", ".#stranger web1": "web9", "web1 --require-pins": "unpinned"} {
+			out, errs := call(t, 255, "deploy-ssh ssh "+args+" -- echo logged-in")
 			has(t, out+errs, why)
 			if strings.Contains(out, "logged-in") {
 				t.Errorf("ssh %s has opened a session:\n%s", args, out)
