@@ -99,7 +99,7 @@ func TestBuildDuringEvaluation(t *testing.T) {
 	marker := filepath.Join(store.Runner.Dir, "built")
 	ref := store.Flake(t, `{ nodes = [
 	  { name = "a"; toplevel = system "a" { args = [ "-c" "echo >`+marker+`; echo >$out" ]; }; }
-	  { name = "b"; toplevel = system (builtins.readFile (system "wait" { PATH = "/bin:/usr/bin"; args = [ "-c" "until test -e `+marker+`; do sleep 0.1; done; printf b >$out" ]; })) { }; }
+	  { name = "b"; toplevel = system (builtins.readFile (system "wait" { PATH = "`+os.Getenv("PATH")+`"; args = [ "-c" "until test -e `+marker+`; do sleep 0.1; done; printf b >$out" ]; })) { }; }
 	]; }`) + "#nodes"
 	var out, errs bytes.Buffer
 	code := Run(t.Context(), Process{Args: []string{ref, "--goal", "build", "--eval-processes", "1", "--eval-timeout", "2m"}, Env: store.Runner.Env, Dir: store.Runner.Dir, Stdout: &out, Stderr: &errs})
@@ -143,7 +143,7 @@ func TestProgramsThatReadSecrets(t *testing.T) {
 			store := nixtest.New(t)
 			marker := filepath.Join(store.Runner.Dir, "read")
 			ref := store.Flake(t, `{ nodes.web = { host = "127.0.0.1"; ssh.options = [ "Port=1" ]; toplevel = system "web" {};
-			  secrets.a.command = [ "${system "reader" { PATH = "/bin:/usr/bin"; args = [ "-c" ''`+strings.ReplaceAll(tt.builder, "MARKER", marker)+`'' ]; }}" ]; }; }`) + "#nodes"
+			  secrets.a.command = [ "${system "reader" { PATH = "`+os.Getenv("PATH")+`"; args = [ "-c" ''`+strings.ReplaceAll(tt.builder, "MARKER", marker)+`'' ]; }}" ]; }; }`) + "#nodes"
 			var out, errs bytes.Buffer
 			code := Run(t.Context(), Process{Args: []string{"plan", ref, "--no-build"}, Env: store.Runner.Env, Dir: store.Runner.Dir, Stdout: &out, Stderr: &errs})
 			_, err := os.Stat(marker)
