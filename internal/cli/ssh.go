@@ -21,7 +21,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // exitNoLogin is ssh's exit code for a failed connection. Any other may be the shell's own.
@@ -85,27 +84,29 @@ func (f *mapFlags) shell(ctx context.Context, p Process, command string) error {
 		if len(run.Nodes) != 1 {
 			return usageError{fmt.Errorf("ssh takes one node, but %d are selected: %s", len(run.Nodes), report.Some(nodeNames(run.Nodes)))}
 		}
-		code := exitNoLogin // the node's record then says why
-		run.Exec(ctx, deploy.Command{Parallel: 1, Attach: func(ctx context.Context, s *session.Session) (int, error) {
-			p.display.end()
+		p.display.end()
+		out.silence()
+		e := run.Exec(ctx, deploy.Command{Parallel: 1, Attach: func(ctx context.Context, s *session.Session) (int, error) {
 			for _, warning := range s.Warnings() {
 				say(p.Stderr, "warning: %s", warning)
 			}
-			status, err := attach(ctx, p, s, command)
-			if err == nil {
-				code = status
-				out.silence()
-			}
-			return status, err
-		}})
-		if ctx.Err() != nil {
-			code = verdict.ExitInterrupted
+			return attach(ctx, p, s, command)
+		}})[0]
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case e.Status != nil:
+			return out.exit(*e.Status)
 		}
-		return out.exit(code)
+		say(p.Stderr, "no shell on %s (%s): %s", e.Node, e.Verdict, p.redactor.Text(e.Reason))
+		for _, note := range e.Notes {
+			say(p.Stderr, "note: %s", p.redactor.Text(note))
+		}
+		return exitCode(exitNoLogin)
 	})
 }
 
-// silence drops the rest of a run's records.
+// silence drops the rest of a run's records, so that the terminal belongs to the shell.
 func (o *output) silence() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
