@@ -54,7 +54,7 @@ func (t *Text) reach(r Reach) error {
 	return t.say("", "the map can %s this machine: %s\ndeploy-ssh check shows the details; --untrusted forbids it", does, strings.Join(places, ", "))
 }
 
-// sameSystem takes the place of "as wanted" where only the system was compared.
+// sameSystem takes the place of "up to date" where only the system was compared.
 const sameSystem = "same system"
 
 // matching describes nodes without a difference, to follow their number.

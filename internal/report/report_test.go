@@ -145,9 +145,9 @@ func TestVerboseStatus(t *testing.T) {
 		t.Errorf("of a host as wanted: %q", lines)
 	}
 	want := []string{
-		"generation 7 of 2026-11-06 10:00: a (wanted, runs, boots)", "generation 6 of 2026-11-06 10:00: b", "generation 5 of 2026-11-06 10:00: c",
+		"generation 7 of 2026-11-06 10:00: a (target, runs, boots)", "generation 6 of 2026-11-06 10:00: b", "generation 5 of 2026-11-06 10:00: c",
 		"generation 4 of 2026-11-06 10:00: d", "generation 3 of 2026-11-06 10:00: e", "generation 2 of 2026-11-06 10:00: f", "generation 1 of 2026-11-06 10:00: g",
-		"running: /nix/store/a", "booted: /nix/store/b", "profile: /nix/store/a", "boot entry: /nix/store/a", "wanted: /nix/store/a",
+		"running: /nix/store/a", "booted: /nix/store/b", "profile: /nix/store/a", "boot entry: /nix/store/a", "target: /nix/store/a",
 	}
 	if diff := cmp.Diff(want, statusLines(st, true)); diff != "" {
 		t.Errorf("lines (-want +got):\n%s", diff)

@@ -196,7 +196,7 @@ func statusLines(st Status, verbose bool) []string {
 		lines = generationLines(st)
 		say("running: %s", cmp.Or(st.Running, "no NixOS system"))
 		for _, other := range []struct{ what, system string }{
-			{"booted", st.Booted}, {"profile", st.Profile}, {"boot entry", st.BootEntry}, {"wanted", st.Wanted},
+			{"booted", st.Booted}, {"profile", st.Profile}, {"boot entry", st.BootEntry}, {"target", st.Wanted},
 		} {
 			if other.system != "" {
 				say("%s: %s", other.what, other.system)
@@ -253,7 +253,7 @@ func generationLines(st Status) []string {
 	var lines []string
 	for _, g := range slices.Backward(st.Generations) {
 		var marks []string
-		for _, mark := range []struct{ word, system string }{{"wanted", st.Wanted}, {"runs", cmp.Or(st.Base, st.Running)}, {"boots", st.BootEntry}} {
+		for _, mark := range []struct{ word, system string }{{"target", st.Wanted}, {"runs", cmp.Or(st.Base, st.Running)}, {"boots", st.BootEntry}} {
 			if g.System == mark.system {
 				marks = append(marks, mark.word)
 			}

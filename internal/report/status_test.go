@@ -26,7 +26,7 @@ func TestStatusHasOneRowForEachHost(t *testing.T) {
 	old.Drift, old.Notes = []string{"runs another system"}, []string{"saved its host key"}
 	all := []Status{{Node: "gone", Verdict: verdict.Unreachable, Reason: "timed out"}, db, old, of("new", Finding{AwaitsReboot, "new kernel"}), of("web")}
 	want := `NODE  STATE         GEN  DETAILS
-web   as wanted     4    26.05
+web   up to date    4    26.05
 new   needs reboot  4    new kernel
 old   outdated      4    runs long long long long long long long long long long
                          long long end
@@ -40,7 +40,7 @@ db:
 
 gone  unreachable  timed out
 
-1 of 5 nodes as wanted, 1 to reboot, 1 outdated, 1 broken, 1 unreachable, in
+1 of 5 nodes up to date, 1 to reboot, 1 outdated, 1 broken, 1 unreachable, in
 0.0s
 `
 	if diff := cmp.Diff(want, statusTable(all, Summary{}, false, screen{width: 80})); diff != "" {

@@ -108,7 +108,7 @@ func (w *wayOut) setting(t *testing.T) {
 	w.password(t, "newer")
 	for _, system := range []string{"units = waitOnline;", `faults.activate = "fails";`} {
 		w.wants(t, system, on)
-		has(t, w.call(t, "plan .#map", 0).Stdout, "goes back", "to its old system")
+		has(t, w.call(t, "plan .#map", 0).Stdout, "rollback", "to the old system")
 		w.ends(t, "apply .#map", verdict.WentBack)
 		want(t, "after "+system, w.is(t), good)
 	}
