@@ -61,6 +61,6 @@ recent_systems() {
         done
         readlink -f /run/current-system
         system_of /nix/var/nix/profiles/system
-        printf '%s\n' /nix/var/nix/profiles/system-*-link | sort -t - -k 2 -n | tail -n 3 | while read -r recent; do system_of "$recent"; done
+        printf '%s\n' /nix/var/nix/profiles/system-*-link | sort -t - -k 2 -n | tail -n 3 | while read -r kept_link; do system_of "$kept_link"; done
     } | sort -u | while read -r system; do [ ! -d "$system" ] || printf '%s\n' "$system"; done
 }
