@@ -214,7 +214,7 @@ case $PATH in *":/some where:"*) printf 'path %s, /some where\n' "${PATH%%:*}" ;
 				}
 			}
 			var out, errs bytes.Buffer
-			status, err := conn.Exec(t.Context(), Command{Doing: "testing", Args: []string{"sh", "-c", "echo $POSIXLY_CORRECT $LC_ALL $COLUMNS"}, Stdout: &out, Stderr: &errs})
+			status, err := conn.Exec(t.Context(), Command{Doing: "testing", Args: []string{"sh", "-c", "echo $SYSTEMD_COLORS $LC_ALL $COLUMNS"}, Stdout: &out, Stderr: &errs})
 			if status != 0 || err != nil || out.String() != "1 tlh 3\n" {
 				t.Errorf("exec: status %d, %v, %q, %q", status, err, out.String(), errs.String())
 			}

@@ -4,11 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
+
+// cat is an absolute path, as KnownHostsCommand needs.
+var cat, _ = exec.LookPath("cat")
 
 // The user's ssh doesn't read our keys, so a lax call of it can save a stranger's. That key must not count where ssh is
 // strict, either. In the second pass, a client configuration sets no more than ~/.ssh/config does.
@@ -40,7 +44,7 @@ func TestSavedKeyBesideTheUsersFile(t *testing.T) {
 		{name: "saved without the port, and ours for the fallback", ours: "[192.0.2.1]:2222 OTHER", users: "web KEY", roams: true, lax: "than the saved one", strict: "than the saved one"},
 		{name: "the same key in these places", ours: "[192.0.2.1]:2222 KEY", users: "web KEY", roams: true},
 		{name: "an administrator's key at one address", ours: "[web]:2222 OTHER\n[192.0.2.1]:2222 OTHER", config: "GlobalKnownHostsFile LISTED\n", roams: true, lax: "different saved keys", strict: "different saved keys"},
-		{name: "a command in the witness's place", ours: "[web]:2222 KEY", users: "@revoked db KEY", config: "KnownHostsCommand /bin/cat LISTED\n", roams: true, lax: "verification failed", strict: "verification failed"},
+		{name: "a command in the witness's place", ours: "[web]:2222 KEY", users: "@revoked db KEY", config: "KnownHostsCommand " + cat + " LISTED\n", roams: true, lax: "verification failed", strict: "verification failed"},
 	} {
 		for check, says := range map[string]string{"accept-new": tt.lax, "yes": tt.strict} {
 			t.Run(tt.name+"/"+check, func(t *testing.T) {
@@ -103,8 +107,8 @@ func TestOptionsBesideTheUsersSettings(t *testing.T) {
 		{name: "a file replaces a pin", pinned: true, options: []string{"UserKnownHostsFile=/dev/null"}, says: "override its pin"},
 		{name: "each address has its HostName", ours: "web.corp <KEY>", fallback: "vpn", options: []string{"HostName=%h.corp"}},
 		{name: "and they share a key", ours: "vpn.corp <OTHER>", fallback: "vpn", options: []string{"HostName=%h.corp"}, says: "than the saved one"},
-		{name: "a command names a key", client: "KnownHostsCommand /bin/cat <SHOWN>\n"},
-		{name: "a command names a taken key", client: "KnownHostsCommand /bin/cat <SHOWN>\n", taken: true, says: "verification failed"},
+		{name: "a command names a key", client: "KnownHostsCommand " + cat + " <SHOWN>\n"},
+		{name: "a command names a taken key", client: "KnownHostsCommand " + cat + " <SHOWN>\n", taken: true, says: "verification failed"},
 		{name: "an option ends the command", users: silent + lax, options: []string{"KnownHostsCommand=none"}},
 		{name: "but not in quotes", users: silent + lax, options: []string{"KnownHostsCommand='none'"}, says: "verification failed"},
 		{name: "a disputed key is not to be added", ours: "web <KEY>", users: "UserKnownHostsFile <THIRD>\n", says: "pin it, or remove the other:\n  ssh-keygen"},

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -38,7 +39,7 @@ func TestNothingReplacesTheHostKey(t *testing.T) {
 					continue
 				}
 				// The line stands where ssh reads the user's own file.
-				text := strings.Replace(id.Config, "    Include ~/.ssh/config\n", "    "+line+"\n", 1)
+				text := regexp.MustCompile(`Include .*/\.ssh/config"?\n`).ReplaceAllLiteralString(id.Config, line+"\n")
 				if text == id.Config {
 					t.Fatal("the configuration doesn't read the user's own")
 				}
