@@ -16,7 +16,10 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
 // usageError is a mistake on the command line.
@@ -62,6 +65,9 @@ func hints(cmd *cobra.Command, err error) []string {
 			return []string{"--no-secrets doesn't cover the secrets of steps and passwords; apply and rollback leave steps out with --no-steps"}
 		}
 		return []string{"--no-secrets leaves the hosts' current secrets in place"}
+	case diagnosis.Builders(verdict.EvalFailed, err.Error()).Kind == cause.ForeignImport:
+		return []string{"evaluating this needs a build for " + diagnosis.ForeignPlatform(err.Error()) + " (import from derivation). " +
+			"Evaluation always runs on this machine, so give Nix a builder for that platform"}
 	case errors.As(err, &program) && program.Killed():
 		return []string{"this machine has probably run out of memory. " + advice.FreeMemory}
 	case errors.Is(err, exec.ErrNotFound):

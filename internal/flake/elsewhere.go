@@ -21,7 +21,7 @@ const (
 )
 
 // ErrMorph says that the hosts are in a file for morph.
-var ErrMorph = errors.New("deploy-ssh can't read morph's " + morphFile + `
+var ErrMorph = errors.New("morph's " + morphFile + ` is not supported
 Make each host one of a flake's nixosConfigurations, and replace its
 deployment.targetHost with a node map: nodes.NAME.host = "…";`)
 

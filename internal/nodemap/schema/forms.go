@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -95,7 +96,18 @@ func converted(rule string, value any, types []string) string {
 		if slices.Contains(types, "string") && Pattern(rule) != "" && v.String() != "" && Matches(rule, v.String()) {
 			return fmt.Sprintf("; write %q", v.String())
 		}
+		if (rule == "wait" || rule == "duration") && Matches(rule, v.String()+"s") {
+			return fmt.Sprintf("; for seconds, write %q", v.String()+"s")
+		}
+	case bool:
+		if rule == "rebootWhen" || rule == "deltaWhen" {
+			return fmt.Sprintf("; write %q", map[bool]string{true: "always", false: "never"}[v])
+		}
 	case string:
+		_, notNumber := strconv.ParseUint(v, 10, 32)
+		if (notNumber == nil && slices.Contains(types, "integer")) || ((v == "true" || v == "false") && slices.Contains(types, "boolean")) {
+			return "; write " + v + " without quotes"
+		}
 		if v == "" || IsPrivateKey(v) || !slices.Contains(types, "array") {
 			return ""
 		}

@@ -58,6 +58,7 @@ func collect(e *jsonschema.ValidationError, root any, above []string, problems [
 		p.Value = found
 		p.Text = Shown(rule, found) + "expected " + Description(rule)
 		text, _ := found.(string)
+		p.Text += nearestChoice(rule, text)
 		if err := Padded(rule, text); err != nil {
 			p.Text = err.Error()
 		}
