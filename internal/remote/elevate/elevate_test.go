@@ -216,11 +216,11 @@ func TestOneTry(t *testing.T) {
 			once(m, e)
 			m.write("sudo", prelude+asksThrice)
 		}, 3, ""},
-		{"another machine", func(m *machine, e *Elevator) {
+		{"a different machine", func(m *machine, e *Elevator) {
 			m.write("machine-id", "one\n")
 			once(m, e)
 			m.write("machine-id", "two\n")
-		}, 1, "another machine"},
+		}, 1, "a different machine"},
 		{"changed, with another prompt", func(m *machine, e *Elevator) {
 			once(m, e)
 			e.limit = 2 * time.Second
