@@ -91,7 +91,7 @@ let
       installShellFiles = throw "the check doesn't use installShellFiles";
     };
 
-  # The environment and the phases of pkgs/build-support/go/module.nix in nixpkgs.
+  # The environment and the phases of pkgs/build-support/go/module.nix and stdenv in nixpkgs.
   buildGoModule =
     args:
     let
@@ -111,6 +111,9 @@ let
         GOPATH = "/build/go";
         GOPROXY = "off";
         GOSUMDB = "off";
+        SOURCE_DATE_EPOCH = "315532800";
+        SSL_CERT_FILE = "/no-cert-file.crt";
+        TZ = "UTC";
         builder = "/debian/bin/bash";
         args = [
           "-ec"
