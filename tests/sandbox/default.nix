@@ -125,6 +125,7 @@ let
             cp -R /debian/vendor vendor
             eval "$buildPhase"
             eval "$installPhase"
+            exit # or bash may exec the last command, which Nix kills when it closes its output
           ''
         ];
       }
