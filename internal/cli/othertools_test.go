@@ -122,7 +122,7 @@ func TestOtherTools(t *testing.T) {
 		{below, "", 0, []string{"hive.nix has 2 nodes"}},
 		{hive, "explain --target-host 10.0.0.9", 2, []string{"4 are selected"}},
 		{flake(`nodes.alias = { toplevel = system "a"; ssh.user = "@ssh-config"; };`), "check", 0, []string{"bob@alias"}},
-		{flake(`nodes.web.toplevel = package "hello-2.12";`), "check", 0, []string{"1 node checked"}},
+		{flake(`nodes.web.toplevel = package "hello-2.12";`), "check", 0, []string{"warning: .*hello-2.12", "1 node checked"}},
 	} {
 		var out bytes.Buffer
 		env := append([]string{"DEPLOY_SSH_CONFIG=" + config, "NIX_SSHOPTS=-C -p 2345"}, store.Runner.Env...)

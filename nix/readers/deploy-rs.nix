@@ -138,7 +138,7 @@ let
     let
       inner = unwrap profile.path;
       kind =
-        if !inner.runs "(.* )?(${profileVariable}|[.])/activate\"?( .*)?" then
+        if !inner.runs ".*/(activate|bin/home-manager-generation)\"?([ ;].*)?" then
           "custom"
         else if inner.holds "home-manager-generation" then
           "home-manager"

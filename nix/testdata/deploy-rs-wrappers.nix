@@ -57,6 +57,9 @@ let
   # Only a standard activation may be replaced with home-manager's own.
   homes = {
     standard = { script = custom "$PROFILE/activate"; want = "^home-manager home-manager-generation $"; };
+    "by store path" = { script = custom "/nix/store/a-home-manager-generation/activate"; want = "^home-manager activatable-"; };
+    "a specialisation" = { script = custom "./specialisation/dark/activate"; want = "^home-manager activatable-"; };
+    "not activated" = { script = custom ":"; want = "^custom activatable-"; };
     backups = { script = custom "HOME_MANAGER_BACKUP_EXT=old $PROFILE/activate"; want = "^home-manager activatable-.*deploy-rs-activate"; };
   };
 
