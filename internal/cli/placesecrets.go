@@ -32,6 +32,7 @@ All secrets are read before the first host is contacted.`,
 	flags.BoolVar(&f.Force, "force", false, "upload secrets even if they are up to date")
 	verboseVar(flags, &f.verbose, "show each phase and the hosts' output")
 	f.addGoBack("restore a host's old secrets if units fail with the new ones")
+	limitVar(flags, &f.confirm, "confirm-timeout", nodemap.DefaultConfirm, 0, "with 0, keep the new secrets even if no SSH login succeeds after their units have restarted")
 	f.addLogin()
 	f.addReplace()
 	limitVar(flags, &f.settle, "settle-time", nodemap.DefaultSettle, 0, "how long a restarted service must stay up to count as working, if it doesn't notify systemd")

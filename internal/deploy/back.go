@@ -14,7 +14,7 @@ func (w *Worker) goBack(ctx context.Context) {
 		return
 	}
 	w.diagnose(ctx) // afterwards the units have not failed any more
-	patient, why, lockedOut := context.WithoutCancel(ctx), w.End().Reason, w.MayBeLockedOut()
+	patient, why := context.WithoutCancel(ctx), w.End().Reason
 	for _, old := range way.Profiles {
 		w.Log.Doing(w.Phase().Name, "rolling back the profile "+old.Name+": "+why)
 		w.profiles.Return(patient, old)
@@ -24,9 +24,7 @@ func (w *Worker) goBack(ctx context.Context) {
 		w.Add(record.SecretsRejected{})
 		return
 	case way.System == "":
-		if w.Add(record.ProfilesReturned{}); lockedOut {
-			w.Add(record.LoggedIn{After: "the profiles were rolled back", Failure: w.profiles.Login(patient)})
-		}
+		w.Add(record.ProfilesReturned{})
 		return
 	}
 	w.Log.Doing(w.Phase().Name, "rolling back to the old system: "+why)

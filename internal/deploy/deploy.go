@@ -148,6 +148,9 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 			return
 		}
 		w.secrets.cleanUp(patient) // first: a host that returns to its pool needs those of its system
+		if w.RolledBackALockOut() {
+			w.Add(record.LoggedIn{After: "the rollback", Failure: w.kind.Login(patient)})
+		}
 		if rejection := w.Rejection(); rejection != nil {
 			w.Note("the host could not record this failure, so the next deploy may report it as unchanged",
 				w.Session.Retry(patient, func() error { return w.kind.Reject(patient, *rejection) }))

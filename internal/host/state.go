@@ -3,6 +3,8 @@ package host
 import (
 	"fmt"
 	"strconv"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
 
 // StateVersion is the version of all that deploy-ssh leaves on a host. It grows when an older program would misread
@@ -38,7 +40,7 @@ func (e *NewerStateError) Error() string {
 }
 
 func parseStateVersion(_ *Host, value string) error {
-	if version, err := strconv.Atoi(value); err != nil || version > StateVersion {
+	if version, err := strconv.Atoi(input.Value(value)); err != nil || version > StateVersion {
 		return &NewerStateError{value}
 	}
 	return nil

@@ -21,7 +21,7 @@ const aftermathFlake = `{
       } // more;
       tool = text: builtins.toFile "tool" text;
       guarded = node "guarded" {
-        units."guard.service" = service "ExecStart=/bin/sh -c '! grep deadly /run/deploy-ssh-secrets/key || ${signal "STOP"}'";
+        units."guard.service" = service "ExecStart=/bin/sh -c 'if grep deadly /run/deploy-ssh-secrets/key; then ${signal "STOP"}; else ${signal "CONT"}; fi'";
       };
       secrets.key = { file = "/root/key"; restart = [ "guard.service" ]; };
     in {
@@ -131,11 +131,10 @@ func TestAftermath(t *testing.T) {
 	})
 	play("Ctrl-C while the login hangs", func(run, web shell) {
 		run(0, "echo good >/root/key; deploy-ssh apply .#secret")
-		defer web(0, "systemctl kill --kill-whom=main -s CONT ssh")
 		run(0, "echo deadly >/root/key; env --default-signal=INT deploy-ssh secrets .#secret --json >/root/out 2>&1 </dev/null & echo $! >/root/pid")
 		web(0, `await "ss -Hlnt 'sport = 22' | grep '^LISTEN *[1-9]'"`)
-		run(0, `kill -INT $(cat /root/pid); await 'grep verdict /root/out'; cat /root/out`, ended("unknown"))
-		web(0, "grep -r good /run/deploy-ssh-secrets/.old/text")
+		run(0, `kill -INT $(cat /root/pid); await 'grep summary /root/out'; cat /root/out`, ended("returned"))
+		web(0, "grep good /run/deploy-ssh-secrets/key")
 	})
 	play("two configurations for one machine", func(run, _ shell) {
 		run(0, "deploy-ssh apply .#variants --on web; deploy-ssh apply .#variants --on web-debug")

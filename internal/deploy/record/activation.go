@@ -339,7 +339,7 @@ func (e LoggedIn) assess(r *Record) finding {
 	case e.Failure == nil:
 		return finding{}
 	case e.Failure.Interrupted:
-		return ends(verdict.Unknown, "after "+e.After+": "+interruptedLogin+", so check that you can still log in")
+		return ends(verdict.Unknown, "after "+e.After+": "+interruptedLogin).because(cause.LoginUnchecked)
 	}
-	return ends(verdict.NoLogin, "after "+e.After+": "+loginFailure(e.Failure, r.End() == nil && len(r.lockOutRollback()) > 0))
+	return ends(verdict.NoLogin, "after "+e.After+": "+loginFailure(e.Failure, r.End() == nil && !r.lockOutRollback().Stays()))
 }

@@ -25,8 +25,8 @@ func (w Way) Stays() bool { return w.System == "" && !w.Secrets && len(w.Profile
 // seen to its end on the host, and come before the boot entry: nothing goes back from a verdict that is unknown.
 func (r *Record) WayBack() (way Way) {
 	p, end := r.plan, r.End()
-	if r.MayBeLockedOut() {
-		return Way{Profiles: r.lockOutRollback()}
+	if _, login := r.ender().(LoggedIn); login && end != nil {
+		return r.lockOutRollback()
 	}
 	if end == nil || !r.Phase().Precedes(job.Finalize) {
 		return way
@@ -44,6 +44,12 @@ func (r *Record) WayBack() (way Way) {
 		// A unit that dies of its secret ends the deploy ahead of the check that would have asked for the old one.
 		bySystem, bySecrets = failed && p.GoesBack() && p.Work != steps.Nothing, failed && (p.GoesBack() || p.HasStepThatGoesBack())
 	}
+	return r.rollback(bySystem, bySecrets)
+}
+
+// rollback returns what to roll back if the failure calls for that with a new system, or with new secrets alone.
+func (r *Record) rollback(bySystem, bySecrets bool) (way Way) {
+	p := r.plan
 	if bySystem {
 		way.Profiles = r.returnable()
 	}
@@ -57,20 +63,23 @@ func (r *Record) WayBack() (way Way) {
 	return way
 }
 
-// MayBeLockedOut reports whether the deploy has ended with a test login that failed or was interrupted.
-func (r *Record) MayBeLockedOut() bool {
-	_, login := r.ender().(LoggedIn)
-	return login && r.End() != nil
+// lockOutRollback returns what to roll back if the test login after a profile or after new secrets doesn't succeed. The host has no
+// rollback timer for these, so the open connection may be the last chance. That also applies after Ctrl-C, which is what people
+// press when a login hangs.
+func (r *Record) lockOutRollback() Way {
+	switch p := r.plan; {
+	case p.Settings.ConfirmTime() == 0:
+	case r.Phase().Profile != "":
+		return Way{Profiles: r.returnable()}
+	case r.Phase() == job.Restart && p.Rollback == nil:
+		return r.rollback(p.Work != steps.Nothing, true)
+	}
+	return Way{}
 }
 
-// lockOutRollback returns the profiles to roll back if the test login of this phase doesn't succeed. The host has no rollback
-// timer for them, so the open connection may be the last chance. That also applies after Ctrl-C, which is what people press
-// when a login hangs.
-func (r *Record) lockOutRollback() []job.Target {
-	if r.Phase().Profile == "" || r.plan.Settings.ConfirmTime() == 0 {
-		return nil
-	}
-	return r.returnable()
+// RolledBackALockOut reports whether the deploy has rolled back because a test login did not succeed.
+func (r *Record) RolledBackALockOut() bool {
+	return r.End().Verdict == verdict.WentBack && slices.ContainsFunc(r.entries, func(e entry) bool { return is[LoggedIn](e) && e.end != nil })
 }
 
 // ender is the event that has ended the deploy.

@@ -142,6 +142,8 @@ func (r *Record) causeOf(d verdict.Decision) cause.Cause {
 	switch {
 	case d.Cause.Kind == cause.UnusedKernels && p.Host.BootEntry != p.Host.Profile: // one of them may be what the host boots
 		return cause.Cause{Kind: cause.BootFull}
+	case r.RolledBackALockOut():
+		return cause.Cause{Kind: cause.LockOutSentBack}
 	case d.Cause.Kind != 0:
 	case killed && r.Answered():
 		return cause.Cause{Kind: cause.HostMemory}

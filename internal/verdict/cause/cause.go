@@ -67,8 +67,10 @@ const (
 	UnitsSentBack
 	StepSentBack
 	ActivationSentBack
-	SwitchLock  // of switch-to-configuration
-	OtherDeploy // is in progress on the host
+	LockOutSentBack // no test login succeeded after a profile or new secrets
+	LoginUnchecked  // the test login was interrupted, and nothing was rolled back
+	SwitchLock      // of switch-to-configuration
+	OtherDeploy     // is in progress on the host
 	SwitchCheck
 	OtherPlatform
 	NoGeneration
