@@ -4,4 +4,8 @@
 // To add a release, at its commit:
 //
 //	RIG=required go test ./tests/releases -record COMMIT
+//
+// When a change turns out to have broken a setup that worked, add that setup to TestWhatWorkedBefore. This shows that it did work:
+//
+//	RIG=required go test ./tests/releases -run TestWhatWorkedBefore -release COMMIT
 package releases

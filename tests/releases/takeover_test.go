@@ -57,8 +57,8 @@ func takeOver(t *testing.T, release string) {
 
 	deployer(0, "printf one >version; printf sesame >/root/pw; released apply "+nodes, "switched")
 	stored := deployer(0, "cat /root/.local/state/deploy-ssh/run-*.jsonl")
-	deployer(0, "deploy-ssh report", "web +switched")
-	deployer(0, "deploy-ssh apply "+nodes+" --reboot=false", "web +unchanged")
+	deployer(0, "deploy-ssh report --json", `"verdict":"switched"`)
+	deployer(0, "deploy-ssh apply "+nodes+" --reboot=false --json", `"verdict":"unchanged"`)
 	if full {
 		deployer(0, "deploy-ssh status --json "+nodes, `"deployed":\{"user":"root"`, `"name":"pw","state":"same"`)
 	}
@@ -68,7 +68,7 @@ func takeOver(t *testing.T, release string) {
 		write(t, filepath.Join("testdata", release, "report.jsonl"), stored)
 		write(t, filepath.Join("testdata", release, "plan.json"), deployer(0, "cat /root/plan"))
 	}
-	deployer(0, "deploy-ssh apply --plan /root/plan --settle 0s", "web +switched")
+	deployer(0, "deploy-ssh apply --plan /root/plan --settle 0s --json", `"verdict":"switched"`)
 
 	// The activation of this system waits until the test lets it go on.
 	web(0, ": >/run/hold")
@@ -76,7 +76,7 @@ func takeOver(t *testing.T, release string) {
 	web(0, "timeout 240 sh -c 'until [ -s /run/began ]; do sleep 0.1; done'")
 	deployer(0, `kill -KILL "$(cat /root/pid)"`)
 	if full {
-		deployer(5, "deploy-ssh status "+nodes, "open steps: drain")
+		deployer(5, "deploy-ssh status --json "+nodes, `"openSteps":\[[^]]*"drain"`)
 	}
 	deployer(0, "(deploy-ssh apply "+nodes+" --settle 0s --json && echo exit 0 || echo exit $?) >/root/log 2>&1 & "+
 		"timeout 60 sh -c 'until grep -q probe /root/log; do sleep 0.1; done' || { cat /root/log; false; }")

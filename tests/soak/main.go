@@ -100,6 +100,9 @@ func (s *soak) run(ctx context.Context, r *rig.Rig, out io.Writer) error {
 	}
 	var targets []*target
 	for _, h := range r.Targets {
+		if _, err := h.Sh(ctx, addHomeUser); err != nil {
+			return err
+		}
 		relay, err := r.Relay(ctx, h, 22, rig.LinkSpec{})
 		if err != nil {
 			return err

@@ -25,6 +25,12 @@ func (s state) profile(name string) profile {
 const (
 	homeLink = "/home/alice/.local/state/nix/profiles/home-manager"
 	appLink  = "/nix/var/nix/profiles/per-user/root/app"
+	// addHomeUser adds the user of the home-manager profile, who needs Nix's daemon in every boot.
+	addHomeUser = `set -e; useradd --create-home alice
+printf '[Unit]\nRequiresMountsFor=/nix\n[Service]\nExecStart=%s\n' "$(command -v nix-daemon)" >/usr/lib/systemd/system/soak-nix.service
+mkdir -p /usr/lib/systemd/system/multi-user.target.wants
+ln -s ../soak-nix.service /usr/lib/systemd/system/multi-user.target.wants/
+systemctl daemon-reload; systemctl start soak-nix`
 	// dropOldProfiles is needed because --keep removes only generations of the system.
 	dropOldProfiles = "for link in " + homeLink + " " + appLink + "; do nix-env -p $link --delete-generations old; done"
 	// killProfileRuns kills the supervisors of activations, with all that they have started.
