@@ -30,7 +30,8 @@
         (web "nested" // {
           secrets.token.file = "/root/token";
           after = [
-            { name = "rotate the token"; on = "deployer"; run = "printf rotated >/root/token; program secrets .#nested --on $DEPLOY_NODE"; }
+            { name = "use up the token"; run = "rm /run/deploy-ssh-secrets/token"; }
+            { name = "place it again"; on = "deployer"; run = "program secrets .#nested --on $DEPLOY_NODE"; }
           ];
         })
       ];

@@ -42,8 +42,8 @@ func TestWhatWorkedBefore(t *testing.T) {
 		web(0, "[ -e /run/migrated ]; [ ! -e /run/maintenance ]; "+systems, `\.maintenance\n.*\.maintenance\n`)
 	})
 	run("a step places the secrets of its own node", func(deployer, web script) {
-		deployer(0, "printf initial >/root/token; program apply .#nested"+quickly, switched)
-		web(0, "cat /run/deploy-ssh-secrets/token; echo; "+systems, `^rotated\n.*\.nested\n.*\.nested\n`)
+		deployer(0, "printf sesame >/root/token; program apply .#nested"+quickly, switched)
+		web(0, "cat /run/deploy-ssh-secrets/token; echo; "+systems, `^sesame\n.*\.nested\n.*\.nested\n`)
 	})
 	run("a manual node is another system for the same host", func(deployer, web script) {
 		deployer(0, "program apply .#variants --on web"+quickly, switched)
