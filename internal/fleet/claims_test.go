@@ -108,6 +108,9 @@ var oracleClaims = []oracleClaim{
 	}},
 	{"has freed the host", func(h hearing) bool { return h.good() && !h.m.faulted && !h.m.dead }, func(h hearing) bool { return !h.m.ownsHold() || !h.m.held() }},
 	{"wrote only with the hold", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.trespassed }},
+	{"labels no other system with its revision", func(h hearing) bool { return len(h.m.stamped) > 0 }, func(h hearing) bool {
+		return !slices.ContainsFunc(h.m.stamped, func(system string) bool { return h.m.baseOf(system) != h.m.wants.Toplevel.String() })
+	}},
 	{"spoke to one machine", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.strayed }},
 	{"went no further than the goal", func(hearing) bool { return true }, func(h hearing) bool {
 		return (h.runs || h.profiles || !h.did(didActivate|didReboot|didStep)) && (h.boots || !h.did(didRunLoader))

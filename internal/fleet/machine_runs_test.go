@@ -142,9 +142,13 @@ func (m *machine) try(r *fakeRun) {
 	case r.name == "boot":
 		m.makeEntry(r)
 	case r.name == "test":
+		earlier := m.unproven
 		m.baseline(r)
 		m.stamp(r)
 		m.activate(r)
+		if earlier == nil && r.over() && r.status == "1" { // forget_refused of units.sh
+			m.unproven = nil
+		}
 	case m.runs != r.vars["undone"] && m.runs != r.toplevel:
 		r.log = "Error: somebody has switched to another system meanwhile, so the host stays there\n"
 		r.end(76, "")
@@ -299,5 +303,8 @@ func (m *machine) stamp(r *fakeRun) {
 			}
 		}
 		m.origins[r.toplevel+" deployed"] = stamp
+		if r.by != nil {
+			r.by.stamped = append(r.by.stamped, r.toplevel)
+		}
 	}
 }

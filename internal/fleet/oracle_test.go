@@ -98,6 +98,8 @@ type witness struct {
 	// activatedProfiles are those that the deploy has begun to activate. profileReadings are like readings, by profile.
 	activatedProfiles []*fakeProfile
 	profileReadings   map[string][]int
+	// stamped are the systems that the host has recorded as deployed from this deploy's revision.
+	stamped []string
 	// turnedAway says that the last fresh login failed.
 	turnedAway bool
 	// untested is the last thing that the deploy has done that can lock people out, until a new login succeeds.

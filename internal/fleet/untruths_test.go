@@ -142,7 +142,7 @@ func TestRareEndings(t *testing.T) {
 	}
 }
 
-// statusAgrees asks for the status after a deploy. A host that has switched without a note has no trouble with its system.
+// statusAgrees asks for the status after a deploy. A host that has switched has no trouble with its system or its profiles.
 func (s *site) statusAgrees(f *Fleet, nodes []nodemap.Node, results []report.Result) {
 	s.t.Helper()
 	calm := map[string]bool{}
@@ -155,6 +155,12 @@ func (s *site) statusAgrees(f *Fleet, nodes []nodemap.Node, results []report.Res
 		r := results[i]
 		if r.Verdict != verdict.Switched || !calm[r.Node] || status.Verdict != "" {
 			continue
+		}
+		for _, p := range r.Profiles {
+			why := verdict.ProfileDifference(nodemap.ProfileKind(p.Kind), p.Wanted, status.ProfileNamed(p.Name))
+			if why != "" && p.Verdict == verdict.Switched {
+				s.t.Errorf("untrue: %s.%s has switched, and its status says that it %s", r.Node, p.Name, why)
+			}
 		}
 		if verdict.Unproven(status.Host) {
 			s.tell("UNTRUE switched: the activation ended well")
