@@ -51,8 +51,9 @@ NIX_CONFIG="build-users-group = sandbox
 substituters =
 sandbox = true
 sandbox-fallback = false
-sandbox-paths = /bin/sh=$(command -v busybox) /lib=/usr/lib /lib64=/usr/lib64? /usr/lib /usr/libexec /usr/share /etc/groff \
-/debian/bin=/usr/bin /debian/dpkg=/var/lib/dpkg/info /debian/go=$(go env GOROOT) /debian/go-cache=$work/go-cache /debian/vendor=$work/vendor"
+sandbox-paths = /bin/sh=$(command -v busybox) /lib=/usr/lib /lib64=/usr/lib64? /usr/lib /usr/libexec/nix/build-remote=/usr/bin/nix \
+/usr/share /etc/groff /debian/bin=/usr/bin /debian/dpkg=/var/lib/dpkg/info \
+/debian/go=$(go env GOROOT) /debian/go-cache=$work/go-cache /debian/vendor=$work/vendor"
 
 # The build user exists only in this mount namespace. Nix kills all processes of that user, so it gets a PID namespace too.
 # shellcheck disable=SC2016 # the inner shell expands these
