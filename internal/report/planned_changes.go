@@ -119,6 +119,10 @@ func (p *page) changedFile(indent string, c *files.Change) {
 	if special := fileLabels[c.Kind]; special != "" && len(indent+special) < labelWidth {
 		label = special
 	}
+	if c.State == files.Removed && !p.wholeDiffs { // its lines would only crowd out those that change
+		c = new(*c)
+		c.Unified = ""
+	}
 	switch {
 	case c.More > 0 && c.Folder != "":
 		p.file(indent+"folder", fmt.Sprintf("%s: %d more files differ", c.Folder, c.More), c)

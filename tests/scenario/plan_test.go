@@ -534,5 +534,5 @@ func (w *planner) status(t *testing.T) {
 	if run := web1.LastRun; run == nil || run.Name != "boot" || run.State != "ended" || run.ExitStatus != "0" || run.System != web1.Running {
 		t.Errorf("web1's last run: %+v", run)
 	}
-	has(t, w.call(t, "status .#nodes -v", verdict.ExitGood).Stdout, "web1  up to date  3", "booted: ", "generation 1 of ", "(wanted, runs, boots)")
+	has(t, w.call(t, "status .#nodes -v", verdict.ExitGood).Stdout, "web1  up to date  3", "booted: ", "generation 1 of ", "(target, runs, boots)")
 }

@@ -129,9 +129,9 @@ func (r *reader) list(ctx context.Context, paths []string) error {
 			small := size > 0 && size <= smallPath
 			switch {
 			case r.holder(p) != s:
-			case tooLarge[r.nameOf(p)] && size > MostEntries*entryBytes:
-				delete(r.toList.answered, p) // most likely there is nothing to compare it with
-			case small || large < mostLargeFolders:
+			case tooLarge[r.nameOf(p)] && size > MostEntries*entryBytes, !small && large == mostLargeFolders:
+				delete(r.toList.answered, p) // it is asked for again if it turns out to be needed
+			default:
 				folders = append(folders, Folder{Path: p, Small: small})
 				if !small {
 					large++

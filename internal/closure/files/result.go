@@ -27,9 +27,11 @@ func (c *comparison) result() *Changes {
 			continue
 		case p.change != nil:
 			p.change.UsedBy = users[p]
-			if p.kind == Program && p.state() != Changed {
+			isItem := p.kind == Program && p.state() != Changed
+			if isItem {
 				out.Items = append(out.Items, p.item(Command, p.name, p.state()))
-			} else {
+			}
+			if !isItem || (p.state() == Added && p.change.Unified != "") {
 				out.Changed = append(out.Changed, *p.change)
 			}
 		case p.uncompared != "":

@@ -152,6 +152,8 @@ func (c *comparison) compareNodes(p *pair) bool {
 		return c.compareFiles(p)
 	case p.role == plainRole && c.isLink(p.was) && c.isLink(p.is), either(unfollowed):
 		c.compareLinks(p)
+	case p.kind == Referred && p.folder == nil && !p.unreached && p.state() == Removed:
+		c.newChange(p).addNote("a folder")
 	default:
 		return c.compareFolders(p)
 	}
@@ -407,6 +409,8 @@ func (c *comparison) describeTexts(p *pair, change *Change, before, after string
 	case p.kind == Unit:
 		before, after = withoutTriggers(before, after)
 	case encrypted(before) || encrypted(after):
+	case p.kind == Referred && p.folder == nil && p.state() == Removed:
+		return // the diff of what referred to it says more
 	case p.unreached:
 		change.Withheld = Unread
 		return
