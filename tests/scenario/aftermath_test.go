@@ -38,7 +38,7 @@ const aftermathFlake = `{
       secret = [ (guarded { inherit secrets; }) ];
       nested = [ (guarded { inherit secrets; after = [
         { name = "again"; on = "deployer"; always = true; run = "deploy-ssh secrets .#secret --force"; }
-        { name = "still locked"; on = "deployer"; always = true; run = "deploy-ssh status .#secret --json | grep -c '\"hold\"'"; } ]; }) ];
+        { name = "still locked"; on = "deployer"; always = true; run = "(deploy-ssh status .#secret --json || :) | grep -c '\"hold\"'"; } ]; }) ];
       slow = [ (node "slow" { faults.activateSeconds = 600; } { before = [ { name = "drain"; run = "true"; undo = "true"; } ]; }) ];
       maintenance = [ (node "maintenance" { } { after = [
         { name = "on"; run = "touch /run/maintenance"; } { name = "is on"; check.run = "test -e /run/maintenance"; goBack = true; }
@@ -60,7 +60,9 @@ func TestAftermath(t *testing.T) {
 	}
 	ended := func(verdict string) string { return `"verdict":"` + verdict + `"` }
 	// dead and alive are scripts that fail unless the garbage collector may, or may not, delete the paths that match.
-	dead := func(pattern string) string { return "nix-store --gc --print-dead | grep -e '" + pattern + "'" }
+	dead := func(pattern string) string {
+		return "nix-store --gc --print-dead | grep -e '" + pattern + "' || { nix-store --gc --print-roots; false; }"
+	}
 	alive := func(pattern string) string { return "nix-store --gc --print-live | grep -e '" + pattern + "'" }
 	const deployedAt = "cat /nix/var/deploy-ssh-origins/$(basename $(readlink -f /run/current-system))"
 
@@ -97,8 +99,8 @@ func TestAftermath(t *testing.T) {
 		web(0, dead("system-maintenance"))
 		run(4, "deploy-ssh apply .#broken")
 		web(0, alive("system-other")+"; "+alive("system-broken"))
-		run(0, "deploy-ssh apply .#good; deploy-ssh apply .#other --goal push")
-		web(0, alive("system-other")+"; "+dead("system-broken"))
+		run(0, "deploy-ssh apply .#good")
+		web(0, dead("system-other")+"; "+dead("system-broken"))
 	})
 	play("the programs of steps", func(run, web shell) {
 		tool := func(text string) string { return `'$(grep -l "` + text + `" /nix/store/*-tool)'` }
@@ -107,7 +109,10 @@ func TestAftermath(t *testing.T) {
 		web(0, dead(tool("true 1"))+"; "+alive(tool("true 2"))+"; "+dead(tool("false 3")))
 	})
 	play("a full store", func(run, web shell) {
-		run(0, "deploy-ssh apply .#good; deploy-ssh apply .#other --goal push")
+		run(0, "deploy-ssh apply .#good")
+		web(0, "nix-store --gc")
+		run(0, "deploy-ssh apply .#other --goal push")
+		web(0, alive("system-other"))
 		// As a killed deploy leaves them.
 		web(0, `cd /nix/var/nix/gcroots; other=$(readlink deploy-ssh-copy/last)
 			mkdir -p deploy-ssh-copy/left deploy-ssh-steps/left; for link in deploy-ssh-1 deploy-ssh-copy/left/1 deploy-ssh-steps/left/1; do ln -s $other $link; done
