@@ -187,7 +187,11 @@ var oracleClaims = []oracleClaim{
 	}, "somebody else has since switched the host"),
 	inWords(func(h hearing) bool { return h.m.turnedAway || !h.is.letsIn }, "new ssh logins fail"),
 	inWords(func(h hearing) bool {
-		return slices.ContainsFunc(h.is.failed, func(unit string) bool { return strings.Contains(h.Reason, unit) }) || h.m.flawOf(h.is.Running) == flawStops
+		named := func(s hostTruth) bool {
+			return slices.ContainsFunc(s.failed, func(unit string) bool { return strings.Contains(h.Reason, unit) }) || h.m.flawOf(s.Running) == flawStops
+		}
+		// After a rollback they are those of the new system.
+		return named(h.is) || (h.Verdict == verdict.WentBack && h.ever(func(s hostSnapshot) bool { return named(s.hostTruth) }))
 	}, "fix these units"),
 	inWords(func(h hearing) bool {
 		return h.runsWanted() && slices.Contains(slices.Collect(maps.Values(h.is.secrets)), host.SecretChanged)

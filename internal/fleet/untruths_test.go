@@ -115,6 +115,13 @@ func TestRareEndings(t *testing.T) {
 			m.install(toplevel, 0)
 			m.runs, m.boots, f.Deploy.Keep = toplevel, toplevel, new(2)
 		}, "finalize"},
+		{"a reboot ends the specialisation before the boot entry", "", &hostFault{kind: faultReboot, at: "finalize"}, func(_ *site, m *member, f *Fleet, _ []nodemap.Node) {
+			m.install(toplevel, 0)
+			m.runs, m.boots, f.Deploy.Specialisation, f.InstallBootloader = toplevel, toplevel, new("gui"), true
+		}, "accept finalize"},
+		{"a rival after a rollback", "", &hostFault{kind: faultRivalTest, at: "phase switch", late: true}, func(_ *site, m *member, f *Fleet, _ []nodemap.Node) {
+			m.secrets, m.flaws, f.Deploy.GoBack = statesOf("db:changed"), map[string]systemFlaw{toplevel: flawUnit}, new(true)
+		}, "settle"},
 		{"a rival while the old secrets come back", "", &hostFault{kind: faultRivalTest, at: "restore"}, func(_ *site, m *member, _ *Fleet, _ []nodemap.Node) {
 			m.lockHolder = "nixos-rebuild (pid 7)"
 		}, "restore"},

@@ -236,6 +236,8 @@ func (r *Record) accomplished() verdict.Decision {
 	// A profile that was due at the probe can be up to date in its turn, because another deploy has activated it.
 	activatedNothing := p.Work == steps.Nothing || (d.Verdict == verdict.Switched && !p.SystemDue && len(r.Switched()) == 0)
 	switch {
+	case d.Verdict == verdict.Superseded && p.Reboot == "" && last.BootID != p.Host.BootID && last.Running == p.ToBoot():
+		d.Verdict = verdict.Rebooted // which has ended the specialisation
 	case !d.Verdict.Good():
 	case p.Reboot != "" && last.BootID == p.Host.BootID:
 		return verdict.Decision{Verdict: verdict.NotRebooted, Reason: "no phase failed, but the host has not rebooted"}

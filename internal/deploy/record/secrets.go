@@ -225,6 +225,9 @@ func (e SecretsRestored) assess(r *Record) finding {
 	}
 	before, now := r.plan.Host, e.Restart.After
 	f := finding{seen: &now}
+	if end := r.End(); (end.Verdict == verdict.WentBack || end.Verdict == verdict.RolledBack) && now.Running != r.Last().Running {
+		f.end = left(r.Last(), now, end.Reason+"; the host rolled back")
+	}
 	// Those that were missing may be there now.
 	gone := func(s host.Secret) bool { return s.State != host.SecretMissing && !slices.Contains(now.Secrets, s) }
 	switch {
