@@ -44,11 +44,11 @@ func TestWordsOfGoals(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			want := []string{"deploy-ssh: evaluating .#nodes"}
+			var want []string
 			for _, what := range []string{tt.plain, tt.combined, tt.back, tt.none} {
 				want = append(want, "deploy-ssh: [1/2] web1: "+what)
 			}
-			if diff := cmp.Diff(want, strings.Split(errs.String(), "\n")[:5]); diff != "" {
+			if diff := cmp.Diff(want, strings.Split(errs.String(), "\n")[:4]); diff != "" {
 				t.Errorf("(-want +got)\n%s", diff)
 			}
 			if end := "\n1 of 2 nodes " + tt.end + ", in 0.0s; failed: web2\n"; !strings.HasSuffix(out.String(), end) {

@@ -77,8 +77,8 @@ func (t *Text) Handle(r Record) error {
 		t.goal = r.Run.Goal
 	}
 	switch {
-	case r.Run != nil && t.brief():
-		return nil // the live view shows the evaluation
+	case r.Run != nil && !t.Verbose:
+		return nil
 	case r.Run != nil && r.Run.Source == settings.KeyNodes:
 		return t.say("", "taking the nodes from the environment, without an evaluation")
 	case r.Run != nil && r.Run.Source == nodemap.DefaultFlake: // which of its attributes has the map is not known yet

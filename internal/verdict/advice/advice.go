@@ -229,7 +229,7 @@ var byCause = map[cause.Kind]row{
 	cause.ActivationSentBack: {"", "Read the switch's log, fix the new system, then run again.", []command{log, again}},
 	cause.SwitchLock:         {"", "Wait for that switch to end, or stop it, then run again.", []command{again}},
 	cause.OtherDeploy:        {"", "Wait for that deploy to end, or stop it, then run again.", []command{again}},
-	cause.SwitchCheck:        {"", "Fix the error, then run again. To skip the host's pre-switch checks, add --no-check.", []command{log, again}},
+	cause.SwitchCheck:        {"", "Fix what the check reports; it can't prompt during a deploy. To skip the pre-switch checks, add --no-check.", []command{log, again}},
 	cause.OtherPlatform:      {"", "Check that the node points to the right host, or correct nixpkgs.hostPlatform in its system.", []command{explain, again}},
 	cause.NoGeneration:       {"", "Choose a generation that the host has with --to, or deploy an earlier revision of your flake.", []command{generations}},
 	cause.StepFailed:         {"", "Fix the error and run again, which repeats the steps after the reboot.", []command{goBack, again}},
