@@ -44,7 +44,7 @@ if [ "$full" = 1 ] || [ "$(readlink $copies/last)" = "$system" ]; then rm -f $co
 
 # What killed deploys have left goes after a day, and what deploys of a former node or selection have kept after a week.
 for left in "$copies"/* "$needs"/*; do
-    [ -d "$left" ] && [ ! -L "$left" ] || continue
+    if [ ! -d "$left" ] || [ -L "$left" ]; then continue; fi
     case $left,$full in
     "$needs"/kept-*) find "$left" -prune -mtime +7 -exec rm -rf {} + ;;
     *,1) rm -rf "$left" ;;
