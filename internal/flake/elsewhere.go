@@ -29,7 +29,7 @@ deployment.targetHost with a node map: nodes.NAME.host = "…";`)
 func (s *Session) explainSelection(ctx context.Context, err error) {
 	bad, ok := errors.AsType[*MapError](err)
 	flake, attribute, isFlake := strings.Cut(s.request.Ref, "#")
-	if !ok || !isFlake || len(bad.unmatched) == 0 {
+	if !ok || !isFlake || len(bad.Problems) > len(bad.unmatched) { // mistakes in the map come first
 		return
 	}
 	for _, output := range []string{nodemap.Configurations, nodemap.Macs, homes} {
@@ -85,6 +85,9 @@ func (s *Session) explainNoMap(ctx context.Context, err error) {
 			return
 		}
 	}
+	if !strings.Contains(err.Error(), "flake.nix") && !errors.Is(err, ErrNoNodes) {
+		return
+	}
 	f, local := s.folder(ctx)
 	has := func(name string) bool {
 		_, err := os.Stat(filepath.Join(f.top, f.prefix, name))
@@ -94,7 +97,7 @@ func (s *Session) explainNoMap(ctx context.Context, err error) {
 	case !local || !has(morphFile):
 	case errors.Is(err, ErrNoNodes):
 		bad.Cause = fmt.Errorf("%w\n%w", ErrNoNodes, ErrMorph)
-	case !has("flake.nix") && strings.Contains(err.Error(), "flake.nix"):
+	case !has("flake.nix"):
 		bad.Cause = fmt.Errorf("there is no flake.nix, and %w", ErrMorph)
 	}
 }

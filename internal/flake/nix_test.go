@@ -245,8 +245,8 @@ func TestEvaluateRefusals(t *testing.T) {
 		want              []string
 	}{
 		{"no such attribute", `{ other = 1; }`, "", []string{"does not provide attribute"}},
-		{"a package", `{ packages.` + nixtest.Platform() + `.nodes = system "p" {}; nodes = []; }`, "", []string{"Nix took packages." + nixtest.Platform() + ".nodes: got a package (p), but expected a node map"}},
-		{"a map among the packages", `{ legacyPackages.` + nixtest.Platform() + `.nodes = {}; }`, "", []string{"Nix took legacyPackages." + nixtest.Platform() + ".nodes: there are no nodes"}},
+		{"a package", `{ packages.` + nixtest.Platform() + `.nodes = system "p" {}; nodes = []; }`, "", []string{"Nix resolved this to packages." + nixtest.Platform() + ".nodes: got a package (p), but expected a node map"}},
+		{"a map among the packages", `{ legacyPackages.` + nixtest.Platform() + `.nodes = {}; }`, "", []string{"Nix resolved this to legacyPackages." + nixtest.Platform() + ".nodes: there are no nodes"}},
 		{"a function", `{ nodes = x: x; }`, "", []string{"#nodes: got a function, but expected a node map"}},
 		{"a text", `{ nodes = "web"; }`, "", []string{"got a string, but expected a node map"}},
 		{"a configuration", `{ nodes = { options = {}; config = abort ""; }; }`, "", []string{"got a NixOS configuration, but expected a node map"}},
