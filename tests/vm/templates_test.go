@@ -26,10 +26,14 @@ func TestTemplates(t *testing.T) {
 				if _, err := n.run("nix", append([]string{"flake", "check", "--no-build", "path:" + dir}, override...)...); err != nil {
 					t.Error(err)
 				}
-				const look = `map: builtins.mapAttrs (_: n: { inherit (n) host; toplevel = n.toplevel.config.system.build.toplevel.name; user = n.toplevel.config.deploy-ssh.target.user; }) map.nodes`
-				got, err := n.eval("path:"+dir, override, "nodes", look)
-				if want := `{"web":{"host":"web.example.org","toplevel":"nixos-system-unnamed","user":"deploy"}}`; err != nil || got != want {
+				got, err := n.eval("path:"+dir, override, "nodes", "map: (map.nodes or map).web.host")
+				if err != nil || got != `"web.example.org"` {
 					t.Errorf("nodes: got %s, %v", got, err)
+				}
+				const look = `web: { toplevel = web.config.system.build.toplevel.name; user = web.config.deploy-ssh.target.user; }`
+				got, err = n.eval("path:"+dir, override, "nixosConfigurations.web", look)
+				if want := `{"toplevel":"nixos-system-unnamed","user":"deploy"}`; err != nil || got != want {
+					t.Errorf("nixosConfigurations: got %s, %v", got, err)
 				}
 				got, err = n.eval("path:"+dir, override, "checks", "c: c."+nixtest.Platform()+".deploy-ssh-nodes.name")
 				if err != nil || got != `"deploy-ssh-nodes"` {
