@@ -31,10 +31,9 @@
     ''
       with subtest("${name} has a store of its own"):
           ${name}.succeed("sh ${./own-store.sh} ${closure} ${system}")
-          # systemd reports each started target there. The driver reads only until the container is
-          # ready, and a full socket stops systemd for good.
-          if ${name}.machine_sock:
-              ${name}.machine_sock.close()
+          # systemd reports its progress to the driver through this socket. Some drivers stop reading
+          # once the container is ready, and a full socket then blocks systemd forever.
+          ${name}.succeed("mount --bind /dev/null /run/host/notify")
     '';
   enter = host: [
     ''${host}.succeed("/nix/var/nix/profiles/system/bin/switch-to-configuration switch")''

@@ -17,19 +17,40 @@ let
     recovery = ./recovery.nix;
     verdicts = ./verdicts.nix;
     elevation = ./elevation.nix;
+    lockout-reboot = ./lockout-reboot.nix;
   };
+
+  # A test keeps all of its evaluated NixOS systems in memory, and `nix flake check` keeps every
+  # test until it exits. So the paths come from a second copy of the test, which Nix can free as
+  # soon as it has them. The first copy is only evaluated for other attributes, such as `driver`.
+  withoutKeepingSystems =
+    makeTest:
+    let
+      paths = { inherit (makeTest { }) drvPath outPath; };
+    in
+    makeTest { } // { inherit (builtins.deepSeq paths paths) drvPath outPath; };
+
   play =
     kind:
     lib.mapAttrs' (
       name: file:
       lib.nameValuePair "${kind}-${name}" (
-        import ./play.nix {
-          inherit pkgs programs;
-          kind = import ./${kind}.nix { inherit pkgs; };
-        } name (import file { inherit pkgs; })
+        withoutKeepingSystems (
+          _:
+          import ./play.nix {
+            inherit pkgs programs;
+            kind = import ./${kind}.nix { inherit pkgs; };
+          } name (import file { inherit pkgs; })
+        )
       )
     );
 in
 play "vm" tests
 # A test runs in Nix's sandbox, where no program can change its user: neither sudo nor doas.
-// play "container" (removeAttrs tests [ "elevation" ])
+# And a container has neither a boot loader nor its own kernel modules for the firewall.
+// play "container" (
+  removeAttrs tests [
+    "elevation"
+    "lockout-reboot"
+  ]
+)

@@ -118,7 +118,7 @@ var checks = map[string]string{
 	"container-broken-maps": "container-test-run-deploy-ssh-broken-maps", "vm-broken-maps": "vm-test-run-deploy-ssh-broken-maps",
 	"container-recovery": "container-test-run-deploy-ssh-recovery", "vm-recovery": "vm-test-run-deploy-ssh-recovery",
 	"container-verdicts": "container-test-run-deploy-ssh-verdicts", "vm-verdicts": "vm-test-run-deploy-ssh-verdicts",
-	"vm-elevation": "vm-test-run-deploy-ssh-elevation",
+	"vm-elevation": "vm-test-run-deploy-ssh-elevation", "vm-lockout-reboot": "vm-test-run-deploy-ssh-lockout-reboot",
 }
 
 // The hash in package.nix is that of the tree that `go mod vendor` makes, as

@@ -34,6 +34,7 @@ name:
   #   seen     what it serves in the end: { serverName; page; certificate; }
   #   boots    the host and the system that it is booted into without any transport:
   #            it is the baseline
+  #   reboots  whether a scenario reboots it; only for virtual machines
   hosts,
   # A function of `node`, which makes a node of a host's name, a system's name and
   # settings: the node maps by attribute of the deployer's flake.
@@ -49,6 +50,7 @@ let
   names = lib.naturalSort (attrNames hosts);
   targets = builtins.filter (host: !(hosts.${host} ? boots)) names;
   baselines = builtins.filter (host: hosts.${host} ? boots) names;
+  rebooting = builtins.filter (host: hosts.${host}.reboots or false) names;
   addresses = listToAttrs (
     genList (i: {
       name = elemAt names i;
@@ -64,6 +66,7 @@ let
       port,
       module ? { },
       systems ? { },
+      reboots ? false,
       ...
     }:
     {
@@ -76,6 +79,15 @@ let
       imports = [
         (machines.target { inherit port; })
         module
+        # The address that the test script adds would not survive a reboot.
+        (lib.mkIf reboots {
+          networking.interfaces.eth1.ipv4.addresses = [
+            {
+              address = addresses.${host};
+              prefixLength = 24;
+            }
+          ];
+        })
       ];
       system.build.stored = lib.optional (hosts.${host} ? boots) (booted (nodes // containers) host);
       system.build.deployed = mapAttrs (
@@ -176,6 +188,7 @@ pkgs.testers.runNixOSTest {
       all = nodes // containers;
     in
     ''
+      ${concatStringsSep "\n" (map (host: "${host}.start(allow_reboot=True)") rebooting)}
       start_all()
 
       ${concatStringsSep "\n" (map (name: kind.prepare name all.${name}) (attrNames all))}
@@ -197,10 +210,12 @@ pkgs.testers.runNixOSTest {
               host.succeed(
                   f"mkdir -p -m 700 /root/.ssh && echo '{keys}' > /root/.ssh/authorized_keys",
                   "card=${kind.card}"
-                  f" && ip link set $card up && ip address add {address}/24 dev $card",
+                  f" && ip link set $card up && ip address replace {address}/24 dev $card",
               )
               deployer.wait_until_succeeds(f"ping -c 1 -w 1 {address}", timeout=60)
       ${prepare all}
       print(deployer.succeed("scenario run ${concatStringsSep " " scenarios} --world ${world}"))
+      # The driver ends by running a command on each machine, but it has lost its shell in a reboot.
+      ${concatStringsSep "\n" (map (host: "${host}.crash()") rebooting)}
     '';
 }

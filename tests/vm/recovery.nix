@@ -1,4 +1,5 @@
 # A host that is broken from outside: each break is got through or reported.
+# Then a deploy loses its connection in the middle of the activation.
 { pkgs }:
 let
   one = node: system: [ (node "web1" system { ssh.options = [ "Port=2201" ]; }) ];
@@ -23,7 +24,10 @@ let
   };
 in
 {
-  scenarios = [ "Recovery" ];
+  scenarios = [
+    "Recovery"
+    "Disconnect"
+  ];
   hosts.web1 = {
     port = 2201;
     inherit systems;

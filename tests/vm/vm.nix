@@ -8,7 +8,6 @@ _: {
   machine =
     { config, ... }:
     {
-      virtualisation.memorySize = 2048;
       virtualisation.additionalPaths = config.system.build.stored;
     };
   target = {

@@ -43,6 +43,10 @@ var scenarios = []play{
 	{"Recovery", scenario.Recovery},
 	{"Verdicts", scenario.Verdicts},
 	{"Elevation", scenario.Elevation},
+	{"Disconnect", scenario.Disconnect},
+	{"PlanAfterEdit", scenario.PlanAfterEdit},
+	{"LockOut", scenario.LockOut},
+	{"Reboot", scenario.Reboot},
 }
 
 func main() {

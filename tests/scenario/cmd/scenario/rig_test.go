@@ -26,7 +26,8 @@ const (
 // The program plays on a deployer as it does in a NixOS test.
 //
 // Recovery and Verdicts are left out: TestFaults* in tests/scenario have their steps on the
-// same kind of hosts, and they would take two thirds of the time here.
+// same kind of hosts, and they would take two thirds of the time here. The other scenarios that are
+// left out need NixOS's own modules or a boot loader.
 func TestOnADeployer(t *testing.T) {
 	w, r := rigworld.World(t)
 	install(t, r)
@@ -34,7 +35,7 @@ func TestOnADeployer(t *testing.T) {
 	write(t, r, described)
 
 	users(t, r.Targets[0])
-	played := map[string]bool{"Recovery": true, "Verdicts": true}
+	played := map[string]bool{"Recovery": true, "Verdicts": true, "Disconnect": true, "PlanAfterEdit": true, "LockOut": true, "Reboot": true}
 	// As the NixOS tests call it. They are one story: each begins where the one before ended.
 	for _, names := range []string{
 		"BadInput TwoTargets Unchanged Pins HostKeys", "OneDown BrokenSystems", "Elevation",
