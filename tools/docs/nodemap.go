@@ -226,7 +226,7 @@ func kindOf(defs map[string]shape, name string, s shape) string {
 	case s.Items != nil:
 		item := s.Items.refers()
 		if item == "text" { // nobody has to read more about it
-			return "list of texts"
+			return "list of strings"
 		}
 		if places[item] == "" {
 			return "list of " + valueLink(item)
