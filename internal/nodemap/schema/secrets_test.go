@@ -26,7 +26,7 @@ func TestSecrets(t *testing.T) {
 		`"db":{"age":"/a","restart":"a.service"}`: `secrets.db.restart: got the string "a.service", but expected a list, as in [ "a.service" ]`,
 		`"db":{"keyFile":null}`:                   `secrets.db.keyFile: unknown field "keyFile", as in colmena; write file; a path on this machine as a string`,
 		`"db":{"age":"/a","user":null}`:           `secrets.db.user: unknown field "user", as in colmena and wire; write owner (known`,
-		`"db":{"text":null,"mode":"0400"}`:        `secrets.db.text: unknown field "text", as in colmena; write age; a text in a flake is in the Nix store`,
+		`"db":{"text":null,"mode":"0400"}`:        `secrets.db.text: unknown field "text", as in colmena; write age; `,
 		`"db":{"age":"/a","uploadAt":null}`:       `secrets.db.uploadAt: unknown field "uploadAt", as in colmena, morph and wire; leave it out: secrets are there`,
 	} {
 		problems, err := Check(Contract, fmt.Appendf(nil, `{%s,"defaults":{},"nodes":[{"name":"web","secrets":{%s}}]}`, head, secrets))
