@@ -161,6 +161,7 @@ let
           user = "deploy";
           key = null;
           hostKey = key;
+          port = null;
           options = [ ];
         };
       };
