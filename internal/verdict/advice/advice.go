@@ -328,8 +328,11 @@ func For(c Case) Advice {
 	}
 	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject).Replace
 	a := Advice{Reason: c.Reason, Meaning: cmp.Or(c.State.Say(meanings[c.Cause.Kind]), general.Meaning), Next: cmp.Or(fill(r.next), general.Next)}
-	if strings.HasPrefix(c.Reason, LeftRunning) {
+	switch { // in these cases the reason already has the rest of the verdict's meaning
+	case strings.HasPrefix(c.Reason, LeftRunning):
 		a.Meaning = "The switch may still succeed or fail on the host."
+	case c.Verdict == verdict.RolledBack:
+		a.Meaning = "The host rolled back to its old system by itself."
 	}
 	if r.headline != "" {
 		a.Reason = fill(r.headline) + "\n" + a.Reason
