@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Known is all that a plan rests on, beside its job.
@@ -71,7 +69,14 @@ func Decide(j Job, k Known) *Plan {
 	if p.Known = k; j.Goal == GoalVisit {
 		return p
 	}
-	p.End = p.chooseSystem()
+	p.End = p.firstRefusal(hostRefusals)
+	switch {
+	case p.End != nil || p.Node.NoSystem:
+	case p.Rollback != nil:
+		p.Node.Toplevel = storepath.MustParse(p.Host.Chosen)
+	case p.Goal == GoalSecrets: // its system is up to date, whichever it is
+		p.Node.Toplevel = storepath.MustParse(p.Host.Running)
+	}
 	p.Variant = p.chooseVariant()
 	p.Differences = verdict.Differences(p.ToRun(), p.ToBoot(), p.Host)
 	p.Reboot = p.rebootReason()
@@ -86,11 +91,7 @@ func Decide(j Job, k Known) *Plan {
 		p.Before, p.After = steps.Due(p.withRedone(), steps.Before, p.Work, p.Steps), steps.Due(p.withRedone(), steps.After, p.Work, p.Steps)
 	}
 	p.Phases = p.phases()
-	switch {
-	case p.End != nil:
-	case p.Goal == GoalSecrets:
-		p.End = p.admitSecrets()
-	default:
+	if p.End == nil {
 		p.End = p.admit()
 	}
 	if why := p.movedSincePlan(); why != "" {
@@ -111,43 +112,6 @@ func (p *Plan) Needs(action verdict.Action) bool { return verdict.Need(action, p
 
 // Copies reports whether the host may lack the system, or what else it needs. The probe only looks for the system.
 func (p *Plan) Copies() bool { return !p.Host.Valid || len(p.HostNeeds()) > 0 }
-
-// chooseSystem takes the toplevel from the host where the map doesn't give it.
-func (p *Plan) chooseSystem() *verdict.Decision {
-	h := p.Host
-	if p.Goal == GoalPush {
-		h.UID = 0 // a trusted user may push
-	}
-	if why := verdict.Obstacle(h); why != "" {
-		return ends(verdict.Unusable, why)
-	}
-	switch {
-	case p.Node.NoSystem:
-	case p.Rollback != nil:
-		chosen, err := storepath.Parse(h.Chosen)
-		switch {
-		case h.Chosen == "" && p.Generation() > 0:
-			return refuses(fmt.Sprintf("the host has no generation %d (deploy-ssh generations lists them)", p.Generation()), cause.NoGeneration)
-		case h.Chosen == "":
-			return refuses("the host has no earlier generation to roll back to", cause.NoGeneration)
-		case !h.Valid:
-			return refuses(fmt.Sprintf("generation %d (%s) is incomplete in the host's store, or the store did not answer", h.ChosenGeneration, h.Chosen), cause.NoGeneration)
-		case err != nil:
-			return refuses(fmt.Sprintf("generation %d of the host: %v", h.ChosenGeneration, err), cause.NoGeneration)
-		}
-		p.Node.Toplevel = chosen
-	case p.Goal == GoalSecrets: // its system is as wanted, whichever it is
-		running, err := storepath.Parse(h.Running)
-		switch {
-		case err != nil:
-			return ends(verdict.Unusable, "the host runs no NixOS system: "+err.Error())
-		case verdict.UnderWay(h) && !p.hasNoSecretsToPlace():
-			return ends(verdict.Locked, "another deploy of this host is under way")
-		}
-		p.Node.Toplevel = running
-	}
-	return nil
-}
 
 func (p *Plan) asWanted() string {
 	runs, boots := !p.Needs(verdict.ActActivate), !p.Needs(verdict.ActBootEntry)
@@ -173,15 +137,21 @@ func (p *Plan) asWanted() string {
 // admit describes the host, and ends the deploy if the host refuses it or needs none.
 func (p *Plan) admit() *verdict.Decision {
 	h := p.Host
-	p.note(wentBack(h))
-	if !p.Activates { // only an activation confirms
-		p.note(verdict.PendingReturn(h))
+	if p.Goal != GoalSecrets {
+		p.note(wentBack(h))
+		if !p.Activates { // only an activation confirms
+			p.note(verdict.PendingReturn(h))
+		}
 	}
-	if end := cmp.Or(p.keepsBadSecrets(), p.overwrites(), p.admitProfiles()); end != nil {
+	switch end := p.firstRefusal(planRefusals); {
+	case end != nil:
 		return end
-	}
-	if end := p.Incompatible(); end != nil {
-		return end
+	case p.Goal == GoalSecrets && p.SecretsDue:
+		p.Detail = p.describeSecrets()
+		return nil
+	case p.Goal == GoalSecrets:
+		p.Detail = "the secrets are up to date"
+		return ends(verdict.Unchanged, "")
 	}
 	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote())
 	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself

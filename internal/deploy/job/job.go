@@ -4,15 +4,12 @@ package job
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Options are what the operator asks of all nodes of a run.
@@ -195,54 +192,4 @@ func (j *Job) Step(name string) (nodemap.Step, bool) {
 func (j *Job) PlacesSecrets() bool {
 	own := j.Goal.Activates() || j.Goal == GoalSecrets || j.Goal == GoalBoot && j.Node.HasLastingSecrets()
 	return !j.NoSecrets && (j.Rollback == nil && own || j.RebootMode != nodemap.RebootNever)
-}
-
-// Preamble is what a run has learned about a node before it turns to the host. Each text is empty if it doesn't apply.
-type Preamble struct {
-	// Unbuilt is why the system did not build, and Elsewhere says that a build host tried.
-	Unbuilt   error
-	Elsewhere bool
-	// Offline is the error of a host that the run skips.
-	Offline string
-	// Outdated is why the applied plan no longer counts.
-	Outdated string
-	// AddressOf is an earlier node with the same address, if both would go at once: chance would decide who gets the machine.
-	AddressOf string
-}
-
-// Foregone is how a node ends without being contacted; nil if it has to be.
-func (j *Job) Foregone(p Preamble) *verdict.Decision {
-	switch refusal := j.Node.Refusal(j.BringsSystem()); {
-	case j.Node.EvalError != "":
-		return ends(verdict.EvalFailed, j.Node.EvalError)
-	case refusal != "" && (j.Goal != GoalBuild || len(j.Node.Payload()) == 0):
-		return refuses(refusal, cause.Unhonoured)
-	case p.Unbuilt != nil && !p.Elsewhere:
-		return ends(verdict.BuildFailed, p.Unbuilt.Error())
-	case p.Offline != "":
-		return ends(verdict.Skipped, p.Offline)
-	case j.Planned[j.Node.Name].Verdict == verdict.Skipped:
-		return ends(verdict.Skipped, "the host was offline when the plan was made; make a new plan for it")
-	case p.Unbuilt != nil:
-		return &verdict.Decision{Verdict: verdict.BuildFailed, Reason: p.Unbuilt.Error(), Cause: cause.Of(p.Unbuilt), Notes: []string{"its build host is " + j.BuildHost}}
-	case j.Goal == GoalBuild && j.BuildHost != "":
-		return ends(verdict.Staged, "built on "+j.BuildHost)
-	case p.Outdated != "":
-		return ends(verdict.Stale, p.Outdated)
-	case j.Goal == GoalBuild:
-		return ends(verdict.Staged, "built")
-	case j.Goal == GoalSecrets && j.Node.NoSystem:
-		return ends(verdict.Unchanged, "only a NixOS system has secrets")
-	case p.AddressOf != "":
-		return ends(verdict.WrongHost, fmt.Sprintf("it has the same address as node %s, which comes first in the map", p.AddressOf))
-	}
-	return nil
-}
-
-func ends(v verdict.Verdict, reason string) *verdict.Decision {
-	return &verdict.Decision{Verdict: v, Reason: reason}
-}
-
-func refuses(reason string, kind cause.Kind) *verdict.Decision {
-	return &verdict.Decision{Verdict: verdict.Refused, Reason: reason, Cause: cause.Cause{Kind: kind}}
 }

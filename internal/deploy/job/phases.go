@@ -44,23 +44,24 @@ var (
 	Copy          = Phase{Rank: 5, Name: report.Copy, Writes: Files}
 	Build         = Phase{Rank: 6, Name: report.Build, Writes: Files}
 	DryActivate   = Phase{Rank: 7, Name: report.DryActivate, Writes: System}
-	Secrets       = Phase{Rank: 8, Name: report.Secrets, Writes: Files}
-	Before        = Phase{Rank: 9, Name: report.Before, Writes: Files, Part: steps.Before}
-	FirstProfiles = Phase{Rank: 10, Name: report.ProfilePhase, Writes: System}
-	Switch        = Phase{Rank: 11, Name: report.Switch, Writes: System}
-	Restart       = Phase{Rank: 12, Name: report.Restart, Writes: System}
-	Profiles      = Phase{Rank: 13, Name: report.ProfilePhase, Writes: System}
-	After         = Phase{Rank: 14, Name: report.After, Writes: System, Part: steps.After}
-	Review        = Phase{Rank: 15, Name: report.Review}
-	Finalize      = Phase{Rank: 16, Name: report.Finalize, Writes: System}
-	Reboot        = Phase{Rank: 17, Name: report.Reboot, Writes: System}
-	Specialise    = Phase{Rank: 18, Name: report.Specialise, Writes: System}
-	LateProfiles  = Phase{Rank: 19, Name: report.ProfilePhase, Writes: System}
-	AfterReboot   = Phase{Rank: 20, Name: report.After, Writes: System, Part: steps.After}
-	LateReview    = Phase{Rank: 21, Name: report.Review}
-	Tidy          = Phase{Rank: 22, Name: report.Tidy, Writes: System}
+	Recheck       = Phase{Rank: 8} // a barrier of a lockstep, and in no plan
+	Secrets       = Phase{Rank: 9, Name: report.Secrets, Writes: Files}
+	Before        = Phase{Rank: 10, Name: report.Before, Writes: Files, Part: steps.Before}
+	FirstProfiles = Phase{Rank: 11, Name: report.ProfilePhase, Writes: System}
+	Switch        = Phase{Rank: 12, Name: report.Switch, Writes: System}
+	Restart       = Phase{Rank: 13, Name: report.Restart, Writes: System}
+	Profiles      = Phase{Rank: 14, Name: report.ProfilePhase, Writes: System}
+	After         = Phase{Rank: 15, Name: report.After, Writes: System, Part: steps.After}
+	Review        = Phase{Rank: 16, Name: report.Review}
+	Finalize      = Phase{Rank: 17, Name: report.Finalize, Writes: System}
+	Reboot        = Phase{Rank: 18, Name: report.Reboot, Writes: System}
+	Specialise    = Phase{Rank: 19, Name: report.Specialise, Writes: System}
+	LateProfiles  = Phase{Rank: 20, Name: report.ProfilePhase, Writes: System}
+	AfterReboot   = Phase{Rank: 21, Name: report.After, Writes: System, Part: steps.After}
+	LateReview    = Phase{Rank: 22, Name: report.Review}
+	Tidy          = Phase{Rank: 23, Name: report.Tidy, Writes: System}
 	// Done stands for the end of all phases.
-	Done = Phase{Rank: 23}
+	Done = Phase{Rank: 24}
 )
 
 // Precedes reports whether a node takes p before other.

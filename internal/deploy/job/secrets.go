@@ -11,19 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// admitSecrets is [Plan.admit] for a host that gets nothing but its secrets.
-func (p *Plan) admitSecrets() *verdict.Decision {
-	if end := p.lacksSecrets(); end != nil {
-		return end
-	}
-	if p.SecretsDue {
-		p.Detail = p.describeSecrets()
-		return nil
-	}
-	p.Detail = "the secrets are up to date"
-	return ends(verdict.Unchanged, "")
-}
-
 // hasNoSecretsToPlace reports whether a run of secrets alone has nothing to do, whatever another deploy does meanwhile:
 // neither the node nor its host has any.
 func (p *Plan) hasNoSecretsToPlace() bool {

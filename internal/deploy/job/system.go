@@ -11,7 +11,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // This file has the rules for a NixOS system: which variant of it runs, whether the host reboots, and which generations go.
@@ -121,27 +120,6 @@ func (p *Plan) RebootAdvice(h host.Host) string {
 		note += " (--reboot=needed)"
 	}
 	return note
-}
-
-// Incompatible ends the deploy if we know that the host can't take the wanted system.
-func (p *Plan) Incompatible() *verdict.Decision {
-	if why := p.Variant.Refusal; why != "" {
-		return refuses(why, cause.NoSpecialisation)
-	}
-	if !p.Host.CanRun(p.System.Platform) {
-		return refuses(fmt.Sprintf("the system is for %s, but the host is %s", p.System.Platform, p.Host.Machine), cause.OtherPlatform)
-	}
-	if end := p.lacksSecrets(); end != nil {
-		return end
-	}
-	needsReboot := p.Activates && p.unswitchable() != ""
-	if why := verdict.Refusal(compatibility(p.System), compatibility(p.toActivate()), p.NoCheck); why != "" && (p.Reboot != "" || needsReboot) {
-		return refuses(fmt.Sprintf("the specialisation %q can only be started from the boot menu: in a switch from its base system, %s", p.Variant.Name, why), 0)
-	}
-	if needsReboot {
-		return refuses(p.unswitchable(), cause.NeedsReboot)
-	}
-	return nil
 }
 
 // SwitchLimit is how long an activation may run; 0 means no limit. A machine has none, because

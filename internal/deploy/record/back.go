@@ -79,7 +79,8 @@ func (r *Record) lockOutRollback() Way {
 
 // RolledBackALockOut reports whether the deploy has rolled back because a test login did not succeed.
 func (r *Record) RolledBackALockOut() bool {
-	return r.End().Verdict == verdict.WentBack && slices.ContainsFunc(r.entries, func(e entry) bool { return is[LoggedIn](e) && e.end != nil })
+	end := r.End()
+	return end != nil && end.Verdict == verdict.WentBack && slices.ContainsFunc(r.entries, func(e entry) bool { return is[LoggedIn](e) && e.end != nil })
 }
 
 // ender is the event that has ended the deploy.

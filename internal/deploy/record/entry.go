@@ -147,7 +147,8 @@ func (e Built) update(k *job.Known) {
 func (e Built) assess(r *Record) (f finding) {
 	switch why := e.Failure; {
 	case why == nil:
-		if f.end = r.plan.Incompatible(); f.end == nil {
+		f.end = r.plan.End
+		if f.end == nil {
 			f.detail = e.Detail
 			f.note(verdict.Renaming(r.plan.Host, e.System.HostName))
 		}

@@ -87,10 +87,13 @@ func (r *Record) Report() *report.Phase {
 	return out
 }
 
-// Note is something that the operator should know, and that changes no verdict.
+// Note is something that the operator should know, and that changes no verdict. An empty one says nothing.
 type Note string
 
-func (e Note) assess(*Record) finding { return finding{notes: []string{string(e)}} }
+func (e Note) assess(*Record) (f finding) {
+	f.note(string(e))
+	return f
+}
 
 // Foregone ends a node whose host is not contacted; see [job.Job.Foregone].
 type Foregone struct{ Decision *verdict.Decision }

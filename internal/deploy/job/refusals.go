@@ -1,0 +1,168 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// This file lists all reasons to leave a host alone that are known before anything is written to it: [Job.Foregone] has those
+// that need no host, and the two tables below those that the probe shows.
+
+// refusal is a check that ends a deploy. It applies to every goal that contacts a host, also to secrets, except for those that it names.
+type refusal struct {
+	check  func(*Plan) *verdict.Decision
+	except []Goal
+}
+
+// hostRefusals come first, because the rest of the plan needs a usable host and a system. In each table, the first that applies counts.
+var hostRefusals = []refusal{
+	{check: (*Plan).unusableHost},
+	{check: (*Plan).missingGeneration},
+	{check: (*Plan).unfitForSecrets},
+}
+
+// planRefusals can ask the whole plan. They are checked again when a system that was built on the host has been read.
+var planRefusals = []refusal{
+	{check: (*Plan).keepsBadSecrets},
+	{check: (*Plan).overwrites},
+	{check: (*Plan).admitProfiles, except: []Goal{GoalSecrets}},
+	{check: (*Plan).missingSpecialisation},
+	{check: (*Plan).otherPlatform},
+	{check: (*Plan).lacksSecrets},
+	{check: (*Plan).needsReboot},
+}
+
+func (p *Plan) firstRefusal(table []refusal) *verdict.Decision {
+	for _, r := range table {
+		if slices.Contains(r.except, p.Goal) {
+			continue
+		}
+		if end := r.check(p); end != nil {
+			return end
+		}
+	}
+	return nil
+}
+
+func (p *Plan) unusableHost() *verdict.Decision {
+	h := p.Host
+	if p.Goal == GoalPush {
+		h.UID = 0 // a trusted user may push
+	}
+	if why := verdict.Obstacle(h); why != "" {
+		return ends(verdict.Unusable, why)
+	}
+	return nil
+}
+
+// missingGeneration refuses the rollback of a system that the host doesn't have.
+func (p *Plan) missingGeneration() *verdict.Decision {
+	h := p.Host
+	_, err := storepath.Parse(h.Chosen)
+	switch {
+	case p.Rollback == nil || p.Node.NoSystem:
+	case h.Chosen == "" && p.Generation() > 0:
+		return refuses(fmt.Sprintf("the host has no generation %d (deploy-ssh generations lists them)", p.Generation()), cause.NoGeneration)
+	case h.Chosen == "":
+		return refuses("the host has no earlier generation to roll back to", cause.NoGeneration)
+	case !h.Valid:
+		return refuses(fmt.Sprintf("generation %d (%s) is incomplete in the host's store, or the store did not answer", h.ChosenGeneration, h.Chosen), cause.NoGeneration)
+	case err != nil:
+		return refuses(fmt.Sprintf("generation %d of the host: %v", h.ChosenGeneration, err), cause.NoGeneration)
+	}
+	return nil
+}
+
+// unfitForSecrets refuses secrets alone unless the host runs a system, and keeps running it.
+func (p *Plan) unfitForSecrets() *verdict.Decision {
+	_, err := storepath.Parse(p.Host.Running)
+	switch {
+	case p.Goal != GoalSecrets || p.Node.NoSystem:
+	case err != nil:
+		return ends(verdict.Unusable, "the host runs no NixOS system: "+err.Error())
+	case verdict.UnderWay(p.Host) && !p.hasNoSecretsToPlace():
+		return ends(verdict.Locked, "another deploy of this host is under way")
+	}
+	return nil
+}
+
+func (p *Plan) missingSpecialisation() *verdict.Decision {
+	if p.Variant.Refusal == "" {
+		return nil
+	}
+	return refuses(p.Variant.Refusal, cause.NoSpecialisation)
+}
+
+func (p *Plan) otherPlatform() *verdict.Decision {
+	if p.Host.CanRun(p.System.Platform) {
+		return nil
+	}
+	return refuses(fmt.Sprintf("the system is for %s, but the host is %s", p.System.Platform, p.Host.Machine), cause.OtherPlatform)
+}
+
+// needsReboot refuses a system that the host can't switch to, and a specialisation that its base can't switch to after a reboot.
+func (p *Plan) needsReboot() *verdict.Decision {
+	unswitchable := p.Activates && p.unswitchable() != ""
+	why := verdict.Refusal(compatibility(p.System), compatibility(p.toActivate()), p.NoCheck)
+	switch {
+	case why != "" && (p.Reboot != "" || unswitchable):
+		return refuses(fmt.Sprintf("the specialisation %q can only be started from the boot menu: in a switch from its base system, %s", p.Variant.Name, why), 0)
+	case unswitchable:
+		return refuses(p.unswitchable(), cause.NeedsReboot)
+	}
+	return nil
+}
+
+// Preamble is what a run has learned about a node before it turns to the host. Each text is empty if it doesn't apply.
+type Preamble struct {
+	// Unbuilt is why the system did not build, and Elsewhere says that a build host tried.
+	Unbuilt   error
+	Elsewhere bool
+	// Offline is the error of a host that the run skips.
+	Offline string
+	// Outdated is why the applied plan no longer counts.
+	Outdated string
+	// AddressOf is an earlier node with the same address, if both would go at once: chance would decide who gets the machine.
+	AddressOf string
+}
+
+// Foregone is how a node ends without being contacted; nil if it has to be.
+func (j *Job) Foregone(p Preamble) *verdict.Decision {
+	switch refusal := j.Node.Refusal(j.BringsSystem()); {
+	case j.Node.EvalError != "":
+		return ends(verdict.EvalFailed, j.Node.EvalError)
+	case refusal != "" && (j.Goal != GoalBuild || len(j.Node.Payload()) == 0):
+		return refuses(refusal, cause.Unhonoured)
+	case p.Unbuilt != nil && !p.Elsewhere:
+		return ends(verdict.BuildFailed, p.Unbuilt.Error())
+	case p.Offline != "":
+		return ends(verdict.Skipped, p.Offline)
+	case j.Planned[j.Node.Name].Verdict == verdict.Skipped:
+		return ends(verdict.Skipped, "the host was offline when the plan was made; make a new plan for it")
+	case p.Unbuilt != nil:
+		return &verdict.Decision{Verdict: verdict.BuildFailed, Reason: p.Unbuilt.Error(), Cause: cause.Of(p.Unbuilt), Notes: []string{"its build host is " + j.BuildHost}}
+	case j.Goal == GoalBuild && j.BuildHost != "":
+		return ends(verdict.Staged, "built on "+j.BuildHost)
+	case p.Outdated != "":
+		return ends(verdict.Stale, p.Outdated)
+	case j.Goal == GoalBuild:
+		return ends(verdict.Staged, "built")
+	case j.Goal == GoalSecrets && j.Node.NoSystem:
+		return ends(verdict.Unchanged, "only a NixOS system has secrets")
+	case p.AddressOf != "":
+		return ends(verdict.WrongHost, fmt.Sprintf("it has the same address as node %s, which comes first in the map", p.AddressOf))
+	}
+	return nil
+}
+
+func ends(v verdict.Verdict, reason string) *verdict.Decision {
+	return &verdict.Decision{Verdict: v, Reason: reason}
+}
+
+func refuses(reason string, kind cause.Kind) *verdict.Decision {
+	return &verdict.Decision{Verdict: verdict.Refused, Reason: reason, Cause: cause.Cause{Kind: kind}}
+}
