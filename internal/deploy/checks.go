@@ -19,7 +19,7 @@ import (
 type stepper struct {
 	*profile.Work
 	tools *Tools
-	kind  profile.Kind
+	lock  *lock
 	// seen has the answers that still count, and read when the checks among them were read, by the name of the step.
 	seen map[string]steps.Seen
 	read map[string]moment
@@ -29,8 +29,8 @@ type stepper struct {
 	printed child.Tail
 }
 
-func newStepper(w *profile.Work, t *Tools, kind profile.Kind) *stepper {
-	return &stepper{Work: w, tools: t, kind: kind, seen: map[string]steps.Seen{}, read: map[string]moment{}}
+func newStepper(w *profile.Work, t *Tools, l *lock) *stepper {
+	return &stepper{Work: w, tools: t, lock: l, seen: map[string]steps.Seen{}, read: map[string]moment{}}
 }
 
 // moment is when something was read.
@@ -128,14 +128,13 @@ func (s *stepper) forgetChecks() {
 }
 
 // checkRequirements ends the deploy before anything is written if a requirement doesn't hold.
-func (w *Worker) checkRequirements(ctx context.Context) {
-	w.supply.await()
-	w.steps.forgetOld()
-	err := w.steps.look(ctx)
+func (s *stepper) checkRequirements(ctx context.Context) {
+	s.forgetOld()
+	err := s.look(ctx)
 	if err == nil {
-		err = w.steps.awaitRequirements(ctx)
+		err = s.awaitRequirements(ctx)
 	}
-	w.Add(record.Checked{Failure: w.Fail(ctx, err)})
+	s.Add(record.Checked{Failure: s.Fail(ctx, err)})
 }
 
 // awaitRequirements waits for requirements that may take a while to hold.

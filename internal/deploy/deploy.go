@@ -1,256 +1,114 @@
-// Package deploy does the job of one node. This file shows a whole deploy, whose phases job/phases.go lists in order:
+// Package deploy does the job of one node. [Worker.Deploy] shows a whole deploy.
 //
-//	w.Ahead(ctx) // connect and probe, perhaps long before the node's turn
-//	w.Refresh(ctx, …)
-//	w.Conclude()
-//	for phase := w.Next(); phase != job.Done; phase = w.Next() {
-//		w.Take(ctx, phase)
-//		w.Conclude()
-//	}
-//	result := w.Finish(ctx)
-//
-// Package fleet runs that loop for all nodes, with gates between the phases. Package job decides which phases there are.
-// A phase only acts and adds events to the record; package record judges them.
+// Package job decides which phases a host needs. A phase only acts and adds events to the record, and package record judges them.
 package deploy
 
 import (
 	"context"
-	"time"
-
-	"github.com/sourcegraph/conc/panics"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
-	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
-	"github.com/deploy-ssh/deploy-ssh/internal/profile"
-	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos"
-	"github.com/deploy-ssh/deploy-ssh/internal/profile/script"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
-// Worker does the job of one node. One goroutine uses it at a time; only the copy of [Worker.CopyAhead] runs beside that, with
-// the connection and the log.
-type Worker struct {
-	*profile.Work
-	job   job.Job
-	tools *Tools
-	// kind is that of the node's NixOS system; without one, it is profiles.
-	kind     profile.Kind
-	profiles script.Profiles
-	steps    *stepper
-	secrets  *secrets
-	supply   supply
-	entry    entry
-	hold     holding
-	// held are the records of phases that wait for [Worker.Conclude].
-	held []*report.Phase
+// Gates let the scheduler keep a deploy in step with those of other nodes.
+type Gates interface {
+	// Before waits until the phase may begin. If a stop rule forbids it, that rule is returned.
+	Before(job.Phase) (stop string)
+	// After waits until the deploy may go on from a phase. It must call [Worker.Publish], which it can do in list order.
+	After(job.Phase)
 }
 
-// New prepares the job of a node. built, if not nil, is its system on a build host.
-func New(j job.Job, s *session.Session, t *Tools, built *Elsewhere, send func(report.Record)) *Worker {
-	work := &profile.Work{Record: record.New(j), Session: s, ID: nixos.NewID(), Log: &report.Log{Node: j.Node.Name, Warnings: s.Warnings(), Send: send}}
-	w := &Worker{Work: work, tools: t, profiles: script.Profiles{Work: work}}
-	w.supply.built = built
-	w.equip(j)
-	return w
-}
+// Deploy takes the host through all phases that it needs, cleans up, and returns the result.
+//
+// Each call of take runs its phase only if that is the next one in the plan. The plan changes as the host answers: a new probe can
+// show another deploy to wait for, or a system that the garbage collector has deleted. The loop then comes round to that phase.
+func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
+	take := func(phase job.Phase, act func(context.Context)) { w.take(ctx, gates, phase, act) }
+	for {
+		// Usually these two are done ahead of the node's turn, and often the copy is, too.
+		take(job.Connect, w.connect)
+		take(job.Probe, w.probe)
+		take(job.Wait, w.awaitOtherDeploy)
+		take(job.Checks, w.checkRequirements)
+		take(job.Copy, w.supply.copy)
+		take(job.Build, w.supply.build)
+		take(job.DryActivate, w.system.DryActivate)
+		w.recheckAfterCopies(ctx, gates)
 
-// equip makes the parts that depend on the job.
-func (w *Worker) equip(j job.Job) {
-	if w.job, w.kind = j, nixos.New(w.Work); j.Node.NoSystem {
-		w.kind = w.profiles
-	}
-	w.steps, w.secrets = newStepper(w.Work, w.tools, w.kind), newSecrets(w.Work, w.tools, w.kind)
-	w.Secrets, w.WhileDown = w.secrets, w.steps.whileDown
-}
+		// From here on the deploy has the host's lock. A failure can roll it back, see rollBack.
+		take(job.Secrets, w.secrets.place)
+		take(job.Before, w.steps.take)
+		take(job.FirstProfiles, w.profiles.Activate)
+		take(job.Switch, w.system.Switch) // with the test login and the check of the units
+		take(job.Restart, w.restartUnits)
+		take(job.Profiles, w.profiles.Activate)
+		take(job.After, w.steps.take)
+		take(job.Review, w.steps.review)
 
-// Next is the phase to take now, or [job.Done].
-func (w *Worker) Next() job.Phase {
-	next := job.Done
-	w.contain(func() { next = w.Record.Next() })
-	return next
-}
+		// The boot entry comes last, so that until now a reboot starts the old system.
+		take(job.Finalize, w.system.MakeBootEntry)
+		take(job.Reboot, w.system.Reboot)
+		take(job.Specialise, w.system.Specialise)
+		take(job.LateProfiles, w.profiles.Activate)
+		take(job.AfterReboot, w.steps.take)
+		take(job.LateReview, w.steps.review)
+		take(job.Tidy, w.system.RemoveGenerations)
 
-// Take takes a phase. Before a write it repeats a probe that no longer counts. If the new plan then has other phases ahead
-// of this one, or if the host turns out to have lost the closure, it takes those, too.
-func (w *Worker) Take(ctx context.Context, phase job.Phase) {
-	if phase == job.Done { // a host that has waited for others is not as wanted because it was so a while ago
-		if w.Plan().AsWanted != "" && len(w.Taken()) == 0 {
-			w.Recheck(ctx)
+		w.recheckUpToDate(ctx, gates)
+		if w.Next() == job.Done {
+			return w.Finish(ctx)
 		}
-		return
-	}
-	w.Log.Begins(phase.Name, phase.Step)
-	if phase.Writes == job.Nothing {
-		w.run(ctx, phase)
-		return
-	}
-	if phase == job.Copy && w.takeEarlyCopy() {
-		w.Conclude()
-		return
-	}
-	again := w.probesFirst()
-	if again {
-		w.ProbeAgain(ctx)
-		w.Conclude()
-	}
-	for next := w.Next(); !phase.Precedes(next); next, again = w.Next(), true {
-		if again {
-			w.Log.Begins(next.Name, next.Step)
-		}
-		w.run(ctx, next)
-		w.Conclude()
 	}
 }
 
-// act is what each phase does.
-func (w *Worker) act(ctx context.Context, phase job.Phase) {
-	switch phase.Name {
-	case report.Connect:
-		w.connect(ctx)
-	case report.Probe:
-		w.probe(ctx)
-	case report.Wait:
-		w.awaitHost(ctx)
-	case report.Checks:
-		w.checkRequirements(ctx)
-	case report.Copy:
-		w.Add(w.copy(ctx, w.Plan()))
-	case report.Build:
-		w.build(ctx)
-	case report.Secrets:
-		w.secrets.place(ctx)
-	case report.Before, report.After:
-		w.takeStep(ctx, phase)
-	case report.Restart:
-		w.secrets.Restart(ctx)
-		w.steps.forgetChecks() // they have seen the host with its old secrets
-	case report.ProfilePhase:
-		w.profiles.Take(ctx, phase)
-	case report.Review:
-		w.steps.review(ctx)
-	default: // the activation, the boot entry, the reboot and old generations
-		w.kind.Take(ctx, phase)
-	}
-}
-
-// Finish cleans up after the phases, however they have ended, and makes the result. An interrupt doesn't end the cleanup:
-// it has a time of its own.
+// Finish cleans up after the phases, however they have ended, and returns the result.
 func (w *Worker) Finish(ctx context.Context) report.Result {
-	copied := w.supply.abandon()
-	w.contain(func() {
-		if w.Add(record.Over{}); !w.Answered() {
-			return
-		}
-		patient := context.WithoutCancel(ctx)
-		if !w.stillHolds(patient) {
-			return
-		}
-		w.secrets.cleanUp(patient) // first: a host that returns to its pool needs those of its system
-		if w.RolledBackALockOut() {
-			w.Add(record.LoggedIn{After: "the rollback", Failure: w.kind.Login(patient)})
-		}
-		if rejection := w.Rejection(); rejection != nil {
-			w.Note("the host could not record this failure, so the next deploy may report it as unchanged",
-				w.Session.Retry(patient, func() error { return w.kind.Reject(patient, *rejection) }))
-		}
-		if w.PhasesWentWell() {
-			w.profiles.Accept(patient)
-		}
-		if w.cleanUpSteps(patient); w.End().Verdict.Good() && ctx.Err() == nil {
-			for _, note := range w.steps.unheld(ctx) {
-				w.Add(record.Note(note))
-			}
-		}
-		if w.Add(record.Needs{}); w.PhasesWentWell() && w.Session.Reconnects() > 0 {
-			now, failure := w.Look(patient)
-			w.Add(record.LookedLast{Host: now, Failure: failure})
-		}
-		w.diagnose(ctx)
-	})
-	w.contain(func() { w.releaseRoots(ctx) })
-	w.contain(func() { w.releaseHold(ctx) })
-	if copied != "" {
-		w.Add(copied)
-	}
+	abandoned := w.supply.abandon()
+	w.contain(func() { w.cleanUp(ctx) })
+	w.contain(func() { w.supply.releaseRoots(ctx) })
+	w.contain(func() { w.lock.release(ctx) })
+	w.Add(abandoned)
 	return w.judge(w.tools.Call)
 }
 
-// Halt keeps the node from a phase, because of a stop rule.
-func (w *Worker) Halt(phase job.Phase, why string) {
-	w.contain(func() {
-		w.Add(record.Began{Phase: phase})
-		w.Add(record.Halted(why))
-	})
-}
-
-// Forgo ends a node that never begins. Its result says nothing of a host that was probed ahead of its turn.
-func (w *Worker) Forgo(why record.Event) {
-	w.Record, w.held = record.New(w.job), nil
-	w.Add(why)
-}
-
-// Conclude sends out the records of phases that write nothing. Where nodes take a phase side by side, call it in list order.
-func (w *Worker) Conclude() {
-	w.contain(func() { w.admit(true) })
-	for _, phase := range w.held {
-		if w.job.Goal != job.GoalVisit {
-			w.Log.Emit(report.Record{Phase: phase})
+// cleanUp ends what the deploy has begun with secrets and steps. An interrupt doesn't stop it: each part has a time limit of its own.
+func (w *Worker) cleanUp(ctx context.Context) {
+	patient := context.WithoutCancel(ctx)
+	w.Add(record.Over{})
+	if !w.Answered() || !w.lock.stillOurs(patient) {
+		return
+	}
+	w.secrets.cleanUp(patient) // first, because a host that returns to its pool needs those of its system
+	if w.RolledBackALockOut() {
+		w.Add(record.LoggedIn{After: "the rollback", Failure: w.Login(patient)})
+	}
+	if w.system != nil {
+		w.system.RecordFailure(patient)
+	}
+	if w.PhasesWentWell() {
+		w.profiles.Accept(patient)
+	}
+	w.steps.cleanUp(patient)
+	if w.End().Verdict.Good() && ctx.Err() == nil {
+		for _, note := range w.steps.unheld(ctx) {
+			w.Add(record.Note(note))
 		}
 	}
-	w.held = nil
-}
-
-// run takes one phase, and holds its record.
-func (w *Worker) run(ctx context.Context, phase job.Phase) {
-	began, supplied := time.Now(), w.SuppliesAgain()
-	w.Add(record.Began{Phase: phase})
-	w.contain(func() {
-		w.holdFor(ctx, phase, func() { w.act(ctx, phase) })
-		w.goBack(ctx)
-	})
-	ended := w.ended(began)
-	switch {
-	case phase == job.Probe:
-		w.entry.postpone(ended)
-	case supplied == w.SuppliesAgain() && (phase == job.Wait || !w.Plan().Preceded): // otherwise nothing has happened, and the phase comes again
-		if phase.Step != "" {
-			ended.Output = w.steps.takePrinted()
-		}
-		w.end(ended)
+	w.Add(record.Needs{})
+	if w.PhasesWentWell() && w.Session.Reconnects() > 0 {
+		now, failure := w.Look(patient)
+		w.Add(record.LookedLast{Host: now, Failure: failure})
 	}
-	// The probe has shown whose work we replace, and a colleague can deploy during a long copy or build.
-	if (phase == job.Build || phase == job.Copy && !w.job.BuildsOnHost) && w.job.Source != nil {
-		w.entry.overtaken = ended.Seconds > longSupply.Seconds()
-	}
+	w.diagnose(ctx)
 }
 
-// longSupply is the time of a copy beside which one more probe doesn't matter.
-const longSupply = 10 * time.Second
-
-func (w *Worker) ended(began time.Time) record.Ended {
-	return record.Ended{At: time.Now(), Seconds: time.Since(began).Seconds(), Reconnects: w.Session.Reconnects()}
+func (w *Worker) checkRequirements(ctx context.Context) {
+	w.supply.await()
+	w.steps.checkRequirements(ctx)
 }
 
-func (w *Worker) end(e record.Ended) {
-	e.Address = w.Session.Address()
-	w.Add(e)
-	w.held = append(w.held, w.Report())
-}
-
-// contain keeps a panic with its node.
-func (w *Worker) contain(work func()) {
-	if caught := panics.Try(work); caught != nil {
-		w.Add(record.Panicked(caught.String()))
-	}
-}
-
-func (w *Worker) judge(call advice.Call) (result report.Result) {
-	if caught := panics.Try(func() { result = record.Judge(w.Record, call) }); caught != nil {
-		w.Forgo(record.Panicked(caught.String()))
-		result = record.Judge(w.Record, call)
-	}
-	result.Time = time.Now()
-	return result
+func (w *Worker) restartUnits(ctx context.Context) {
+	w.secrets.Restart(ctx)
+	w.steps.forgetChecks() // they have seen the host with its old secrets
 }

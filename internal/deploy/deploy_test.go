@@ -68,8 +68,8 @@ func TestSubstitutePerNode(t *testing.T) {
 		node, flag *bool
 		want       bool
 	}{{nil, nil, true}, {no, nil, false}, {no, yes, true}, {yes, no, false}} {
-		w := &Worker{tools: &Tools{}, job: job.New(job.Options{Deploy: nodemap.Deploy{Substitute: tt.flag}}, nodemap.Node{Deploy: nodemap.Deploy{Substitute: tt.node}}, false)}
-		if got := !w.copier().NoSubstitute; got != tt.want {
+		p := job.Begin(job.New(job.Options{Deploy: nodemap.Deploy{Substitute: tt.flag}}, nodemap.Node{Deploy: nodemap.Deploy{Substitute: tt.node}}, false))
+		if got := !(&supply{tools: &Tools{}}).copier(p).NoSubstitute; got != tt.want {
 			t.Errorf("row %d: substitutes is %v", i, got)
 		}
 	}

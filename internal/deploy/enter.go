@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -18,7 +19,7 @@ import (
 
 // entry is how far a node is on its way into its host.
 type entry struct {
-	// script, if it has a text, is the whole probe, and system its part about the NixOS system in place of the kind's.
+	// script, if it has a text, is the whole probe, and system its part about the NixOS system in place of the usual one.
 	script remote.Script
 	system string
 	// history has the probe list the generations of the other profiles.
@@ -34,6 +35,8 @@ type entry struct {
 	slow, again string
 	// checked is what the requirements of steps were before the node's turn.
 	checked *record.Checked
+	// recheckedCopies says that a lockstep has passed [job.Recheck].
+	recheckedCopies bool
 	// waited is the time spent on other deploys.
 	waited time.Duration
 }
@@ -47,23 +50,23 @@ func (e *entry) postpone(ended record.Ended) {
 }
 
 // Inspect reads the node's system where it was built. An error refuses the node before its host is contacted.
-func (w *Worker) Inspect(ctx context.Context) (system host.System, err error) {
+func (w *Worker) Inspect() (system host.System, err error) {
 	switch j := &w.job; {
 	case w.entry.unbuilt || j.Goal == job.GoalVisit:
 	case w.secrets.unknown != nil:
 		err = w.secrets.unknown
-	case !j.BringsSystem() || j.BuildsOnHost:
+	case !j.BringsSystem() || j.BuildsOnHost || w.system == nil:
 	case w.supply.built != nil:
 		system = w.supply.built.System
 	default:
-		system, err = w.kind.Inspect(ctx, j.Node.Toplevel.String(), false)
+		system, err = closure.Inspect(j.Node.Toplevel.String())
 	}
 	return system, err
 }
 
 func (w *Worker) connect(ctx context.Context) {
 	defer func() { w.entry.triedAt = time.Now() }()
-	system, err := w.Inspect(ctx)
+	system, err := w.Inspect()
 	e := record.Connected{System: system}
 	if err != nil {
 		e.Failure = &cause.Failure{Class: cause.Forbidden, Text: err.Error()}
@@ -117,25 +120,22 @@ func (w *Worker) admit(claim bool) {
 		return
 	}
 	w.entry.pending = nil
-	note := func(texts ...string) {
-		for _, text := range texts {
-			if text != "" {
-				w.Add(record.Note(text))
-			}
-		}
+	w.Add(record.Note(w.entry.slow))
+	for _, note := range record.Reconnected(ended.Reconnects) {
+		w.Add(record.Note(note))
 	}
-	note(append([]string{w.entry.slow}, record.Reconnected(ended.Reconnects)...)...)
 	if claim && w.End() == nil {
 		w.Claim()
 	}
-	if note(w.entry.again); w.End() == nil {
+	w.Add(record.Note(w.entry.again))
+	if w.End() == nil {
 		if claim {
 			w.steps.forgetOld() // a host is not as wanted because it was so a while ago
 		}
 		w.Add(record.Admitted{Visit: !claim})
 	}
 	w.entry.again, ended.Reconnects = "", 0
-	w.end(*ended)
+	w.EndPhase(*ended)
 }
 
 // Claim reports whether the machine that has answered is the node's, and not that of another node of the run.
@@ -147,7 +147,7 @@ func (w *Worker) Claim() bool {
 // Approach connects and probes while the node's system still builds. [Worker.Ahead] goes on from there.
 func (w *Worker) Approach(ctx context.Context) {
 	w.contain(func() {
-		if _, err := w.Inspect(ctx); err != nil && (w.secrets.unknown != nil || inStore(w.job.Node.Toplevel.String())) {
+		if _, err := w.Inspect(); err != nil && (w.secrets.unknown != nil || inStore(w.job.Node.Toplevel.String())) {
 			return // the end of the build may not change that
 		}
 		w.entry.unbuilt, w.entry.approached = true, true
@@ -159,18 +159,18 @@ func (w *Worker) Approach(ctx context.Context) {
 // resume adds the built system to what [Worker.Approach] has found, and reports whether that still counts. After a long
 // build only a connection that works does: the host may have come up meanwhile, or a colleague may have deployed.
 func (w *Worker) resume(ctx context.Context) (counts bool) {
-	system, err := w.Inspect(ctx)
+	system, err := w.Inspect()
 	old := time.Since(w.entry.triedAt) > min(longSupply, w.job.Limits.ProbeAge)
 	ended := w.End() != nil
 	// The built system may show that the node has the host's name after all.
 	doubted := ended && w.End().Cause.Kind == cause.OthersMachine
 	if err != nil || doubted || (ended && old) || (!ended && !w.Session.Alive()) {
-		w.Record, w.held = record.New(w.job), nil
+		w.Forget(w.job)
 		return false
 	}
 	switch w.Add(record.Inspected{System: system}); {
 	case old:
-		w.run(ctx, job.Probe)
+		w.run(ctx, job.Probe, w.probe)
 	case w.End() == nil && w.Plan().Lineage == nil:
 		w.traceReplaced(ctx)
 	}
@@ -180,13 +180,13 @@ func (w *Worker) resume(ctx context.Context) (counts bool) {
 func (w *Worker) meet(ctx context.Context) {
 	w.Session.Close()
 	w.entry.overtaken, w.entry.pending = false, nil
-	if w.run(ctx, job.Connect); w.End() == nil {
-		w.run(ctx, job.Probe)
+	if w.run(ctx, job.Connect, w.connect); w.End() == nil {
+		w.run(ctx, job.Probe, w.probe)
 	}
 }
 
 // Ahead connects, probes the host and asks what its steps depend on. That changes nothing, so it may come before the node's
-// turn; its records wait for [Worker.Conclude].
+// turn; its records wait for [Worker.Publish].
 func (w *Worker) Ahead(ctx context.Context) {
 	resumed := false
 	if w.entry.approached {
@@ -222,18 +222,18 @@ func (w *Worker) Refresh(ctx context.Context, overtaken, gateway bool) (again bo
 		}
 	}
 	if again = w.Answered() && w.outdated(); again {
-		w.ProbeAgain(ctx)
+		w.probeAgain(ctx)
 	}
 	return again
 }
 
-// ProbeAgain repeats the probe of a host that has answered before.
-func (w *Worker) ProbeAgain(ctx context.Context) {
+// probeAgain repeats the probe of a host that has answered before.
+func (w *Worker) probeAgain(ctx context.Context) {
 	if !w.entry.overtaken {
 		w.entry.again = fmt.Sprintf("probed again: the first probe was %.0f s old", time.Since(w.entry.triedAt).Seconds())
 	}
 	w.entry.overtaken = false
-	w.run(ctx, job.Probe)
+	w.run(ctx, job.Probe, w.probe)
 }
 
 func (w *Worker) tooOld() bool {
@@ -249,9 +249,26 @@ func (w *Worker) probesFirst() bool {
 	return written == job.Nothing && w.outdated() || written == job.Files && (w.Session.Lost() || w.entry.overtaken)
 }
 
-// Recheck repeats a probe that no longer counts, for a node that has waited for others.
-func (w *Worker) Recheck(ctx context.Context) {
-	if w.End() == nil && w.probesFirst() {
-		w.ProbeAgain(ctx)
+// recheckAfterCopies repeats an old probe once all nodes of a lockstep have their closures. The copies have taken their time, and a
+// host that needs another phase by now must not take it behind the others' barriers.
+func (w *Worker) recheckAfterCopies(ctx context.Context, gates Gates) {
+	if w.job.Lockstep && !w.entry.recheckedCopies && w.End() == nil && job.Recheck.Precedes(w.Next()) {
+		w.entry.recheckedCopies = true
+		if gates.Before(job.Recheck) == "" && ctx.Err() == nil && w.probesFirst() {
+			w.probeAgain(ctx)
+		}
+		gates.After(job.Recheck)
+	}
+}
+
+// recheckUpToDate repeats an old probe of a host that has needed nothing. It may have waited for others, and is not up to date
+// because it was so a while ago.
+func (w *Worker) recheckUpToDate(ctx context.Context, gates Gates) {
+	if w.End() == nil && w.Next() == job.Done {
+		gates.Before(job.Done)
+		if w.Plan().AsWanted != "" && len(w.Taken()) == 0 && w.probesFirst() {
+			w.probeAgain(ctx)
+		}
+		gates.After(job.Done)
 	}
 }

@@ -16,7 +16,7 @@ func (w *Worker) Facts(ctx context.Context, wanted []facts.Wanted) func() report
 	r := report.Facts{Node: w.job.Node.Name, Facts: []report.Fact{}}
 	w.entry.script = session.Identifying(true)
 	r.Time, r.Seconds = w.visit(ctx, func() {
-		if r.Notes = slices.Concat(w.Notes(), w.Log.Warnings); w.End() != nil || !w.job.Node.NoSystem && !w.needsRoot("facts are read as root, but") {
+		if r.Notes = slices.Concat(w.Notes(), w.Log.Warnings); w.End() != nil || w.system != nil && !w.needsRoot("facts are read as root, but") {
 			return
 		}
 		asker := question.Asker{Node: w.steps.reached(), Host: w.Session.Remote, Local: w.tools.Local, OldSystem: w.Plan().Host.Running}

@@ -28,7 +28,7 @@ func (w *Worker) Generations(ctx context.Context) func() report.Profiles {
 				r.Profiles, r.Notes = append(r.Profiles, p), append(r.Notes, notes...)
 			}
 			p := w.Plan()
-			if !p.Node.NoSystem {
+			if w.system != nil {
 				add(systemProfile(p.Host))
 			}
 			for _, want := range p.Profiles() {

@@ -42,7 +42,7 @@ func (w *Worker) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 	case !contacted:
 	case w.supply.built != nil:
 		p.Built, p.WantedLabel = true, w.supply.built.System.Label
-	case node.NoSystem:
+	case w.system == nil:
 		p.Built = profilesBuilt(node)
 	case inStore(p.Wanted):
 		p.Built, p.WantedLabel = true, closure.FileOf(p.Wanted, "nixos-version")
@@ -111,7 +111,7 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	case v == verdict.Unchanged || v == verdict.Updated:
 		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
 		p.Warnings = append(p.Warnings, w.steps.unheld(ctx)...)
-	case !plan.SystemDue && (len(plan.Targets) > 0 || plan.Node.NoSystem):
+	case !plan.SystemDue && (len(plan.Targets) > 0 || w.system == nil):
 	case p.Built && (v == "" || v == verdict.Refused):
 		w.survey(ctx, p)
 	case v == "" && plan.Host.Valid:
@@ -130,7 +130,7 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	case !plan.Host.Valid:
 		p.NoUnits = "the system is not on the host yet; copy it there with apply --goal push"
 	default:
-		if p.Units, err = w.kind.Preview(ctx); err != nil {
+		if p.Units, err = w.system.Preview(ctx); err != nil {
 			p.NoUnits = err.Error()
 		}
 	}
@@ -165,7 +165,7 @@ func (w *Worker) survey(ctx context.Context, p *report.Planned) {
 
 // surveyOf compares the closure of a wanted path with that of a path on the host; empty for its running system.
 func (w *Worker) surveyOf(ctx context.Context, wanted, against string) (s closure.Survey, err error) {
-	engine := w.copier()
+	engine := w.supply.copier(w.Plan())
 	engine.Against = against
 	err = w.Session.Retry(ctx, func() (err error) {
 		if b := w.supply.buildHost(); b != nil {

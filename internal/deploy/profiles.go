@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -24,10 +25,12 @@ func (w *Worker) reading() remote.Script {
 	switch {
 	case e.script.Text != "":
 		return e.script
-	case w.job.Node.NoSystem, system == "" && w.job.Rollback != nil: // a rollback places secrets only after a reboot
-		system = w.kind.Probe()
+	case w.system == nil:
+		system = probe.WithoutSystem
+	case system == "" && w.job.Rollback != nil: // a rollback places secrets only after a reboot
+		system = w.system.Probe()
 	case system == "":
-		system = w.secrets.Ask() + w.kind.Probe()
+		system = w.secrets.Ask() + w.system.Probe()
 	}
 	return session.Reading(w.profiles.Reading(w.job.Rollback != nil || e.history) + system)
 }
@@ -36,7 +39,7 @@ func (w *Worker) reading() remote.Script {
 // the node's is a nix-darwin system.
 func (w *Worker) turnsOutAMac(ctx context.Context, h *host.Host, failure *cause.Failure) bool {
 	node := w.job.Node
-	if w.entry.script.Text != "" || node.NoSystem || !node.Toplevel.IsZero() || h != nil && h.NixOS || h == nil && failure.Class != cause.BadAnswer {
+	if w.entry.script.Text != "" || w.system == nil || !node.Toplevel.IsZero() || h != nil && h.NixOS || h == nil && failure.Class != cause.BadAnswer {
 		return false
 	}
 	if who, err := w.Session.Read(ctx, session.Identifying(false)); err != nil || !who.Darwin {

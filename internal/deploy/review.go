@@ -64,5 +64,5 @@ func (s *stepper) review(ctx context.Context) {
 
 // login reports whether people can still log in, if a step may have locked them out.
 func (s *stepper) login(ctx context.Context) bool {
-	return !s.MayLockOut() || s.Add(record.LoggedIn{After: "the steps", Failure: s.kind.Login(ctx)})
+	return !s.MayLockOut() || s.Add(record.LoggedIn{After: "the steps", Failure: s.Login(ctx)})
 }

@@ -11,13 +11,13 @@ import (
 
 // releaseRoots lets the host's garbage collector have what the deploy no longer needs. The run that makes a boot entry does
 // that itself for the system, so a plain deploy that succeeds needs no exchange for it.
-func (w *Worker) releaseRoots(ctx context.Context) {
-	p, end := w.Plan(), w.End()
-	if w.tools.Copy != nil || !w.Answered() || p.Host.UID != 0 || !w.Session.Alive() {
+func (s *supply) releaseRoots(ctx context.Context) {
+	p, end := s.Plan(), s.End()
+	if s.tools.Copy != nil || !s.Answered() || p.Host.UID != 0 || !s.Session.Alive() {
 		return
 	}
-	release := closure.Release{Job: closure.Job{Run: w.ID}, System: p.ToBoot(), Lock: w.ID, Full: w.Cause().Kind == cause.StoreFull || w.Cause().Kind == cause.NoInodes}
-	order := w.supply.ordered.Load()
+	release := closure.Release{Job: closure.Job{Run: s.ID}, System: p.ToBoot(), Lock: s.ID, Full: s.Cause().Kind == cause.StoreFull || s.Cause().Kind == cause.NoInodes}
+	order := s.ordered.Load()
 	if order != nil {
 		release.Job = *order
 	}
@@ -30,7 +30,7 @@ func (w *Worker) releaseRoots(ctx context.Context) {
 		return
 	case good && len(release.Job.Needs) == 0 && (p.Goal.Boots() || order == nil):
 		return
-	case good || w.LeavesStepsOpen():
+	case good || s.LeavesStepsOpen():
 		// Status runs the checks of the steps, and people undo unfinished ones by hand.
 		release.KeepFor = fmt.Sprint(p.Node.Name, p.Node.SelectedParts(), p.HasSteps())
 	}
@@ -38,5 +38,5 @@ func (w *Worker) releaseRoots(ctx context.Context) {
 		release.Lock = p.Host.Hold.Run
 	}
 	// A failure changes no verdict, and a later deploy tries again.
-	_ = release.Run(context.WithoutCancel(ctx), w.Session)
+	_ = release.Run(context.WithoutCancel(ctx), s.Session)
 }

@@ -17,15 +17,14 @@ import (
 // secrets brings those of a node to its host. It implements [profile.Secrets].
 type secrets struct {
 	*profile.Work
-	kind profile.Kind
 	// set is nil if the job leaves secrets alone, or if they are unknown.
 	set     Placer
 	ask     string
 	unknown error
 }
 
-func newSecrets(w *profile.Work, t *Tools, kind profile.Kind) *secrets {
-	s, p := &secrets{Work: w, kind: kind}, w.Plan()
+func newSecrets(w *profile.Work, t *Tools) *secrets {
+	s, p := &secrets{Work: w}, w.Plan()
 	node := p.Node
 	switch {
 	case p.PlacesSecrets():
@@ -115,7 +114,7 @@ func (s *secrets) Restart(ctx context.Context) {
 		restart, err = s.settle(ctx, how)
 	}
 	if s.Add(record.Restarted{Renewed: restart, Failure: s.Fail(ctx, err)}) && len(restart.Restarted) > 0 {
-		s.Add(record.LoggedIn{After: "units restarted with new secrets", Failure: s.kind.Login(ctx)})
+		s.Add(record.LoggedIn{After: "units restarted with new secrets", Failure: s.Login(ctx)})
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -19,24 +18,25 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
-// takeStep deals with one step of the node, and looks at the host where that may have changed it.
-func (w *Worker) takeStep(ctx context.Context, phase job.Phase) {
-	step := phase.Part.Of(w.Plan().Node)[phase.Index]
+// take deals with the step of the present phase, and looks at the host where that may have changed it.
+func (s *stepper) take(ctx context.Context) {
+	phase := s.Phase()
+	step := phase.Part.Of(s.Plan().Node)[phase.Index]
 	e := record.Stepped{Taken: steps.Taken{Name: step.Name, Module: step.Module, Part: phase.Part, State: steps.Failed}}
-	if err := w.steps.attempt(ctx, step, &e, w.takeHold); w.Plan().Preceded || w.End() != nil {
+	if err := s.attempt(ctx, step, &e); s.Plan().Preceded || s.End() != nil {
 		return // the step did not get the lock
 	} else if err != nil {
-		e.Saw, e.Failure = err.Error(), w.Fail(ctx, err)
+		e.Saw, e.Failure = err.Error(), s.Fail(ctx, err)
 	}
-	w.Add(e)
-	switch p, after := w.Plan(), phase.Part == steps.After; {
+	s.Add(e)
+	switch p, after := s.Plan(), phase.Part == steps.After; {
 	case e.Failure == nil:
 		// The next step may return the host to its pool. After the last one, the review asks the same.
-		if after && w.Untaken() != "" && (p.Reboot != "" || !p.Goal.Boots() || e.Changed && p.Work == steps.Nothing) && w.steps.lookAfter(ctx, e) && e.Changed {
-			w.steps.login(ctx)
+		if after && s.Untaken() != "" && (p.Reboot != "" || !p.Goal.Boots() || e.Changed && p.Work == steps.Nothing) && s.lookAfter(ctx, e) && e.Changed {
+			s.login(ctx)
 		}
 	case !e.Failure.Interrupted && (after || e.Failure.Lost):
-		w.steps.lookAfter(ctx, e)
+		s.lookAfter(ctx, e)
 	}
 }
 
@@ -47,7 +47,7 @@ func (s *stepper) lookAfter(ctx context.Context, e record.Stepped) bool {
 }
 
 // attempt takes a step. The event says what was done, also after an error.
-func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Stepped, hold func(context.Context) bool) error {
+func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Stepped) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -90,7 +90,7 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 			return err
 		}
 	}
-	if !hold(ctx) {
+	if !s.lock.take(ctx) {
 		return nil
 	}
 	name := step.Name

@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -30,6 +31,8 @@ type Elsewhere struct {
 
 // supply is how a node gets its closure.
 type supply struct {
+	*profile.Work
+	tools *Tools
 	built *Elsewhere
 	// early is the copy that began before the node's turn, until the turn has come to it.
 	early *earlyCopy
@@ -70,10 +73,10 @@ func (w *Worker) CopyAhead(ctx context.Context) func() {
 		defer close(c.done)
 		defer cancel()
 		began := time.Now()
-		if caught := panics.Try(func() { c.copied = w.copy(ctx, p) }); caught != nil {
+		if caught := panics.Try(func() { c.copied = w.supply.send(ctx, p) }); caught != nil {
 			c.copied = record.Panicked(caught.String())
 		}
-		c.ended = w.ended(began)
+		c.ended = w.Ended(began)
 	}
 }
 
@@ -99,21 +102,21 @@ func (s *supply) underWay() bool {
 
 // takeEarlyCopy waits for the copy that began before the turn, and reports whether there is one that counts. One that
 // failed before the turn doesn't: an earlier node may have been in its way.
-func (w *Worker) takeEarlyCopy() bool {
-	c, failureCounts := w.supply.early, w.supply.underWay()
-	if w.supply.early = nil; c == nil {
+func (s *supply) takeEarlyCopy() bool {
+	c, failureCounts := s.early, s.underWay()
+	if s.early = nil; c == nil {
 		return false
 	}
-	w.supply.silent.Store(false)
+	s.silent.Store(false)
 	<-c.done
 	// A host that builds its system lacks that until then.
-	collected := w.Plan().At.After(c.ended.At) && !w.Plan().Host.Valid && !w.job.BuildsOnHost
-	if failed := w.Would(c.copied) != nil; failed && !failureCounts || !failed && collected {
+	collected := s.Plan().At.After(c.ended.At) && !s.Plan().Host.Valid && !s.Plan().BuildsOnHost
+	if failed := s.Would(c.copied) != nil; failed && !failureCounts || !failed && collected {
 		return false
 	}
-	w.Add(record.Began{Phase: job.Copy, Ahead: true})
-	w.Add(c.copied)
-	w.end(c.ended)
+	s.Add(record.Began{Phase: job.Copy, Ahead: true})
+	s.Add(c.copied)
+	s.EndPhase(c.ended)
 	return true
 }
 
@@ -134,20 +137,22 @@ func (s *supply) abandon() record.Note {
 	return ""
 }
 
-// copy sends the closure to the host, or that of the derivation if the host builds. It leaves the record alone.
-func (w *Worker) copy(ctx context.Context, p *job.Plan) record.Copied {
+func (s *supply) copy(ctx context.Context) { s.Add(s.send(ctx, s.Plan())) }
+
+// send sends the closure to the host, or that of the derivation if the host builds. It leaves the record alone.
+func (s *supply) send(ctx context.Context, p *job.Plan) record.Copied {
 	if !p.Copies() {
 		return record.Copied{Detail: "the closure is already on the host"}
 	}
 	say := func(meter bool) func(string) {
 		return func(text string) {
-			if !w.supply.silent.Load() {
-				w.Log.Say(report.Progress{Phase: report.Copy, Text: text, Meter: meter})
+			if !s.silent.Load() {
+				s.Log.Say(report.Progress{Phase: report.Copy, Text: text, Meter: meter})
 			}
 		}
 	}
 	order := closure.Job{
-		Run: w.ID, Needs: p.HostNeeds(), Derivations: p.BuildsOnHost, From: w.supply.buildHost(), Boots: p.Goal.Boots() && !p.BuildsOnHost,
+		Run: s.ID, Needs: p.HostNeeds(), Derivations: p.BuildsOnHost, From: s.buildHost(), Boots: p.Goal.Boots() && !p.BuildsOnHost,
 		Meter: say(true), Progress: say(false),
 	}
 	if !p.Host.Valid && p.BuildsOnHost {
@@ -159,19 +164,19 @@ func (w *Worker) copy(ctx context.Context, p *job.Plan) record.Copied {
 	if p.Host.UID == 0 && !p.Here {
 		order.Runs = p.Host.Running
 	}
-	w.supply.ordered.Store(&order)
+	s.ordered.Store(&order)
 	var sent closure.Sent
 	var err error
 	began := time.Now()
-	switch target := w.Session.CopyTarget(); {
-	case w.tools.Copy != nil:
-		sent, err = w.tools.Copy(ctx, p.Node.Name, target, order)
+	switch target := s.Session.CopyTarget(); {
+	case s.tools.Copy != nil:
+		sent, err = s.tools.Copy(ctx, p.Node.Name, target, order)
 	case p.Here:
-		sent, err = w.copier().Copy(ctx, hereTarget{target, w.Session.Identity.Dir()}, order)
+		sent, err = s.copier(p).Copy(ctx, hereTarget{target, s.Session.Identity.Dir()}, order)
 	default:
-		sent, err = w.copier().Copy(ctx, target, order)
+		sent, err = s.copier(p).Copy(ctx, target, order)
 	}
-	e := record.Copied{Detail: fmt.Sprintf("%v in %.1fs", sent, time.Since(began).Seconds()), Notes: sent.Notes, Failure: w.Fail(ctx, err)}
+	e := record.Copied{Detail: fmt.Sprintf("%v in %.1fs", sent, time.Since(began).Seconds()), Notes: sent.Notes, Failure: s.Fail(ctx, err)}
 	if local, ok := errors.AsType[*child.Error](err); ok && local.Killed() {
 		e.Failure.Cause.Kind = cause.DeployerMemory
 	}
@@ -186,9 +191,9 @@ func (w *Worker) copy(ctx context.Context, p *job.Plan) record.Copied {
 }
 
 // copier is the run's, with the node's settings.
-func (w *Worker) copier() closure.Engine {
-	e := w.tools.Copier
-	e.NoSubstitute, e.Delta = !w.job.Settings.Substitutes(), w.job.Settings.DeltaWhen()
+func (s *supply) copier(p *job.Plan) closure.Engine {
+	e := s.tools.Copier
+	e.NoSubstitute, e.Delta = !p.Settings.Substitutes(), p.Settings.DeltaWhen()
 	return e
 }
 
@@ -209,26 +214,26 @@ func (hereTarget) Forward(context.Context, string) (int, func(), error) {
 }
 
 // build builds the system on the host, and reads there what the deployer otherwise reads in its own store.
-func (w *Worker) build(ctx context.Context) {
-	p, e := w.Plan(), record.Built{Detail: "the system is already on the host"}
+func (s *supply) build(ctx context.Context) {
+	p, e := s.Plan(), record.Built{Detail: "the system is already on the host"}
 	if p.Copies() {
 		var system nodemap.Need
 		if !p.Host.Valid {
 			system = p.Node.SystemNeed()
 		}
-		began, lines := time.Now(), w.Log.FromHost(report.Build)
-		err := w.tools.BuildThere.Run(ctx, w.Session, system, p.HostNeeds(), lines, func(text string) { w.Log.Meter(report.Build, text) })
+		began, lines := time.Now(), s.Log.FromHost(report.Build)
+		err := s.tools.BuildThere.Run(ctx, s.Session, system, p.HostNeeds(), lines, func(text string) { s.Log.Meter(report.Build, text) })
 		lines.Flush()
-		e = record.Built{Detail: "built on the host in " + time.Since(began).Round(time.Second/10).String(), Failure: w.Fail(ctx, err)}
+		e = record.Built{Detail: "built on the host in " + time.Since(began).Round(time.Second/10).String(), Failure: s.Fail(ctx, err)}
 	}
-	if e.Failure == nil {
-		e.Failure = w.Fail(ctx, w.Session.Retry(ctx, func() (err error) {
-			e.System, err = w.kind.Inspect(ctx, p.ToBoot(), true)
+	if e.Failure == nil && !p.Node.NoSystem {
+		e.Failure = s.Fail(ctx, s.Session.Retry(ctx, func() (err error) {
+			e.System, err = closure.InspectThere(ctx, s.Session.Remote, p.ToBoot())
 			return err
 		}))
 		if f := e.Failure; f != nil && !f.Connection && f.Class != cause.OtherMachine {
 			f.Class = cause.Forbidden // it is no system
 		}
 	}
-	w.Add(e)
+	s.Add(e)
 }

@@ -16,46 +16,45 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// cleanUpSteps undoes the steps if the host is on its old system, and has the host forget them if all are done.
-func (w *Worker) cleanUpSteps(ctx context.Context) {
-	s := w.steps
+// cleanUp undoes the steps if the host is on its old system, and has the host forget them if all are done.
+func (s *stepper) cleanUp(ctx context.Context) {
 	forget := func(keep ...host.OpenStep) *cause.Failure {
-		return w.Fail(ctx, w.Session.Retry(ctx, func() error { return s.deployActor().Close(ctx, keep...) }))
+		return s.Fail(ctx, s.Session.Retry(ctx, func() error { return s.deployActor().Close(ctx, keep...) }))
 	}
-	switch w.StepsCleanup() {
+	switch s.StepsCleanup() {
 	case record.Forget:
-		w.Add(record.StepsForgotten{Failure: forget()})
+		s.Add(record.StepsForgotten{Failure: forget()})
 	case record.Revert:
 		s.askGuards(ctx)
-		due, stay := w.Undo()
-		back, undone := w.Back(), true
-		held, why := steps.Undo(due, func() string { return s.unhealthy(ctx, &back) }, func(step nodemap.Step) { undone = w.undo(ctx, step) && undone })
+		due, stay := s.Undo()
+		back, undone := s.Back(), true
+		held, why := steps.Undo(due, func() string { return s.unhealthy(ctx, &back) }, func(step nodemap.Step) { undone = s.undo(ctx, step) && undone })
 		for _, name := range held {
-			stay = append(stay, w.AsNoted(name, w.ID))
+			stay = append(stay, s.AsNoted(name, s.ID))
 		}
 		e := record.StepsReverted{Stay: stay, Held: len(held), Why: why}
 		if undone {
 			e.Failure = forget(stay...)
 		}
-		w.Add(e)
+		s.Add(e)
 	default:
-		w.Add(record.StepsLeft{})
+		s.Add(record.StepsLeft{})
 	}
 }
 
 // undo reverts one step, as a phase of its own.
-func (w *Worker) undo(ctx context.Context, step nodemap.Step) bool {
+func (s *stepper) undo(ctx context.Context, step nodemap.Step) bool {
 	began := time.Now()
-	w.Log.Begins(report.Undo, step.Name)
-	w.Add(record.Began{Phase: job.Phase{Name: report.Undo, Step: step.Name}})
-	err := w.steps.act(step, func(a Actor, output io.Writer) error {
-		return w.Session.Retry(ctx, func() error { return a.Undo(ctx, step, output) })
+	s.Log.Begins(report.Undo, step.Name)
+	s.Add(record.Began{Phase: job.Phase{Name: report.Undo, Step: step.Name}})
+	err := s.act(step, func(a Actor, output io.Writer) error {
+		return s.Session.Retry(ctx, func() error { return a.Undo(ctx, step, output) })
 	})
-	w.Add(record.Undone{Step: step, Failure: w.Fail(ctx, err)})
-	ended := w.ended(began)
-	ended.Output = w.steps.takePrinted()
-	w.end(ended)
-	w.Conclude()
+	s.Add(record.Undone{Step: step, Failure: s.Fail(ctx, err)})
+	ended := s.Ended(began)
+	ended.Output = s.takePrinted()
+	s.EndPhase(ended)
+	s.Flush()
 	return err == nil
 }
 

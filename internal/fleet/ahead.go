@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/sourcegraph/conc"
@@ -28,13 +27,68 @@ const (
 	proofWait = 15 * time.Second
 )
 
+// stage is a piece of work that a node can do before its turn.
+type stage int
+
+// The stages in their order. Each may be left out.
+const (
+	// approach connects and probes while the node's system builds.
+	approach stage = iota + 1
+	// elevationTrial tries to become root, with a login of its own.
+	elevationTrial
+	// earlyProbe connects and probes, or completes what the approach has found. The node's closure may be copied after it.
+	earlyProbe
+	ownTurn
+)
+
+// stages runs the work before a node's turn: one stage at a time, each at most once, and none after a later one.
+type stages struct {
+	busy    chan struct{} // has a token while somebody uses the node's worker
+	reached stage
+	probed  signal
+}
+
+// do waits for a stage that is under way, and then calls work unless the node has got that far already.
+func (s *stages) do(next stage, work func()) {
+	s.busy <- struct{}{}
+	defer func() { <-s.busy }()
+	if s.reached < next {
+		work()
+		s.reached = next
+	}
+	if s.reached >= earlyProbe {
+		s.probed.set()
+	}
+}
+
+// skipTo leaves out the stages up to this one that have not begun.
+func (s *stages) skipTo(last stage) { s.do(last, func() {}) }
+
+// signal is a channel that is closed when something has happened.
+type signal struct {
+	done chan struct{}
+	set  func()
+}
+
+func newSignal() signal {
+	done := make(chan struct{})
+	return signal{done, sync.OnceFunc(func() { close(done) })}
+}
+
+func (s signal) isSet() bool {
+	select {
+	case <-s.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // ahead is what a node does before its turn.
 type ahead struct {
-	// probed is open when the early probe has ended, begun when the turn has come or never will, and passed when copies to
-	// later nodes need not wait for this one.
-	probed, begun, passed *latch
-	// tried is a trial of the elevation, with a login of its own, and approached the probe while the node's system builds.
-	tried, approached *latch
+	early stages
+	// begun is set when the turn has come or never will, and copied when copies to later nodes need not wait for this one.
+	begun, copied signal
 	// refused and unmet are how the early probe and the requirements would end the node.
 	refused, unmet *verdict.Decision
 	// changed is how many hosts the run had changed when the probe began. A host that was still
@@ -42,71 +96,35 @@ type ahead struct {
 	changed int64
 	// proven are the nodes of the same wave that have a pin or expect a machine id.
 	proven []*task
-	// deciding is held while somebody looks at a node whose turn may come.
-	deciding *sync.Mutex
 }
 
 func newAhead() ahead {
-	return ahead{probed: newLatch(), begun: newLatch(), passed: newLatch(), tried: newLatch(), approached: newLatch(), deciding: &sync.Mutex{}}
+	return ahead{early: stages{busy: make(chan struct{}, 1), probed: newSignal()}, begun: newSignal(), copied: newSignal()}
 }
 
-// latch is [sync.Once] with a channel that is closed afterwards.
-type latch struct {
-	claimed atomic.Bool
-	done    chan struct{}
-}
-
-func newLatch() *latch { return &latch{done: make(chan struct{})} }
-
-// do calls work, or waits for the goroutine that does.
-func (l *latch) do(work func()) {
-	if l.claimed.CompareAndSwap(false, true) {
-		defer close(l.done)
-		work()
-		return
-	}
-	<-l.done
-}
-
-func (l *latch) open() { l.do(func() {}) }
-
-// turn ends the time ahead of the node's turn.
-func (t *task) turn() {
-	t.deciding.Lock()
-	defer t.deciding.Unlock()
-	t.begun.open()
-}
-
-// beforeTurn calls look unless the node's turn has come, and keeps the turn from coming meanwhile.
-func (t *task) beforeTurn(look func()) {
-	t.deciding.Lock()
-	defer t.deciding.Unlock()
-	if !t.begun.claimed.Load() {
+// whileWaiting calls look if the probed node's turn has not come, and keeps the turn from using its worker meanwhile.
+func (t *task) whileWaiting(look func()) {
+	t.early.busy <- struct{}{}
+	defer func() { <-t.early.busy }()
+	if !t.begun.isSet() {
 		look()
 	}
 }
 
-// awaitScouts waits for the node's earlier logins, and lets none begin.
-func (t *task) awaitScouts() {
-	t.tried.open()
-	t.approached.open()
-}
-
 // probe makes the early probe, or waits for the goroutine that does.
 func (f *Fleet) probe(t *task) {
-	t.probed.do(func() {
-		t.changed = f.changed.Load()
-		t.awaitScouts()
+	changed := f.changed.Load()
+	t.early.do(earlyProbe, func() {
+		t.changed = changed
 		t.Ahead(t.lifetime)
 		t.refused, t.unmet = t.End(), t.Unmet()
 	})
 }
 
-// abandon ends an early probe that is under way, and lets none begin.
+// abandon ends the work before a node's turn that is under way, and lets no more begin.
 func (t *task) abandon() {
 	t.release()
-	t.approached.open()
-	t.probed.open()
+	t.early.skipTo(ownTurn)
 }
 
 // enter lets a node into its host when its turn has come.
@@ -116,7 +134,7 @@ func (f *Fleet) enter(ctx context.Context, t *task, overtaken bool) {
 	if again := t.Refresh(ctx, overtaken, gateway); !again && t.Answered() {
 		t.awaitProof(ctx)
 	}
-	t.Conclude()
+	t.Publish()
 }
 
 // lookAhead begins what the nodes of a wave may do before their turn. The returned function waits until that has ended.
@@ -184,7 +202,7 @@ func (t *task) awaitProof(ctx context.Context) {
 			continue
 		}
 		select {
-		case <-other.probed.done:
+		case <-other.early.probed.done:
 		case <-ctx.Done():
 			return
 		}
@@ -195,14 +213,14 @@ func (t *task) awaitProof(ctx context.Context) {
 func (t *task) identify(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, proofWait)
 	defer cancel()
-	t.scout(ctx, func(s *session.Session) *cause.Failure {
+	t.askApart(ctx, func(s *session.Session) *cause.Failure {
 		_, failure := s.Probe(ctx, session.Identifying(false))
 		return failure
 	})
 }
 
-// scout asks the host something over a connection of its own. After a panic the node's own probe meets the same answer.
-func (t *task) scout(ctx context.Context, ask func(*session.Session) *cause.Failure) (failure *cause.Failure) {
+// askApart asks the host something over a connection of its own. After a panic the node's own probe meets the same answer.
+func (t *task) askApart(ctx context.Context, ask func(*session.Session) *cause.Failure) (failure *cause.Failure) {
 	s := t.Session.Another()
 	defer s.Close()
 	_ = panics.Try(func() {
@@ -226,7 +244,7 @@ func (r *Run) copyAhead(ctx context.Context, work *conc.WaitGroup, nodes []*task
 	places := make(chan struct{}, max(copiesAhead, r.fleet.Rollout.AtOnce()))
 	for _, t := range nodes {
 		// All earlier nodes have been probed by now, so it is known whose machine this is.
-		<-t.probed.done
+		<-t.early.probed.done
 		t.awaitProof(t.lifetime)
 		places <- struct{}{}
 		if copyNow := r.earlyCopy(ctx, t); copyNow != nil {
@@ -237,7 +255,7 @@ func (r *Run) copyAhead(ctx context.Context, work *conc.WaitGroup, nodes []*task
 			})
 		} else {
 			<-places
-			<-t.passed.done
+			<-t.copied.done
 		}
 	}
 }
@@ -247,10 +265,11 @@ func (r *Run) earlyCopy(ctx context.Context, t *task) (copyNow func()) {
 	if r.stopReason(ctx) != "" {
 		return nil
 	}
-	t.beforeTurn(func() {
+	t.whileWaiting(func() {
 		// A host without an answer is tried again in its turn, and may turn out to be the machine of a later node.
 		if t.Answered() {
-			if t.passed.open(); t.LacksClosure() {
+			t.copied.set()
+			if t.LacksClosure() {
 				copyNow = t.CopyAhead(t.lifetime)
 			}
 		}
@@ -279,7 +298,7 @@ func (r *Run) Approach() {
 	}
 }
 
-func (t *task) approach() { t.approached.do(func() { t.Approach(t.lifetime) }) }
+func (t *task) approach() { t.early.do(approach, func() { t.Approach(t.lifetime) }) }
 
 // Supply says that a node's system is built while others still build. If the node is among the first ones, its host
 // gets the closure now. Call it before [Run.Deploy].
@@ -306,16 +325,12 @@ func (r *Run) Supply(name string) {
 // who they are.
 func (t *task) rivalsAnswered(others []*task) bool {
 	id := ""
-	t.beforeTurn(func() {
+	t.whileWaiting(func() {
 		if t.LacksClosure() {
 			id = t.Plan().Host.MachineID
 		}
 	})
 	rivals := slices.DeleteFunc(slices.Clone(others), func(o *task) bool { return id == "" || !t.Session.MayLoseTo(o.Session, id) })
-	sideBySide(rivals, probesAhead, func(o *task) {
-		if o.approach(); o.probed.claimed.Load() {
-			<-o.probed.done
-		}
-	})
+	sideBySide(rivals, probesAhead, (*task).approach)
 	return id != "" && !slices.ContainsFunc(rivals, func(o *task) bool { return !o.Session.Identified() })
 }

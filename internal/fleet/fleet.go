@@ -51,8 +51,6 @@ type task struct {
 	foregone *verdict.Decision
 	// awaits are the nodes that must end first.
 	awaits []*task
-	// next is the phase that it takes next.
-	next job.Phase
 	// result is nil until it has ended. [Run.mu] guards it.
 	result *report.Result
 	// lifetime ends its work ahead of its turn.

@@ -6,14 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// This file has the gates before a node's turn, and between the phases of a lockstep.
+// This file has the gates before a node's turn.
 
 // link gives each node the earlier nodes of the run that it waits for. A goal that changes no host has no order.
 func link(nodes []*task) {
@@ -60,16 +59,6 @@ func (r *Run) stopReason(ctx context.Context) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.broken
-}
-
-// halts names the stop rule that keeps a lockstep from a phase; empty if none does. A review only judges what is done, and
-// each phase knows what an interrupt means for it.
-func (r *Run) halts(ctx context.Context, phase job.Phase) string {
-	why := r.stopReason(ctx)
-	if !r.lockstep() || ctx.Err() != nil || phase.Name == report.Review || phase == job.Done {
-		return ""
-	}
-	return why
 }
 
 // heldBack says why a node that is ready doesn't begin; empty if it does. A rollback keeps the order, but one host's

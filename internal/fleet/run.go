@@ -15,15 +15,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Run is a deploy of all nodes. It ends with [Run.Deploy] or [Run.Abandon].
 //
-// There is one scheduler. A wave is cut into groups, and a group takes each phase together: with lockstep all nodes that
-// are ready are one group, and otherwise each node is its own. Gates stand before a group (a free place, dependsOn, the stop
-// rules) and, in lockstep, before each phase. ahead.go has what a node may do before its turn.
+// A wave is cut into groups: with lockstep all nodes that are ready are one group, and otherwise each node is its own. A group
+// begins when there is a free place, its dependencies have ended and no stop rule is broken. ahead.go has what a node may do before that.
 type Run struct {
 	fleet *Fleet
 	nodes []*task
@@ -70,7 +68,7 @@ func (r *Run) Deploy(ctx context.Context, buildErrors map[string]error) []report
 	contacted := map[string]string{}
 	for _, t := range r.nodes {
 		if t.leftOut() {
-			r.forgo(ctx, t, record.Foregone{Decision: t.foregone})
+			r.skip(ctx, t, record.Foregone{Decision: t.foregone})
 		} else if t.foregone = r.fleet.foregone(t.job, buildErrors[t.job.Node.Name], contacted); t.foregone != nil {
 			t.abandon()
 			t.Session.Withdraw() // or its early probe would decide another node's verdict by its speed
@@ -124,7 +122,11 @@ func (r *Run) wave(ctx context.Context, waiting []*task) {
 		going := slices.DeleteFunc(slices.Clone(group), func(t *task) bool { return !r.begin(ctx, t) })
 		work.Go(func() {
 			defer func() { <-free }()
-			r.march(ctx, group, going)
+			if r.lockstep() {
+				r.deployInLockstep(ctx, group, going)
+			} else if len(going) > 0 {
+				r.deployAlone(ctx, going[0])
+			}
 		})
 	}
 }
@@ -132,7 +134,7 @@ func (r *Run) wave(ctx context.Context, waiting []*task) {
 // begin starts a node's turn, and reports whether the node goes on to its host.
 func (r *Run) begin(ctx context.Context, t *task) bool {
 	if why := r.heldBack(ctx, t); why != "" {
-		r.forgo(ctx, t, record.HeldBack(why))
+		r.skip(ctx, t, record.HeldBack(why))
 		return false
 	}
 	user, host := t.Session.Login()
@@ -141,93 +143,46 @@ func (r *Run) begin(ctx context.Context, t *task) bool {
 		Host: host, User: user, Elevate: t.Session.Elevation(), Toplevel: t.job.Node.Toplevel.String(),
 		Profiles: t.job.ProfileNames(), Rollback: t.job.Rollback != nil, Combined: t.job.Node.Combined, Failed: t.failed(),
 	}})
-	if t.turn(); t.foregone != nil {
-		r.forgo(ctx, t, record.Foregone{Decision: t.foregone})
+	t.begun.set()
+	if t.foregone != nil {
+		r.skip(ctx, t, record.Foregone{Decision: t.foregone})
 	}
 	return t.foregone == nil
 }
 
-// march takes the nodes of a group through their phases. None begins a phase before all have finished the previous one, and
-// a node that has ended drops out.
-func (r *Run) march(ctx context.Context, group, going []*task) {
-	for _, t := range going {
-		if !r.lockstep() {
-			r.fleet.enter(ctx, t, t.awaitedChange())
-		}
-		t.next = t.Next()
-	}
-	rechecked := !r.lockstep()
-	for phase, takers := earliest(going); len(going) > 0; {
-		halt, atOnce := r.halts(ctx, phase), r.fleet.Rollout.AtOnce()
-		take := func(t *task) {
-			t.awaitScouts()
-			t.Take(ctx, t.next)
-		}
-		switch {
-		case halt != "":
-			take = func(t *task) { t.Halt(t.next, halt) }
-		case !rechecked && !phase.Precedes(job.Secrets) && ctx.Err() == nil:
-			// The copies have taken their time. A node that needs more by now must not get it behind the others' barriers.
-			rechecked, phase, takers, take = true, job.Build, going, func(t *task) { t.Recheck(ctx) }
-			fallthrough
-		case phase.Writes == job.Nothing:
-			atOnce = max(atOnce, probesAhead)
-		}
-		sideBySide(takers, atOnce, take)
-		for _, t := range takers {
-			t.Conclude()
-			if t.next = t.Next(); phase == job.Copy && t.End() == nil { // after a failure a stop rule may keep later nodes from their copies
-				t.passed.open()
-			}
-		}
-		ended := slices.DeleteFunc(slices.Clone(takers), func(t *task) bool { return t.End() == nil && (phase != job.Done || t.next != job.Done) })
-		// What is to be undone takes its time.
-		results := iter.Mapper[*task, report.Result]{MaxGoroutines: probesAhead}.Map(ended, func(t **task) report.Result { return (*t).Finish(ctx) })
-		for i, t := range ended {
-			r.finish(t, results[i])
-		}
-		passed := phase
-		going = slices.DeleteFunc(slices.Clone(going), func(t *task) bool { return t.result != nil })
-		phase, takers = earliest(going)
-		r.reportFailed(group, passed, phase)
+// deployAlone deploys a node that waits for no other one between its phases.
+func (r *Run) deployAlone(ctx context.Context, t *task) {
+	r.fleet.enter(ctx, t, t.awaitedChange())
+	r.finish(t, t.Deploy(ctx, openGates{t}))
+}
+
+// openGates never make a node wait.
+type openGates struct{ *task }
+
+func (openGates) Before(job.Phase) string { return "" }
+
+func (g openGates) After(phase job.Phase) {
+	g.Publish()
+	if phase == job.Copy && g.End() == nil { // after a failure a stop rule may keep later nodes from their copies
+		g.copied.set()
 	}
 }
 
-// earliest is the first phase that one of the nodes has still to take, and those that take it. Each step is a phase by its
-// name, in an order that keeps that of each node.
-func earliest(going []*task) (first job.Phase, takers []*task) {
-	first = job.Done
-	for _, t := range going {
-		if t.next.Rank < first.Rank {
-			first = t.next
-		}
-	}
-	takers = slices.DeleteFunc(slices.Clone(going), func(t *task) bool { return t.next.Rank != first.Rank })
-	if first.Step != "" {
-		lists := make([][]nodemap.Step, len(takers))
-		for i, t := range takers {
-			lists[i] = first.Part.Of(t.job.Node)[t.next.Index:]
-		}
-		first.Step = steps.First(lists)
-	}
-	return first, slices.DeleteFunc(takers, func(t *task) bool { return t.next.Step != first.Step })
+func sideBySide[T any](nodes []T, atOnce int, work func(T)) {
+	iter.Iterator[T]{MaxGoroutines: atOnce}.ForEach(nodes, func(node *T) { work(*node) })
 }
 
-func sideBySide(nodes []*task, atOnce int, work func(*task)) {
-	iter.Iterator[*task]{MaxGoroutines: atOnce}.ForEach(nodes, func(t **task) { work(*t) })
-}
-
-// forgo ends a node that doesn't go to its host.
-func (r *Run) forgo(ctx context.Context, t *task, why record.Event) {
+// skip ends a node that doesn't go to its host.
+func (r *Run) skip(ctx context.Context, t *task, why record.Event) {
 	t.abandon()
-	t.turn()
-	t.Forgo(why)
+	t.begun.set()
+	t.Skip(why)
 	r.finish(t, t.Finish(ctx))
 }
 
 // finish ends a node. Results come out in list order. Only the end of the run waits until the connection is closed.
 func (r *Run) finish(t *task, result report.Result) {
-	defer t.passed.open() // when the stop rules know the result
+	defer t.copied.set() // when the stop rules know the result
 	r.closing.Go(t.Session.Close)
 	if t.release(); t.Written() != job.Nothing {
 		r.fleet.changed.Add(1)

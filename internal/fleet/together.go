@@ -2,13 +2,11 @@ package fleet
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -44,10 +42,12 @@ func (r *Run) reportRefused(probed []*task) {
 	r.closing.Go(func() {
 		sideBySide(nodes, probesAhead, func(t *task) {
 			if slices.Contains(probed, t) {
-				<-t.probed.done
+				<-t.early.probed.done
 				answers <- answer{t.position, reasonOf(t.refused, verdict.ElevationRefused)}
 			} else if !over.Load() {
-				t.tried.do(func() { answers <- answer{t.position, t.tryElevation()} })
+				refusal := ""
+				t.early.do(elevationTrial, func() { refusal = t.tryElevation() })
+				answers <- answer{t.position, refusal}
 			}
 		})
 	})
@@ -65,11 +65,10 @@ func (r *Run) reportRefused(probed []*task) {
 
 // tryElevation says why the node's user doesn't become root; empty if nothing shows that.
 func (t *task) tryElevation() string {
-	t.approached.open()
-	if _, err := t.Inspect(t.lifetime); err != nil {
+	if _, err := t.Inspect(); err != nil {
 		return ""
 	}
-	failure := t.scout(t.lifetime, func(s *session.Session) *cause.Failure {
+	failure := t.askApart(t.lifetime, func(s *session.Session) *cause.Failure {
 		_, err := s.Meet(t.lifetime, session.Identifying(true))
 		return s.Explain(t.lifetime, err)
 	})
@@ -84,21 +83,19 @@ func (r *Run) reportUnmet(ctx context.Context, nodes []*task) {
 	if len(nodes) < 2 || !slices.ContainsFunc(nodes, (*task).AsksAhead) {
 		return
 	}
-	<-nodes[0].probed.done
+	<-nodes[0].early.probed.done
 	ctx, cancel := context.WithTimeout(ctx, othersWait)
 	defer cancel()
 	for _, t := range nodes {
 		select {
-		case <-t.probed.done:
+		case <-t.early.probed.done:
 		case <-ctx.Done():
 		}
 	}
 	reasons := make([]string, len(r.nodes))
 	for _, t := range nodes {
-		select {
-		case <-t.probed.done:
+		if t.early.probed.isSet() {
 			reasons[t.position] = reasonOf(t.unmet, verdict.Unmet)
-		default:
 		}
 	}
 	r.reportTogether(report.Checks, reasons)
@@ -126,27 +123,6 @@ func (r *Run) reportTogether(phase report.PhaseName, reasons []string) {
 		lines = append(lines, strings.Join(by[reason], ", ")+": "+reason)
 	}
 	r.reportLines(phase, lines)
-}
-
-// reportFailed names the nodes of a lockstep that have failed by its probes or its checks, when the group has gone on from
-// one phase to the next beyond those.
-func (r *Run) reportFailed(group []*task, passed, next job.Phase) {
-	for _, phase := range []job.Phase{job.Probe, job.Checks} {
-		if !r.lockstep() || phase.Rank < passed.Rank || phase.Rank >= next.Rank {
-			continue
-		}
-		var results []report.Result
-		for _, t := range group {
-			if t.result != nil && !t.result.Verdict.Good() && (phase == job.Probe || t.result.Verdict == verdict.Unmet) {
-				results = append(results, *t.result)
-			}
-		}
-		var lines []string
-		for _, same := range report.GroupByVerdict(results) {
-			lines = append(lines, fmt.Sprintf("%s: %s", same.Verdict, strings.Join(same.Nodes, ", ")))
-		}
-		r.reportLines(phase.Name, lines)
-	}
 }
 
 func (r *Run) reportLines(phase report.PhaseName, lines []string) {

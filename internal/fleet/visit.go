@@ -57,9 +57,9 @@ func (f *Fleet) foresee(ctx context.Context, tasks []*task, buildErrors map[stri
 	link(tasks)
 	return visit(tasks, visitsAtOnce, func(t *task) func() report.Planned {
 		if ctx.Err() != nil {
-			t.Forgo(record.HeldBack("the run was interrupted"))
+			t.Skip(record.HeldBack("the run was interrupted"))
 		} else if end := f.foregone(t.job, buildErrors[t.job.Node.Name], nil); end != nil {
-			t.Forgo(record.Foregone{Decision: end})
+			t.Skip(record.Foregone{Decision: end})
 		}
 		conclude := t.Foresee(ctx, options)
 		return func() report.Planned {
@@ -116,12 +116,13 @@ func (f *Fleet) Exec(ctx context.Context, nodes []nodemap.Node, c deploy.Command
 	f.probeAhead(&probing, slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return t.foregone != nil }))
 	return visit(tasks, f.Rollout.AtOnce(), func(t *task) func() report.Exec {
 		began := time.Now()
-		switch t.turn(); {
+		t.begun.set()
+		switch {
 		case t.foregone != nil:
-			t.Forgo(record.Foregone{Decision: t.foregone})
+			t.Skip(record.Foregone{Decision: t.foregone})
 		case ctx.Err() != nil:
 			t.abandon()
-			t.Forgo(record.HeldBack("the run was interrupted"))
+			t.Skip(record.HeldBack("the run was interrupted"))
 		default:
 			f.enter(ctx, t, false)
 		}
@@ -145,7 +146,7 @@ func (f *Fleet) FindOffline(ctx context.Context, nodes []nodemap.Node) Offline {
 	began := time.Now()
 	f.emit(report.Record{Progress: &report.Progress{Time: began, Phase: report.Connect, Begins: true, Text: "looking for offline hosts"}})
 	failures := visit(f.tasks(ctx, nodes, job.GoalVisit), knocksAtOnce, func(t *task) func() *cause.Failure {
-		failure := t.scout(ctx, func(*session.Session) *cause.Failure { return nil })
+		failure := t.askApart(ctx, func(*session.Session) *cause.Failure { return nil })
 		return func() *cause.Failure { return failure }
 	})
 	for i, failure := range failures {

@@ -1,11 +1,12 @@
-// Package profile says what a deploy needs of a kind of profile: something in a host's store that has generations and
-// an activation. All else, such as the connection, the copy, secrets and steps, is the same for every kind.
+// Package profile has what the deploy of a NixOS system (package nixos) and that of other profiles (package script) work with.
+// The connection, the copy, secrets and steps are the same for both.
 package profile
 
 import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
@@ -18,24 +19,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// Kind deploys one kind of profile in the deploy of one node.
-type Kind interface {
-	// Inspect reads a toplevel, in the deployer's store or in that of the host. It doesn't use the record.
-	Inspect(ctx context.Context, toplevel string, onHost bool) (host.System, error)
-	// Probe is the script that reads the host on its way there.
-	Probe() string
-	// Preview says what an activation would do to units, on a host that has the toplevel.
-	Preview(ctx context.Context) (*report.Units, error)
-	// Take takes one of the kind's own phases, and adds its events to the record.
-	Take(ctx context.Context, phase job.Phase)
-	// Login tries a new SSH connection. It returns nil only if that worked, so an interrupt is a failure, too.
-	Login(ctx context.Context) *cause.Failure
-	// GoBack activates the old generation again, because of why.
-	GoBack(ctx context.Context, why string)
-	// Reject has the host remember that what it runs has not been seen to work.
-	Reject(ctx context.Context, r record.Rejection) error
-}
-
 // Work is what the phases of one node work with.
 type Work struct {
 	*record.Record
@@ -44,12 +27,42 @@ type Work struct {
 	// ID names this deploy of the node on its host.
 	ID      string
 	Secrets Secrets
+	// Login tries a new SSH connection. It returns nil only if that worked, so an interrupt is a failure, too.
+	Login func(context.Context) *cause.Failure
 	// Follows is set while a script follows a run. That renews the hold, so the deployer need not become root meanwhile.
 	Follows atomic.Bool
 	// WhileDown returns a function that takes the node's steps for a reboot, until they have succeeded or ctx ends. That may
 	// run beside the phase.
 	WhileDown func() func(context.Context) []steps.Taken
+
+	// unsent are the records of phases that wait for [Work.Flush].
+	unsent []*report.Phase
 }
+
+// Ended describes the end of a phase that began at this time.
+func (w *Work) Ended(began time.Time) record.Ended {
+	return record.Ended{At: time.Now(), Seconds: time.Since(began).Seconds(), Reconnects: w.Session.Reconnects()}
+}
+
+// EndPhase ends the present phase, and keeps its record until [Work.Flush].
+func (w *Work) EndPhase(e record.Ended) {
+	e.Address = w.Session.Address()
+	w.Add(e)
+	w.unsent = append(w.unsent, w.Report())
+}
+
+// Flush sends out the records of the phases that have ended. A verb that only visits the host has none.
+func (w *Work) Flush() {
+	for _, phase := range w.unsent {
+		if w.Plan().Goal != job.GoalVisit {
+			w.Log.Emit(report.Record{Phase: phase})
+		}
+	}
+	w.unsent = nil
+}
+
+// Forget drops all that has happened so far.
+func (w *Work) Forget(j job.Job) { w.Record, w.unsent = record.New(j), nil }
 
 // Secrets is what activations and reboots need of a node's secrets.
 type Secrets interface {

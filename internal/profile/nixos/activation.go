@@ -15,7 +15,7 @@ import (
 )
 
 // activate switches a host that was last seen so to the wanted system, and makes sure that it still lets people in.
-func (s system) activate(ctx context.Context, from host.Host, id string) {
+func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	p := s.Plan()
 	r := s.run(activate.Test, from)
 	r.ID, r.Generation = id, from.ChosenGeneration
@@ -69,7 +69,7 @@ func (s system) activate(ctx context.Context, from host.Host, id string) {
 }
 
 // confirm waits for the fresh login, which also tells a host that waits for one. Without it, it follows the host back.
-func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, timer *countdown, e *record.Activated) {
+func (s *System) confirm(ctx context.Context, r activate.Run, login *freshLogin, timer *countdown, e *record.Activated) {
 	now := e.Run.Host
 	wait := func() {
 		answer, err := login.wait()
@@ -109,14 +109,14 @@ func (s system) confirm(ctx context.Context, r activate.Run, login *freshLogin, 
 	}
 	s.Log.Doing(report.Switch, "waiting for the host to roll back: "+e.Unconfirmed(s.Record))
 	if e.Return = new(s.follow(ctx, r, activate.Return, activate.Sink{})); e.ConfirmedAfterAll(s.Record) {
-		e.Again = s.Login(ctx)
+		e.Again = s.TestLogin(ctx)
 	}
 }
 
 // explainOverdue returns a function that says, once, why the host can't roll back although the activation has taken longer than
 // the time allowed for the test login. Call it only when the host reports that the activation still runs: behind a firewall
 // that has frozen our connection, the activation may be over and the rollback timer running.
-func (s system) explainOverdue(r activate.Run) func() {
+func (s *System) explainOverdue(r activate.Run) func() {
 	began, done := time.Now(), r.Confirm == 0 || r.Limit != 0
 	return func() {
 		if done || time.Since(began) < r.Confirm {
@@ -127,7 +127,8 @@ func (s system) explainOverdue(r activate.Run) func() {
 	}
 }
 
-func (s system) Login(ctx context.Context) *cause.Failure {
+// TestLogin is [profile.Work.Login] for a NixOS host. It also stops the rollback timers that wait there.
+func (s *System) TestLogin(ctx context.Context) *cause.Failure {
 	before := s.Last()
 	_, err := activate.Confirm(ctx, s.Session.Remote, s.run(activate.Test, before))
 	failure := s.Fail(ctx, err)
@@ -142,7 +143,8 @@ func (s system) Login(ctx context.Context) *cause.Failure {
 	return failure
 }
 
-func (s system) GoBack(ctx context.Context, why string) {
+// RollBack activates the old system again, because of why.
+func (s *System) RollBack(ctx context.Context, why string) {
 	p, now := s.Plan(), s.Last()
 	r := s.run(activate.Test, now)
 	r.ID, r.Toplevel, r.Base = NewID(), p.OldSystem(), p.Host.BaseOf(p.OldSystem())

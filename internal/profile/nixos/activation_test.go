@@ -52,7 +52,8 @@ func TestLoginBesideTheReport(t *testing.T) {
 			return fresh, nil
 		},
 	}, remote.Settings{})
-	if New(w).Take(t.Context(), job.Switch); w.End() != nil || w.Last().Running != newSystem {
+	(&System{w}).Switch(t.Context())
+	if w.End() != nil || w.Last().Running != newSystem {
 		t.Errorf("the activation ended with %+v on %s", w.End(), w.Last().Running)
 	}
 }

@@ -1,4 +1,4 @@
-// Package nixos is the kind of profile that is a NixOS system: its activation, its boot entry, the reboot into it, and its
+// Package nixos deploys a NixOS system: its activation, its boot entry, the reboot into it, and its
 // old generations.
 package nixos
 
@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -21,23 +20,14 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// system implements [profile.Kind].
-type system struct{ *profile.Work }
-
-// New returns the kind for the deploy of a node.
-func New(w *profile.Work) profile.Kind { return system{w} }
+// System has the phases that only a NixOS system needs.
+type System struct{ *profile.Work }
 
 // NewID names a new deploy on its host.
 func NewID() string { return activate.NewID(time.Now()) }
 
-func (s system) Inspect(ctx context.Context, toplevel string, onHost bool) (host.System, error) {
-	if onHost {
-		return closure.InspectThere(ctx, s.Session.Remote, toplevel)
-	}
-	return closure.Inspect(toplevel)
-}
-
-func (s system) Probe() string {
+// Probe is the script that reads the host on its way to the system.
+func (s *System) Probe() string {
 	switch p := s.Plan(); {
 	case p.Rollback != nil: // the host itself finds the generation
 		return probe.ObserveEarlier(p.Generation())
@@ -48,7 +38,8 @@ func (s system) Probe() string {
 	}
 }
 
-func (s system) Preview(ctx context.Context) (*report.Units, error) {
+// Preview says what an activation would do to units, on a host that has the system.
+func (s *System) Preview(ctx context.Context) (*report.Units, error) {
 	u, err := activate.PreviewOf(ctx, s.Session.Remote, s.Plan().ToRun())
 	if err != nil {
 		return nil, err
@@ -59,41 +50,54 @@ func (s system) Preview(ctx context.Context) (*report.Units, error) {
 	}, nil
 }
 
-func (s system) Take(ctx context.Context, phase job.Phase) {
-	switch p := s.Plan(); {
-	case phase == job.Switch && !p.Needs(verdict.ActActivate):
+// DryActivate has the host print what an activation would do.
+func (s *System) DryActivate(ctx context.Context) {
+	if s.Interrupted(ctx) {
+		return
+	}
+	r := s.run(activate.DryActivate, s.Plan().Host)
+	r.Limit = cmp.Or(s.Plan().SwitchLimit(), job.ContainerSwitchLimit) // it changes nothing, so it may be stopped on every host
+	s.Add(record.DryRan{Run: s.supervise(ctx, r)})
+}
+
+// Switch activates the system, unless the host already runs it.
+func (s *System) Switch(ctx context.Context) {
+	if !s.Plan().Needs(verdict.ActActivate) {
 		s.Add(record.Active{})
-	case s.Interrupted(ctx):
-	case phase == job.DryActivate:
-		r := s.run(activate.DryActivate, p.Host)
-		r.Limit = cmp.Or(p.SwitchLimit(), job.ContainerSwitchLimit) // it changes nothing, so it may be stopped on every host
-		s.Add(record.DryRan{Run: s.supervise(ctx, r)})
-	case phase == job.Switch:
-		s.activate(ctx, p.Host, s.ID)
-	case phase == job.Finalize:
-		s.finalize(ctx)
-	case phase == job.Reboot:
-		s.reboot(ctx)
-	case phase == job.Specialise: // the reboot has started the base, and was judged
-		booted := s.Last()
-		booted.Unproven = nil
-		s.activate(ctx, booted, NewID())
-	case phase == job.Tidy:
-		s.tidy(ctx)
-	default:
-		panic("a NixOS system has no phase " + string(phase.Name))
+	} else if !s.Interrupted(ctx) {
+		s.activate(ctx, s.Plan().Host, s.ID)
 	}
 }
 
-func (s system) Reject(ctx context.Context, r record.Rejection) error {
+// Specialise activates the specialisation, after a reboot that has started its base and was judged.
+func (s *System) Specialise(ctx context.Context) {
+	booted := s.Last()
+	booted.Unproven = nil
+	if !s.Interrupted(ctx) {
+		s.activate(ctx, booted, NewID())
+	}
+}
+
+// RecordFailure has the host remember that what it runs has not been seen to work, if the next deploy could not tell otherwise.
+func (s *System) RecordFailure(ctx context.Context) {
+	r := s.Rejection()
+	if r == nil {
+		return
+	}
 	if r.BeforeBoot != nil {
 		r.Failed = activate.BootBaseline(*r.BeforeBoot)
 	}
-	return activate.Reject(ctx, s.Session.Remote, activate.Run{Toplevel: r.System, Old: r.Old}, r.Failed)
+	err := s.Session.Retry(ctx, func() error {
+		return activate.Reject(ctx, s.Session.Remote, activate.Run{Toplevel: r.System, Old: r.Old}, r.Failed)
+	})
+	s.Note("the host could not record this failure, so the next deploy may report it as unchanged", err)
 }
 
-// finalize sets the profile and makes the boot entry.
-func (s system) finalize(ctx context.Context) {
+// MakeBootEntry sets the system profile and runs the boot loader's installer.
+func (s *System) MakeBootEntry(ctx context.Context) {
+	if s.Interrupted(ctx) {
+		return
+	}
 	p := s.Plan()
 	r := s.run(activate.Boot, p.Host)
 	r.Running, r.Generation, r.Accepts = s.Last().Running, p.Host.ChosenGeneration, s.EntryAccepts()
@@ -102,8 +106,11 @@ func (s system) finalize(ctx context.Context) {
 	}
 }
 
-// tidy removes old generations and their boot entries.
-func (s system) tidy(ctx context.Context) {
+// RemoveGenerations removes old generations and their boot entries.
+func (s *System) RemoveGenerations(ctx context.Context) {
+	if s.Interrupted(ctx) {
+		return
+	}
 	p, before := s.Plan(), s.Last()
 	if p.AcceptDegraded {
 		s.Add(record.Untidied("--accept-degraded doesn't prove that the new system works"))
@@ -120,7 +127,7 @@ func (s system) tidy(ctx context.Context) {
 }
 
 // run describes a run of switch-to-configuration on a host that was last seen so.
-func (s system) run(action activate.Action, on host.Host) activate.Run {
+func (s *System) run(action activate.Action, on host.Host) activate.Run {
 	p := s.Plan()
 	r := activate.Run{
 		ID: s.ID, Action: action, Toplevel: p.ToRun(), Base: p.ToBoot(), BootID: on.BootID, Running: on.Running,
@@ -134,12 +141,12 @@ func (s system) run(action activate.Action, on host.Host) activate.Run {
 }
 
 // supervise starts a run and follows it.
-func (s system) supervise(ctx context.Context, r activate.Run) record.Run {
+func (s *System) supervise(ctx context.Context, r activate.Run) record.Run {
 	return s.follow(ctx, r, activate.Supervise, activate.Sink{})
 }
 
 // shown is the phase under which a run's output appears.
-func (s system) shown() report.PhaseName {
+func (s *System) shown() report.PhaseName {
 	if s.Phase() == job.Specialise {
 		return report.Switch
 	}
@@ -147,7 +154,7 @@ func (s system) shown() report.PhaseName {
 }
 
 // follow passes on what a run says. The caller's sink gets the events that an activation needs to know of.
-func (s system) follow(ctx context.Context, r activate.Run, how func(context.Context, activate.Conn, activate.Run, activate.Sink) (activate.Outcome, error), also activate.Sink) record.Run {
+func (s *System) follow(ctx context.Context, r activate.Run, how func(context.Context, activate.Conn, activate.Run, activate.Sink) (activate.Outcome, error), also activate.Sink) record.Run {
 	phase := s.shown()
 	log := s.Log.FromHost(phase)
 	s.Follows.Store(true)
@@ -182,6 +189,6 @@ func (s system) follow(ctx context.Context, r activate.Run, how func(context.Con
 
 // collected notes a run that did not start because the host has lost the closure, if the host gets that again. A run
 // that another deploy has preceded comes again, too.
-func (s system) collected(run record.Run) bool {
+func (s *System) collected(run record.Run) bool {
 	return s.Plan().Preceded || run.Switch.Collected && s.SuppliesAgain() && s.Add(record.Collected{})
 }

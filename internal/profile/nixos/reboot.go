@@ -22,8 +22,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// reboot reboots the host and waits until it answers with another boot id.
-func (s system) reboot(ctx context.Context) {
+// Reboot reboots the host and waits until it answers with another boot id.
+func (s *System) Reboot(ctx context.Context) {
+	if s.Interrupted(ctx) {
+		return
+	}
 	p := s.Plan()
 	if p.Here {
 		s.Add(record.NotRebooted{})
@@ -60,7 +63,7 @@ func (s system) reboot(ctx context.Context) {
 }
 
 // readBeforeReboot reads the host with which its boot is compared.
-func (s system) readBeforeReboot(ctx context.Context) (host.Host, error) {
+func (s *System) readBeforeReboot(ctx context.Context) (host.Host, error) {
 	var changes host.Host
 	h, err := s.Session.Reread(ctx, session.Reading(probe.ObserveUnits(s.Plan().ToBoot())))
 	if err == nil && verdict.Unproven(h) {
@@ -71,7 +74,7 @@ func (s system) readBeforeReboot(ctx context.Context) (host.Host, error) {
 
 // awaitBoot waits until the host has finished another boot than the one before. unplaced is why a host that is back has not
 // got its secrets.
-func (s system) awaitBoot(ctx context.Context, request remote.Script, before host.Host) (now host.Host, down record.Down, unplaced error) {
+func (s *System) awaitBoot(ctx context.Context, request remote.Script, before host.Host) (now host.Host, down record.Down, unplaced error) {
 	p := s.Plan()
 	s.Log.Meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", p.Limits.Reboot))
 	waiting, cancel := context.WithTimeout(ctx, p.Limits.Reboot)
@@ -130,7 +133,7 @@ func (s system) awaitBoot(ctx context.Context, request remote.Script, before hos
 
 // whoAnswered describes what answered in place of the booted host, by the error of reading it; empty if nothing did.
 // final says that waiting is of no use.
-func (s system) whoAnswered(ctx context.Context, err error) (who string, final bool) {
+func (s *System) whoAnswered(ctx context.Context, err error) (who string, final bool) {
 	switch way, isWay := errors.AsType[*remote.Error](err); {
 	case err == nil:
 		return "the login works, but no system runs, as in an initrd", false

@@ -1,4 +1,4 @@
-// Package script is the kind of profile that a script activates: home-manager, nix-darwin, and the operator's own. It needs
+// Package script deploys the profiles that a script activates: home-manager, nix-darwin, and the operator's own. It needs
 // only a POSIX shell and Nix on the host, and root only to become another user.
 package script
 
@@ -19,7 +19,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/command"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -36,7 +35,7 @@ var (
 var functions = shell.Assign(shell.Vars{"profile_script": command.Functions + shell.WithoutComments(profileScript)}) +
 	command.Functions + shell.WithoutComments(askFunction)
 
-// Profiles deploys those of one node. For a node without a NixOS system it also implements [profile.Kind].
+// Profiles deploys those of one node.
 type Profiles struct{ *profile.Work }
 
 // Reading stands in front of a script that reads the host, which then also reads the job's profiles.
@@ -66,9 +65,9 @@ func (s Profiles) ask(ctx context.Context, p nodemap.Profile, verb string, vars 
 	return h.ProfileNamed(p.Name), err
 }
 
-// Take takes the phase of a profile.
-func (s Profiles) Take(ctx context.Context, phase job.Phase) {
-	p := s.Plan()
+// Activate sets and activates the profile of the present phase.
+func (s Profiles) Activate(ctx context.Context) {
+	p, phase := s.Plan(), s.Phase()
 	e := record.ProfileTaken{Target: p.Target(phase.Profile)}
 	vars := shell.Vars{"stamp": "", "open": p.HasSteps() && len(p.Node.After) > 0}
 	if p.Rollback == nil {
@@ -83,11 +82,11 @@ func (s Profiles) Take(ctx context.Context, phase job.Phase) {
 	switch {
 	case p.Here:
 	case succeeded:
-		s.Add(record.LoggedIn{After: "the profile " + phase.Profile, Failure: s.Login(ctx)})
+		s.Add(record.LoggedIn{After: "the profile " + phase.Profile, Failure: s.TestLogin(ctx)})
 	case ctx.Err() == nil:
 		// A failed activation can lock people out too, and its rollback may not repair that.
 		failed := s.End().Reason
-		if failure := s.Login(ctx); failure != nil {
+		if failure := s.TestLogin(ctx); failure != nil {
 			s.Add(record.Note(failed))
 			s.Add(record.LoggedIn{After: "the failed activation of the profile " + phase.Profile, Failure: failure})
 		}
@@ -124,8 +123,8 @@ func (s Profiles) Accept(ctx context.Context) {
 // loginTries is how often a fresh login is tried whose connection fails: an activation can restart sshd.
 const loginTries = 5
 
-// Login implements [profile.Kind].
-func (s Profiles) Login(ctx context.Context) *cause.Failure {
+// TestLogin is [profile.Work.Login] for any host.
+func (s Profiles) TestLogin(ctx context.Context) *cause.Failure {
 	script := session.Identifying(s.Session.Remote.Elevates())
 	script.Attended = !script.AsLogin
 	began, err := time.Now(), s.Session.Remote.RunAfterLogin(ctx, script)
@@ -134,16 +133,6 @@ func (s Profiles) Login(ctx context.Context) *cause.Failure {
 	}
 	return s.Fail(ctx, err)
 }
-
-// Probe implements [profile.Kind]. As the methods below, it is about the NixOS system, of which there is none.
-func (Profiles) Probe() string { return probe.WithoutSystem }
-
-func (Profiles) Inspect(context.Context, string, bool) (host.System, error) {
-	return host.System{}, nil
-}
-func (Profiles) Preview(context.Context) (*report.Units, error) { return nil, nil }
-func (Profiles) GoBack(context.Context, string)                 {}
-func (Profiles) Reject(context.Context, record.Rejection) error { return nil }
 
 // pause reports whether the time has passed before ctx ended.
 func pause(ctx context.Context, d time.Duration) bool {

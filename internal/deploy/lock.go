@@ -1,0 +1,165 @@
+package deploy
+
+import (
+	"context"
+	_ "embed"
+	"time"
+
+	"github.com/sourcegraph/conc"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/process"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+//go:embed hold.sh
+var holdFunctions string
+
+const (
+	// lease is how long a hold lasts without a renewal: longer than a host lets the command of a dead deployer run, and
+	// shorter than the next deploy waits, both by default.
+	lease = 45 * time.Second
+	// releaseLimit bounds the release, without which a hold ends by itself.
+	releaseLimit = 10 * time.Second
+)
+
+// lock is the right of one deploy to change its host, from its first change to its end. The host calls it the hold.
+type lock struct {
+	*profile.Work
+	vars     shell.Vars // those of hold.sh; nil before the first phase that needs the hold
+	stop     context.CancelFunc
+	renewing conc.WaitGroup
+	// unanswered says that the request for the lock failed in a way that may still have taken it.
+	unanswered bool
+}
+
+// around runs a phase, with the lock if it needs that.
+func (l *lock) around(ctx context.Context, phase job.Phase, act func(context.Context)) {
+	switch p := l.Plan(); {
+	case !p.NeedsHold(phase) || ctx.Err() != nil:
+		act(ctx)
+	case !p.Holds && p.HoldsByActivation(phase):
+		l.arm(ctx)
+		act(ctx)
+		if !l.Plan().Preceded {
+			l.Add(record.Held{})
+		}
+	case l.take(ctx):
+		act(ctx)
+	}
+}
+
+// take takes the lock on the host, and reports whether the deploy has it.
+func (l *lock) take(ctx context.Context) bool {
+	if !l.Plan().CanHold() {
+		return true
+	}
+	l.arm(ctx)
+	if l.Plan().Holds {
+		return true
+	}
+	err := l.Session.Retry(ctx, func() error { return l.call(ctx, "locking the host", "hold") })
+	switch {
+	case profile.Taken(err):
+		l.Add(record.Preceded{})
+	case err != nil:
+		l.unanswered = true
+		l.Add(record.Failed{Failure: l.Fail(ctx, err)})
+	default:
+		l.Add(record.Held{})
+	}
+	return err == nil
+}
+
+// arm has each later script that writes take or check the hold, and keeps that alive.
+func (l *lock) arm(ctx context.Context) {
+	if !l.Plan().Holds {
+		l.vars = l.variables()
+	}
+	l.vars["hold_ends"] = l.Plan().EndsWith(l.Phase())
+	l.Session.Remote.Prepend(holdPrelude(l.vars))
+	if l.stop == nil {
+		l.keep(ctx)
+	}
+}
+
+func (l *lock) variables() shell.Vars {
+	p, who := l.Plan(), host.Hold{Run: l.ID, Since: time.Now().UTC().Truncate(time.Second), Process: process.Name()}
+	if p.Source != nil {
+		who.Deployer = p.Source.Deployer
+	}
+	if p.Nested {
+		who = *p.Host.Hold
+	}
+	after := p.Host.LastHold.Run + " "
+	if !p.TakesOver() { // one that has renewed its hold since the probe is alive after all
+		after += p.Host.LastHold.Until + "."
+	}
+	return shell.Vars{
+		"hold_id": who.Run, "hold_who": who.Line(), "hold_after": after,
+		"hold_lease": int(lease.Seconds()), "hold_reboot": int(p.Limits.Reboot.Seconds()),
+	}
+}
+
+// holdPrelude defines the functions of hold.sh, and keeps their text for the runs that a script starts.
+func holdPrelude(vars shell.Vars) string {
+	return shell.Assign(shell.Vars{"hold_script": shell.Assign(vars) + probe.HoldFunctions + shell.WithoutComments(holdFunctions)}) + "eval \"$hold_script\"\n"
+}
+
+func (l *lock) call(ctx context.Context, doing, function string) error {
+	return l.Session.Run(ctx, remote.Script{Doing: doing, Text: function + "\n", Timeout: lease})
+}
+
+// keep renews the hold until [lock.release], also after an interrupt: the cleanup needs it.
+func (l *lock) keep(ctx context.Context) {
+	ctx, l.stop = context.WithCancel(context.WithoutCancel(ctx))
+	runner := l.Session.Remote
+	l.renewing.Go(func() {
+		for tick := time.Tick(lease / 4); ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick:
+			}
+			if !l.Follows.Load() && runner.Alive() { // the next script that writes finds out what a failure has cost
+				_ = runner.Run(ctx, remote.Script{Doing: "renewing the lock", Text: "renew_hold\n", Timeout: lease / 2, Beside: true})
+			}
+		}
+	})
+}
+
+// stillOurs asks whether a deploy that has not ended well still has its host. Without an answer it has.
+func (l *lock) stillOurs(ctx context.Context) bool {
+	// A hold runs out while the connection is lost, and an undo on the deployer checks none.
+	asks := l.Session.Alive() || l.StepsCleanup() == record.Revert
+	if !l.Plan().Holds || l.End().Verdict.Good() || !asks ||
+		!profile.Taken(l.Session.Retry(ctx, func() error { return l.call(ctx, "checking the lock", "hold") })) {
+		return true
+	}
+	now, failure := l.Look(ctx)
+	return l.Add(record.Ousted{Host: now, Failure: failure})
+}
+
+// release frees the host. One whose state nobody knows may still activate or reboot, so that hold ends by itself.
+func (l *lock) release(ctx context.Context) {
+	if l.stop == nil {
+		return
+	}
+	l.stop()
+	l.renewing.Wait()
+	v := l.End().Verdict
+	released := v.Good() && l.vars["hold_ends"] == true
+	ours := (l.Plan().Holds || l.unanswered) && !l.Plan().Nested
+	if released || !ours || v == verdict.Unknown || !l.Session.Alive() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseLimit)
+	defer cancel()
+	_ = l.call(ctx, "releasing the host", "release_hold")
+}

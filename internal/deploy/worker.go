@@ -1,0 +1,178 @@
+package deploy
+
+import (
+	"context"
+	"time"
+
+	"github.com/sourcegraph/conc/panics"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/script"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+)
+
+// Worker does the job of one node. One goroutine uses it at a time; only the copy of [Worker.CopyAhead] runs beside that, with
+// the connection and the log.
+type Worker struct {
+	*profile.Work
+	job   job.Job
+	tools *Tools
+	// system is nil if the job has no NixOS system. Its plan then has none of the system's phases.
+	system   *nixos.System
+	profiles script.Profiles
+	steps    *stepper
+	secrets  *secrets
+	supply   *supply
+	lock     *lock
+	entry    entry
+}
+
+// New prepares the job of a node. built, if not nil, is its system on a build host.
+func New(j job.Job, s *session.Session, t *Tools, built *Elsewhere, send func(report.Record)) *Worker {
+	work := &profile.Work{Record: record.New(j), Session: s, ID: nixos.NewID(), Log: &report.Log{Node: j.Node.Name, Warnings: s.Warnings(), Send: send}}
+	w := &Worker{Work: work, tools: t, profiles: script.Profiles{Work: work}, supply: &supply{Work: work, tools: t, built: built}, lock: &lock{Work: work}}
+	w.equip(j)
+	return w
+}
+
+// equip makes the parts that depend on the job.
+func (w *Worker) equip(j job.Job) {
+	w.job, w.system, w.Login = j, nil, w.profiles.TestLogin
+	if !j.Node.NoSystem {
+		w.system = &nixos.System{Work: w.Work}
+		w.Login = w.system.TestLogin
+	}
+	w.steps, w.secrets = newStepper(w.Work, w.tools, w.lock), newSecrets(w.Work, w.tools)
+	w.Secrets, w.WhileDown = w.secrets, w.steps.whileDown
+}
+
+// Next is the phase to take now, or [job.Done].
+func (w *Worker) Next() job.Phase {
+	next := job.Done
+	w.contain(func() { next = w.Record.Next() })
+	return next
+}
+
+// take runs a phase if it is the next one, once for each of its steps or profiles.
+func (w *Worker) take(ctx context.Context, gates Gates, kind job.Phase, act func(context.Context)) {
+	for phase := w.Next(); phase.Rank == kind.Rank; phase = w.Next() {
+		if stop := gates.Before(phase); stop != "" {
+			w.contain(func() {
+				w.Add(record.Began{Phase: phase})
+				w.Add(record.Halted(stop))
+			})
+		} else if w.prepare(ctx, phase) {
+			w.run(ctx, phase, act)
+		}
+		if phase.Writes != job.Nothing {
+			w.Publish()
+		}
+		gates.After(phase)
+	}
+}
+
+// prepare announces a phase, and reports whether it still has to run. A copy may have been made ahead of the node's turn. Before
+// any other write, a probe that is too old is repeated, which can change the plan.
+func (w *Worker) prepare(ctx context.Context, phase job.Phase) bool {
+	w.Log.Begins(phase.Name, phase.Step)
+	switch {
+	case phase.Writes == job.Nothing:
+		return true
+	case phase == job.Copy && w.supply.takeEarlyCopy():
+		return false
+	case !w.probesFirst():
+		return true
+	}
+	w.probeAgain(ctx)
+	w.Publish()
+	if w.Next() != phase {
+		return false
+	}
+	w.Log.Begins(phase.Name, phase.Step)
+	return true
+}
+
+// longSupply is the time of a copy beside which one more probe doesn't matter.
+const longSupply = 10 * time.Second
+
+// run runs one phase, with the lock if it needs that, and rolls back if its failure calls for that.
+func (w *Worker) run(ctx context.Context, phase job.Phase, act func(context.Context)) {
+	began, supplied := time.Now(), w.SuppliesAgain()
+	w.Add(record.Began{Phase: phase})
+	w.contain(func() {
+		w.lock.around(ctx, phase, act)
+		w.rollBack(ctx)
+	})
+	ended := w.Ended(began)
+	switch {
+	case phase == job.Probe:
+		w.entry.postpone(ended)
+	case supplied != w.SuppliesAgain(), phase != job.Wait && w.Plan().Preceded: // nothing has happened, and the phase comes again
+	default:
+		ended.Output = w.steps.takePrinted()
+		w.EndPhase(ended)
+	}
+	// The probe has shown whose work we replace, and a colleague can deploy during a long copy or build.
+	lastSupply := phase == job.Build || (phase == job.Copy && !w.job.BuildsOnHost)
+	if lastSupply && w.job.Source != nil {
+		w.entry.overtaken = ended.Seconds > longSupply.Seconds()
+	}
+}
+
+// rollBack rolls the host back if the phase has ended in a failure that calls for that. An interrupt doesn't stop it.
+func (w *Worker) rollBack(ctx context.Context) {
+	way := w.WayBack()
+	if way.Stays() {
+		return
+	}
+	w.diagnose(ctx) // afterwards the units have not failed any more
+	patient, why := context.WithoutCancel(ctx), w.End().Reason
+	for _, old := range way.Profiles {
+		w.Log.Doing(w.Phase().Name, "rolling back the profile "+old.Name+": "+why)
+		w.profiles.Return(patient, old)
+	}
+	switch {
+	case way.Secrets:
+		w.Add(record.SecretsRejected{})
+	case way.System == "":
+		w.Add(record.ProfilesReturned{})
+	default:
+		w.Log.Doing(w.Phase().Name, "rolling back to the old system: "+why)
+		w.secrets.goBack(patient, way.System)
+		w.system.RollBack(patient, why)
+	}
+}
+
+// Skip ends a node that never begins. Its result says nothing of a host that was probed ahead of its turn.
+func (w *Worker) Skip(why record.Event) {
+	w.Forget(w.job)
+	w.Add(why)
+}
+
+// Publish lets the last probe count, and sends out the records of the phases that have ended. Where nodes take a phase side by side,
+// call it in list order, which decides who gets a machine that two nodes lead to.
+func (w *Worker) Publish() {
+	w.contain(func() { w.admit(true) })
+	w.Flush()
+}
+
+// contain keeps a panic with its node.
+func (w *Worker) contain(work func()) {
+	if caught := panics.Try(work); caught != nil {
+		w.Add(record.Panicked(caught.String()))
+	}
+}
+
+func (w *Worker) judge(call advice.Call) (result report.Result) {
+	if caught := panics.Try(func() { result = record.Judge(w.Record, call) }); caught != nil {
+		w.Skip(record.Panicked(caught.String()))
+		result = record.Judge(w.Record, call)
+	}
+	result.Time = time.Now()
+	return result
+}
