@@ -299,6 +299,15 @@ var byVerdict = map[verdict.Verdict][]command{
 	verdict.Unknown:          {status, again},
 }
 
+// Reason returns the reason of a failure, below a line that names its cause if that is known.
+func Reason(d verdict.Decision) string {
+	headline := byCause[d.Cause.Kind].headline
+	if headline == "" {
+		return d.Reason
+	}
+	return strings.ReplaceAll(headline, "SUBJECT", d.Cause.Subject) + "\n" + d.Reason
+}
+
 // For returns the advice for a case.
 func For(c Case) Advice {
 	if c.Verdict == verdict.Switched && c.State.Runs == verdict.None {
@@ -327,15 +336,12 @@ func For(c Case) Advice {
 		r = row{next: c.State.Say(changedLogin), commands: []command{again}}
 	}
 	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject).Replace
-	a := Advice{Reason: c.Reason, Meaning: cmp.Or(c.State.Say(meanings[c.Cause.Kind]), general.Meaning), Next: cmp.Or(fill(r.next), general.Next)}
+	a := Advice{Reason: Reason(c.Decision), Meaning: cmp.Or(c.State.Say(meanings[c.Cause.Kind]), general.Meaning), Next: cmp.Or(fill(r.next), general.Next)}
 	switch { // in these cases the reason already has the rest of the verdict's meaning
 	case strings.HasPrefix(c.Reason, LeftRunning):
 		a.Meaning = "The switch may still succeed or fail on the host."
 	case c.Verdict == verdict.RolledBack:
 		a.Meaning = "The host rolled back to its old system by itself."
-	}
-	if r.headline != "" {
-		a.Reason = fill(r.headline) + "\n" + a.Reason
 	}
 	if c.Log != "" && c.Verdict != verdict.Degraded && c.Cause.Kind != cause.UnitsSentBack { // there the units' journals say more
 		a.Reason += report.HostLog + c.Log
