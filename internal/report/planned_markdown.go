@@ -23,7 +23,10 @@ func (v *planView) markdown() string {
 			label := strings.TrimLeft(r.label, " ")
 			nesting := r.label[:len(r.label)-len(label)]
 			text := prose(r.sentence())
-			if r.laidOut {
+			switch {
+			case r.laidOut && strings.Contains(r.text, "deploy-ssh "): // a command to paste
+				text = code(Printable(r.text))
+			case r.laidOut:
 				text = prose(strings.Join(strings.Fields(r.text), " "))
 			}
 			fmt.Fprintf(&body, "%s- **%s** %s\n", nesting, prose(label), text)

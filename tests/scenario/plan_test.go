@@ -191,6 +191,7 @@ func (w *planner) diffs(t *testing.T) {
 	onTerminal := func(env string) string {
 		return w.sh(t, w.r.Deployer, "cd "+rigworld.Flake+"; TERM=dumb "+env+" script -qec 'stty cols 80 rows 24; deploy-ssh plan .#two' /dev/null")
 	}
+	markup := strings.NewReplacer("`", "", "</code>", "")
 	piped := w.call(t, "plan .#two -v --out /root/two.plan", verdict.ExitGood)
 	for _, tt := range []struct {
 		name, text    string
@@ -202,7 +203,7 @@ func (w *planner) diffs(t *testing.T) {
 		{"a plan file", w.sh(t, w.r.Deployer, "cat /root/two.plan"), []string{`"name": "app.conf"`}, lines},
 		{"JSON", w.call(t, "plan .#two --json", verdict.ExitGood).Stdout, []string{`"name":"app.conf"`}, lines},
 		{"JSON with diffs", w.call(t, "plan .#two --json --diff", verdict.ExitGood).Stdout, lines, nil},
-		{"Markdown with diffs", w.call(t, "plan .#two --markdown --diff", verdict.ExitGood).Stdout, slices.Concat(names, lines, []string{"```diff"}), nil},
+		{"Markdown with diffs", markup.Replace(w.call(t, "plan .#two --markdown --diff", verdict.ExitGood).Stdout), slices.Concat(names, lines, []string{"<details>"}), nil},
 	} {
 		has(t, tt.text, tt.words...)
 		for _, word := range append(tt.absent, "hunter-one", "hunter-two", "+hunter-put") {
