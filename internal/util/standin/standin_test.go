@@ -63,12 +63,12 @@ func TestAccounts(t *testing.T) {
 
 func TestFiles(t *testing.T) {
 	tooltest.Linux(t, "the stand-ins are compared with GNU's tools")
-	script := `echo text >-file; chmod 2640 ./-file; ln -s ./-file link
+	script := `echo text >-file; chmod 1640 ./-file; ln -s ./-file link
 stat -c ',%U,%u,:,%G,%g,:%a' ./-file; stat -c %s link; stat -L --printf 'size %s\0mode %04a\0' -- link; stat -c %F .
 stat -L -c %s -- -file; stat -L -c %s -- missing 2>&1 | sed 's/.*: //'; sha256sum <link`
 	elsewhere := strings.Replace(Files, "/proc/self", "/nowhere", 1)
 	got, want := run(t, only(t, "perl", "shasum", "chmod", "ln", "sed"), elsewhere+script), run(t, os.Getenv("PATH"), Files+script)
-	if got != want || !strings.Contains(got, "mode 2640") {
+	if got != want || !strings.Contains(got, "mode 1640") {
 		t.Errorf("printed %q, and GNU's tools %q", got, want)
 	}
 }
