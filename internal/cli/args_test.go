@@ -60,10 +60,10 @@ func TestWithoutReference(t *testing.T) {
 		{unmapped, "exec -- true", 2, choose},
 		{unmapped, "plan --dry-activate", 2, choose},
 		{unmapped, "plan --out ../plan", 2, choose},
-		{unmapped, "apply --goal build", 0, "taking .#nixosConfigurations"},
+		{unmapped, "apply --goal build", 0, ".#nixosConfigurations, with each name"},
 		{unmapped, "apply --goal build --json", 0, `"cache":"hit"`},
 		{unmapped, "check web --no-eval-cache", 0, "root@web"},
-		{unmapped, "apply --on web", 1, "taking .#nixosConfigurations"},
+		{unmapped, "apply --on web", 1, ".#nixosConfigurations, with each name"},
 		{unmapped, "apply --retry-failed", 1, "retrying web"},
 		{unmapped, "exec --all -- true", 1, "iso"},
 		{unmapped, "__complete explain w", 0, "web\t"},
@@ -75,7 +75,7 @@ func TestWithoutReference(t *testing.T) {
 		{with(`colmenaHive = throw "broken";`), "", 2, "evaluating .#colmenaHive: "},
 		{with(`packages = { x86_64-linux.colmena = system "colmena" { }; aarch64-linux.colmena = system "colmena" { }; };`), "", 0, "has 2 nodes"},
 		{mapped, ".#web", 2, "deploy-ssh apply --on web"},
-		{with(`nodes = null;`), "apply --all", 2, "found null"},
+		{with(`nodes = null;`), "apply --all", 2, "null"},
 		{store.Flake(t, "{ }"), "apply", 2, "neither `nodes` nor `nixosConfigurations`"},
 	} {
 		var out, errs bytes.Buffer

@@ -13,8 +13,12 @@ import (
 type namedSettings map[string]setting[any]
 
 func (s namedSettings) rows(prefix string, row func(name, value, origin string)) {
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		row(prefix+or(documentedNames[name], name), or(fmt.Sprint(s[name].Value), "none"), s[name].Origin)
+	shown := namedSettings{}
+	for name, value := range s {
+		shown[or(documentedNames[name], name)] = value
+	}
+	for _, name := range slices.Sorted(maps.Keys(shown)) {
+		row(prefix+name, or(fmt.Sprint(shown[name].Value), "none"), shown[name].Origin)
 	}
 }
 

@@ -43,7 +43,7 @@ func asksFirst(t *testing.T, w scenario.World, web1 *rig.Host) {
 	has(t, ask("apply .#slow", "echo y; "+asked+"echo", verdict.ExitFailed), "1 host to update", "Deploy web1? [y/N]", "cancelled")
 	has(t, ask("apply .#slow", asked+`printf 'y\004\004'`, verdict.ExitFailed), "cancelled")
 	has(t, ask("apply .#slow", asked+`printf '\003'; await 'grep -q interrupted /root/screen' >&2`, verdict.ExitInterrupted), "no host was changed")
-	if screen := sh("echo y | setsid -w "+w.Program+" apply .#slow --ask", verdict.ExitUsage); !strings.Contains(screen, "no terminal") || strings.Contains(screen, "evaluating") {
+	if screen := sh("echo y | setsid -w "+w.Program+" apply .#slow --ask -v", verdict.ExitUsage); !strings.Contains(screen, "no terminal") || strings.Contains(screen, "evaluating") {
 		t.Errorf("without a terminal:\n%s", screen)
 	}
 	has(t, sh("DEPLOY_SSH_ASK=1 setsid -w "+w.Program+" apply .#slow", verdict.ExitUsage), "DEPLOY_SSH_ASK", "--yes")

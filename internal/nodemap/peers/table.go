@@ -60,7 +60,7 @@ var table = []Row{
 
 	{Kind: SecretField, Tools: colmena, In: "keys.NAME", Theirs: "keyFile", Ours: "file", Note: "a path on this machine as a string, because a Nix path would be copied to the store, where all users can read it; for an encrypted file, use age"},
 	{Kind: SecretField, Tools: colmena, In: "keys.NAME", Theirs: "keyCommand", Ours: "command"},
-	{Kind: SecretField, Tools: colmena, In: "keys.NAME", Theirs: "text", Ours: "age", Note: "text in a flake ends up in the Nix store, where all users can read it; `deploy-ssh secrets edit FILE.age` encrypts it"},
+	{Kind: SecretField, Tools: colmena, In: "keys.NAME", Theirs: "text", Ours: "age", Note: "a text in a flake is in the Nix store, where all users can read it; `deploy-ssh secrets edit FILE.age` encrypts it"},
 	{Kind: SecretField, Tools: colmenaKind, In: "keys.NAME", Theirs: "permissions", Ours: "mode", Note: "the default is 0400"},
 	{Kind: SecretField, Tools: colmenaWire, In: "keys.NAME", Theirs: "user", Ours: "owner"},
 	{Kind: SecretField, Tools: colmenaWire, In: "keys.NAME", Theirs: "group", Ours: "group", Shared: true},
