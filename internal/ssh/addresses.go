@@ -21,27 +21,27 @@ const headStart = time.Second
 
 // prepareFallbacks gives each further address a configuration of its own, since a client configuration can have
 // another port or jump host for it.
-func (id *Identity) prepareFallbacks(ctx context.Context) error {
-	if len(id.Settings.Fallbacks) > 0 && hasOption(id.Settings, "HostName") && !strings.Contains(optionValue(id.Settings, "HostName"), "%h") {
+func (cfg configurer) prepareFallbacks(ctx context.Context) error {
+	if len(cfg.Settings.Fallbacks) > 0 && hasOption(cfg.Settings, "HostName") && !strings.Contains(optionValue(cfg.Settings, "HostName"), "%h") {
 		return &SettingsError{[]Problem{{Field: "options", Index: -1, Text: "HostName would send all fallbackHosts to the same address; write that address as the node's host"}}}
 	}
-	for _, host := range id.Settings.Fallbacks {
-		s := id.Settings
+	for _, host := range cfg.Settings.Fallbacks {
+		s := cfg.Settings
 		s.Host, s.Fallbacks = host, nil
-		other, err := id.client.Prepare(ctx, id.Name, s)
+		other, err := cfg.client.Prepare(ctx, cfg.Name, s)
 		if err != nil {
 			return err
 		}
-		other.first, id.Fallbacks = id, append(id.Fallbacks, other)
-		id.Weakened, id.Notes = union(id.Weakened, other.Weakened), union(id.Notes, other.Notes)
+		other.first, cfg.Fallbacks = cfg.Identity, append(cfg.Fallbacks, other)
+		cfg.Weakened, cfg.Notes = union(cfg.Weakened, other.Weakened), union(cfg.Notes, other.Notes)
 	}
-	return errors.Join(id.shareRevoked(ctx), id.shareStrictness(ctx))
+	return errors.Join(cfg.revokedKeys().shareRevoked(ctx), cfg.keys().shareStrictness(ctx))
 }
 
 // shareStrictness allows no first key at any address of a node if the user's ssh is strict at one. Whoever blocks that
 // address would choose the other.
-func (id *Identity) shareStrictness(ctx context.Context) error {
-	all := id.addresses()
+func (kc keyChecker) shareStrictness(ctx context.Context) error {
+	all := kc.addresses()
 	strict := slices.IndexFunc(all, func(at *Identity) bool { return !at.Pinned && at.checked[0].strictBy() != "" })
 	if strict < 0 {
 		return nil
@@ -49,7 +49,7 @@ func (id *Identity) shareStrictness(ctx context.Context) error {
 	for _, at := range all {
 		if h := at.checked[0]; h.known() == nil && h.strictBy() == "" {
 			h.noFirst = all[strict].checked[0].strictBy() + " for " + all[strict].Settings.Host
-			if err := errors.Join(at.writeConfig(ctx), at.askAgain(ctx)); err != nil {
+			if err := errors.Join(at.config().writeConfig(ctx), at.config().askAgain(ctx)); err != nil {
 				return err
 			}
 		}
@@ -97,13 +97,13 @@ func (c *Connection) openAny(ctx context.Context, urgent bool) error {
 			all = append(all, &attempt{at: at})
 		}
 	}
-	key, err := c.identity.oneKey(ctx)
+	key, err := c.identity.keys().oneKey(ctx)
 	if err != nil {
 		return err
 	}
 	login := func(ctx context.Context, at *Identity) (*Connection, error) { return c.loginAt(ctx, at, key, urgent) }
 	var won *attempt
-	if len(key) > 0 || !slices.ContainsFunc(c.identity.addresses(), (*Identity).takesFirstKey) {
+	if len(key) > 0 || !slices.ContainsFunc(c.identity.addresses(), func(at *Identity) bool { return at.keys().takesFirstKey() }) {
 		won = race(ctx, all, login)
 	} else if won, err = firstContact(ctx, all); err != nil {
 		return err
@@ -117,7 +117,7 @@ func (c *Connection) openAny(ctx context.Context, urgent bool) error {
 	if len(key) > 0 { // the node's key is saved, if only for another address
 		onTheWay = onTheWay[1:]
 	}
-	c.Notes = union(c.Notes, won.at.keepFirstKeys(ctx, onTheWay))
+	c.Notes = union(c.Notes, won.at.keys().keepFirstKeys(ctx, onTheWay))
 	// Sessions and Nix know one socket, whichever address is behind it.
 	if err := os.Rename(won.connection.controlPath, c.controlPath); err != nil {
 		won.connection.Close()
@@ -132,14 +132,14 @@ func (c *Connection) openAny(ctx context.Context, urgent bool) error {
 
 // loginAt makes a connection like c to one address, which must show the node's key if one is known.
 func (c *Connection) loginAt(ctx context.Context, at *Identity, key savedKeys, urgent bool) (*Connection, error) {
-	one, err := at.apart(c.options...)
+	one, err := at.dialer().apart(c.options...)
 	if err != nil {
 		return nil, err
 	}
 	if len(key) > 0 {
 		one.key = key.at(at)
 		var file string
-		file, err = (&RunDir{Path: one.dir}).Write("known", at.knownFile(one.key.entries(), "*", nil, true))
+		file, err = (&RunDir{Path: one.dir}).Write("known", at.keys().knownFile(one.key.entries(), "*", nil, true))
 		// On the command line, because jump hosts must not get these.
 		one.options = append(one.options, "-o", "StrictHostKeyChecking=yes", "-o", "UserKnownHostsFile="+file, "-o", "GlobalKnownHostsFile=/dev/null")
 	}
@@ -189,11 +189,11 @@ func race(ctx context.Context, all []*attempt, login func(context.Context, *Iden
 	return nil
 }
 
-func (a *attempt) sawKey() bool { return a.at.sawKey() }
+func (a *attempt) sawKey() bool { return a.at.witness().sawKey() }
 
 // sawKey reports whether the node's host has shown a key since ssh last began to connect.
-func (id *Identity) sawKey() bool {
-	return slices.ContainsFunc(id.shown(), func(s hostkeys.Shown) bool { return s.Node })
+func (w witness) sawKey() bool {
+	return slices.ContainsFunc(w.shown(), func(s hostkeys.Shown) bool { return s.Node })
 }
 
 // failure is how the attempt failed.

@@ -18,27 +18,27 @@ import (
 
 // whyUnreachable reads ssh's first sentence about a connection on which the node has shown no key. The subject comes
 // from the configuration, never from the message.
-func (id *Identity) whyUnreachable(m messages) cause.Cause {
+func (w witness) whyUnreachable(m messages) cause.Cause {
 	switch {
-	case id.sawKey() && m.silence():
+	case w.sawKey() && m.silence():
 		return cause.Cause{Kind: cause.LoginHeld}
-	case id.sawKey() && !m.disagree():
+	case w.sawKey() && !m.disagree():
 		return cause.Cause{Kind: cause.LoginEnded}
-	case len(m.known) == 0 || id.sawKey():
+	case len(m.known) == 0 || w.sawKey():
 		return cause.Cause{}
 	}
-	first, name, proxy := m.known[0], id.Effective.Get("hostname"), id.Effective.Get("proxycommand")
+	first, name, proxy := m.known[0], w.Effective.Get("hostname"), w.Effective.Get("proxycommand")
 	unresolved, unconnected := strings.HasPrefix(first, "ssh: Could not resolve "), strings.HasPrefix(first, "ssh: connect to host ")
-	address := name + " port " + id.Effective.Get("port")
+	address := name + " port " + w.Effective.Get("port")
 	switch {
 	case strings.HasPrefix(first, "Unable to negotiate "):
 		return cause.Cause{Kind: cause.NoAlgorithm}
-	case id.seesKeys() && turnedAway.MatchString(first):
+	case w.seesKeys() && turnedAway.MatchString(first):
 		return cause.Cause{Kind: cause.TurnedAway, Subject: address}
-	case len(id.shown()) > 0, !unresolved && !unconnected && first != "Connection timed out during banner exchange":
+	case len(w.shown()) > 0, !unresolved && !unconnected && first != "Connection timed out during banner exchange":
 		return cause.Cause{}
-	case len(id.Hops) > 0: // this machine connects only to the first one
-		return cause.Cause{Kind: cause.JumpDown, Subject: id.Hops[0].Host}
+	case len(w.Hops) > 0: // this machine connects only to the first one
+		return cause.Cause{Kind: cause.JumpDown, Subject: w.Hops[0].Host}
 	case proxy != "" && proxy != "none":
 		return cause.Cause{}
 	case unresolved:
@@ -56,22 +56,22 @@ var turnedAway = regexp.MustCompile(`^(?:kex_exchange_identification: |Connectio
 var denied = regexp.MustCompile(`(?m)([\w.+-]+@[\w.:%][\w.:%-]*): Permission denied \(([a-z0-9@.,-]*)\)\.\r?$`)
 
 // whyRefused finds the cause of a refused login.
-func (id *Identity) whyRefused(ctx context.Context, m messages) cause.Cause {
+func (w witness) whyRefused(ctx context.Context, m messages) cause.Cause {
 	// The node's ssh outlives that of a jump host, and then misses the connection.
-	if len(id.Hops) > 0 && !id.sawKey() && turnedAway.MatchString(m.last) {
-		hop := id.Hops[min(max(len(id.shown()), 1), len(id.Hops))-1]
-		if locked := id.lockedAt(ctx, hop); locked.Kind != 0 {
+	if len(w.Hops) > 0 && !w.sawKey() && turnedAway.MatchString(m.last) {
+		hop := w.Hops[min(max(len(w.shown()), 1), len(w.Hops))-1]
+		if locked := w.lockedAt(ctx, hop); locked.Kind != 0 {
 			return cause.Cause{Kind: cause.JumpKeyLocked, Subject: locked.Subject}
 		}
 		return cause.Cause{Kind: cause.JumpRefuses, Subject: hop.Host}
 	}
-	return id.client.whyRefused(ctx, id.Effective, m)
+	return w.client.whyRefused(ctx, w.Effective, m)
 }
 
 // lockedAt finds a locked key among those for a jump host.
-func (id *Identity) lockedAt(ctx context.Context, hop Hop) cause.Cause {
-	e, _ := id.client.ask(ctx, append([]string{"-F", id.file("config")}, hop.args()...)...) // without an answer no key is known
-	return id.client.lockedKey(ctx, e)
+func (w witness) lockedAt(ctx context.Context, hop Hop) cause.Cause {
+	e, _ := w.client.ask(ctx, append([]string{"-F", w.file("config")}, hop.args()...)...) // without an answer no key is known
+	return w.client.lockedKey(ctx, e)
 }
 
 // whyRefused reads the messages of an ssh with this configuration, and the key files that it names.

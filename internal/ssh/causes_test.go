@@ -26,7 +26,7 @@ func TestWhyUnreachable(t *testing.T) {
 		{words: "hello"},
 	} {
 		id := Identity{Hops: tt.hops, Effective: Effective{"hostname": {"db"}, "port": {"22"}, "proxycommand": {tt.proxy}}}
-		if got := id.whyUnreachable(readMessages(tt.words)); got != tt.want {
+		if got := id.witness().whyUnreachable(readMessages(tt.words)); got != tt.want {
 			t.Errorf("%+v: got %v", tt, got)
 		}
 	}

@@ -47,7 +47,7 @@ type choice struct {
 	vetoes []hostkeys.Entry
 	// disputed are keys of ours that a file of the user or an administrator contradicts. They never count.
 	disputed []hostkeys.Entry
-	// unsafe are keys that only a file of ours has to which others can write. They stop the connection, see [Identity.refuseUnsafe].
+	// unsafe are keys that only a file of ours has to which others can write. They stop the connection, see [keyChecker.refuseUnsafe].
 	unsafe []hostkeys.Entry
 	// confirming are all entries of the other files, under any name and also without the port.
 	confirming []hostkeys.Entry

@@ -60,10 +60,10 @@ const riderHost = "deploy-ssh-node"
 
 // Connect opens the node's master connection.
 func (id *Identity) Connect(ctx context.Context) (*Connection, error) {
-	if err := id.refuseUnsafe(id.onAllWays(true)); err != nil {
+	if err := id.keys().refuseUnsafe(id.keys().onAllWays(true)); err != nil {
 		return nil, err
 	}
-	unprepared, err := id.prepareSaving()
+	unprepared, err := id.keys().prepareSaving()
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (id *Identity) Connect(ctx context.Context) (*Connection, error) {
 		c.Notes = append(c.Notes, unprepared)
 	}
 	if len(id.Fallbacks) == 0 {
-		c.Notes = append(c.Notes, id.keepFirstKeys(ctx, id.checked)...)
+		c.Notes = append(c.Notes, id.keys().keepFirstKeys(ctx, id.checked)...)
 	}
 	return c, nil
 }
@@ -133,7 +133,7 @@ func (c *Connection) Compressed(ctx context.Context) (*Connection, error) {
 }
 
 func (c *Connection) another(ctx context.Context, urgent bool, option string) (*Connection, error) {
-	second, err := c.identity.apart("-o", option)
+	second, err := c.identity.dialer().apart("-o", option)
 	if err != nil {
 		return nil, err
 	}
@@ -146,12 +146,12 @@ func (c *Connection) another(ctx context.Context, urgent bool, option string) (*
 }
 
 // apart prepares a connection with a directory and a socket of its own.
-func (id *Identity) apart(options ...string) (*Connection, error) {
-	dir, err := os.MkdirTemp(id.client.Dir.Path, "c")
+func (d dialer) apart(options ...string) (*Connection, error) {
+	dir, err := os.MkdirTemp(d.client.Dir.Path, "c")
 	if err != nil {
 		return nil, fmt.Errorf("preparing another connection: %w", err)
 	}
-	c := &Connection{client: id.client, identity: id, destination: id.Settings.Host, dir: dir, controlPath: filepath.Join(dir, "ctl")}
+	c := &Connection{client: d.client, identity: d.Identity, destination: d.Settings.Host, dir: dir, controlPath: filepath.Join(dir, "ctl")}
 	c.options = append([]string{"-o", "ControlPath=" + c.controlPath}, options...)
 	return c, nil
 }

@@ -25,12 +25,12 @@ func debugLog(show func(string), words io.Writer) *child.Lines {
 }
 
 // logging returns the first arguments and the standard error of an ssh whose messages go to words. Call flush when it has ended.
-func (id *Identity) logging(words io.Writer) (args []string, stderr io.Writer, flush func()) {
-	args = []string{"-F", id.file("config")}
-	trace := id.Settings.Remote.Trace
+func (d dialer) logging(words io.Writer) (args []string, stderr io.Writer, flush func()) {
+	args = []string{"-F", d.file("config")}
+	trace := d.Settings.Remote.Trace
 	if trace == nil {
 		return args, words, func() {}
 	}
-	l := debugLog(func(line string) { trace("ssh "+id.Settings.Host, line) }, words)
+	l := debugLog(func(line string) { trace("ssh "+d.Settings.Host, line) }, words)
 	return append(args, "-v"), l, l.Flush
 }

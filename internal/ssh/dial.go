@@ -22,8 +22,8 @@ var errNoLogin = errors.New("no login")
 // dial logs in once, at a time when a refusal does no harm.
 func (c *Connection) dial(ctx context.Context) error {
 	id, doing := c.identity, "connecting to "+c.destination
-	failed := id.recall(id.scouted(ctx, doing, func() *remote.Error {
-		return id.paced(ctx, doing, func() *remote.Error { return c.logIn(ctx, doing) })
+	failed := id.dialer().recall(id.dialer().scouted(ctx, doing, func() *remote.Error {
+		return id.dialer().paced(ctx, doing, func() *remote.Error { return c.logIn(ctx, doing) })
 	}))
 	if failed != nil {
 		return failed
@@ -41,17 +41,17 @@ func (c *Connection) logIn(ctx context.Context, doing string) *remote.Error {
 	failed := c.start(ctx, doing, nil, func(b *banner) error {
 		lines := b.take(heldAfter)
 		// Each login has its own link. So nobody gets one that ssh would soon give up.
-		if patience != nil && strings.Contains(strings.Join(lines, " "), "://") && c.identity.sawKey() {
+		if patience != nil && strings.Contains(strings.Join(lines, " "), "://") && c.identity.witness().sawKey() {
 			return errHeld
 		}
-		c.identity.show(lines)
+		c.identity.dialer().show(lines)
 		return nil
 	})
 	if failed != nil && patience != nil && failed.Known.Kind == cause.LoginHeld && ctx.Err() == nil {
-		node, _ := c.identity.penalties()
+		node, _ := c.identity.dialer().penalties()
 		node.add(time.Now(), authFail)
 		failed = c.start(ctx, doing, patience, func(b *banner) error {
-			c.identity.show(b.take(0))
+			c.identity.dialer().show(b.take(0))
 			return nil
 		})
 	}
@@ -73,7 +73,7 @@ func (c *Connection) start(ctx context.Context, doing string, options []string, 
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	words := &child.Tail{Limit: 64 << 10} // read only after done is closed
 	said := &banner{room: mostBanner}
-	args, stderr, flush := c.identity.logging(io.MultiWriter(words, said))
+	args, stderr, flush := c.identity.dialer().logging(io.MultiWriter(words, said))
 	login := hostkeys.Login()
 	record := hostkeys.RecordOf(c.identity.files.witness, login)
 	defer func() { _ = os.Remove(record) }()
@@ -106,7 +106,7 @@ func (c *Connection) start(ctx context.Context, doing string, options []string, 
 		case <-ctx.Done():
 			end()
 			<-done
-			failed := &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: readMessages(words.Text()).unrefused(), Cause: context.Cause(ctx), Awake: c.identity.sawKey()}
+			failed := &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: readMessages(words.Text()).unrefused(), Cause: context.Cause(ctx), Awake: c.identity.witness().sawKey()}
 			if failed.Awake {
 				failed.Known.Kind = cause.LoginHeld
 			}

@@ -35,19 +35,19 @@ type visit struct {
 // gate is the one for an identity: that of its first jump host, of its proxy's
 // command, or of the host itself.
 func (c *Client) gate(id *Identity) *gate {
-	g, _ := c.gates.LoadOrStore(id.gateway(), &gate{in: map[*visit]bool{}, changed: make(chan struct{})})
+	g, _ := c.gates.LoadOrStore(id.dialer().gateway(), &gate{in: map[*visit]bool{}, changed: make(chan struct{})})
 	return g.(*gate)
 }
 
 // gateway names what a connection to the node first connects to.
-func (id *Identity) gateway() string {
-	if len(id.Hops) > 0 {
-		return net.JoinHostPort(id.Hops[0].Host, strconv.Itoa(id.Hops[0].Port))
+func (d dialer) gateway() string {
+	if len(d.Hops) > 0 {
+		return net.JoinHostPort(d.Hops[0].Host, strconv.Itoa(d.Hops[0].Port))
 	}
-	if command := id.Effective.Get("proxycommand"); command != "" && command != "none" {
+	if command := d.Effective.Get("proxycommand"); command != "" && command != "none" {
 		return command
 	}
-	return net.JoinHostPort(id.Effective.Get("hostname"), id.Effective.Get("port"))
+	return net.JoinHostPort(d.Effective.Get("hostname"), d.Effective.Get("port"))
 }
 
 // change wakes those who wait; mu is held.

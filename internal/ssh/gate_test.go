@@ -121,7 +121,7 @@ func TestGateway(t *testing.T) {
 		{"a proxy's command", &Identity{Effective: Effective{"hostname": {"web1"}, "port": {"22"}, "proxycommand": {"tunnel %h"}}}, "tunnel %h"},
 		{"no proxy's command", &Identity{Effective: Effective{"hostname": {"::1"}, "port": {"22"}, "proxycommand": {"none"}}}, "[::1]:22"},
 	} {
-		if got := tt.id.gateway(); got != tt.want {
+		if got := tt.id.dialer().gateway(); got != tt.want {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}

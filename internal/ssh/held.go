@@ -66,7 +66,7 @@ func (b *banner) take(age time.Duration) (lines []string) {
 
 // show passes on the banner of a login that waits. That of a jump host comes only once, because each try to reach a
 // node that is down brings it again.
-func (id *Identity) show(lines []string) {
+func (d dialer) show(lines []string) {
 	if len(lines) == 0 {
 		return
 	}
@@ -74,8 +74,8 @@ func (id *Identity) show(lines []string) {
 	for _, line := range lines {
 		text += "\n  " + strconv.Quote(line)
 	}
-	if last := id.shownBanner.Swap(&text); id.Settings.Waiting != nil && (last == nil || *last != text || id.sawKey()) {
-		id.Settings.Waiting(text)
+	if last := d.shownBanner.Swap(&text); d.Settings.Waiting != nil && (last == nil || *last != text || d.witness().sawKey()) {
+		d.Settings.Waiting(text)
 	}
 }
 

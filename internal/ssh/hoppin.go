@@ -16,13 +16,13 @@ import (
 // pinHop has ssh accept only pinned keys from jump host number i, if it is the machine of a pinned node. e is how ssh
 // reads the jump host. As with a node, the operator's client configuration wins. An untrusted map can't make a
 // key count that the user doesn't know.
-func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective) error {
-	if id.Settings.OtherPins == nil || id.Settings.Untrusted {
+func (kc keyChecker) pinHop(ctx context.Context, i int, hop *checked, e Effective) error {
+	if kc.Settings.OtherPins == nil || kc.Settings.Untrusted {
 		return nil
 	}
 	var nodes []Settings
-	for other := range id.Settings.OtherPins {
-		same, err := id.isHop(ctx, other, i, hop, e)
+	for other := range kc.Settings.OtherPins {
+		same, err := kc.isHop(ctx, other, i, hop, e)
 		if err != nil {
 			return err
 		}
@@ -32,7 +32,7 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 		}
 	}
 	for _, node := range nodes {
-		if err := id.adoptRevocations(ctx, node, hop, e); err != nil {
+		if err := kc.revokedKeys().adoptRevocations(ctx, node, hop, e); err != nil {
 			return err
 		}
 	}
@@ -47,15 +47,15 @@ func (id *Identity) pinHop(ctx context.Context, i int, hop *checked, e Effective
 }
 
 // adoptRevocations notes what the settings of a node revoke, whose pin a jump host gets.
-func (id *Identity) adoptRevocations(ctx context.Context, node Settings, hop *checked, e Effective) error {
-	c := id.client
+func (rk revokedKeys) adoptRevocations(ctx context.Context, node Settings, hop *checked, e Effective) error {
+	c := rk.client
 	if node.Key != "" {
-		id.noteRevoked(c.places(c.absolute(node.Key)).All())
+		rk.noteRevoked(c.places(c.absolute(node.Key)).All())
 	}
 	unquoted := strings.NewReplacer(`"`, "", "'", "", "\t", " ")
 	for _, keyword := range []string{userFiles, globalFiles} {
 		for _, file := range c.files(Effective{keyword: {unquoted.Replace(optionValue(node, keyword))}}, keyword) {
-			id.noteRevoked([]string{c.absolute(file)})
+			rk.noteRevoked([]string{c.absolute(file)})
 		}
 	}
 	list := c.absolute(optionValue(node, "RevokedHostKeys"))
@@ -63,53 +63,53 @@ func (id *Identity) adoptRevocations(ctx context.Context, node Settings, hop *ch
 		return nil // ssh would refuse every key, also for a node that is not selected
 	}
 	// ssh takes one list for a name. Where the node's would replace another, at least the pinned and saved keys are looked up in it.
-	namesakes := slices.DeleteFunc(slices.Clone(id.Hops), func(h Hop) bool { return h.Host != hop.host })
+	namesakes := slices.DeleteFunc(slices.Clone(rk.Hops), func(h Hop) bool { return h.Host != hop.host })
 	if e.revocationList() == "" && len(namesakes) == 1 {
-		id.lendList(hop.host, list)
+		rk.lendList(hop.host, list)
 	}
 	keys := slices.Clone(hop.pin.keys)
 	for _, e := range hop.entries {
 		keys = union(keys, []string{e.Key})
 	}
 	listed, err := hostkeys.Listed(ctx, c.Local, list, keys)
-	id.revoked = addEntries(id.revoked, listed)
+	rk.revoked = addEntries(rk.revoked, listed)
 	return err
 }
 
 // holdHopPins names the pins of jump hosts that the operator's client configuration overrides, or that share a Host line with
 // saved keys. It puts the others above that configuration.
-func (id *Identity) holdHopPins(ctx context.Context) error {
-	hops := id.checked[len(id.checked)-len(id.Hops):]
+func (kc keyChecker) holdHopPins(ctx context.Context) error {
+	hops := kc.checked[len(kc.checked)-len(kc.Hops):]
 	for i, hop := range hops {
 		if hop.pin.keys != nil && slices.ContainsFunc(hops, func(other *checked) bool { return other.host == hop.host && other.pin.keys == nil }) {
-			id.Notes = append(id.Notes, fmt.Sprintf("the pin of the jump host %s is weakened by another jump host with that name and no pin", id.Hops[i]))
+			kc.Notes = append(kc.Notes, fmt.Sprintf("the pin of the jump host %s is weakened by another jump host with that name and no pin", kc.Hops[i]))
 		}
-		if hop.pin.keys == nil || id.Settings.ClientConfig == "" {
+		if hop.pin.keys == nil || kc.Settings.ClientConfig == "" {
 			continue
 		}
-		e, err := id.askHop(ctx, id.Hops[i])
+		e, err := kc.config().askHop(ctx, kc.Hops[i])
 		if err != nil {
-			return fmt.Errorf("jump host %s: %w", id.Hops[i], err)
+			return fmt.Errorf("jump host %s: %w", kc.Hops[i], err)
 		}
 		want := [][2]string{{"StrictHostKeyChecking", "true"}, {"GlobalKnownHostsFile", "/dev/null"}, {"UpdateHostKeys", "false"}}
 		if !hop.ours {
 			want = append(want, [2]string{"UserKnownHostsFile", undecided})
 		}
-		if by := overridden(e, Settings{ClientConfig: id.Settings.ClientConfig}, want); by != nil {
-			id.Notes = append(id.Notes, fmt.Sprintf("the pin of the jump host %s is weakened by %s", hop.host, strings.Join(by, ", ")))
+		if by := overridden(e, Settings{ClientConfig: kc.Settings.ClientConfig}, want); by != nil {
+			kc.Notes = append(kc.Notes, fmt.Sprintf("the pin of the jump host %s is weakened by %s", hop.host, strings.Join(by, ", ")))
 		} else {
-			hop.held = id.unchecked(id.Hops[i], e) == nil
+			hop.held = kc.unchecked(kc.Hops[i], e) == nil
 		}
 	}
 	if !slices.ContainsFunc(hops, func(hop *checked) bool { return hop.held }) {
 		return nil
 	}
-	return id.writeConfig(ctx)
+	return kc.config().writeConfig(ctx)
 }
 
 // isHop reports whether another node has the address and the port of jump host number i, and is reached from the same
 // place: two sites can share a private address. Nobody has reviewed a node that is not selected, so ssh gets none of its names or options.
-func (id *Identity) isHop(ctx context.Context, other Settings, i int, hop *checked, e Effective) (bool, error) {
+func (kc keyChecker) isHop(ctx context.Context, other Settings, i int, hop *checked, e Effective) (bool, error) {
 	addresses := addressesOf(other)
 	leads := union([]string{e.Get("hostname")}, hop.names) // DNS must not choose a name without a pin
 	// A node's own route decides whether DNS completes its name, and it can only match if it is the hop's.
@@ -120,22 +120,22 @@ func (id *Identity) isHop(ctx context.Context, other Settings, i int, hop *check
 			way[1] = "ProxyCommand=false"
 		}
 	}
-	for _, name := range union([]string{id.Hops[i].Host}, leads) {
+	for _, name := range union([]string{kc.Hops[i].Host}, leads) {
 		if !slices.ContainsFunc(addresses, func(address string) bool { return sameAddress(address, name) }) {
 			continue
 		}
 		port, _ := strconv.ParseUint(optionValue(other, "Port"), 10, 16) // without one, the client configuration decides
 		node := Hop{Host: name, Port: int(port)}
-		at, err := id.askHop(ctx, node, way...)
+		at, err := kc.config().askHop(ctx, node, way...)
 		named := at
 		if err == nil && !slices.Contains(leads, at.Get("hostname")) { // DNS may have added a domain, to avoid the pin
-			named, err = id.askHop(ctx, node, append([]string{"-o", "CanonicalDomains=none"}, way...)...)
+			named, err = kc.config().askHop(ctx, node, append([]string{"-o", "CanonicalDomains=none"}, way...)...)
 		}
 		if err != nil {
 			return false, err
 		}
 		jumps, command := route(other, at)
-		mine, theirs := lastHop(id.Hops[:i]), lastHop(jumps)
+		mine, theirs := lastHop(kc.Hops[:i]), lastHop(jumps)
 		if slices.Contains(leads, named.Get("hostname")) && at.Get("port") == e.Get("port") &&
 			sameAddress(mine.Host, theirs.Host) && cmp.Or(mine.Port, 22) == cmp.Or(theirs.Port, 22) &&
 			command == e.Get("proxycommand") {

@@ -67,13 +67,13 @@ type Identity struct {
 	revoked []hostkeys.Entry
 	// searched are the files that were searched for such entries.
 	searched []string
-	// lists are files for RevokedHostKeys by host, see [Identity.lendList].
+	// lists are files for RevokedHostKeys by host, see [revokedKeys.lendList].
 	lists map[string]string
 	// substitutes are those that the ssh at hand knows, see [substitutes].
 	substitutes [][2]string
-	// userConfigs are the answers of [Identity.userConfig], by login.
+	// userConfigs are the answers of [configurer.userConfig], by login.
 	userConfigs map[login]userConfig
-	// linked are the known_hosts files that the configuration names, see [Identity.plain].
+	// linked are the known_hosts files that the configuration names, see [configurer.plain].
 	linked []string
 }
 
@@ -102,10 +102,10 @@ func (id *Identity) Trust() string {
 	if id.Here != nil {
 		return "not needed on this machine"
 	}
-	if h := firstUnsafe(id.onAllWays(true)); h != nil {
+	if h := firstUnsafe(id.keys().onAllWays(true)); h != nil {
 		return "refused: others can write to " + h.unsafe[0].File
 	}
-	if h := id.deadlocked(); h != nil && (!h.unchecked || len(id.Fallbacks) > 0) {
+	if h := id.keys().deadlocked(); h != nil && (!h.unchecked || len(id.Fallbacks) > 0) {
 		return "disputed: " + h.disputed[0].File + " and your known hosts have different ones"
 	}
 	if len(id.Fallbacks) > 0 && !id.Pinned {
@@ -152,13 +152,13 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	}
 	id := &Identity{Name: name, Settings: s, Pinned: len(s.HostKeys) > 0, client: c, dir: dir, lists: map[string]string{}}
-	if err := id.write(ctx); err != nil {
+	if err := id.config().write(ctx); err != nil {
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	}
 	var problems []Problem
 	id.Effective, err = c.ask(ctx, "-F", id.file("config"), "-N", "--", s.Host)
 	if err != nil {
-		if problems = id.refusedOptions(ctx, err); problems == nil {
+		if problems = id.config().refusedOptions(ctx, err); problems == nil {
 			return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 		}
 	}
@@ -166,7 +166,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 		// The one keyword of which ssh refuses more on its command line than in a file:
 		// a user with characters that a shell would act on, in a ProxyCommand's %r.
 		if strings.EqualFold(optionKey(item), "User") && err == nil {
-			problems = append(problems, id.refusedOption(ctx, i)...)
+			problems = append(problems, id.config().refusedOption(ctx, i)...)
 		}
 	}
 	if s.Key != "" {
@@ -174,14 +174,14 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 			problems = append(problems, Problem{Field: "key", Text: err.Error()})
 		}
 	}
-	problems = append(problems, id.namedFiles(ctx)...)
+	problems = append(problems, id.config().namedFiles(ctx)...)
 	if len(problems) > 0 {
 		return nil, &SettingsError{problems}
 	}
 	if user := id.Effective.Get("user"); user != s.User && s.User != "" && !hasOption(s, "User") {
 		problems = append(problems, Problem{Field: "user", Text: fmt.Sprintf("%q: ssh would log in as %q", s.User, user)})
 	}
-	hopProblems, err := id.hops(ctx)
+	hopProblems, err := id.config().hops(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	}
@@ -189,12 +189,12 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	if len(problems) > 0 {
 		return nil, &SettingsError{problems}
 	}
-	if err := id.knownHosts(ctx); err != nil {
+	if err := id.keys().knownHosts(ctx); err != nil {
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	}
 	if id.Pinned {
 		id.Weakened = weakened(id.Effective, s, id.files)
-	} else if by := bypasses(id.Effective, s, id.expectedCommand()); by != nil {
+	} else if by := bypasses(id.Effective, s, id.config().expectedCommand()); by != nil {
 		id.Notes = append(id.Notes, "ssh may log in to a host with an unknown key, because of "+strings.Join(by, ", "))
 	}
 	if to := id.Effective.Get("hostname"); isSpellingOf(s.Host, to) {
@@ -206,7 +206,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 		}
 		id.Notes = append(id.Notes, fmt.Sprintf("%s leads to %s (%s, %s)", s.Host, to, by, setterOf(s, "HostName")))
 	}
-	if note, err := id.otherUser(ctx); err != nil {
+	if note, err := id.config().otherUser(ctx); err != nil {
 		return nil, fmt.Errorf("preparing the connection of %s: %w", name, err)
 	} else if note != "" {
 		id.Notes = append(id.Notes, note)
@@ -217,29 +217,29 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	if id.Effective.Get("serveraliveinterval") == "0" {
 		id.Notes = append(id.Notes, fmt.Sprintf("the keepalive is off (ServerAliveInterval 0, %s): a broken connection would never be detected", setterOf(s, "ServerAliveInterval")))
 	}
-	if err := id.prepareFallbacks(ctx); err != nil {
+	if err := id.config().prepareFallbacks(ctx); err != nil {
 		return nil, err
 	}
 	return id, nil
 }
 
 // expectedCommand is the KnownHostsCommand of a node without a pin, unless an option has set another one.
-func (id *Identity) expectedCommand() string {
-	own := id.checked[0].config.command
-	if own != "" && id.files.clientConfig != "" && id.checked[0].ours {
+func (cfg configurer) expectedCommand() string {
+	own := cfg.checked[0].config.command
+	if own != "" && cfg.files.clientConfig != "" && cfg.checked[0].ours {
 		return own // that file comes before ours, and the host's given file has what the witness would revoke
 	}
-	return witnessed(id.files.witness, true, own)
+	return witnessed(cfg.files.witness, true, own)
 }
 
 // otherUser is a note that the user's own files name another login user than the program's
 // default, which wins; empty when they don't.
-func (id *Identity) otherUser(ctx context.Context) (string, error) {
-	s := id.Settings
+func (cfg configurer) otherUser(ctx context.Context) (string, error) {
+	s := cfg.Settings
 	if !s.DefaultUser || hasOption(s, "User") {
 		return "", nil
 	}
-	config, err := id.userConfig(ctx, loginOf(s.Host, id.via(len(id.Hops)), id.Effective))
+	config, err := cfg.userConfig(ctx, loginOf(s.Host, cfg.via(len(cfg.Hops)), cfg.Effective))
 	if err != nil || config.login == "" || config.login == s.User {
 		return "", err
 	}
@@ -260,11 +260,11 @@ func setterOf(s Settings, keyword string) string {
 func (id *Identity) file(name string) string { return filepath.Join(id.dir, name) }
 
 // write writes the files of the connection.
-func (id *Identity) write(ctx context.Context) error {
-	c, s := id.client, id.Settings
-	sub := &RunDir{Path: id.dir}
+func (cfg configurer) write(ctx context.Context) error {
+	c, s := cfg.client, cfg.Settings
+	sub := &RunDir{Path: cfg.dir}
 	var err error
-	f := files{controlPath: id.file("ctl")}
+	f := files{controlPath: cfg.file("ctl")}
 	if s.Key != "" {
 		if f.key, err = c.keyFor(s.Key); err != nil {
 			return err
@@ -287,7 +287,7 @@ func (id *Identity) write(ctx context.Context) error {
 	if f.includes, err = c.includes(f.clientConfig); err != nil {
 		return err
 	}
-	if id.Pinned {
+	if cfg.Pinned {
 		if f.pin, err = sub.Write("pin", hostkeys.PinFile(s.HostKeys)); err != nil {
 			return err
 		}
@@ -299,26 +299,26 @@ func (id *Identity) write(ctx context.Context) error {
 	if f.witness, err = sub.Write("witness", hostkeys.Witness); err != nil {
 		return err
 	}
-	id.places = c.places(key)
-	id.files, id.Saved = f, id.places.Write
-	if id.substitutes, err = c.substitutes(ctx); err != nil {
+	cfg.places = c.places(key)
+	cfg.files, cfg.Saved = f, cfg.places.Write
+	if cfg.substitutes, err = c.substitutes(ctx); err != nil {
 		return err
 	}
-	return id.writeConfig(ctx)
+	return cfg.writeConfig(ctx)
 }
 
 // writeConfig writes the configuration as it is to be now.
-func (id *Identity) writeConfig(ctx context.Context) error {
-	c, s := id.client, id.Settings
+func (cfg configurer) writeConfig(ctx context.Context) error {
+	c, s := cfg.client, cfg.Settings
 	if strings.Contains(s.User, "%") && c.userExpands(ctx) {
 		s.User = strings.ReplaceAll(s.User, "%", "%%")
 	}
-	trusted, err := id.trusted()
+	trusted, err := cfg.trusted()
 	if err != nil {
 		return err
 	}
-	id.Config = config(s, id.files, trusted, c.limits())
-	_, err = (&RunDir{Path: id.dir}).Write("config", id.Config)
+	cfg.Config = config(s, cfg.files, trusted, c.limits())
+	_, err = (&RunDir{Path: cfg.dir}).Write("config", cfg.Config)
 	return err
 }
 
@@ -335,29 +335,29 @@ func (c *Client) limits() limits {
 
 // refusedOptions finds the items that ssh refuses, each with ssh's message. Nil means that err
 // has another reason.
-func (id *Identity) refusedOptions(ctx context.Context, err error) []Problem {
+func (cfg configurer) refusedOptions(ctx context.Context, err error) []Problem {
 	var failed *child.Error
 	if !errors.As(err, &failed) || failed.Cause != nil {
 		return nil
 	}
 	var problems []Problem
-	for i := range id.Settings.Options {
-		problems = append(problems, id.refusedOption(ctx, i)...)
+	for i := range cfg.Settings.Options {
+		problems = append(problems, cfg.refusedOption(ctx, i)...)
 	}
 	if len(problems) > 0 {
 		return problems
 	}
-	words := strings.ReplaceAll(failed.Stderr, id.file("client"), id.Settings.ClientConfig)
+	words := strings.ReplaceAll(failed.Stderr, cfg.file("client"), cfg.Settings.ClientConfig)
 	if strings.Contains(words, jumpLoop) {
-		return []Problem{{Field: "options", Index: -1, Text: loopText(words, id.Settings.Host)}}
+		return []Problem{{Field: "options", Index: -1, Text: loopText(words, cfg.Settings.Host)}}
 	}
-	return []Problem{{Text: "ssh refuses the configuration: " + strings.ReplaceAll(words, id.file("config"), "the generated file") + aboutMarks(words)}}
+	return []Problem{{Text: "ssh refuses the configuration: " + strings.ReplaceAll(words, cfg.file("config"), "the generated file") + aboutMarks(words)}}
 }
 
 // refusedOption asks ssh about one item alone.
-func (id *Identity) refusedOption(ctx context.Context, i int) []Problem {
-	item := id.Settings.Options[i]
-	_, err := id.client.ask(ctx, "-F", "none", "-o", item, "--", riderHost)
+func (cfg configurer) refusedOption(ctx context.Context, i int) []Problem {
+	item := cfg.Settings.Options[i]
+	_, err := cfg.client.ask(ctx, "-F", "none", "-o", item, "--", riderHost)
 	var refused *child.Error
 	if errors.As(err, &refused) && refused.Cause == nil {
 		return []Problem{{Field: "options", Index: i, Text: fmt.Sprintf("%q: ssh refuses it: %s", item, ownWords(refused.Stderr))}}
@@ -393,9 +393,9 @@ func loopText(what, host string) string {
 const maxHops = 16
 
 // hops finds the jump hosts: those of the node, and those that the first of them has itself.
-func (id *Identity) hops(ctx context.Context) ([]Problem, error) {
-	e, host := id.Effective, id.Settings.Host
-	for len(id.Hops) < maxHops {
+func (cfg configurer) hops(ctx context.Context) ([]Problem, error) {
+	e, host := cfg.Effective, cfg.Settings.Host
+	for len(cfg.Hops) < maxHops {
 		hops, err := parseJump(e.jump(host))
 		if err != nil {
 			return []Problem{{Field: "options", Index: -1, Text: err.Error()}}, nil
@@ -404,22 +404,22 @@ func (id *Identity) hops(ctx context.Context) ([]Problem, error) {
 			return nil, nil
 		}
 		for _, h := range hops {
-			if strings.EqualFold(h.Host, id.Settings.Host) {
-				return []Problem{{Field: "options", Index: -1, Text: loopText("ProxyJump "+h.String(), id.Settings.Host)}}, nil
+			if strings.EqualFold(h.Host, cfg.Settings.Host) {
+				return []Problem{{Field: "options", Index: -1, Text: loopText("ProxyJump "+h.String(), cfg.Settings.Host)}}, nil
 			}
 		}
-		id.Hops, host = append(hops, id.Hops...), hops[0].Host
+		cfg.Hops, host = append(hops, cfg.Hops...), hops[0].Host
 		// Only the first one's own configuration can still add a jump: for the others
 		// ssh gives the rest of the chain on the command line.
-		if e, err = id.askHop(ctx, hops[0]); err != nil {
+		if e, err = cfg.askHop(ctx, hops[0]); err != nil {
 			return []Problem{{Text: fmt.Sprintf("jump host %s: %s", hops[0], err)}}, nil
 		}
 	}
 	return []Problem{{Field: "options", Index: -1, Text: fmt.Sprintf("more than %d jump hosts; they may form a loop", maxHops)}}, nil
 }
 
-func (id *Identity) askHop(ctx context.Context, h Hop, more ...string) (Effective, error) {
-	return id.client.ask(ctx, slices.Concat([]string{"-F", id.file("config"), "-N"}, more, h.args())...)
+func (cfg configurer) askHop(ctx context.Context, h Hop, more ...string) (Effective, error) {
+	return cfg.client.ask(ctx, slices.Concat([]string{"-F", cfg.file("config"), "-N"}, more, h.args())...)
 }
 
 // hostPattern reports whether a host can stand in a Host line as itself.

@@ -21,7 +21,7 @@ type checked struct {
 	host, name string
 	// choice has the files and keys that count for it. A first key is saved in the first file.
 	choice
-	// given is a file of the run with entries for ssh, see [Identity.give]; may be empty. If the host is fixed, ssh reads no other.
+	// given is a file of the run with entries for ssh, see [keyChecker.give]; may be empty. If the host is fixed, ssh reads no other.
 	given string
 	fixed bool
 	// savesIn is that first file, or empty if ssh saves nothing. hashes says that it gets hashed names.
@@ -31,7 +31,7 @@ type checked struct {
 	ours bool
 	// global are the user's global files, which count beside those of an option, as for ssh.
 	global []string
-	// names are those among which DNS chooses, see [Identity.otherNames].
+	// names are those among which DNS chooses, see [configurer.otherNames].
 	names []string
 	// certifies has, for each authority, those of these names that its line covers. It counts for no other, since it may have
 	// certified another machine for that one.
@@ -99,71 +99,71 @@ const undecided = "undecided"
 
 // knownHosts finds what is known of each key on the way, and has ssh check it against all
 // files that know anything.
-func (id *Identity) knownHosts(ctx context.Context) error {
-	if id.Pinned {
-		id.KnownHosts = append(id.client.files(id.Effective, userFiles), id.client.files(id.Effective, globalFiles)...)
-		if _, err := id.view(ctx, Hop{Host: id.Settings.Host}, id.via(len(id.Hops)), id.Effective); err != nil {
+func (kc keyChecker) knownHosts(ctx context.Context) error {
+	if kc.Pinned {
+		kc.KnownHosts = append(kc.client.files(kc.Effective, userFiles), kc.client.files(kc.Effective, globalFiles)...)
+		if _, err := kc.view(ctx, Hop{Host: kc.Settings.Host}, kc.config().via(len(kc.Hops)), kc.Effective); err != nil {
 			return err
 		}
-		id.noteRevoked(id.KnownHosts)
+		kc.revokedKeys().noteRevoked(kc.KnownHosts)
 	} else {
-		node, err := id.check(ctx, Hop{Host: id.Settings.Host}, id.via(len(id.Hops)), id.Effective)
+		node, err := kc.check(ctx, Hop{Host: kc.Settings.Host}, kc.config().via(len(kc.Hops)), kc.Effective)
 		if err != nil {
 			return err
 		}
 		// Its file is its alone, and DNS may choose another name at each connection.
-		if err := id.give(node, "*", true); err != nil {
+		if err := kc.give(node, "*", true); err != nil {
 			return err
 		}
-		id.KnownHosts, id.checked = node.files, []*checked{node}
+		kc.KnownHosts, kc.checked = node.files, []*checked{node}
 	}
-	for i, h := range id.Hops {
-		e, err := id.askHop(ctx, h)
+	for i, h := range kc.Hops {
+		e, err := kc.config().askHop(ctx, h)
 		if err != nil {
 			return fmt.Errorf("jump host %s: %w", h, err)
 		}
-		hop, err := id.check(ctx, h, id.via(i), e)
+		hop, err := kc.check(ctx, h, kc.config().via(i), e)
 		if err != nil {
 			return err
 		}
-		if err := id.pinHop(ctx, i, hop, e); err != nil {
+		if err := kc.pinHop(ctx, i, hop, e); err != nil {
 			return fmt.Errorf("jump host %s: %w", h, err)
 		}
-		if err := id.give(hop, hop.name, false); err != nil { // by name: two ports of one host share their files
+		if err := kc.give(hop, hop.name, false); err != nil { // by name: two ports of one host share their files
 			return err
 		}
-		id.checked = append(id.checked, hop)
-		id.Notes = append(id.Notes, id.unchecked(h, e)...)
+		kc.checked = append(kc.checked, hop)
+		kc.Notes = append(kc.Notes, kc.unchecked(h, e)...)
 		if socket := e.Get("controlpath"); open(socket) {
-			id.Notes = append(id.Notes, fmt.Sprintf("the jump host %s is reached over a connection that is open already (ControlPath %s): its key was checked by whoever opened that", h.Host, socket))
+			kc.Notes = append(kc.Notes, fmt.Sprintf("the jump host %s is reached over a connection that is open already (ControlPath %s): its key was checked by whoever opened that", h.Host, socket))
 		}
 	}
-	if err := errors.Join(id.revoke(), id.writeConfig(ctx)); err != nil {
+	if err := errors.Join(kc.revokedKeys().revoke(), kc.config().writeConfig(ctx)); err != nil {
 		return err
 	}
-	if err := id.holdHopPins(ctx); err != nil || id.Pinned && len(id.lists) == 0 {
+	if err := kc.holdHopPins(ctx); err != nil || kc.Pinned && len(kc.lists) == 0 {
 		return err
 	}
-	return id.askAgain(ctx)
+	return kc.config().askAgain(ctx)
 }
 
 // via names the last of the first n jump hosts; empty if n is 0.
-func (id *Identity) via(n int) string { return lastHop(id.Hops[:n]).Host }
+func (cfg configurer) via(n int) string { return lastHop(cfg.Hops[:n]).Host }
 
 // askAgain notes how ssh reads the configuration after a change.
-func (id *Identity) askAgain(ctx context.Context) error {
-	effective, err := id.client.ask(ctx, "-F", id.file("config"), "-N", "--", id.Settings.Host)
+func (cfg configurer) askAgain(ctx context.Context) error {
+	effective, err := cfg.client.ask(ctx, "-F", cfg.file("config"), "-N", "--", cfg.Settings.Host)
 	if err == nil {
-		id.Effective = effective
+		cfg.Effective = effective
 	}
 	return err
 }
 
 // unchecked is the note that a jump host needs no known key, because the operator's client
 // configuration says so.
-func (id *Identity) unchecked(h Hop, e Effective) []string {
-	s := Settings{ClientConfig: id.Settings.ClientConfig} // the options are the node's alone
-	by := bypasses(e, s, hostkeys.Command(id.files.witness, false))
+func (kc keyChecker) unchecked(h Hop, e Effective) []string {
+	s := Settings{ClientConfig: kc.Settings.ClientConfig} // the options are the node's alone
+	by := bypasses(e, s, hostkeys.Command(kc.files.witness, false))
 	if e.checksNoKey() {
 		by = append(by, fmt.Sprintf("StrictHostKeyChecking no (%s)", setter(s, "StrictHostKeyChecking")))
 	}
@@ -180,24 +180,24 @@ func open(socket string) bool {
 }
 
 // trusted is what the configuration says of the keys on the way.
-func (id *Identity) trusted() (trusted, error) {
-	if id.Effective == nil {
-		nothing := saved{files: []string{id.file(undecided)}}
-		return trusted{node: nothing, rest: nothing, substitutes: id.substitutes}, nil
+func (cfg configurer) trusted() (trusted, error) {
+	if cfg.Effective == nil {
+		nothing := saved{files: []string{cfg.file(undecided)}}
+		return trusted{node: nothing, rest: nothing, substitutes: cfg.substitutes}, nil
 	}
 	var err error
 	// A Match line or DNS can give the connection a jump host that we have not seen. It has no files, so no key passes.
-	t := trusted{rest: saved{known: true}, foreseen: true, jumps: len(id.Hops) > 0, substitutes: id.substitutes}
-	t.node.held = id.Pinned && weakened(id.Effective, id.Settings, id.files) == nil
-	t.kerberos = id.Effective.Get("gssapidelegatecredentials") != ""
-	for _, host := range slices.Sorted(maps.Keys(id.lists)) {
-		list, plainErr := id.plain([]string{id.lists[host]})
+	t := trusted{rest: saved{known: true}, foreseen: true, jumps: len(cfg.Hops) > 0, substitutes: cfg.substitutes}
+	t.node.held = cfg.Pinned && weakened(cfg.Effective, cfg.Settings, cfg.files) == nil
+	t.kerberos = cfg.Effective.Get("gssapidelegatecredentials") != ""
+	for _, host := range slices.Sorted(maps.Keys(cfg.lists)) {
+		list, plainErr := cfg.plain([]string{cfg.lists[host]})
 		if plainErr != nil {
 			return t, plainErr
 		}
 		t.first = append(t.first, [2]string{host, "RevokedHostKeys " + list[0]})
 	}
-	for i, h := range id.checked {
+	for i, h := range cfg.checked {
 		if h.fixed && h.pin.keys == nil && hostPattern(h.host) { // its file has what these files say
 			t.first = append(t.first, [2]string{h.host, "GlobalKnownHostsFile /dev/null"})
 		}
@@ -205,15 +205,15 @@ func (id *Identity) trusted() (trusted, error) {
 			t.first = append(t.first, [2]string{h.host, "StrictHostKeyChecking yes"})
 		}
 		if h.global != nil && hostPattern(h.host) {
-			global, plainErr := id.plain(h.global)
+			global, plainErr := cfg.plain(h.global)
 			t.first, err = append(t.first, [2]string{h.host, "GlobalKnownHostsFile " + strings.Join(global, " ")}), errors.Join(err, plainErr)
 		}
-		files, plainErr := id.plain(h.read())
+		files, plainErr := cfg.plain(h.read())
 		err = errors.Join(err, plainErr)
 		s := saved{host: h.host, known: h.known() != nil || h.settled() || h.strictBy() != "", strict: h.strictBy() != "", files: files, command: h.config.command, held: h.held}
 		same := slices.IndexFunc(t.hops, func(other saved) bool { return other.host == h.host })
 		switch {
-		case i == 0 && !id.Pinned:
+		case i == 0 && !cfg.Pinned:
 			t.node = s
 		case !hostPattern(h.host):
 			t.rest, t.foreseen = s, false
@@ -234,14 +234,14 @@ func (id *Identity) trusted() (trusted, error) {
 }
 
 // plain returns paths of known_hosts files that can stand in a configuration.
-func (id *Identity) plain(files []string) ([]string, error) {
+func (cfg configurer) plain(files []string) ([]string, error) {
 	all := make([]string, len(files))
 	for i, file := range files {
-		if !slices.Contains(id.linked, file) {
-			id.linked = append(id.linked, file)
+		if !slices.Contains(cfg.linked, file) {
+			cfg.linked = append(cfg.linked, file)
 		}
 		var err error
-		if all[i], err = (&RunDir{Path: id.dir}).Plain(file, fmt.Sprintf("known%d", slices.Index(id.linked, file))); err != nil {
+		if all[i], err = (&RunDir{Path: cfg.dir}).Plain(file, fmt.Sprintf("known%d", slices.Index(cfg.linked, file))); err != nil {
 			return nil, err
 		}
 	}
@@ -249,40 +249,40 @@ func (id *Identity) plain(files []string) ([]string, error) {
 }
 
 // check finds the files for a host's key, and what they know. e is how ssh reads the host.
-func (id *Identity) check(ctx context.Context, to Hop, via string, e Effective) (*checked, error) {
-	c := id.client
-	v, err := id.view(ctx, to, via, e)
+func (kc keyChecker) check(ctx context.Context, to Hop, via string, e Effective) (*checked, error) {
+	c := kc.client
+	v, err := kc.view(ctx, to, via, e)
 	if err != nil {
 		return nil, err
 	}
 	h := &checked{host: to.Host, name: e.KnownAs(), hashes: e.Get("hashknownhosts") == "yes", unchecked: e.checksNoKey(), knownOnly: strictness(e) != ""}
 	h.files, h.config = c.files(e, userFiles), v.userConfig
-	if h.ours = slices.Contains(h.files, id.file(undecided)); h.ours {
+	if h.ours = slices.Contains(h.files, kc.file(undecided)); h.ours {
 		if v.strict != "" {
 			h.files = slices.Concat(v.userFiles, v.globalFiles)
 		} else {
-			h.files = id.together(v.userFiles, v.globalFiles)
+			h.files = kc.together(v.userFiles, v.globalFiles)
 		}
 		h.names = v.names // we can add no file to those of an option, and so no key of another name
-	} else if c.files(e, globalFiles) == nil && (to.Host != id.Settings.Host || !hasOption(id.Settings, globalFiles)) {
+	} else if c.files(e, globalFiles) == nil && (to.Host != kc.Settings.Host || !hasOption(kc.Settings, globalFiles)) {
 		h.global = present(v.namedGlobal)
 	}
 	if len(h.files) > 0 {
 		h.savesIn = h.files[0]
 	}
 	h.files = union(nil, slices.Concat(h.files, h.global, c.files(e, globalFiles)))
-	id.noteRevoked(h.files)
-	if err := id.findKnown(ctx, h, e); err != nil {
+	kc.revokedKeys().noteRevoked(h.files)
+	if err := kc.findKnown(ctx, h, e); err != nil {
 		return nil, err
 	}
 	if h.known() == nil {
 		h.noFirst = v.strictElsewhere
 	}
-	return h, id.misread(ctx, h)
+	return h, kc.misread(ctx, h)
 }
 
 // findKnown looks for a key of the host in its files, under its name or else under one of the others.
-func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err error) {
+func (kc keyChecker) findKnown(ctx context.Context, h *checked, e Effective) (err error) {
 	var candidates []string
 	for _, other := range h.names {
 		candidates = append(candidates, e.knownAs(other))
@@ -290,12 +290,12 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err
 	names := union([]string{h.name}, candidates)
 	files := slices.Clone(h.files)
 	if h.ours && h.config.strict != "" {
-		files = union(files, id.ownFiles())
+		files = union(files, kc.ownFiles())
 	}
 	var sources []source
 	for i, file := range files {
-		s := source{path: file, keeper: id.keeperOf(h, file), onlyVetoes: i >= len(h.files)}
-		if err := id.client.fill(ctx, &s, names); err != nil {
+		s := source{path: file, keeper: kc.keeperOf(h, file), onlyVetoes: i >= len(h.files)}
+		if err := kc.client.fill(ctx, &s, names); err != nil {
 			return err
 		}
 		sources = append(sources, s)
@@ -308,22 +308,22 @@ func (id *Identity) findKnown(ctx context.Context, h *checked, e Effective) (err
 	if err != nil || !h.ours || h.unchecked {
 		return err
 	}
-	h.unsafe, err = id.unsafeKeys(ctx, h, names)
+	h.unsafe, err = kc.unsafeKeys(ctx, h, names)
 	return err
 }
 
 // ownFiles are those in which deploy-ssh has saved keys, or will.
-func (id *Identity) ownFiles() []string { return append([]string{id.places.Write}, id.places.Read...) }
+func (kc keyChecker) ownFiles() []string { return append([]string{kc.places.Write}, kc.places.Read...) }
 
-func (id *Identity) keeperOf(h *checked, file string) keeper {
+func (kc keyChecker) keeperOf(h *checked, file string) keeper {
 	switch {
 	case !h.ours:
 		return byAdmin
 	case hostkeys.Exposed(file):
 		return byOthers
-	case slices.Contains(id.ownFiles(), file):
+	case slices.Contains(kc.ownFiles(), file):
 		return byUs
-	case slices.Contains(h.config.userFiles, file) || file == id.client.home("~/.ssh/known_hosts"):
+	case slices.Contains(h.config.userFiles, file) || file == kc.client.home("~/.ssh/known_hosts"):
 		return byUser
 	}
 	return byAdmin
@@ -331,16 +331,16 @@ func (id *Identity) keeperOf(h *checked, file string) keeper {
 
 // give writes the host's entries for ssh, under a name or a pattern. A host with a saved key gets no other file. Others can
 // add to those during the run, and ssh takes a key from them that is saved without the port if the host wraps it in any certificate.
-func (id *Identity) give(h *checked, name string, node bool) (err error) {
-	if text := id.knownFile(h.entries, name, h.certifies, node); h.ours && (h.fixed || text != "") {
-		h.given, err = (&RunDir{Path: id.dir}).Write(fmt.Sprint("given", len(id.checked)), text)
+func (kc keyChecker) give(h *checked, name string, node bool) (err error) {
+	if text := kc.knownFile(h.entries, name, h.certifies, node); h.ours && (h.fixed || text != "") {
+		h.given, err = (&RunDir{Path: kc.dir}).Write(fmt.Sprint("given", len(kc.checked)), text)
 	}
 	return err
 }
 
 // knownFile is a known_hosts file with the entries, and with the revocations: the user's own command can take the place
 // of the witness, which names those. An entry gets name, unless only has others for it.
-func (id *Identity) knownFile(entries []hostkeys.Entry, name string, only map[hostkeys.Entry][]string, node bool) string {
+func (kc keyChecker) knownFile(entries []hostkeys.Entry, name string, only map[hostkeys.Entry][]string, node bool) string {
 	var lines strings.Builder
 	for _, e := range entries {
 		names, limited := only[e]
@@ -351,30 +351,30 @@ func (id *Identity) knownFile(entries []hostkeys.Entry, name string, only map[ho
 			lines.WriteString(e.For(name))
 		}
 	}
-	return id.revocations(node) + lines.String()
+	return kc.revokedKeys().revocations(node) + lines.String()
 }
 
 // entriesOf returns what counts for a host now, under a name.
-func (id *Identity) entriesOf(ctx context.Context, h *checked, name string) ([]hostkeys.Entry, error) {
+func (kc keyChecker) entriesOf(ctx context.Context, h *checked, name string) ([]hostkeys.Entry, error) {
 	if h.fixed {
 		return slices.Clone(h.entries), nil
 	}
-	entries, err := id.client.lookUp(ctx, h.files, name)
+	entries, err := kc.client.lookUp(ctx, h.files, name)
 	return addEntries(entries, h.entries), err
 }
 
 // together orders the files for a host's key: the one that a first key goes to, then
 // all others that are there.
-func (id *Identity) together(user, global []string) []string {
-	first := id.places.Write
+func (kc keyChecker) together(user, global []string) []string {
+	first := kc.places.Write
 	if first == "" && len(user) > 0 && hostkeys.CanSave(user[0]) {
 		first = user[0] // ssh's own default
 	}
 	if first == "" {
 		// It lasts as long as the run, so that later logins of the run must find the same key.
-		first = id.client.passing()
+		first = kc.client.passing()
 	}
-	return union([]string{first}, present(slices.Concat(id.places.Read, user, global)))
+	return union([]string{first}, present(slices.Concat(kc.places.Read, user, global)))
 }
 
 // present returns the files that are there.

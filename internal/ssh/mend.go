@@ -125,16 +125,16 @@ func aboutMarks(words string) string {
 }
 
 // misread refuses a host that ssh would take for a new one, although one of its files has a line for it.
-func (id *Identity) misread(ctx context.Context, h *checked) error {
+func (kc keyChecker) misread(ctx context.Context, h *checked) error {
 	switch known := h.known(); {
 	case h.unchecked:
 	case known == nil && h.strictBy() == "" && !h.knownOnly:
 		for _, file := range h.files {
-			if err := hostkeys.Damaged(ctx, id.client.Local, file, h.name); err != nil {
+			if err := hostkeys.Damaged(ctx, kc.client.Local, file, h.name); err != nil {
 				return err
 			}
 		}
-	case known != nil && !h.ours: // otherwise ssh gets the entries from us, see [Identity.give]
+	case known != nil && !h.ours: // otherwise ssh gets the entries from us, see [keyChecker.give]
 		if !slices.ContainsFunc(h.entries, func(e hostkeys.Entry) bool { return e.Trusts() && e.Hidden() == nil }) {
 			return known.Hidden()
 		}

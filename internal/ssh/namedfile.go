@@ -14,11 +14,11 @@ import (
 // namedFiles checks the files that the options name for a login as the settings' key is
 // checked: ssh passes over one that is missing, and the host then refuses the login. The
 // client configuration's own and ssh's default ones are the user's, and may be missing.
-func (id *Identity) namedFiles(ctx context.Context) []Problem {
+func (cfg configurer) namedFiles(ctx context.Context) []Problem {
 	var problems []Problem
-	for i, item := range id.Settings.Options {
-		if err := id.namedFile(ctx, item); err != nil && id.Settings.SpareKeys {
-			id.Notes = append(id.Notes, fmt.Sprintf("ssh ignores %s: %s", optionKey(item), err))
+	for i, item := range cfg.Settings.Options {
+		if err := cfg.namedFile(ctx, item); err != nil && cfg.Settings.SpareKeys {
+			cfg.Notes = append(cfg.Notes, fmt.Sprintf("ssh ignores %s: %s", optionKey(item), err))
 		} else if err != nil {
 			problems = append(problems, Problem{Field: "options", Index: i, Text: fmt.Sprintf("%q: %s", item, err)})
 		}
@@ -26,7 +26,7 @@ func (id *Identity) namedFiles(ctx context.Context) []Problem {
 	return problems
 }
 
-func (id *Identity) namedFile(ctx context.Context, item string) error {
+func (cfg configurer) namedFile(ctx context.Context, item string) error {
 	keyword := strings.ToLower(optionKey(item))
 	switch keyword {
 	case "identityfile2": // a name that ssh still takes
@@ -36,7 +36,7 @@ func (id *Identity) namedFile(ctx context.Context, item string) error {
 		return nil
 	}
 	// The item alone tells its own value, by ssh's rules of quoting.
-	alone, err := id.client.ask(ctx, "-F", "none", "-o", item, "--", riderHost)
+	alone, err := cfg.client.ask(ctx, "-F", "none", "-o", item, "--", riderHost)
 	if err != nil {
 		return nil // which is told as a refusal of the item
 	}
@@ -44,30 +44,30 @@ func (id *Identity) namedFile(ctx context.Context, item string) error {
 	if value == "" || strings.EqualFold(value, "none") {
 		return nil
 	}
-	path, err := id.expanded(ctx, value)
+	path, err := cfg.expanded(ctx, value)
 	switch {
 	case err != nil:
 		return err
 	case path == "":
 		return nil
 	case keyword == "certificatefile":
-		return checkCertificate(id.client.absolute(path))
+		return checkCertificate(cfg.client.absolute(path))
 	}
-	return id.client.checkKeyOnce(ctx, id.client.absolute(path), id.client.agentSocket(id.Effective))
+	return cfg.client.checkKeyOnce(ctx, cfg.client.absolute(path), cfg.client.agentSocket(cfg.Effective))
 }
 
 // expanded is the path of a file as ssh will open it. `ssh -G` prints the names of key files
 // as they were written, but that of the control socket expanded, and by the same rules: ~,
 // ${VARIABLE} and % with what belongs to this node (ssh_config(5), TOKENS). Empty means that
 // it can't be told before ssh does it.
-func (id *Identity) expanded(ctx context.Context, value string) (string, error) {
+func (cfg configurer) expanded(ctx context.Context, value string) (string, error) {
 	if !strings.Contains(value, "%") && !strings.Contains(value, "${") && !strings.HasPrefix(value, "~") {
 		return value, nil
 	}
-	if id.Effective == nil {
+	if cfg.Effective == nil {
 		return "", nil // ssh refuses the configuration, which is told
 	}
-	e, err := id.client.ask(ctx, "-F", id.file("config"), "-o", "ControlPath="+quoted(value), "--", id.Settings.Host)
+	e, err := cfg.client.ask(ctx, "-F", cfg.file("config"), "-o", "ControlPath="+quoted(value), "--", cfg.Settings.Host)
 	var refused *child.Error
 	switch {
 	case errors.As(err, &refused) && refused.Cause == nil:

@@ -19,15 +19,15 @@ type view struct {
 
 // view asks the user's ssh about a host, and notes what it revokes under any name. e is how our ssh reads the host, and via
 // is the jump host before it.
-func (id *Identity) view(ctx context.Context, to Hop, via string, e Effective) (v view, err error) {
-	if v.userConfig, err = id.userConfig(ctx, loginOf(to.Host, via, e)); err != nil {
+func (kc keyChecker) view(ctx context.Context, to Hop, via string, e Effective) (v view, err error) {
+	if v.userConfig, err = kc.config().userConfig(ctx, loginOf(to.Host, via, e)); err != nil {
 		return v, err
 	}
-	id.noteRevoked(slices.Concat(id.places.All(), v.revoking))
-	if err := id.addFilesOfAddress(ctx, &v, loginOf(to.Host, via, e), e.Get("hostname")); err != nil {
+	kc.revokedKeys().noteRevoked(slices.Concat(kc.places.All(), v.revoking))
+	if err := kc.addFilesOfAddress(ctx, &v, loginOf(to.Host, via, e), e.Get("hostname")); err != nil {
 		return v, err
 	}
-	if v.names, err = id.otherNames(ctx, to, e); err != nil {
+	if v.names, err = kc.config().otherNames(ctx, to, e); err != nil {
 		return v, err
 	}
 	for _, name := range v.names {
@@ -35,32 +35,32 @@ func (id *Identity) view(ctx context.Context, to Hop, via string, e Effective) (
 		for _, typed := range []string{to.Host, name} {
 			at := loginOf(typed, via, e)
 			at.canonical = name
-			other, err := id.userConfig(ctx, at)
+			other, err := kc.config().userConfig(ctx, at)
 			if err != nil {
 				return v, err
 			}
 			if other.strict != "" {
 				v.strictElsewhere = other.strict + " for " + name
 			}
-			id.noteRevoked(other.revoking)
+			kc.revokedKeys().noteRevoked(other.revoking)
 			v.revocationList = cmp.Or(v.revocationList, other.revocationList)
 		}
 	}
 	if v.names != nil { // also its own, since DNS may answer differently at the connection
-		id.lendList(to.Host, cmp.Or(e.revocationList(), v.revocationList))
+		kc.revokedKeys().lendList(to.Host, cmp.Or(e.revocationList(), v.revocationList))
 	}
 	return v, nil
 }
 
 // addFilesOfAddress adds the user's files for the host's address, if an option or the client configuration may have set that.
 // The user's ssh then knows the host only by the address.
-func (id *Identity) addFilesOfAddress(ctx context.Context, v *view, to login, address string) error {
-	if address == to.host || id.files.clientConfig == "" && !hasOption(id.Settings, "HostName") {
+func (kc keyChecker) addFilesOfAddress(ctx context.Context, v *view, to login, address string) error {
+	if address == to.host || kc.files.clientConfig == "" && !hasOption(kc.Settings, "HostName") {
 		return nil
 	}
 	to.canonical = address
-	there, err := id.userConfig(ctx, to)
-	id.noteRevoked(there.revoking)
+	there, err := kc.config().userConfig(ctx, to)
+	kc.revokedKeys().noteRevoked(there.revoking)
 	if v.strict == "" {
 		v.userFiles, v.globalFiles = slices.Concat(v.userFiles, there.userFiles), slices.Concat(v.globalFiles, there.globalFiles)
 	}
@@ -75,11 +75,11 @@ var askedDNS = regexp.MustCompile(`resolve_canonicalize: attempting "([^"]+)" =>
 const anchoredName = "resolve_canonicalize: name is fully qualified"
 
 // otherNames are those among which DNS chooses for a host, with CanonicalizeHostname.
-func (id *Identity) otherNames(ctx context.Context, to Hop, e Effective) (names []string, err error) {
+func (cfg configurer) otherNames(ctx context.Context, to Hop, e Effective) (names []string, err error) {
 	if !e.canonicalizes() {
 		return nil, nil
 	}
-	_, log, err := id.client.askWithLog(ctx, append([]string{"-vvv", "-F", id.file("config"), "-N"}, to.args()...)...)
+	_, log, err := cfg.client.askWithLog(ctx, append([]string{"-vvv", "-F", cfg.file("config"), "-N"}, to.args()...)...)
 	if strings.Contains(log, anchoredName) {
 		name := strings.TrimSuffix(e.Get("hostname"), ".")
 		return []string{name, name + "."}, nil

@@ -277,7 +277,7 @@ func TestJumpHostGetsNoOptionInTheSecondPass(t *testing.T) {
 	id := prepared(t, Settings{Host: "Web", Options: []string{"Port=2222", "ProxyJump=gw"}, ClientConfig: write(t, "Host gw\nHostName Web\nMatch final all\n")})
 	lower := prepared(t, Settings{Host: "web", Options: id.Settings.Options, ClientConfig: id.Settings.ClientConfig})
 	for _, id := range []*Identity{id, lower} {
-		if e, err := id.askHop(t.Context(), id.Hops[0]); err != nil || len(id.Hops) != 1 || e.Get("port") != "22" || id.Effective.Get("port") != "2222" {
+		if e, err := id.config().askHop(t.Context(), id.Hops[0]); err != nil || len(id.Hops) != 1 || e.Get("port") != "22" || id.Effective.Get("port") != "2222" {
 			t.Errorf("%s has the port %s, and its jump hosts %v have %s: %v", id.Settings.Host, id.Effective.Get("port"), id.Hops, e.Get("port"), err)
 		}
 	}

@@ -425,7 +425,7 @@ func TestJumpHostThatStallsAndMocks(t *testing.T) {
 		var all conc.WaitGroup
 		for range 2 {
 			all.Go(func() {
-				c, err := id.apart()
+				c, err := id.dialer().apart()
 				if err == nil {
 					err = c.open(t.Context(), false)
 				}

@@ -25,36 +25,36 @@ type savedKeys []savedKey
 
 // oneKey finds what a node with several addresses must show at each of them; nothing if it is pinned or no key is known.
 // It reads the files anew, because an earlier login of this run may have saved the key.
-func (id *Identity) oneKey(ctx context.Context) (savedKeys, error) {
-	if id.Pinned {
+func (kc keyChecker) oneKey(ctx context.Context) (savedKeys, error) {
+	if kc.Pinned {
 		return nil, nil
 	}
-	if h := id.deadlocked(); h != nil {
+	if h := kc.deadlocked(); h != nil {
 		var both savedKeys
 		for _, e := range slices.Concat(h.disputed, h.ignored) {
 			both = append(both, savedKey{Entry: e, under: h.underSavedName()})
 		}
-		return nil, id.contradiction(ctx, "an address of the node has different saved keys", both)
+		return nil, kc.contradiction(ctx, "an address of the node has different saved keys", both)
 	}
-	all, err := id.savedKeys(ctx)
+	all, err := kc.savedKeys(ctx)
 	if err != nil || !slices.ContainsFunc(all, savedKey.Trusts) {
 		return nil, err
 	}
 	if common := all.common(); slices.ContainsFunc(common, savedKey.Trusts) {
 		return common, nil
 	}
-	return nil, id.contradiction(ctx, "the node's addresses have different saved keys", all)
+	return nil, kc.contradiction(ctx, "the node's addresses have different saved keys", all)
 }
 
 // contradiction is the error about saved keys that can't all be right.
-func (id *Identity) contradiction(ctx context.Context, what string, keys savedKeys) error {
-	advice := keys.forget(ctx, id, "pin the right one in the node's hostKey, or remove only the wrong one:")
-	return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host, Words: what + keys.list() + advice}
+func (kc keyChecker) contradiction(ctx context.Context, what string, keys savedKeys) error {
+	advice := keys.forget(ctx, kc.Identity, "pin the right one in the node's hostKey, or remove only the wrong one:")
+	return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + kc.Settings.Host, Words: what + keys.list() + advice}
 }
 
 // deadlocked is the node at an address where a dispute has left no key; nil if there is none.
-func (id *Identity) deadlocked() *checked {
-	for _, at := range id.addresses() {
+func (kc keyChecker) deadlocked() *checked {
+	for _, at := range kc.addresses() {
 		if h := at.checked; !at.Pinned && len(h) > 0 && h[0].disputed != nil && h[0].known() == nil {
 			return h[0]
 		}
@@ -73,11 +73,11 @@ func (h *checked) underSavedName() *checked {
 }
 
 // savedKeys are the entries under all addresses.
-func (id *Identity) savedKeys(ctx context.Context) (savedKeys, error) {
+func (kc keyChecker) savedKeys(ctx context.Context) (savedKeys, error) {
 	var all savedKeys
-	for _, at := range id.addresses() {
+	for _, at := range kc.addresses() {
 		h := at.checked[0].underSavedName()
-		entries, err := id.entriesOf(ctx, h, h.name)
+		entries, err := kc.entriesOf(ctx, h, h.name)
 		if err != nil {
 			return nil, err
 		}
@@ -111,7 +111,7 @@ func (all savedKeys) at(at *Identity) savedKeys {
 	all, h := slices.Clone(all), at.checked[0]
 	for i, k := range all {
 		doubted := k.veto || h.config.strict != "" && k.under.config.strict == ""
-		all[i].veto = k.Trusts() && doubted && !h.confirms(k.Entry) && !at.takesFirstKey()
+		all[i].veto = k.Trusts() && doubted && !h.confirms(k.Entry) && !at.keys().takesFirstKey()
 	}
 	return all
 }
@@ -151,21 +151,21 @@ func (all savedKeys) forget(ctx context.Context, id *Identity, first string) str
 	return "\n" + first + "\n  " + strings.Join(ways, "\n  ")
 }
 
-// explain is [Identity.explain] for a key that is not among these.
+// explain is [witness.explain] for a key that is not among these.
 func (all savedKeys) explain(ctx context.Context, id *Identity, shown hostkeys.Shown) string {
 	return "the host shows a different key than the saved one" + all.list() + "\n  shown: " + hostkeys.Fingerprint(shown.Key) +
 		all.forget(ctx, id, "if it was reinstalled, remove the old key and run again:")
 }
 
 // takesFirstKey reports whether ssh would log in at this address without knowing the key.
-func (id *Identity) takesFirstKey() bool { return !id.Pinned && strictness(id.Effective) == "" }
+func (kc keyChecker) takesFirstKey() bool { return !kc.Pinned && strictness(kc.Effective) == "" }
 
 // firstContact asks all addresses for their keys, without a login, and returns the first that answers. If two differ,
 // nothing says which is the node.
 func firstContact(ctx context.Context, all []*attempt) (*attempt, error) {
 	var work conc.WaitGroup
 	for _, a := range all {
-		work.Go(func() { a.key, a.err = a.at.showHostKey(ctx, a.at.Effective.Get("hostkeyalgorithms")) })
+		work.Go(func() { a.key, a.err = a.at.dialer().showHostKey(ctx, a.at.Effective.Get("hostkeyalgorithms")) })
 	}
 	work.Wait()
 	first := slices.IndexFunc(all, func(a *attempt) bool { return a.err == nil })
@@ -183,12 +183,12 @@ func firstContact(ctx context.Context, all []*attempt) (*attempt, error) {
 }
 
 // answering is the node at the first address that shows a key.
-func (id *Identity) answering(ctx context.Context) (*Identity, error) {
-	if len(id.Fallbacks) == 0 {
-		return id, nil
+func (d dialer) answering(ctx context.Context) (*Identity, error) {
+	if len(d.Fallbacks) == 0 {
+		return d.Identity, nil
 	}
 	var all []*attempt
-	for _, at := range id.addresses() {
+	for _, at := range d.addresses() {
 		all = append(all, &attempt{at: at})
 	}
 	first, err := firstContact(ctx, all)

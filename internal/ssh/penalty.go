@@ -58,28 +58,28 @@ func (p *penalty) wait(ctx context.Context) error {
 }
 
 // penalties are the accounts at the node's sshd, which all its addresses share, and at what leads there.
-func (id *Identity) penalties() (node, way *penalty) {
+func (d dialer) penalties() (node, way *penalty) {
 	account := func(name string) *penalty {
-		p, _ := id.client.penalties.LoadOrStore(name, &penalty{})
+		p, _ := d.client.penalties.LoadOrStore(name, &penalty{})
 		return p.(*penalty)
 	}
-	first := id
-	if id.first != nil {
-		first = id.first
+	first := d.Identity
+	if d.first != nil {
+		first = d.first
 	}
 	address := net.JoinHostPort(first.Effective.Get("hostname"), first.Effective.Get("port"))
-	if first.gateway() != address {
-		address = first.gateway() + " " + first.Settings.Host + " " + address
+	if first.dialer().gateway() != address {
+		address = first.dialer().gateway() + " " + first.Settings.Host + " " + address
 	}
-	if len(id.Hops) == 0 {
+	if len(d.Hops) == 0 {
 		return account(address), account(address)
 	}
-	return account(address), account(id.gateway())
+	return account(address), account(d.gateway())
 }
 
 // paced makes a connection to the node as soon as its failure can't get this machine blocked.
-func (id *Identity) paced(ctx context.Context, doing string, connect func() *remote.Error) *remote.Error {
-	node, way := id.penalties()
+func (d dialer) paced(ctx context.Context, doing string, connect func() *remote.Error) *remote.Error {
+	node, way := d.penalties()
 	for _, p := range []*penalty{node, way} {
 		if err := p.wait(ctx); err != nil {
 			return &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: "pausing after failed logins, so that the host doesn't block this machine", Cause: err, Awake: true}
@@ -90,13 +90,13 @@ func (id *Identity) paced(ctx context.Context, doing string, connect func() *rem
 		return nil
 	}
 	at := way
-	if id.sawKey() {
+	if d.witness().sawKey() {
 		at = node
 	}
 	switch {
 	case failed.Kind == remote.HostKeyRefused:
 		at.add(time.Now(), noAuth)
-	case failed.Kind == remote.LoginRefused, id.sawKey():
+	case failed.Kind == remote.LoginRefused, d.witness().sawKey():
 		at.add(time.Now(), authFail)
 	case failed.Awake:
 		at.add(time.Now(), noAuth)
@@ -106,12 +106,12 @@ func (id *Identity) paced(ctx context.Context, doing string, connect func() *rem
 
 // recall keeps a refusal until the next login. A host that blocks us afterwards, as fail2ban does, seems to be down. So
 // such a failure names the refusal.
-func (id *Identity) recall(failed *remote.Error) *remote.Error {
-	switch refusal := id.refusal.Load(); {
+func (d dialer) recall(failed *remote.Error) *remote.Error {
+	switch refusal := d.refusal.Load(); {
 	case failed == nil:
-		id.refusal.Store(nil)
+		d.refusal.Store(nil)
 	case failed.Kind == remote.LoginRefused:
-		id.refusal.CompareAndSwap(nil, failed)
+		d.refusal.CompareAndSwap(nil, failed)
 	case failed.Kind == remote.Unreachable && refusal != nil:
 		both := *failed
 		if both.Words = refusal.Words + "\nafter that: " + failed.Words; failed.Cause != nil {
@@ -137,14 +137,14 @@ type scout struct {
 }
 
 // scouted logs in, unless a jump host on the way has just refused the same login for another node.
-func (id *Identity) scouted(ctx context.Context, doing string, login func() *remote.Error) *remote.Error {
-	if len(id.Hops) == 0 {
+func (d dialer) scouted(ctx context.Context, doing string, login func() *remote.Error) *remote.Error {
+	if len(d.Hops) == 0 {
 		return login()
 	}
-	way := fmt.Sprint(id.Hops, id.Settings.ClientConfig)
+	way := fmt.Sprint(d.Hops, d.Settings.ClientConfig)
 	for {
 		own := &scout{began: time.Now(), done: make(chan struct{})}
-		stored, follows := id.client.scouts.LoadOrStore(way, own)
+		stored, follows := d.client.scouts.LoadOrStore(way, own)
 		if !follows {
 			failed := login()
 			if own.ended = time.Now(); failed != nil && (failed.Known.Kind == cause.JumpRefuses || failed.Known.Kind == cause.JumpKeyLocked) {
@@ -173,6 +173,6 @@ func (id *Identity) scouted(ctx context.Context, doing string, login func() *rem
 			same.Doing = doing
 			return &same
 		}
-		id.client.scouts.CompareAndDelete(way, ahead)
+		d.client.scouts.CompareAndDelete(way, ahead)
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 // refused is the error of a connection that ssh ended with this message.
 func (c *Connection) refused(ctx context.Context, doing, words string) *remote.Error {
-	if taken := c.identity.showedTaken(); taken != nil {
+	if taken := c.identity.witness().showedTaken(); taken != nil {
 		return &remote.Error{Kind: remote.HostKeyRefused, Doing: doing, Cause: taken}
 	}
 	m := readMessages(words)
@@ -27,28 +27,28 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 	e := &remote.Error{Kind: m.kind, Doing: doing, Words: cmp.Or(m.String(), "ssh ended without a message")}
 	switch e.Kind {
 	case remote.Unreachable:
-		e.Awake = c.identity.sawKey() || m.disagree()
-		e.Known = c.identity.whyUnreachable(m)
+		e.Awake = c.identity.witness().sawKey() || m.disagree()
+		e.Known = c.identity.witness().whyUnreachable(m)
 	case remote.HostKeyRefused:
 		listed := c.identity.Effective.revocationList() != "" && strings.Contains(e.Words, " revoked by file ")
 		if listed {
 			e.Known = cause.Cause{Kind: cause.KeyRevoked}
 		}
-		shown := c.identity.shown()
+		shown := c.identity.witness().shown()
 		if len(shown) == 0 {
 			break // an option of the operator decided, and ssh read no file
 		}
 		last := shown[len(shown)-1]
-		host := c.identity.hostOf(last)
+		host := c.identity.witness().hostOf(last)
 		entries, given := c.knownFor(ctx, last)
 		if last.Node && c.key != nil {
 			saved := slices.ContainsFunc(c.key, func(k savedKey) bool { return k.veto && k.Key == last.Key })
-			if !saved && c.identity.compare(last, entries) == keyUnknown {
+			if !saved && c.identity.witness().compare(last, entries) == keyUnknown {
 				e.Words = c.key.explain(ctx, c.identity, last)
 				break
 			}
 		}
-		if c.identity.compare(last, given) == keyTrusted {
+		if c.identity.witness().compare(last, given) == keyTrusted {
 			if listed {
 				break // the known_hosts files don't know that, and no host may cause advice about them
 			}
@@ -57,17 +57,17 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 			e.Kind, e.Words = remote.Unreachable, m.unrefused()
 			break
 		}
-		if c.identity.compare(last, entries) == keyRevoked {
+		if c.identity.witness().compare(last, entries) == keyRevoked {
 			e.Known = cause.Cause{Kind: cause.KeyRevoked}
 		}
-		e.Words = c.identity.explain(ctx, last, host, entries) + "\nHost key verification failed."
+		e.Words = c.identity.witness().explain(ctx, last, host, entries) + "\nHost key verification failed."
 	case remote.LoginRefused:
-		if len(c.identity.shown()) == 0 && c.identity.seesKeys() {
+		if len(c.identity.witness().shown()) == 0 && c.identity.witness().seesKeys() {
 			// No login begins before the host has shown a key, so anybody on the way may have written that.
 			e.Kind, e.Words = remote.Unreachable, m.unrefused()
 			break
 		}
-		if e.Known = c.identity.whyRefused(ctx, m); e.Known.Kind == cause.NoKey {
+		if e.Known = c.identity.witness().whyRefused(ctx, m); e.Known.Kind == cause.NoKey {
 			e.Words += "\nthere was nothing to log in with: no key file is set (ssh.key or DEPLOY_SSH_KEY), no agent has a key, and none of ssh's default key files exists"
 		}
 	}
@@ -76,32 +76,32 @@ func (c *Connection) refused(ctx context.Context, doing, words string) *remote.E
 
 // sawOtherKey reports whether the last host on the way has a known key and showed another one.
 func (c *Connection) sawOtherKey(ctx context.Context) bool {
-	shown := c.identity.shown()
+	shown := c.identity.witness().shown()
 	if len(shown) == 0 {
 		return false
 	}
 	last := shown[len(shown)-1]
 	entries, given := c.knownFor(ctx, last)
-	return len(entries) > 0 && c.identity.compare(last, given) != keyTrusted
+	return len(entries) > 0 && c.identity.witness().compare(last, given) != keyTrusted
 }
 
 // knownFor returns the entries for the host that showed a key, and those of them that ssh got under that name.
 func (c *Connection) knownFor(ctx context.Context, s hostkeys.Shown) (entries, given []hostkeys.Entry) {
 	if s.Node && c.key != nil {
-		entries = c.identity.withWitnessed(ctx, c.key.entries(), s)
+		entries = c.identity.revokedKeys().withWitnessed(ctx, c.key.entries(), s)
 		return entries, entries
 	}
-	host := c.identity.hostOf(s)
-	entries, _ = c.identity.entriesOf(ctx, host, s.Host)
-	entries = c.identity.withWitnessed(ctx, entries, s)
+	host := c.identity.witness().hostOf(s)
+	entries, _ = c.identity.keys().entriesOf(ctx, host, s.Host)
+	entries = c.identity.revokedKeys().withWitnessed(ctx, entries, s)
 	return entries, host.under(s.Host, entries)
 }
 
 // seesKeys reports whether ssh records each key before it logs in.
-func (id *Identity) seesKeys() bool {
-	proxy := id.Effective.Get("proxycommand")
-	return len(id.Hops) == 0 && (proxy == "" || proxy == "none") &&
-		bypasses(id.Effective, id.Settings, hostkeys.Command(id.files.witness, true)) == nil
+func (w witness) seesKeys() bool {
+	proxy := w.Effective.Get("proxycommand")
+	return len(w.Hops) == 0 && (proxy == "" || proxy == "none") &&
+		bypasses(w.Effective, w.Settings, hostkeys.Command(w.files.witness, true)) == nil
 }
 
 // keyStatus is what the known_hosts files say of a key that a host showed.
@@ -115,8 +115,8 @@ const (
 )
 
 // shown are the keys that hosts have shown to ssh since it last began to connect.
-func (id *Identity) shown() []hostkeys.Shown {
-	text, err := os.ReadFile(hostkeys.Record(id.files.witness))
+func (w witness) shown() []hostkeys.Shown {
+	text, err := os.ReadFile(hostkeys.Record(w.files.witness))
 	if err != nil {
 		return nil
 	}
@@ -124,20 +124,20 @@ func (id *Identity) shown() []hostkeys.Shown {
 }
 
 // hostOf is the host that showed a key. Of a pinned node only its files are known.
-func (id *Identity) hostOf(s hostkeys.Shown) *checked {
-	for i, h := range id.checked {
-		if node := i == 0 && !id.Pinned; node == s.Node && (node || h.name == s.Host) {
+func (w witness) hostOf(s hostkeys.Shown) *checked {
+	for i, h := range w.checked {
+		if node := i == 0 && !w.Pinned; node == s.Node && (node || h.name == s.Host) {
 			return h
 		}
 	}
 	if !s.Node {
 		return &checked{host: s.Host, unforeseen: true}
 	}
-	return &checked{host: id.Settings.Host, choice: choice{files: id.KnownHosts}}
+	return &checked{host: w.Settings.Host, choice: choice{files: w.KnownHosts}}
 }
 
 // compare looks for a shown key among the entries for its host.
-func (id *Identity) compare(s hostkeys.Shown, entries []hostkeys.Entry) keyStatus {
+func (w witness) compare(s hostkeys.Shown, entries []hostkeys.Entry) keyStatus {
 	found := keyUnknown
 	for _, e := range entries {
 		switch {
@@ -146,7 +146,7 @@ func (id *Identity) compare(s hostkeys.Shown, entries []hostkeys.Entry) keyStatu
 		case e.Marker == "cert-authority" && e.Key == s.Authority:
 			found = keyTrusted
 		// An address has rules of its own.
-		case e.Marker == "" && e.Key == s.Key && !s.Certified && id.Effective.Get("checkhostip") != "yes":
+		case e.Marker == "" && e.Key == s.Key && !s.Certified && w.Effective.Get("checkhostip") != "yes":
 			found = keyTrusted
 		}
 	}
@@ -158,14 +158,14 @@ const changeNoKey = "the map may point this name at another machine, so don't ch
 
 // explain says which key was expected, which one the host showed, and what to change if the new
 // one is right. It contains no text of the host.
-func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked, entries []hostkeys.Entry) string {
+func (w witness) explain(ctx context.Context, r hostkeys.Shown, host *checked, entries []hostkeys.Entry) string {
 	shown := "  shown:    " + hostkeys.Fingerprint(r.Key)
 	who, pinned := "the jump host "+r.Host, host.pin
 	if r.Node {
-		who, pinned = "the host", pin{id.Settings.HostKeys, id.Settings.PinOrigin}
+		who, pinned = "the host", pin{w.Settings.HostKeys, w.Settings.PinOrigin}
 	}
-	revokes := id.compare(r, entries) == keyRevoked
-	if len(pinned.keys) > 0 && !revokes && (!r.Node || len(id.Weakened) == 0) {
+	revokes := w.compare(r, entries) == keyRevoked
+	if len(pinned.keys) > 0 && !revokes && (!r.Node || len(w.Weakened) == 0) {
 		var pins []string
 		for _, key := range pinned.keys {
 			pins = append(pins, hostkeys.Fingerprint(key))
@@ -187,13 +187,13 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 	case host.unforeseen && !revokes:
 		return fmt.Sprintf("ssh has chosen %s, which it didn't name when the run began, so no key is trusted for it\n%s\n"+
 			"a Match line or DNS now gives a different answer; run again", who, shown)
-	case id.Settings.Untrusted && len(entries) == 0:
+	case w.Settings.Untrusted && len(entries) == 0:
 		return fmt.Sprintf("%s shows an unknown key, and --untrusted accepts only known keys\n%s\n%s", who, shown, changeNoKey)
-	case id.Settings.Untrusted && !revokes:
+	case w.Settings.Untrusted && !revokes:
 		return fmt.Sprintf("%s shows a different key than the saved one\n  expected: %s\n%s\n%s", who, strings.Join(places, "\n  expected: "), shown, changeNoKey)
 	case !revokes && disputed >= 0 && len(entries) > 0:
 		return fmt.Sprintf("%s shows a key that deploy-ssh has saved, but your known hosts have another one\n  expected: %s\n  shown:    %s\n%s",
-			who, strings.Join(places, "\n  expected: "), host.disputed[disputed], id.client.settle(ctx, host, entries))
+			who, strings.Join(places, "\n  expected: "), host.disputed[disputed], w.client.settle(ctx, host, entries))
 	case !revokes && ignored >= 0 && hostkeys.Exposed(host.ignored[ignored].File):
 		return fmt.Sprintf("%s shows a different key than the saved one\n  expected: %s\n  shown:    %s\n%s",
 			who, strings.Join(places, "\n  expected: "), host.ignored[ignored], protect(host.ignored[ignored].File))
@@ -201,17 +201,17 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		return fmt.Sprintf("%s shows a different key than the one saved for %s\n  expected: %s\n%s\n"+
 			"DNS has chosen the name %s (CanonicalizeHostname); if that is the right machine, %s",
 			who, host.knownAs, strings.Join(places, "\n  expected: "), shown, r.Host, pinItsKey)
-	case len(entries) == 0 && r.Node && id.Pinned:
+	case len(entries) == 0 && r.Node && w.Pinned:
 		return fmt.Sprintf("%s shows a key that is not in the known hosts, which override its pin\n%s\n  set by:   %s\nremove that setting, or add the key there",
-			who, shown, strings.Join(id.Weakened, ", "))
+			who, shown, strings.Join(w.Weakened, ", "))
 	case len(entries) == 0:
-		settings := id.Settings
+		settings := w.Settings
 		if !r.Node || host.strictBy() != "" {
 			settings.Options = nil // they are the node's alone, and strictBy is about the files
 		}
 		return fmt.Sprintf("%s shows an unknown key, and only known keys are accepted (%s, %s)\n%s\n  not in:   %s\n%s",
 			who, cmp.Or(host.strictBy(), "StrictHostKeyChecking yes"), setterOf(settings, "StrictHostKeyChecking"),
-			shown, cmp.Or(strings.Join(host.files, ", "), "any file"), id.introduce(r, host))
+			shown, cmp.Or(strings.Join(host.files, ", "), "any file"), w.introduce(r, host))
 	case revokes:
 		return fmt.Sprintf("%s shows a key that is marked as revoked\n%s\n  revoked:  %s", who, shown, strings.Join(places, "\n  revoked:  "))
 	case slices.ContainsFunc(entries, func(e hostkeys.Entry) bool { return e.File == byCommand }):
@@ -230,7 +230,7 @@ func (id *Identity) explain(ctx context.Context, r hostkeys.Shown, host *checked
 		shown += "\nyour ssh has saved that key in " + host.ignored[ignored].File + ", which lacks the expected one"
 	}
 	return fmt.Sprintf("%s shows a different key than the saved one\n  expected: %s\n%s\nif it was reinstalled, remove the old key and run again:\n  %s",
-		who, strings.Join(places, "\n  expected: "), shown, strings.Join(id.client.forget(ctx, entries, r.Host), "\n  "))
+		who, strings.Join(places, "\n  expected: "), shown, strings.Join(w.client.forget(ctx, entries, r.Host), "\n  "))
 }
 
 // uncertified says why no known authority vouches for a key.
@@ -245,20 +245,20 @@ func uncertified(s hostkeys.Shown) string {
 }
 
 // introduce says how to save a host's first key if ssh accepts only known ones.
-func (id *Identity) introduce(r hostkeys.Shown, host *checked) string {
+func (w witness) introduce(r hostkeys.Shown, host *checked) string {
 	command := []string{"ssh", "-o", "StrictHostKeyChecking=ask", "-o", "BatchMode=no"}
-	if id.Settings.ClientConfig != "" {
-		command = append(command, "-F", id.Settings.ClientConfig)
+	if w.Settings.ClientConfig != "" {
+		command = append(command, "-F", w.Settings.ClientConfig)
 	}
 	pin := ""
 	if r.Node {
 		pin = "pin it in the node's hostKey (`deploy-ssh hostkeys` prints the line), or "
-		for _, option := range id.Settings.Options {
+		for _, option := range w.Settings.Options {
 			command = append(command, "-o", option)
 		}
-		command = append(command, "-l", id.Effective.Get("user"), "--", host.host)
+		command = append(command, "-l", w.Effective.Get("user"), "--", host.host)
 	} else {
-		for _, hop := range id.Hops {
+		for _, hop := range w.Hops {
 			if hop.Host == host.host {
 				command = append(command, hop.args()...)
 				break

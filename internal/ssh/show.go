@@ -26,21 +26,21 @@ var keyTypes = []string{
 // ShowHostKeys returns the public keys that the node shows, over the node's own way,
 // jump hosts and all. No login on the node is tried. The error is an [*remote.Error] when it showed none.
 func (id *Identity) ShowHostKeys(ctx context.Context) ([]string, error) {
-	if err := id.refuseUnsafe(id.onAllWays(false)); err != nil {
+	if err := id.keys().refuseUnsafe(id.keys().onAllWays(false)); err != nil {
 		return nil, err
 	}
 	// Jump hosts' first keys are saved; where they can't be, the node's are shown all the same.
-	if _, err := id.prepareSaving(); err != nil {
+	if _, err := id.keys().prepareSaving(); err != nil {
 		return nil, err
 	}
-	at, err := id.answering(ctx)
+	at, err := id.dialer().answering(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var keys []string
 	var last error
 	for _, types := range keyTypes {
-		key, err := at.showHostKey(ctx, types)
+		key, err := at.dialer().showHostKey(ctx, types)
 		if err != nil {
 			last = err
 			var way *remote.Error
@@ -59,34 +59,34 @@ func (id *Identity) ShowHostKeys(ctx context.Context) ([]string, error) {
 	return keys, nil
 }
 
-func (id *Identity) showHostKey(ctx context.Context, types string) (key string, err error) {
-	doing := "asking " + id.Settings.Host + " for its host key"
-	failed := id.scouted(ctx, doing, func() *remote.Error {
-		return id.paced(ctx, doing, func() (failed *remote.Error) {
-			key, failed = id.askForKey(ctx, doing, types)
+func (d dialer) showHostKey(ctx context.Context, types string) (key string, err error) {
+	doing := "asking " + d.Settings.Host + " for its host key"
+	failed := d.scouted(ctx, doing, func() *remote.Error {
+		return d.paced(ctx, doing, func() (failed *remote.Error) {
+			key, failed = d.askForKey(ctx, doing, types)
 			return failed
 		})
 	})
 	if failed != nil {
 		return "", failed
 	}
-	node, _ := id.penalties()
+	node, _ := d.penalties()
 	node.add(time.Now(), noAuth)
 	return key, nil
 }
 
-func (id *Identity) askForKey(ctx context.Context, doing, types string) (string, *remote.Error) {
-	limit := cmp.Or(id.client.LoginTimeout, defaultLoginTimeout)
+func (d dialer) askForKey(ctx context.Context, doing, types string) (string, *remote.Error) {
+	limit := cmp.Or(d.client.LoginTimeout, defaultLoginTimeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %v", limit))
 	defer cancel()
 	words := &child.Tail{Limit: 64 << 10}
-	args, stderr, flush := id.logging(words)
-	for _, s := range id.substitutes {
+	args, stderr, flush := d.logging(words)
+	for _, s := range d.substitutes {
 		args = append(args, "-o", s[0]+"="+s[1])
 	}
 	for _, option := range []string{
 		// Only the command line comes before the file. It is not handed on to hops.
-		"KnownHostsCommand=" + hostkeys.Command(id.files.witness, true),
+		"KnownHostsCommand=" + hostkeys.Command(d.files.witness, true),
 		"HostKeyAlgorithms=" + types,
 		"StrictHostKeyChecking=yes",
 		"UserKnownHostsFile=none",
@@ -99,10 +99,10 @@ func (id *Identity) askForKey(ctx context.Context, doing, types string) (string,
 	} {
 		args = append(args, "-o", option)
 	}
-	_ = os.Remove(hostkeys.Record(id.files.witness))
-	_, err := id.client.Local.Run(ctx, child.Command{Name: "ssh", Args: append(args, "-N", "--", id.Settings.Host), Env: hostkeys.Login(), Stderr: stderr})
+	_ = os.Remove(hostkeys.Record(d.files.witness))
+	_, err := d.client.Local.Run(ctx, child.Command{Name: "ssh", Args: append(args, "-N", "--", d.Settings.Host), Env: hostkeys.Login(), Stderr: stderr})
 	flush()
-	if shown := id.shown(); len(shown) > 0 && shown[len(shown)-1].Node {
+	if shown := d.witness().shown(); len(shown) > 0 && shown[len(shown)-1].Node {
 		return shown[len(shown)-1].Key, nil
 	}
 	m := readMessages(words.Text())
@@ -111,7 +111,7 @@ func (id *Identity) askForKey(ctx context.Context, doing, types string) (string,
 		return "", &remote.Error{Kind: remote.Unreachable, Doing: doing, Words: m.unrefused(), Cause: failed.Cause}
 	}
 	if m.kind != remote.Unreachable { // the refusal of a jump host, or its banner says so
-		return "", (&Connection{client: id.client, identity: id}).refused(ctx, doing, words.Text())
+		return "", (&Connection{client: d.client, identity: d.Identity}).refused(ctx, doing, words.Text())
 	}
 	return "", &remote.Error{Kind: m.kind, Doing: doing, Words: cmp.Or(m.String(), "it showed no key"), Awake: m.disagree()}
 }

@@ -6,9 +6,9 @@ type TakenError struct{ Key, Node string }
 func (e *TakenError) Error() string { return "the host shows the pinned key of node " + e.Node }
 
 // showedTaken returns a [*TakenError] if the node's host has shown a taken key.
-func (id *Identity) showedTaken() error {
-	for _, s := range id.shown() {
-		if node := id.Settings.Taken[s.Key]; s.Node && node != "" {
+func (w witness) showedTaken() error {
+	for _, s := range w.shown() {
+		if node := w.Settings.Taken[s.Key]; s.Node && node != "" {
 			return &TakenError{s.Key, node}
 		}
 	}

@@ -12,9 +12,9 @@ import (
 )
 
 // unsafeKeys are a host's keys in files of ours that others can write to, without those that its other files have, too.
-func (id *Identity) unsafeKeys(ctx context.Context, h *checked, names []string) (unsafe []hostkeys.Entry, err error) {
+func (kc keyChecker) unsafeKeys(ctx context.Context, h *checked, names []string) (unsafe []hostkeys.Entry, err error) {
 	for _, name := range names {
-		entries, err := id.client.lookUp(ctx, id.places.Untrusted, name)
+		entries, err := kc.client.lookUp(ctx, kc.places.Untrusted, name)
 		if err != nil {
 			return nil, err
 		}
@@ -26,13 +26,13 @@ func (id *Identity) unsafeKeys(ctx context.Context, h *checked, names []string) 
 
 // refuseUnsafe is the error if one of the hosts has such a key. It may be planted, so it can't count. It may be the one that
 // we have saved, so no other can count either.
-func (id *Identity) refuseUnsafe(hosts []*checked) error {
+func (kc keyChecker) refuseUnsafe(hosts []*checked) error {
 	h := firstUnsafe(hosts)
 	if h == nil {
 		return nil
 	}
-	words := fmt.Sprintf("a key of %s is in a file that others can write to\n  saved: %s\n%s", h.name, h.unsafe[0], id.makeSafe(h.unsafe[0].File))
-	return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + id.Settings.Host, Words: words}
+	words := fmt.Sprintf("a key of %s is in a file that others can write to\n  saved: %s\n%s", h.name, h.unsafe[0], kc.makeSafe(h.unsafe[0].File))
+	return &remote.Error{Kind: remote.HostKeyRefused, Doing: "connecting to " + kc.Settings.Host, Words: words}
 }
 
 func firstUnsafe(hosts []*checked) *checked {
@@ -45,8 +45,8 @@ func firstUnsafe(hosts []*checked) *checked {
 }
 
 // makeSafe is the advice about such a file.
-func (id *Identity) makeSafe(file string) string {
-	if id.Settings.Untrusted {
+func (kc keyChecker) makeSafe(file string) string {
+	if kc.Settings.Untrusted {
 		return changeNoKey
 	}
 	if hostkeys.CanProtect(file) {
@@ -54,7 +54,7 @@ func (id *Identity) makeSafe(file string) string {
 	}
 	advice := "pin the host, or check that key and add it to your own known hosts"
 	links := ""
-	for _, link := range id.places.Links {
+	for _, link := range kc.places.Links {
 		if link.File == file {
 			links += " " + shell.Quote(link.Path)
 		}
@@ -66,8 +66,8 @@ func (id *Identity) makeSafe(file string) string {
 }
 
 // onAllWays are the hosts that are checked at any of the node's addresses, with the node or only its jump hosts.
-func (id *Identity) onAllWays(withNode bool) (hosts []*checked) {
-	for _, at := range id.addresses() {
+func (kc keyChecker) onAllWays(withNode bool) (hosts []*checked) {
+	for _, at := range kc.addresses() {
 		if withNode || at.Pinned {
 			hosts = append(hosts, at.checked...)
 		} else {

@@ -72,23 +72,23 @@ func (to login) jump() string {
 // userConfig asks ssh about a login. If the operator gave a
 // client configuration, the known_hosts files that count without it are read, too: no known host
 // becomes a new one because of it.
-func (id *Identity) userConfig(ctx context.Context, to login) (userConfig, error) {
-	if o, known := id.userConfigs[to]; known {
+func (cfg configurer) userConfig(ctx context.Context, to login) (userConfig, error) {
+	if o, known := cfg.userConfigs[to]; known {
 		return o, nil
 	}
-	o, err := id.readUserConfig(ctx, to)
+	o, err := cfg.readUserConfig(ctx, to)
 	if err == nil {
-		if id.userConfigs == nil {
-			id.userConfigs = map[login]userConfig{}
+		if cfg.userConfigs == nil {
+			cfg.userConfigs = map[login]userConfig{}
 		}
-		id.userConfigs[to] = o
+		cfg.userConfigs[to] = o
 	}
 	return o, err
 }
 
-func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig, err error) {
-	c, host := id.client, to.host
-	r, err := id.readings(ctx, to, id.files.clientConfig)
+func (cfg configurer) readUserConfig(ctx context.Context, to login) (o userConfig, err error) {
+	c, host := cfg.client, to.host
+	r, err := cfg.readings(ctx, to, cfg.files.clientConfig)
 	if err != nil {
 		return o, err
 	}
@@ -103,9 +103,9 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig,
 	}
 	// An option of the node's wins over the files.
 	option := func(keyword string, values ...string) bool {
-		return host == id.Settings.Host && slices.Contains(values, strings.ToLower(optionValue(id.Settings, keyword)))
+		return host == cfg.Settings.Host && slices.Contains(values, strings.ToLower(optionValue(cfg.Settings, keyword)))
 	}
-	if option("KnownHostsCommand", "none") && id.Effective.Get("knownhostscommand") == "" { // in quotes, it is a command
+	if option("KnownHostsCommand", "none") && cfg.Effective.Get("knownhostscommand") == "" { // in quotes, it is a command
 		o.command = ""
 	}
 	switch {
@@ -114,12 +114,12 @@ func (id *Identity) readUserConfig(ctx context.Context, to login) (o userConfig,
 	case o.command != "":
 		// We can't ask it whether it knows the host, so no key counts as a first one, nor one that was a first one before.
 		o.strict = cmp.Or(o.strict, byCommand)
-	case id.Settings.Check == AcceptNew:
+	case cfg.Settings.Check == AcceptNew:
 		o.strict = ""
 	}
 	wider := o
-	if id.files.clientConfig != "" {
-		wider.addFiles(c, id.replacedReadings(ctx, to))
+	if cfg.files.clientConfig != "" {
+		wider.addFiles(c, cfg.replacedReadings(ctx, to))
 	}
 	if o.strict == "" {
 		o = wider
@@ -133,19 +133,19 @@ const anyKeyword = "IgnoreUnknown *"
 
 // replacedReadings are those of the files that the client configuration has replaced. The operator may give one because ssh
 // can't read these, or not by an Include, which is stricter about owners. A note says if some remain unread.
-func (id *Identity) replacedReadings(ctx context.Context, to login) []Effective {
-	if r, err := id.readings(ctx, to, ""); err == nil {
+func (cfg configurer) replacedReadings(ctx context.Context, to login) []Effective {
+	if r, err := cfg.readings(ctx, to, ""); err == nil {
 		return r.all
 	}
-	all, err := id.client.askForEachSession(ctx, to.host, "-o", anyKeyword, "-p", cmp.Or(to.port, "22"))
+	all, err := cfg.client.askForEachSession(ctx, to.host, "-o", anyKeyword, "-p", cmp.Or(to.port, "22"))
 	if err == nil {
 		return all
 	}
 	why, _, _ := strings.Cut(err.Error(), "\n")
-	id.Notes = union(id.Notes, []string{"ssh can't read one of its own configurations, so the known_hosts files named there are ignored: " + strings.TrimSpace(why)})
+	cfg.Notes = union(cfg.Notes, []string{"ssh can't read one of its own configurations, so the known_hosts files named there are ignored: " + strings.TrimSpace(why)})
 	// One may be sound.
-	own, _ := id.readings(ctx, to, quoted(id.client.home("~/.ssh/config")))
-	system, _ := id.readings(ctx, to, id.client.system.path)
+	own, _ := cfg.readings(ctx, to, quoted(cfg.client.home("~/.ssh/config")))
+	system, _ := cfg.readings(ctx, to, cfg.client.system.path)
 	return append(own.all, system.all...)
 }
 
@@ -158,18 +158,18 @@ type readings struct {
 }
 
 // readings asks about the client configuration, or else about ssh's own files.
-func (id *Identity) readings(ctx context.Context, to login, clientConfig string) (readings, error) {
+func (cfg configurer) readings(ctx context.Context, to login, clientConfig string) (readings, error) {
 	first := ""
-	if clientConfig != id.files.clientConfig {
+	if clientConfig != cfg.files.clientConfig {
 		first = anyKeyword + "\n"
 	}
 	if to.canonical != "" && to.aliases {
 		first += "CanonicalizePermittedCNAMEs none\n"
 	}
 	ask := func(lines string) ([]Effective, error) {
-		all, err := id.askUserFiles(ctx, to.host, first+lines, clientConfig)
+		all, err := cfg.askUserFiles(ctx, to.host, first+lines, clientConfig)
 		if err != nil && strings.Contains(err.Error(), jumpLoop) { // the files give it a route that it doesn't take
-			return id.askUserFiles(ctx, to.host, first+to.jump()+lines, clientConfig)
+			return cfg.askUserFiles(ctx, to.host, first+to.jump()+lines, clientConfig)
 		}
 		return all, err
 	}
@@ -195,8 +195,8 @@ func (id *Identity) readings(ctx context.Context, to login, clientConfig string)
 		}
 	}
 	naming := ""
-	if to.host == id.Settings.Host {
-		naming = namingOptions(id.Settings)
+	if to.host == cfg.Settings.Host {
+		naming = namingOptions(cfg.Settings)
 	}
 	if configured, _ := parseJump(all[0].jump(to.host)); hostPattern(to.via) && to.via != lastHop(configured).Host {
 		naming += to.jump()
@@ -222,17 +222,17 @@ func namingOptions(s Settings) (lines string) {
 }
 
 // askUserFiles returns how ssh reads the user's configuration after these lines.
-func (id *Identity) askUserFiles(ctx context.Context, host, lines, clientConfig string) ([]Effective, error) {
-	includes, err := id.client.includes(clientConfig)
+func (cfg configurer) askUserFiles(ctx context.Context, host, lines, clientConfig string) ([]Effective, error) {
+	includes, err := cfg.client.includes(clientConfig)
 	if err != nil {
 		return nil, err
 	}
 	ask := func(twice bool) ([]Effective, error) {
-		path, err := (&RunDir{Path: id.dir}).Write("user", lines+userConfigText(includes, twice))
+		path, err := (&RunDir{Path: cfg.dir}).Write("user", lines+userConfigText(includes, twice))
 		if err != nil {
 			return nil, err
 		}
-		return id.client.askForEachSession(ctx, host, "-F", path)
+		return cfg.client.askForEachSession(ctx, host, "-F", path)
 	}
 	all, err := ask(false)
 	if slices.ContainsFunc(all, func(e Effective) bool { return slices.Contains(e["sendenv"], readTwice) }) {

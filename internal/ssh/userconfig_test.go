@@ -28,7 +28,7 @@ func TestOwn(t *testing.T) {
 		{"User deploy", userConfig{login: "deploy"}},
 	} {
 		id := prepared(t, Settings{Host: "web1", User: "admin", ClientConfig: write(t, "Host web1\n "+tt.config+"\n")})
-		got, err := id.userConfig(t.Context(), login{host: "web1", user: "admin"})
+		got, err := id.config().userConfig(t.Context(), login{host: "web1", user: "admin"})
 		if err != nil {
 			t.Fatal(err)
 		}
