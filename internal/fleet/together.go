@@ -111,16 +111,15 @@ func reasonOf(d *verdict.Decision, v verdict.Verdict) string {
 
 // reportTogether names the nodes that have a reason, and each reason once. They are by place in the list.
 func (r *Run) reportTogether(phase report.PhaseName, reasons []string) {
-	var order, lines []string
-	by := map[string][]string{}
-	for i, reason := range reasons {
-		if reason != "" && by[reason] == nil {
-			order = append(order, reason)
+	var lines []string
+	for _, same := range report.GroupBy(r.nodes, func(t *task) string { return reasons[t.position] }) {
+		var names []string
+		for _, t := range same {
+			names = append(names, t.job.Node.Name)
 		}
-		by[reason] = append(by[reason], r.nodes[i].job.Node.Name)
-	}
-	for _, reason := range order {
-		lines = append(lines, strings.Join(by[reason], ", ")+": "+reason)
+		if reason := reasons[same[0].position]; reason != "" {
+			lines = append(lines, strings.Join(names, ", ")+": "+reason)
+		}
 	}
 	r.reportLines(phase, lines)
 }

@@ -20,18 +20,20 @@ type Group struct {
 // GroupByVerdict groups the nodes that are not as wanted by verdict, in the order of their first nodes.
 func GroupByVerdict(results []Result) []Group {
 	var groups []Group
-	for _, r := range results {
-		if r.Verdict.ExitCode() == verdict.ExitGood {
-			continue
+	for _, same := range GroupBy(results, func(r Result) verdict.Verdict { return r.Verdict }) {
+		if v := same[0].Verdict; v.ExitCode() != verdict.ExitGood {
+			groups = append(groups, Group{Verdict: v, Nodes: nodesOf(same)})
 		}
-		i := slices.IndexFunc(groups, func(g Group) bool { return g.Verdict == r.Verdict })
-		if i < 0 {
-			i = len(groups)
-			groups = append(groups, Group{Verdict: r.Verdict})
-		}
-		groups[i].Nodes = append(groups[i].Nodes, r.Node)
 	}
 	return groups
+}
+
+func nodesOf(results []Result) []string {
+	var nodes []string
+	for _, r := range results {
+		nodes = append(nodes, r.Node)
+	}
+	return nodes
 }
 
 // badness is higher for worse news: a host that was changed and is not as wanted needs somebody
@@ -55,16 +57,10 @@ func badness(r Result) int {
 }
 
 // byAdvice groups the results that mean the same and need the same, the worst last.
-func byAdvice(results []Result) (groups [][]Result) {
-	for _, r := range results {
-		i := slices.IndexFunc(groups, func(g []Result) bool {
-			return g[0].Verdict == r.Verdict && g[0].HostChanged == r.HostChanged && g[0].Meaning == r.Meaning && g[0].Next == r.Next
-		})
-		if i < 0 {
-			i, groups = len(groups), append(groups, nil)
-		}
-		groups[i] = append(groups[i], r)
-	}
+func byAdvice(results []Result) [][]Result {
+	groups := GroupBy(results, func(r Result) [4]string {
+		return [4]string{string(r.Verdict), string(r.HostChanged), r.Meaning, r.Next}
+	})
 	slices.SortStableFunc(groups, func(a, b []Result) int { return cmp.Compare(badness(a[0]), badness(b[0])) })
 	return groups
 }

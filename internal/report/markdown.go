@@ -149,11 +149,7 @@ func (t *Text) resultsMarkdown(sum Summary) string {
 	}
 	var blocks []string
 	for _, group := range byAdvice(failed) {
-		var nodes []string
-		for _, r := range group {
-			nodes = append(nodes, r.Node)
-		}
-		blocks = append(blocks, collapsed(spans(nodes), ": "+string(group[0].Verdict), fenced("text", on.failures(group)), true))
+		blocks = append(blocks, collapsed(spans(nodesOf(group)), ": "+string(group[0].Verdict), fenced("text", on.failures(group)), true))
 	}
 	for _, d := range details {
 		blocks = append(blocks, collapsed(spans(d.nodes), "", d.text, false))

@@ -11,11 +11,7 @@ import (
 func (v *planView) markdown() string {
 	var blocks []string
 	if len(v.failed) > 0 {
-		var nodes []string
-		for _, r := range v.failed {
-			nodes = append(nodes, r.Node)
-		}
-		blocks = append(blocks, collapsed(spans(nodes), ": no plan", fenced("text", v.on.failures(v.failed)), true))
+		blocks = append(blocks, collapsed(spans(nodesOf(v.failed)), ": no plan", fenced("text", v.on.failures(v.failed)), true))
 	}
 	v.eachSection(func(title sectionTitle, rows []row) {
 		var body strings.Builder

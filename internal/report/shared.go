@@ -7,6 +7,20 @@ import (
 	"strings"
 )
 
+// GroupBy puts the items with the same key together, in the order of their first ones.
+func GroupBy[T any, K comparable](items []T, keyOf func(T) K) [][]T {
+	var groups [][]T
+	places := map[K]int{}
+	for _, item := range items {
+		key := keyOf(item)
+		if _, known := places[key]; !known {
+			places[key], groups = len(groups), append(groups, nil)
+		}
+		groups[places[key]] = append(groups[places[key]], item)
+	}
+	return groups
+}
+
 // shared is a text that several nodes have.
 type shared struct {
 	key string
