@@ -163,7 +163,7 @@ func together(answers []steps.Answer) steps.Answer {
 }
 
 func (s *stepper) asker() Asker {
-	from := &question.Asker{Node: s.reached(), Host: s.Session.Remote, Local: s.tools.Local, OldSystem: s.Plan().Host.Running}
+	from := &question.Asker{Node: s.reached(), Host: s.Session.Remote, Local: s.tools.Local, OldSystem: s.Record.Plan().Host.Running}
 	if s.tools.Ask != nil {
 		return s.tools.Ask(*from)
 	}
@@ -172,7 +172,7 @@ func (s *stepper) asker() Asker {
 
 // actor adds to what a deploy knows of itself.
 func (s *stepper) actor(from action.Actor) Actor {
-	from.Node, from.Host, from.Local, from.OldSystem, from.Vault = s.reached(), s.Session.Remote, s.tools.Local, s.Plan().Host.Running, s.tools.Vault
+	from.Node, from.Host, from.Local, from.OldSystem, from.Vault = s.reached(), s.Session.Remote, s.tools.Local, s.Record.Plan().Host.Running, s.tools.Vault
 	if s.tools.Act != nil {
 		return s.tools.Act(from)
 	}
@@ -181,7 +181,7 @@ func (s *stepper) actor(from action.Actor) Actor {
 
 // reached is the node with the address that answered as its host. Steps must not talk to whoever has another one.
 func (s *stepper) reached() nodemap.Node {
-	node := s.Plan().Node
+	node := s.Record.Plan().Node
 	node.Host = cmp.Or(s.Session.Address(), node.Host)
 	return node
 }

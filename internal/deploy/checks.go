@@ -43,10 +43,10 @@ func (s *stepper) now() moment { return moment{time.Now(), s.tools.Acted.Load()}
 
 // tell adds the answers to the record, which makes a new plan of them.
 func (s *stepper) tell() {
-	if !maps.EqualFunc(s.seen, s.Plan().Steps, func(a, b steps.Seen) bool {
+	if !maps.EqualFunc(s.seen, s.Record.Plan().Steps, func(a, b steps.Seen) bool {
 		return a.Guard == b.Guard && a.Check == b.Check && slices.Equal(a.Obstacles, b.Obstacles)
 	}) {
-		s.Add(record.Answers(maps.Clone(s.seen)))
+		s.Record.Add(record.Answers(maps.Clone(s.seen)))
 	}
 }
 
@@ -61,7 +61,7 @@ func (s *stepper) found(step string, answer steps.Answer) {
 // those before the activation, then the checks that can be read before it.
 func (s *stepper) look(ctx context.Context) error {
 	defer s.tell()
-	p := s.Plan()
+	p := s.Record.Plan()
 	wanted := agenda{guards: slices.Concat(p.Before, p.After), checks: p.Before, copied: s.copied}
 	if p.Work < steps.Repeat {
 		wanted.checks = wanted.guards
@@ -82,7 +82,7 @@ func (s *stepper) look(ctx context.Context) error {
 
 // forced is the answer to the checks of a step. With --force, a step that can act does so although they hold.
 func (s *stepper) forced(step nodemap.Step, answer steps.Answer) steps.Answer {
-	if s.Plan().Force && answer.Holds && step.Acts() {
+	if s.Record.Plan().Force && answer.Holds && step.Acts() {
 		return steps.Answer{Saw: "already passes, but --force was given"}
 	}
 	return answer
@@ -92,7 +92,7 @@ func (s *stepper) forced(step nodemap.Step, answer steps.Answer) steps.Answer {
 // run has acted since. An earlier node may have been out of the pool.
 func (s *stepper) counts(step string) bool {
 	read := s.read[step]
-	return s.seen[step].Check != nil && read.acted == s.tools.Acted.Load() && time.Since(read.at) <= s.Plan().Limits.ProbeAge
+	return s.seen[step].Check != nil && read.acted == s.tools.Acted.Load() && time.Since(read.at) <= s.Record.Plan().Limits.ProbeAge
 }
 
 // freshAnswer is how old an answer may be that ends a deploy, or calls a host healthy.
@@ -102,7 +102,7 @@ const freshAnswer = 5 * time.Second
 func (s *stepper) forgetOld() {
 	defer s.tell()
 	refuses := map[string]bool{}
-	for _, p := range s.Plan().Foreseen() {
+	for _, p := range s.Record.Plan().Foreseen() {
 		refuses[p.Name] = p.Refuses
 	}
 	for name, seen := range s.seen {
@@ -121,7 +121,7 @@ func (s *stepper) forgetOld() {
 
 // forgetChecks forgets the answers to all checks, if the deploy goes on.
 func (s *stepper) forgetChecks() {
-	if s.End() == nil {
+	if s.Record.End() == nil {
 		clear(s.read)
 		s.forgetOld()
 	}
@@ -134,14 +134,14 @@ func (s *stepper) checkRequirements(ctx context.Context) {
 	if err == nil {
 		err = s.awaitRequirements(ctx)
 	}
-	s.Add(record.Checked{Failure: s.Fail(ctx, err)})
+	s.Record.Add(record.Checked{Failure: s.Fail(ctx, err)})
 }
 
 // awaitRequirements waits for requirements that may take a while to hold.
 func (s *stepper) awaitRequirements(ctx context.Context) error {
 	defer s.tell()
-	for _, p := range s.Plan().Foreseen() {
-		step, _ := s.Plan().Step(p.Name)
+	for _, p := range s.Record.Plan().Foreseen() {
+		step, _ := s.Record.Plan().Step(p.Name)
 		if check := s.seen[p.Name].Check; p.Refuses && step.Within > 0 && check != nil && check.Err == nil {
 			reading := s.now()
 			answer, err := s.await(ctx, report.PhaseName(p.Part), step)

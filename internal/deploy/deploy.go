@@ -68,37 +68,37 @@ func (w *Worker) Finish(ctx context.Context) report.Result {
 	w.contain(func() { w.cleanUp(ctx) })
 	w.contain(func() { w.supply.releaseRoots(ctx) })
 	w.contain(func() { w.lock.release(ctx) })
-	w.Add(abandoned)
+	w.Record.Add(abandoned)
 	return w.judge(w.tools.Call)
 }
 
 // cleanUp ends what the deploy has begun with secrets and steps. An interrupt doesn't stop it: each part has a time limit of its own.
 func (w *Worker) cleanUp(ctx context.Context) {
 	patient := context.WithoutCancel(ctx)
-	w.Add(record.Over{})
-	if !w.Answered() || !w.lock.stillOurs(patient) {
+	w.Record.Add(record.Over{})
+	if !w.Record.Answered() || !w.lock.stillOurs(patient) {
 		return
 	}
 	w.secrets.cleanUp(patient) // first, because a host that returns to its pool needs those of its system
-	if w.RolledBackALockOut() {
-		w.Add(record.LoggedIn{After: "the rollback", Failure: w.Login(patient)})
+	if w.Record.Outcome().RolledBackALockOut() {
+		w.Record.Add(record.LoggedIn{After: "the rollback", Failure: w.Login(patient)})
 	}
 	if w.system != nil {
 		w.system.RecordFailure(patient)
 	}
-	if w.PhasesWentWell() {
+	if w.Record.Outcome().PhasesWentWell() {
 		w.profiles.Accept(patient)
 	}
 	w.steps.cleanUp(patient)
-	if w.End().Verdict.Good() && ctx.Err() == nil {
+	if w.Record.End().Verdict.Good() && ctx.Err() == nil {
 		for _, note := range w.steps.unheld(ctx) {
-			w.Add(record.Note(note))
+			w.Record.Add(record.Note(note))
 		}
 	}
-	w.Add(record.Needs{})
-	if w.PhasesWentWell() && w.Session.Reconnects() > 0 {
+	w.Record.Add(record.Needs{})
+	if w.Record.Outcome().PhasesWentWell() && w.Session.Reconnects() > 0 {
 		now, failure := w.Look(patient)
-		w.Add(record.LookedLast{Host: now, Failure: failure})
+		w.Record.Add(record.LookedLast{Host: now, Failure: failure})
 	}
 	w.diagnose(ctx)
 }

@@ -21,11 +21,11 @@ func (w *Worker) diagnose(ctx context.Context) {
 		_ = w.Session.Run(ctx, remote.Script{Doing: "asking the host for the cause", Text: script, Output: &answer, Timeout: diagnosisLimit})
 		return answer.String()
 	}
-	switch units, room := w.Diagnosis(); {
+	switch units, room := w.Record.Outcome().Diagnosis(); {
 	case !w.Session.Alive():
 	case len(units) > 0:
-		w.Add(record.Diagnosed{Journal: diagnosis.Journal(units, ask(diagnosis.JournalScript(units)))})
+		w.Record.Add(record.Diagnosed{Journal: diagnosis.Journal(units, ask(diagnosis.JournalScript(units)))})
 	case room:
-		w.Add(record.Diagnosed{Cause: diagnosis.Room(*w.End(), ask(diagnosis.RoomScript))})
+		w.Record.Add(record.Diagnosed{Cause: diagnosis.Room(*w.Record.End(), ask(diagnosis.RoomScript))})
 	}
 }

@@ -73,7 +73,7 @@ func (w *Worker) connect(ctx context.Context) {
 	} else {
 		e.Detail, e.Notes, e.Failure = w.Session.Connect(ctx)
 	}
-	w.Add(e)
+	w.Record.Add(e)
 }
 
 func (w *Worker) probe(ctx context.Context) {
@@ -88,7 +88,7 @@ func (w *Worker) probed(ctx context.Context, h *host.Host, failure *cause.Failur
 	w.entry.triedAt, w.entry.slow = time.Now(), ""
 	orphaned := h != nil && h.Hold != nil && process.Ended(h.Hold.Process)
 	nested := h != nil && h.Hold != nil && process.IsAncestor(h.Hold.Process)
-	if !w.Add(record.Probed{Host: h, At: w.entry.triedAt, Failure: failure, Orphaned: orphaned, Nested: nested}) {
+	if !w.Record.Add(record.Probed{Host: h, At: w.entry.triedAt, Failure: failure, Orphaned: orphaned, Nested: nested}) {
 		return
 	}
 	w.entry.slow = w.Session.SlowLogin()
@@ -98,12 +98,12 @@ func (w *Worker) probed(ctx context.Context, h *host.Host, failure *cause.Failur
 // traceReplaced finds out whose work the systems are that the deploy replaces.
 func (w *Worker) traceReplaced(ctx context.Context) {
 	traced := record.Traced{}
-	for _, theirs := range w.Plan().Replaces() {
+	for _, theirs := range w.Record.Plan().Replaces() {
 		ours := w.job.Source.Revisions[w.job.Node.Name]
 		traced[theirs.System] = job.Lineage{InStore: inStore(theirs.System), Ancestry: w.tools.Checkout.Ancestry(ctx, ours, theirs.Deployed)}
 	}
 	if len(traced) > 0 {
-		w.Add(traced)
+		w.Record.Add(traced)
 	}
 }
 
@@ -120,19 +120,19 @@ func (w *Worker) admit(claim bool) {
 		return
 	}
 	w.entry.pending = nil
-	w.Add(record.Note(w.entry.slow))
+	w.Record.Add(record.Note(w.entry.slow))
 	for _, note := range record.Reconnected(ended.Reconnects) {
-		w.Add(record.Note(note))
+		w.Record.Add(record.Note(note))
 	}
-	if claim && w.End() == nil {
+	if claim && w.Record.End() == nil {
 		w.Claim()
 	}
-	w.Add(record.Note(w.entry.again))
-	if w.End() == nil {
+	w.Record.Add(record.Note(w.entry.again))
+	if w.Record.End() == nil {
 		if claim {
 			w.steps.forgetOld() // a host is not as wanted because it was so a while ago
 		}
-		w.Add(record.Admitted{Visit: !claim})
+		w.Record.Add(record.Admitted{Visit: !claim})
 	}
 	w.entry.again, ended.Reconnects = "", 0
 	w.EndPhase(*ended)
@@ -140,8 +140,8 @@ func (w *Worker) admit(claim bool) {
 
 // Claim reports whether the machine that has answered is the node's, and not that of another node of the run.
 func (w *Worker) Claim() bool {
-	refusal, notes := w.Session.Claim(w.Plan().Host.MachineID)
-	return w.Add(record.Claimed{Refusal: refusal, Notes: notes})
+	refusal, notes := w.Session.Claim(w.Record.Plan().Host.MachineID)
+	return w.Record.Add(record.Claimed{Refusal: refusal, Notes: notes})
 }
 
 // Approach connects and probes while the node's system still builds. [Worker.Ahead] goes on from there.
@@ -161,17 +161,17 @@ func (w *Worker) Approach(ctx context.Context) {
 func (w *Worker) resume(ctx context.Context) (counts bool) {
 	system, err := w.Inspect()
 	old := time.Since(w.entry.triedAt) > min(longSupply, w.job.Limits.ProbeAge)
-	ended := w.End() != nil
+	ended := w.Record.End() != nil
 	// The built system may show that the node has the host's name after all.
-	doubted := ended && w.End().Cause.Kind == cause.OthersMachine
+	doubted := ended && w.Record.End().Cause.Kind == cause.OthersMachine
 	if err != nil || doubted || (ended && old) || (!ended && !w.Session.Alive()) {
 		w.Forget(w.job)
 		return false
 	}
-	switch w.Add(record.Inspected{System: system}); {
+	switch w.Record.Add(record.Inspected{System: system}); {
 	case old:
 		w.run(ctx, job.Probe, w.probe)
-	case w.End() == nil && w.Plan().Lineage == nil:
+	case w.Record.End() == nil && w.Record.Plan().Lineage == nil:
 		w.traceReplaced(ctx)
 	}
 	return true
@@ -180,7 +180,7 @@ func (w *Worker) resume(ctx context.Context) (counts bool) {
 func (w *Worker) meet(ctx context.Context) {
 	w.Session.Close()
 	w.entry.overtaken, w.entry.pending = false, nil
-	if w.run(ctx, job.Connect, w.connect); w.End() == nil {
+	if w.run(ctx, job.Connect, w.connect); w.Record.End() == nil {
 		w.run(ctx, job.Probe, w.probe)
 	}
 }
@@ -195,15 +195,15 @@ func (w *Worker) Ahead(ctx context.Context) {
 	if w.entry.approached = false; !resumed {
 		w.meet(ctx)
 	}
-	if p := w.Plan(); w.End() == nil && p.HasSteps() && p.End == nil {
+	if p := w.Record.Plan(); w.Record.End() == nil && p.HasSteps() && p.End == nil {
 		w.contain(func() { w.entry.checked = &record.Checked{Failure: w.Fail(ctx, w.steps.look(ctx))} })
 	}
 }
 
 // Unmet is how the requirements would end the node, by what [Worker.Ahead] has found; nil if they would not.
 func (w *Worker) Unmet() (end *verdict.Decision) {
-	if w.entry.checked != nil && !w.Plan().Takes(job.Wait) {
-		w.contain(func() { end = w.Would(*w.entry.checked) })
+	if w.entry.checked != nil && !w.Record.Plan().Takes(job.Wait) {
+		w.contain(func() { end = w.Record.Would(*w.entry.checked) })
 	}
 	return end
 }
@@ -215,13 +215,13 @@ func (w *Worker) Refresh(ctx context.Context, overtaken, gateway bool) (again bo
 	if w.entry.overtaken = overtaken; w.supply.underWay() {
 		return false // that copy uses the connection; the probe is repeated after it
 	}
-	if end := w.End(); !w.Answered() && end != nil {
+	if end := w.Record.End(); !w.Record.Answered() && end != nil {
 		refused := slices.Contains([]verdict.Verdict{verdict.HostKeyRefused, verdict.LoginRefused, verdict.ElevationRefused}, end.Verdict)
 		if refused && w.tooOld() || end.Verdict == verdict.Unreachable && (gateway || w.tooOld()) {
 			w.Ahead(ctx)
 		}
 	}
-	if again = w.Answered() && w.outdated(); again {
+	if again = w.Record.Answered() && w.outdated(); again {
 		w.probeAgain(ctx)
 	}
 	return again
@@ -245,14 +245,14 @@ func (w *Worker) outdated() bool { return !w.Session.Alive() || w.Session.Lost()
 // probesFirst reports whether the host has to be probed again before a phase writes. After a copy it has to be if the
 // connection was lost: a switch belongs to one boot.
 func (w *Worker) probesFirst() bool {
-	written := w.Written()
+	written := w.Record.Written()
 	return written == job.Nothing && w.outdated() || written == job.Files && (w.Session.Lost() || w.entry.overtaken)
 }
 
 // recheckAfterCopies repeats an old probe once all nodes of a lockstep have their closures. The copies have taken their time, and a
 // host that needs another phase by now must not take it behind the others' barriers.
 func (w *Worker) recheckAfterCopies(ctx context.Context, gates Gates) {
-	if w.job.Lockstep && !w.entry.recheckedCopies && w.End() == nil && job.Recheck.Precedes(w.Next()) {
+	if w.job.Lockstep && !w.entry.recheckedCopies && w.Record.End() == nil && job.Recheck.Precedes(w.Next()) {
 		w.entry.recheckedCopies = true
 		if gates.Before(job.Recheck) == "" && ctx.Err() == nil && w.probesFirst() {
 			w.probeAgain(ctx)
@@ -264,9 +264,9 @@ func (w *Worker) recheckAfterCopies(ctx context.Context, gates Gates) {
 // recheckUpToDate repeats an old probe of a host that has needed nothing. It may have waited for others, and is not up to date
 // because it was so a while ago.
 func (w *Worker) recheckUpToDate(ctx context.Context, gates Gates) {
-	if w.End() == nil && w.Next() == job.Done {
+	if w.Record.End() == nil && w.Next() == job.Done {
 		gates.Before(job.Done)
-		if w.Plan().AsWanted != "" && len(w.Taken()) == 0 && w.probesFirst() {
+		if w.Record.Plan().AsWanted != "" && len(w.Record.Steps().Taken()) == 0 && w.probesFirst() {
 			w.probeAgain(ctx)
 		}
 		gates.After(job.Done)

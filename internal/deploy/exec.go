@@ -28,13 +28,13 @@ type Command struct {
 // errTooLong is the cause of a context whose command took too long.
 var errTooLong = errors.New("took too long")
 
-// Prepare has the probe ask only what [Worker.Exec] needs.
-func (w *Worker) Prepare(c Command) { w.entry.script = session.Identifying(c.Root) }
+// Prepare has the probe ask only what [Visit.Exec] needs.
+func (w Visit) Prepare(c Command) { w.entry.script = session.Identifying(c.Root) }
 
 // Exec runs the command on a host that was entered, provided that it is the one that the node means.
-func (w *Worker) Exec(ctx context.Context, c Command) (e report.Exec) {
+func (w Visit) Exec(ctx context.Context, c Command) (e report.Exec) {
 	w.contain(func() {
-		if w.End() != nil || c.Root && !w.needsRoot("--root:") {
+		if w.Record.End() != nil || c.Root && !w.needsRoot("--root:") {
 			return
 		}
 		limited, cancel := ctx, context.CancelFunc(func() {})
@@ -43,17 +43,17 @@ func (w *Worker) Exec(ctx context.Context, c Command) (e report.Exec) {
 		}
 		defer cancel()
 		status, err := w.runCommand(limited, c)
-		if w.Add(record.Executed{Failure: w.Fail(ctx, err), TimedOut: errors.Is(err, errTooLong), Limit: c.Limit}) {
+		if w.Record.Add(record.Executed{Failure: w.Fail(ctx, err), TimedOut: errors.Is(err, errTooLong), Limit: c.Limit}) {
 			e.Status = &status // one that nobody saw is never reported
 		}
 	})
-	e.Node, e.Notes = w.job.Node.Name, w.Notes()
+	e.Node, e.Notes = w.job.Node.Name, w.Record.Notes()
 	e.Verdict, e.Reason = w.outcome()
 	return e
 }
 
 // runCommand runs the command and returns its exit status.
-func (w *Worker) runCommand(ctx context.Context, c Command) (int, error) {
+func (w Visit) runCommand(ctx context.Context, c Command) (int, error) {
 	if c.Attach != nil {
 		return c.Attach(ctx, w.Session)
 	}
@@ -65,7 +65,7 @@ func (w *Worker) runCommand(ctx context.Context, c Command) (int, error) {
 }
 
 // output passes on what a command prints.
-func (w *Worker) output(stream report.Stream) *report.Pieces {
+func (w Visit) output(stream report.Stream) *report.Pieces {
 	return &report.Pieces{Piece: func(piece []byte, open bool) {
 		w.Log.Send(report.Record{Output: new(report.NewOutput(w.job.Node.Name, stream, piece, open))})
 	}}

@@ -12,26 +12,26 @@ import (
 )
 
 // Facts reads facts from the host. Call the returned function when all hosts have answered.
-func (w *Worker) Facts(ctx context.Context, wanted []facts.Wanted) func() report.Facts {
+func (w Visit) Facts(ctx context.Context, wanted []facts.Wanted) func() report.Facts {
 	r := report.Facts{Node: w.job.Node.Name, Facts: []report.Fact{}}
 	w.entry.script = session.Identifying(true)
 	r.Time, r.Seconds = w.visit(ctx, func() {
-		if r.Notes = slices.Concat(w.Notes(), w.Log.Warnings); w.End() != nil || w.system != nil && !w.needsRoot("facts are read as root, but") {
+		if r.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings); w.Record.End() != nil || w.system != nil && !w.needsRoot("facts are read as root, but") {
 			return
 		}
-		asker := question.Asker{Node: w.steps.reached(), Host: w.Session.Remote, Local: w.tools.Local, OldSystem: w.Plan().Host.Running}
+		asker := question.Asker{Node: w.steps.reached(), Host: w.Session.Remote, Local: w.tools.Local, OldSystem: w.Record.Plan().Host.Running}
 		var values []question.Value
 		err := w.Session.Retry(ctx, func() (err error) {
 			values, err = asker.Facts(ctx, wanted)
 			return err
 		})
-		w.Add(record.Failed{Failure: w.Fail(ctx, err)})
+		w.Record.Add(record.Failed{Failure: w.Fail(ctx, err)})
 		for i, value := range values {
 			r.Facts = append(r.Facts, factRecord(wanted[i], value))
 		}
 	})
 	return func() report.Facts {
-		if w.End() == nil && !w.claimLate(&r.Notes) {
+		if w.Record.End() == nil && !w.claimLate(&r.Notes) {
 			r.Facts = []report.Fact{}
 		}
 		r.Verdict, r.Reason = w.outcome()

@@ -14,20 +14,20 @@ import (
 )
 
 // Generations asks the host for the generations of its profiles. Call the returned function when all hosts have answered.
-func (w *Worker) Generations(ctx context.Context) func() report.Profiles {
+func (w Visit) Generations(ctx context.Context) func() report.Profiles {
 	node := w.job.Node
 	if node.EvalError != "" || node.Refusal(false) != "" {
-		w.Add(record.Foregone{Decision: w.job.Foregone(job.Preamble{})})
+		w.Record.Add(record.Foregone{Decision: w.job.Foregone(job.Preamble{})})
 	}
 	r := report.Profiles{Node: node.Name, Profiles: []report.Profile{}}
 	w.entry.system, w.entry.history = probe.ObserveGenerations(), true
-	r.Time, r.Seconds = w.visit(ctx, func() { r.Notes = slices.Concat(w.Notes(), w.Log.Warnings) })
+	r.Time, r.Seconds = w.visit(ctx, func() { r.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings) })
 	return func() report.Profiles {
-		if w.End() == nil && w.claimLate(&r.Notes) {
+		if w.Record.End() == nil && w.claimLate(&r.Notes) {
 			add := func(p report.Profile, notes []string) {
 				r.Profiles, r.Notes = append(r.Profiles, p), append(r.Notes, notes...)
 			}
-			p := w.Plan()
+			p := w.Record.Plan()
 			if w.system != nil {
 				add(systemProfile(p.Host))
 			}

@@ -41,14 +41,14 @@ type lock struct {
 
 // around runs a phase, with the lock if it needs that.
 func (l *lock) around(ctx context.Context, phase job.Phase, act func(context.Context)) {
-	switch p := l.Plan(); {
+	switch p := l.Record.Plan(); {
 	case !p.NeedsHold(phase) || ctx.Err() != nil:
 		act(ctx)
 	case !p.Holds && p.HoldsByActivation(phase):
 		l.arm(ctx)
 		act(ctx)
-		if !l.Plan().Preceded {
-			l.Add(record.Held{})
+		if !l.Record.Plan().Preceded {
+			l.Record.Add(record.Held{})
 		}
 	case l.take(ctx):
 		act(ctx)
@@ -57,32 +57,32 @@ func (l *lock) around(ctx context.Context, phase job.Phase, act func(context.Con
 
 // take takes the lock on the host, and reports whether the deploy has it.
 func (l *lock) take(ctx context.Context) bool {
-	if !l.Plan().CanHold() {
+	if !l.Record.Plan().CanHold() {
 		return true
 	}
 	l.arm(ctx)
-	if l.Plan().Holds {
+	if l.Record.Plan().Holds {
 		return true
 	}
 	err := l.Session.Retry(ctx, func() error { return l.call(ctx, "locking the host", "hold") })
 	switch {
 	case profile.Taken(err):
-		l.Add(record.Preceded{})
+		l.Record.Add(record.Preceded{})
 	case err != nil:
 		l.unanswered = true
-		l.Add(record.Failed{Failure: l.Fail(ctx, err)})
+		l.Record.Add(record.Failed{Failure: l.Fail(ctx, err)})
 	default:
-		l.Add(record.Held{})
+		l.Record.Add(record.Held{})
 	}
 	return err == nil
 }
 
 // arm has each later script that writes take or check the hold, and keeps that alive.
 func (l *lock) arm(ctx context.Context) {
-	if !l.Plan().Holds {
+	if !l.Record.Plan().Holds {
 		l.vars = l.variables()
 	}
-	l.vars["hold_ends"] = l.Plan().EndsWith(l.Phase())
+	l.vars["hold_ends"] = l.Record.Plan().EndsWith(l.Record.Phase())
 	l.Session.Remote.Prepend(holdPrelude(l.vars))
 	if l.stop == nil {
 		l.keep(ctx)
@@ -90,7 +90,7 @@ func (l *lock) arm(ctx context.Context) {
 }
 
 func (l *lock) variables() shell.Vars {
-	p, who := l.Plan(), host.Hold{Run: l.ID, Since: time.Now().UTC().Truncate(time.Second), Process: process.Name()}
+	p, who := l.Record.Plan(), host.Hold{Run: l.ID, Since: time.Now().UTC().Truncate(time.Second), Process: process.Name()}
 	if p.Source != nil {
 		who.Deployer = p.Source.Deployer
 	}
@@ -137,13 +137,13 @@ func (l *lock) keep(ctx context.Context) {
 // stillOurs asks whether a deploy that has not ended well still has its host. Without an answer it has.
 func (l *lock) stillOurs(ctx context.Context) bool {
 	// A hold runs out while the connection is lost, and an undo on the deployer checks none.
-	asks := l.Session.Alive() || l.StepsCleanup() == record.Revert
-	if !l.Plan().Holds || l.End().Verdict.Good() || !asks ||
+	asks := l.Session.Alive() || l.Record.Steps().Cleanup() == record.Revert
+	if !l.Record.Plan().Holds || l.Record.End().Verdict.Good() || !asks ||
 		!profile.Taken(l.Session.Retry(ctx, func() error { return l.call(ctx, "checking the lock", "hold") })) {
 		return true
 	}
 	now, failure := l.Look(ctx)
-	return l.Add(record.Ousted{Host: now, Failure: failure})
+	return l.Record.Add(record.Ousted{Host: now, Failure: failure})
 }
 
 // release frees the host. One whose state nobody knows may still activate or reboot, so that hold ends by itself.
@@ -153,9 +153,9 @@ func (l *lock) release(ctx context.Context) {
 	}
 	l.stop()
 	l.renewing.Wait()
-	v := l.End().Verdict
+	v := l.Record.End().Verdict
 	released := v.Good() && l.vars["hold_ends"] == true
-	ours := (l.Plan().Holds || l.unanswered) && !l.Plan().Nested
+	ours := (l.Record.Plan().Holds || l.unanswered) && !l.Record.Plan().Nested
 	if released || !ours || v == verdict.Unknown || !l.Session.Alive() {
 		return
 	}

@@ -27,8 +27,8 @@ type PlanOptions struct {
 
 // Foresee takes the phases that write nothing, and describes the plan for the others. Call the returned function when all
 // hosts have answered; its argument, if not nil, ends the node because of another one.
-func (w *Worker) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decision) report.Planned {
-	node, contacted := w.job.Node, w.End() == nil
+func (w Planner) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decision) report.Planned {
+	node, contacted := w.job.Node, w.Record.End() == nil
 	blank := func() report.Planned {
 		return report.Planned{
 			Revision: w.revision(), Node: node.Name, Host: node.Host, User: node.SSH.User, Wanted: node.Toplevel.String(), BuildHost: w.job.BuildHost,
@@ -49,9 +49,9 @@ func (w *Worker) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 	default:
 		w.entry.unbuilt = o.NotBuilt || node.BuildsOnHost(w.job.Deploy)
 	}
-	p.Time, p.Seconds = w.visit(ctx, func() { w.describe(ctx, &p, o) })
+	p.Time, p.Seconds = w.Visit().visit(ctx, func() { w.describe(ctx, &p, o) })
 	judge := func() {
-		if w.End() != nil {
+		if w.Record.End() != nil {
 			r := w.judge(w.tools.Call)
 			p.Verdict, p.Meaning, p.Next, p.Reason, p.Commands = r.Verdict, r.Meaning, r.Next, r.Reason, r.Commands
 		}
@@ -65,16 +65,16 @@ func (w *Worker) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 	}
 	if judge(); contacted && o.Fits != nil {
 		if err := o.Fits(p); err != nil {
-			w.Add(record.Unfit(err.Error()))
+			w.Record.Add(record.Unfit(err.Error()))
 			overrule()
 		}
 	}
 	return func(held *verdict.Decision) report.Planned {
 		if warnings := p.Warnings; held != nil {
-			w.Add(record.Foregone{Decision: held})
+			w.Record.Add(record.Foregone{Decision: held})
 			overrule()
-		} else if w.Answered() && p.Verdict != verdict.WrongHost {
-			if !w.claimLate(&warnings) {
+		} else if w.Record.Answered() && p.Verdict != verdict.WrongHost {
+			if !w.Visit().claimLate(&warnings) {
 				overrule()
 			}
 			p.Warnings = warnings
@@ -84,7 +84,7 @@ func (w *Worker) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 }
 
 // revision names the commit that the node's system was made from; empty without one.
-func (w *Worker) revision() string {
+func (w Planner) revision() string {
 	if w.job.Source == nil || w.job.Rollback != nil {
 		return ""
 	}
@@ -92,22 +92,22 @@ func (w *Worker) revision() string {
 }
 
 // describe fills in what the probe and the plan say.
-func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions) {
-	plan := w.Plan()
-	p.Host, p.Warnings = cmp.Or(w.Session.Address(), p.Host), append(append(p.Warnings, w.Notes()...), w.Log.Warnings...)
-	if v, _ := w.outcome(); !w.Answered() || v == verdict.WrongHost {
+func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions) {
+	plan := w.Record.Plan()
+	p.Host, p.Warnings = cmp.Or(w.Session.Address(), p.Host), append(append(p.Warnings, w.Record.Notes()...), w.Log.Warnings...)
+	if v, _ := w.Visit().outcome(); !w.Record.Answered() || v == verdict.WrongHost {
 		return
 	}
-	plan.Describe(p, w.End() == nil)
+	plan.Describe(p, w.Record.End() == nil)
 	p.HostName, p.Renaming = plan.Host.HostName, verdict.Renaming(plan.Host, plan.System.HostName)
-	if w.End() == nil && (w.entry.checked == nil || w.Add(*w.entry.checked)) && plan.AsWanted != "" {
-		w.Add(record.Idle{})
+	if w.Record.End() == nil && (w.entry.checked == nil || w.Record.Add(*w.entry.checked)) && plan.AsWanted != "" {
+		w.Record.Add(record.Idle{})
 		p.Actions, p.RemovedGenerations = plan.Actions(), plan.Surplus(plan.Host.Generation)
 	}
-	if v, _ := w.outcome(); v == "" || v == verdict.Updated {
+	if v, _ := w.Visit().outcome(); v == "" || v == verdict.Updated {
 		p.Puts = w.steps.comparePuts(ctx, p.Steps)
 	}
-	switch v, _ := w.outcome(); {
+	switch v, _ := w.Visit().outcome(); {
 	case v == verdict.Unchanged || v == verdict.Updated:
 		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
 		p.Warnings = append(p.Warnings, w.steps.unheld(ctx)...)
@@ -118,7 +118,7 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		w.warnUncompared(ctx, p, w.compareOnHost(ctx, p))
 	}
 	w.planProfiles(ctx, p)
-	if w.End() != nil {
+	if w.Record.End() != nil {
 		return
 	}
 	p.Actions = plan.Actions()
@@ -138,7 +138,7 @@ func (w *Worker) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 
 // survey adds which paths of the closure the host lacks, and how the closure differs from the
 // running one. Without an answer the plan still stands, and says what it lacks.
-func (w *Worker) survey(ctx context.Context, p *report.Planned) {
+func (w Planner) survey(ctx context.Context, p *report.Planned) {
 	s, err := w.surveyOf(ctx, p.Wanted, "")
 	defer func() { p.Warnings = append(p.Warnings, record.Reconnected(w.Session.Reconnects())...) }()
 	switch {
@@ -156,16 +156,16 @@ func (w *Worker) survey(ctx context.Context, p *report.Planned) {
 	}
 	p.Copy = toCopy(s)
 	p.Space = &report.Space{StoreFree: s.StoreFree, StoreNeeds: s.MissingBytes, BootFree: s.BootFree, BootNeeds: s.BootNeeds}
-	p.NextGeneration, p.Warnings = nextGeneration(w.Plan().Host, s, p.Wanted), append(p.Warnings, s.Notes...)
-	if w.foreseeCopy(s); w.End() != nil {
+	p.NextGeneration, p.Warnings = nextGeneration(w.Record.Plan().Host, s, p.Wanted), append(p.Warnings, s.Notes...)
+	if w.foreseeCopy(s); w.Record.End() != nil {
 		return
 	}
 	w.warnUncompared(ctx, p, w.compareFiles(ctx, s, p))
 }
 
 // surveyOf compares the closure of a wanted path with that of a path on the host; empty for its running system.
-func (w *Worker) surveyOf(ctx context.Context, wanted, against string) (s closure.Survey, err error) {
-	engine := w.supply.copier(w.Plan())
+func (w Planner) surveyOf(ctx context.Context, wanted, against string) (s closure.Survey, err error) {
+	engine := w.supply.copier(w.Record.Plan())
 	engine.Against = against
 	err = w.Session.Retry(ctx, func() (err error) {
 		if b := w.supply.buildHost(); b != nil {
@@ -186,25 +186,25 @@ func toCopy(s closure.Survey) *report.ToCopy {
 }
 
 // foreseeCopy ends the node if its copy would fail.
-func (w *Worker) foreseeCopy(s closure.Survey) {
-	if s.Refusal != nil && s.Missing > 0 && w.End() == nil {
-		w.Add(record.Copied{Failure: &cause.Failure{Text: s.Refusal.Error(), Cause: cause.Of(s.Refusal)}})
+func (w Planner) foreseeCopy(s closure.Survey) {
+	if s.Refusal != nil && s.Missing > 0 && w.Record.End() == nil {
+		w.Record.Add(record.Copied{Failure: &cause.Failure{Text: s.Refusal.Error(), Cause: cause.Of(s.Refusal)}})
 	}
 }
 
-func (w *Worker) warnUncompared(ctx context.Context, p *report.Planned, err error) {
+func (w Planner) warnUncompared(ctx context.Context, p *report.Planned, err error) {
 	if err != nil && !w.lost(ctx, err) {
 		p.Warnings = append(p.Warnings, "could not compare the files of the systems: "+err.Error())
 	}
 }
 
 // lost ends the node if an error says that its host is gone, or is another machine.
-func (w *Worker) lost(ctx context.Context, err error) bool {
+func (w Planner) lost(ctx context.Context, err error) bool {
 	failure := w.Fail(ctx, err)
-	if failure.Class != cause.OtherMachine && (!failure.Connection || w.End() != nil) {
+	if failure.Class != cause.OtherMachine && (!failure.Connection || w.Record.End() != nil) {
 		return false
 	}
-	w.Add(record.Failed{Failure: failure})
+	w.Record.Add(record.Failed{Failure: failure})
 	return true
 }
 

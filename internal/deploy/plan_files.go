@@ -16,8 +16,8 @@ import (
 )
 
 // compareFiles adds how the running system differs from the one to run, and what that means for the units.
-func (w *Worker) compareFiles(ctx context.Context, s closure.Survey, p *report.Planned) error {
-	plan := w.Plan()
+func (w Planner) compareFiles(ctx context.Context, s closure.Survey, p *report.Planned) error {
+	plan := w.Record.Plan()
 	if p.Packages == nil || plan.ToRun() == "" || plan.ToRun() == plan.Host.Running {
 		return nil
 	}
@@ -27,8 +27,8 @@ func (w *Worker) compareFiles(ctx context.Context, s closure.Survey, p *report.P
 }
 
 // compareOnHost does the same for a system that only the host has, such as the one of a rollback, and adds its packages.
-func (w *Worker) compareOnHost(ctx context.Context, p *report.Planned) error {
-	plan := w.Plan()
+func (w Planner) compareOnHost(ctx context.Context, p *report.Planned) error {
+	plan := w.Record.Plan()
 	if plan.ToRun() == "" || plan.Host.Running == "" || plan.ToRun() == plan.Host.Running {
 		return nil
 	}
@@ -41,13 +41,13 @@ func (w *Worker) compareOnHost(ctx context.Context, p *report.Planned) error {
 	return w.compareSystems(ctx, p, before, after)
 }
 
-func (w *Worker) compareSystems(ctx context.Context, p *report.Planned, before, after files.System) error {
+func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, after files.System) error {
 	comparison, err := w.compare(ctx, before, after, p.Packages)
 	if err != nil {
 		return err
 	}
 	p.Files = comparison.Changes
-	if !w.Plan().Activates {
+	if !w.Record.Plan().Activates {
 		return nil
 	}
 	if !comparison.HasUnits() {
@@ -67,7 +67,7 @@ func (w *Worker) compareSystems(ctx context.Context, p *report.Planned, before, 
 	return nil
 }
 
-func (w *Worker) compare(ctx context.Context, before, after files.System, changes *packages.Changes) (c *files.Comparison, err error) {
+func (w Planner) compare(ctx context.Context, before, after files.System, changes *packages.Changes) (c *files.Comparison, err error) {
 	err = w.Session.Retry(ctx, func() (err error) {
 		c, err = files.Compare(ctx, before, after, changes.Changed)
 		return err
@@ -75,12 +75,12 @@ func (w *Worker) compare(ctx context.Context, before, after files.System, change
 	return c, err
 }
 
-func (w *Worker) hostStore(storePath string) closure.FilesThere {
+func (w Planner) hostStore(storePath string) closure.FilesThere {
 	return closure.FilesThere{Host: w.Session, Dir: path.Dir(storePath)}
 }
 
 // surveyed describes the two closures of a survey: the old one on the host, and the new one where it was built.
-func (w *Worker) surveyed(s closure.Survey, old, wanted string) (before, after files.System) {
+func (w Planner) surveyed(s closure.Survey, old, wanted string) (before, after files.System) {
 	before = files.System{Store: w.hostStore(wanted), Toplevel: old, Label: s.Label, Closure: s.Before, Sizes: s.Sizes}
 	after = files.System{Store: closure.FilesHere{Dir: path.Dir(wanted)}, Toplevel: wanted, Closure: s.After, Sizes: s.Sizes}
 	if b := w.supply.buildHost(); b != nil {
@@ -89,7 +89,7 @@ func (w *Worker) surveyed(s closure.Survey, old, wanted string) (before, after f
 	return before, after
 }
 
-func (w *Worker) bothOnHost(ctx context.Context, old, wanted string) (before, after files.System, err error) {
+func (w Planner) bothOnHost(ctx context.Context, old, wanted string) (before, after files.System, err error) {
 	err = w.Session.Retry(ctx, func() error {
 		both, err := w.hostStore(wanted).Systems(ctx, old, wanted)
 		if err == nil {
@@ -106,8 +106,8 @@ func (s *stepper) filesToPut(ctx context.Context, planned []steps.Planned) ([]no
 	var all []nodemap.Step
 	seen := map[string]steps.Seen{}
 	for _, p := range planned {
-		step, _ := s.Plan().Step(p.Name)
-		known := s.Plan().Steps[p.Name]
+		step, _ := s.Record.Plan().Step(p.Name)
+		known := s.Record.Plan().Steps[p.Name]
 		if step.Put == nil || p.State != steps.Runs && p.State != steps.Later || step.When != nil && known.Guard == nil {
 			continue
 		}

@@ -13,10 +13,10 @@ import (
 )
 
 // planProfiles adds the profiles that an apply would activate, with what changes in them and what the host lacks of them.
-func (w *Worker) planProfiles(ctx context.Context, p *report.Planned) {
-	plan := w.Plan()
+func (w Planner) planProfiles(ctx context.Context, p *report.Planned) {
+	plan := w.Record.Plan()
 	for _, t := range plan.DueProfiles() {
-		if w.End() != nil || !plan.ActivatesProfiles() {
+		if w.Record.End() != nil || !plan.ActivatesProfiles() {
 			return
 		}
 		one := report.PlannedProfile{Name: t.Name, Kind: string(t.Kind), User: t.User, Wanted: t.Wanted, Generation: t.Chosen, Why: t.Difference}
@@ -29,8 +29,8 @@ func (w *Worker) planProfiles(ctx context.Context, p *report.Planned) {
 }
 
 // compareProfile compares a profile with the package that the host has now, if any.
-func (w *Worker) compareProfile(ctx context.Context, p *report.PlannedProfile, current string) error {
-	plan := w.Plan()
+func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, current string) error {
+	plan := w.Record.Plan()
 	differs := current != "" && p.Wanted != "" && current != p.Wanted
 	var before, after files.System
 	var err error
@@ -56,7 +56,7 @@ func (w *Worker) compareProfile(ctx context.Context, p *report.PlannedProfile, c
 		}
 	}
 	p.Packages = new(packages.Diff(before.Closure, after.Closure))
-	if !differs || w.End() != nil {
+	if !differs || w.Record.End() != nil {
 		return nil
 	}
 	comparison, err := w.compare(ctx, before, after, p.Packages)

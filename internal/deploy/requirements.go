@@ -17,8 +17,8 @@ import (
 func (s *stepper) recheck(ctx context.Context) {
 	var held []nodemap.Step
 	var checks []nodemap.Check
-	for _, t := range s.Taken() {
-		if step, _ := s.Plan().Step(t.Name); t.Part == steps.After && t.State == steps.Holds && !step.Acts() {
+	for _, t := range s.Record.Steps().Taken() {
+		if step, _ := s.Record.Plan().Step(t.Name); t.Part == steps.After && t.State == steps.Holds && !step.Acts() {
 			held, checks = append(held, step), append(checks, *step.Check)
 		}
 	}
@@ -27,15 +27,15 @@ func (s *stepper) recheck(ctx context.Context) {
 		err := unasked
 		switch {
 		case err != nil || answers[i].Holds:
-		case s.MayBeTemporary(step):
-			s.Add(record.Note(fmt.Sprintf("the check %q passed at its turn, but no longer does after the later steps", step.Name)))
+		case s.Record.Steps().MayBeTemporary(step):
+			s.Record.Add(record.Note(fmt.Sprintf("the check %q passed at its turn, but no longer does after the later steps", step.Name)))
 		default:
 			err = s.holdsAgain(ctx, step)
 		}
 		if err != nil {
 			taken := steps.Taken{Name: step.Name, Module: step.Module, Part: steps.After, State: steps.Failed, Saw: err.Error()}
 			e := record.Stepped{Taken: taken, Failure: s.Fail(ctx, fmt.Errorf("it passed at first, but not when checked again before the boot entry: %w", err))}
-			if s.Add(e); !e.Failure.Interrupted {
+			if s.Record.Add(e); !e.Failure.Interrupted {
 				s.lookAfter(ctx, e)
 			}
 			return
@@ -44,7 +44,7 @@ func (s *stepper) recheck(ctx context.Context) {
 }
 
 func (s *stepper) holdsAgain(ctx context.Context, step nodemap.Step) error {
-	switch answer, err := s.await(ctx, s.Phase().Name, step); {
+	switch answer, err := s.await(ctx, s.Record.Phase().Name, step); {
 	case err != nil:
 		return err
 	case answer.Err != nil:
@@ -58,7 +58,7 @@ func (s *stepper) holdsAgain(ctx context.Context, step nodemap.Step) error {
 // unheld has a note for each requirement that doesn't hold on a host whose system is as wanted. No deploy takes these, but
 // status reports them. A node without any costs no exchange.
 func (s *stepper) unheld(ctx context.Context) (notes []string) {
-	p := s.Plan()
+	p := s.Record.Plan()
 	if !p.HasSteps() || p.Work != steps.Nothing {
 		return nil
 	}

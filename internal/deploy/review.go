@@ -19,20 +19,20 @@ const recentProbe = 10 * time.Second
 
 // watch notes how the host is before the first step of a part.
 func (s *stepper) watch(ctx context.Context, part steps.Part) error {
-	watching, began := s.Watching().Part, time.Now()
+	watching, began := s.Record.Steps().Watching().Part, time.Now()
 	if watching == part {
 		return nil
 	}
-	now, started := s.Last(), s.HasStarted()
+	now, started := s.Record.Last(), s.Record.System().HasStarted()
 	well := len(now.FailedUnits)+len(now.Restarting) == 0 && now.UnitsUnread == ""
-	if !started && !(well && watching == "" && !s.Session.Lost() && time.Since(s.Plan().At) <= recentProbe) {
+	if !started && !(well && watching == "" && !s.Session.Lost() && time.Since(s.Record.Plan().At) <= recentProbe) {
 		var err error
 		if now, err = s.Reread(ctx, remote.Script{Doing: "reading the host's units", Text: probe.Failures, Timeout: 2 * time.Minute}); err != nil {
 			return err
 		}
 	}
-	watch, repaired := s.NewWatch(part, now, began)
-	if s.Add(watch); !repaired {
+	watch, repaired := s.Record.Steps().NewWatch(part, now, began)
+	if s.Record.Add(watch); !repaired {
 		return nil
 	}
 	return s.Session.Retry(ctx, func() error { return s.deployActor().Remember(ctx) })
@@ -40,23 +40,23 @@ func (s *stepper) watch(ctx context.Context, part steps.Part) error {
 
 // readSteady reads the host when the services of the system are steady.
 func (s *stepper) readSteady(ctx context.Context, system string) (host.Host, error) {
-	settle := s.Plan().Settings.SettleTime()
-	text := probe.ObserveSteady(system, settle, time.Since(cmp.Or(s.Watching().Since, time.Now())))
+	settle := s.Record.Plan().Settings.SettleTime()
+	text := probe.ObserveSteady(system, settle, time.Since(cmp.Or(s.Record.Steps().Watching().Since, time.Now())))
 	return s.Reread(ctx, remote.Script{Doing: "reading the host's units", Text: text, Timeout: 2*time.Minute + settle})
 }
 
 // review reads the host after the last step.
 func (s *stepper) review(ctx context.Context) {
-	if !s.Plan().Node.NoSystem {
+	if !s.Record.Plan().Node.NoSystem {
 		s.Log.Meter(report.Review, "waiting for the services to settle")
 	}
 	var now host.Host
 	err := s.watch(ctx, steps.After)
 	if err == nil {
-		now, err = s.readSteady(ctx, s.Plan().ToBoot())
+		now, err = s.readSteady(ctx, s.Record.Plan().ToBoot())
 	}
-	if err != nil || s.Add(record.Looked{Why: record.AllSucceeded, Host: now}) && s.login(ctx) {
-		if s.Add(record.Reviewed{Failure: s.Fail(ctx, cmp.Or(err, ctx.Err()))}) && s.Phase() == job.Review && s.Plan().Work != steps.Nothing {
+	if err != nil || s.Record.Add(record.Looked{Why: record.AllSucceeded, Host: now}) && s.login(ctx) {
+		if s.Record.Add(record.Reviewed{Failure: s.Fail(ctx, cmp.Or(err, ctx.Err()))}) && s.Record.Phase() == job.Review && s.Record.Plan().Work != steps.Nothing {
 			s.recheck(ctx)
 		}
 	}
@@ -64,5 +64,5 @@ func (s *stepper) review(ctx context.Context) {
 
 // login reports whether people can still log in, if a step may have locked them out.
 func (s *stepper) login(ctx context.Context) bool {
-	return !s.MayLockOut() || s.Add(record.LoggedIn{After: "the steps", Failure: s.Login(ctx)})
+	return !s.Record.Steps().MayLockOut() || s.Record.Add(record.LoggedIn{After: "the steps", Failure: s.Login(ctx)})
 }

@@ -12,11 +12,11 @@ import (
 // releaseRoots lets the host's garbage collector have what the deploy no longer needs. The run that makes a boot entry does
 // that itself for the system, so a plain deploy that succeeds needs no exchange for it.
 func (s *supply) releaseRoots(ctx context.Context) {
-	p, end := s.Plan(), s.End()
-	if s.tools.Copy != nil || !s.Answered() || p.Host.UID != 0 || !s.Session.Alive() {
+	p, end := s.Record.Plan(), s.Record.End()
+	if s.tools.Copy != nil || !s.Record.Answered() || p.Host.UID != 0 || !s.Session.Alive() {
 		return
 	}
-	release := closure.Release{Job: closure.Job{Run: s.ID}, System: p.ToBoot(), Lock: s.ID, Full: s.Cause().Kind == cause.StoreFull || s.Cause().Kind == cause.NoInodes}
+	release := closure.Release{Job: closure.Job{Run: s.ID}, System: p.ToBoot(), Lock: s.ID, Full: s.Record.Outcome().Cause().Kind == cause.StoreFull || s.Record.Outcome().Cause().Kind == cause.NoInodes}
 	order := s.ordered.Load()
 	if order != nil {
 		release.Job = *order
@@ -30,7 +30,7 @@ func (s *supply) releaseRoots(ctx context.Context) {
 		return
 	case good && len(release.Job.Needs) == 0 && (p.Goal.Boots() || order == nil):
 		return
-	case good || s.LeavesStepsOpen():
+	case good || s.Record.Steps().LeftOpen():
 		// Status runs the checks of the steps, and people undo unfinished ones by hand.
 		release.KeepFor = fmt.Sprint(p.Node.Name, p.Node.SelectedParts(), p.HasSteps())
 	}

@@ -24,7 +24,7 @@ type secrets struct {
 }
 
 func newSecrets(w *profile.Work, t *Tools) *secrets {
-	s, p := &secrets{Work: w}, w.Plan()
+	s, p := &secrets{Work: w}, w.Record.Plan()
 	node := p.Node
 	switch {
 	case p.PlacesSecrets():
@@ -54,20 +54,20 @@ func (s *secrets) place(ctx context.Context) {
 		return
 	}
 	var e record.Placed
-	if p := s.Plan(); p.RestoresSecrets() {
+	if p := s.Record.Plan(); p.RestoresSecrets() {
 		e.Failure = s.Fail(ctx, s.restore(ctx, p.ToRun()))
 	} else if e.Names = s.due(false); len(e.Names) > 0 {
 		e.Failure = s.Fail(ctx, s.write(ctx, e.Names, ""))
 	}
-	if !s.Add(e) && e.Failure.Lost && !e.Failure.Interrupted {
+	if !s.Record.Add(e) && e.Failure.Lost && !e.Failure.Interrupted {
 		now, failure := s.Look(ctx)
-		s.Add(record.Looked{Why: e.Failure.Text, Old: true, Host: now, Failure: failure})
+		s.Record.Add(record.Looked{Why: e.Failure.Text, Old: true, Host: now, Failure: failure})
 	}
 }
 
 // due are the secrets to write before the wanted system starts, or after that.
 func (s *secrets) due(afterwards bool) []string {
-	p := s.Plan()
+	p := s.Record.Plan()
 	starts := p.Takes(job.Switch) || p.Takes(job.Reboot)
 	return slices.DeleteFunc(s.set.Due(p.Host.Secrets, p.Force), func(name string) bool {
 		return afterwards != (starts && p.Node.Secrets[name].AfterActivation)
@@ -84,18 +84,18 @@ func (s *secrets) placeLate(ctx context.Context) error {
 	if len(names) == 0 {
 		return nil
 	}
-	err := s.write(ctx, names, s.Plan().Host.Running)
-	s.Add(record.Placed{Names: names, Failure: s.Fail(ctx, err)})
+	err := s.write(ctx, names, s.Record.Plan().Host.Running)
+	s.Record.Add(record.Placed{Names: names, Failure: s.Fail(ctx, err)})
 	return err
 }
 
 // Replace comes before the host has finished booting, since units may wait for their secrets.
 func (s *secrets) Replace(ctx context.Context, h host.Host) error {
-	if s.set == nil || !s.Plan().PlacesSecrets() {
+	if s.set == nil || !s.Record.Plan().PlacesSecrets() {
 		return nil
 	}
 	due := s.set.Due(h.Secrets, false)
-	if s.Add(record.Placed{Names: due}); len(due) == 0 {
+	if s.Record.Add(record.Placed{Names: due}); len(due) == 0 {
 		return nil
 	}
 	return s.set.Place(ctx, s.Session.Remote, due, "")
@@ -103,24 +103,24 @@ func (s *secrets) Replace(ctx context.Context, h host.Host) error {
 
 // Restart also makes sure that people can still log in: one of the units can be what lets them.
 func (s *secrets) Restart(ctx context.Context) {
-	how := placement.Settling{Toplevel: s.Plan().ToBoot(), Failed: s.Last().FailedUnits}
-	how.Compares, how.Steady = s.RestartReads()
+	how := placement.Settling{Toplevel: s.Record.Plan().ToBoot(), Failed: s.Record.Last().FailedUnits}
+	how.Compares, how.Steady = s.Record.Secrets().RestartReads()
 	var restart verdict.Renewed
 	err := ctx.Err()
-	if err == nil && s.Phase() == job.Restart {
+	if err == nil && s.Record.Phase() == job.Restart {
 		err = s.placeLate(ctx)
 	}
 	if err == nil {
 		restart, err = s.settle(ctx, how)
 	}
-	if s.Add(record.Restarted{Renewed: restart, Failure: s.Fail(ctx, err)}) && len(restart.Restarted) > 0 {
-		s.Add(record.LoggedIn{After: "units restarted with new secrets", Failure: s.Login(ctx)})
+	if s.Record.Add(record.Restarted{Renewed: restart, Failure: s.Fail(ctx, err)}) && len(restart.Restarted) > 0 {
+		s.Record.Add(record.LoggedIn{After: "units restarted with new secrets", Failure: s.Login(ctx)})
 	}
 }
 
 // settle sets late owners and restarts units.
 func (s *secrets) settle(ctx context.Context, how placement.Settling) (restart verdict.Renewed, err error) {
-	how.Time = s.Plan().Settings.SettleTime()
+	how.Time = s.Record.Plan().Settings.SettleTime()
 	err = s.Session.Retry(ctx, func() (err error) {
 		restart, err = s.set.Settle(ctx, s.Session.Remote, how)
 		how.Steady = false // this try may have restarted units
@@ -130,7 +130,7 @@ func (s *secrets) settle(ctx context.Context, how placement.Settling) (restart v
 }
 
 func (s *secrets) RestoreScript(old string) string {
-	if !s.KeptSecrets() {
+	if !s.Record.Secrets().OldKept() {
 		return ""
 	}
 	return s.set.RestoreScript(s.Session.Remote, old)
@@ -138,7 +138,7 @@ func (s *secrets) RestoreScript(old string) string {
 
 // goBack brings back the old secrets before the host activates its old system, so that units start with them.
 func (s *secrets) goBack(ctx context.Context, old string) {
-	if s.KeptSecrets() {
+	if s.Record.Secrets().OldKept() {
 		s.Note("units of the old system started with new secrets", s.restore(ctx, old))
 	}
 }
@@ -156,17 +156,17 @@ func (s *secrets) tidy(ctx context.Context, back bool) error {
 func (s *secrets) cleanUp(ctx context.Context) {
 	compare := func() {
 		now, err := s.Session.Reread(ctx, remote.Script{Doing: "comparing the secrets", Text: s.ask + probe.Secrets})
-		s.Add(record.SecretsCompared{Host: now, Failure: s.Fail(ctx, err)})
+		s.Record.Add(record.SecretsCompared{Host: now, Failure: s.Fail(ctx, err)})
 	}
-	switch s.SecretsCleanup() {
+	switch s.Record.Secrets().Cleanup() {
 	case record.Compare:
 		compare()
 	case record.Forget:
-		if s.Plan().RestoresSecrets() {
+		if s.Record.Plan().RestoresSecrets() {
 			s.Note("the next rollback restarts the units with the old secrets again", s.tidy(ctx, true))
 		} else if err := s.tidy(ctx, false); err != nil {
 			kept := record.SecretsKept{Failure: s.Fail(ctx, err), Foreign: placement.Foreign(err)}
-			if s.Add(kept) && !kept.Foreign && len(s.Plan().Node.Secrets) > 0 {
+			if s.Record.Add(kept) && !kept.Foreign && len(s.Record.Plan().Node.Secrets) > 0 {
 				compare() // the script may have failed before its comparison
 			}
 		}
@@ -175,7 +175,7 @@ func (s *secrets) cleanUp(ctx context.Context) {
 		var restart verdict.Renewed
 		err := s.restore(ctx, "")
 		if err == nil {
-			restart, err = s.settle(ctx, placement.Settling{Toplevel: s.Last().Running, Failed: s.Plan().Host.FailedUnits})
+			restart, err = s.settle(ctx, placement.Settling{Toplevel: s.Record.Last().Running, Failed: s.Record.Plan().Host.FailedUnits})
 		}
 		if err == nil {
 			if e.Restart, err = &restart, s.tidy(ctx, true); placement.Foreign(err) { // the old ones are foreign to this deploy
@@ -183,8 +183,8 @@ func (s *secrets) cleanUp(ctx context.Context) {
 			}
 		}
 		e.Failure = s.Fail(ctx, err)
-		s.Add(e)
+		s.Record.Add(e)
 	default:
-		s.Add(record.SecretsLeft{})
+		s.Record.Add(record.SecretsLeft{})
 	}
 }

@@ -20,10 +20,10 @@ import (
 )
 
 // Status asks the host what it runs and boots. Call the returned function when all hosts have answered.
-func (w *Worker) Status(ctx context.Context) func() report.Status {
+func (w Visit) Status(ctx context.Context) func() report.Status {
 	node, ask := w.job.Node, ""
 	if node.EvalError != "" || node.Refusal(true) != "" && len(node.Payload()) == 0 {
-		w.Add(record.Foregone{Decision: w.job.Foregone(job.Preamble{})})
+		w.Record.Add(record.Foregone{Decision: w.job.Foregone(job.Preamble{})})
 	} else if w.job.NoSecrets {
 		node.Secrets = nil
 	} else if set, err := placement.New(node, w.tools.Vault); err == nil { // those that apply would refuse are not compared
@@ -33,9 +33,9 @@ func (w *Worker) Status(ctx context.Context) func() report.Status {
 	s := blank
 	w.entry.system = ask + probe.ObserveAll(s.Wanted)
 	at, seconds := w.visit(ctx, func() {
-		if s.Notes = slices.Concat(w.Notes(), w.Log.Warnings); w.End() == nil {
-			describe(&s, w.Plan())
-			s.Beside = w.steps.beside(ctx, node.PuttingAs(w.Plan().Host.Account))
+		if s.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings); w.Record.End() == nil {
+			describe(&s, w.Record.Plan())
+			s.Beside = w.steps.beside(ctx, node.PuttingAs(w.Record.Plan().Host.Account))
 			for _, item := range drift.Differing(s.Beside) {
 				s.Drift = append(s.Drift, item.Sentence())
 			}
@@ -43,7 +43,7 @@ func (w *Worker) Status(ctx context.Context) func() report.Status {
 		}
 	})
 	return func() report.Status {
-		if w.End() == nil && !w.claimLate(&s.Notes) {
+		if w.Record.End() == nil && !w.claimLate(&s.Notes) {
 			blank.Notes = s.Notes
 			s = blank
 		}
@@ -55,7 +55,7 @@ func (w *Worker) Status(ctx context.Context) func() report.Status {
 }
 
 // advise adds the next step for a host that did not answer, or that is broken.
-func (w *Worker) advise(s *report.Status) {
+func (w Visit) advise(s *report.Status) {
 	if s.Verdict != "" {
 		s.Next = w.judge(advice.Call{}).Next
 		return
@@ -132,13 +132,13 @@ func (s *stepper) beside(ctx context.Context, node nodemap.Node) []drift.Part {
 			seen[step.Name] = steps.Seen{Check: &steps.Answer{Err: fmt.Errorf("its check could not be read: %w", err)}}
 		}
 	}
-	parts := drift.Compare(node, seen, s.Plan().Host.Secrets)
+	parts := drift.Compare(node, seen, s.Record.Plan().Host.Secrets)
 	var items []*drift.Item
 	var files []nodemap.Put
 	for _, part := range parts {
 		for i := range part.Items {
 			if item := &part.Items[i]; item.OtherContent() {
-				step, _ := s.Plan().Step(item.Step)
+				step, _ := s.Record.Plan().Step(item.Step)
 				items, files = append(items, item), append(files, *step.Put)
 			}
 		}

@@ -20,19 +20,19 @@ import (
 
 // take deals with the step of the present phase, and looks at the host where that may have changed it.
 func (s *stepper) take(ctx context.Context) {
-	phase := s.Phase()
-	step := phase.Part.Of(s.Plan().Node)[phase.Index]
+	phase := s.Record.Phase()
+	step := phase.Part.Of(s.Record.Plan().Node)[phase.Index]
 	e := record.Stepped{Taken: steps.Taken{Name: step.Name, Module: step.Module, Part: phase.Part, State: steps.Failed}}
-	if err := s.attempt(ctx, step, &e); s.Plan().Preceded || s.End() != nil {
+	if err := s.attempt(ctx, step, &e); s.Record.Plan().Preceded || s.Record.End() != nil {
 		return // the step did not get the lock
 	} else if err != nil {
 		e.Saw, e.Failure = err.Error(), s.Fail(ctx, err)
 	}
-	s.Add(e)
-	switch p, after := s.Plan(), phase.Part == steps.After; {
+	s.Record.Add(e)
+	switch p, after := s.Record.Plan(), phase.Part == steps.After; {
 	case e.Failure == nil:
 		// The next step may return the host to its pool. After the last one, the review asks the same.
-		if after && s.Untaken() != "" && (p.Reboot != "" || !p.Goal.Boots() || e.Changed && p.Work == steps.Nothing) && s.lookAfter(ctx, e) && e.Changed {
+		if after && s.Record.Steps().Untaken() != "" && (p.Reboot != "" || !p.Goal.Boots() || e.Changed && p.Work == steps.Nothing) && s.lookAfter(ctx, e) && e.Changed {
 			s.login(ctx)
 		}
 	case !e.Failure.Interrupted && (after || e.Failure.Lost):
@@ -43,7 +43,7 @@ func (s *stepper) take(ctx context.Context) {
 // lookAfter reads the host after a step, and reports whether it still runs the system that it should.
 func (s *stepper) lookAfter(ctx context.Context, e record.Stepped) bool {
 	now, failure := s.Look(ctx)
-	return s.Add(record.Looked{Why: e.Why(), Old: e.Part == steps.Before, Host: now, Failure: failure})
+	return s.Record.Add(record.Looked{Why: e.Why(), Old: e.Part == steps.Before, Host: now, Failure: failure})
 }
 
 // attempt takes a step. The event says what was done, also after an error.
@@ -97,14 +97,14 @@ func (s *stepper) attempt(ctx context.Context, step nodemap.Step, e *record.Step
 	if step.Why != "" {
 		name += " (" + step.Why + ")"
 	}
-	s.Log.Line(s.Phase().Name, strings.TrimSuffix(name+": "+steps.DescribeAction(step), ": "))
+	s.Log.Line(s.Record.Phase().Name, strings.TrimSuffix(name+": "+steps.DescribeAction(step), ": "))
 	err := s.act(step, func(a Actor, output io.Writer) error { return a.Do(ctx, step, output) })
 	e.Yielded = action.Disturbed(err)
 	if e.Changed = !e.Yielded; err != nil {
 		return err
 	}
 	if steps.Checked(step) {
-		switch answer, err := s.await(ctx, s.Phase().Name, step); {
+		switch answer, err := s.await(ctx, s.Record.Phase().Name, step); {
 		case err != nil || answer.Err != nil:
 			return fmt.Errorf("reading its check after the action: %w", cmp.Or(err, answer.Err))
 		case !answer.Holds:
@@ -133,7 +133,7 @@ func (s *stepper) answerNow(ctx context.Context, part steps.Part, step nodemap.S
 	case fresh && s.counts(step.Name) && (earlier.Holds || step.Acts()):
 		return *earlier, nil
 	case !step.Acts():
-		return s.await(ctx, s.Phase().Name, step)
+		return s.await(ctx, s.Record.Phase().Name, step)
 	}
 	checks, err := s.checksOf(ctx, step)
 	if err != nil {
@@ -148,8 +148,8 @@ func (s *stepper) answerNow(ctx context.Context, part steps.Part, step nodemap.S
 
 // deployActor acts for this deploy.
 func (s *stepper) deployActor() Actor {
-	p := s.Plan()
-	return s.actor(action.Actor{RunID: s.ID, Force: p.Force, Earlier: p.Host.OpenSteps, Copied: s.copied, Variant: p.ToRun(), FailedBefore: s.Watching().Failed})
+	p := s.Record.Plan()
+	return s.actor(action.Actor{RunID: s.ID, Force: p.Force, Earlier: p.Host.OpenSteps, Copied: s.copied, Variant: p.ToRun(), FailedBefore: s.Record.Steps().Watching().Failed})
 }
 
 // keptOutput is how many bytes of a step's output its record has.
@@ -160,7 +160,7 @@ func (s *stepper) act(step nodemap.Step, do func(Actor, io.Writer) error) error 
 	s.tools.Acted.Add(1)
 	defer s.tools.Acted.Add(1)
 	s.printed = child.Tail{Limit: keptOutput}
-	phase := s.Phase().Name
+	phase := s.Record.Phase().Name
 	output := &report.Lines{Line: func(text string) {
 		_, _ = s.printed.Write([]byte(text + "\n"))
 		s.Log.Say(report.Progress{Phase: phase, Text: text, FromHost: !step.OnDeployer(), FromStep: step.OnDeployer()})
@@ -184,7 +184,7 @@ const recentLines = 50
 
 // whileDown prepares [profile.Work.WhileDown].
 func (s *stepper) whileDown() func(context.Context) []steps.Taken {
-	actor, all := s.deployActor(), s.Plan().DuringReboot()
+	actor, all := s.deployActor(), s.Record.Plan().DuringReboot()
 	return func(ctx context.Context) (taken []steps.Taken) {
 		for _, step := range all {
 			if ctx.Err() == nil {

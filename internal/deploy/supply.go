@@ -59,14 +59,14 @@ func (s *supply) buildHost() *closure.BuildHost {
 
 // LacksClosure reports whether the deploy will copy something that no early copy brings, as far as [Worker.Ahead] shows.
 func (w *Worker) LacksClosure() bool {
-	p := w.Plan()
-	return w.supply.early == nil && w.End() == nil && p.End == nil && p.Takes(job.Copy) && p.Copies() && w.Unmet() == nil && w.Session.WouldOwn(p.Host.MachineID)
+	p := w.Record.Plan()
+	return w.supply.early == nil && w.Record.End() == nil && p.End == nil && p.Takes(job.Copy) && p.Copies() && w.Unmet() == nil && w.Session.WouldOwn(p.Host.MachineID)
 }
 
 // CopyAhead prepares a copy before the node's turn, which the returned function makes. The turn may begin meanwhile.
 func (w *Worker) CopyAhead(ctx context.Context) func() {
 	ctx, cancel := context.WithCancel(ctx)
-	c, p := &earlyCopy{cancel: cancel, done: make(chan struct{})}, w.Plan()
+	c, p := &earlyCopy{cancel: cancel, done: make(chan struct{})}, w.Record.Plan()
 	w.supply.early = c
 	w.supply.silent.Store(true)
 	return func() {
@@ -110,12 +110,12 @@ func (s *supply) takeEarlyCopy() bool {
 	s.silent.Store(false)
 	<-c.done
 	// A host that builds its system lacks that until then.
-	collected := s.Plan().At.After(c.ended.At) && !s.Plan().Host.Valid && !s.Plan().BuildsOnHost
-	if failed := s.Would(c.copied) != nil; failed && !failureCounts || !failed && collected {
+	collected := s.Record.Plan().At.After(c.ended.At) && !s.Record.Plan().Host.Valid && !s.Record.Plan().BuildsOnHost
+	if failed := s.Record.Would(c.copied) != nil; failed && !failureCounts || !failed && collected {
 		return false
 	}
-	s.Add(record.Began{Phase: job.Copy, Ahead: true})
-	s.Add(c.copied)
+	s.Record.Add(record.Began{Phase: job.Copy, Ahead: true})
+	s.Record.Add(c.copied)
 	s.EndPhase(c.ended)
 	return true
 }
@@ -137,7 +137,7 @@ func (s *supply) abandon() record.Note {
 	return ""
 }
 
-func (s *supply) copy(ctx context.Context) { s.Add(s.send(ctx, s.Plan())) }
+func (s *supply) copy(ctx context.Context) { s.Record.Add(s.send(ctx, s.Record.Plan())) }
 
 // send sends the closure to the host, or that of the derivation if the host builds. It leaves the record alone.
 func (s *supply) send(ctx context.Context, p *job.Plan) record.Copied {
@@ -215,7 +215,7 @@ func (hereTarget) Forward(context.Context, string) (int, func(), error) {
 
 // build builds the system on the host, and reads there what the deployer otherwise reads in its own store.
 func (s *supply) build(ctx context.Context) {
-	p, e := s.Plan(), record.Built{Detail: "the system is already on the host"}
+	p, e := s.Record.Plan(), record.Built{Detail: "the system is already on the host"}
 	if p.Copies() {
 		var system nodemap.Need
 		if !p.Host.Valid {
@@ -235,5 +235,5 @@ func (s *supply) build(ctx context.Context) {
 			f.Class = cause.Forbidden // it is no system
 		}
 	}
-	s.Add(e)
+	s.Record.Add(e)
 }

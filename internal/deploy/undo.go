@@ -21,24 +21,24 @@ func (s *stepper) cleanUp(ctx context.Context) {
 	forget := func(keep ...host.OpenStep) *cause.Failure {
 		return s.Fail(ctx, s.Session.Retry(ctx, func() error { return s.deployActor().Close(ctx, keep...) }))
 	}
-	switch s.StepsCleanup() {
+	switch s.Record.Steps().Cleanup() {
 	case record.Forget:
-		s.Add(record.StepsForgotten{Failure: forget()})
+		s.Record.Add(record.StepsForgotten{Failure: forget()})
 	case record.Revert:
 		s.askGuards(ctx)
-		due, stay := s.Undo()
-		back, undone := s.Back(), true
+		due, stay := s.Record.Steps().Undo()
+		back, undone := s.Record.Steps().Back(), true
 		held, why := steps.Undo(due, func() string { return s.unhealthy(ctx, &back) }, func(step nodemap.Step) { undone = s.undo(ctx, step) && undone })
 		for _, name := range held {
-			stay = append(stay, s.AsNoted(name, s.ID))
+			stay = append(stay, s.Record.Steps().AsNoted(name, s.ID))
 		}
 		e := record.StepsReverted{Stay: stay, Held: len(held), Why: why}
 		if undone {
 			e.Failure = forget(stay...)
 		}
-		s.Add(e)
+		s.Record.Add(e)
 	default:
-		s.Add(record.StepsLeft{})
+		s.Record.Add(record.StepsLeft{})
 	}
 }
 
@@ -46,11 +46,11 @@ func (s *stepper) cleanUp(ctx context.Context) {
 func (s *stepper) undo(ctx context.Context, step nodemap.Step) bool {
 	began := time.Now()
 	s.Log.Begins(report.Undo, step.Name)
-	s.Add(record.Began{Phase: job.Phase{Name: report.Undo, Step: step.Name}})
+	s.Record.Add(record.Began{Phase: job.Phase{Name: report.Undo, Step: step.Name}})
 	err := s.act(step, func(a Actor, output io.Writer) error {
 		return s.Session.Retry(ctx, func() error { return a.Undo(ctx, step, output) })
 	})
-	s.Add(record.Undone{Step: step, Failure: s.Fail(ctx, err)})
+	s.Record.Add(record.Undone{Step: step, Failure: s.Fail(ctx, err)})
 	ended := s.Ended(began)
 	ended.Output = s.takePrinted()
 	s.EndPhase(ended)
@@ -60,7 +60,7 @@ func (s *stepper) undo(ctx context.Context, step nodemap.Step) bool {
 
 // askGuards asks the guards of open steps that are unknown only because these were not due in this run.
 func (s *stepper) askGuards(ctx context.Context) {
-	p, open := s.Plan(), s.Open()
+	p, open := s.Record.Plan(), s.Record.Steps().Open()
 	guarded := slices.DeleteFunc(slices.Concat(p.Node.Before, p.Node.After), func(step nodemap.Step) bool {
 		return !slices.Contains(open, step.Name) || !p.Excluded(step.Name)
 	})

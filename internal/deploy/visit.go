@@ -7,15 +7,25 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
+// Visit is a worker for the verbs that change nothing on the host: status, generations, facts and exec. Planner is one for plan.
+type (
+	Visit   struct{ *Worker }
+	Planner struct{ *Worker }
+)
+
+func (w *Worker) Visit() Visit     { return Visit{w} }
+func (w *Worker) Planner() Planner { return Planner{w} }
+
 // visit enters the host for a verb that changes nothing there, and has ask find out more, unless the node has ended. It
 // returns when it ended, and how long it took.
-func (w *Worker) visit(ctx context.Context, ask func()) (time.Time, float64) {
+func (w Visit) visit(ctx context.Context, ask func()) (time.Time, float64) {
 	began := time.Now()
 	defer w.Session.Close()
-	if w.End() == nil {
+	if w.Record.End() == nil {
 		w.Ahead(ctx)
 		w.contain(func() {
 			w.admit(false) // which node has a machine is known when all hosts have answered
@@ -26,26 +36,26 @@ func (w *Worker) visit(ctx context.Context, ask func()) (time.Time, float64) {
 }
 
 // claimLate is [Worker.Claim] when all visits have ended, for a node that has not ended. It adds to the notes.
-func (w *Worker) claimLate(notes *[]string) bool {
-	known := len(w.Notes())
+func (w Visit) claimLate(notes *[]string) bool {
+	known := len(w.Record.Notes())
 	owns := w.Claim()
-	*notes = append(*notes, w.Notes()[known:]...)
+	*notes = append(*notes, w.Record.Notes()[known:]...)
 	return owns
 }
 
 // outcome is how a visit has ended; empty if it went well.
-func (w *Worker) outcome() (verdict.Verdict, string) {
-	if end := w.End(); end != nil {
-		return end.Verdict, end.Reason
+func (w Visit) outcome() (verdict.Verdict, string) {
+	if end := w.Record.End(); end != nil {
+		return end.Verdict, advice.Reason(*end)
 	}
 	return "", ""
 }
 
 // needsRoot reports whether the visit goes on, which it does only as root.
-func (w *Worker) needsRoot(because string) bool {
-	if uid := w.Plan().Host.UID; w.End() == nil && uid != 0 {
+func (w Visit) needsRoot(because string) bool {
+	if uid := w.Record.Plan().Host.UID; w.Record.End() == nil && uid != 0 {
 		why := fmt.Sprintf("%s the login user has uid %d, so pass --sudo or set `elevate` for the node", because, uid)
-		w.Add(record.Failed{Failure: &cause.Failure{Class: cause.NotRoot, Text: why}})
+		w.Record.Add(record.Failed{Failure: &cause.Failure{Class: cause.NotRoot, Text: why}})
 	}
-	return w.End() == nil
+	return w.Record.End() == nil
 }

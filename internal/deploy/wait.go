@@ -16,43 +16,43 @@ func (w *Worker) awaitOtherDeploy(ctx context.Context) {
 	w.supply.await()
 	began, awaited, pause := time.Now(), "", time.Duration(0)
 	defer func() { w.entry.waited += time.Since(began) }()
-	for what, limit := w.Plan().Awaited(); what != ""; what, limit = w.Plan().Awaited() {
+	for what, limit := w.Record.Plan().Awaited(); what != ""; what, limit = w.Record.Plan().Awaited() {
 		if w.entry.waited+time.Since(began) > limit {
-			w.Add(record.Waited{Time: limit, For: what, InVain: true})
+			w.Record.Add(record.Waited{Time: limit, For: what, InVain: true})
 			return
 		}
-		if !w.Plan().Preceded && what != awaited {
+		if !w.Record.Plan().Preceded && what != awaited {
 			awaited = what
 			w.Log.Line(report.Wait, "waiting for "+what)
 		}
 		select {
 		case <-ctx.Done():
-			w.Add(record.Failed{Failure: w.Fail(ctx, ctx.Err())})
+			w.Record.Add(record.Failed{Failure: w.Fail(ctx, ctx.Err())})
 			return
 		case <-time.After(pause):
 		}
 		pause = max(w.job.Limits.LockInterval, 100*time.Millisecond)
 		h, failure := w.Session.Probe(ctx, w.reading())
-		if failure != nil && w.Plan().Host.Hold != nil && slices.Contains([]cause.Class{cause.NoContact, cause.KeyRefused, cause.OtherMachine}, failure.Class) {
+		if failure != nil && w.Record.Plan().Host.Hold != nil && slices.Contains([]cause.Class{cause.NoContact, cause.KeyRefused, cause.OtherMachine}, failure.Class) {
 			continue // the holder may reboot it, through an initrd or into a new machine id
 		}
-		if known := w.Plan().Known; failure == nil && !known.Preceded && h.Hold == nil {
+		if known := w.Record.Plan().Known; failure == nil && !known.Preceded && h.Hold == nil {
 			known.Host = *h
 			if still, _ := job.Decide(w.job, known).Awaited(); still == what {
 				continue // the record would keep each of hundreds of readings
 			}
 		}
-		if w.probed(ctx, h, failure); w.End() != nil {
+		if w.probed(ctx, h, failure); w.Record.End() != nil {
 			return
 		}
 	}
 	if awaited != "" {
-		w.Add(record.Waited{Time: time.Since(began).Round(time.Second), For: awaited})
+		w.Record.Add(record.Waited{Time: time.Since(began).Round(time.Second), For: awaited})
 	}
 	w.entry.overtaken = false
 	clear(w.steps.seen)
 	w.steps.tell()
-	if refusal, _ := w.Session.Claim(w.Plan().Host.MachineID); w.Add(record.Claimed{Refusal: refusal}) { // the first probe has had the notes
-		w.Add(record.Admitted{})
+	if refusal, _ := w.Session.Claim(w.Record.Plan().Host.MachineID); w.Record.Add(record.Claimed{Refusal: refusal}) { // the first probe has had the notes
+		w.Record.Add(record.Admitted{})
 	}
 }

@@ -63,8 +63,8 @@ func (w *Worker) take(ctx context.Context, gates Gates, kind job.Phase, act func
 	for phase := w.Next(); phase.Rank == kind.Rank; phase = w.Next() {
 		if stop := gates.Before(phase); stop != "" {
 			w.contain(func() {
-				w.Add(record.Began{Phase: phase})
-				w.Add(record.Halted(stop))
+				w.Record.Add(record.Began{Phase: phase})
+				w.Record.Add(record.Halted(stop))
 			})
 		} else if w.prepare(ctx, phase) {
 			w.run(ctx, phase, act)
@@ -102,8 +102,8 @@ const longSupply = 10 * time.Second
 
 // run runs one phase, with the lock if it needs that, and rolls back if its failure calls for that.
 func (w *Worker) run(ctx context.Context, phase job.Phase, act func(context.Context)) {
-	began, supplied := time.Now(), w.SuppliesAgain()
-	w.Add(record.Began{Phase: phase})
+	began, supplied := time.Now(), w.Record.SuppliesAgain()
+	w.Record.Add(record.Began{Phase: phase})
 	w.contain(func() {
 		w.lock.around(ctx, phase, act)
 		w.rollBack(ctx)
@@ -112,7 +112,7 @@ func (w *Worker) run(ctx context.Context, phase job.Phase, act func(context.Cont
 	switch {
 	case phase == job.Probe:
 		w.entry.postpone(ended)
-	case supplied != w.SuppliesAgain(), phase != job.Wait && w.Plan().Preceded: // nothing has happened, and the phase comes again
+	case supplied != w.Record.SuppliesAgain(), phase != job.Wait && w.Record.Plan().Preceded: // nothing has happened, and the phase comes again
 	default:
 		ended.Output = w.steps.takePrinted()
 		w.EndPhase(ended)
@@ -126,23 +126,23 @@ func (w *Worker) run(ctx context.Context, phase job.Phase, act func(context.Cont
 
 // rollBack rolls the host back if the phase has ended in a failure that calls for that. An interrupt doesn't stop it.
 func (w *Worker) rollBack(ctx context.Context) {
-	way := w.WayBack()
+	way := w.Record.Outcome().WayBack()
 	if way.Stays() {
 		return
 	}
 	w.diagnose(ctx) // afterwards the units have not failed any more
-	patient, why := context.WithoutCancel(ctx), w.End().Reason
+	patient, why := context.WithoutCancel(ctx), w.Record.End().Reason
 	for _, old := range way.Profiles {
-		w.Log.Doing(w.Phase().Name, "rolling back the profile "+old.Name+": "+why)
+		w.Log.Doing(w.Record.Phase().Name, "rolling back the profile "+old.Name+": "+why)
 		w.profiles.Return(patient, old)
 	}
 	switch {
 	case way.Secrets:
-		w.Add(record.SecretsRejected{})
+		w.Record.Add(record.SecretsRejected{})
 	case way.System == "":
-		w.Add(record.ProfilesReturned{})
+		w.Record.Add(record.ProfilesReturned{})
 	default:
-		w.Log.Doing(w.Phase().Name, "rolling back to the old system: "+why)
+		w.Log.Doing(w.Record.Phase().Name, "rolling back to the old system: "+why)
 		w.secrets.goBack(patient, way.System)
 		w.system.RollBack(patient, why)
 	}
@@ -151,7 +151,7 @@ func (w *Worker) rollBack(ctx context.Context) {
 // Skip ends a node that never begins. Its result says nothing of a host that was probed ahead of its turn.
 func (w *Worker) Skip(why record.Event) {
 	w.Forget(w.job)
-	w.Add(why)
+	w.Record.Add(why)
 }
 
 // Publish lets the last probe count, and sends out the records of the phases that have ended. Where nodes take a phase side by side,
@@ -164,7 +164,7 @@ func (w *Worker) Publish() {
 // contain keeps a panic with its node.
 func (w *Worker) contain(work func()) {
 	if caught := panics.Try(work); caught != nil {
-		w.Add(record.Panicked(caught.String()))
+		w.Record.Add(record.Panicked(caught.String()))
 	}
 }
 

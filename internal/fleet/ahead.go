@@ -117,7 +117,7 @@ func (f *Fleet) probe(t *task) {
 	t.early.do(earlyProbe, func() {
 		t.changed = changed
 		t.Ahead(t.lifetime)
-		t.refused, t.unmet = t.End(), t.Unmet()
+		t.refused, t.unmet = t.Record.End(), t.Unmet()
 	})
 }
 
@@ -131,7 +131,7 @@ func (t *task) abandon() {
 func (f *Fleet) enter(ctx context.Context, t *task, overtaken bool) {
 	f.probe(t)
 	gateway := f.Rollout.Chosen() == rollout.Serial && f.changed.Load() != t.changed
-	if again := t.Refresh(ctx, overtaken, gateway); !again && t.Answered() {
+	if again := t.Refresh(ctx, overtaken, gateway); !again && t.Record.Answered() {
 		t.awaitProof(ctx)
 	}
 	t.Publish()
@@ -267,7 +267,7 @@ func (r *Run) earlyCopy(ctx context.Context, t *task) (copyNow func()) {
 	}
 	t.whileWaiting(func() {
 		// A host without an answer is tried again in its turn, and may turn out to be the machine of a later node.
-		if t.Answered() {
+		if t.Record.Answered() {
 			t.copied.set()
 			if t.LacksClosure() {
 				copyNow = t.CopyAhead(t.lifetime)
@@ -327,7 +327,7 @@ func (t *task) rivalsAnswered(others []*task) bool {
 	id := ""
 	t.whileWaiting(func() {
 		if t.LacksClosure() {
-			id = t.Plan().Host.MachineID
+			id = t.Record.Plan().Host.MachineID
 		}
 	})
 	rivals := slices.DeleteFunc(slices.Clone(others), func(o *task) bool { return id == "" || !t.Session.MayLoseTo(o.Session, id) })

@@ -19,9 +19,9 @@ func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors m
 		f.Offline = Offline{}
 	}
 	for i, t := range tasks {
-		t.Aim(&all[i])
+		t.Planner().Aim(&all[i])
 		f.Planned[all[i].Node] = all[i]
-		if end := t.End(); end != nil && !end.Verdict.Good() && end.Verdict.Row().Class != verdict.Neither {
+		if end := t.Record.End(); end != nil && !end.Verdict.Good() && end.Verdict.Row().Class != verdict.Neither {
 			f.foretold[all[i].Node] = end
 		}
 	}

@@ -163,7 +163,7 @@ func (openGates) Before(job.Phase) string { return "" }
 
 func (g openGates) After(phase job.Phase) {
 	g.Publish()
-	if phase == job.Copy && g.End() == nil { // after a failure a stop rule may keep later nodes from their copies
+	if phase == job.Copy && g.Record.End() == nil { // after a failure a stop rule may keep later nodes from their copies
 		g.copied.set()
 	}
 }
@@ -184,7 +184,7 @@ func (r *Run) skip(ctx context.Context, t *task, why record.Event) {
 func (r *Run) finish(t *task, result report.Result) {
 	defer t.copied.set() // when the stop rules know the result
 	r.closing.Go(t.Session.Close)
-	if t.release(); t.Written() != job.Nothing {
+	if t.release(); t.Record.Written() != job.Nothing {
 		r.fleet.changed.Add(1)
 	}
 	r.mu.Lock()

@@ -61,9 +61,9 @@ func (f *Fleet) foresee(ctx context.Context, tasks []*task, buildErrors map[stri
 		} else if end := f.foregone(t.job, buildErrors[t.job.Node.Name], nil); end != nil {
 			t.Skip(record.Foregone{Decision: end})
 		}
-		conclude := t.Foresee(ctx, options)
+		conclude := t.Planner().Foresee(ctx, options)
 		return func() report.Planned {
-			switch end := t.End(); {
+			switch end := t.Record.End(); {
 			case end != nil && end.Verdict == verdict.Skipped:
 				t.foregone = end
 				return conclude(nil)
@@ -77,7 +77,7 @@ func (f *Fleet) foresee(ctx context.Context, tasks []*task, buildErrors map[stri
 
 // Status asks each node's host what it runs and boots.
 func (f *Fleet) Status(ctx context.Context, nodes []nodemap.Node) []report.Status {
-	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Status { return t.Status(ctx) })
+	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Status { return t.Visit().Status(ctx) })
 	for i := range all {
 		f.emit(report.Record{Status: &all[i]})
 	}
@@ -86,7 +86,7 @@ func (f *Fleet) Status(ctx context.Context, nodes []nodemap.Node) []report.Statu
 
 // Generations asks each node's host for the generations of its profiles.
 func (f *Fleet) Generations(ctx context.Context, nodes []nodemap.Node) []report.Profiles {
-	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Profiles { return t.Generations(ctx) })
+	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Profiles { return t.Visit().Generations(ctx) })
 	for i := range all {
 		f.emit(report.Record{Generations: &all[i]})
 	}
@@ -95,7 +95,7 @@ func (f *Fleet) Generations(ctx context.Context, nodes []nodemap.Node) []report.
 
 // Facts reads facts from each node's host.
 func (f *Fleet) Facts(ctx context.Context, nodes []nodemap.Node, wanted func(nodemap.Node) []facts.Wanted) []report.Facts {
-	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Facts { return t.Facts(ctx, wanted(t.job.Node)) })
+	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Facts { return t.Visit().Facts(ctx, wanted(t.job.Node)) })
 	for i := range all {
 		f.emit(report.Record{Facts: &all[i]})
 	}
@@ -108,7 +108,7 @@ func (f *Fleet) Exec(ctx context.Context, nodes []nodemap.Node, c deploy.Command
 	f.Rollout = rollout.Policy{Parallel: c.Parallel}
 	tasks, contacted := f.tasks(ctx, nodes, job.GoalVisit), map[string]string{}
 	for _, t := range tasks {
-		t.Prepare(c)
+		t.Visit().Prepare(c)
 		t.foregone = f.foregone(t.job, nil, contacted)
 	}
 	var probing conc.WaitGroup
@@ -126,7 +126,7 @@ func (f *Fleet) Exec(ctx context.Context, nodes []nodemap.Node, c deploy.Command
 		default:
 			f.enter(ctx, t, false)
 		}
-		e := t.Exec(ctx, c)
+		e := t.Visit().Exec(ctx, c)
 		e.Time, e.Seconds = time.Now(), time.Since(began).Seconds()
 		t.Log.Emit(report.Record{Exec: &e})
 		return func() report.Exec { return e }

@@ -21,7 +21,7 @@ import (
 
 // Work is what the phases of one node work with.
 type Work struct {
-	*record.Record
+	Record  *record.Record
 	Session *session.Session
 	Log     *report.Log
 	// ID names this deploy of the node on its host.
@@ -47,14 +47,14 @@ func (w *Work) Ended(began time.Time) record.Ended {
 // EndPhase ends the present phase, and keeps its record until [Work.Flush].
 func (w *Work) EndPhase(e record.Ended) {
 	e.Address = w.Session.Address()
-	w.Add(e)
-	w.unsent = append(w.unsent, w.Report())
+	w.Record.Add(e)
+	w.unsent = append(w.unsent, w.Record.Report())
 }
 
 // Flush sends out the records of the phases that have ended. A verb that only visits the host has none.
 func (w *Work) Flush() {
 	for _, phase := range w.unsent {
-		if w.Plan().Goal != job.GoalVisit {
+		if w.Record.Plan().Goal != job.GoalVisit {
 			w.Log.Emit(report.Record{Phase: phase})
 		}
 	}
@@ -89,7 +89,7 @@ func Taken(err error) bool {
 // Interrupted notes that the phase does nothing, if the run has been interrupted.
 func (w *Work) Interrupted(ctx context.Context) bool {
 	if ctx.Err() != nil {
-		w.Add(record.Interrupted{})
+		w.Record.Add(record.Interrupted{})
 	}
 	return ctx.Err() != nil
 }
@@ -97,20 +97,20 @@ func (w *Work) Interrupted(ctx context.Context) bool {
 // Note notes an error that changes no verdict, behind what follows from it.
 func (w *Work) Note(consequence string, err error) {
 	if err != nil {
-		w.Add(record.Note(consequence + ": " + err.Error()))
+		w.Record.Add(record.Note(consequence + ": " + err.Error()))
 	}
 }
 
 // Look reads the host, even after an interrupt.
 func (w *Work) Look(ctx context.Context) (host.Host, *cause.Failure) {
 	ctx = context.WithoutCancel(ctx)
-	now, err := w.Reread(ctx, session.Reading(probe.Observe(w.Plan().ToBoot())))
+	now, err := w.Reread(ctx, session.Reading(probe.Observe(w.Record.Plan().ToBoot())))
 	return now, w.Fail(ctx, err)
 }
 
 // Reread runs a script that reads a NixOS host. For a node without a system it reads only what any host has.
 func (w *Work) Reread(ctx context.Context, script remote.Script) (host.Host, error) {
-	if w.Plan().Node.NoSystem {
+	if w.Record.Plan().Node.NoSystem {
 		script = session.Reading(probe.WithoutSystem)
 	}
 	return w.Session.Reread(ctx, script)

@@ -180,7 +180,7 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 	})
 	d := e.Run.explain(verdict.Activation(verdict.Activated{
 		Wanted: r.plan.ToRun(), Before: e.baseline(r), Switch: e.Run.Switch, After: now, Seen: e.Run.Seen,
-		Ignore: r.job.Node.Ignores, Untouched: r.untouched(now), Damage: verdict.DamageOf(now), TakenBack: takenBack,
+		Ignore: r.job.Node.Ignores, Untouched: r.System().untouched(now), Damage: verdict.DamageOf(now), TakenBack: takenBack,
 	}))
 	if d.Verdict == verdict.Unknown && !e.Run.Seen && (e.Login == nil || *e.Login != Login{}) {
 		d.Reason += e.withoutLogin(e.From)
@@ -254,7 +254,7 @@ func (e Activated) assess(r *Record) finding {
 		if f.end = &d; !e.Expired() {
 			d.Log = e.Run.Log
 		}
-		return r.specialising(f)
+		return r.System().specialising(f)
 	}
 	f.note(append(d.Notes, p.RebootAdvice(e.Run.Host))...)
 	if f.marks, f.detail = activated, "activated"; p.Variant.Name != "" {
@@ -264,7 +264,7 @@ func (e Activated) assess(r *Record) finding {
 }
 
 // specialising corrects the failure of an activation that follows our reboot, which has changed the host in any case.
-func (r *Record) specialising(f finding) finding {
+func (r System) specialising(f finding) finding {
 	if r.Phase() != job.Specialise {
 		return f
 	}
@@ -276,7 +276,7 @@ func (r *Record) specialising(f finding) finding {
 }
 
 // activation is the last one that has ended well; nil if none has.
-func (r *Record) activation() *Activated {
+func (r System) activation() *Activated {
 	if i := r.at(activated); i >= 0 {
 		return new(r.entries[i].event.(Activated))
 	}
@@ -284,13 +284,13 @@ func (r *Record) activation() *Activated {
 }
 
 // EntryAccepts reports whether the run of the boot entry tells the host that the activation went well.
-func (r *Record) EntryAccepts() bool { return r.has(activated) && r.activation().Accepts }
+func (r System) EntryAccepts() bool { return r.has(activated) && r.activation().Accepts }
 
 // EntryFollows reports whether nothing but a failure can come between the activation and the boot entry. A step, the
 // review or, in lockstep, a stop rule could.
-func (r *Record) EntryFollows() bool {
+func (r System) EntryFollows() bool {
 	p := r.plan
-	return r.Phase() == job.Switch && p.Goal.Boots() && !(p.HasSteps() && len(p.Node.After) > 0) && !r.reviewDue() && !p.Lockstep
+	return r.Phase() == job.Switch && p.Goal.Boots() && !(p.HasSteps() && len(p.Node.After) > 0) && !r.Steps().reviewDue() && !p.Lockstep
 }
 
 // Looked is a reading of a host that may have rebooted or been switched meanwhile. Why is what came before it.
@@ -303,7 +303,7 @@ type Looked struct {
 }
 
 func (e Looked) assess(r *Record) finding {
-	system, name := r.toRunNow(), "the new system"
+	system, name := r.System().toRunNow(), "the new system"
 	if e.Old {
 		system, name = r.plan.Host.Running, "its old system"
 	}
@@ -341,5 +341,5 @@ func (e LoggedIn) assess(r *Record) finding {
 	case e.Failure.Interrupted:
 		return ends(verdict.Unknown, "after "+e.After+": "+interruptedLogin).because(cause.LoginUnchecked)
 	}
-	return ends(verdict.NoLogin, "after "+e.After+": "+loginFailure(e.Failure, r.End() == nil && !r.lockOutRollback().Stays()))
+	return ends(verdict.NoLogin, "after "+e.After+": "+loginFailure(e.Failure, r.End() == nil && !r.Outcome().lockOutRollback().Stays()))
 }

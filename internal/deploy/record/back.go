@@ -23,7 +23,7 @@ func (w Way) Stays() bool { return w.System == "" && !w.Secrets && len(w.Profile
 
 // WayBack is the one rule for when the failure that has just ended the phases sends the host back. That failure must have been
 // seen to its end on the host, and come before the boot entry: nothing goes back from a verdict that is unknown.
-func (r *Record) WayBack() (way Way) {
+func (r Outcome) WayBack() (way Way) {
 	p, end := r.plan, r.End()
 	if _, login := r.ender().(LoggedIn); login && end != nil {
 		return r.lockOutRollback()
@@ -34,7 +34,7 @@ func (r *Record) WayBack() (way Way) {
 	var bySystem, bySecrets bool
 	switch e := r.ender().(type) {
 	case Stepped:
-		bySystem = e.asksForTheWayBack(r)
+		bySystem = e.asksForTheWayBack(r.Record)
 		bySecrets = bySystem
 	case Activated, Restarted, Reviewed:
 		if restart, ok := e.(Restarted); ok && restart.Failure != nil {
@@ -48,12 +48,12 @@ func (r *Record) WayBack() (way Way) {
 }
 
 // rollback returns what to roll back if the failure calls for that with a new system, or with new secrets alone.
-func (r *Record) rollback(bySystem, bySecrets bool) (way Way) {
+func (r Outcome) rollback(bySystem, bySecrets bool) (way Way) {
 	p := r.plan
 	if bySystem {
-		way.Profiles = r.returnable()
+		way.Profiles = r.Profiles().returnable()
 	}
-	onlySecrets := p.Rollback == nil && r.KeptSecrets() && r.Last().HasOldSecrets() && p.OnlySecretsGoBack(r.Last().OldSecrets)
+	onlySecrets := p.Rollback == nil && r.Secrets().OldKept() && r.Last().HasOldSecrets() && p.OnlySecretsGoBack(r.Last().OldSecrets)
 	switch {
 	case onlySecrets:
 		way.Secrets = bySecrets
@@ -66,11 +66,11 @@ func (r *Record) rollback(bySystem, bySecrets bool) (way Way) {
 // lockOutRollback returns what to roll back if the test login after a profile or after new secrets doesn't succeed. The host has no
 // rollback timer for these, so the open connection may be the last chance. That also applies after Ctrl-C, which is what people
 // press when a login hangs.
-func (r *Record) lockOutRollback() Way {
+func (r Outcome) lockOutRollback() Way {
 	switch p := r.plan; {
 	case p.Settings.ConfirmTime() == 0:
 	case r.Phase().Profile != "":
-		return Way{Profiles: r.returnable()}
+		return Way{Profiles: r.Profiles().returnable()}
 	case r.Phase() == job.Restart && p.Rollback == nil:
 		return r.rollback(p.Work != steps.Nothing, true)
 	}
@@ -78,7 +78,7 @@ func (r *Record) lockOutRollback() Way {
 }
 
 // RolledBackALockOut reports whether the deploy has rolled back because a test login did not succeed.
-func (r *Record) RolledBackALockOut() bool {
+func (r Outcome) RolledBackALockOut() bool {
 	end := r.End()
 	return end != nil && end.Verdict == verdict.WentBack && slices.ContainsFunc(r.entries, func(e entry) bool { return is[LoggedIn](e) && e.end != nil })
 }

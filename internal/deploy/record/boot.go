@@ -33,10 +33,10 @@ func (e Finalized) assess(r *Record) finding {
 	if f.detail = fmt.Sprintf("boots generation %d", e.Host.Generation); p.InstallBootloader {
 		f.detail, f.marks = "installed the boot loader; "+f.detail, maintained
 	}
-	late := verdict.Late(r.Last().FailedUnits, e.Host, r.ignores(e.Host))
+	late := verdict.Late(r.Last().FailedUnits, e.Host, r.System().ignores(e.Host))
 	const made = "; the boot entry was made before that"
 	switch why := "failed after the activation: " + strings.Join(late, ", "); {
-	case p.FinishesSteps() && p.Reboot == "" && r.reviewDue(): // as next in a rollback; it counts these units
+	case p.FinishesSteps() && p.Reboot == "" && r.Steps().reviewDue(): // as next in a rollback; it counts these units
 	case r.has(activated) && e.Host.UnitsUnread != "":
 		f.end, f.marks = &verdict.Decision{Verdict: verdict.Unknown, Reason: "the units could not be listed: " + e.Host.UnitsUnread + made}, f.marks|failedLate
 	case len(late) > 0 && r.has(activated) && !p.AcceptDegraded:
@@ -48,7 +48,7 @@ func (e Finalized) assess(r *Record) finding {
 }
 
 // lateUnits are those that the run of the boot entry has seen fail, if no reboot has followed. They may run again by now.
-func (r *Record) lateUnits() []string {
+func (r System) lateUnits() []string {
 	i := slices.IndexFunc(r.entries, is[Finalized])
 	if i < 0 || r.plan.Reboot != "" {
 		return nil
@@ -141,7 +141,7 @@ func (e Rebooted) assess(r *Record) (f finding) {
 	now := r.Last()
 	now.BootLog = booted.Host.BootLog
 	d := verdict.Reboot(verdict.Activated{
-		Wanted: r.plan.ToBoot(), Before: booted.Before, After: now, Ignore: r.job.Node.Ignores, Untouched: r.untouched(now),
+		Wanted: r.plan.ToBoot(), Before: booted.Before, After: now, Ignore: r.job.Node.Ignores, Untouched: r.System().untouched(now),
 		Damage: verdict.CompareBoot(booted.Before.Units, now.Units),
 	})
 	if e.Unplaced != nil && d.Verdict != verdict.Rebooted {
@@ -155,10 +155,10 @@ func (e Rebooted) assess(r *Record) (f finding) {
 }
 
 // HasStarted reports whether this run has activated or booted the system, and judged the units after that.
-func (r *Record) HasStarted() bool { return r.has(activated) || happened[Booted](r) }
+func (r System) HasStarted() bool { return r.has(activated) || happened[Booted](r.Record) }
 
 // toRunNow is the system that the host should run, but the base between a reboot and the activation of the specialisation.
-func (r *Record) toRunNow() string {
+func (r System) toRunNow() string {
 	if p := r.plan; p.Reboot != "" && !r.took(job.Specialise) && r.Last().BootID != p.Host.BootID {
 		return p.ToBoot()
 	}
@@ -220,7 +220,7 @@ func (e Pruned) assess(r *Record) (f finding) {
 	if len(left) > 0 {
 		f.note("could not remove " + report.Generations(left) + prefixed(": ", d.Reason))
 	}
-	f.note(prefixed("failed after the boot entry was made: ", strings.Join(verdict.Late(before.FailedUnits, e.Host, r.ignores(e.Host)), ", ")))
+	f.note(prefixed("failed after the boot entry was made: ", strings.Join(verdict.Late(before.FailedUnits, e.Host, r.System().ignores(e.Host)), ", ")))
 	if f.seen = &e.Host; e.Host.BootID != before.BootID {
 		f.note(rebootedLate)
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // changes lists the units and secrets that a successful deploy has changed; nil if there are none.
-func (r *Record) changes() *report.Changes {
+func (r Outcome) changes() *report.Changes {
 	var c report.Changes
 	for _, entry := range r.sincePreceded() {
 		switch e := entry.event.(type) {
@@ -39,7 +39,7 @@ func (r *Record) changes() *report.Changes {
 			c.Secrets = append(c.Secrets, e.Names...)
 		}
 	}
-	if _, kept := last[SecretsKept](r); r.plan.SecretsDue && !r.plan.RestoresSecrets() && !kept {
+	if _, kept := last[SecretsKept](r.Record); r.plan.SecretsDue && !r.plan.RestoresSecrets() && !kept {
 		for _, secret := range r.plan.Host.Secrets {
 			if secret.State == host.SecretExtra {
 				c.RemovedSecrets = append(c.RemovedSecrets, secret.Name)

@@ -24,24 +24,24 @@ type Rejection struct {
 // Rejection is the note for a deploy that has failed although the wanted system runs; nil if it needs none. Usually the
 // missing boot entry tells the next deploy so. After a reboot, or where no entry was to be made, that one would find the
 // host as wanted, and take its failed units for old failures.
-func (r *Record) Rejection() *Rejection {
-	if r.End().Verdict.Good() || !r.seenAfter() || r.yielded() || r.endedBehindTheSystem() && len(r.plan.After) == 0 {
+func (r System) Rejection() *Rejection {
+	if r.End().Verdict.Good() || !r.seenAfter() || r.Steps().yielded() || r.Profiles().endedBehindTheSystem() && len(r.plan.After) == 0 {
 		return nil
 	}
-	p, now, a, open := r.plan, r.Last(), r.activation(), len(r.Open()) > 0
+	p, now, a, open := r.plan, r.Last(), r.activation(), len(r.Steps().Open()) > 0
 	boots, _ := now.Boots(p.ToBoot())
-	switch booted, rebooted := last[Booted](r); {
+	switch booted, rebooted := last[Booted](r.Record); {
 	case r.has(harmed) && open:
 		// The open steps tell it. Another activation would fail before the steps that can repair the host.
 	case rebooted && (now.Running == p.ToBoot() || now.Running == p.ToRun()):
 		// No switch leads back across a reboot. This also keeps a specialisation that is still to be activated.
 		return &Rejection{System: now.Running, Old: p.ToRun(), BeforeBoot: &booted.Before}
 	case r.has(harmed) && p.Work != steps.Nothing && r.End().Verdict != verdict.WentBack:
-		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, p.ToRun()), Failed: r.Watching().Failed}
-	case a != nil && now.Running == p.ToRun() && !open && (r.reviewDue() || r.Untaken() != "") && (boots || !p.Goal.Boots()):
-		return &Rejection{System: now.Running, Old: verdict.LastGood(a.From, ""), Failed: a.baseline(r).FailedUnits}
+		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, p.ToRun()), Failed: r.Steps().Watching().Failed}
+	case a != nil && now.Running == p.ToRun() && !open && (r.Steps().reviewDue() || r.Steps().Untaken() != "") && (boots || !p.Goal.Boots()):
+		return &Rejection{System: now.Running, Old: verdict.LastGood(a.From, ""), Failed: a.baseline(r.Record).FailedUnits}
 	case r.has(failedLate):
-		return &Rejection{System: p.ToRun(), Old: a.From.Running, Failed: a.baseline(r).FailedUnits}
+		return &Rejection{System: p.ToRun(), Old: a.From.Running, Failed: a.baseline(r.Record).FailedUnits}
 	}
 	return nil
 }
@@ -57,14 +57,14 @@ func (Needs) assess(r *Record) finding {
 	case p.NoSecrets || !p.MakesRun() && p.Goal != job.GoalSecrets:
 		return Note(why).assess(r)
 	default:
-		return r.degraded(cause.AwaitedSecrets, why)
+		return r.Secrets().degraded(cause.AwaitedSecrets, why)
 	}
 }
 
 const rebootedLate = "the host rebooted at the end of the deploy"
 
 // PhasesWentWell reports whether the deploy was good when its phases were over.
-func (r *Record) PhasesWentWell() bool { return r.ofPhases().Good() }
+func (r Outcome) PhasesWentWell() bool { return r.ofPhases().Good() }
 
 // LookedLast is the reading of a host whose connection was lost after the last phase, perhaps by a reboot.
 type LookedLast struct {
@@ -84,7 +84,7 @@ func (e LookedLast) assess(r *Record) (f finding) {
 		f = ends(verdict.Rebooted, rebootedLate+" and runs "+cmp.Or(e.Host.Running, unreadable))
 	default:
 		if r.End().Verdict.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 {
-			f = r.degraded(cause.LostSecrets, "the host has lost its secrets")
+			f = r.Secrets().degraded(cause.LostSecrets, "the host has lost its secrets")
 		}
 		f.notes = slices.Insert(f.notes, 0, rebootedLate)
 	}
@@ -93,7 +93,7 @@ func (e LookedLast) assess(r *Record) (f finding) {
 }
 
 // Diagnosis says what to ask the host of a failed node: the journal of these units, or else whether it lacks room.
-func (r *Record) Diagnosis() (units []string, room bool) {
+func (r Outcome) Diagnosis() (units []string, room bool) {
 	d := *r.End()
 	if d.Verdict.Row().Class != verdict.Failed || d.Verdict == verdict.WrongHost {
 		return nil, false

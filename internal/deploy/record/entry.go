@@ -25,7 +25,7 @@ var byClass = map[cause.Class]verdict.Verdict{
 func (e Failed) assess(r *Record) (f finding) {
 	switch why := e.Failure; {
 	case why == nil:
-	case why.Interrupted && r.touched():
+	case why.Interrupted && r.Outcome().touched():
 		f = ends(verdict.NotStarted, "interrupted before the activation")
 	case why.Interrupted:
 		f = ends(verdict.NotStarted, "interrupted before the host was changed")
@@ -120,7 +120,7 @@ func (e Copied) assess(r *Record) (f finding) {
 	case why == nil:
 		f.detail = e.Detail
 	case why.Interrupted:
-		f = ends(verdict.NotStarted, "interrupted during the copy"+r.unchanged())
+		f = ends(verdict.NotStarted, "interrupted during the copy"+r.Outcome().unchanged())
 	case why.Class == cause.OtherMachine:
 		f = ends(verdict.WrongHost, why.Text)
 	default:

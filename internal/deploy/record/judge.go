@@ -20,7 +20,7 @@ import (
 // comes from its last reading. call is for the commands that the result suggests.
 func Judge(r *Record, call advice.Call) report.Result {
 	p, now, d := r.plan, r.Last(), *r.End()
-	result := report.Result{Node: p.Node.Name, Toplevel: r.job.Node.Toplevel.String(), Combined: p.Node.Combined, Notes: append(r.Notes(), r.harmless()...), Steps: r.Taken(), Profiles: r.profileResults()}
+	result := report.Result{Node: p.Node.Name, Toplevel: r.job.Node.Toplevel.String(), Combined: p.Node.Combined, Notes: append(r.Notes(), r.System().harmless()...), Steps: r.Steps().Taken(), Profiles: r.Profiles().results()}
 	for _, e := range r.entries {
 		if e.alarm != "" {
 			d.Reason = strings.TrimSuffix(e.alarm+"\n"+d.Reason, "\n")
@@ -36,7 +36,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 		result.Only = only
 	}
 	diagnosed, _ := last[Diagnosed](r)
-	d.Cause = r.Cause()
+	d.Cause = r.Outcome().Cause()
 
 	c := advice.Case{Decision: d, Node: p.Node.Name, Call: call, Root: p.Host.UID == 0, Chosen: p.Host.ChosenGeneration}
 	if p.Rollback != nil && len(p.Targets) == 1 {
@@ -48,42 +48,42 @@ func Judge(r *Record, call advice.Call) report.Result {
 		result.Revision = (&host.Stamp{Revision: p.Source.Revisions[p.Node.Name]}).RevisionName()
 	}
 	if d.Verdict.Good() {
-		result.Changes = r.changes()
+		result.Changes = r.Outcome().changes()
 	}
 	if r.Answered() {
 		result.From, c.State = new(p.Host.Systems), verdict.StateOf(p.Host, now, p.ToRun(), p.ToBoot())
-		c.State.Touched, c.State.Profiled = r.touched(), r.has(profileTouched)
+		c.State.Touched, c.State.Profiled = r.Outcome().touched(), r.has(profileTouched)
 	}
 	if r.has(admitted) {
 		result.Toplevel = p.ToBoot()
 	}
 	if r.seenAfter() {
 		result.To, result.Rebooted = new(now.Systems), now.BootID != p.Host.BootID
-		if _, step := r.failure().(Stepped); step && p.Rollback != nil { // the system that it has left would meet the same step
+		if _, step := r.Outcome().failure().(Stepped); step && p.Rollback != nil { // the system that it has left would meet the same step
 			result.Notes = append(result.Notes, "a rollback also runs the map's steps; --no-steps skips them")
 		} else {
-			r.wayBack(&c, now)
+			r.Outcome().wayBack(&c, now)
 		}
 	}
 	if p.Node.NoSystem {
 		result.From, result.To = nil, nil
-	} else if d.Verdict == verdict.Refused && !r.atProfile() {
+	} else if d.Verdict == verdict.Refused && !r.Profiles().reached() {
 		result.Notes = append(result.Notes, verdict.RefusedNotes(p.Host, result.Toplevel)...)
 	}
 	row, advised := d.Verdict.Row(), advice.For(c)
-	result.Verdict, result.Class, result.HostChanged = row.Verdict, row.Class, r.hostChanged(row)
+	result.Verdict, result.Class, result.HostChanged = row.Verdict, row.Class, r.Outcome().hostChanged(row)
 	result.Reason = strings.Join(append(slices.Clone(diagnosed.Journal), advised.Reason), "\n")
 	result.Meaning, result.Next, result.Commands = advised.Meaning, advised.Next, advised.Commands
 	return result
 }
 
 // touched reports whether the deploy may have changed more than the host's store, other than by an activation.
-func (r *Record) touched() bool {
-	return r.acted() || r.has(secretsWritten|profileTouched) || happened[Down](r)
+func (r Outcome) touched() bool {
+	return r.Steps().acted() || r.has(secretsWritten|profileTouched) || happened[Down](r.Record)
 }
 
 // unchanged ends the reason of a deploy that has activated nothing.
-func (r *Record) unchanged() string {
+func (r Outcome) unchanged() string {
 	if r.touched() {
 		return ""
 	}
@@ -91,11 +91,11 @@ func (r *Record) unchanged() string {
 }
 
 // hostChanged corrects what a verdict usually says by what this deploy has done.
-func (r *Record) hostChanged(row verdict.Row) verdict.Changed {
-	switch ran := happened[Activated](r) || happened[Finalized](r) || happened[Restarted](r); {
-	case row.HostChanged == verdict.No && (len(r.Switched()) > 0 || ran && r.atProfile()):
+func (r Outcome) hostChanged(row verdict.Row) verdict.Changed {
+	switch ran := happened[Activated](r.Record) || happened[Finalized](r.Record) || happened[Restarted](r.Record); {
+	case row.HostChanged == verdict.No && (len(r.Profiles().Switched()) > 0 || ran && r.Profiles().reached()):
 		return verdict.Yes
-	case row.HostChanged == verdict.No && (r.stepStays() || r.has(secretsWritten) && !r.has(secretsAsBefore)):
+	case row.HostChanged == verdict.No && (r.Steps().anyStays() || r.has(secretsWritten) && !r.has(secretsAsBefore)):
 		return verdict.Maybe
 	case row.HostChanged == verdict.Yes && row.Class == verdict.Failed && !ran && !r.touched():
 		return verdict.No // a check has failed on a host that had the system already
@@ -104,13 +104,13 @@ func (r *Record) hostChanged(row verdict.Row) verdict.Changed {
 }
 
 // wayBack tells the advice how a rollback gets to the host's last good system.
-func (r *Record) wayBack(c *advice.Case, last host.Host) {
+func (r Outcome) wayBack(c *advice.Case, last host.Host) {
 	p, h := r.plan, r.plan.Host
-	if last.HasOldSecrets() && last.BaseOf(last.Running) == last.Profile && p.Rollback == nil && !happened[SecretsRestored](r) {
+	if last.HasOldSecrets() && last.BaseOf(last.Running) == last.Profile && p.Rollback == nil && !happened[SecretsRestored](r.Record) {
 		c.OldSecrets, c.Back = true, last.Generation
 		return
 	}
-	if old := r.returnable(); len(old) > 0 && !p.SystemDue {
+	if old := r.Profiles().returnable(); len(old) > 0 && !p.SystemDue {
 		c.Profile, c.Back = old[0].Name, old[0].Chosen
 	}
 	if p.Goal == job.GoalSecrets || !p.SystemDue && len(p.Targets) > 0 {
@@ -127,15 +127,15 @@ func (r *Record) wayBack(c *advice.Case, last host.Host) {
 }
 
 // Cause is that of the deploy's end, with what the host has said about it.
-func (r *Record) Cause() cause.Cause {
+func (r Outcome) Cause() cause.Cause {
 	d := *r.End()
-	diagnosed, _ := last[Diagnosed](r)
+	diagnosed, _ := last[Diagnosed](r.Record)
 	d.Cause.Kind = cmp.Or(d.Cause.Kind, diagnosed.Cause)
 	return r.causeOf(d)
 }
 
 // causeOf adds the causes that follow from the whole deploy.
-func (r *Record) causeOf(d verdict.Decision) cause.Cause {
+func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	p, v := r.plan, d.Verdict
 	killed := (v == verdict.EvalFailed || v == verdict.BuildFailed || v == verdict.CopyFailed) && diagnosis.Killed(d.Reason)
 	builders := diagnosis.Builders(v, d.Reason)
@@ -159,18 +159,18 @@ func (r *Record) causeOf(d verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: cause.NeedsRoot}
 	case v == verdict.BuildFailed && len(p.Node.LeftOut) > 0:
 		return cause.Cause{Kind: cause.UntrustedBuild}
-	case v == verdict.Refused && happened[Activated](r):
+	case v == verdict.Refused && happened[Activated](r.Record):
 		return cause.Cause{Kind: cause.SwitchCheck}
 	case v == verdict.Unfinalized && p.Host.Container != "":
 		manager, _, _ := strings.Cut(p.Host.Container, " ") // the host must not write our advice
 		return cause.Cause{Kind: cause.ContainerBoot, Subject: manager}
-	case v == verdict.Degraded && len(d.Units) > 0 && r.KeptSecrets() && p.Work == steps.Nothing:
+	case v == verdict.Degraded && len(d.Units) > 0 && r.Secrets().OldKept() && p.Work == steps.Nothing:
 		return cause.Cause{Kind: cause.NewSecrets}
-	case v == verdict.Locked && (happened[Activated](r) || happened[DryRan](r)):
+	case v == verdict.Locked && (happened[Activated](r.Record) || happened[DryRan](r.Record)):
 		return cause.Cause{Kind: cause.SwitchLock}
 	case v == verdict.Locked:
 		return cause.Cause{Kind: cause.OtherDeploy}
-	case v == verdict.WentBack && happened[WentBack](r):
+	case v == verdict.WentBack && happened[WentBack](r.Record):
 		return cause.Cause{Kind: sentBackBy(*r.until(slices.IndexFunc(r.entries, is[WentBack])).End())}
 	}
 	return d.Cause
@@ -195,13 +195,13 @@ type Over struct{}
 func (Over) assess(r *Record) finding {
 	end := r.End()
 	if end == nil {
-		end = new(r.accomplished())
+		end = new(r.Outcome().accomplished())
 	}
 	return finding{end: end, notes: end.Notes}
 }
 
 // failure is the event that has ended the phases; nil if none has.
-func (r *Record) failure() Event {
+func (r Outcome) failure() Event {
 	if i := slices.IndexFunc(r.entries, is[Over]); i >= 0 {
 		return r.until(i).ender()
 	}
@@ -209,39 +209,39 @@ func (r *Record) failure() Event {
 }
 
 // ofPhases is the verdict of the phases, whatever came after them.
-func (r *Record) ofPhases() verdict.Verdict {
+func (r Outcome) ofPhases() verdict.Verdict {
 	return r.entries[slices.IndexFunc(r.entries, is[Over])].end.Verdict
 }
 
 // Accomplished reports whether the deploy would be good if it ended now.
-func (r *Record) Accomplished() bool { return r.accomplished().Verdict.Good() }
+func (r Outcome) Accomplished() bool { return r.accomplished().Verdict.Good() }
 
 // accomplished judges a deploy whose phases all went well by what the host was last seen to run and
 // boot. So a phase that is left out by mistake can't end in Switched.
-func (r *Record) accomplished() verdict.Decision {
+func (r Outcome) accomplished() verdict.Decision {
 	p, last := r.plan, r.Last()
-	switch step := r.Untaken(); {
+	switch step := r.Steps().Untaken(); {
 	case !r.Answered():
 		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not read what the host runs and boots"}
-	case r.unfinishedProfile() != "":
-		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not seen the profile " + r.unfinishedProfile() + " up to date"}
+	case r.Profiles().unfinished() != "":
+		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not seen the profile " + r.Profiles().unfinished() + " up to date"}
 	case step != "":
 		return verdict.Decision{Verdict: verdict.AfterFailed, Reason: fmt.Sprintf("no phase failed, but the step %q did not run", step)}
-	case p.FinishesSteps() && r.reviewDue():
+	case p.FinishesSteps() && r.Steps().reviewDue():
 		return verdict.Decision{Verdict: verdict.Unknown, Reason: "no phase failed, but deploy-ssh has not checked that the host works after the steps"}
-	case r.touchesSecrets() && !r.provenSecrets():
+	case r.Secrets().involved() && !r.Secrets().proven():
 		return verdict.Decision{Verdict: verdict.Degraded, Reason: "no phase failed, but deploy-ssh has not checked that the host works with its secrets"}
 	}
 	d := verdict.Accomplished(verdict.Aim{System: p.ToBoot(), Variant: p.ToRun(), Runs: p.MakesRun(), Boots: p.Goal.Boots()}, &last)
 	// A profile that was due at the probe can be up to date in its turn, because another deploy has activated it.
-	activatedNothing := p.Work == steps.Nothing || (d.Verdict == verdict.Switched && !p.SystemDue && len(r.Switched()) == 0)
+	activatedNothing := p.Work == steps.Nothing || (d.Verdict == verdict.Switched && !p.SystemDue && len(r.Profiles().Switched()) == 0)
 	switch {
 	case d.Verdict == verdict.Superseded && p.Reboot == "" && last.BootID != p.Host.BootID && last.Running == p.ToBoot():
 		d.Verdict = verdict.Rebooted // which has ended the specialisation
 	case !d.Verdict.Good():
 	case p.Reboot != "" && last.BootID == p.Host.BootID:
 		return verdict.Decision{Verdict: verdict.NotRebooted, Reason: "no phase failed, but the host has not rebooted"}
-	case activatedNothing && (r.acted() || r.provenSecrets() || r.has(maintained)):
+	case activatedNothing && (r.Steps().acted() || r.Secrets().proven() || r.has(maintained)):
 		return verdict.Decision{Verdict: verdict.Updated}
 	case activatedNothing:
 		return verdict.Decision{Verdict: verdict.Unchanged}

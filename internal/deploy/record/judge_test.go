@@ -144,7 +144,7 @@ func TestKilledForMemory(t *testing.T) {
 		if tt.onHost {
 			r.Add(probed(on("/old", "/old")))
 		}
-		if got := r.causeOf(verdict.Decision{Verdict: verdict.BuildFailed, Reason: tt.reason}); got.Kind != tt.want {
+		if got := r.Outcome().causeOf(verdict.Decision{Verdict: verdict.BuildFailed, Reason: tt.reason}); got.Kind != tt.want {
 			t.Errorf("%q: cause %d, want %d", tt.reason, got.Kind, tt.want)
 		}
 	}
@@ -153,7 +153,7 @@ func TestKilledForMemory(t *testing.T) {
 func TestUndoByHandSetsItsVariables(t *testing.T) {
 	r := after(nodemap.Node{Name: "web", Host: "web.example"}, Ended{Address: "10.0.0.1"})
 	const want = "on the host: export DEPLOY_HOST=10.0.0.1 DEPLOY_NODE=web; pool add $DEPLOY_HOST"
-	if got := r.byHand(nodemap.Step{Undo: nodemap.Command{Script: "pool add $DEPLOY_HOST"}}); got != want {
+	if got := r.Steps().byHand(nodemap.Step{Undo: nodemap.Command{Script: "pool add $DEPLOY_HOST"}}); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

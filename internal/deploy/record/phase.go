@@ -116,7 +116,7 @@ func (e Panicked) assess(*Record) finding {
 type Interrupted struct{}
 
 func (Interrupted) assess(r *Record) finding {
-	unchanged := r.unchanged()
+	unchanged := r.Outcome().unchanged()
 	if r.Phase() == job.Switch && r.has(profileTouched) {
 		return stoppedAheadOfTheSystem("interrupted")
 	}
@@ -126,7 +126,7 @@ func (Interrupted) assess(r *Record) finding {
 	case job.Secrets:
 		return ends(verdict.NotStarted, "interrupted before the secrets were placed"+unchanged)
 	case job.Switch, job.Specialise:
-		return r.specialising(ends(verdict.NotStarted, "interrupted before the switch"+unchanged))
+		return r.System().specialising(ends(verdict.NotStarted, "interrupted before the switch"+unchanged))
 	case job.Finalize:
 		if !r.plan.Activates {
 			return ends(verdict.NotStarted, "interrupted before the boot entry was made"+unchanged)
@@ -145,7 +145,7 @@ func (why Halted) assess(r *Record) finding {
 	p, phase := r.plan, r.Phase()
 	boots, _ := r.Last().Boots(p.ToBoot())
 	lacksEntry := p.Goal.Boots() && !boots
-	changed := r.HasStarted() || r.acted() || r.has(secretsWritten|profileTouched)
+	changed := r.System().HasStarted() || r.Steps().acted() || r.has(secretsWritten|profileTouched)
 	// Its own Began has the mark, too.
 	wrote := slices.ContainsFunc(r.sincePreceded(), func(e entry) bool { return e.marks&wroteSystem != 0 && e.phase != phase })
 	left := func(v verdict.Verdict, what string) finding {
@@ -160,13 +160,13 @@ func (why Halted) assess(r *Record) finding {
 	case phase == job.Switch && r.has(profileTouched):
 		return stoppedAheadOfTheSystem(string(why))
 	case phase.Profile != "":
-		return r.stoppedAtProfile(string(why))
+		return r.Profiles().stoppedAt(string(why))
 	case phase == job.Reboot:
 		return ends(verdict.NotRebooted, string(why)+"; the host was not rebooted")
 	case phase == job.Finalize && changed && !lacksEntry && !p.InstallBootloader:
 		return finding{} // an earlier deploy has made it
 	case !wrote || !changed && !lacksEntry:
-		return ends(verdict.NotStarted, string(why)+r.unchanged())
+		return ends(verdict.NotStarted, string(why)+r.Outcome().unchanged())
 	case phase == job.Restart:
 		return left(verdict.Degraded, "units that use changed secrets were not restarted")
 	case phase.Rank == job.After.Rank:

@@ -80,7 +80,7 @@ func (e ProfileTaken) assess(r *Record) (f finding) {
 			f.note("the services of the profile " + e.Target.Name + " did not start, because its user has no session; loginctl enable-linger keeps one")
 		}
 	case verdict.NotStarted:
-		f = r.stoppedAtProfile("interrupted")
+		f = r.Profiles().stoppedAt("interrupted")
 	default:
 		f.end = &d
 	}
@@ -104,7 +104,7 @@ func (e ProfileReturned) assess(*Record) finding {
 type ProfilesReturned struct{}
 
 func (ProfilesReturned) assess(r *Record) finding {
-	if r.profileStays() {
+	if r.Profiles().anyStays() {
 		return finding{}
 	}
 	end := *r.End()
@@ -112,22 +112,22 @@ func (ProfilesReturned) assess(r *Record) finding {
 	return finding{end: &end}
 }
 
-// atProfile reports whether the deploy has got as far as the phase of a profile.
-func (r *Record) atProfile() bool {
+// reached reports whether the deploy has got as far as the phase of a profile.
+func (r Profiles) reached() bool {
 	return slices.ContainsFunc(r.entries, func(e entry) bool { return e.phase.Profile != "" })
 }
 
 // endedBehindTheSystem reports whether the phases have failed at a profile that follows the system and its secrets. The verdict
 // then says nothing against those.
-func (r *Record) endedBehindTheSystem() bool {
+func (r Profiles) endedBehindTheSystem() bool {
 	over := slices.IndexFunc(r.entries, is[Over])
-	return over >= 0 && !r.PhasesWentWell() && r.entries[over].phase.Profile != "" && job.Switch.Precedes(r.entries[over].phase)
+	return over >= 0 && !r.Outcome().PhasesWentWell() && r.entries[over].phase.Profile != "" && job.Switch.Precedes(r.entries[over].phase)
 }
 
-// stoppedAtProfile ends a deploy ahead of a profile that it has not touched.
-func (r *Record) stoppedAtProfile(why string) finding {
+// stoppedAt ends a deploy ahead of a profile that it has not touched.
+func (r Profiles) stoppedAt(why string) finding {
 	why += "; the profile " + r.Phase().Profile + " was not activated"
-	if len(r.Switched()) == 0 && !r.HasStarted() && !happened[Finalized](r) {
+	if len(r.Switched()) == 0 && !r.System().HasStarted() && !happened[Finalized](r.Record) {
 		return ends(verdict.NotStarted, why)
 	}
 	return ends(verdict.Partial, why).because(cause.ProfileLeft)
@@ -138,8 +138,8 @@ func stoppedAheadOfTheSystem(why string) finding {
 	return ends(verdict.Partial, why+"; the system was not activated").because(cause.ProfileLeft)
 }
 
-// profileEnd is how a profile's part of the deploy has ended, and the profile as it was before and as it was last read.
-func (r *Record) profileEnd(t job.Target) (v verdict.Verdict, first host.Profile, last *host.Profile) {
+// endOf is how a profile's part of the deploy has ended, and the profile as it was before and as it was last read.
+func (r Profiles) endOf(t job.Target) (v verdict.Verdict, first host.Profile, last *host.Profile) {
 	v, first = verdict.NotStarted, r.plan.Host.ProfileNamed(t.Name)
 	if t.Difference == "" {
 		v = verdict.Unchanged
@@ -167,9 +167,9 @@ func (r *Record) profileEnd(t job.Target) (v verdict.Verdict, first host.Profile
 }
 
 // Switched are the profiles that this deploy has activated and not put back, each with its last good generation.
-func (r *Record) Switched() (all []job.Target) {
+func (r Profiles) Switched() (all []job.Target) {
 	for _, t := range r.plan.Targets {
-		if v, first, _ := r.profileEnd(t); v == verdict.Switched {
+		if v, first, _ := r.endOf(t); v == verdict.Switched {
 			if t.Wanted, t.Chosen = first.Package, first.Generation; first.Run != nil && first.Run.Open && first.Unproven() {
 				t.Wanted, t.Chosen = first.Run.Since.System, first.Run.Since.Number
 			}
@@ -179,30 +179,30 @@ func (r *Record) Switched() (all []job.Target) {
 	return all
 }
 
-// returnable are those of [Record.Switched] that had another package, the last one first.
-func (r *Record) returnable() []job.Target {
+// returnable are those of [Profiles.Switched] that had another package, the last one first.
+func (r Profiles) returnable() []job.Target {
 	all := slices.DeleteFunc(r.Switched(), func(old job.Target) bool { return old.Chosen == 0 || old.Wanted == r.plan.Target(old.Name).Wanted })
 	slices.Reverse(all)
 	return all
 }
 
-// profileStays reports whether a profile may be different from before the deploy.
-func (r *Record) profileStays() bool {
+// anyStays reports whether a profile may be different from before the deploy.
+func (r Profiles) anyStays() bool {
 	return slices.ContainsFunc(r.entries, func(entry entry) bool {
 		e, ok := entry.event.(ProfileTaken)
 		if !ok || !e.Started {
 			return false
 		}
-		v, _, _ := r.profileEnd(e.Target)
+		v, _, _ := r.endOf(e.Target)
 		return v != verdict.WentBack
 	})
 }
 
-// unfinishedProfile names a profile that the plan activates, and that has not ended well; empty if there is none.
-func (r *Record) unfinishedProfile() string {
+// unfinished names a profile that the plan activates, and that has not ended well; empty if there is none.
+func (r Profiles) unfinished() string {
 	for _, phase := range r.plan.Phases {
 		if phase.Profile != "" {
-			if v, _, _ := r.profileEnd(r.plan.Target(phase.Profile)); !v.Good() {
+			if v, _, _ := r.endOf(r.plan.Target(phase.Profile)); !v.Good() {
 				return phase.Profile
 			}
 		}
@@ -210,23 +210,23 @@ func (r *Record) unfinishedProfile() string {
 	return ""
 }
 
-// OpenProfiles are the readings of the activations that wait to learn that their steps have succeeded.
-func (r *Record) OpenProfiles() (all []host.Profile) {
+// Open are the readings of the activations that wait to learn that their steps have succeeded.
+func (r Profiles) Open() (all []host.Profile) {
 	for _, t := range r.Switched() {
-		if _, _, last := r.profileEnd(t); last != nil && last.Run.Open {
+		if _, _, last := r.endOf(t); last != nil && last.Run.Open {
 			all = append(all, *last)
 		}
 	}
 	return all
 }
 
-// profileResults names each profile's state.
-func (r *Record) profileResults() (all []report.ProfileResult) {
+// results names each profile's state.
+func (r Profiles) results() (all []report.ProfileResult) {
 	if !r.has(admitted) {
 		return nil
 	}
 	for _, t := range r.plan.Targets {
-		v, first, last := r.profileEnd(t)
+		v, first, last := r.endOf(t)
 		if v == verdict.NotStarted && r.End().Verdict.Good() && r.took(job.Copy) {
 			v = verdict.Staged
 		}

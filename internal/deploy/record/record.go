@@ -73,6 +73,26 @@ type Record struct {
 	entries []entry
 }
 
+// The record itself only knows the order of events. These views answer what the events mean for one subject each.
+type (
+	// Steps is about the steps that were taken, are unfinished or must be undone.
+	Steps struct{ *Record }
+	// Secrets is about the secrets that were placed or must be restored.
+	Secrets struct{ *Record }
+	// System is about the NixOS system and its units.
+	System struct{ *Record }
+	// Profiles is about the other profiles.
+	Profiles struct{ *Record }
+	// Outcome is about how the deploy has ended, and whether it rolls back.
+	Outcome struct{ *Record }
+)
+
+func (r *Record) Steps() Steps       { return Steps{r} }
+func (r *Record) Secrets() Secrets   { return Secrets{r} }
+func (r *Record) System() System     { return System{r} }
+func (r *Record) Profiles() Profiles { return Profiles{r} }
+func (r *Record) Outcome() Outcome   { return Outcome{r} }
+
 // New begins the record of a job.
 func New(j job.Job) *Record { return &Record{job: j, plan: job.Begin(j)} }
 
@@ -131,7 +151,7 @@ func (r *Record) Next() job.Phase {
 	for _, p := range r.plan.Phases {
 		switch {
 		case r.took(p):
-		case p.Name == report.Review && !r.reviewDue():
+		case p.Name == report.Review && !r.Steps().reviewDue():
 		case p == job.Tidy && len(r.plan.Surplus(r.Last().Generation)) == 0:
 		default:
 			return p

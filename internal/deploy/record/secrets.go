@@ -39,27 +39,27 @@ func (e Placed) assess(r *Record) (f finding) {
 	return f
 }
 
-// WroteSecrets reports whether the deploy may have changed secrets on the host.
-func (r *Record) WroteSecrets() bool { return r.has(secretsWritten) }
+// Placed reports whether the deploy may have changed secrets on the host.
+func (r Secrets) Placed() bool { return r.has(secretsWritten) }
 
-// KeptSecrets reports whether the host may have kept old secrets, for this deploy or for one that has not ended well.
-func (r *Record) KeptSecrets() bool {
+// OldKept reports whether the host may have kept old secrets, for this deploy or for one that has not ended well.
+func (r Secrets) OldKept() bool {
 	return r.has(secretsWritten) || r.job.PlacesSecrets() && r.plan.Host.SecretsOpen
 }
 
-func (r *Record) touchesSecrets() bool { return r.has(secretsWritten) || r.plan.SecretsDue }
-func (r *Record) provenSecrets() bool  { return r.at(secretsProven) > r.at(secretsWritten) }
+func (r Secrets) involved() bool { return r.has(secretsWritten) || r.plan.SecretsDue }
+func (r Secrets) proven() bool   { return r.at(secretsProven) > r.at(secretsWritten) }
 
-// probedSinceSecrets reports whether the plan's host was read after this deploy had written secrets.
-func (r *Record) probedSinceSecrets() bool {
+// probedSince reports whether the plan's host was read after this deploy had written secrets.
+func (r Secrets) probedSince() bool {
 	first := slices.IndexFunc(r.entries, func(e entry) bool { return e.marks&secretsWritten != 0 })
 	return first >= 0 && slices.ContainsFunc(r.entries[first:], func(e entry) bool { _, is := e.event.(Probed); return is })
 }
 
 // RestartReads says what the restart of units with new secrets must find out: after a reboot, all units that don't run. steady
 // says that an activation has just found all services steady, and none failed.
-func (r *Record) RestartReads() (compares, steady bool) {
-	compares = happened[Booted](r)
+func (r Secrets) RestartReads() (compares, steady bool) {
+	compares = happened[Booted](r.Record)
 	return compares, r.has(activated) && !compares && len(r.Last().FailedUnits) == 0 && !r.job.Lockstep
 }
 
@@ -82,7 +82,7 @@ func (e Restarted) assess(r *Record) finding {
 	if r.plan.RestoresSecrets() {
 		e.After.Secrets = nil // they are not meant to be those of the map
 	}
-	e.Wanted, e.Before, e.Ignore = r.toRunNow(), r.Last(), r.ignores(e.After)
+	e.Wanted, e.Before, e.Ignore = r.System().toRunNow(), r.Last(), r.System().ignores(e.After)
 	if p := r.plan; p.Goal == job.GoalBoot && !p.MakesRun() {
 		e.Wanted = p.Host.Running
 		// The next boot makes the new users, and gives them the keys that precede an activation.
@@ -124,18 +124,18 @@ const (
 	Revert
 )
 
-// SecretsCleanup says how to end what the deploy has begun with secrets.
-func (r *Record) SecretsCleanup() Cleanup {
+// Cleanup says how to end what the deploy has begun with secrets.
+func (r Secrets) Cleanup() Cleanup {
 	p, v := r.plan, r.End().Verdict
 	switch wentBack := v == verdict.WentBack || v == verdict.RolledBack; {
-	case !r.touchesSecrets() && v.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && (len(r.Taken()) > 0 || r.HasStarted()):
+	case !r.involved() && v.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && (len(r.Steps().Taken()) > 0 || r.System().HasStarted()):
 		return Compare
-	case !r.touchesSecrets():
-	case v.Good() && r.provenSecrets():
+	case !r.involved():
+	case v.Good() && r.proven():
 		return Forget
-	case r.endedBehindTheSystem():
+	case r.Profiles().endedBehindTheSystem():
 	case p.RestoresSecrets(): // the host keeps its notes for the next try
-	case happened[SecretsRejected](r), (r.has(secretsWritten) || wentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen):
+	case happened[SecretsRejected](r.Record), (r.has(secretsWritten) || wentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen):
 		return Revert
 	}
 	return Leave
@@ -144,9 +144,9 @@ func (r *Record) SecretsCleanup() Cleanup {
 // LostByReboot is the note about a host that has no secrets any more.
 const LostByReboot Note = "the host has rebooted and lost its secrets; deploy-ssh secrets places them again"
 
-// lostSecrets reports whether a reboot that the deploy has not asked for has emptied the folder of the node's secrets.
-func (r *Record) lostSecrets() bool {
-	return r.job.Node.LosesSecrets() && !happened[Down](r) && r.Last().BootID != r.plan.Host.BootID
+// lost reports whether a reboot that the deploy has not asked for has emptied the folder of the node's secrets.
+func (r Secrets) lost() bool {
+	return r.job.Node.LosesSecrets() && !happened[Down](r.Record) && r.Last().BootID != r.plan.Host.BootID
 }
 
 // SecretsLeft follows [Leave].
@@ -154,7 +154,7 @@ type SecretsLeft struct{}
 
 func (SecretsLeft) assess(r *Record) (f finding) {
 	switch {
-	case !r.touchesSecrets() && r.lostSecrets():
+	case !r.Secrets().involved() && r.Secrets().lost():
 		f.note(string(LostByReboot))
 	case r.has(secretsWritten) && r.End().Verdict.Row().Class == verdict.Open:
 		f.note("the host may have new secrets; it keeps the old ones until a deploy succeeds")
@@ -165,8 +165,8 @@ func (SecretsLeft) assess(r *Record) (f finding) {
 const restIsDone = "; the rest of the deploy is done"
 
 // degraded is the finding about a deploy that is good but for its secrets.
-func (r *Record) degraded(kind cause.Kind, why string) (f finding) {
-	if f.accepts(r, verdict.Decision{Verdict: verdict.Degraded, Reason: why}) {
+func (r Secrets) degraded(kind cause.Kind, why string) (f finding) {
+	if f.accepts(r.Record, verdict.Decision{Verdict: verdict.Degraded, Reason: why}) {
 		return f
 	}
 	return ends(verdict.Degraded, why+restIsDone).because(kind)
@@ -183,7 +183,7 @@ func (e SecretsCompared) assess(r *Record) finding {
 		return ends(verdict.Unknown, "the last check of the secrets got no answer: "+e.Failure.Text+restIsDone).because(cause.UnseenSecrets)
 	}
 	if why := verdict.SecretsAmiss(e.Host); why != "" {
-		return r.degraded(cause.LostSecrets, why)
+		return r.Secrets().degraded(cause.LostSecrets, why)
 	}
 	return finding{}
 }
@@ -198,7 +198,7 @@ type SecretsKept struct {
 func (e SecretsKept) assess(r *Record) finding {
 	switch {
 	case e.Foreign:
-		return r.degraded(cause.LostSecrets, e.Failure.Text)
+		return r.Secrets().degraded(cause.LostSecrets, e.Failure.Text)
 	case len(r.job.Node.Secrets) > 0 && e.Failure.Lost:
 		return SecretsCompared{Failure: e.Failure}.assess(r)
 	}
@@ -245,7 +245,7 @@ func (e SecretsRestored) assess(r *Record) finding {
 	case !before.SecretsOpen && slices.ContainsFunc(before.Secrets, gone):
 		f.alarm, f.marks = "NOT RESTORED: the host's secrets differ from those before the deploy", secretsLost
 		return f
-	case before.SecretsOpen && r.probedSinceSecrets(): // that probe has seen our own
+	case before.SecretsOpen && r.Secrets().probedSince(): // that probe has seen our own
 	case !slices.ContainsFunc(now.Secrets, func(s host.Secret) bool { return !slices.Contains(before.Secrets, s) }):
 		f.marks = secretsAsBefore
 	}

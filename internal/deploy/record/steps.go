@@ -64,7 +64,7 @@ func (e Stepped) assess(r *Record) finding {
 		return ends(verdict.BeforeFailed, e.Why())
 	case r.plan.Reboot != "":
 		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the new system, which it boots by default").because(cause.StepFailed)
-	case e.asksForTheWayBack(r) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets() && len(r.returnable()) == 0:
+	case e.asksForTheWayBack(r) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets() && len(r.Profiles().returnable()) == 0:
 		return ends(verdict.AfterFailed, e.Why()+"; there is no old system to roll back to")
 	}
 	return ends(verdict.AfterFailed, e.Why())
@@ -77,7 +77,7 @@ func (e Stepped) asksForTheWayBack(r *Record) bool {
 }
 
 // Taken are the steps that the deploy has dealt with, in order.
-func (r *Record) Taken() []steps.Taken {
+func (r Steps) Taken() []steps.Taken {
 	var all []steps.Taken
 	for _, entry := range r.sincePreceded() {
 		switch e := entry.event.(type) {
@@ -103,7 +103,7 @@ func (r *Record) Taken() []steps.Taken {
 }
 
 // MayBeTemporary reports whether a requirement that has passed may be meant to fail after the later steps.
-func (r *Record) MayBeTemporary(requirement nodemap.Step) bool {
+func (r Steps) MayBeTemporary(requirement nodemap.Step) bool {
 	var earlier, later []steps.Acted
 	side := &earlier
 	for _, t := range r.Taken() {
@@ -133,37 +133,37 @@ func find(all []steps.Taken, name string) *steps.Taken {
 }
 
 // actedSo reports whether the action of a step was begun for which so holds.
-func (r *Record) actedSo(so func(steps.Taken, nodemap.Step) bool) bool {
+func (r Steps) actedSo(so func(steps.Taken, nodemap.Step) bool) bool {
 	return slices.ContainsFunc(r.Taken(), func(t steps.Taken) bool {
 		step, _ := r.job.Step(t.Name)
 		return t.Changed && so(t, step)
 	})
 }
 
-func (r *Record) acted() bool { return r.actedSo(func(steps.Taken, nodemap.Step) bool { return true }) }
+func (r Steps) acted() bool { return r.actedSo(func(steps.Taken, nodemap.Step) bool { return true }) }
 
-// stepStays reports whether a step has acted on the host and is not undone. One on the deployer counts if it has an
+// anyStays reports whether a step has acted on the host and is not undone. One on the deployer counts if it has an
 // undo, as one that drains the host does.
-func (r *Record) stepStays() bool {
+func (r Steps) anyStays() bool {
 	return r.actedSo(func(t steps.Taken, step nodemap.Step) bool {
 		return t.State != steps.Undone && step.Get == nil && (!step.OnDeployer() || !step.Undo.IsZero())
 	})
 }
 
 // MayLockOut reports whether a step has acted on the host since the last fresh login. It can restart sshd or change the network.
-func (r *Record) MayLockOut() bool {
+func (r Steps) MayLockOut() bool {
 	return r.actedSo(func(t steps.Taken, step nodemap.Step) bool {
-		return (t.Part == steps.After || !r.HasStarted()) && step.Get == nil && !step.OnDeployer()
+		return (t.Part == steps.After || !r.System().HasStarted()) && step.Get == nil && !step.OnDeployer()
 	})
 }
 
-func (r *Record) yielded() bool {
-	e, _ := last[Stepped](r)
+func (r Steps) yielded() bool {
+	e, _ := last[Stepped](r.Record)
 	return e.Yielded
 }
 
 // Untaken is a step that is due and not done; empty if all are.
-func (r *Record) Untaken() string {
+func (r Steps) Untaken() string {
 	taken := r.Taken()
 	for _, step := range slices.Concat(r.plan.Before, r.plan.After) {
 		if t := find(taken, step.Name); t == nil || t.State == steps.Failed {
@@ -175,7 +175,7 @@ func (r *Record) Untaken() string {
 
 // Open are the names of steps that are begun and not finished: those of this deploy, and those that the host has noted
 // for an earlier one.
-func (r *Record) Open() []string {
+func (r Steps) Open() []string {
 	var open []string
 	for _, step := range r.plan.Host.OpenSteps {
 		open = append(open, step.Name)
@@ -202,13 +202,13 @@ type Watch struct {
 func (Watch) assess(*Record) finding { return finding{} }
 
 // Watching is the last [Watch]; its part is empty if there is none.
-func (r *Record) Watching() Watch {
+func (r Steps) Watching() Watch {
 	w, _ := last[Watch](&Record{entries: r.sincePreceded()})
 	return w
 }
 
 // NewWatch begins a part on a host that is like this now. repaired says that units no longer count as old failures.
-func (r *Record) NewWatch(part steps.Part, now host.Host, at time.Time) (w Watch, repaired bool) {
+func (r Steps) NewWatch(part steps.Part, now host.Host, at time.Time) (w Watch, repaired bool) {
 	w, probe, old := r.Watching(), r.plan.Host, now.FailedUnits
 	switch {
 	case w.Part != "":
@@ -216,7 +216,7 @@ func (r *Record) NewWatch(part steps.Part, now host.Host, at time.Time) (w Watch
 	case len(probe.OpenSteps) > 0:
 		old = probe.FailedBeforeSteps
 	}
-	if r.HasStarted() {
+	if r.System().HasStarted() {
 		w.Since, w.BootID = at, now.BootID
 	} else if w.Part == "" {
 		w.Since, w.BootID = at, probe.BootID
@@ -226,7 +226,7 @@ func (r *Record) NewWatch(part steps.Part, now host.Host, at time.Time) (w Watch
 }
 
 // reviewDue reports whether steps have acted or taken time since the host was last judged.
-func (r *Record) reviewDue() bool {
+func (r Steps) reviewDue() bool {
 	part := r.Watching().Part
 	return !r.has(reviewed) && (len(r.Open()) > 0 || r.acted() && part != "" || part == steps.After && r.plan.Work != steps.Nothing)
 }
@@ -244,10 +244,10 @@ func (e Reviewed) assess(r *Record) finding {
 	case why != nil:
 		return ends(verdict.Unknown, AllSucceeded+"; "+why.Text+"; the host ran the new system when it was last seen")
 	}
-	p, w, now := r.plan, r.Watching(), r.Last()
-	now.FailedUnits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(now.FailedUnits, r.lateUnits()))))
+	p, w, now := r.plan, r.Steps().Watching(), r.Last()
+	now.FailedUnits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(now.FailedUnits, r.System().lateUnits()))))
 	f := finding{notes: verdict.Repaired(w.Failing, now), marks: reviewed}
-	harm := verdict.DuringSteps(w.Baseline, now, r.ignores(now))
+	harm := verdict.DuringSteps(w.Baseline, now, r.System().ignores(now))
 	if harm == nil || f.accepts(r, *harm) {
 		return f
 	}

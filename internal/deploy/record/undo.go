@@ -15,52 +15,52 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// StepsCleanup says how to end the open steps.
-func (r *Record) StepsCleanup() Cleanup {
+// Cleanup says how to end the open steps.
+func (r Steps) Cleanup() Cleanup {
 	switch {
 	case len(r.Open()) == 0, r.plan.Nested && !r.acted(): // the deploy that has started this one finishes or undoes them
-	case r.stepsComplete() && !r.reviewDue():
+	case r.complete() && !r.reviewDue():
 		return Forget
-	case !r.stepsComplete() && r.undoDue() && r.Back().Unfit() == "":
+	case !r.complete() && r.undoDue() && r.Back().Unfit() == "":
 		return Revert
 	}
 	return Leave
 }
 
-// LeavesStepsOpen reports whether steps are still unfinished after the cleanup.
-func (r *Record) LeavesStepsOpen() bool {
-	reverted, ok := last[StepsReverted](r)
-	return len(r.Open()) > 0 && !happened[StepsForgotten](r) && (!ok || len(reverted.Stay) > 0 || r.stepStays())
+// LeftOpen reports whether steps are still unfinished after the cleanup.
+func (r Steps) LeftOpen() bool {
+	reverted, ok := last[StepsReverted](r.Record)
+	return len(r.Open()) > 0 && !happened[StepsForgotten](r.Record) && (!ok || len(reverted.Stay) > 0 || r.anyStays())
 }
 
-// stepsComplete reports whether the host runs the wanted system, and all due steps were taken. Later trouble with secrets
+// complete reports whether the host runs the wanted system, and all due steps were taken. Later trouble with secrets
 // doesn't make the steps unfinished.
-func (r *Record) stepsComplete() bool {
+func (r Steps) complete() bool {
 	p := r.plan
-	return p.FinishesSteps() && r.ofPhases().Row().Class != verdict.Open && r.Last().Running == p.ToRun() && r.Untaken() == "" && r.unfinishedProfile() == ""
+	return p.FinishesSteps() && r.Outcome().ofPhases().Row().Class != verdict.Open && r.Last().Running == p.ToRun() && r.Untaken() == "" && r.Profiles().unfinished() == ""
 }
 
 // undoDue is false after the deploy has yielded: an undo would bring a host back that the other deploy has taken out.
-func (r *Record) undoDue() bool {
+func (r Steps) undoDue() bool {
 	p, v, last := r.plan, r.End().Verdict, ""
 	if r.seenAfter() {
 		last = r.Last().Running
 	}
 	// What a profile's verdict says about the host leaves out the system and the other profiles.
-	if r.profileStays() || r.atProfile() && r.Last().Running != p.Host.Running {
+	if r.Profiles().anyStays() || r.Profiles().reached() && r.Last().Running != p.Host.Running {
 		return false
 	}
 	return !r.yielded() && (r.acted() || v == verdict.WentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, last, len(p.Host.OpenSteps) > 0)
 }
 
 // Back describes a host that runs its old system after this deploy has failed.
-func (r *Record) Back() steps.Back {
-	back := steps.Back{End: r.End().Verdict, Before: r.plan.Host, Last: r.Last(), LostSecrets: r.lostSecrets(), Unrestored: r.has(secretsLost)}
+func (r Steps) Back() steps.Back {
+	back := steps.Back{End: r.End().Verdict, Before: r.plan.Host, Last: r.Last(), LostSecrets: r.Secrets().lost(), Unrestored: r.has(secretsLost)}
 	for _, s := range r.job.Node.Secrets {
 		back.Units = append(back.Units, s.Restart...)
 	}
-	restored, _ := last[SecretsRestored](r)
-	for _, u := range restored.broken(r) {
+	restored, _ := last[SecretsRestored](r.Record)
+	for _, u := range restored.broken(r.Record) {
 		if back.Units = append(back.Units, u.Name); u.After == "inactive" {
 			back.Unstarted = append(back.Unstarted, u.Name)
 		}
@@ -73,7 +73,7 @@ func (r *Record) Back() steps.Back {
 //
 // The steps of the running system's deploy stay. Nobody has found that system healthy, so the failure of another one must
 // not put the host back into its pool, or forget them. So do steps that only the host vouches for.
-func (r *Record) Undo() (due []nodemap.Step, stay []host.OpenStep) {
+func (r Steps) Undo() (due []nodemap.Step, stay []host.OpenStep) {
 	p, running, open := r.plan, r.Last().Running, r.Open()
 	for _, step := range p.Host.OpenSteps {
 		if ofRunning := step.Run != "" && (step.System == running || step.System == p.Host.BaseOf(running)); ofRunning || p.Excluded(step.Name) {
@@ -92,7 +92,7 @@ func (r *Record) Undo() (due []nodemap.Step, stay []host.OpenStep) {
 }
 
 // AsNoted is the host's note of an open step: that of the deploy with this id if it has taken the step, or else the earlier one.
-func (r *Record) AsNoted(name, id string) host.OpenStep {
+func (r Steps) AsNoted(name, id string) host.OpenStep {
 	if t := find(r.Taken(), name); t != nil && t.Changed {
 		return host.OpenStep{Name: name, Part: string(t.Part), Run: id, System: r.plan.ToBoot()}
 	}
@@ -104,19 +104,19 @@ func (r *Record) AsNoted(name, id string) host.OpenStep {
 type StepsLeft struct{}
 
 func (StepsLeft) assess(r *Record) (f finding) {
-	p, open := r.plan, r.Open()
+	p, open := r.plan, r.Steps().Open()
 	switch {
-	case len(open) == 0, p.BesideAnother() && !r.acted(): // they are those of a deploy that goes on
+	case len(open) == 0, p.BesideAnother() && !r.Steps().acted(): // they are those of a deploy that goes on
 		return f
-	case r.stepsComplete():
+	case r.Steps().complete():
 		f.note("these steps ran, but count as unfinished until a deploy finds the host working after them: " + quoted(open))
 		return f
-	case r.undoDue():
-		f.note("no step was undone, because services may be down: " + r.Back().Unfit())
-	case !r.yielded() && r.End().Verdict == verdict.Degraded && len(p.Host.OpenSteps) > 0 && len(p.After) > 0 && r.Watching().Part != steps.After:
+	case r.Steps().undoDue():
+		f.note("no step was undone, because services may be down: " + r.Steps().Back().Unfit())
+	case !r.Steps().yielded() && r.End().Verdict == verdict.Degraded && len(p.Host.OpenSteps) > 0 && len(p.After) > 0 && r.Steps().Watching().Part != steps.After:
 		f.note("this deploy stopped before its after steps; if those repair these units, add --accept-degraded")
 	}
-	f.note(r.leftOpen(open), r.goneNote(open))
+	f.note(r.Steps().leftOpen(open), r.Steps().goneNote(open))
 	return f
 }
 
@@ -127,7 +127,7 @@ func (e StepsForgotten) assess(r *Record) (f finding) {
 	if e.Failure != nil {
 		f.note("all steps are done, but the host still lists them as unfinished, so the next deploy repeats the after steps: " + e.Failure.Text)
 	} else {
-		f.note(r.skippedNote(), r.goneNote(r.Open()))
+		f.note(r.Steps().skippedNote(), r.Steps().goneNote(r.Steps().Open()))
 	}
 	return f
 }
@@ -161,7 +161,7 @@ func (e StepsReverted) assess(r *Record) (f finding) {
 		if u, ok := entry.event.(Undone); ok && u.Failure == nil {
 			undone = append(undone, u.Step.Name)
 		} else if ok {
-			failures = append(failures, fmt.Sprintf("NOT UNDONE: the step %q: %v; undo it by hand %s", u.Step.Name, u.Failure, r.byHand(u.Step)))
+			failures = append(failures, fmt.Sprintf("NOT UNDONE: the step %q: %v; undo it by hand %s", u.Step.Name, u.Failure, r.Steps().byHand(u.Step)))
 		}
 	}
 	for _, step := range e.Stay {
@@ -173,7 +173,7 @@ func (e StepsReverted) assess(r *Record) (f finding) {
 	if e.Held > 0 {
 		f.note("steps on the deployer were not undone, because " + e.Why)
 	}
-	f.note(r.leftOpen(stay), r.goneNote(stay))
+	f.note(r.Steps().leftOpen(stay), r.Steps().goneNote(stay))
 	switch end := *r.End(); {
 	case len(failures) > 0:
 		if f.alarm = strings.Join(failures, "\n"); end.Verdict.Row().Class != verdict.Failed {
@@ -182,19 +182,19 @@ func (e StepsReverted) assess(r *Record) (f finding) {
 	case e.Failure != nil:
 		f.note("the host still lists the steps as unfinished: " + e.Failure.Text)
 	default:
-		f.note(r.goneNote(slices.DeleteFunc(r.Open(), func(name string) bool { return slices.Contains(stay, name) })))
+		f.note(r.Steps().goneNote(slices.DeleteFunc(r.Steps().Open(), func(name string) bool { return slices.Contains(stay, name) })))
 	}
 	return f
 }
 
-func (r *Record) inMap(name string) bool {
+func (r Steps) inMap(name string) bool {
 	_, ok := r.job.Step(name)
 	return ok
 }
 
 // skippedNote warns that the host forgets an earlier deploy's steps, although guards have skipped some now. One of those may have
 // been meant to return the host to its pool.
-func (r *Record) skippedNote() string {
+func (r Steps) skippedNote() string {
 	var begun, skipped []string
 	for _, open := range r.plan.Host.OpenSteps {
 		if r.inMap(open.Name) && !slices.Contains(begun, open.Name) {
@@ -216,7 +216,7 @@ func (r *Record) skippedNote() string {
 
 // goneNote names open steps that the map no longer has. The host forgets them with its other steps, so this may be the last that
 // anybody reads of them.
-func (r *Record) goneNote(open []string) string {
+func (r Steps) goneNote(open []string) string {
 	if gone := slices.DeleteFunc(slices.Clone(open), r.inMap); len(gone) > 0 {
 		return "an earlier deploy did not finish steps that the map no longer has; check what they left behind: " + quoted(gone)
 	}
@@ -224,7 +224,7 @@ func (r *Record) goneNote(open []string) string {
 }
 
 // leftOpen names those steps of the map that stay as they are, and what to do about them.
-func (r *Record) leftOpen(open []string) string {
+func (r Steps) leftOpen(open []string) string {
 	if open = slices.DeleteFunc(slices.Clone(open), func(name string) bool { return !r.inMap(name) }); len(open) == 0 {
 		return ""
 	}
@@ -246,7 +246,7 @@ func (r *Record) leftOpen(open []string) string {
 
 // byHand is the undo of a step for people: where it runs and, to the end of the line, the whole command, with the
 // variable that tells nodes apart and the others that it names.
-func (r *Record) byHand(step nodemap.Step) string {
+func (r Steps) byHand(step nodemap.Step) string {
 	place := "on the host"
 	switch {
 	case step.OnDeployer():
@@ -265,7 +265,7 @@ func (r *Record) byHand(step nodemap.Step) string {
 		line = shell.Line("sh", "-e", "-c", line) // it must not end the shell of who pastes it
 	}
 	node := r.plan.Node
-	ended, _ := last[Ended](r)
+	ended, _ := last[Ended](r.Record)
 	node.Host = cmp.Or(ended.Address, node.Host)
 	export, variables := "export", steps.Variables(node, r.plan.Host.Running)
 	for _, name := range slices.Sorted(maps.Keys(variables)) {

@@ -16,7 +16,7 @@ import (
 
 // activate switches a host that was last seen so to the wanted system, and makes sure that it still lets people in.
 func (s *System) activate(ctx context.Context, from host.Host, id string) {
-	p := s.Plan()
+	p := s.Record.Plan()
 	r := s.run(activate.Test, from)
 	r.ID, r.Generation = id, from.ChosenGeneration
 	r.FreshBaseline, r.Settle, r.Limit = !verdict.Unproven(from), p.Settings.SettleTime(), p.SwitchLimit()
@@ -29,7 +29,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 		r.ID, r.Attach, r.Confirm = other.ID, true, 0
 	}
 	// The run of our boot entry has our own id, so it can't accept another deploy's activation.
-	e := record.Activated{From: from, ID: r.ID, Followed: r.Attach, Confirm: r.Confirm, Old: r.Old, Accepts: s.EntryFollows() && !r.Attach}
+	e := record.Activated{From: from, ID: r.ID, Followed: r.Attach, Confirm: r.Confirm, Old: r.Old, Accepts: s.Record.System().EntryFollows() && !r.Attach}
 	r.Entry = e.Accepts && !p.SecretsDue
 
 	// A deployer that is killed can't say these later, and a log keeps the first text of a meter.
@@ -60,7 +60,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 		return
 	}
 	s.confirm(ctx, r, login, timer, &e)
-	switch goesOn := s.Add(e); {
+	switch goesOn := s.Record.Add(e); {
 	case goesOn && !e.Accepts:
 		s.Note("the next deploy activates again, because the host could not record that this activation succeeded", activate.Accept(ctx, s.Session.Remote, r))
 	case !goesOn && r.Entry && s.Session.Alive():
@@ -129,7 +129,7 @@ func (s *System) explainOverdue(r activate.Run) func() {
 
 // TestLogin is [profile.Work.Login] for a NixOS host. It also stops the rollback timers that wait there.
 func (s *System) TestLogin(ctx context.Context) *cause.Failure {
-	before := s.Last()
+	before := s.Record.Last()
 	_, err := activate.Confirm(ctx, s.Session.Remote, s.run(activate.Test, before))
 	failure := s.Fail(ctx, err)
 	if failure == nil || failure.Interrupted || !failure.Exited {
@@ -145,7 +145,7 @@ func (s *System) TestLogin(ctx context.Context) *cause.Failure {
 
 // RollBack activates the old system again, because of why.
 func (s *System) RollBack(ctx context.Context, why string) {
-	p, now := s.Plan(), s.Last()
+	p, now := s.Record.Plan(), s.Record.Last()
 	r := s.run(activate.Test, now)
 	r.ID, r.Toplevel, r.Base = NewID(), p.OldSystem(), p.Host.BaseOf(p.OldSystem())
 	r.Stamp = "" // the old system keeps the record of the deploy that brought it
@@ -153,7 +153,7 @@ func (s *System) RollBack(ctx context.Context, why string) {
 	r.FreshBaseline, r.Retracts = !verdict.Unproven(now), true
 	back := record.WentBack{Why: why, Run: s.supervise(ctx, r)}
 	proves := back.Proves(s.Record)
-	if s.Add(back); proves {
+	if s.Record.Add(back); proves {
 		s.Note("the next deploy activates again, because the host could not record that its rollback succeeded", activate.Accept(ctx, s.Session.Remote, r))
 	}
 }

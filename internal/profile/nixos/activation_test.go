@@ -33,7 +33,7 @@ func TestLoginBesideTheReport(t *testing.T) {
 	const newSystem = "/nix/store/00000000000000000000000000000001-new"
 	j := job.New(job.Options{}, nodemap.Node{Toplevel: storepath.MustParse(newSystem)}, false)
 	w := &profile.Work{Record: record.New(j), Session: &session.Session{}, Log: &report.Log{Send: func(report.Record) {}}, Secrets: noSecrets{}}
-	w.Add(record.Probed{Host: &host.Host{State: host.State{Systems: host.Systems{Running: "/old"}}}, At: time.Now()})
+	w.Record.Add(record.Probed{Host: &host.Host{State: host.State{Systems: host.Systems{Running: "/old"}}}, At: time.Now()})
 	w.Session.Remote = remote.New(&remotetest.Host{
 		OnScript: func(_ context.Context, text string, output io.Writer) (int, error) {
 			if !strings.Contains(text, "action='test'") {
@@ -53,7 +53,7 @@ func TestLoginBesideTheReport(t *testing.T) {
 		},
 	}, remote.Settings{})
 	(&System{w}).Switch(t.Context())
-	if w.End() != nil || w.Last().Running != newSystem {
-		t.Errorf("the activation ended with %+v on %s", w.End(), w.Last().Running)
+	if w.Record.End() != nil || w.Record.Last().Running != newSystem {
+		t.Errorf("the activation ended with %+v on %s", w.Record.End(), w.Record.Last().Running)
 	}
 }

@@ -28,7 +28,7 @@ func NewID() string { return activate.NewID(time.Now()) }
 
 // Probe is the script that reads the host on its way to the system.
 func (s *System) Probe() string {
-	switch p := s.Plan(); {
+	switch p := s.Record.Plan(); {
 	case p.Rollback != nil: // the host itself finds the generation
 		return probe.ObserveEarlier(p.Generation())
 	case p.Settings.KeptNewest() > 0:
@@ -40,7 +40,7 @@ func (s *System) Probe() string {
 
 // Preview says what an activation would do to units, on a host that has the system.
 func (s *System) Preview(ctx context.Context) (*report.Units, error) {
-	u, err := activate.PreviewOf(ctx, s.Session.Remote, s.Plan().ToRun())
+	u, err := activate.PreviewOf(ctx, s.Session.Remote, s.Record.Plan().ToRun())
 	if err != nil {
 		return nil, err
 	}
@@ -55,23 +55,23 @@ func (s *System) DryActivate(ctx context.Context) {
 	if s.Interrupted(ctx) {
 		return
 	}
-	r := s.run(activate.DryActivate, s.Plan().Host)
-	r.Limit = cmp.Or(s.Plan().SwitchLimit(), job.ContainerSwitchLimit) // it changes nothing, so it may be stopped on every host
-	s.Add(record.DryRan{Run: s.supervise(ctx, r)})
+	r := s.run(activate.DryActivate, s.Record.Plan().Host)
+	r.Limit = cmp.Or(s.Record.Plan().SwitchLimit(), job.ContainerSwitchLimit) // it changes nothing, so it may be stopped on every host
+	s.Record.Add(record.DryRan{Run: s.supervise(ctx, r)})
 }
 
 // Switch activates the system, unless the host already runs it.
 func (s *System) Switch(ctx context.Context) {
-	if !s.Plan().Needs(verdict.ActActivate) {
-		s.Add(record.Active{})
+	if !s.Record.Plan().Needs(verdict.ActActivate) {
+		s.Record.Add(record.Active{})
 	} else if !s.Interrupted(ctx) {
-		s.activate(ctx, s.Plan().Host, s.ID)
+		s.activate(ctx, s.Record.Plan().Host, s.ID)
 	}
 }
 
 // Specialise activates the specialisation, after a reboot that has started its base and was judged.
 func (s *System) Specialise(ctx context.Context) {
-	booted := s.Last()
+	booted := s.Record.Last()
 	booted.Unproven = nil
 	if !s.Interrupted(ctx) {
 		s.activate(ctx, booted, NewID())
@@ -80,7 +80,7 @@ func (s *System) Specialise(ctx context.Context) {
 
 // RecordFailure has the host remember that what it runs has not been seen to work, if the next deploy could not tell otherwise.
 func (s *System) RecordFailure(ctx context.Context) {
-	r := s.Rejection()
+	r := s.Record.System().Rejection()
 	if r == nil {
 		return
 	}
@@ -98,11 +98,11 @@ func (s *System) MakeBootEntry(ctx context.Context) {
 	if s.Interrupted(ctx) {
 		return
 	}
-	p := s.Plan()
+	p := s.Record.Plan()
 	r := s.run(activate.Boot, p.Host)
-	r.Running, r.Generation, r.Accepts = s.Last().Running, p.Host.ChosenGeneration, s.EntryAccepts()
+	r.Running, r.Generation, r.Accepts = s.Record.Last().Running, p.Host.ChosenGeneration, s.Record.System().EntryAccepts()
 	if run := s.supervise(ctx, r); !s.collected(run) {
-		s.Add(record.Finalized{Run: run})
+		s.Record.Add(record.Finalized{Run: run})
 	}
 }
 
@@ -111,24 +111,24 @@ func (s *System) RemoveGenerations(ctx context.Context) {
 	if s.Interrupted(ctx) {
 		return
 	}
-	p, before := s.Plan(), s.Last()
+	p, before := s.Record.Plan(), s.Record.Last()
 	if p.AcceptDegraded {
-		s.Add(record.Untidied("--accept-degraded doesn't prove that the new system works"))
+		s.Record.Add(record.Untidied("--accept-degraded doesn't prove that the new system works"))
 	}
-	if p.AcceptDegraded || !s.Accomplished() {
+	if p.AcceptDegraded || !s.Record.Outcome().Accomplished() {
 		return
 	}
 	r := s.run(activate.Boot, before)
 	r.ID, r.Surplus, r.InstallBootloader = NewID(), p.Surplus(before.Generation), false
-	if s.Add(record.Tidied{Run: s.supervise(ctx, r)}) {
+	if s.Record.Add(record.Tidied{Run: s.supervise(ctx, r)}) {
 		now, err := s.Session.Read(ctx, session.Reading(probe.ObserveAll(p.ToBoot())))
-		s.Add(record.Pruned{Surplus: r.Surplus, Host: now, Failure: s.Fail(ctx, err)})
+		s.Record.Add(record.Pruned{Surplus: r.Surplus, Host: now, Failure: s.Fail(ctx, err)})
 	}
 }
 
 // run describes a run of switch-to-configuration on a host that was last seen so.
 func (s *System) run(action activate.Action, on host.Host) activate.Run {
-	p := s.Plan()
+	p := s.Record.Plan()
 	r := activate.Run{
 		ID: s.ID, Action: action, Toplevel: p.ToRun(), Base: p.ToBoot(), BootID: on.BootID, Running: on.Running,
 		Stamp: p.Stamp(time.Now()), Rollback: p.Rollback != nil, InstallBootloader: p.InstallBootloader, NoCheck: p.NoCheck,
@@ -147,10 +147,10 @@ func (s *System) supervise(ctx context.Context, r activate.Run) record.Run {
 
 // shown is the phase under which a run's output appears.
 func (s *System) shown() report.PhaseName {
-	if s.Phase() == job.Specialise {
+	if s.Record.Phase() == job.Specialise {
 		return report.Switch
 	}
-	return s.Phase().Name
+	return s.Record.Phase().Name
 }
 
 // follow passes on what a run says. The caller's sink gets the events that an activation needs to know of.
@@ -177,8 +177,8 @@ func (s *System) follow(ctx context.Context, r activate.Run, how func(context.Co
 		},
 	})
 	log.Flush()
-	if profile.Taken(err) && !s.Plan().Holds {
-		s.Add(record.Preceded{})
+	if profile.Taken(err) && !s.Record.Plan().Holds {
+		s.Record.Add(record.Preceded{})
 	}
 	run := record.Run{Switch: o.Switch, ProfileError: o.ProfileError, Host: o.Host, Seen: o.Seen, Failure: s.Fail(ctx, err), Reconnects: o.Reconnects}
 	if o.Switch.Ended && o.Host.BootID == r.BootID {
@@ -190,5 +190,5 @@ func (s *System) follow(ctx context.Context, r activate.Run, how func(context.Co
 // collected notes a run that did not start because the host has lost the closure, if the host gets that again. A run
 // that another deploy has preceded comes again, too.
 func (s *System) collected(run record.Run) bool {
-	return s.Plan().Preceded || run.Switch.Collected && s.SuppliesAgain() && s.Add(record.Collected{})
+	return s.Record.Plan().Preceded || run.Switch.Collected && s.Record.SuppliesAgain() && s.Record.Add(record.Collected{})
 }

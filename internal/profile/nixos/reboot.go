@@ -27,47 +27,47 @@ func (s *System) Reboot(ctx context.Context) {
 	if s.Interrupted(ctx) {
 		return
 	}
-	p := s.Plan()
+	p := s.Record.Plan()
 	if p.Here {
-		s.Add(record.NotRebooted{})
+		s.Record.Add(record.NotRebooted{})
 		return
 	}
 	before, err := s.readBeforeReboot(ctx)
 	if err != nil {
-		s.Add(record.NotRebooted{Unread: s.Fail(ctx, err)})
+		s.Record.Add(record.NotRebooted{Unread: s.Fail(ctx, err)})
 		return
 	}
-	if !s.Add(record.AboutToReboot{Host: before}) {
+	if !s.Record.Add(record.AboutToReboot{Host: before}) {
 		return
 	}
 	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
 	request := activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun()}, activate.BootBaseline(before))
 	if failure := s.Fail(ctx, s.Session.Run(ctx, request)); failure != nil && failure.Exited {
-		s.Add(record.NotRebooted{Refused: failure})
+		s.Record.Add(record.NotRebooted{Refused: failure})
 		return
 	}
 	now, down, unplaced := s.awaitBoot(ctx, request, before)
-	if !s.Add(down) {
+	if !s.Record.Add(down) {
 		return
 	}
-	s.Add(record.Booted{Before: before, Host: now})
-	if s.WroteSecrets() && unplaced == nil && now.Running == p.ToBoot() {
+	s.Record.Add(record.Booted{Before: before, Host: now})
+	if s.Record.Secrets().Placed() && unplaced == nil && now.Running == p.ToBoot() {
 		s.Secrets.Restart(ctx) // units that have failed without their secrets
 	}
-	if s.End() == nil && s.Add(record.Rebooted{Unplaced: s.Fail(ctx, unplaced)}) { // not earlier, since this run can be killed at any time
+	if s.Record.End() == nil && s.Record.Add(record.Rebooted{Unplaced: s.Fail(ctx, unplaced)}) { // not earlier, since this run can be killed at any time
 		s.Note("the next deploy will check this boot again", s.Session.Retry(ctx, func() error { return activate.Rebooted(ctx, s.Session.Remote) }))
 	}
 	if !p.PlacesSecrets() && p.Node.LosesSecrets() {
-		s.Add(record.LostByReboot)
+		s.Record.Add(record.LostByReboot)
 	}
 }
 
 // readBeforeReboot reads the host with which its boot is compared.
 func (s *System) readBeforeReboot(ctx context.Context) (host.Host, error) {
 	var changes host.Host
-	h, err := s.Session.Reread(ctx, session.Reading(probe.ObserveUnits(s.Plan().ToBoot())))
+	h, err := s.Session.Reread(ctx, session.Reading(probe.ObserveUnits(s.Record.Plan().ToBoot())))
 	if err == nil && verdict.Unproven(h) {
-		changes, err = s.Session.Reread(ctx, session.Reading(probe.ObserveChanges(s.Plan().ToBoot())))
+		changes, err = s.Session.Reread(ctx, session.Reading(probe.ObserveChanges(s.Record.Plan().ToBoot())))
 	}
 	return verdict.BeforeReboot(h, changes), err
 }
@@ -75,7 +75,7 @@ func (s *System) readBeforeReboot(ctx context.Context) (host.Host, error) {
 // awaitBoot waits until the host has finished another boot than the one before. unplaced is why a host that is back has not
 // got its secrets.
 func (s *System) awaitBoot(ctx context.Context, request remote.Script, before host.Host) (now host.Host, down record.Down, unplaced error) {
-	p := s.Plan()
+	p := s.Record.Plan()
 	s.Log.Meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", p.Limits.Reboot))
 	waiting, cancel := context.WithTimeout(ctx, p.Limits.Reboot)
 	defer cancel()

@@ -33,7 +33,7 @@ const (
 // bring reads a profile, and activates the target unless it is as wanted. It waits for another activation, and takes that
 // for its own if it brings the same package, as that of a killed deploy does.
 func (s Profiles) bring(ctx context.Context, t job.Target, vars shell.Vars) (e record.ProfileRun) {
-	p := s.Plan()
+	p := s.Record.Plan()
 	budget := time.Duration(p.Limits.LockAttempts) * p.Limits.LockInterval
 	for began := time.Now(); ; {
 		before, err := s.ask(ctx, t.Profile, "prepare", nil)
@@ -91,7 +91,7 @@ func (s Profiles) follow(ctx context.Context, t job.Target, e *record.ProfileRun
 			e.Started = false
 			return
 		}
-		if remote.IsLost(err) && time.Since(heard) < s.Plan().Limits.Reconnect && pause(ctx, time.Second) {
+		if remote.IsLost(err) && time.Since(heard) < s.Record.Plan().Limits.Reconnect && pause(ctx, time.Second) {
 			s.Log.Meter(report.ProfilePhase, "lost the connection; reconnecting while the activation continues")
 			continue
 		}
@@ -115,7 +115,7 @@ func (s Profiles) follow(ctx context.Context, t job.Target, e *record.ProfileRun
 			return
 		}
 		// The host keeps the limit for the activation and for the way back, but not for a run that another deploy has begun.
-		if limit := s.Plan().SwitchLimit(); limit > 0 && time.Since(began) > 2*limit+grace {
+		if limit := s.Record.Plan().SwitchLimit(); limit > 0 && time.Since(began) > 2*limit+grace {
 			e.Failure = s.Fail(ctx, fmt.Errorf("it is still running after --switch-timeout, supervised by process %d on the host", now.Run.Process))
 			return
 		}

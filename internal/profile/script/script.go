@@ -41,7 +41,7 @@ type Profiles struct{ *profile.Work }
 // Reading stands in front of a script that reads the host, which then also reads the job's profiles.
 func (s Profiles) Reading(history bool) string {
 	text := ""
-	for _, p := range s.Plan().Profiles() {
+	for _, p := range s.Record.Plan().Profiles() {
 		text += s.call(p, "read", shell.Vars{"history": history})
 	}
 	if text == "" {
@@ -67,14 +67,14 @@ func (s Profiles) ask(ctx context.Context, p nodemap.Profile, verb string, vars 
 
 // Activate sets and activates the profile of the present phase.
 func (s Profiles) Activate(ctx context.Context) {
-	p, phase := s.Plan(), s.Phase()
+	p, phase := s.Record.Plan(), s.Record.Phase()
 	e := record.ProfileTaken{Target: p.Target(phase.Profile)}
 	vars := shell.Vars{"stamp": "", "open": p.HasSteps() && len(p.Node.After) > 0}
 	if p.Rollback == nil {
 		vars["stamp"] = p.Stamp(time.Now())
 	}
 	e.ProfileRun = s.bring(ctx, e.Target, vars)
-	succeeded := s.Add(e)
+	succeeded := s.Record.Add(e)
 	if e.After == nil {
 		return
 	}
@@ -82,13 +82,13 @@ func (s Profiles) Activate(ctx context.Context) {
 	switch {
 	case p.Here:
 	case succeeded:
-		s.Add(record.LoggedIn{After: "the profile " + phase.Profile, Failure: s.TestLogin(ctx)})
+		s.Record.Add(record.LoggedIn{After: "the profile " + phase.Profile, Failure: s.TestLogin(ctx)})
 	case ctx.Err() == nil:
 		// A failed activation can lock people out too, and its rollback may not repair that.
-		failed := s.End().Reason
+		failed := s.Record.End().Reason
 		if failure := s.TestLogin(ctx); failure != nil {
-			s.Add(record.Note(failed))
-			s.Add(record.LoggedIn{After: "the failed activation of the profile " + phase.Profile, Failure: failure})
+			s.Record.Add(record.Note(failed))
+			s.Record.Add(record.LoggedIn{After: "the failed activation of the profile " + phase.Profile, Failure: failure})
 		}
 	}
 }
@@ -98,21 +98,21 @@ func (s Profiles) noteSpecialisation(before, after host.Profile) {
 	switch name := before.Specialisation; {
 	case name == "" || after.Run.Status != "0":
 	case name == after.Specialisation:
-		s.Add(record.Note(fmt.Sprintf("the profile %s keeps its specialisation %q", after.Name, name)))
+		s.Record.Add(record.Note(fmt.Sprintf("the profile %s keeps its specialisation %q", after.Name, name)))
 	default:
-		s.Add(record.Note(fmt.Sprintf("the profile %s no longer runs the specialisation %q", after.Name, name)))
+		s.Record.Add(record.Note(fmt.Sprintf("the profile %s no longer runs the specialisation %q", after.Name, name)))
 	}
 }
 
 // Return puts a profile back to the generation of the target.
 func (s Profiles) Return(ctx context.Context, old job.Target) {
-	s.Add(record.ProfileReturned{Target: old, ProfileRun: s.bring(ctx, old, shell.Vars{"stamp": "", "open": false})})
+	s.Record.Add(record.ProfileReturned{Target: old, ProfileRun: s.bring(ctx, old, shell.Vars{"stamp": "", "open": false})})
 }
 
 // Accept has the host note that the steps after the activations have succeeded.
 func (s Profiles) Accept(ctx context.Context) {
-	for _, open := range s.OpenProfiles() {
-		now, err := s.ask(ctx, s.Plan().Target(open.Name).Profile, "accept", shell.Vars{"link": open.Link, "number": open.Run.Number})
+	for _, open := range s.Record.Profiles().Open() {
+		now, err := s.ask(ctx, s.Record.Plan().Target(open.Name).Profile, "accept", shell.Vars{"link": open.Link, "number": open.Run.Number})
 		if err == nil && now.Unread != "" {
 			err = errors.New(now.Unread)
 		}
