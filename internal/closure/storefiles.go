@@ -152,7 +152,7 @@ func (f FilesThere) List(ctx context.Context, folders []files.Folder) ([]files.L
 		fmt.Fprintf(&calls, "list %d %s\n", most+1, shell.Words(batch...))
 		batches, rest = append(batches, batch), rest[len(batch):]
 	}
-	answer, err := f.ask(ctx, fmt.Sprintf("{\n%s} 2>/dev/null | head -n %d\necho end", &calls, files.MostListed))
+	answer, err := f.ask(ctx, fmt.Sprintf("bounded %d %s", files.MostListed, shell.Quote(calls.String())))
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,12 @@ list() {
     echo listed
 }
 
+# bounded MOST CALLS: prints the first MOST lines of some calls, and "end".
+bounded() {
+    eval "$2" 2>/dev/null | head -n "$1"
+    echo end
+}
+
 sums() {
     if command -v sha256sum >/dev/null; then each sha256sum; else each shasum -a 256; fi
 }
