@@ -58,7 +58,7 @@ func (e Waited) assess(r *Record) (f finding) {
 		return Note(text).assess(r)
 	}
 	if f = ends(verdict.Locked, text); r.plan.Host.Hold != nil && !r.plan.TakesOver() {
-		f.note("to wait longer, raise --lock-attempts; rollback --take-over does not wait")
+		f.note("to wait longer, raise --lock-attempts; rollback --force-unlock does not wait")
 	}
 	return f
 }
