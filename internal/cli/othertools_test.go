@@ -60,15 +60,15 @@ func TestOtherTools(t *testing.T) {
 		code      int
 		want      []string // regular expressions
 	}{
-		{rs, "", 0, []string{`taking .#deploy`, `web +ann@10.0.0.2:2222 +profiles system, home +optional`, `db +root@db.example:2200\n`, `home +root@laptop:2200 +profiles tools, home-manager +refused`, `tunnel .* refused`}},
+		{rs, "", 0, []string{`using .#deploy`, `: home, web: magicRollback`, `web +ann@10.0.0.2:2222 +profiles system, home +optional`, `db +root@db.example:2200\n`, `home +root@laptop:2200 +profiles tools, home-manager +refused`, `tunnel .* refused`}},
 		{rs, "--accept-flake-config", 0, []string{"has 5 nodes", "deploy-ssh plan --accept-flake-config "}},
 		{rs, ".#deploy --offline -j 2", 0, []string{"has 5 nodes", `deploy-ssh plan '?.#deploy'? --max-jobs 2 --offline `}},
 		{rs, "--offline --all", 2, []string{"the command is missing"}},
 		{rs, "explain web", 0, []string{
-			`10.0.0.2 port 2222 as ann`, `user +ann +deploy.sshUser`, `elevate +doas +deploy.nodes.web.sudo`, `confirm +45s`, `substitute +false`, `ConnectTimeout=7`,
+			`10.0.0.2 port 2222 as ann`, `user +ann +deploy.sshUser`, `elevate +doas +deploy.nodes.web.sudo`, `confirmTimeout +45s`, `substitute +false`, `ConnectTimeout=7`,
 			`switchTimeout +10m0s +deploy.nodes.web.profiles.system.activationTimeout`, `Compression=yes`, `ForwardAgent=yes`, `IdentityFile="/keys/my key"`, `(?s)shared.*own`, "ssh's -t left out",
 		}},
-		{rs, "explain .#deploy.nodes db", 0, []string{`db.example port 2200 as root`, `confirm +0s +deploy.nodes.db.magicRollback`, `elevate +- `}},
+		{rs, "explain .#deploy.nodes db", 0, []string{`db.example port 2200 as root`, `confirmTimeout +0s +deploy.nodes.db.magicRollback`, `elevate +- `}},
 		{rs, "check web db", 0, []string{"2 nodes checked, no problems"}},
 		{rs, "check", 2, []string{`node custom: .* activation of its own.*NAME.config.system.build.toplevel`, `node tunnel: .* no option for -L`}},
 		{rs, "apply --on tunnel,home,custom --no-report", 1, []string{`tunnel +refused`, `home +refused`, `custom +refused`, `home-manager.sshUser differs`}},
@@ -97,7 +97,7 @@ func TestOtherTools(t *testing.T) {
 		{keys(`a = { text = "a"; permissions = "u=r"; };`), "secrets --all", 1, []string{`vault +refused`, `"u=r"`}},
 		{keys(`a = { text = "a"; permissions = "u=r"; };`), "plan --no-build", 1, []string{`vault +refused`, `"u=r"`}},
 		{keys(`a.text = "the text of a key"; b = { };`), "secrets --all", 2, []string{`a secret can't be read\s+nodes.vault.secrets.b: .* empty`}},
-		{keys(`a.text = throw "the text of a key";`), "secrets --all", 2, []string{`keys.a.text: the evaluation`}},
+		{keys(`a.text = throw "the text of a key";`), "secrets --all", 2, []string{`keys.a.text: .*evaluat`}},
 		{keys(`a.keyCommand = [ "touch" "` + contacted + `" ];`), "check", 0, []string{`secret a\b.*\s.*touch`}},
 		{folder("hive.nix", `(import ./shapes.nix).raw // { web.deployment.keys = { a.text = "the text of a key"; b.text = ""; }; }`), "secrets --on web", 2,
 			[]string{`a secret can't be read\s+nodes.web.secrets.b: .* empty`}},
@@ -110,7 +110,7 @@ func TestOtherTools(t *testing.T) {
 		{file, "check --untrusted", 2, []string{"can't evaluate"}},
 
 		{flake(`deploy = deploy; nodes.own.toplevel = system "own";`), "", 0, []string{".#nodes has 1 node"}},
-		{flake(`deploy = deploy; nodes = { a = "10.0.0.1"; b.ip = "10.0.0.2"; };`), "", 0, []string{"`nodes` is no node map", ".#deploy has 5 nodes"}},
+		{flake(`deploy = deploy; nodes = { a = "10.0.0.1"; b.ip = "10.0.0.2"; };`), "", 0, []string{"`nodes` is not a node map", ".#deploy has 5 nodes"}},
 		{flake(`deploy = deploy; nodes.own.host = "10.0.0.1";`), "", 2, []string{"no `toplevel`"}},
 		{flake(`deploy = deploy; nodes.own.toplvel = system "own";`), "", 2, []string{"toplvel"}},
 		{flake(`deploy = deploy; nodes.own = throw "a slip";`), "", 2, []string{"a slip"}},

@@ -56,15 +56,18 @@ func (n *deployRS) translate(t *translation) {
 	}
 	leader := parts[max(0, slices.Index(parts, nodemap.SystemProfile))]
 	n.of(leader).settings(t)
+	lacksTimer := false
 	for _, profile := range parts {
 		if _, theirs := n.Profiles[profile]; theirs || profile == nodemap.SystemProfile {
 			n.of(profile).agrees(t, n.of(leader), profile)
 			isSystem := profile == nodemap.SystemProfile && !n.node.NoNixOS
 			n.of(profile).owner(t, isSystem)
-			if magic, _ := value(n.of(profile), "", func(l layer) *bool { return l.MagicRollback }, true); magic && !isSystem {
-				t.note("magicRollback: only a NixOS system has a rollback timer on the host; other profiles are rolled back only if the SSH connection stays open")
-			}
+			magic, _ := value(n.of(profile), "", func(l layer) *bool { return l.MagicRollback }, true)
+			lacksTimer = lacksTimer || (magic && !isSystem)
 		}
+	}
+	if lacksTimer {
+		t.note("magicRollback: only a NixOS system has a rollback timer on the host; other profiles are rolled back only if the SSH connection stays open")
 	}
 }
 
