@@ -27,7 +27,7 @@ vet:
 	$(PLAIN) vet -trimpath ./...
 
 # test skips these tests and test-slow runs only them, so a new test is in the first until it stands here.
-SLOW = TestAftermath TestWhatWorkedBefore TestAnswerAboutManyPaths TestAttacksOnTheDeployer TestAttacksOnTheWay TestBadBoots TestBecomingRoot TestBootLoaders \
+SLOW = TestAftermath TestHomeManagerLinksAndSpecialisations TestWhatWorkedBefore TestAnswerAboutManyPaths TestAttacksOnTheDeployer TestAttacksOnTheWay TestBadBoots TestBecomingRoot TestBootLoaders \
   TestBuildHost TestBuildLog TestCanary TestCensus TestConnections TestCopyCut TestCopyDisturbed TestCopyFrozen TestCopyPatches \
   TestCopiesAndStepsElsewhere TestCopySuites TestDeployerKilled TestDist TestErrorsDocument TestEstimate TestExpensiveComparisons TestFaultsAtTheEnd \
   TestFaultsOfSystemd TestFaultsOfTheSystem TestFaultsOfTwoDeploys TestFaultsOfUsers TestFaultsThatHide TestFits \

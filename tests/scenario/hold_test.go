@@ -97,7 +97,7 @@ func TestOneDeployAtATime(t *testing.T) {
 	t.Log("a rollback takes over from a living one if it is told to")
 	o.deployer(0, "touch /root/gate-b-enable")
 	o.begin("b", ".#b", "grep -qs enable /root/steps")
-	o.deployer(1, "deploy-ssh rollback .#b --lock-attempts 1", "locked", "--take-over")
+	o.deployer(1, "deploy-ssh rollback .#b --lock-attempts 1", "locked", "--force-unlock")
 	o.deployer(0, "deploy-ssh rollback .#b --take-over --no-steps --lock-attempts 1; rm /root/gate-b-enable")
 	o.ends("b", "superseded", "has taken over the host's lock")
 	o.took("b drain,b enable")

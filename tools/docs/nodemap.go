@@ -88,20 +88,19 @@ const nodeMapIntro = notice + `# The node map
 ` + "`deploy-ssh .#nodes`" + ` reads the node map from an attribute of a flake. The attribute is
 
 - a list of nodes, deployed in its order;
-- an attribute set of nodes by name, deployed by name;
-- or a set with ` + "`nodes`" + ` (either of the two) and, beside it, ` + "`defaults`, `rollout` and `order`" + `.
+- an attribute set of nodes by name, deployed in the order of their names, with ` + "`defaults`, `rollout`, `recipients` and `order`" + ` beside the nodes;
+- or a set with ` + "`nodes`" + ` (a list or a set) and those settings beside it.
 
 ` + "```nix" + `
 {
   defaults.ssh = { user = "deploy"; key = "/home/ann/.ssh/deploy"; };
   defaults.elevate = "sudo";
-  nodes = [
-    { name = "db"; host = "10.0.0.2"; toplevel = self.nixosConfigurations.db; ssh.hostKey = builtins.readFile ./db.pub; }
-    { name = "web"; toplevel = self.nixosConfigurations.web; tags = [ "eu" ]; ignoreUnits = [ "backup-*" ]; }
-  ];
+  db = { host = "10.0.0.2"; ssh.hostKey = builtins.readFile ./db.pub; };
+  web = { ssh.port = 2222; tags = [ "eu" ]; ignoreUnits = [ "backup-*" ]; };
 }
 ` + "```" + `
 
+A node with neither ` + "`toplevel` nor `profiles` gets the flake's `nixosConfigurations.NAME`" + `.
 A node's entry overrides ` + "`defaults`" + `, which override the built-in values.
 ` + "[`DEPLOY_SSH_NODES`](commands.md#environment)" + ` overrides all of them. A field that is absent, null or empty
 overrides nothing. An unknown field is an error that names the nearest one. ` + "`deploy-ssh schema`" + ` prints
@@ -123,13 +122,13 @@ func nodeMap() string {
 	section("The map", "contract", "")
 	fmt.Fprintf(&b, "\n## defaults\n\n%s", fieldTable(defs, readShape(defs["contract"].Properties.values["defaults"]).Properties))
 	section("A node", "node", "In an attribute set, a node may also be a NixOS configuration itself.")
-	section("A profile", "profile", "A configuration or a package may also stand alone. [Profiles](../profiles.md) explains them.")
+	section("A profile", "profile", "A configuration or a package also works by itself. [Profiles](../profiles.md) explains them.")
 	section("ssh", "entry", "`defaults` takes these, too, except `host` and `hostKey`.")
 	section("A stage", "stage", "One program of `elevate`. [Becoming root](../becoming-root.md) explains them.")
 	section("A step during a reboot", "rebootStep", "The deployer repeats it until it succeeds or the host is back. See [reboots](../reboots.md).")
 	section("A password", "password", "It has one of these fields.")
 	section("deploy", "deploy", "A node's values win over those of `defaults`, and flags win over both.")
-	section("rollout", "rollout", "These hold for the whole fleet. The flags of the same names win.")
+	section("rollout", "rollout", "These apply to the whole fleet. The flags of the same names win.")
 	section("expect", "expect", "If the host is another one, deploy-ssh writes nothing to it, and the verdict is `wrong-host`.")
 	section("A step", "step", "An action (`run`, `put` or `get`), a `check`, or both. [Steps](../steps.md) explains them.")
 	section("A check", "check", "It asks one thing: `run`, `unit`, `port`, `url` or `fact`.")
@@ -137,7 +136,7 @@ func nodeMap() string {
 	section("get", "get", "")
 	section("A fact", "fact", "A command of your own that reads something from a host and changes nothing there. The built-in facts need no entry: see [facts](#built-in-facts).")
 	section("A secret", "secret", "A file in `/run/deploy-ssh-secrets` on the host. It has one of `age`, `command`, `file` and `secret`.")
-	b.WriteString("\nA secret in a text, or in the configuration of a module, is a set with only one of the first four.\n")
+	b.WriteString("\nA secret in a string, or in the configuration of a module, is a set with only one of the first four.\n")
 	b.WriteString(aModule)
 	b.WriteString(environmentMap)
 
