@@ -45,7 +45,7 @@ With --retry-failed, each host goes to the generation that its failed rollback c
 	f.addReplace()
 	f.addNoSecrets("don't upload secrets again after a reboot, for example if you don't have the decryption key")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
-	cmd.Flags().Var(count{&f.Generation, 0}, "to", "roll back to this `GENERATION` number (default: the newest one that isn't running)")
+	cmd.Flags().Var(count{&f.Generation, 0}, "to", "roll back to this `GENERATION` number (default: the previous one, or the current one after a failed deploy)")
 	cmd.Flags().BoolVar(&f.TakeOver, "force-unlock", false, "take the lock from a deploy that is in progress instead of waiting; that deploy makes no further changes")
 	return cmd
 }

@@ -198,7 +198,7 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 		id.Notes = append(id.Notes, "ssh may log in to a host with an unknown key, because of "+strings.Join(by, ", "))
 	}
 	if to := id.Effective.Get("hostname"); isSpellingOf(s.Host, to) {
-		id.Notes = append(id.Notes, fmt.Sprintf("ssh reads %s as the address %s", s.Host, to))
+		id.Notes = append(id.Notes, fmt.Sprintf("ssh reads %s as the address %s; if you meant another one, write it in full", s.Host, to))
 	} else if !strings.EqualFold(to, s.Host) {
 		by := "HostName"
 		if id.Effective.canonicalizes() && !hasOption(s, by) {

@@ -107,14 +107,14 @@ func CheckHost(host string) error {
 
 var (
 	withNetmask = regexp.MustCompile(`^(.*)/([0-9]*|255[.][0-9.]+)$`)
-	likeIPv4    = regexp.MustCompile(`^[0-9]*([.][0-9]*){2,}$`)
+	likeIPv4    = regexp.MustCompile(`^[0-9]*([.][0-9]*){3,}$`)
 	likeSCP     = regexp.MustCompile(`^[^:]+:([/~].*)?$`)
 	// Another name with a colon can be an alias, such as lxc:web.
 	likeIPv6 = regexp.MustCompile(`^:|::|:$|^[[:xdigit:]]*(:[[:xdigit:]]*){2,}(%.*)?$`)
 )
 
 // checkIPv4 refuses numbers with dots that ssh would read as another address than people do. It uses inet_aton(3), which
-// takes a leading zero for octal and fills in missing numbers.
+// takes a leading zero for octal. Fewer than four numbers may be a shorthand or an ssh alias, so those only get a note from package ssh.
 func checkIPv4(host string) error {
 	parts := strings.Split(host, ".")
 	var decimal, actual []string
@@ -129,10 +129,6 @@ func checkIPv4(host string) error {
 		}
 	}
 	switch {
-	case len(parts) == 3 && len(actual) == 3:
-		return fmt.Errorf("has only three numbers, so ssh would connect to %s; write all four", strings.Join(slices.Insert(actual, 2, "0"), "."))
-	case len(parts) == 3:
-		return errors.New("has only three numbers; write all four")
 	case len(actual) < 4:
 		return fmt.Errorf("has leading zeros, which ssh takes for octal numbers; write %q", strings.Join(decimal, "."))
 	case !slices.Equal(actual, decimal):

@@ -8,8 +8,6 @@ import (
 // A mistyped address must not lead to another machine.
 func TestMistypedAddresses(t *testing.T) {
 	for host, want := range map[string]string{
-		"192.0.2":                  "would connect to 192.0.0.2",
-		"root@192.0.2":             "would connect to 192.0.0.2",
 		"192.000.002.010":          `would connect to 192.0.2.8; write "192.0.2.10"`,
 		"ssh://192.000.002.010:22": `write "192.0.2.10"`,
 		"192.0.2.09":               `write "192.0.2.9"`,
@@ -22,6 +20,15 @@ func TestMistypedAddresses(t *testing.T) {
 	} {
 		if err := CheckDestination(host); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", host, err, want)
+		}
+	}
+}
+
+// These have always worked, as a shorthand or as an ssh alias.
+func TestAddressesWithThreeNumbers(t *testing.T) {
+	for _, host := range []string{"10.0.1", "24.05.1"} {
+		if err := CheckDestination(host); err != nil {
+			t.Errorf("%s: %v", host, err)
 		}
 	}
 }
