@@ -46,8 +46,13 @@ func agent(t *testing.T, keys ...string) string {
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
+	// Newer versions of ssh-add load an expired certificate only with -N, which older ones don't know.
+	flags := "-qN"
+	if usage, _ := exec.Command("sh", "-c", `SSH_AUTH_SOCK=$0 ssh-add -N -l`, socket).CombinedOutput(); strings.Contains(string(usage), "usage:") {
+		flags = "-q"
+	}
 	for _, key := range keys {
-		add := exec.Command("ssh-add", "-q", key)
+		add := exec.Command("ssh-add", flags, key)
 		// The passphrase comes from a program, as ssh-add has it.
 		add.Env = append(os.Environ(), "SSH_AUTH_SOCK="+socket, "SSH_ASKPASS_REQUIRE=force", "SSH_ASKPASS="+askpass(t))
 		if out, err := add.CombinedOutput(); err != nil {
