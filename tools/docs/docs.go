@@ -25,8 +25,9 @@ const Remake = "make docs"
 // Name is the program's name.
 const Name = "deploy-ssh"
 
-// Owned matches the files that have only generated content.
-var Owned = []string{"docs/man/*.1", "docs/reference/*.md"}
+// Owned matches the files that come and go with the program's verbs. docs/reference is not among them, because it also has
+// hand-written pages.
+var Owned = []string{"docs/man/*.1"}
 
 // Generate returns all generated files by their path in the project's folder. It also updates
 // the generated parts of files that people write, which it reads from project.
