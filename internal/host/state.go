@@ -16,19 +16,19 @@ type Kept struct{ Path, Meaning string }
 
 // KeptOnHosts lists the state on a host. Nothing is installed there, and a reboot clears /run.
 var KeptOnHosts = []Kept{
-	{"/nix/var/deploy-ssh-version", "the version of all this; a program that meets a newer one touches nothing"},
-	{"/nix/var/deploy-ssh-origins", "a stamp for each system: who deployed it, when, from which revision and as which node"},
-	{"/nix/var/deploy-ssh-hold", "the deploy that holds the host, or that held it last"},
-	{"/nix/var/deploy-ssh", "open steps, the units that had failed before them, and the files that they replaced; removed when the steps are done or undone"},
+	{"/nix/var/deploy-ssh-version", "the format version of these files; a deploy-ssh that finds a newer one changes nothing"},
+	{"/nix/var/deploy-ssh-origins", "a deploy record for each system: who deployed it, when, from which revision and as which node"},
+	{"/nix/var/deploy-ssh-hold", "the deploy that holds the lock, or that held it last"},
+	{"/nix/var/deploy-ssh", "unfinished steps, the units that had failed before them, and the files that they replaced; removed when the steps are done or undone"},
 	{"/nix/var/deploy-ssh-reboot", "the units that were failed or down before a reboot, until a deploy has seen how it ended"},
-	{"/nix/var/deploy-ssh-patches.*", "scratch of patches"},
+	{"/nix/var/deploy-ssh-patches.*", "temporary files for patches"},
 	{"/nix/var/nix/gcroots/deploy-ssh-*", "garbage collector roots: for a new system until its deploy has ended or while it runs without a generation, and for the programs and profiles of the last good deploy"},
-	{"/nix/var/nix/profiles/deploy-ssh-removed-*", "links of removed generations, until the boot menu is rid of them"},
-	{"*/.deploy-ssh/*", "beside the link of each other profile: its last three activations, and a stamp for each generation"},
-	{"/run/deploy-ssh", "a folder for each run with its scripts, log and result; the lock; notes about an activation or boot entry that has not ended well"},
-	{"/run/deploy-ssh-secrets", "the node's secrets, and the old ones until a deploy ends well"},
-	{"/run/deploy-ssh-copy.*", "scratch of a copy"},
-	{"/run/deploy-ssh-question.*", "scratch of checks and facts"},
+	{"/nix/var/nix/profiles/deploy-ssh-removed-*", "links of removed generations, until their boot entries are removed"},
+	{"*/.deploy-ssh/*", "beside the link of each other profile: its last three activations, and a deploy record for each generation"},
+	{"/run/deploy-ssh", "a folder for each run with its scripts, log and result; the lock; notes about an activation or boot entry that has not succeeded"},
+	{"/run/deploy-ssh-secrets", "the node's secrets, and the old ones until a deploy succeeds"},
+	{"/run/deploy-ssh-copy.*", "temporary files of a copy"},
+	{"/run/deploy-ssh-question.*", "temporary files of checks and facts"},
 	{"~/.local/state/deploy-ssh", "for a login user who doesn't become root: that user's `nix/var` and `run` with the same files; below `$XDG_STATE_HOME` if that is set"},
 }
 
