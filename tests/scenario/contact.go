@@ -13,13 +13,13 @@ import (
 // LockOut deploys a system whose firewall drops new SSH connections. The deploy's own
 // connection stays open, so only a new login can show the problem. The host must roll back.
 //
-// Maps: good, and closed, whose firewall doesn't open the SSH port.
+// Maps: good and other; closed, whose firewall doesn't open the SSH port.
 func LockOut(ctx context.Context, w World) error {
 	return w.play(ctx, w.Targets[0], []step{
 		{what: "before the lock-out", attribute: "good", want: verdict.Switched},
 		{what: "a firewall that drops SSH", attribute: "closed", flags: "--confirm 20s", want: verdict.RolledBack, code: 1, stays: true},
 		// This needs a new login, so the old firewall rules must be back too.
-		{what: "after the rollback", attribute: "good", want: verdict.Unchanged, stays: true},
+		{what: "after the rollback", attribute: "other", want: verdict.Switched},
 	})
 }
 

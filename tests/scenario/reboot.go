@@ -12,7 +12,7 @@ import (
 // Reboot deploys with --reboot to a host with a real boot loader, which must pass the new
 // system to the kernel. Then --reboot=needed must not reboot for a change that a switch can make.
 //
-// Maps: good and other, which have the same kernel. The target must not run other yet.
+// Maps: good and other, which have the same kernel. The target must not run good yet.
 func Reboot(ctx context.Context, w World) error {
 	t := w.Targets[0]
 	const bootID = "cat /proc/sys/kernel/random/boot_id"
@@ -20,7 +20,7 @@ func Reboot(ctx context.Context, w World) error {
 	if err != nil {
 		return err
 	}
-	got, err := w.Result(ctx, "other", "", t.Node, "--reboot", "--settle 0.5s")
+	got, err := w.Result(ctx, "good", "", t.Node, "--reboot", "--settle 0.5s")
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func Reboot(ctx context.Context, w World) error {
 	}
 
 	err = w.play(ctx, t, []step{
-		{what: "a change that needs no reboot", attribute: "good", flags: "--reboot=needed", want: verdict.Switched},
+		{what: "a change that needs no reboot", attribute: "other", flags: "--reboot=needed", want: verdict.Switched},
 	})
 	if err != nil {
 		return err

@@ -20,15 +20,20 @@ let
     lockout-reboot = ./lockout-reboot.nix;
   };
 
-  # A test keeps all of its evaluated NixOS systems in memory, and `nix flake check` keeps every
-  # test until it exits. So the paths come from a second copy of the test, which Nix can free as
-  # soon as it has them. The first copy is only evaluated for other attributes, such as `driver`.
+  # An evaluated test keeps all of its NixOS systems in memory, and `nix flake check` keeps every
+  # test until it exits. So what Nix asks of a derivation comes from separate copies of the test,
+  # which it can free at once. The remaining copy is only evaluated for attributes such as `driver`.
   withoutKeepingSystems =
     makeTest:
     let
-      paths = { inherit (makeTest { }) drvPath outPath; };
+      # An attribute that is not evaluated yet would keep the whole copy alive.
+      strictly = values: builtins.deepSeq values values;
     in
-    makeTest { } // { inherit (builtins.deepSeq paths paths) drvPath outPath; };
+    makeTest { }
+    // {
+      inherit (strictly { inherit (makeTest { }) name system outputName; }) name system outputName;
+      inherit (strictly { inherit (makeTest { }) drvPath outPath; }) drvPath outPath;
+    };
 
   play =
     kind:
