@@ -71,7 +71,7 @@ func TestOracle(t *testing.T) {
 		{verdict.Superseded, before, func(d *deploy) { overtaken(d); d.result.Reason = "somebody else" }, "without a fault"},
 		{verdict.Superseded, done, overtaken, "runs the new"},
 		{verdict.RolledBack, done, nil, "runs the new"},
-		{verdict.Degraded, before, nil, "doesn't run the wanted"},
+		{verdict.Degraded, before, nil, "doesn't run the new"},
 		{verdict.Degraded, done, nil, "nothing has broken it"},
 		{verdict.Degraded, done, func(d *deploy) { d.after.Active = false }, ""},
 		{verdict.AfterFailed, done, nil, "entry was touched"},
