@@ -101,7 +101,7 @@ func TestDocuments(t *testing.T) {
 	t.Run("newcomer", func(t *testing.T) { newcomer(t, r.Deployer, r.Host("db")) })
 }
 
-// A newcomer starts from the template, edits two lines and deploys, without any flag or variable.
+// A newcomer starts from the template, edits two lines and deploys. The template asks first, hence --yes.
 func newcomer(t *testing.T, deployer, host *rig.Host) {
 	sh := func(h *rig.Host, script string) string {
 		t.Helper()
@@ -117,7 +117,7 @@ func newcomer(t *testing.T, deployer, host *rig.Host) {
 nix flake init -t /root/deploy-ssh &&
 sed -i s,/path/to,/root, flake.nix &&
 sed -i s/web.example.org/`+host.Addr+`/ nodes.nix &&
-deploy-ssh apply`)
+deploy-ssh apply --yes`)
 	has(t, screen, "switched")
 	wanted := sh(deployer, "nix eval --raw /root/newcomer#nixosConfigurations.web.config.system.build.toplevel")
 	if after := sh(host, systems); after == before || strings.Count(after, wanted) != 2 {
