@@ -11,7 +11,6 @@ if [ -n "$keep_as" ] && [ -d "$needs/run-$run" ]; then
     rm -rf "$needs/kept-$keep_as" && mv "$needs/run-$run" "$needs/kept-$keep_as"
 fi
 rm -rf "$needs/run-$run"
-[ -z "$copy" ] || rm -rf "${copies:?}/$copy"
 
 # others_at_work: whether another deploy has the lock or copies something, or a run has not ended.
 others_at_work() {
@@ -25,11 +24,13 @@ others_at_work() {
     deploys | grep -qE '^run [^ ]* [^ ]* (running|waiting) '
 }
 others_at_work && exit 0
+[ -z "$copy" ] || rm -rf "${copies:?}/$copy" # not earlier, because another copy of the same system shares it
 # The commands that undo an unfinished step can name any of these paths.
 [ "$full" = 1 ] || [ ! -e /nix/var/deploy-ssh/steps ] || exit 0
 
-# in_use ROOT: whether it leads to the running system or to the one that a failed deploy would return to, or to their base.
+# in_use ROOT: whether it leads to a system that the host uses or that a failed deploy would return to, or to the base of one.
 in_use() {
+    ! provides_etc /run/current-system && provides_etc "$1" && return 0
     last_good=
     [ ! -r /run/deploy-ssh/failed-before ] || read -r last_good _ </run/deploy-ssh/failed-before
     for used in /run/current-system $last_good; do

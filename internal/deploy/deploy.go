@@ -26,7 +26,9 @@ type Gates interface {
 func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 	take := func(phase job.Phase, act func(context.Context)) { w.take(ctx, gates, phase, act) }
 	for {
-		// Usually these two are done ahead of the node's turn, and often the copy is, too.
+		known := w.Record.Len()
+
+		// Outside a lockstep these two are already done, by [Worker.Ahead], and often the copy is, too.
 		take(job.Connect, w.connect)
 		take(job.Probe, w.probe)
 		take(job.Wait, w.awaitOtherDeploy)
@@ -56,6 +58,9 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.Tidy, w.system.RemoveGenerations)
 
 		w.recheckUpToDate(ctx, gates)
+		if w.Next() != job.Done && w.Record.Len() == known {
+			w.Record.Add(record.Panicked("nothing takes the phase " + w.Next().Name))
+		}
 		if w.Next() == job.Done {
 			return w.Finish(ctx)
 		}
@@ -79,6 +84,9 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	if !w.Record.Answered() || !w.lock.stillOurs(patient) {
 		return
 	}
+	if w.RebootNoticed {
+		w.lookLast(patient)
+	}
 	w.secrets.cleanUp(patient) // first, because a host that returns to its pool needs those of its system
 	if w.Record.Outcome().RolledBackALockOut() {
 		w.Record.Add(record.LoggedIn{After: "the rollback", Failure: w.Login(patient)})
@@ -96,11 +104,18 @@ func (w *Worker) cleanUp(ctx context.Context) {
 		}
 	}
 	w.Record.Add(record.Needs{})
-	if w.Record.Outcome().PhasesWentWell() && w.Session.Reconnects() > 0 {
-		now, failure := w.Look(patient)
-		w.Record.Add(record.LookedLast{Host: now, Failure: failure})
+	if w.Session.Reconnects() > 0 {
+		w.lookLast(patient)
 	}
 	w.diagnose(ctx)
+}
+
+// lookLast reads a host that may have rebooted since its phases succeeded.
+func (w *Worker) lookLast(ctx context.Context) {
+	if w.Record.Outcome().PhasesWentWell() {
+		now, failure := w.Look(ctx)
+		w.Record.Add(record.LookedLast{Host: now, Failure: failure})
+	}
 }
 
 func (w *Worker) checkRequirements(ctx context.Context) {

@@ -13,7 +13,7 @@ import (
 // that itself for the system, so a plain deploy that succeeds needs no exchange for it.
 func (s *supply) releaseRoots(ctx context.Context) {
 	p, end := s.Record.Plan(), s.Record.End()
-	if s.tools.Copy != nil || !s.Record.Answered() || p.Host.UID != 0 || !s.Session.Alive() {
+	if s.tools.Copy != nil || !s.Session.Alive() {
 		return
 	}
 	release := closure.Release{Job: closure.Job{Run: s.ID}, System: p.ToBoot(), Lock: s.ID, Full: s.Record.Outcome().Cause().Kind == cause.StoreFull || s.Record.Outcome().Cause().Kind == cause.NoInodes}

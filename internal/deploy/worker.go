@@ -137,9 +137,9 @@ func (w *Worker) rollBack(ctx context.Context) {
 		w.profiles.Return(patient, old)
 	}
 	switch {
-	case way.Secrets:
+	case way.Secrets: // the cleanup restores the old ones
 		w.Record.Add(record.SecretsRejected{})
-	case way.System == "":
+	case way.System == "": // only profiles have changed
 		w.Record.Add(record.ProfilesReturned{})
 	default:
 		w.Log.Doing(w.Record.Phase().Name, "rolling back to the old system: "+why)

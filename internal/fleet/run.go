@@ -174,8 +174,8 @@ func sideBySide[T any](nodes []T, atOnce int, work func(T)) {
 
 // skip ends a node that doesn't go to its host.
 func (r *Run) skip(ctx context.Context, t *task, why record.Event) {
-	t.abandon()
 	t.begun.set()
+	t.abandon()
 	t.Skip(why)
 	r.finish(t, t.Finish(ctx))
 }

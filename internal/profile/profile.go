@@ -29,6 +29,8 @@ type Work struct {
 	Secrets Secrets
 	// Login tries a new SSH connection. It returns nil only if that worked, so an interrupt is a failure, too.
 	Login func(context.Context) *cause.Failure
+	// RebootNoticed says that a test login has found the host rebooted, which the record may not know yet.
+	RebootNoticed bool
 	// Follows is set while a script follows a run. That renews the hold, so the deployer need not become root meanwhile.
 	Follows atomic.Bool
 	// WhileDown returns a function that takes the node's steps for a reboot, until they have succeeded or ctx ends. That may

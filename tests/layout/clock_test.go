@@ -18,7 +18,7 @@ var byTheClock = map[string]string{
 	"closure/buildhost.sh":                "# an expiry", // sshd lets keys expire by the time of day
 	"closure/keep.sh":                     "-mtime +7",
 	"closure/release.sh":                  `find "$left" -prune -mtime`,
-	"profile/nixos/activate/supervise.sh": `find "$left" -prune -mtime +0`,
+	"profile/nixos/activate/supervise.sh": `find "$left" -prune -mtime`,
 	"host/probe/hold.sh":                  `-mmin "-$((held_reboot`,
 	"host/probe/restarts.sh":              "-mmin -0.2",
 	"host/probe/users.sh":                 `-mmin "-$(($1 / 60000))`, // only a note depends on it

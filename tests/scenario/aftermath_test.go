@@ -30,6 +30,7 @@ const aftermathFlake = `{
       other = [ (node "other" { } { }) ];
       broken = [ (node "broken" { faults.unit = "fails"; } { }) ];
       refused = [ (node "refused" { faults.preSwitchCheck = true; } { }) ];
+      halfway = [ (node "halfway" { etc.motd = "new"; faults.activateSeconds = 600; } { }) ];
       large = [ (node "large" { payload.compressible = 4194304; } { }) ];
       locks = [ (node "locks" { units."lock.service" = service "ExecStart=${signal "STOP"}\nExecStop=${signal "CONT"}"; } { }) ];
       tool1 = [ (node "tool1" { } { after = [ { name = "tool"; run = "sh ${tool "true 1"}"; } ]; }) ];
@@ -38,6 +39,7 @@ const aftermathFlake = `{
       secret = [ (guarded { inherit secrets; }) ];
       nested = [ (guarded { inherit secrets; after = [
         { name = "again"; on = "deployer"; always = true; run = "deploy-ssh secrets .#secret --force"; }
+        { name = "old secrets kept"; always = true; run = "test -d /run/deploy-ssh-secrets/.old"; }
         { name = "still locked"; on = "deployer"; always = true; run = "(deploy-ssh status .#secret --json || :) | grep -c '\"hold\"'"; } ]; }) ];
       slow = [ (node "slow" { faults.activateSeconds = 600; } { before = [ { name = "drain"; run = "true"; undo = "true"; } ]; }) ];
       maintenance = [ (node "maintenance" { } { after = [
@@ -101,6 +103,11 @@ func TestAftermath(t *testing.T) {
 		web(0, alive("system-other")+"; "+alive("system-broken"))
 		run(0, "deploy-ssh apply .#good")
 		web(0, dead("system-other")+"; "+dead("system-broken"))
+	})
+	play("an activation that stops after /etc", func(run, web shell) {
+		run(0, "deploy-ssh apply .#good")
+		run(1, "deploy-ssh apply .#halfway --switch-timeout 5s")
+		web(0, "grep new /etc/motd; "+alive("system-halfway"))
 	})
 	play("the programs of steps", func(run, web shell) {
 		tool := func(text string) string { return `'$(grep -l "` + text + `" /nix/store/*-tool)'` }

@@ -9,10 +9,12 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// This file lists all reasons to leave a host alone that are known before anything is written to it: [Job.Foregone] has those
-// that need no host, and the two tables below those that the probe shows.
+// This file lists the reasons to leave a host alone: [Job.Foregone] has those that need no host, and the two tables below those
+// that its probe shows. Package session refuses the wrong machine, and [Plan.Unmet] and [Plan.movedSincePlan] compare a host with
+// the requirements of steps and with a saved plan.
 
 // refusal is a check that ends a deploy. It applies to every goal that contacts a host, also to secrets, except for those that it names.
+// It also applies to a rollback unless its check lets that pass. Plan.System is empty in a rollback, for secrets alone and before the build.
 type refusal struct {
 	check  func(*Plan) *verdict.Decision
 	except []Goal

@@ -122,6 +122,9 @@ func (r *Record) Add(e Event) bool {
 // Would says how an event would end the deploy, without adding it; nil if it would not.
 func (r *Record) Would(e Event) *verdict.Decision { return e.assess(r).end }
 
+// Len is the number of events.
+func (r *Record) Len() int { return len(r.entries) }
+
 // Plan is the one for all that is known now.
 func (r *Record) Plan() *job.Plan { return r.plan }
 

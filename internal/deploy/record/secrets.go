@@ -131,6 +131,7 @@ func (r Secrets) Cleanup() Cleanup {
 	case !r.involved() && v.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && (len(r.Steps().Taken()) > 0 || r.System().HasStarted()):
 		return Compare
 	case !r.involved():
+	case p.Nested && p.Host.SecretsOpen: // the deploy that has started this one may still need the old ones
 	case v.Good() && r.proven():
 		return Forget
 	case r.Profiles().endedBehindTheSystem():

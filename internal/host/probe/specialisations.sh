@@ -35,3 +35,12 @@ specialisations() {
         done
     done
 }
+
+# provides_etc BASE: whether /etc leads into that system or one of its specialisations. An activation that stops half-way can leave
+# it there while /run/current-system is still the old system, and then only our root keeps sshd's and PAM's files.
+provides_etc() {
+    for special in "$1" "$1"/specialisation/*; do
+        leads_to /etc/static "$special/etc" && return 0
+    done
+    return 1
+}

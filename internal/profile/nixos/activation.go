@@ -135,9 +135,9 @@ func (s *System) TestLogin(ctx context.Context) *cause.Failure {
 	if failure == nil || failure.Interrupted || !failure.Exited {
 		return failure
 	}
-	// The script refuses to run on another boot. If the host has rebooted, reading it took a new login, and the next
-	// reading that the record gets reports the reboot.
+	// The script refuses to run on another boot. If the host has rebooted, reading it took a new login.
 	if now, unread := s.Look(ctx); unread == nil && now.BootID != before.BootID {
+		s.RebootNoticed = true
 		return nil
 	}
 	return failure

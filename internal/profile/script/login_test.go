@@ -26,7 +26,7 @@ func TestInterruptedLoginHasNotSucceeded(t *testing.T) {
 	defer interrupt()
 	runner := remote.New(hangingLogin{interrupt: interrupt}, remote.Settings{})
 	profiles := Profiles{&profile.Work{Session: &session.Session{Remote: runner}}}
-	if failure := profiles.Login(ctx); failure == nil || !failure.Interrupted {
+	if failure := profiles.TestLogin(ctx); failure == nil || !failure.Interrupted {
 		t.Errorf("got %+v, want an interrupted login", failure)
 	}
 }

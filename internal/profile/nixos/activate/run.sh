@@ -98,6 +98,7 @@ release_undone() {
     root=/nix/var/nix/gcroots/deploy-ssh-$id last=/nix/var/nix/gcroots/deploy-ssh-copy/last
     leads_to /run/current-system "$toplevel" && [ ! -e /nix/var/deploy-ssh/steps ] || return 0
     ! specialises "$toplevel" "$root" || return 0
+    provides_etc "$toplevel" || ! provides_etc "$root" || return 0
     ! leads_to $last "$root" || rm -f $last
     rm -f "$root"
 }

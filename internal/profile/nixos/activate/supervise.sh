@@ -287,6 +287,11 @@ remove_old_runs() {
         [ -L "$left" ] || [ -e "$left" ] || continue
         find "$left" -prune -mtime +0 -exec rm -rf {} +
     done
+    # So do, after a week, those for steps and profiles that the node no longer has.
+    for left in /nix/var/nix/gcroots/deploy-ssh-steps/*; do
+        [ -d "$left" ] && [ ! -e /nix/var/deploy-ssh/steps ] || continue
+        find "$left" -prune -mtime +7 -exec rm -rf {} +
+    done
     for other in "$base"/*/; do
         other=${other%/}
         [ -d "$other" ] || continue

@@ -3,6 +3,8 @@ package fleet
 import (
 	"testing"
 	"testing/synctest"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 // A request for the lock that fails has not taken it, so no step may begin.
@@ -20,4 +22,25 @@ func TestFailedRequestForTheLock(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A reboot undoes --goal test. The test login after the last step may be all that notices it.
+func TestRebootAtTheLastLogin(t *testing.T) {
+	toplevel := system(t, "new")
+	synctest.Test(t, func(t *testing.T) {
+		s := stepsSite(t, "n", "", "warm!", "")
+		got := s.runSteps(t.Context(), toplevel, "n", "", "warm!", func(f *Fleet) {
+			emit := f.Emit
+			f.Goal = "test"
+			f.Emit = func(r report.Record) {
+				emit(r)
+				if r.Phase != nil && r.Phase.Name == report.After {
+					s.nodes["n"].fault = &hostFault{kind: faultReboot, at: "login"}
+				}
+			}
+		})
+		if got.verdicts() != "n rebooted" {
+			t.Errorf("%s; the host runs %s", got.verdicts(), s.nodes["n"].runs)
+		}
+	})
 }
