@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -149,7 +150,7 @@ func (f FilesThere) List(ctx context.Context, folders []files.Folder) ([]files.L
 				batch = append(batch, rest[len(batch)].Path)
 			}
 		}
-		fmt.Fprintf(&calls, "list %d %s\n", most+1, shell.Words(batch...))
+		fmt.Fprintf(&calls, "list %d %s\n", most+1, shell.Words(slices.Concat(batch, pruning(rest[0].Closed))...))
 		batches, rest = append(batches, batch), rest[len(batch):]
 	}
 	answer, err := f.ask(ctx, fmt.Sprintf("bounded %d %s", files.MostListed, shell.Quote(calls.String())))
@@ -171,6 +172,18 @@ func (f FilesThere) List(ctx context.Context, folders []files.Folder) ([]files.L
 		all = append(all, f.parseListings(batch, lines)...)
 	}
 	return all, nil
+}
+
+// pruning is an expression for find that is true for everything, and doesn't enter some folders.
+func pruning(closed []string) []string {
+	if len(closed) == 0 {
+		return nil
+	}
+	words := []string{"("}
+	for _, folder := range closed {
+		words = append(words, "-path", folder, "-prune", "-o")
+	}
+	return append(words, "-name", "*", ")")
 }
 
 // parseListings sorts the lines of ls into the folders of a batch.

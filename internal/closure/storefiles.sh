@@ -4,11 +4,13 @@ LC_ALL=C
 export LC_ALL
 unset QUOTING_STYLE TIME_STYLE BLOCK_SIZE LS_BLOCK_SIZE CLICOLOR_FORCE
 set -f
+newline='
+'
 
 # each COMMAND…: calls it with the lines of its input.
 each() { tr '\n' '\000' | xargs -0 -r "$@"; }
 
-# list MOST PATH…: prints a line of ls for each of the first MOST entries, and "listed". No link is followed: one can lead to any
+# list MOST PATH… [EXPRESSION]: prints a line of ls for each of the first MOST entries, and "listed". No link is followed: one can lead to any
 # file system.
 list() {
     most=$1
@@ -30,30 +32,30 @@ sums() {
 # contents ROOM PATHS: prints the real path of each, then "folder|text|digest|size SIZE PATH" for each folder and world-readable
 # file in the store, the digests in that order, a line "texts" and the texts, one after the other. ROOM bounds the texts.
 contents() {
-    room=$1 digest_room=$most_digests
-    real=$(printf '%s\n' "$2" | while IFS= read -r file; do
+    room=$1 digest_room=$most_digests IFS=$newline
+    real=$(for file in $2; do
         [ -e "$file" ] || file=/
         printf '%s\n' "$file"
     done | each readlink -f) || return
     printf '%s\n' "$real"
-    files=$(printf '%s\n' "$real" | grep "^$store/" | each ls -ldn |
-        while IFS= read -r line; do
-            # shellcheck disable=SC2086 # the fields of the line
-            set -- $line
-            size=$5 how=size
-            case $1 in
-            (d*) how=folder ;;
-            (-??????r*)
-                if [ "$size" -le "$most_text" ] && [ "$size" -le "$room" ]; then
-                    room=$((room - size)) how=text
-                elif [ "$size" -le "$most_digested" ] && [ "$size" -le "$digest_room" ]; then
-                    digest_room=$((digest_room - size)) how=digest
-                fi
-                ;;
-            (*) continue ;;
-            esac
-            printf '%s %s %s\n' "$how" "$size" "$store/${line#* "$store"/}"
-        done)
+    files=$(for line in $(printf '%s\n' "$real" | grep "^$store/" | each ls -ldn); do
+        IFS=' '
+        # shellcheck disable=SC2086 # the fields of the line
+        set -- $line
+        size=$5 how=size
+        case $1 in
+        (d*) how=folder ;;
+        (-??????r*)
+            if [ "$size" -le "$most_text" ] && [ "$size" -le "$room" ]; then
+                room=$((room - size)) how=text
+            elif [ "$size" -le "$most_digested" ] && [ "$size" -le "$digest_room" ]; then
+                digest_room=$((digest_room - size)) how=digest
+            fi
+            ;;
+        (*) continue ;;
+        esac
+        printf '%s %s %s\n' "$how" "$size" "$store/${line#* "$store"/}"
+    done)
     [ -z "$files" ] || printf '%s\n' "$files"
     printf '%s\n' "$files" | sed -n 's/^digest [0-9]* //p' | sums | sed 's/^\\//; s/ .*//; s/^/sum /'
     echo texts

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
@@ -41,7 +42,7 @@ func (f FilesHere) List(ctx context.Context, folders []files.Folder) ([]files.Li
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		listing, err := listHere(nil, folder.Path, min(files.MostEntries, room))
+		listing, err := listHere(nil, folder.Path, folder.Closed, min(files.MostEntries, room))
 		room -= len(listing)
 		switch {
 		case err == nil:
@@ -56,7 +57,7 @@ func (f FilesHere) List(ctx context.Context, folders []files.Folder) ([]files.Li
 var errTooManyFiles = errors.New("too many files")
 
 // listHere appends a path and all that is below it.
-func listHere(listing files.Listing, path string, most int) (files.Listing, error) {
+func listHere(listing files.Listing, path string, closed []string, most int) (files.Listing, error) {
 	if len(listing) >= most {
 		return listing, errTooManyFiles
 	}
@@ -72,6 +73,9 @@ func listHere(listing files.Listing, path string, most int) (files.Listing, erro
 		return append(listing, files.Entry{Path: path, Size: info.Size(), Executable: info.Mode()&0o100 != 0}), nil
 	}
 	listing = append(listing, files.Entry{Path: path, Folder: true})
+	if slices.Contains(closed, path) {
+		return listing, nil
+	}
 	dir, err := os.Open(path) // #nosec G304 -- a folder in the store
 	if err != nil {
 		return listing, err
@@ -85,7 +89,7 @@ func listHere(listing files.Listing, path string, most int) (files.Listing, erro
 		return listing, errTooManyFiles
 	}
 	for _, name := range names {
-		if listing, err = listHere(listing, path+"/"+name, most); err != nil {
+		if listing, err = listHere(listing, path+"/"+name, closed, most); err != nil {
 			return listing, err
 		}
 	}

@@ -275,6 +275,15 @@ func TestComparedFiles(t *testing.T) {
 				d.etc["etc/profiles/per-user/ann"] = "->" + d.path("user-environment", map[string]string{"bin": "->" + jq + "/bin"})
 			}
 		}, []string{"program hello changed -echo one +echo two", "package font added", "program jq added", "program jq removed for ann"}},
+		{"links to documentation", func(d *draft, _ string, isNew bool) {
+			manual := d.path("manual-1", map[string]string{"page": ""})
+			for i := range 800 {
+				d.programs[fmt.Sprint("share/man/", i)] = "->" + manual + "/page"
+			}
+			if isNew {
+				d.programs["share/man/another"] = "->" + manual + "/page"
+			}
+		}, []string{"system sw changed links to other files of the installed packages"}},
 		{"users and kernel parameters", func(d *draft, v string, _ bool) {
 			d.activate = d.file("users-groups.json", strings.ReplaceAll(
 				`{"groups":[{"name":"wheel","members":["V"]}],"users":[{"name":"V","uid":null},{"name":"ann","password":"hunter-V","shell":"/bin/V"}]}`, "V", v))

@@ -132,10 +132,12 @@ func (r *reader) list(ctx context.Context, paths []string) error {
 			case tooLarge[r.nameOf(p)] && size > MostEntries*entryBytes, !small && large == mostLargeFolders:
 				delete(r.toList.answered, p) // it is asked for again if it turns out to be needed
 			default:
-				folders = append(folders, Folder{Path: p, Small: small})
+				folder := Folder{Path: p, Small: small}
 				if !small {
+					folder.Closed = r.documentation(p)
 					large++
 				}
+				folders = append(folders, folder)
 			}
 		}
 		if len(folders) == 0 {
@@ -149,24 +151,27 @@ func (r *reader) list(ctx context.Context, paths []string) error {
 			if len(listing) == 0 {
 				tooLarge[r.nameOf(folders[i].Path)] = true
 			}
-			r.remember(folders[i].Path, listing)
+			r.remember(folders[i], listing)
 		}
 	}
 	return nil
 }
 
-func (r *reader) remember(top string, listing Listing) {
+func (r *reader) remember(top Folder, listing Listing) {
 	children := map[string][]string{}
 	for _, e := range listing {
 		r.entries[e.Path] = e
 		if e.Folder && children[e.Path] == nil {
 			children[e.Path] = []string{}
 		}
-		if e.Path != top {
+		if e.Path != top.Path {
 			dir, name := path.Split(e.Path)
 			dir = strings.TrimSuffix(dir, "/")
 			children[dir] = append(children[dir], name)
 		}
+	}
+	for _, closed := range top.Closed {
+		delete(children, closed)
 	}
 	for _, names := range children {
 		slices.Sort(names)
@@ -300,7 +305,7 @@ func (r *reader) descend(file string) (_ node, next string) {
 		case last:
 			return node{regular, file}, ""
 		}
-		inListed = e.Folder
+		inListed = r.children[file[:end]] != nil
 		name, _, _ := strings.Cut(file[end+1:], "/")
 		end += 1 + len(name)
 	}

@@ -41,6 +41,8 @@ type Folder struct {
 	Path string
 	// Small says that it is a store path too small to have many entries, so it needs no limit of its own.
 	Small bool
+	// Closed are the paths of subfolders whose entries are not wanted. A small folder has none.
+	Closed []string
 }
 
 // Listing has the entries of a [Folder], with the folder itself. It is empty if that is missing or exceeds a limit.
