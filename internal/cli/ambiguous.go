@@ -92,6 +92,25 @@ func (f *mapFlags) mapAndNode(p Process, node string) error {
 	return nil
 }
 
+// checkFolder handles `apply web/`, which a shell completes from a folder that is named after a node. If the folder has
+// no flake of its own, Nix uses the flake above it, and the run would reach all of its nodes.
+func (f *mapFlags) checkFolder(p Process, m nodemap.Map) error {
+	dir := filepath.Clean(f.Ref)
+	node := filepath.Base(dir)
+	if !f.ChangesHosts || f.All || len(f.on) > 0 || !nodemap.IsFlake(f.Ref) || noFlake(f.NixArgs) || isFlakeDir(p, dir) {
+		return nil
+	}
+	if _, err := os.Stat(p.path(dir)); err != nil || !slices.ContainsFunc(m.Nodes, func(n nodemap.Node) bool { return n.Name == node }) {
+		return nil
+	}
+	spellings := fmt.Sprintf("\n  for the node, write --on %s\n  for all nodes of the flake, add --all", shell.Line(node))
+	if p.interactive() {
+		return usageError{fmt.Errorf("%q is a folder of the flake and not a node, so no host was contacted%s", f.Ref, spellings)}
+	}
+	say(p.Stderr, "warning: %q is a folder of the flake and not a node; using all nodes%s", f.Ref, spellings)
+	return nil
+}
+
 // interactive reports whether a person has typed the command. Some CI services give their jobs a terminal.
 func (p Process) interactive() bool {
 	return isTTY(p.Stdin) && !p.inCI() && !p.nested()

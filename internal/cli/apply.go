@@ -112,7 +112,7 @@ func (f *applyFlags) apply(cmd *cobra.Command, p Process, args []string) error {
 		if f.withoutVerb && m.Tool != "" {
 			return errNeedsVerb
 		}
-		return f.checkGoalWord(p, m, a)
+		return cmp.Or(f.checkGoalWord(p, m, a), f.checkFolder(p, m))
 	}
 	return f.deploy(cmd.Context(), p, pipeline.Apply)
 }

@@ -31,7 +31,10 @@ func (e nextStep) Unwrap() error { return e.error }
 // searchLimit bounds the search for a commit that evaluates.
 const searchLimit = 30 * time.Second
 
-const byHand = "to roll a host back without the flake, log in with ssh and run as root:\n  nixos-rebuild switch --rollback"
+// byHand has two commands, because a system that failed has no generation, and --rollback would go back one too far.
+const byHand = "to roll a host back without the flake, log in with ssh and run one of these as root.\n" +
+	"If the last deploy failed, it made no generation:\n  /nix/var/nix/profiles/system/bin/switch-to-configuration switch\n" +
+	"If it succeeded:\n  nixos-rebuild switch --rollback"
 
 // withNextStep adds a hint to an error about the node map. The run is over, so it may change the flags.
 func (f *mapFlags) withNextStep(ctx context.Context, p Process, h pipeline.History, err error) error {
@@ -117,8 +120,12 @@ func (f *mapFlags) commandLine(p Process) string {
 		words = append(words, f.Ref)
 	}
 	fromStdin := slices.Contains(strings.Split(strings.Join(slices.Concat(f.on, f.exclude), ","), ","), "-")
+	keep := ""
+	if len(call.Variables) > 0 {
+		keep = "\nKeep " + strings.Join(call.Variables, ", ") + " set for this command."
+	}
 	if !call.Repeats || fromStdin {
-		return shell.Line(words...) + " …"
+		return shell.Line(words...) + " …" + keep
 	}
 	words = append(words, f.otherWords...)
 	for _, flag := range call.Flags {
@@ -127,5 +134,5 @@ func (f *mapFlags) commandLine(p Process) string {
 	if len(f.afterDash) > 0 {
 		words = slices.Concat(words, []string{"--"}, f.afterDash)
 	}
-	return shell.Line(words...)
+	return shell.Line(words...) + keep
 }

@@ -48,7 +48,7 @@ func hints(cmd *cobra.Command, err error) []string {
 		if name == nodemap.Attribute {
 			return []string{"leave out #" + name + " to use the flake's " + nodemap.Configurations}
 		}
-		if cmd.Flags().Lookup("on") == nil {
+		if name == "" || cmd.Flags().Lookup("on") == nil {
 			return nil
 		}
 		words := []string{flake, "--on", name}

@@ -35,6 +35,9 @@ func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finis
 		if err != nil {
 			return err
 		}
+		if o.Accept == nil {
+			o.Accept = func(m nodemap.Map) error { return f.checkFolder(p, m) }
+		}
 		return pipeline.Run(ctx, o, func(run *pipeline.Pipeline) error { return finish(run, out) })
 	}
 	err := f.orAsNode(attempt)

@@ -39,7 +39,7 @@ func findDeploy(s *report.Status, p *job.Plan) {
 	case verdict.UnderWay(p.Host):
 		s.Find(report.Deploying, verdict.Difference{Kind: verdict.SwitchUnderWay}.String())
 		if s.LastRun != nil && s.LastRun.State == "waiting" {
-			s.Find(report.Deploying, "rolls back unless a login confirms it")
+			s.Find(report.Deploying, "will roll back unless you apply again")
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (h History) forecast(goal job.Goal, nodes []nodemap.Node) []string {
 	if before == 0 || changing <= before {
 		return nil
 	}
-	return []string{fmt.Sprintf("expect %d hosts to change; your last deploy changed %d", changing, before)}
+	return []string{fmt.Sprintf("%d hosts will probably change; your last deploy changed %d", changing, before)}
 }
 
 // ReportDir is the directory of the runs' reports; given is the value of --report.

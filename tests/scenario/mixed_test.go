@@ -126,7 +126,7 @@ func TestMixedFleet(t *testing.T) {
 	deploy("apply --plan /root/plan", "laptop skipped", 0)
 	deploy("apply push --retry-failed", "laptop staged", 0)
 	deploy("apply --retry-failed", "laptop switched", 0)
-	says("apply boot --on web,db,router --store-path web="+first+" --store-path db="+first+" .", 0, "expect 2 hosts to change; your last deploy changed 1")
+	says("apply boot --on web,db,router --store-path web="+first+" --store-path db="+first+" .", 0, "2 hosts will probably change; your last deploy changed 1")
 	deploy("apply --on deployer --reboot --force", "deployer not-rebooted", 1)
 
 	// The router gets its closure while another system still builds.

@@ -190,7 +190,7 @@ func (p *Plan) note(texts ...string) {
 // The deployer of that run may have been gone by then. After a later activation it is no news.
 func wentBack(h host.Host) string {
 	if back := h.LastRollback(); back != nil {
-		return "no login confirmed an earlier deploy (run " + back.ID + "), so the host rolled back by itself"
+		return "before this run, the host rolled back by itself because deploy-ssh couldn't log in after a switch (run " + back.ID + ")"
 	}
 	return ""
 }

@@ -274,7 +274,7 @@ func Reject(ctx context.Context, conn Conn, r Run, failedBefore []string) error 
 func Confirm(ctx context.Context, login FreshLogin, r Run) (Answer, error) {
 	if r.goesBack() {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, r.Confirm, fmt.Errorf("none succeeded within %v of the activation", r.Confirm))
+		ctx, cancel = context.WithTimeoutCause(ctx, r.Confirm, fmt.Errorf("no new SSH connection succeeded within %v of the activation", r.Confirm))
 		defer cancel()
 	}
 	script := remote.Script{Doing: "trying a test login", Text: confirmScript(r), Attended: true}

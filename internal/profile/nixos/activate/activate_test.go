@@ -326,7 +326,7 @@ func TestConfirm(t *testing.T) {
 		{"no input", plain, logins{answer: "unheard"}, "", 2, 2 * time.Second, "no standard input"},
 		{"too late", waits, logins{answer: "back", refused: 1}, GoesBack, 2, 2 * time.Second, ""},
 		{"in vain, while the host waits", waits, logins{refused: 99, hangs: 15 * time.Second}, "", 4, time.Minute, "Connection timed out"},
-		{"one login that hangs", waits, logins{refused: 99, hangs: time.Hour}, "", 1, time.Minute, "none succeeded within 1m0s"},
+		{"one login that hangs", waits, logins{refused: 99, hangs: time.Hour}, "", 1, time.Minute, "succeeded within 1m0s"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
