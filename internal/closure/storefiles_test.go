@@ -250,11 +250,23 @@ func TestComparedFiles(t *testing.T) {
 		}, []string{"store conf/other changed /etc/app -one +two", "rehashed /etc/app"}},
 		{"the flake's source", func(d *draft, v string, _ bool) {
 			d.inEtc("registry", d.path("source", map[string]string{"hosts/web.nix": "hunter " + v, "token": "hunter " + v}))
-		}, []string{"store source/hosts/web.nix changed /etc/registry folder", "store source/token changed /etc/registry folder", "rehashed /etc/registry"}},
+		}, []string{"store source/hosts/web.nix changed /etc/registry source", "store source/token changed /etc/registry source", "rehashed /etc/registry"}},
 		{"two files that trade places", func(d *draft, v string, _ bool) {
 			both := map[string]string{"one": d.file("conf", "one\n"), "two": d.file("conf", "two\n")}
 			d.inEtc("app", both[v]+"\n")
-		}, []string{"store conf changed /etc/app -one +two", "rehashed /etc/app"}},
+		}, []string{"etc /etc/app changed now refers to another conf", "store conf changed /etc/app -one +two"}},
+		{"two packages that trade places", func(d *draft, v string, _ bool) {
+			both := map[string]string{"one": d.path("env-3", map[string]string{"bin/x": "a"}), "two": d.path("env-3", map[string]string{"bin/x": "b"})}
+			d.inEtc("app", both["one"]+" "+both["two"]+" "+both[v]+"\n")
+			d.programs["bin/x"] = "->" + both[v] + "/bin/x"
+		}, []string{"etc /etc/app changed now refers to another env-3", "program x changed now refers to another env-3"}},
+		{"sources, however they are reached", func(d *draft, v string, _ bool) {
+			d.etc["etc/nixos"] = "->" + d.path("abc-source", map[string]string{"token": "hunter " + v})
+			d.inEtc("app", d.file("web.nix", "hunter "+v))
+		}, []string{"etc /etc/nixos/token changed source", "store web.nix changed /etc/app source", "rehashed /etc/app"}},
+		{"credentials and triggers in any unit", func(d *draft, v string, _ bool) {
+			d.inEtc("systemd/user/a.service", "SetCredential=same:hunter\nSetCredential=password:hunter \\\n"+v+"\nX-Restart-Triggers=hunter "+v+"\n")
+		}, []string{"etc /etc/systemd/user/a.service changed -SetCredential=password:… -X-Restart-Triggers=… +SetCredential=password:… (changed) +X-Restart-Triggers=… (changed)"}},
 		{"a file that only a package refers to", func(d *draft, v string, _ bool) {
 			d.path("wrapper-"+map[string]string{"one": "1", "two": "2"}[v], map[string]string{"bin/x": d.file("init.lua", "hunter "+v)})
 		}, []string{"store init.lua changed unread"}},

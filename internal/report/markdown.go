@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // longestComment leaves some of the 65,536 characters that GitHub takes in a comment.
@@ -105,6 +107,32 @@ func revisionLine(revisions []string) string {
 	return "Revision " + strings.Join(words, ", ") + ".\n\n"
 }
 
+var (
+	// quotedLog matches a line that a reason quotes from a host's log or from a builder's.
+	quotedLog = regexp.MustCompile(`(?m)\n?^(?:` + regexp.QuoteMeta(verdict.QuoteMark) + `| *>).*`)
+	// ownWords matches the end of a line in which a program says why it failed, and unitList a mere list of units there.
+	ownWords = regexp.MustCompile(`(?m)\b(?:failed|did not pass|code \d+|status \d+): .*`)
+	unitList = regexp.MustCompile(`^(?:[\w@\\.-]+\.(?:service|socket|timer|mount|automount|path|swap|target)(?:, |$))+$`)
+)
+
+// withoutLogs removes what programs have printed from a reason. Logs can contain secrets, and more people read a comment than a log.
+func withoutLogs(reason string) string {
+	return ownWords.ReplaceAllStringFunc(quotedLog.ReplaceAllString(reason, ""), func(end string) string {
+		ours, theirs, _ := strings.Cut(end, ": ")
+		if unitList.MatchString(theirs) {
+			return end
+		}
+		return ours + " (see the log)"
+	})
+}
+
+func allWithoutLogs(texts []string) (clean []string) {
+	for _, text := range texts {
+		clean = append(clean, withoutLogs(text))
+	}
+	return clean
+}
+
 // comment joins as many blocks as fit into a comment.
 func comment(head string, blocks []string, most int) (text string, complete bool) {
 	var b strings.Builder
@@ -127,6 +155,7 @@ func (t *Text) resultsMarkdown(sum Summary) string {
 	var failed []Result
 	var details []shared
 	for _, r := range t.results {
+		r.Reason, r.Notes, r.Log = withoutLogs(r.Reason), allWithoutLogs(r.Notes), ""
 		revisions = append(revisions, r.Revision)
 		rows = append(rows, []string{r.Node, string(r.Verdict), generations(r), duration(r.Seconds)})
 		for _, p := range r.Profiles {

@@ -76,3 +76,23 @@ func TestMarkdownOfADeploy(t *testing.T) {
 		t.Errorf("outside of code:\n%s", bare)
 	}
 }
+
+func TestACommentHasNoLogs(t *testing.T) {
+	reason := "these units have newly failed: a.service, b.timer\na.service failed: hunter1\n" + verdict.QuoteMark + "hunter2\n  > hunter3"
+	deploy := &Text{results: []Result{{Node: "web", Verdict: verdict.Degraded, Reason: reason, Notes: []string{reason}, Log: "/home/hunter/web.log"}}}
+	planned := []Planned{{Node: "web", Verdict: verdict.Refused, Reason: reason}, {Node: "db", Verdict: verdict.Refused, Reason: reason, Now: &PlannedHost{}}}
+	for _, text := range []string{deploy.resultsMarkdown(Summary{}), PlanForm{Markdown: true}.text(planned, Summary{}, screen{})} {
+		if strings.Contains(text, "hunter") || !strings.Contains(text, "b.timer") {
+			t.Error(text)
+		}
+	}
+}
+
+func TestACommentsTableHasTheFailingUnits(t *testing.T) {
+	n := switching("web")
+	n.Now = &PlannedHost{}
+	n.Now.FailedUnits = []string{"nginx.service"}
+	if text := (PlanForm{Markdown: true}).text([]Planned{n}, Summary{}, screen{}); !strings.Contains(text, "| `nginx.service` |") {
+		t.Error(text)
+	}
+}

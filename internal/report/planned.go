@@ -1,6 +1,7 @@
 package report
 
 import (
+	"slices"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
@@ -78,6 +79,9 @@ type Planned struct {
 	// says why there is none.
 	Units   *Units `json:"units,omitempty"`
 	NoUnits string `json:"noUnits,omitempty"`
+	// BootEntryUnreadable is set if the host seems to boot the wanted system, but its boot loader can't confirm that. Every apply
+	// then writes the boot entry.
+	BootEntryUnreadable bool `json:"bootEntryUnreadable,omitempty"`
 	// Reboot says why the apply would reboot the host; empty if it would not. DuringReboot are the steps meanwhile.
 	Reboot       string          `json:"reboot,omitempty"`
 	DuringReboot []steps.Planned `json:"duringReboot,omitempty"`
@@ -95,8 +99,12 @@ func (p Planned) Unbuildable() bool {
 	return p.Verdict == verdict.EvalFailed || p.Verdict == verdict.BuildFailed
 }
 
-// Changes reports whether an apply would change something on the host.
-func (p Planned) Changes() bool { return p.Verdict == "" || p.Verdict == verdict.Updated }
+// Changes reports whether an apply would change something on the host. To rewrite an unreadable boot entry is no change.
+func (p Planned) Changes() bool {
+	onlyRewrites := p.BootEntryUnreadable && slices.Equal(p.Actions, []verdict.Action{verdict.ActBootEntry}) &&
+		!acts(p) && len(p.Secrets)+len(p.Puts)+len(p.RemovedGenerations) == 0
+	return (p.Verdict == "" || p.Verdict == verdict.Updated) && !onlyRewrites
+}
 
 // PlannedSecret is a secret that the host doesn't have as wanted. Nothing here depends on its text.
 type PlannedSecret struct {

@@ -65,6 +65,8 @@ func alertsOf(n Planned) (all []string) {
 			case d.Action != action:
 			case d.Role == files.SSHD:
 				what = append(what, name)
+			case name == "firewall" || name == "nftables":
+				what = append(what, "the firewall")
 			default:
 				network = append(network, name)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/files/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestEveryKindOfChangeIsShown(t *testing.T) {
@@ -58,5 +59,16 @@ func TestTheScreenAtAPrompt(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestAnUnreadableBootEntryAloneIsNoChange(t *testing.T) {
+	n := Planned{Node: "web", Built: true, BootEntryUnreadable: true, Actions: []verdict.Action{verdict.ActBootEntry}}
+	if text := plannedText([]Planned{n}, Summary{}, screen{}); n.Changes() || !strings.Contains(text, "can't read") {
+		t.Errorf("changes: %v\n%s", n.Changes(), text)
+	}
+	n.Actions = []verdict.Action{verdict.ActActivate, verdict.ActBootEntry}
+	if !n.Changes() {
+		t.Error("an activation is no change")
 	}
 }

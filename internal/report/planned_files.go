@@ -55,7 +55,7 @@ func (p *page) file(label, text string, c *files.Change) {
 
 var withheldWords = map[files.Withheld]string{
 	files.Private: "private, not shown", files.Secret: "secret, not shown", files.Large: "too large to show", files.Binary: "binary",
-	files.Unread: "not shown", files.Encrypted: "encrypted",
+	files.Unread: "not shown", files.Encrypted: "encrypted", files.Source: "source file, not shown",
 }
 
 // fileWords is a line such as "nginx.conf +2 −1 (nginx.service)".

@@ -62,11 +62,14 @@ func (v *planView) overview() [][]string {
 	var same []shared
 	cells := map[string][]string{}
 	for _, n := range v.all {
-		row := []string{rowWord(n), packageSums(n), changedFiles(n), unitSums(n), toSend(toCopy(n))}
+		row := []string{rowWord(n), packageSums(n), changedFiles(n), unitSums(n), toSend(toCopy(n)), ""}
+		if n.Now != nil {
+			row[len(row)-1] = Some(n.Now.FailedUnits)
+		}
 		key := strings.Join(row, "\x00")
 		same, cells[key] = share(same, n.Node, key, key), row
 	}
-	rows := [][]string{{"Hosts", "Plan", "Packages", "Other changes", "Units", "To send"}}
+	rows := [][]string{{"Hosts", "Plan", "Packages", "Other changes", "Units", "To send", "Failing now"}}
 	for _, s := range same {
 		rows = append(rows, append([]string{spans(s.nodes)}, cells[s.key]...))
 	}

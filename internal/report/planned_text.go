@@ -130,6 +130,9 @@ func (p *page) system(n Planned, verbose bool) {
 	if n.Now != nil && n.Now.Label != "" && n.WantedLabel != "" && n.Now.Label != n.WantedLabel {
 		p.line(versionLabel, "%s → %s", n.Now.Label, n.WantedLabel)
 	}
+	if n.BootEntryUnreadable && has(n.Actions, verdict.ActBootEntry) {
+		p.line("boot entry", "deploy-ssh can't read this boot loader's default entry, so every apply writes it again")
+	}
 	if n.BuildHost != "" {
 		p.line("built on", "%s", n.BuildHost)
 	}

@@ -163,6 +163,9 @@ func (f PlanForm) wholeDiffs() bool { return f.All || f.Diffs == AllDiffs }
 func (v *planView) sort() {
 	var pages []*page
 	for _, n := range v.all {
+		if v.Markdown {
+			n.Reason, n.Warnings = withoutLogs(n.Reason), allWithoutLogs(n.Warnings)
+		}
 		p := &page{node: n, width: v.on.width, wholeDiffs: v.wholeDiffs()}
 		switch {
 		case n.Verdict == "":

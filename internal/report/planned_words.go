@@ -144,16 +144,10 @@ func packageCounts(c *packages.Changes) string {
 	if c == nil {
 		return "-"
 	}
-	var words []string
-	for _, k := range []struct {
-		sign string
-		n    int
-	}{{"~", len(c.Changed)}, {"+", len(c.Added)}, {"-", len(c.Removed)}} {
-		if k.n > 0 {
-			words = append(words, fmt.Sprint(k.sign, k.n))
-		}
+	if n := len(c.Changed) + len(c.Added) + len(c.Removed); n > 0 {
+		return Counted(n, "change")
 	}
-	return cmp.Or(strings.Join(words, " "), "same")
+	return "same"
 }
 
 func sizeChange(s *SizeChange) string {

@@ -82,7 +82,8 @@ type Change struct {
 	// Note says what differs beside its text, such as its mode.
 	Note string `json:"note,omitempty"`
 	// Withheld says why it has no diff: "private" if not everybody on the host can read it, "secret", "encrypted", "large",
-	// "binary", "folder" for a file in a source tree or among too many others, "trigger" for a restart trigger, or "unread".
+	// "binary", "source" for a Nix file or a flake's source, "folder" for a file among too many others,
+	// "trigger" for a restart trigger, or "unread".
 	Withheld Withheld `json:"withheld,omitempty"`
 	// Added and Removed count the lines of its diff.
 	Added   int `json:"added"`
@@ -130,6 +131,7 @@ const (
 	Unread    Withheld = "unread"
 	Encrypted Withheld = "encrypted"
 	Trigger   Withheld = "trigger"
+	Source    Withheld = "source"
 )
 
 // Compare adds how the two texts of a file differ.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -96,28 +97,66 @@ func changedKeys(before, after string) string {
 	return strings.Join(words, ", ")
 }
 
-var triggerLine = regexp.MustCompile(`(?m)^(X-Re(?:start|load)-Triggers=).*$`)
+// secretSetting matches a line of a unit whose value can be a secret: a credential after its name, or a trigger, which is a hash
+// or the text of another file.
+var secretSetting = regexp.MustCompile(`(?m)^[ \t]*(X-Re(?:start|load)-Triggers=|SetCredential(?:Encrypted)?=(?:[^:\n]*:)?)(?:.*\\\n)*.*$`)
 
-// withoutTriggers hides the values of a unit's triggers, which are hashes or the texts of other files, and says if they change.
-func withoutTriggers(before, after string) (string, string) {
-	mark := "$1…"
-	if before != "" && !slices.Equal(triggerLine.FindAllString(before, -1), triggerLine.FindAllString(after, -1)) {
-		mark = "$1… (changed)"
+// withoutUnitSecrets hides these values, and marks those that change.
+func withoutUnitSecrets(before, after string) (string, string) {
+	if both := before + after; !strings.Contains(both, "-Triggers=") && !strings.Contains(both, "SetCredential") {
+		return before, after // the pattern is slow
 	}
-	return triggerLine.ReplaceAllString(before, "$1…"), triggerLine.ReplaceAllString(after, mark)
+	old := secretSetting.FindAllString(before, -1)
+	hide := func(line string) string { return secretSetting.ReplaceAllString(line, "$1…") }
+	after = secretSetting.ReplaceAllStringFunc(after, func(line string) string {
+		if before == "" || slices.Contains(old, line) {
+			return hide(line)
+		}
+		return hide(line) + " (changed)"
+	})
+	return hide(before), after
 }
 
-// secretParameter matches the names of kernel parameters whose values are better not shown.
-var secretParameter = regexp.MustCompile(`(?i)^([^=]*(?:credential|passw|secret|token|key)[^=]*=).*`)
+var (
+	// parameter matches a kernel parameter, which may have spaces within quotes.
+	parameter = regexp.MustCompile(`(?:"[^"]*"?|[^\s"])+`)
+	// harmlessParameter matches those that may be shown whole without --diff: switches, and a few with well-known values.
+	harmlessParameter = regexp.MustCompile(`^(?:[\w.-]+(?:=(?:\d|on|off|auto|true|false|yes|no|[YNyn]|none|force|full|strict|pt))?|` +
+		`(?:console|loglevel|mitigations|lsm|panic|root|rootfstype|resume|iommu|intel_iommu|amd_iommu|hugepages|hugepagesz|isolcpus|` +
+		`transparent_hugepage|crashkernel|video|zfs\.zfs_arc_max)=[\w,./=-]*)$`)
+)
 
 // parameterChanges compares two kernel command lines.
 func parameterChanges(before, after string) (items []Item) {
-	was, is := strings.Fields(before), strings.Fields(after)
-	for state, parameters := range map[State][]string{Removed: except(was, is), Added: except(is, was)} {
-		for _, parameter := range parameters {
-			items = append(items, Item{Kind: KernelParameter, Name: secretParameter.ReplaceAllString(parameter, "$1…"), State: state})
+	was, is := parameter.FindAllString(before, -1), parameter.FindAllString(after, -1)
+	added, removed := except(is, was), except(was, is)
+	add := func(state State, parameters []string) {
+		for _, p := range parameters {
+			if !harmlessParameter.MatchString(p) {
+				name, _, _ := strings.Cut(p, "=")
+				p = name + "=…"
+			}
+			items = append(items, Item{Kind: KernelParameter, Name: p, State: state})
 		}
 	}
-	slices.SortStableFunc(items, func(a, b Item) int { return strings.Compare(string(a.State), string(b.State)) })
+	add(Added, added)
+	add(Removed, removed)
+	if !slices.Equal(except(was, removed), except(is, added)) { // the last console= is the main one
+		items = append(items, Item{Kind: KernelParameter, Name: "their order", State: Changed})
+	}
 	return items
+}
+
+// onlyParametersDiffer compares two boot.json files (NixOS RFC 125) without their kernel parameters.
+func onlyParametersDiffer(before, after string) bool {
+	var both [2]map[string]any
+	for i, text := range []string{before, after} {
+		if json.Unmarshal([]byte(text), &both[i]) != nil {
+			return false
+		}
+		if spec, ok := both[i]["org.nixos.bootspec.v1"].(map[string]any); ok {
+			delete(spec, "kernelParams")
+		}
+	}
+	return reflect.DeepEqual(both[0], both[1])
 }

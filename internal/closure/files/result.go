@@ -129,7 +129,9 @@ func (c *comparison) applyModes() {
 
 // users returns the units and installed files that refer to each pair, directly or through other files.
 func (c *comparison) users() map[*pair][]string {
-	all := map[*pair][]string{}
+	// A pair that leads to very many others passes on only its first users, which keeps the work linear.
+	const wide, mostUsers = 50, 10
+	all, visits := map[*pair][]string{}, map[*pair]int{}
 	for _, user := range c.pairs {
 		if !user.installed() || user.role != plainRole || user.is.kind == directory || user.was.kind == directory || user.name == "dry-activate" {
 			continue
@@ -149,8 +151,12 @@ func (c *comparison) users() map[*pair][]string {
 				return
 			}
 			seen[p] = true
-			if (p.change != nil || p.uncompared != "") && name != p.name && !slices.Contains(all[p], name) {
+			if (p.change != nil || p.uncompared != "") && name != p.name {
 				all[p] = append(all[p], name)
+			}
+			visits[p]++
+			if (len(p.next) > wide || p.folder == p) && visits[p] > mostUsers {
+				return
 			}
 			for _, next := range p.next {
 				visit(next)
@@ -160,8 +166,8 @@ func (c *comparison) users() map[*pair][]string {
 			visit(next)
 		}
 	}
-	for _, names := range all {
-		slices.Sort(names)
+	for p, names := range all {
+		all[p] = union(names, nil)
 	}
 	return all
 }
@@ -177,10 +183,12 @@ func withoutRepeats(changes []Change) []Change {
 			changed[c.Name] = true
 		}
 	}
-	derivedFrom := map[string]string{"dry-activate": "activation script", "boot.json": "kernel-params"}
 	for i, c := range changes {
-		if c.Kind == Top && changed[derivedFrom[c.Name]] {
-			changes[i].Summarized = true
+		switch {
+		case c.Kind == Top && c.Name == "dry-activate":
+			changes[i].Summarized = changed["activation script"]
+		case c.Kind == Top && c.Name == "boot.json":
+			changes[i].Summarized = c.Summarized && changed["kernel-params"]
 		}
 	}
 	return slices.DeleteFunc(changes, func(c Change) bool {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
@@ -206,7 +207,7 @@ func (c *comparison) compareLinks(p *pair) {
 	from, to := c.steady(c.old, p.was.path), c.steady(c.new, p.is.path)
 	switch {
 	case from == to:
-		p.rehashed = true
+		c.onlyReferencesDiffer(p, p.was.path, p.is.path)
 	case p.kind == Referred && p.folder == nil && p.state() != Changed:
 	case from == "":
 		c.newChange(p).addNote("a link to " + to)
@@ -384,11 +385,36 @@ func (c *comparison) compareContents(p *pair, was, is Content) {
 		c.compared += len(was.Text) + len(is.Text)
 		before, after := c.steady(c.old, was.Text), c.steady(c.new, is.Text)
 		if bothFiles && before == after {
-			p.rehashed = true
+			c.onlyReferencesDiffer(p, was.Text, is.Text)
 			return
 		}
 		c.describeTexts(p, c.newChange(p), before, after)
 	}
+}
+
+// onlyReferencesDiffer judges two texts that are equal without their hashes. A switch between two store paths that both systems
+// have is a change of this file, because no new store path shows it.
+func (c *comparison) onlyReferencesDiffer(p *pair, before, after string) {
+	was, is := slices.Collect(mentions(before, c.dir)), slices.Collect(mentions(after, c.dir))
+	shared := func(root string) bool { return c.old.closure[root] && c.new.closure[root] }
+	var names []string
+	for i := range min(len(was), len(is)) {
+		from, to := before[was[i].start:was[i].end], after[is[i].start:is[i].end]
+		if from != to && shared(from) && shared(to) {
+			names = append(names, c.nameOf(to))
+		}
+	}
+	if len(names) == 0 {
+		p.rehashed = true
+		return
+	}
+	c.newChange(p).addNote("now refers to another " + strings.Join(union(names, nil), ", "))
+}
+
+// isSource reports whether a file is a Nix file or part of a flake's source. Those contain the texts of private files.
+func (c *comparison) isSource(n node) bool {
+	name := c.nameOf(c.root(n.path))
+	return n.kind == regular && (path.Ext(n.path) == ".nix" || name == "source" || strings.HasSuffix(name, "-source"))
 }
 
 // describeTexts says how two texts differ, in the most useful form that may be shown.
@@ -403,12 +429,15 @@ func (c *comparison) describeTexts(p *pair, change *Change, before, after string
 		return
 	case p.kind == Top && p.name == "kernel-params":
 		c.summarize(change, parameterChanges(before, after))
+	case p.kind == Top && p.name == "boot.json":
+		change.Summarized = onlyParametersDiffer(before, after)
 	case strings.HasPrefix(file, "X-Restart-Triggers") || strings.HasPrefix(file, "X-Reload-Triggers"):
 		change.Withheld = Trigger // it can be the text of any file
 		return
-	case p.kind == Unit:
-		before, after = withoutTriggers(before, after)
 	case encrypted(before) || encrypted(after):
+	case c.isSource(p.was) || c.isSource(p.is):
+		change.Withheld = Source
+		return
 	case p.kind == Referred && p.folder == nil && p.state() == Removed:
 		return // the diff of what referred to it says more
 	case p.unreached:
@@ -416,17 +445,12 @@ func (c *comparison) describeTexts(p *pair, change *Change, before, after string
 		return
 	case p.folder != nil:
 		p.folder.diffs++
-		// The sources of a configuration contain the texts of its private files.
-		isSource := strings.HasPrefix(file, "source/") || path.Ext(file) == ".nix"
-		if p.folder.diffs > mostDiffs || isSource {
+		if p.folder.diffs > mostDiffs {
 			change.Withheld = ManyFiles
 			return
 		}
-	case p.kind == Top && path.Ext(file) == ".nix":
-		change.Withheld = Private
-		return
 	}
-	change.Compare(before, after)
+	change.Compare(withoutUnitSecrets(before, after))
 }
 
 func (c *comparison) summarize(change *Change, items []Item) {

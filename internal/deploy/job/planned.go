@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -22,6 +23,9 @@ func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 		out.Warnings = append(out.Warnings, "the boot loader itself would be installed anew")
 	}
 	out.Warnings = append(out.Warnings, warnings(p.Host)...)
+	out.BootEntryUnreadable = slices.ContainsFunc(verdict.Differences(p.ToRun(), p.ToBoot(), p.Host), func(d verdict.Difference) bool {
+		return d.Kind == verdict.EntryUnreadable
+	})
 	if goesOn {
 		out.Steps, out.Secrets, out.GoesBack = p.Foreseen(), p.changedSecrets(), p.wayBack()
 	}
