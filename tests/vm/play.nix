@@ -90,6 +90,7 @@ let
         })
       ];
       system.build.stored = lib.optional (hosts.${host} ? boots) (booted (nodes // containers) host);
+      # Only the paths: a derivation would keep its evaluated system in memory.
       system.build.deployed = mapAttrs (
         system: more:
         (extendModules {
@@ -97,7 +98,7 @@ let
             more
             { environment.etc.deployed.text = system; }
           ];
-        }).config.system.build.toplevel
+        }).config.system.build.toplevel.outPath
       ) systems;
     };
   deployed =
