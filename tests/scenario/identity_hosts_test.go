@@ -161,7 +161,7 @@ case $(printf '%s' "$SSH_ORIGINAL_COMMAND" | sed "s/'[^']*'//g") in *[a-zA-Z]=[!
 		{"a greeting", "ForceCommand /root/welcome\n", "", verdict.Unchanged, ""},
 		{"locale warnings", "ForceCommand /root/locale\n", "", verdict.Unchanged, ""},
 		{"a banner", "Banner /root/banner\n", "", verdict.Unchanged, ""},
-		{"carriage returns", "ForceCommand /root/returns\n", "", verdict.Unusable, "line ends"},
+		{"carriage returns", "ForceCommand /root/returns\n", "", verdict.Unusable, "line endings"},
 		{"no login", "ForceCommand /root/barred\n", "", verdict.Unusable, "This account is currently not available."},
 		{"a shell that is no sh", "ForceCommand /root/picky\n", "", verdict.Unchanged, ""},
 		{"a shell without sh", "ForceCommand /root/lost\n", "", verdict.Unusable, "exec: /bin/sh: not found"},

@@ -106,7 +106,8 @@ func TestMixedFleet(t *testing.T) {
 
 	route("add", "laptop") // saves the wait for its answer
 	says("status --on 'lap*'", 0, ", 1 skipped")
-	for _, verb := range []string{"plan --out /root/plan", "facts os", "secrets"} {
+	says("plan --out /root/plan --on 'lap*'", 0, "Skipped as offline: laptop")
+	for _, verb := range []string{"facts os", "secrets"} {
 		says(verb+" --on 'lap*'", 0, "; skipped: laptop")
 	}
 	says("exec --on 'lap*' -- true", 0, "; skipped: laptop")

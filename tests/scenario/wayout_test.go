@@ -153,7 +153,7 @@ func (w *wayOut) secretByGoBack(t *testing.T) {
 	}
 	w.wants(t, `etc.motd = "checked";`, "deploy.goBack = true;")
 	w.password(t, "deadly")
-	has(t, w.call(t, "plan .#map", 0).Stdout, "to its old secrets")
+	has(t, w.call(t, "plan .#map", 0).Stdout, "to the old secrets")
 	has(t, w.call(t, "secrets .#map", verdict.ExitFailed).Stdout, "returned (old secrets restored)")
 	want(t, "with the setting", w.is(t), good)
 	w.password(t, "good")
@@ -225,7 +225,7 @@ func (w *wayOut) oldKernels(t *testing.T) {
 	w.wants(t, `loader = "grub"; kernel = "6.14.1";`, "")
 	planned, refused := w.plans(t, ".#map", verdict.ExitFailed)["web"], w.ends(t, "apply .#map", verdict.CopyFailed)
 	want(t, "the advice of plan", planned.Next, refused.Next)
-	has(t, w.call(t, "plan .#map", verdict.ExitFailed).Stdout, "make room", "rm /boot/kernels"+stale)
+	has(t, w.call(t, "plan .#map", verdict.ExitFailed).Stdout, "clean up", "rm /boot/kernels"+stale)
 	unchecked := w.ends(t, "apply .#map --no-check", verdict.Unfinalized)
 	has(t, unchecked.Reason, "the host's /boot is full")
 	has(t, w.follow(t, unchecked.Commands, "look"), stale)

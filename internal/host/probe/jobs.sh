@@ -44,7 +44,12 @@ END
         ! cut -d ' ' -f 1 /run/deploy-ssh-secrets/.old/units | grep -qxF -- "$job" || continue
         [ ! -d /run/deploy-ssh-secrets/.old ] || ! definition /run/current-system "$job" | grep -qF /run/deploy-ssh-secrets/ || continue
         # shellcheck disable=SC2086 # a list of names
-        timeout 10 systemctl --property=Id,SubState,LastTriggerUSecMonotonic show -- $timers | START=$start awk "$started_by_timer" || continue
+        triggers=$(timeout 10 systemctl --property=Id,SubState,LastTriggerUSecMonotonic show -- $timers)
+        if ! printf '%s\n' "$triggers" | START=$start awk "$started_by_timer"; then
+            # The timer may have elapsed again between the two questions.
+            start=$(timeout 10 systemctl --property=InactiveExitTimestampMonotonic show -- "$job")
+            printf '%s\n' "$triggers" | START=${start#*=} awk "$started_by_timer" || continue
+        fi
         [ -n "$systems" ] || systems=$(recent_systems)
         defined=$(for unit in "$job" $timers $needs; do definition /run/current-system "$unit"; done)
         for system in $systems; do

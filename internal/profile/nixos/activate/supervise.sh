@@ -289,7 +289,7 @@ remove_old_runs() {
     done
     # So do, after a week, those for steps and profiles that the node no longer has.
     for left in /nix/var/nix/gcroots/deploy-ssh-steps/*; do
-        [ -d "$left" ] && [ ! -e /nix/var/deploy-ssh/steps ] || continue
+        if [ ! -d "$left" ] || [ -e /nix/var/deploy-ssh/steps ]; then continue; fi
         find "$left" -prune -mtime +7 -exec rm -rf {} +
     done
     for other in "$base"/*/; do
