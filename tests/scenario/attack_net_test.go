@@ -335,7 +335,7 @@ func (w netWorld) reconnect(t *testing.T) {
 	w.sh(t, w.gw, "echo 192.0.2.1 inside >/etc/hosts; ip route add unreachable 192.0.2.1")
 	o := w.deploy(t, "reconnect", "")
 	o.want(t, "web1", verdict.Unreachable)
-	o.noted(t, "web1", "may have cut the host off")
+	o.noted(t, "web1", "may have cut it off")
 	w.deploy(t, "reconnect", "", "--report /root/elsewhere").want(t, "web1", verdict.Unreachable)
 	for _, args := range []string{"exec .#reconnect -- true", "facts .#reconnect"} {
 		if o := w.program(t, "", args); o.Code == 0 {

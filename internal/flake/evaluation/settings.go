@@ -43,10 +43,10 @@ func checkSettings(answer []byte) error {
 	case nil:
 	case []any:
 		if len(plugins) > 0 {
-			return errors.New("Nix plugins are loaded (plugin-files)")
+			return errors.New("there are Nix plugins (plugin-files)")
 		}
 	default:
-		return errors.New("Nix plugins are loaded (plugin-files)")
+		return errors.New("there are Nix plugins (plugin-files)")
 	}
 	return nil
 }
