@@ -136,7 +136,8 @@ func TestMistakesBeforeSystems(t *testing.T) {
 // Secrets are read before a system is evaluated, also by a program that has to be built for that.
 func TestProgramsThatReadSecrets(t *testing.T) {
 	for _, tt := range []struct{ name, builder, want string }{
-		{"one that builds", `printf '#!/bin/sh\necho read >%s; echo secret' MARKER >$out; chmod +x $out`, "read the secrets of web"},
+		// BusyBox's shell would become chmod, which closes its output before it exits, and Nix kills a builder that does so.
+		{"one that builds", `printf '#!/bin/sh\necho read >%s; echo secret' MARKER >$out; chmod +x $out; exit`, "read the secrets of web"},
 		{"one that doesn't", "echo no; exit 1", "read the secrets of web: building"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -88,7 +88,7 @@ func TestOtherTools(t *testing.T) {
 		{hive, "check web alias", 0, []string{`web +ann@10.0.0.3 +2022`, `alias +bob@alias +22`, `env:prod`}},
 		{hive, "explain @eu", 0, []string{`elevate +sudo +deployment.privilegeEscalationCommand`, `Port=2022 +deployment.targetPort`}},
 		{hive, "apply", 2, []string{"--all"}},
-		{hive, "plan --on laptop --no-build", 1, []string{`this machine is not the node`}},
+		{hive, "plan --on laptop --no-build", 1, []string{`this\s+machine\s+is\s+not\s+the\s+node`}},
 		{hive, "explain vault", 0, []string{`the option deployment.keys.token.text`, `at +/run/keys/token`}},
 		{keys(`a = { text = "a"; keyFile = "/a"; };`), "check", 2, []string{`keys."a": it has more than one of`}},
 		{keys(`a = { text = "a"; path = "/my keys/a"; };`), "check", 2, []string{`keys."a": the path "/my keys/a" must`}},
