@@ -30,6 +30,9 @@ in
   ];
   hosts.web1 = {
     port = 2201;
+    # A restarted logind may have lost track of the scenario's own session. It would then end that
+    # session ten seconds after a deploy logs out, which a slow machine reaches before the next deploy.
+    module.services.logind.settings.Login.UserStopDelaySec = "infinity";
     inherit systems;
   };
   maps = node: builtins.mapAttrs (system: _: one node system) systems;
