@@ -80,9 +80,12 @@ func unsorted() *pflag.FlagSet {
 // usageTemplate is cobra's template with the flags in groups. The root has the flags of apply,
 // but leaves them to that verb's help and to --help all.
 func usageTemplate(template string, width int) string {
-	cobra.AddTemplateFunc("deploySSHFlags", func(cmd *cobra.Command) string { return flagUsages(cmd, width) })
-	return strings.Replace(template, "Flags:\n{{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}", "{{deploySSHFlags . | trimTrailingWhitespaces}}", 1)
+	ours := fmt.Sprintf("{{deploySSHFlags . %d | trimTrailingWhitespaces}}", width)
+	return strings.Replace(template, "Flags:\n{{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}", ours, 1)
 }
+
+// cobra keeps the functions of templates in a global map.
+func init() { cobra.AddTemplateFunc("deploySSHFlags", flagUsages) }
 
 func flagUsages(cmd *cobra.Command, width int) string {
 	if !cmd.HasParent() && !wantsAll(cmd) {

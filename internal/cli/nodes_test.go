@@ -66,7 +66,7 @@ func TestWhichNodesACommandTakes(t *testing.T) {
 		nodes = { web = node "web" // { tags = [ "eu" ]; }; db-1 = node "db" // { tags = [ "eu" ]; }; test = node "test"; lab = node "lab"; os = node "os"; };
 		lab = { one = node "one"; two = node "two"; };
 	}`)
-	if err := os.MkdirAll(filepath.Join(f.dir, "hosts/web"), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Join(f.dir, "web"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for _, tt := range []struct {
@@ -107,10 +107,10 @@ func TestWhichNodesACommandTakes(t *testing.T) {
 		{line: "apply .#lab", typed: true, says: "write --on lab"},
 		{line: "apply .#lab", takes: "switch one,two", says: `warning: "lab" is a node map and a node`},
 		{line: "apply .#lab --all", typed: true, takes: "switch one,two"},
-		{line: "apply hosts/web/", typed: true, says: "for the node, write --on web"},
-		{line: "secrets hosts/web/", typed: true, says: "for the node, write --on web"},
-		{line: "apply hosts/web/", takes: "switch db-1,lab,os,test,web", says: `warning: "hosts/web/" is a folder`},
-		{line: "apply hosts/web/ lab", typed: true, takes: "switch lab"},
+		{line: "apply web/", typed: true, says: "for the node, write --on web"},
+		{line: "secrets web/", typed: true, says: "for the node, write --on web"},
+		{line: "apply web/", takes: "switch db-1,lab,os,test,web", says: `warning: "web/" is a folder`},
+		{line: "apply web/ lab", typed: true, takes: "switch lab"},
 		{line: "apply test", typed: true, says: "--goal test\n  for the node, write --on test"},
 		{line: "apply test --on web", typed: true, says: "is a goal and a node"},
 		{line: "apply test --on web", takes: "test web", says: `warning: "test" is a goal and a node`},
