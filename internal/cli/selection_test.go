@@ -13,7 +13,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
 func TestSelection(t *testing.T) {
@@ -105,13 +104,7 @@ func TestNamesFromStdinEnd(t *testing.T) {
 	if names, err := namesFromStdin(t.Context(), null); err != nil || len(names) > 0 {
 		t.Errorf("got %q, %v", names, err)
 	}
-	tooltest.Linux(t, "only there /dev/ptmx is a terminal by itself")
-	terminal, err := os.Open("/dev/ptmx")
-	if err != nil {
-		t.Skip("no terminal here: ", err)
-	}
-	defer func() { _ = terminal.Close() }()
-	if _, err := namesFromStdin(t.Context(), terminal); err == nil || !strings.Contains(err.Error(), "is a terminal") {
+	if _, err := namesFromStdin(t.Context(), someTerminal(t)); err == nil || !strings.Contains(err.Error(), "is a terminal") {
 		t.Errorf("got %v", err)
 	}
 }
