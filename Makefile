@@ -42,7 +42,8 @@ IS_SLOW = '^($(subst $(empty) ,|,$(strip $(SLOW))))$$'
 # The tests with real hosts take longest and often wait, so they begin first, and the others run beside them. Of a package's
 # parallel tests, Go starts those in the last files first: a long one belongs there. Go prints in the order of the packages.
 # Without Go's test cache, which doesn't see the sources of what tests build with `go build`.
-SUITE = RIG=required $(GO) test -race -vet=off -count=1 -p 3 -parallel 6 -timeout 60m $(TESTFLAGS)
+# CI is set, so that a test that depends on it fails for its author too.
+SUITE = CI=true RIG=required $(GO) test -race -vet=off -count=1 -p 3 -parallel 6 -timeout 60m $(TESTFLAGS)
 
 test: ## format, vet, unit tests and the main scenarios on real hosts, in about ten minutes on two cores
 	$(MAKE) --jobs=2 --output-sync deps vet

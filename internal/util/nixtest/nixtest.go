@@ -47,7 +47,7 @@ func New(t testing.TB) Store {
 	})
 	var env []string
 	for _, entry := range os.Environ() {
-		if name, _, _ := strings.Cut(entry, "="); !strings.HasPrefix(name, "NIX_") && !slices.Contains([]string{"GITHUB_ACTIONS", "GITLAB_CI", "TF_BUILD", "TEAMCITY_VERSION"}, name) {
+		if name, _, _ := strings.Cut(entry, "="); !strings.HasPrefix(name, "NIX_") && !slices.Contains([]string{"CI", "GITHUB_ACTIONS", "GITLAB_CI", "TF_BUILD", "TEAMCITY_VERSION"}, name) {
 			env = append(env, entry)
 		}
 	}
