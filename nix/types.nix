@@ -127,6 +127,7 @@ let
     port = other "port" (inRange "port");
     count = other "count" (inRange "count");
     share = other "share" (share: inRange "share" share || texts.share.check share);
+    trialMode = other "trialMode" (mode: builtins.isBool mode || texts.trialMode.check mode);
   };
 
   ruleOf = schema: replaceStrings [ "#/$defs/" ] [ "" ] (schema."$ref" or "");

@@ -59,6 +59,8 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 		return fixed(goalWords()...)
 	case f.Name == "reboot":
 		return fixed("always\tboot each new system", "needed\tonly if a switch is not enough", "never\teven if the map asks for it")
+	case f.Name == "trial-boot":
+		return fixed("auto\ton hosts that support it", "required\trefuse the other hosts", "never\teven if the map asks for it")
 	case f.Name == "build-host":
 		return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 			var all []string

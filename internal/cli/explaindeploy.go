@@ -34,6 +34,9 @@ func explainDeploy(n nodemap.Node) namedSettings {
 		"delta":         {n.Deploy.DeltaWhen(), n.Origin("deploy.delta")},
 		"substitute":    {n.Deploy.Substitutes(), n.Origin("deploy.substitute")},
 	})
+	if n.Deploy.TrialBoot != nil {
+		all["trialBoot"] = setting[any]{n.Deploy.TrialMode(), n.Origin("deploy.trialBoot")}
+	}
 	if limit := n.Deploy.SwitchLimit(); limit > 0 {
 		all["switchTimeout"] = setting[any]{limit.String(), n.Origin("deploy.switchTimeout")}
 	}

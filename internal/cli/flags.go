@@ -40,7 +40,7 @@ var flagGroups = []struct {
 		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Activation", []string{"ask", "yes", "goal", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace", "force-unlock"}},
+	{"Activation", []string{"ask", "yes", "goal", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "trial-boot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace", "force-unlock"}},
 	{"Generations", []string{"specialisation", "no-specialisation", "keep-generations", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config"}},
@@ -82,6 +82,7 @@ type mapFlags struct {
 	copy                           copyFlags
 	generations                    generationFlags
 	reboot                         nodemap.Reboot
+	trialBoot                      nodemap.TrialMode
 	confirm, settle, switchTimeout time.Duration
 }
 
@@ -248,6 +249,8 @@ func (f *mapFlags) addSwitch() {
 	flags.BoolVar(&f.retry, "retry-failed", false, "select the nodes for which the last run of this command failed, was skipped or was cut off")
 	flags.Var(&f.Goal, "goal", "how far to go: build, push, dry-activate, test, boot or switch")
 	rebootVar(flags, &f.reboot, "reboot into the new system and wait for the host; `WHEN` is always, needed (for example for a new kernel) or never")
+	trialBootVar(flags, &f.trialBoot, "when rebooting, boot the new system once, and make it the default only after logging in and checking it; if that fails, the host reboots into its old system. "+
+		"`MODE` is auto, required (refuse hosts that can't be protected) or never")
 	limitVar(flags, &f.confirm, "confirm-timeout", nodemap.DefaultConfirm, 0, "roll back automatically if no new SSH login succeeds this long after the activation; 0 turns it off")
 	flags.BoolVar(&f.NoCheck, "no-check", false, "skip the hosts' pre-switch checks, their switch inhibitors and the check for free disk space")
 	flags.BoolVar(&f.AcceptDegraded, "accept-degraded", false, "make the new system the boot default even if units have failed")

@@ -53,7 +53,7 @@ func withGoal(p Process, goal job.Goal, cmd *cobra.Command) *cobra.Command {
 	hidden := []string{"goal"}
 	switch goal {
 	case job.GoalBuild:
-		hidden = append(hidden, "ask", "yes", "plan", "reboot", "confirm-timeout", "auto-rollback", "canary", "max-failures", "parallel", "build-on-target", "ask-password")
+		hidden = append(hidden, "ask", "yes", "plan", "reboot", "trial-boot", "confirm-timeout", "auto-rollback", "canary", "max-failures", "parallel", "build-on-target", "ask-password")
 	case job.GoalBoot:
 		hidden = append(hidden, "confirm-timeout")
 	}

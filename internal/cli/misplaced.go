@@ -56,8 +56,9 @@ func misplaced(cmd *cobra.Command, a arguments, line []string) error {
 		switch word := f.words[0]; {
 		case f.Value.Type() == "bool" && len(nodes) > 0 && (word == "true" || word == "false") && !inspectsMap(cmd):
 			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
-		case f.Name == "reboot" && f.value == f.NoOptDefVal && new(nodemap.Reboot).Set(word) == nil:
-			return fmt.Errorf("the value of --reboot needs an equals sign: write --reboot=%s", word)
+		case f.Name == "reboot" && f.value == f.NoOptDefVal && new(nodemap.Reboot).Set(word) == nil,
+			f.Name == "trial-boot" && f.value == f.NoOptDefVal && new(nodemap.TrialMode).Set(word) == nil:
+			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
 		case f.Name == "keep-result" && f.value == f.NoOptDefVal && (len(nodes) > 0 || word == a.ref && nodemap.IsFlake(word) && word != "."):
 			return fmt.Errorf("if %q is the value of --keep-result, write --keep-result=%[1]s; if it is a node or a flake, put it before the flag", word)
 		case len(nodes) == 0 || inspectsMap(cmd) || cmd.Name() == "facts" || !cmd.HasParent():

@@ -221,6 +221,7 @@ func (f *mapFlags) plain(p Process) pipeline.Options {
 	o.Overrides = f.generations.over(nodemap.Deploy{
 		Confirm:       ifGiven(f.given("confirm-timeout"), nodemap.Duration(f.confirm)),
 		Reboot:        ifGiven(f.reboot != "", f.reboot),
+		TrialBoot:     ifGiven(f.trialBoot != "", f.trialBoot),
 		Settle:        ifGiven(f.given("settle-time"), nodemap.Duration(f.settle)),
 		SwitchTimeout: ifGiven(f.given("switch-timeout"), nodemap.Duration(f.switchTimeout)),
 		GoBack:        ifGiven(f.given("auto-rollback"), f.goBack),

@@ -67,6 +67,7 @@ changes to deploy.`,
 	flags.BoolVar(&f.copy.noSubstitute, "no-substitute", false, "don't count on the hosts' substituters, for apply --no-substitute")
 	flags.Var(&f.copy.delta, "delta", "estimate what patches save, for apply --delta; `WHEN` is auto (for large copies; the default), always or never")
 	rebootVar(flags, &f.reboot, "show which hosts apply --reboot would reboot, and why; `WHEN` is always, needed or never")
+	trialBootVar(flags, &f.trialBoot, "show what apply --trial-boot would do; `MODE` is auto, required or never")
 	f.addNoSecrets("don't compare the secrets on the hosts, for apply --no-secrets")
 	f.addGoBack("show which hosts apply --auto-rollback would roll back to their old system or secrets after a failure")
 	f.addLogin()

@@ -15,6 +15,11 @@ func rebootVar(flags *pflag.FlagSet, value *nodemap.Reboot, usage string) {
 	flags.VarPF(value, "reboot", "", usage).NoOptDefVal = string(nodemap.RebootAlways)
 }
 
+// trialBootVar adds --trial-boot. The value stays empty without the flag.
+func trialBootVar(flags *pflag.FlagSet, value *nodemap.TrialMode, usage string) {
+	flags.VarPF(value, "trial-boot", "", usage).NoOptDefVal = string(nodemap.TrialAuto)
+}
+
 // checkReboot refuses flags that contradict --reboot.
 func (f *mapFlags) checkReboot() error {
 	always := f.reboot == nodemap.RebootAlways

@@ -16,16 +16,17 @@ const (
 
 // Deploy says how to deploy a node. Only nil inherits the layer below: false and 0 are values.
 type Deploy struct {
-	Overwrite     *bool     `json:"overwrite,omitzero"`
-	GoBack        *bool     `json:"goBack,omitzero"`
-	Confirm       *Duration `json:"confirm,omitzero"`
-	Reboot        *Reboot   `json:"reboot,omitzero"`
-	Settle        *Duration `json:"settle,omitzero"`
-	SwitchTimeout *Duration `json:"switchTimeout,omitzero"`
-	BuildOnTarget *bool     `json:"buildOnTarget,omitzero"`
-	BuildHost     *string   `json:"buildHost,omitzero"`
-	Substitute    *bool     `json:"substitute,omitzero"`
-	Delta         *Delta    `json:"delta,omitzero"`
+	Overwrite     *bool      `json:"overwrite,omitzero"`
+	GoBack        *bool      `json:"goBack,omitzero"`
+	Confirm       *Duration  `json:"confirm,omitzero"`
+	Reboot        *Reboot    `json:"reboot,omitzero"`
+	TrialBoot     *TrialMode `json:"trialBoot,omitzero"`
+	Settle        *Duration  `json:"settle,omitzero"`
+	SwitchTimeout *Duration  `json:"switchTimeout,omitzero"`
+	BuildOnTarget *bool      `json:"buildOnTarget,omitzero"`
+	BuildHost     *string    `json:"buildHost,omitzero"`
+	Substitute    *bool      `json:"substitute,omitzero"`
+	Delta         *Delta     `json:"delta,omitzero"`
 
 	// Specialisation is "" for the base system. Without any value a host keeps the one that it runs.
 	Specialisation *string `json:"specialisation,omitzero"`

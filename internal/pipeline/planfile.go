@@ -46,7 +46,7 @@ func (p *Pipeline) ToFile(all []report.Planned) (planfile.Plan, error) {
 	plan := planfile.Plan{
 		ClientConfig: config, NoSecrets: p.NoSecrets,
 		Source:      planfile.Source{Ref: p.Ref, Dir: dir, Whole: len(p.leftOut) == 0, NixArgs: len(p.NixArgs) > 0, Impure: p.Impure, Combined: p.Combined},
-		Generations: nodemap.Deploy{Specialisation: p.Overrides.Specialisation, Keep: p.Overrides.Keep, KeepDays: p.Overrides.KeepDays, GoBack: p.Overrides.GoBack},
+		Generations: nodemap.Deploy{Specialisation: p.Overrides.Specialisation, Keep: p.Overrides.Keep, KeepDays: p.Overrides.KeepDays, GoBack: p.Overrides.GoBack, TrialBoot: p.Overrides.TrialBoot},
 	}
 	if p.Overrides.Reboot != nil {
 		plan.Reboot = *p.Overrides.Reboot
@@ -80,7 +80,9 @@ func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 	}
 	// Relative paths of keys, secrets and steps start where the plan was made.
 	p.Dir, p.Ref, p.Impure, p.Combined, p.SettingsOnly = plan.Source.Dir, plan.Source.Ref, plan.Source.Impure, plan.Source.Combined, true
-	p.NoSecrets, p.Overrides = p.NoSecrets || plan.NoSecrets, plan.Generations.Over(p.Overrides)
+	// Like --reboot, --trial-boot wins over the plan.
+	p.Overrides = nodemap.Deploy{TrialBoot: p.Overrides.TrialBoot}.Over(plan.Generations.Over(p.Overrides))
+	p.NoSecrets = p.NoSecrets || plan.NoSecrets
 	p.planned = map[string]report.Planned{}
 	var selected []nodemap.Selector
 	whole := plan.Source.Whole

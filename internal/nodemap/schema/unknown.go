@@ -27,7 +27,7 @@ var synonyms = map[string]string{
 	"hostpublickey": "ssh.hostKey", "publickey": "ssh.hostKey", "publichostkey": "ssh.hostKey", "hostkey": "ssh.hostKey",
 	"confirm": "deploy.confirmTimeout", "confirmtimeout": "deploy.confirmTimeout", "settle": "deploy.settleTime", "settletime": "deploy.settleTime",
 	"goback": "deploy.autoRollback", "autorollback": "deploy.autoRollback", "keepgenerations": "deploy.keepGenerations",
-	"buildhost": "deploy.buildHost", "reboot": "deploy.reboot",
+	"buildhost": "deploy.buildHost", "reboot": "deploy.reboot", "trialboot": "deploy.trialBoot",
 	"keep": "deploy.keepGenerations", "keepdays": "deploy.keepDays", "overwrite": "deploy.overwrite", "substitute": "deploy.substitute",
 	"specialisation": "deploy.specialisation", "delta": "deploy.delta",
 	"system": "toplevel", "configuration": "toplevel", "config": "toplevel",
