@@ -124,6 +124,7 @@ let
     module = other "module" isAttrs;
     content = other "content" (content: isString content || isList content || isAttrs content);
     profiles = lazyAttrsOf (coercedTo package (package: { inherit package; }) profile);
+    noElevation = other "noElevation" (value: value == false);
     port = other "port" (inRange "port");
     count = other "count" (inRange "count");
     share = other "share" (share: inRange "share" share || texts.share.check share);

@@ -37,6 +37,9 @@ func explainDeploy(n nodemap.Node) namedSettings {
 	if n.Deploy.TrialBoot != nil {
 		all["trialBoot"] = setting[any]{n.Deploy.TrialMode(), n.Origin("deploy.trialBoot")}
 	}
+	if extension := n.Deploy.Backup(); extension != "" {
+		all["backupExtension"] = setting[any]{extension, n.Origin("deploy.backupExtension")}
+	}
 	if limit := n.Deploy.SwitchLimit(); limit > 0 {
 		all["switchTimeout"] = setting[any]{limit.String(), n.Origin("deploy.switchTimeout")}
 	}

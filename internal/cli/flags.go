@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -40,10 +41,10 @@ var flagGroups = []struct {
 		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Activation", []string{"ask", "yes", "goal", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "trial-boot", "accept-degraded", "no-check", "no-steps", "no-secrets", "force", "overwrite", "replace", "force-unlock"}},
+	{"Activation", []string{"ask", "yes", "goal", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "trial-boot", "accept-degraded", "no-check", "no-steps", "no-secrets", "backup-extension", "force", "overwrite", "replace", "force-unlock"}},
 	{"Generations", []string{"specialisation", "no-specialisation", "keep-generations", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
-	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config"}},
+	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config", "wait-for-host"}},
 	{"Becoming root", []string{"sudo", "ask-password", "password-file", "password-fd"}},
 	{"Output", []string{"json", "diff", "markdown", "detailed-exitcode", "out", "verbose", "no-progress", "report", "no-report"}},
 	{"Time limits", []string{
@@ -127,6 +128,7 @@ func (f *mapFlags) addStorePath() {
 func (f *mapFlags) addLogin() {
 	f.BecomesRoot = true
 	f.passwords.add(f.set)
+	limitVar(f.set, &f.SSH.WaitForHost, "wait-for-host", 0, 0, "how long to wait for a host that is still starting to accept the first login (default: don't wait)")
 	f.set.BoolVar(&f.RequirePins, "require-pins", false, "don't contact nodes whose host key isn't pinned, or whose pin an ssh setting weakens")
 	f.set.BoolVar(&f.skipOffline, "skip-offline", false, "skip unreachable hosts, as if all nodes were optional; with =false, skip none")
 }
@@ -163,6 +165,25 @@ func (b buildHost) Set(text string) (err error) {
 		_, _, err = settings.ParseBuildHost(text)
 	}
 	return err
+}
+
+// backupExtension is the value of --backup-extension.
+type backupExtension struct{ *nodemap.Deploy }
+
+// fileExtension is the rule of that name in nix/schema.json.
+var fileExtension = regexp.MustCompile(`^[A-Za-z0-9_.:+~-]*$`)
+
+func (backupExtension) Type() string { return "string" }
+
+func (b backupExtension) String() string { return b.Backup() }
+
+func (b backupExtension) Set(text string) error {
+	// A leading dash is the next flag of a command line that has left out the extension.
+	if !fileExtension.MatchString(text) || strings.HasPrefix(text, "-") {
+		return errors.New("expected a file name extension, such as backup")
+	}
+	b.BackupExtension = &text
+	return nil
 }
 
 // copyFlags say how closures get to the hosts.
@@ -257,6 +278,7 @@ func (f *mapFlags) addSwitch() {
 	flags.BoolVar(&f.NoSteps, "no-steps", false, "skip the nodes' steps: all checks, requirements and actions before and after the activation")
 	verboseVar(flags, &f.verbose, "show each phase and the hosts' output")
 	flags.BoolVar(&f.InstallBootloader, "install-bootloader", false, "reinstall the boot loader, even on hosts that are up to date")
+	flags.VarP(backupExtension{&f.Overrides}, "backup-extension", "b", "let home-manager rename files that are in its way to FILE.`EXTENSION` (as in home-manager switch -b)")
 	f.generations.add(flags)
 
 	l := &f.Limits

@@ -32,6 +32,9 @@ type Deploy struct {
 	Specialisation *string `json:"specialisation,omitzero"`
 	Keep           *int    `json:"keep,omitzero"`
 	KeepDays       *int    `json:"keepDays,omitzero"`
+
+	// BackupExtension is what home-manager appends to the names of files that are in its way; "" lets it fail instead.
+	BackupExtension *string `json:"backupExtension,omitzero"`
 }
 
 // Over returns d with the values of below where it has none.
@@ -84,6 +87,9 @@ func (d Deploy) Builder() string {
 
 // Substitutes reports whether the host should fetch what its own substituters have.
 func (d Deploy) Substitutes() bool { return d.Substitute == nil || *d.Substitute }
+
+// Backup is the extension for the backups of home-manager; empty if it makes none.
+func (d Deploy) Backup() string { return *cmp.Or(d.BackupExtension, new("")) }
 
 func timeOr(d *Duration, builtIn time.Duration) time.Duration {
 	if d == nil {

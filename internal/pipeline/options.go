@@ -114,6 +114,8 @@ type SSHOptions struct {
 	Config                                                  string
 	HostKeyCheck                                            ssh.HostKeyCheck
 	ConnectTimeout, LoginTimeout, Keepalive, CommandTimeout time.Duration
+	// WaitForHost is how long to keep trying the first login to a host.
+	WaitForHost time.Duration
 }
 
 // Output is how a run reaches the operator.
