@@ -61,7 +61,7 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 		return fixed("always\tboot each new system", "needed\tonly if a switch is not enough", "never\teven if the map asks for it")
 	case f.Name == "trial-boot":
 		return fixed("auto\ton hosts that support it", "required\trefuse the other hosts", "never\teven if the map asks for it")
-	case f.Name == "build-host":
+	case f.Name == "build-host", f.Name == "build-hosts":
 		return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 			var all []string
 			for _, n := range c.nodes(cmd, args, "") { // its @ follows a user, and begins no tag
