@@ -1,0 +1,168 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+)
+
+// builder is a build host during a run.
+type builder struct {
+	BuildHost
+	session *session.Session
+	run     *Fleet
+	store   *closure.BuildHost
+	// batches counts the builds, each of which needs its own folder for gc roots.
+	batches int
+
+	reopening sync.Mutex
+}
+
+// Run implements [closure.Builds]. It waits while another copy replaces the connection.
+func (b *builder) Run(ctx context.Context, s remote.Script) error {
+	b.reopening.Lock()
+	way := b.session.Remote // the lock is only a gate: the runner stays the same
+	b.reopening.Unlock()
+	return way.Run(ctx, s)
+}
+
+// Reopen implements [closure.Builds]. All copies notice a lost connection, and only the first may replace it.
+func (b *builder) Reopen(ctx context.Context) error {
+	b.reopening.Lock()
+	defer b.reopening.Unlock()
+	_, err := b.session.Read(ctx, session.Identifying(false))
+	if remote.IsLost(err) && ctx.Err() == nil {
+		err = b.session.Reopen(ctx)
+	}
+	return err
+}
+
+// outcome is how the work on one node's system has ended.
+type outcome struct {
+	Node   nodemap.Node
+	System host.System
+	Err    error
+}
+
+// work builds the systems of some nodes, and returns an outcome for each. It can be called again with other nodes. An
+// error means that the machine has failed, and says nothing about the systems.
+func (b *builder) work(ctx context.Context, nodes []nodemap.Node, how closure.Build) ([]outcome, error) {
+	failed, err := b.build(ctx, nodes, how)
+	if err != nil {
+		return nil, err
+	}
+	done := make([]outcome, len(nodes))
+	for i, n := range nodes {
+		o := outcome{Node: n, Err: failed[n.Name]}
+		if o.Err == nil && !n.NoSystem {
+			o.System, o.Err = b.store.Inspect(ctx, n.Toplevel.String())
+		}
+		if remote.IsLost(o.Err) {
+			return nil, o.Err
+		}
+		if o.Err == nil {
+			b.store.Built(append(b.needs(n), n.Payload()...))
+		}
+		done[i] = o
+	}
+	return done, nil
+}
+
+// login enters the build host as every verb enters a node's host.
+func (b *builder) login(ctx context.Context) (notes []string, err error) {
+	_, notes, failure := b.session.Connect(ctx)
+	if failure == nil {
+		_, failure = b.session.Probe(ctx, session.Identifying(false))
+	}
+	if failure != nil {
+		return notes, failure
+	}
+	if slow := b.session.SlowLogin(); slow != "" {
+		notes = append(notes, slow)
+	}
+	way := b.Identity
+	for _, other := range b.Identity.Fallbacks {
+		if other.Settings.Host == b.session.Address() {
+			way = other
+		}
+	}
+	b.store.Address, b.store.Port, b.store.User = way.Effective.Get("hostname"), way.Effective.Get("port"), way.Effective.Get("user")
+	b.store.HostKeys = b.Identity.Settings.HostKeys
+	if b.Relay {
+		b.store.Relay = "--build-host-relay"
+	} else if _, unset := b.variable(ctx, "SSH_ORIGINAL_COMMAND"); !unset {
+		// ForceCommand wins over the command of a key (sshd(8)), so a host's key could do all that ours can.
+		b.store.Relay = "its sshd forces a command"
+	} else {
+		ends, _ := b.variable(ctx, "SSH_CONNECTION") // address and port of the client, then of the server
+		if w := strings.Fields(ends); len(w) == 4 {
+			b.store.Inner, _ = netip.ParseAddrPort(net.JoinHostPort(w[2], w[3])) // zero if it is none
+		}
+	}
+	err = b.store.Begin(ctx)
+	b.store.HostKeys = way.Vouched(b.store.HostKeys)
+	return notes, err
+}
+
+// variable reads a variable of the login's own environment, which scripts don't get. unset is only true if the
+// build host has said so.
+func (b *builder) variable(ctx context.Context, name string) (value string, unset bool) {
+	ctx, cancel := context.WithTimeout(ctx, session.ReconnectLimit)
+	defer cancel()
+	out := child.Tail{Limit: 8 << 10}
+	status, err := b.session.Remote.Exec(ctx, remote.Command{Doing: "reading " + name, Args: []string{"printenv", name}, Stdout: &out, Stderr: io.Discard})
+	return out.Text(), err == nil && status == 1
+}
+
+// needs are what a node's steps need on its host.
+func (b *builder) needs(n nodemap.Node) []nodemap.Need {
+	if b.run.NoSteps {
+		return nil
+	}
+	return n.HostNeeds()
+}
+
+// build sends the derivations and builds them all together. Its results are those of [flake.Builder.Build].
+func (b *builder) build(ctx context.Context, nodes []nodemap.Node, how closure.Build) (map[string]error, error) {
+	var inputs []nodemap.Need
+	nodes = slices.Clone(nodes)
+	for i, n := range nodes {
+		nodes[i].Needs = b.needs(n)
+		if inputs = append(inputs, nodes[i].Needs...); n.Derived() {
+			inputs = append(inputs, n.Payload()...)
+		}
+	}
+	line := func(text string) { b.say(report.Progress{Text: text}) }
+	meter := func(text string) { b.say(report.Progress{Text: b.Node.Name + ": " + text, Meter: true}) }
+	if _, err := b.run.Copier.Supply(ctx, b.store, b.session.CopyTarget(), inputs, closure.Job{Progress: line, Meter: meter}); err != nil {
+		return nil, fmt.Errorf("sending the derivations: %w", err)
+	}
+	lines := &report.Lines{Line: line}
+	defer lines.Flush()
+	b.batches++
+	roots := path.Join(b.store.Roots(), fmt.Sprint("batch-", b.batches)) // Nix creates the folder
+	return flake.Builder{
+		Runner: b.store, Elsewhere: true, Roots: roots, Limit: how.Limit, Logs: how.Logs, Stderr: lines, Meter: meter,
+	}.Build(ctx, nodes)
+}
+
+func (b *builder) say(p report.Progress) {
+	p.Time, p.Phase = time.Now(), report.Build
+	b.run.emit(report.Record{Progress: &p})
+}

@@ -1,0 +1,49 @@
+package nodemap
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
+// buildHostSeparator separates the names in [Deploy.BuildHost], as in Nix's setting `builders`. It is not a comma,
+// because a user name may contain one.
+const buildHostSeparator = ";"
+
+// SplitBuildHosts returns the names in a value of [Deploy.BuildHost].
+func SplitBuildHosts(value string) []string {
+	if value == "" {
+		return nil
+	}
+	return strings.Split(value, buildHostSeparator)
+}
+
+// JoinBuildHosts returns the value of [Deploy.BuildHost] for some names, without repeating any.
+func JoinBuildHosts(names []string) string {
+	var distinct []string
+	for _, name := range names {
+		if !slices.Contains(distinct, name) {
+			distinct = append(distinct, name)
+		}
+	}
+	return strings.Join(distinct, buildHostSeparator)
+}
+
+// UnmarshalJSON reads the settings, whose buildHost is a name or a list of names.
+func (d *Deploy) UnmarshalJSON(text []byte) error {
+	type plain Deploy
+	written := struct {
+		*plain
+		BuildHost json.RawMessage `json:"buildHost"`
+	}{plain: (*plain)(d)}
+	if err := json.Unmarshal(text, &written); err != nil || written.BuildHost == nil {
+		return err
+	}
+	if written.BuildHost[0] != '[' {
+		return json.Unmarshal(written.BuildHost, &d.BuildHost)
+	}
+	var names []string
+	err := json.Unmarshal(written.BuildHost, &names)
+	d.BuildHost = new(JoinBuildHosts(names))
+	return err
+}
