@@ -16,7 +16,7 @@ import (
 
 // decidedByPlan are the flags of apply that make no sense with --plan.
 var decidedByPlan = []string{"flake", "on", "all", "exclude", "store-path", "retry-failed", "combined", "print-build-logs", "build-timeout", "build-on-target",
-	"build-host", "specialisation", "no-specialisation", "keep-generations", "keep-days", "replace"}
+	"build-host", "build-hosts", "remote-eval", "specialisation", "no-specialisation", "keep-generations", "keep-days", "replace"}
 
 // refOrPlan is [refAndNodes], but accepts no reference beside --plan.
 func refOrPlan(cmd *cobra.Command, args []string) error {

@@ -40,6 +40,9 @@ func explainDeploy(n nodemap.Node) namedSettings {
 	if extension := n.Deploy.Backup(); extension != "" {
 		all["backupExtension"] = setting[any]{extension, n.Origin("deploy.backupExtension")}
 	}
+	if n.Deploy.RemoteEval != nil {
+		all["remoteEval"] = setting[any]{n.Deploy.EvaluatesRemotely(), n.Origin("deploy.remoteEval")}
+	}
 	if limit := n.Deploy.SwitchLimit(); limit > 0 {
 		all["switchTimeout"] = setting[any]{limit.String(), n.Origin("deploy.switchTimeout")}
 	}

@@ -33,7 +33,7 @@ var flagGroups = []struct {
 	{"Selection", []string{"flake", "on", "all", "exclude", "retry-failed", "skip-offline", "combined"}},
 	{"Command", []string{"root", "timeout"}},
 	{"Evaluation and build", []string{
-		"untrusted", "plan", "store-path", "no-eval", "no-build", "build-host", "build-on-target", "keep-result", "print-build-logs",
+		"untrusted", "plan", "store-path", "no-eval", "no-build", "build-host", "build-hosts", "build-on-target", "remote-eval", "keep-result", "print-build-logs",
 		"option", "nix-arg", "impure", "show-trace", "no-eval-cache", "eval-processes",
 		"override-input", "accept-flake-config", "refresh", "offline", "max-jobs", "cores", "builders",
 	}},
@@ -80,6 +80,7 @@ type mapFlags struct {
 	passwords                      passwordFlags
 	noReport, retry, ask, yes      bool
 	onTarget, overwrite, goBack    bool
+	remoteEval                     bool
 	copy                           copyFlags
 	generations                    generationFlags
 	reboot                         nodemap.Reboot
@@ -149,8 +150,15 @@ func (f *mapFlags) addNoSecrets(usage string) {
 // addBuild adds the flags of the verbs that build systems.
 func (f *mapFlags) addBuild() {
 	f.set.Var(buildHost{&f.Overrides}, "build-host", "build on `[USER@]HOST`, which may be a node's name, and copy the closures from there; '' turns off the map's build host")
+	f.set.Var(buildHosts{&f.Overrides}, "build-hosts", "share the builds among the `HOSTS` in this comma-separated list, by platform and capacity; if one fails, the others take over")
 	f.set.BoolVarP(&f.BuildLogs, "print-build-logs", "L", false, "show the build logs (as in nix)")
 	limitVar(f.set, &f.BuildTimeout, "build-timeout", flake.BuildLimit, positive, "time limit for building all systems")
+	f.addRemoteEval()
+}
+
+// addRemoteEval adds the flag of the verbs that evaluate systems for hosts.
+func (f *mapFlags) addRemoteEval() {
+	f.set.BoolVar(&f.remoteEval, "remote-eval", false, "evaluate each system on the machine that builds it; this copies the whole flake to that machine's store, where all its users can read it")
 }
 
 // buildHost is the value of --build-host.

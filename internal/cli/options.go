@@ -227,6 +227,7 @@ func (f *mapFlags) plain(p Process) pipeline.Options {
 		GoBack:        ifGiven(f.given("auto-rollback"), f.goBack),
 		Overwrite:     ifGiven(f.given("overwrite"), f.overwrite),
 		BuildOnTarget: ifGiven(f.given("build-on-target") || f.Goal == job.GoalBuild, f.onTarget),
+		RemoteEval:    ifGiven(f.given("remote-eval"), f.remoteEval),
 		Delta:         ifGiven(f.copy.delta != "", f.copy.delta),
 		Substitute:    ifGiven(f.given("no-substitute") || f.given("substitute-on-destination"), f.copy.substitute && !f.copy.noSubstitute),
 	}).Over(f.Overrides)

@@ -62,6 +62,7 @@ changes to deploy.`,
 	f.addStorePath()
 	f.addReplace()
 	f.addBuild()
+	flags.BoolVar(&f.onTarget, "build-on-target", false, "plan for apply --build-on-target")
 	flags.BoolVar(&f.NoBuild, "no-build", false, "build nothing; the plan shows only the path of a system that is not built")
 	flags.BoolVar(&f.dryActivate, "dry-activate", false, "instead of predicting what happens to units, run the dry activation on hosts that already have the new system (this briefly takes the host's switch lock)")
 	flags.BoolVar(&f.copy.noSubstitute, "no-substitute", false, "don't count on the hosts' substituters, for apply --no-substitute")
@@ -98,8 +99,7 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 	}
 	f.Goal, f.Limits, f.copy.substitute = job.GoalSwitch, job.DefaultLimits(), true
 	f.ChangesHosts = f.dryActivate || f.out != "" // apply --plan has no selection of its own
-	// A plan file needs systems that are built, also those that hosts would build themselves.
-	f.Overrides.BuildOnTarget = ifGiven(f.out != "", false)
+	f.ForPlanFile = f.out != ""
 	file, err := f.createFile(p)
 	if err != nil {
 		return err

@@ -58,6 +58,9 @@ otherwise. A failed unit or a kernel that waits for a reboot doesn't count as a 
 	verboseVar(cmd.Flags(), &f.verbose, "show each host's systems, generations and earlier deploys, and the diffs of files")
 	cmd.Flags().BoolVar(&f.SettingsOnly, "no-eval", false, "only show what the hosts run, without evaluating the flake's systems")
 	f.addNoSecrets("don't compare the secrets on the hosts, for example if you don't have the decryption key")
+	f.addRemoteEval()
+	cmd.Flags().BoolVar(&f.onTarget, "build-on-target", false, "with --remote-eval, evaluate each system on its own host")
+	cmd.Flags().Var(buildHost{&f.Overrides}, "build-host", "with --remote-eval, evaluate on `[USER@]HOST`")
 	f.addLogin()
 	f.generations.add(cmd.Flags())
 	return cmd

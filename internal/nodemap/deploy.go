@@ -25,6 +25,7 @@ type Deploy struct {
 	SwitchTimeout *Duration  `json:"switchTimeout,omitzero"`
 	BuildOnTarget *bool      `json:"buildOnTarget,omitzero"`
 	BuildHost     *string    `json:"buildHost,omitzero"`
+	RemoteEval    *bool      `json:"remoteEval,omitzero"`
 	Substitute    *bool      `json:"substitute,omitzero"`
 	Delta         *Delta     `json:"delta,omitzero"`
 
@@ -84,6 +85,9 @@ func (d Deploy) Builder() string {
 	}
 	return *d.BuildHost
 }
+
+// EvaluatesRemotely reports whether the machine that builds the system should also evaluate it.
+func (d Deploy) EvaluatesRemotely() bool { return d.RemoteEval != nil && *d.RemoteEval }
 
 // Substitutes reports whether the host should fetch what its own substituters have.
 func (d Deploy) Substitutes() bool { return d.Substitute == nil || *d.Substitute }

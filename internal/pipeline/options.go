@@ -85,6 +85,8 @@ type Options struct {
 
 	NoBuild, BuildLogs, BuildHostRelay bool
 	BuildTimeout                       time.Duration
+	// ForPlanFile says that a plan is saved, so all of its systems must be built.
+	ForPlanFile bool
 	// KeepResult is the directory for links to the built systems; empty for none.
 	KeepResult  string
 	Compression binarycache.Compression

@@ -65,7 +65,7 @@ func confine(n nodemap.Node, key string) nodemap.Node {
 		Profiles: n.Profiles, ProfilesOrder: n.ProfilesOrder, NoNixOS: n.NoNixOS, NoSystem: n.NoSystem, Named: n.Named,
 	}
 	for setting, origin := range n.Origins {
-		if setting != "deploy.buildHost" && (setting != "ssh.key" || !fromMap(n, setting)) {
+		if setting != "deploy.buildHost" && setting != "deploy.remoteEval" && (setting != "ssh.key" || !fromMap(n, setting)) {
 			c.Origins[setting] = origin
 		}
 	}
@@ -81,7 +81,8 @@ func confine(n nodemap.Node, key string) nodemap.Node {
 		c.Elevate = append(c.Elevate, nodemap.Stage{Program: stage.Program, User: stage.User})
 		leave("passwords", true)
 	}
-	c.Deploy.BuildHost = nil
+	c.Deploy.BuildHost, c.Deploy.RemoteEval = nil, nil
+	leave("deploy.remoteEval", n.Deploy.EvaluatesRemotely())
 	leave("deploy.buildHost", n.Deploy.Builder() != "")
 	// Later runs trust the host keys beside a key file, and the branch can bring both.
 	if n.SSH.Key != "" && fromMap(n, "ssh.key") {
