@@ -1,9 +1,11 @@
 // Package releases tests the two promises to users of earlier releases: what they wrote against one keeps working, and
-// what it stored still opens. Each folder in testdata is named after the commit of a release.
+// what it stored still opens. Each folder in testdata is named after the commit of a release, and commits.txt has their numbers.
 //
 // To add a release, at its commit:
 //
 //	RIG=required go test ./tests/releases -record COMMIT
+//
+// Then add it to commits.txt, and put the next number in VERSION, cli.Version and a new heading of the changelog.
 //
 // When a change turns out to have broken a setup that worked, add that setup to TestWhatWorkedBefore. This shows that it did work:
 //

@@ -59,7 +59,11 @@ func TestOwnChangelog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Notes(string(changelog), "Unreleased"); err != nil {
+	version, err := os.ReadFile("../../VERSION")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Notes(string(changelog), strings.TrimSpace(string(version))); err != nil {
 		t.Error(err)
 	}
 }
@@ -68,13 +72,14 @@ func TestStamped(t *testing.T) {
 	for described, want := range map[string]string{
 		"1a2b3c4":                 "0.2.0-dev.g1a2b3c4",
 		"1a2b3c4-dirty":           "0.2.0-dev.g1a2b3c4-dirty",
-		"v0.1.0-0-g1a2b3c4":       "0.1.0",
+		"v0.2.0-0-g1a2b3c4":       "0.2.0",
+		"v0.1.0-0-g1a2b3c4":       "", // an error
 		"v0.1.0-0-g1a2b3c4-dirty": "0.2.0-dev.g1a2b3c4-dirty",
 		"v0.1.0-12-g1a2b3c4":      "0.2.0-dev.g1a2b3c4",
-		"v0.1.0-rc.1-0-g1a2b3c4":  "0.1.0-rc.1",
+		"v0.2.0-rc.1-0-g1a2b3c4":  "0.2.0-rc.1",
 	} {
-		if got := stamped("0.2.0", described); got != want {
-			t.Errorf("%s: got %s, want %s", described, got, want)
+		if got, err := stamped("0.2.0", described); got != want || (err != nil) != (want == "") {
+			t.Errorf("%s: got %q and %v, want %q", described, got, err, want)
 		}
 	}
 }
@@ -189,7 +194,7 @@ func TestDist(t *testing.T) {
 	if said, err := exec.CommandContext(t.Context(), "tar", "-xzf", filepath.Join(out, name+".tar.gz"), "-C", out).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v\n%s", err, said)
 	}
-	for _, file := range []string{"LICENSE", "README.md", "CHANGELOG.md", "docs/migrating.md", "docs/reference/node-map.md", "share/man/man1/deploy-ssh.1", "share/man/man1/deploy-ssh-apply.1",
+	for _, file := range []string{"LICENSE", "README.md", "CHANGELOG.md", "docs/migrating.md", "docs/pictures/plan.svg", "docs/reference/node-map.md", "share/man/man1/deploy-ssh.1", "share/man/man1/deploy-ssh-apply.1",
 		"share/bash-completion/completions/deploy-ssh", "share/zsh/site-functions/_deploy-ssh", "share/fish/vendor_completions.d/deploy-ssh.fish"} {
 		if info, err := os.Stat(filepath.Join(out, name, file)); err != nil || info.Size() == 0 {
 			t.Errorf("%s: %v", file, err)

@@ -13,8 +13,8 @@ import (
 
 // Stamp returns the version of the sources in a folder, and their time.
 //
-// At the commit of a tag vX.Y.Z the version is X.Y.Z. Elsewhere it is that of the file VERSION
-// followed by the commit, such as 0.1.0-dev.g1a2b3c, and by -dirty if files differ from the
+// At the commit of a tag vX.Y.Z the version is X.Y.Z, and the file VERSION must agree. Elsewhere it is
+// that of the file followed by the commit, such as 0.4.0-dev.g1a2b3c, and by -dirty if files differ from the
 // commit. Without git it is that of the file alone. The time is SOURCE_DATE_EPOCH if that is
 // set, else that of the commit, else 1980, the earliest time in an archive.
 func Stamp(ctx context.Context, dir string) (version string, when time.Time, err error) {
@@ -28,7 +28,9 @@ func Stamp(ctx context.Context, dir string) (version string, when time.Time, err
 		if err != nil {
 			return "", time.Time{}, err
 		}
-		version = stamped(version, described)
+		if version, err = stamped(version, described); err != nil {
+			return "", time.Time{}, err
+		}
 		seconds, err := git(ctx, dir, "log", "-1", "--format=%ct")
 		if err != nil {
 			return "", time.Time{}, err
@@ -53,7 +55,7 @@ func Commit(ctx context.Context, dir string) string {
 
 // stamped combines the file's version with the output of git describe: TAG-N-gHASH, with N
 // commits since the tag, or HASH alone if there is no tag.
-func stamped(file, described string) string {
+func stamped(file, described string) (string, error) {
 	described, dirty := strings.CutSuffix(described, "-dirty")
 	tag, hash, found := cutLast(described, "-g")
 	if !found {
@@ -61,13 +63,18 @@ func stamped(file, described string) string {
 	}
 	tag, commits, _ := cutLast(tag, "-")
 	if found && commits == "0" && !dirty {
-		return strings.TrimPrefix(tag, "v")
+		version := strings.TrimPrefix(tag, "v")
+		// The Nix package sees no tags, so it would have another number than the archives.
+		if version != file && !strings.HasPrefix(version, file+"-") {
+			return "", fmt.Errorf("this commit has the tag %s, but the file VERSION has %s", tag, file)
+		}
+		return version, nil
 	}
 	version := file + "-dev.g" + hash
 	if dirty {
 		version += "-dirty"
 	}
-	return version
+	return version, nil
 }
 
 func cutLast(s, sep string) (before, after string, found bool) {
