@@ -9,7 +9,7 @@ RELEASE = $(GO) run ./tools/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick unit vet test test-slow test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors fmt lint fuzz
+.PHONY: build quick unit vet test test-slow test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors pictures manual fmt lint fuzz
 
 build: ## compiles the program into bin/
 	$(PLAIN) build -trimpath -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
@@ -33,7 +33,7 @@ SLOW = TestAftermath TestHomeManagerLinksAndSpecialisations TestWhatWorkedBefore
   TestFaultsOfSystemd TestFaultsOfTheSystem TestFaultsOfTwoDeploys TestFaultsOfUsers TestFaultsThatHide TestFits \
   TestProfilesBesideASystem TestProfilesOnAMac TestProfilesWithoutRoot TestHoldLastsAndEnds TestJobsOfTimers TestOneDeployAtATime TestServicesThatStumble TestSlowCrashLoop TestUsersAndTheirShells \
   TestHostRemembersAFailure TestHostTakenOver TestHostsCannotFillAReport TestKeysOfColmena TestKindsOfUnitsWithASecret TestLogins \
-  TestLongTextsOfAHost TestMachineIDs TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser \
+  TestLongTextsOfAHost TestMachineIDs TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser TestPictures \
   TestPlanOfAHostThatSaysTooMuch TestRebootWithALockedDisk TestRepetition TestReports TestServicesThatNeedARestartedOne TestSteps \
   TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths TestWaysOut
 empty :=
@@ -122,6 +122,12 @@ docs: ## writes the man pages, the reference and the tables of the guides from t
 
 errors: ## writes docs/errors.md from failures on a real host
 	RIG=required $(GO) test ./tests/scenario -run TestErrorsDocument -update-errors
+
+pictures: ## draws the README's pictures from a plan and a failed deploy on real hosts
+	RIG=required $(GO) test -count=1 ./tests/scenario -run TestPictures -update-pictures
+
+manual: ## builds the manual as a searchable site in dist/manual, and checks its links
+	CGO_ENABLED=0 tools/manual/with-mdbook.sh $(GO) run -trimpath ./tools/manual/cmd/manual dist/manual
 
 fmt:
 	gofmt -w .

@@ -45,7 +45,7 @@
       };
 
       packages = each (linux ++ darwin) (pkgs: rec {
-        inherit (programs pkgs) deploy-ssh;
+        inherit (programs pkgs) deploy-ssh manual;
         default = deploy-ssh;
       });
 
@@ -60,7 +60,7 @@
       checks = each linux (
         pkgs:
         {
-          inherit (programs pkgs) deploy-ssh;
+          inherit (programs pkgs) deploy-ssh manual;
           go = (programs pkgs).check;
           modules = import ./tests/vm/modules-check.nix { inherit pkgs; };
         }
@@ -72,6 +72,7 @@
           inputsFrom = [ (programs pkgs).deploy-ssh ];
           packages = [
             pkgs.gopls
+            pkgs.mdbook
             pkgs.nix
             pkgs.openssh
           ];

@@ -6,6 +6,8 @@
   installShellFiles,
   buildGoModule,
   buildGo126Module ? buildGoModule,
+  # For the manual.
+  mdbook,
   # For the check.
   dash,
   getent,
@@ -85,6 +87,19 @@ in
       license = lib.licenses.mit;
       mainProgram = "deploy-ssh";
     };
+  };
+
+  # The manual as a searchable site; its first page is index.html. A broken link fails the build.
+  manual = go {
+    pname = "deploy-ssh-manual";
+    nativeBuildInputs = [ mdbook ];
+    buildPhase = ''
+      runHook preBuild
+      go run ./tools/manual/cmd/manual site
+      runHook postBuild
+    '';
+    doCheck = false;
+    installPhase = "cp -R site $out";
   };
 
   # Plays the end-to-end scenarios on the deployer of a NixOS test.

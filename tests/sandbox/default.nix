@@ -89,6 +89,7 @@ let
       lib = import ../vm/stand-in/lib.nix;
       stdenv = throw "the check doesn't use stdenv";
       installShellFiles = throw "the check doesn't use installShellFiles";
+      mdbook = throw "the check doesn't use mdbook";
     };
 
   # The environment and the phases of pkgs/build-support/go/module.nix and stdenv in nixpkgs.

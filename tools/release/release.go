@@ -14,7 +14,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -24,6 +23,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/tools/docs"
+	"github.com/deploy-ssh/deploy-ssh/tools/manual"
 )
 
 // Target is a platform, named as Go does.
@@ -104,21 +104,17 @@ func (d Dist) Make(ctx context.Context) (string, error) {
 
 // shared returns the files that every archive has.
 func (d Dist) shared(ctx context.Context) ([]File, error) {
-	var files []File
-	names := []string{"LICENSE", "README.md", "CHANGELOG.md"}
-	for _, pattern := range []string{"docs/*.md", "docs/reference/*.md"} {
-		pages, err := fs.Glob(os.DirFS(d.Source), pattern)
-		if err != nil {
-			return nil, err
-		}
-		names = append(names, pages...)
+	licence, err := os.ReadFile(filepath.Join(d.Source, "LICENSE"))
+	if err != nil {
+		return nil, err
 	}
-	for _, name := range names {
-		data, err := os.ReadFile(filepath.Join(d.Source, name))
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, File{Name: name, Mode: 0o644, Data: []byte(withoutDeadLinks(name, string(data), names))})
+	files := []File{{Name: "LICENSE", Mode: 0o644, Data: licence}}
+	pages, err := manual.Files(os.DirFS(d.Source))
+	if err != nil {
+		return nil, err
+	}
+	for name, text := range pages {
+		files = append(files, File{Name: name, Mode: 0o644, Data: []byte(text)})
 	}
 	generated, err := docs.Generate(os.DirFS(d.Source))
 	if err != nil {

@@ -167,6 +167,7 @@ let
     "gopls"
     "groff"
     "installShellFiles"
+    "mdbook"
     "mksh"
     "nix"
     "nixfmt-tree"
