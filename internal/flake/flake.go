@@ -65,6 +65,8 @@ type Request struct {
 
 	// configurations are the flake's, once a node without a system has made the session ask for them.
 	configurations *configurationNames
+	// impliedNodes are the nodes of a map that has only defaults.
+	impliedNodes []string
 	// byConfiguration says that Ref names the flake's nixosConfigurations, to supply the systems of such nodes.
 	byConfiguration bool
 }

@@ -18,8 +18,9 @@ import (
 type Map struct {
 	// Ref is the flake reference that it was read from, or the environment variable.
 	Ref string
-	// Implied says that the flake has no map, so that its [Configurations] are the nodes.
-	Implied bool
+	// Implied says that the flake lists no nodes, so that its [Configurations] are the nodes. With OnlyDefaults it has a
+	// map of settings for all of them, and otherwise no map at all.
+	Implied, OnlyDefaults bool
 	// Unvetted says that the map was found by its name alone and is nothing but a set of configurations. Flakes keep
 	// such sets for other purposes, so it may include guests and installers.
 	Unvetted bool
@@ -120,6 +121,8 @@ type Node struct {
 	Selected bool `json:"selected,omitzero"`
 	// Named says that the operator has selected it by its name.
 	Named bool `json:"-"`
+	// OnlyByName says that nothing but its name makes it the node of this machine, although its map may mean another machine.
+	OnlyByName bool `json:"-"`
 	// Withheld says that it was left out only because it is Manual.
 	Withheld bool `json:"-"`
 	// MaySkip says that this run skips the node if its host is offline.
@@ -236,6 +239,8 @@ func (m Map) Notes() []string {
 		return nil
 	case m.Combined:
 		return []string{m.combination(nodes[0].Name)}
+	case m.OnlyDefaults:
+		return []string{m.Ref + " has only defaults; applying them to " + Configurations + ", with each name as its address"}
 	case m.Implied:
 		return []string{"the flake has no node map; using " + m.Ref + ", with each name as its address"}
 	}

@@ -62,7 +62,7 @@ func confine(n nodemap.Node, key string) nodemap.Node {
 		Selected: n.Selected, Withheld: n.Withheld, MaySkip: n.MaySkip, Taken: n.Taken, Awaits: n.Awaits, Origins: map[string]string{},
 		Toplevel: n.Toplevel, DrvPath: n.DrvPath, System: n.System, EvalError: n.EvalError, Combined: n.Combined, Unhonoured: n.Unhonoured,
 		// Like the system, a profile runs only in a verb that refuses an untrusted map.
-		Profiles: n.Profiles, ProfilesOrder: n.ProfilesOrder, NoNixOS: n.NoNixOS, NoSystem: n.NoSystem, Named: n.Named,
+		Profiles: n.Profiles, ProfilesOrder: n.ProfilesOrder, NoNixOS: n.NoNixOS, NoSystem: n.NoSystem, Named: n.Named, OnlyByName: n.OnlyByName,
 	}
 	for setting, origin := range n.Origins {
 		if setting != "deploy.buildHost" && setting != "deploy.remoteEval" && (setting != "ssh.key" || !fromMap(n, setting)) {
