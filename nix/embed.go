@@ -26,7 +26,7 @@ var Profiles string
 //go:embed schema.json
 var Schema []byte
 
-// Readers is a Nix function that stands in front of Contract, and reads other tools' maps with the other three.
+// Readers is a Nix function that stands in front of Contract, and reads other tools' maps with the others.
 var (
 	//go:embed readers/default.nix
 	Readers string
@@ -36,4 +36,6 @@ var (
 	Colmena string
 	//go:embed readers/hive.nix
 	Hive string
+	//go:embed readers/clan.nix
+	Clan string
 )

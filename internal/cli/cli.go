@@ -99,6 +99,7 @@ func Run(ctx context.Context, p Process) int {
 
 // joinOptions makes one argument of Nix's --option NAME VALUE and --override-input INPUT FLAKE, which people are used to.
 func joinOptions(args []string) []string {
+	args = joinGroups(args)
 	out := []string{} // for nil, cobra would read os.Args
 	for i := 0; i < len(args); i++ {
 		if args[i] == "--" {
@@ -176,6 +177,7 @@ flake that you don't trust, add --untrusted.`,
 	addGroup(root, "Inspect the configuration:", newList(p), newCheck(p), newExplain(p), newHostKeys(p))
 	root.AddCommand(newSchema(p), newVersion(p), newCompletion(p.direct()))
 	addAliases(root)
+	addDeployRSFlags(root)
 	checkWords(root, joinOptions(p.Args))
 	addCompletions(root, p)
 	return root

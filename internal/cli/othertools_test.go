@@ -52,6 +52,16 @@ func TestOtherTools(t *testing.T) {
 	configured := flake(`deploy.nodes = builtins.mapAttrs (name: _: {
 		hostname = name; sshUser = "root"; sshOpts = [ "-F" "${name}.conf" ]; profiles.system.path = nixos name; }) { a = 0; b = 0; };`)
 	write(filepath.Join(configured, "a.conf"), "")
+	logins := flake(`deploy.nodes = builtins.mapAttrs (hostname: profiles: { inherit hostname profiles; }) {
+		unnamed = { system = { sshUser = "root"; sshOpts = [ "-i" "/keys/root" ]; path = nixos "a"; }; home.path = home; };
+		sudo = { system = { sshUser = "ann"; user = "root"; path = nixos "a"; }; home = { sshUser = "bob"; path = home; }; };
+		later = { a = { sshUser = "ann"; path = home; }; b = { sshUser = "root"; path = wrap (package "tools") ":"; }; };
+		rootless = { a = { sshUser = "ann"; path = home; }; b = { sshUser = "bob"; path = home; }; };
+		ports = { system = { sshUser = "root"; path = nixos "a"; }; home = { sshUser = "bob"; sshOpts = [ "-p" "2" ]; path = home; }; }; };`)
+	groups := flake(`deploy = { sshUser = "root"; groups = "fleet";
+		nodes.a = { hostname = "a"; groups = [ "eu" "env:prod" ];
+			profiles.system = { groups = [ "servers" ]; path = nixos "a"; }; profiles.home = { groups = [ "homes" ]; user = "ann"; path = home; }; };
+		nodes.b = { hostname = "b"; groups = null; profiles.system = { groups = [ "servers" ]; path = nixos "b"; }; }; };`)
 	below := filepath.Join(flake(""), "nixpkgs")
 	write(filepath.Join(below, "hive.nix"), "(import ../shapes.nix).raw")
 
@@ -60,7 +70,7 @@ func TestOtherTools(t *testing.T) {
 		code      int
 		want      []string // regular expressions
 	}{
-		{rs, "", 0, []string{`using .#deploy`, `: home, web: magicRollback`, `web +ann@10.0.0.2:2222 +profiles system, home +optional`, `db +root@db.example:2200\n`, `home +root@laptop:2200 +profiles tools, home-manager +refused`, `tunnel .* refused`}},
+		{rs, "", 0, []string{`using .#deploy`, `: home, web: magicRollback`, `web +ann@10.0.0.2:2222 +profiles system, home +optional`, `db +root@db.example:2200\n`, `home +root@laptop:2200 +profiles tools, home-manager\n`, `tunnel .* refused`}},
 		{rs, "--accept-flake-config", 0, []string{"has 5 nodes", "deploy-ssh plan --accept-flake-config "}},
 		{rs, ".#deploy --offline -j 2", 0, []string{"has 5 nodes", `deploy-ssh plan '?.#deploy'? --max-jobs 2 --offline `}},
 		{rs, "--offline --all", 2, []string{"the command is missing"}},
@@ -71,7 +81,26 @@ func TestOtherTools(t *testing.T) {
 		{rs, "explain .#deploy.nodes db", 0, []string{`db.example port 2200 as root`, `confirmTimeout +0s +deploy.nodes.db.magicRollback`, `elevate +- `}},
 		{rs, "check web db", 0, []string{"2 nodes checked, no problems"}},
 		{rs, "check", 2, []string{`node custom: .* activation of its own.*NAME.config.system.build.toplevel`, `node tunnel: .* no option for -L`}},
-		{rs, "apply --on tunnel,home,custom --no-report", 1, []string{`tunnel +refused`, `home +refused`, `custom +refused`, `home-manager.sshUser differs`}},
+		{rs, "apply --on tunnel,custom --no-report", 1, []string{`tunnel +refused`, `custom +refused`}},
+		{rs, "explain home", 0, []string{`as root`, `is +home-manager\n +as +ann\n`, `elevate +- `}},
+		{logins, "explain unnamed", 0, []string{`as root`, `is +home-manager\n +as +me\n`, `IdentityFile=/keys/root`}},
+		{logins, "explain sudo", 0, []string{`as ann`, `elevate +sudo`, `is +home-manager\n +as +bob\n`}},
+		{logins, "explain later", 0, []string{`as root`, `is +home-manager\n +as +ann\n`}},
+		{logins, "check unnamed sudo later", 0, []string{`no problems`}},
+		{logins, "check", 2, []string{`node rootless: .*b.sshUser differs.*none of their logins becomes root`, `node ports: .*home.sshOpts differs`}},
+
+		{groups, "list", 0, []string{`a +root@a +.*@fleet +@eu +@homes +@servers`, `the tags ."env:prod"`}},
+		{groups, "list --groups eu", 0, []string{`(?m)^ *a `}},
+		{groups, "check --groups homes servers", 0, []string{`2 nodes checked`}},
+		{groups, "check --groups fleet --exclude @eu", 0, []string{`b +root@b`, `1 node checked`}},
+		{groups, "check @homes&@servers", 2, []string{`selects no node`}},
+		{groups, "check --groups typo", 2, []string{`"@typo" selects no node`}},
+		{groups, "apply b --groups eu", 2, []string{`--groups can't be used with another selection`}},
+		{groups, "apply --groups eu --on b", 2, []string{`--groups can't be used with another selection`}},
+		{groups, "apply .#b --groups eu", 2, []string{`attribute`}},
+		{groups, "apply --test --boot", 2, []string{`the goal is already test`}},
+		{groups, "apply --test --install-bootloader", 2, []string{`can't be used with --goal test`}},
+		{groups, "switch --all --test", 2, []string{`conflicts with --goal test`}},
 		{rs, "explain web.home", 0, []string{`is +home-manager\n +as +bob\n +run +"[$]PROFILE/deploy-rs-activate"`, `elevate +doas`}},
 		{rs, "explain home.home-manager", 0, []string{`is +home-manager\n +as +ann\n  \S`, `laptop port 2200 as ann`, `elevate +- `}},
 		{rs, "explain home --exclude home.home-manager", 0, []string{`is +custom\n +as +ann\n +link +/opt/tools\n +run `, `as root`}},
@@ -93,6 +122,8 @@ func TestOtherTools(t *testing.T) {
 		{keys(`a = { text = "a"; keyFile = "/a"; };`), "check", 2, []string{`keys."a": it has more than one of`}},
 		{keys(`a = { text = "a"; path = "/my keys/a"; };`), "check", 2, []string{`keys."a": the path "/my keys/a" must`}},
 		{keys(`a.text = "a"; b = { text = "b"; path = "/run/keys//a"; };`), "check", 2, []string{`keys."b": the key a has the same path`}},
+		{keys(`".env".text = "a";`), "explain vault", 0, []string{`dot.env`, `at +/run/keys/.env`}},
+		{keys(`".env".text = "a"; "dot.env".text = "b";`), "check", 2, []string{`another key is already the secret dot.env`}},
 		{keys(`own.text = "a";`), "check", 2, []string{`keys."own": passthru.deploy-ssh.secrets already has a secret with this name`}},
 		{keys(`a = { text = "a"; permissions = "u=r"; };`), "secrets --all", 1, []string{`vault +refused`, `"u=r"`}},
 		{keys(`a = { text = "a"; permissions = "u=r"; };`), "plan --no-build", 1, []string{`vault +refused`, `"u=r"`}},
@@ -126,6 +157,9 @@ func TestOtherTools(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		env := append([]string{"DEPLOY_SSH_CONFIG=" + config, "NIX_SSHOPTS=-C -p 2345"}, store.Runner.Env...)
+		if tt.dir == logins {
+			env = append(env, "DEPLOY_SSH_USER=me")
+		}
 		code := Run(t.Context(), Process{Args: strings.Fields(tt.args), Env: env, Dir: tt.dir, Stdout: &out, Stderr: &out})
 		if strings.Contains(out.String(), "the text of a key") {
 			t.Errorf("deploy-ssh %s shows a key:\n%s", tt.args, &out)

@@ -81,6 +81,7 @@ func decode(r Request, answer []byte) (document, error) {
 			problems = append(problems, r.configurations.explain(p).of(ref))
 		}
 	}
+	doc.Theirs.AddProfileTags(doc.Nodes)
 	return doc.chosen(r, problems)
 }
 

@@ -30,6 +30,8 @@ type Evaluator struct {
 	Processes int
 	// OwnHeap says that the operator has set [HeapVariable].
 	OwnHeap bool
+	// MapBuilders lets the evaluation use the remote builders that a hive names. It is off for an untrusted flake.
+	MapBuilders bool
 }
 
 // ForNix is a reference as Nix gets it.
@@ -103,6 +105,8 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	s.Map.Steps, s.Map.Nodes, s.Map.Combined = doc.Defaults.Steps, doc.Nodes, r.Combined
 	s.defaulted = doc.withoutSystem()
 	s.Map.Recipients, s.Map.Deploy, s.Map.Rollout = doc.Recipients, doc.Defaults.Deploy, doc.Rollout
+	s.useMachinesFile(doc.Theirs.Shared.MachinesFile)
+	s.compareWithClan(ctx)
 	err = doc.Theirs.Translate(&s.Map, r.Operator)
 	if err == nil && s.answers != nil && slices.Contains(r.Args, "--accept-flake-config") {
 		s.Config, err = s.answers.FlakeConfig(ctx)

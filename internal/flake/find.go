@@ -97,7 +97,7 @@ func (s *Session) remark(format string, args ...any) {
 }
 
 // readOutput reads the map in an attribute of a flake. Nix prefers a package of that name, and flakes often have the
-// packages `deploy` and `colmena`. Since Nix 2.19 a dot in front means the output itself.
+// packages `deploy`, `colmena` and `clan`. Since Nix 2.19 a dot in front means the output itself.
 func (s *Session) readOutput(ctx context.Context, flake, attribute string) (document, error) {
 	if attribute == "" { // the reference is an attribute of a file or an expression
 		return s.readMap(ctx)
@@ -107,7 +107,7 @@ func (s *Session) readOutput(ctx context.Context, flake, attribute string) (docu
 		return s.readMap(ctx)
 	}
 	doc, err := read(attribute)
-	if doc.Theirs.Unrelated == "package" && (attribute == "deploy" || attribute == rawHive) {
+	if doc.Theirs.Unrelated == "package" && (attribute == "deploy" || attribute == rawHive || attribute == clanOutput) {
 		if exact, other := read("." + attribute); !lacks(other, "") {
 			return exact, other
 		}

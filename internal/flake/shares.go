@@ -46,6 +46,7 @@ func unread(answer []byte) (names []string) {
 
 // withUnread asks for those settings, and returns the answer that one run of Nix would have given.
 func (s *Session) withUnread(ctx context.Context, whole child.Result) (child.Result, error) {
+	s.useMachinesFile(gjson.GetBytes(whole.Stdout, "theirs.shared.machinesFile").Str)
 	for names := unread(whole.Stdout); len(names) > 0; names = unread(whole.Stdout) {
 		shares, err := inShares(ctx, s.Processes, names, func(ctx context.Context, names []string) (child.Result, error) {
 			return s.eval(ctx, child.Command{}, "--json", "--apply", s.request.shareExpression(names))
@@ -67,6 +68,14 @@ func (s *Session) withUnread(ctx context.Context, whole child.Result) (child.Res
 		}
 	}
 	return whole, nil
+}
+
+// useMachinesFile gives the builders of a hive to all later evaluations, which need them to import from derivations.
+func (s *Session) useMachinesFile(file string) {
+	option := [2]string{"builders", "@" + file}
+	if file != "" && s.MapBuilders && !slices.Contains(s.request.Options, option) {
+		s.request.Options = slices.Concat([][2]string{option}, s.request.Options) // the operator's own come later, and so win
+	}
 }
 
 // partial is an answer about another tool's map, as far as it depends on the nodes that were read.

@@ -75,11 +75,21 @@ func Select(nodes []Node, include, exclude []Selector) (unmatched []string) {
 
 // chosen is what some selectors select of a node.
 type chosen struct {
-	whole, named bool
-	profiles     []string
+	named    bool
+	profiles []string
 }
 
-func (c chosen) has(profile string) bool { return c.whole || slices.Contains(c.profiles, profile) }
+func (c chosen) has(profile string) bool { return slices.Contains(c.profiles, profile) }
+
+// partsOf returns the parts that the selector selects of a node that matches each of its terms.
+func (s Selector) partsOf(n Node) []string {
+	return slices.DeleteFunc(slices.Clone(n.Parts()), func(part string) bool {
+		if s.Profile != "" && part != s.Profile {
+			return true
+		}
+		return n.Theirs != nil && len(n.Theirs.ProfileTags) > 0 && !s.Matches(n.Name, n.tagsOf(part))
+	})
+}
 
 // parts is [Matching] for selectors that may end in the name of a profile.
 func parts(nodes []Node, selectors []Selector, each bool) (all []chosen, unmatched []string) {
@@ -98,7 +108,8 @@ func parts(nodes []Node, selectors []Selector, each bool) (all []chosen, unmatch
 		unmatched = append(unmatched, missed...)
 		for _, i := range matched {
 			c := &all[i]
-			c.whole, c.named, c.profiles = c.whole || s.Profile == "", c.named || s.IsName(), append(c.profiles, s.Profile)
+			c.named = c.named || s.IsName()
+			c.profiles = append(c.profiles, s.partsOf(nodes[i])...)
 		}
 	}
 	return all, unmatched
@@ -190,7 +201,7 @@ func indices(nodes []Node) map[string]int {
 
 // matching is [Matching] for one selector.
 func (s Selector) matching(nodes []Node, byName map[string]int, each bool) (matched []int, unmatched []string) {
-	has := func(i int) bool { return s.Profile == "" || slices.Contains(nodes[i].Parts(), s.Profile) }
+	has := func(i int) bool { return len(s.partsOf(nodes[i])) > 0 }
 	if s.IsName() {
 		if i, found := byName[s.Terms[0].Value]; found && has(i) {
 			return []int{i}, nil

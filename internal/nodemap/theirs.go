@@ -1,5 +1,7 @@
 package nodemap
 
+import "slices"
+
 // UserOfSSH as a node's user leaves the choice to the ssh configuration. In complete settings that user is empty.
 const UserOfSSH = "@ssh-config"
 
@@ -13,6 +15,12 @@ type Theirs struct {
 	Deploy  Deploy
 	// Secrets are colmena's keys.
 	Secrets map[string]Secret
+	// ProfileTags are those of the node's tags that select only some of its profiles, each with the names of these.
+	ProfileTags map[string][]string
+	// Owners are the users of the profiles that name none, but would have a login of their own in the other tool.
+	Owners map[string]string
+	// BuildHostOptions are the ssh options of the build host in Deploy.
+	BuildHostOptions []string
 	// LocalOnly says that the node has no address: only its own host can deploy it.
 	LocalOnly bool
 	// Origins name each value in the other tool's words, by our name for it, as [Node.Origins] do.
@@ -35,12 +43,13 @@ type Unhonoured struct {
 // WayOut is what makes a setting of another tool irrelevant. The zero value is nothing.
 type WayOut int
 
-// A node's own host, user, elevation or options; --no-secrets; an --ssh-config with the file that the setting names.
+// A node's own host, user, elevation, options or place to build; --no-secrets; an --ssh-config with the file that the setting names.
 const (
 	OwnHost WayOut = iota + 1
 	OwnUser
 	OwnElevate
 	OwnOptions
+	OwnBuildHost
 	NoSecrets
 	SameConfig
 )
@@ -56,4 +65,26 @@ func (n Node) Refusal(deploys bool) string {
 		return n.onlyForNixOS()
 	}
 	return ""
+}
+
+// tagsOf returns the tags that select one of the node's parts.
+func (n Node) tagsOf(part string) []string {
+	if n.Theirs == nil {
+		return n.Tags
+	}
+	return slices.DeleteFunc(slices.Clone(n.Tags), func(tag string) bool {
+		members, limited := n.Theirs.ProfileTags[tag]
+		return limited && !slices.Contains(members, part)
+	})
+}
+
+// TheirBuildHost reports whether another tool's map has given a node this build host, and returns its ssh options. Such
+// a name is always an address, even if a node has the same name.
+func (m Map) TheirBuildHost(name string) (options []string, found bool) {
+	for _, n := range m.Nodes {
+		if n.Theirs != nil && name != "" && n.Theirs.Deploy.Builder() == name {
+			return n.Theirs.BuildHostOptions, true
+		}
+	}
+	return nil, false
 }

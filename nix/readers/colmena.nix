@@ -61,6 +61,9 @@ let
   };
   isName = text: match "[A-Za-z0-9][A-Za-z0-9_.-]{0,62}" text != null;
 
+  # The name of a key's secret. Names with a leading dot are reserved for deploy-ssh's own files on a host.
+  secretName = name: if match "[.].*" name != null then "dot${name}" else name;
+
   # A key without its text, which must reach no cache, log or plan.
   readKey =
     ours: name: given:
@@ -73,7 +76,8 @@ let
       path = toString key.path;
       keyFile = toString key.keyFile;
       ambiguous = length sources == 2 || sources != [ ] && key.text != null;
-      taken = any (set: set.secrets.${name} or null != null) ours;
+      secret = secretName name;
+      taken = any (set: set.secrets.${secretName name} or null != null) ours;
     };
 in
 {
@@ -94,9 +98,10 @@ in
       commands = concatMap (
         name:
         let
+          inherit (keys.${name}) secret taken;
           command = keys.${name}.keyCommand;
         in
-        if command != null && any hasContext command && isName name && !keys.${name}.taken then [ { inherit name; value = { inherit command; }; } ] else [ ]
+        if command != null && any hasContext command && isName secret && !taken then [ { name = secret; value = { inherit command; }; } ] else [ ]
       ) (attrNames keys);
     in
     {

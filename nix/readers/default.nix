@@ -14,6 +14,7 @@
   # The functions of the other files in this folder.
   deployRs,
   colmena,
+  clan,
   hive,
 }:
 # Whether the reference says that the value is a hive of colmena. One with nothing but nodes has no telling shape.
@@ -48,6 +49,8 @@ let
   reader =
     if isDerivation value then
       null
+    else if value ? clanInternals && value ? inventory then
+      clan value
     else if value ? __schema then
       colmena value
     else if isHive && !couldBeOurs || value ? meta.nixpkgs || value ? network.nixpkgs then
@@ -125,7 +128,8 @@ in
   inherit share;
 
   # The contract. Of another tool's nodes it reads those whose names match one of the patterns; null matches all.
-  # Where that is slow, it leaves them to several processes, which each ask for a `share`.
+  # Where that is slow, it leaves them to several processes, which each ask for a `share`. It also does so for a hive with
+  # builders of its own, which the program must know before a node can import from a derivation.
   answer =
     patterns:
     let
@@ -133,7 +137,7 @@ in
     in
     if reader == null then
       own.answer // (if own.answer.problems != [ ] && unrelated then { theirs.unrelated = if isDerivation value then "package" else "data"; } else { })
-    else if reader.slow or false && length named > 1 then
+    else if reader.slow or false && (length named > 1 || reader.shared.machinesFile or null != null) then
       reading [ ] named
     else
       share named;

@@ -1,7 +1,7 @@
 # Reads the output `deploy` of a flake for deploy-rs; see default.nix. The names are those of src/data.rs and flake.nix there.
 deploy:
 let
-  inherit (builtins) all any attrNames elem filter foldl' head intersectAttrs isList isString length mapAttrs match removeAttrs split tail toJSON;
+  inherit (builtins) all any attrNames attrValues concatLists elem filter foldl' head intersectAttrs isList isString length mapAttrs match removeAttrs split tail toJSON;
 
   generic = {
     sshUser = null;
@@ -17,6 +17,14 @@ let
     activationTimeout = null;
   };
   layer = place: set: intersectAttrs generic set // { inherit place; };
+
+  unique = foldl' (all: item: if elem item all then all else all ++ [ item ]) [ ];
+  groupsOf =
+    set:
+    let
+      groups = set.groups or null;
+    in
+    if groups == null then [ ] else if isString groups then [ groups ] else groups;
 
   systemProfile = "/nix/var/nix/profiles/system";
   pathOf = name: profile: if (profile.profilePath or null) != null then profile.profilePath else "/nix/var/nix/profiles/${name}";
@@ -225,10 +233,18 @@ in
         in
         head (filter (user: user != null) (values "user" ++ values "sshUser") ++ [ null ]);
       # What profilesOrder doesn't name comes last, also the system.
-      order = foldl' (all: profile: if elem profile all then all else all ++ [ profile ]) [ ] (node.profilesOrder or [ ] ++ systems);
+      order = unique (node.profilesOrder or [ ] ++ systems);
       ours = filter (set: set != { }) [ (deploy.deploy-ssh or { }) (node.deploy-ssh or { }) ];
       # deploy-rs passes over such a node.
       isEmpty = profiles == { } && !any (set: set ? toplevel || set ? profiles) ours;
+
+      # A profile is in its own groups, and in those of its node and of the map.
+      nodeGroups = groupsOf deploy ++ groupsOf node;
+      profileGroups = mapAttrs (_: groupsOf) profiles;
+      groups = unique (nodeGroups ++ concatLists (attrValues profileGroups));
+      isTag = is "[A-Za-z0-9][A-Za-z0-9_.-]{0,62}";
+      nodeTags = nodeGroups ++ concatLists (filter isList (map (set: set.tags or null) ours));
+      membersOf = group: map ourName (filter (profile: elem group profileGroups.${profile}) (attrNames profiles));
     in
     (
       if isEmpty then
@@ -241,16 +257,23 @@ in
     // {
       inherit ours;
       fields =
-        if isEmpty then
-          { manual = true; }
-        else if others == { } then
-          { }
-        else
-          {
-            profiles = mapAttrs (profile: otherIn (placeOf profile) profile (ownerOf profile)) others;
-            profilesOrder = map ourName order;
-          };
+        { tags = filter isTag groups; }
+        // (
+          if isEmpty then
+            { manual = true; }
+          else if others == { } then
+            { }
+          else
+            {
+              profiles = mapAttrs (profile: otherIn (placeOf profile) profile (ownerOf profile)) others;
+              profilesOrder = map ourName order;
+            }
+        );
       settings = {
+        otherTags = filter (group: !isTag group) groups;
+        profileTags = builtins.listToAttrs (
+          map (group: { name = group; value = membersOf group; }) (filter (group: !elem group nodeTags) groups)
+        );
         hostname = node.hostname or null;
         profiles = builtins.listToAttrs (
           map (profile: {

@@ -58,7 +58,9 @@ let
   keyUnits =
     { config, lib, ... }:
     let
-      each = unit: lib.mapAttrs' (name: key: lib.nameValuePair "${name}-key" (unit key (toString key.path))) config.deployment.keys;
+      # systemd ignores a unit file whose name begins with a dot. The prefix is that of secretName in colmena.nix.
+      unitName = name: if builtins.match "[.].*" name != null then "dot${name}-key" else "${name}-key";
+      each = unit: lib.mapAttrs' (name: key: lib.nameValuePair (unitName name) (unit key (toString key.path))) config.deployment.keys;
     in
     {
       systemd.paths = each (_: path: { wantedBy = [ "paths.target" ]; pathConfig.PathExists = path; });

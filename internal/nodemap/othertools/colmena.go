@@ -61,22 +61,22 @@ func (n *colmena) translate(t *translation) {
 	}
 
 	n.translateKeys(t)
-	if len(n.OtherTags) > 0 {
-		t.note("the tags %q contain characters that --on and --exclude don't support", n.OtherTags)
-	}
+	t.otherTags(n.OtherTags)
 }
 
 // key is one of `deployment.keys`, without its text. The rules are those of colmena's src/nix/key.rs.
 type key struct {
 	Path, User, Group, Permissions, UploadAt, KeyFile string
 	KeyCommand                                        []string
+	// Secret is the name of the key among the node's secrets.
+	Secret string
 	// Ambiguous says that it has several sources, and Taken that one of the node's own secrets has its name.
 	Ambiguous, Taken bool
 }
 
 func (k key) secret(n *colmena, name string) (nodemap.Secret, error) {
 	s := nodemap.Secret{Path: path.Clean(k.Path), Owner: k.User, Group: k.Group, Mode: k.Permissions, AfterActivation: k.UploadAt == "post-activation"}
-	s.Restart = []string{name + "-key.service"}
+	s.Restart = []string{k.Secret + "-key.service"}
 	switch {
 	case k.Ambiguous:
 		return s, errors.New("it has more than one of text, keyFile and keyCommand")
@@ -89,14 +89,18 @@ func (k key) secret(n *colmena, name string) (nodemap.Secret, error) {
 	default:
 		s.Option = nodemap.KeyText{Node: n.Name, Key: name}
 	}
-	return s, s.Check(name)
+	return s, s.Check(k.Secret)
 }
 
 func (n *colmena) translateKeys(t *translation) {
 	names, paths := slices.Sorted(maps.Keys(n.Keys)), map[string]string{}
 	t.Secrets = map[string]nodemap.Secret{}
 	for _, name := range names {
-		s, err := n.Keys[name].secret(n, name)
+		k := n.Keys[name]
+		s, err := k.secret(n, name)
+		if _, taken := t.Secrets[k.Secret]; err == nil && taken {
+			err = fmt.Errorf("another key is already the secret %s", k.Secret)
+		}
 		if other, taken := paths[s.Path]; err == nil && taken {
 			err = fmt.Errorf("the key %s has the same path", other)
 		}
@@ -106,7 +110,8 @@ func (n *colmena) translateKeys(t *translation) {
 			})
 			continue
 		}
-		if t.Secrets[name], paths[s.Path] = s, name; strings.HasPrefix(s.File, "/nix/store/") {
+		t.Secrets[k.Secret], paths[s.Path] = s, name
+		if strings.HasPrefix(s.File, "/nix/store/") {
 			t.note("the keyFile of %s is in the Nix store, which all users of this machine can read", name)
 		}
 	}

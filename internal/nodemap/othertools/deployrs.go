@@ -17,6 +17,9 @@ type deployRS struct {
 	Profiles map[string]layer
 	// Layers are the node and the whole map, behind a profile if [deployRS.of] has added one. The first value wins.
 	Layers []layer
+	// ProfileTags are the groups that only some profiles are in, and OtherTags those whose names can't be tags.
+	ProfileTags map[string][]string
+	OtherTags   []string
 
 	node     nodemap.Node
 	operator Login
@@ -48,43 +51,97 @@ func (n deployRS) of(profile string) *deployRS {
 	return &n
 }
 
-// translate takes the settings of the system, or else of the first profile that the run takes.
+// translate gives the node one login for all the profiles that the run takes. Root can activate any user's profile, so
+// where deploy-rs would log in as several users, the login that leads to root does the work of all.
 func (n *deployRS) translate(t *translation) {
+	t.ProfileTags, t.Owners = n.ProfileTags, map[string]string{}
+	t.otherTags(n.OtherTags)
 	parts := n.node.SelectedParts()
 	if !n.node.Selected {
 		parts = n.node.Parts()
 	}
-	leader := parts[max(0, slices.Index(parts, nodemap.SystemProfile))]
-	n.of(leader).settings(t)
+	leader := n.leader(parts)
+	leader.settings(t)
 	lacksTimer := false
-	for _, profile := range parts {
-		if _, theirs := n.Profiles[profile]; theirs || profile == nodemap.SystemProfile {
-			n.of(profile).agrees(t, n.of(leader), profile)
-			isSystem := profile == nodemap.SystemProfile && !n.node.NoNixOS
-			n.of(profile).owner(t, isSystem)
-			magic, _ := value(n.of(profile), "", func(l layer) *bool { return l.MagicRollback }, true)
-			lacksTimer = lacksTimer || (magic && !isSystem)
+	for _, name := range parts {
+		if _, theirs := n.Profiles[name]; !theirs && name != nodemap.SystemProfile {
+			continue
 		}
+		profile := n.of(name)
+		isSystem := name == nodemap.SystemProfile && !n.node.NoNixOS
+		profile.agrees(t, leader, name)
+		if !profile.sameLogin(leader) && leader.reachesRoot() && !isSystem {
+			profile.borrowLogin(t, leader, name)
+		} else {
+			profile.owner(t, isSystem)
+		}
+		magic, _ := value(profile, "", func(l layer) *bool { return l.MagicRollback }, true)
+		lacksTimer = lacksTimer || (magic && !isSystem)
 	}
 	if lacksTimer {
 		t.note("magicRollback: only a NixOS system has a rollback timer on the host; other profiles are rolled back only if the SSH connection stays open")
 	}
 }
 
+// leader is the profile whose login and settings the node gets: the system, or else the first one that leads to root,
+// or else the first one.
+func (n *deployRS) leader(parts []string) *deployRS {
+	if slices.Contains(parts, nodemap.SystemProfile) {
+		return n.of(nodemap.SystemProfile)
+	}
+	first := n.of(parts[0])
+	differs := slices.ContainsFunc(parts, func(name string) bool { return !n.of(name).sameLogin(first) })
+	if i := slices.IndexFunc(parts, func(name string) bool { return n.of(name).reachesRoot() }); differs && i >= 0 {
+		return n.of(parts[i])
+	}
+	return first
+}
+
+func (n *deployRS) sameLogin(other *deployRS) bool {
+	own, _ := n.login()
+	theirs, _ := other.login()
+	return own == theirs
+}
+
+// reachesRoot reports whether a profile logs in as root, or becomes root on the way to its owner.
+func (n *deployRS) reachesRoot() bool {
+	login, _ := n.login()
+	owner, _ := n.user()
+	return login == nodemap.Root || login != owner
+}
+
+// borrowLogin has the leader's login deploy a profile that deploy-rs would log in for as another user.
+func (n *deployRS) borrowLogin(t *translation, leader *deployRS, profile string) {
+	t.Owners[profile], _ = n.user()
+	login, _ := leader.login()
+	t.note("the profile %s shares the login as %s instead of using its own sshUser, and is activated as %s", profile, login, t.Owners[profile])
+}
+
+// credentials are the ssh options that only prove who logs in, and so have no effect on which machine answers.
+var credentials = []string{"certificatefile", "identitiesonly", "identityagent", "identityfile", "pkcs11provider", "preferredauthentications"}
+
+// route is what the sshOpts of a profile say about the way to the host.
+func (n *deployRS) route() []string {
+	words, _ := n.sshOpts()
+	flags := ReadFlags(words)
+	if flags.Unknown != "" {
+		return words
+	}
+	options := slices.DeleteFunc(flags.Options, func(option string) bool { return slices.Contains(credentials, keyword(option)) })
+	return append(options, flags.Config)
+}
+
 // agrees refuses a profile that needs another connection than the leading one.
 func (n *deployRS) agrees(t *translation, leader *deployRS, profile string) {
-	refuse := func(unless nodemap.WayOut, place, own string) {
+	refuse := func(unless nodemap.WayOut, problem, own string) {
 		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Unless: unless, OnlyDeploy: true, Reason: fmt.Sprintf(
-			"%s differs from the node's other profiles, but they all share one connection; deploy this profile alone with --on %s.%s, or set %s.%s",
-			place, n.node.Name, profile, t.Place, own)})
+			"%s.%s; deploy this profile alone with --on %s.%s, or set %s.%s", n.Layers[0].Place, problem, n.node.Name, profile, t.Place, own)})
 	}
-	user, _ := n.login()
-	if other, _ := leader.login(); user != other {
-		refuse(nodemap.OwnUser, n.Layers[0].Place+".sshUser", "ssh.user")
+	if !n.sameLogin(leader) && !leader.reachesRoot() {
+		refuse(nodemap.OwnUser, "sshUser differs from the node's other profiles, but they all share one connection, and none of their logins becomes root", "ssh.user")
 	}
-	words, _ := n.sshOpts()
-	if other, _ := leader.sshOpts(); !slices.Equal(words, other) {
-		refuse(nodemap.OwnOptions, n.Layers[0].Place+".sshOpts", "ssh.options")
+	if !slices.Equal(n.route(), leader.route()) {
+		refuse(nodemap.OwnOptions, "sshOpts differs from the node's other profiles, but they all share one connection", "ssh.options")
 	}
 	remote := func(l layer) *bool { return l.RemoteBuild }
 	own, _ := value(n, "", remote, false)
@@ -138,10 +195,16 @@ func (n *deployRS) login() (user, origin string) {
 	return user, origin
 }
 
+// user is who owns a profile.
+func (n *deployRS) user() (user, origin string) {
+	login, _ := n.login()
+	return value(n, "user", func(l layer) *string { return l.User }, login)
+}
+
 // owner translates how the login user becomes the owner of a profile. Our way there leads through root.
 func (n *deployRS) owner(t *translation, isSystem bool) {
 	login, _ := n.login()
-	owner, origin := value(n, "user", func(l layer) *string { return l.User }, login)
+	owner, origin := n.user()
 	switch {
 	case isSystem && owner != nodemap.Root:
 		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{

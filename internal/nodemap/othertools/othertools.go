@@ -1,4 +1,4 @@
-// Package othertools translates the settings of deploy-rs and colmena, which the readers in nix/readers have found, to ours.
+// Package othertools translates the settings of deploy-rs, colmena and clan, which the readers in nix/readers have found, to ours.
 // It is pure.
 //
 // A setting means what it means in the other tool. One that we can't honour refuses its node, and one that only differs
@@ -49,8 +49,13 @@ func (f Found) Translate(m *nodemap.Map, operator Login) error {
 			continue
 		}
 		var tool interface{ translate(*translation) }
-		if tool = new(colmena); f.Tool == "deploy-rs" {
+		switch f.Tool {
+		case "deploy-rs":
 			tool = &deployRS{node: n, operator: operator}
+		case "clan":
+			tool = &clan{node: n, earlier: *m}
+		default:
+			tool = new(colmena)
 		}
 		if err := json.Unmarshal(text, tool); err != nil {
 			return fmt.Errorf("%s's settings of the node %s: %w", f.Tool, n.Name, err)
@@ -58,6 +63,9 @@ func (f Found) Translate(m *nodemap.Map, operator Login) error {
 		t := translation{Theirs: nodemap.Theirs{Origins: map[string]string{}}}
 		tool.translate(&t)
 		m.Nodes[i].Theirs = &t.Theirs
+		if n.Host == "" && n.SSH.Host == "" && len(n.FallbackHosts) == 0 {
+			m.Nodes[i].FallbackHosts = t.fallbackHosts
+		}
 		for _, note := range t.notes {
 			if n.Selected {
 				noted[note] = append(noted[note], n.Name)
@@ -74,6 +82,17 @@ func (f Found) Translate(m *nodemap.Map, operator Login) error {
 	return nil
 }
 
+// AddProfileTags gives the nodes the one thing of [Found.Translate] that their selection depends on.
+func (f Found) AddProfileTags(nodes []nodemap.Node) {
+	for i, n := range nodes {
+		var node deployRS
+		// Translate reports settings that can't be read, and that ends the run.
+		if f.Tool == "deploy-rs" && json.Unmarshal(f.Nodes[n.Name], &node) == nil {
+			nodes[i].Theirs = &nodemap.Theirs{ProfileTags: node.ProfileTags}
+		}
+	}
+}
+
 func some(names []string) string {
 	if len(names) > 4 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)
@@ -84,7 +103,8 @@ func some(names []string) string {
 // translation collects what one node's settings mean.
 type translation struct {
 	nodemap.Theirs
-	notes []note
+	fallbackHosts []string
+	notes         []note
 }
 
 // note is said once in a run, with or without the names of the nodes that have it.
@@ -95,6 +115,13 @@ type note struct {
 
 func (t *translation) note(format string, args ...any) {
 	t.notes = append(t.notes, note{fmt.Sprintf(format, args...), true})
+}
+
+// otherTags notes the tags that can't be ours.
+func (t *translation) otherTags(tags []string) {
+	if len(tags) > 0 {
+		t.note("the tags %q contain characters that --on and --exclude don't support", tags)
+	}
 }
 
 // refuse refuses the way to the host, unless the operator gives a setting of ours or a flag in its place.

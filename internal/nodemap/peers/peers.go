@@ -14,6 +14,7 @@ import (
 type Tool string
 
 const (
+	Clan         Tool = "clan"
 	Colmena      Tool = "colmena"
 	DeployRS     Tool = "deploy-rs"
 	Morph        Tool = "morph"

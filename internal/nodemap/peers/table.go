@@ -3,6 +3,7 @@ package peers
 var (
 	colmenaKind = []Tool{Colmena, Morph, Wire}
 	colmenaWire = []Tool{Colmena, Wire}
+	clan        = []Tool{Clan}
 	deployRS    = []Tool{DeployRS}
 	colmena     = []Tool{Colmena}
 	morph       = []Tool{Morph}
@@ -56,6 +57,7 @@ var table = []Row{
 	{Kind: Field, Tools: deployRS, Theirs: "activationTimeout", Ours: "--switch-timeout", Note: "it is a flag; without it a switch has no limit, except in a container"},
 	{Kind: Field, Tools: deployRS, Theirs: "fastConnection", Ours: "deploy.substitute", Note: "it means the opposite, so true becomes false"},
 	{Kind: Field, Tools: deployRS, Theirs: "remoteBuild", Ours: "deploy.buildOnTarget", Note: onTarget},
+	{Kind: Field, Tools: deployRS, Theirs: "groups", Ours: "tags", Note: "a list, in the node"},
 	{Kind: Field, Tools: deployRS, Theirs: "tempPath", Note: "a run's files are in /run/deploy-ssh on the host"},
 
 	{Kind: SecretField, Tools: colmena, In: "keys.NAME", Theirs: "keyFile", Ours: "file", Note: "a path on this machine as a string, because a Nix path would be copied to the store, where all users can read it; for an encrypted file, use age"},
@@ -108,7 +110,10 @@ var table = []Row{
 	{Kind: Flag, Tools: deployRS, Theirs: "ssh-opts", Ours: "ssh.options", Note: "it belongs in the node's entry, or in an ssh_config file given with --ssh-config"},
 	{Kind: Flag, Tools: deployRS, Theirs: "interactive-sudo", Ours: "--ask-password", Note: askedOnce},
 	{Kind: Flag, Tools: deployRS, Theirs: "dry-activate", Ours: "--goal dry-activate"},
-	{Kind: Flag, Tools: deployRS, Theirs: "boot", Ours: "--goal boot"},
+	{Kind: Flag, Tools: deployRS, Theirs: "boot", Ours: "--goal boot", Shared: true},
+	{Kind: Flag, Tools: deployRS, Theirs: "test", Ours: "--goal test", Shared: true},
+	{Kind: Flag, Tools: deployRS, Theirs: "groups", Ours: "--on @TAG", Shared: true},
+	{Kind: Flag, Tools: deployRS, Theirs: "no-demarcate-output", Note: "leave it out: for output that a program reads, use --json"},
 	{Kind: Flag, Tools: deployRS, Theirs: "magic-rollback", Ours: "--confirm-timeout 2m", Note: "that is the default; --confirm-timeout 0 turns it off"},
 	{Kind: Flag, Tools: deployRS, Theirs: "confirm-timeout", Ours: "--confirm-timeout 2m", Shared: true},
 	{Kind: Flag, Tools: deployRS, Theirs: "auto-rollback", Ours: "--auto-rollback", Note: "--auto-rollback=false turns it off", Shared: true},
@@ -123,6 +128,8 @@ var table = []Row{
 	{Kind: Flag, Tools: deployRS, Theirs: "log-dir", Ours: "--report DIR", Note: "deploy-ssh keeps a report of each run anyway, with a log for each host"},
 	{Kind: Flag, Tools: deployRS, Theirs: "debug-logs", Ours: "--verbose", Note: "-vv adds ssh's debug log and the scripts"},
 	{Kind: Flag, Tools: deployRS, Theirs: "result-path", Ours: "--keep-result=DIR"},
+
+	{Kind: Flag, Tools: clan, Theirs: "upload-inputs", Note: "leave it out: deploy-ssh evaluates the flake itself, so hosts never fetch its inputs"},
 
 	{Kind: Flag, Tools: morph, Theirs: "tagged", Ours: "--on @TAG"},
 	{Kind: Flag, Tools: morph, Theirs: "order-by-tags", Ours: "order", Note: "it belongs in the node map; or write the nodes as a list"},
@@ -145,6 +152,7 @@ var table = []Row{
 	{Kind: Verb, Tools: []Tool{Colmena, Wire, Morph}, Theirs: "push", Ours: "deploy-ssh apply --goal push"},
 	{Kind: Verb, Tools: rebuild, Theirs: "list-generations", Ours: "deploy-ssh generations"},
 	{Kind: Verb, Tools: rebuild, Theirs: "dry-build", Ours: "deploy-ssh plan"},
+	{Kind: Verb, Tools: clan, Theirs: "machines", Ours: "deploy-ssh list .#clan", Note: "for machines update, use deploy-ssh apply .#clan NODE"},
 	{Kind: Verb, Tools: morph, Theirs: "deploy", Ours: "deploy-ssh apply"},
 	{Kind: Verb, Tools: morph, Theirs: "check-health", Ours: "deploy-ssh status"},
 	{Kind: Verb, Tools: colmena, Theirs: "eval", Ours: "nix eval .#nixosConfigurations.NAME.config.OPTION", Note: "deploy-ssh check evaluates all systems"},

@@ -31,6 +31,8 @@ func unhonoured(node nodemap.Node, own []layer, env Environment) []nodemap.Unhon
 			return slices.ContainsFunc(own, func(l layer) bool { return len(l.Elevate) > 0 })
 		case nodemap.OwnOptions:
 			return len(own[0].Options) > 0
+		case nodemap.OwnBuildHost:
+			return slices.ContainsFunc(own, func(l layer) bool { return l.deploy.BuildHost != nil || l.deploy.BuildOnTarget != nil })
 		case nodemap.NoSecrets:
 			return env.NoSecrets
 		case nodemap.SameConfig: // a path can be written from the flake's folder or from the home

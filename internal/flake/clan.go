@@ -1,0 +1,93 @@
+package flake
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/othertools"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/nix"
+)
+
+// The outputs of a flake that uses clan. Each has clanInternals, but older ones have no clan.
+const (
+	clanOutput    = "clan"
+	clanInternals = "clanInternals"
+)
+
+// clanOfInternals rebuilds as much of the output clan as the addresses need. clanInternals has each machine once for
+// every platform, and the addresses are the same in all.
+const clanOfInternals = `let machines = value.machines.x86_64-linux; in {
+  inventory = value.inventoryClass.inventory or value.inventory; nixosConfigurations = machines; darwinConfigurations = machines; }`
+
+type clanAddresses = map[string][]othertools.ClanAddress
+
+// compareWithClan warns if the nodes are a flake's configurations, whose names are their addresses, and clan would connect
+// elsewhere. Such a flake doesn't default to clan's map, because that would change which hosts a working command reaches.
+func (s *Session) compareWithClan(ctx context.Context) {
+	flake, attribute, _ := strings.Cut(s.request.Ref, "#")
+	if s.request.NamesOnly || (attribute != nodemap.Configurations && attribute != nodemap.Macs) {
+		return
+	}
+	if found, err := s.namesIn(ctx, clanInternals); err != nil || len(found) == 0 {
+		return
+	}
+	var names []string
+	for _, n := range s.Map.Nodes {
+		if n.Selected && n.Host == "" && n.SSH.Host == "" {
+			names = append(names, n.Name)
+		}
+	}
+	remedy := fmt.Sprintf("pass %s#%s", flake, clanOutput)
+	addresses, err := s.clanAddresses(ctx, flake+"#"+clanOutput, "value", names)
+	if err != nil {
+		remedy = "add the output `clan = clan.config;` to the flake, and " + remedy
+		addresses, err = s.clanAddresses(ctx, flake+"#"+clanInternals, clanOfInternals, names)
+	}
+	if err != nil {
+		s.remark("this flake uses clan, which may connect to other addresses than the nodes' names; reading them failed: %s", firstLine(err))
+		return
+	}
+	var others []string
+	for _, name := range names {
+		if address := othertools.ClanWouldUse(name, addresses[name]); address != "" {
+			others = append(others, address+" for "+name)
+		}
+	}
+	if len(others) > 0 {
+		s.remark("clan would use %s; to use clan's settings, %s", strings.Join(others, ", "), remedy)
+	}
+}
+
+// clanAddresses asks for the addresses of some machines. The expression makes clan's output of the reference's `value`.
+func (s *Session) clanAddresses(ctx context.Context, ref, expression string, names []string) (clanAddresses, error) {
+	ask := func(names []string) string {
+		return fmt.Sprintf(`value: let clan = (%s) (%s); in builtins.listToAttrs (map (name: { inherit name; value = clan.addressesOf name; })
+  (builtins.filter (name: builtins.elem name clan.names) %s))`, nix.Clan, expression, nixList(names))
+	}
+	all := clanAddresses{}
+	if text := s.recalled(ask(names)); text != nil && json.Unmarshal(text, &all) == nil {
+		return all, nil
+	}
+	asking := Session{Evaluator: s.Evaluator, request: s.request}
+	asking.request.Ref, asking.request.Stderr = ref, nil
+	shares, err := inShares(ctx, s.Processes, names, func(ctx context.Context, names []string) (share clanAddresses, err error) {
+		answer, err := asking.eval(ctx, child.Command{}, "--json", "--apply", ask(names))
+		if err == nil {
+			err = json.Unmarshal(answer.Stdout, &share)
+		}
+		return share, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, share := range shares {
+		maps.Copy(all, share)
+	}
+	s.remember(ask(names), all)
+	return all, nil
+}

@@ -1,0 +1,143 @@
+# Reads the output `clan` of a flake; see default.nix. The rules are those of clan_lib/network/network.py and
+# clan_lib/machines/update.py in clan-core.
+clan:
+let
+  inherit (builtins) attrNames attrValues concatMap deepSeq elem elemAt filter foldl' isString mapAttrs match pathExists sort split tryEval;
+
+  inherit (clan.inventory) machines;
+  configurationOf =
+    name: if machines.${name}.machineClass or "nixos" == "darwin" then clan.darwinConfigurations.${name} else clan.nixosConfigurations.${name};
+  coreOf = name: (configurationOf name).config.clan.core;
+  isSet = value: value != null && value != "";
+  isName = text: match "[A-Za-z0-9][A-Za-z0-9_.-]{0,62}" text != null;
+
+  # A field of the inventory, and the option that stands in for it. Each is a list of at most one address.
+  inInventory =
+    name: field:
+    let
+      uri = machines.${name}.deploy.${field} or null;
+    in
+    if isSet uri then [ { inherit uri; origin = "inventory.machines.${name}.deploy.${field}"; } ] else [ ];
+  inOptions =
+    name: field:
+    let
+      uri = (coreOf name).networking.${field};
+    in
+    if isSet uri then [ { inherit uri; origin = "clan.core.networking.${field}"; } ] else [ ];
+
+  # Services export networks and their peers under keys of the form SERVICE:INSTANCE:ROLE:MACHINE.
+  exports = concatMap (
+    key:
+    let
+      scope = filter isString (split ":" key);
+    in
+    if match "[^:]*:[^:]+:[^:]*:[^:]*" key == null then
+      [ ]
+    else
+      [ { service = elemAt scope 0; instance = elemAt scope 1; machine = elemAt scope 3; value = clan.exports.${key}; } ]
+  ) (attrNames (clan.exports or { }));
+  networks = sort (a: b: a.value.networking.priority > b.value.networking.priority) (filter (e: e.value.networking or null != null) exports);
+
+  # The other kinds of network, such as Tor, need a proxy that clan starts.
+  isDirect = network: elem network.value.networking.module [ "clan_lib.network.direct" "clan_lib.network.zerotier" ];
+  hostOf = entry: entry.plain or (coreOf entry.var.machine).vars.generators.${entry.var.generator}.files.${entry.var.file}.value;
+  addressesIn =
+    name: network:
+    let
+      origin = "inventory.instances.${network.instance}";
+      isPeer = e: e.machine == name && e.service == network.service && e.instance == network.instance && e.value.peer or null != null;
+      addressesOf =
+        { peer, ... }:
+        let
+          hosts = map hostOf peer.hosts;
+        in
+        if !isDirect network then
+          [ { inherit origin; unusable = "needs clan's own proxy"; } ]
+        else if !(tryEval (deepSeq hosts null)).success then
+          [ { inherit origin; unusable = "has no address until you run `clan vars generate`"; } ]
+        else
+          map (host: { inherit origin host; port = peer.port or 22; user = peer.user or null; }) (filter isSet hosts);
+    in
+    concatMap (e: addressesOf e.value) (filter isPeer exports);
+
+  # The addresses that clan tries, in its order.
+  addressesOf =
+    name:
+    if inInventory name "targetHost" != [ ] then
+      inInventory name "targetHost"
+    else
+      concatMap (addressesIn name) networks ++ inOptions name "targetHost";
+
+  # What clan does about a machine's vars before it switches: it generates the missing ones, and uploads some.
+  varsOf =
+    name:
+    let
+      inherit (configurationOf name) config;
+      inherit (config.clan.core) vars;
+      store = vars.settings.secretStore;
+      files = concatMap (
+        generator: attrValues (mapAttrs (id: file: file // { id = "${generator}/${id}"; }) vars.generators.${generator}.files)
+      ) (attrNames (vars.generators or { }));
+      secrets = filter (file: file.secret && file.deploy && file.neededFor != "partitioning") files;
+      # With sops and age, the secrets of users and services are in the system, encrypted for a key on the host.
+      isInSystem = file: elem store [ "sops" "age" ] && file.neededFor != "activation";
+      inSystem = filter isInSystem secrets;
+      # clan's modules silently leave out a secret that has not been generated, even a password or a host key.
+      isMissing =
+        file:
+        if store == "sops" then
+          file.path == "/no-such-path"
+        else
+          !pathExists (config.clan.core.settings.directory + "/secrets/clan-vars/${file.rel_dir}/${file.name}/${file.name}.age");
+      sopsKey = "${vars.sops.secretUploadDirectory or "/var/lib/sops-nix"}/key.txt";
+    in
+    {
+      uploads = map (file: file.id) (filter (file: !isInSystem file) secrets);
+      missing = map (file: file.id) (filter isMissing inSystem ++ filter (file: !file.secret && !(file.exists or true)) files);
+      keyFiles =
+        if inSystem != [ ] && store == "age" then
+          [ "${vars.age.secretLocation}/key.txt" ]
+        else if config.sops.secrets or { } != { } && config.sops.age.keyFile == sopsKey then
+          [ sopsKey ]
+        else
+          [ ];
+    };
+in
+{
+  tool = "clan";
+  slow = true;
+  names = attrNames machines;
+  shared = { };
+  inherit addressesOf;
+  node =
+    name:
+    let
+      configuration = configurationOf name;
+      addresses = addressesOf name;
+      vars = varsOf name;
+      tags = machines.${name}.tags or [ ];
+      # As for colmena, NixOS's option `passthru` has our settings. The module system lists the last module first.
+      ours = foldl' (all: set: if set ? deploy-ssh then [ set.deploy-ssh ] ++ all else all) [ ] (configuration.options.passthru.definitions or [ ]);
+      hasAddress = addresses != [ ] || builtins.any (set: set ? host || set ? ssh.host) ours;
+    in
+    {
+      inherit ours;
+      system = configuration;
+      fields = {
+        tags = filter isName tags;
+        manual = !hasAddress || (coreOf name).deployment.requireExplicitUpdate or false;
+        # clan uploads the key when it installs a machine, so only the host can tell whether it is missing.
+        before = map (file: {
+          name = "clan's machine key";
+          why = "only clan can upload the key that decrypts this machine's secrets: run `clan vars upload ${name}`";
+          check.run = [ "test" "-s" file ];
+        }) vars.keyFiles;
+      };
+      settings = {
+        inherit addresses;
+        inherit (vars) uploads missing;
+        buildHosts = if inInventory name "buildHost" != [ ] then inInventory name "buildHost" else inOptions name "buildHost";
+        otherTags = filter (tag: !isName tag) tags;
+      };
+    };
+}
