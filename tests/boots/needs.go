@@ -1,5 +1,5 @@
 // Package boots starts machines in qemu with real boot loaders, from the files that NixOS
-// writes to /boot, and holds what the program says of those files against what starts.
+// writes to /boot. README.md describes its two tests.
 package boots
 
 import (
@@ -22,14 +22,19 @@ import (
 // packages are installed on this machine.
 var packages = []string{
 	"qemu-system-x86", "ovmf", "grub-common", "grub-pc-bin", "systemd-boot-efi", "mtools",
-	"u-boot-qemu", "debian-archive-keyring", "util-linux",
+	"u-boot-qemu", "debian-archive-keyring", "util-linux", "kmod", "xz-utils", "e2fsprogs", "btrfs-progs",
 }
+
+// suite is the Debian release that a [guest] runs. Trial boots need systemd 256, and it has 257.
+const suite = "trixie"
 
 //go:embed parts.sh
 var partsScript string
 
 // parts are files that all machines share.
 type parts struct {
+	// dir has all that parts.sh unpacks.
+	dir    string
 	kernel string
 	// oldLoader is this Debian's systemd-boot, loader the newer one.
 	oldLoader, loader string
@@ -47,10 +52,10 @@ func prepare(ctx context.Context, log io.Writer) (parts, error) {
 		return parts{}, err
 	}
 	// Another recipe makes other parts.
-	recipe := sha256.Sum256([]byte(partsScript))
+	recipe := sha256.Sum256([]byte(partsScript + suite))
 	dir := filepath.Join(cache, "deploy-ssh-boots", hex.EncodeToString(recipe[:6]))
-	const efi = "usr/lib/systemd/boot/efi/systemd-bootx64.efi"
-	p := parts{kernel: filepath.Join(dir, "bzImage"), oldLoader: "/" + efi, loader: filepath.Join(dir, efi)}
+	const efi = "systemd-bootx64.efi"
+	p := parts{dir: dir, kernel: filepath.Join(dir, "bzImage"), oldLoader: "/usr/lib/systemd/boot/efi/" + efi, loader: filepath.Join(dir, efi)}
 	if _, err := os.Stat(dir); err == nil {
 		return p, nil
 	}
@@ -67,7 +72,7 @@ func prepare(ctx context.Context, log io.Writer) (parts, error) {
 		return parts{}, err
 	}
 	defer os.RemoveAll(half)
-	if err := run(ctx, log, "sh", "-c", partsScript, "parts.sh", half, mirror); err != nil {
+	if err := run(ctx, log, "sh", "-c", partsScript, "parts.sh", half, mirror, suite); err != nil {
 		return parts{}, fmt.Errorf("fetching a kernel and systemd-boot: %w", err)
 	}
 	if err := os.Rename(half, dir); err != nil && !errors.Is(err, fs.ErrExist) {

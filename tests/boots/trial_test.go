@@ -1,0 +1,316 @@
+package boots
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sourcegraph/conc"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// rebootTimeout is --reboot-timeout. A system on trial has half of it, from the start of systemd, to be logged in to.
+// An idle machine needs about ten seconds for that.
+const rebootTimeout = 50 * time.Second
+
+var trialFlags = []string{"--reboot", "--trial-boot", "--reboot-timeout", rebootTimeout.String(), "--settle", "0.5s"}
+
+// A trialCase begins and ends with a guest that runs a good system, which is also its default.
+type trialCase struct {
+	name string
+	run  func(*trial)
+}
+
+var (
+	goodReboot = trialCase{"good reboot", (*trial).goodReboot}
+	noNetwork  = trialCase{"no network", fails("no-network", "", "network-setup.service")}
+
+	everyLoader = []trialCase{
+		goodReboot,
+		{"kernel panic", fails("panic", "Kernel panic - not syncing: VFS", "")},
+		{"failing initrd", fails("no-disk", "stage 1 failed", "")},
+		{"emergency mode", fails("emergency", "emergency mode", "data")},
+		noNetwork,
+		{"refused login", fails("no-login", "", "")},
+		{"hang and power cycle", (*trial).hang},
+		{"killed deployer", (*trial).killedDeployer},
+	}
+)
+
+// TestTrialBoots deploys with --trial-boot to machines that really boot, and then reads their state.
+func TestTrialBoots(t *testing.T) {
+	if os.Getenv("BOOTS") == "" {
+		t.Skip("it starts many machines: make boots")
+	}
+	b, err := newBase(t.Context(), t.TempDir(), os.Stderr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		name  string
+		setup setup
+		cases []trialCase
+	}{
+		{"systemd-boot", setup{loader: "systemd-boot", bootFS: "vfat"}, append(slices.Clone(everyLoader),
+			trialCase{"switch first", (*trial).switchFirst})},
+		{"GRUB", setup{loader: "grub"}, append(slices.Clone(everyLoader),
+			trialCase{"switch first", (*trial).switchFirst})},
+		{"wiped root", setup{loader: "grub", bootFS: "vfat", wiped: true}, []trialCase{
+			goodReboot, noNetwork, {"full partition", (*trial).fullPartition},
+		}},
+		{"btrfs", setup{loader: "grub", bootFS: "btrfs"}, []trialCase{{"not protected", (*trial).onBtrfs}}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			g, err := newGuest(t.Context(), b, tt.setup, t.TempDir())
+			if err != nil {
+				t.Fatal(err)
+			}
+			// A case may start qemu again, which must then outlive the case.
+			power := t.Context()
+			if err := g.powerOn(power); err != nil {
+				t.Fatal(err)
+			}
+			defer g.powerOff()
+			for _, c := range tt.cases {
+				t.Run(c.name, func(t *testing.T) {
+					tr := &trial{T: t, guest: g, power: power}
+					defer tr.report(time.Now())
+					tr.begin()
+					c.run(tr)
+				})
+			}
+		})
+	}
+}
+
+// A trial is one case on its guest.
+type trial struct {
+	*testing.T
+	guest *guest
+	power context.Context
+	// old is the system that the guest ran when the case began.
+	old string
+	// from is how much the console had then, and seen how much of it expect has checked.
+	from, seen int
+}
+
+func (t *trial) begin() {
+	s := t.state()
+	if s.booted != s.running || s.defaultEntry != s.running {
+		t.Fatalf("an earlier case has left the guest as %+v", s)
+	}
+	t.old = s.running
+	t.seen = len(t.guest.console())
+	t.from = t.seen
+}
+
+// report prints a line at once, because the whole test takes minutes.
+func (t *trial) report(began time.Time) {
+	console := t.guest.console()[t.from:]
+	result := "ok"
+	if t.Failed() {
+		result = "FAILED"
+	}
+	if t.Failed() || testing.Verbose() {
+		t.Logf("the console:\n%s", console)
+	}
+	fmt.Printf("%-56s %-6s %3.0f s, booted %s\n", t.Name(), result, time.Since(began).Seconds(), strings.Join(t.guest.boots(console), ", "))
+}
+
+func (t *trial) state() state {
+	t.Helper()
+	s, err := t.guest.state(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func (t *trial) sh(script string) string {
+	t.Helper()
+	out, err := t.guest.sh(t.Context(), script)
+	if err != nil {
+		t.Fatalf("%s: %v", script, err)
+	}
+	return out
+}
+
+func (t *trial) deploy(verb, system string, flags ...string) outcome {
+	t.Helper()
+	o, err := t.guest.deploy(t.Context(), verb, system, flags...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%s %s %s: exit code %d\n%s", verb, system, strings.Join(flags, " "), o.code, o.text)
+	return o
+}
+
+// apply deploys a system, and checks the verdict and the exit code.
+func (t *trial) apply(system string, want verdict.Verdict, flags ...string) outcome {
+	t.Helper()
+	o := t.deploy("apply", system, flags...)
+	good := want == verdict.Switched || want == verdict.Unchanged
+	if o.Verdict != want || (o.code == 0) != good {
+		t.Errorf("deploying %s: expected %s, got %s and exit code %d: %s", system, want, o.Verdict, o.code, o.Reason)
+	}
+	return o
+}
+
+// expect checks that the guest has started these kernels since the last check, that it is on a system in every
+// respect, and that nothing of a trial boot is left.
+func (t *trial) expect(system string, boots ...string) {
+	t.Helper()
+	if left := t.expectSystem(system, boots...); len(left) > 0 {
+		t.Errorf("left on the guest:\n%s", strings.Join(left, "\n"))
+	}
+}
+
+// expectSystem is expect, but returns what is left.
+func (t *trial) expectSystem(system string, boots ...string) []string {
+	t.Helper()
+	s := t.state()
+	if s.running != system || s.booted != system || s.profile != system || s.defaultEntry != system {
+		t.Errorf("expected the guest on %s, got %+v", system, s)
+	}
+	t.expectBoots(boots...)
+	return s.leftovers
+}
+
+func (t *trial) expectBoots(boots ...string) {
+	t.Helper()
+	console := t.guest.console()
+	if got := t.guest.boots(console[t.seen:]); !slices.Equal(got, boots) {
+		t.Errorf("expected the boots %q, got %q", boots, got)
+	}
+	t.seen = len(console)
+}
+
+// shows reports whether the console has shown a text during this case.
+func (t *trial) shows(text string) bool { return strings.Contains(t.guest.console()[t.from:], text) }
+
+// when calls do once the console shows a text. The returned function ends the watch and waits for do.
+func (t *trial) when(text string, do func()) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var watch conc.WaitGroup
+	watch.Go(func() {
+		if await(ctx, func() bool { return t.shows(text) }) {
+			do()
+		}
+	})
+	return func() {
+		cancel()
+		watch.Wait()
+	}
+}
+
+// next names a good system that the guest hasn't run in this case or the one before.
+func (t *trial) next() string {
+	return map[string]string{"first": "second", "second": "third", "third": "fourth", "fourth": "first"}[t.old]
+}
+
+func (t *trial) goodReboot() {
+	t.apply(t.next(), verdict.Switched, trialFlags...)
+	if !t.shows("the initrd has its secret") {
+		t.Error("the trial boot's initrd lacks its secret")
+	}
+	// Every switch does this. The kernel's command line still asks for the timer.
+	t.sh("systemctl daemon-reload && systemctl start default.target")
+	// Only the time shows that nothing reboots the guest, whatever its name.
+	t.sh(fmt.Sprintf(`due=$(($(systemctl show -P UserspaceTimestampMonotonic) / 1000000 + %.0f))
+		until read -r up _ </proc/uptime && [ "${up%%.*}" -gt $due ]; do sleep 1; done`, (rebootTimeout/2 + 5*time.Second).Seconds()))
+	t.expect(t.next(), t.next())
+}
+
+// fails makes a case for a system that the guest must leave by itself. The console must show a text, which proves
+// that the system has failed in the intended way, and the result must name a cause from the journal.
+func fails(system, console, cause string) func(*trial) {
+	return func(t *trial) {
+		o := t.apply(system, verdict.RolledBack, trialFlags...)
+		t.expect(t.old, system, t.old)
+		if !t.shows(console) {
+			t.Errorf("the console doesn't show %q", console)
+		}
+		if said := o.Reason + "\n" + strings.Join(o.Notes, "\n"); !strings.Contains(said, cause) {
+			t.Errorf("the result doesn't mention %q: %s", cause, said)
+		}
+	}
+}
+
+func (t *trial) hang() {
+	stop := t.when("stage 1 hangs", func() {
+		t.guest.powerOff()
+		if err := t.guest.powerOn(t.power); err != nil {
+			t.Error(err)
+		}
+	})
+	t.apply("hang", verdict.RolledBack, trialFlags...)
+	stop()
+	t.expect(t.old, "hang", t.old)
+}
+
+// killedDeployer boots a good system, to which nobody logs in.
+func (t *trial) killedDeployer() {
+	ctx, kill := context.WithCancel(t.Context())
+	defer kill()
+	stop := t.when("Kernel command line", kill)
+	o, err := t.guest.deploy(ctx, "apply", t.next(), trialFlags...)
+	stop()
+	if err != nil || o.Verdict != "" {
+		t.Fatalf("the deploy wasn't killed: %v\n%s", err, o.text)
+	}
+	if !await(t.Context(), func() bool { return len(t.guest.boots(t.guest.console()[t.from:])) > 1 }) {
+		t.Fatal("the guest didn't reboot by itself")
+	}
+	t.Logf("the killed run has left:\n%s", strings.Join(t.expectSystem(t.old, t.next(), t.old), "\n"))
+	t.apply(t.old, verdict.Unchanged)
+	t.expect(t.old)
+}
+
+// switchFirst reboots in a run of its own, when a switch has made the new system the default already.
+func (t *trial) switchFirst() {
+	t.apply("no-disk", verdict.Switched, "--settle", "0.5s")
+	t.apply("no-disk", verdict.RolledBack, trialFlags...)
+	t.expect(t.old, "no-disk", t.old)
+
+	t.apply(t.next(), verdict.Switched, "--settle", "0.5s")
+	t.apply(t.next(), verdict.Switched, trialFlags...)
+	t.expect(t.next(), t.next())
+}
+
+// fullPartition leaves room for a boot entry, but not for a kernel.
+func (t *trial) fullPartition() {
+	t.sh("fallocate -l $(($(df --output=avail /boot | tail -n 1) - 1024))K /boot/filler")
+	t.unprotected()
+	t.sh("rm /boot/filler")
+}
+
+func (t *trial) onBtrfs() {
+	// This is why: GRUB starts the entry for one boot, but can't clear it.
+	t.sh(`{ printf '# GRUB Environment Block\nnext_entry=0\n'; tr '\0' '#' </dev/zero; } | head -c 1024 >/boot/grub/grubenv`)
+	t.unprotected("/boot/grub/grubenv:next_entry=0")
+}
+
+// unprotected checks a guest that can't have a trial boot, on which nothing but left is to be found afterwards.
+func (t *trial) unprotected(left ...string) {
+	t.Helper()
+	const words = "not protected"
+	if o := t.deploy("plan", t.next(), "--reboot", "--trial-boot"); !strings.Contains(o.text, words) {
+		t.Errorf("the plan doesn't say %q", words)
+	}
+	t.apply(t.next(), verdict.Refused, "--reboot", "--trial-boot=required")
+	if got := t.expectSystem(t.old); !slices.Equal(got, left) {
+		t.Errorf("after the refusal: expected %q on the guest, got %q", left, got)
+	}
+	if o := t.apply(t.next(), verdict.Switched, trialFlags...); !strings.Contains(o.text, words) {
+		t.Errorf("the deploy doesn't say %q", words)
+	}
+	if got := t.expectSystem(t.next(), t.next()); !slices.Equal(got, left) {
+		t.Errorf("after the reboot: expected %q on the guest, got %q", left, got)
+	}
+}
