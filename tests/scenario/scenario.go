@@ -7,6 +7,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -60,6 +61,8 @@ type World struct {
 	// ClientConfig is a file on the deployer that names the ports of the nodes
 	// whose entries don't.
 	ClientConfig string
+	// limit bounds one call of the program; zero means five minutes.
+	limit time.Duration
 }
 
 // run is one call of the program.
@@ -97,7 +100,8 @@ func (w World) recordsIn(ctx context.Context, attribute, env string, flags ...st
 func (w World) call(ctx context.Context, attribute, env string, flags ...string) (run, error) {
 	script := fmt.Sprintf("cd %s && %s DEPLOY_SSH_CONFIG=%s exec %s .#%s %s",
 		w.Flake, env, w.ClientConfig, w.Program, attribute, strings.Join(flags, " "))
-	ctx, cancel := context.WithTimeoutCause(ctx, 5*time.Minute, fmt.Errorf("deploy-ssh .#%s did not end within 5 minutes", attribute))
+	limit := cmp.Or(w.limit, 5*time.Minute)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("deploy-ssh .#%s did not end within %v", attribute, limit))
 	defer cancel()
 	out, err := w.Deployer.Run(ctx, script)
 	return run{Output: out}, err

@@ -18,6 +18,7 @@ let
     verdicts = ./verdicts.nix;
     elevation = ./elevation.nix;
     lockout-reboot = ./lockout-reboot.nix;
+    trial-boot = ./trial-boot.nix;
   };
 
   # An evaluated test keeps all of its NixOS systems in memory, and `nix flake check` keeps every
@@ -57,5 +58,6 @@ play "vm" tests
   removeAttrs tests [
     "elevation"
     "lockout-reboot"
+    "trial-boot"
   ]
 )

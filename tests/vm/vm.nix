@@ -8,7 +8,7 @@ _: {
   machine =
     { config, ... }:
     {
-      # With enough cores, `nix flake check` runs all 15 machines at once. They must fit in 16 GB.
+      # With enough cores, `nix flake check` runs all 17 machines at once. They must fit in 16 GB.
       virtualisation.memorySize = 768;
       virtualisation.additionalPaths = config.system.build.stored;
     };

@@ -47,6 +47,7 @@ var scenarios = []play{
 	{"PlanAfterEdit", scenario.PlanAfterEdit},
 	{"LockOut", scenario.LockOut},
 	{"Reboot", scenario.Reboot},
+	{"TrialBoot", scenario.TrialBoot},
 }
 
 func main() {

@@ -35,7 +35,7 @@ func TestOnADeployer(t *testing.T) {
 	write(t, r, described)
 
 	users(t, r.Targets[0])
-	played := map[string]bool{"Recovery": true, "Verdicts": true, "Disconnect": true, "PlanAfterEdit": true, "LockOut": true, "Reboot": true}
+	played := map[string]bool{"Recovery": true, "Verdicts": true, "Disconnect": true, "PlanAfterEdit": true, "LockOut": true, "Reboot": true, "TrialBoot": true}
 	// As the NixOS tests call it. They are one story: each begins where the one before ended.
 	for _, names := range []string{
 		"BadInput TwoTargets Unchanged Pins HostKeys", "OneDown BrokenSystems", "Elevation",
