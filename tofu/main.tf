@@ -14,6 +14,9 @@ locals {
 
   # OpenTofu decides what is tried again. With --retry-failed, a call for a new system could succeed without a deploy.
   flags = [for flag in var.flags : flag if split("=", flag)[0] != "--retry-failed"]
+
+  # A cloud provider returns a machine's address before its sshd listens.
+  wait = var.wait == "0" ? [] : ["--wait-for-host", var.wait]
 }
 
 resource "terraform_data" "deploy" {
@@ -29,7 +32,7 @@ resource "terraform_data" "deploy" {
 
   provisioner "local-exec" {
     # No shell: the command is the last argument of the program.
-    interpreter = concat([var.program, "apply", "--on", var.name, "--goal", var.goal], local.flags, ["--store-path"])
+    interpreter = concat([var.program, "apply", "--on", var.name, "--goal", var.goal], local.wait, local.flags, ["--store-path"])
     command     = "${var.name}=${var.toplevel}"
     environment = {
       DEPLOY_SSH_OVERLAY = jsonencode({ nodes = { (var.name) = local.entry } })

@@ -60,6 +60,18 @@ variable "goal" {
   default     = "switch"
 }
 
+variable "wait" {
+  description = "How long to wait for a new machine to accept a login, such as 90s or 10m; 0 doesn't wait. Changing it doesn't cause a deploy."
+  type        = string
+  default     = "5m"
+  nullable    = false
+
+  validation {
+    condition     = can(regex("^(0|([0-9]+(\\.[0-9]+)?(ms|s|m|h))+)$", var.wait))
+    error_message = "Expected a duration with its unit, such as 90s or 10m, or 0."
+  }
+}
+
 variable "triggers" {
   description = "Further values whose change makes a call, such as the id of the machine that the host is."
   type        = map(string)

@@ -53,7 +53,10 @@ func (p *Pipeline) newRunDir() (*ssh.RunDir, error) {
 }
 
 func (o *Options) sshClient(dir *ssh.RunDir) *ssh.Client {
-	return &ssh.Client{Local: o.Local(), Dir: dir, ConnectTimeout: o.SSH.ConnectTimeout, LoginTimeout: o.SSH.LoginTimeout, Keepalive: o.SSH.Keepalive}
+	return &ssh.Client{
+		Local: o.Local(), Dir: dir,
+		ConnectTimeout: o.SSH.ConnectTimeout, LoginTimeout: o.SSH.LoginTimeout, Keepalive: o.SSH.Keepalive, WaitForHost: o.SSH.WaitForHost,
+	}
 }
 
 // parallelChecks is how many nodes' settings ssh checks at once.

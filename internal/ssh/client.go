@@ -28,6 +28,8 @@ type Client struct {
 	LoginTimeout time.Duration
 	// Keepalive is how long a frozen session lives, jump hosts included; 0 means 30 s.
 	Keepalive time.Duration
+	// WaitForHost is how long the first login to a node is tried again while its host seems to be starting.
+	WaitForHost time.Duration
 
 	keys  sync.Map // the checks of key files
 	gates sync.Map // by the name of the sshd where logins begin

@@ -71,7 +71,7 @@ func (id *Identity) Connect(ctx context.Context) (*Connection, error) {
 		client: id.client, identity: id, destination: id.Settings.Host,
 		controlPath: id.files.controlPath,
 	}
-	if err := c.open(ctx, false); err != nil {
+	if err := c.openPatiently(ctx); err != nil {
 		return nil, err
 	}
 	if unprepared != "" {

@@ -56,6 +56,7 @@ type Identity struct {
 	refusal atomic.Pointer[remote.Error]
 	// shownBanner is the last text for [Settings.Waiting].
 	shownBanner atomic.Pointer[string]
+	wait        firstLoginWait
 
 	client *Client
 	dir    string

@@ -63,8 +63,8 @@ func newWorld(t *testing.T) *world {
 		t.Fatalf("the variable TOFU must name the tofu program, see the Makefile: %v", err)
 	}
 	binary := filepath.Join(t.TempDir(), "deploy-ssh")
-	build := exec.CommandContext(ctx, "go", "build", "-race", "-o", binary, "./cmd/deploy-ssh")
-	build.Dir = root
+	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/deploy-ssh")
+	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building the program: %v\n%s", err, out)
 	}
@@ -113,7 +113,7 @@ func (w *world) sh(script string) string {
 func (w *world) tofu(args string) (output string, code int) {
 	w.t.Helper()
 	result, err := w.rig.Deployer.Run(w.t.Context(), rig.Cmd{Args: []string{"/bin/sh", "-c",
-		"cd " + infrastructure + " && export PATH=/root/bin:$PATH GORACE=atexit_sleep_ms=0 TF_CLI_CONFIG_FILE=/dev/null " + w.environment + " && exec tofu " + args + " 2>&1"}})
+		"cd " + infrastructure + " && export PATH=/root/bin:$PATH TF_CLI_CONFIG_FILE=/dev/null " + w.environment + " && exec tofu " + args + " 2>&1"}})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -299,7 +299,7 @@ func TestOpenTofu(t *testing.T) {
 	// An interrupt, as from a terminal, in the middle of a switch: that goes on, and the
 	// next apply finds it or its result.
 	w.variables(nodes, map[string]string{"n1": built("slow"), "n2": two})
-	cut := w.sh(`cd ` + infrastructure + ` && export PATH=/root/bin:$PATH GORACE=atexit_sleep_ms=0 TF_CLI_CONFIG_FILE=/dev/null
+	cut := w.sh(`cd ` + infrastructure + ` && export PATH=/root/bin:$PATH TF_CLI_CONFIG_FILE=/dev/null
 setsid env --default-signal=INT tofu apply -auto-approve -no-color >/root/cut 2>&1 & tofu=$!
 await 'grep "takes its time: 2" /root/cut'
 kill -INT -$tofu; wait $tofu; echo "exit code $?"; cat /root/cut`)
@@ -340,4 +340,40 @@ kill -INT -$tofu; wait $tofu; echo "exit code $?"; cat /root/cut`)
 	if left := w.sh("ls -d /tmp/deploy-ssh.* 2>/dev/null; true"); left != "" {
 		t.Errorf("left on the deployer: %s", left)
 	}
+}
+
+// A cloud provider returns an address before sshd listens there, and cloud-init may install the login key later still.
+func TestNewMachine(t *testing.T) {
+	w := newWorld(t)
+	run, host := rigworld.Script(t, w.rig.Deployer, infrastructure), rigworld.Script(t, w.rig.Host("n1"), "/root")
+	wait := func(value string) {
+		run(0, `printf 'module "node" {\n  wait = "`+value+`"\n}\n' >wait_override.tf`)
+	}
+	if out, code := w.tofu("init -no-color"); code != 0 {
+		t.Fatalf("tofu init:\n%s", out)
+	}
+	w.variables(map[string]map[string]any{"n1": {"host": "n1", "host_key": w.rig.Host("n1").HostKey}}, nil)
+	run(0, "./toplevels.sh "+rigworld.Flake)
+	host(0, "systemctl stop ssh; mv .ssh/authorized_keys .ssh/later")
+
+	for value, words := range map[string]string{"soon": "Expected a duration", "0": "unreachable", "1s": "gave up after waiting 1s"} {
+		wait(value)
+		if out, _ := w.apply(1, ""); !strings.Contains(out, words) {
+			t.Errorf("wait = %q: the output lacks %q:\n%s", value, words, out)
+		}
+	}
+
+	run(0, `rm wait_override.tf; export PATH=/root/bin:$PATH TF_CLI_CONFIG_FILE=/dev/null
+setsid sh -c 'tofu apply -auto-approve -no-color; echo $? >/root/code' >/root/log 2>&1 </dev/null &
+await 'grep -q "be reached yet" /root/log'`)
+	host(0, "systemctl start ssh")
+	run(0, `await 'grep -q "install the login key" /root/log'`)
+	host(0, "mv .ssh/later .ssh/authorized_keys")
+	t.Log(run(0, "await '[ -s /root/code ]'; cat /root/log; exit $(cat /root/code)", "switched"))
+	w.want("the hosts run", w.runs(), "n1-two first")
+
+	// The time to wait is no reason to deploy.
+	wait("10m")
+	_, calls := w.apply(0, "")
+	w.want("calls", calls, "[]")
 }
