@@ -39,6 +39,10 @@ func (t *transfer) nothingLeft(ctx context.Context) error {
 		return err
 	}
 	if t.sent.Missing == 0 { // the first answer
+		if err := t.makeRoom(ctx); err != nil {
+			return err
+		}
+		t.left(referencesFirst(t.host.lacks(t.paths)))
 		return t.admit()
 	}
 	return t.unlessDone(whyNot{})

@@ -14,6 +14,7 @@ import (
 	"github.com/nix-community/go-nix/pkg/narinfo"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
@@ -62,6 +63,8 @@ type Survey struct {
 	Refusal error
 	// Notes are things that the operator should know about a copy.
 	Notes []string
+	// Collects is the one of the Notes that says that a copy would collect garbage; empty if it would not.
+	Collects string
 }
 
 // Survey asks a host what it lacks of a closure, how the closure differs from the running one, and what patches
@@ -91,7 +94,19 @@ func (e Engine) survey(ctx context.Context, h Surveyor, c contents) (Survey, err
 	}
 	s := compare(paths, lacks, said)
 	s.BootNeeds = lacks.bootNeeds(files)
-	s.Refusal = lacks.refuses(paths, s.MissingBytes, files)
+	size := s.MissingBytes
+	if lacking := lacks.storeLacks(size); lacking > 0 {
+		automatic, err := collect(ctx, h, 0, nil)
+		if err != nil {
+			return Survey{}, err
+		}
+		if automatic {
+			size = 0
+			s.Collects = "the host's store needs " + bytesize.Text(lacking) + " more; it has min-free set, so a deploy collects garbage first, and fails if that is not enough"
+			s.Notes = append(s.Notes, s.Collects)
+		}
+	}
+	s.Refusal = lacks.refuses(paths, size, files)
 	if s.Patches, err = e.estimatePatches(ctx, h, lacks, paths); remote.IsLost(err) {
 		return Survey{}, err
 	} else if err != nil {

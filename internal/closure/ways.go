@@ -146,6 +146,9 @@ func (t *transfer) nothingMissing(ctx context.Context) (err error) {
 		t.sent = Sent{}
 		return err
 	}
+	if err := t.makeRoom(ctx); err != nil {
+		return err
+	}
 	t.missing = t.host.lacks(t.paths)
 	if !t.thinksOfPatches(t.missing) || t.host.untrusted != "" || t.host.noNix || t.host.notLinux || t.tunnel.refused != nil {
 		t.link.stop() // nobody will wait for it, and it takes a session

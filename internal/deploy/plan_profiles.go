@@ -20,7 +20,7 @@ func (w Planner) planProfiles(ctx context.Context, p *report.Planned) {
 			return
 		}
 		one := report.PlannedProfile{Name: t.Name, Kind: string(t.Kind), User: t.User, Wanted: t.Wanted, Generation: t.Chosen, Why: t.Difference}
-		err := w.compareProfile(ctx, &one, plan.Host.ProfileNamed(t.Name).Package)
+		err := w.compareProfile(ctx, &one, &p.Warnings, plan.Host.ProfileNamed(t.Name).Package)
 		if err != nil && !errors.Is(err, closure.ErrNotBuilt) && !w.lost(ctx, err) {
 			p.Warnings = append(p.Warnings, "could not find out what would change in the profile "+t.Name+": "+err.Error())
 		}
@@ -29,7 +29,7 @@ func (w Planner) planProfiles(ctx context.Context, p *report.Planned) {
 }
 
 // compareProfile compares a profile with the package that the host has now, if any.
-func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, current string) error {
+func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, warnings *[]string, current string) error {
 	plan := w.Record.Plan()
 	differs := current != "" && p.Wanted != "" && current != p.Wanted
 	var before, after files.System
@@ -41,6 +41,9 @@ func (w Planner) compareProfile(ctx context.Context, p *report.PlannedProfile, c
 			return err
 		}
 		p.Copy = toCopy(s)
+		if s.Collects != "" {
+			*warnings = append(*warnings, s.Collects)
+		}
 		if !plan.BuildsOnHost {
 			w.foreseeCopy(s)
 		}

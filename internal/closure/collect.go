@@ -1,0 +1,103 @@
+package closure
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"fmt"
+	"strings"
+
+	"github.com/nix-community/go-nix/pkg/narinfo"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+)
+
+//go:embed collect.sh
+var collectScript string
+
+// collections bounds the runs of the garbage collector for one copy. One may free less than Nix reports, for example on a
+// file system with compression.
+const collections = 3
+
+// storeLacks is how many bytes the host's store has too few for paths of this size; 0 if they fit, or if that is unknown.
+func (p preflight) storeLacks(size int64) int64 {
+	if p.storeFree < 0 {
+		return 0
+	}
+	return max(0, size-p.storeFree)
+}
+
+// collect reports whether the host's Nix collects garbage by itself. If so, it frees the bytes that are lacking, and keeps
+// the closures of the present paths. With no bytes lacking it changes nothing.
+func collect(ctx context.Context, h Surveyor, lacking int64, present []string) (automatic bool, err error) {
+	var answer bytes.Buffer
+	script := remote.Script{Doing: "asking the host whether it collects garbage", Output: &answer}
+	if lacking > 0 {
+		script.Doing, script.Attended, script.Timeout = "collecting garbage on the host", true, -1 // the copy has a limit
+	}
+	script.Text = shell.Assign(shell.Vars{"lacking": fmt.Sprint(lacking), "present": strings.Join(present, "\n")}) + shell.WithoutComments(privateCache+collectScript)
+	err = h.Run(ctx, script)
+	return strings.HasPrefix(answer.String(), "min-free "), err
+}
+
+// makeRoom collects garbage on a host that has min-free and too little room for the missing paths, and asks it again.
+//
+// We don't leave that to Nix, which looks at the free space only every five seconds and only after it has unpacked a path. A
+// large path or a fast link fills the disk before that.
+func (t *transfer) makeRoom(ctx context.Context) error {
+	began := t.host.storeFree
+	for range collections {
+		missing, before := t.host.lacks(t.paths), t.host.storeFree
+		lacking := t.host.storeLacks(narBytes(missing))
+		// A copy for which /boot is too small is no reason to delete anything.
+		if lacking == 0 || t.NoCheck || t.host.tooSmall(0, t.files) != nil {
+			break
+		}
+		t.job.Meter("the host's store needs " + bytesize.Text(lacking) + " more; collecting garbage if it has min-free set")
+		automatic, err := collect(ctx, t.h, lacking, presentRoots(t.paths, missing))
+		if err != nil || !automatic {
+			return err
+		}
+		if err := t.ask(ctx); err != nil {
+			return err
+		}
+		if t.host.storeFree <= before {
+			break
+		}
+	}
+	if freed := t.host.storeFree - began; freed > 0 {
+		t.sent.Notes = append(t.sent.Notes, "collected "+bytesize.Text(freed)+" of garbage on the host, because its store was too full and its Nix has min-free set")
+	}
+	return nil
+}
+
+// presentRoots are the fewest paths that lead to all that the host has of a closure. Derivations are left out, because Nix
+// would build them to make a root.
+func presentRoots(paths, missing []narinfo.NarInfo) (roots []string) {
+	leftOut := map[string]bool{}
+	for _, p := range missing {
+		leftOut[p.StorePath] = true
+	}
+	var present []narinfo.NarInfo
+	for _, p := range paths {
+		if !leftOut[p.StorePath] && !strings.HasSuffix(p.StorePath, ".drv") {
+			present = append(present, p)
+		}
+	}
+	for _, p := range present {
+		for _, reference := range p.References {
+			if path := storepath.Dir + "/" + reference; path != p.StorePath {
+				leftOut[path] = true
+			}
+		}
+	}
+	for _, p := range present {
+		if !leftOut[p.StorePath] {
+			roots = append(roots, p.StorePath)
+		}
+	}
+	return roots
+}
