@@ -1,8 +1,10 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -80,7 +82,7 @@ func ProfileActivation(kind nodemap.ProfileKind, before, after host.Profile, log
 	case r.Status == "0":
 		return Decision{Verdict: Switched}
 	}
-	what, v, why := "the activation of "+name+" "+endedWith(r.Status), ActivationFailed, cause.ProfileFailed
+	what, v, why := "the activation of "+name+" "+endedWith(r.Status), ActivationFailed, cmp.Or(collision(log), cause.ProfileFailed)
 	if r.Status == host.Late {
 		v, why = TimedOut, cause.ProfileLate
 	}
@@ -94,7 +96,19 @@ func ProfileActivation(kind nodemap.ProfileKind, before, after host.Profile, log
 	case after.Package != before.Package || !runsItsLink(kind, after):
 		return failed(v, why, fmt.Sprintf("%s, and generation %d is not active after the rollback", what, before.Generation))
 	}
-	return failed(WentBack, cause.ProfileReturned, fmt.Sprintf("%s, so it was rolled back to generation %d", what, after.Generation))
+	return failed(WentBack, cmp.Or(collision(log), cause.ProfileReturned), fmt.Sprintf("%s, so it was rolled back to generation %d", what, after.Generation))
+}
+
+// collision recognises home-manager's refusal to overwrite files (modules/files/check-link-targets.sh); 0 for any other log.
+// Older versions end with their advice, and newer ones with the files.
+func collision(log []string) cause.Kind {
+	switch text := strings.Join(log, "\n"); {
+	case strings.Contains(text, "' would be clobbered by backing up '"):
+		return cause.BackupInTheWay
+	case strings.Contains(text, "' would be clobbered"), strings.Contains(text, "'home-manager switch -b backup'"):
+		return cause.FilesInTheWay
+	}
+	return 0
 }
 
 func endedWith(status string) string {

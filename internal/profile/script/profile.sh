@@ -208,6 +208,8 @@ restore_link() {
 # shellcheck disable=SC2016,SC2154,SC3013 # the variables at the top; the name of a script; every sh knows -ef
 bring() {
     [ "$2" = 0 ] || recall "$1"
+    # This is all that `home-manager switch -b` does. A custom profile may wrap a home, so it gets the variable too.
+    [ -z "$backup" ] || export HOME_MANAGER_BACKUP_EXT="$backup"
     if [ -e "$1/deploy-rs-activate" ]; then
         export TEST=0
     elif [ -n "$current" ] && [ "$activation" = '"$PROFILE/deploy-rs-activate"' ]; then
@@ -323,6 +325,7 @@ tidy() {
 #   seconds           how long an activation may take; 0 for no limit
 #   stamp, open       what the host remembers of the deploy; 1 if steps follow
 #   since             what the last run's N.open has, if it is open
+#   backup            the extension with which home-manager keeps files that are in its way; empty to fail instead
 #   going_back        the line that stands in the log before the way back
 begin() {
     [ ! -e "$state/$number.run" ] || return 0

@@ -3,6 +3,7 @@ package advice
 import (
 	"maps"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -21,6 +22,11 @@ func init() {
 		cause.ProfileLeft:      {"", "Run again: it continues with the remaining profiles.", []command{again}},
 		cause.WhichProfile:     {"", "Name one profile as NODE.PROFILE.", nil},
 		cause.ProfilesReturned: {"", "Correct the new profiles, then run again.", []command{again}},
+		cause.FilesInTheWay: {"",
+			"Add --backup-extension backup (or set deploy.backupExtension) to have these files renamed to FILE.backup, as home-manager switch -b does. " +
+				"That doesn't work for symbolic links, so move those yourself.",
+			[]command{backUp}},
+		cause.BackupInTheWay: {"", "Remove the old backups on the host, or choose another --backup-extension.", []command{again}},
 	})
 	maps.Copy(meanings, map[cause.Kind]string{
 		cause.NoGeneration:     "The host has no usable generation to roll back to, so nothing was changed.",
@@ -33,5 +39,15 @@ func init() {
 		cause.ProfileLeft:      "{runs}, but not all of its profiles were activated. {boots}",
 		cause.WhichProfile:     "A rollback works on one profile at a time, so nothing was changed.",
 		cause.ProfilesReturned: "Something failed after the activation, so the profiles were rolled back to their old generations.",
+		cause.FilesInTheWay:    "{runs}, but home-manager refused to overwrite existing files. {boots}",
+		cause.BackupInTheWay:   "{runs}, but home-manager refused to overwrite earlier backups. {boots}",
 	})
+}
+
+// backUp repeats the call with backups, unless it has asked for them already.
+func backUp(c Case) report.Command {
+	if len(c.Call.only("backup-extension").Flags) > 0 {
+		return again(c)
+	}
+	return c.repeat("again", "--backup-extension", "backup")
 }

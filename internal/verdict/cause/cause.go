@@ -91,6 +91,8 @@ const (
 	DeployerStoreFull  // a build ran out of disk space
 	CertificateExpired // where the certificate is, and when it expired or will become valid
 	NeedsRoot
+	FilesInTheWay  // of home-manager; the subject is the profile
+	BackupInTheWay // of an earlier backup of such a file
 )
 
 // Cause is why a node failed.
