@@ -15,12 +15,16 @@ The host's store accepts unsigned paths only from trusted users. Do one of these
   - let the host build: --build-on-target
   - sign what is built: secret-key-files on the deployer, and the public key in nix.settings.trusted-public-keys on the host`
 
-// unsigned is the error of a user from whom the store accepts only signed paths. It begins with what
+// UnsignedError is the error of a user from whom the store accepts only signed paths. It begins with what
 // Nix would say after everything had been sent.
-func unsigned(user, path string) error {
-	return fmt.Errorf("error: cannot add path '%s' because it lacks a signature by a trusted key\n"+
-		"(nothing was sent: the user %s is not in the host's trusted-users)%s", path, user, waysOut)
+type UnsignedError struct{ User, Path string }
+
+func (e *UnsignedError) Error() string {
+	return fmt.Sprintf("error: cannot add path '%s' because it lacks a signature by a trusted key\n"+
+		"(nothing was sent: the user %s is not in the host's trusted-users)%s", e.Path, e.User, waysOut)
 }
+
+func unsigned(user, path string) error { return &UnsignedError{User: user, Path: path} }
 
 // signatureHint adds advice to an error about signatures.
 func signatureHint(said string) error {

@@ -36,7 +36,6 @@ func (w Planner) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 		}
 	}
 	p := blank()
-	p.Elevate = w.Session.Elevation()
 	p.User, p.Host = w.Session.Login()
 	switch {
 	case !contacted:
@@ -50,6 +49,7 @@ func (w Planner) Foresee(ctx context.Context, o PlanOptions) func(*verdict.Decis
 		w.entry.unbuilt = o.NotBuilt || node.BuildsOnHost(w.job.Deploy)
 	}
 	p.Time, p.Seconds = w.Visit().visit(ctx, func() { w.describe(ctx, &p, o) })
+	p.Elevate = w.Session.Elevation()
 	judge := func() {
 		if w.Record.End() != nil {
 			r := w.judge(w.tools.Call)
@@ -188,7 +188,8 @@ func toCopy(s closure.Survey) *report.ToCopy {
 // foreseeCopy ends the node if its copy would fail.
 func (w Planner) foreseeCopy(s closure.Survey) {
 	if s.Refusal != nil && s.Missing > 0 && w.Record.End() == nil {
-		w.Record.Add(record.Copied{Failure: &cause.Failure{Text: s.Refusal.Error(), Cause: cause.Of(s.Refusal)}})
+		failure := cmp.Or(w.Session.NeededRoot(s.Refusal), &cause.Failure{Text: s.Refusal.Error(), Cause: cause.Of(s.Refusal)})
+		w.Record.Add(record.Copied{Failure: failure})
 	}
 }
 

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -55,7 +56,7 @@ func (w Visit) outcome() (verdict.Verdict, string) {
 func (w Visit) needsRoot(because string) bool {
 	if uid := w.Record.Plan().Host.UID; w.Record.End() == nil && uid != 0 {
 		why := fmt.Sprintf("%s the login user has uid %d, so pass --sudo or set `elevate` for the node", because, uid)
-		w.Record.Add(record.Failed{Failure: &cause.Failure{Class: cause.NotRoot, Text: why}})
+		w.Record.Add(record.Failed{Failure: cmp.Or(w.Session.RootRefusal(), &cause.Failure{Class: cause.NotRoot, Text: why})})
 	}
 	return w.Record.End() == nil
 }

@@ -21,6 +21,9 @@ const Root = "root"
 // Elevation is how a login user becomes root: each stage starts the next one. It is empty if there is no need.
 type Elevation []Stage
 
+// IsOff reports whether a layer of settings has `elevate = false`. Other empty values inherit the layer below, and are nil.
+func (e Elevation) IsOff() bool { return e != nil && len(e) == 0 }
+
 // Stage is one program of an elevation.
 type Stage struct {
 	Program string `json:"program"`
@@ -98,10 +101,18 @@ func (e Elevation) Account(stage int, login string) string {
 	return e.Caller(stage, login)
 }
 
-// UnmarshalJSON reads one stage or a list of stages.
+// UnmarshalJSON reads one stage or a list of stages, or false.
 func (e *Elevation) UnmarshalJSON(text []byte) error {
+	if string(text) == "false" {
+		*e = Elevation{}
+		return nil
+	}
 	if text[0] == '[' {
-		return json.Unmarshal(text, (*[]Stage)(e))
+		err := json.Unmarshal(text, (*[]Stage)(e))
+		if len(*e) == 0 {
+			*e = nil
+		}
+		return err
 	}
 	var only Stage
 	err := json.Unmarshal(text, &only)

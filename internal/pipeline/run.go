@@ -27,7 +27,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 			ActivateFirst: p.ActivateFirst, InstallBootloader: p.InstallBootloader, AcceptDegraded: p.AcceptDegraded,
 			NoCheck: p.NoCheck, NoSteps: p.NoSteps, NoSecrets: p.NoSecrets, Force: p.Force,
 		},
-		Rules:      session.Rules{RequirePins: p.RequirePins},
+		Rules:      session.Rules{RequirePins: p.RequirePins, RootNeed: p.rootNeed},
 		Tools:      deploy.Tools{Copier: p.copier(), Local: p.Local(), Vault: p.vault, Checkout: p.checkout, Call: p.Call},
 		Identities: p.Identities, Offline: p.offline, Outdated: p.outdated, Rollout: p.Rollout, Emit: p.Emit,
 	}
@@ -50,6 +50,16 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		}
 	}
 	return f
+}
+
+// rootNeed says whether this run needs the elevation of a node. A host that builds for itself gets only derivations and their
+// sources, which need no signature.
+func (p *Pipeline) rootNeed(n nodemap.Node, login string) nodemap.RootNeed {
+	if p.NoSteps {
+		n.Before, n.After = nil, nil
+	}
+	builtElsewhere := !n.BuildsOnHost(p.Overrides) || p.PlanFile != nil || p.Verb == Rollback
+	return n.RootNeed(login, p.Verb != Status && builtElsewhere && !isHere(n))
 }
 
 // copier keeps patches in /var/tmp, because /tmp is often in memory.

@@ -29,6 +29,10 @@ func (r *Runner) Renamed(was, now string) {
 // Elevates reports whether the login user becomes root.
 func (r *Runner) Elevates() bool { return r.settings.Elevator != nil }
 
+// DropElevation has everything run as the login user from now on. Call it only while nothing runs, and before anything has run
+// as root.
+func (r *Runner) DropElevation() { r.settings.Elevator = nil }
+
 // HasPassword reports whether running something as root may send the host a password.
 func (r *Runner) HasPassword() bool { return r.Elevates() && r.settings.Elevator.HasPassword() }
 

@@ -123,6 +123,9 @@ func (e Copied) assess(r *Record) (f finding) {
 		f = ends(verdict.NotStarted, "interrupted during the copy"+r.Outcome().unchanged())
 	case why.Class == cause.OtherMachine:
 		f = ends(verdict.WrongHost, why.Text)
+	case why.Class == cause.NotRoot:
+		f = ends(verdict.ElevationRefused, why.Text)
+		f.end.Cause = why.Cause
 	default:
 		f = ends(verdict.CopyFailed, why.Text)
 		f.end.Cause = why.Cause

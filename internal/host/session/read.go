@@ -67,7 +67,7 @@ func (s *Session) Meet(ctx context.Context, script remote.Script) (host.Host, er
 			return h, err
 		}
 	}
-	return meet(script)
+	return s.settleUser(ctx, func() (host.Host, error) { return meet(script) })
 }
 
 // ruledOut says why the map or the applied plan rule this host out for the node. It needs only what the login user can read.

@@ -26,6 +26,8 @@ type Rules struct {
 	RequirePins bool
 	// Owners, if not nil, refuses a host that is another node's machine.
 	Owners *Owners
+	// RootNeed says whether a node needs its elevation; nil means that all do.
+	RootNeed func(n nodemap.Node, login string) nodemap.RootNeed
 }
 
 // Target is a node, and the way to its host.
@@ -56,6 +58,8 @@ type Session struct {
 	probed      bool
 	lost        bool // the connection was lost since the last probe, as when the host reboots
 	reconnects  int
+	user        atomic.Int32 // see [Session.settleUser]
+	rootRefusal *remote.Error
 }
 
 // Sessions makes those of a run. They know of each other, because several nodes may lead to one machine.
@@ -100,14 +104,6 @@ func (t *Target) Login() (user, host string) {
 	return t.Node.SSH.User, t.Node.Host
 }
 
-// Elevation is how the node's user becomes root, as records show it; empty if it doesn't.
-func (t *Target) Elevation() string {
-	if t.Identity == nil || t.Identity.Settings.Remote.Elevator == nil {
-		return ""
-	}
-	return t.Node.Elevate.String()
-}
-
 // Connect connects to the host, unless a rule forbids it. Where that fails, the notes may say why.
 func (s *Session) Connect(ctx context.Context) (detail string, notes []string, failure *cause.Failure) {
 	if why := s.Node.Refusal(false); why != "" {
@@ -130,6 +126,8 @@ func (s *Session) open(ctx context.Context) (detail string, notes []string, err 
 	use := func(c remote.Connection, settings remote.Settings) {
 		s.Remote = remote.New(c, settings)
 		s.Remote.Vet(s.vet)
+		s.user.Store(undecided)
+		s.rootRefusal = nil
 	}
 	switch id := s.Identity; {
 	case s.rules.RequirePins && !s.Here() && !s.Pinned():
@@ -203,6 +201,9 @@ var classes = map[remote.Kind]cause.Class{
 func (s *Session) Explain(ctx context.Context, err error) *cause.Failure {
 	if known, ok := errors.AsType[*cause.Failure](err); ok || err == nil {
 		return known
+	}
+	if refusal := s.NeededRoot(err); refusal != nil {
+		return refusal
 	}
 	f := &cause.Failure{Text: err.Error(), Cause: cause.Of(err), Lost: remote.IsLost(err), Interrupted: ctx.Err() != nil}
 	way, connection := errors.AsType[*remote.Error](err)

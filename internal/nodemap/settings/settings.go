@@ -217,8 +217,11 @@ func (l layer) over(node *nodemap.Node) {
 	}
 	override(&node.SSH, l.SSH, func(field string) { node.Origins["ssh."+field] = l.origin(l.path) })
 	override(&node.Deploy, l.deploy.Explicit(), func(field string) { node.Origins["deploy."+field] = l.origin(l.above + ".deploy") })
-	if len(l.Elevate) > 0 {
+	if l.Elevate != nil {
 		node.Elevate = l.Elevate
+		if l.Elevate.IsOff() {
+			node.Elevate = nil
+		}
 		node.Origins["elevate"] = l.origin(l.above + ".elevate")
 	}
 	for setting, origin := range l.origins {
