@@ -23,6 +23,9 @@ import (
 type Entry struct {
 	nodemap.SSH
 	Elevate nodemap.Elevation `json:"elevate"`
+	// Local and Deploy are only set in the layers of the environment and of flags.
+	Local  *bool          `json:"local"`
+	Deploy nodemap.Deploy `json:"deploy"`
 }
 
 // Problem is one thing wrong with the settings: where, and what.
@@ -107,7 +110,7 @@ func sharedLayers(m nodemap.Map, env Environment) []layer {
 		{source: m.Ref, path: "defaults.ssh", above: "defaults", Entry: Entry{SSH: m.Defaults, Elevate: m.Elevate}, deploy: m.Deploy},
 	}
 	for _, e := range env.Maps {
-		shared = append(shared, layer{source: e.Source, path: "defaults", above: "defaults", Entry: e.Defaults})
+		shared = append(shared, layer{source: e.Source, path: "defaults", above: "defaults", Entry: e.Defaults, deploy: e.Defaults.Deploy})
 	}
 	return shared
 }
@@ -119,7 +122,6 @@ type layer struct {
 	// path is the place of the SSH settings in it, above that of elevate and deploy.
 	path, above string
 	Entry
-	// deploy is empty in the layers of the environment.
 	deploy nodemap.Deploy
 	// port is the one that the layer's host names; empty for none.
 	port string
@@ -138,7 +140,7 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 		shared = append(slices.Clip(shared), theirLayer(node))
 	}
 	for _, m := range env.Maps {
-		own = append(own, layer{source: m.Source, path: place, above: place, Entry: m.Nodes[node.Name], adds: m.Adds})
+		own = append(own, layer{source: m.Source, path: place, above: place, Entry: m.Nodes[node.Name], deploy: m.Nodes[node.Name].Deploy, adds: m.Adds})
 	}
 	problems := check(source, node)
 	for i, l := range own {
@@ -192,9 +194,28 @@ func complete(source string, node nodemap.Node, env Environment, shared []layer)
 	node.FallbackHosts = fallbacks(node)
 	// A host from the environment may be another machine, such as a copy for tests.
 	if slices.ContainsFunc(env.Maps, func(m Map) bool { return strings.HasPrefix(node.Origins["host"], m.Source) }) {
-		node.FallbackHosts, node.Local = nil, false
+		node.FallbackHosts = nil
 	}
+	node.Local = isLocal(node, env)
 	return node, problems
+}
+
+// isLocal applies the environment to a node's `local`. An entry with a host turns it off, unless that entry sets it too.
+func isLocal(node nodemap.Node, env Environment) bool {
+	local := node.Local
+	for _, m := range env.Maps {
+		if m.Defaults.Local != nil {
+			local = node.Local || *m.Defaults.Local
+		}
+	}
+	for _, m := range env.Maps {
+		if entry := m.Nodes[node.Name]; entry.Local != nil {
+			local = *entry.Local
+		} else if entry.Host != "" {
+			local = false
+		}
+	}
+	return local
 }
 
 // fallbacks are the node's further addresses, each once. Empty ones are left out, like every empty setting.
