@@ -93,6 +93,7 @@ const (
 	NeedsRoot
 	FilesInTheWay  // of home-manager; the subject is the profile
 	BackupInTheWay // of an earlier backup of such a file
+	UnknownMachine // nothing shows that a host is its node's, so it gets no flake
 )
 
 // Cause is why a node failed.
