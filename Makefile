@@ -26,7 +26,7 @@ vet:
 	@out=$$(gofmt -l .); [ -z "$$out" ] || { echo "not gofmt-ed: $$out"; exit 1; }
 	$(PLAIN) vet -trimpath ./...
 
-# test skips these tests and test-slow runs only them, so a new test is in the first until it stands here.
+# test skips these tests and test-slow runs only them, so a new test belongs to the first until it is listed here.
 SLOW = TestAftermath TestHomeManagerLinksAndSpecialisations TestWhatWorkedBefore TestAnswerAboutManyPaths TestAttacksOnTheDeployer TestAttacksOnTheWay TestBadBoots TestBecomingRoot TestBootLoaders \
   TestBuildHost TestBuildLog TestCanary TestCensus TestConnections TestCopyCut TestCopyDisturbed TestCopyFrozen TestCopyPatches \
   TestCopiesAndStepsElsewhere TestCopySuites TestDeployerKilled TestDist TestErrorsDocument TestEstimate TestExpensiveComparisons TestFaultsAtTheEnd \
@@ -77,8 +77,8 @@ soak: deps ## 1,000 deploys over 20 hosts with faults at random moments: is ever
 	$(GO) run ./tests/soak $(SOAK)
 
 # In its folder, because only there does go test print output at once.
-boots: ## starts machines in qemu with real boot loaders: does the system start that the program named? takes a few minutes
-	cd tests/boots && BOOTS=required $(GO) test -count=1 -timeout 40m
+boots: ## starts machines in qemu with real boot loaders: which system starts, and does a host recover from a bad trial boot? needs an idle machine
+	cd tests/boots && BOOTS=required $(GO) test -count=1 -parallel 2 -timeout 40m
 
 bench: bench-delta ## compares copies by deploy-ssh and by Nix over three links; takes an hour on an idle machine, and continues where it was stopped
 	$(GO) run ./tests/bench

@@ -76,7 +76,22 @@ func TestCommandsOfDocuments(t *testing.T) {
 // Calls within sentences and tables name only flags and verbs that exist, too.
 func TestCommandsInText(t *testing.T) {
 	inline := regexp.MustCompile("`(deploy-ssh [^`\n]+)`")
-	for name, text := range documents(t) {
+	texts := documents(t)
+	pages, err := filepath.Glob(filepath.Join(project, "docs/reference/*.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range pages {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// The generated pages have the syntax of commands, with placeholders.
+		if !strings.HasPrefix(string(text), "<!-- Generated") {
+			texts[path] = string(text)
+		}
+	}
+	for name, text := range texts {
 		for _, m := range inline.FindAllStringSubmatch(text, -1) {
 			calls, err := Calls(strings.ReplaceAll(m[1], "FLAKE", "."))
 			for _, args := range calls {
@@ -91,7 +106,7 @@ func TestCommandsInText(t *testing.T) {
 
 // The pages that the program, its comments and its templates name are there.
 func TestPagesThatCodeNames(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "git", "-C", project, "grep", "-oE", `docs/[a-z/-]+\.md`, "--", ":!*.md").Output()
+	out, err := exec.CommandContext(t.Context(), "git", "-C", project, "grep", "-oE", `docs/[a-z/-]+\.md`, "--", ":!*.md", ":!tools/manual/*_test.go").Output()
 	if err != nil {
 		t.Skip("not a Git checkout")
 	}

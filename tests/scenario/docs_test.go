@@ -98,7 +98,24 @@ func TestDocuments(t *testing.T) {
 	if ran < 20 {
 		t.Errorf("only %d commands were run", ran)
 	}
+	t.Run("flake of the README", func(t *testing.T) { readmeFlake(t, r.Deployer) })
 	t.Run("newcomer", func(t *testing.T) { newcomer(t, r.Deployer, r.Host("db")) })
+}
+
+// The README calls its flake complete, so it must evaluate with nothing but a configuration.nix beside it.
+func readmeFlake(t *testing.T, deployer *rig.Host) {
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, flake, _ := strings.Cut(string(readme), "```nix\n")
+	flake, _, _ = strings.Cut(flake, "```")
+	for name, text := range map[string]string{"flake.nix": flake, "configuration.nix": `{ networking.hostName = "web"; }`} {
+		if err := deployer.WriteFile(t.Context(), "/root/readme/"+name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	rigworld.Script(t, deployer, "/root/readme")(0, "deploy-ssh check && deploy-ssh list", `web +root@web\.example\.org`)
 }
 
 // A newcomer starts from the template, edits two lines and deploys. The template asks first, hence --yes.

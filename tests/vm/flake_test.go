@@ -119,6 +119,7 @@ var checks = map[string]string{
 	"container-recovery": "container-test-run-deploy-ssh-recovery", "vm-recovery": "vm-test-run-deploy-ssh-recovery",
 	"container-verdicts": "container-test-run-deploy-ssh-verdicts", "vm-verdicts": "vm-test-run-deploy-ssh-verdicts",
 	"vm-elevation": "vm-test-run-deploy-ssh-elevation", "vm-lockout-reboot": "vm-test-run-deploy-ssh-lockout-reboot",
+	"vm-trial-boot": "vm-test-run-deploy-ssh-trial-boot",
 }
 
 // The hash in package.nix is that of the tree that `go mod vendor` makes, as

@@ -283,7 +283,7 @@ switch, the links, the units, the boot entry), never from the exit status of ssh
 		class verdict.Class
 		title string
 	}{
-		{verdict.Good, "As wanted"},
+		{verdict.Good, "Succeeded"},
 		{verdict.Failed, "Failed"},
 		{verdict.Open, "Unknown"},
 		{verdict.Neither, "Not tried"},
