@@ -16,7 +16,6 @@ import (
 
 func TestFlagsOfOthers(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
-		{".#nodes --elevate", "unknown flag: --elevate, as in nixos-rebuild; write --sudo"},
 		{"plan --keep-going", "flags for Nix go after --"},
 		{".#nodes --magic-rollback false", "--confirm-timeout 2m"},
 		{"status .#nodes --magic-rollback", "--confirm-timeout 2m"},

@@ -179,11 +179,22 @@ func (s *Session) save(ctx context.Context) {
 	}
 }
 
-// readMap returns the map without its systems, from the cache or from Nix.
+// readMap returns the map without its systems.
 func (s *Session) readMap(ctx context.Context) (document, error) {
+	if s.recalled(onlyDefaults) == nil {
+		doc, err := s.readAnswer(ctx)
+		if !errors.Is(err, errOnlyDefaults) {
+			return doc, err
+		}
+	}
+	return s.readWithAllConfigurations(ctx)
+}
+
+// readAnswer returns the map that the request's expression yields, from the cache or from Nix.
+func (s *Session) readAnswer(ctx context.Context) (document, error) {
 	r := s.request
 	// An answer with the settings of all nodes serves every selection.
-	question, whole := r.mapExpression(), Request{Ref: r.Ref}.mapExpression()
+	question, whole := r.mapExpression(), Request{Ref: r.Ref, impliedNodes: r.impliedNodes}.mapExpression()
 	if s.answers != nil {
 		answer, err := s.answers.Saved(whole)
 		if err == nil && answer == nil && question != whole {

@@ -20,7 +20,7 @@ var front = sync.OnceValue(func() string {
 // reading is the beginning of a text for --apply.
 func (r Request) reading() string {
 	_, attribute, _ := strings.Cut(r.Ref, "#")
-	return fmt.Sprintf("value: ((%s) %t value)", front(), nodemap.IsHive(r.Ref) || strings.TrimPrefix(attribute, ".") == rawHive)
+	return fmt.Sprintf("value: ((%s) %t %s)", front(), nodemap.IsHive(r.Ref) || strings.TrimPrefix(attribute, ".") == rawHive, r.mapValue())
 }
 
 // mapExpression is the text for --apply that returns the map without its systems.

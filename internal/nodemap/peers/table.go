@@ -76,7 +76,7 @@ var table = []Row{
 	{Kind: SecretField, Tools: morph, In: "secrets.NAME", Theirs: "mkDirs", Note: "leave it out: the folder always exists"},
 
 	{Kind: Flag, Tools: rebuild, Theirs: "use-remote-sudo", Ours: "--sudo", Shared: true},
-	{Kind: Flag, Tools: rebuild, Theirs: "elevate", Ours: "--sudo", Note: "for doas, su or run0, write elevate in the node"},
+	{Kind: Flag, Tools: rebuild, Theirs: "elevate", Ours: "--elevate", Shared: true},
 	{Kind: Flag, Tools: rebuild, Theirs: "ask-sudo-password", Ours: "--ask-password", Note: askedOnce, Shared: true},
 	{Kind: Flag, Tools: rebuild, Theirs: "ask-elevate-password", Ours: "--ask-password", Note: askedOnce, Shared: true},
 	{Kind: Flag, Tools: rebuild, Theirs: "use-substitutes", Short: "s", Ours: "--substitute-on-destination", Note: "it is the default"},
@@ -159,7 +159,7 @@ var table = []Row{
 	{Kind: Verb, Tools: []Tool{NixosRebuild, Colmena}, Theirs: "repl", Ours: "nix repl", Note: "there, :lf . loads the flake with its nodes and nixosConfigurations"},
 	{Kind: Verb, Tools: wire, Theirs: "inspect", Ours: "deploy-ssh explain"},
 	{Kind: Verb, Tools: wire, Theirs: "show", Ours: "deploy-ssh explain"},
-	{Kind: Verb, Tools: colmena, Theirs: "apply-local", Ours: "deploy-ssh apply NODE", Note: "with local = true in the node"},
+	{Kind: Verb, Tools: colmena, Theirs: "apply-local", Ours: "deploy-ssh apply --local"},
 	{Kind: Verb, Tools: []Tool{Colmena, Morph}, Theirs: "upload-keys", Ours: "deploy-ssh secrets"},
 
 	{Kind: Variable, Tools: []Tool{NixosRebuild, Colmena, DeployRS, Morph}, Theirs: "NIX_SSHOPTS", Ours: "ssh.options", Note: "or name an ssh_config file in DEPLOY_SSH_CONFIG"},
