@@ -38,6 +38,7 @@ const clanShape = `let
     laptop = at "laptop" { } // { explicit = true; };
     nowhere = { };
     onion = { };
+    older = { };
     own.ours.host = "10.0.0.9";
     broken = at "fd00::2" { };
     wrongport = at "a" { buildHost = "ci@big:2201"; };
@@ -58,6 +59,7 @@ const clanShape = `let
       "b/internet:net::" = network 2000 "direct";
       "b/internet:net:default:mesh" = peer "192.0.2.1";
       "b/internet:net:default:same" = peer "192.0.2.2";
+      instances.lan.networking = (network 1 "direct").networking // { peers.older.host.plain = "ann@192.0.2.3:24"; };
       "c/tor:tor::" = network 10 "tor";
       "c/tor:tor:server:mesh" = peer "a.onion";
       "c/tor:tor:server:onion" = peer "b.onion";
@@ -88,6 +90,7 @@ func TestClan(t *testing.T) {
 		{current, "explain .#clan db", 0, []string{`fd00::2 port 23 as root`, `buildOnTarget +false +clan.core.networking.buildHost`, `test -s /var/lib/sops-nix/key.txt`}},
 		{current, "explain .#clan mesh", 0, []string{`192.0.2.1 port 22 as root`, `(?s)fd00::9.*mesh.example`, `buildOnTarget +true`, `instances.tor needs clan's own proxy`, `!onion`}},
 		{current, "explain .#clan same", 0, []string{`same port 22 as root`, `buildOnTarget +true`, `!192.0.2.2`}},
+		{current, "check .#clan older", 0, []string{`ann@192.0.2.3 +24`}},
 		{current, "list .#clan", 0, []string{`laptop .*manual`, `nowhere .*manual`, `own +root@10.0.0.9\n`}},
 		{current, "check .#clan nowhere", 2, []string{`clan has no address for this machine`}},
 		{current, "check .#clan onion", 2, []string{`needs clan's own proxy; set inventory.machines.onion.deploy.targetHost`}},

@@ -138,7 +138,7 @@ each host actually runs afterwards.
 
 It uses the flake in the current folder unless you give a path or URL. The hosts come
 from the flake's node map (the output "nodes", or FLAKE#NODES), from a colmena or
-deploy-rs configuration, or else from nixosConfigurations.
+deploy-rs configuration, or else from nixosConfigurations. For clan, pass .#clan.
 
 A node map can run commands on this machine, even for plan and status. To review a
 flake that you don't trust, add --untrusted.`,

@@ -53,7 +53,8 @@ func TestOtherTools(t *testing.T) {
 		hostname = name; sshUser = "root"; sshOpts = [ "-F" "${name}.conf" ]; profiles.system.path = nixos name; }) { a = 0; b = 0; };`)
 	write(filepath.Join(configured, "a.conf"), "")
 	logins := flake(`deploy.nodes = builtins.mapAttrs (hostname: profiles: { inherit hostname profiles; }) {
-		unnamed = { system = { sshUser = "root"; sshOpts = [ "-i" "/keys/root" ]; path = nixos "a"; }; home.path = home; };
+		keys = { system = { sshUser = "root"; sshOpts = [ "-i" "/keys/root" ]; path = nixos "a"; }; home = { sshUser = "ann"; path = home; }; };
+		unnamed = { system = { sshUser = "root"; path = nixos "a"; }; home.path = home; };
 		sudo = { system = { sshUser = "ann"; user = "root"; path = nixos "a"; }; home = { sshUser = "bob"; path = home; }; };
 		later = { a = { sshUser = "ann"; path = home; }; b = { sshUser = "root"; path = wrap (package "tools") ":"; }; };
 		rootless = { a = { sshUser = "ann"; path = home; }; b = { sshUser = "bob"; path = home; }; };
@@ -83,11 +84,11 @@ func TestOtherTools(t *testing.T) {
 		{rs, "check", 2, []string{`node custom: .* activation of its own.*NAME.config.system.build.toplevel`, `node tunnel: .* no option for -L`}},
 		{rs, "apply --on tunnel,custom --no-report", 1, []string{`tunnel +refused`, `custom +refused`}},
 		{rs, "explain home", 0, []string{`as root`, `is +home-manager\n +as +ann\n`, `elevate +- `}},
-		{logins, "explain unnamed", 0, []string{`as root`, `is +home-manager\n +as +me\n`, `IdentityFile=/keys/root`}},
+		{logins, "explain keys", 0, []string{`as root`, `is +home-manager\n +as +ann\n`, `IdentityFile=/keys/root`}},
 		{logins, "explain sudo", 0, []string{`as ann`, `elevate +sudo`, `is +home-manager\n +as +bob\n`}},
 		{logins, "explain later", 0, []string{`as root`, `is +home-manager\n +as +ann\n`}},
-		{logins, "check unnamed sudo later", 0, []string{`no problems`}},
-		{logins, "check", 2, []string{`node rootless: .*b.sshUser differs.*none of their logins becomes root`, `node ports: .*home.sshOpts differs`}},
+		{logins, "check keys sudo later", 0, []string{`no problems`}},
+		{logins, "check", 2, []string{`node rootless: .*b.sshUser differs.*none of their logins becomes root`, `node ports: .*home.sshOpts differs`, `node unnamed: .*home has neither`}},
 
 		{groups, "list", 0, []string{`a +root@a +.*@fleet +@eu +@homes +@servers`, `the tags ."env:prod"`}},
 		{groups, "list --groups eu", 0, []string{`(?m)^ *a `}},

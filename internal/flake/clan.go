@@ -30,7 +30,8 @@ type clanAddresses = map[string][]othertools.ClanAddress
 // elsewhere. Such a flake doesn't default to clan's map, because that would change which hosts a working command reaches.
 func (s *Session) compareWithClan(ctx context.Context) {
 	flake, attribute, _ := strings.Cut(s.request.Ref, "#")
-	if s.request.NamesOnly || (attribute != nodemap.Configurations && attribute != nodemap.Macs) {
+	byName := attribute == nodemap.Configurations || attribute == nodemap.Macs || s.request.impliedNodes != nil
+	if !byName || s.request.NamesOnly {
 		return
 	}
 	if found, err := s.namesIn(ctx, clanInternals); err != nil || len(found) == 0 {

@@ -72,9 +72,6 @@ func (s *systems) addProfile(node *nodemap.Node, name string, answer system) ([]
 	node.Profiles = slices.Clone(node.Profiles) // copies of the map share them
 	i := slices.IndexFunc(node.Profiles, func(known nodemap.Profile) bool { return known.Name == name })
 	p.Name, p.First = name, node.Profiles[i].First
-	if p.User == "" && node.Theirs != nil {
-		p.User = node.Theirs.Owners[name]
-	}
 	node.Profiles[i] = p
 	return nil, nil
 }

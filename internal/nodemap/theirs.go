@@ -17,8 +17,6 @@ type Theirs struct {
 	Secrets map[string]Secret
 	// ProfileTags are those of the node's tags that select only some of its profiles, each with the names of these.
 	ProfileTags map[string][]string
-	// Owners are the users of the profiles that name none, but would have a login of their own in the other tool.
-	Owners map[string]string
 	// BuildHostOptions are the ssh options of the build host in Deploy.
 	BuildHostOptions []string
 	// LocalOnly says that the node has no address: only its own host can deploy it.

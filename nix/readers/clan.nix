@@ -2,7 +2,7 @@
 # clan_lib/machines/update.py in clan-core.
 clan:
 let
-  inherit (builtins) attrNames attrValues concatMap deepSeq elem elemAt filter foldl' isString mapAttrs match pathExists sort split tryEval;
+  inherit (builtins) any attrNames attrValues concatLists concatMap deepSeq elem elemAt filter foldl' isString mapAttrs match pathExists sort split tryEval;
 
   inherit (clan.inventory) machines;
   configurationOf =
@@ -36,29 +36,49 @@ let
     else
       [ { service = elemAt scope 0; instance = elemAt scope 1; machine = elemAt scope 3; value = clan.exports.${key}; } ]
   ) (attrNames (clan.exports or { }));
-  networks = sort (a: b: a.value.networking.priority > b.value.networking.priority) (filter (e: e.value.networking or null != null) exports);
+  exported = field: filter (export: export.value.${field} or null != null) exports;
+  scopedNetworks = map (network: {
+    inherit (network) instance;
+    inherit (network.value.networking) priority module;
+    peersOf =
+      name:
+      map (export: export.value.peer) (
+        filter (export: export.machine == name && export.service == network.service && export.instance == network.instance) (exported "peer")
+      );
+  }) (exported "networking");
+  # Until late 2025, a network listed its peers itself.
+  olderNetworks = concatMap (
+    instance:
+    let
+      network = clan.exports.instances.${instance}.networking or null;
+      peersOf = name: if network.peers ? ${name} then [ { hosts = [ network.peers.${name}.host ]; } ] else [ ];
+    in
+    if network == null then [ ] else [ { inherit instance peersOf; inherit (network) priority module; } ]
+  ) (attrNames (clan.exports.instances or { }));
+  networks = sort (a: b: a.priority > b.priority) (scopedNetworks ++ olderNetworks);
 
   # The other kinds of network, such as Tor, need a proxy that clan starts.
-  isDirect = network: elem network.value.networking.module [ "clan_lib.network.direct" "clan_lib.network.zerotier" ];
+  isDirect = network: elem network.module [ "clan_lib.network.direct" "clan_lib.network.zerotier" ];
   hostOf = entry: entry.plain or (coreOf entry.var.machine).vars.generators.${entry.var.generator}.files.${entry.var.file}.value;
   addressesIn =
     name: network:
     let
       origin = "inventory.instances.${network.instance}";
-      isPeer = e: e.machine == name && e.service == network.service && e.instance == network.instance && e.value.peer or null != null;
       addressesOf =
-        { peer, ... }:
+        peer:
         let
           hosts = map hostOf peer.hosts;
+          # Before peers had a port and a user, their hosts were URIs.
+          addressOf = host: if peer ? port then { inherit origin host; inherit (peer) port; user = peer.user or null; } else { inherit origin; uri = host; };
         in
         if !isDirect network then
           [ { inherit origin; unusable = "needs clan's own proxy"; } ]
         else if !(tryEval (deepSeq hosts null)).success then
           [ { inherit origin; unusable = "has no address until you run `clan vars generate`"; } ]
         else
-          map (host: { inherit origin host; port = peer.port or 22; user = peer.user or null; }) (filter isSet hosts);
+          map addressOf (filter isSet hosts);
     in
-    concatMap (e: addressesOf e.value) (filter isPeer exports);
+    concatMap addressesOf (network.peersOf name);
 
   # The addresses that clan tries, in its order.
   addressesOf =
@@ -75,9 +95,14 @@ let
       inherit (configurationOf name) config;
       inherit (config.clan.core) vars;
       store = vars.settings.secretStore;
-      files = concatMap (
-        generator: attrValues (mapAttrs (id: file: file // { id = "${generator}/${id}"; }) vars.generators.${generator}.files)
-      ) (attrNames (vars.generators or { }));
+      filesOf =
+        id: generator:
+        let
+          # Older versions have no rel_dir.
+          rel_dir = if generator.share then "shared/${id}" else "per-machine/${name}/${id}";
+        in
+        map (file: { inherit rel_dir; } // file // { id = "${id}/${file.name}"; }) (attrValues generator.files);
+      files = concatLists (attrValues (mapAttrs filesOf (vars.generators or { })));
       secrets = filter (file: file.secret && file.deploy && file.neededFor != "partitioning") files;
       # With sops and age, the secrets of users and services are in the system, encrypted for a key on the host.
       isInSystem = file: elem store [ "sops" "age" ] && file.neededFor != "activation";
@@ -118,7 +143,7 @@ in
       tags = machines.${name}.tags or [ ];
       # As for colmena, NixOS's option `passthru` has our settings. The module system lists the last module first.
       ours = foldl' (all: set: if set ? deploy-ssh then [ set.deploy-ssh ] ++ all else all) [ ] (configuration.options.passthru.definitions or [ ]);
-      hasAddress = addresses != [ ] || builtins.any (set: set ? host || set ? ssh.host) ours;
+      hasAddress = addresses != [ ] || any (set: set ? host || set ? ssh.host) ours;
     in
     {
       inherit ours;

@@ -54,7 +54,7 @@ func (n deployRS) of(profile string) *deployRS {
 // translate gives the node one login for all the profiles that the run takes. Root can activate any user's profile, so
 // where deploy-rs would log in as several users, the login that leads to root does the work of all.
 func (n *deployRS) translate(t *translation) {
-	t.ProfileTags, t.Owners = n.ProfileTags, map[string]string{}
+	t.ProfileTags = n.ProfileTags
 	t.otherTags(n.OtherTags)
 	parts := n.node.SelectedParts()
 	if !n.node.Selected {
@@ -112,9 +112,15 @@ func (n *deployRS) reachesRoot() bool {
 
 // borrowLogin has the leader's login deploy a profile that deploy-rs would log in for as another user.
 func (n *deployRS) borrowLogin(t *translation, leader *deployRS, profile string) {
-	t.Owners[profile], _ = n.user()
+	// A profile without an owner would go to the login user, who is somebody else here. deploy-rs rejects it too.
+	if !slices.ContainsFunc(n.Layers, func(l layer) bool { return l.User != nil || l.SSHUser != nil }) {
+		t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Unless: nodemap.OwnUser, OnlyDeploy: true,
+			Reason: n.Layers[0].Place + " has neither user nor sshUser; set one of them to the profile's owner"})
+		return
+	}
+	owner, _ := n.user()
 	login, _ := leader.login()
-	t.note("the profile %s shares the login as %s instead of using its own sshUser, and is activated as %s", profile, login, t.Owners[profile])
+	t.note("the profile %s shares the login as %s instead of using its own sshUser, and is activated as %s", profile, login, owner)
 }
 
 // credentials are the ssh options that only prove who logs in, and so have no effect on which machine answers.
