@@ -30,6 +30,13 @@ type builder struct {
 	store   *closure.BuildHost
 	// batches counts the builds, each of which needs its own folder for gc roots.
 	batches int
+	// own says that it is the host of the only node that it builds for.
+	own bool
+	// who is what the machine has said about itself, and vouched is set once it may get the flake.
+	who     host.Host
+	vouched bool
+	// evaluated counts the nodes that it had to evaluate.
+	evaluated int
 
 	reopening sync.Mutex
 }
@@ -87,12 +94,14 @@ func (b *builder) work(ctx context.Context, nodes []nodemap.Node, how closure.Bu
 // login enters the build host as every verb enters a node's host.
 func (b *builder) login(ctx context.Context) (notes []string, err error) {
 	_, notes, failure := b.session.Connect(ctx)
-	if failure == nil {
-		_, failure = b.session.Probe(ctx, session.Identifying(false))
-	}
 	if failure != nil {
 		return notes, failure
 	}
+	who, failure := b.session.Probe(ctx, session.Identifying(false))
+	if failure != nil {
+		return notes, failure
+	}
+	b.who = *who
 	if slow := b.session.SlowLogin(); slow != "" {
 		notes = append(notes, slow)
 	}
