@@ -35,7 +35,8 @@ SLOW = TestAftermath TestHomeManagerLinksAndSpecialisations TestWhatWorkedBefore
   TestHostRemembersAFailure TestHostTakenOver TestHostsCannotFillAReport TestKeysOfColmena TestKindsOfUnitsWithASecret TestLogins \
   TestLongTextsOfAHost TestMachineIDs TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser TestPictures \
   TestPlanOfAHostThatSaysTooMuch TestRebootWithALockedDisk TestRepetition TestReports TestServicesThatNeedARestartedOne TestSteps \
-  TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths TestWaysOut
+  TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths TestWaysOut \
+  TestFirstHome TestMinFree TestWaitForHost
 empty :=
 IS_SLOW = '^($(subst $(empty) ,|,$(strip $(SLOW))))$$'
 
