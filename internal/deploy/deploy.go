@@ -39,6 +39,7 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		w.recheckAfterCopies(ctx, gates)
 
 		// From here on the deploy has the host's lock. A failure can roll it back, see rollBack.
+		take(job.OldTrial, w.system.ClearOldTrial)
 		take(job.Secrets, w.secrets.place)
 		take(job.Before, w.steps.take)
 		take(job.FirstProfiles, w.profiles.Activate)
@@ -48,13 +49,14 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.After, w.steps.take)
 		take(job.Review, w.steps.review)
 
-		// The boot entry comes last, so that until now a reboot starts the old system.
+		// The boot entry comes last, so that until now a reboot starts the old system. With a trial boot, it comes after the reboot too.
 		take(job.Finalize, w.system.MakeBootEntry)
 		take(job.Reboot, w.system.Reboot)
 		take(job.Specialise, w.system.Specialise)
 		take(job.LateProfiles, w.profiles.Activate)
 		take(job.AfterReboot, w.steps.take)
 		take(job.LateReview, w.steps.review)
+		take(job.LateFinalize, w.system.MakeBootEntry)
 		take(job.Tidy, w.system.RemoveGenerations)
 
 		w.recheckUpToDate(ctx, gates)

@@ -137,6 +137,9 @@ func (w *Worker) rollBack(ctx context.Context) {
 		w.profiles.Return(patient, old)
 	}
 	switch {
+	case way.Reboot:
+		w.Log.Doing(w.Record.Phase().Name, "rebooting into the old system: "+why)
+		w.system.AbandonTrial(ctx)
 	case way.Secrets: // the cleanup restores the old ones
 		w.Record.Add(record.SecretsRejected{})
 	case way.System == "": // only profiles have changed

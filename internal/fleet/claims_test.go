@@ -44,7 +44,7 @@ func (h hearing) runsWanted() bool {
 // wrote reports whether the deploy has left the host other than it was.
 func (h hearing) wrote() bool {
 	lost := h.is.reboots != h.first.reboots
-	return h.did(didActivate|didSetProfile|didMakeEntry|didReboot) || len(h.m.stays) > 0 || h.changedProfiles() || h.did(didPlace) && !lost && !h.hasOldSecrets(true)
+	return h.did(didActivate|didSetProfile|didMakeEntry|didSetFallback|didReboot) || len(h.m.stays) > 0 || h.changedProfiles() || h.did(didPlace) && !lost && !h.hasOldSecrets(true)
 }
 
 // hasOldSecrets reports whether no secret of the deploy has replaced an old one or, if only is set, is there at all.
@@ -106,6 +106,10 @@ var oracleClaims = []oracleClaim{
 	{"the host will not roll back", hearing.good, func(h hearing) bool {
 		return h.says("rolls the host back") || !h.runs || !slices.ContainsFunc(h.m.supervised, func(r *fakeRun) bool { return r.state == "waiting" })
 	}},
+	{"the host will not reboot by itself", func(h hearing) bool { return h.good() && (h.runs || h.boots) }, func(h hearing) bool { return !h.m.trial.ticking }},
+	{"leaves nothing of its trial boot", func(h hearing) bool {
+		return h.Verdict != verdict.Unknown && slices.Contains(h.m.site.heard[h.Node], "stage") && len(h.m.members) == 1
+	}, func(h hearing) bool { return h.m.trial.staged == "" || h.says("may be left in /boot") }},
 	{"has freed the host", func(h hearing) bool { return h.good() && !h.m.faulted && !h.m.dead }, func(h hearing) bool { return !h.m.ownsHold() || !h.m.held() }},
 	{"wrote only with the hold", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.trespassed }},
 	{"labels no other system with its revision", func(h hearing) bool { return len(h.m.stamped) > 0 }, func(h hearing) bool {
@@ -146,7 +150,7 @@ var oracleClaims = []oracleClaim{
 	inWords(func(h hearing) bool { return !h.did(didActivate) }, "nothing was activated"),
 	inWords(func(h hearing) bool { return !h.wrote() || h.Verdict == verdict.WrongHost && h.seemsAnother() }, "host was not changed", "host was not touched", "nothing was written", "nothing was changed", "before anything was changed", "before the host was changed"),
 	inWords(func(h hearing) bool { return h.m.deeds == 0 && h.From == nil }, "host was not contacted"),
-	inWords(func(h hearing) bool { return !h.did(didReboot) }, "host was not rebooted", "requested reboot did not start"),
+	inWords(func(h hearing) bool { return !h.did(didReboot) }, "host was not rebooted", "and it was not rebooted", "requested reboot did not start"),
 
 	// Words about the host.
 	inWords(func(h hearing) bool {
@@ -161,7 +165,7 @@ var oracleClaims = []oracleClaim{
 	}, hearing.runsWanted},
 	inWords(func(h hearing) bool { return !h.runsWanted() || h.m.systems[h.Toplevel].special != "" }, "does not run the new system"),
 	inWords(func(h hearing) bool {
-		return h.did(didActivate) && (h.is.Running != rivalSystem || h.From.Running == rivalSystem || h.first.Running == rivalSystem)
+		return h.did(didActivate|didReboot) && (h.is.Running != rivalSystem || h.From.Running == rivalSystem || h.first.Running == rivalSystem)
 	}, "rolled back to its old system"),
 	inWords(func(h hearing) bool {
 		return h.is.BootEntry != h.Toplevel || h.says("unless a note says otherwise") && h.says("already points to the new system", "a reboot starts the new system")
@@ -178,6 +182,8 @@ var oracleClaims = []oracleClaim{
 		return h.is.BootEntry != h.Toplevel || h.says("starts the same system\n", "a reboot starts the same system", "a reboot starts the new system")
 	},
 		"if you can't reach the host, reboot it"),
+	inWords(func(h hearing) bool { return h.hasRebooted() && h.is.Running == h.is.BootEntry && !h.runsWanted() }, "the host is back on"),
+	inWords(func(h hearing) bool { return h.is.BootEntry != h.Toplevel }, "so a power cycle starts that", "a reboot starts the system that the host had booted before"),
 	inWords(hearing.hasRebooted, "the host rebooted", "the host had rebooted", "the host has rebooted"),
 	inWords(func(h hearing) bool {
 		return h.m.hold.id == "rival" || h.ever(hostSnapshot.hasRivalProfile) || h.ever(func(s hostSnapshot) bool {

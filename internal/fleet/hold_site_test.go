@@ -79,7 +79,7 @@ func (m *member) releaseHold() {
 // guard checks the hold ahead of a call that writes.
 func (m *member) guard(call string) error {
 	verb, _, _ := strings.Cut(call, " ")
-	if !slices.Contains([]string{"do", "undo", "close", "remember", "place", "settle", "restore", "tidy", "reboot", "rebooted", "doubt"}, verb) {
+	if !slices.Contains([]string{"do", "undo", "close", "remember", "place", "settle", "restore", "tidy", "reboot", "rebooted", "doubt", "stage", "clear"}, verb) {
 		return nil
 	}
 	err := m.takeHold()

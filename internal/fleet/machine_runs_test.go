@@ -213,6 +213,10 @@ func (m *machine) makeEntry(r *fakeRun) {
 		r.end(76, "profile-error error: No space left on device\n")
 		return
 	}
+	entry := didMakeEntry
+	if m.trial.staged != "" && m.trial.staged != r.toplevel {
+		entry = didSetFallback
+	}
 	if r.did(didRunLoader); m.profile != r.toplevel {
 		r.did(didSetProfile)
 	}
@@ -229,7 +233,7 @@ func (m *machine) makeEntry(r *fakeRun) {
 		}
 		if (!m.loaderLies || m.container != "") && m.boots != r.toplevel {
 			m.boots = r.toplevel
-			r.did(didMakeEntry)
+			r.did(entry)
 		}
 		for _, word := range surplus {
 			if number, _ := strconv.Atoi(word); number != m.generation {

@@ -56,7 +56,8 @@ type machine struct {
 	// holds says which checks hold, by their word; see stepsOf.
 	holds map[string]bool
 
-	hold fakeHold
+	hold  fakeHold
+	trial fakeTrial
 
 	// secrets are the states of its secrets by name. keeps has the states before the last deploy that placed some, nil
 	// when that ended well, and keptFor the system that used them.
@@ -124,6 +125,7 @@ const (
 	flawLocksOut systemFlaw = "nobody can log in"
 	flawSlowBoot systemFlaw = "its boot never finishes"
 	flawNoBoot   systemFlaw = "it does not boot"
+	flawPanics   systemFlaw = "its kernel panics"
 	flawFallback systemFlaw = "the loader falls back"
 )
 
@@ -181,7 +183,7 @@ func (m *machine) flawOf(system string) systemFlaw { return m.flaws[m.baseOf(sys
 // stores reports whether a system is in the store.
 func (m *machine) stores(system string) bool {
 	base := m.baseOf(system)
-	return m.valid[base] || base == m.baseOf(m.runs) || slices.Contains(slices.Collect(maps.Values(m.generations)), base)
+	return m.valid[base] || base == m.baseOf(m.runs) || base == m.baseOf(m.booted) || slices.Contains(slices.Collect(maps.Values(m.generations)), base)
 }
 
 // letsIn reports whether a new login succeeds.
@@ -242,8 +244,9 @@ func (m *machine) reboot() {
 	if m.booted = m.boots; m.flawOf(m.boots) == flawFallback {
 		m.booted = earlier
 	}
+	m.bootOnTrial()
 	m.enter(m.booted)
-	if m.flawOf(m.runs) != flawNoBoot {
+	if flaw := m.flawOf(m.runs); flaw != flawNoBoot && flaw != flawPanics {
 		m.after(m.restarts, func() { m.down = false })
 	}
 }
@@ -355,6 +358,7 @@ func (m *machine) observation(toplevel string, asks bool) string {
 	f.say("generation", fmt.Sprint(m.generation))
 	f.say("boot-entry", m.boots)
 	f.say("unmade-entry", m.unmade)
+	f.sayIf(m.trial.staged != "", "trial-left", "yes")
 	f.sayIf(toplevel != "" && m.stores(toplevel), "valid", "yes")
 	if kernel := m.systems[m.booted].kernel; kernel != "" {
 		f.say("booted-kernel", kernel)

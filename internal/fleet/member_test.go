@@ -298,6 +298,7 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 	if len(profiles) == 1 && profiles[0].verb != "read" {
 		return exited(m.actOnProfile(ctx, profiles[0], output))
 	}
+	text, asksTrial := strings.CutSuffix(text, probe.Trial)
 	vars, body := assignmentsOf(text)
 	if _, follows := vars["offset"]; follows {
 		return exited(m.supervise(ctx, vars, output))
@@ -317,6 +318,9 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 			m.answerProfile(&f, c)
 		}
 		effect()
+		if asksTrial {
+			m.sayTrial(&f)
+		}
 		return nil
 	})
 	if err != nil {
@@ -334,6 +338,14 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 	given := func(name string) bool { _, ok := vars[name]; return ok }
 	toplevel := vars["toplevel"]
 	switch {
+	case has("say staged yes"):
+		return "stage", func() { *status = m.stage(vars, f) }
+	case strings.HasSuffix(body, "\nstop_trial_timer\n"):
+		return "claim", func() { m.trial.ticking = false }
+	case strings.HasSuffix(body, "\nremove_trial\n"):
+		return "clear", m.clearTrial
+	case has("/sys/fs/pstore"):
+		return "postmortem", func() {}
 	case has("\nsay no-system yes\n"):
 		return "probe", func() { observe("") }
 	case has("choose_generation"):
@@ -364,7 +376,8 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 		return "rebooted", func() { m.unseen = nil }
 	case strings.HasSuffix(body, "\nsystemctl reboot\n"):
 		return "reboot", func() {
-			if m.unseen = noteOf(vars); m.rebootFails {
+			m.unseen, m.trial.armed = noteOf(vars), given("trial") && m.trial.staged != ""
+			if m.rebootFails || given("trial") != m.trial.armed {
 				*status = 1
 				return
 			}

@@ -74,7 +74,8 @@ type deed int
 const (
 	didActivate deed = 1 << iota
 	didSetProfile
-	didMakeEntry // it leads to another system than before
+	didMakeEntry   // it leads to another system than before
+	didSetFallback // it leads to the booted system, for a trial boot
 	didRunLoader
 	didReboot
 	didPlace

@@ -77,6 +77,9 @@ type randomJob struct {
 	ids *rand.Rand
 	// profileDice chooses all about profiles, so that a job without any stays the same when that changes.
 	profileDice *rand.Rand
+	// trialDice does the same for trial boots, and trials says that the job asks for them.
+	trialDice *rand.Rand
+	trials    bool
 	// words describe it.
 	words []string
 
@@ -129,6 +132,7 @@ func (j *randomJob) say(words string) {
 func newRandomJob(s *site, store fakeStore, seed uint64) *randomJob {
 	j := &randomJob{site: s, store: store, random: rand.New(rand.NewPCG(seed, 51)), texts: map[string]redact.Secret{}, unbuilt: map[string]error{}}
 	j.ids, j.profileDice = rand.New(rand.NewPCG(seed, 1)), rand.New(rand.NewPCG(seed, 2))
+	j.trialDice = rand.New(rand.NewPCG(seed, 3))
 	j.words = []string{fmt.Sprintf("job %d:", seed)}
 	j.calm = j.maybe(3, "calm")
 	count := oneOf(j, 1, 1, 1, 1, 2, 2, 3, 4)
@@ -178,6 +182,11 @@ func (j *randomJob) chooseFlags(count int) {
 		flag(5, "activates first", func(f *Fleet) { f.ActivateFirst = f.Goal == job.GoalSwitch })
 		flag(6, "--keep 2", func(f *Fleet) { f.Deploy.Keep = new(2) })
 		flag(14, "--install-bootloader", func(f *Fleet) { f.InstallBootloader = true })
+	}
+	if j.trials = strings.Contains(j.words[0], "--reboot") && j.trialDice.IntN(3) > 0; j.trials {
+		mode := []nodemap.TrialMode{nodemap.TrialAuto, nodemap.TrialAuto, nodemap.TrialRequired}[j.trialDice.IntN(3)]
+		j.say("--trial-boot=" + string(mode))
+		j.flags = append(j.flags, func(f *Fleet) { f.Deploy.TrialBoot = &mode })
 	}
 	flag(3, "--confirm 0", func(f *Fleet) { f.Deploy.Confirm = new(nodemap.Duration) })
 	flag(4, "--switch-timeout 5m", func(f *Fleet) { f.Deploy.SwitchTimeout = new(nodemap.Duration(5 * time.Minute)) })
@@ -274,6 +283,7 @@ func (j *randomJob) addNode(i int, before, after string) {
 			j.say("has a new id in each boot")
 		}
 		j.chooseHost(m, node)
+		j.chooseTrial(m, node)
 		j.chooseSecrets(m, &node, wanted == "new-needy")
 	}
 	m.settles, m.unnoticedAsks = true, j.sideBySide
@@ -424,6 +434,29 @@ func (j *randomJob) chooseHost(m *member, node nodemap.Node) {
 	}
 }
 
+// chooseTrial gives a machine what matters to a trial boot.
+func (j *randomJob) chooseTrial(m *member, node nodemap.Node) {
+	wanted := node.Toplevel.String()
+	switch throw := j.trialDice.IntN(16); {
+	case throw == 0:
+		m.trial.staged = wanted
+		j.say("a trial boot was cut off")
+	case !j.trials:
+	case throw == 1:
+		m.trial.obstacle = "grubenv"
+		j.say("can't boot on trial")
+	case throw == 2:
+		m.trial.lateObstacle = "room"
+		j.say("/boot fills up")
+	case throw == 3:
+		m.trial.passphrase = true
+		j.say("has an encrypted disk")
+	case throw < 8 && m.booted != wanted:
+		m.flaws = map[string]systemFlaw{wanted: flawPanics}
+		j.say("in the new system " + string(flawPanics))
+	}
+}
+
 func (j *randomJob) chooseSecrets(m *member, node *nodemap.Node, needed bool) {
 	state := func(name string) string { return name + oneOf(j, "", ":same", ":same", ":changed", ":changed") + " " }
 	text := ""
@@ -518,6 +551,9 @@ func (j *randomJob) faultFor(node nodemap.Node) *hostFault {
 		kinds = slices.DeleteFunc(kinds, func(kind faultKind) bool { return kind == faultRival || kind == faultRivalTest })
 	}
 	f := &hostFault{kind: oneOf(j, kinds...), at: oneOf(j, moments...), late: oneOf(j, false, true)}
+	if j.trials && j.trialDice.IntN(3) == 0 {
+		f.at = []string{"stage", "reboot", "claim", "booted", "clear", "postmortem", "finalize"}[j.trialDice.IntN(7)]
+	}
 	switch at := f.at; {
 	case at == "test" && j.random.IntN(8) == 0:
 		f.kind, f.late = faultOutage, true

@@ -130,6 +130,16 @@ var table = []fact{
 	}), nil},
 	{"boot-spent", text(func(h *Host) *string { return &h.SpentEntry }), nil},
 	{"unmade-entry", path(func(h *Host) *string { return &h.UnmadeEntry }), nil},
+	{"trial-obstacle", text(func(h *Host) *string { return (*string)(&h.Trial.Obstacle) }), nil},
+	{"trial-passphrase", yes(func(h *Host) *bool { return &h.Trial.Passphrase }), nil},
+	{"trial-booted", once(parseTrialBooted), nil},
+	{"trial-same-kernel", yes(func(h *Host) *bool { return &h.Trial.SameKernel }), nil},
+	{"trial-left", yes(func(h *Host) *bool { return &h.Trial.Left }), func(h Host) string {
+		if !h.Trial.Left {
+			return ""
+		}
+		return "a trial boot is under way or was cut off; the next deploy cleans up after it"
+	}},
 	{"chosen-interface", text(func(h *Host) *string { return &h.ChosenInterface }), nil},
 	{"chosen-inhibitors", text(func(h *Host) *string { return &h.ChosenInhibitors }), nil},
 	{"booted-kernel", text(func(h *Host) *string { return &h.BootedParts.Kernel }), nil},

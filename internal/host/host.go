@@ -138,6 +138,8 @@ type Host struct {
 	// has not ended well since the host booted; empty when it has.
 	UnmadeEntry string `json:"-"`
 
+	Trial Trial `json:"-"`
+
 	// Secrets are the wanted secrets and those that are there, if the host was asked for them.
 	Secrets []Secret `json:"secrets,omitempty"`
 	// SecretsOpen says that a deploy has placed secrets and not ended well since: the host keeps the old

@@ -85,6 +85,8 @@ type Planned struct {
 	// Reboot says why the apply would reboot the host; empty if it would not. DuringReboot are the steps meanwhile.
 	Reboot       string          `json:"reboot,omitempty"`
 	DuringReboot []steps.Planned `json:"duringReboot,omitempty"`
+	// TrialBoot says how far that reboot is protected. It is absent if the host boots no other system than last time.
+	TrialBoot *PlannedTrial `json:"trialBoot,omitempty"`
 	// GoesBack is what the host returns to by itself if the activation or units fail: its old "system", or its old "secrets"
 	// where only those change. It is empty if the host stays as it is then.
 	GoesBack string `json:"goesBack,omitempty"`

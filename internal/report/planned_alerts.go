@@ -49,9 +49,9 @@ func alertsOf(n Planned) (all []string) {
 	}
 	switch {
 	case n.Reboot != "" && len(n.NeedsReboot) > 0:
-		all = append(all, "would reboot for the "+parts)
+		all = append(all, "would reboot for the "+parts+n.TrialBoot.alert())
 	case n.Reboot != "":
-		all = append(all, "would reboot")
+		all = append(all, "would reboot"+n.TrialBoot.alert())
 	case len(n.NeedsReboot) > 0:
 		all = append(all, "needs a reboot for the "+parts)
 	}

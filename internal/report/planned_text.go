@@ -202,6 +202,9 @@ func (p *page) reboot(n Planned) {
 	case len(n.NeedsReboot) > 0:
 		p.line("reboot", "needed for the new %s", bootParts(n.NeedsReboot))
 	}
+	if n.TrialBoot != nil {
+		p.line("trial", "%s", n.TrialBoot.text())
+	}
 	for _, s := range n.DuringReboot {
 		p.line("meanwhile", "%s: %s", s.Title(), s.Command)
 	}

@@ -119,7 +119,7 @@ const (
 	// ProfilePhase activates a profile beside the NixOS system.
 	ProfilePhase PhaseName = "profile"
 	Reboot       PhaseName = "reboot"
-	// Specialise activates a specialisation after a reboot, and Tidy removes old generations.
+	// Specialise activates a specialisation after a reboot, and Tidy removes old generations or the files of an earlier trial boot.
 	Specialise PhaseName = "specialise"
 	Tidy       PhaseName = "tidy"
 	// Pause is a phase of the whole run, between nodes.

@@ -15,6 +15,8 @@ const (
 	// Old is the one of the deploy's probe, unless that is the wanted one.
 	Old
 	Wanted
+	// LastBooted is the one that the host had booted before the deploy, unless that is the old or the wanted one.
+	LastBooted
 	Other
 	// None stands for that of a node that has only other profiles.
 	None
@@ -44,6 +46,8 @@ func StateOf(probe, last host.Host, toRun, toBoot string) State {
 			return Wanted
 		case old:
 			return Old
+		case probe.Booted:
+			return LastBooted
 		}
 		return Other
 	}
@@ -66,12 +70,13 @@ func starts(h host.Host) string {
 }
 
 var phrases = map[Which]struct{ runs, boots, rescue string }{
-	Unread:    {"deploy-ssh can't tell which system the host runs", "deploy-ssh can't tell which system a reboot starts.", "use its console"},
-	Old:       {"The host runs its old system", "A reboot starts the previous system.", "reboot it"},
-	Wanted:    {"The host runs the new system", "A reboot starts the new system.", "choose an earlier generation in its boot menu"},
-	Other:     {"The host runs another system", "A reboot starts neither the new system nor the previous one.", "use its console"},
-	None:      {"The host has its profiles", "", "use its console"},
-	whichever: {"", "The result says which system a reboot starts.", "reboot it into the old system"},
+	Unread:     {"deploy-ssh can't tell which system the host runs", "deploy-ssh can't tell which system a reboot starts.", "use its console"},
+	Old:        {"The host runs its old system", "A reboot starts the previous system.", "reboot it"},
+	Wanted:     {"The host runs the new system", "A reboot starts the new system.", "choose an earlier generation in its boot menu"},
+	LastBooted: {"The host runs the system that it had booted before", "A reboot starts the system that the host had booted before.", "reboot it"},
+	Other:      {"The host runs another system", "A reboot starts neither the new system nor the previous one.", "use its console"},
+	None:       {"The host has its profiles", "", "use its console"},
+	whichever:  {"", "The result says which system a reboot starts.", "reboot it into the old system"},
 }
 
 // Say fills in what a text claims about the host's systems, so that no table can claim it falsely.

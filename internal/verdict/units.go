@@ -15,6 +15,9 @@ func running(u host.Unit) bool {
 
 // idle reports whether the unit should run and doesn't. Failed units are counted elsewhere.
 func idle(u host.Unit) bool {
+	if strings.HasPrefix(u.Name, trialUnits) {
+		return false
+	}
 	return u.Active == "inactive" && !u.Queued && !u.Triggered && !u.Skipped && !u.Done && u.Load != "not-found" && u.Load != "masked"
 }
 

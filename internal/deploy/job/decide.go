@@ -35,8 +35,9 @@ type Plan struct {
 	// Variant is what the host should run: that system, or a specialisation of it.
 	Variant     verdict.Variant
 	Differences []verdict.Difference
-	// Reboot says why the host reboots after its boot entry is made; empty if it doesn't.
+	// Reboot says why the host reboots into the system; empty if it doesn't.
 	Reboot string
+	Trial  Trial
 	// Activates says that the running host switches to the system.
 	Activates bool
 	// AsWanted says in which way the host's system and profiles are as wanted already. It is empty if they aren't, if that can't be
@@ -80,6 +81,7 @@ func Decide(j Job, k Known) *Plan {
 	p.Variant = p.chooseVariant()
 	p.Differences = verdict.Differences(p.ToRun(), p.ToBoot(), p.Host)
 	p.Reboot = p.rebootReason()
+	p.Trial = p.trial()
 	p.Activates = p.activates()
 	p.AsWanted, p.Targets = p.asWanted(), p.targets()
 	if p.SystemDue = p.AsWanted == "" && !p.Node.NoSystem; p.ActivatesProfiles() && len(p.DueProfiles()) > 0 {
@@ -153,7 +155,7 @@ func (p *Plan) admit() *verdict.Decision {
 		p.Detail = "the secrets are up to date"
 		return ends(verdict.Unchanged, "")
 	}
-	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote())
+	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), p.unprotectedNote())
 	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself
 		what := "failed units: "
 		if p.SecretsDue || p.AsWanted == "" { // secrets and steps may repair them
@@ -175,7 +177,7 @@ func (p *Plan) admit() *verdict.Decision {
 	switch {
 	case p.SecretsDue:
 		p.Detail += ", but " + p.describeSecrets()
-	case len(p.Before)+len(p.After) == 0 && !p.InstallBootloader && len(p.Surplus(h.Generation)) == 0:
+	case len(p.Before)+len(p.After) == 0 && !p.InstallBootloader && !p.clearsTrial() && len(p.Surplus(h.Generation)) == 0:
 		return ends(verdict.Unchanged, "")
 	}
 	return nil

@@ -45,23 +45,25 @@ var (
 	Build         = Phase{Rank: 6, Name: report.Build, Writes: Files}
 	DryActivate   = Phase{Rank: 7, Name: report.DryActivate, Writes: System}
 	Recheck       = Phase{Rank: 8} // a barrier of a lockstep, and in no plan
-	Secrets       = Phase{Rank: 9, Name: report.Secrets, Writes: Files}
-	Before        = Phase{Rank: 10, Name: report.Before, Writes: Files, Part: steps.Before}
-	FirstProfiles = Phase{Rank: 11, Name: report.ProfilePhase, Writes: System}
-	Switch        = Phase{Rank: 12, Name: report.Switch, Writes: System}
-	Restart       = Phase{Rank: 13, Name: report.Restart, Writes: System}
-	Profiles      = Phase{Rank: 14, Name: report.ProfilePhase, Writes: System}
-	After         = Phase{Rank: 15, Name: report.After, Writes: System, Part: steps.After}
-	Review        = Phase{Rank: 16, Name: report.Review}
-	Finalize      = Phase{Rank: 17, Name: report.Finalize, Writes: System}
-	Reboot        = Phase{Rank: 18, Name: report.Reboot, Writes: System}
-	Specialise    = Phase{Rank: 19, Name: report.Specialise, Writes: System}
-	LateProfiles  = Phase{Rank: 20, Name: report.ProfilePhase, Writes: System}
-	AfterReboot   = Phase{Rank: 21, Name: report.After, Writes: System, Part: steps.After}
-	LateReview    = Phase{Rank: 22, Name: report.Review}
-	Tidy          = Phase{Rank: 23, Name: report.Tidy, Writes: System}
+	OldTrial      = Phase{Rank: 9, Name: report.Tidy, Writes: Files}
+	Secrets       = Phase{Rank: 10, Name: report.Secrets, Writes: Files}
+	Before        = Phase{Rank: 11, Name: report.Before, Writes: Files, Part: steps.Before}
+	FirstProfiles = Phase{Rank: 12, Name: report.ProfilePhase, Writes: System}
+	Switch        = Phase{Rank: 13, Name: report.Switch, Writes: System}
+	Restart       = Phase{Rank: 14, Name: report.Restart, Writes: System}
+	Profiles      = Phase{Rank: 15, Name: report.ProfilePhase, Writes: System}
+	After         = Phase{Rank: 16, Name: report.After, Writes: System, Part: steps.After}
+	Review        = Phase{Rank: 17, Name: report.Review}
+	Finalize      = Phase{Rank: 18, Name: report.Finalize, Writes: System}
+	Reboot        = Phase{Rank: 19, Name: report.Reboot, Writes: System}
+	Specialise    = Phase{Rank: 20, Name: report.Specialise, Writes: System}
+	LateProfiles  = Phase{Rank: 21, Name: report.ProfilePhase, Writes: System}
+	AfterReboot   = Phase{Rank: 22, Name: report.After, Writes: System, Part: steps.After}
+	LateReview    = Phase{Rank: 23, Name: report.Review}
+	LateFinalize  = Phase{Rank: 24, Name: report.Finalize, Writes: System} // after a trial boot
+	Tidy          = Phase{Rank: 25, Name: report.Tidy, Writes: System}
 	// Done stands for the end of all phases.
-	Done = Phase{Rank: 24}
+	Done = Phase{Rank: 26}
 )
 
 // Precedes reports whether a node takes p before other.
@@ -94,6 +96,7 @@ func (p *Plan) phases() []Phase {
 	add(Copy, supplies)
 	add(Build, supplies && p.BuildsOnHost)
 	add(DryActivate, p.Goal == GoalDryActivate)
+	add(OldTrial, p.clearsTrial())
 	add(Secrets, secrets || p.SecretsDue && p.Node.HasLastingSecrets())
 	add(Before, true)
 	all = append(all, p.profilePhases(FirstProfiles)...)
@@ -102,12 +105,13 @@ func (p *Plan) phases() []Phase {
 	all = append(all, p.profilePhases(Profiles)...)
 	add(After, !reboots)
 	add(Review, p.FinishesSteps() && !reviewsLate)
-	add(Finalize, p.Goal.Boots() && (p.SystemDue || p.InstallBootloader))
+	add(Finalize, p.Goal.Boots() && !p.Trial.On && (p.SystemDue || p.InstallBootloader))
 	add(Reboot, reboots)
 	add(Specialise, reboots && p.Variant.Name != "")
 	all = append(all, p.profilePhases(LateProfiles)...)
 	add(AfterReboot, reboots)
 	add(LateReview, p.FinishesSteps() && reviewsLate)
+	add(LateFinalize, p.Trial.On)
 	add(Tidy, p.tidies())
 	return all
 }
@@ -130,7 +134,7 @@ func (p *Plan) Actions() []verdict.Action {
 	add(verdict.ActActivate, p.Takes(Switch) && p.Needs(verdict.ActActivate))
 	add(verdict.ActProfiles, p.ActivatesProfiles() && len(p.DueProfiles()) > 0)
 	add(verdict.ActSteps, p.Takes(After) && p.Needs(verdict.ActSteps))
-	add(verdict.ActBootEntry, p.Takes(Finalize))
+	add(verdict.ActBootEntry, p.Takes(Finalize) || p.Takes(LateFinalize))
 	add(verdict.ActReboot, p.Takes(Reboot))
 	return all
 }

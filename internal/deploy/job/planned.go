@@ -35,6 +35,7 @@ func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 func (p *Plan) DescribeReboot(out *report.Planned) {
 	switch out.Reboot = p.Reboot; {
 	case p.Reboot != "":
+		out.TrialBoot = p.describeTrial()
 		for _, step := range p.DuringReboot() {
 			out.DuringReboot = append(out.DuringReboot, steps.Planned{Name: step.Name, Part: steps.DuringReboot, State: steps.Runs, Why: step.Why, Command: steps.DescribeAction(step)})
 		}
@@ -88,6 +89,8 @@ func (p *Plan) movedSincePlan() string {
 		return fmt.Sprintf("it would roll back to %s (in the plan: %s)", cmp.Or(p.Host.Chosen, "no generation"), planned.Wanted)
 	case p.Rollback != nil && len(planned.Profiles) == 1 && p.Target(planned.Profiles[0].Name).Wanted != planned.Profiles[0].Wanted:
 		return "its profile " + planned.Profiles[0].Name + " would roll back to another generation than in the plan"
+	case planned.TrialBoot != nil && planned.TrialBoot.Protection == report.TrialFull && p.Trial.Unprotected != "":
+		return "the plan has a trial boot, but now " + p.unprotectedNote()
 	// A host that is as wanted by now stays as it is, whoever changed it. So a plan that was applied
 	// in part can be applied again. It must be the same machine.
 	case p.AsWanted != "" && (p.End == nil || p.End.Verdict.Good()) && planned.Now.MachineID == p.Host.MachineID:

@@ -36,6 +36,7 @@ var planRefusals = []refusal{
 	{check: (*Plan).otherPlatform},
 	{check: (*Plan).lacksSecrets},
 	{check: (*Plan).needsReboot},
+	{check: (*Plan).unprotectedReboot},
 }
 
 func (p *Plan) firstRefusal(table []refusal) *verdict.Decision {

@@ -271,7 +271,11 @@ func (r System) specialising(f finding) finding {
 	if v := f.end.Verdict; v.Row().HostChanged == verdict.No {
 		f.end = &verdict.Decision{Verdict: verdict.ActivationFailed, Reason: fmt.Sprintf("the specialisation %q was not activated (%s): %s", r.plan.Variant.Name, v, f.end.Reason)}
 	}
-	f.note("before that, the host had rebooted into the new base system, which it still boots")
+	if r.plan.Trial.On {
+		f.note("before that, the host had booted the new base system on trial")
+	} else {
+		f.note("before that, the host had rebooted into the new base system, which it still boots")
+	}
 	return f
 }
 
@@ -290,7 +294,7 @@ func (r System) EntryAccepts() bool { return r.has(activated) && r.activation().
 // review or, in lockstep, a stop rule could.
 func (r System) EntryFollows() bool {
 	p := r.plan
-	return r.Phase() == job.Switch && p.Goal.Boots() && !(p.HasSteps() && len(p.Node.After) > 0) && !r.Steps().reviewDue() && !p.Lockstep
+	return r.Phase() == job.Switch && p.Takes(job.Finalize) && !(p.HasSteps() && len(p.Node.After) > 0) && !r.Steps().reviewDue() && !p.Lockstep
 }
 
 // Looked is a reading of a host that may have rebooted or been switched meanwhile. Why is what came before it.

@@ -14,17 +14,22 @@ type Way struct {
 	System string
 	// Secrets says that only secrets have changed, and that the old ones come back.
 	Secrets bool
+	// Reboot says that the host leaves its trial boot, and so starts its default entry.
+	Reboot bool
 	// Profiles go back first, in this order.
 	Profiles []job.Target
 }
 
 // Stays reports whether nothing goes back.
-func (w Way) Stays() bool { return w.System == "" && !w.Secrets && len(w.Profiles) == 0 }
+func (w Way) Stays() bool { return w.System == "" && !w.Secrets && !w.Reboot && len(w.Profiles) == 0 }
 
 // WayBack is the one rule for when the failure that has just ended the phases sends the host back. That failure must have been
 // seen to its end on the host, and come before the boot entry: nothing goes back from a verdict that is unknown.
 func (r Outcome) WayBack() (way Way) {
 	p, end := r.plan, r.End()
+	if r.rebootsBack() {
+		return Way{Reboot: true, Profiles: r.Profiles().returnable()}
+	}
 	if _, login := r.ender().(LoggedIn); login && end != nil {
 		return r.lockOutRollback()
 	}

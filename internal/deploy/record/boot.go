@@ -34,12 +34,13 @@ func (e Finalized) assess(r *Record) finding {
 		f.detail, f.marks = "installed the boot loader; "+f.detail, maintained
 	}
 	late := verdict.Late(r.Last().FailedUnits, e.Host, r.System().ignores(e.Host))
+	judged := r.has(activated) || p.Trial.On
 	const made = "; the boot entry was made before that"
 	switch why := "failed after the activation: " + strings.Join(late, ", "); {
 	case p.FinishesSteps() && p.Reboot == "" && r.Steps().reviewDue(): // as next in a rollback; it counts these units
-	case r.has(activated) && e.Host.UnitsUnread != "":
+	case judged && e.Host.UnitsUnread != "":
 		f.end, f.marks = &verdict.Decision{Verdict: verdict.Unknown, Reason: "the units could not be listed: " + e.Host.UnitsUnread + made}, f.marks|failedLate
-	case len(late) > 0 && r.has(activated) && !p.AcceptDegraded:
+	case len(late) > 0 && judged && !p.AcceptDegraded:
 		f.end, f.marks = &verdict.Decision{Verdict: verdict.Degraded, Reason: why + made, Units: late}, f.marks|failedLate
 	case len(late) > 0:
 		f.note(why)
@@ -62,12 +63,14 @@ type NotRebooted struct {
 	Unread, Refused *cause.Failure
 }
 
-func (e NotRebooted) assess(*Record) finding {
+func (e NotRebooted) assess(r *Record) finding {
 	switch {
+	case e.Unread != nil && r.plan.Trial.On:
+		return ends(verdict.Unknown, "the host was not rebooted, because reading its state failed: "+e.Unread.Text)
 	case e.Unread != nil:
 		return ends(verdict.Unknown, "the boot entry is made, but the host was not rebooted, because reading its state failed: "+e.Unread.Text)
 	case e.Refused != nil:
-		return ends(verdict.NotRebooted, e.Refused.Text)
+		return r.notRebooted(e.Refused.Text)
 	}
 	return ends(verdict.NotRebooted, "deploy-ssh never reboots the machine that it runs on").because(cause.LocalReboot)
 }
@@ -76,7 +79,11 @@ func (e NotRebooted) assess(*Record) finding {
 type AboutToReboot struct{ Host host.Host }
 
 func (e AboutToReboot) assess(r *Record) (f finding) {
-	if now := e.Host.Profile; now != "" && now != r.plan.ToBoot() {
+	expected := r.plan.ToBoot()
+	if r.plan.Trial.On {
+		expected = r.plan.Host.Profile
+	}
+	if now := e.Host.Profile; now != "" && now != expected {
 		f = ends(verdict.Superseded, "the host was not rebooted, because somebody has since set it to boot "+now)
 	}
 	f.seen = &e.Host
@@ -124,6 +131,13 @@ func (e Down) assess(r *Record) finding {
 	if e.Failure.Interrupted {
 		f = ends(verdict.Unknown, "deploy-ssh did not wait for the host to come back"+rest).because(cause.RebootInterrupted)
 	}
+	if t := r.plan.Trial; t.On {
+		f = f.because(cause.TrialUnanswered)
+		f.note("the default boot entry is " + t.FallbackName() + ", so a power cycle starts that")
+	}
+	if r.plan.Trial.On && e.Failure.Interrupted {
+		f = f.because(cause.TrialInterrupted)
+	}
 	f.seen = e.Booting
 	return f
 }
@@ -151,14 +165,27 @@ func (e Rebooted) assess(r *Record) (f finding) {
 		return finding{end: &d}
 	}
 	f.detail = fmt.Sprintf("rebooted into generation %d", now.Generation)
+	if r.plan.Trial.On {
+		f.detail = "booted the new system on trial"
+	}
 	return f
 }
 
 // HasStarted reports whether this run has activated or booted the system, and judged the units after that.
 func (r System) HasStarted() bool { return r.has(activated) || happened[Booted](r.Record) }
 
-// toRunNow is the system that the host should run, but the base between a reboot and the activation of the specialisation.
+// BeforeReboot is the host before our first reboot, with only the units whose trouble is older.
+func (r System) BeforeReboot() host.Host {
+	booted, _ := last[Booted](r.Record)
+	return booted.Before
+}
+
+// toRunNow is the system that the host should run, but the base between a reboot and the activation of the specialisation, and
+// the old one after a failed trial boot.
 func (r System) toRunNow() string {
+	if r.leftTrial() {
+		return r.plan.Trial.Fallback
+	}
 	if p := r.plan; p.Reboot != "" && !r.took(job.Specialise) && r.Last().BootID != p.Host.BootID {
 		return p.ToBoot()
 	}

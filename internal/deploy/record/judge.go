@@ -35,6 +35,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 	if only := p.Node.SelectedParts(); len(only) < len(p.Node.Parts()) {
 		result.Only = only
 	}
+	result.Notes = append(result.Notes, r.Outcome().trialNote()...)
 	diagnosed, _ := last[Diagnosed](r)
 	d.Cause = r.Outcome().Cause()
 

@@ -132,8 +132,12 @@ func (Interrupted) assess(r *Record) finding {
 			return ends(verdict.NotStarted, "interrupted before the boot entry was made"+unchanged)
 		}
 		return ends(verdict.Unfinalized, "interrupted before the boot entry was made")
+	case job.OldTrial:
+		return ends(verdict.NotStarted, "interrupted before the deploy began"+unchanged)
+	case job.LateFinalize:
+		return ends(verdict.Unfinalized, "interrupted before the boot entry was made")
 	case job.Reboot:
-		return ends(verdict.NotRebooted, "interrupted before the reboot")
+		return r.notRebooted("interrupted before the reboot")
 	}
 	return Untidied("the run was interrupted").assess(r)
 }
@@ -161,8 +165,8 @@ func (why Halted) assess(r *Record) finding {
 		return stoppedAheadOfTheSystem(string(why))
 	case phase.Profile != "":
 		return r.Profiles().stoppedAt(string(why))
-	case phase == job.Reboot:
-		return ends(verdict.NotRebooted, string(why)+"; the host was not rebooted")
+	case phase == job.Reboot && (wrote || !p.Trial.On):
+		return r.notRebooted(string(why) + "; the host was not rebooted")
 	case phase == job.Finalize && changed && !lacksEntry && !p.InstallBootloader:
 		return finding{} // an earlier deploy has made it
 	case !wrote || !changed && !lacksEntry:

@@ -130,7 +130,7 @@ func (r Secrets) Cleanup() Cleanup {
 	switch wentBack := v == verdict.WentBack || v == verdict.RolledBack; {
 	case !r.involved() && v.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && (len(r.Steps().Taken()) > 0 || r.System().HasStarted()):
 		return Compare
-	case !r.involved():
+	case !r.involved(), r.System().leftTrial(): // the reboot has removed the old ones
 	case p.Nested && p.Host.SecretsOpen: // the deploy that has started this one may still need the old ones
 	case v.Good() && r.proven():
 		return Forget
@@ -147,6 +147,9 @@ const LostByReboot Note = "the host has rebooted and lost its secrets; deploy-ss
 
 // lost reports whether a reboot that the deploy has not asked for has emptied the folder of the node's secrets.
 func (r Secrets) lost() bool {
+	if failed, ok := last[TrialFailed](r.Record); ok {
+		return r.job.Node.LosesSecrets() && (failed.Unplaced != nil || !r.job.PlacesSecrets())
+	}
 	return r.job.Node.LosesSecrets() && !happened[Down](r.Record) && r.Last().BootID != r.plan.Host.BootID
 }
 

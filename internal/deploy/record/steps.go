@@ -62,6 +62,8 @@ func (e Stepped) assess(r *Record) finding {
 		return ends(verdict.Locked, e.Why())
 	case e.Part == steps.Before:
 		return ends(verdict.BeforeFailed, e.Why())
+	case r.plan.Trial.On:
+		return ends(verdict.AfterFailed, e.Why())
 	case r.plan.Reboot != "":
 		return ends(verdict.Degraded, e.Why()+"; the host had rebooted into the new system, which it boots by default").because(cause.StepFailed)
 	case e.asksForTheWayBack(r) && r.plan.OldSystem() == "" && !r.Last().HasOldSecrets() && len(r.Profiles().returnable()) == 0:

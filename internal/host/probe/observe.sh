@@ -283,5 +283,6 @@ observe_rest() {
     restarted=$root/run/deploy-ssh-secrets/.old/restarted
     [ ! -r "$restarted" ] || sed 's/ .*//' "$restarted" | sort -u | while read -r unit; do say secret-unit "$unit"; done
     boot_entry
+    [ ! -e /nix/var/deploy-ssh-trial ] || say trial-left yes
     first_line /run/deploy-ssh/unmade-entry unmade-entry
 }

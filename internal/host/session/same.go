@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -85,8 +86,8 @@ func stranger(was, now sighting, back comeback) *otherMachineError {
 	return e
 }
 
-// Rebooting says that we reboot the host into a system, until done is called. Meanwhile it may come back with a new machine id.
-func (s *Session) Rebooting(into string) (done func()) {
+// Rebooting says that we reboot the host into one of these systems, until done is called. Meanwhile it may come back with a new machine id.
+func (s *Session) Rebooting(into ...string) (done func()) {
 	s.rebootsInto.Store(&into)
 	return func() { s.rebootsInto.Store(nil) }
 }
@@ -106,7 +107,7 @@ func (s *Session) recognise(r *remote.Runner, h host.Host) error {
 	}
 	back := comeback{booted: h.Booted, others: s.machines.otherNodeAt(now, s.Node.Name)}
 	if into := s.rebootsInto.Load(); into != nil {
-		back.wanted = *into
+		back.wanted = (*into)[max(0, slices.Index(*into, h.Booted))]
 	}
 	if s.Node.Expect.MachineID != "" {
 		back.fixedBy = "the node has expect.machineId; remove that if the id changes with each boot"

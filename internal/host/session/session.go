@@ -54,7 +54,7 @@ type Session struct {
 	position    int                            // in the list
 	connection  atomic.Pointer[ssh.Connection] // the latest, also when it is closed; nil where none leads over SSH
 	machine     atomic.Pointer[sighting]       // nil until the host has given a machine id
-	rebootsInto atomic.Pointer[string]         // see [Session.Rebooting]
+	rebootsInto atomic.Pointer[[]string]       // see [Session.Rebooting]
 	probed      bool
 	lost        bool // the connection was lost since the last probe, as when the host reboots
 	reconnects  int

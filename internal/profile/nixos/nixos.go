@@ -27,15 +27,20 @@ type System struct{ *profile.Work }
 func NewID() string { return activate.NewID(time.Now()) }
 
 // Probe is the script that reads the host on its way to the system.
-func (s *System) Probe() string {
-	switch p := s.Record.Plan(); {
+func (s *System) Probe() (script string) {
+	p := s.Record.Plan()
+	switch {
 	case p.Rollback != nil: // the host itself finds the generation
-		return probe.ObserveEarlier(p.Generation())
+		script = probe.ObserveEarlier(p.Generation())
 	case p.Settings.KeptNewest() > 0:
-		return probe.ObserveAll(p.ToBoot())
+		script = probe.ObserveAll(p.ToBoot())
 	default:
-		return probe.Observe(p.ToBoot())
+		script = probe.Observe(p.ToBoot())
 	}
+	if p.MayTrial() {
+		script += probe.Trial
+	}
+	return script
 }
 
 // Preview says what an activation would do to units, on a host that has the system.
@@ -101,6 +106,9 @@ func (s *System) MakeBootEntry(ctx context.Context) {
 	p := s.Record.Plan()
 	r := s.run(activate.Boot, p.Host)
 	r.Running, r.Generation, r.Accepts = s.Record.Last().Running, p.Host.ChosenGeneration, s.Record.System().EntryAccepts()
+	if p.Trial.On { // the host has rebooted, and the profile may have left the new system's generation for the trial
+		r.BootID, r.Generation = s.Record.Last().BootID, cmp.Or(r.Generation, p.Host.Generation)
+	}
 	if run := s.supervise(ctx, r); !s.collected(run) {
 		s.Record.Add(record.Finalized{Run: run})
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/trial"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -22,7 +23,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// Reboot reboots the host and waits until it answers with another boot id.
+// Reboot reboots the host and waits until it answers with another boot id. After a trial boot, that may be its old system.
 func (s *System) Reboot(ctx context.Context) {
 	if s.Interrupted(ctx) {
 		return
@@ -40,17 +41,38 @@ func (s *System) Reboot(ctx context.Context) {
 	if !s.Record.Add(record.AboutToReboot{Host: before}) {
 		return
 	}
+	r, arming := reboot{from: before, limit: p.RebootLimit(), into: []string{p.ToBoot()}, onTrial: p.Trial.On}, ""
+	if r.onTrial {
+		if !s.prepareTrial(ctx) {
+			return
+		}
+		s.Log.Line(report.Reboot, s.trialLine())
+		r.into, arming = append(r.into, p.Trial.Fallback), trial.Arming
+	}
 	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
-	request := activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun()}, activate.BootBaseline(before))
-	if failure := s.Fail(ctx, s.Session.Run(ctx, request)); failure != nil && failure.Exited {
+	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun()}, activate.BootBaseline(before), arming)
+	if failure := s.Fail(ctx, s.Session.Run(ctx, r.request)); failure != nil && failure.Exited {
 		s.Record.Add(record.NotRebooted{Refused: failure})
+		if r.onTrial {
+			s.clearTrial(ctx)
+		}
 		return
 	}
-	now, down, unplaced := s.awaitBoot(ctx, request, before)
+	now, down, unplaced := s.awaitBoot(ctx, r)
 	if !s.Record.Add(down) {
 		return
 	}
 	s.Record.Add(record.Booted{Before: before, Host: now})
+	if r.onTrial {
+		s.clearTrial(ctx)
+		if !s.Record.System().OnTrial() {
+			s.endFailedTrial(ctx, now, record.TrialFailed{Boot: trial.Postmortem(ctx, s.Session.Remote, s.ID), Answered: down.Answered}, unplaced)
+			return
+		}
+		if !s.Record.Add(record.LoggedIn{After: record.AfterTrial, Failure: s.Login(ctx)}) {
+			return
+		}
+	}
 	if s.Record.Secrets().Placed() && unplaced == nil && now.Running == p.ToBoot() {
 		s.Secrets.Restart(ctx) // units that have failed without their secrets
 	}
@@ -72,23 +94,37 @@ func (s *System) readBeforeReboot(ctx context.Context) (host.Host, error) {
 	return verdict.BeforeReboot(h, changes), err
 }
 
+// reboot is one that we have asked a host for.
+type reboot struct {
+	request remote.Script
+	// from is the host before it, and into are the systems with which it may come back.
+	from host.Host
+	into []string
+	// limit is how long to wait for it.
+	limit time.Duration
+	// onTrial says that the host boots the new system on trial, and so waits for our login.
+	onTrial bool
+}
+
 // awaitBoot waits until the host has finished another boot than the one before. unplaced is why a host that is back has not
 // got its secrets.
-func (s *System) awaitBoot(ctx context.Context, request remote.Script, before host.Host) (now host.Host, down record.Down, unplaced error) {
-	p := s.Record.Plan()
-	s.Log.Meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", p.Limits.Reboot))
-	waiting, cancel := context.WithTimeout(ctx, p.Limits.Reboot)
+func (s *System) awaitBoot(ctx context.Context, r reboot) (now host.Host, down record.Down, unplaced error) {
+	p, before := s.Record.Plan(), r.from
+	s.Log.Meter(report.Reboot, fmt.Sprintf("waiting up to %v for the host to come back", r.limit))
+	waiting, cancel := context.WithTimeout(ctx, r.limit)
 	defer cancel()
-	defer s.Session.Rebooting(p.ToBoot())()
+	defer s.Session.Rebooting(r.into...)()
 	meanwhile := downtime{take: s.WhileDown()}
 	defer func() { down.Steps = meanwhile.stop() }()
+	pause, returnsByItself := time.Second, r.onTrial && p.Trial.Timer > 0
 	for {
 		select {
 		case <-waiting.Done():
-			down.Failure = s.Fail(ctx, fmt.Errorf("rebooting the host: not back within %v", p.Limits.Reboot))
+			down.Failure = s.Fail(ctx, fmt.Errorf("rebooting the host: not back within %v", r.limit))
 			return now, down, nil
-		case <-time.After(time.Second):
+		case <-time.After(pause):
 		}
+		pause = time.Second
 		err := s.Session.Remote.Reopen(waiting)
 		if err == nil {
 			now, err = s.Session.Read(waiting, session.Reading(s.Secrets.Ask()+probe.Observe(p.ToBoot())))
@@ -97,11 +133,13 @@ func (s *System) awaitBoot(ctx context.Context, request remote.Script, before ho
 		case err == nil && now.BootID == before.BootID:
 			meanwhile.stop() // they were too early, and begin anew
 			// The request may have been lost with the connection. Repeating it does no harm on a host that is shutting down.
-			_ = s.Session.Run(waiting, request)
+			_ = s.Session.Run(waiting, r.request)
 			continue
 		case err != nil || now.Running == "":
 			who, final := s.whoAnswered(ctx, err)
-			if final {
+			if final && returnsByItself { // each further try could count against the account
+				pause, returnsByItself = p.Trial.Timer+30*time.Second, false
+			} else if final {
 				return now, record.Down{Failure: &cause.Failure{Text: "the host was asked to reboot; " + who}}, nil
 			}
 			if who != "" && who != down.Answered {
@@ -113,6 +151,9 @@ func (s *System) awaitBoot(ctx context.Context, request remote.Script, before ho
 		}
 		meanwhile.stop()
 		down.Booting = new(now)
+		if r.onTrial && now.Booted == p.ToBoot() && trial.Claim(waiting, s.Session.Remote) != nil {
+			continue
+		}
 		if unplaced = s.Secrets.Replace(waiting, now); remote.IsLost(unplaced) {
 			continue
 		}

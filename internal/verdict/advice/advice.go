@@ -75,6 +75,9 @@ const LeftRunning = "interrupted; deploy-ssh left the switch running"
 const changedLogin = "If you changed the SSH port, address or key on purpose, don't reboot: put the new value in the node and run again to finish. " +
 	"Otherwise fix what blocks SSH; if you can't reach the host, {rescue}."
 
+const fixTheBoot = "Fix the new system, then run again. If it only boots slowly, raise --reboot-timeout. " +
+	"If you changed the address, port or key on purpose, add --trial-boot=never."
+
 var byCause = map[cause.Kind]row{
 	cause.UnknownName: {"the name SUBJECT does not resolve",
 		"Check the spelling of the node's host, and your DNS or VPN.",
@@ -195,6 +198,20 @@ var byCause = map[cause.Kind]row{
 	cause.RebootInterrupted: {"interrupted during the reboot; the boot entry is made",
 		"Wait until the host is back. Then run again to finish its secrets and steps.",
 		[]command{status, again}},
+	cause.Unprotected: {"",
+		"Remove the obstacle, or reboot this host without full protection: run again with --trial-boot=auto.",
+		nil},
+	cause.TrialUnprepared: {"",
+		"Fix the error, then run again. To reboot without a trial boot, add --trial-boot=never.",
+		[]command{log, again}},
+	cause.TrialInterrupted: {"interrupted during the trial boot",
+		"Run again when the host is back. If it runs the new system then, that finishes the deploy.",
+		[]command{status, again}},
+	cause.TrialUnanswered: {"",
+		"Look at the host's console, or reset the host. If it only boots slowly, raise --reboot-timeout.",
+		[]command{status}},
+	cause.TrialFailed:            {"", fixTheBoot, []command{again}},
+	cause.TrialFailedWithJournal: {"", fixTheBoot, []command{onHost("look", "journalctl", "-b", "-1", "-p", "warning"), again}},
 	cause.LocalReboot: {"",
 		"Reboot this machine yourself. Then run again to finish its secrets and steps.",
 		[]command{again}},
@@ -259,6 +276,8 @@ var byCause = map[cause.Kind]row{
 // meanings replace those of the verdicts, which would mislead after these causes.
 var meanings = map[cause.Kind]string{
 	cause.Unhonoured:         "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
+	cause.Unprotected:        "The host was not changed, because its reboot would not be protected.",
+	cause.TrialUnprepared:    "{runs}, and it was not rebooted. {boots}",
 	cause.JumpRefuses:        "The node itself was not reached.",
 	cause.JumpKeyLocked:      "The node itself was not reached.",
 	cause.LoginHeld:          "The host is up, and nothing was changed on it.",

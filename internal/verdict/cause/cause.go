@@ -33,6 +33,12 @@ const (
 	NeedsReboot
 	RebootInterrupted
 	LocalReboot
+	Unprotected // a trial boot is required and not possible
+	TrialUnprepared
+	TrialInterrupted
+	TrialUnanswered
+	TrialFailed
+	TrialFailedWithJournal
 	ContainerBoot // the container's manager
 	NewSecrets
 	RejectedSecrets // the host has gone back to its old ones

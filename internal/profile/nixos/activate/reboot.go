@@ -25,9 +25,9 @@ func BootBaseline(h host.Host) []string {
 
 // RebootRequest reboots the host. Until [Rebooted], it then answers probes as after [Reject] with the same arguments.
 // The script has no limit on the host, because stopping units may take its time. Its answer comes before the connection
-// goes, if at all.
-func RebootRequest(r Run, baseline []string) remote.Script {
-	return remote.Script{Doing: "rebooting the host", Text: noteValues(r, baseline) + rebootText, Timeout: time.Minute}
+// goes, if at all. arming is empty unless the reboot is a trial boot; see package trial.
+func RebootRequest(r Run, baseline []string, arming string) remote.Script {
+	return remote.Script{Doing: "rebooting the host", Text: noteValues(r, baseline) + arming + rebootText, Timeout: time.Minute}
 }
 
 // Rebooted tells the host that its boot has ended well.

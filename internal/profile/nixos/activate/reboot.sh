@@ -2,4 +2,5 @@
 # judged this boot; see unseen_boot. A full disk must not keep the host from its reboot.
 ${hold_id:+hold_through_reboot} || exit
 printf '%s %s\n%s\n' "$old" "$toplevel" "$failed" >/nix/var/deploy-ssh-reboot
+${trial:+arm_trial} || exit
 systemctl reboot

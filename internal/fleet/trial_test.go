@@ -1,0 +1,217 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// trialSite has hosts that have booted generation 7, and nodes that bring them a new kernel with --reboot --trial-boot.
+type trialSite struct {
+	*site
+	old, wanted string
+	maps        []nodemap.Node
+	flags       func(*Fleet)
+}
+
+func newTrialSite(t *testing.T, store fakeStore, names ...string) *trialSite {
+	s := &trialSite{site: newSite(t), old: store.path("old"), wanted: store.path("new-kernel"), flags: func(*Fleet) {}}
+	for _, name := range names {
+		m := s.add(name)
+		m.systems, m.restarts = store.systems, 20*time.Second
+		m.generations = map[int]string{5: store.path("second"), 7: s.old}
+		m.runs, m.profile, m.boots, m.booted = s.old, s.old, s.old, s.old
+		s.maps = append(s.maps, nodemap.Node{Name: name, Toplevel: storepath.MustParse(s.wanted)})
+	}
+	return s
+}
+
+func (s *trialSite) trialFleet() *Fleet {
+	return s.fleetWith(func(f *Fleet) {
+		f.Deploy.Reboot, f.Deploy.TrialBoot = when("always"), new(nodemap.TrialAuto)
+		s.flags(f)
+	})
+}
+
+func (s *trialSite) deploy(ctx context.Context) []report.Result {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.interrupt = cancel
+	return s.apply(ctx, s.trialFleet(), s.maps, nil)
+}
+
+func TestTrialBoot(t *testing.T) {
+	t.Parallel()
+	store := newFakeStore(t)
+	flawed := func(flaw systemFlaw) func(*trialSite, *member) {
+		return func(s *trialSite, m *member) { m.flaws = map[string]systemFlaw{s.wanted: flaw} }
+	}
+	flags := func(set func(*Fleet)) func(*trialSite, *member) {
+		return func(s *trialSite, _ *member) { s.flags = set }
+	}
+	switched := func(s *trialSite, m *member) {
+		m.install(s.wanted, 0)
+		m.runs, m.boots = s.wanted, s.wanted
+	}
+	after := func(steps string) func(*trialSite, *member) {
+		return func(s *trialSite, m *member) { s.maps[0].After, m.holds["health"] = stepsOf(steps), false }
+	}
+	noLoader := func(_ *trialSite, m *member) { m.trial.obstacle = "loader" }
+	encrypted := func(_ *trialSite, m *member) { m.trial.passphrase = true }
+	unlocked := func(s *trialSite, m *member) {
+		s.maps[0].DuringReboot = stepsOf("unlock!")
+		m.locked.Store(true)
+	}
+	type setups = []func(*trialSite, *member)
+	for _, tt := range []struct {
+		name   string
+		setups setups
+		plans  report.TrialProtection
+		want   verdict.Verdict
+		// ends is the system that runs, the one that boots, and the number of reboots.
+		ends, says string
+	}{
+		{"good", nil, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
+		{"good when needed", setups{flags(func(f *Fleet) { f.Deploy.Reboot = when("needed") })}, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
+		{"good after a switch", setups{switched}, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
+		{"panic", setups{flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
+		{"panic after a switch", setups{switched, flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "set the host to boot generation 7"},
+		{"no login", setups{flawed(flawLocksOut)}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
+		{"hang", setups{flawed(flawNoBoot)}, report.TrialFull, verdict.Unknown, "new-kernel old 1", "a power cycle starts"},
+		{"the loader ignores it", setups{flawed(flawFallback)}, report.TrialFull, verdict.RolledBack, "old old 1", "no journal"},
+		{"a pre-switch check fails", setups{flawed(flawCheck)}, report.TrialFull, verdict.Unfinalized, "old old 0", "not rebooted"},
+		{"a unit fails", setups{flawed(flawUnit)}, report.TrialFull, verdict.Degraded, "new-kernel old 1", "A reboot starts the previous system"},
+		{"a unit fails with autoRollback", setups{flawed(flawUnit), flags(func(f *Fleet) { f.Deploy.GoBack = new(true) })},
+			report.TrialFull, verdict.WentBack, "old old 2", "app.service"},
+		{"a step fails", setups{after("health?")}, report.TrialFull, verdict.AfterFailed, "new-kernel old 1", "health"},
+		{"a step rolls back", setups{after("health?<")}, report.TrialFull, verdict.WentBack, "old old 2", "health"},
+		{"only the first login works", setups{func(_ *trialSite, m *member) { m.loginFails = true }}, report.TrialFull, verdict.NoLogin, "old old 2", ""},
+		{"/boot fills up", setups{func(_ *trialSite, m *member) { m.trial.lateObstacle = "room" }}, report.TrialFull, verdict.Unfinalized, "old old 0", "no room"},
+		{"the host refuses to reboot", setups{func(_ *trialSite, m *member) { m.rebootFails = true }}, report.TrialFull, verdict.Unfinalized, "old old 0", ""},
+		{"another loader", setups{noLoader}, report.TrialImpossible, verdict.Switched, "new-kernel new-kernel 1", "won't recover"},
+		{"another loader, required", setups{noLoader, flags(func(f *Fleet) { f.Deploy.TrialBoot = new(nodemap.TrialRequired) })},
+			"", verdict.Refused, "old old 0", "boot loader"},
+		{"a passphrase", setups{encrypted}, report.TrialImpossible, verdict.Switched, "new-kernel new-kernel 1", "passphrase"},
+		{"a passphrase with a step", setups{encrypted, unlocked}, report.TrialPartial, verdict.Switched, "new-kernel new-kernel 1", "duringReboot"},
+		{"a passphrase with a step, no login", setups{encrypted, unlocked, flawed(flawLocksOut)}, report.TrialPartial, verdict.Unknown, "new-kernel old 1", "power cycle"},
+		{"a new address on purpose", setups{flawed(flawLocksOut), flags(func(f *Fleet) { f.Deploy.Confirm = new(nodemap.Duration) })},
+			report.TrialImpossible, verdict.Unknown, "new-kernel new-kernel 1", ""},
+		{"off", setups{flawed(flawLocksOut), flags(func(f *Fleet) { f.Deploy.TrialBoot = nil })}, report.TrialOff, verdict.Unknown, "new-kernel new-kernel 1", ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				s := newTrialSite(t, store, "n")
+				m := s.nodes["n"]
+				for _, setup := range tt.setups {
+					setup(s, m)
+				}
+				var plans report.TrialProtection
+				if planned := s.plan(t.Context(), s.trialFleet(), s.maps, nil, deploy.PlanOptions{})[0].TrialBoot; planned != nil {
+					plans = planned.Protection
+				}
+				r := s.deploy(t.Context())[0]
+				time.Sleep(time.Hour) // no timer may be left
+				var ends string
+				m.touch(func() {
+					ends = strings.ReplaceAll(fmt.Sprint(m.runs, " ", m.boots, " ", m.reboots), store.path(""), "")
+				})
+				text := hearing{Result: r}.text()
+				if plans != tt.plans || r.Verdict != tt.want || ends != tt.ends || !strings.Contains(text, tt.says) {
+					t.Errorf("got the plan %q, %s and the host %q; want %q, %s, %q and the words %q:\n%s", plans, r.Verdict, ends, tt.plans, tt.want, tt.ends, tt.says, text)
+				}
+			})
+		})
+	}
+}
+
+func TestTrialBootOfARollback(t *testing.T) {
+	t.Parallel()
+	store := newFakeStore(t)
+	for flaw, want := range map[systemFlaw]string{"": "switched 5", flawPanics: "rolled-back 7"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTrialSite(t, store, "n")
+			s.nodes["n"].flaws = map[string]systemFlaw{store.path("second"): flaw}
+			s.flags = func(f *Fleet) { f.Rollback = &job.Rollback{} }
+			if got := fmt.Sprint(s.deploy(t.Context())[0].Verdict, " ", s.nodes["n"].generation); got != want {
+				t.Errorf("%s: got %s, want %s", flaw, got, want)
+			}
+		})
+	}
+}
+
+func TestABadKernelStopsAtTheCanary(t *testing.T) {
+	t.Parallel()
+	store := newFakeStore(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := newTrialSite(t, store, "a", "b", "c")
+		for _, m := range s.nodes {
+			m.flaws = map[string]systemFlaw{s.wanted: flawPanics}
+		}
+		s.flags = func(f *Fleet) { f.Rollout.Canary = 1 }
+		if got, want := (fleetRun{results: s.deploy(t.Context())}).verdicts(), "a rolled-back, b not-started, c not-started"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
+}
+
+// Wherever the deployer dies or is disturbed, the host lets people in again by itself, and the next deploy finishes or cleans up.
+func TestTrialBootWithAFaultAtEveryPoint(t *testing.T) {
+	t.Parallel()
+	store, kinds := newFakeStore(t), []faultKind{faultKill, faultInterrupt, faultLost, faultDenied}
+	if testing.Short() {
+		kinds = kinds[:1]
+	}
+	for _, flaw := range []systemFlaw{"", flawPanics, flawLocksOut} {
+		for _, switched := range []bool{false, true} {
+			for _, kind := range kinds {
+				t.Run(fmt.Sprintf("%s, switched %v, %s", flaw, switched, kind), func(t *testing.T) {
+					t.Parallel()
+					for point, struck := 0, true; struck; point++ {
+						fault := hostFault{kind: kind, at: anyMoment, skips: point / 2, late: point%2 == 1}
+						synctest.Test(t, func(t *testing.T) { struck = playTrial(t, store, flaw, switched, fault) || !fault.late })
+					}
+				})
+			}
+		}
+	}
+}
+
+// playTrial deploys with a fault and again without one, and reports whether the fault has struck.
+func playTrial(t *testing.T, store fakeStore, flaw systemFlaw, switched bool, fault hostFault) (struck bool) {
+	s := newTrialSite(t, store, "n")
+	m := s.nodes["n"]
+	s.maps[0].After = stepsOf("warm!")
+	if switched && flaw != flawLocksOut {
+		m.install(s.wanted, 0)
+		m.runs, m.boots = s.wanted, s.wanted
+	}
+	m.flaws, m.fault = map[string]systemFlaw{s.wanted: flaw}, new(fault)
+	s.deploy(t.Context())
+	time.Sleep(time.Hour)
+	m.touch(func() {
+		struck, m.fault, m.gone, m.denies = m.faulted, nil, false, false
+		if !m.letsIn() {
+			t.Errorf("%v: the host is lost", fault)
+		}
+	})
+	want := verdict.Good
+	if flaw != "" {
+		want = verdict.Failed
+	}
+	r := s.deploy(t.Context())[0]
+	if r.Class != want || m.trial.staged != "" || !m.letsIn() {
+		t.Errorf("%v: the next deploy is %s (%s), and leaves %+v", fault, r.Verdict, r.Reason, m.trial)
+	}
+	return struck
+}

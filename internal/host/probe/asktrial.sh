@@ -1,0 +1,2 @@
+# Follows observe. In a rollback, the host has chosen the system.
+trial_facts "${chosen:-${toplevel:-}}"

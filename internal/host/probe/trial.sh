@@ -1,0 +1,100 @@
+# These functions find out whether a host can boot a system once, and then return to its default entry. They need those of
+# observe, and its $root and $in_profile. They run nothing from the new system, because a plan may be about an untrusted one.
+
+# find_trial_loader: sets $trial_loader, and $trial_folder to where that loader has its entries. Fails unless the system
+# in the profile installs exactly one copy of systemd-boot or GRUB.
+find_trial_loader() {
+    places=$(installed_loaders "$in_profile")
+    for esp in /boot /efi /boot/efi; do
+        [ -n "$places" ] || ! proves systemd_boot $esp $esp >/dev/null || places="systemd_boot|$esp|$esp"
+    done
+    [ -n "$places" ] || ! proves grub /boot >/dev/null || places='grub|/boot|'
+    case $places in
+    *"$newline"*) return 1 ;;
+    'systemd_boot|'*) trial_loader=systemd-boot trial_folder=$root${places##*|} ;;
+    'grub|'*) places=${places#*|} && trial_loader=grub trial_folder=$root${places%|*}/grub ;;
+    *) return 1 ;;
+    esac
+}
+
+# grub_can_write FOLDER: whether GRUB can clear next_entry there. It overwrites the file's blocks in place, so it refuses file
+# systems with checksums, RAID, LVM and encrypted disks; see "The GRUB environment block" in its manual.
+grub_can_write() {
+    read -r kind device <<END
+$(findmnt -n -r -o FSTYPE,MAJ:MIN -T "$1" 2>/dev/null | tail -n 1)
+END
+    case $kind in ext2 | ext3 | ext4 | vfat | xfs) ;; *) return 1 ;; esac
+    device=$root/sys/dev/block/$device
+    [ -e "$device" ] && [ ! -e "$device/dm" ] && [ ! -e "$device/md" ] && [ ! -e "$device/../md" ]
+}
+
+secure_boot() {
+    [ "$(tail -c 1 "$root"/sys/firmware/efi/efivars/SecureBoot-8be4df61-* 2>/dev/null | od -A n -t u1 | tr -d ' ')" = 1 ]
+}
+
+# systemd_boot_takes_variables: whether systemd-boot has started this host, and we can tell it what to start next.
+systemd_boot_takes_variables() {
+    efi_variable LoaderInfo
+    case $value in systemd-boot*) grep -q '^[^ ]* [^ ]* efivarfs rw[, ]' "$root/proc/mounts" ;; *) false ;; esac
+}
+
+# has_room SYSTEM PERCENT: whether so much of the system's kernel and initrd fits beside the entries. A megabyte is for initrd secrets.
+has_room() {
+    free=$(df -Pk "$trial_folder" | awk 'NR == 2 { print $4 }')
+    earlier=$(du -sk "$trial_folder/deploy-ssh-trial" 2>/dev/null | cut -f 1)
+    needed=$(stat -L -c %s "$1/kernel" "$1/initrd" | awk -v percent="$2" '{ sum += $1 } END { printf "%d", sum / 1024 * percent / 100 + 1024 }')
+    [ $((${free:-0} + ${earlier:-0})) -ge "$needed" ]
+}
+
+# trial_obstacle TOPLEVEL: prints a word for what rules out a trial boot, or nothing; see host.TrialObstacle. While the host
+# doesn't have the system, the running one stands in for it, and the kernel may be a quarter larger.
+trial_obstacle() {
+    system=$1 percent=100
+    [ -n "$1" ] && [ -e "$1" ] || system=$root/run/current-system percent=125
+    version=$(readlink "$system/systemd" | sed -n 's/.*-systemd-[a-z-]*\([0-9]\{1,6\}\).*/\1/p')
+    parameters=$(params "$system")
+    if secure_boot || [ -e "$root/boot/grub/grub.cfg.sig" ]; then echo signed
+    elif ! find_trial_loader; then case $places in *"$newline"*) echo mirrors ;; *) echo loader ;; esac
+    elif [ "$trial_loader" = grub ] && ! grep -qs 'save_env next_entry' "$trial_folder/grub.cfg"; then echo loader
+    elif [ "$trial_loader" = grub ] && ! grub_can_write "$trial_folder"; then echo grubenv
+    elif [ "$trial_loader" = systemd-boot ] && ! systemd_boot_takes_variables; then echo variables
+    elif [ ! -f "$system/kernel" ] || [ ! -f "$system/initrd" ]; then echo kernel
+    elif [ -e "$system/xen.gz" ] || { [ -f "$system/boot.json" ] && grep -q org.xenproject "$system/boot.json"; }; then echo xen
+    elif [ "${version:-0}" -lt 256 ]; then echo systemd
+    elif case " $parameters " in *' systemd.import_credentials='[nf0]*) ;; *) false ;; esac then echo credentials
+    elif [ ${#parameters} -gt 900 ]; then echo parameters # we add up to 1100 bytes, and x86 and arm64 keep 2047
+    elif ! has_room "$system" $percent; then echo room
+    fi
+}
+
+# may_ask_for_passphrase: whether an encrypted disk is open that neither a key file nor a TPM without a PIN is known to unlock.
+may_ask_for_passphrase() {
+    for mapped in "$root"/sys/block/dm-*; do
+        grep -qs '^CRYPT-LUKS' "$mapped/dm/uuid" || continue
+        NAME=$(cat "$mapped/dm/name") awk '$1 == ENVIRON["NAME"] && $3 ~ /^\// { found = 1 } END { exit !found }' "$root/etc/crypttab" 2>/dev/null && continue
+        for disk in "$mapped"/slaves/*; do
+            tokens=$(timeout 10 head -c 16384 "$root/dev/${disk##*/}" 2>/dev/null | tr -cd '[:graph:]')
+            case $tokens in *'"tpm2-pin":true'*) return 0 ;; *'"type":"systemd-tpm2"'* | *'"type":"clevis"'*) ;; *) return 0 ;; esac
+        done
+    done
+    grep -qsx 1 "$root"/sys/fs/bcachefs/*/options/encrypted && return 0
+    [ -e "$root/dev/zfs" ] && timeout 30 zfs get -H -o value -t filesystem keylocation 2>/dev/null | grep -qx prompt
+}
+
+# trial_facts TOPLEVEL: prints all that a plan needs for a trial boot of the system.
+trial_facts() {
+    obstacle=$(trial_obstacle "$1")
+    say trial-obstacle "${obstacle:-none}"
+    ! may_ask_for_passphrase || say trial-passphrase yes
+    booted=$root/run/booted-system newest=0 base=
+    for link in "$root"/nix/var/nix/profiles/system-*-link; do
+        n=${link##*system-} n=${n%-link}
+        case $n in '' | *[!0-9]*) continue ;; esac
+        unwrap "$link"
+        if [ "$n" -gt "$newest" ] && { leads_to "$unwrapped" "$booted" || specialises "$booted" "$unwrapped"; }; then newest=$n base=$unwrapped; fi
+    done
+    [ ! -e "$booted" ] || say trial-booted "$newest $(readlink -f "${base:-$booted}")"
+    if leads_to "$booted/kernel" "$in_profile/kernel" && leads_to "$booted/initrd" "$in_profile/initrd" && [ "$(params "$booted")" = "$(params "$in_profile")" ]; then
+        say trial-same-kernel yes
+    fi
+}

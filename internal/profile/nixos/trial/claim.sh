@@ -1,0 +1,2 @@
+# Tells a host in its trial boot that we have logged in.
+stop_trial_timer

@@ -1,0 +1,118 @@
+// Package trial has the scripts of a trial boot, in which a host boots a new system once while its default entry stays another one.
+package trial
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+var (
+	//go:embed loader.sh
+	loaderFunctions string
+	//go:embed timer.sh
+	timerFunctions string
+	//go:embed stage.sh
+	stageText string
+	//go:embed claim.sh
+	claimText string
+	//go:embed clear.sh
+	clearText string
+	//go:embed postmortem.sh
+	postmortemText string
+)
+
+// Conn runs scripts on the host.
+type Conn interface {
+	Run(context.Context, remote.Script) error
+}
+
+// Boot describes a trial boot.
+type Boot struct {
+	// ID names the deploy, and Toplevel is the system to try.
+	ID, Toplevel string
+	// Timer is how long the host waits for our login after its initrd. With 0 it never reboots by itself, not even after a panic.
+	Timer time.Duration
+	// NoCheck skips the system's pre-switch checks.
+	NoCheck bool
+}
+
+func stageScript(b Boot) string {
+	vars := shell.Vars{"id": b.ID, "toplevel": b.Toplevel, "seconds": int64((b.Timer + time.Second - 1) / time.Second), "no_check": b.NoCheck}
+	return shell.Assign(vars) + probe.Functions + probe.TrialFunctions + shell.WithoutComments(loaderFunctions+stageText)
+}
+
+// Stage copies the system's kernel and initrd to the boot partition. That changes nothing about the next boot.
+func Stage(ctx context.Context, conn Conn, b Boot, limit time.Duration) error {
+	const doing = "preparing the trial boot"
+	var answer bytes.Buffer
+	if err := conn.Run(ctx, remote.Script{Doing: doing, Text: stageScript(b), Output: &answer, Timeout: limit}); err != nil {
+		return err
+	}
+	switch fact, value, _ := strings.Cut(strings.TrimSpace(answer.String()), " "); fact {
+	case "staged":
+		return nil
+	case "obstacle":
+		return fmt.Errorf("the host can't do a trial boot after all: %v", host.TrialObstacle(value))
+	}
+	return errors.New(doing + ": the host did not confirm it")
+}
+
+// Arming goes in front of the script that reboots the host, which then makes the staged system the next one to boot. Both happen
+// in one script, so that a deployer that dies doesn't leave a trial for some later reboot.
+var Arming = shell.Assign(shell.Vars{"trial": true}) + shell.WithoutComments(loaderFunctions)
+
+var claimScript = shell.WithoutComments(timerFunctions + claimText)
+
+// Claim stops the timer of a host in its trial boot. It fails if the host has already begun to reboot.
+func Claim(ctx context.Context, conn Conn) error {
+	return conn.Run(ctx, remote.Script{Doing: "stopping the timer of the trial boot", Text: claimScript, Timeout: 2 * time.Minute})
+}
+
+func clearScript(own bool) string {
+	return shell.Assign(shell.Vars{"own": own}) + shell.WithoutComments(loaderFunctions+timerFunctions+clearText)
+}
+
+// Clear removes all that a trial boot has left, and stops its timer. own says that it is the trial of this deploy.
+func Clear(ctx context.Context, conn Conn, own bool) error {
+	return conn.Run(ctx, remote.Script{Doing: "cleaning up after the trial boot", Text: clearScript(own), Timeout: 2 * time.Minute})
+}
+
+func postmortemScript(id string) string {
+	return shell.Assign(shell.Vars{"id": id}) + shell.WithoutComments(postmortemText)
+}
+
+// Postmortem asks a host that is back on its old system why the trial boot of a deploy failed. Part of an answer still helps, and
+// no answer changes no verdict, so there is no error.
+func Postmortem(ctx context.Context, conn Conn, id string) verdict.FailedBoot {
+	var answer bytes.Buffer
+	_ = conn.Run(ctx, remote.Script{Doing: "reading the journal of the failed boot", Text: postmortemScript(id), Output: &answer, Most: 8 << 10, Timeout: time.Minute})
+	var failed verdict.FailedBoot
+	for line := range strings.Lines(answer.String()) {
+		fact, value, _ := strings.Cut(strings.TrimSpace(redact.Plain(strings.ToValidUTF8(line, "�"))), " ")
+		switch fact {
+		case "journal":
+			failed.Journal = true
+		case "emergency":
+			failed.Emergency = true
+		case "timer":
+			failed.TimedOut = true
+		case "panic":
+			failed.Panic = value
+		case "error":
+			failed.Errors = append(failed.Errors, value)
+		}
+	}
+	return failed
+}

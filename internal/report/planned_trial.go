@@ -1,0 +1,63 @@
+package report
+
+import (
+	"fmt"
+	"time"
+)
+
+// PlannedTrial says what would happen if a host's new system failed to boot.
+type PlannedTrial struct {
+	Protection TrialProtection `json:"protection"`
+	// Reason is why the protection is partial or impossible.
+	Reason string `json:"reason,omitempty"`
+	// Fallback is the toplevel that the host boots after a failed trial, and Generation its number, if it has one.
+	Fallback   string `json:"fallback,omitempty"`
+	Generation int    `json:"generation,omitempty"`
+	// TimerSeconds is how long the new system waits for a login before it reboots.
+	TimerSeconds float64 `json:"timerSeconds,omitempty"`
+}
+
+// TrialProtection says how far a trial boot protects a host.
+type TrialProtection string
+
+const (
+	// TrialFull means that the host returns to its old system by itself.
+	TrialFull TrialProtection = "full"
+	// TrialPartial means that it boots the new system once, but somebody has to reset it if that fails.
+	TrialPartial TrialProtection = "partial"
+	// TrialImpossible means that the host reboots without a trial, because it doesn't support one.
+	TrialImpossible TrialProtection = "impossible"
+	// TrialOff means that nobody has asked for a trial boot.
+	TrialOff TrialProtection = "off"
+)
+
+// alert ends the sentence that the host would reboot.
+func (t *PlannedTrial) alert() string {
+	if t == nil {
+		return ""
+	}
+	switch t.Protection {
+	case TrialFull:
+		return ", with a trial boot"
+	case TrialOff:
+		return "; add --trial-boot to roll back if that boot fails"
+	}
+	return ", and won't recover from a failed boot by itself: " + t.Reason
+}
+
+// text is the line in the node's details.
+func (t *PlannedTrial) text() string {
+	fallback := "the system that it booted last"
+	if t.Generation > 0 {
+		fallback = fmt.Sprintf("generation %d", t.Generation)
+	}
+	switch t.Protection {
+	case TrialFull:
+		return fmt.Sprintf("returns to %s if the boot fails, or without a login in %v", fallback, time.Duration(t.TimerSeconds)*time.Second)
+	case TrialPartial:
+		return "a power cycle returns to " + fallback
+	case TrialOff:
+		return "off"
+	}
+	return "not possible"
+}

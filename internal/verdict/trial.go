@@ -1,0 +1,57 @@
+package verdict
+
+import (
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+)
+
+// trialUnits begins the names of the units that reboot a host out of a trial boot. We stop them on purpose.
+const trialUnits = "deploy-ssh-trial."
+
+// FailedBoot is what a host that is back on its old system knows about its trial boot.
+type FailedBoot struct {
+	// Journal says that the host has the journal of that boot.
+	Journal bool
+	// Emergency says that the boot ended in emergency mode, and TimedOut that the host waited for our login until its timer elapsed.
+	Emergency, TimedOut bool
+	// Panic is the kernel's message, if the firmware has kept it. Errors are the first ones in the journal.
+	Panic  string
+	Errors []string
+}
+
+// Reason says why a trial boot failed. answered is what the deployer saw of the host meanwhile; it may be empty.
+func (b FailedBoot) Reason(answered string) string {
+	var why string
+	switch {
+	case b.Panic != "":
+		why = "the kernel panicked\n" + QuoteMark + b.Panic
+	case b.Emergency:
+		why = "the new system went into emergency mode"
+	case answered != "":
+		why = answered
+	case b.TimedOut:
+		why = "the new system started, but deploy-ssh could not reach it in time"
+	case b.Journal:
+		why = "the new system started, but rebooted before deploy-ssh had checked it"
+	default:
+		why = "the host has no journal of that boot; its kernel or initrd may have failed"
+	}
+	lines := []string{"the trial boot failed: " + why}
+	for _, line := range b.Errors {
+		lines = append(lines, QuoteMark+line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// TroubleAfterTrial says what doesn't work on a host that has returned to its old system; empty if all works as before.
+func TroubleAfterTrial(before, now host.Host, ignore func(unit string) bool) string {
+	var wrong []string
+	if failed := Late(before.FailedUnits, now, ignore); len(failed) > 0 {
+		wrong = append(wrong, named("these units have newly failed: ", failed))
+	}
+	if now.UnitsUnread != "" {
+		wrong = append(wrong, "its failed units could not be listed: "+now.UnitsUnread)
+	}
+	return strings.Join(wrong, "; ")
+}
