@@ -110,7 +110,10 @@ in
     let
       isFlake = given ? outputs && given ? sourceInfo;
       map = if isFlake then given.nodes or (throw "deploy-ssh.lib.checks: the flake has no output `nodes`; pass the node map itself") else given;
-      contract = (check.contract map).map;
+      written = (check.contract map).map;
+      # A map with only defaults applies to all configurations. Without the flake, one node stands in for them.
+      implied = if isFlake then mapAttrs (_: _: { }) (given.nixosConfigurations or { }) else { NAME = { }; };
+      contract = if written ? onlyDefaults then (check.contract (map // { nodes = implied; })).map else written;
       hasDefault = p: p ? configuration && (!isFlake || given ? nixosConfigurations.${p.configuration});
       explained = p: if p ? configuration then p // { text = "there is no nixosConfigurations.${p.configuration}, and ${p.text}"; } else p;
       problems = builtins.map explained (filter (p: !hasDefault p) ((import ./validate.nix).contract contract));

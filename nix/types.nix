@@ -260,7 +260,7 @@ let
       nodes = mkOption {
         type = attrsOf (typeOf definitions.environmentEntry);
         default = { };
-        description = "SSH settings by node name.";
+        description = "Settings by node name.";
       };
     };
   };

@@ -20,6 +20,23 @@ import (
 // This file deals with words that can mean a node or something else: a goal, as in `apply test`, or an output of the
 // flake, as in `apply .#web`.
 
+// ambiguity is a word with two meanings.
+type ambiguity struct {
+	// what names both meanings, reading is the one that scripts keep, and spellings show how to write each.
+	what, reading, spellings string
+	// stopsScripts says that a wrong guess would do too much harm to continue with a warning.
+	stopsScripts bool
+}
+
+// resolve stops a person at a terminal, who can retype the command. A script keeps its meaning and gets a warning.
+func (a ambiguity) resolve(p Process) error {
+	if p.interactive() || a.stopsScripts {
+		return usageError{fmt.Errorf("%s, so no host was contacted%s", a.what, a.spellings)}
+	}
+	say(p.Stderr, "warning: %s; using %s%s", a.what, a.reading, a.spellings)
+	return nil
+}
+
 func isGoal(word string) bool { return slices.Contains(job.Goals(), job.Goal(word)) }
 
 // cutGoal takes the goal out of the words of apply, as in `apply boot`.
@@ -69,12 +86,11 @@ func (f *applyFlags) checkGoalWord(p Process, m nodemap.Map, a arguments) error 
 		return nil
 	}
 	spellings := fmt.Sprintf("\n  for the goal, write --goal %s\n  for the %s, write --on %s", a.goal, kind, selector)
-	chosen := len(a.words) == 0 && slices.ContainsFunc([]string{"on", "all", "retry-failed", "plan"}, f.given)
-	if p.interactive() || !chosen && f.Goal != job.GoalBuild {
-		return usageError{fmt.Errorf("%q is a goal and a %s, so nothing was deployed%s", a.goal, kind, spellings)}
-	}
-	say(p.Stderr, "warning: %q is a goal and a %s; using it as the goal%s", a.goal, kind, spellings)
-	return nil
+	chosen := len(a.words) == 0 && (f.ThisMachine || slices.ContainsFunc([]string{"on", "all", "retry-failed", "plan"}, f.given))
+	return ambiguity{
+		what: fmt.Sprintf("%q is a goal and a %s", a.goal, kind), reading: "it as the goal", spellings: spellings,
+		stopsScripts: !chosen && f.Goal != job.GoalBuild,
+	}.resolve(p)
 }
 
 // mapAndNode handles `apply .#web` when web is an output with a node map, and also a node of the flake's default map.
@@ -85,11 +101,7 @@ func (f *mapFlags) mapAndNode(p Process, node string) error {
 		forNode = shell.Line("--on", node)
 	}
 	spellings := fmt.Sprintf("\n  for all nodes of that map, write %s --all\n  for the node, write %s", shell.Line(f.Ref), forNode)
-	if p.interactive() {
-		return usageError{fmt.Errorf("%q is a node map and a node, so no host was contacted%s", node, spellings)}
-	}
-	say(p.Stderr, "warning: %q is a node map and a node; using it as the map%s", node, spellings)
-	return nil
+	return ambiguity{what: fmt.Sprintf("%q is a node map and a node", node), reading: "it as the map", spellings: spellings}.resolve(p)
 }
 
 // checkFolder handles `apply web/`, which a shell completes from a folder that is named after a node. If the folder has
@@ -97,18 +109,14 @@ func (f *mapFlags) mapAndNode(p Process, node string) error {
 func (f *mapFlags) checkFolder(p Process, m nodemap.Map) error {
 	dir := filepath.Clean(f.Ref)
 	node := filepath.Base(dir)
-	if !f.ChangesHosts || f.All || len(f.on) > 0 || !nodemap.IsFlake(f.Ref) || noFlake(f.NixArgs) || isFlakeDir(p, dir) {
+	if !f.ChangesHosts || f.All || f.ThisMachine || len(f.on) > 0 || !nodemap.IsFlake(f.Ref) || noFlake(f.NixArgs) || isFlakeDir(p, dir) {
 		return nil
 	}
 	if _, err := os.Stat(p.path(dir)); err != nil || !slices.ContainsFunc(m.Nodes, func(n nodemap.Node) bool { return n.Name == node }) {
 		return nil
 	}
 	spellings := fmt.Sprintf("\n  for the node, write --on %s\n  for all nodes of the flake, add --all", shell.Line(node))
-	if p.interactive() {
-		return usageError{fmt.Errorf("%q is a folder of the flake and not a node, so no host was contacted%s", f.Ref, spellings)}
-	}
-	say(p.Stderr, "warning: %q is a folder of the flake and not a node; using all nodes%s", f.Ref, spellings)
-	return nil
+	return ambiguity{what: fmt.Sprintf("%q is a folder of the flake and not a node", f.Ref), reading: "all nodes", spellings: spellings}.resolve(p)
 }
 
 // interactive reports whether a person has typed the command. Some CI services give their jobs a terminal.

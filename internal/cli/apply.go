@@ -85,6 +85,7 @@ to follow it. If nobody can log in within two minutes after the activation, the 
 back by itself (--confirm-timeout).`,
 		Example: `  deploy-ssh apply
   deploy-ssh apply web db --ask
+  deploy-ssh apply --local
   deploy-ssh apply 'web-*' --exclude web-3
   deploy-ssh apply @eu --reboot=needed
   deploy-ssh apply ../fleet#staging --json

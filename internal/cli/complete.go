@@ -71,6 +71,8 @@ func (c completer) flag(f *pflag.Flag) cobra.CompletionFunc {
 		}
 	case f.Name == "delta":
 		return fixed("auto\tpatches over slow links", "always\tpatches over any link", "never\twhole paths")
+	case f.Name == "elevate":
+		return fixed("sudo", "doas", "run0", "su", "none")
 	case f.Name == "compress":
 		return fixed("zstd", "none")
 	case f.Name == "host-key-check":

@@ -30,7 +30,7 @@ var flagGroups = []struct {
 	title string
 	names []string
 }{
-	{"Selection", []string{"flake", "on", "all", "exclude", "retry-failed", "skip-offline", "combined"}},
+	{"Selection", []string{"flake", "on", "all", "local", "exclude", "retry-failed", "skip-offline", "combined"}},
 	{"Command", []string{"root", "timeout"}},
 	{"Evaluation and build", []string{
 		"untrusted", "plan", "store-path", "no-eval", "no-build", "build-host", "build-hosts", "build-on-target", "remote-eval", "keep-result", "print-build-logs",
@@ -45,7 +45,7 @@ var flagGroups = []struct {
 	{"Generations", []string{"specialisation", "no-specialisation", "keep-generations", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config", "wait-for-host"}},
-	{"Becoming root", []string{"sudo", "ask-password", "password-file", "password-fd"}},
+	{"Becoming root", []string{"sudo", "elevate", "ask-password", "password-file", "password-fd"}},
 	{"Output", []string{"json", "diff", "markdown", "detailed-exitcode", "out", "verbose", "no-progress", "report", "no-report"}},
 	{"Time limits", []string{
 		"eval-timeout", "build-timeout", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout",
@@ -56,7 +56,7 @@ var flagGroups = []struct {
 
 // commonFlags are those that --help shows without "all".
 var commonFlags = []string{
-	"all", "exclude", "retry-failed", "root", "timeout", "to", "goal", "reboot", "confirm-timeout", "dry-activate", "ask", "yes", "plan", "out", "diff",
+	"all", "local", "exclude", "retry-failed", "root", "timeout", "to", "goal", "reboot", "confirm-timeout", "dry-activate", "ask", "yes", "plan", "out", "diff",
 	"parallel", "canary", "max-failures", "no-eval", "no-build", "build-on-target", "ask-password", "verbose", "json",
 }
 
@@ -68,6 +68,8 @@ type mapFlags struct {
 	set *pflag.FlagSet
 	// withoutVerb says that the command line has no verb, as in `deploy-ssh .#nodes`.
 	withoutVerb bool
+	// namesFlake says that the command line has a flake reference.
+	namesFlake bool
 	// otherWords are the arguments that are neither the reference nor nodes, and afterDash those after `--`.
 	otherWords, afterDash []string
 
@@ -75,7 +77,7 @@ type mapFlags struct {
 	resultsAsMarkdown              bool
 	on, exclude, nixOptionItems    []string
 	targetHost                     string
-	skipOffline                    bool
+	skipOffline, sudo              bool
 	nix                            nixFlags
 	passwords                      passwordFlags
 	noReport, retry, ask, yes      bool
@@ -98,6 +100,7 @@ func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
 	flags.StringArrayVar(&f.on, "on", nil, "select the nodes that match `NAME,GLOB,@TAG`, like NODE arguments; @a&@b needs both tags, and - reads names from standard input; may be repeated")
 	flags.String("flake", "", "use this `FLAKE`, or FLAKE#NODE (as in nixos-rebuild); the same as giving it as an argument")
 	flags.BoolVar(&f.All, "all", false, "select all nodes, where a selection is required")
+	flags.BoolVar(&f.ThisMachine, "local", false, "select this machine by its host name (as in nixos-rebuild), and use sudo instead of ssh")
 	flags.StringArrayVar(&f.exclude, "exclude", nil, "skip the nodes that match `NAME,GLOB,@TAG`")
 	flags.BoolVar(&f.Combined, "combined", false, "use the map's combined system on the first node's host, instead of each node's own system")
 	flags.BoolVar(&f.noProgress, "no-progress", false, "hide the output of Nix and the hosts")
@@ -116,7 +119,8 @@ func (f *mapFlags) add(flags *pflag.FlagSet, jsonMeaning string) {
 	limitVar(flags, &f.SSH.CommandTimeout, "command-timeout", 2*time.Minute, time.Second, "time limit for each remote command other than the activation")
 	f.nix.add(flags)
 	flags.StringVar(&f.targetHost, "target-host", "", "connect to the single selected node at `[USER@]HOST`, with the ssh flags in NIX_SSHOPTS (as in nixos-rebuild)")
-	flags.BoolVar(&f.Sudo, "sudo", false, "become root with sudo on the selected nodes (as in nixos-rebuild)")
+	flags.BoolVar(&f.sudo, "sudo", false, "become root with sudo on the selected nodes (as in nixos-rebuild)")
+	flags.Var((*elevation)(&f.Elevate), "elevate", "become root with `PROGRAM` on the selected nodes: sudo, doas, run0, su or none (as in nixos-rebuild)")
 }
 
 // addStorePath adds the flag of the verbs that need the nodes' systems.
@@ -149,7 +153,7 @@ func (f *mapFlags) addNoSecrets(usage string) {
 
 // addBuild adds the flags of the verbs that build systems.
 func (f *mapFlags) addBuild() {
-	f.set.Var(buildHost{&f.Overrides}, "build-host", "build on `[USER@]HOST`, which may be a node's name, and copy the closures from there; '' turns off the map's build host")
+	f.set.Var(buildHost{&f.Overrides}, "build-host", "build on `[USER@]HOST`, which may be a node's name, and copy the closures from there; localhost or '' builds on this machine")
 	f.set.Var(buildHosts{&f.Overrides}, "build-hosts", "share the builds among the `HOSTS` in this comma-separated list, by platform and capacity; if one fails, the others take over")
 	f.set.BoolVarP(&f.BuildLogs, "print-build-logs", "L", false, "show the build logs (as in nix)")
 	limitVar(f.set, &f.BuildTimeout, "build-timeout", flake.BuildLimit, positive, "time limit for building all systems")

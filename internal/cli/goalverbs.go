@@ -15,10 +15,11 @@ func newSwitch(p Process) *cobra.Command {
 		Use:   "switch [FLAKE] NODE... [flags] [-- NIX ARGS]",
 		Short: "Deploy the named nodes, like nixos-rebuild switch",
 		Long: `Builds each node's system, copies it to the host, activates it and makes it the boot
-default. This is apply --goal switch, except that you must name the nodes or pass --all:
-unlike nixos-rebuild, it never defaults to this machine.`,
+default. This is apply --goal switch, except that you must name the nodes or pass --all.
+Unlike nixos-rebuild, it needs --local to update this machine.`,
 		Example: `  deploy-ssh switch web
   deploy-ssh switch --all
+  deploy-ssh switch --local
   deploy-ssh switch --flake .#web --target-host root@10.0.0.2`,
 	})
 }

@@ -23,8 +23,8 @@ const (
 var guessedFlags = map[string]string{
 	"yes": onlyAsking, "y": onlyAsking, "tag": byTag, "tags": byTag,
 	"patches": "use --delta always, auto or never",
-	"local":   "set local = true in the node",
-	"ask":     "only deploys and rollbacks ask for confirmation; for a password, use --ask-password",
+	"doas":    "use --elevate doas", "run0": "use --elevate run0",
+	"ask": "only deploys and rollbacks ask for confirmation; for a password, use --ask-password",
 }
 
 // guessedVerbs does the same for commands.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ var errSelectionChanged = errors.New("the selection has changed")
 // run takes a verb through the pipeline. finish does the verb's own part, and ends with [output.exit].
 func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finish func(*pipeline.Pipeline, *output) error) error {
 	f.Verb = verb
+	f.useSystemFlake(p)
 	f.MapAndNode = func(node string) error { return f.mapAndNode(p, node) }
 	out := f.begin(p)
 	defer out.close()
@@ -127,6 +129,7 @@ func (f *mapFlags) identifyMap(p Process, out *output) {
 
 // load reads the map for a verb that logs in nowhere. Standard output is for its answer alone. The caller must close what it returns.
 func (f *mapFlags) load(ctx context.Context, p Process) (*pipeline.Pipeline, error) {
+	f.useSystemFlake(p)
 	quiet := p
 	quiet.Stdout = io.Discard
 	var m *pipeline.Pipeline
@@ -157,7 +160,7 @@ func (f *mapFlags) checked(cmd *cobra.Command, p Process, args []string, show fu
 // takeArguments notes the map and the nodes that the arguments name.
 func (f *mapFlags) takeArguments(cmd *cobra.Command, args []string) arguments {
 	a := argumentsOf(cmd, args)
-	f.Ref, f.NixArgs = a.ref, a.nix
+	f.Ref, f.NixArgs, f.namesFlake = a.ref, a.nix, a.named
 	_, f.afterDash = atDash(cmd, args)
 	f.selectNodes(a.words...)
 	return a
@@ -172,8 +175,11 @@ func (f *mapFlags) selectNodes(words ...string) {
 
 // options returns what the flags ask of the pipeline.
 func (f *mapFlags) options(ctx context.Context, p Process, out *output) (o pipeline.Options, err error) {
-	if err := f.passwords.check(p); err != nil {
+	if err := cmp.Or(f.passwords.check(p), f.checkLocal()); err != nil {
 		return o, err
+	}
+	if f.sudo && f.Elevate != nil && f.Elevate.String() != nodemap.Sudo {
+		return o, usageError{errors.New("--sudo conflicts with --elevate; use one of them")}
 	}
 	o = f.plain(p)
 	o.NixOptions = f.nix.options()
@@ -207,6 +213,13 @@ func (f *mapFlags) plain(p Process) pipeline.Options {
 	o.TargetHost, o.SkipOffline = ifGiven(f.given("target-host"), f.targetHost), ifGiven(f.given("skip-offline"), f.skipOffline)
 	if o.Passwords.File, o.Passwords.FileFrom = f.passwords.file, f.passwords.from; f.passwords.ask {
 		o.Passwords.Ask = askPassword
+	}
+	if p.interactive() {
+		o.AskPassword = askPassword
+	}
+	o.ElevateFlag = "--elevate"
+	if f.sudo {
+		o.Elevate, o.ElevateFlag = nodemap.Elevation{{Program: nodemap.Sudo}}, "--sudo"
 	}
 	if via := f.copy.via.via; f.copy.via.to != "" {
 		via.Store, via.NixConfig = p.getenv("NIX_REMOTE"), p.getenv("NIX_CONFIG")

@@ -154,7 +154,9 @@ func showOverview(w io.Writer, ref string, flags []string, m nodemap.Map, nodes 
 	if slices.ContainsFunc(nodes, func(n nodemap.Node) bool { return n.Refusal(true) != "" }) {
 		fmt.Fprint(table, "\ndeploy-ssh check explains why a node is refused.\n")
 	}
-	if m.Implied {
+	if m.OnlyDefaults {
+		fmt.Fprint(table, "\nThe node map has only defaults, so each configuration's name is used as its hostname.\n")
+	} else if m.Implied {
 		fmt.Fprint(table, "\nThe flake has no node map, so each configuration's name is used as its hostname.\n")
 	}
 	fmt.Fprintf(table, `

@@ -128,8 +128,13 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 		if f.targetHost != "" {
 			words = append(words, "--target-host", f.targetHost)
 		}
-		if f.Sudo {
+		if f.ThisMachine {
+			words = append(words, "--local")
+		}
+		if f.sudo {
 			words = append(words, "--sudo")
+		} else if f.Elevate != nil {
+			words = append(words, "--elevate", f.set.Lookup("elevate").Value.String())
 		}
 		say(p.Stderr, "wrote the plan to %s; %s, run: deploy-ssh apply --plan %s", f.out, next, shell.Line(words...))
 		return out.exit(code)

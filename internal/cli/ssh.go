@@ -54,7 +54,7 @@ The exit code is that of the shell or command, or 255 if the login fails.`,
 	f.addLogin()
 	traceVar(flags, traceMeaning)
 	f.addNixArg()
-	for _, name := range []string{"json", "all", "exclude", "on", "skip-offline", "sudo", "ask-password", "password-file", "password-fd"} {
+	for _, name := range []string{"json", "all", "exclude", "on", "skip-offline", "sudo", "elevate", "local", "ask-password", "password-file", "password-fd"} {
 		flags.Lookup(name).Hidden = true
 	}
 	return cmd
@@ -71,7 +71,7 @@ func refAndOneNode(cmd *cobra.Command, args []string) error {
 		return usageError{errors.New("name the node to log in to, as in: deploy-ssh ssh web")}
 	case cmd.Flags().Changed("json"):
 		return usageError{errors.New("ssh has no JSON output; use exec --json")}
-	case cmd.Flags().Changed("sudo"):
+	case cmd.Flags().Changed("sudo"), cmd.Flags().Changed("elevate"):
 		return usageError{errors.New("ssh opens the login user's shell; run sudo there, or use exec --root")}
 	}
 	return refAndNodes(cmd, args)

@@ -40,6 +40,9 @@ func (c *configurationNames) explain(f finding) problem {
 
 // decode reads Nix's answer about the map, and looks up the flake's configurations if a node needs one.
 func (s *Session) decode(ctx context.Context, answer []byte) (document, error) {
+	if err := s.checkOnlyDefaults(ctx, answer); err != nil {
+		return document{}, err
+	}
 	r := s.request
 	r.configurations = nil
 	needed := gjson.GetBytes(answer, `problems.#(configuration!="")`).Exists()

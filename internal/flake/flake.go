@@ -51,6 +51,8 @@ type Request struct {
 	AllSettings bool
 	// NamesOnly leaves out the settings of any node where they are slow and not in the cache. Such a map is only good for its names.
 	NamesOnly bool
+	// NoSSH says that the run uses none of the addresses of the nodes.
+	NoSSH bool
 	// Operator logs in where another tool's map takes the operator's own name.
 	Operator othertools.Login
 	// Args are further arguments for Nix, those after `--`.

@@ -67,7 +67,9 @@ func (p *Pipeline) openExactly(ctx context.Context, r flake.Request) (*Flake, er
 		return nil, err
 	}
 	output := &nixOutput{p: p, shown: map[string]bool{}}
-	r.Stderr = output.writer
+	if r.Stderr == nil {
+		r.Stderr = output.writer
+	}
 	m.close = func() {
 		output.flush()
 		_ = dir.Close()

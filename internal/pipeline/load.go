@@ -40,6 +40,11 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	if p.Map, err = p.completeSettings(m); err != nil {
 		return err
 	}
+	if p.ThisMachine {
+		if err := p.useThisMachine(); err != nil {
+			return err
+		}
+	}
 	for _, name := range p.Replace {
 		if !slices.Contains(names(p.Map.Nodes), name) {
 			return UsageError{fmt.Errorf("--replace %q: the map has no such node; you don't need this flag for a node that was removed from the map", name)}
@@ -47,13 +52,22 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	}
 	p.Nodes, p.leftOut = p.Map.Chosen()
 	p.honourOtherTool()
+	if err := p.dropLocalhost(ctx); err != nil {
+		return err
+	}
 	taken := p.Map.Taken()
 	for i, n := range p.Nodes {
 		p.Nodes[i].Taken, p.Nodes[i].MaySkip, p.Nodes[i].Deploy.BuildHost = taken.From(n), p.maySkip(n), p.unlessHere(n.Deploy.BuildHost)
 	}
-	p.notes = slices.Concat(p.notes, p.Map.Remarks, unusedSystems(p.Map, systems), p.Map.Notes(), nodemap.WithheldNote(p.Map.Nodes))
+	p.notes = slices.Concat(p.notes, p.Map.Remarks, unusedSystems(p.Map, systems))
+	if !p.ThisMachine {
+		p.notes = slices.Concat(p.notes, p.Map.Notes(), nodemap.WithheldNote(p.Map.Nodes))
+	}
 	err = p.checkTrust()
 	p.Overrides.BuildHost = p.unlessHere(p.Overrides.BuildHost)
+	if err == nil && p.ThisMachine {
+		p.askIfNeeded(ctx)
+	}
 	return err
 }
 
@@ -62,8 +76,8 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	r := flake.Request{
 		Ref: p.Ref, Args: slices.Concat(p.EvalArgs, p.NixArgs), Options: p.NixOptions, Impure: p.Impure, ShowTrace: p.ShowTrace,
 		Include: p.Include, Exclude: p.Exclude, Combined: p.Combined, ForChange: p.ChangesHosts || p.Verb == Plan,
-		SettingsOnly: p.SettingsOnly, AllSettings: p.Overrides.BuildHost != nil || p.PlanFile.hasBuildHosts(), Operator: operator(p.env),
-		Profiles: p.Profiles || p.Verb == Rollback || p.Verb == Status, Listing: p.Listing, Mentioned: p.env.Names(),
+		SettingsOnly: p.SettingsOnly, AllSettings: p.Overrides.BuildHost != nil || p.env.HasBuildHosts() || p.PlanFile.hasBuildHosts(), Operator: operator(p.env),
+		Profiles: p.Profiles || p.Verb == Rollback || p.Verb == Status, Listing: p.Listing, Mentioned: p.env.Names(), NoSSH: p.ThisMachine,
 	}
 	if p.Untrusted {
 		ConfineNix(&r)
@@ -78,6 +92,11 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 		return m, UsageError{errors.New("--combined needs a flake reference: only a flake's map has a combined system")}
 	case p.Retry != nil:
 		return m, UsageError{errors.New("--combined can't be used with --retry-failed: there is only one host; run the command without --retry-failed")}
+	}
+	if p.ThisMachine {
+		if err := p.selectThisMachine(ctx, &r, systems); err != nil {
+			return m, err
+		}
 	}
 	if p.Retry != nil {
 		if err := p.selectFailed(ctx, &r, systems); err != nil {
@@ -117,12 +136,14 @@ func (p *Pipeline) checkChosen(m nodemap.Map, r flake.Request) error {
 	}
 	var why string
 	switch {
+	case m.OnlyDefaults:
+		why = m.Ref + " lists no nodes, and " + nodemap.Configurations + " may include installers and test machines"
 	case m.Implied:
 		why = "the flake has no node map, and " + m.Ref + " may include installers and test machines"
 	case m.Rollout.Explicit():
 		why = m.Ref + ` has rollout.selection = "explicit"`
 	case p.NeedsNodes != "":
-		why = fmt.Sprintf("unlike nixos-rebuild %s, deploy-ssh %[1]s doesn't default to this machine", p.NeedsNodes)
+		why = fmt.Sprintf("unlike nixos-rebuild %s, deploy-ssh %[1]s doesn't default to this machine; for that, pass --local", p.NeedsNodes)
 	default:
 		return nil
 	}
@@ -140,8 +161,8 @@ func (p *Pipeline) completeSettings(m nodemap.Map) (_ nodemap.Map, err error) {
 		}
 		p.env.Maps = append(p.env.Maps, l)
 	}
-	if p.Sudo {
-		layer("--sudo", settings.Entry{Elevate: nodemap.Elevation{{Program: nodemap.Sudo}}})
+	if p.Elevate != nil {
+		layer(p.ElevateFlag, settings.Entry{Elevate: p.Elevate})
 	}
 	switch flags := othertools.ReadFlags(strings.Fields(p.Getenv("NIX_SSHOPTS"))); {
 	case p.TargetHost == nil:

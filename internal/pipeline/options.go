@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"context"
 	"path/filepath"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -66,7 +68,9 @@ type Options struct {
 	Include, Exclude []nodemap.Selector
 	// ChangesHosts needs Include or All where a flake has no node map, or where its map says so.
 	ChangesHosts, All bool
-	SkipOffline       *bool
+	// ThisMachine selects the node of the machine that we run on, and reaches it without ssh.
+	ThisMachine bool
+	SkipOffline *bool
 	// NeedsNodes is the name of a verb that needs Include or All with any map; empty for the other verbs.
 	NeedsNodes string
 	// History has the kept runs of the map. Retry selects the nodes for which the runs in ReportDir leave such a run to do.
@@ -76,12 +80,17 @@ type Options struct {
 	// Replace are the nodes whose machines other nodes may take.
 	Replace []string
 
-	SSH               SSHOptions
-	TargetHost        *string
-	Sudo, RequirePins bool
+	SSH         SSHOptions
+	TargetHost  *string
+	RequirePins bool
+	// Elevate, if not nil, replaces the elevation of the selected nodes. ElevateFlag is the flag that has set it.
+	Elevate     nodemap.Elevation
+	ElevateFlag string
 	// BecomesRoot reads the passwords for that. Passwords gives those that have no source in the map.
 	BecomesRoot bool
 	Passwords   vault.Operator
+	// AskPassword, if not nil, asks for a password that ThisMachine turns out to need.
+	AskPassword func(ctx context.Context, question string) (redact.Secret, error)
 
 	NoBuild, BuildLogs, BuildHostRelay bool
 	BuildTimeout                       time.Duration

@@ -156,8 +156,8 @@ const environmentMap = `
 ## Environment map
 
 ` + "`DEPLOY_SSH_NODES` and `DEPLOY_SSH_OVERLAY` are JSON with `defaults` and `nodes` by name. Each entry has the fields of\n" +
-	"[`ssh`](#ssh), and `elevate` among them:\n\n```json" + `
-{"defaults": {"user": "deploy", "elevate": "sudo"}, "nodes": {"web": {"host": "10.0.0.9", "options": ["Port=2222"]}}}
+	"[`ssh`](#ssh), and `elevate`, `local` and [`deploy`](#deploy) beside them:\n\n```json" + `
+{"defaults": {"user": "deploy", "elevate": "sudo", "deploy": {"autoRollback": true}}, "nodes": {"web": {"host": "10.0.0.9", "options": ["Port=2222"]}}}
 ` + "```\n"
 
 // aModule is about what people write. The schema has what Nix makes of it.

@@ -55,8 +55,8 @@ func renameAliases(value, schema any) (found bool) {
 			if !hasAlias {
 				continue
 			}
-			// The module system gives a list that nobody has set as [ ].
-			if list, isList := member.([]any); !isList || len(list) > 0 {
+			// The module system gives a value that nobody has set as null, or as [ ].
+			if list, isList := member.([]any); member != nil && (!isList || len(list) > 0) {
 				v[older] = member
 			}
 			delete(v, name)

@@ -140,6 +140,14 @@ func (env Environment) Names() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
+// HasBuildHosts reports whether any of the environment's maps sets a build host.
+func (env Environment) HasBuildHosts() bool {
+	return slices.ContainsFunc(env.Maps, func(m Map) bool {
+		entries := append(slices.Collect(maps.Values(m.Nodes)), m.Defaults)
+		return slices.ContainsFunc(entries, func(e Entry) bool { return e.Deploy.BuildHost != nil })
+	})
+}
+
 // Value returns what a variable means. One of ours loses what is around it: a file of variables from Windows leaves a CR,
 // and $(cat FILE) a byte order mark.
 func Value(name, value string) string {
@@ -206,8 +214,12 @@ func readMap(source string) func(*Environment, string) []Problem {
 		if len(found) > 0 {
 			return Problems(source, found)
 		}
+		renamed, err := schema.WithStoredNames(schema.Environment, []byte(text))
+		if err != nil {
+			return problem(source, err)
+		}
 		m := Map{Source: source}
-		if err := json.Unmarshal([]byte(text), &struct {
+		if err := json.Unmarshal(renamed, &struct {
 			Defaults *Entry            `json:"defaults"`
 			Nodes    *map[string]Entry `json:"nodes"`
 		}{&m.Defaults, &m.Nodes}); err != nil {

@@ -17,7 +17,7 @@ import (
 
 // judged has every field of the schema: those that an untrusted map may set, and those that [Confine] drops or refuses.
 var judged = map[string]struct{ kept, taken string }{
-	"contract":          {"version theirs ordered onlyConfigurations defaults nodes rollout combined problems order", "recipients"},
+	"contract":          {"version theirs ordered onlyConfigurations onlyDefaults defaults nodes rollout combined problems order", "recipients"},
 	"contract.defaults": {"ssh elevate deploy", "before after duringReboot facts secrets modules needs"},
 	"contract.problems": {"path text configuration", ""},
 	"node": {

@@ -18,6 +18,17 @@ type Machine struct {
 	ID, BootID, HostName string
 	// HostKeys are the public keys of its sshd, each as "type base64".
 	HostKeys []string
+	// Mac says that it runs macOS. LocalName is its local host name there, which DHCP and DNS don't change.
+	Mac       bool
+	LocalName string
+}
+
+// Name is the name by which nixos-rebuild or darwin-rebuild finds the machine's configuration.
+func (m Machine) Name() string {
+	if m.Mac {
+		return m.LocalName
+	}
+	return m.HostName
 }
 
 // This reads who this machine is.
@@ -26,6 +37,7 @@ func This() Machine {
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	m := Machine{ID: strings.TrimSpace(string(id)), BootID: strings.TrimSpace(string(boot))}
 	m.HostName, _ = os.Hostname()
+	m.Mac, m.LocalName = readMac()
 	files, _ := filepath.Glob("/etc/ssh/ssh_host_*_key.pub")
 	for _, file := range files {
 		text, _ := os.ReadFile(file)
@@ -55,13 +67,16 @@ func (m Machine) Differs(n nodemap.Node) string {
 	if id == "" {
 		name = cmp.Or(name, n.Name)
 	}
-	pinned := slices.ContainsFunc(pins, func(key string) bool { return slices.Contains(m.HostKeys, key) })
+	own := m.HostName
+	if n.Expect.HostName == "" && name != m.HostName {
+		own = cmp.Or(m.LocalName, own)
+	}
 	switch {
-	case name != "" && name != m.HostName:
-		return fmt.Sprintf("its host name is %s, not %s", m.HostName, name)
+	case name != "" && name != own:
+		return fmt.Sprintf("its host name is %s, not %s", own, name)
 	case id != "" && id != m.ID:
 		return "its machine id differs from expect.machineId"
-	case id != "" || pinned:
+	case id != "" || m.hasPinnedKey(n):
 		return ""
 	case len(pins) > 0:
 		return "its /etc/ssh lacks the pinned host key, and the node has no expect.machineId"
@@ -69,4 +84,8 @@ func (m Machine) Differs(n nodemap.Node) string {
 		return "many machines are called " + name + ", and the node has no expect.machineId"
 	}
 	return ""
+}
+
+func (m Machine) hasPinnedKey(n nodemap.Node) bool {
+	return slices.ContainsFunc(n.SSH.HostKeys(), func(key string) bool { return slices.Contains(m.HostKeys, key) })
 }

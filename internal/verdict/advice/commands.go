@@ -36,7 +36,7 @@ type Flag struct {
 
 var (
 	// mapFlags decide which host a node means, and loginFlags how we get in.
-	mapFlags      = []string{"impure", "ssh-config", "host-key-check", "target-host", "sudo", "override-input", "accept-flake-config", "offline"}
+	mapFlags      = []string{"impure", "ssh-config", "host-key-check", "target-host", "local", "sudo", "elevate", "override-input", "accept-flake-config", "offline"}
 	passwordFlags = []string{"ask-password", "password-file"}
 	loginFlags    = slices.Concat(mapFlags, passwordFlags, []string{"require-pins", "connect-timeout", "login-timeout", "keepalive-timeout", "command-timeout"})
 	// statusFlags also decide what a host is compared with.
@@ -124,7 +124,7 @@ func againAsking(c Case) report.Command {
 }
 
 func againWithSudo(c Case) report.Command {
-	c.Call = c.Call.without("sudo")
+	c.Call = c.Call.without("sudo", "elevate")
 	c.Call.Retries = false // the other failed nodes may log in as root, or lack sudo
 	return c.repeat("again", "--sudo")
 }

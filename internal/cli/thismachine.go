@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
+)
+
+// checkLocal refuses the flags that contradict --local.
+func (f *mapFlags) checkLocal() error {
+	for _, other := range []struct {
+		flag  string
+		given bool
+	}{{"all", f.All}, {"combined", f.Combined}, {"target-host", f.given("target-host")}} {
+		if f.ThisMachine && other.given {
+			return usageError{fmt.Errorf("--local can't be used with --%s: it selects only this machine, and uses no ssh", other.flag)}
+		}
+	}
+	return nil
+}
+
+// useSystemFlake lets --local outside any flake use the one that nixos-rebuild or darwin-rebuild would. As in those
+// tools, flake.nix may be a link into the real flake.
+func (f *mapFlags) useSystemFlake(p Process) {
+	if !f.ThisMachine || f.namesFlake || f.PlanFile != nil || f.Ref != nodemap.DefaultFlake {
+		return
+	}
+	if pipeline.HasFlake(p.deployer()) || pipeline.HasFile(p.deployer(), nodemap.Hive) {
+		return
+	}
+	dir := "/etc/nixos"
+	if local.This().Mac {
+		dir = "/etc/nix-darwin"
+	}
+	if file, err := filepath.EvalSymlinks(filepath.Join(dir, "flake.nix")); err == nil {
+		f.Ref = filepath.Dir(file)
+		say(p.Stderr, "note: there is no flake in this folder; using %s", f.Ref)
+	}
+}
+
+// elevation is the value of --elevate. It is nil without the flag, and empty for none.
+type elevation nodemap.Elevation
+
+func (*elevation) Type() string { return "string" }
+
+func (e *elevation) String() string {
+	if *e != nil && len(*e) == 0 {
+		return "none"
+	}
+	return nodemap.Elevation(*e).String()
+}
+
+func (e *elevation) Set(program string) error {
+	switch program {
+	case nodemap.Sudo, nodemap.Doas, nodemap.Run0, nodemap.Su:
+		*e = elevation{{Program: program}}
+	case "none":
+		*e = elevation{}
+	default:
+		return errors.New("write sudo, doas, run0, su or none")
+	}
+	return nil
+}
