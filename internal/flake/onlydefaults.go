@@ -42,7 +42,7 @@ func (s *Session) readWithAllConfigurations(ctx context.Context) (_ document, er
 	if others, _ := s.otherOutputs(ctx, flake); len(others) > 0 {
 		s.remark("%s ignores the addresses and users in %s#%s; to use them, name that map", s.request.Ref, flake, others[0])
 	}
-	return s.readMap(ctx)
+	return s.readAnswer(ctx)
 }
 
 // mapValue is the expression for the map, given the attribute's value as `value`.

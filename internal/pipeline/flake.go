@@ -142,6 +142,7 @@ func (o *Options) Evaluator(ctx context.Context, ref string) (flake.Evaluator, *
 	runner.Env = slices.Concat(runner.Env, env)
 	return flake.Evaluator{
 		Runner: runner, Exact: exact, Limit: o.EvalTimeout, Cache: o.evalCache(), Processes: o.EvalProcesses, OwnHeap: o.Getenv(flake.HeapVariable) != "",
+		MapBuilders: !o.Untrusted,
 	}, dir, nil
 }
 
