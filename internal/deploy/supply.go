@@ -27,6 +27,8 @@ type Elsewhere struct {
 	On     *closure.BuildHost
 	System host.System
 	Err    error
+	// Replace, if not nil, has another build host build the system if On has died. It returns nothing if On still answers.
+	Replace func(context.Context) (*closure.BuildHost, error)
 }
 
 // supply is how a node gets its closure.
@@ -139,8 +141,29 @@ func (s *supply) abandon() record.Note {
 
 func (s *supply) copy(ctx context.Context) { s.Record.Add(s.send(ctx, s.Record.Plan())) }
 
-// send sends the closure to the host, or that of the derivation if the host builds. It leaves the record alone.
+// send is [supply.sendOnce], repeated with another build host whenever the node's build host has died.
 func (s *supply) send(ctx context.Context, p *job.Plan) record.Copied {
+	var notes []string
+	for {
+		e := s.sendOnce(ctx, p)
+		e.Notes = append(e.Notes, notes...)
+		if e.Failure == nil || s.built == nil || s.built.Replace == nil || ctx.Err() != nil {
+			return e
+		}
+		next, err := s.built.Replace(ctx)
+		if err != nil {
+			e.Notes = append(e.Notes, "no other build host could take over: "+err.Error())
+		}
+		if next == nil {
+			return e
+		}
+		notes = append(notes, fmt.Sprintf("build host %s was lost, so %s built the system again", s.built.On.Name, next.Name))
+		s.built.On = next
+	}
+}
+
+// sendOnce sends the closure to the host, or that of the derivation if the host builds. It leaves the record alone.
+func (s *supply) sendOnce(ctx context.Context, p *job.Plan) record.Copied {
 	if !p.Copies() {
 		return record.Copied{Detail: "the closure is already on the host"}
 	}
