@@ -46,7 +46,10 @@ func (s *Session) has(ctx context.Context, d document, answer []byte) bool {
 
 // locateNeeds finds out where the outputs of derivations will be. Nix only says which derivations a text
 // refers to.
-func locateNeeds(needs []*nodemap.Need) error {
+func locateNeeds(needs []*nodemap.Need) error { return locateNeedsWith(needs, os.ReadFile) }
+
+// locateNeedsWith is [locateNeeds] with a function that reads a derivation.
+func locateNeedsWith(needs []*nodemap.Need, readFile func(string) ([]byte, error)) error {
 	known := map[storepath.Path]map[string]string{}
 	for _, need := range needs {
 		if need.DrvPath.IsZero() {
@@ -54,7 +57,7 @@ func locateNeeds(needs []*nodemap.Need) error {
 		}
 		outputs, read := known[need.DrvPath]
 		if !read {
-			text, err := os.ReadFile(need.DrvPath.String())
+			text, err := readFile(need.DrvPath.String())
 			if err != nil {
 				return err
 			}

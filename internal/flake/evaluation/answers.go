@@ -65,7 +65,9 @@ type Answers struct {
 	metadata child.Command
 	// options are settings as arguments.
 	options []string
-	source  source
+	// knownSettings is Nix's answer about its settings; nil if nobody has asked.
+	knownSettings []byte
+	source        source
 	// content is our own hash of the files of local sources, and written changes when somebody writes
 	// to one of the files that Nix reads.
 	content, written [sha256.Size]byte
@@ -184,6 +186,7 @@ func (c Cache) settle(ctx context.Context, a *Answers, q Question) error {
 	if err := errors.Join(errs[:]...); err != nil {
 		return err
 	}
+	a.knownSettings = settings
 	a.parts = [][]byte{version, program, settings, answered, nixEnvironment(c.Env), arguments}
 	if err := checkSettings(settings); err != nil {
 		return ChoiceError{err}
@@ -318,7 +321,7 @@ func (a *Answers) files(ctx context.Context) (content, written [sha256.Size]byte
 
 // Add takes the result of an evaluation, for [Answers.Save].
 func (a *Answers) Add(expression string, result child.Result) {
-	a.fresh[a.key(expression)] = Answer{result.Stdout, withoutProgress(result.Stderr)}
+	a.fresh[a.key(expression)] = Answer{result.Stdout, WithoutProgress(result.Stderr)}
 }
 
 // Save saves the answers of this run. Nix reads the source once to name it, and once more to
@@ -388,8 +391,8 @@ const readFlake = `with builtins; let locked = fromJSON (getEnv "LOCKED_FLAKE");
 // Other lines come from what is evaluated, such as warnings and traces.
 var progressWords = []string{"building ", "copying ", "downloading ", "unpacking ", "fetching ", "these ", "this path", "this derivation", "  /nix/store/"}
 
-// withoutProgress returns the lines that an evaluation prints each time.
-func withoutProgress(stderr []byte) string {
+// WithoutProgress returns the lines that an evaluation prints each time.
+func WithoutProgress(stderr []byte) string {
 	var b strings.Builder
 	for line := range strings.Lines(string(stderr)) {
 		if !Busy(line) && !slices.ContainsFunc(progressWords, func(word string) bool { return strings.HasPrefix(line, word) }) {

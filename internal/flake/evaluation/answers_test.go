@@ -4,7 +4,7 @@ import "testing"
 
 func TestWithoutProgress(t *testing.T) {
 	const mixed = "warning: a\ncopying path '/nix/store/x'\ntrace: b\n  c\nthese 2 paths\n  /nix/store/y\nbuilding '/nix/store/z.drv'...\nevaluation warning: d"
-	if got, want := withoutProgress([]byte(mixed)), "warning: a\ntrace: b\n  c\nevaluation warning: d"; got != want {
+	if got, want := WithoutProgress([]byte(mixed)), "warning: a\ntrace: b\n  c\nevaluation warning: d"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

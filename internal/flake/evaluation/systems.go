@@ -30,7 +30,7 @@ func (a *Answers) SavedSystems(expression string) ([]Part, error) {
 func (a *Answers) AddSystems(expression string, systems map[string]json.RawMessage, stderr []byte) {
 	if len(systems) > 0 {
 		key := a.key(expression)
-		a.freshSystems[key] = append(a.freshSystems[key], Part{systems, withoutProgress(stderr)})
+		a.freshSystems[key] = append(a.freshSystems[key], Part{systems, WithoutProgress(stderr)})
 	}
 }
 

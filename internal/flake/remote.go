@@ -1,0 +1,227 @@
+package flake
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+)
+
+// Remote evaluates the systems of some nodes on other machines. Several goroutines may use it, each with its own [Machine].
+type Remote struct {
+	session *Session
+	// request is the session's, which changes its own while it evaluates.
+	request Request
+	names   []string
+	scratch string
+
+	packing sync.Mutex
+	packed  *packed
+	unfit   error
+
+	// mu guards the session's answers, and the rest.
+	mu sync.Mutex
+	// kept are the answers of earlier runs and of this one, by [Remote.keyOf].
+	kept map[string]keptNode
+	// shown are the messages of Nix that the operator has seen.
+	shown map[string]bool
+}
+
+// packed is what a machine needs to evaluate the flake.
+type packed struct {
+	*evaluation.Snapshot
+	// file has our expressions and the snapshot's graph. It travels once, and not with each command. load imports it.
+	file storepath.Path
+	load string
+}
+
+// keptNode is what a machine has answered about all systems of a node.
+type keptNode struct {
+	Toplevel, DrvPath storepath.Path
+	System            string
+	Profiles          []nodemap.Profile
+	NoSystem, NoNixOS bool
+	// Warnings are what Nix printed meanwhile.
+	Warnings string
+}
+
+// Remote takes some nodes away from [Session.Systems], so that other machines evaluate them. scratch is a private folder.
+// The error says why another machine might get other systems than this one. The session must stay open.
+func (s *Session) Remote(ctx context.Context, names []string, scratch string) (*Remote, error) {
+	switch {
+	case nodemap.IsHive(s.request.Ref):
+		return nil, errors.New("a hive.nix can depend on this machine's channels, files and environment; make it a flake's output")
+	case s.answers == nil:
+		return nil, fmt.Errorf("it isn't known what the flake consists of: %s", s.Map.Evaluation.Uncached)
+	}
+	r := &Remote{session: s, request: s.request, names: names, scratch: scratch, kept: map[string]keptNode{}, shown: map[string]bool{}}
+	ctx, cancel := s.limited(ctx)
+	defer cancel()
+	if err := s.answers.Portable(ctx, r.question()); err != nil {
+		return nil, err
+	}
+	for i, n := range s.Map.Nodes {
+		if r.Has(n.Name) {
+			s.Map.Nodes[i].Selected = false
+		}
+	}
+	parts, err := s.answers.SavedSystems(r.cacheKey())
+	if err != nil {
+		s.warn("a saved evaluation is not used: %v", err)
+	}
+	for _, part := range parts {
+		for key, text := range part.Systems {
+			var kept keptNode
+			if json.Unmarshal(text, &kept) == nil {
+				r.kept[key] = kept
+			}
+		}
+	}
+	return r, nil
+}
+
+// Has reports whether another machine evaluates a node. A nil Remote has none.
+func (r *Remote) Has(node string) bool { return r != nil && slices.Contains(r.names, node) }
+
+func (r *Remote) question() evaluation.Question {
+	return evaluation.Question{Flags: r.request.flags(), Args: r.request.Args, Options: r.request.options()}
+}
+
+// cacheKey keeps the answers of other machines apart from this machine's own, which a local run trusts.
+func (r *Remote) cacheKey() string {
+	return "on other machines\n" + evaluation.SnapshotFunction + r.request.systemsExpression("", nil)
+}
+
+// keyOf names a machine's answer about a node. It counts for no other machine, and for no other node.
+func (r *Remote) keyOf(m *Machine, n nodemap.Node) string {
+	return strings.Join(append([]string{m.Name, m.ID, n.Name}, r.request.questions(n)...), "\n")
+}
+
+// Kept returns a node with the systems that a machine has evaluated from the same flake before, if it has.
+func (r *Remote) Kept(m *Machine, n nodemap.Node) (nodemap.Node, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	kept, found := r.kept[r.keyOf(m, n)]
+	if found {
+		n.Toplevel, n.DrvPath, n.System = kept.Toplevel, kept.DrvPath, kept.System
+		n.Profiles, n.NoSystem, n.NoNixOS = slices.Clone(kept.Profiles), kept.NoSystem, kept.NoNixOS
+	}
+	return n, found
+}
+
+// repeatWarnings shows what Nix printed when it evaluated a node whose answer is reused.
+func (r *Remote) repeatWarnings(m *Machine, n nodemap.Node) {
+	r.mu.Lock()
+	warnings := r.kept[r.keyOf(m, n)].Warnings
+	r.mu.Unlock()
+	for line := range strings.Lines(warnings) {
+		r.show(m, line)
+	}
+}
+
+// show passes on a message of Nix, unless a machine has printed it before.
+func (r *Remote) show(m *Machine, line string) {
+	r.mu.Lock()
+	again := r.shown[line]
+	r.shown[line] = true
+	r.mu.Unlock()
+	if !again {
+		m.Say(strings.TrimRight(line, "\r\n"))
+	}
+}
+
+// keep notes a machine's answer, for [Remote.Kept] and [Remote.Save].
+func (r *Remote) keep(key string, n nodemap.Node, warnings string) {
+	kept := keptNode{n.Toplevel, n.DrvPath, n.System, n.Profiles, n.NoSystem, n.NoNixOS, evaluation.WithoutProgress([]byte(warnings))}
+	text, err := json.Marshal(kept)
+	if err != nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.kept[key] = kept
+	r.session.answers.AddSystems(r.cacheKey(), map[string]json.RawMessage{key: text}, nil)
+}
+
+// Save saves the answers so far for later runs, unless the flake has changed.
+func (r *Remote) Save(ctx context.Context) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.session.save(ctx)
+}
+
+// pack puts the flake and our expressions into this machine's store, when the first system has to be evaluated.
+func (r *Remote) pack(ctx context.Context) (*packed, error) {
+	r.packing.Lock()
+	defer r.packing.Unlock()
+	if r.packed == nil && r.unfit == nil {
+		limited, cancel := r.session.limited(ctx)
+		defer cancel()
+		r.packed, r.unfit = r.packNow(limited)
+	}
+	return r.packed, r.unfit
+}
+
+func (r *Remote) packNow(ctx context.Context) (*packed, error) {
+	snapshot, err := r.session.answers.Snapshot(ctx, r.question(), r.session.Config, r.scratch)
+	if errors.Is(err, evaluation.ErrChanged) {
+		return nil, fmt.Errorf("%w; run the command again", err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the flake can't be evaluated on another machine, so pass --remote-eval=false: %w", err)
+	}
+	const name = "deploy-ssh-flake.nix"
+	text := fmt.Sprintf("{ front = %s;\nflake = (%s) (builtins.fromJSON %s); }", front(), evaluation.SnapshotFunction, nixString(snapshot.Graph))
+	file := filepath.Join(r.scratch, name)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		return nil, err
+	}
+	result, err := r.session.Runner.Run(ctx, child.Command{Name: "nix-store", Args: []string{"--add-fixed", "sha256", file}, Subject: "nix-store --add-fixed"})
+	if err != nil {
+		return nil, err
+	}
+	p := &packed{Snapshot: snapshot}
+	p.file, err = storepath.Parse(strings.TrimSpace(string(result.Stdout)))
+	p.load = fmt.Sprintf(`import (builtins.path { path = "%s"; name = "%s"; recursive = false; sha256 = "%x"; })`, p.file, name, sha256.Sum256([]byte(text)))
+	return p, err
+}
+
+// expression traces one system of the flake behind the mark. present are the indices of the sources that the machine has.
+func (p *packed) expression(r Request, mark, name string, present []int, download bool) string {
+	_, attribute, _ := strings.Cut(r.Ref, "#")
+	var attributes strings.Builder
+	for _, path := range attributePaths(attribute, p.Platform) {
+		attributes.WriteString(nixList(path))
+	}
+	return fmt.Sprintf("let packed = %s; in (%s) (packed.flake { present = %v; download = %t; mark = %s; attributes = [ %s ]; })",
+		p.load, strings.Replace(r.systemsExpression(mark, []string{name}), front(), "packed.front", 1), present, download, nixString(mark), &attributes)
+}
+
+// attributePaths are the places where `nix eval FLAKE#ATTRIBUTE` looks on a platform, in its order.
+func attributePaths(attribute, platform string) [][]string {
+	attribute, exact := strings.CutPrefix(attribute, ".")
+	path := []string{""}
+	for i, part := range strings.Split(attribute, `"`) {
+		names := []string{part}
+		if i%2 == 0 { // outside of quotes
+			names = strings.Split(part, ".")
+		}
+		path[len(path)-1] += names[0]
+		path = append(path, names[1:]...)
+	}
+	if exact {
+		return [][]string{path}
+	}
+	return [][]string{append([]string{"packages", platform}, path...), append([]string{"legacyPackages", platform}, path...), path}
+}
