@@ -54,6 +54,9 @@ type BuildHost struct {
 	Inner netip.AddrPort
 	// Relay, if not empty, is why no host may log in there.
 	Relay string
+	// Processors and Memory, which is the free one in bytes, are what Begin has found; 0 if the machine doesn't say.
+	Processors int
+	Memory     int64
 
 	id, folder string
 	zstd       bool
@@ -73,6 +76,10 @@ func (b *BuildHost) Begin(ctx context.Context) error {
 		return err
 	}
 	b.folder, b.zstd = said["folder"], said["zstd"] != ""
+	b.Processors, _ = strconv.Atoi(said["processors"])
+	if kib, err := strconv.ParseInt(said["memory"], 10, 40); err == nil {
+		b.Memory = kib << 10
+	}
 	if len(b.HostKeys) == 0 && said["host-key"] != "" {
 		b.HostKeys = strings.Split(said["host-key"], "\n")
 	}
@@ -214,7 +221,9 @@ func (e Engine) Supply(ctx context.Context, b *BuildHost, h Host, needs []nodema
 
 // Built names paths that hosts may need. Systems share most of their closures, so one question covers them all.
 func (b *BuildHost) Built(needs []nodemap.Need) {
-	b.roots = append(b.roots, Job{Needs: needs}.roots()...)
+	b.describing.Lock()
+	defer b.describing.Unlock()
+	b.roots, b.paths = append(b.roots, Job{Needs: needs}.roots()...), nil
 }
 
 // Inspect is [Inspect] for a system on the build host.

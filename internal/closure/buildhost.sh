@@ -1,5 +1,10 @@
 # The functions for a build host. $name names the run's folder there, which has its gc roots and offers.
 set -f
+# On a Mac, sudo keeps the user's HOME, and root too should build through the daemon; see build.sh.
+if [ -d /System/Library ]; then
+    [ ! -w ~root ] || HOME=~root
+    [ ! -S /nix/var/nix/daemon-socket/socket ] || export NIX_REMOTE="${NIX_REMOTE:-daemon}"
+fi
 base=${HOME:?}/.cache/deploy-ssh
 folder=$base/build-$name
 keys=$HOME/.ssh/authorized_keys
@@ -11,13 +16,15 @@ fail() {
 
 # begin: makes the folder, removes those that killed runs have left, and describes this machine.
 begin() {
-    for tool in nix nix-store timeout base64 gzip; do
+    for tool in nix nix-store base64 gzip; do
         command -v $tool >/dev/null || fail "the user $(id -un) has no $tool in PATH"
     done
     (umask 077 && mkdir -p "$folder") || exit
     find "$base" -mindepth 1 -maxdepth 1 -type d -name 'build-*' -mtime +1 -exec rm -rf {} + # an expiry
     printf 'folder %s\n' "$folder"
     printf 'zstd %s\n' "$(command -v zstd)"
+    printf 'processors %s\n' "$(nproc 2>/dev/null)"
+    sed -n 's/^MemAvailable: *\([0-9]*\) kB$/memory \1/p' /proc/meminfo 2>/dev/null
     for type in ed25519 ecdsa rsa; do
         sed 's/^/host-key /' /etc/ssh/ssh_host_${type}_key.pub 2>/dev/null
     done
@@ -28,7 +35,8 @@ begin() {
 end() {
     for copy; do rm -rf "/nix/var/nix/gcroots/deploy-ssh-copy/${copy:?}" 2>/dev/null; done
     rm -rf "$folder"
-    withdraw "$name"
+    withdraw "$name" || exit
+    rmdir "$base" 2>/dev/null || true
 }
 
 # answer COMMAND ARG...: runs a command whose answer is large.
@@ -41,6 +49,8 @@ answer() {
 # then the command's output.
 work() {
     file=$(mktemp "$folder/answer.XXXXXXXX") || exit
+    # When memory runs out, the kernel should kill an evaluation, and none of the host's services.
+    [ "$1 $2" != 'nix eval' ] || { echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null
     # shellcheck disable=SC2069 # see above
     attended "$@" 2>&1 >"$file"
     status=$?

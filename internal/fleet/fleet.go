@@ -10,12 +10,14 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Fleet is how a verb treats the nodes of a map.
@@ -32,10 +34,13 @@ type Fleet struct {
 	Offline Offline
 	// Rollout says how many nodes go at once, and when no more start.
 	Rollout rollout.Policy
+	// Evaluation is nil unless other machines evaluate systems.
+	Evaluation *Evaluation
 	// Emit receives the records, one at a time and in order.
 	Emit func(report.Record)
 
 	elsewhere map[string]*deploy.Elsewhere // the systems of build hosts, by node; see [Fleet.BuildOn]
+	unusable  map[string]*cause.Failure    // why hosts could not evaluate their own systems, by node
 	foretold  map[string]*verdict.Decision // how nodes fail, by name; see [Fleet.Preview]
 	emitting  sync.Mutex                   // held while Emit works
 	changed   atomic.Int64                 // how many hosts the run has written to and is done with
@@ -84,7 +89,7 @@ func (f *Fleet) job(node nodemap.Node, goal job.Goal) job.Job {
 	j.Lockstep = f.Rollout.Chosen() == rollout.Lockstep
 	j.BuildsOnHost = f.BuildThere != nil && f.Rollback == nil && node.BuildsOnHost(f.Deploy)
 	if e := f.elsewhere[node.Name]; e != nil {
-		j.BuildHost = e.On.Name
+		j.BuildHost, j.BuildsOnHost = e.On.Name, false
 	}
 	return j
 }
@@ -93,6 +98,9 @@ func (f *Fleet) job(node nodemap.Node, goal job.Goal) job.Job {
 // are contacted, by the first node of the list with their address.
 func (f *Fleet) foregone(j job.Job, unbuilt error, contacted map[string]string) *verdict.Decision {
 	name := j.Node.Name
+	if failure := f.unusable[name]; failure != nil {
+		return record.New(j).Would(record.Failed{Failure: failure})
+	}
 	p := job.Preamble{Unbuilt: unbuilt, Offline: f.Offline[name], Outdated: f.Outdated[name]}
 	if e := f.elsewhere[name]; e != nil && unbuilt == nil {
 		p.Unbuilt, p.Elsewhere = e.Err, true

@@ -77,7 +77,12 @@ func (f *Fleet) foresee(ctx context.Context, tasks []*task, buildErrors map[stri
 
 // Status asks each node's host what it runs and boots.
 func (f *Fleet) Status(ctx context.Context, nodes []nodemap.Node) []report.Status {
-	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Status { return t.Visit().Status(ctx) })
+	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Status {
+		if failure := f.unusable[t.job.Node.Name]; failure != nil {
+			t.Skip(record.Failed{Failure: failure})
+		}
+		return t.Visit().Status(ctx)
+	})
 	for i := range all {
 		f.emit(report.Record{Status: &all[i]})
 	}

@@ -44,6 +44,14 @@ func (p *Pipeline) buildSystems(ctx context.Context) error {
 
 // keepPlannedSystems protects the systems of a plan file, which are built, from the garbage collector.
 func (p *Pipeline) keepPlannedSystems(ctx context.Context) error {
+	for _, n := range p.online() {
+		if len(n.Payload()) == 0 { // its host was to evaluate it
+			if p.outdated == nil {
+				p.outdated = map[string]string{}
+			}
+			p.outdated[n.Name] = "the plan has no system for it: " + string(p.planned[n.Name].Verdict)
+		}
+	}
 	return p.startBuilds(ctx, func(_ context.Context, build func(nodemap.Node)) error {
 		for _, n := range p.online() {
 			if len(n.Payload()) > 0 && p.builds.failed[n.Name] == nil {
@@ -92,7 +100,7 @@ func (p *Pipeline) deployersPart(build func(nodemap.Node)) func(nodemap.Node) {
 }
 
 func (p *Pipeline) builtElsewhere(n nodemap.Node) bool {
-	return n.BuildsOnHost(p.Overrides) || p.buildHostOf(n) != ""
+	return p.evaluatesElsewhere(n) || n.BuildsOnHost(p.Overrides) || p.buildHostOf(n) != ""
 }
 
 // builtHere returns the nodes whose systems this machine builds.

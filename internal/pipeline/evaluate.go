@@ -51,14 +51,16 @@ func (p *Pipeline) evaluateSystems(ctx context.Context, each func(nodemap.Node))
 	nodes := map[string]*nodemap.Node{}
 	for i, n := range p.Nodes {
 		nodes[n.Name] = &p.Nodes[i]
-		if !n.Toplevel.IsZero() && len(n.Profiles) == 0 {
+		if (!n.Toplevel.IsZero() && len(n.Profiles) == 0) || p.evaluatesElsewhere(n) {
 			each(n)
 		}
 	}
 	if p.Flake == nil {
 		return nil
 	}
-	defer p.Flake.Close()
+	if p.remote.Remote == nil {
+		defer p.Flake.Close()
+	}
 	err := p.Flake.Systems(ctx, func(evaluated nodemap.Node) {
 		node := nodes[evaluated.Name]
 		if node.Toplevel.IsZero() { // or else --store-path has given it

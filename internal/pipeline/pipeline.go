@@ -55,6 +55,7 @@ type Pipeline struct {
 	outdated map[string]string
 	// offline is nil until somebody has looked.
 	offline fleet.Offline
+	remote  remoteEval
 	builds  builds
 	fleet   *fleet.Fleet
 	// sealedFiles are the [looseFiles] of the nodes that have any, for a plan file.
@@ -78,6 +79,7 @@ func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 		// load
 		{!fromFile, p.load},
 		{fromFile, p.loadPlanned},
+		{newSystems || o.Verb == Status, p.chooseEvaluators},
 		{p.AskFirst != nil, p.prepareAsking},
 		{switches, p.inheritRollout},
 		{true, p.prepareLogins},
@@ -93,7 +95,7 @@ func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 		{!streams, p.awaitBuilds},
 		// run
 		{true, p.assemble},
-		{fromFile || newSystems && !o.NoBuild, p.buildOnBuildHosts},
+		{fromFile || newSystems || o.Verb == Status, p.buildElsewhere},
 	} {
 		if !stage.needed {
 			continue

@@ -50,7 +50,7 @@ func (o *Owners) system(ctx context.Context, node string) storepath.Path {
 
 // claimed refuses a host that is another node's machine, unless the map says which machine the node means.
 func (s *Session) claimed(ctx context.Context, h host.Host) error {
-	if s.rules.Owners == nil || !s.Unproven() || s.Here() || s.Node.Expect.HostName != "" {
+	if s.rules.Owners == nil || s.Proven() {
 		return nil
 	}
 	claim := s.rules.Owners.claim(ctx, s.Node.Name, h)
@@ -58,5 +58,30 @@ func (s *Session) claimed(ctx context.Context, h host.Host) error {
 		return nil
 	}
 	s.machines.withdraw(s.Node.Name)
+	return othersMachine(claim)
+}
+
+func othersMachine(claim *verdict.Claim) *cause.Failure {
 	return &cause.Failure{Class: cause.OtherMachine, Text: claim.Reason, Cause: cause.Cause{Kind: cause.OthersMachine, Subject: claim.Node}}
+}
+
+// Proven reports whether a host that has passed the probe is the node's by the map alone: by a pin, by `expect`, or
+// because it is this machine.
+func (s *Session) Proven() bool { return !s.Unproven() || s.Here() || s.Node.Expect.HostName != "" }
+
+// Vouch says why a host must not get the flake, which happens before the node's system is known; nil if it may. Unless
+// unknownToo is set, the host has to show that it is the node's: the usual check also compares the evaluated systems.
+func (o *Owners) Vouch(ctx context.Context, node string, h host.Host, unknownToo bool) *cause.Failure {
+	if claim := o.claim(ctx, node, h); claim != nil {
+		return othersMachine(claim)
+	}
+	// A claim that doesn't stand was weighed with the systems, or the operator has given the machine away.
+	if unknownToo || verdict.Recognisable(h, node, o.Systems) || verdict.ClaimOn(h, node, o.Systems) != nil {
+		return nil
+	}
+	return &cause.Failure{
+		Class: cause.Forbidden, Cause: cause.Cause{Kind: cause.UnknownMachine},
+		Text: "the flake was not sent, because nothing shows that this is the right machine: its host name is " + host.PlainName(h.HostName) +
+			", and it was never deployed as this node",
+	}
 }

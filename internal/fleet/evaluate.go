@@ -1,0 +1,113 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+)
+
+// Evaluation is how the machines that build some systems also evaluate them.
+type Evaluation struct {
+	*flake.Remote
+	// Only says that they build nothing.
+	Only bool
+	// Owners keeps the flake from a machine that is not the one that was meant.
+	Owners *session.Owners
+}
+
+// evaluates reports whether a node gets its systems from the machine that builds them.
+func (f *Fleet) evaluates(n nodemap.Node) bool {
+	return f.Evaluation != nil && f.Evaluation.Has(n.Name)
+}
+
+// kept returns a node with the systems that this machine has evaluated from the same flake before, if it has.
+func (b *builder) kept(n nodemap.Node) (nodemap.Node, bool) {
+	if !b.run.evaluates(n) {
+		return n, false
+	}
+	return b.run.Evaluation.Kept(b.machine(), n)
+}
+
+// evaluate returns the nodes with their systems or with an EvalError. An error means that the machine has failed.
+func (b *builder) evaluate(ctx context.Context, nodes []nodemap.Node) ([]nodemap.Node, error) {
+	wanted := slices.DeleteFunc(slices.Clone(nodes), func(n nodemap.Node) bool { return !b.run.evaluates(n) })
+	if len(wanted) == 0 {
+		return nodes, nil
+	}
+	if err := b.vouch(ctx); err != nil {
+		return nil, err
+	}
+	began, m := time.Now(), b.machine()
+	evaluated, err := b.run.Evaluation.Evaluate(ctx, m, wanted)
+	if err != nil {
+		return nil, err
+	}
+	nodes = slices.Clone(nodes)
+	good := 0
+	for _, n := range evaluated {
+		nodes[slices.IndexFunc(nodes, func(o nodemap.Node) bool { return o.Name == n.Name })] = n
+		if n.EvalError == "" {
+			good++
+		}
+	}
+	b.evaluated += m.Evaluated
+	if m.Evaluated > 0 && !b.own {
+		b.run.emit(report.Record{Phase: &report.Phase{
+			Time: time.Now(), Name: report.Evaluate, OK: true, Seconds: time.Since(began).Seconds(), Cache: "miss",
+			Detail: fmt.Sprintf("%s has evaluated %d of %s", b.Node.Name, good, report.Counted(len(wanted), "system")),
+		}})
+	}
+	return nodes, nil
+}
+
+// vouch makes sure that the machine may get the flake. A build host that is no node is only known by its address.
+func (b *builder) vouch(ctx context.Context) error {
+	owners := b.run.Evaluation.Owners
+	node := b.Node.Name[strings.LastIndexByte(b.Node.Name, '@')+1:]
+	if _, isNode := owners.Systems[node]; !isNode || b.vouched || b.session.Proven() {
+		return nil
+	}
+	h := b.who
+	if !h.Darwin && !b.Node.NoNixOS {
+		var err error
+		if h, err = b.session.Reread(ctx, session.Reading(probe.Observe(""))); err != nil {
+			return err
+		}
+	}
+	if failure := owners.Vouch(ctx, node, h, !b.own); failure != nil {
+		return failure
+	}
+	b.vouched = true
+	return nil
+}
+
+// machine is the builder as an evaluation sees it.
+func (b *builder) machine() *flake.Machine {
+	say := func(text string, meter bool) {
+		b.run.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: report.Evaluate, Text: b.Node.Name + ": " + text, Meter: meter}})
+	}
+	line := func(text string) { say(text, false) }
+	return &flake.Machine{
+		Name: b.Node.Name, ID: b.who.MachineID, Runner: b.store, Say: line, Processors: b.store.Processors, Memory: b.store.Memory,
+		NoDownloads: b.own && !b.run.Deploy.Over(b.Node.Deploy).Substitutes(),
+		Send: func(ctx context.Context, paths []storepath.Path) error {
+			var needs []nodemap.Need
+			for _, path := range paths {
+				needs = append(needs, nodemap.Need{Path: path})
+			}
+			job := closure.Job{Progress: line, Meter: func(text string) { say(text, true) }}
+			_, err := b.run.Copier.Supply(ctx, b.store, b.session.CopyTarget(), needs, job)
+			return err
+		},
+	}
+}

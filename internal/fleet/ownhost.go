@@ -1,0 +1,117 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sourcegraph/conc/iter"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// ownHost is a node's host while it is the node's build host.
+type ownHost struct {
+	*builder
+	outcome
+	// failure is why the host could not be used; nil if it could.
+	failure *cause.Failure
+}
+
+// BuildOnOwnHosts has the host of each node evaluate and build its own system, all at the same time, and returns the nodes
+// with their systems. A host that can't be used ends its node as it would in the node's turn. Gc roots protect the systems
+// until release is called, which returns what could not be cleaned up.
+func (f *Fleet) BuildOnOwnHosts(ctx context.Context, nodes []nodemap.Node, how closure.Build) (evaluated []nodemap.Node, release func() error) {
+	began, phase := time.Now(), report.Evaluate
+	f.emit(report.Record{Progress: &report.Progress{Time: began, Phase: phase, Begins: true}})
+	logins, ended := make(chan struct{}, knocksAtOnce), 0
+	hosts := iter.Mapper[nodemap.Node, ownHost]{MaxGoroutines: len(nodes)}.Map(nodes, func(n *nodemap.Node) ownHost {
+		h := f.buildOnOwnHost(ctx, *n, how, logins)
+		f.emitting.Lock()
+		defer f.emitting.Unlock()
+		if ended++; ended < len(nodes) {
+			text := fmt.Sprintf("%d of %d hosts have finished", ended, len(nodes))
+			f.Emit(report.Record{Progress: &report.Progress{Time: time.Now(), Phase: phase, Meter: true, Done: ended, Total: len(nodes), Text: text}})
+		}
+		return h
+	})
+
+	if f.elsewhere == nil {
+		f.elsewhere = map[string]*deploy.Elsewhere{}
+	}
+	f.unusable = map[string]*cause.Failure{}
+	summary := &report.Phase{Name: phase, OK: true, Cache: "hit"}
+	good := 0
+	for i, h := range hosts {
+		evaluated = append(evaluated, h.outcome.Node)
+		switch {
+		case h.failure != nil:
+			f.unusable[nodes[i].Name] = h.failure
+		case !f.Evaluation.Only:
+			f.elsewhere[nodes[i].Name] = &deploy.Elsewhere{On: h.store, System: h.System, Err: h.Err}
+		}
+		if len(h.outcome.Node.Payload()) > 0 {
+			good++
+		}
+		if h.evaluated > 0 {
+			summary.Cache = "miss"
+		}
+	}
+	if summary.Cache == "miss" {
+		summary.Detail = fmt.Sprintf("evaluated %d of %s on the hosts", good, report.Counted(len(nodes), "system"))
+	}
+	summary.Time, summary.Seconds = time.Now(), time.Since(began).Seconds()
+	f.emit(report.Record{Phase: summary})
+	return evaluated, func() error {
+		return errors.Join(iter.Mapper[ownHost, error]{MaxGoroutines: len(hosts)}.Map(hosts, func(h *ownHost) error { return h.release(ctx) })...)
+	}
+}
+
+// buildOnOwnHost does the work of one host. logins bounds how many connect at the same time.
+func (f *Fleet) buildOnOwnHost(ctx context.Context, n nodemap.Node, how closure.Build, logins chan struct{}) ownHost {
+	id := f.Identities[n.Name]
+	target := session.Target{Node: n, Identity: id, FirstTry: f.Offline == nil, Patience: f.Limits.Reconnect}
+	b := &builder{BuildHost: BuildHost{Node: n, Identity: id, Relay: true}, run: f, own: true}
+	b.session = session.Rules{RequirePins: f.RequirePins}.Sessions(target)[0]
+	b.store = &closure.BuildHost{Name: n.Name, Host: b}
+	h := ownHost{builder: b, outcome: outcome{Node: n}}
+
+	logins <- struct{}{}
+	_, err := b.login(ctx) // the node's own connection has the same notes
+	<-logins
+	var done []outcome
+	if err == nil {
+		done, err = b.work(ctx, []nodemap.Node{n}, how)
+	}
+	failure, explained := errors.AsType[*cause.Failure](err)
+	switch {
+	case err == nil:
+		h.outcome = done[0]
+	case explained:
+		h.failure = failure
+	case ctx.Err() != nil || errors.As(err, new(*remote.Error)):
+		h.failure = b.session.Explain(ctx, err)
+	default:
+		h.outcome.Node.EvalError = fmt.Sprintf("%.4000s", err.Error())
+	}
+	return h
+}
+
+// release removes what the run has made on the host, and disconnects.
+func (h *ownHost) release(ctx context.Context) error {
+	defer h.session.Close()
+	if h.store.Roots() == "" {
+		return nil
+	}
+	if err := h.store.End(ctx); err != nil && h.failure == nil {
+		return fmt.Errorf("%s: %w; a later run removes what is left", h.store.Name, err)
+	}
+	return nil
+}

@@ -1,0 +1,110 @@
+package pipeline
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// remoteEval is the part of a run's evaluation that other machines do.
+type remoteEval struct {
+	*flake.Remote
+	// builders has the build hosts of its nodes, by name; "" for a node whose own host evaluates it.
+	builders map[string]string
+}
+
+// evaluatesElsewhere reports whether a node gets its systems from the machine that builds them.
+func (p *Pipeline) evaluatesElsewhere(n nodemap.Node) bool {
+	_, elsewhere := p.remote.builders[n.Name]
+	return elsewhere
+}
+
+// remoteBuilder names the build hosts of such a node; empty if its own host builds it.
+func (p *Pipeline) remoteBuilder(n nodemap.Node) string { return p.remote.builders[n.Name] }
+
+// onlyEvaluates reports whether the run builds no system.
+func (p *Pipeline) onlyEvaluates() bool { return p.Verb == Status || p.NoBuild }
+
+// chooseEvaluators decides which nodes other machines evaluate. It refuses the run if they might get other systems than
+// this machine would.
+func (p *Pipeline) chooseEvaluators(ctx context.Context) error {
+	builders := map[string]string{}
+	var chosen []string
+	for _, n := range p.Nodes {
+		d := p.Overrides.Over(n.Deploy)
+		elsewhere := d.Builder() != "" || (d.OnTarget() && !isHere(n))
+		if d.EvaluatesRemotely() && elsewhere && n.Toplevel.IsZero() && n.Refusal(true) == "" {
+			builders[n.Name] = d.Builder()
+			chosen = append(chosen, n.Name)
+		}
+	}
+	if p.ForPlanFile { // it needs built systems, and the other hosts would only build theirs in an apply
+		p.Overrides.BuildOnTarget = new(false)
+	}
+	if p.Flake == nil || p.SettingsOnly || p.Untrusted {
+		return nil
+	}
+	if len(chosen) == 0 {
+		if p.Overrides.EvaluatesRemotely() {
+			p.Say("note: --remote-eval has no effect, because this machine builds all systems; add --build-on-target or --build-host")
+		}
+		return nil
+	}
+	dir, err := p.newRunDir()
+	if err != nil {
+		return err
+	}
+	remote, err := p.Flake.Remote(ctx, chosen, dir.Path)
+	if err != nil {
+		return fmt.Errorf("can't evaluate %s on other machines, because the result might differ from this machine's\n  %w\n  to evaluate here, pass --remote-eval=false",
+			report.Some(chosen), err)
+	}
+	p.remote = remoteEval{remote, builders}
+	return nil
+}
+
+// buildElsewhere has build hosts build their systems. They, and hosts that build their own, first evaluate those that
+// have waited for that.
+func (p *Pipeline) buildElsewhere(ctx context.Context) error {
+	if p.remote.Remote == nil && p.onlyEvaluates() {
+		return nil
+	}
+	if p.remote.Remote == nil {
+		return p.buildOnBuildHosts(ctx)
+	}
+	p.fleet.Evaluation = &fleet.Evaluation{Remote: p.remote.Remote, Only: p.onlyEvaluates(), Owners: p.owners()}
+	defer p.remote.Save(ctx)
+	if err := p.buildOnBuildHosts(ctx); err != nil {
+		return err
+	}
+	var own []nodemap.Node
+	for _, n := range p.online() {
+		switch {
+		case !p.evaluatesElsewhere(n):
+		case p.remoteBuilder(n) == "":
+			// What a host says about its system never gets into Owners, where it could have another node refused.
+			own = append(own, n)
+		case p.fleet.Owners != nil:
+			p.fleet.Owners.Systems[n.Name] = n.Toplevel
+		}
+	}
+	if len(own) == 0 {
+		return nil
+	}
+	evaluated, release := p.fleet.BuildOnOwnHosts(ctx, own, closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs})
+	p.onClose(func() {
+		if err := release(); err != nil {
+			p.Say("%s", err)
+		}
+	})
+	for _, n := range evaluated {
+		p.Nodes[slices.IndexFunc(p.Nodes, func(o nodemap.Node) bool { return o.Name == n.Name })] = n
+	}
+	return context.Cause(ctx)
+}
