@@ -309,9 +309,11 @@ func (l layer) check() []Problem {
 	for i, item := range l.Options {
 		add("options"+schema.Index(i), CheckOption(item))
 	}
-	if name := l.deploy.BuildHost; name != nil && *name != "" {
-		if _, _, err := ParseBuildHost(*name); err != nil {
-			problems = append(problems, Problem{Source: l.source, Path: l.above + ".deploy.buildHost", Text: err.Error()})
+	if name := l.deploy.BuildHost; name != nil {
+		for _, one := range nodemap.SplitBuildHosts(*name) {
+			if _, _, err := ParseBuildHost(one); err != nil {
+				problems = append(problems, Problem{Source: l.source, Path: l.above + ".deploy.buildHost", Text: err.Error()})
+			}
 		}
 	}
 	if err := checkElevation(l.Elevate); err != nil {
