@@ -121,7 +121,7 @@ func (w *Worker) admit(claim bool) {
 	}
 	w.entry.pending = nil
 	w.Record.Add(record.Note(w.entry.slow))
-	w.Record.Add(record.Note(w.Session.WithoutRoot()))
+	w.Record.Add(record.Note(w.Session.RootNote()))
 	for _, note := range record.Reconnected(ended.Reconnects) {
 		w.Record.Add(record.Note(note))
 	}

@@ -89,7 +89,7 @@ func TestFirstHome(t *testing.T) {
 	run(0, "echo '{ }' >node.nix; deploy-ssh apply --json", hasVerdict("unchanged"), "continuing without root")
 	run(1, "printf three >version; deploy-ssh apply --json", hasVerdict("elevation-refused"), "trusted-users")
 	host(0, "echo 'alice ALL=(root) NOPASSWD: /bin/sh' >/etc/sudoers.d/alice")
-	run(0, "deploy-ssh plan --json; deploy-ssh apply --json", `"elevate":"sudo"`, hasVerdict("switched"))
+	run(0, "deploy-ssh plan --json; deploy-ssh apply --json", `"elevate":"sudo"`, "using sudo, because", hasVerdict("switched"))
 	host(0, "cat .bashrc", "^three\n$")
 }
 

@@ -23,8 +23,8 @@ var trustedScript string
 // What a session has settled on.
 const (
 	undecided int32 = iota
-	asRoot
-	asLoginUser
+	settledOnRoot
+	settledOnLoginUser
 )
 
 func (s *Session) rootNeed() nodemap.RootNeed {
@@ -43,7 +43,7 @@ func (s *Session) Elevation() string {
 	}
 	need, settled := s.rootNeed(), s.user.Load()
 	expected := need == nodemap.RootRequired || need == nodemap.RootPreferred
-	if settled == asRoot || (settled == undecided && expected) {
+	if settled == settledOnRoot || (settled == undecided && expected) {
 		return s.Node.Elevate.String()
 	}
 	return ""
@@ -57,13 +57,17 @@ func (s *Session) RootRefusal() *cause.Failure {
 	return &cause.Failure{Class: cause.NotRoot, Text: s.rootRefusal.Error(), Cause: cause.Of(s.rootRefusal)}
 }
 
-// WithoutRoot is the note about a [Session.RootRefusal]; empty if there is none.
-func (s *Session) WithoutRoot() string {
-	if s.rootRefusal == nil {
-		return ""
+// RootNote says that the session has become root, or has not, where only the host could decide that; empty otherwise.
+func (s *Session) RootNote() string {
+	if s.rootRefusal != nil {
+		why, _, _ := strings.Cut(s.rootRefusal.Words, "\n") // the rest is advice
+		return "continuing without root: " + why
 	}
-	why, _, _ := strings.Cut(s.rootRefusal.Words, "\n") // the rest is advice
-	return "continuing without root: " + why
+	if s.user.Load() == settledOnRoot && s.rootNeed() == nodemap.RootUnlessTrusted {
+		login, _ := s.Login()
+		return "using " + s.Elevation() + ", because " + login + " is not in the host's trusted-users"
+	}
+	return ""
 }
 
 // NeededRoot is the [Session.RootRefusal] if a copy has failed for lack of root; nil otherwise.
@@ -96,7 +100,7 @@ func (s *Session) settleUser(ctx context.Context, read func() (host.Host, error)
 	if need != nodemap.RootUnneeded {
 		h, err := read()
 		if err == nil {
-			s.user.Store(asRoot)
+			s.user.Store(settledOnRoot)
 		}
 		failed, ok := errors.AsType[*remote.Error](err)
 		if !ok || failed.Kind != remote.ElevationRefused {
@@ -105,6 +109,6 @@ func (s *Session) settleUser(ctx context.Context, read func() (host.Host, error)
 		s.rootRefusal = failed
 	}
 	s.Remote.DropElevation()
-	s.user.Store(asLoginUser)
+	s.user.Store(settledOnLoginUser)
 	return read()
 }

@@ -39,8 +39,8 @@ func init() {
 		cause.ProfileLeft:      "{runs}, but not all of its profiles were activated. {boots}",
 		cause.WhichProfile:     "A rollback works on one profile at a time, so nothing was changed.",
 		cause.ProfilesReturned: "Something failed after the activation, so the profiles were rolled back to their old generations.",
-		cause.FilesInTheWay:    "{runs}, but home-manager refused to overwrite existing files. {boots}",
-		cause.BackupInTheWay:   "{runs}, but home-manager refused to overwrite earlier backups. {boots}",
+		cause.FilesInTheWay:    "{runs}, but existing files are in the way of home-manager. {boots}",
+		cause.BackupInTheWay:   "{runs}, but earlier backups are in the way of home-manager. {boots}",
 	})
 }
 
