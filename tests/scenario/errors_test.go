@@ -99,8 +99,8 @@ var mishaps = []mishap{
 	{title: "The activation script fails", system: `faults.activate = "fails";`, want: verdict.ActivationFailed},
 	{title: "A health check fails", system: edited, node: `after = [ { name = "healthy"; check.run = "echo '502 Bad Gateway'; false"; } ];`, want: verdict.AfterFailed},
 	{title: "The boot loader can't be installed", system: `faults.loader = "fails";`, want: verdict.Unfinalized},
-	{title: "The new system locks you out, and the host rolls back", system: locksOut, flags: "--confirm 8s", want: verdict.RolledBack},
-	{title: "The new system locks you out, with --confirm 0", system: locksOut, flags: "--confirm 0", undo: "systemctl stop keys", want: verdict.NoLogin},
+	{title: "The new system locks you out, and the host rolls back", system: locksOut, flags: "--confirm-timeout 8s", want: verdict.RolledBack},
+	{title: "The new system locks you out, with --confirm-timeout 0", system: locksOut, flags: "--confirm-timeout 0", undo: "systemctl stop keys", want: verdict.NoLogin},
 }
 
 const locksOut = `units."keys.service" = { wantedBy = [ "multi-user.target" ];
