@@ -59,6 +59,9 @@ func (s *Session) compareWithClan(ctx context.Context) {
 			others = append(others, address+" for "+name)
 		}
 	}
+	if len(others) > 4 {
+		others = append(others[:3], fmt.Sprintf("and other addresses for %d more", len(others)-3))
+	}
 	if len(others) > 0 {
 		s.remark("clan would use %s; to use clan's settings, %s", strings.Join(others, ", "), remedy)
 	}

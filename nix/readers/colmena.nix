@@ -36,7 +36,24 @@ let
     else if known ? evalSelectedDrvPaths && systems.${name} ? drvPath && (known.evalSelectedDrvPaths [ name ]).${name} or null != systems.${name}.drvPath then
       refuse "the hive's evalSelectedDrvPaths and evalSelected name different systems for this node"
     else
-      systems.${name};
+      withoutHiddenUnits name systems.${name};
+
+  # colmena names two units after each key, and NixOS fails to build a unit whose name begins with a dot (generateUnits in
+  # nixos/lib/systemd-lib.nix). systemd would ignore such a file anyway, so nothing can depend on these units.
+  withoutHiddenUnits =
+    name: system:
+    let
+      node = known.nodes.${name};
+      keys = filter isHidden (attrNames ((deploymentOf name).keys or { }));
+      units = concatMap (key: [ "${key}-key.service" "${key}-key.path" ]) keys;
+      breaks = unit: node.config.systemd.units ? ${unit} && !elem unit node.config.systemd.suppressedSystemUnits;
+      isSystemOfNode = (tryEval node).success && node ? extendModules && node.config.system.build.toplevel.drvPath == system.drvPath or null;
+    in
+    if keys != [ ] && isSystemOfNode && any breaks units then
+      (node.extendModules { modules = [ { systemd.suppressedSystemUnits = units; } ]; }).config.system.build.toplevel
+    else
+      system;
+  isHidden = name: match "[.].*" name != null;
 
   # NixOS's option `passthru` takes any value, so colmena doesn't mind ours. Its own merge would keep only one
   # module's. The module system lists the last module first. An entry of `nodes` may be a placeholder that throws.
@@ -62,7 +79,7 @@ let
   isName = text: match "[A-Za-z0-9][A-Za-z0-9_.-]{0,62}" text != null;
 
   # The name of a key's secret. Names with a leading dot are reserved for deploy-ssh's own files on a host.
-  secretName = name: if match "[.].*" name != null then "dot${name}" else name;
+  secretName = name: if isHidden name then "dot${name}" else name;
 
   # A key without its text, which must reach no cache, log or plan.
   readKey =

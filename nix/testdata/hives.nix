@@ -27,6 +27,13 @@ let
       in
       "${toString reader.names}: ${node.system.name or node.system."$refused"} on ${node.settings.targetHost}, key ${reader.keyText "web" "token"}, ${toJSON node.ours} ${toJSON node.settings.keys}";
   };
+  withHiddenKey = toplevel: hive // {
+    deploymentConfig.web = hive.deploymentConfig.web // { keys = hive.deploymentConfig.web.keys // { ".env" = key "hidden"; }; };
+    nodes.web = {
+      config = { system.build = { inherit toplevel; }; systemd = { units.".env-key.path" = { }; suppressedSystemUnits = [ ]; }; };
+      extendModules = { modules }: { config.system.build.toplevel = system "without ${toString (builtins.head modules).systemd.suppressedSystemUnits}"; };
+    };
+  };
   usual = "^web: selected on of-the-hive, key of the hive, ";
 in
 {
@@ -38,6 +45,8 @@ in
   "settings only by selection" = case (removeAttrs hive [ "deploymentConfig" ]) usual;
   "systems only in toplevel" = case (removeAttrs hive [ "evalSelected" "evalSelectedDrvPaths" ]) "^web: of-toplevel on";
   "nothing but nodes" = case { inherit (hive) __schema nodes; } "^web: of-nodes on of-nodes, key of nodes";
+  "units that NixOS can't build" = case (withHiddenKey (system "selected")) "^web: without .env-key.service .env-key.path on";
+  "such units in another system than the selected one" = case (withHiddenKey (system "of-nodes")) usual;
   "no system" = case (hive // { evalSelected = _: { }; }) "has no system for this node";
   "two systems" = case (hive // { evalSelectedDrvPaths = _: { web = "/nix/store/other.drv"; }; }) "name different systems";
 }

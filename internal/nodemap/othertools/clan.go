@@ -192,5 +192,6 @@ func (n *clan) buildHost(t *translation, target endpoint) {
 		return
 	}
 	set(t, &t.Deploy.BuildHost, "buildHost", name, origin)
+	set(t, &t.Deploy.BuildOnTarget, "buildOnTarget", false, origin)
 	t.BuildHostOptions = flags.Options
 }
