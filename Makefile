@@ -36,7 +36,7 @@ SLOW = TestAftermath TestHomeManagerLinksAndSpecialisations TestWhatWorkedBefore
   TestLongTextsOfAHost TestMachineIDs TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser TestPictures \
   TestPlanOfAHostThatSaysTooMuch TestRebootWithALockedDisk TestRepetition TestReports TestServicesThatNeedARestartedOne TestSteps \
   TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths TestWaysOut \
-  TestFirstHome TestMapsOfOtherTools TestMinFree TestRemoteEval TestWaitForHost
+  TestFirstHome TestMapsOfOtherTools TestMinFree TestRemoteEval TestThisMachine TestWaitForHost
 empty :=
 IS_SLOW = '^($(subst $(empty) ,|,$(strip $(SLOW))))$$'
 
