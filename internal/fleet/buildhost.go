@@ -1,17 +1,23 @@
 package fleet
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/sourcegraph/conc"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/pool"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -22,70 +28,241 @@ type BuildHost struct {
 	// Node and Identity are the way there. The login user builds, and does not become root.
 	Node     nodemap.Node
 	Identity *ssh.Identity
-	// For are the nodes. It must already have the system of a node without a derivation.
-	For []nodemap.Node
 	// Relay keeps the hosts from logging in there.
 	Relay bool
 }
 
+// BuildOrder asks for a node's system on one of some build hosts. A system without a derivation must already be there.
+type BuildOrder struct {
+	Node nodemap.Node
+	// Hosts are the names of the build hosts.
+	Hosts []string
+}
+
 // BuildOn has build hosts build side by side, before [Fleet.Run] or [Fleet.Plan], in which the nodes get their
-// closures from there or end as build-failed. Gc roots protect the systems until release is called, which
-// returns what could not be cleaned up.
-func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, how closure.Build) (release func() error) {
-	f.elsewhere = map[string]*deploy.Elsewhere{}
-	var builders []*builder
+// closures from there or end as build-failed. It returns the nodes with the systems that were evaluated there. Gc roots
+// protect the systems until release is called, which returns what could not be cleaned up.
+func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, orders []BuildOrder, how closure.Build) (nodes []nodemap.Node, release func() error) {
+	t := f.newTeam(hosts, orders, how)
+	began := time.Now()
+	t.say(report.Progress{Begins: true})
+	var opening conc.WaitGroup
+	for _, m := range t.members {
+		opening.Go(func() { t.open(ctx, m) })
+	}
+	opening.Wait()
+	for _, j := range t.jobs {
+		j.Ready = slices.DeleteFunc(slices.Clone(j.Machines), func(m *pool.Machine) bool { return !t.member(m).ready[j.Name] })
+	}
+	t.pool().Run(ctx, t.jobs)
+	for _, m := range t.members {
+		t.report(m, began)
+	}
+	if f.elsewhere == nil {
+		f.elsewhere = map[string]*deploy.Elsewhere{}
+	}
+	for _, j := range t.jobs {
+		m, o := t.result(j)
+		e := &deploy.Elsewhere{On: m.store, System: o.System, Err: o.Err}
+		if len(j.Machines) > 1 {
+			e.Replace = func(ctx context.Context) (*closure.BuildHost, error) { return t.replace(ctx, j, o.Node) }
+		}
+		f.elsewhere[j.Name] = e
+		nodes = append(nodes, o.Node)
+	}
+	return nodes, func() error { return t.release(ctx) }
+}
+
+// team is the build hosts of a run.
+type team struct {
+	run     *Fleet
+	how     closure.Build
+	members []*teammate
+	jobs    []*pool.Job
+	// nodes are as they were ordered, by name.
+	nodes map[string]nodemap.Node
+	// replacing is held while a build host is replaced during the copies.
+	replacing sync.Mutex
+}
+
+// teammate is a build host with its part in a team.
+type teammate struct {
+	*builder
+	machine *pool.Machine
+	// shared are its jobs that another machine could do too, and only is set if it has any others.
+	shared []*pool.Job
+	only   bool
+	// ready has the nodes whose systems it had before the run, and outcomes those that it has worked on.
+	ready    map[string]bool
+	outcomes map[string]outcome
+	notes    []string
+	// ended is when it last finished something.
+	ended time.Time
+
+	giving sync.Mutex // guards lost
+	// lost is why we have given up on connecting again.
+	lost error
+}
+
+func (f *Fleet) newTeam(hosts []BuildHost, orders []BuildOrder, how closure.Build) *team {
+	t := &team{run: f, how: how, nodes: map[string]nodemap.Node{}}
+	byName := map[string]*teammate{}
 	for _, h := range hosts {
 		// It is no rival of the nodes, though it may be the machine of one.
 		s := session.Rules{RequirePins: f.RequirePins}.Sessions(session.Target{Node: h.Node, Identity: h.Identity, Patience: f.Limits.Reconnect})[0]
-		b := &builder{BuildHost: h, run: f, session: s}
-		b.store = &closure.BuildHost{Name: h.Node.Name, Host: b}
-		for _, n := range h.For {
-			f.elsewhere[n.Name] = &deploy.Elsewhere{On: b.store}
+		m := &teammate{
+			builder: &builder{BuildHost: h, run: f, session: s}, machine: &pool.Machine{Name: h.Node.Name},
+			ready: map[string]bool{}, outcomes: map[string]outcome{},
 		}
-		builders = append(builders, b)
+		m.store = &closure.BuildHost{Name: h.Node.Name, Host: m}
+		t.members, byName[h.Node.Name] = append(t.members, m), m
 	}
-	var building conc.WaitGroup
-	for _, b := range builders {
-		building.Go(func() { f.buildAll(ctx, b, how) })
-	}
-	building.Wait()
-	return func() (left error) {
-		for _, b := range builders {
-			if b.store.Roots() != "" {
-				if err := b.store.End(ctx); err != nil {
-					left = errors.Join(left, fmt.Errorf("build host %s: %w; a later run removes what is left", b.Node.Name, err))
-				}
+	for _, o := range orders {
+		j := &pool.Job{Name: o.Node.Name, Platform: platformOf(o.Node)}
+		for _, name := range o.Hosts {
+			m := byName[name]
+			j.Machines = append(j.Machines, m.machine)
+			if len(o.Hosts) > 1 {
+				m.shared = append(m.shared, j)
+			} else {
+				m.only = true
 			}
-			b.session.Close()
 		}
-		return left
+		t.jobs, t.nodes[j.Name] = append(t.jobs, j), o.Node
 	}
+	return t
 }
 
-// buildAll builds, and notes for each node how that went.
-func (f *Fleet) buildAll(ctx context.Context, b *builder, how closure.Build) {
-	began := time.Now()
-	b.say(report.Progress{Begins: true})
-	b.say(report.Progress{Text: "building on " + b.Node.Name})
-	notes, err := b.login(ctx)
-	var done []outcome
-	if err == nil {
-		done, err = b.work(ctx, b.For, how)
+// platformOf is the platform that builds a node's system, or else its first profile; empty if that isn't known.
+func platformOf(n nodemap.Node) string {
+	if n.System == "" && len(n.Profiles) > 0 {
+		return n.Profiles[0].System
 	}
-	built := 0
-	for i, n := range b.For {
-		e := f.elsewhere[n.Name]
-		if err != nil {
-			e.Err = cause.Cause{Kind: cause.BuildHostFails, Subject: b.Node.Name}.Mark(err)
+	return n.System
+}
+
+func (t *team) member(machine *pool.Machine) *teammate {
+	return t.members[slices.IndexFunc(t.members, func(m *teammate) bool { return m.machine == machine })]
+}
+
+// open logs in to a build host. Where there is a choice of machines, it also asks what this one can do and already has.
+func (t *team) open(ctx context.Context, m *teammate) {
+	var err error
+	m.notes, err = m.login(ctx)
+	if err == nil && len(m.shared) > 0 {
+		m.machine.Abilities, err = m.abilities(ctx)
+	}
+	if err == nil && len(m.shared) > 0 {
+		err = t.findReady(ctx, m)
+	}
+	m.machine.Failure, m.ended = err, time.Now()
+}
+
+func (m *teammate) abilities(ctx context.Context) (pool.Abilities, error) {
+	var answer bytes.Buffer
+	err := m.session.Retry(ctx, func() error {
+		answer.Reset()
+		return m.Run(ctx, remote.Script{Doing: "reading Nix's settings", Text: pool.AbilitiesScript, Output: &answer})
+	})
+	if err != nil {
+		return pool.Abilities{}, err
+	}
+	return pool.ParseAbilities(answer.String())
+}
+
+// findReady notes the nodes whose systems a build host already has.
+func (t *team) findReady(ctx context.Context, m *teammate) error {
+	var all []string
+	paths := map[string][]string{}
+	for _, j := range m.shared {
+		for _, need := range t.nodes[j.Name].Payload() {
+			paths[j.Name] = append(paths[j.Name], need.Path.String())
+		}
+		all = append(all, paths[j.Name]...)
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	missing, err := closure.Invalid(ctx, m.store, all)
+	for name, own := range paths {
+		m.ready[name] = err == nil && !slices.ContainsFunc(own, func(path string) bool { return slices.Contains(missing, path) })
+	}
+	return err
+}
+
+// result returns how a job has ended, and on which machine.
+func (t *team) result(j *pool.Job) (*teammate, outcome) {
+	if j.DoneBy == nil {
+		return t.member(j.Machines[0]), outcome{Node: t.nodes[j.Name], Err: noMachineLeft(j)}
+	}
+	m := t.member(j.DoneBy)
+	o := m.outcomes[j.Name]
+	if _, unsuited := o.unsuited(); !unsuited {
+		return m, o
+	}
+	// One of these may have been the right machine.
+	for _, other := range j.Machines {
+		switch {
+		case other.Failure == nil:
+		case o.Err != nil:
+			o.Err = fmt.Errorf("%w\nbuild host %s has failed: %s", o.Err, other.Name, other.Failure.Error())
+		default:
+			o.Node.EvalError += fmt.Sprintf("\nbuild host %s has failed: %s", other.Name, other.Failure)
+		}
+	}
+	return m, o
+}
+
+// noMachineLeft is the error of a job that no machine has finished.
+func noMachineLeft(j *pool.Job) error {
+	var names, reasons []string
+	var err error
+	for _, m := range j.Machines {
+		if m.Failure != nil {
+			names, reasons, err = append(names, m.Name), append(reasons, m.Name+": "+m.Failure.Error()), m.Failure
+		}
+	}
+	if len(j.Machines) > 1 {
+		err = errors.New(strings.Join(reasons, "\n"))
+	}
+	return cause.Cause{Kind: cause.BuildHostFails, Subject: strings.Join(names, ", ")}.Mark(err)
+}
+
+// report says what a build host has done.
+func (t *team) report(m *teammate, began time.Time) {
+	given, built := 0, 0
+	for _, j := range t.jobs {
+		on, o := t.result(j)
+		if on != m {
 			continue
 		}
-		e.System, e.Err = done[i].System, done[i].Err
-		if e.Err == nil {
+		given++
+		if o.Err == nil && o.Node.EvalError == "" {
 			built++
 		}
 	}
-	f.emit(report.Record{Phase: &report.Phase{
-		Time: time.Now(), Name: report.Build, OK: err == nil, Seconds: time.Since(began).Seconds(), Notes: append(notes, b.session.Warnings()...),
-		Detail: fmt.Sprintf("%s has built %d of %d systems", b.Node.Name, built, len(b.For)),
-	}})
+	phase := &report.Phase{
+		Time: time.Now(), Name: report.Build, OK: m.machine.Failure == nil, Seconds: m.ended.Sub(began).Seconds(),
+		Notes:  append(m.notes, m.session.Warnings()...),
+		Detail: fmt.Sprintf("%s has built %d of %d systems", m.Node.Name, built, given),
+	}
+	if err := m.machine.Failure; err != nil && len(m.shared) > 0 {
+		phase.Notes = append(phase.Notes, fmt.Sprintf("build host %s has failed: %s", m.Node.Name, err))
+	}
+	t.run.emit(report.Record{Phase: phase})
+}
+
+func (t *team) say(p report.Progress) { t.members[0].say(p) }
+
+// release removes the run's files from the build hosts, and closes the connections.
+func (t *team) release(ctx context.Context) (left error) {
+	for _, m := range t.members {
+		if m.store.Roots() != "" {
+			if err := m.store.End(ctx); err != nil {
+				left = errors.Join(left, fmt.Errorf("build host %s: %w; a later run removes what is left", m.Node.Name, err))
+			}
+		}
+		m.session.Close()
+	}
+	return left
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// buildHostOf names a node's build host; empty for none.
+// buildHostOf is a node's setting of build hosts, see [nodemap.SplitBuildHosts]; empty for none.
 func (p *Pipeline) buildHostOf(n nodemap.Node) string {
 	if p.PlanFile == nil {
 		return n.BuildHost(p.Overrides)
@@ -23,33 +23,43 @@ func (p *Pipeline) buildHostOf(n nodemap.Node) string {
 	return ""
 }
 
-// unlessHere is the name of a build host, or "" for none if that is a local node on this machine.
-func (p *Pipeline) unlessHere(name *string) *string {
-	if name != nil && *name != "" {
-		if n, err := settings.BuildHost(p.Map, p.env, *name); err == nil && isHere(n) {
-			return new(string)
-		}
+// unlessHere removes this machine from a setting of build hosts. If no other is left, the systems are built here.
+func (p *Pipeline) unlessHere(setting *string) *string {
+	if setting == nil {
+		return nil
 	}
-	return name
+	all := nodemap.SplitBuildHosts(*setting)
+	others := slices.DeleteFunc(slices.Clone(all), func(name string) bool {
+		n, err := settings.BuildHost(p.Map, p.env, name)
+		return err == nil && isHere(n)
+	})
+	const note = "this machine is in a list of build hosts, but only the others in that list will build"
+	if len(others) > 0 && len(others) < len(all) && !slices.Contains(p.notes, note) {
+		p.notes = append(p.notes, note)
+	}
+	return new(nodemap.JoinBuildHosts(others))
 }
 
 // buildOnBuildHosts has the build hosts build their systems, and keep them until the run ends.
 func (p *Pipeline) buildOnBuildHosts(ctx context.Context) error {
 	var hosts []fleet.BuildHost
+	var orders []fleet.BuildOrder
 	for _, n := range p.online() {
-		name := p.buildHostOf(n)
-		if name == "" {
+		order := fleet.BuildOrder{Node: n, Hosts: nodemap.SplitBuildHosts(p.buildHostOf(n))}
+		if len(order.Hosts) == 0 {
 			continue
 		}
-		i := slices.IndexFunc(hosts, func(h fleet.BuildHost) bool { return h.Node.Name == name })
-		if i < 0 {
+		orders = append(orders, order)
+		for _, name := range order.Hosts {
+			if slices.ContainsFunc(hosts, func(h fleet.BuildHost) bool { return h.Node.Name == name }) {
+				continue
+			}
 			way, err := settings.BuildHost(p.Map, p.env, name)
 			if err != nil {
 				return fmt.Errorf("the build host of node %s: %w", n.Name, err)
 			}
-			i, hosts = len(hosts), append(hosts, fleet.BuildHost{Node: way, Relay: p.BuildHostRelay})
+			hosts = append(hosts, fleet.BuildHost{Node: way, Relay: p.BuildHostRelay})
 		}
-		hosts[i].For = append(hosts[i].For, n)
 	}
 	if len(hosts) == 0 {
 		return nil
@@ -64,11 +74,14 @@ func (p *Pipeline) buildOnBuildHosts(ctx context.Context) error {
 			return fmt.Errorf("the ssh settings of the build host %s: %w", h.Node.Name, err)
 		}
 	}
-	release := p.fleet.BuildOn(ctx, hosts, closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs})
+	nodes, release := p.fleet.BuildOn(ctx, hosts, orders, closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs})
 	p.onClose(func() {
 		if err := release(); err != nil {
 			p.Say("%s", err)
 		}
 	})
+	for _, n := range nodes {
+		p.Nodes[slices.IndexFunc(p.Nodes, func(old nodemap.Node) bool { return old.Name == n.Name })] = n
+	}
 	return context.Cause(ctx)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -27,7 +28,11 @@ func (p *Pipeline) checkTrust() error {
 	p.Uses = map[string][]trust.Use{}
 	for _, n := range p.Nodes {
 		p.Uses[n.Name] = trust.Uses(n, isHere(n))
-		if way, err := settings.BuildHost(p.Map, p.env, cmp.Or(p.Overrides.Builder(), n.Deploy.Builder())); err == nil {
+		for _, name := range nodemap.SplitBuildHosts(cmp.Or(p.Overrides.Builder(), n.Deploy.Builder())) {
+			way, err := settings.BuildHost(p.Map, p.env, name)
+			if err != nil {
+				continue
+			}
 			for _, use := range trust.ConnectionUses(way) {
 				use.Place += " of build host " + way.Name
 				p.Uses[n.Name] = append(p.Uses[n.Name], use)

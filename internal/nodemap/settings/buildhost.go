@@ -18,10 +18,28 @@ func ParseBuildHost(text string) (user, host string, err error) {
 	user, host = text[:max(at, 0)], text[at+1:]
 	if host == "" || at == 0 || strings.Contains(text, "/") || strings.Contains(user, ":") || !schema.Matches("host", host) ||
 		cmp.Or(CheckUser(user), CheckHost(host)) != nil {
+		if strings.Contains(host, ",") {
+			return "", "", errors.New("expected one build host; for several, use --build-hosts, or a list in the node map")
+		}
 		// The text may be a URL with a password, so the error doesn't repeat it.
 		return "", "", errors.New("expected a node's name or a host, optionally with USER@; a port belongs in the node's ssh.port or in your ssh_config")
 	}
 	return user, host, nil
+}
+
+// checkBuildHosts says what is wrong with a value of [nodemap.Deploy.BuildHost].
+func checkBuildHosts(value string) error {
+	names := nodemap.SplitBuildHosts(value)
+	for i, name := range names {
+		_, _, err := ParseBuildHost(name)
+		if err != nil && len(names) > 1 {
+			return fmt.Errorf("entry %d of the list: %w", i+1, err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // BuildHost returns the way to a build host, as a node with that name. The name of a node of the complete map m

@@ -6,6 +6,7 @@ package planfile
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -166,7 +167,7 @@ func Decode(text []byte, now time.Time) (Plan, error) {
 	if e.Version == 1 {
 		p, err = fromVersion1(body)
 	} else {
-		err = one(body, &p, true)
+		err = cmp.Or(one(body, &p, true), knownFlags(body))
 	}
 	if field, ok := unknownField(err); ok && e.Version == version {
 		// The checksum is right, so the field is neither damage nor an edit.
@@ -185,6 +186,16 @@ func Decode(text []byte, now time.Time) (Plan, error) {
 		return Plan{}, fmt.Errorf("it was made in the future, %s; check the clocks", p.Created.Local().Format("2006-01-02 15:04"))
 	}
 	return p, nil
+}
+
+// knownFlags refuses unknown fields in [Plan.Generations]. Its type decodes itself, and would ignore them.
+func knownFlags(body []byte) error {
+	type plain nodemap.Deploy
+	var p struct{ Generations json.RawMessage }
+	if err := one(body, &p, false); err != nil || p.Generations == nil {
+		return err
+	}
+	return one(p.Generations, new(plain), true)
 }
 
 // one decodes exactly one value.
