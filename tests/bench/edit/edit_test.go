@@ -34,8 +34,8 @@ func TestTimesAreMediansAndRatios(t *testing.T) {
 
 // A module that no system imports would make every deploy a fast one.
 func TestAWayThatDeploysNothingHasNoTime(t *testing.T) {
-	b := bench{module: filepath.Join(t.TempDir(), "bench.nix"), rounds: 1, onHosts: []string{"sh", "-c"}}
-	_, err := b.compare(t.Context(), benchCase{change: file}, []way{{"idle", []string{"true"}}})
+	b := bench{module: filepath.Join(t.TempDir(), "bench.nix"), rounds: 1, proof: activated, sent: func() int64 { return 0 }}
+	_, err := b.compare(t.Context(), benchCase{change: file}, []way{{"idle", []string{"true"}, []string{"sh", "-c"}}})
 	if err == nil || !strings.Contains(err.Error(), "after idle a host lacks the edit") {
 		t.Errorf("got the error %v", err)
 	}

@@ -3,6 +3,7 @@
 //
 //	go run ./tests/bench/edit -module /etc/nixos/bench.nix /etc/nixos#web root@web.example.org
 //	go run ./tests/bench/edit -module /etc/nixos/bench.nix -hive /etc/nixos
+//	go run ./tests/bench/edit -module /etc/nixos/bench.nix -build /etc/nixos nixer@big
 package main
 
 import (
@@ -20,11 +21,12 @@ import (
 func main() { stage.Main("bench-edit", run) }
 
 func run(ctx context.Context) (err error) {
-	var b bench
+	b := bench{proof: activated, sent: func() int64 { return 0 }}
 	flag.StringVar(&b.module, "module", "", "a NixOS module that the systems import and git tracks; it is overwritten, and restored at the end")
 	flag.StringVar(&b.program, "program", "deploy-ssh", "the program to measure")
 	flag.IntVar(&b.rounds, "rounds", 5, "how often each command runs; the median counts")
 	hive := flag.String("hive", "", "a flake with a colmena hive: deploy all its nodes at once, beside colmena")
+	fleet := flag.String("build", "", "a flake with the outputs nodes and colmenaHive: only evaluate and build all systems, here and on a build host")
 	trips := map[change]*string{
 		file:    flag.String("file", "0s,50ms,100ms", "round trips to add for a changed file"),
 		service: flag.String("service", "0s", "round trips to add for a changed service"),
@@ -32,8 +34,15 @@ func run(ctx context.Context) (err error) {
 	}
 	flag.Parse()
 	flake, name, _ := strings.Cut(flag.Arg(0), "#")
-	if b.module == "" || b.rounds < 1 || *hive == "" && (name == "" || flag.NArg() != 2) || *hive != "" && flag.NArg() != 0 {
-		return errors.New("usage: -module FILE FLAKE#NAME [USER@]HOST, or -module FILE -hive FLAKE")
+	fits := name != "" && flag.NArg() == 2
+	switch {
+	case *hive != "":
+		fits = flag.NArg() == 0 && *fleet == ""
+	case *fleet != "":
+		fits = flag.NArg() == 1
+	}
+	if b.module == "" || b.rounds < 1 || !fits {
+		return errors.New("usage: -module FILE, and then FLAKE#NAME [USER@]HOST, or -hive FLAKE, or -build FLAKE [USER@]BUILDHOST")
 	}
 	var cases []benchCase
 	for _, c := range []change{file, service, nothing} {
@@ -47,10 +56,11 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() {
-		err = errors.Join(err, os.WriteFile(b.module, original, 0o600))
-		fmt.Fprintf(os.Stderr, "the next deploy removes /etc/%s and %[1]s.service from the hosts\n", marked)
-	}()
+	defer func() { err = errors.Join(err, os.WriteFile(b.module, original, 0o600)) }()
+	if *fleet != "" {
+		return b.buildFleet(ctx, *fleet, flag.Arg(0))
+	}
+	defer fmt.Fprintf(os.Stderr, "the next deploy removes /etc/%s and %[1]s.service from the hosts\n", marked)
 	if *hive != "" {
 		return b.wholeHive(ctx, *hive)
 	}

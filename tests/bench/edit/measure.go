@@ -32,8 +32,10 @@ const moduleText = `{
 type bench struct {
 	module, program string
 	rounds          int
-	// onHosts runs the script that follows it on each host.
-	onHosts []string
+	// proof returns a script that succeeds on a machine that has an edit.
+	proof func(mark string) string
+	// sent returns the number of bytes that have gone to the build host.
+	sent func() int64
 	// marks are those of the last edit; nil before the first.
 	marks map[change]string
 }
@@ -43,6 +45,13 @@ type sample struct {
 	wall, processor time.Duration
 	// memory is the most bytes that all of them had at once.
 	memory int64
+	// sent is the number of bytes that went to the build host.
+	sent int64
+}
+
+// activated is the proof that a host runs a system with an edit.
+func activated(mark string) string {
+	return fmt.Sprintf("{ cat /etc/%s; systemctl show -p Environment %[1]s; } | grep -q %s", marked, mark)
 }
 
 // compare has the ways take turns, in a new order in each round, so that what else the machine does meets all.
@@ -88,12 +97,13 @@ func (b *bench) try(ctx context.Context, c change, w way, env []string) (sample,
 	if err := os.WriteFile(b.module, fmt.Appendf(nil, moduleText, marked, b.marks[file], b.marks[service]), 0o600); err != nil {
 		return sample{}, err
 	}
+	before := b.sent()
 	s, err := measure(ctx, w.command, env)
 	if err != nil {
 		return s, fmt.Errorf("%s: %w", w.name, err)
 	}
-	proof := fmt.Sprintf("{ cat /etc/%s; systemctl show -p Environment %[1]s; } | grep -q %s", marked, mark)
-	if _, err := measure(ctx, append(slices.Clip(b.onHosts), proof), nil); err != nil {
+	s.sent = b.sent() - before
+	if _, err := measure(ctx, append(slices.Clip(w.check), b.proof(mark)), nil); err != nil {
 		return s, fmt.Errorf("after %s a host lacks the edit; does its system import %s? %w", w.name, b.module, err)
 	}
 	return s, nil

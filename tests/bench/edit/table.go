@@ -57,3 +57,24 @@ func printCosts(w io.Writer, ways []way, r row) {
 		}
 	}
 }
+
+// printBuilds prints the costs of the ways of [bench.buildFleet], and the ratios between those that are alternatives.
+func printBuilds(w io.Writer, ways []way, r row, source int64) {
+	fmt.Fprintln(w, "| | time | processor | peak memory | sent |\n|---|---|---|---|---|")
+	kilobytes := func(s sample) float64 { return float64(s.sent) / 1000 }
+	for i, way := range ways {
+		s := r.samples[i]
+		fmt.Fprintf(w, "| %s | %.1f s | %.1f s | %.0f MiB | %.0f kB |\n", way.name, median(s, seconds), median(s, processor), median(s, mebibytes), median(s, kilobytes))
+	}
+	for _, pair := range [][2]int{{0, 1}, {2, 4}, {3, 4}} {
+		ours, other := pair[0], pair[1]
+		if other >= len(ways) { // colmena isn't installed
+			continue
+		}
+		ratio := func(figure func(sample) float64) float64 {
+			return median(r.samples[ours], figure) / median(r.samples[other], figure)
+		}
+		fmt.Fprintf(w, "| %s ÷ %s | %.2f | %.2f | %.2f | |\n", ways[ours].name, ways[other].name, ratio(seconds), ratio(processor), ratio(mebibytes))
+	}
+	fmt.Fprintf(w, "\nThe flake's own source has %.1f kB.\n", float64(source)/1000)
+}

@@ -22,6 +22,8 @@ var bareScript string
 type way struct {
 	name    string
 	command []string
+	// check runs the script that follows it on each machine that must have the edit afterwards.
+	check []string
 }
 
 // installed leaves out the other tools that the PATH doesn't lead to.
@@ -37,12 +39,12 @@ func installed(ways ...way) []way {
 
 // oneHost prints the table for one host. All ways reach it through a relay, which adds the round trip.
 func (b *bench) oneHost(ctx context.Context, flake, name, host string, cases []benchCase) error {
+	check := []string{"ssh", "--", host}
 	ways := installed(
-		way{"deploy-ssh", []string{b.program, "apply", flake, "--on", name, "--target-host", host}},
-		way{"the bare commands", []string{"sh", "-c", bareScript, "bare.sh", flake, name, host}},
-		way{"nixos-rebuild", []string{"nixos-rebuild", "switch", "--flake", flake + "#" + name, "--target-host", host}},
+		way{"deploy-ssh", []string{b.program, "apply", flake, "--on", name, "--target-host", host}, check},
+		way{"the bare commands", []string{"sh", "-c", bareScript, "bare.sh", flake, name, host}, check},
+		way{"nixos-rebuild", []string{"nixos-rebuild", "switch", "--flake", flake + "#" + name, "--target-host", host}, check},
 	)
-	b.onHosts = []string{"ssh", "--", host}
 	address, keyName, err := resolve(ctx, host)
 	if err != nil {
 		return err
@@ -86,11 +88,11 @@ func resolve(ctx context.Context, host string) (address, keyName string, err err
 
 // wholeHive prints the table for all nodes of a hive.
 func (b *bench) wholeHive(ctx context.Context, flake string) error {
+	check := []string{b.program, "exec", flake, "--all", "--", "sh", "-c"}
 	ways := installed(
-		way{"deploy-ssh", []string{b.program, "apply", flake, "--all", "-p", "12"}},
-		way{"colmena", []string{"colmena", "apply", "--config", flake + "/flake.nix", "--parallel", "12"}},
+		way{"deploy-ssh", []string{b.program, "apply", flake, "--all", "-p", "12"}, check},
+		way{"colmena", []string{"colmena", "apply", "--config", flake + "/flake.nix", "--parallel", "12"}, check},
 	)
-	b.onHosts = []string{b.program, "exec", flake, "--all", "--", "sh", "-c"}
 	r, err := b.compare(ctx, benchCase{change: file}, ways)
 	if err == nil {
 		printCosts(os.Stdout, ways, r)

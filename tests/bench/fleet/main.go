@@ -36,8 +36,10 @@ func run(ctx context.Context) error {
 	flag.StringVar(&b.other, "other", "", "another binary of the program, to compare its deploys")
 	flag.StringVar(&b.options, "options", "--settle 0s", "options of each deploy")
 	flag.BoolVar(&b.loop, "loop", false, "measure also a loop of runs over one node each")
+	flag.DurationVar(&b.sleep, "sleep", 0, "first compare 10 hosts with all, which evaluate their own systems by sleeping for this long")
+	flag.StringVar(&b.only, "only", "", "measure only the runs whose names contain this, such as deploy")
 	flag.Parse()
-	if b.hosts < 1 || min(b.parallel, b.mbit, b.mib) < 0 || b.roundTrip < 0 || flag.NArg() > 0 {
+	if b.hosts < 1 || min(b.parallel, b.mbit, b.mib) < 0 || min(b.roundTrip, b.sleep) < 0 || flag.NArg() > 0 {
 		return errors.New("-hosts is at least 1, no other number is below 0, and there are no other arguments")
 	}
 	if b.parallel == 0 {
@@ -53,6 +55,11 @@ func run(ctx context.Context) error {
 		if err := b.lead(ctx); err != nil {
 			return err
 		}
+		if b.sleep > 0 {
+			if err := b.measureEvaluation(ctx); err != nil {
+				return err
+			}
+		}
 		return b.measure(ctx)
 	})
 }
@@ -65,6 +72,8 @@ type bench struct {
 	mbit, mib       int
 	other, options  string
 	loop            bool
+	sleep           time.Duration
+	only            string
 
 	rig    *rig.Rig
 	relays []*rig.Relay
@@ -80,7 +89,13 @@ const flakeText = `{ outputs = { self }:
     size = %d;
     nodes = system: builtins.genList (i: { name = "h${toString i}"; host = "h${toString i}"; toplevel = toplevels.mkToplevel system; }) %d;
     changed = name: nodes { inherit name; payload = if size == 0 then { } else { incompressible = size * 2 / 5; compressible = size * 3 / 5; }; };
-  in { one = toplevels.mkToplevel { name = "first"; }; first = nodes { name = "first"; }; second = changed "second"; third = changed "third"; };
+    edit = import ./edit.nix;
+    sleep = name: import (derivation {
+      name = "sleep-${name}-${edit.mark}"; system = (toplevels.mkToplevel { inherit name; }).system; builder = "/bin/sh";
+      args = [ "-c" "/usr/bin/sleep ${edit.seconds}; echo null >$out" ];
+    });
+    sleepy = map (n: n // { deploy.buildOnTarget = true; toplevel = builtins.seq (sleep n.name) n.toplevel; }) (changed edit.mark);
+  in { inherit sleepy; one = toplevels.mkToplevel { name = "first"; }; first = nodes { name = "first"; }; second = changed "second"; third = changed "third"; };
 }
 `
 
@@ -153,16 +168,19 @@ func (b *bench) measure(ctx context.Context) error {
 		cases[1].name, cases[1].command, cases[1].nodes = "no-op of all, a run for each", each, b.hosts
 	}
 	for _, c := range cases {
+		if !strings.Contains(c.name, b.only) {
+			continue
+		}
 		if c.twice {
-			if _, err := b.once(ctx, c.command, c.nodes, c.verdict); err != nil {
+			if _, err := b.once(ctx, c.command, c.nodes, c.verdict, often); err != nil {
 				return fmt.Errorf("%s: %w", c.name, err)
 			}
 		}
-		s, err := b.once(ctx, c.command, c.nodes, c.verdict)
+		s, err := b.once(ctx, c.command, c.nodes, c.verdict, often)
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.name, err)
 		}
-		fmt.Printf("| %s | %.2f | %.1f s | %.1f s | %d MiB | %d |\n", c.name, s.seconds, s.cpu, s.hosts, s.peak>>20, s.processes)
+		s.print(c.name)
 	}
 	return nil
 }
@@ -174,24 +192,33 @@ type sample struct {
 	hosts     float64 // seconds, of all that the hosts did meanwhile
 	peak      int64   // bytes, of all of the deployer's at one time, what they share counted once
 	processes int     // the most at one time
+	programs  string  // their parts of the peak
 }
+
+func (s sample) print(name string) {
+	fmt.Printf("| %s | %.2f | %.1f s | %.1f s | %d MiB (%s) | %d |\n", name, s.seconds, s.cpu, s.hosts, s.peak>>20, s.programs, s.processes)
+}
+
+// often is the usual pause between two readings of the memory. With many processes, they slow the run down.
+const often = 200 * time.Millisecond
 
 //go:embed measured.sh
 var measured string
 
 // once runs a command on the deployer. It must end well, and each of so many nodes with
 // the verdict, if one is given.
-func (b *bench) once(ctx context.Context, command string, nodes int, verdict string) (sample, error) {
+func (b *bench) once(ctx context.Context, command string, nodes int, verdict string, pause time.Duration) (sample, error) {
 	d := b.rig.Deployer
 	before, err := b.hostsCPU(ctx)
 	if err != nil {
 		return sample{}, err
 	}
-	out, err := d.Run(ctx, rig.Cmd{Args: []string{"bash", "-c", measured, "measured", command}, Dir: rigworld.Flake, Env: []string{b.env}})
+	out, err := d.Run(ctx, rig.Cmd{Args: []string{"bash", "-c", measured, "measured", command, fmt.Sprint(pause.Seconds())}, Dir: rigworld.Flake, Env: []string{b.env}})
 	if err != nil {
 		return sample{}, err
 	}
-	fields := strings.Fields(out.Stdout)
+	figures, programs, _ := strings.Cut(strings.TrimSpace(out.Stdout), "\n")
+	fields := strings.Fields(figures)
 	if len(fields) != 6 || fields[0] != "0" {
 		said, _ := d.ReadFile(ctx, "/root/bench.err")
 		return sample{}, fmt.Errorf("%s%s%s", out.Stdout, out.Stderr, said)
@@ -215,7 +242,7 @@ func (b *bench) once(ctx context.Context, command string, nodes int, verdict str
 	if err != nil {
 		return sample{}, err
 	}
-	return sample{seconds: numbers[0], cpu: numbers[1] + numbers[2], hosts: after - before, peak: int64(numbers[3]) << 10, processes: int(numbers[4])}, nil
+	return sample{seconds: numbers[0], cpu: numbers[1] + numbers[2], hosts: after - before, peak: int64(numbers[3]) << 10, processes: int(numbers[4]), programs: programs}, nil
 }
 
 // hostsCPU is the CPU time of everything on all hosts since their boot, in seconds.
@@ -246,6 +273,8 @@ func check(records []byte, nodes int, verdict string) error {
 		switch {
 		case r.Result != nil && string(r.Result.Verdict) != verdict && verdict != "":
 			return fmt.Errorf("%s is %s: %s", r.Result.Node, r.Result.Verdict, r.Result.Reason)
+		case r.Planned != nil && r.Planned.Wanted == "":
+			return fmt.Errorf("%s has no system: %s", r.Planned.Node, r.Planned.Reason)
 		case r.Result != nil, r.Planned != nil:
 			n++
 		}

@@ -1,31 +1,40 @@
 # Runs a command and says its exit code, its seconds, its CPU time as user and system
 # seconds, the most KiB that it and its descendants had at one time, and how many these
 # were at most. A page that several of them have counts once (Pss, see proc_pid_smaps(5)).
+# A second line divides that peak by program. $2 is the pause between readings, in seconds.
 began=$(date +%s.%N)
 bash -c "exec $1" >/root/bench.out 2>/root/bench.err </dev/null &
 pid=$!
 perl -e '
-my ($top, $peak, $most) = ($ARGV[0], 0, 0);
+my ($top, $pause, $peak, $most, $parts) = (@ARGV, 0, 0, "");
 while (kill 0, $top) {
-  my %of;
+  my (%of, %name, %size, %count);
   for (glob "/proc/[0-9]*") {
     open my $f, "<", "$_/stat" or next;
     my $line = <$f> // next;
-    push @{$of{$2}}, $1 if $line =~ /^(\d+) \(.*\) \S (\d+)/s;
+    $line =~ /^(\d+) \((.*)\) \S (\d+)/s or next;
+    push @{$of{$3}}, $1;
+    $name{$1} = $2;
   }
   my @all = ($top);
   for (my $i = 0; $i < @all; $i++) { push @all, @{$of{$all[$i]} // []}; }
   my $sum = 0;
-  for (@all) {
-    open my $f, "<", "/proc/$_/smaps_rollup" or next;
-    while (<$f>) { $sum += $1 if /^Pss:\s+(\d+)/; }
+  for my $pid (@all) {
+    open my $f, "<", "/proc/$pid/smaps_rollup" or next;
+    my ($pss) = map { /^Pss:\s+(\d+)/ } <$f> or next;
+    $sum += $pss;
+    $size{$name{$pid}} += $pss;
+    $count{$name{$pid}}++;
   }
-  $peak = $sum if $sum > $peak;
+  if ($sum > $peak) {
+    $peak = $sum;
+    $parts = join ", ", map { "$count{$_} $_: " . int($size{$_} / 1024) } sort keys %size;
+  }
   $most = @all if @all > $most;
-  select undef, undef, undef, 0.2;
+  select undef, undef, undef, $pause;
 }
-print "$peak $most\n";
-' "$pid" >/root/bench.peak &
+print "$peak $most\n$parts\n";
+' "$pid" "$2" >/root/bench.peak &
 sampler=$!
 wait "$pid"
 status=$?
