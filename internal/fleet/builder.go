@@ -67,16 +67,29 @@ type outcome struct {
 	Err    error
 }
 
-// work builds the systems of some nodes, and returns an outcome for each. It can be called again with other nodes. An
-// error means that the machine has failed, and says nothing about the systems.
+// work builds the systems of some nodes, after evaluating those that wait for that, and returns an outcome for each. It can
+// be called again with other nodes. An error means that the machine has failed, and says nothing about the systems.
 func (b *builder) work(ctx context.Context, nodes []nodemap.Node, how closure.Build) ([]outcome, error) {
-	failed, err := b.build(ctx, nodes, how)
+	nodes, err := b.evaluate(ctx, nodes)
 	if err != nil {
 		return nil, err
+	}
+	unbuilt := func(n nodemap.Node) bool {
+		return b.run.evaluates(n) && (b.run.Evaluation.Only || len(n.Payload()) == 0)
+	}
+	var failed map[string]error
+	if wanted := slices.DeleteFunc(slices.Clone(nodes), unbuilt); len(wanted) > 0 {
+		if failed, err = b.build(ctx, wanted, how); err != nil {
+			return nil, err
+		}
 	}
 	done := make([]outcome, len(nodes))
 	for i, n := range nodes {
 		o := outcome{Node: n, Err: failed[n.Name]}
+		if unbuilt(n) {
+			done[i] = o
+			continue
+		}
 		if o.Err == nil && !n.NoSystem {
 			o.System, o.Err = b.store.Inspect(ctx, n.Toplevel.String())
 		}
@@ -153,7 +166,9 @@ func (b *builder) build(ctx context.Context, nodes []nodemap.Node, how closure.B
 	nodes = slices.Clone(nodes)
 	for i, n := range nodes {
 		nodes[i].Needs = b.needs(n)
-		if inputs = append(inputs, nodes[i].Needs...); n.Derived() {
+		inputs = append(inputs, nodes[i].Needs...)
+		// A machine that has named the derivations has them, and must not get paths of its choice from our store.
+		if n.Derived() && !b.run.evaluates(n) {
 			inputs = append(inputs, n.Payload()...)
 		}
 	}

@@ -45,14 +45,16 @@ type BuildOrder struct {
 func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, orders []BuildOrder, how closure.Build) (nodes []nodemap.Node, release func() error) {
 	t := f.newTeam(hosts, orders, how)
 	began := time.Now()
-	t.say(report.Progress{Begins: true})
+	if !t.onlyEvaluates() {
+		t.say(report.Progress{Begins: true})
+	}
 	var opening conc.WaitGroup
 	for _, m := range t.members {
 		opening.Go(func() { t.open(ctx, m) })
 	}
 	opening.Wait()
 	for _, j := range t.jobs {
-		j.Ready = slices.DeleteFunc(slices.Clone(j.Machines), func(m *pool.Machine) bool { return !t.member(m).ready[j.Name] })
+		t.recall(j)
 	}
 	t.pool().Run(ctx, t.jobs)
 	for _, m := range t.members {
@@ -63,6 +65,13 @@ func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, orders []BuildOr
 	}
 	for _, j := range t.jobs {
 		m, o := t.result(j)
+		if t.onlyEvaluates() {
+			if o.Err != nil {
+				o.Node.EvalError = o.Err.Error()
+			}
+			nodes = append(nodes, o.Node)
+			continue
+		}
 		e := &deploy.Elsewhere{On: m.store, System: o.System, Err: o.Err}
 		if len(j.Machines) > 1 {
 			e.Replace = func(ctx context.Context) (*closure.BuildHost, error) { return t.replace(ctx, j, o.Node) }
@@ -190,6 +199,24 @@ func (t *team) findReady(ctx context.Context, m *teammate) error {
 	return err
 }
 
+// recall tells a job what its machines have from earlier runs.
+func (t *team) recall(j *pool.Job) {
+	for _, machine := range j.Machines {
+		m := t.member(machine)
+		ready := m.ready[j.Name]
+		if kept, found := m.kept(t.nodes[j.Name]); found && machine.Failure == nil {
+			// A machine may have evaluated a system only to find that it can't build it.
+			j.Platform = platformOf(kept)
+			ready = t.onlyEvaluates() || machine.Builds(j.Platform)
+		}
+		if ready {
+			j.Ready = append(j.Ready, machine)
+		}
+	}
+}
+
+func (t *team) onlyEvaluates() bool { return t.run.Evaluation != nil && t.run.Evaluation.Only }
+
 // result returns how a job has ended, and on which machine.
 func (t *team) result(j *pool.Job) (*teammate, outcome) {
 	if j.DoneBy == nil {
@@ -230,6 +257,11 @@ func noMachineLeft(j *pool.Job) error {
 
 // report says what a build host has done.
 func (t *team) report(m *teammate, began time.Time) {
+	notes := append(m.notes, m.session.Warnings()...)
+	if err := m.machine.Failure; err != nil && len(m.shared) > 0 {
+		notes = append(notes, fmt.Sprintf("build host %s has failed: %s", m.Node.Name, err))
+	}
+	phase := &report.Phase{Time: time.Now(), Name: report.Build, OK: m.machine.Failure == nil, Seconds: m.ended.Sub(began).Seconds(), Notes: notes}
 	given, built := 0, 0
 	for _, j := range t.jobs {
 		on, o := t.result(j)
@@ -241,13 +273,13 @@ func (t *team) report(m *teammate, began time.Time) {
 			built++
 		}
 	}
-	phase := &report.Phase{
-		Time: time.Now(), Name: report.Build, OK: m.machine.Failure == nil, Seconds: m.ended.Sub(began).Seconds(),
-		Notes:  append(m.notes, m.session.Warnings()...),
-		Detail: fmt.Sprintf("%s has built %d of %d systems", m.Node.Name, built, given),
-	}
-	if err := m.machine.Failure; err != nil && len(m.shared) > 0 {
-		phase.Notes = append(phase.Notes, fmt.Sprintf("build host %s has failed: %s", m.Node.Name, err))
+	switch {
+	case t.onlyEvaluates() && len(notes) == 0:
+		return
+	case t.onlyEvaluates():
+		phase.Name = report.Evaluate
+	case given > 0:
+		phase.Detail = fmt.Sprintf("%s has built %d of %d systems", m.Node.Name, built, given)
 	}
 	t.run.emit(report.Record{Phase: phase})
 }

@@ -43,7 +43,9 @@ func (t *team) work(ctx context.Context, machine *pool.Machine, jobs []*pool.Job
 	if len(m.shared) > 0 {
 		text += ": " + report.Some(names)
 	}
-	t.say(report.Progress{Text: text})
+	if !t.onlyEvaluates() {
+		t.say(report.Progress{Text: text})
+	}
 	done, err := m.work(ctx, nodes, t.how)
 	m.ended = time.Now()
 	if remote.IsLost(err) && !m.only { // it has tried to reconnect

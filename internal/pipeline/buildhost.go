@@ -14,6 +14,9 @@ import (
 
 // buildHostOf is a node's setting of build hosts, see [nodemap.SplitBuildHosts]; empty for none.
 func (p *Pipeline) buildHostOf(n nodemap.Node) string {
+	if p.evaluatesElsewhere(n) {
+		return p.remoteBuilder(n)
+	}
 	if p.PlanFile == nil {
 		return n.BuildHost(p.Overrides)
 	}
@@ -46,7 +49,7 @@ func (p *Pipeline) buildOnBuildHosts(ctx context.Context) error {
 	var orders []fleet.BuildOrder
 	for _, n := range p.online() {
 		order := fleet.BuildOrder{Node: n, Hosts: nodemap.SplitBuildHosts(p.buildHostOf(n))}
-		if len(order.Hosts) == 0 {
+		if len(order.Hosts) == 0 || (p.onlyEvaluates() && !p.evaluatesElsewhere(n)) {
 			continue
 		}
 		orders = append(orders, order)

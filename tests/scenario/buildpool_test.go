@@ -92,17 +92,23 @@ func TestBuildPool(t *testing.T) {
 	builtOn(deploy("--on web1,web2,web3,board --goal build"), map[string]string{"web1": "strong", "web2": "small", "web3": "strong", "board": "arm"})
 	// Alone, web2 would go to the strongest machine.
 	builtOn(deploy("--on web2 --goal build"), map[string]string{"web2": "small"})
-	o := deploy("--on special,broken --goal build --build-hosts strong,small")
-	builtOn(o, map[string]string{"special": "small"})
-	o.want(t, "broken", verdict.BuildFailed)
+	builtOn(deploy("--on special --goal build --build-hosts strong,small"), map[string]string{"special": "small"})
+	deploy("--on broken --goal build").want(t, "broken", verdict.BuildFailed)
 	if tries := w.sh(t, big, "cat /tries || true") + w.sh(t, r.Host("small"), "cat /tries || true"); tries != "\n" {
 		t.Errorf("a broken system must be built once, but the builders wrote %q", tries)
+	}
+
+	// Before a remote evaluation, nobody knows the platform. Afterwards, no selection of nodes is evaluated again.
+	edit("remote")
+	builtOn(deploy("--on board --goal build --remote-eval"), map[string]string{"board": "arm"})
+	if o := deploy("--on board --goal build --remote-eval"); o.Code != 0 || strings.Contains(o.Stdout, "has evaluated") || strings.Contains(o.Stdout, "takes over") {
+		t.Errorf("an unchanged flake must go straight to the right machine:\n%s", o.Stdout)
 	}
 
 	// The build host is down from the start.
 	edit("two")
 	relay.Cut(true)
-	o = deploy("--on web1 --goal build")
+	o := deploy("--on web1 --goal build")
 	builtOn(o, map[string]string{"web1": "small"})
 	if o.Code != 0 || !strings.Contains(o.Stdout, "build host strong has failed") {
 		t.Errorf("exit code %d; want 0, and a note about the build host:\n%s", o.Code, o.Stdout)
@@ -121,7 +127,7 @@ func TestBuildPool(t *testing.T) {
 	// It dies between the build and the copy.
 	edit("four")
 	w.write(t, w.web1, "/root/.ssh/rc", stall+"\n", 0o644)
-	o = cutting(w.web1, "--on web1 --goal push")
+	o = cutting(w.web1, "--on web1 --goal push --remote-eval")
 	o.want(t, "web1", verdict.Staged)
 	has(t, o.Stdout, "build host strong was lost, so small built the system again")
 	w.sh(t, w.web1, "nix-store --verify-path "+o.results["web1"].Toplevel)

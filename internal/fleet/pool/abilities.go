@@ -3,6 +3,7 @@ package pool
 import (
 	_ "embed"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -23,6 +24,11 @@ type Abilities struct {
 	// Capacity is the number of processors that it can keep busy. It doesn't depend on the present load, so that a node
 	// stays with the machine that has its earlier builds.
 	Capacity int
+}
+
+// Builds reports whether the machine can build for a platform by itself.
+func (a Abilities) Builds(platform string) bool {
+	return a.Platform == platform || slices.Contains(a.ExtraPlatforms, platform)
 }
 
 // ParseAbilities reads the output of [AbilitiesScript].

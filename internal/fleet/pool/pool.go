@@ -171,7 +171,7 @@ func (j *Job) choices() []*Machine {
 	for _, suits := range []func(*Machine) bool{
 		func(m *Machine) bool { return slices.Contains(j.Ready, m) },
 		func(m *Machine) bool { return j.Platform != "" && m.Platform == j.Platform },
-		func(m *Machine) bool { return slices.Contains(m.ExtraPlatforms, j.Platform) },
+		func(m *Machine) bool { return m.Builds(j.Platform) },
 	} {
 		if found := slices.DeleteFunc(slices.Clone(left), func(m *Machine) bool { return !suits(m) }); len(found) > 0 {
 			return found

@@ -27,21 +27,6 @@ func ParseBuildHost(text string) (user, host string, err error) {
 	return user, host, nil
 }
 
-// checkBuildHosts says what is wrong with a value of [nodemap.Deploy.BuildHost].
-func checkBuildHosts(value string) error {
-	names := nodemap.SplitBuildHosts(value)
-	for i, name := range names {
-		_, _, err := ParseBuildHost(name)
-		if err != nil && len(names) > 1 {
-			return fmt.Errorf("entry %d of the list: %w", i+1, err)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // BuildHost returns the way to a build host, as a node with that name. The name of a node of the complete map m
 // means that node's host, ssh settings and expect. Another host has the settings that all nodes share.
 func BuildHost(m nodemap.Map, env Environment, name string) (nodemap.Node, error) {
@@ -50,12 +35,13 @@ func BuildHost(m nodemap.Map, env Environment, name string) (nodemap.Node, error
 		return nodemap.Node{}, err
 	}
 	var n nodemap.Node
-	if i := slices.IndexFunc(m.Nodes, func(n nodemap.Node) bool { return n.Name == host }); i >= 0 {
+	options, theirs := m.TheirBuildHost(name)
+	if i := slices.IndexFunc(m.Nodes, func(n nodemap.Node) bool { return n.Name == host }); i >= 0 && !theirs {
 		if n = m.Nodes[i]; n.Refusal(false) != "" {
 			return n, fmt.Errorf("the build host %s: %s", host, n.Refusal(false))
 		}
 	} else {
-		n, _ = complete(m.Ref, nodemap.Node{Name: host, SSH: nodemap.SSH{Host: host}}, env, sharedLayers(m, env)) // all is checked
+		n, _ = complete(m.Ref, nodemap.Node{Name: host, SSH: nodemap.SSH{Host: host, Options: options}}, env, sharedLayers(m, env)) // all is checked
 		// That node's machine would be refused for its key, so only a stranger could get the login.
 		for _, other := range m.Nodes {
 			there := slices.ContainsFunc(append([]string{other.Host}, other.FallbackHosts...), func(address string) bool { return strings.EqualFold(address, host) })
