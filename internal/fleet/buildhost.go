@@ -257,11 +257,10 @@ func noMachineLeft(j *pool.Job) error {
 
 // report says what a build host has done.
 func (t *team) report(m *teammate, began time.Time) {
-	notes := append(m.notes, m.session.Warnings()...)
-	if err := m.machine.Failure; err != nil && len(m.shared) > 0 {
-		notes = append(notes, fmt.Sprintf("build host %s has failed: %s", m.Node.Name, err))
+	failure := m.machine.Failure
+	phase := &report.Phase{
+		Time: time.Now(), Name: report.Build, OK: failure == nil, Seconds: m.ended.Sub(began).Seconds(), Notes: append(m.notes, m.session.Warnings()...),
 	}
-	phase := &report.Phase{Time: time.Now(), Name: report.Build, OK: m.machine.Failure == nil, Seconds: m.ended.Sub(began).Seconds(), Notes: notes}
 	given, built := 0, 0
 	for _, j := range t.jobs {
 		on, o := t.result(j)
@@ -274,12 +273,15 @@ func (t *team) report(m *teammate, began time.Time) {
 		}
 	}
 	switch {
-	case t.onlyEvaluates() && len(notes) == 0:
+	case failure != nil && len(m.shared) > 0: // perhaps no node's result will mention it
+		phase.Detail = fmt.Sprintf("build host %s has failed: %s", m.Node.Name, failure)
+	case t.onlyEvaluates() && (failure != nil || len(phase.Notes) == 0):
 		return
-	case t.onlyEvaluates():
-		phase.Name = report.Evaluate
-	case given > 0:
+	case !t.onlyEvaluates() && given > 0:
 		phase.Detail = fmt.Sprintf("%s has built %d of %d systems", m.Node.Name, built, given)
+	}
+	if t.onlyEvaluates() {
+		phase.Name = report.Evaluate
 	}
 	t.run.emit(report.Record{Phase: phase})
 }
