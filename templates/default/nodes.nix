@@ -4,7 +4,8 @@
   # Ask before changing a host; --yes skips the question.
   rollout.ask = true;
 
-  # Settings for every host:
+  # Settings for every host. When a deploy reboots a host, it returns to its old system if the new one doesn't boot.
+  defaults.deploy.trialBoot = true;
   # defaults.deploy.autoRollback = true;
 
   web = {

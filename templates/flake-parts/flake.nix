@@ -27,6 +27,9 @@
       # Ask before changing a host; --yes skips the question.
       deploy-ssh.rollout.ask = true;
 
+      # When a deploy reboots a host, it returns to its old system if the new one doesn't boot.
+      deploy-ssh.defaults.deploy.trialBoot = true;
+
       # What `deploy-ssh apply` deploys; checked by `nix flake check`.
       deploy-ssh.nodes.web = {
         host = "web.example.org";

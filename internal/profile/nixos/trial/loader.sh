@@ -35,7 +35,10 @@ rewrite_grub_menu() {
 # arm_trial: has the loader start the trial's entry at the next boot, and only then. Not bootctl set-default, which would
 # outlive us and override every later nixos-rebuild.
 arm_trial() {
-    read_trial_note && [ -s "$trial_files/entry" ] || { echo 'the files of the trial boot are gone' >&2; return 1; }
+    if ! read_trial_note || [ ! -s "$trial_files/entry" ]; then
+        echo 'the files of the trial boot are gone' >&2
+        return 1
+    fi
     [ ! -e "$trial_files/armed" ] || return 0
     if [ "$trial_loader" = grub ]; then
         [ -e "$trial_folder/grubenv" ] || : >"$trial_files/made-grubenv"
