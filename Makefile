@@ -28,7 +28,7 @@ vet:
 
 # test skips these tests and test-slow runs only them, so a new test belongs to the first until it is listed here.
 SLOW = TestAftermath TestHomeManagerLinksAndSpecialisations TestWhatWorkedBefore TestAnswerAboutManyPaths TestAttacksOnTheDeployer TestAttacksOnTheWay TestBadBoots TestBecomingRoot TestBootLoaders \
-  TestBuildHost TestBuildLog TestCanary TestCensus TestConnections TestCopyCut TestCopyDisturbed TestCopyFrozen TestCopyPatches \
+  TestBuildHost TestBuildLog TestBuildPool TestCanary TestCensus TestConnections TestCopyCut TestCopyDisturbed TestCopyFrozen TestCopyPatches \
   TestCopiesAndStepsElsewhere TestCopySuites TestDeployerKilled TestDist TestErrorsDocument TestEstimate TestExpensiveComparisons TestFaultsAtTheEnd \
   TestFaultsOfSystemd TestFaultsOfTheSystem TestFaultsOfTwoDeploys TestFaultsOfUsers TestFaultsThatHide TestFits \
   TestProfilesBesideASystem TestProfilesOnAMac TestProfilesWithoutRoot TestHoldLastsAndEnds TestJobsOfTimers TestOneDeployAtATime TestServicesThatStumble TestSlowCrashLoop TestUsersAndTheirShells \
