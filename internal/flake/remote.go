@@ -168,7 +168,11 @@ func (r *Remote) pack(ctx context.Context) (*packed, error) {
 	if r.packed == nil && r.unfit == nil {
 		limited, cancel := r.session.limited(ctx)
 		defer cancel()
-		r.packed, r.unfit = r.packNow(limited)
+		packed, err := r.packNow(limited)
+		if ctx.Err() != nil { // only this caller has given up
+			return nil, context.Cause(ctx)
+		}
+		r.packed, r.unfit = packed, err
 	}
 	return r.packed, r.unfit
 }
@@ -192,9 +196,11 @@ func (r *Remote) packNow(ctx context.Context) (*packed, error) {
 		return nil, err
 	}
 	p := &packed{Snapshot: snapshot}
-	p.file, err = storepath.Parse(strings.TrimSpace(string(result.Stdout)))
+	if p.file, err = storepath.Parse(strings.TrimSpace(string(result.Stdout))); err != nil {
+		return nil, err
+	}
 	p.load = fmt.Sprintf(`import (builtins.path { path = "%s"; name = "%s"; recursive = false; sha256 = "%x"; })`, p.file, name, sha256.Sum256([]byte(text)))
-	return p, err
+	return p, nil
 }
 
 // expression traces one system of the flake behind the mark. present are the indices of the sources that the machine has.

@@ -195,6 +195,38 @@ func TestRemoteSystemsAreTheLocalOnes(t *testing.T) {
 	k.expectSame("a flake in a subfolder", m, Request{Ref: k.dir + "/deep#nodes"})
 }
 
+// Nix has more than one idea of what a clean tree contains, and of what an input is that it can't lock.
+func TestRemoteSystemsOfUnusualTrees(t *testing.T) {
+	t.Parallel()
+	k := newKeeping(t, "{ }")
+	m := newOtherMachine(k, "big")
+	k.write("flake.nix", curiousFlake(""))
+	k.write("name", "SECRET")
+	k.write(".gitattributes", "name filter=crypt")
+	k.git("init", "-q")
+	k.git("config", "filter.crypt.clean", "tr A-Z a-z")
+	k.git("config", "filter.crypt.smudge", "tr a-z A-Z")
+	k.git("add", ".")
+	k.git("commit", "-qm", "one")
+	k.ref = k.dir + "#nodes"
+	k.expectSame("a file that a filter decrypts", m, Request{})
+
+	k.git("update-index", "--skip-worktree", "name")
+	k.write("name", "HIDDEN EDIT")
+	nodes, err := k.evaluateOn(m, Request{Ref: k.ref})
+	if err != nil || !strings.Contains(nodes[0].EvalError, "skip-worktree") {
+		k.expectSame("an edit that git overlooks", m, Request{})
+	}
+	k.git("update-index", "--no-skip-worktree", "name")
+
+	data := k.repository("data", map[string]string{"file": "one"})
+	k.write("flake.nix", curiousFlake(`data = { url = "git+file://`+data+`"; flake = false; };`))
+	k.git("commit", "-qam", "two")
+	k.expectSame("no lock file", m, Request{Args: []string{"--no-write-lock-file"}})
+	k.write("../data/file", "two")
+	k.expectSame("a dirty input", m, Request{})
+}
+
 func TestRemoteRelativeInputs(t *testing.T) {
 	t.Parallel()
 	k := newKeeping(t, "{ }")
