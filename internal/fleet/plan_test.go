@@ -1,15 +1,20 @@
 package fleet
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -37,4 +42,21 @@ func TestPlanOfAHostThatSaysTooMuch(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Where a plan is applied, a probe is repeated after a few seconds. The host has no system until it has built one.
+func TestSlowCopyOfAPlanThatTheHostBuilds(t *testing.T) {
+	t.Parallel()
+	nodes := []nodemap.Node{{Name: "n", Toplevel: storepath.MustParse(system(t, "new")), DrvPath: storepath.MustParse(newSystem + ".drv"), Deploy: onTarget()}}
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.add("n").copies = 15 * time.Second
+		f := s.fleetWith(func(f *Fleet) { f.BuildThere = &closure.Build{} })
+		f.Planned = map[string]report.Planned{"n": s.plan(t.Context(), f, nodes, nil, deploy.PlanOptions{})[0]}
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		if r := s.apply(ctx, f, nodes, nil)[0]; r.Verdict != verdict.Switched || strings.Count(s.callsOf("n"), "copy") != 1 {
+			t.Errorf("got %s (%s) after the calls %s", r.Verdict, r.Reason, s.callsOf("n"))
+		}
+	})
 }

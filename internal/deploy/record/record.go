@@ -165,13 +165,19 @@ func (r *Record) Next() job.Phase {
 
 // took reports whether a phase has begun, and still counts. A host can collect garbage at any time, and with it the system.
 func (r *Record) took(p job.Phase) bool {
-	supplies := p == job.Copy || p == job.Build
+	supplies, missing := p == job.Copy || p == job.Build, false
+	brings := job.Copy
+	if r.job.BuildsOnHost { // until the build, a probe that doesn't find the system says nothing against the copy
+		brings = job.Build
+	}
 	for _, e := range slices.Backward(r.entries) {
 		probed, _ := e.event.(Probed)
 		switch {
 		case is[Held](e): // it can follow a phase that has done nothing
-		case is[Collected](e) && (supplies || e.phase == p), supplies && probed.Host != nil && !probed.Host.Valid:
+		case is[Collected](e) && (supplies || e.phase == p), missing && e.phase == brings:
 			return false
+		case supplies && probed.Host != nil && !probed.Host.Valid:
+			missing = true
 		case p == job.Wait, is[Preceded](e) && job.Probe.Precedes(p) && !supplies: // the plan has a wait only while one is due
 			return false
 		case e.phase == p:
