@@ -19,6 +19,7 @@ var byTheClock = map[string]string{
 	"closure/keep.sh":                     "-mtime +7",
 	"closure/release.sh":                  `find "$left" -prune -mtime`,
 	"profile/nixos/activate/supervise.sh": `find "$left" -prune -mtime`,
+	"profile/nixos/trial/postmortem.sh":   "-newer /nix/var/deploy-ssh-reboot", // only a quotation depends on it
 	"host/probe/hold.sh":                  `-mmin "-$((held_reboot`,
 	"host/probe/restarts.sh":              "-mmin -0.2",
 	"host/probe/users.sh":                 `-mmin "-$(($1 / 60000))`, // only a note depends on it

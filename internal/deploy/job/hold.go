@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -73,6 +72,6 @@ func (p *Plan) HoldsByActivation(phase Phase) bool {
 
 // EndsWith reports whether nothing is left to write after the phase, if that makes a good boot entry.
 func (p *Plan) EndsWith(phase Phase) bool {
-	return phase.Name == report.Finalize && phase == p.Phases[len(p.Phases)-1] && !p.Nested &&
+	return phase == Finalize && phase == p.Phases[len(p.Phases)-1] && !p.Nested &&
 		!p.HasSteps() && len(p.Host.OpenSteps) == 0 && !p.SecretsDue
 }

@@ -200,7 +200,7 @@ var byCause = map[cause.Kind]row{
 		[]command{status, again}},
 	cause.Unprotected: {"",
 		"Remove the obstacle, or reboot this host without full protection: run again with --trial-boot=auto.",
-		nil},
+		[]command{again}},
 	cause.TrialUnprepared: {"",
 		"Fix the error, then run again. To reboot without a trial boot, add --trial-boot=never.",
 		[]command{log, again}},
