@@ -67,6 +67,8 @@ func isSecret(url string) bool {
 func aboutElevate(path []string, found any, wanted, text string) string {
 	value, _ := found.(string)
 	switch _, set := found.(map[string]any); {
+	case found == true && len(path) == 0:
+		return "got the boolean true, but expected " + Description("elevate")
 	case set && !isNote(found) && len(path) == 0:
 		return text + "; an `elevate` replaces that of `defaults` as a whole"
 	case !set && (slices.Contains(path, "password") || strings.Contains(value, " ")):
