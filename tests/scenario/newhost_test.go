@@ -63,7 +63,7 @@ func TestFirstHome(t *testing.T) {
 	t.Log("the distribution's .bashrc is in the way")
 	run(1, "deploy-ssh apply", `debian +activation-failed`, `deploy-ssh apply .*--backup-extension backup`)
 	host(0, "echo older >.bashrc.old")
-	run(1, "deploy-ssh apply -b old", `earlier\s+backups`)
+	run(1, "deploy-ssh apply -b old", `another\s+--backup-extension`)
 	run(2, "deploy-ssh apply -b ../x", "file name extension")
 	run(0, `echo '{ deploy.backupExtension = "orig"; }' >node.nix; deploy-ssh apply`, `debian +switched`)
 	host(0, "cat .bashrc .bashrc.orig .bashrc.old", "^one\nmine\nolder\n$")
