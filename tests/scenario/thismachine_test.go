@@ -1,0 +1,101 @@
+package scenario_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
+)
+
+// thisMachineFlake has no map. The test adds one in the place of MAP.
+const thisMachineFlake = `{
+  outputs = { self }:
+    let
+      toplevels = import ./toplevels { };
+      system = name: hostName: toplevels.mkToplevel { inherit name; etc.hostname = hostName; };
+      configuration = toplevel: { options = { }; config.system.build = { inherit toplevel; }; };
+      mac = configuration (throw "not evaluated") // { class = "darwin"; };
+    in {
+      first = system "first" "deployer";
+      nixosConfigurations = { deployer = configuration (system "own" "deployer"); web = configuration (system "web" "web"); };
+      darwinConfigurations = { deployer = mac; Anns-Mac = mac; };
+      # MAP
+    };
+}
+`
+
+// TestThisMachine deploys the deployer itself, as an ordinary user and without an sshd.
+func TestThisMachine(t *testing.T) {
+	t.Parallel()
+	d := rigworld.StartDeployer(t, rig.Config{}, thisMachineFlake).Deployer
+	for path, f := range toplevels.HostFiles() {
+		if err := d.WriteFile(t.Context(), path, []byte(f.Content), f.Mode); err != nil {
+			t.Fatal(err)
+		}
+	}
+	root := rigworld.Script(t, d, rigworld.Flake)
+	root(0, toplevels.InstallFirst+` "$(nix build --no-link --print-out-paths .#first)"
+		systemctl stop ssh.socket ssh.service
+		useradd -m ann; echo ann:open-sesame | chpasswd; cp -r . ~ann/flake; chown -R ann ~ann/flake
+		echo 'ann ALL=(ALL) ALL' >/etc/sudoers.d/ann; echo 'permit nopass ann' >/etc/doas.conf`)
+	ann := func(code int, command string, patterns ...string) {
+		t.Helper()
+		root(code, "cd ~ann/flake; runuser -u ann -- env -u CI HOME=/home/ann "+command, patterns...)
+	}
+	withMap := func(text string) {
+		t.Helper()
+		root(0, `sed 's|# MAP|`+text+`|' flake.nix >~ann/flake/flake.nix`)
+	}
+	runs := func(name string) {
+		t.Helper()
+		root(0, "readlink /run/current-system", "-"+name+`\b`)
+	}
+
+	// Without a map, sudo's password is asked for once, and only on a terminal.
+	ann(1, "deploy-ssh apply --local", "elevation-refused", "--local .*--ask-password")
+	runs("first")
+	root(0, `cd ~ann/flake; { await 'stty -a -F "$(cat /tmp/tty)" | grep " -echo "' >/dev/null; echo open-sesame; } |
+		script -qec 'tty >/tmp/tty; runuser -u ann -- env -u CI HOME=/home/ann deploy-ssh switch --local --settle-time 0 --no-progress' /dev/null`,
+		"password of ann on deployer", "switched")
+	runs("own")
+	ann(0, "script -qec 'deploy-ssh plan --local --elevate doas' /dev/null </dev/null", "up to date")
+
+	// A map of the servers has no node for this machine, and its settings are not meant for it.
+	withMap(`nodes = { defaults.before = [ { name = "servers only"; run = "false"; } ]; web = { }; };`)
+	const doas = `DEPLOY_SSH_NODES='{"defaults":{"elevate":"doas","deploy":{"settleTime":"0"}}}' `
+	ann(0, doas+"deploy-ssh rollback deployer --local", "has no node for this machine")
+	runs("first")
+	ann(0, doas+"deploy-ssh plan --local --out ../plan", "--plan ../plan --local")
+	ann(0, doas+"deploy-ssh apply --plan ../plan --local", "switched")
+	runs("own")
+
+	// The map's node for this machine wins over the configuration with its name.
+	withMap(`nodes.mine = { toplevel = system "mine" "deployer"; expect.hostName = "deployer"; manual = true; };`)
+	ann(0, doas+"deploy-ssh apply --local --build-host localhost", "mine +switched")
+	runs("mine")
+
+	withMap(`nodes.deployer = { host = "server.invalid"; toplevel = system "server" "server"; };`)
+	ann(1, doas+"deploy-ssh apply --local", "refused", "host called server")
+	withMap(`nodes.deployer.expect.machineId = "0123456789abcdef0123456789abcdef";`)
+	ann(2, doas+"deploy-ssh apply --local", "machine id differs")
+	withMap(`nodes = { deployer = { }; web.expect.hostName = "deployer"; };`)
+	ann(2, doas+"deploy-ssh apply --local", "several nodes match this machine: deployer, web")
+	runs("mine")
+
+	withMap(`nodes.defaults = { elevate = "doas"; deploy.settleTime = "0"; };`)
+	root(0, "mkdir /etc/nixos; ln -s ~ann/flake/flake.nix /etc/nixos")
+	ann(0, "env -C / deploy-ssh apply --local", "using /home/ann/flake", "switched")
+	runs("own")
+
+	withMap(``)
+	ann(0, `DEPLOY_SSH_NODES='{"nodes":{"deployer":{"local":true,"elevate":"doas"}}}' deploy-ssh status deployer`, "up to date")
+
+	// A Mac goes by its local host name, and takes only a nix-darwin configuration.
+	root(0, `mkdir /tmp/mac; cd /tmp/mac; printf '#!/bin/sh\necho Darwin\n' >uname
+		printf '#!/bin/sh\n[ "$*" = "--get LocalHostName" ] && cat /tmp/mac/name\n' >scutil; chmod 755 uname scutil`)
+	const onMac = ` >/tmp/mac/name; PATH=/tmp/mac:$PATH deploy-ssh `
+	root(0, "echo Anns-Mac"+onMac+"list --local --json", `"Anns-Mac"`)
+	root(2, "echo deployer"+onMac+"check --local", "not evaluated")
+	root(2, "echo web"+onMac+"list --local", `called "web", and the flake's darwinConfigurations has no such name`)
+}
