@@ -57,7 +57,7 @@ var flagGroups = []struct {
 // commonFlags are those that --help shows without "all".
 var commonFlags = []string{
 	"all", "local", "exclude", "retry-failed", "root", "timeout", "to", "goal", "reboot", "confirm-timeout", "dry-activate", "ask", "yes", "plan", "out", "diff",
-	"parallel", "canary", "max-failures", "no-eval", "no-build", "build-on-target", "ask-password", "verbose", "json",
+	"parallel", "canary", "no-eval", "no-build", "build-on-target", "ask-password", "verbose", "json",
 }
 
 // mapFlags are the flags of a verb that reads a node map. Each verb adds those that it has. Most set an option of the

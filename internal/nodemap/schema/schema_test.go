@@ -80,11 +80,11 @@ func TestUnknownFieldsSayWhatWasMeant(t *testing.T) {
 		{`{"nodes":{"web":{"sshOpts":1}}}`, `, as in deploy-rs; write options; bare Key=Value`},
 		{`{"nodes":{"web":{"targetPort":1}}}`, `, as in colmena, morph and wire; write port`},
 		{`{"nodes":{"web":{"profiles":1}}}`, `unknown field "profiles" (known:`},
-		{`{"nodes":{"web":{"magicRollback":1}}}`, `, as in deploy-rs; write deploy.confirmTimeout in the flake's map`},
+		{`{"nodes":{"web":{"magicRollback":1}}}`, `, as in deploy-rs; write deploy.confirmTimeout;`},
 		{`{"nodes":{"web":{"hostname":1}}}`, `; write host`},
 		{`{"nodes":{"web":{"ssh":1}}}`, `; write its fields here directly, without the ssh prefix`},
-		{`{"nodes":{"web":{"zzz":1}}}`, `unknown field "zzz" (known: elevate, host, hostKey, key, options, port, user)`},
-		{`{"nodes":{"web":{"":1}}}`, `unknown field "" (known: elevate, host, hostKey, key, options, port, user)`},
+		{`{"nodes":{"web":{"zzz":1}}}`, `unknown field "zzz" (known: deploy, elevate, host, hostKey, key, local, options, port, user)`},
+		{`{"nodes":{"web":{"":1}}}`, `unknown field "" (known: deploy, elevate, host, hostKey, key, local, options, port, user)`},
 	} {
 		problems, err := Check(Environment, []byte(test.document))
 		if err != nil || len(problems) != 1 || !strings.Contains(problems[0].Text, test.want) {
