@@ -37,6 +37,7 @@ func TestThisMachine(t *testing.T) {
 	root := rigworld.Script(t, d, rigworld.Flake)
 	root(0, toplevels.InstallFirst+` "$(nix build --no-link --print-out-paths .#first)"
 		systemctl stop ssh.socket ssh.service
+		systemd-run --quiet --unit nix-daemon nix-daemon; await '[ -S /nix/var/nix/daemon-socket/socket ]'
 		useradd -m ann; echo ann:open-sesame | chpasswd; cp -r . ~ann/flake; chown -R ann ~ann/flake
 		echo 'ann ALL=(ALL) ALL' >/etc/sudoers.d/ann; echo 'permit nopass ann' >/etc/doas.conf`)
 	ann := func(code int, command string, patterns ...string) {
