@@ -31,7 +31,7 @@ type clanAddresses = map[string][]othertools.ClanAddress
 func (s *Session) compareWithClan(ctx context.Context) {
 	flake, attribute, _ := strings.Cut(s.request.Ref, "#")
 	byName := attribute == nodemap.Configurations || attribute == nodemap.Macs || s.request.impliedNodes != nil
-	if !byName || s.request.NamesOnly {
+	if !byName || s.request.NamesOnly || s.request.NoSSH {
 		return
 	}
 	if found, err := s.namesIn(ctx, clanInternals); err != nil || len(found) == 0 {

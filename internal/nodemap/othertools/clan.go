@@ -93,7 +93,7 @@ func ClanWouldUse(name string, addresses []ClanAddress) string {
 	}
 	e, err := addresses[0].parse()
 	switch {
-	case err != nil || addresses[0].Unusable != "":
+	case cmp.Or(err, settings.CheckHost(e.host), settings.CheckUser(e.user)) != nil || addresses[0].Unusable != "":
 		return "the address from " + addresses[0].Origin
 	case e.user == nodemap.Root && strings.EqualFold(e.host, name) && (len(e.flags) == 0 || slices.Equal(e.flags, []string{"-p", "22"})):
 		return ""
