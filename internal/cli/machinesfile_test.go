@@ -37,8 +37,8 @@ func TestMachinesFileAppliesToTheEvaluation(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		Run(t.Context(), Process{Args: append([]string{"check"}, tt.args...), Env: store.Runner.Env, Dir: store.Runner.Dir, Stdout: &out, Stderr: &out})
-		used := strings.Contains(out.String(), "bad machine specification")
-		if used != tt.used || !strings.Contains(out.String(), "imported") {
+		used := strings.Contains(out.String(), "machines-file-is-read")
+		if used != tt.used || (!used && !strings.Contains(out.String(), "imported")) {
 			t.Errorf("check %s: used the builders: %t, want %t:\n%s", tt.args, used, tt.used, &out)
 		}
 	}

@@ -94,6 +94,7 @@ let
       keyFile = toString key.keyFile;
       ambiguous = length sources == 2 || sources != [ ] && key.text != null;
       secret = secretName name;
+      hasUnit = !isHidden name || known.hiddenKeysHaveUnits or false;
       taken = any (set: set.secrets.${secretName name} or null != null) ours;
     };
 in

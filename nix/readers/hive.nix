@@ -96,5 +96,6 @@ in
 {
   __schema = "v0.5";
   metaConfig = meta;
+  hiddenKeysHaveUnits = true;
   nodes = if unknown == [ ] then mapAttrs (evaluate [ ]) modules else throw "the hive's `meta` has no option ${toString unknown}";
 }

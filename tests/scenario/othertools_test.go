@@ -2,6 +2,7 @@ package scenario_test
 
 import (
 	_ "embed"
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -30,7 +31,7 @@ func TestMapsOfOtherTools(t *testing.T) {
 	web(0, state, `^one ann\n.*-three\n.*-two\n$`)
 
 	t.Log("clan: a host without its machine key is refused, and the build host has its own port")
-	run(1, "printf four >version; deploy-ssh apply .#clan", `machine +refused`, `clan\s+vars\s+upload\s+machine`)
+	run(1, "printf four >version; deploy-ssh apply .#clan", `machine +unmet`, `clan\s+vars\s+upload\s+machine`)
 	web(0, state, `-three\n`)
 	web(0, "mkdir /var/lib/sops-nix; echo key >/var/lib/sops-nix/key.txt")
 	run(0, "deploy-ssh apply .#clan")
@@ -38,6 +39,8 @@ func TestMapsOfOtherTools(t *testing.T) {
 	rigworld.Script(t, r.Host("builder"), "/root")(0, "ls -d /nix/store/*-four")
 
 	t.Log("colmena: a key's name may begin with a dot")
-	run(0, "deploy-ssh apply .#colmenaHive; deploy-ssh status .#colmenaHive")
+	if out := run(0, "deploy-ssh apply .#colmenaHive; deploy-ssh status .#colmenaHive"); strings.Contains(out, "-key.service") {
+		t.Errorf("the key has no unit, but the output names one:\n%s", out)
+	}
 	web(0, "cat /srv/app/.env; stat -c ' %U %a' /srv/app/.env; ls -A /srv/app", `^VERSION=four ann 600\n.env\n$`)
 }

@@ -70,13 +70,17 @@ type key struct {
 	KeyCommand                                        []string
 	// Secret is the name of the key among the node's secrets.
 	Secret string
+	// HasUnit says that the system has a unit that tracks the key.
+	HasUnit bool
 	// Ambiguous says that it has several sources, and Taken that one of the node's own secrets has its name.
 	Ambiguous, Taken bool
 }
 
 func (k key) secret(n *colmena, name string) (nodemap.Secret, error) {
 	s := nodemap.Secret{Path: path.Clean(k.Path), Owner: k.User, Group: k.Group, Mode: k.Permissions, AfterActivation: k.UploadAt == "post-activation"}
-	s.Restart = []string{k.Secret + "-key.service"}
+	if k.HasUnit {
+		s.Restart = []string{k.Secret + "-key.service"}
+	}
 	switch {
 	case k.Ambiguous:
 		return s, errors.New("it has more than one of text, keyFile and keyCommand")
