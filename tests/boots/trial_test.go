@@ -286,29 +286,28 @@ func (t *trial) switchFirst() {
 // fullPartition leaves room for a boot entry, but not for a kernel.
 func (t *trial) fullPartition() {
 	t.sh("fallocate -l $(($(df --output=avail /boot | tail -n 1) - 1024))K /boot/filler")
-	t.unprotected()
+	t.unprotected("no room")
 	t.sh("rm /boot/filler")
 }
 
 func (t *trial) onBtrfs() {
 	// This is why: GRUB starts the entry for one boot, but can't clear it.
 	t.sh(`{ printf '# GRUB Environment Block\nnext_entry=0\n'; tr '\0' '#' </dev/zero; } | head -c 1024 >/boot/grub/grubenv`)
-	t.unprotected("/boot/grub/grubenv:next_entry=0")
+	t.unprotected("GRUB can't clear", "/boot/grub/grubenv:next_entry=0")
 }
 
-// unprotected checks a guest that can't have a trial boot, on which nothing but left is to be found afterwards.
-func (t *trial) unprotected(left ...string) {
+// unprotected checks a guest that can't have a trial boot for a reason. Nothing but left may be found on it afterwards.
+func (t *trial) unprotected(reason string, left ...string) {
 	t.Helper()
-	const words = "not protected"
-	if o := t.deploy("plan", t.next(), "--reboot", "--trial-boot"); !strings.Contains(o.text, words) {
-		t.Errorf("the plan doesn't say %q", words)
+	if o := t.deploy("plan", t.next(), "--reboot", "--trial-boot"); !strings.Contains(o.text, reason) {
+		t.Errorf("the plan doesn't say %q", reason)
 	}
 	t.apply(t.next(), verdict.Refused, "--reboot", "--trial-boot=required")
 	if got := t.expectSystem(t.old); !slices.Equal(got, left) {
 		t.Errorf("after the refusal: expected %q on the guest, got %q", left, got)
 	}
-	if o := t.apply(t.next(), verdict.Switched, trialFlags...); !strings.Contains(o.text, words) {
-		t.Errorf("the deploy doesn't say %q", words)
+	if o := t.apply(t.next(), verdict.Switched, trialFlags...); !strings.Contains(o.text, reason) {
+		t.Errorf("the deploy doesn't say %q", reason)
 	}
 	if got := t.expectSystem(t.next(), t.next()); !slices.Equal(got, left) {
 		t.Errorf("after the reboot: expected %q on the guest, got %q", left, got)

@@ -12,5 +12,6 @@ echo "default $(bash /nix/store/*-toplevel-host/boot-loader.sh)"
     grep -sH '^[^#=]*=.' /boot/grub/grubenv
     find /sys/firmware/efi/efivars -regextype egrep -regex '.*/Loader(Entry(OneShot|Default|Preferred)|Config.*)-.*' 2>/dev/null
     find /nix/var -name '*trial*'
+    grep -Hvx 0 /proc/sys/kernel/panic
     systemctl list-units --plain --no-legend --state=active,failed '*trial*'
 } | sed 's/^/leftover /'

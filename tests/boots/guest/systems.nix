@@ -70,7 +70,8 @@ let
         secrets = "${initrd}/secrets";
         bootJson = swap old.bootJson;
         initFile = ./stage-2.sh;
-        systemd = build.tree "systemd" {
+        # The program reads the version from this name.
+        systemd = build.tree "systemd-257" {
           links = builtins.listToAttrs (
             map (path: { name = path; value = "/usr/${path}"; }) [
               "lib/systemd/systemd" "lib/systemd/system-generators" "bin/bootctl" "bin/busctl" "bin/journalctl"
