@@ -30,6 +30,8 @@ type setup struct {
 	bootFS string
 	// wiped puts the root file system in memory. Only /nix and /boot outlive a boot then.
 	wiped bool
+	// systemdInitrd starts systemd in the initrd.
+	systemdInitrd bool
 }
 
 // A base is what all guests share.
@@ -124,12 +126,15 @@ func (g *guest) buildSystems(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	modules, disks := "common", "guest.root=/dev/vda1"
+	modules, params := "common", "guest.root=/dev/vda1"
 	if g.bootFS != "" {
-		disks = "guest.root=/dev/vdc guest.boot=" + g.bootFS + ":/dev/vda1"
+		params = "guest.root=/dev/vdc guest.boot=" + g.bootFS + ":/dev/vda1"
 	}
 	if g.wiped {
-		disks += " guest.wipe"
+		params += " guest.wipe"
+	}
+	if g.systemdInitrd {
+		params += " guest.systemd"
 	}
 	if g.loader == "systemd-boot" {
 		modules += " efi"
@@ -139,7 +144,7 @@ func (g *guest) buildSystems(ctx context.Context) error {
 	}
 	build := g.onDeployer(ctx, "nix-build", g.path("source/systems.nix"), "--quiet", "--no-out-link", "--max-jobs", "2",
 		"--argstr", "parts", g.parts.dir, "--argstr", "key", string(key), "--argstr", "loader", g.loader,
-		"--argstr", "modules", modules, "--argstr", "disks", disks)
+		"--argstr", "modules", modules, "--argstr", "layout", params)
 	out, err := output(build)
 	if err != nil {
 		return fmt.Errorf("building the systems: %w", err)

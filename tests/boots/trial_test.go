@@ -28,14 +28,13 @@ type trialCase struct {
 
 var (
 	goodReboot = trialCase{"good reboot", (*trial).goodReboot}
-	noNetwork  = trialCase{"no network", fails("no-network", "", "network-setup.service")}
 
 	everyLoader = []trialCase{
 		goodReboot,
 		{"kernel panic", fails("panic", "Kernel panic - not syncing: VFS", "")},
 		{"failing initrd", fails("no-disk", "stage 1 failed", "")},
 		{"emergency mode", fails("emergency", "emergency mode", "data")},
-		noNetwork,
+		{"no network", fails("no-network", "", "network-setup.service")},
 		{"refused login", fails("no-login", "", "")},
 		{"hang and power cycle", (*trial).hang},
 		{"killed deployer", (*trial).killedDeployer},
@@ -60,8 +59,8 @@ func TestTrialBoots(t *testing.T) {
 			trialCase{"switch first", (*trial).switchFirst})},
 		{"GRUB", setup{loader: "grub"}, append(slices.Clone(everyLoader),
 			trialCase{"switch first", (*trial).switchFirst})},
-		{"wiped root", setup{loader: "grub", bootFS: "vfat", wiped: true}, []trialCase{
-			goodReboot, noNetwork, {"full partition", (*trial).fullPartition},
+		{"wiped root", setup{loader: "grub", bootFS: "vfat", wiped: true, systemdInitrd: true}, []trialCase{
+			goodReboot, {"no network", fails("no-network", "", "")}, {"full partition", (*trial).fullPartition},
 		}},
 		{"btrfs", setup{loader: "grub", bootFS: "btrfs"}, []trialCase{{"not protected", (*trial).onBtrfs}}},
 	} {

@@ -12,7 +12,7 @@ fail() {
 /bin/busybox --install -s /bin
 mount -t proc proc /proc
 mount -t devtmpfs dev /dev
-panic_on_fail='' boot='' wipe=''
+panic_on_fail='' boot='' wipe='' systemd=''
 read -r line </proc/cmdline
 for word in $line; do
     case $word in
@@ -21,6 +21,7 @@ for word in $line; do
     guest.root=*) root=${word#*=} ;;
     guest.boot=*) boot=${word#*=} ;;
     guest.wipe) wipe=1 ;;
+    guest.systemd) systemd=1 ;;
     guest.hang)
         echo 'stage 1 hangs'
         while :; do sleep 1000; done
@@ -44,6 +45,20 @@ fi
 mount -t ext4 -o ro /dev/vdb /new/usr || fail "can't mount /usr"
 [ -z "$boot" ] || mount -t "${boot%%:*}" "${boot#*:}" /new/boot || fail "can't mount /boot"
 mount -t tmpfs -o mode=755 run /new/run
-mount -o move /proc /new/proc
-mount -o move /dev /new/dev
-exec switch_root /new "$init"
+mount -o bind /proc /new/proc
+mount -o bind /dev /new/dev
+[ -n "$systemd" ] || exec switch_root /new "$init"
+
+# As with boot.initrd.systemd.enable: systemd reads the kernel's command line in the initrd already, and hands its state
+# and credentials to the system, which has been activated by then.
+chroot /new "$init"
+umount /new/proc /new/dev
+mkdir -p /run /usr /etc/systemd/system
+mount -o move /new/run /run
+mount -o bind /new/usr /usr
+ln -s usr/lib usr/lib64 /
+cp -a /new/etc/systemd/system-generators /etc/systemd
+touch /etc/initrd-release
+printf '[Unit]\nDefaultDependencies=no\nWants=switch-root.service\n' >/etc/systemd/system/initrd.target
+printf '[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/usr/bin/systemctl --no-block switch-root /new\n' >/etc/systemd/system/switch-root.service
+exec /usr/lib/systemd/systemd

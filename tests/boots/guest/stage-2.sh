@@ -1,5 +1,6 @@
 #!/bin/bash
 # A system's init. As NixOS's stage-2-init.sh does, it activates the system and becomes systemd.
+# An initrd with systemd of its own runs it only for the activation.
 export PATH=/usr/sbin:/usr/bin
 system=${0%/init}
 ln -s /proc/self/fd /dev/fd
@@ -9,4 +10,4 @@ ln -sfn /run/booted-system /nix/var/nix/gcroots/booted-system
     echo "booting system configuration $system"
     NIXOS_ACTION=boot "$system/activate" "$system"
 } >/dev/kmsg 2>&1
-exec "$system/systemd/lib/systemd/systemd"
+[ $$ != 1 ] || exec "$system/systemd/lib/systemd/systemd"

@@ -6,9 +6,9 @@
   # The public key that may log in.
   key,
   loader,
-  # The folders of parts/modules that the initrd loads, and the kernel parameters that name the disks.
+  # The folders of parts/modules that the initrd loads, and the kernel parameters that tell it how to boot.
   modules,
-  disks,
+  layout,
 }:
 let
   system = "x86_64-linux";
@@ -43,7 +43,7 @@ let
     let
       standIn = mkToplevel {
         inherit name loader;
-        kernelParams = commonParams ++ [ disks "guest.system=${name}" ] ++ params;
+        kernelParams = commonParams ++ [ layout "guest.system=${name}" ] ++ params;
         etc = etc // { "ssh/authorized_keys" = authorized; };
         units."network-setup.service" = {
           wantedBy = [ "multi-user.target" ];
