@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/sourcegraph/conc"
+
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
 )
@@ -76,7 +78,9 @@ type guest struct {
 	port int
 	// systems leads from the names in guest/systems.nix to toplevels. All are in the guest's store from the start.
 	systems map[string]string
-	qemu    *exec.Cmd
+	// running starts qemu for each boot, until cut is called.
+	running conc.WaitGroup
+	cut     context.CancelFunc
 }
 
 // newGuest installs the system "first" on new disks in dir.
@@ -204,11 +208,11 @@ func (g *guest) makeDisks(ctx context.Context) error {
 	return first.write(ctx, boot)
 }
 
-// powerOn starts qemu, which goes on through the guest's reboots.
-func (g *guest) powerOn(ctx context.Context) error {
+// powerOn starts the guest. Each boot gets a new qemu, because after a reset qemu 7.2 emulates many times slower.
+func (g *guest) powerOn(ctx context.Context) {
 	// KVM is not asked for: where it is offered and doesn't work, qemu hangs.
 	args := []string{
-		"-machine", "pc", "-accel", "tcg", "-cpu", "qemu64,+rdrand", "-m", "512", "-nodefaults", "-display", "none",
+		"-machine", "pc", "-accel", "tcg", "-cpu", "qemu64,+rdrand", "-m", "512", "-nodefaults", "-display", "none", "-no-reboot",
 		"-chardev", "file,id=console,append=on,path=" + g.path("console"), "-serial", "chardev:console",
 		"-netdev", fmt.Sprintf("user,id=net,restrict=on,ipv6=off,hostfwd=tcp:127.0.0.1:%d-:22", g.port),
 		"-device", "virtio-net-pci,netdev=net,romfile=",
@@ -223,16 +227,23 @@ func (g *guest) powerOn(ctx context.Context) error {
 		args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file=/usr/share/OVMF/OVMF_CODE_4M.fd",
 			"-drive", "if=pflash,format=raw,file="+g.path("nvram"))
 	}
-	g.qemu = exec.CommandContext(ctx, "qemu-system-x86_64", args...)
-	g.qemu.Stderr = os.Stderr
-	g.qemu.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	return g.qemu.Start()
+	ctx, g.cut = context.WithCancel(ctx)
+	g.running.Go(func() {
+		for ctx.Err() == nil {
+			qemu := exec.CommandContext(ctx, "qemu-system-x86_64", args...)
+			qemu.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+			if out, err := qemu.CombinedOutput(); err != nil && ctx.Err() == nil {
+				fmt.Fprintf(os.Stderr, "qemu: %v\n%s", err, out)
+				return
+			}
+		}
+	})
 }
 
 // powerOff pulls the plug: the guest loses all that it has not written to its disks.
 func (g *guest) powerOff() {
-	_ = g.qemu.Process.Kill()
-	_ = g.qemu.Wait() // it reports the signal
+	g.cut()
+	g.running.Wait()
 }
 
 // console is all that the guest has printed in all of its boots.

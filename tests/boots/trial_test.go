@@ -72,9 +72,7 @@ func TestTrialBoots(t *testing.T) {
 			}
 			// A case may start qemu again, which must then outlive the case.
 			power := t.Context()
-			if err := g.powerOn(power); err != nil {
-				t.Fatal(err)
-			}
+			g.powerOn(power)
 			defer g.powerOff()
 			for _, c := range tt.cases {
 				t.Run(c.name, func(t *testing.T) {
@@ -244,9 +242,7 @@ func fails(system, console, cause string) func(*trial) {
 func (t *trial) hang() {
 	stop := t.when("stage 1 hangs", func() {
 		t.guest.powerOff()
-		if err := t.guest.powerOn(t.power); err != nil {
-			t.Error(err)
-		}
+		t.guest.powerOn(t.power)
 	})
 	t.apply("hang", verdict.RolledBack, trialFlags...)
 	stop()
