@@ -58,10 +58,10 @@ system_of='function system_of(options) {
 }'
 
 # efi_variable NAME: sets value to a variable of the firmware that systemd-boot reads. It has four bytes of
-# attributes and then UTF-16.
+# attributes and then UTF-16. Given such a file itself, tail would seek in it, which efivarfs refuses.
 efi_variable() {
     value=$root/sys/firmware/efi/efivars/$1-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f
-    if [ -r "$value" ]; then value=$(tail -c +5 "$value" | tr -d '\0'); else value=; fi
+    if [ -r "$value" ]; then value=$(tr '\0' '\n' <"$value" | tail -c +5 | tr -d '\n'); else value=; fi
 }
 
 # systemd_boot LOADER.CONF XBOOTLDR: chooses like systemd-boot 262 (src/boot/boot.c). Each choice is a pattern
