@@ -8,4 +8,5 @@ echo journal yes
 [ -z "$(journal _PID=1 UNIT=emergency.target UNIT=emergency.service)" ] || echo emergency yes
 [ -z "$(journal _PID=1 UNIT=deploy-ssh-trial.service)" ] || echo timer yes
 # Only root's messages: the kernel complains about the firmware in every boot, and users must not write our result.
-journal -p err _UID=0 | grep -v deploy-ssh-trial | awk '!seen[$0]++ && n++ < 5 { print "error", substr($0, 1, 300) }'
+# Until journald runs, systemd logs through the kernel, where only root can write.
+journal -p err _TRANSPORT=kernel SYSLOG_IDENTIFIER=systemd + _UID=0 | grep -v deploy-ssh-trial | awk '!seen[$0]++ && n++ < 5 { print "error", substr($0, 1, 300) }'
