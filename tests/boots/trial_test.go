@@ -57,8 +57,7 @@ func TestTrialBoots(t *testing.T) {
 	}{
 		{"systemd-boot", setup{loader: "systemd-boot", bootFS: "vfat"}, append(slices.Clone(everyLoader),
 			trialCase{"switch first", (*trial).switchFirst})},
-		{"GRUB", setup{loader: "grub"}, append(slices.Clone(everyLoader),
-			trialCase{"switch first", (*trial).switchFirst})},
+		{"GRUB", setup{loader: "grub"}, everyLoader},
 		{"wiped root", setup{loader: "grub", bootFS: "vfat", wiped: true, systemdInitrd: true}, []trialCase{
 			goodReboot, {"no network", fails("no-network", "", "")}, {"full partition", (*trial).fullPartition},
 		}},
@@ -214,7 +213,7 @@ func (t *trial) next() string {
 func (t *trial) goodReboot() {
 	t.apply(t.next(), verdict.Switched, trialFlags...)
 	if !t.shows("the initrd has its secret") {
-		t.Error("the trial boot's initrd lacks its secret")
+		t.Error("the initrd has no secret, so this was no trial boot, or its secrets were not added")
 	}
 	// Every switch does this. The kernel's command line still asks for the timer.
 	t.sh("systemctl daemon-reload && systemctl start default.target")

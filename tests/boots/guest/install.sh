@@ -27,10 +27,9 @@ KexAlgorithms curve25519-sha256
 CONF
 
 cd etc/systemd
-mkdir -p journald.conf.d system.conf.d system-generators system.control/ssh.service.d
+mkdir -p journald.conf.d system-generators system.control/ssh.service.d
 # The journal of a failed boot must outlive it, as on NixOS.
 printf '[Journal]\nStorage=persistent\n' >journald.conf.d/rig.conf
-printf '[Manager]\nDefaultEnvironment=LOADER_TIMEOUT=0\n' >system.conf.d/loader.conf
 # Each process costs a tenth of a second or more, so the guest starts few.
 printf '[Service]\nExecStartPre=\n' >system.control/ssh.service.d/quick.conf
 for unit in systemd-sysctl.service systemd-sysusers.service systemd-tmpfiles-setup.service systemd-tmpfiles-clean.timer \
@@ -50,4 +49,4 @@ mount --rbind /dev dev
 mount -t proc proc proc
 mount -t tmpfs run run
 chroot . nix-env -p /nix/var/nix/profiles/system --set "$toplevel"
-LOADER_TIMEOUT=0 NIXOS_NO_CHECK=1 NIXOS_NO_SYNC=1 chroot . "$toplevel/bin/switch-to-configuration" boot
+NIXOS_NO_CHECK=1 NIXOS_NO_SYNC=1 chroot . "$toplevel/bin/switch-to-configuration" boot
