@@ -114,7 +114,7 @@ func (s *secrets) Restart(ctx context.Context) {
 		restart, err = s.settle(ctx, how)
 	}
 	if s.Record.Add(record.Restarted{Renewed: restart, Failure: s.Fail(ctx, err)}) && len(restart.Restarted) > 0 {
-		s.Record.Add(record.LoggedIn{After: "units restarted with new secrets", Failure: s.Login(ctx)})
+		s.Record.Add(record.LoggedIn{After: record.AfterNewSecrets, Failure: s.Login(ctx)})
 	}
 }
 

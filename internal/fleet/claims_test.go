@@ -109,7 +109,9 @@ var oracleClaims = []oracleClaim{
 	{"the host will not reboot by itself", func(h hearing) bool { return h.good() && (h.runs || h.boots) }, func(h hearing) bool { return !h.m.trial.ticking }},
 	{"leaves nothing of its trial boot", func(h hearing) bool {
 		return h.Verdict != verdict.Unknown && slices.Contains(h.m.site.heard[h.Node], "stage") && len(h.m.members) == 1
-	}, func(h hearing) bool { return h.m.trial.staged == "" || h.says("may be left in /boot") }},
+	}, func(h hearing) bool {
+		return h.m.trial.staged == "" || h.says("may be left in /boot", "could not reboot into its old system")
+	}},
 	{"has freed the host", func(h hearing) bool { return h.good() && !h.m.faulted && !h.m.dead }, func(h hearing) bool { return !h.m.ownsHold() || !h.m.held() }},
 	{"wrote only with the hold", func(hearing) bool { return true }, func(h hearing) bool { return !h.m.trespassed }},
 	{"labels no other system with its revision", func(h hearing) bool { return len(h.m.stamped) > 0 }, func(h hearing) bool {

@@ -18,6 +18,9 @@ type fakeTrial struct {
 	timer  time.Duration
 	// armed says that the next boot starts it, and ticking that this boot's timer runs.
 	armed, ticking bool
+	timers         int
+	// fallback is the one that the staged command line names, and bootedWith the one on that of this boot.
+	fallback, bootedWith string
 }
 
 // stage is stage.sh.
@@ -29,7 +32,7 @@ func (m *machine) stage(vars shellVars, f *factLines) (status int) {
 	case !m.stores(vars["toplevel"]), m.flawOf(vars["toplevel"]) == flawCheck && !vars.is("no_check"):
 		return 1
 	default:
-		m.trial.staged, m.trial.timer = vars["toplevel"], vars.seconds("seconds")
+		m.trial.staged, m.trial.fallback, m.trial.timer = vars["toplevel"], vars["fallback"], vars.seconds("seconds")
 		f.say("staged", "yes")
 	}
 	return 0
@@ -39,23 +42,33 @@ func (m *machine) stage(vars shellVars, f *factLines) (status int) {
 func (m *machine) bootOnTrial() {
 	t := &m.trial
 	once := t.armed && m.flawOf(t.staged) != flawFallback
-	t.armed, t.ticking = false, once && t.timer > 0
+	t.armed, t.ticking, t.bootedWith = false, once && t.timer > 0, ""
 	if !once {
 		return
 	}
-	m.booted = t.staged
+	m.booted, t.bootedWith = t.staged, t.fallback
 	switch flaw := m.flawOf(t.staged); {
 	case t.timer == 0 || flaw == flawNoBoot:
 	case flaw == flawPanics:
 		m.after(m.restarts+7*time.Second, m.reboot)
 	default:
-		m.after(m.restarts+t.timer, func() {
-			if m.trial.ticking && m.profile != m.booted && m.runs == m.booted {
-				m.reboot()
-			}
-			m.trial.ticking = m.trial.ticking && m.down
-		})
+		m.setTrialTimer(m.restarts + t.timer)
 	}
+}
+
+// setTrialTimer replaces the timer of this boot.
+func (m *machine) setTrialTimer(wait time.Duration) {
+	m.trial.timers++
+	timer := m.trial.timers
+	m.after(wait, func() {
+		if timer != m.trial.timers || !m.trial.ticking {
+			return
+		}
+		m.trial.ticking = false
+		if m.profile != m.booted && m.runs == m.booted {
+			m.reboot()
+		}
+	})
 }
 
 // clearTrial is clear.sh.
@@ -72,5 +85,6 @@ func (m *machine) sayTrial(f *factLines) {
 		}
 	}
 	f.sayIf(base != "", "trial-booted", fmt.Sprint(newest, " ", base))
+	f.sayIf(m.trial.bootedWith == m.profile, "trial-fallback", "yes")
 	f.sayIf(m.systems[base].kernel == m.systems[m.profile].kernel, "trial-same-kernel", "yes")
 }

@@ -340,6 +340,8 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 	switch {
 	case has("say staged yes"):
 		return "stage", func() { *status = m.stage(vars, f) }
+	case strings.HasSuffix(body, "\nnot_rebooting\n"):
+		return "extend", func() { m.setTrialTimer(vars.seconds("seconds")) }
 	case strings.HasSuffix(body, "\nstop_trial_timer\n"):
 		return "claim", func() { m.trial.ticking = false }
 	case strings.HasSuffix(body, "\nremove_trial\n"):

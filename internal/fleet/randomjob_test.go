@@ -552,7 +552,7 @@ func (j *randomJob) faultFor(node nodemap.Node) *hostFault {
 	}
 	f := &hostFault{kind: oneOf(j, kinds...), at: oneOf(j, moments...), late: oneOf(j, false, true)}
 	if j.trials && j.trialDice.IntN(3) == 0 {
-		f.at = []string{"stage", "reboot", "claim", "booted", "clear", "postmortem", "finalize"}[j.trialDice.IntN(7)]
+		f.at = []string{"stage", "reboot", "extend", "booted", "claim", "clear", "postmortem", "finalize"}[j.trialDice.IntN(8)]
 	}
 	switch at := f.at; {
 	case at == "test" && j.random.IntN(8) == 0:

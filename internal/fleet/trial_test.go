@@ -96,6 +96,15 @@ func TestTrialBoot(t *testing.T) {
 		{"a step fails", setups{after("health?")}, report.TrialFull, verdict.AfterFailed, "new-kernel old 1", "health"},
 		{"a step rolls back", setups{after("health?<")}, report.TrialFull, verdict.WentBack, "old old 2", "health"},
 		{"only the first login works", setups{func(_ *trialSite, m *member) { m.loginFails = true }}, report.TrialFull, verdict.NoLogin, "old old 2", ""},
+		{"the network goes after the first login", setups{func(_ *trialSite, m *member) {
+			m.fault = &hostFault{kind: faultLockOut, at: "booted", next: &hostFault{kind: faultLost, at: "booted", late: true}}
+		}},
+			report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
+		{"a step locks out", setups{after("firewall^")}, report.TrialFull, verdict.WentBack, "old old 2", "test login"},
+		{"the default has never run", setups{flawed(flawPanics), func(_ *trialSite, m *member) {
+			m.install(store.path("new"), 0)
+			m.runs, m.boots = store.path("second"), store.path("new")
+		}}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
 		{"/boot fills up", setups{func(_ *trialSite, m *member) { m.trial.lateObstacle = "room" }}, report.TrialFull, verdict.Unfinalized, "old old 0", "no room"},
 		{"the host refuses to reboot", setups{func(_ *trialSite, m *member) { m.rebootFails = true }}, report.TrialFull, verdict.Unfinalized, "old old 0", ""},
 		{"another loader", setups{noLoader}, report.TrialImpossible, verdict.Switched, "new-kernel new-kernel 1", "won't recover"},
@@ -148,6 +157,37 @@ func TestTrialBootOfARollback(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The host has booted the system of the first trial, but that must not become what it falls back to.
+func TestSecondTrialAfterADegradedOne(t *testing.T) {
+	t.Parallel()
+	store := newFakeStore(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := newTrialSite(t, store, "n")
+		m := s.nodes["n"]
+		m.flaws = map[string]systemFlaw{s.wanted: flawUnit, store.path("new"): flawPanics}
+		first := s.deploy(t.Context())[0]
+		s.maps[0].Toplevel = storepath.MustParse(store.path("new"))
+		if second := s.deploy(t.Context())[0]; first.Verdict != verdict.Degraded || second.Verdict != verdict.RolledBack || m.runs != s.old {
+			t.Errorf("got %s and %s, and the host runs %s", first.Verdict, second.Verdict, m.runs)
+		}
+	})
+}
+
+func TestTrialBootWithASecretThatLocksOut(t *testing.T) {
+	t.Parallel()
+	store := newFakeStore(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := newTrialSite(t, store, "n")
+		m := s.nodes["n"]
+		m.secrets = statesOf("sshd:changed")
+		node, vault := withSecrets(s.wanted, m.secrets)
+		s.maps[0], s.flags = node, func(f *Fleet) { f.Vault = vault }
+		if r := s.deploy(t.Context())[0]; r.Verdict != verdict.WentBack || !m.letsIn() || !strings.Contains(r.Reason, "has not got its secrets") {
+			t.Errorf("got %s (%s), and logins work: %v", r.Verdict, r.Reason, m.letsIn())
+		}
+	})
 }
 
 func TestABadKernelStopsAtTheCanary(t *testing.T) {

@@ -134,6 +134,7 @@ var table = []fact{
 	{"trial-passphrase", yes(func(h *Host) *bool { return &h.Trial.Passphrase }), nil},
 	{"trial-booted", once(parseTrialBooted), nil},
 	{"trial-same-kernel", yes(func(h *Host) *bool { return &h.Trial.SameKernel }), nil},
+	{"trial-fallback", yes(func(h *Host) *bool { return &h.Trial.WasFallback }), nil},
 	{"trial-left", yes(func(h *Host) *bool { return &h.Trial.Left }), func(h Host) string {
 		if !h.Trial.Left {
 			return ""

@@ -13,11 +13,13 @@ type Trial struct {
 	Obstacle TrialObstacle
 	// Passphrase says that an encrypted disk may ask for one when the host boots.
 	Passphrase bool
-	// Booted is the system that the host has booted or, for a specialisation, its base. BootedGeneration is 0 if no generation has it.
+	// Booted is the system that the host has booted or, for a specialisation, its base. BootedGeneration is 0 if no generation with a boot entry has it.
 	Booted           string
 	BootedGeneration int
 	// SameKernel says that the system in the profile has the kernel, initrd and parameters that the host has booted.
 	SameKernel bool
+	// WasFallback says that this boot was a trial boot, and that the system in the profile was its fallback.
+	WasFallback bool
 	// Left says that an earlier deploy has not cleaned up after its trial boot. Its timer may still run.
 	Left bool
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // trialUnits begins the names of the units that reboot a host out of a trial boot. We stop them on purpose.
-const trialUnits = "deploy-ssh-trial."
+const trialUnits = "deploy-ssh-trial"
 
 // FailedBoot is what a host that is back on its old system knows about its trial boot.
 type FailedBoot struct {

@@ -73,15 +73,16 @@ func (p *Plan) trialObstacle() string {
 	return ""
 }
 
-// defaultIsSafe reports whether the host's default entry is a good place to fall back to. After a plain switch it has the new
-// kernel already. And if the host still runs what it has booted, somebody may have avoided the default in the boot menu.
+// defaultIsSafe reports whether the host's default entry is a good place to fall back to: the host has booted it, or runs it and
+// has booted its kernel. After a plain switch the default has the new kernel already. After a trial boot that has not succeeded,
+// the booted system is the worse one.
 func (p *Plan) defaultIsSafe() bool {
 	h := p.Host
 	if boots, _ := h.Boots(h.Profile); !boots || h.Profile == p.ToBoot() {
 		return false
 	}
-	switched := h.Running != h.Booted && h.BaseOf(h.Running) != h.Trial.Booted
-	return h.Profile == h.Trial.Booted || (h.Trial.SameKernel && switched)
+	runs := h.BaseOf(h.Running) == h.Profile
+	return h.Profile == h.Trial.Booted || h.Trial.WasFallback || (runs && h.Trial.SameKernel)
 }
 
 // FallbackName is how people know the system that the host boots if the trial fails.

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -10,9 +11,6 @@ import (
 )
 
 // This file has the events of a trial boot. Those that it shares with other reboots are in boot.go.
-
-// AfterTrial names the test login that follows a trial boot. Our first login can come before the firewall is up.
-const AfterTrial = "the trial boot"
 
 // TrialCleared is the removal of what the trial boot of an earlier deploy has left.
 type TrialCleared struct{ Failure *cause.Failure }
@@ -69,7 +67,17 @@ func (r Outcome) trialNote() []string {
 	if !happened[FallbackSet](r.Record) || r.Last().Profile != r.plan.Trial.Fallback || r.plan.Host.Profile == r.plan.Trial.Fallback {
 		return nil
 	}
-	return []string{"for the trial boot, deploy-ssh set the host to boot " + r.plan.Trial.FallbackName() + ", because its default had never booted"}
+	return []string{"for the trial boot, deploy-ssh set the host to boot " + r.plan.Trial.FallbackName() + ", because its default was not known to boot"}
+}
+
+// TrialClaimed is the end of the timer with which a host would leave its trial boot.
+type TrialClaimed struct{ Failure *cause.Failure }
+
+func (e TrialClaimed) assess(*Record) finding {
+	if e.Failure == nil {
+		return finding{}
+	}
+	return ends(verdict.Unknown, "the new system has booted, but the host may still reboot into its old one: "+e.Failure.Text).because(cause.TrialUnclaimed)
 }
 
 // OnTrial reports whether the host runs the system of its trial boot, which is not the default yet.
@@ -93,13 +101,22 @@ func (r Outcome) rebootsBack() bool {
 	}
 	switch e := r.ender().(type) {
 	case LoggedIn:
-		return e.After == AfterTrial && !e.Failure.Interrupted
+		return r.Phase().Profile == "" // rolling back the profile is enough
 	case Stepped:
 		return e.asksForTheWayBack(r.Record) && p.Rollback == nil
 	case Rebooted, Activated, Restarted, Reviewed:
 		return p.GoesBack() && slices.Contains([]verdict.Verdict{verdict.ActivationFailed, verdict.Partial, verdict.Degraded}, end.Verdict)
 	}
 	return false
+}
+
+// AfterNewSecrets names the test login that follows the restart of units with new secrets.
+const AfterNewSecrets = "units restarted with new secrets"
+
+// SecretsLockedOut reports whether the deploy has just ended because that login failed.
+func (r Outcome) SecretsLockedOut() bool {
+	login, _ := r.ender().(LoggedIn)
+	return login.After == AfterNewSecrets
 }
 
 func (r System) trialBootID() string {
@@ -120,7 +137,7 @@ func (e TrialAbandoned) assess(*Record) finding {
 		e.Because.Reason += "\nthe host could not reboot into its old system: " + e.Refused.Text
 		return finding{end: &e.Because}
 	}
-	return ends(verdict.Unknown, e.Because.Reason+"\nthe host was asked to reboot into its old system: "+e.Failure.Text)
+	return ends(verdict.Unknown, e.Because.Reason+"\ndeploy-ssh tried to reboot the host into its old system, and has not seen it come back: "+e.Failure.Text)
 }
 
 // TrialFailed follows the [Booted] of a host that has come back from its trial boot with another system.
@@ -158,6 +175,9 @@ func (e TrialFailed) assess(r *Record) (f finding) {
 		fallthrough
 	default:
 		d.Reason += "\nthe host is back on " + p.Trial.FallbackName() + prefixed(", but ", trouble)
+	}
+	if name := p.Host.Specialisation; name != "" && now.Specialisation != name {
+		f.note(fmt.Sprintf("the host no longer runs its specialisation %q, because a reboot starts the base system; --specialisation selects it again", name))
 	}
 	changed := func(s host.Secret) bool { return s.State == host.SecretChanged }
 	if e.Unplaced == nil && p.PlacesSecrets() && slices.ContainsFunc(p.Host.Secrets, changed) {

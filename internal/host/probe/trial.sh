@@ -53,6 +53,7 @@ trial_obstacle() {
     [ -n "$1" ] && [ -e "$1" ] || system=$root/run/current-system percent=125
     version=$(readlink "$system/systemd" | sed -n 's/.*-systemd-[a-z-]*\([0-9]\{1,6\}\).*/\1/p')
     parameters=$(params "$system")
+    case $(uname -m) in x86_64 | i?86 | aarch64) longest=2047 ;; *) longest=1023 ;; esac # COMMAND_LINE_SIZE
     if secure_boot || [ -e "$root/boot/grub/grub.cfg.sig" ]; then echo signed
     elif ! find_trial_loader; then case $places in *"$newline"*) echo mirrors ;; *) echo loader ;; esac
     elif [ "$trial_loader" = grub ] && ! grep -qs 'save_env next_entry' "$trial_folder/grub.cfg"; then echo loader
@@ -62,7 +63,7 @@ trial_obstacle() {
     elif [ -e "$system/xen.gz" ] || { [ -f "$system/boot.json" ] && grep -q org.xenproject "$system/boot.json"; }; then echo xen
     elif [ "${version:-0}" -lt 256 ]; then echo systemd
     elif case " $parameters " in *' systemd.import_credentials='[nf0]*) ;; *) false ;; esac then echo credentials
-    elif [ ${#parameters} -gt 900 ]; then echo parameters # we add up to 1100 bytes, and x86 and arm64 keep 2047
+    elif [ $((${#parameters} + 1200)) -gt "$longest" ]; then echo parameters # with init= and our own
     elif ! has_room "$system" $percent; then echo room
     fi
 }
@@ -93,7 +94,12 @@ trial_facts() {
         unwrap "$link"
         if [ "$n" -gt "$newest" ] && { leads_to "$unwrapped" "$booted" || specialises "$booted" "$unwrapped"; }; then newest=$n base=$unwrapped; fi
     done
-    [ ! -e "$booted" ] || say trial-booted "$newest $(readlink -f "${base:-$booted}")"
+    base=$(readlink -f "${base:-$booted}")
+    # With configurationLimit, systemd-boot has no entry for an old generation, so the system needs a new one.
+    if find_trial_loader && [ "$trial_loader" = systemd-boot ] && ! grep -qsF "init=$base/init" "$trial_folder"/loader/entries/nixos*; then newest=0; fi
+    [ ! -e "$booted" ] || say trial-booted "$newest $base"
+    default=${in_profile##*/}
+    ! grep -qsF " deploy-ssh.fallback=${default%%-*} " "$root/proc/cmdline" || say trial-fallback yes
     if leads_to "$booted/kernel" "$in_profile/kernel" && leads_to "$booted/initrd" "$in_profile/initrd" && [ "$(params "$booted")" = "$(params "$in_profile")" ]; then
         say trial-same-kernel yes
     fi

@@ -106,8 +106,11 @@ func (s *System) MakeBootEntry(ctx context.Context) {
 	p := s.Record.Plan()
 	r := s.run(activate.Boot, p.Host)
 	r.Running, r.Generation, r.Accepts = s.Record.Last().Running, p.Host.ChosenGeneration, s.Record.System().EntryAccepts()
-	if p.Trial.On { // the host has rebooted, and the profile may have left the new system's generation for the trial
-		r.BootID, r.Generation = s.Record.Last().BootID, cmp.Or(r.Generation, p.Host.Generation)
+	if p.Trial.On {
+		r.BootID = s.Record.Last().BootID
+	}
+	if p.Trial.Generation > 0 { // the profile may have left the new system's generation for the trial
+		r.Generation = cmp.Or(r.Generation, p.Host.Generation)
 	}
 	if run := s.supervise(ctx, r); !s.collected(run) {
 		s.Record.Add(record.Finalized{Run: run})

@@ -63,15 +63,12 @@ func (s *System) Reboot(ctx context.Context) {
 		return
 	}
 	s.Record.Add(record.Booted{Before: before, Host: now})
-	if r.onTrial {
-		s.clearTrial(ctx)
-		if !s.Record.System().OnTrial() {
-			s.endFailedTrial(ctx, now, record.TrialFailed{Boot: trial.Postmortem(ctx, s.Session.Remote, s.ID), Answered: down.Answered}, unplaced)
-			return
-		}
-		if !s.Record.Add(record.LoggedIn{After: record.AfterTrial, Failure: s.Login(ctx)}) {
-			return
-		}
+	if r.onTrial && !s.Record.System().OnTrial() {
+		s.endFailedTrial(ctx, now, record.TrialFailed{Boot: trial.Postmortem(ctx, s.Session.Remote, s.ID), Answered: down.Answered}, unplaced)
+		return
+	}
+	if r.onTrial && !s.claimTrial(ctx) {
+		return
 	}
 	if s.Record.Secrets().Placed() && unplaced == nil && now.Running == p.ToBoot() {
 		s.Secrets.Restart(ctx) // units that have failed without their secrets
@@ -104,6 +101,8 @@ type reboot struct {
 	limit time.Duration
 	// onTrial says that the host boots the new system on trial, and so waits for our login.
 	onTrial bool
+	// withheld, if not nil, is why the host doesn't get its secrets again.
+	withheld error
 }
 
 // awaitBoot waits until the host has finished another boot than the one before. unplaced is why a host that is back has not
@@ -151,15 +150,19 @@ func (s *System) awaitBoot(ctx context.Context, r reboot) (now host.Host, down r
 		}
 		meanwhile.stop()
 		down.Booting = new(now)
-		if r.onTrial && now.Booted == p.ToBoot() && trial.Claim(waiting, s.Session.Remote) != nil {
-			continue
-		}
-		if unplaced = s.Secrets.Replace(waiting, now); remote.IsLost(unplaced) {
-			continue
-		}
 		// A host that is still booting after two minutes is read as it is.
 		settle := p.Settings.SettleTime()
-		now, err = s.Session.Read(waiting, remote.Script{Doing: "waiting for the end of the boot", Text: probe.ObserveBooted(p.ToBoot(), settle), Timeout: 5*time.Minute + settle})
+		booted := remote.Script{Doing: "waiting for the end of the boot", Text: probe.ObserveBooted(p.ToBoot(), settle), Timeout: 5*time.Minute + settle}
+		if r.onTrial && p.Trial.Timer > 0 && now.Booted == p.ToBoot() && trial.Extend(waiting, s.Session.Remote, booted.Timeout+testLoginTime) != nil {
+			continue
+		}
+		if unplaced = r.withheld; unplaced == nil {
+			unplaced = s.Secrets.Replace(waiting, now)
+		}
+		if remote.IsLost(unplaced) {
+			continue
+		}
+		now, err = s.Session.Read(waiting, booted)
 		if err != nil {
 			continue
 		}

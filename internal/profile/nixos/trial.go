@@ -2,7 +2,9 @@ package nixos
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -30,7 +32,7 @@ func (s *System) clearTrial(ctx context.Context) {
 func (s *System) prepareTrial(ctx context.Context) bool {
 	p := s.Record.Plan()
 	s.Log.Meter(report.Reboot, "preparing the trial boot")
-	boot := trial.Boot{ID: s.ID, Toplevel: p.ToBoot(), Timer: p.Trial.Timer, NoCheck: p.NoCheck}
+	boot := trial.Boot{ID: s.ID, Toplevel: p.ToBoot(), Fallback: p.Trial.Fallback, Timer: p.Trial.Timer, NoCheck: p.NoCheck}
 	err := s.Session.Retry(ctx, func() error { return trial.Stage(ctx, s.Session.Remote, boot, p.Limits.Finalize) })
 	ready := err == nil && (!p.Trial.SetsDefault || s.setFallback(ctx))
 	if ready {
@@ -49,7 +51,7 @@ func (s *System) prepareTrial(ctx context.Context) bool {
 // setFallback makes the system that the host has booted its default again.
 func (s *System) setFallback(ctx context.Context) bool {
 	t := s.Record.Plan().Trial
-	s.Log.Line(report.Reboot, "the default boot entry has never booted, so the host falls back to "+t.FallbackName())
+	s.Log.Line(report.Reboot, "the default entry is not known to boot, so the host falls back to "+t.FallbackName())
 	r := s.run(activate.Boot, s.Record.Last())
 	r.ID, r.Toplevel, r.Base, r.Generation = NewID(), t.Fallback, t.Fallback, t.Generation
 	r.Stamp, r.NoCheck = "", true // that system keeps the record of the deploy that brought it
@@ -65,16 +67,38 @@ func (s *System) trialLine() string {
 	return fmt.Sprintf("trial boot: without a login in %v, the host returns to %s", t.Timer, t.FallbackName())
 }
 
+// testLoginTime is what the timer of a trial boot allows for the secrets and the test login, beside the boot itself.
+const testLoginTime = 3 * time.Minute
+
+// claimTrial ends the timer of a host that has finished its trial boot, if people can still log in. It reports whether the
+// deploy goes on.
+func (s *System) claimTrial(ctx context.Context) bool {
+	if !s.Record.Add(record.LoggedIn{After: "the trial boot", Failure: s.Login(ctx)}) {
+		return false
+	}
+	err := s.Session.Retry(ctx, func() error { return trial.Claim(ctx, s.Session.Remote) })
+	if !s.Record.Add(record.TrialClaimed{Failure: s.Fail(ctx, err)}) {
+		return false
+	}
+	s.clearTrial(ctx)
+	return true
+}
+
 // AbandonTrial reboots a host whose trial boot has failed after our login, so that it starts its default entry.
 func (s *System) AbandonTrial(ctx context.Context) {
 	p, because, now := s.Record.Plan(), *s.Record.End(), s.Record.Last()
 	before := s.Record.System().BeforeReboot()
 	request := activate.RebootRequest(activate.Run{Toplevel: p.Trial.Fallback, Old: p.Trial.Fallback}, activate.BootBaseline(before), "")
-	if failure := s.Fail(ctx, s.Session.Run(ctx, request)); failure != nil && failure.Exited {
+	patient := context.WithoutCancel(ctx) // people press Ctrl-C when a login hangs
+	if failure := s.Fail(patient, s.Session.Run(patient, request)); failure != nil && failure.Exited {
 		s.Record.Add(record.TrialAbandoned{Because: because, Refused: failure})
 		return
 	}
-	back, down, unplaced := s.awaitBoot(ctx, reboot{request: request, from: now, limit: p.Limits.Reboot, into: []string{p.Trial.Fallback}})
+	r := reboot{request: request, from: now, limit: p.Limits.Reboot, into: []string{p.Trial.Fallback}}
+	if s.Record.Outcome().SecretsLockedOut() {
+		r.withheld = errors.New("they may be what blocked the login, so deploy-ssh did not place them again")
+	}
+	back, down, unplaced := s.awaitBoot(ctx, r)
 	if down.Failure != nil {
 		s.Record.Add(record.TrialAbandoned{Because: because, Failure: down.Failure})
 		return
@@ -86,6 +110,7 @@ func (s *System) AbandonTrial(ctx context.Context) {
 // endFailedTrial brings a host that is back on its old system into service again.
 func (s *System) endFailedTrial(ctx context.Context, now host.Host, failed record.TrialFailed, unplaced error) {
 	p := s.Record.Plan()
+	s.clearTrial(ctx)
 	if s.Record.Secrets().Placed() && unplaced == nil && now.Running == p.Trial.Fallback {
 		s.Secrets.Restart(ctx) // units that have failed without their secrets
 	}

@@ -207,6 +207,7 @@ var byCause = map[cause.Kind]row{
 	cause.TrialInterrupted: {"interrupted during the trial boot",
 		"Run again when the host is back. If it runs the new system then, that finishes the deploy.",
 		[]command{status, again}},
+	cause.TrialUnclaimed: {"", "Run again. If the host still runs the new system, that finishes the deploy.", []command{status, again}},
 	cause.TrialUnanswered: {"",
 		"Look at the host's console, or reset the host. If it only boots slowly, raise --reboot-timeout.",
 		[]command{status}},

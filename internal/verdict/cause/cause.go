@@ -37,6 +37,7 @@ const (
 	TrialUnprepared
 	TrialInterrupted
 	TrialUnanswered
+	TrialUnclaimed
 	TrialFailed
 	TrialFailedWithJournal
 	ContainerBoot // the container's manager

@@ -1,2 +1,2 @@
-# Tells a host in its trial boot that we have logged in.
+# Tells a host in its trial boot that it has booted and lets us in.
 stop_trial_timer

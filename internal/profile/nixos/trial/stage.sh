@@ -1,6 +1,7 @@
 # Copies the kernel and initrd of $toplevel to the boot loader's folder, and writes an entry for them that the loader doesn't
 # see until arm_trial. If something rules out the trial, it prints "obstacle WORD" instead. The other variables:
 #   id         the deploy, by which the failed boot is found in the journal
+#   fallback   the system that the host boots if the trial fails; see trial_facts
 #   seconds    how long the host waits for our login; 0 if it must never reboot by itself
 #   no_check   1 to skip the system's pre-switch checks
 ${hold_id:+hold} || exit
@@ -22,12 +23,13 @@ unit() {
     shift
     printf '%s\n' '[Unit]' DefaultDependencies=no IgnoreOnIsolate=yes 'ConditionPathExists=!/run/deploy-ssh-trial' "$@" | base64 -w 0
 }
-options="init=$toplevel/init deploy-ssh.trial=$id $(params "$toplevel")"
+fallback=${fallback##*/}
+options="init=$toplevel/init deploy-ssh.trial=$id deploy-ssh.fallback=${fallback%%-*} $(params "$toplevel")"
 if [ "$seconds" -gt 0 ]; then
     # The timer starts after the initrd. Its service fails, and so reboots, unless somebody has meanwhile switched the host or
     # made this system the default.
     taken_over='b=/run/booted-system c=/run/current-system; [ /nix/var/nix/profiles/system -ef $$b ] || [ -e $$c -a ! $$c -ef $$b ]'
-    options="$options panic=7 boot.panic_on_fail systemd.wants=deploy-ssh-trial.timer$(
+    options="$options panic=7 boot.panic_on_fail systemd.crash_action=reboot systemd.wants=deploy-ssh-trial.timer$(
         unit deploy-ssh-trial.timer '[Timer]' "OnActiveSec=$seconds" AccuracySec=1
         unit deploy-ssh-trial.service FailureAction=reboot '[Service]' "ExecStart=/bin/sh -c '$taken_over'"
     )"
@@ -47,9 +49,11 @@ if [ "$trial_loader" = grub ]; then
         "  linux \$prefix/deploy-ssh-trial/kernel $options" '  initrd $prefix/deploy-ssh-trial/initrd' '  boot' '  reboot' '}' \
         '### END deploy-ssh-trial' >"$trial_files/entry" || exit
 else
-    tree=$(sed -n 's/.*"devicetree": *"\([^"]*\)".*/\1/p' "$toplevel/boot.json" 2>/dev/null)
+    # jq has indented boot.json, in which each specialisation repeats these keys further in.
+    tree=$(sed -n 's/^    "devicetree": *"\([^"]*\)".*/\1/p' "$toplevel/boot.json" 2>/dev/null)
+    more=$(sed -n '/^  "org.nixos.extra-initrd.v1"/,/^  }/s|^      "\([^"]*\)",\{0,1\}$|initrd /\1|p' "$toplevel/boot.json" 2>/dev/null)
     [ -z "$tree" ] || cat "$tree" >"$trial_files/devicetree" || exit
-    printf '%s\n' 'title deploy-ssh trial boot' 'linux /deploy-ssh-trial/kernel' 'initrd /deploy-ssh-trial/initrd' \
+    printf '%s\n' 'title deploy-ssh trial boot' 'linux /deploy-ssh-trial/kernel' 'initrd /deploy-ssh-trial/initrd' ${more:+"$more"} \
         ${tree:+'devicetree /deploy-ssh-trial/devicetree'} "options $options" >"$trial_files/entry" || exit
 fi
 sync -f "$trial_files" && say staged yes

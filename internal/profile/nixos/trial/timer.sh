@@ -1,16 +1,21 @@
 # on_trial: whether this boot is a trial boot, and has got past its initrd.
 on_trial() { grep -q ' deploy-ssh\.trial=' "${root:-}/proc/cmdline" && [ ! -e "${root:-}/etc/initrd-release" ]; }
 
-# stop_trial_timer: keeps the host from rebooting by itself. Fails if it has already begun to. The kernel command line defines
-# the timer for the whole boot, and every later switch would start it again, so a file makes its condition false.
-stop_trial_timer() {
-    on_trial || return 0
-    : >"${root:-}/run/deploy-ssh-trial" || return
-    timeout 30 systemctl stop deploy-ssh-trial.timer >/dev/null 2>&1
+# not_rebooting: fails if a timer has already elapsed.
+not_rebooting() {
     if timeout 30 systemctl -q is-failed deploy-ssh-trial.service || [ "$(timeout 30 systemctl is-system-running)" = stopping ]; then
         echo 'the host is already rebooting' >&2
         return 1
     fi
+}
+
+# stop_trial_timer: keeps the host from rebooting by itself. The kernel command line defines the timer for the whole boot, and
+# every later switch would start it again, so a file makes its condition false.
+stop_trial_timer() {
+    on_trial || return 0
+    : >"${root:-}/run/deploy-ssh-trial" || return
+    timeout 30 systemctl stop deploy-ssh-trial.timer deploy-ssh-trial-late.timer >/dev/null 2>&1
+    not_rebooting
 }
 
 # restore_panic: gives the kernel the time before a reboot after a panic that the system itself asks for. A sysctl may have done so already.

@@ -25,6 +25,8 @@ var (
 	timerFunctions string
 	//go:embed stage.sh
 	stageText string
+	//go:embed extend.sh
+	extendText string
 	//go:embed claim.sh
 	claimText string
 	//go:embed clear.sh
@@ -40,16 +42,19 @@ type Conn interface {
 
 // Boot describes a trial boot.
 type Boot struct {
-	// ID names the deploy, and Toplevel is the system to try.
-	ID, Toplevel string
+	// ID names the deploy, Toplevel is the system to try, and Fallback the one that the host boots by default.
+	ID, Toplevel, Fallback string
 	// Timer is how long the host waits for our login after its initrd. With 0 it never reboots by itself, not even after a panic.
 	Timer time.Duration
 	// NoCheck skips the system's pre-switch checks.
 	NoCheck bool
 }
 
+// seconds rounds up, because 0 means no timer.
+func seconds(d time.Duration) int64 { return int64((d + time.Second - 1) / time.Second) }
+
 func stageScript(b Boot) string {
-	vars := shell.Vars{"id": b.ID, "toplevel": b.Toplevel, "seconds": int64((b.Timer + time.Second - 1) / time.Second), "no_check": b.NoCheck}
+	vars := shell.Vars{"id": b.ID, "toplevel": b.Toplevel, "fallback": b.Fallback, "seconds": seconds(b.Timer), "no_check": b.NoCheck}
 	return shell.Assign(vars) + probe.Functions + probe.TrialFunctions + shell.WithoutComments(loaderFunctions+stageText)
 }
 
@@ -73,9 +78,18 @@ func Stage(ctx context.Context, conn Conn, b Boot, limit time.Duration) error {
 // in one script, so that a deployer that dies doesn't leave a trial for some later reboot.
 var Arming = shell.Assign(shell.Vars{"trial": true}) + shell.WithoutComments(loaderFunctions)
 
+func extendScript(by time.Duration) string {
+	return shell.Assign(shell.Vars{"seconds": seconds(by)}) + shell.WithoutComments(timerFunctions+extendText)
+}
+
+// Extend restarts the timer of a host in its trial boot with a new time. It fails if the host has already begun to reboot.
+func Extend(ctx context.Context, conn Conn, by time.Duration) error {
+	return conn.Run(ctx, remote.Script{Doing: "extending the trial boot", Text: extendScript(by), Timeout: 3 * time.Minute})
+}
+
 var claimScript = shell.WithoutComments(timerFunctions + claimText)
 
-// Claim stops the timer of a host in its trial boot. It fails if the host has already begun to reboot.
+// Claim stops the timer of a host in its trial boot for good. It fails if the host has already begun to reboot.
 func Claim(ctx context.Context, conn Conn) error {
 	return conn.Run(ctx, remote.Script{Doing: "stopping the timer of the trial boot", Text: claimScript, Timeout: 2 * time.Minute})
 }

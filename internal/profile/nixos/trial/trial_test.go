@@ -22,7 +22,7 @@ import (
 
 func TestScripts(t *testing.T) {
 	for name, text := range map[string]string{
-		"stage": stageScript(Boot{}), "arm": Arming + "${trial:+arm_trial}\n", "claim": claimScript, "clear": clearScript(true), "postmortem": postmortemScript("x"),
+		"stage": stageScript(Boot{}), "arm": Arming + "${trial:+arm_trial}\n", "extend": extendScript(time.Minute), "claim": claimScript, "clear": clearScript(true), "postmortem": postmortemScript("x"),
 	} {
 		tooltest.CheckScript(t, name, text)
 	}
@@ -203,6 +203,24 @@ func TestKernelCommandLine(t *testing.T) {
 	t.Parallel()
 	h := newTree(t, "systemd-boot")
 	h.write("nix/store/new/append-initrd-secrets", "#!/bin/sh\nprintf ' with secrets' >>\"$1\"\n")
+	h.write("board.dtb", "")
+	h.write("nix/store/new/boot.json", `{
+  "org.nixos.extra-initrd.v1": {
+    "paths": [
+      "extra.img"
+    ]
+  },
+  "org.nixos.specialisation.v1": {
+    "gui": {
+      "org.nixos.systemd-boot": {
+        "devicetree": "/another.dtb"
+      }
+    }
+  },
+  "org.nixos.systemd-boot": {
+    "devicetree": "`+h.root+`/board.dtb"
+  }
+}`)
 	h.must(h.stage(90 * time.Second))
 	files := h.files()
 	entry := files["boot/deploy-ssh-trial/entry"]
@@ -212,12 +230,12 @@ func TestKernelCommandLine(t *testing.T) {
 		h.must(err)
 		decoded += string(text)
 	}
-	for _, want := range []string{" quiet panic=3 panic=7 boot.panic_on_fail ", "systemd.wants=deploy-ssh-trial.timer", "OnActiveSec=90\n", "FailureAction=reboot\n"} {
+	for _, want := range []string{" quiet panic=3 panic=7 boot.panic_on_fail ", "\ninitrd /deploy-ssh-trial/initrd\ninitrd /extra.img\ndevicetree ", "systemd.wants=deploy-ssh-trial.timer", "OnActiveSec=90\n", "FailureAction=reboot\n"} {
 		if !strings.Contains(decoded, want) {
 			t.Errorf("%q is missing:\n%s", want, decoded)
 		}
 	}
-	if added := len(entry) - len(h.new); added > 1000 {
+	if added := len(entry) - len(h.new); added > 1100 {
 		t.Errorf("the entry has %d bytes beside the toplevel, more than trial_obstacle allows for", added)
 	}
 	if got := files["boot/deploy-ssh-trial/initrd"]; got != "new initrd with secrets" {

@@ -1,0 +1,8 @@
+# Gives a trial boot $seconds from now, because we have logged in and wait for its end. A VPN or a firewall that starts after
+# sshd can still cut us off. The first timer can't be changed without reloading systemd in mid-boot, so another one replaces it.
+on_trial || exit 0
+timeout 30 systemctl restart deploy-ssh-trial-late.timer >/dev/null 2>&1 ||
+    timeout 30 systemd-run --quiet --unit=deploy-ssh-trial-late --on-active="$seconds" --timer-property=AccuracySec=1 \
+        systemctl start --no-block deploy-ssh-trial.service >/dev/null 2>&1
+timeout 30 systemctl stop deploy-ssh-trial.timer >/dev/null 2>&1
+not_rebooting
