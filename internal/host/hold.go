@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Hold is the claim of one deploy to a host, from its first change to its end.
+// Hold is the lock that one deploy has on a host, from its first change to its end.
 type Hold struct {
 	// Run is the deploy of the node.
 	Run string `json:"run"`

@@ -42,7 +42,7 @@ type State struct {
 	Lists []string `json:"lists"`
 	// LockHolder is who holds the lock of switch-to-configuration; empty when nobody does.
 	LockHolder string `json:"lockHolder,omitempty"`
-	// Hold is the deploy that holds the host; nil when none does.
+	// Hold is the deploy that holds the lock; nil when none does.
 	Hold *Hold `json:"hold,omitempty"`
 	// OpenSteps are the steps of deploys that were begun and are neither done nor undone.
 	OpenSteps []OpenStep `json:"openSteps,omitempty"`
@@ -118,7 +118,7 @@ type Host struct {
 	Interface, Inhibitors string `json:"-"`
 	// BootedParts are those of the booted system.
 	BootedParts BootParts `json:"-"`
-	// NeedsReboot are the parts of the wanted system that run only after a reboot, such as
+	// NeedsReboot are the parts of the new system that take effect only after a reboot, such as
 	// "kernel"; empty while the host doesn't have the system.
 	NeedsReboot []string `json:"-"`
 	// RebootPending are the parts of the running system that run only after a reboot; only a
@@ -209,7 +209,7 @@ type Activation struct {
 	FailedBefore []string
 }
 
-// Secret is a secret as a host has it. The host compares it with the wanted one, and nothing of its text comes back.
+// Secret is a secret as a host has it. The host compares it with the one in the map, and sends back none of its contents.
 type Secret struct {
 	Name string `json:"name"`
 	// State is "same", "changed", "missing", "late" if only owner, group or mode differ, "unproven" if a failed deploy has left
@@ -241,13 +241,13 @@ const (
 	SecretExtra SecretState = "extra"
 )
 
-// Run is the host's record of a supervised run; see package activate.
+// Run is the host's record of one part of a deploy that ran under its systemd.
 type Run struct {
 	// ID begins with the time of the deploy.
 	ID string `json:"id"`
 	// Name is the run's part of the deploy: test, boot, dry-activate or back.
 	Name string `json:"name"`
-	// State is "running", "ended", or "cut" if a crash or reboot ended it. A way back is "waiting"
+	// State is "running", "ended", or "cut" if a crash or reboot ended it. A rollback timer is "waiting"
 	// for a login, and "confirmed" when it isn't needed.
 	State string `json:"state"`
 	// ExitStatus is systemd's word for how an ended run ended, such as "0" or "KILL".

@@ -22,10 +22,10 @@ type Origin struct {
 	Foreign *time.Time `json:"foreign,omitempty"`
 }
 
-// Stamp is what a deploy or a rollback says about itself. It has no flake URL, which can contain a password.
+// Stamp is the deploy record that a deploy or a rollback leaves on a host. It has no flake URL, which can contain a password.
 type Stamp struct {
 	Deployer
-	// Node is the node as which the host was deployed; empty in a stamp that is older than this field.
+	// Node is the node as which the host was deployed; empty if an earlier release wrote the record.
 	Node string `json:"node,omitempty"`
 	// Time is when it switched the host, by the deployer's clock.
 	Time time.Time `json:"time"`

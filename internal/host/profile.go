@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Profile is a profile beside the NixOS system, as its user has read it; see package script.
+// Profile is a profile beside the NixOS system, as its user sees it.
 type Profile struct {
 	Name string `json:"name"`
 	// Link is its path. It leads to Package, which is the generation with this number; 0 and empty if there is none.

@@ -30,7 +30,7 @@ type Facts struct {
 	Seconds float64  `json:"seconds"`
 }
 
-// Fact is one of them.
+// Fact is one fact that was read from a host.
 type Fact struct {
 	Name string            `json:"name"`
 	Args map[string]string `json:"args,omitempty"`

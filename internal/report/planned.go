@@ -51,11 +51,11 @@ type Planned struct {
 	RemovedGenerations []int `json:"removedGenerations,omitempty"`
 	// Now describes the host; nil if it did not answer.
 	Now *PlannedHost `json:"now,omitempty"`
-	// NextGeneration is the number that the wanted system's generation would have; 0 if unknown.
+	// NextGeneration is the generation number that the new system would get; 0 if unknown.
 	NextGeneration int `json:"nextGeneration,omitempty"`
 
 	// Packages and Size are nil if the closures could not be compared, Copy and Space if they
-	// don't matter, as for a host that is as wanted.
+	// don't matter, as for a host that is up to date.
 	Packages *packages.Changes `json:"packages,omitempty"`
 	Size     *SizeChange       `json:"size,omitempty"`
 	Copy     *ToCopy           `json:"copy,omitempty"`
@@ -64,9 +64,9 @@ type Planned struct {
 	Files *files.Changes `json:"files,omitempty"`
 	// Puts are the files that steps would change.
 	Puts []files.Change `json:"puts,omitempty"`
-	// Profiles are those beside the NixOS system that are not as wanted.
+	// Profiles are the profiles other than NixOS that would change.
 	Profiles []PlannedProfile `json:"profiles,omitempty"`
-	// Secrets are those of the node that the host doesn't have as wanted, and old ones that the apply would remove.
+	// Secrets are the secrets that are missing or different on the host, and old ones that the apply would remove.
 	Secrets []PlannedSecret `json:"secrets,omitempty"`
 	// Steps are the steps of the node map that the apply would deal with, in order.
 	Steps []steps.Planned `json:"steps,omitempty"`
@@ -79,7 +79,7 @@ type Planned struct {
 	// says why there is none.
 	Units   *Units `json:"units,omitempty"`
 	NoUnits string `json:"noUnits,omitempty"`
-	// BootEntryUnreadable is set if the host seems to boot the wanted system, but its boot loader can't confirm that. Every apply
+	// BootEntryUnreadable is set if the host seems to boot the new system, but its boot loader can't confirm that. Every apply
 	// then writes the boot entry.
 	BootEntryUnreadable bool `json:"bootEntryUnreadable,omitempty"`
 	// Reboot says why the apply would reboot the host; empty if it would not. DuringReboot are the steps meanwhile.
@@ -90,7 +90,7 @@ type Planned struct {
 	// GoesBack is what the host returns to by itself if the activation or units fail: its old "system", or its old "secrets"
 	// where only those change. It is empty if the host stays as it is then.
 	GoesBack string `json:"goesBack,omitempty"`
-	// NeedsReboot are the parts of the wanted system that run only after a reboot.
+	// NeedsReboot are the parts of the new system that take effect only after a reboot.
 	NeedsReboot []string `json:"needsReboot"`
 	Warnings    []string `json:"warnings"`
 	Seconds     float64  `json:"seconds"`
@@ -108,7 +108,7 @@ func (p Planned) Changes() bool {
 	return (p.Verdict == "" || p.Verdict == verdict.Updated) && !onlyRewrites
 }
 
-// PlannedSecret is a secret that the host doesn't have as wanted. Nothing here depends on its text.
+// PlannedSecret is a secret that is missing or different on the host. No field reveals anything about its contents.
 type PlannedSecret struct {
 	host.Secret
 	// Restart are the units that would restart, if they run.

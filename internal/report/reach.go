@@ -8,7 +8,7 @@ import (
 
 // Reach says what the map can do on the deployer. It comes before any of that happens, and only if there is something to say.
 type Reach struct {
-	// Uses are sorted, the gravest first. Not every verb gets to each of them.
+	// Uses are sorted with the riskiest first. Not every command uses all of them.
 	Uses []Use `json:"uses"`
 	// LeftOut names what --untrusted leaves out. If it is set, none of the uses happens.
 	LeftOut []string `json:"leftOut,omitempty"`

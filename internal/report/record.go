@@ -179,7 +179,7 @@ type Copied struct {
 	// relayed ones count as FromHere.
 	BuildHost     string `json:"buildHost,omitempty"`
 	FromBuildHost int    `json:"fromBuildHost,omitempty"`
-	// Patches is there if the copy thought of patches. The counts above include them.
+	// Patches is present if the copy considered patches. The counts above include them.
 	Patches *Patches `json:"patches,omitempty"`
 	// Tries is how often the copy was started.
 	Tries int `json:"tries"`
@@ -242,7 +242,7 @@ type Result struct {
 	// Reason says what deploy-ssh saw.
 	Reason string   `json:"reason,omitempty"`
 	Notes  []string `json:"notes,omitempty"`
-	// Toplevel is the wanted system; empty if it did not evaluate.
+	// Toplevel is the new system; empty if it did not evaluate.
 	Toplevel string `json:"toplevel,omitempty"`
 	// Combined is set if Toplevel is the combined system of all nodes.
 	Combined bool `json:"combined,omitempty"`
@@ -279,7 +279,7 @@ type Command struct {
 	Line string `json:"line"`
 }
 
-// Status compares a host with the wanted system.
+// Status compares a host with its system in the flake.
 type Status struct {
 	Time time.Time `json:"time"`
 	Node string    `json:"node"`
@@ -322,7 +322,7 @@ type Summary struct {
 	Time        time.Time `json:"time"`
 	ExitCode    int       `json:"exitCode"`
 	Interrupted bool      `json:"interrupted,omitempty"`
-	// Failed names the nodes that are not as wanted, in list order.
+	// Failed names the nodes that have not succeeded, in list order.
 	Failed []string `json:"failed"`
 	// FailedBy has the same nodes by verdict, if they have one.
 	FailedBy []Group `json:"failedBy,omitempty"`

@@ -16,9 +16,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/match"
 )
 
-// Part has what one module wants, or what the node wants by itself.
+// Part groups the steps and secrets of one module, or the node's own.
 type Part struct {
-	// Module is empty for what the node wants by itself.
+	// Module is empty for the node's own steps and secrets.
 	Module string `json:"module,omitempty"`
 	Items  []Item `json:"items"`
 }
@@ -37,8 +37,8 @@ type Item struct {
 	File string `json:"file,omitempty"`
 	// Changes are the fields that differ, from what the host has to what is wanted.
 	Changes []match.Difference `json:"changes,omitempty"`
-	// Diff is a unified diff from the text that the file has on the host to the wanted one. Only a text
-	// without secrets that everybody on the host can read has one.
+	// Diff is a unified diff from the file on the host to the one in the flake. Files that contain a
+	// secret or aren't world-readable have none.
 	Diff string `json:"diff,omitempty"`
 	// ClosedBy is what brings it back: "apply", or "change" for the next apply that changes the system. It is empty if
 	// nothing in the node map does.

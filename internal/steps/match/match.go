@@ -112,7 +112,7 @@ func firstReason(err error) string {
 	return wrong.Err.Error()
 }
 
-// Difference is one way in which a value is not as wanted.
+// Difference is one difference between a value and what is expected of it.
 type Difference struct {
 	// At is the place in the value, such as "groups" or "limits.memory"; empty for the value itself.
 	At string `json:"at,omitempty"`
