@@ -25,6 +25,10 @@ const DefaultTimeout = 6 * time.Hour
 // attempts is how often a copy is tried. Each try sends only what is still missing.
 const attempts = 3
 
+// queriesAtOnce bounds the Nix processes that describe closures. Each needs 10 MB or more, and a run with many hosts would
+// otherwise start one for each at the same moment.
+const queriesAtOnce = 4
+
 // Engine brings closures to hosts.
 //
 // The host itself fetches what it lacks: from its own substituters and, for paths that these don't
@@ -54,12 +58,13 @@ type Engine struct {
 	Against string
 
 	shared *binarycache.Compressors // for all copies; may be nil
+	asking chan struct{}            // has an element for each running [Engine.query]; may be nil
 	root   string                   // stands before all store paths; empty outside of tests
 }
 
 // New makes an engine. Its copies may run side by side, and share compressors then.
 func New(c binarycache.Compression) Engine {
-	return Engine{Compress: c, shared: binarycache.NewCompressors(c)}
+	return Engine{Compress: c, shared: binarycache.NewCompressors(c), asking: make(chan struct{}, queriesAtOnce)}
 }
 
 // Host is an open connection to a host, see [ssh.Connection], with what runs scripts over it, see

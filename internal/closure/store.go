@@ -21,6 +21,14 @@ import (
 // query asks the deployer's store for the closure of some paths: every path with its hash, size,
 // references and signatures. URL and Compression stay empty.
 func (e Engine) query(ctx context.Context, roots ...string) ([]narinfo.NarInfo, error) {
+	if e.asking != nil {
+		select {
+		case e.asking <- struct{}{}:
+			defer func() { <-e.asking }()
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
 	var all []narinfo.NarInfo
 	known := map[string]bool{}
 	for _, args := range installables(roots) {
