@@ -15,7 +15,7 @@ const few = 10
 // measureEvaluation prints how long a plan takes for a few hosts and for all, if each host evaluates its own system. The
 // evaluation only sleeps, because the hosts share this machine's processors, and real hosts have their own.
 func (b *bench) measureEvaluation(ctx context.Context) error {
-	fmt.Printf("plan --remote-eval, with an evaluation that sleeps for %v\n\n", b.sleep)
+	fmt.Printf("plan --no-build --remote-eval, with an evaluation that sleeps for %v\n\n", b.sleep)
 	fmt.Println("| hosts | seconds | CPU deployer | CPU hosts | peak memory | processes |\n|---|---|---|---|---|---|")
 	var seconds []float64
 	for _, count := range []int{min(few, b.hosts), b.hosts} {
@@ -27,7 +27,7 @@ func (b *bench) measureEvaluation(ctx context.Context) error {
 		for i := range count {
 			names = append(names, fmt.Sprint("h", i))
 		}
-		s, err := b.once(ctx, "deploy-ssh plan --json --remote-eval .#sleepy --on "+strings.Join(names, ","), count, "", 2*time.Second)
+		s, err := b.once(ctx, "deploy-ssh plan --no-build --json --remote-eval .#sleepy --on "+strings.Join(names, ","), count, "", 2*time.Second)
 		if err != nil {
 			return fmt.Errorf("%d hosts: %w", count, err)
 		}

@@ -33,7 +33,7 @@ func run(ctx context.Context) error {
 	flag.DurationVar(&b.roundTrip, "rtt", 0, "round trip between the deployer and each host")
 	flag.IntVar(&b.mbit, "mbit", 0, "speed of each host's link in Mbit/s; 0 means no limit")
 	flag.IntVar(&b.mib, "mib", 0, "how much a deploy changes, in MiB unpacked")
-	flag.StringVar(&b.other, "other", "", "another binary of the program, to compare its deploys")
+	flag.StringVar(&b.other, "other", "", "other binaries of the program, separated by commas, to compare their deploys")
 	flag.StringVar(&b.options, "options", "--settle 0s", "options of each deploy")
 	flag.BoolVar(&b.loop, "loop", false, "measure also a loop of runs over one node each")
 	flag.DurationVar(&b.sleep, "sleep", 0, "first compare 10 hosts with all, which evaluate their own systems by sleeping for this long")
@@ -95,12 +95,10 @@ const flakeText = `{ outputs = { self }:
       args = [ "-c" "/usr/bin/sleep ${edit.seconds}; echo null >$out" ];
     });
     sleepy = map (n: n // { deploy.buildOnTarget = true; toplevel = builtins.seq (sleep n.name) n.toplevel; }) (changed edit.mark);
-  in { inherit sleepy; one = toplevels.mkToplevel { name = "first"; }; first = nodes { name = "first"; }; second = changed "second"; third = changed "third"; };
+  in { inherit sleepy; one = toplevels.mkToplevel { name = "first"; }; first = nodes { name = "first"; }; second = changed "second"; }
+    // builtins.listToAttrs (builtins.genList (i: rec { name = "other${toString i}"; value = changed name; }) 10);
 }
 `
-
-// otherProgram is where the deployer has the binary to compare with.
-const otherProgram = "/usr/local/bin/other-deploy-ssh"
 
 // lead has the nodes reached over links of the wanted round trip and speed.
 func (b *bench) lead(ctx context.Context) error {
@@ -150,17 +148,19 @@ func (b *bench) measure(ctx context.Context) error {
 		{"plan of all", "deploy-ssh plan --json .#second", b.hosts, "", true},
 		{"deploy of all, " + many, program + many + " .#second", b.hosts, "switched", false},
 	}
-	if b.other != "" {
-		binary, err := os.ReadFile(b.other)
+	last := cases[len(cases)-1]
+	for i, other := range strings.FieldsFunc(b.other, func(r rune) bool { return r == ',' }) {
+		binary, err := os.ReadFile(other)
 		if err != nil {
 			return err
 		}
-		if err := b.rig.Deployer.WriteFile(ctx, otherProgram, binary, 0o755); err != nil {
+		prefix := fmt.Sprintf("other%d", i)
+		if err := b.rig.Deployer.WriteFile(ctx, "/usr/local/bin/"+prefix+"-deploy-ssh", binary, 0o755); err != nil {
 			return err
 		}
-		last := cases[len(cases)-1]
-		last.name, last.command = last.name+", "+b.other, "other-"+program+many+" .#third"
-		cases = append(cases, last)
+		c := last
+		c.name, c.command = last.name+", "+other, prefix+"-"+program+many+" .#"+prefix
+		cases = append(cases, c)
 	}
 	if b.loop {
 		each := fmt.Sprintf("sh -c 'for i in $(seq 0 %d); do %s .#first --on h$i || exit; done'", b.hosts-1, program)
