@@ -180,29 +180,36 @@ func stopped(err error) bool {
 // compare checks that the built paths are those of the map.
 func (b Builder) compare(ctx context.Context, wanted []nodemap.Need, links []string) map[nodemap.Need]error {
 	failed := map[nodemap.Need]error{}
+	paths, err := b.resolve(ctx, links)
 	for i, n := range wanted {
-		if i >= len(links) {
-			failed[n] = fmt.Errorf("building %s: nix-store printed no output path", n.Target())
-			continue
-		}
-		path, err := b.resolve(ctx, links[i])
-		if err == nil && path != n.Path.String() {
-			err = fmt.Errorf("the result is %.300q, not %s", path, n.Path)
-		}
-		if err != nil {
+		switch {
+		case err != nil:
 			failed[n] = fmt.Errorf("building %s: %w", n.Target(), err)
+		case i >= len(paths):
+			failed[n] = fmt.Errorf("building %s: nix-store printed no output path", n.Target())
+		case paths[i] != n.Path.String():
+			failed[n] = fmt.Errorf("building %s: the result is %.300q, not %s", n.Target(), paths[i], n.Path)
 		}
 	}
 	return failed
 }
 
-// resolve returns the store path that a link leads to.
-func (b Builder) resolve(ctx context.Context, link string) (string, error) {
-	if !b.Elsewhere {
-		return filepath.EvalSymlinks(link)
+// resolve returns the store paths that links lead to. Another machine is asked once for all of them.
+func (b Builder) resolve(ctx context.Context, links []string) ([]string, error) {
+	if b.Elsewhere {
+		args := append([]string{"--query", "--resolve"}, links...)
+		result, err := b.Runner.Run(ctx, child.Command{Name: "nix-store", Args: args, Subject: "nix-store --query --resolve"})
+		return strings.Fields(string(result.Stdout)), err
 	}
-	result, err := b.Runner.Run(ctx, child.Command{Name: "readlink", Args: []string{link}, Subject: "readlink"})
-	return strings.TrimSpace(string(result.Stdout)), err
+	var paths []string
+	for _, link := range links {
+		path, err := filepath.EvalSymlinks(link)
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, path)
+	}
+	return paths, nil
 }
 
 // blame finds out which paths are missing after a joint build failed, and adds to failed what Nix

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -76,7 +77,7 @@ func (b Builder) locate(ctx context.Context, link string, f floating) (storepath
 	if len(links) != 1 {
 		return storepath.Path{}, fmt.Errorf("building %v: nix-store printed no output path", f.need.DrvPath)
 	}
-	path, err := b.resolve(ctx, links[0])
+	path, err := filepath.EvalSymlinks(links[0])
 	if err != nil {
 		return storepath.Path{}, err
 	}
