@@ -23,7 +23,7 @@ const poolFlake = `{
         system = "x86_64-linux";
         builder = "/bin/sh";
         PATH = "/usr/bin";
-        args = [ "-ec" "` + stall + `; mkdir -p $out/bin; touch $out/bin/switch-to-configuration $out/nixos-version" ];
+        args = [ "-ec" "` + stall + `; mkdir -p $out/bin; touch $out/bin/switch-to-configuration $out/nixos-version; exit 0" ];
       } // more);
     in {
       first = (import ./toplevels { }).mkToplevel { name = "first"; };
