@@ -60,5 +60,5 @@ ln -s usr/lib usr/lib64 /
 cp -a /new/etc/systemd/system-generators /etc/systemd
 touch /etc/initrd-release
 printf '[Unit]\nDefaultDependencies=no\nWants=switch-root.service\n' >/etc/systemd/system/initrd.target
-printf '[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/usr/bin/systemctl --no-block switch-root /new\n' >/etc/systemd/system/switch-root.service
+printf '[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/usr/bin/systemctl --no-block switch-root /new ""\n' >/etc/systemd/system/switch-root.service
 exec /usr/lib/systemd/systemd
