@@ -14,9 +14,6 @@ locals {
 
   # OpenTofu decides what is tried again. With --retry-failed, a call for a new system could succeed without a deploy.
   flags = [for flag in var.flags : flag if split("=", flag)[0] != "--retry-failed"]
-
-  # A cloud provider returns a machine's address before its sshd listens.
-  wait = var.wait == "0" ? [] : ["--wait-for-host", var.wait]
 }
 
 resource "terraform_data" "deploy" {
@@ -32,12 +29,14 @@ resource "terraform_data" "deploy" {
 
   provisioner "local-exec" {
     # No shell: the command is the last argument of the program.
-    interpreter = concat([var.program, "apply", "--on", var.name, "--goal", var.goal], local.wait, local.flags, ["--store-path"])
+    interpreter = concat([var.program, "apply", "--on", var.name, "--goal", var.goal], local.flags, ["--store-path"])
     command     = "${var.name}=${var.toplevel}"
     environment = {
       DEPLOY_SSH_OVERLAY = jsonencode({ nodes = { (var.name) = local.entry } })
       # After a failure, deploy-ssh advises this command instead of its own.
       DEPLOY_CALLER = "tofu apply"
+      # A cloud provider returns a machine's address before its sshd listens. A flag would fail with an older program.
+      DEPLOY_CALLER_WAIT = var.wait
     }
   }
   # There is no provisioner for destroy: a host that is no longer managed goes on with

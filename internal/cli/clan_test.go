@@ -101,6 +101,7 @@ func TestClan(t *testing.T) {
 			`node early: only clan can upload these vars: app/token;`, `node pass: only clan can upload these vars: app/token;`,
 			`node new: clan has not generated these vars yet: app/token, app/id;`, `node age: clan has not generated these vars yet: app/token;`,
 		}},
+		{current, "apply .#clan new --no-secrets --no-report", 1, []string{`new +refused`, `clan\s+vars\s+generate\s+new`}},
 		{current, "apply .#clan early --no-report", 1, []string{`early +refused`, `clan\s+vars\s+upload\s+early`}},
 
 		{current, "check web mesh same nowhere", 0, []string{

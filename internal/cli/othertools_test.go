@@ -91,7 +91,7 @@ func TestOtherTools(t *testing.T) {
 		{logins, "check", 2, []string{`node rootless: .*b.sshUser differs.*none of their logins becomes root`, `node ports: .*home.sshOpts differs`, `node unnamed: .*home has neither`}},
 
 		{groups, "list", 0, []string{`a +root@a +.*@fleet +@eu +@homes +@servers`, `the tags ."env:prod"`}},
-		{groups, "list --groups eu", 0, []string{`(?m)^ *a `}},
+		{groups, "check --groups eu", 0, []string{`a +root@a`, `1 node checked`}},
 		{groups, "check --groups homes servers", 0, []string{`2 nodes checked`}},
 		{groups, "check --groups fleet --exclude @eu", 0, []string{`b +root@b`, `1 node checked`}},
 		{groups, "check @homes&@servers", 2, []string{`selects no node`}},

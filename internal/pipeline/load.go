@@ -24,6 +24,11 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	if p.env, err = parseEnvironment(p.Deployer); err != nil {
 		return err
 	}
+	wait, err := callerWait(p.Deployer)
+	if err != nil {
+		return err
+	}
+	p.SSH.WaitForHost = cmp.Or(p.SSH.WaitForHost, wait)
 	p.EvalProcesses, p.Untrusted = cmp.Or(p.EvalProcesses, p.env.EvalProcesses), p.Untrusted || p.env.Untrusted
 	if p.SSH.Config, err = readableConfig(p.Deployer, p.SSH.Config); err != nil {
 		return err

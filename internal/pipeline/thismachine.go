@@ -78,6 +78,7 @@ func (p *Pipeline) selectThisMachine(ctx context.Context, r *flake.Request, syst
 	}
 	if !m.Implied || m.OnlyDefaults {
 		p.notes = append(p.notes, fmt.Sprintf("%s has no node for this machine; using %s.%s without the map's settings", m.Ref, r.Ref, name))
+		p.NoSecrets = true // a node with another name may have placed some here, and a configuration alone would remove them
 	}
 	for _, layer := range p.env.Maps { // settings for the nodes of the map are not mistakes
 		maps.DeleteFunc(layer.Nodes, func(node string, _ settings.Entry) bool {
@@ -141,10 +142,13 @@ func (p *Pipeline) useThisMachine() error {
 	}
 	n := &p.Map.Nodes[slices.Index(names(p.Map.Nodes), selected[0].Name)]
 	n.OnlyByName = !isConfiguration && !n.Local && n.Expect == (nodemap.Expect{}) && n.SSH.HostKey == ""
+	if n.OnlyByName && n.Host != "" && n.Host != n.Name {
+		p.notes = append(p.notes, fmt.Sprintf("the node %s has this machine's name, so --local uses it here instead of on %s", n.Name, n.Host))
+	}
 	n.Local = true
 	// Another tool's settings for ssh don't matter without it.
 	n.Unhonoured = slices.DeleteFunc(slices.Clone(n.Unhonoured), func(u nodemap.Unhonoured) bool {
-		return u.Unless == nodemap.OwnUser || u.Unless == nodemap.OwnOptions || u.Unless == nodemap.SameConfig
+		return slices.Contains([]nodemap.WayOut{nodemap.OwnHost, nodemap.OwnUser, nodemap.OwnOptions, nodemap.SameConfig}, u.Unless)
 	})
 	if !elevates(*n) && p.Elevate == nil && includesSystem(*n) && local.User() != nodemap.Root {
 		n.Elevate, n.Origins["elevate"] = nodemap.Elevation{{Program: nodemap.Sudo}}, "--local"

@@ -77,7 +77,7 @@ func TestThisMachine(t *testing.T) {
 	runs("mine")
 
 	withMap(`nodes.deployer = { host = "server.invalid"; toplevel = system "server" "server"; };`)
-	ann(1, doas+"deploy-ssh apply --local", "refused", "host called server")
+	ann(1, doas+"deploy-ssh apply --local", "refused", "host called server", "instead of on server.invalid")
 	withMap(`nodes.deployer.expect.machineId = "0123456789abcdef0123456789abcdef";`)
 	ann(2, doas+"deploy-ssh apply --local", "machine id differs")
 	withMap(`nodes = { deployer = { }; web.expect.hostName = "deployer"; };`)

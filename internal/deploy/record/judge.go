@@ -146,6 +146,8 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	case r.RolledBackALockOut():
 		return cause.Cause{Kind: cause.LockOutSentBack}
 	case d.Cause.Kind != 0:
+	case v == verdict.NoLogin && p.Here:
+		return cause.Cause{Kind: cause.LocalElevation}
 	case killed && r.Answered():
 		return cause.Cause{Kind: cause.HostMemory}
 	case killed && p.BuildHost != "":

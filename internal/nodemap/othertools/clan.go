@@ -114,14 +114,16 @@ func (n *clan) translate(t *translation) {
 	n.buildHost(t, target)
 	t.otherTags(n.OtherTags)
 
-	refuse := func(format string, vars []string) {
+	refuse := func(format string, vars []string, unless nodemap.WayOut) {
 		if len(vars) > 0 {
 			reason := fmt.Sprintf(format, some(vars), n.node.Name)
-			t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Reason: reason, Unless: nodemap.NoSecrets, OnlyDeploy: true})
+			t.Unhonoured = append(t.Unhonoured, nodemap.Unhonoured{Reason: reason, Unless: unless, OnlyDeploy: true})
 		}
 	}
-	refuse("clan has not generated these vars yet: %s; run `clan vars generate %s`", n.Missing)
-	refuse("only clan can upload these vars: %s; run `clan vars upload %s`, and then deploy with --no-secrets", n.Uploads)
+	// No flag lifts this one: clan leaves such a var out of the system, and it may be a password or a host key.
+	var never nodemap.WayOut
+	refuse("clan has not generated these vars yet: %s; run `clan vars generate %s`", n.Missing, never)
+	refuse("only clan can upload these vars: %s; run `clan vars upload %s`, and then deploy with --no-secrets", n.Uploads, nodemap.NoSecrets)
 }
 
 // target translates the machine's addresses, and returns the first one. The others become its fallback hosts.
@@ -169,7 +171,7 @@ func (n *clan) buildHost(t *translation, target endpoint) {
 	origin := n.BuildHosts[0].Origin
 	e, err := n.BuildHosts[0].parse()
 	isTarget := err == nil && e.host == target.host && e.sameLogin(target)
-	if isHere := err == nil && e.host == "localhost"; isHere || isTarget {
+	if isHere := n.BuildHosts[0].URI == "localhost"; isHere || isTarget {
 		set(t, &t.Deploy.BuildOnTarget, "buildOnTarget", !isHere, origin)
 		return
 	}

@@ -213,6 +213,9 @@ var byCause = map[cause.Kind]row{
 		[]command{status}},
 	cause.TrialFailed:            {"", fixTheBoot, []command{again}},
 	cause.TrialFailedWithJournal: {"", fixTheBoot, []command{onHost("look", "journalctl", "-b", "-1", "-p", "warning"), again}},
+	cause.LocalElevation: {"",
+		"If the new system asks for a password on purpose, run again to finish. Otherwise fix the rule by which you become root; a reboot starts the default entry.",
+		[]command{again}},
 	cause.LocalReboot: {"",
 		"Reboot this machine yourself. Then run again to finish its secrets and steps.",
 		[]command{again}},
@@ -282,6 +285,7 @@ var meanings = map[cause.Kind]string{
 	cause.Unhonoured:         "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
 	cause.Unprotected:        "The host was not changed, because its reboot would not be protected.",
 	cause.TrialUnprepared:    "{runs}, and it was not rebooted. {boots}",
+	cause.LocalElevation:     "{runs}, but deploy-ssh can no longer become root on it. {boots}",
 	cause.JumpRefuses:        "The node itself was not reached.",
 	cause.JumpKeyLocked:      "The node itself was not reached.",
 	cause.LoginHeld:          "The host is up, and nothing was changed on it.",
@@ -355,7 +359,7 @@ func For(c Case) Advice {
 			r.commands = []command{again}
 		}
 	}
-	if c.Verdict == verdict.NoLogin && c.NoTimer {
+	if c.Verdict == verdict.NoLogin && c.NoTimer && c.Cause.Kind != cause.LocalElevation {
 		r = row{next: c.State.Say(changedLogin), commands: []command{again}}
 	}
 	fill := strings.NewReplacer("SUBJECT", c.Cause.Subject).Replace

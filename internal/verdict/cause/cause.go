@@ -33,7 +33,8 @@ const (
 	NeedsReboot
 	RebootInterrupted
 	LocalReboot
-	Unprotected // a trial boot is required and not possible
+	LocalElevation // on this machine, the test login only becomes root again
+	Unprotected    // a trial boot is required and not possible
 	TrialUnprepared
 	TrialInterrupted
 	TrialUnanswered
