@@ -31,6 +31,9 @@ import (
 //go:embed buildhost.sh
 var buildHostFunctions string
 
+//go:embed buildhostrun.sh
+var runFunctions string
+
 const (
 	// buildHostSessions is how many scripts run on a build host at once; sshd's MaxSessions is 10.
 	buildHostSessions = 8
@@ -103,7 +106,12 @@ func (b *BuildHost) cleanUp(ctx context.Context, call ...string) error {
 
 // text is a script that calls a function of buildhost.sh.
 func (b *BuildHost) text(call ...string) string {
-	return shell.Assign(shell.Vars{"name": b.id}) + shell.WithoutComments(buildHostFunctions) + shell.Words(call...) + "\n"
+	return b.textWith(runFunctions+buildHostFunctions, call...)
+}
+
+// textWith is a script that calls one of some functions.
+func (b *BuildHost) textWith(functions string, call ...string) string {
+	return shell.Assign(shell.Vars{"name": b.id}) + shell.WithoutComments(functions) + shell.Words(call...) + "\n"
 }
 
 // inSession calls do when a session is free.
@@ -151,7 +159,7 @@ func (b *BuildHost) Run(ctx context.Context, c child.Command) (child.Result, err
 	var out *parted
 	err := b.retry(ctx, func() error {
 		out = &parted{messages: c.Stderr, most: most}
-		text := b.text(append([]string{function, c.Name}, c.Args...)...)
+		text := b.textWith(runFunctions, append([]string{function, c.Name}, c.Args...)...)
 		return b.Host.Run(ctx, remote.Script{Doing: "running Nix", Text: text, Output: out, Most: -1, Timeout: -1, Attended: true})
 	})
 	if failed, ok := errors.AsType[*remote.ExitError](err); ok {

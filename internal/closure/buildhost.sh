@@ -1,12 +1,5 @@
-# The functions for a build host. $name names the run's folder there, which has its gc roots and offers.
-set -f
-# On a Mac, sudo keeps the user's HOME, and root too should build through the daemon; see build.sh.
-if [ -d /System/Library ]; then
-    [ ! -w ~root ] || HOME=~root
-    [ ! -S /nix/var/nix/daemon-socket/socket ] || export NIX_REMOTE="${NIX_REMOTE:-daemon}"
-fi
-base=${HOME:?}/.cache/deploy-ssh
-folder=$base/build-$name
+# The functions for a build host. They follow buildhostrun.sh, which sets $base and $folder.
+# shellcheck disable=SC2154
 keys=$HOME/.ssh/authorized_keys
 
 fail() {
@@ -37,27 +30,6 @@ end() {
     rm -rf "$folder"
     withdraw "$name" || exit
     rmdir "$base" 2>/dev/null || true
-}
-
-# answer COMMAND ARG...: runs a command whose answer is large.
-answer() {
-    file=$(mktemp "$folder/answer.XXXXXXXX") || exit
-    attended "$@" >"$file" && gzip -c <"$file"
-}
-
-# work COMMAND ARG...: runs a command whose messages must arrive as they come. It prints them, a NUL, and
-# then the command's output.
-work() {
-    file=$(mktemp "$folder/answer.XXXXXXXX") || exit
-    # When memory runs out, the kernel should kill an evaluation, and none of the host's services.
-    [ "$1 $2" != 'nix eval' ] || { echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null
-    # shellcheck disable=SC2069 # see above
-    attended "$@" 2>&1 >"$file"
-    status=$?
-    [ $status != 137 ] || echo "error: $1 was killed by signal 9"
-    printf '\000'
-    cat "$file"
-    return $status
 }
 
 # describe TOPLEVEL: prints what a copy and a plan need to know of a system's files.

@@ -41,10 +41,12 @@ type Remote struct {
 // packed is what a machine needs to evaluate the flake.
 type packed struct {
 	*evaluation.Snapshot
-	// file has our expressions and the snapshot's graph. It travels once, and not with each command. load imports it.
-	file storepath.Path
-	load string
+	// library has our expressions, and graph the snapshot's. As files they travel once, and not with each command.
+	library, graph storeFile
 }
+
+// storeFile is a Nix file in the store, and the expression that imports it in a pure evaluation.
+type storeFile struct{ path, load string }
 
 // keptNode is what a machine has answered about all systems of a node.
 type keptNode struct {
@@ -185,22 +187,30 @@ func (r *Remote) packNow(ctx context.Context) (*packed, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the flake can't be evaluated on another machine, so pass --remote-eval=false: %w", err)
 	}
-	const name = "deploy-ssh-flake.nix"
-	text := fmt.Sprintf("{ front = %s;\nflake = (%s) (builtins.fromJSON %s); }", front(), evaluation.SnapshotFunction, nixString(snapshot.Graph))
+	p := &packed{Snapshot: snapshot}
+	library := fmt.Sprintf("{ front = %s;\nflake = (%s); }", front(), evaluation.SnapshotFunction)
+	if p.library, err = r.addFile(ctx, "deploy-ssh-reader.nix", library); err != nil {
+		return nil, err
+	}
+	if p.graph, err = r.addFile(ctx, "deploy-ssh-flake.nix", "builtins.fromJSON "+nixString(snapshot.Graph)); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// addFile puts a Nix expression into this machine's store.
+func (r *Remote) addFile(ctx context.Context, name, text string) (storeFile, error) {
 	file := filepath.Join(r.scratch, name)
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		return nil, err
+		return storeFile{}, err
 	}
 	result, err := r.session.Runner.Run(ctx, child.Command{Name: "nix-store", Args: []string{"--add-fixed", "sha256", file}, Subject: "nix-store --add-fixed"})
 	if err != nil {
-		return nil, err
+		return storeFile{}, err
 	}
-	p := &packed{Snapshot: snapshot}
-	if p.file, err = storepath.Parse(strings.TrimSpace(string(result.Stdout))); err != nil {
-		return nil, err
-	}
-	p.load = fmt.Sprintf(`import (builtins.path { path = "%s"; name = "%s"; recursive = false; sha256 = "%x"; })`, p.file, name, sha256.Sum256([]byte(text)))
-	return p, nil
+	path := strings.TrimSpace(string(result.Stdout))
+	load := fmt.Sprintf(`import (builtins.path { path = %s; name = "%s"; recursive = false; sha256 = "%x"; })`, nixString(path), name, sha256.Sum256([]byte(text)))
+	return storeFile{path, load}, nil
 }
 
 // expression traces one system of the flake behind the mark. present are the indices of the sources that the machine has.
@@ -210,8 +220,9 @@ func (p *packed) expression(r Request, mark, name string, present []int, downloa
 	for _, path := range attributePaths(attribute, p.Platform) {
 		attributes.WriteString(nixList(path))
 	}
-	return fmt.Sprintf("let packed = %s; in (%s) (packed.flake { present = %v; download = %t; mark = %s; attributes = [ %s ]; })",
-		p.load, strings.Replace(r.systemsExpression(mark, []string{name}), front(), "packed.front", 1), present, download, nixString(mark), &attributes)
+	return fmt.Sprintf("let packed = %s; in (%s) (packed.flake (%s) { present = %v; download = %t; mark = %s; attributes = [ %s ]; })",
+		p.library.load, strings.Replace(r.systemsExpression(mark, []string{name}), front(), "packed.front", 1),
+		p.graph.load, present, download, nixString(mark), &attributes)
 }
 
 // attributePaths are the places where `nix eval FLAKE#ATTRIBUTE` looks on a platform, in its order.

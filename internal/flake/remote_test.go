@@ -327,7 +327,7 @@ func TestRemoteFailuresStayWithTheirNode(t *testing.T) {
 		"bare": "without a derivation", "huge": "big has too little free memory",
 	}
 	for _, n := range nodes {
-		if !regexp.MustCompile(want[n.Name]).MatchString(n.EvalError) || n.Toplevel.IsZero() != (n.Name != "good") || strings.Contains(n.EvalError, "deploy-ssh-flake") {
+		if !regexp.MustCompile(want[n.Name]).MatchString(n.EvalError) || n.Toplevel.IsZero() != (n.Name != "good") || strings.Contains(n.EvalError, "deploy-ssh-reader") {
 			t.Errorf("%s: expected the error %q, got %q and the system %q", n.Name, want[n.Name], n.EvalError, n.Toplevel)
 		}
 	}

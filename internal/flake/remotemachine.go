@@ -144,8 +144,9 @@ func (r *Remote) missing(ctx context.Context, m *Machine, paths []string) ([]str
 // sendFlake sends the flake's own source and our expressions, and finds out which inputs the machine has. Any other input
 // waits until an evaluation needs it.
 func (v *visit) sendFlake(ctx context.Context) error {
-	paths := []string{v.file.String()}
-	for _, source := range v.Sources {
+	needed := []string{v.library.path, v.graph.path, v.Sources[0].Path}
+	paths := slices.Clone(needed)
+	for _, source := range v.Sources[1:] {
 		paths = append(paths, source.Path)
 	}
 	missing, err := v.missing(ctx, v.machine, paths)
@@ -157,7 +158,7 @@ func (v *visit) sendFlake(ctx context.Context) error {
 			v.present = append(v.present, i)
 		}
 	}
-	return v.send(ctx, v.Sources[0], slices.DeleteFunc(paths[:2], func(path string) bool { return !slices.Contains(missing, path) })...)
+	return v.send(ctx, v.Sources[0], slices.DeleteFunc(needed, func(path string) bool { return !slices.Contains(missing, path) })...)
 }
 
 func (v *visit) send(ctx context.Context, source evaluation.Source, paths ...string) error {
@@ -311,7 +312,7 @@ func (v *visit) ask(ctx context.Context, r Request, name string, messages *strin
 				return nil, err
 			}
 		default:
-			words := strings.ReplaceAll(fromError(a.words), v.file.String(), "«string»")
+			words := strings.ReplaceAll(fromError(a.words), v.library.path, "«string»")
 			if !r.ShowTrace {
 				words = withoutOwnFrames(words)
 			}

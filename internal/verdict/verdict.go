@@ -113,7 +113,7 @@ var table = []Row{
 		"The node reached the goal that was asked for; nothing more was done.",
 		""},
 	{EvalFailed, Failed, No,
-		"The node's system does not evaluate; the host was not contacted.",
+		"The node's system does not evaluate; nothing was activated.",
 		FixAndRetry},
 	{BuildFailed, Failed, No,
 		"The node's system does not build; nothing was activated.",
