@@ -347,6 +347,9 @@ func (v *visit) supply(ctx context.Context, a attempt) error {
 	return nil
 }
 
+// killedNotice matches what the machine's shell prints when Nix is killed.
+var killedNotice = regexp.MustCompile(`^(.*: line \d+: +\d+ )?Killed\b`)
+
 // attempt runs nix eval once, for one system. With a process of its own, no system's failure or memory is another one's.
 func (v *visit) attempt(ctx context.Context, r Request, name string, messages *strings.Builder) (attempt, error) {
 	v.supplying.Lock()
@@ -365,7 +368,7 @@ func (v *visit) attempt(ctx context.Context, r Request, name string, messages *s
 		}
 		_, _ = said.Write([]byte(line))
 		inError = strings.HasPrefix(line, "error:") || (inError && (line == "\n" || strings.HasPrefix(line, " ")))
-		hidden := inError || a.lacks >= 0 || evaluation.Busy(line) || strings.TrimSpace(line) == ""
+		hidden := inError || a.lacks >= 0 || evaluation.Busy(line) || killedNotice.MatchString(line) || strings.TrimSpace(line) == ""
 		if !hidden && messages.Len()+len(line) <= mostMessages {
 			messages.WriteString(line)
 			v.show(v.machine, line)
