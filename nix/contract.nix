@@ -556,7 +556,7 @@ let
   answer =
     (if isMap && hasNodes then mapAttrs (_: _: null) (removeAttrs value (attrNames definitions.contract.properties)) else { })
     // (if isMap && !hasNodes && all (entry: isConfiguration entry.node) sound then { onlyConfigurations = true; } else { })
-    // (if elem "defaults" shortSettings && given == { } then { onlyDefaults = true; } else { })
+    // (if (elem "defaults" shortSettings || elem "rollout" shortSettings) && given == { } then { onlyDefaults = true; } else { })
     // {
       version = 1;
       inherit ordered;

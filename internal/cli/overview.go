@@ -155,7 +155,7 @@ func showOverview(w io.Writer, ref string, flags []string, m nodemap.Map, nodes 
 		fmt.Fprint(table, "\ndeploy-ssh check explains why a node is refused.\n")
 	}
 	if m.OnlyDefaults {
-		fmt.Fprint(table, "\nThe node map has only defaults, so each configuration's name is used as its hostname.\n")
+		fmt.Fprint(table, "\nThe node map lists no nodes, so each configuration's name is used as its hostname.\n")
 	} else if m.Implied {
 		fmt.Fprint(table, "\nThe flake has no node map, so each configuration's name is used as its hostname.\n")
 	}

@@ -27,6 +27,7 @@ func (f fleetOnPaper) says(t *testing.T, line string, wantCode int, patterns ...
 func TestMapWithOnlyDefaults(t *testing.T) {
 	f := newFleetOnPaper(t, `{ `+twoConfigurations+`
 		nodes = { defaults = { ssh.user = "ops"; elevate = "doas"; after = [ { name = "answers"; check.run = "true"; } ]; }; rollout.canary = 1; };
+		asks.rollout.ask = true;
 		typo.defaults.ssh.usr = "ops";
 		filtered = { defaults.ssh.user = "ops"; nodes = { }; };
 	}`)
@@ -38,6 +39,7 @@ func TestMapWithOnlyDefaults(t *testing.T) {
 	f.says(t, "apply --exclude db", 2, `pass --all`)
 	f.says(t, "build --all", 0, `db +staged`, `web +staged`)
 	f.says(t, "list .#typo", 2, `did you mean "user"`)
+	f.says(t, "list .#asks", 0, `web`)
 	f.says(t, "list .#filtered", 2, `there are no nodes`)
 	newFleetOnPaper(t, `{ nodes.defaults.ssh.user = "ops"; }`).says(t, "list", 2, `there are no nodes`)
 }

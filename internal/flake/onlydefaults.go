@@ -11,7 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
-// This file reads a map that has `defaults` but no nodes, and so applies to all of the flake's NixOS configurations.
+// This file reads a map that has `defaults` or `rollout` but no nodes, and so applies to all of the flake's NixOS configurations.
 // The expression that reads a map can't see those, so the map is read a second time, with their names as its nodes.
 
 // onlyDefaults is the question under which the cache remembers such a map.

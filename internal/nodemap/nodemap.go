@@ -240,7 +240,7 @@ func (m Map) Notes() []string {
 	case m.Combined:
 		return []string{m.combination(nodes[0].Name)}
 	case m.OnlyDefaults:
-		return []string{m.Ref + " has only defaults; applying them to " + Configurations + ", with each name as its address"}
+		return []string{m.Ref + " lists no nodes; applying its settings to " + Configurations + ", with each name as its address"}
 	case m.Implied:
 		return []string{"the flake has no node map; using " + m.Ref + ", with each name as its address"}
 	}

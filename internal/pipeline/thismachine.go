@@ -119,7 +119,7 @@ func noMatch(name, why string, known []string) error {
 	text := fmt.Sprintf("--local: this machine is called %q, and %s%s", name, why, nearest.Hint(name, known))
 	if known = slices.Compact(slices.Sorted(slices.Values(known))); len(known) > 0 {
 		text += "\n  the names are: " + report.Some(known)
-		text += "\n  if one of them is this machine, set its node's expect.machineId or expect.hostName"
+		text += "\n  if one of them is this machine, give it a node in the map with expect.machineId or expect.hostName"
 	}
 	return errors.New(text)
 }
