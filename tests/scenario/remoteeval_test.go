@@ -13,6 +13,8 @@ const remoteEvalFlake = `{
       toplevels = import ./toplevels { };
       system = name: toplevels.mkToplevel { inherit name; label = "${import ./version.nix}-${self.dirtyShortRev}"; };
       never = derivation { name = "never"; system = "x86_64-linux"; builder = "/bin/sh"; args = [ "-c" "exec /usr/bin/sleep 600" ]; };
+      generated = derivation { name = "generated"; system = "aarch64-linux"; builder = "/bin/sh"; args = [ "-c" "echo 64 >$out" ]; };
+      arm = import ./toplevels { system = "aarch64-linux"; };
       fleet = nodes: { defaults.deploy = { buildOnTarget = true; remoteEval = true; }; inherit nodes; };
     in {
       first = toplevels.mkToplevel { name = "first"; };
@@ -20,6 +22,7 @@ const remoteEvalFlake = `{
       typo = fleet { web = { host = "db"; toplevel = system "web"; }; };
       swapped = fleet { db = { host = "web1"; toplevel = system "db"; }; web1.toplevel = system "web1"; };
       broken = fleet { web1.toplevel = system "web1"; db.toplevel = import ./broken.nix; gone = { host = "db"; ssh.port = 1; toplevel = system "gone"; }; };
+      foreign = fleet { db.toplevel = arm.mkToplevel { name = "arm${toString (import generated)}"; }; };
       slow = fleet { web1.toplevel = import never; };
     };
 }`
@@ -62,6 +65,13 @@ git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm one; ech
 	db(1, `grep -x '"4"' /nix/store/*-source/version.nix`)
 	sh(0, "deploy-ssh status db --build-host web1", "up to date")
 	sh(0, "deploy-ssh status db --remote-eval=false", "up to date")
+
+	// Only the host can build what its system imports.
+	if err := r.Host("db").PoseAsARM(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	sh(1, "deploy-ssh apply .#foreign --remote-eval=false", "eval-failed", "import from derivation")
+	sh(0, "deploy-ssh apply .#foreign --settle 0s", "arm64", "switched")
 
 	sh(0, "systemd-run -q --unit=slow --same-dir -E HOME=/root "+rigworld.Program+" apply .#slow")
 	web1(0, "timeout 120 sh -c 'until pgrep -x sleep -a | grep -q 600; do sleep 0.2; done'")
