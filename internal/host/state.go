@@ -23,7 +23,7 @@ var KeptOnHosts = []Kept{
 	{"/nix/var/deploy-ssh-reboot", "the units that were failed or down before a reboot, until a deploy has seen how it ended"},
 	{"/nix/var/deploy-ssh-trial", "during a trial boot: where its kernel, initrd and entry are, which is a folder `deploy-ssh-trial` beside the boot loader's files"},
 	{"/nix/var/deploy-ssh-patches.*", "temporary files for patches"},
-	{"/nix/var/nix/gcroots/deploy-ssh-*", "garbage collector roots: for a new system until its deploy has ended or while it runs without a generation, and for the programs and profiles of the last good deploy"},
+	{"/nix/var/nix/gcroots/deploy-ssh-*", "garbage collector roots. They keep a system that is being deployed, a running system that has no generation, and the last good deploy's programs and profiles"},
 	{"/nix/var/nix/profiles/deploy-ssh-removed-*", "links of removed generations, until their boot entries are removed"},
 	{"*/.deploy-ssh/*", "beside the link of each other profile: its last three activations, and a deploy record for each generation"},
 	{"/run/deploy-ssh", "a folder for each run with its scripts, log and result; the lock; notes about an activation or boot entry that has not succeeded"},
@@ -31,7 +31,7 @@ var KeptOnHosts = []Kept{
 	{"/run/deploy-ssh-trial", "says that deploy-ssh has logged in after a trial boot, so that its timer never starts again"},
 	{"/run/deploy-ssh-copy.*", "temporary files of a copy"},
 	{"/run/deploy-ssh-question.*", "temporary files of checks and facts"},
-	{"~/.local/state/deploy-ssh", "for a login user who doesn't become root: that user's `nix/var` and `run` with the same files; below `$XDG_STATE_HOME` if that is set"},
+	{"~/.local/state/deploy-ssh", "for a login user who doesn't become root: the same files as above, in the subfolders `nix/var` and `run`. `$XDG_STATE_HOME` moves this folder"},
 }
 
 // NewerStateError says that a newer program has left state on a host that this one would misread.
