@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -185,8 +186,10 @@ func TestEnvironmentMapType(t *testing.T) {
 	if err != nil || len(problems) > 0 {
 		t.Errorf("%s: %v %v", out, problems, err)
 	}
-	const want = `{"defaults":{"elevate":null,"key":null,"options":["Port=1"],"port":null,"user":null},"nodes":{"web":{"elevate":null,"host":"h","hostKey":null,"key":null,"options":[],"port":null,"user":null}}}`
-	if diff := cmp.Diff(want, out); diff != "" {
+	const want = `{"defaults":{"deploy":{},"elevate":null,"key":null,"local":null,"options":["Port=1"],"port":null,"user":null},` +
+		`"nodes":{"web":{"deploy":{},"elevate":null,"host":"h","hostKey":null,"key":null,"local":null,"options":[],"port":null,"user":null}}}`
+	unset := regexp.MustCompile(`"deploy":\{("\w+":null,?)+\}`)
+	if diff := cmp.Diff(want, unset.ReplaceAllString(out, `"deploy":{}`)); diff != "" {
 		t.Errorf("-want +got\n%s", diff)
 	}
 }

@@ -28,8 +28,9 @@ END
     [ -e "$device" ] && [ ! -e "$device/dm" ] && [ ! -e "$device/md" ] && [ ! -e "$device/../md" ]
 }
 
+# secure_boot: whether it is on. The value follows four bytes of attributes, and efivarfs doesn't allow seeking to it.
 secure_boot() {
-    [ "$(tail -c 1 "$root"/sys/firmware/efi/efivars/SecureBoot-8be4df61-* 2>/dev/null | od -A n -t u1 | tr -d ' ')" = 1 ]
+    [ "$(od -A n -v -t u1 "$root"/sys/firmware/efi/efivars/SecureBoot-8be4df61-* 2>/dev/null | awk '{ print $5 }')" = 1 ]
 }
 
 # systemd_boot_takes_variables: whether systemd-boot has started this host, and we can tell it what to start next.
