@@ -61,6 +61,7 @@ otherwise. A failed unit or a kernel that waits for a reboot doesn't count as a 
 	f.addRemoteEval()
 	cmd.Flags().BoolVar(&f.onTarget, "build-on-target", false, "with --remote-eval, evaluate each system on its own host")
 	cmd.Flags().Var(buildHost{&f.Overrides}, "build-host", "with --remote-eval, evaluate on `[USER@]HOST`")
+	cmd.Flags().Var(buildHosts{&f.Overrides}, "build-hosts", "with --remote-eval, evaluate on the `HOSTS` in this comma-separated list")
 	f.addLogin()
 	f.generations.add(cmd.Flags())
 	return cmd

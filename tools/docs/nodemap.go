@@ -48,6 +48,8 @@ type shape struct {
 	ReadOnly    bool   `json:"readOnly"`
 	Properties  object `json:"properties"`
 	Items       *shape `json:"items"`
+	// AnyOf lists the forms of a field that has several.
+	AnyOf []shape `json:"anyOf"`
 }
 
 func (s shape) refers() string { return strings.TrimPrefix(s.Ref, "#/$defs/") }
@@ -224,7 +226,7 @@ func kindOf(defs map[string]shape, name string, s shape) string {
 		return "[nodes](#a-node)"
 	case s.Items != nil:
 		item := s.Items.refers()
-		if item == "text" { // nobody has to read more about it
+		if item == "text" || s.Items.Type == "string" { // nobody has to read more about it
 			return "list of strings"
 		}
 		if places[item] == "" {
@@ -235,6 +237,12 @@ func kindOf(defs map[string]shape, name string, s shape) string {
 		return "[set](#defaults)"
 	case name == "toplevel":
 		return "system"
+	case s.Type == nil && len(s.AnyOf) > 0:
+		var kinds []string
+		for _, form := range s.AnyOf {
+			kinds = append(kinds, kindOf(defs, name, form))
+		}
+		return strings.Join(kinds, " or ")
 	}
 	types, several := s.Type.([]any)
 	switch {
