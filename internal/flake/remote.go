@@ -34,8 +34,8 @@ type Remote struct {
 	mu sync.Mutex
 	// kept are the answers of earlier runs and of this one, by [Remote.keyOf].
 	kept map[string]keptNode
-	// shown are the messages of Nix that the operator has seen.
-	shown map[string]bool
+	// shown has the machines of which the operator has seen a message of Nix, by its text.
+	shown map[string][]string
 }
 
 // packed is what a machine needs to evaluate the flake.
@@ -67,7 +67,7 @@ func (s *Session) Remote(ctx context.Context, names []string, scratch string) (*
 	case s.answers == nil:
 		return nil, fmt.Errorf("it isn't known what the flake consists of: %s", s.Map.Evaluation.Uncached)
 	}
-	r := &Remote{session: s, request: s.request, names: names, scratch: scratch, kept: map[string]keptNode{}, shown: map[string]bool{}}
+	r := &Remote{session: s, request: s.request, names: names, scratch: scratch, kept: map[string]keptNode{}, shown: map[string][]string{}}
 	ctx, cancel := s.limited(ctx)
 	defer cancel()
 	if err := s.answers.Portable(ctx, r.question()); err != nil {
@@ -132,11 +132,16 @@ func (r *Remote) repeatWarnings(m *Machine, n nodemap.Node) {
 	}
 }
 
-// show passes on a message of Nix, unless a machine has printed it before.
+// mostRepeats is for how many machines we show the same message: enough to see that it isn't one machine's alone.
+const mostRepeats = 3
+
+// show passes on a message of Nix, unless this machine or several others have printed it before.
 func (r *Remote) show(m *Machine, line string) {
 	r.mu.Lock()
-	again := r.shown[line]
-	r.shown[line] = true
+	again := len(r.shown[line]) == mostRepeats || slices.Contains(r.shown[line], m.Name)
+	if !again {
+		r.shown[line] = append(r.shown[line], m.Name)
+	}
 	r.mu.Unlock()
 	if !again {
 		m.Say(strings.TrimRight(line, "\r\n"))
@@ -156,11 +161,15 @@ func (r *Remote) keep(key string, n nodemap.Node, warnings string) {
 	r.session.answers.AddSystems(r.cacheKey(), map[string]json.RawMessage{key: text}, nil)
 }
 
-// Save saves the answers so far for later runs, unless the flake has changed.
-func (r *Remote) Save(ctx context.Context) {
+// Save saves the answers so far for later runs, unless the flake has changed. It returns what the operator should
+// know if that fails.
+func (r *Remote) Save(ctx context.Context) (warnings []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	how := &r.session.Map.Evaluation
+	known := slices.Clone(how.Warnings)
 	r.session.save(ctx)
+	return slices.DeleteFunc(slices.Clone(how.Warnings), func(warning string) bool { return slices.Contains(known, warning) })
 }
 
 // pack puts the flake and our expressions into this machine's store, when the first system has to be evaluated.

@@ -387,6 +387,32 @@ func TestRemoteAnswersCountOnlyForTheirMachine(t *testing.T) {
 	}
 }
 
+func TestRemoteWithAnotherVersionOfNix(t *testing.T) {
+	t.Parallel()
+	k := newKeeping(t, `{ nodes.web.toplevel = system "web" (import ./extra.nix); }`)
+	m := newOtherMachine(k, "big")
+	k.write("extra.nix", "{ version = builtins.nixVersion; }")
+	k.expectSame("the same version", m, Request{})
+
+	k.run.Runner = laterNix{k.run.Runner}
+	k.write("extra.nix", "{ other = builtins.nixVersion; }")
+	nodes, err := k.evaluateOn(m, Request{Ref: k.ref})
+	if err != nil || !strings.Contains(nodes[0].EvalError, "extra.nix reads Nix's version") {
+		t.Errorf("expected a refusal, got %v, %+v", err, nodes)
+	}
+	k.write("extra.nix", "{ } # without builtins.nixVersion")
+	k.expectSame("another version that nothing reads", m, Request{})
+}
+
+// laterNix makes the deployer's Nix report a slightly later version when it describes a flake.
+type laterNix struct{ child.Runner }
+
+func (n laterNix) Run(ctx context.Context, c child.Command) (child.Result, error) {
+	result, err := n.Runner.Run(ctx, c)
+	result.Stdout = regexp.MustCompile(`("platform":"[^"]*","version":"[^"]*)"`).ReplaceAll(result.Stdout, []byte(`$1.1"`))
+	return result, err
+}
+
 func TestRemoteRefusesWhatMayDiffer(t *testing.T) {
 	t.Parallel()
 	k := newKeeping(t, `{ nodes.web.toplevel = system "web" { }; }`)

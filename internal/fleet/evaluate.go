@@ -23,6 +23,8 @@ type Evaluation struct {
 	Only bool
 	// Owners keeps the flake from a machine that is not the one that was meant.
 	Owners *session.Owners
+	// Nodes are all nodes of the map.
+	Nodes []nodemap.Node
 }
 
 // evaluates reports whether a node gets its systems from the machine that builds them.
@@ -70,11 +72,9 @@ func (b *builder) evaluate(ctx context.Context, nodes []nodemap.Node) ([]nodemap
 	return nodes, nil
 }
 
-// vouch makes sure that the machine may get the flake. A build host that is no node is only known by its address.
+// vouch makes sure that the machine may get the flake.
 func (b *builder) vouch(ctx context.Context) error {
-	owners := b.run.Evaluation.Owners
-	node := b.Node.Name[strings.LastIndexByte(b.Node.Name, '@')+1:]
-	if _, isNode := owners.Systems[node]; !isNode || b.vouched || b.session.Proven() {
+	if b.vouched || b.session.Proven() {
 		return nil
 	}
 	h := b.who
@@ -84,11 +84,26 @@ func (b *builder) vouch(ctx context.Context) error {
 			return err
 		}
 	}
-	if failure := owners.Vouch(ctx, node, h, !b.own); failure != nil {
+	if failure := b.run.Evaluation.Owners.Vouch(ctx, b.meant(), h, !b.own); failure != nil {
 		return failure
 	}
 	b.vouched = true
 	return nil
+}
+
+// meant is the node whose machine the builder should be, by its name or else by its address; empty if there is none.
+func (b *builder) meant() string {
+	name := b.Node.Name[strings.LastIndexByte(b.Node.Name, '@')+1:]
+	byAddress := ""
+	for _, n := range b.run.Evaluation.Nodes {
+		if n.Name == name {
+			return name
+		}
+		if strings.EqualFold(n.Host, name) {
+			byAddress = n.Name
+		}
+	}
+	return byAddress
 }
 
 // machine is the builder as an evaluation sees it.

@@ -91,6 +91,7 @@ func (f *Fleet) buildOnOwnHost(ctx context.Context, n nodemap.Node, how closure.
 		done, err = b.work(ctx, []nodemap.Node{n}, how)
 	}
 	failure, explained := errors.AsType[*cause.Failure](err)
+	evaluated, hasSystem := b.kept(n)
 	switch {
 	case err == nil:
 		h.outcome = done[0]
@@ -98,6 +99,8 @@ func (f *Fleet) buildOnOwnHost(ctx context.Context, n nodemap.Node, how closure.
 		h.failure = failure
 	case ctx.Err() != nil || errors.As(err, new(*remote.Error)):
 		h.failure = b.session.Explain(ctx, err)
+	case hasSystem && !f.Evaluation.Only: // as when the build takes too long
+		h.outcome = outcome{Node: evaluated, Err: err}
 	default:
 		h.outcome.Node.EvalError = fmt.Sprintf("%.4000s", err.Error())
 	}

@@ -80,6 +80,7 @@ func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 		{!fromFile, p.load},
 		{fromFile, p.loadPlanned},
 		{newSystems || o.Verb == Status, p.chooseEvaluators},
+		{o.ForPlanFile, p.buildBeforeApply},
 		{p.AskFirst != nil, p.prepareAsking},
 		{switches, p.inheritRollout},
 		{true, p.prepareLogins},

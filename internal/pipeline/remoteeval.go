@@ -44,9 +44,6 @@ func (p *Pipeline) chooseEvaluators(ctx context.Context) error {
 			chosen = append(chosen, n.Name)
 		}
 	}
-	if p.ForPlanFile { // it needs built systems, and the other hosts would only build theirs in an apply
-		p.Overrides.BuildOnTarget = new(false)
-	}
 	if p.Flake == nil || p.SettingsOnly || p.Untrusted {
 		return nil
 	}
@@ -69,6 +66,13 @@ func (p *Pipeline) chooseEvaluators(ctx context.Context) error {
 	return nil
 }
 
+// buildBeforeApply keeps hosts from building their systems only in their turn, since a plan file needs built ones. Hosts
+// that evaluate their own have been chosen by now, and build at once.
+func (p *Pipeline) buildBeforeApply(context.Context) error {
+	p.Overrides.BuildOnTarget = new(false)
+	return nil
+}
+
 // buildElsewhere has build hosts build their systems. They, and hosts that build their own, first evaluate those that
 // have waited for that.
 func (p *Pipeline) buildElsewhere(ctx context.Context) error {
@@ -78,8 +82,14 @@ func (p *Pipeline) buildElsewhere(ctx context.Context) error {
 	if p.remote.Remote == nil {
 		return p.buildOnBuildHosts(ctx)
 	}
-	p.fleet.Evaluation = &fleet.Evaluation{Remote: p.remote.Remote, Only: p.onlyEvaluates(), Owners: p.owners()}
-	defer p.remote.Save(ctx)
+	p.fleet.Evaluation = &fleet.Evaluation{Remote: p.remote.Remote, Only: p.onlyEvaluates(), Owners: p.owners(), Nodes: p.Map.Nodes}
+	defer func() {
+		for _, warning := range p.remote.Save(ctx) {
+			if ctx.Err() == nil {
+				p.Say("note: %s", warning)
+			}
+		}
+	}()
 	if err := p.buildOnBuildHosts(ctx); err != nil {
 		return err
 	}

@@ -20,7 +20,19 @@ func Recognisable(h host.Host, node string, nodes map[string]storepath.Path) boo
 			return h.HostName == node
 		}
 	}
+	if ours, theirs := domain(node), domain(h.HostName); ours != "" && theirs != "" && ours != theirs {
+		return false
+	}
 	return name != unnamedHost && (withoutDomain(h.HostName) == name || withoutDomain(h.SystemHostName) == name)
+}
+
+// domain is the part of a name after its first dot; empty if that says nothing about the machine.
+func domain(name string) string {
+	_, rest, _ := strings.Cut(strings.ToLower(name), ".")
+	if rest == "local" || rest == "localdomain" {
+		return ""
+	}
+	return rest
 }
 
 func withoutDomain(name string) string {

@@ -20,6 +20,8 @@ func TestRecognisable(t *testing.T) {
 		{"web", "nixos", "web", true},
 		{"web", "nixos", "db.example.org", false},
 		{"db.example.org", "db", "", true},
+		{"db.example.org", "db.local", "", true},
+		{"db.example.org", "db.staging.example.org", "", false},
 		{"app.eu", "app", "", false},
 		{"app.eu", "app.eu", "", true},
 		{"nixos", "nixos", "", false},

@@ -23,6 +23,7 @@ const remoteEvalFlake = `{
       swapped = fleet { db = { host = "web1"; toplevel = system "db"; }; web1.toplevel = system "web1"; };
       broken = fleet { web1.toplevel = system "web1"; db.toplevel = import ./broken.nix; gone = { host = "db"; ssh.port = 1; toplevel = system "gone"; }; };
       foreign = fleet { db.toplevel = arm.mkToplevel { name = "arm${toString (import generated)}"; }; };
+      late = fleet { web1.toplevel = never; };
       slow = fleet { web1.toplevel = import never; };
     };
 }`
@@ -53,6 +54,7 @@ git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm one; ech
 	// A host that another node has been deployed to gets nothing new.
 	sh(0, `echo '"3"' >version.nix`)
 	sh(1, "deploy-ssh apply .#swapped db", "wrong-host", "host of node web1")
+	sh(1, "deploy-ssh status db --build-host $(getent hosts web1 | cut -d ' ' -f 1)", "flake was not sent", "name web1 as the build host")
 	web1(1, `grep -x '"3"' /nix/store/*-source/version.nix`)
 
 	sh(1, "deploy-ssh apply .#broken --settle 0s", `web1 +switched`, `db +eval-failed`, `gone +unreachable`, "attribute 'missing' missing", ` broken\.nix:1`)
@@ -73,8 +75,12 @@ git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm one; ech
 	sh(1, "deploy-ssh apply .#foreign --remote-eval=false", "eval-failed", "import from derivation")
 	sh(0, "deploy-ssh apply .#foreign --settle 0s", "arm64", "switched")
 
+	const ended = "timeout 60 sh -c 'while pgrep -x nix || pgrep -x sleep -a | grep 600; do sleep 0.2; done'"
+	sh(1, "deploy-ssh apply .#late --build-timeout 1s", "web1 +build-failed", "took longer")
+	web1(0, ended)
+
 	sh(0, "systemd-run -q --unit=slow --same-dir -E HOME=/root "+rigworld.Program+" apply .#slow")
 	web1(0, "timeout 120 sh -c 'until pgrep -x sleep -a | grep -q 600; do sleep 0.2; done'")
 	sh(0, "systemctl kill --kill-whom=main -s INT slow")
-	web1(0, "timeout 60 sh -c 'while pgrep -x nix || pgrep -x sleep -a | grep 600; do sleep 0.2; done'")
+	web1(0, ended)
 }

@@ -7,8 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -122,9 +125,29 @@ func (a *Answers) Snapshot(ctx context.Context, q Question, config [][2]string, 
 	if err := s.locateRelative(ctx, g, modified); err != nil {
 		return nil, err
 	}
+	g.VersionReader = versionReader(os.DirFS(own.Path))
 	text, err := json.Marshal(g)
 	s.Graph = string(text)
 	return s, err
+}
+
+var readsVersion = regexp.MustCompile(`(?m)^[^#\n]*\b(builtins|lib)\.nixVersion\b`)
+
+// versionReader returns a Nix file of a source that reads the version of Nix; empty if it finds none. We don't search
+// inputs, because nixpkgs reads the version only to check that it is recent enough.
+func versionReader(source fs.FS) (file string) {
+	_ = fs.WalkDir(source, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() || !strings.HasSuffix(name, ".nix") {
+			return nil
+		}
+		text, _ := fs.ReadFile(source, name)
+		if bytes.Contains(text, []byte("nixVersion")) && readsVersion.Match(text) {
+			file = name
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return file
 }
 
 // lockModified reports whether Nix uses another lock file than the flake has, as with --override-input. It fails if the

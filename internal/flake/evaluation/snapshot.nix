@@ -70,5 +70,7 @@ in
 # This text is in a file in the store. With a store below another root, old Nix would put the real paths into systems.
 if toString ./. != builtins.storeDir then
   abort "this machine's Nix reads its store at ${toString ./.}, so its systems could differ"
+else if graph ? versionReader && builtins.nixVersion != graph.nixVersion then
+  abort "${graph.versionReader} reads Nix's version, which is ${builtins.nixVersion} on the machine that evaluates and ${graph.nixVersion} on yours, so the system could differ; pass --remote-eval=false"
 else
   (head (filter (found: found ? value) (map lookUp attributes))).value

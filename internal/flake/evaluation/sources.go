@@ -23,6 +23,8 @@ type graph struct {
 	Nodes      map[string]*graphNode `json:"nodes"`
 	Sources    []Source              `json:"sources"`
 	NixVersion string                `json:"nixVersion"`
+	// VersionReader is a file of the flake that reads Nix's version, if there is one.
+	VersionReader string `json:"versionReader,omitzero"`
 }
 
 // graphNode is the flake or one of its inputs.

@@ -69,9 +69,21 @@ func othersMachine(claim *verdict.Claim) *cause.Failure {
 // because it is this machine.
 func (s *Session) Proven() bool { return !s.Unproven() || s.Here() || s.Node.Expect.HostName != "" }
 
+// notANode is no node's name, and unlike "" it doesn't match a system without a deploy record.
+const notANode = "@"
+
 // Vouch says why a host must not get the flake, which happens before the node's system is known; nil if it may. Unless
 // unknownToo is set, the host has to show that it is the node's: the usual check also compares the evaluated systems.
+// An empty node stands for a build host that should be no node's machine.
 func (o *Owners) Vouch(ctx context.Context, node string, h host.Host, unknownToo bool) *cause.Failure {
+	if node == "" {
+		claim := verdict.ClaimOn(h, notANode, o.Systems)
+		if claim == nil {
+			return nil
+		}
+		text := "the flake was not sent, because " + claim.Reason + "; if that is the machine you mean, name " + claim.Node + " as the build host"
+		return &cause.Failure{Class: cause.OtherMachine, Text: text}
+	}
 	if claim := o.claim(ctx, node, h); claim != nil {
 		return othersMachine(claim)
 	}
@@ -82,6 +94,6 @@ func (o *Owners) Vouch(ctx context.Context, node string, h host.Host, unknownToo
 	return &cause.Failure{
 		Class: cause.Forbidden, Cause: cause.Cause{Kind: cause.UnknownMachine},
 		Text: "the flake was not sent, because nothing shows that this is the right machine: its host name is " + host.PlainName(h.HostName) +
-			", and it was never deployed as this node",
+			", and it has no NixOS system that was deployed as this node",
 	}
 }

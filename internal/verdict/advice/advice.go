@@ -226,7 +226,7 @@ var byCause = map[cause.Kind]row{
 		"Check the node's address and port. If this node really takes over the machine from SUBJECT, add --replace SUBJECT.",
 		[]command{explain}},
 	cause.UnknownMachine: {"",
-		"Check the node's address. If it is right, pin the host's key (ssh.hostKey) or set expect.hostName, or deploy the node once with --remote-eval=false.",
+		"Check the node's address. If it is right, pin the host's key (ssh.hostKey) or set expect.hostName. For a NixOS system, it is also enough to deploy the node once with --remote-eval=false.",
 		[]command{explain}},
 	cause.ContainerBoot: {"",
 		"This host is a container (SUBJECT), so its manager decides what it boots. Deploy an Incus container with tf-incus; for any other, fix the error, then run again.",
