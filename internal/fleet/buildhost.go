@@ -67,7 +67,7 @@ func (f *Fleet) BuildOn(ctx context.Context, hosts []BuildHost, orders []BuildOr
 		m, o := t.result(j)
 		if t.onlyEvaluates() {
 			if o.Err != nil {
-				o.Node.EvalError = o.Err.Error()
+				o.Node.EvalError = fmt.Sprintf("could not evaluate on the build host %s: %s", cause.Of(o.Err).Subject, o.Err)
 			}
 			nodes = append(nodes, o.Node)
 			continue
@@ -90,8 +90,8 @@ type team struct {
 	jobs    []*pool.Job
 	// nodes are as they were ordered, by name.
 	nodes map[string]nodemap.Node
-	// replacing is held while a build host is replaced during the copies.
-	replacing sync.Mutex
+	// replacing has an element while a build host is replaced during the copies.
+	replacing chan struct{}
 }
 
 // teammate is a build host with its part in a team.
@@ -114,7 +114,7 @@ type teammate struct {
 }
 
 func (f *Fleet) newTeam(hosts []BuildHost, orders []BuildOrder, how closure.Build) *team {
-	t := &team{run: f, how: how, nodes: map[string]nodemap.Node{}}
+	t := &team{run: f, how: how, nodes: map[string]nodemap.Node{}, replacing: make(chan struct{}, 1)}
 	byName := map[string]*teammate{}
 	for _, h := range hosts {
 		// It is no rival of the nodes, though it may be the machine of one.

@@ -96,10 +96,15 @@ func (m *teammate) Reopen(ctx context.Context) error {
 	return err
 }
 
-// replace implements [deploy.Elsewhere.Replace] for the job that has built a node.
+// replace implements [deploy.Elsewhere.Replace] for the job that has built a node. It builds only that system, because
+// the other nodes of the dead machine may already have theirs.
 func (t *team) replace(ctx context.Context, j *pool.Job, built nodemap.Node) (*closure.BuildHost, error) {
-	t.replacing.Lock()
-	defer t.replacing.Unlock()
+	select {
+	case t.replacing <- struct{}{}:
+		defer func() { <-t.replacing }()
+	case <-ctx.Done():
+		return nil, nil
+	}
 	old := t.member(j.DoneBy)
 	lost := old.Reopen(ctx)
 	if lost == nil || ctx.Err() != nil {

@@ -115,6 +115,7 @@ func TestBuildPool(t *testing.T) {
 	}
 	deploy("--on web1 --goal build --build-hosts strong,nobody@small").want(t, "web1", verdict.BuildFailed, "strong: ", "nobody@small: ")
 	deploy("--on web1 --goal build --build-hosts strong,arm").want(t, "web1", verdict.BuildFailed, "x86_64-linux", "build host strong has failed")
+	has(t, w.program(t, "", "status .#fleet --on web1 --remote-eval --build-host nobody@small").Stdout, "could not evaluate on the build host nobody@small")
 	// As always, the last --build-host counts.
 	deploy("--on web1 --goal build --build-host small --build-host strong").want(t, "web1", verdict.BuildFailed, "refused")
 
