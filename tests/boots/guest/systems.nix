@@ -28,7 +28,7 @@ let
   # With loglevel 6 the kernel prints its command line. The rest saves time under emulation.
   commonParams = [
     "console=ttyS0" "loglevel=6" "systemd.show_status=error" "printk.devkmsg=on"
-    "mitigations=off" "nokaslr" "cryptomgr.notests" "audit=0" "lsm=capability" "init_on_alloc=0" "tsc=reliable" "no_timer_check"
+    "mitigations=off" "nokaslr" "cryptomgr.notests" "audit=0" "lsm=capability" "init_on_alloc=0" "no_timer_check"
   ];
 
   make =
