@@ -40,6 +40,7 @@ func TestMapWithOnlyDefaults(t *testing.T) {
 	f.says(t, "build --all", 0, `db +staged`, `web +staged`)
 	f.says(t, "list .#typo", 2, `did you mean "user"`)
 	f.says(t, "list .#asks", 0, `web`)
+	f.says(t, "apply .#asks --yes", 2, `lists no nodes`, `--all`)
 	f.says(t, "list .#filtered", 2, `there are no nodes`)
 	newFleetOnPaper(t, `{ nodes.defaults.ssh.user = "ops"; }`).says(t, "list", 2, `there are no nodes`)
 }

@@ -60,7 +60,7 @@ func TestWhichEntriesAreNodes(t *testing.T) {
 		`{ wbe = { }; }`:                           `no nixosConfigurations.wbe; did you mean "web"?`,
 		`{ wbe.toplevel = null; }`:                 `no nixosConfigurations.wbe; did you mean "web"?`,
 		`{ default.ssh.user = "ops"; web = { }; }`: `did you mean "defaults"?`,
-		`{ rollout.ask = true; }`:                  "there are no nodes",
+		`{ rollout.ask = true; }`:                  "broken= db=db rollout=rollout web=web",
 	} {
 		t.Run(nodes, func(t *testing.T) {
 			// Without an attribute, a map that is mistaken for other data would deploy every configuration.
