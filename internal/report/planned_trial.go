@@ -31,6 +31,14 @@ const (
 	TrialOff TrialProtection = "off"
 )
 
+// FallbackName names the system that a host boots if its trial boot fails. generation is 0 if that system has none.
+func FallbackName(generation int) string {
+	if generation == 0 {
+		return "the system that it booted last"
+	}
+	return fmt.Sprintf("generation %d", generation)
+}
+
 // alert ends the sentence that the host would reboot.
 func (t *PlannedTrial) alert() string {
 	if t == nil {
@@ -47,10 +55,7 @@ func (t *PlannedTrial) alert() string {
 
 // text is the line in the node's details.
 func (t *PlannedTrial) text() string {
-	fallback := "the system that it booted last"
-	if t.Generation > 0 {
-		fallback = fmt.Sprintf("generation %d", t.Generation)
-	}
+	fallback := FallbackName(t.Generation)
 	switch t.Protection {
 	case TrialFull:
 		return fmt.Sprintf("returns to %s if the boot fails, or without a login in %v", fallback, time.Duration(t.TimerSeconds)*time.Second)

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -86,12 +85,7 @@ func (p *Plan) defaultIsSafe() bool {
 }
 
 // FallbackName is how people know the system that the host boots if the trial fails.
-func (t Trial) FallbackName() string {
-	if t.Generation == 0 {
-		return "the system that it booted last"
-	}
-	return fmt.Sprintf("generation %d", t.Generation)
-}
+func (t Trial) FallbackName() string { return report.FallbackName(t.Generation) }
 
 // RebootLimit is how long to wait for a host that reboots. After a trial it may have to wait for its timer and boot again.
 func (p *Plan) RebootLimit() time.Duration {

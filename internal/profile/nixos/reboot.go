@@ -41,8 +41,8 @@ func (s *System) Reboot(ctx context.Context) {
 	if !s.Record.Add(record.AboutToReboot{Host: before}) {
 		return
 	}
-	r, arming := reboot{from: before, limit: p.RebootLimit(), into: []string{p.ToBoot()}, onTrial: p.Trial.On}, ""
-	if r.onTrial {
+	r, arming := reboot{from: before, limit: p.RebootLimit(), into: []string{p.ToBoot()}, timer: p.Trial.Timer}, ""
+	if p.Trial.On {
 		if !s.prepareTrial(ctx) {
 			return
 		}
@@ -53,7 +53,7 @@ func (s *System) Reboot(ctx context.Context) {
 	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun()}, activate.BootBaseline(before), arming)
 	if failure := s.Fail(ctx, s.Session.Run(ctx, r.request)); failure != nil && failure.Exited {
 		s.Record.Add(record.NotRebooted{Refused: failure})
-		if r.onTrial {
+		if p.Trial.On {
 			s.clearTrial(ctx)
 		}
 		return
@@ -63,11 +63,11 @@ func (s *System) Reboot(ctx context.Context) {
 		return
 	}
 	s.Record.Add(record.Booted{Before: before, Host: now})
-	if r.onTrial && !s.Record.System().OnTrial() {
+	if p.Trial.On && !s.Record.System().OnTrial() {
 		s.endFailedTrial(ctx, now, record.TrialFailed{Boot: trial.Postmortem(ctx, s.Session.Remote, s.ID), Answered: down.Answered}, unplaced)
 		return
 	}
-	if r.onTrial && !s.claimTrial(ctx) {
+	if p.Trial.On && !s.claimTrial(ctx) {
 		return
 	}
 	if s.Record.Secrets().Placed() && unplaced == nil && now.Running == p.ToBoot() {
@@ -99,8 +99,8 @@ type reboot struct {
 	into []string
 	// limit is how long to wait for it.
 	limit time.Duration
-	// onTrial says that the host boots the new system on trial, and so waits for our login.
-	onTrial bool
+	// timer is how long the new system waits for our login before it reboots by itself; 0 if it never does.
+	timer time.Duration
 	// withheld, if not nil, is why the host doesn't get its secrets again.
 	withheld error
 }
@@ -115,7 +115,7 @@ func (s *System) awaitBoot(ctx context.Context, r reboot) (now host.Host, down r
 	defer s.Session.Rebooting(r.into...)()
 	meanwhile := downtime{take: s.WhileDown()}
 	defer func() { down.Steps = meanwhile.stop() }()
-	pause, returnsByItself := time.Second, r.onTrial && p.Trial.Timer > 0
+	pause, returnsByItself := time.Second, r.timer > 0
 	for {
 		select {
 		case <-waiting.Done():
@@ -137,7 +137,7 @@ func (s *System) awaitBoot(ctx context.Context, r reboot) (now host.Host, down r
 		case err != nil || now.Running == "":
 			who, final := s.whoAnswered(ctx, err)
 			if final && returnsByItself { // each further try could count against the account
-				pause, returnsByItself = p.Trial.Timer+30*time.Second, false
+				pause, returnsByItself = r.timer+30*time.Second, false
 			} else if final {
 				return now, record.Down{Failure: &cause.Failure{Text: "the host was asked to reboot; " + who}}, nil
 			}
@@ -153,7 +153,7 @@ func (s *System) awaitBoot(ctx context.Context, r reboot) (now host.Host, down r
 		// A host that is still booting after two minutes is read as it is.
 		settle := p.Settings.SettleTime()
 		booted := remote.Script{Doing: "waiting for the end of the boot", Text: probe.ObserveBooted(p.ToBoot(), settle), Timeout: 5*time.Minute + settle}
-		if r.onTrial && p.Trial.Timer > 0 && now.Booted == p.ToBoot() && trial.Extend(waiting, s.Session.Remote, booted.Timeout+testLoginTime) != nil {
+		if r.timer > 0 && now.Booted == p.ToBoot() && trial.Extend(waiting, s.Session.Remote, booted.Timeout+testLoginTime) != nil {
 			continue
 		}
 		if unplaced = r.withheld; unplaced == nil {
