@@ -26,7 +26,7 @@ var Profiles string
 //go:embed schema.json
 var Schema []byte
 
-// Readers is a Nix function that stands in front of Contract, and reads other tools' maps with the others.
+// Readers is a Nix function that runs before Contract, and reads other tools' maps with the others.
 var (
 	//go:embed readers/default.nix
 	Readers string

@@ -111,7 +111,7 @@ in
       isFlake = given ? outputs && given ? sourceInfo;
       map = if isFlake then given.nodes or (throw "deploy-ssh.lib.checks: the flake has no output `nodes`; pass the node map itself") else given;
       written = (check.contract map).map;
-      # A map with only defaults applies to all configurations. Without the flake, one node stands in for them.
+      # A map with only defaults applies to all configurations. Without the flake, one placeholder node is checked instead.
       implied = if isFlake then mapAttrs (_: _: { }) (given.nixosConfigurations or { }) else { NAME = { }; };
       contract = if written ? onlyDefaults then (check.contract (map // { nodes = implied; })).map else written;
       hasDefault = p: p ? configuration && (!isFlake || given ? nixosConfigurations.${p.configuration});

@@ -15,7 +15,7 @@ const (
 	// Old is the one of the deploy's probe, unless that is the wanted one.
 	Old
 	Wanted
-	// LastBooted is the one that the host had booted before the deploy, unless that is the old or the wanted one.
+	// LastBooted is the one that the host had booted before the deploy, unless that is the old or the new system.
 	LastBooted
 	Other
 	// None stands for that of a node that has only other profiles.

@@ -11,7 +11,7 @@ let
   isSet = value: value != null && value != "";
   isName = text: match "[A-Za-z0-9][A-Za-z0-9_.-]{0,62}" text != null;
 
-  # A field of the inventory, and the option that stands in for it. Each is a list of at most one address.
+  # A field of the inventory, and the option that is used if it is unset. Each is a list of at most one address.
   inInventory =
     name: field:
     let
