@@ -9,7 +9,7 @@ RELEASE = $(GO) run ./tools/release/cmd/release
 SHELL = bash
 .SHELLFLAGS = -o pipefail -c
 
-.PHONY: build quick unit vet test test-slow test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors pictures manual fmt lint fuzz
+.PHONY: build quick unit vet test test-slow test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
 
 build: ## compiles the program into bin/
 	$(PLAIN) build -trimpath -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
@@ -26,17 +26,8 @@ vet:
 	@out=$$(gofmt -l .); [ -z "$$out" ] || { echo "not gofmt-ed: $$out"; exit 1; }
 	$(PLAIN) vet -trimpath ./...
 
-# test skips these tests and test-slow runs only them, so a new test belongs to the first until it is listed here.
-SLOW = TestAftermath TestHomeManagerLinksAndSpecialisations TestWhatWorkedBefore TestAnswerAboutManyPaths TestAttacksOnTheDeployer TestAttacksOnTheWay TestBadBoots TestBecomingRoot TestBootLoaders \
-  TestBuildHost TestBuildLog TestBuildPool TestCanary TestCensus TestConnections TestCopyCut TestCopyDisturbed TestCopyFrozen TestCopyPatches \
-  TestCopiesAndStepsElsewhere TestCopySuites TestDeployerKilled TestDist TestErrorsDocument TestEstimate TestExpensiveComparisons TestFaultsAtTheEnd \
-  TestFaultsOfSystemd TestFaultsOfTheSystem TestFaultsOfTwoDeploys TestFaultsOfUsers TestFaultsThatHide TestFits \
-  TestProfilesBesideASystem TestProfilesOnAMac TestProfilesWithoutRoot TestHoldLastsAndEnds TestJobsOfTimers TestOneDeployAtATime TestServicesThatStumble TestSlowCrashLoop TestUsersAndTheirShells \
-  TestHostRemembersAFailure TestHostTakenOver TestHostsCannotFillAReport TestKeysOfColmena TestKindsOfUnitsWithASecret TestLogins \
-  TestLongTextsOfAHost TestMachineIDs TestMixedFleet TestNoFieldOfARecordBeginsALine TestOnADeployer TestOrdinaryUser TestPictures \
-  TestPlanOfAHostThatSaysTooMuch TestRebootWithALockedDisk TestRepetition TestReports TestServicesThatNeedARestartedOne TestSteps \
-  TestStepsOnAHost TestStorePath TestTakingOver TestToplevels TestUnitsThatFailDuringSteps TestUnverifiedPaths TestWaysOut \
-  TestFirstHome TestMapsOfOtherTools TestMinFree TestRemoteEval TestThisMachine TestWaitForHost
+# A test is slow if the line //test:slow is right above it. test skips these tests, and test-slow runs only them.
+SLOW = $(shell grep -rh --include='*_test.go' -A1 -x '//test:slow' . | sed -n 's/^func \(Test[[:alnum:]_]*\).*/\1/p')
 empty :=
 IS_SLOW = '^($(subst $(empty) ,|,$(strip $(SLOW))))$$'
 
@@ -126,6 +117,11 @@ errors: ## writes docs/errors.md from failures on a real host
 
 pictures: ## draws the README's pictures from a plan and a failed deploy on real hosts
 	RIG=required $(GO) test -count=1 ./tests/scenario -run TestPictures -update-pictures
+
+screens: ## regenerates everything that a changed screen or message outdates; read the diff afterwards
+	$(GO) test -count=1 ./internal/screen ./internal/screen/plan -update
+	$(GO) test -count=1 ./internal/cli -run TestScreens -update
+	$(MAKE) errors pictures docs
 
 manual: ## builds the manual as a searchable site in dist/manual, and checks its links
 	CGO_ENABLED=0 tools/manual/with-mdbook.sh $(GO) run -trimpath ./tools/manual/cmd/manual dist/manual

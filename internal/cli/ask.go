@@ -17,6 +17,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -131,16 +133,16 @@ func notAsWanted(plan []report.Planned, changing []string) (nodes []string) {
 
 // showPlan shows it where the question stands, and with --json prints its records, too. The run's report doesn't get them: it
 // is about what happened.
-func (f *mapFlags) showPlan(p Process, tty *os.File, out *output, plan []report.Planned, summary *report.Summary) {
+func (f *mapFlags) showPlan(p Process, tty *os.File, out *output, planned []report.Planned, summary *report.Summary) {
 	p.Stdout, p.display = tty, display{}
 	outputs := []*output{newOutput(p, false, true, false)}
-	outputs[0].handler.(*report.Text).Plans = report.PlanForm{All: f.verbose, Prompt: true}
+	outputs[0].handler.(*screen.Text).Plans = plan.Form{All: f.verbose, Prompt: true}
 	if f.json {
 		outputs = append(outputs, &output{handler: out.handler, redactor: out.redactor})
 	}
 	for _, o := range outputs {
 		o.history = out.history
-		for _, n := range plan {
+		for _, n := range planned {
 			o.emit(report.Record{Planned: &n})
 		}
 	}

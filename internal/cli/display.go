@@ -7,15 +7,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/report/live"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/live"
 )
 
 // display is where somebody watches a run: a terminal with a live view, the log of a CI service or, as the zero
 // value, plain lines.
 type display struct {
 	screen *live.Screen
-	ci     *report.CI
+	ci     *screen.CI
 	// stdout and stderr are the streams as the process got them.
 	stdout, stderr io.Writer
 	interrupted    func() bool
@@ -29,10 +29,10 @@ var shownScreen atomic.Pointer[live.Screen]
 // withDisplay chooses the display, and leads the streams through it.
 func (p Process) withDisplay(ctx context.Context) Process {
 	d := display{
-		ci: report.NewCI(p.getenv, p.Stderr), stdout: p.Stdout, stderr: p.Stderr,
+		ci: screen.NewCI(p.getenv, p.Stderr), stdout: p.Stdout, stderr: p.Stderr,
 		interrupted: func() bool { return ctx.Err() != nil }, now: time.Now, home: p.getenv("HOME"),
 	}
-	p.Stdout, p.Stderr = report.Guard(p.getenv, p.Stdout), report.Guard(p.getenv, p.Stderr)
+	p.Stdout, p.Stderr = screen.Guard(p.getenv, p.Stdout), screen.Guard(p.getenv, p.Stderr)
 	// Some CI services give a job a terminal, and keep every frame.
 	if file, ok := p.Stderr.(*os.File); ok && d.ci == nil && p.getenv("CI") == "" && or(p.getenv("TERM"), "dumb") != "dumb" {
 		if d.screen = live.New(file); d.screen != nil {
@@ -52,12 +52,12 @@ func (p Process) direct() Process {
 }
 
 // begin lets a run's text use the display.
-func (d display) begin(text *report.Text) {
+func (d display) begin(text *screen.Text) {
 	text.CI, text.Home = d.ci, d.home
 	if d.screen == nil || text.NoProgress {
 		return
 	}
-	board := &report.Board{Width: d.screen.Width, Colours: text.ErrColours}
+	board := &screen.Board{Width: d.screen.Width, Colours: text.ErrColours}
 	text.Board = board
 	shownScreen.Store(d.screen)
 	d.screen.Show(func(most int) []string { return board.Lines(d.now(), most, d.interrupted()) })

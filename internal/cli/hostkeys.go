@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
 )
 
 func newHostKeys(p Process) *cobra.Command {

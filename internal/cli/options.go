@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
 )
 
@@ -85,8 +86,8 @@ func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) er
 // begin starts the records of a run and, if it switches hosts, its report. The caller must close the output.
 func (f *mapFlags) begin(p Process) *output {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
-	if text, ok := out.handler.(*report.Text); ok {
-		text.Plans.Markdown = f.resultsAsMarkdown
+	if text, ok := out.handler.(*screen.Text); ok {
+		text.Markdown = f.resultsAsMarkdown
 	}
 	goal := string(f.Goal)
 	if f.Verb == pipeline.Plan || f.Verb == pipeline.Status || f.Verb == pipeline.Facts {

@@ -13,6 +13,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -143,16 +145,16 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 
 // chooseForm tells the output how to show the plan. Some CI services give a job a terminal, and keep all that it shows.
 func (f *planFlags) chooseForm(p Process, out *output) {
-	form := report.PlanForm{All: f.everything, Markdown: f.markdown}
+	form := plan.Form{All: f.everything, Markdown: f.markdown}
 	if f.diff {
-		form.Diffs = report.AllDiffs
+		form.Diffs = plan.AllDiffs
 	} else if f.given("diff") || p.getenv("CI") != "" {
-		form.Diffs = report.NoDiffs
+		form.Diffs = plan.NoDiffs
 	}
 	out.mu.Lock()
 	defer out.mu.Unlock()
 	switch h := out.handler.(type) {
-	case *report.Text:
+	case *screen.Text:
 		h.Plans = form
 	case *report.JSON:
 		h.Diffs = f.diff

@@ -11,6 +11,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
 )
 
 func newReport(p Process) *cobra.Command {
@@ -76,7 +78,7 @@ Only you can read that file, because logs can contain secrets.`, history.MaxRuns
 			case html != "":
 				return writePage(p, loaded[0], html)
 			case markdown:
-				return replay(&report.Text{Out: p.Stdout, Err: io.Discard, Plans: report.PlanForm{Markdown: true}}, loaded[0].Ending())
+				return replay(&screen.Text{Out: p.Stdout, Err: io.Discard, Plans: plan.Form{Markdown: true}, Markdown: true}, loaded[0].Ending())
 			}
 			return showRun(p.Stdout, p.colours(p.Stdout), loaded[0], history.Logs(where, loaded[0]), asJSON)
 		},
@@ -102,7 +104,7 @@ func outcome(run history.Run) string {
 			good++
 		}
 	}
-	text := fmt.Sprintf("%d of %d %s", good, len(run.Nodes), report.Done(run.Goal))
+	text := fmt.Sprintf("%d of %d %s", good, len(run.Nodes), screen.Done(run.Goal))
 	switch {
 	case run.Running:
 		return text + " so far"
@@ -115,7 +117,7 @@ func outcome(run history.Run) string {
 }
 
 // showRun prints a run's results in the long form. logs is the folder with the hosts' output, or empty.
-func showRun(w io.Writer, colours report.Colours, run history.Run, logs string, asJSON bool) error {
+func showRun(w io.Writer, colours screen.Colours, run history.Run, logs string, asJSON bool) error {
 	var handler report.Handler = report.NewJSON(w, false)
 	records := run.Records
 	if !asJSON {
@@ -125,7 +127,7 @@ func showRun(w io.Writer, colours report.Colours, run history.Run, logs string, 
 		if _, err := fmt.Fprintf(w, "%s %s, goal %s, started %s (run %s)\n%s\n", run.Verb, report.Printable(run.Source), run.Goal, report.When(run.Time), run.Name, logs); err != nil {
 			return err
 		}
-		handler, records = &report.Text{Out: w, Err: io.Discard, Verbose: true, Width: widthOf(w), OutColours: colours}, run.Ending()
+		handler, records = &screen.Text{Out: w, Err: io.Discard, Plans: plan.Form{}, Verbose: true, Width: widthOf(w), OutColours: colours}, run.Ending()
 	}
 	return replay(handler, records)
 }
@@ -141,7 +143,7 @@ func replay(handler report.Handler, records []report.Record) error {
 
 // writePage writes a run as HTML.
 func writePage(p Process, run history.Run, name string) error {
-	page := report.Page{
+	page := screen.Page{
 		Name: run.Name, Verb: run.Verb, Source: run.Source, Goal: run.Goal, Outcome: outcome(run), Began: run.Time,
 		Phases: run.Phases, Results: run.EveryResult(), Summary: run.Summary,
 	}

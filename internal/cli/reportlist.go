@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -31,7 +32,7 @@ type listedResult struct {
 }
 
 // listRuns prints the runs in the manner of git log.
-func listRuns(w io.Writer, colours report.Colours, runs []history.Run, asJSON bool) error {
+func listRuns(w io.Writer, colours screen.Colours, runs []history.Run, asJSON bool) error {
 	all := []listed{}
 	for _, run := range runs {
 		l := listed{Run: run.Name, Time: run.Time, Verb: run.Verb, Goal: run.Goal, Source: run.Source, Outcome: outcome(run), Origin: run.Origin}
@@ -53,7 +54,7 @@ func listRuns(w io.Writer, colours report.Colours, runs []history.Run, asJSON bo
 }
 
 // entry describes one run: when, who, which commit, the outcome, and the hosts by their results.
-func (l listed) entry(colours report.Colours, width int) string {
+func (l listed) entry(colours screen.Colours, width int) string {
 	var b strings.Builder
 	field := func(name, value string) {
 		b.WriteString(hanging(fmt.Sprintf("%-8s", name+":"), report.Printable(value), width))
@@ -93,7 +94,7 @@ func (l listed) entry(colours report.Colours, width int) string {
 		case v == verdict.Switched && l.Verb == "rollback":
 			word = "rolled back"
 		case v == verdict.Staged && !job.Goal(l.Goal).ChangesHosts():
-			word = report.Done(l.Goal)
+			word = screen.Done(l.Goal)
 		}
 		lines := hanging("      "+word+": ", report.Printable(report.Some(nodes[v])), width)
 		b.WriteString(strings.Replace(lines, word, colours.Of(v, word), 1))

@@ -10,6 +10,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -42,8 +44,9 @@ func newOutput(p Process, asJSON, noProgress, verbose bool) *output {
 	if asJSON {
 		out.handler = report.NewJSON(p.Stdout, noProgress)
 	} else {
-		out.handler = &report.Text{
-			Out: p.Stdout, Err: p.Stderr, Verbose: verbose, NoProgress: noProgress, Width: widthOf(p.Stdout),
+		out.handler = &screen.Text{
+			Plans: plan.Form{},
+			Out:   p.Stdout, Err: p.Stderr, Verbose: verbose, NoProgress: noProgress, Width: widthOf(p.Stdout),
 			OutColours: p.colours(p.Stdout), ErrColours: p.colours(p.Stderr), ErrWidth: widthOf(p.Stderr),
 		}
 	}
@@ -64,7 +67,7 @@ func (o *output) emit(r report.Record) {
 	}
 	if r.Output == nil { // exec shows what a command printed as it is
 		r = o.redactor.Record(r)
-		report.Shorten(r) // which is a copy by now
+		screen.Shorten(r) // which is a copy by now
 	}
 	if o.kept != nil {
 		if err := o.kept.Handle(r); err != nil {
@@ -83,7 +86,7 @@ func (o *output) emit(r report.Record) {
 }
 
 func (o *output) show(r report.Record) {
-	if text, ok := o.handler.(*report.Text); ok && r.Run != nil {
+	if text, ok := o.handler.(*screen.Text); ok && r.Run != nil {
 		o.display.begin(text)
 	} else if r.Output != nil || r.Summary != nil {
 		o.display.end()
@@ -159,7 +162,7 @@ func (o *output) noteOrigin(origin history.Origin) {
 }
 
 func (o *output) setLongForm(command string) {
-	if text, ok := o.handler.(*report.Text); ok {
+	if text, ok := o.handler.(*screen.Text); ok {
 		text.LongForm = command
 	}
 }

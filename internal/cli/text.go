@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 )
 
@@ -19,7 +20,7 @@ func say(w io.Writer, format string, args ...any) {
 	if atMargin.MatchString(text) {
 		indent = "  "
 	}
-	wrapped := report.Wrap(text+"\n", max(widthOf(w)-len(indent), 0))
+	wrapped := screen.Wrap(text+"\n", max(widthOf(w)-len(indent), 0))
 	_, _ = io.WriteString(w, laterLine.ReplaceAllString(wrapped, "\n"+indent+"$1"))
 }
 
@@ -60,6 +61,6 @@ func widthOf(w io.Writer) int {
 }
 
 // colours decides whether w shows colours: only a terminal does, and see https://no-color.org.
-func (p Process) colours(w io.Writer) report.Colours {
+func (p Process) colours(w io.Writer) screen.Colours {
 	return widthOf(w) > 0 && p.getenv("NO_COLOR") == "" && p.getenv("TERM") != "dumb"
 }

@@ -303,3 +303,23 @@ func (e Engine) SurveyFrom(ctx context.Context, b *BuildHost, h Surveyor, toplev
 	e.Packer = nil // this machine lacks the new paths
 	return e.survey(ctx, h, c)
 }
+
+// Reader runs scripts that read the build host's store.
+func (b *BuildHost) Reader() Surveyor { return patiently{b} }
+
+// patiently runs scripts on a build host when a session is free. Its errors are only text, so that none passes for the
+// loss of the node that the files are read for.
+type patiently struct{ b *BuildHost }
+
+func (p patiently) Run(ctx context.Context, s remote.Script) error {
+	err := p.b.retry(ctx, func() error {
+		if answer, ok := s.Output.(*bytes.Buffer); ok {
+			answer.Reset()
+		}
+		return p.b.Host.Run(ctx, s)
+	})
+	if err != nil {
+		return p.b.failure(err)
+	}
+	return nil
+}

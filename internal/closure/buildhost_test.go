@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -13,6 +14,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
@@ -109,6 +112,24 @@ func TestAnswersOfABuildHostAreBounded(t *testing.T) {
 		b := &BuildHost{Host: liar(tt.answer), sessions: make(chan struct{}, 1)}
 		if _, err := b.Run(t.Context(), child.Command{Name: "readlink", Stderr: tt.messages}); !errors.As(err, new(*remote.LimitError)) {
 			t.Errorf("%s: got %v, want an answer that is too long", name, err)
+		}
+	}
+}
+
+// gone is a machine that has stopped answering.
+type gone struct{}
+
+func (gone) Run(context.Context, remote.Script) error { return &remote.Error{Kind: remote.Lost} }
+func (gone) Reopen(context.Context) error             { return &remote.Error{Kind: remote.Unreachable} }
+
+// A plan takes an error of a connection for one of the node's, connects to that again, and calls it unreachable.
+func TestALostBuildHostIsNoLostNode(t *testing.T) {
+	store := storefiles.There{Host: (&BuildHost{Name: "builder", Host: gone{}, sessions: make(chan struct{}, 1)}).Reader(), Dir: "/nix/store"}
+	_, listErr := store.List(t.Context(), []files.Folder{{Path: "/a"}})
+	_, readErr := store.Read(t.Context(), []string{"/a"}, true)
+	for _, err := range []error{listErr, readErr} {
+		if errors.As(err, new(*remote.Error)) || !strings.Contains(fmt.Sprint(err), "build host builder: ") {
+			t.Errorf("%T: %v", err, err)
 		}
 	}
 }

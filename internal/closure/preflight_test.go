@@ -80,6 +80,8 @@ func FuzzPreflight(f *testing.F) {
 }
 
 // The answer of a host that lacks a whole huge closure is not too long.
+//
+//test:slow
 func TestAnswerAboutManyPaths(t *testing.T) {
 	var paths []narinfo.NarInfo
 	var answer strings.Builder

@@ -33,7 +33,6 @@ func TestScripts(t *testing.T) {
 		"link":      linkScript,
 		"download":  downloadText([]string{"https://cache"}, nartest.Small),
 		"patch":     "patience=1\n" + patches,
-		"files":     FilesThere{Dir: storepath.Dir}.text("list a b 1; contents a; system a"),
 		"held up":   lockHolderScript,
 	} {
 		tooltest.CheckScript(t, name, text)

@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"

@@ -6,9 +6,10 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/files/units"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -75,16 +76,16 @@ func (w Planner) compare(ctx context.Context, before, after files.System, change
 	return c, err
 }
 
-func (w Planner) hostStore(storePath string) closure.FilesThere {
-	return closure.FilesThere{Host: w.Session, Dir: path.Dir(storePath)}
+func (w Planner) hostStore(storePath string) storefiles.There {
+	return storefiles.There{Host: w.Session, Dir: path.Dir(storePath)}
 }
 
 // surveyed describes the two closures of a survey: the old one on the host, and the new one where it was built.
 func (w Planner) surveyed(s closure.Survey, old, wanted string) (before, after files.System) {
 	before = files.System{Store: w.hostStore(wanted), Toplevel: old, Label: s.Label, Closure: s.Before, Sizes: s.Sizes}
-	after = files.System{Store: closure.FilesHere{Dir: path.Dir(wanted)}, Toplevel: wanted, Closure: s.After, Sizes: s.Sizes}
+	after = files.System{Store: storefiles.Here{Dir: path.Dir(wanted)}, Toplevel: wanted, Closure: s.After, Sizes: s.Sizes}
 	if b := w.supply.buildHost(); b != nil {
-		after.Store = b.Files(path.Dir(wanted))
+		after.Store = storefiles.There{Host: b.Reader(), Dir: path.Dir(wanted)}
 	}
 	return before, after
 }

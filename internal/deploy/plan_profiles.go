@@ -7,8 +7,8 @@ import (
 	"os"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 

@@ -34,6 +34,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/remotetest"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/placement"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
@@ -65,6 +67,8 @@ type canary struct {
 
 // TestCanary takes 100 random maps, or DEPLOY_SSH_JOBS, with secrets in all places through apply, plan, status and report. Their hosts print
 // what they get in many forms, and fail with it. The plain text is in no output and in no file of the deployer.
+//
+//test:slow
 func TestCanary(t *testing.T) {
 	t.Parallel()
 	c := &canary{T: t, home: t.TempDir(), toplevel: system(t, "new"), seals: planfile.NewSealer([]byte("key")), hidden: map[string]int{}}
@@ -228,7 +232,7 @@ type flight struct {
 // fleet returns one with new hosts, and what ends its output. The records go the way that they take in package cli.
 func (f *flight) fleet(verb string, more ...report.Handler) (*Fleet, func(*report.Summary)) {
 	var text, asJSON bytes.Buffer
-	handlers := append(more, report.NewJSON(&asJSON, false), &report.Text{Out: &text, Err: &text, Verbose: true})
+	handlers := append(more, report.NewJSON(&asJSON, false), &screen.Text{Out: &text, Err: &text, Plans: plan.Form{}, Verbose: true})
 	emit := func(r report.Record) {
 		r = redact.In(f.redactor, r, map[string]bool{"web0": true, "web1": true})
 		for _, h := range handlers {
@@ -316,7 +320,7 @@ func (c *canary) searchFiles() {
 	}
 	for _, run := range runs {
 		var text bytes.Buffer
-		shown := &report.Text{Out: &text, Err: &text, Verbose: true}
+		shown := &screen.Text{Out: &text, Err: &text, Plans: plan.Form{}, Verbose: true}
 		for _, r := range run.Ending() {
 			c.check(shown.Handle(r))
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
+//test:slow
 func TestPlanOfAHostThatSaysTooMuch(t *testing.T) {
 	toplevel := system(t, "new")
 	for _, fact := range []string{"open-step", "failed", "list"} {

@@ -88,6 +88,7 @@ func TestStepsThatStay(t *testing.T) {
 	}
 }
 
+//test:slow
 func TestSteps(t *testing.T) {
 	toplevel := system(t, "new")
 	asWanted := func(_ *Fleet, m *member) {

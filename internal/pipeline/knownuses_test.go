@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 )
 
 func TestUsesAreNamedWhenTheyAreNews(t *testing.T) {
@@ -27,7 +28,7 @@ func TestUsesAreNamedWhenTheyAreNews(t *testing.T) {
 	} {
 		var said strings.Builder
 		markKnownUses(tt.d, tt.mapSum, tt.uses)
-		err := (&report.Text{Err: &said, Verbose: tt.verbose}).Handle(report.Record{Reach: &report.Reach{Uses: tt.uses}})
+		err := (&screen.Text{Err: &said, Verbose: tt.verbose}).Handle(report.Record{Reach: &report.Reach{Uses: tt.uses}})
 		if got, _, _ := strings.Cut(strings.TrimPrefix(said.String(), "deploy-ssh: "), "\n"); err != nil || got != tt.want {
 			t.Errorf("run %d: %q (%v), want %q", i+1, got, err, tt.want)
 		}

@@ -1,13 +1,5 @@
 package report
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-)
-
 // Changes lists what a successful deploy did on a host. The units are those that the switch named in its log, and
 // those that were restarted for a changed secret.
 type Changes struct {
@@ -20,94 +12,4 @@ type Changes struct {
 	// Secrets were added or changed, by deploy-ssh or by sops-nix. These are names, never contents.
 	Secrets        []string `json:"secrets,omitempty"`
 	RemovedSecrets []string `json:"removedSecrets,omitempty"`
-}
-
-// fewChanges is how many names of one kind a terminal shows without --verbose.
-const fewChanges = 8
-
-// changeLines returns a line such as "restarted nginx.service" for each kind of change in a result.
-func (s screen) changeLines(r Result) (lines []string) {
-	var c Changes
-	if r.Changes != nil {
-		c = *r.Changes
-	}
-	var ran []string
-	for _, step := range r.Steps {
-		if step.Changed {
-			ran = append(ran, step.Name)
-		}
-	}
-	for _, kind := range []struct {
-		words string
-		names []string
-	}{
-		{"restarted", c.Restarted}, {"reloaded", c.Reloaded}, {"started", c.Started}, {"stopped", c.Stopped},
-		{"changed, but not restarted", c.NotRestarted},
-		{"updated secrets", c.Secrets}, {"removed secrets", c.RemovedSecrets}, {"ran steps", ran},
-	} {
-		names := strings.Join(kind.names, ", ")
-		if more := len(kind.names) - fewChanges; s.brevity > long && more > 1 {
-			names = fmt.Sprintf("%s and %d more", strings.Join(kind.names[:fewChanges], ", "), more)
-		}
-		if names != "" {
-			lines = append(lines, kind.words+": "+Printable(names))
-		}
-	}
-	return lines
-}
-
-// sharedChanges shows each change once, after the nodes that have it.
-func (s screen) sharedChanges(good []Result) string {
-	var all []shared
-	for _, r := range good {
-		lines := s.changeLines(r)
-		if rolledBack(r) {
-			lines = slices.Insert(lines, 0, rollbackText(r))
-		}
-		for _, line := range lines {
-			all = share(all, r.Node, line, line)
-		}
-	}
-	var b strings.Builder
-	for _, change := range all {
-		b.WriteString(flow("", s.list(change.nodes)+": "+change.text, "  ", s.width))
-	}
-	return b.String()
-}
-
-func rolledBack(r Result) bool {
-	return r.Rollback && (r.Verdict == verdict.Switched || r.Verdict == verdict.Updated)
-}
-
-func rollbackText(r Result) string {
-	if from, to, moved := strings.Cut(generations(r), " → "); moved {
-		return "rolled back from generation " + from + " to " + to
-	}
-	if r.To != nil && r.To.Generation > 0 {
-		return fmt.Sprintf("rolled back to generation %d", r.To.Generation)
-	}
-	return "rolled back"
-}
-
-// outcomeText says in a few words what became of a good node, beside its verdict.
-func outcomeText(r Result) string {
-	var parts []string
-	switch {
-	case rolledBack(r):
-		parts = append(parts, rollbackText(r))
-	case r.Verdict == verdict.Unchanged:
-		parts = append(parts, "already up to date")
-	case r.Verdict == verdict.Staged && r.Reason != "":
-		parts = append(parts, headline(r.Reason))
-	}
-	if g := generations(r); g != "-" && !rolledBack(r) && r.Verdict != verdict.Staged {
-		parts = append(parts, "generation "+g)
-	}
-	if r.To != nil && r.To.Specialisation != "" {
-		parts = append(parts, fmt.Sprintf("specialisation %q", r.To.Specialisation))
-	}
-	if r.Rebooted {
-		parts = append(parts, "rebooted")
-	}
-	return strings.Join(append(parts, duration(r.Seconds)), ", ")
 }

@@ -1,6 +1,8 @@
 package report
 
-import "slices"
+import (
+	"slices"
+)
 
 // Condition says in a word how a host is.
 type Condition string
@@ -25,7 +27,8 @@ const (
 // conditions has the worst last.
 var conditions = []Condition{Fine, AwaitsReboot, Drifted, Outdated, Restarting, Deploying, Broken}
 
-func (c Condition) rank() int { return slices.Index(conditions, c) }
+// Rank is higher for a worse condition.
+func (c Condition) Rank() int { return slices.Index(conditions, c) }
 
 // Finding is one thing that people should know about a host.
 type Finding struct {
@@ -37,7 +40,7 @@ type Finding struct {
 
 // Find adds a finding. The worst one comes first, and decides the host's condition.
 func (s *Status) Find(c Condition, text string) {
-	at := slices.IndexFunc(s.Findings, func(f Finding) bool { return f.Condition.rank() < c.rank() })
+	at := slices.IndexFunc(s.Findings, func(f Finding) bool { return f.Condition.Rank() < c.Rank() })
 	if at < 0 {
 		at = len(s.Findings)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -71,62 +70,6 @@ func (e Exec) Ending() string {
 		return string(e.Verdict) + ": " + e.Reason
 	}
 	return string(e.Verdict)
-}
-
-// output shows a line of a command on the same stream. If the line goes on in the next record,
-// the rest appears on a line of its own.
-func (t *Text) output(o Output) error {
-	text := o.Text
-	if o.Bytes != nil {
-		text = string(o.Bytes)
-	}
-	to := t.Out
-	if o.Stream == Stderr {
-		to = t.Err
-	}
-	_, err := fmt.Fprintf(to, "%s | %s\n", o.Node, Printable(strings.TrimRight(text, "\r")))
-	return err
-}
-
-func (t *Text) exec(e Exec) error {
-	t.commands = append(t.commands, e)
-	t.CI.Unfold(e.Time)
-	if !e.Good() && !e.skipped() {
-		t.CI.Annotate(e.Node, e.Ending())
-	}
-	for _, note := range e.Notes {
-		if err := t.say(e.Node, "note: %s", note); err != nil {
-			return err
-		}
-	}
-	if e.Good() && !t.Verbose {
-		return nil
-	}
-	if t.ErrWidth > 0 {
-		e.Reason = "" // it comes at the end, where the output of other nodes can't push it away
-	}
-	return t.say(e.Node, "%s (%s)", e.Ending(), duration(e.Seconds))
-}
-
-// execEnding shows the last lines about commands. It goes to standard error, because standard
-// output is for what the commands print.
-func (t *Text) execEnding(s Summary) error {
-	good := 0
-	var all, failed []Result
-	for _, e := range t.commands {
-		if e.Verdict != "" {
-			all = append(all, Result{Node: e.Node, Verdict: e.Verdict})
-		}
-		if e.Good() {
-			good++
-		} else if e.Verdict != "" && t.ErrWidth > 0 {
-			failed = append(failed, Result{Node: e.Node, Verdict: e.Verdict, Reason: e.Reason})
-		}
-	}
-	s.FailedBy = GroupByVerdict(all)
-	on := screen{width: t.ErrWidth, colours: t.ErrColours}
-	_, err := io.WriteString(t.Err, on.failures(failed)+flow("deploy-ssh: ", ending(len(t.commands), good, "exited with 0", s), "  ", on.width))
-	return err
 }
 
 // maxLine is the length at which [Pieces] and [Lines] break a line.

@@ -73,27 +73,3 @@ func FuzzPieces(f *testing.F) {
 		}
 	})
 }
-
-// JSON keeps invalid UTF-8, and the text shows it without harm to the terminal.
-func TestOutput(t *testing.T) {
-	var out, errs bytes.Buffer
-	text := &Text{Out: &out, Err: &errs}
-	for _, o := range []Output{
-		NewOutput("web1", Stdout, []byte("plain\r"), false),
-		NewOutput("web1", Stdout, []byte("\x1b[31mred"), true),
-		NewOutput("web1", Stderr, []byte("bad \xff"), false),
-	} {
-		if err := text.Handle(Record{Output: &o}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if diff := cmp.Diff("web1 | plain\nweb1 | \\x1b[31mred\n", out.String()); diff != "" {
-		t.Errorf("standard output (-want +got):\n%s", diff)
-	}
-	if diff := cmp.Diff("web1 | bad �\n", errs.String()); diff != "" {
-		t.Errorf("standard error (-want +got):\n%s", diff)
-	}
-	if o := NewOutput("web1", Stdout, []byte("bad \xff"), false); o.Text != "" || string(o.Bytes) != "bad \xff" {
-		t.Errorf("as a record: %+v", o)
-	}
-}

@@ -1,18 +1,9 @@
 package report
 
 import (
-	"bytes"
-	"cmp"
-	"encoding/json"
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
-	"github.com/deploy-ssh/deploy-ssh/internal/steps/facts"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -42,9 +33,10 @@ type Fact struct {
 	Error string `json:"error,omitempty"`
 }
 
-// title is the fact with its arguments, as on the command line.
-func (f Fact) title() string {
-	return facts.Wanted{Name: f.Name, Args: f.Args}.String()
+// Good reports whether the host has answered every question.
+func (f Facts) Good() bool {
+	_, code := f.outcome()
+	return code == verdict.ExitGood
 }
 
 func (f Facts) outcome() (string, int) {
@@ -52,174 +44,4 @@ func (f Facts) outcome() (string, int) {
 		return f.Node, verdict.ExitFailed
 	}
 	return f.Node, verdict.ExitGood
-}
-
-// factsText shows the hosts side by side, one fact after the other.
-func factsText(all []Facts, s Summary, width int) string {
-	var b strings.Builder
-	var titles []string
-	read := map[string]map[string]Fact{} // by title and node
-	good := 0
-	for _, f := range all {
-		if _, code := f.outcome(); code == verdict.ExitGood {
-			good++
-		}
-		for _, fact := range f.Facts {
-			title := fact.title()
-			if read[title] == nil {
-				titles = append(titles, title)
-				read[title] = map[string]Fact{}
-			}
-			read[title][f.Node] = fact
-		}
-	}
-	for _, title := range titles {
-		text := factText(all, title, read[title], width)
-		fmt.Fprintf(&b, "%s\n  %s\n\n", Printable(title), strings.ReplaceAll(strings.TrimSuffix(text, "\n"), "\n", "\n  "))
-	}
-	for _, f := range all {
-		for _, note := range f.Notes {
-			fmt.Fprintf(&b, "%s: note: %s\n", f.Node, Printable(note))
-		}
-		if f.Verdict != "" {
-			b.WriteString(flow(f.Node+": ", string(f.Verdict)+": "+f.Reason, "  ", width) + "\n")
-		}
-	}
-	fmt.Fprintf(&b, "%s\n", ending(len(all), good, "answered in full", s))
-	return b.String()
-}
-
-// factText shows a fact of several hosts: first the fields that are the same on all of them, then a table with
-// the others, then what was not read.
-func factText(all []Facts, title string, of map[string]Fact, width int) string {
-	var fields, nodes []string
-	cells := map[string]map[string]string{} // by node and field
-	var errors []string
-	failed := map[string][]string{}
-	for _, f := range all {
-		fact, asked := of[f.Node]
-		switch {
-		case !asked:
-			continue
-		case fact.Error != "":
-			if failed[fact.Error] == nil {
-				errors = append(errors, fact.Error)
-			}
-			failed[fact.Error] = append(failed[fact.Error], f.Node)
-			continue
-		}
-		names, texts := fact.fields()
-		for _, name := range names {
-			if !slices.Contains(fields, name) {
-				fields = append(fields, name)
-			}
-		}
-		nodes, cells[f.Node] = append(nodes, f.Node), texts
-	}
-	var b strings.Builder
-	rows := [][]string{{"NODE"}}
-	for _, node := range nodes {
-		rows = append(rows, []string{node})
-	}
-	for _, field := range fields {
-		same := !slices.ContainsFunc(nodes, func(node string) bool { return cells[node][field] != cells[nodes[0]][field] })
-		if same {
-			fmt.Fprintf(&b, "%s%s\n", prefix(field), cells[nodes[0]][field])
-			continue
-		}
-		rows[0] = append(rows[0], cmp.Or(strings.ToUpper(field), "VALUE"))
-		for i, node := range nodes {
-			rows[i+1] = append(rows[i+1], cmp.Or(cells[node][field], "-"))
-		}
-	}
-	if len(rows[0]) > 1 {
-		b.WriteString(Table(rows, width))
-	}
-	for _, text := range errors {
-		fmt.Fprintf(&b, "%s: %s\n", strings.Join(failed[text], ", "), Printable(strings.TrimPrefix(text, title+": ")))
-	}
-	return b.String()
-}
-
-func prefix(field string) string {
-	if field == "" {
-		return ""
-	}
-	return field + ": "
-}
-
-// fields are the names of an object's fields, and their texts. The name of another value is empty.
-func (f Fact) fields() (names []string, texts map[string]string) {
-	if f.Secret {
-		return []string{""}, map[string]string{"": "secret"}
-	}
-	object, ok := f.Value.(map[string]any)
-	if raw, isRaw := f.Value.(json.RawMessage); isRaw {
-		decoder := json.NewDecoder(bytes.NewReader(raw))
-		decoder.UseNumber()
-		var value any
-		if err := decoder.Decode(&value); err != nil {
-			value = string(raw)
-		}
-		f.Value = value
-		object, ok = value.(map[string]any)
-	}
-	if !ok {
-		return []string{""}, map[string]string{"": cell(f.Value)}
-	}
-	texts = map[string]string{}
-	known, _ := facts.Find(f.Name)
-	for _, field := range known.Fields {
-		value, there := object[field.Name]
-		if !there {
-			continue
-		}
-		names, texts[field.Name] = append(names, field.Name), cell(value)
-		if number, isNumber := value.(json.Number); isNumber && field.Kind == facts.Bytes {
-			if n, err := number.Int64(); err == nil {
-				texts[field.Name] = bytesize.Text(n)
-			}
-		}
-	}
-	const most = 500 // each can become a column for all nodes
-	for i, key := range slices.Sorted(maps.Keys(object)) {
-		if i == most {
-			names, texts["…"] = append(names, "…"), fmt.Sprintf("%d more with --json", len(object)-i)
-			break
-		}
-		name := cell(key) // the host chooses it
-		if _, done := texts[name]; !done {
-			names, texts[name] = append(names, name), cell(object[key])
-		}
-	}
-	return names, texts
-}
-
-// cell shows a value on one line. --json has the whole of a long one.
-func cell(value any) string {
-	const most = 100
-	text := ""
-	switch v := value.(type) {
-	case string:
-		text = v
-	case []any:
-		for i, element := range v {
-			one := cell(element)
-			if len(text)+len(one) > most {
-				return fmt.Sprintf("%s and %d more", text, len(v)-i)
-			}
-			if i > 0 {
-				text += ", "
-			}
-			text += one
-		}
-		return cmp.Or(text, "none")
-	default:
-		data, err := json.Marshal(value)
-		if err != nil {
-			return err.Error()
-		}
-		text = string(data)
-	}
-	return redact.Shortened(Printable(text), most)
 }

@@ -61,7 +61,7 @@ func (j *JSON) Handle(r Record) error {
 		return nil
 	}
 	if r.Planned != nil && j.Diffs {
-		r.Planned = withDiffs(*r.Planned)
+		r.Planned = WithDiffs(*r.Planned)
 	}
 	return j.encoder.Encode(r)
 }

@@ -13,7 +13,7 @@ import (
 func Causes(v verdict.Verdict, reason string) []string {
 	switch v {
 	case verdict.EvalFailed:
-		cause, _ := splitTrace(reason)
+		cause, _ := SplitTrace(reason)
 		return []string{cause}
 	case verdict.BuildFailed:
 		if failed := failedDerivations(reason); len(failed) > 0 {
@@ -26,9 +26,9 @@ func Causes(v verdict.Verdict, reason string) []string {
 // nixIndent begins the later lines of an error of Nix.
 const nixIndent = "\n       "
 
-// splitTrace separates an evaluation's error from the frames of its trace, the innermost last.
+// SplitTrace separates an evaluation's error from the frames of its trace, the innermost last.
 // Nix 2.26 prints the trace before the error; 2.8 prints it after it, the innermost frame first.
-func splitTrace(reason string) (cause string, frames []string) {
+func SplitTrace(reason string) (cause string, frames []string) {
 	if !strings.HasPrefix(reason, "error:") {
 		return reason, nil
 	}

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -14,33 +15,32 @@ func (s Status) Provenance() string {
 	what, who := s.Label, ""
 	if i := slices.IndexFunc(s.Origins, func(o host.Origin) bool { return o.System == s.Running }); i >= 0 {
 		o := s.Origins[i]
-		if revision := shortRevision(o.Deployed.RevisionName()); revision != "" {
+		if revision := ShortRevision(o.Deployed.RevisionName()); revision != "" {
 			what = "revision " + revision
 		}
 		on := func(t time.Time) string { return " on " + t.UTC().Format(time.DateOnly) }
 		switch {
 		case o.RolledBack != nil:
-			who = "rollback by " + person(o.RolledBack.Deployer) + on(o.RolledBack.Time)
+			who = "rollback by " + Person(o.RolledBack.Deployer) + on(o.RolledBack.Time)
 		case o.Deployed != nil:
-			who = "by " + person(o.Deployed.Deployer) + on(o.Deployed.Time)
+			who = "by " + Person(o.Deployed.Deployer) + on(o.Deployed.Time)
 		case o.Foreign != nil:
 			who = "by another tool" + on(*o.Foreign)
 		}
 	}
-	return strings.TrimSuffix(cmp.Or(what, systemName(s.Running))+", "+who, ", ")
+	return strings.TrimSuffix(cmp.Or(what, SystemName(s.Running))+", "+who, ", ")
 }
 
-// person is the shortest name of a deployer.
-func person(d host.Deployer) string { return cmp.Or(d.Author, d.User) }
+// Person is the shortest name of a deployer.
+func Person(d host.Deployer) string { return cmp.Or(d.Author, d.User) }
 
-// origins shows where the systems came from that an apply would replace, unless a warning does.
-func (p *page) origins(n Planned) {
-	if n.Now == nil {
-		return
+// ShouldRun names the specialisation that the host should run, or its base; empty if it does.
+func (s Status) ShouldRun() string {
+	switch {
+	case s.Wanted == "" || s.WantedSpecialisation == s.Specialisation:
+		return ""
+	case s.WantedSpecialisation == "":
+		return "should run the base system"
 	}
-	for _, o := range n.Now.Origins {
-		if story := n.Now.Story(o); !strings.Contains(strings.Join(n.Warnings, "\n"), story) {
-			p.line("origin", "%s", story)
-		}
-	}
+	return fmt.Sprintf("should run the specialisation %q", s.WantedSpecialisation)
 }

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/files/units"
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -104,7 +104,7 @@ func (p Planned) Unbuildable() bool {
 // Changes reports whether an apply would change something on the host. To rewrite an unreadable boot entry is no change.
 func (p Planned) Changes() bool {
 	onlyRewrites := p.BootEntryUnreadable && slices.Equal(p.Actions, []verdict.Action{verdict.ActBootEntry}) &&
-		!acts(p) && len(p.Secrets)+len(p.Puts)+len(p.RemovedGenerations) == 0
+		!RunsSteps(p) && len(p.Secrets)+len(p.Puts)+len(p.RemovedGenerations) == 0
 	return (p.Verdict == "" || p.Verdict == verdict.Updated) && !onlyRewrites
 }
 
@@ -161,4 +161,33 @@ type Units struct {
 	Kept []string `json:"kept"`
 	// Systemd is set if systemd itself would restart.
 	Systemd bool `json:"systemd,omitempty"`
+}
+
+// WithDiffs returns a copy whose JSON has the diffs.
+func WithDiffs(p Planned) *Planned {
+	reveal := func(changes []files.Change) []files.Change {
+		changes = slices.Clone(changes)
+		for i := range changes {
+			changes[i].Diff = changes[i].Unified
+		}
+		return changes
+	}
+	revealAll := func(c *files.Changes) *files.Changes {
+		if c == nil {
+			return nil
+		}
+		c = new(*c)
+		c.Changed = reveal(c.Changed)
+		return c
+	}
+	p.Puts, p.Files, p.Profiles = reveal(p.Puts), revealAll(p.Files), slices.Clone(p.Profiles)
+	for i := range p.Profiles {
+		p.Profiles[i].Files = revealAll(p.Profiles[i].Files)
+	}
+	return &p
+}
+
+// RunsSteps reports whether a step would do something, maybe on a node whose system is as wanted.
+func RunsSteps(n Planned) bool {
+	return slices.ContainsFunc(n.Steps, func(s steps.Planned) bool { return s.State == steps.Runs })
 }

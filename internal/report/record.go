@@ -1,10 +1,11 @@
-// Package report has the records of a run and the handlers that show them.
+// Package report has the records of a run. Package screen shows them to people.
 //
 // Other packages emit records and never print. Each [Record] has exactly one of its fields
 // set. A reader may ignore all progress records without missing a result.
 package report
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -12,6 +13,12 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
+
+// labels has the words for people where they differ from a purpose, which scripts may depend on.
+var labels = map[string]string{"again": "retry", "go back": "roll back", "look": "inspect", "make room": "clean up", "longer": "or wait", "protect": "fix"}
+
+// Label says in a word or two what the command is for.
+func (c Command) Label() string { return cmp.Or(labels[c.Purpose], c.Purpose) }
 
 // Protocol is the version of the record stream. It grows if a field changes its meaning, but
 // not for a new field.
@@ -335,3 +342,9 @@ type Summary struct {
 type Handler interface {
 	Handle(Record) error
 }
+
+// This file removes from a failure what another of its lines already says. Only the short summary does that: records
+// and logs keep everything.
+
+// HostLog precedes the path of the switch's log on the host, on the last line of a reason.
+const HostLog = "\nlog on the host: "

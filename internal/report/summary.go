@@ -35,11 +35,15 @@ func Summarize[T Outcome](nodes []T, interrupted bool, took time.Duration) *Summ
 	return s
 }
 
-func (r Result) skipped() bool  { return r.Verdict == verdict.Skipped }
+func (r Result) skipped() bool { return r.Verdict == verdict.Skipped }
+
 func (p Planned) skipped() bool { return p.Verdict == verdict.Skipped }
-func (s Status) skipped() bool  { return s.Verdict == verdict.Skipped }
-func (f Facts) skipped() bool   { return f.Verdict == verdict.Skipped }
-func (e Exec) skipped() bool    { return e.Verdict == verdict.Skipped }
+
+func (s Status) skipped() bool { return s.Verdict == verdict.Skipped }
+
+func (f Facts) skipped() bool { return f.Verdict == verdict.Skipped }
+
+func (e Exec) skipped() bool { return e.Verdict == verdict.Skipped }
 
 func (r Result) outcome() (string, int) { return r.Node, r.Verdict.ExitCode() }
 

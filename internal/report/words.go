@@ -2,8 +2,11 @@ package report
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Counted is a number with its noun: "1 node", "2 nodes".
@@ -25,3 +28,69 @@ func Some(names []string) string {
 
 // When is a time for a person.
 func When(t time.Time) string { return t.Local().Format("2006-01-02 15:04:05") }
+
+// Generations names generations by their rising numbers, such as "generations 1-4, 7".
+func Generations(numbers []int) string {
+	var spans []string
+	for i := 0; i < len(numbers); i++ {
+		span, first := fmt.Sprint(numbers[i]), i
+		for i+1 < len(numbers) && numbers[i+1] == numbers[i]+1 {
+			i++
+		}
+		if i > first {
+			span += fmt.Sprintf("-%d", numbers[i])
+		}
+		spans = append(spans, span)
+	}
+	if len(numbers) == 1 {
+		return "generation " + spans[0]
+	}
+	return "generations " + strings.Join(spans, ", ")
+}
+
+var (
+	// nixpkgsCommit ends a version such as 26.05.20260712.1a2b3c4.
+	NixpkgsCommit = regexp.MustCompile(`\.[0-9a-f]{7,}$`)
+	longCommit    = regexp.MustCompile(`^([0-9a-f]{8})[0-9a-f]+`)
+)
+
+// ShortRevision is enough of a commit's hash for git to find it.
+func ShortRevision(revision string) string { return longCommit.ReplaceAllString(revision, "$1") }
+
+// Printable makes line ends, other control characters and invalid bytes visible, except tabs. Use
+// it for every text of a host, a program or a file.
+func Printable(s string) string { return strings.ReplaceAll(PrintableLines(s), "\n", `\n`) }
+
+// PrintableLines is [Printable] but for line ends. The caller must keep the later lines from passing for ours.
+func PrintableLines(s string) string {
+	s = strings.ToValidUTF8(s, "�")
+	if !strings.ContainsFunc(s, hidden) {
+		return s
+	}
+	var b strings.Builder
+	for _, r := range s {
+		if hidden(r) {
+			// As a Go escape, without the quotes around it.
+			q := fmt.Sprintf("%+q", r)
+			b.WriteString(q[1 : len(q)-1])
+			continue
+		}
+		b.WriteRune(r)
+	}
+	return b.String()
+}
+
+// hidden reports whether a character controls a terminal or is invisible: controls (Cc), formats (Cf) such as
+// those that change the direction of text, and the separators at which some viewers of logs begin a line (Zl, Zp).
+func hidden(r rune) bool {
+	return r != '\n' && r != '\t' && (unicode.IsControl(r) || r >= utf8.RuneSelf && unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp))
+}
+
+// SystemName is a store path without its directory and hash.
+func SystemName(toplevel string) string {
+	name := toplevel[strings.LastIndex(toplevel, "/")+1:]
+	if len(name) > 33 && name[32] == '-' {
+		return name[33:]
+	}
+	return name
+}

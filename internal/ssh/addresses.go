@@ -11,8 +11,8 @@ import (
 
 	"github.com/sourcegraph/conc"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 

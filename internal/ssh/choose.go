@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 )
 
 // source is a known_hosts file, with its entries under each name of one host.

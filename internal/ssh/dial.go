@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 )
 
 // pinHop has ssh accept only pinned keys from jump host number i, if it is the machine of a pinned node. e is how ssh

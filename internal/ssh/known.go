@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 )
 
 // checked is a host on the way whose key is checked against saved ones.

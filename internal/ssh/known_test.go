@@ -18,8 +18,8 @@ import (
 	"github.com/sourcegraph/conc"
 	"golang.org/x/crypto/ssh"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"

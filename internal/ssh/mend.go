@@ -12,7 +12,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/input"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/sourcegraph/conc"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
 )
 
 // savedKey is an entry of a known_hosts file for one of a node's addresses.

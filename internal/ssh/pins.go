@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 )
 
 // pinValues are the values that make a pin exclusive, as `ssh -G` prints them. A

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 )
 
 // noteRevoked keeps the keys that these files revoke. They count whatever name their line has: ssh would accept a stolen key

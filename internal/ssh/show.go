@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/ssh/hostkeys"
+	"github.com/deploy-ssh/deploy-ssh/internal/hostkeys"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 

@@ -15,16 +15,15 @@ var layers = []struct {
 	folders string
 }{
 	{"helpers", false, "util secrets/redact"},
-	{"values", true, "host nodemap verdict/cause fleet/rollout steps/facts steps/match closure/packages closure/files"},
-	{"decisions", true, "verdict steps"},
-	{"archives", false, "closure/nar closure/delta closure/binarycache"},
-	{"programs and connections", false, "util/child util/nixtest flake remote ssh secrets/vault steps/command"},
-	{"work on a host", false, "host/probe closure secrets steps/question steps/action profile/nixos/activate"},
+	{"values and decisions", true, "host nodemap verdict steps compare fleet/rollout"},
+	{"programs and hosts", false, "util/child util/nixtest flake remote ssh hostkeys closure secrets compare/storefiles host/probe " +
+		"steps/command steps/question steps/action profile/nixos/activate"},
 	{"records", true, "report verdict/advice deploy/job deploy/record pipeline/planfile"},
 	{"sessions and profiles", false, "host/session profile"},
 	{"one node", false, "deploy"},
 	{"the fleet", false, "fleet"},
-	{"a run", false, "pipeline report/history report/live"},
+	{"a run", false, "pipeline report/history"},
+	{"screens", false, "screen"},
 	{"the command line", false, "cli"},
 }
 

@@ -30,6 +30,8 @@ func programOf(t *testing.T, commit string) []byte {
 }
 
 // Each release deploys a real host, writes a plan and is killed during a switch. Today's program takes over.
+//
+//test:slow
 func TestTakingOver(t *testing.T) {
 	folders, _ := filepath.Glob("testdata/*")
 	if *record != "" && !slices.Contains(folders, "testdata/"+*record) {

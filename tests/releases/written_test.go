@@ -16,6 +16,8 @@ var release = flag.String("release", "", "run TestWhatWorkedBefore with the rele
 
 // Each case is a setup that worked with bd7515b, and that a later safety check refused. It looks only at exit codes, verdicts
 // and the host, so that the release itself passes, too.
+//
+//test:slow
 func TestWhatWorkedBefore(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, writtenFlake)

@@ -51,6 +51,8 @@ const aftermathFlake = `{
 }`
 
 // What a host says and keeps after deploys that failed, were interrupted or ran inside each other.
+//
+//test:slow
 func TestAftermath(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, aftermathFlake)

@@ -57,6 +57,8 @@ const debrisFlake = `{
 `
 
 // A cache that stalls leaves files of its choice in the store, which Nix has not verified.
+//
+//test:slow
 func TestUnverifiedPaths(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, debrisFlake)

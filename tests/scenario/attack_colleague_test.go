@@ -52,6 +52,7 @@ const colleagueFlake = `{
 }
 `
 
+//test:slow
 func TestAttacksOnTheDeployer(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, colleagueFlake)

@@ -40,6 +40,8 @@ const takenFlake = `{
 `
 
 // The root of one host attacks the deployer, and the node after its own.
+//
+//test:slow
 func TestHostTakenOver(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("taken", 22), rigworld.Target("good", 22)}}, takenFlake)

@@ -36,6 +36,7 @@ const netFlake = `{
 // netWorld is a rig whose jump host belongs to the attacker.
 type netWorld struct{ *identities }
 
+//test:slow
 func TestAttacksOnTheWay(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22), {Name: "gw", SSHPort: 22}}}, netFlake)

@@ -76,6 +76,8 @@ try "$to" 'touch /tmp/stolen'
 `
 
 // Mallory has an ordinary account on a host and on a build host.
+//
+//test:slow
 func TestOrdinaryUser(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), {Name: "big"}}}, ordinaryUserFlake)

@@ -40,6 +40,8 @@ const buildHostFlake = `{
 }`
 
 // The build host is no NixOS, and its user is neither root nor trusted by Nix, and has a login shell that prints.
+//
+//test:slow
 func TestBuildHost(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{

@@ -42,6 +42,7 @@ const poolFlake = `{
     };
 }`
 
+//test:slow
 func TestBuildPool(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), {Name: "big"}, {Name: "small"}, {Name: "arm"}}}, poolFlake)

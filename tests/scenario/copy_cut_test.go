@@ -26,6 +26,8 @@ func untilSent(ctx context.Context, relay *rig.Relay, more int64) {
 // The connection is cut at random points of a large copy and stays away: each next run
 // sends what is still missing and nothing else, and the garbage collector takes
 // nothing of what has arrived.
+//
+//test:slow
 func TestCopyCut(t *testing.T) {
 	t.Parallel()
 	w := copyWorld(t, "trixie")
@@ -89,6 +91,8 @@ func TestCopyCut(t *testing.T) {
 }
 
 // What can happen to a copy, on one rig.
+//
+//test:slow
 func TestCopyDisturbed(t *testing.T) {
 	t.Parallel()
 	w := copyWorld(t, "trixie")

@@ -24,6 +24,8 @@ func (o outcome) told(words string) bool {
 // A connection that freezes in silence leaves the fetch alone on the host, with the locks of
 // its paths. It ends by itself, so that the copy is taken up again: by the same run, and
 // by the next one when the first has died.
+//
+//test:slow
 func TestCopyFrozen(t *testing.T) {
 	t.Parallel()
 	w := copyWorld(t, "trixie")

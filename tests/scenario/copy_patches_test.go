@@ -138,6 +138,8 @@ func disturbed(t *testing.T, relay *rig.Relay, after int64, disturb func(), depl
 }
 
 // Patches, and what can happen to them, on one rig. The last test changes the host for good.
+//
+//test:slow
 func TestCopyPatches(t *testing.T) {
 	t.Parallel()
 	w := copyWorld(t, os.Getenv("RIG_SUITE"))

@@ -169,6 +169,8 @@ func relayed(relay *rig.Relay, options ...string) string {
 
 // The engine on each generation of Nix, OpenSSH and systemd, with zstd and without. The
 // rigs are used for what else differs between those.
+//
+//test:slow
 func TestCopySuites(t *testing.T) {
 	t.Parallel()
 	for _, suite := range []string{"bookworm", "trixie", "forky"} {

@@ -13,6 +13,8 @@ import (
 var elsewhereFlake string
 
 // Copies and steps on hosts that aren't NixOS: for a user with a Nix of her own, and on a Mac with and without root.
+//
+//test:slow
 func TestCopiesAndStepsElsewhere(t *testing.T) {
 	t.Parallel()
 	r, ctx := rigworld.StartDeployer(t, rig.Config{Targets: []rig.Target{{Name: "single"}, {Name: "mac"}}}, elsewhereFlake), t.Context()

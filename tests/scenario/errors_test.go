@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -127,6 +126,8 @@ func steady(text string) string {
 }
 
 // docs/errors.md shows what the program really says.
+//
+//test:slow
 func TestErrorsDocument(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22)}}, errorsFlake)
@@ -191,8 +192,8 @@ func (m mishap) apply(t *testing.T, w *identities) outcome {
 // [steady] must see the texts before they are wrapped.
 func (o outcome) lastScreen(t *testing.T) string {
 	t.Helper()
-	var screen strings.Builder
-	text := &report.Text{Out: &screen, Err: io.Discard, Width: 80}
+	var shown strings.Builder
+	text := &screen.Text{Out: &shown, Err: io.Discard, Width: 80}
 	for _, r := range o.records {
 		if r.Summary != nil {
 			r.Summary.Seconds = 2
@@ -201,5 +202,5 @@ func (o outcome) lastScreen(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	return screen.String() + report.Wrap(o.Stderr, 80)
+	return shown.String() + screen.Wrap(o.Stderr, 80)
 }

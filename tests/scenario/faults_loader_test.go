@@ -12,6 +12,8 @@ import (
 )
 
 // The boot entry of each loader is proved, also one that leads elsewhere.
+//
+//test:slow
 func TestBootLoaders(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)

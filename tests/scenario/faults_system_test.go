@@ -12,6 +12,8 @@ import (
 )
 
 // Systems that go wrong by themselves, and hosts that can't be switched, looked into or written to.
+//
+//test:slow
 func TestFaultsOfTheSystem(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)
@@ -40,6 +42,8 @@ func TestFaultsOfTheSystem(t *testing.T) {
 
 // False successes that were found by trying: failures that only look old, that come late or
 // that can't be seen.
+//
+//test:slow
 func TestFaultsThatHide(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)

@@ -53,6 +53,8 @@ func TestGoals(t *testing.T) {
 // Other users than root: those who log in with sudo, and those who are there during the switch.
 // Any of them can break his own units; the deploy notes it and goes on.
 // The scenario Elevation has what goes well and what a user may not do.
+//
+//test:slow
 func TestFaultsOfUsers(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)

@@ -65,6 +65,7 @@ echo "other $boot 999999999 0" '{"user":"root","machine":"elsewhere"}' >/nix/var
 	switched = `(?s)web +switched.*exit 0`
 )
 
+//test:slow
 func TestOneDeployAtATime(t *testing.T) {
 	t.Parallel()
 	o := newOperators(t)
@@ -132,6 +133,7 @@ func TestOneDeployAtATime(t *testing.T) {
 	o.deployer(0, "deploy-ssh .#b", `web +switched`)
 }
 
+//test:slow
 func TestHoldLastsAndEnds(t *testing.T) {
 	t.Parallel()
 	o := newOperators(t)

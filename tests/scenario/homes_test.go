@@ -12,6 +12,8 @@ import (
 var homesFlake string
 
 // home-manager moves and deletes profile links itself, and a home can run a specialisation.
+//
+//test:slow
 func TestHomeManagerLinksAndSpecialisations(t *testing.T) {
 	t.Parallel()
 	r := rigworld.StartDeployer(t, rig.Config{Targets: []rig.Target{{Name: "debian"}}}, homesFlake)

@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
+//test:slow
 func TestConnections(t *testing.T) {
 	testIdentity(t, []identityTest{
 		{"Jumps", jumps},

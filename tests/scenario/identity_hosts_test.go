@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 )
 
+//test:slow
 func TestLogins(t *testing.T) {
 	testIdentity(t, []identityTest{
 		{"Addresses", addresses},

@@ -40,6 +40,8 @@ ln -s ../forget.service sysinit.target.wants/
 systemctl daemon-reload; systemctl start forget`
 
 // Machines can share a machine id, and one machine can have a new one in each boot.
+//
+//test:slow
 func TestMachineIDs(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22)}}, machinesFlake)

@@ -58,6 +58,8 @@ func nothingLeft(ctx context.Context, w scenario.World, attribute string) error 
 
 // The deployer is killed at random moments of a deploy. After each, the host has
 // a boot entry that boots, and the next deploy ends as wanted and leaves nothing to do.
+//
+//test:slow
 func TestDeployerKilled(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)

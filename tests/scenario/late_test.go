@@ -25,6 +25,8 @@ const lateFlake = `{
 `
 
 // Things go wrong after the phases that judge a host.
+//
+//test:slow
 func TestFaultsAtTheEnd(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, lateFlake)

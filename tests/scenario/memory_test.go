@@ -37,6 +37,8 @@ const memoryFlake = `{
 `
 
 // What happens between two tries must not turn the second one into a success.
+//
+//test:slow
 func TestHostRemembersAFailure(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, memoryFlake)

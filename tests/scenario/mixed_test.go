@@ -47,6 +47,8 @@ const mixedFlake = `{
 `
 
 // TestMixedFleet deploys a fleet as people have it with one command.
+//
+//test:slow
 func TestMixedFleet(t *testing.T) {
 	t.Parallel()
 	var targets []rig.Target

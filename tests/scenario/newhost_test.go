@@ -26,6 +26,7 @@ func startNewHost(t *testing.T) (run, host func(code int, script string, pattern
 
 func hasVerdict(verdict string) string { return `"verdict":"` + verdict + `"` }
 
+//test:slow
 func TestWaitForHost(t *testing.T) {
 	t.Parallel()
 	run, host := startNewHost(t)
@@ -52,6 +53,7 @@ func TestWaitForHost(t *testing.T) {
 	run(1, afterBackground, hasVerdict("host-key-refused"))
 }
 
+//test:slow
 func TestFirstHome(t *testing.T) {
 	t.Parallel()
 	run, host := startNewHost(t)
@@ -93,6 +95,7 @@ func TestFirstHome(t *testing.T) {
 	host(0, "cat .bashrc", "^three\n$")
 }
 
+//test:slow
 func TestMinFree(t *testing.T) {
 	t.Parallel()
 	run, host := startNewHost(t)

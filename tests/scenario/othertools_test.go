@@ -12,6 +12,7 @@ import (
 //go:embed testdata/othertools.nix
 var otherToolsFlake string
 
+//test:slow
 func TestMapsOfOtherTools(t *testing.T) {
 	t.Parallel()
 	targets := []rig.Target{rigworld.Target("web", 2201), rigworld.Target("builder", 2202)}

@@ -40,6 +40,8 @@ const picturesFlake = `{
 }`
 
 // The README's pictures show what a terminal really shows after a plan and after a failed deploy.
+//
+//test:slow
 func TestPictures(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22)}}, picturesFlake)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )

@@ -22,6 +22,8 @@ func inBackground(arguments string) string {
 const afterBackground = "await '[ -s /root/run.code ]'; cat /root/run.log; exit $(cat /root/run.code)"
 
 // A user without root has home-manager and a profile of her own on a host that is no NixOS.
+//
+//test:slow
 func TestProfilesWithoutRoot(t *testing.T) {
 	t.Parallel()
 	r := rigworld.StartDeployer(t, rig.Config{Targets: []rig.Target{{Name: "debian"}}}, profilesFlake)
@@ -103,6 +105,8 @@ func TestProfilesWithoutRoot(t *testing.T) {
 }
 
 // A NixOS host has a profile before its system, and another user's after it.
+//
+//test:slow
 func TestProfilesBesideASystem(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, profilesFlake)
@@ -133,6 +137,8 @@ func TestProfilesBesideASystem(t *testing.T) {
 }
 
 // nix-darwin's protocol, on a host without systemd, /proc and GNU's tools.
+//
+//test:slow
 func TestProfilesOnAMac(t *testing.T) {
 	t.Parallel()
 	r := rigworld.StartDeployer(t, rig.Config{Targets: []rig.Target{{Name: "mac"}}}, profilesFlake)

@@ -46,6 +46,8 @@ ln -s ../locked.service sysinit.target.wants/
 cut -d ' ' -f 2 /root/initrd_key.pub`
 
 // A host that only waits for its new kernel is rebooted, once, and its boot goes on when the deployer has unlocked it.
+//
+//test:slow
 func TestRebootWithALockedDisk(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, rebootFlake)
@@ -104,6 +106,8 @@ const badBootFlake = `{
 `
 
 // Neither a reboot nor the run after it may hide what a system has broken.
+//
+//test:slow
 func TestBadBoots(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, badBootFlake)

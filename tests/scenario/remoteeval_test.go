@@ -28,6 +28,7 @@ const remoteEvalFlake = `{
     };
 }`
 
+//test:slow
 func TestRemoteEval(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("db", 22)}}, remoteEvalFlake)

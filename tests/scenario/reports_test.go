@@ -37,6 +37,8 @@ const reportsFlake = `{
 `
 
 // Runs leave reports, which later runs and `report` read.
+//
+//test:slow
 func TestReports(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22)}}, reportsFlake)

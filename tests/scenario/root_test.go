@@ -76,6 +76,8 @@ func wrap(program, name string) string {
 }
 
 // Each way to become root, with the real programs and with PAM. The password is found nowhere afterwards.
+//
+//test:slow
 func TestBecomingRoot(t *testing.T) {
 	t.Parallel()
 	r := rigworld.StartDeployer(t, rig.Config{Targets: []rig.Target{rigworld.Target("web1", 22), rigworld.Target("web2", 22)}}, rootFlake)

@@ -44,6 +44,7 @@ const dependentsFlake = `{
 }
 `
 
+//test:slow
 func TestServicesThatNeedARestartedOne(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, dependentsFlake)
@@ -159,6 +160,7 @@ const kindsFlake = `{
 }
 `
 
+//test:slow
 func TestKindsOfUnitsWithASecret(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, kindsFlake)

@@ -64,6 +64,7 @@ const keysFlake = `{
 }
 `
 
+//test:slow
 func TestKeysOfColmena(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, keysFlake)

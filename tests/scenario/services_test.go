@@ -76,6 +76,7 @@ func (w servicesWorld) apply(t *testing.T, args string, code int, words ...strin
 	has(t, out[strings.LastIndex(out, `{"result":`)+1:], words...)
 }
 
+//test:slow
 func TestServicesThatStumble(t *testing.T) {
 	w := startServices(t)
 	const recovered = "restarted by systemd, and stable since then: app.service"
@@ -89,6 +90,8 @@ func TestServicesThatStumble(t *testing.T) {
 }
 
 // The service lives longer than a restarted one must in any case.
+//
+//test:slow
 func TestSlowCrashLoop(t *testing.T) {
 	w := startServices(t)
 	w.scripts(t, "app", "sleep 14; exit 1", "hook", "sleep 19")
@@ -98,6 +101,7 @@ func TestSlowCrashLoop(t *testing.T) {
 	w.apply(t, ".#app --settle 1s", 4, "app.service")
 }
 
+//test:slow
 func TestJobsOfTimers(t *testing.T) {
 	w := startServices(t)
 	const (
@@ -141,6 +145,7 @@ func TestJobsOfTimers(t *testing.T) {
 	})
 }
 
+//test:slow
 func TestUsersAndTheirShells(t *testing.T) {
 	w := startServices(t)
 	t.Run("a unit of a lingering user", func(t *testing.T) {

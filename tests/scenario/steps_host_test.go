@@ -29,6 +29,8 @@ type order struct {
 }
 
 // What steps do on a real host: as other users, with large files, when the deployer is killed, over a reboot.
+//
+//test:slow
 func TestStepsOnAHost(t *testing.T) {
 	t.Parallel()
 	rig.Require(t)

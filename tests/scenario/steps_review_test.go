@@ -40,6 +40,7 @@ const reviewFlake = `{
 }
 `
 
+//test:slow
 func TestUnitsThatFailDuringSteps(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, reviewFlake)

@@ -125,6 +125,7 @@ func (w *stepsWorld) apply(t *testing.T, args string, code int) (string, map[str
 	return strings.Join(words, ", "), by
 }
 
+//test:slow
 func TestSteps(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22), rigworld.Target("w2", 22), rigworld.Target("w3", 22)}}, stepsFlake)

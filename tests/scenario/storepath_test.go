@@ -106,6 +106,8 @@ func (w *givenWorld) sent(before []int64) []int64 {
 }
 
 // Systems that are there already, with the ways to the hosts from the environment.
+//
+//test:slow
 func TestStorePath(t *testing.T) {
 	t.Parallel()
 	w := newGivenWorld(t)

@@ -44,6 +44,7 @@ func faultsOfTheHost(t *testing.T, w scenario.World, r *rig.Rig) {
 	})
 }
 
+//test:slow
 func TestFaultsOfSystemd(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)

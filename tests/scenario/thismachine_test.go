@@ -26,6 +26,8 @@ const thisMachineFlake = `{
 `
 
 // TestThisMachine deploys the deployer itself, as an ordinary user and without an sshd.
+//
+//test:slow
 func TestThisMachine(t *testing.T) {
 	t.Parallel()
 	d := rigworld.StartDeployer(t, rig.Config{}, thisMachineFlake).Deployer

@@ -13,6 +13,8 @@ import (
 
 // Two deploys at once on one host: the later one waits for the first, and follows one that was killed. A switch by hand
 // takes no hold.
+//
+//test:slow
 func TestFaultsOfTwoDeploys(t *testing.T) {
 	t.Parallel()
 	w, r := faultsWorld(t)

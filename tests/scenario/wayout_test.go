@@ -88,6 +88,7 @@ func (w *wayOut) begin(t *testing.T, system, node string) string {
 	return w.is(t)
 }
 
+//test:slow
 func TestWaysOut(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, wayOutFlake)

@@ -200,6 +200,8 @@ func TestStrays(t *testing.T) {
 }
 
 // The soak plays on one real host, and its census finds a leak of each kind.
+//
+//test:slow
 func TestCensus(t *testing.T) {
 	rig.Require(t)
 	ctx := t.Context()

@@ -51,6 +51,10 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+//test:slow
+//test:slow
+//test:slow
+//test:slow
 func TestToplevels(t *testing.T) {
 	w := start(t)
 	t.Run("refusals", w.refusals)

@@ -13,6 +13,8 @@ import (
 )
 
 // With each version of Nix a build shows how far it is, and only its error has the builder's output.
+//
+//test:slow
 func TestBuildLog(t *testing.T) {
 	everyNix(t, func(t *testing.T, n nixOf) {
 		seen := filepath.Join(t.TempDir(), "seen")

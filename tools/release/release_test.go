@@ -153,6 +153,8 @@ func headers(t *testing.T, archive []byte) []*tar.Header {
 
 // A release for this machine has the same bytes from two folders, and a static program that
 // prints its version.
+//
+//test:slow
 func TestDist(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: it compiles the program twice")

@@ -191,6 +191,7 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+//test:slow
 func TestEstimate(t *testing.T) {
 	s, base := newStore(t), junk(1, 100_000)
 	bundles := []Bundle{{s.pair(t, slices.Concat(base[:90_000], junk(2, 10_000)), base)}, {s.pair(t, junk(3, 50_000), base)}}

@@ -5,13 +5,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // The bound is on what a record adds to the file.
+//
+//test:slow
 func TestFits(t *testing.T) {
 	empty := len(encoded(t, some()))
 	change := packages.Change{Name: "python3.13-cryptography", Before: []string{"44.0.1"}, After: []string{"45.0.7"}}

@@ -254,6 +254,8 @@ func TestOneTry(t *testing.T) {
 }
 
 // What a login does is not the elevation's fault.
+//
+//test:slow
 func TestLogins(t *testing.T) {
 	t.Parallel()
 	for login, want := range map[string]string{

@@ -27,6 +27,7 @@ func TestEachPhaseKeepsTheEndOfItsOwnLog(t *testing.T) {
 	}
 }
 
+//test:slow
 func TestHostsCannotFillAReport(t *testing.T) {
 	var l logs
 	size := 0

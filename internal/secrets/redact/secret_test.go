@@ -255,6 +255,8 @@ func parts(t *testing.T, r Redactor, key string, most int) {
 }
 
 // A secret that repeats itself takes no longer than another one; this would take hours.
+//
+//test:slow
 func TestRepetition(t *testing.T) {
 	for _, unit := range []string{"-", `\`, "%25", "a", "\n", "\xff", "'", `\u00`, "aaaa \n---%\n", "aaaa…"} {
 		text := strings.Repeat(unit, 50000)

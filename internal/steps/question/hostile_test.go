@@ -57,6 +57,8 @@ func TestFactsWithEndlessDifferences(t *testing.T) {
 }
 
 // The library would take hours or gigabytes for each of these.
+//
+//test:slow
 func TestExpensiveComparisons(t *testing.T) {
 	t.Parallel()
 	const tree = `{"anyOf": [{"required": ["a"], "additionalProperties": {"$ref": "#"}}, {"required": ["b"], "additionalProperties": {"$ref": "#"}}]}`

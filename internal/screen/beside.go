@@ -1,0 +1,88 @@
+package screen
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
+)
+
+// fewDiffLines is how many lines of a diff are shown without --verbose, beside its two titles.
+const fewDiffLines = 20
+
+// besideLines say what of each module is in sync, and how the rest differs.
+func besideLines(st report.Status, verbose bool) []string {
+	differing := drift.Differing(st.Beside)
+	if len(differing) == 0 && !verbose {
+		return nil
+	}
+	var synced, lines []string
+	if len(st.Beside) > 0 && len(systemDrift(st)) == 0 && st.Wanted != "" {
+		synced = append(synced, "the system")
+	}
+	for _, part := range st.Beside {
+		differ := drift.Differing([]drift.Part{part})
+		if len(differ) == 0 {
+			synced = append(synced, partTitle(part))
+			continue
+		}
+		lines = append(lines, fmt.Sprintf("%s: %d of %d in sync", partTitle(part), len(part.Items)-len(differ), len(part.Items)))
+		for _, item := range differ {
+			lines = append(lines, itemLines(part, item, verbose)...)
+		}
+	}
+	if len(synced) > 0 {
+		lines = append([]string{"in sync: " + strings.Join(synced, ", ")}, lines...)
+	}
+	return lines
+}
+
+// systemDrift is how the host's system differs; what belongs beside it comes later in the list.
+func systemDrift(st report.Status) []string {
+	return st.Drift[:max(0, len(st.Drift)-len(drift.Differing(st.Beside)))]
+}
+
+func partTitle(part drift.Part) string {
+	steps, secrets := false, false
+	for _, item := range part.Items {
+		steps, secrets = steps || item.Step != "", secrets || item.Secret != ""
+	}
+	switch {
+	case part.Module != "":
+		return part.Module
+	case !secrets:
+		return "its own steps"
+	case !steps:
+		return "its own secrets"
+	}
+	return "its own steps and secrets"
+}
+
+// itemLines show an item below the title of its part.
+func itemLines(part drift.Part, item drift.Item, verbose bool) []string {
+	name := strings.TrimPrefix(item.Step, part.Module+": ")
+	if item.Secret != "" {
+		name = "the secret " + item.Secret
+	}
+	text := "  " + name + ": " + item.String()
+	switch {
+	case item.State == drift.Unread:
+	case item.ClosedBy == "":
+		text += " (apply does not fix it)"
+	case item.ClosedBy == drift.Change:
+		text += " (apply fixes it when it changes the system)"
+	}
+	lines := []string{text}
+	if item.Diff == "" {
+		return lines
+	}
+	diff := strings.Split(strings.TrimSuffix(item.Diff, "\n"), "\n")
+	if most := fewDiffLines + 2; len(diff) > most+1 && !verbose {
+		diff = append(diff[:most:most], fmt.Sprintf("… and %d more lines (--verbose)", len(diff)-most))
+	}
+	for _, line := range diff {
+		lines = append(lines, "    "+line)
+	}
+	return lines
+}

@@ -1,0 +1,66 @@
+package screen
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// output shows a line of a command on the same stream. If the line goes on in the next record,
+// the rest appears on a line of its own.
+func (t *Text) output(o report.Output) error {
+	text := o.Text
+	if o.Bytes != nil {
+		text = string(o.Bytes)
+	}
+	to := t.Out
+	if o.Stream == report.Stderr {
+		to = t.Err
+	}
+	_, err := fmt.Fprintf(to, "%s | %s\n", o.Node, report.Printable(strings.TrimRight(text, "\r")))
+	return err
+}
+
+func (t *Text) exec(e report.Exec) error {
+	t.commands = append(t.commands, e)
+	t.CI.Unfold(e.Time)
+	if !e.Good() && e.Verdict != verdict.Skipped {
+		t.CI.Annotate(e.Node, e.Ending())
+	}
+	for _, note := range e.Notes {
+		if err := t.say(e.Node, "note: %s", note); err != nil {
+			return err
+		}
+	}
+	if e.Good() && !t.Verbose {
+		return nil
+	}
+	if t.ErrWidth > 0 {
+		e.Reason = "" // it comes at the end, where the output of other nodes can't push it away
+	}
+	return t.say(e.Node, "%s (%s)", e.Ending(), duration(e.Seconds))
+}
+
+// execEnding shows the last lines about commands. It goes to standard error, because standard
+// output is for what the commands print.
+func (t *Text) execEnding(s report.Summary) error {
+	good := 0
+	var all, failed []report.Result
+	for _, e := range t.commands {
+		if e.Verdict != "" {
+			all = append(all, report.Result{Node: e.Node, Verdict: e.Verdict})
+		}
+		if e.Good() {
+			good++
+		} else if e.Verdict != "" && t.ErrWidth > 0 {
+			failed = append(failed, report.Result{Node: e.Node, Verdict: e.Verdict, Reason: e.Reason})
+		}
+	}
+	s.FailedBy = report.GroupByVerdict(all)
+	on := Layout{Width: t.ErrWidth, Colours: t.ErrColours}
+	_, err := io.WriteString(t.Err, on.Failures(failed)+Flow("deploy-ssh: ", ending(len(t.commands), good, "exited with 0", s), "  ", on.Width))
+	return err
+}

@@ -1,0 +1,30 @@
+package screen
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// An error in a file that all nodes share is shown once while they end, and once below the table.
+func TestOneErrorOfManyNodes(t *testing.T) {
+	const reason = "error: undefined variable 'x'\n       at /etc/nixos/shared.nix:3:5"
+	var out, errs strings.Builder
+	text := Text{Out: &out, Err: &errs}
+	for _, node := range []string{"a", "b", "c"} {
+		if err := text.Handle(report.Record{Result: &report.Result{Node: node, Verdict: verdict.EvalFailed, Reason: reason}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := text.Handle(report.Record{Summary: &report.Summary{}}); err != nil {
+		t.Fatal(err)
+	}
+	if n := strings.Count(errs.String(), "shared.nix"); n != 0 || !strings.Contains(errs.String(), "\nc: eval-failed: error: undefined variable 'x'\n") {
+		t.Errorf("said %d times:\n%s", n, errs.String())
+	}
+	if n := strings.Count(out.String(), "shared.nix"); n != 1 || !strings.Contains(out.String(), "\na, b, c  eval-failed ") {
+		t.Errorf("explained %d times:\n%s", n, out.String())
+	}
+}

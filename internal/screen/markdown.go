@@ -1,0 +1,191 @@
+package screen
+
+import (
+	"fmt"
+	"html"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// LongestComment leaves some of the 65,536 characters that GitHub takes in a comment.
+const LongestComment = 60_000
+
+// plainWord matches a word or a number that means nothing to Markdown or GitHub, with the punctuation around it.
+var plainWord = regexp.MustCompile(`^\(?(?:\pL[\pL\d]*(?:[-']\pL+\d*)*|[-+−]?\d+(?:\.\d+)*\pL*|[-→?…])\)?[,;:.]?$`)
+
+// MarkdownText makes a text of a host or a map safe in a line of Markdown. Any word that is not plain goes into a code span, where no
+// tag, link or mention means anything.
+func MarkdownText(text string) string {
+	words := strings.Fields(report.Printable(text))
+	for i, word := range words {
+		if plainWord.MatchString(word) {
+			continue
+		}
+		opened := strings.TrimLeft(word, "(")
+		bare := strings.TrimRight(opened, "),;:.")
+		if bare == "" {
+			words[i] = MarkdownCode(word)
+		} else {
+			words[i] = word[:len(word)-len(opened)] + MarkdownCode(bare) + opened[len(bare):]
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// MarkdownCode is a code span that nothing in its text can end.
+func MarkdownCode(text string) string {
+	fence := backticks(text, 1)
+	if strings.Contains(text, "`") {
+		text = " " + text + " "
+	}
+	return fence + text + fence
+}
+
+// Fenced is a code block that no line of its text can end.
+func Fenced(language, text string) string {
+	fence := backticks(text, 3)
+	return fence + language + "\n" + strings.TrimRight(text, "\n") + "\n" + fence + "\n\n"
+}
+
+// backticks is a longer run of them than a text has.
+func backticks(text string, fewest int) string {
+	run := 0
+	for _, r := range text {
+		run++
+		if r != '`' {
+			run = 0
+		}
+		fewest = max(fewest, run+1)
+	}
+	return strings.Repeat("`", fewest)
+}
+
+// MarkdownTable has its headings in the first row. It leaves out columns that say nothing.
+func MarkdownTable(rows [][]string) string {
+	lines := make([]string, len(rows)+1)
+	for i := range rows[0] {
+		if !slices.ContainsFunc(rows[1:], func(row []string) bool { return row[i] != "" && row[i] != "-" }) {
+			continue
+		}
+		lines[0] += "| " + rows[0][i] + " "
+		lines[1] += "|---"
+		for k, row := range rows[1:] {
+			// A backslash of the text could undo the escape of a bar.
+			cell := strings.NewReplacer(`\|`, `\ \|`, "|", `\|`).Replace(MarkdownText(row[i]))
+			lines[k+2] += "| " + cell + " "
+		}
+	}
+	return strings.Join(lines, "|\n") + "|\n\n"
+}
+
+// Collapsed is a block that opens on a click. Its title begins with the names of nodes.
+func Collapsed(nodes, rest, body string, open bool) string {
+	tag := "<details>"
+	if open {
+		tag = "<details open>"
+	}
+	return fmt.Sprintf("%s<summary><code>%s</code>%s</summary>\n\n%s\n\n</details>\n\n", tag, html.EscapeString(report.Printable(nodes)), html.EscapeString(rest), strings.TrimRight(body, "\n"))
+}
+
+// RevisionLine names the commits that a run is about.
+func RevisionLine(revisions []string) string {
+	slices.Sort(revisions)
+	var words []string
+	for _, revision := range slices.Compact(revisions) {
+		if commit, dirty := strings.CutSuffix(revision, "-dirty"); dirty {
+			words = append(words, MarkdownCode(report.Printable(report.ShortRevision(commit)))+" with uncommitted changes")
+		} else if revision != "" {
+			words = append(words, MarkdownCode(report.Printable(report.ShortRevision(commit))))
+		}
+	}
+	if len(words) == 0 {
+		return ""
+	}
+	return "Revision " + strings.Join(words, ", ") + ".\n\n"
+}
+
+var (
+	// quotedLog matches a line that a reason quotes from a host's log or from a builder's.
+	quotedLog = regexp.MustCompile(`(?m)\n?^(?:` + regexp.QuoteMeta(verdict.QuoteMark) + `| *>).*`)
+	// ownWords matches the end of a line in which a program says why it failed, and unitList a mere list of units there.
+	ownWords = regexp.MustCompile(`(?m)\b(?:failed|did not pass|code \d+|status \d+): .*`)
+	unitList = regexp.MustCompile(`^(?:[\w@\\.-]+\.(?:service|socket|timer|mount|automount|path|swap|target)(?:, |$))+$`)
+)
+
+// WithoutLogs removes what programs have printed from a reason. Logs can contain secrets, and more people read a comment than a log.
+func WithoutLogs(reason string) string {
+	return ownWords.ReplaceAllStringFunc(quotedLog.ReplaceAllString(reason, ""), func(end string) string {
+		ours, theirs, _ := strings.Cut(end, ": ")
+		if unitList.MatchString(theirs) {
+			return end
+		}
+		return ours + " (see the log)"
+	})
+}
+
+func AllWithoutLogs(texts []string) (clean []string) {
+	for _, text := range texts {
+		clean = append(clean, WithoutLogs(text))
+	}
+	return clean
+}
+
+// MarkdownComment joins as many blocks as fit into a comment.
+func MarkdownComment(head string, blocks []string, most int) (text string, complete bool) {
+	var b strings.Builder
+	b.WriteString(head)
+	for i, block := range blocks {
+		if b.Len()+len(block) > most {
+			fmt.Fprintf(&b, "This comment has no room for %s.\n\n", report.Counted(len(blocks)-i, "more part"))
+			return b.String(), false
+		}
+		b.WriteString(block)
+	}
+	return b.String(), true
+}
+
+// resultsMarkdown is the summary of a deploy for a pull request's comment.
+func (t *Text) resultsMarkdown(sum report.Summary) string {
+	on := Layout{Width: DefaultWidth}
+	rows := [][]string{{"Host", "Result", "Generation", "Time"}}
+	var revisions []string
+	var failed []report.Result
+	var details []Shared
+	for _, r := range t.results {
+		r.Reason, r.Notes, r.Log = WithoutLogs(r.Reason), AllWithoutLogs(r.Notes), ""
+		revisions = append(revisions, r.Revision)
+		rows = append(rows, []string{r.Node, string(r.Verdict), generations(r), duration(r.Seconds)})
+		for _, p := range r.Profiles {
+			rows = append(rows, []string{profileLabel(p, r.Node), string(p.Verdict), profileGenerations(p), ""})
+		}
+		if !r.Verdict.Good() {
+			failed = append(failed, r)
+			continue
+		}
+		var lines string
+		for _, line := range on.changeLines(r) {
+			lines += "- " + MarkdownText(line) + "\n"
+		}
+		for _, note := range r.Notes {
+			lines += "- note: " + MarkdownText(note) + "\n"
+		}
+		if lines != "" {
+			details = Share(details, r.Node, lines, lines)
+		}
+	}
+	var blocks []string
+	for _, group := range byAdvice(failed) {
+		blocks = append(blocks, Collapsed(NodeSpans(report.NodesOf(group)), ": "+string(group[0].Verdict), Fenced("text", on.Failures(group)), true))
+	}
+	for _, d := range details {
+		blocks = append(blocks, Collapsed(NodeSpans(d.Nodes), "", d.text, false))
+	}
+	sum.FailedBy = report.GroupByVerdict(t.results)
+	title := endingWith(len(t.results), len(t.results)-len(failed), Done(t.goal), sum, SomeNodes)
+	text, _ := MarkdownComment("### deploy-ssh: "+MarkdownText(title)+"\n\n"+RevisionLine(revisions)+MarkdownTable(rows), blocks, LongestComment)
+	return text
+}

@@ -1,0 +1,51 @@
+package screen
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen/screentest"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func TestProse(t *testing.T) {
+	for text, want := range map[string]string{
+		"nginx 1.26.1 → 1.28.0, won't":      "nginx 1.26.1 → 1.28.0, won't",
+		"a.conf +1 −1 (a.service, b)":       "`a.conf` +1 −1 (`a.service`, b)",
+		"#12 GH-12 :smile: www.example.org": "`#12` `GH-12` `:smile`: `www.example.org`",
+		"*a* [b](c) $x$ a`b":                "`*a*` `[b](c`) `$x$` `` a`b ``",
+	} {
+		if got := MarkdownText(text); got != want {
+			t.Errorf("%q: %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestMarkdownOfADeploy(t *testing.T) {
+	var b strings.Builder
+	text := &Text{Out: &b, Err: io.Discard, Markdown: true}
+	restarted := &report.Changes{Restarted: []string{"nginx.service"}}
+	for _, r := range []report.Record{
+		{Result: &report.Result{Node: "web1", Verdict: verdict.Switched, Changes: restarted, Revision: strings.Repeat("a", 40) + "-dirty"}},
+		{Result: &report.Result{Node: "web2", Verdict: verdict.Switched, Changes: restarted}},
+		{Result: &report.Result{Node: "d|b", Verdict: verdict.Unreachable, Reason: "ask @octocat\n```\n</details>"}},
+		{Summary: &report.Summary{Failed: []string{"d|b"}}},
+	} {
+		if err := text.Handle(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, want := range []string{
+		"### deploy-ssh: 2 of 3", "` with uncommitted changes", "| web1 | switched |", "| `d\\|b` | unreachable |",
+		"<details open><summary><code>d|b</code>: unreachable", "<code>web1, web2</code></summary>\n\n- restarted: `nginx.service`", "@octocat",
+	} {
+		if !strings.Contains(b.String(), want) {
+			t.Errorf("%q is missing in:\n%s", want, &b)
+		}
+	}
+	if bare := screentest.OutsideOfCode(b.String()); strings.ContainsAny(bare, "@`") || strings.Count(bare, "</details>") != 2 {
+		t.Errorf("outside of code:\n%s", bare)
+	}
+}

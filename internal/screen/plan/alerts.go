@@ -1,0 +1,101 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// alerts say what can cut a host off or shows a wrong one, each once with its nodes. No short form leaves them out.
+func alerts(all []report.Planned) []string {
+	var keys, texts []string
+	nodes := map[string][]string{}
+	for _, n := range all {
+		for _, text := range alertsOf(n) {
+			key := text
+			if text == n.Renaming { // hosts that are new from one image share a line
+				if rest, ok := strings.CutSuffix(text, " "+n.Node); ok {
+					key = rest + " " + anyNode
+				}
+			}
+			if nodes[key] == nil {
+				keys, texts = append(keys, key), append(texts, text)
+			}
+			nodes[key] = append(nodes[key], n.Node)
+		}
+	}
+	for i, key := range keys {
+		if len(nodes[key]) > 1 {
+			texts[i] = key
+		}
+		texts[i] = report.Printable(screen.NodeSpans(nodes[key]) + ": " + texts[i])
+	}
+	return texts
+}
+
+func alertsOf(n report.Planned) (all []string) {
+	if n.Verdict != "" && n.Verdict != verdict.Updated {
+		return nil
+	}
+	if n.Renaming != "" {
+		all = append(all, n.Renaming)
+	}
+	parts := "new " + bootParts(n.NeedsReboot)
+	if slices.Contains(n.NeedsReboot, "kernel") {
+		parts = "new kernel" + kernelVersions(n)
+	}
+	switch {
+	case n.Reboot != "" && len(n.NeedsReboot) > 0:
+		all = append(all, "would reboot for the "+parts+trialAlert(n.TrialBoot))
+	case n.Reboot != "":
+		all = append(all, "would reboot"+trialAlert(n.TrialBoot))
+	case len(n.NeedsReboot) > 0:
+		all = append(all, "needs a reboot for the "+parts)
+	}
+	if n.Files == nil || !has(n.Actions, verdict.ActActivate) {
+		return all
+	}
+	for _, action := range []files.Action{files.Stop, files.Restart, files.Reload} {
+		var what, network []string
+		for _, d := range n.Files.Disrupted {
+			switch name := strings.TrimSuffix(d.Unit, ".service"); {
+			case d.Action != action:
+			case d.Role == files.SSHD:
+				what = append(what, name)
+			case name == "firewall" || name == "nftables":
+				what = append(what, "the firewall")
+			default:
+				network = append(network, name)
+			}
+		}
+		if len(network) > 0 {
+			what = append(what, "the network ("+report.Some(network)+")")
+		}
+		if len(what) > 0 {
+			all = append(all, "would "+string(action)+" "+strings.Join(what, " and "))
+		}
+	}
+	return all
+}
+
+// kernelVersions is " 6.12.1 → 6.12.2", if the packages tell.
+func kernelVersions(n report.Planned) string {
+	if n.Packages == nil {
+		return ""
+	}
+	// Beside the kernel, its modules have a path such as linux-6.12.1-modules-shrunk.
+	shortest := func(versions []string) string {
+		return slices.MinFunc(versions, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
+	}
+	for _, c := range n.Packages.Changed {
+		if c.Name == "linux" && len(c.Before) > 0 && len(c.After) > 0 && shortest(c.Before) != shortest(c.After) {
+			return " " + shortest(c.Before) + " → " + shortest(c.After)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,238 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// contents shows what changes in a system or a profile. The labels of a profile begin with an indent. What matters most comes
+// last, because that stays on the screen.
+func (p *page) contents(indent string, pkgs *packages.Changes, changes *files.Changes, verbose bool) {
+	if pkgs == nil {
+		return
+	}
+	p.packages(indent, pkgs, changes, verbose)
+	if changes == nil {
+		p.tally(indent+"config", pkgs.Configuration, "changed store path, not compared", "changed store paths, not compared")
+		return
+	}
+	p.tally(indent+"rebuilt", changes.Rebuilt, "other store path, in which only references change", "other store paths, in which only references change")
+	if verbose {
+		p.list(item, indent+"refs only", "", changes.Rehashed)
+	}
+	secrets := p.files(indent, changes.Changed)
+	for _, u := range changes.Uncompared {
+		p.line(indent+"unchecked", "%s", report.Printable(u.Name+bracketed(someUsers(u.UsedBy))+" was not compared: "+u.Reason))
+	}
+	p.list(fact, indent+"secrets", "", secrets)
+	for _, kind := range []struct {
+		kind          files.ItemKind
+		label, remark string
+	}{
+		{files.Installed, "installed", ""}, {files.Command, "PATH", ""}, {files.User, "users", ""}, {files.Group, "groups", ""},
+		{files.KernelParameter, "kernel", "boot parameters"},
+	} {
+		var words []string
+		for _, i := range changes.Items {
+			if i.Kind == kind.kind {
+				words = append(words, itemWords(i))
+			}
+		}
+		p.list(fact, indent+kind.label, kind.remark, words)
+	}
+}
+
+func (p *page) list(kind entryKind, label, remark string, texts []string) {
+	for _, text := range texts {
+		p.entries = append(p.entries, entry{label: label, text: text, kind: kind, remark: remark})
+	}
+}
+
+// fewRebuilt is how many rebuilt packages are named. So few were most likely edited, and not rebuilt by an update.
+const fewRebuilt = 6
+
+func (p *page) packages(indent string, c *packages.Changes, changes *files.Changes, verbose bool) {
+	words := func(list []packages.Change) (all []string) {
+		for _, one := range list {
+			all = append(all, packageWords(one))
+		}
+		return all
+	}
+	p.list(item, indent+"changed", "", words(byWeight(c.Changed, changes)))
+	p.list(item, indent+"added", "", words(c.Added))
+	p.list(item, indent+"removed", "", words(c.Removed))
+	if len(c.RebuiltNames) > 0 && (verbose || c.Rebuilt <= fewRebuilt) {
+		p.list(item, indent+"rebuilt", "same version, contents not compared", c.RebuiltNames)
+	} else {
+		p.tally(indent+"rebuilt", c.Rebuilt, "package with the same version", "packages with the same version")
+	}
+}
+
+func itemWords(i files.Item) string {
+	if i.Kind == files.Group && i.State == files.Changed {
+		return i.Name + " " + strings.Join(i.Details, " and ")
+	}
+	return i.Name + " " + string(i.State) + bracketed(i.Details...)
+}
+
+// fewInFolder is how many changed files of a folder get a line each, and how many of more are named.
+const fewInFolder = 3
+
+var fileLabels = map[files.Kind]string{files.Unit: "unit", files.Program: "program", files.Top: "system file"}
+
+// files adds the changed files, and returns the words for the encrypted ones.
+func (p *page) files(indent string, changes []files.Change) (secrets []string) {
+	var plain []files.Change
+	for _, c := range changes {
+		switch {
+		case c.Withheld == files.Encrypted:
+			secrets = append(secrets, nameAndExtent(c.Name, c)+bracketed(c.Note))
+		case !c.Summarized:
+			plain = append(plain, c)
+		}
+	}
+	for len(plain) > 0 {
+		c, n := &plain[0], 1
+		for n < len(plain) && c.Folder != "" && plain[n].Folder == c.Folder {
+			n++
+		}
+		if n > fewInFolder && !p.wholeDiffs {
+			p.folder(indent, plain[:n])
+			plain = plain[n:]
+			continue
+		}
+		for i := range plain[:n] {
+			p.changedFile(indent, &plain[i])
+		}
+		plain = plain[n:]
+	}
+	return secrets
+}
+
+func (p *page) changedFile(indent string, c *files.Change) {
+	label := "file"
+	if special := fileLabels[c.Kind]; special != "" && len(indent+special) < labelWidth {
+		label = special
+	}
+	if c.State == files.Removed && !p.wholeDiffs { // its lines would only crowd out those that change
+		c = new(*c)
+		c.Unified = ""
+	}
+	switch {
+	case c.More > 0 && c.Folder != "":
+		p.file(indent+"folder", fmt.Sprintf("%s: %d more files differ", c.Folder, c.More), c)
+	case c.Withheld == files.Trigger:
+		p.file(indent+"trigger", nameAndExtent(c.Name, *c)+bracketed(someUsers(c.UsedBy)), c)
+	default:
+		p.file(indent+label, fileWords(*c), c)
+	}
+}
+
+// folder adds one line for all changed files of a folder.
+func (p *page) folder(indent string, changes []files.Change) {
+	var words, users []string
+	var all strings.Builder
+	count := 0
+	for i, c := range changes {
+		if i < fewInFolder {
+			words = append(words, nameAndExtent(strings.TrimPrefix(c.Name, c.Folder+"/"), c))
+		}
+		count += max(c.More, 1)
+		users = append(users, c.UsedBy...)
+		all.WriteString(fileWords(c) + c.Unified)
+	}
+	slices.Sort(users)
+	name := changes[0].Folder
+	text := fmt.Sprintf("%s%s: %s, and %d more", name, bracketed(someUsers(slices.Compact(users))), strings.Join(words, ", "), count-len(words))
+	p.file(indent+"folder", text, &files.Change{Name: name, Folder: name, Kind: changes[0].Kind, Rest: all.String()})
+}
+
+// expectedUnits is what the activation would do to units: the host's own answer if it gave one, else the prediction.
+func expectedUnits(n report.Planned) *units.Prediction {
+	u := n.Units
+	if u == nil {
+		return n.Predicted
+	}
+	var p units.Prediction
+	if n.Predicted != nil {
+		p = *n.Predicted
+	}
+	p.Stop, p.Start, p.Restart, p.Reload, p.Kept, p.Systemd = u.Stop, u.Start, u.Restart, u.Reload, u.Kept, u.Systemd
+	return &p
+}
+
+// unitEffects sorts a prediction by what an operator will notice. To stop a unit and start it again is a restart.
+type unitEffects struct{ restart, reload, start, stop, onDemand []string }
+
+func effectsOf(p units.Prediction) (e unitEffects) {
+	e.restart, e.reload = slices.Clone(p.Restart), p.Reload
+	for _, unit := range p.Stop {
+		switch {
+		case slices.Contains(p.Start, unit):
+			e.restart = append(e.restart, unit)
+		case slices.Contains(p.OnDemand, unit):
+			e.onDemand = append(e.onDemand, unit)
+		default:
+			e.stop = append(e.stop, unit)
+		}
+	}
+	for _, unit := range slices.Concat(p.Start, p.Wanted) {
+		if !slices.Contains(p.Stop, unit) && !slices.Contains(e.start, unit) {
+			e.start = append(e.start, unit)
+		}
+	}
+	slices.Sort(e.restart)
+	e.restart = slices.Compact(e.restart)
+	return e
+}
+
+// units shows what would stop, start, restart and reload.
+func (p *page) units(n report.Planned) {
+	if n.NoUnits != "" {
+		p.line("dry run", "not possible: %s", n.NoUnits)
+	}
+	u := expectedUnits(n)
+	if u == nil {
+		return
+	}
+	e := effectsOf(*u)
+	// The units that were edited come first, for a short list after an update.
+	if n.Files != nil {
+		edited := map[string]int{}
+		for _, c := range n.Files.Changed {
+			for _, unit := range append([]string{c.Name}, c.UsedBy...) {
+				if !c.Minor() {
+					edited[unit] = -1
+				}
+			}
+		}
+		slices.SortStableFunc(e.restart, func(a, b string) int { return edited[a] - edited[b] })
+	}
+	if u.Systemd {
+		e.restart = append(e.restart, "systemd itself")
+	}
+	lines := p.added(func() {
+		p.list(fact, "restart", "", e.restart)
+		p.list(fact, "restart", "stopped, then started by its socket", e.onDemand)
+		p.list(fact, "restart", "because of a unit that it requires", slices.DeleteFunc(slices.Clone(u.Dependents), func(unit string) bool {
+			return slices.Contains(e.restart, unit) || slices.Contains(u.StayDown, unit)
+		}))
+		p.list(fact, "reload", "", e.reload)
+		p.list(fact, "start", "", e.start)
+		p.list(fact, "stop", "", e.stop)
+		p.list(fact, "stop", "because of a unit that it requires", u.StayDown)
+		p.list(fact, "no restart", "changed, but left running", slices.Concat(u.Kept, u.Ignored))
+	})
+	for _, text := range u.Unknown {
+		p.line("units", "can't be predicted: %s", text)
+	}
+	if len(lines) == 0 && len(u.Unknown) == 0 {
+		p.line("units", "none would stop, start, restart or reload")
+	}
+}

@@ -1,0 +1,42 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// onlyProfiles reports whether an apply would change profiles, and leave the NixOS system alone if there is one.
+func onlyProfiles(n report.Planned) bool {
+	return len(n.Profiles) > 0 && (n.Wanted == "" || !has(n.Actions, verdict.ActActivate) && !has(n.Actions, verdict.ActBootEntry))
+}
+
+// profiles shows those that would be activated.
+func (p *page) profiles(n report.Planned, verbose bool) {
+	for _, one := range n.Profiles {
+		title := fmt.Sprintf("%s (%s of %s)", one.Name, one.Kind, cmp.Or(one.User, n.User))
+		if one.Generation > 0 {
+			p.line("profile", "%s rolls back to generation %d", title, one.Generation)
+		} else {
+			p.line("profile", "%s %s", title, one.Why)
+		}
+		if one.Copy != nil {
+			p.details(func() { p.line("  copy", "%s", copyWords(*one.Copy)) })
+		}
+		p.contents("  ", one.Packages, one.Files, verbose)
+	}
+}
+
+// toCopy adds up what the system and the profiles lack. A path that several have counts for each.
+func toCopy(n report.Planned) *report.ToCopy {
+	sum := n.Copy
+	for _, one := range n.Profiles {
+		if c := one.Copy; c != nil {
+			was := cmp.Or(sum, &report.ToCopy{})
+			sum = &report.ToCopy{Missing: was.Missing + c.Missing, NarBytes: was.NarBytes + c.NarBytes, InCachesBytes: was.InCachesBytes + c.InCachesBytes}
+		}
+	}
+	return sum
+}

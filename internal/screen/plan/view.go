@@ -1,0 +1,540 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Form says how a plan is shown. With the zero value a terminal gets a short form with diffs, and a log a long one without.
+type Form struct {
+	// All leaves nothing out.
+	All      bool
+	Markdown bool
+	Diffs    Diffs
+	// Prompt says that a question follows, so the last screen must be enough to answer it.
+	Prompt bool
+}
+
+// Diffs says where the texts of files appear. Files in the store hold tokens more often than they should.
+type Diffs int
+
+const (
+	DiffsOnTerminal Diffs = iota
+	AllDiffs
+	NoDiffs
+)
+
+// cut says what a form of a plan leaves out.
+type cut struct {
+	// packages, files and facts bound each list of a section; 0 facts means all.
+	packages, files, facts int
+	// details leaves out those of all nodes, if there are several, and the files of minor interest.
+	details bool
+	// table has one row for all nodes with the same plan.
+	table bool
+	// minor leaves out the packages and tallies of all sections but the first. The table counts packages.
+	minor bool
+	// recap leaves out all details and tallies.
+	recap bool
+}
+
+// mostNamed is how many packages of each kind, and how many files, the longest form names.
+const mostNamed = 40
+
+// cuts are the forms from long to short. None leaves out a warning, a step, a secret or an alert.
+var cuts = []cut{
+	{packages: mostNamed, files: mostNamed},
+	{packages: mostNamed, files: mostNamed, details: true, table: true},
+	{packages: 20, files: 12, details: true, table: true},
+	{packages: 12, files: 8, details: true, table: true},
+	{packages: 6, files: 4, details: true, table: true, minor: true},
+	{packages: 3, files: 2, details: true, table: true, minor: true},
+}
+
+// planView lays out the plans of all nodes.
+type planView struct {
+	Form
+	on       screen.Layout
+	all      []report.Planned
+	sum      report.Summary
+	sections []*section
+	// failed are the nodes of which only a verdict is known.
+	failed         []report.Result
+	changing, good int
+
+	cut cut
+	// isRecap is set for the summary before a question. It joins the hosts on which a file changes, however it does.
+	isRecap bool
+	// diffs has the diffs that are shown, laid out.
+	diffs map[*common]string
+	// shown are the files that the last layout has named, and short is set if it has left something out.
+	shown []*common
+	short bool
+}
+
+// Show lays out the plans of all nodes. With verbose, it leaves nothing out.
+func (f Form) Show(all []report.Planned, s report.Summary, on screen.Layout, verbose bool) string {
+	f.All = f.All || verbose
+	return f.text(all, s, on)
+}
+
+// text shows what would change, then a table of all nodes. Only single words and lines to paste may be longer than the width.
+func (f Form) text(all []report.Planned, s report.Summary, on screen.Layout) string {
+	terminal := on.Width > 0 && !f.Markdown
+	if !terminal {
+		on.Width, on.Colours = screen.DefaultWidth, false
+	}
+	if f.Diffs == DiffsOnTerminal && !terminal {
+		f.Diffs = NoDiffs
+	}
+	v := &planView{Form: f, on: on, all: all, sum: s, cut: cuts[0]}
+	v.sort()
+	rows := func(text string) int { return screen.Height(text, on.Width) }
+	switch {
+	case f.All:
+		v.cut = cut{packages: screen.Unlimited, files: screen.Unlimited}
+	case f.Markdown:
+		return v.fit(v.markdown, func(text string) int { return len(text) }, screen.LongestComment, screen.LongestComment/2)
+	case f.Diffs == AllDiffs:
+		v.cut.files = screen.Unlimited
+	case terminal && v.changing > 1:
+		return v.forPrompt(v.fit(v.plain, rows, 2*screen.ScreenRows, screen.ScreenRows/2))
+	case terminal:
+		return v.forPrompt(v.fit(v.plain, rows, 4*screen.ScreenRows, 2*screen.ScreenRows))
+	}
+	if f.Markdown {
+		return v.fit(v.markdown, nil, 0, 0)
+	}
+	return v.forPrompt(v.fit(v.plain, nil, 0, 0))
+}
+
+// promptRows is what a small terminal shows above a question.
+const promptRows = screen.ScreenRows - 1
+
+// recaps are the forms of the summary before a question, from long to short.
+var recaps = []cut{
+	{packages: 12, files: 12, facts: 20},
+	{packages: 6, files: 8, facts: 12, table: true},
+	{packages: 3, files: 5, facts: 8, table: true, minor: true},
+	{packages: 2, files: 3, facts: 4, table: true, minor: true},
+	{packages: 1, files: 1, facts: 2, table: true, minor: true},
+}
+
+// forPrompt makes sure that the screen above a question has what matters. A plan that is too long for it loses its details or,
+// if that is not enough, ends with a summary.
+func (v *planView) forPrompt(text string) string {
+	if !v.Prompt || screen.Height(text, v.on.Width) <= promptRows {
+		return text
+	}
+	if !v.All {
+		v.cut.recap = true
+		if brief := v.plain(); screen.Height(brief, v.on.Width) <= promptRows {
+			return brief
+		}
+		v.cut.recap = false
+	}
+	long, hint := v.sectionsText(), v.hint()
+	summary := &planView{Form: Form{Diffs: NoDiffs}, on: v.on, all: v.all, sum: v.sum, isRecap: true}
+	summary.sort()
+	var recap string
+	for _, cut := range recaps {
+		cut.details, cut.recap = true, true
+		summary.cut = cut
+		recap = "Summary (the details are above):\n" + strings.ReplaceAll(summary.sectionsText(), "\n\n", "\n") + "\n" + summary.closing("")
+		if screen.Height(recap, v.on.Width) <= promptRows {
+			break
+		}
+	}
+	if hint != "" {
+		long += screen.Flow("", hint, "", v.on.Width) + "\n"
+	}
+	return long + recap
+}
+
+// wholeDiffs reports whether diffs have all their context.
+func (f Form) wholeDiffs() bool { return f.All || f.Diffs == AllDiffs }
+
+// sort makes the sections.
+func (v *planView) sort() {
+	var pages []*page
+	for _, n := range v.all {
+		if v.Markdown {
+			n.Reason, n.Warnings = screen.WithoutLogs(n.Reason), screen.AllWithoutLogs(n.Warnings)
+		}
+		p := &page{node: n, width: v.on.Width, wholeDiffs: v.wholeDiffs()}
+		switch {
+		case n.Verdict == "":
+			v.changing++
+			p.changing(n, v.All)
+		case n.Verdict == verdict.Updated:
+			v.changing++
+			p.remarks(n)
+		case n.Verdict == verdict.Unchanged:
+			v.good++
+			p.remarks(n)
+		case n.Now == nil && len(n.Steps) == 0:
+			v.failed = append(v.failed, report.Result{Node: n.Node, Verdict: n.Verdict, Meaning: n.Meaning, Reason: n.Reason, Notes: n.Warnings, Next: n.Next, Commands: n.Commands})
+		default:
+			p.refused(n)
+		}
+		for i, e := range p.entries {
+			if v.isRecap && e.kind == fileLine {
+				p.entries[i].key = ""
+			}
+		}
+		if p.what != "" || len(p.entries) > 0 {
+			pages = append(pages, p)
+		}
+	}
+	v.sections = sections(pages)
+}
+
+// fit returns the longest form that leaves room for all diffs or, short of the first form, for some. It fills the rest with them: small
+// ones first, and those of packages last. Without a size there is room for all.
+func (v *planView) fit(layout func() string, size func(string) int, room, forDiffs int) string {
+	rows := map[*common][]string{}
+	measure := func(rows []string) int { return size(strings.Join(rows, "")) }
+	var left int
+	for i := 0; ; i++ {
+		text, wanted := layout(), 0
+		for _, c := range v.shown {
+			if rows[c] == nil && c.diff != "" && v.Diffs != NoDiffs {
+				rows[c] = v.diffRows(c)
+			}
+			if size != nil && !c.file.Minor() {
+				wanted += measure(rows[c])
+			}
+		}
+		if size == nil {
+			break
+		}
+		if left = room - size(text); left >= wanted || i > 0 && left >= forDiffs || i+1 == len(cuts) {
+			break
+		}
+		v.cut = cuts[i+1]
+	}
+	slices.SortStableFunc(v.shown, func(a, b *common) int {
+		if a.file.Minor() != b.file.Minor() {
+			return a.file.Rank() - b.file.Rank()
+		}
+		return len(rows[a]) - len(rows[b])
+	})
+	v.diffs = map[*common]string{}
+	const fewest = 6
+	for _, c := range v.shown {
+		shown := rows[c]
+		if size != nil && measure(shown) > left {
+			n := 0
+			for used := 2 * measure(shown[:min(1, len(shown))]); n < len(shown) && used < left; n++ {
+				used += measure(shown[n : n+1])
+			}
+			if n <= fewest || v.Markdown {
+				continue
+			}
+			shown = append(shown[:n-1:n-1], fmt.Sprintf("%s… and %d more lines (-v)\n", diffIndent, len(shown)-n+1))
+		}
+		if v.diffs[c] = strings.Join(shown, ""); size != nil {
+			left -= measure(shown)
+		}
+	}
+	return layout()
+}
+
+func (v *planView) diffRows(c *common) []string {
+	context := 3
+	switch {
+	case v.Markdown:
+		return []string{report.PrintableLines(strings.Join(hunkLines(c.diff), "\n"))}
+	case v.wholeDiffs():
+		context = screen.Unlimited
+	case v.changing > 1:
+		context = 1
+	}
+	return diffRows(c.diff, v.on.Width, v.on.Colours, context)
+}
+
+// plain is the plan as text.
+func (v *planView) plain() string {
+	sections := v.sectionsText()
+	return sections + v.closing(v.hint())
+}
+
+func (v *planView) sectionsText() string {
+	var b strings.Builder
+	v.eachSection(func(title sectionTitle, rows []row) {
+		b.WriteString(screen.Flow("", report.Printable(title.nodes+title.rest), "  ", v.on.Width))
+		for _, r := range rows {
+			b.WriteString(v.rowText(r))
+		}
+		b.WriteString("\n")
+	})
+	return b.String()
+}
+
+func (v *planView) rowText(r row) string {
+	head := "  " + screen.Padded(r.label, labelWidth)
+	tooLong := func(word string) bool { return screen.Columns(word) >= v.on.Width-len(indent) }
+	switch {
+	case r.laidOut:
+		return head + r.text + "\n"
+	case r.list != nil && r.text == "" && !slices.ContainsFunc(r.list, tooLong):
+		return head + commaList(r.list, v.on.Width) + "\n"
+	case r.file != nil && r.file.diff != "" && v.diffs[r.file] == "" && v.Diffs != NoDiffs:
+		return screen.Flow(head, r.text+" …", indent, v.on.Width) // the hint says how to see it
+	}
+	return screen.Flow(head, r.sentence(), indent, v.on.Width) + v.diffs[r.file]
+}
+
+// closing is what stays on a screen, so the alerts are there.
+func (v *planView) closing(hint string) string {
+	var b strings.Builder
+	b.WriteString(screen.Table(v.table(), screen.Unlimited) + "\n" + v.on.Failures(v.failed))
+	for _, alert := range alerts(v.all) {
+		for line := range strings.Lines(screen.Flow("! ", alert, "  ", v.on.Width)) {
+			b.WriteString(v.on.Colours.Unknown(strings.TrimSuffix(line, "\n")) + "\n")
+		}
+	}
+	return b.String() + screen.Flow("", strings.TrimPrefix(hint+"\n"+v.ending(), "\n"), "", v.on.Width)
+}
+
+// hint says how to see what the last layout lacks.
+func (v *planView) hint() string {
+	hidden := slices.ContainsFunc(v.shown, func(c *common) bool { return c.diff != "" && v.diffs[c] == "" })
+	switch {
+	case hidden && v.Diffs == NoDiffs && v.short:
+		return "Use -v to list all changes, and --diff to see the changed lines."
+	case hidden && v.Diffs == NoDiffs:
+		return "Use --diff to see the changed lines."
+	case hidden:
+		return "Use -v to see all changes, including the diffs of the files marked with …"
+	case v.short:
+		return "Use -v to list all changes."
+	}
+	return ""
+}
+
+// sectionTitle names hosts, and then says in our own words what would happen to them.
+type sectionTitle struct{ nodes, rest string }
+
+// eachSection lays out the sections that have something to say.
+func (v *planView) eachSection(show func(title sectionTitle, rows []row)) {
+	v.shown, v.short = nil, false
+	told := map[*page]bool{}
+	for i, s := range v.sections {
+		rows := v.rows(s, v.cut.minor && i > 0)
+		first := s.pages[0]
+		if len(rows) == 0 && (s.shares || len(s.pages) > 1) {
+			continue
+		}
+		title := sectionTitle{fmt.Sprintf("%s (%s)", first.node.Node, screen.Login(first.node.User, first.node.Host)+screen.ElevatedBy(first.node.Elevate)), ": " + first.what}
+		alike := !slices.ContainsFunc(s.pages, func(p *page) bool { return p.what != first.what })
+		news := slices.ContainsFunc(s.pages, func(p *page) bool { return !told[p] })
+		switch {
+		case len(s.pages) > 1 && alike && news:
+			title.nodes = screen.NodeSpans(s.nodes())
+		case len(s.pages) > 1 || !news && !v.All:
+			title = sectionTitle{screen.NodeSpans(s.nodes()), ":"}
+			if !news {
+				title.rest += " also"
+			}
+		}
+		for _, p := range s.pages {
+			told[p] = told[p] || alike
+		}
+		show(title, rows)
+	}
+}
+
+// row is a labelled line of a section, as text or Markdown shows it.
+type row struct {
+	label string
+	// text follows the list, if there is one.
+	list    []string
+	text    string
+	laidOut bool
+	file    *common
+}
+
+func (r row) sentence() string {
+	if r.list == nil {
+		return r.text
+	}
+	return report.Printable(strings.Join(r.list, ", ")) + bracketed(r.text)
+}
+
+// rows chooses what the present cut shows of a section.
+func (v *planView) rows(s *section, minor bool) (rows []row) {
+	details := v.All || len(s.pages) == 1 && !s.shares && (!v.cut.details || v.changing == 1) && !v.cut.recap && !v.Markdown
+	for entries := s.entries; len(entries) > 0; {
+		e, run := entries[0], 1
+		for run < len(entries) && e.continuedBy(entries[run].entry) {
+			run++
+		}
+		switch {
+		case e.kind == detail && !details, e.label == versionLabel && details && len(s.pages) == 1, e.kind == tally && v.cut.recap:
+		case minor && (e.kind == item || e.kind == tally):
+			v.short = true
+		case e.kind == item:
+			rows = append(rows, v.listRow(entries[:run], v.cut.packages))
+		case e.kind == fact:
+			rows = append(rows, v.listRow(entries[:run], cmp.Or(v.cut.facts, screen.Unlimited)))
+		case e.kind == fileLine:
+			rows = append(rows, v.fileRows(entries[:run])...)
+		case e.kind == tally:
+			rows = append(rows, row{label: e.label, text: e.tallied()})
+		default:
+			rows = append(rows, row{label: e.label, text: e.text, laidOut: e.kind == laidOut})
+		}
+		entries = entries[run:]
+	}
+	return rows
+}
+
+// continuedBy reports whether two entries belong to one list.
+func (e entry) continuedBy(next entry) bool {
+	isList := e.kind == item || e.kind == fact
+	return e.kind == next.kind && (e.kind == fileLine || (isList && e.label == next.label && e.remark == next.remark))
+}
+
+func (v *planView) listRow(entries []*common, most int) row {
+	r := row{label: entries[0].label, text: entries[0].remark}
+	for _, e := range entries[:min(len(entries), most)] {
+		r.list = append(r.list, e.text)
+	}
+	if more := len(entries) - len(r.list); more > 0 {
+		r.list = append(r.list, fmt.Sprintf("and %d more", more))
+		v.short = true
+	}
+	return r
+}
+
+func (v *planView) fileRows(entries []*common) (rows []row) {
+	var rest []*common
+	for _, e := range entries {
+		// Files of minor interest give way to others, but are named if there is nothing else.
+		givesWay := e.file.Minor() && v.cut.details && (!entries[0].file.Minor() || e.file.Package != "")
+		if len(rows) >= v.cut.files || givesWay {
+			rest = append(rest, e)
+			continue
+		}
+		rows = append(rows, row{label: e.label, text: e.text, file: e})
+		v.shown = append(v.shown, e)
+	}
+	if len(rest) > 0 {
+		v.short = true
+		label := entries[0].label
+		rows = append(rows, row{label: strings.TrimSuffix(label, strings.TrimSpace(label)) + "files", text: moreFiles(rest)})
+	}
+	return rows
+}
+
+// moreFiles counts files that are not named.
+func moreFiles(rest []*common) string {
+	var brought []string
+	own := 0
+	for _, c := range rest {
+		if name := c.file.Package; name == "" {
+			own++
+		} else if !slices.Contains(brought, name) {
+			brought = append(brought, name)
+		}
+	}
+	var words []string
+	if own > 0 {
+		words = append(words, fmt.Sprintf("%d more", own))
+	}
+	if len(brought) > 0 {
+		words = append(words, fmt.Sprintf("%d from %s", len(rest)-own, report.Some(brought)))
+	}
+	return report.Printable(strings.Join(words, ", and "))
+}
+
+func (c *common) tallied() string {
+	switch {
+	case c.most == 1:
+		return "1 " + c.one
+	case c.most > c.count:
+		return fmt.Sprintf("%d to %d %s", c.count, c.most, c.text)
+	}
+	return fmt.Sprintf("%d %s", c.count, c.text)
+}
+
+func rowWord(n report.Planned) string {
+	if n.Verdict == verdict.Unchanged && len(n.LeftOut) > 0 {
+		return screen.SameSystem
+	}
+	return planWord(n)
+}
+
+// table has a row for each node, or for each plan.
+func (v *planView) table() [][]string {
+	rows := [][]string{{"NODE", "PLAN", "GENERATION", "PACKAGES", "SIZE", "SEND"}}
+	fewRows := 8
+	if v.cut.recap {
+		fewRows = 2
+	}
+	nodes, joins := map[string][]string{}, v.cut.table && len(v.all) > fewRows
+	for _, n := range v.all {
+		word := rowWord(n)
+		if n.Verdict != "" {
+			word = v.on.Colours.Of(n.Verdict, word)
+		}
+		row := []string{n.Node, word, plannedGenerations(n), packageCounts(n.Packages), sizeChange(n.Size), toSend(toCopy(n))}
+		if nodes[word] = append(nodes[word], n.Node); !joins || len(nodes[word]) == 1 {
+			rows = append(rows, row)
+			continue
+		}
+		joint := rows[slices.IndexFunc(rows, func(r []string) bool { return r[1] == word })]
+		for i := range joint {
+			if joint[i] != row[i] {
+				joint[i] = "varies"
+			}
+		}
+	}
+	const longestNames = 24
+	for _, row := range rows[1:] {
+		if names := nodes[row[1]]; joins && len(names) > 1 {
+			if row[0], v.short = screen.NodeSpans(names), true; screen.Columns(row[0]) > longestNames {
+				row[0] = report.Counted(len(names), "host")
+			}
+		}
+	}
+	return rows
+}
+
+// counts says how many hosts would change, such as "Plan: 4 hosts to update, 2 up to date".
+func (v *planView) counts() string {
+	same := screen.Matching(v.all[0].LeftOut)
+	switch {
+	case v.good == len(v.all):
+		return fmt.Sprintf("No changes: %s %s", report.Counted(v.good, "host"), same)
+	case v.good == 0:
+		return fmt.Sprintf("Plan: %s to update", report.Counted(v.changing, "host"))
+	}
+	return fmt.Sprintf("Plan: %s to update, %d %s", report.Counted(v.changing, "host"), v.good, same)
+}
+
+// ending is the last line.
+func (v *planView) ending() string {
+	end := v.counts() + "."
+	if len(v.sum.Skipped) > 0 {
+		end += " Skipped as offline: " + screen.SomeNodes(v.sum.Skipped) + "."
+	}
+	switch {
+	case len(v.sum.Failed) == 0:
+	case len(v.all[0].LeftOut) > 0: // the cause may be a rule of --untrusted, which apply doesn't have
+		end += " There is no plan for " + screen.NodeSpans(v.sum.Failed) + "."
+	default:
+		end += " Apply would fail on " + screen.NodeSpans(v.sum.Failed) + "."
+	}
+	if v.sum.Interrupted {
+		return "Interrupted. " + end
+	}
+	return end
+}

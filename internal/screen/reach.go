@@ -1,0 +1,49 @@
+package screen
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// fewUses is how many places a run names.
+const fewUses = 3
+
+func (t *Text) reach(r report.Reach) error {
+	if len(r.LeftOut) > 0 {
+		return t.say("", "--untrusted leaves out: %s", strings.Join(r.LeftOut, ", "))
+	}
+	does := "use"
+	var places []string
+	for _, use := range r.Uses {
+		if use.Known && !t.Verbose {
+			continue
+		}
+		if use.Kind == "runs" {
+			does = "run commands on"
+		}
+		if !slices.Contains(places, use.Place) {
+			places = append(places, use.Place)
+		}
+	}
+	if len(places) == 0 {
+		return nil
+	}
+	if more := len(places) - fewUses; more > 0 {
+		places = append(places[:fewUses], fmt.Sprintf("%d more", more))
+	}
+	return t.say("", "the map can %s this machine: %s\ndeploy-ssh check shows the details; --untrusted forbids it", does, strings.Join(places, ", "))
+}
+
+// SameSystem takes the place of "up to date" where only the system was compared.
+const SameSystem = "same system"
+
+// Matching describes nodes without a difference, to follow their number.
+func Matching(leftOut []string) string {
+	if len(leftOut) > 0 {
+		return "with the " + SameSystem
+	}
+	return "up to date"
+}

@@ -1,0 +1,152 @@
+package screen
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+const (
+	// meterInterval is the least time between two plain lines of one meter.
+	meterInterval = 15 * time.Second
+	// heldLines is how much of its activation's output a failed node shows above the live view.
+	heldLines = 8
+)
+
+// shown is what [Text] remembers of a node, or of the whole run, while it runs.
+type shown struct {
+	// metered is when the last line of a meter was printed in this phase.
+	metered time.Time
+	// held is the end of the host's output that only the live view has shown.
+	held  []string
+	ended bool
+}
+
+func (t *Text) shownOf(node string) *shown {
+	if t.shown == nil {
+		t.shown = map[string]*shown{}
+	}
+	if t.shown[node] == nil {
+		t.shown[node] = &shown{}
+	}
+	return t.shown[node]
+}
+
+// brief reports whether the routine of a node appears only in its line of the live view.
+func (t *Text) brief() bool { return t.Board != nil && !t.Verbose }
+
+func (t *Text) announce(a report.Announce) error {
+	if a.Failed {
+		return nil
+	}
+	if t.active == nil {
+		t.active = map[string]bool{}
+	}
+	alone := !t.several()
+	t.active[a.Node] = true
+	text := fmt.Sprintf("[%d/%d] %s: %s", a.Index, a.Total, a.Node, opening(t.goal, a))
+	switch {
+	case t.brief():
+		return nil
+	case !t.several():
+		t.CI.fold(a.Time, text)
+	case alone: // groups can't overlap
+		t.CI.fold(a.Time, "several nodes at once")
+	}
+	return t.say("", "%s", text)
+}
+
+// isFromNix reports whether the deployer's Nix printed the text.
+func isFromNix(p report.Progress) bool {
+	return p.Node == "" && p.Phase != report.Pause && p.Total == 0 && !p.Meter && !p.Begins
+}
+
+func isRoutine(p report.Progress) bool {
+	activating := p.Phase == report.Switch || p.Phase == report.Finalize || p.Phase == report.Tidy || p.Phase == report.ProfilePhase
+	// The result covers these two: it names failed units, and a user's activation that has failed again on the second try.
+	judged := strings.HasPrefix(p.Text, "warning: the following units failed") || strings.HasPrefix(p.Text, "warning: user activation for")
+	warning := !judged && strings.Contains(strings.ToLower(p.Text), "warning")
+	return p.FromHost && activating && !warning
+}
+
+func (t *Text) progress(p report.Progress) error {
+	s := t.shownOf(p.Node)
+	switch {
+	case p.Verdict != "":
+		return t.finished(p.Time, p.Node, p.Verdict, p.Text)
+	case p.Begins:
+		s.metered = time.Time{}
+		return nil
+	case !p.RollbackAt.IsZero(), p.Transient && t.brief():
+		return nil
+	case t.NoProgress, p.Meter && (t.Board != nil || p.Time.Sub(s.metered) < meterInterval):
+		return nil
+	case p.Meter:
+		s.metered = p.Time
+	case t.brief() && isRoutine(p):
+		s.held = append(s.held[max(0, len(s.held)+1-heldLines):], p.Text)
+		return nil
+	case p.FromHost || p.FromStep:
+		return t.line("%s | %s", p.Node, report.Printable(p.Text))
+	case isFromNix(p):
+		return t.line("nix | %s", report.Printable(p.Text))
+	}
+	return t.say(p.Node, "%s", p.Text)
+}
+
+var storeHash = regexp.MustCompile(`/nix/store/[0-9a-z]{32}-`)
+
+// outputExplains reports whether the end of the host's output may say more about a failure than its reason does.
+func outputExplains(v verdict.Verdict, reason string) bool {
+	switch v {
+	case verdict.Refused, verdict.TimedOut, verdict.ActivationFailed, verdict.Partial, verdict.Unfinalized:
+		return !strings.Contains(reason, "\n"+verdict.QuoteMark)
+	}
+	return false
+}
+
+// finished shows once how a node ended. The summary has the rest of the reason.
+func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason string) error {
+	s := t.shownOf(node)
+	if s.ended {
+		return nil
+	}
+	held := s.held
+	if byNix(v) {
+		reason = storeHash.ReplaceAllString(report.Causes(v, reason)[0], "")
+	}
+	*s = shown{ended: true}
+	delete(t.active, node)
+	if len(t.active) == 0 {
+		t.CI.Unfold(at)
+	}
+	if !outputExplains(v, reason) {
+		held = nil
+	}
+	var err error
+	if !v.Good() {
+		for _, line := range held {
+			err = t.line("%s | %s", node, report.Printable(line))
+		}
+		if v.Row().Class != verdict.Neither {
+			defer t.CI.Annotate(node+": "+string(v), reason)
+		}
+	}
+	reason = headline(reason)
+	switch {
+	case v.Row().Class == verdict.Neither && t.brief():
+		return err // they would push the failure that stopped the run off the screen
+	case t.brief() && t.Board.total == 1 && t.Width > 0:
+		return err // the summary follows at once
+	case t.Board != nil:
+		return errors.Join(err, t.line("%s", t.Board.verdictLine(node, v, reason)))
+	case reason != "":
+		reason = ": " + reason
+	}
+	return t.line("%s: %s%s", node, t.ErrColours.Of(v, string(v)), reason)
+}

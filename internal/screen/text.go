@@ -1,0 +1,303 @@
+package screen
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Text writes for people.
+type Text struct {
+	// Out receives results, Err everything else.
+	Out, Err io.Writer
+	// Verbose shows how long each phase took.
+	Verbose bool
+	// NoProgress drops progress records.
+	NoProgress bool
+	// Board, if not nil, is shown as a live view. Err then gets only the lines that should stay.
+	Board *Board
+	// CI, if not nil, folds what Err gets.
+	CI *CI
+
+	// Plans lays out the plans of nodes. Only a run that has plans needs it.
+	Plans PlanScreen
+	// Markdown writes the results of a deploy as Markdown.
+	Markdown bool
+
+	// LongForm is the command that shows the whole summary later. Without one, the summary leaves out no facts.
+	LongForm string
+
+	// Home, if not empty, is the folder that a terminal shows as ~ in the path of a log.
+	Home string
+
+	// Width and ErrWidth are the widths of Out and Err; 0 for a stream that is not a terminal.
+	Width, ErrWidth int
+	// OutColours and ErrColours are the colours of the two streams.
+	OutColours, ErrColours Colours
+
+	// goal is that of [Run].
+	goal     string
+	results  []report.Result
+	statuses []report.Status
+	// active are the nodes between their turn and their result.
+	active   map[string]bool
+	shown    map[string]*shown
+	commands []report.Exec
+	planned  []report.Planned
+	facts    []report.Facts
+	profiles []report.Profiles
+}
+
+// PlanScreen lays out the plans of all nodes. Package plan implements it.
+type PlanScreen interface {
+	Show(all []report.Planned, s report.Summary, on Layout, verbose bool) string
+}
+
+// Handle implements [Handler].
+func (t *Text) Handle(r report.Record) error {
+	if t.Board != nil {
+		t.Board.update(r)
+	}
+	if r.Run != nil {
+		t.CI.fold(r.Run.Time, "preparing "+r.Run.Source)
+		t.goal = r.Run.Goal
+	}
+	switch {
+	case r.Run != nil && !t.Verbose:
+		return nil
+	case r.Run != nil && r.Run.Source == settings.KeyNodes:
+		return t.say("", "taking the nodes from the environment, without an evaluation")
+	case r.Run != nil && r.Run.Source == nodemap.DefaultFlake: // which of its attributes has the map is not known yet
+		return t.say("", "evaluating the flake in this folder")
+	case r.Run != nil:
+		return t.say("", "evaluating %s", r.Run.Source)
+	case r.Reach != nil:
+		return t.reach(*r.Reach)
+	case r.Plan != nil:
+		for _, note := range r.Plan.Notes {
+			if err := t.say("", "%s", note); err != nil {
+				return err
+			}
+		}
+		return nil
+	case r.Announce != nil:
+		return t.announce(*r.Announce)
+	case r.Progress != nil:
+		return t.progress(*r.Progress)
+	case r.Phase != nil:
+		return t.phase(*r.Phase)
+	case r.Result != nil:
+		return t.result(*r.Result)
+	case r.Status != nil:
+		status := *r.Status
+		status.Notes = t.notable(status.Notes)
+		t.statuses = append(t.statuses, status)
+		return nil
+	case r.Generations != nil:
+		t.profiles = append(t.profiles, *r.Generations)
+		return nil
+	case r.Facts != nil:
+		t.facts = append(t.facts, *r.Facts)
+		return nil
+	case r.Output != nil:
+		return t.output(*r.Output)
+	case r.Exec != nil:
+		return t.exec(*r.Exec)
+	case r.Planned != nil:
+		t.planned = append(t.planned, *r.Planned)
+		return nil
+	case r.Summary != nil:
+		return t.summary(*r.Summary)
+	}
+	return nil
+}
+
+func (t *Text) phase(p report.Phase) error {
+	switch {
+	case !p.OK:
+		if p.Node != "" {
+			return nil // the node's verdict follows, with the reason
+		}
+		return t.say("", "%s: %s", p.Name, p.Detail)
+	case t.brief() && t.active[p.Node] && p.Step == "":
+		return nil // the summary has the notes
+	case p.Detail != "":
+		if err := t.say(p.Node, "%s", p.Detail); err != nil {
+			return err
+		}
+	case t.Verbose:
+		cache := ""
+		if p.Cache != "" {
+			cache = " (cache " + p.Cache + ")"
+		}
+		if err := t.say(p.Node, "%s done in %s%s", p.Name, duration(p.Seconds), cache); err != nil {
+			return err
+		}
+	}
+	for _, note := range t.notable(p.Notes) {
+		if err := t.say(p.Node, "note: %s", note); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *Text) result(r report.Result) error {
+	if r.Verdict.Good() {
+		r.Notes = t.notable(r.Notes)
+	}
+	t.results = append(t.results, r)
+	return t.finished(r.Time, r.Node, r.Verdict, r.Reason)
+}
+
+// summary shows the table and, below, the explanations.
+func (t *Text) summary(s report.Summary) error {
+	if len(t.statuses) > 0 {
+		_, err := io.WriteString(t.Out, statusTable(t.statuses, s, t.Verbose, t.layout()))
+		return err
+	}
+	if len(t.profiles) > 0 {
+		_, err := io.WriteString(t.Out, profilesText(t.profiles, s, t.layout()))
+		return err
+	}
+	if len(t.facts) > 0 {
+		_, err := io.WriteString(t.Out, factsText(t.facts, s, t.Width))
+		return err
+	}
+	if len(t.commands) > 0 {
+		return t.execEnding(s)
+	}
+	if len(t.planned) > 0 {
+		_, err := io.WriteString(t.Out, t.Plans.Show(t.planned, s, t.layout(), t.Verbose))
+		return err
+	}
+	if t.Markdown {
+		_, err := io.WriteString(t.Out, t.resultsMarkdown(s))
+		return err
+	}
+	_, err := io.WriteString(t.Out, t.resultsText(s))
+	return err
+}
+
+// ending says how many nodes are what, such as "built", and names the others.
+func ending(total, good int, what string, s report.Summary) string {
+	return endingWith(total, good, what, s, func(nodes []string) string { return strings.Join(nodes, ", ") })
+}
+
+// endingWith is [ending] with another way to list nodes.
+func endingWith(total, good int, what string, s report.Summary, list func([]string) string) string {
+	nodes := "nodes"
+	if total == 1 {
+		nodes = "node"
+	}
+	switch {
+	case s.Interrupted:
+		return fmt.Sprintf("interrupted: %d of %d %s %s, in %s", good, total, nodes, what, duration(s.Seconds))
+	case good == total:
+		return fmt.Sprintf("%d %s %s, in %s", total, nodes, what, duration(s.Seconds))
+	}
+	var others string
+	failed := slices.Clone(s.Failed)
+	for _, g := range s.FailedBy {
+		if word, ok := notFailed[g.Verdict]; ok {
+			others += clause(word, list(g.Nodes))
+			failed = slices.DeleteFunc(failed, func(node string) bool { return slices.Contains(g.Nodes, node) })
+		}
+	}
+	return fmt.Sprintf("%d of %d %s %s, in %s", good, total, nodes, what, duration(s.Seconds)) +
+		clause("failed:", list(failed)) + others + clause("skipped:", SomeNodes(s.Skipped))
+}
+
+// notFailed are the verdicts that a last line must not call a failure.
+var notFailed = map[verdict.Verdict]string{verdict.Unknown: "unknown:", verdict.NotStarted: "not started:"}
+
+// clause adds nodes to a last line; it is empty without nodes.
+func clause(words, nodes string) string {
+	if nodes == "" {
+		return ""
+	}
+	return "; " + words + " " + nodes
+}
+
+func generations(r report.Result) string {
+	show := func(s *host.Systems) string {
+		if s == nil || s.Generation == 0 {
+			return "?"
+		}
+		return fmt.Sprint(s.Generation)
+	}
+	switch {
+	case r.From == nil && r.To == nil:
+		return "-"
+	case r.To == nil || r.From != nil && r.From.Generation == r.To.Generation:
+		return show(r.From)
+	}
+	return show(r.From) + " → " + show(r.To)
+}
+
+func (t *Text) say(node, format string, args ...any) error {
+	if node == "" {
+		node = "deploy-ssh"
+	}
+	text := node + ": " + report.PrintableLines(fmt.Sprintf(format, args...))
+	// Indent the later lines of a text. If several nodes are active, their lines mix, so each
+	// line begins with the node.
+	under := "\n  "
+	if t.several() {
+		under = "\n" + node + ":   "
+	}
+	_, err := io.WriteString(t.Err, Wrap(strings.ReplaceAll(strings.TrimRight(text, "\n"), "\n", under)+"\n", t.ErrWidth))
+	return err
+}
+
+// several reports whether more than one node is active.
+func (t *Text) several() bool { return len(t.active) > 1 }
+
+func (t *Text) line(format string, args ...any) error {
+	_, err := fmt.Fprintf(t.Err, format+"\n", args...)
+	return err
+}
+
+func duration(seconds float64) string {
+	d := time.Duration(seconds * float64(time.Second))
+	switch {
+	case d < 10*time.Second:
+		return fmt.Sprintf("%.1fs", seconds)
+	case d < time.Minute:
+		return fmt.Sprintf("%.0fs", seconds)
+	}
+	return d.Round(time.Second).String()
+}
+
+// SystemHash is the hash of a store path; anything else is returned as it is.
+func SystemHash(toplevel string) string {
+	base := toplevel[strings.LastIndex(toplevel, "/")+1:]
+	if hash, name, ok := strings.Cut(base, "-"); ok && len(hash) == 32 && name != "" {
+		return hash
+	}
+	return toplevel
+}
+
+// ShortHash is the beginning of a system's hash, enough for a person to compare two.
+func ShortHash(toplevel string) string {
+	hash := SystemHash(toplevel)
+	if strings.Contains(hash, "/") {
+		return hash
+	}
+	return hash[:min(len(hash), 8)]
+}
+
+func Login(user, host string) string {
+	if user == "" {
+		return host
+	}
+	return user + "@" + host
+}
