@@ -11,6 +11,8 @@
 }:
 let
   inherit (pkgs) lib;
+  # Shared by all tests, because each call filters and hashes the sources again.
+  packages = programs pkgs;
   tests = {
     two-targets = ./two-targets.nix;
     broken-maps = ./broken-maps.nix;
@@ -44,7 +46,7 @@ let
         withoutKeepingSystems (
           _:
           import ./play.nix {
-            inherit pkgs programs;
+            inherit pkgs packages;
             kind = import ./${kind}.nix { inherit pkgs; };
           } name (import file { inherit pkgs; })
         )

@@ -16,7 +16,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestEveryNixFileParses(t *testing.T) {
+func TestEveryNixFileParses(t *testing.T) { usualNixes(t, testEveryNixFileParses) }
+
+func testEveryNixFileParses(t *testing.T, n nixOf) {
 	args := []string{"--parse"}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() && d.Name() == ".git" {
@@ -31,37 +33,37 @@ func TestEveryNixFileParses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	everyNix(t, func(t *testing.T, n nixOf) {
-		if _, err := n.run("nix-instantiate", args...); err != nil {
-			t.Error(err)
-		}
-	})
+	if _, err := n.run("nix-instantiate", args...); err != nil {
+		t.Error(err)
+	}
 }
 
 // The lock file is the one that flake.nix asks for: without a network, Nix takes it as it is.
-func TestLockFile(t *testing.T) {
-	everyNix(t, func(t *testing.T, n nixOf) {
-		dir := filepath.Join(n.store.Runner.Dir, "locked")
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+func TestLockFile(t *testing.T) { usualNixes(t, testLockFile) }
+
+func testLockFile(t *testing.T, n nixOf) {
+	dir := filepath.Join(n.store.Runner.Dir, "locked")
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"flake.nix", "flake.lock"} {
+		text, err := os.ReadFile(filepath.Join(root, name))
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, name), text, 0o644)
+		}
+		if err != nil {
 			t.Fatal(err)
 		}
-		for _, name := range []string{"flake.nix", "flake.lock"} {
-			text, err := os.ReadFile(filepath.Join(root, name))
-			if err == nil {
-				err = os.WriteFile(filepath.Join(dir, name), text, 0o644)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-		if _, err := n.run("nix", "flake", "metadata", "--offline", "--no-update-lock-file", "path:"+dir); err != nil {
-			t.Error(err)
-		}
-	})
+	}
+	if _, err := n.run("nix", "flake", "metadata", "--offline", "--no-update-lock-file", "path:"+dir); err != nil {
+		t.Error(err)
+	}
 }
 
 // Every output is evaluated for every system, by every Nix.
-func TestFlake(t *testing.T) {
+func TestFlake(t *testing.T) { usualNixes(t, testFlake) }
+
+func testFlake(t *testing.T, n nixOf) {
 	linux := func(names map[string]string) map[string]any {
 		return map[string]any{"x86_64-linux": names, "aarch64-linux": names}
 	}
@@ -86,21 +88,18 @@ func TestFlake(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	everyNix(t, func(t *testing.T, n nixOf) {
-		t.Parallel()
-		ref, override := n.source(t)
-		// This is what users call; newer Nix looks only at its own system.
-		if _, err := n.run("nix", append([]string{"flake", "check", "--no-build", ref}, override...)...); err != nil {
-			t.Error(err)
-		}
-		out, err := n.run("nix-instantiate", "--eval", "--strict", "--json", strings.TrimPrefix(ref, "path:")+"/tests/vm/outputs.nix")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if diff := cmp.Diff(decoded(t, string(wanted)), decoded(t, out)); diff != "" {
-			t.Errorf("-want +got\n%s", diff)
-		}
-	})
+	ref, override := n.source(t)
+	// This is what users call; newer Nix looks only at its own system.
+	if _, err := n.run("nix", append([]string{"flake", "check", "--no-build", ref}, override...)...); err != nil {
+		t.Error(err)
+	}
+	out, err := n.run("nix-instantiate", "--eval", "--strict", "--json", strings.TrimPrefix(ref, "path:")+"/tests/vm/outputs.nix")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(decoded(t, string(wanted)), decoded(t, out)); diff != "" {
+		t.Errorf("-want +got\n%s", diff)
+	}
 }
 
 func decoded(t *testing.T, text string) (value any) {

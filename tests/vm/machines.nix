@@ -1,13 +1,14 @@
 # The machines of the NixOS tests: a host that is deployed to, and a deployer.
 {
   pkgs,
-  programs,
+  # What package.nix makes.
+  packages,
   # Virtual machines or containers: vm.nix, container.nix.
   kind,
 }:
 let
   inherit (pkgs) lib;
-  inherit (programs pkgs) deploy-ssh scenario;
+  inherit (packages) deploy-ssh scenario;
 
   # What all machines have. Nothing is to be fetched: there is no network to wait for.
   common = {

@@ -2,8 +2,10 @@ package vm
 
 import (
 	"context"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,24 +26,50 @@ type nixOf struct {
 // machineNix is the machine's own.
 func machineNix(t *testing.T) nixOf { return nixOf{store: nixtest.New(t)} }
 
-// everyNix runs a test with the machine's Nix and with those of the rig's Debian
-// releases. Nothing is booted for it: the program of another release only takes
-// that release's /usr for its own, in a mount namespace that ends with it.
-func everyNix(t *testing.T, test func(t *testing.T, n nixOf)) {
+// debianNix is the Nix of one of the rig's Debian releases. Nothing is booted for it: the program
+// only takes that release's /usr for its own, in a mount namespace that ends with it.
+func debianNix(t *testing.T, suite string) nixOf {
+	t.Helper()
+	rig.Require(t)
+	if _, err := os.Readlink("/bin"); err != nil {
+		t.Skipf("this machine's /bin is no link to /usr/bin, so another /usr isn't enough: %v", err)
+	}
+	dir, err := rig.Root(t.Context(), suite, t.Output())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return nixOf{store: nixtest.New(t), usr: filepath.Join(dir, "usr")}
+}
+
+// newestSuite is the Debian release with the newest Nix. Only slow tests use it, because its
+// root file system takes minutes to download and build.
+const newestSuite = "forky"
+
+// usualNixes runs a test with the machine's Nix and with that of the rig's hosts.
+// Add the test to [TestNewestNix] too.
+func usualNixes(t *testing.T, test func(t *testing.T, n nixOf)) {
 	t.Helper()
 	t.Run("machine", func(t *testing.T) { test(t, machineNix(t)) })
-	for _, suite := range []string{"trixie", "forky"} {
-		t.Run(suite, func(t *testing.T) {
-			rig.Require(t)
-			if _, err := os.Readlink("/bin"); err != nil {
-				t.Skipf("this machine's /bin is no link to /usr/bin, so another /usr isn't enough: %v", err)
-			}
-			dir, err := rig.Root(t.Context(), suite, t.Output())
-			if err != nil {
-				t.Fatal(err)
-			}
-			test(t, nixOf{store: nixtest.New(t), usr: filepath.Join(dir, "usr")})
-		})
+	t.Run("trixie", func(t *testing.T) { test(t, debianNix(t, "trixie")) })
+}
+
+// everyNix runs a slow test with all three versions of Nix.
+func everyNix(t *testing.T, test func(t *testing.T, n nixOf)) {
+	t.Helper()
+	usualNixes(t, test)
+	t.Run(newestSuite, func(t *testing.T) { test(t, debianNix(t, newestSuite)) })
+}
+
+//test:slow
+func TestNewestNix(t *testing.T) {
+	for name, test := range map[string]func(*testing.T, nixOf){
+		"EveryNixFileParses": testEveryNixFileParses,
+		"LockFile":           testLockFile,
+		"Flake":              testFlake,
+		"Modules":            testModules,
+		"Templates":          testTemplates,
+	} {
+		t.Run(name, func(t *testing.T) { test(t, debianNix(t, newestSuite)) })
 	}
 }
 
@@ -62,6 +90,7 @@ func (n nixOf) Run(ctx context.Context, command child.Command) (child.Result, er
 
 // source copies what flake.nix reads, without git's and other data, to where
 // the store is, and returns the arguments that name it and the stand-in.
+// It leaves out Go files and test data: no evaluation reads them, but each would hash them.
 func (n nixOf) source(t *testing.T) (ref string, override []string) {
 	t.Helper()
 	dir := filepath.Join(n.store.Runner.Dir, "source")
@@ -78,11 +107,22 @@ func (n nixOf) source(t *testing.T) (ref string, override []string) {
 		}
 	}
 	for _, name := range []string{"cmd", "docs", "internal", "nix", "templates", "tests", "tools"} {
-		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join(root, name))); err != nil {
+		if err := os.CopyFS(filepath.Join(dir, name), withoutGo{os.DirFS(filepath.Join(root, name))}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	return "path:" + dir, []string{"--no-write-lock-file", "--override-input", "nixpkgs", "path:" + filepath.Join(dir, "tests/vm/stand-in")}
+}
+
+// withoutGo is a tree whose folders list neither Go files nor testdata.
+type withoutGo struct{ fs.FS }
+
+// ReadDir implements [fs.ReadDirFS].
+func (tree withoutGo) ReadDir(name string) ([]fs.DirEntry, error) {
+	entries, err := fs.ReadDir(tree.FS, name)
+	return slices.DeleteFunc(entries, func(entry fs.DirEntry) bool {
+		return entry.Name() == "testdata" || strings.HasSuffix(entry.Name(), ".go")
+	}), err
 }
 
 // eval evaluates an output of the flake with a function applied, as JSON.

@@ -3,7 +3,7 @@
 # in it. Then the program `scenario` plays on the deployer.
 {
   pkgs,
-  programs,
+  packages,
   # Virtual machines or containers: vm.nix, container.nix.
   kind,
 }:
@@ -21,7 +21,7 @@ let
     mapAttrs
     toJSON
     ;
-  machines = import ./machines.nix { inherit pkgs programs kind; };
+  machines = import ./machines.nix { inherit pkgs packages kind; };
 in
 name:
 {

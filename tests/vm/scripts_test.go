@@ -49,7 +49,10 @@ func TestScripts(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &tests); err != nil {
 		t.Fatal(err)
 	}
-	names, err := exec.CommandContext(t.Context(), "go", "run", "github.com/deploy-ssh/deploy-ssh/tests/scenario/cmd/scenario", "list").Output()
+	// Compiled as a release is, so that Go's cache has its packages already.
+	list := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "github.com/deploy-ssh/deploy-ssh/tests/scenario/cmd/scenario", "list")
+	list.Env = append(os.Environ(), "CGO_ENABLED=0")
+	names, err := list.Output()
 	if err != nil {
 		t.Fatal(err)
 	}
