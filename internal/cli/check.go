@@ -36,6 +36,9 @@ a commit and in CI.`,
 					for _, note := range m.Flake.Misplaced(cmd.Context()) {
 						say(p.Stderr, "warning: %s", note)
 					}
+					if unlisted := m.Flake.Unlisted(cmd.Context()); unlisted != "" {
+						say(p.Stderr, "note: %s", unlisted)
+					}
 				}
 				for _, n := range m.Nodes {
 					if warning := closure.SuspiciousName(n.Toplevel); warning != "" {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/sourcegraph/conc/iter"
@@ -167,6 +168,25 @@ func (s *Session) Misplaced(ctx context.Context) (notes []string) {
 		}
 	}
 	return notes
+}
+
+// Unlisted names the NixOS configurations for which the flake's own map has no node; empty if there are none. Without a map
+// each of them is a node, so people who add a first node lose the others. A deploy doesn't ask, because that costs a run of Nix.
+func (s *Session) Unlisted(ctx context.Context) string {
+	_, attribute, _ := strings.Cut(s.request.Ref, "#")
+	if attribute != nodemap.Attribute || s.request.Include != nil {
+		return ""
+	}
+	ctx, cancel := s.limited(ctx)
+	defer cancel()
+	names, _ := s.namesIn(ctx, nodemap.Configurations) // the map may not need them, so they needn't evaluate
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return slices.ContainsFunc(s.Map.Nodes, func(n nodemap.Node) bool { return n.Name == name })
+	})
+	if len(names) == 0 {
+		return ""
+	}
+	return nodemap.Configurations + " without a node of the same name: " + strings.Join(names, ", ")
 }
 
 // absent is the question under which the cache remembers that a flake lacks an attribute.

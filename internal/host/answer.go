@@ -88,6 +88,7 @@ var table = []fact{
 	{"across-boot", yes(func(h *Host) *bool { return &h.AcrossBoot }), nil},
 	{"boot-snippet", list(func(h *Host) *[]string { return &h.BootLog.Snippets }), nil},
 	{"boot-unlogged", yes(func(h *Host) *bool { return &h.BootLog.Missing }), nil},
+	{"old-roots", many(parseOldRoots), Host.OldRootsNote},
 	{"deaf", list(func(h *Host) *[]string { return &h.DeafSockets }), nil},
 
 	{"list", list(func(h *Host) *[]string { return &h.Lists }), nil},

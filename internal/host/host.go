@@ -185,6 +185,8 @@ type Host struct {
 	Units, UnitsBefore Units `json:"-"`
 	// AcrossBoot says that UnitsBefore are from before a reboot.
 	AcrossBoot bool `json:"-"`
+	// OldRoots are folders of garbage collector roots that an earlier release has made as root, and that this login can't remove.
+	OldRoots []string `json:"-"`
 	// DeafSockets are active sockets that don't listen on their present addresses.
 	DeafSockets []string `json:"-"`
 	// Recovered are services that systemd has restarted and that have been steady since, and FailedOfUsers the failed ones of

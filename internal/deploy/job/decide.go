@@ -113,7 +113,9 @@ func (p *Plan) ToBoot() string { return p.Node.Toplevel.String() }
 func (p *Plan) Needs(action verdict.Action) bool { return verdict.Need(action, p.Differences) }
 
 // Copies reports whether the host may lack the system, or what else it needs. The probe only looks for the system.
-func (p *Plan) Copies() bool { return !p.Host.Valid || len(p.HostNeeds()) > 0 }
+func (p *Plan) Copies() bool {
+	return p.Goal != GoalSecrets && (!p.Host.Valid || len(p.HostNeeds()) > 0)
+}
 
 func (p *Plan) asWanted() string {
 	runs, boots := !p.Needs(verdict.ActActivate), !p.Needs(verdict.ActBootEntry)
@@ -155,7 +157,7 @@ func (p *Plan) admit() *verdict.Decision {
 		p.Detail = "the secrets are up to date"
 		return ends(verdict.Unchanged, "")
 	}
-	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), p.unprotectedNote())
+	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), h.OldRootsNote(), p.unprotectedNote())
 	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself
 		what := "failed units: "
 		if p.SecretsDue || p.AsWanted == "" { // secrets and steps may repair them

@@ -17,4 +17,13 @@ if [ -e /etc/NIXOS ] && [ -e /run/current-system ]; then
     origin_of "$(readlink -f /run/current-system)"
     [ ! -r /run/current-system/etc/hostname ] || say system-hostname "$(head -n 1 /run/current-system/etc/hostname)"
 fi
+# Releases before 0.4.0 became root for every profile, and only a later deploy as root removes the roots that they made.
+if [ ! -w /nix/var/nix/gcroots ]; then
+    for old_roots in /nix/var/nix/gcroots/deploy-ssh-steps/*; do
+        case ${old_roots##*/} in
+        run-* | kept-*) ;;
+        *) [ ! -d "$old_roots" ] || say old-roots "${old_roots##*/}" ;;
+        esac
+    done
+fi
 open_steps
