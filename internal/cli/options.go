@@ -215,7 +215,8 @@ func (f *mapFlags) plain(p Process) pipeline.Options {
 	if o.Passwords.File, o.Passwords.FileFrom = f.passwords.file, f.passwords.from; f.passwords.ask {
 		o.Passwords.Ask = askPassword
 	}
-	if p.interactive() {
+	o.Interactive = p.interactive()
+	if o.Interactive {
 		o.AskPassword = askPassword
 	}
 	o.ElevateFlag = "--elevate"

@@ -61,6 +61,11 @@ type Options struct {
 	Accept func(nodemap.Map) error
 	// AskFirst, if not nil, is called when the map wants a run to be confirmed. It fails if nobody can be asked.
 	AskFirst func() error
+	// Interactive says that a person has typed the command.
+	Interactive bool
+	// ConfirmMachine, if not nil, decides whether ThisMachine may be taken for a node that nothing ties to it. doubt says
+	// why it may be another machine.
+	ConfirmMachine func(ctx context.Context, node, doubt string) error
 	// MapAndNode, if not nil, decides about a run that would change all hosts of a map such as .#web, when the flake's
 	// default map has a node of that name.
 	MapAndNode func(node string) error

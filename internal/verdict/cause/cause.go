@@ -14,6 +14,8 @@ const (
 	NoAnswer                    // the host and its port
 	JumpDown                    // the jump host
 	LockedKey                   // the key file
+	NoInterface                 // the link-local address, without a zone
+	OwnMachine                  // ssh has failed, and the node seems to be the deployer itself
 	LoginHangs
 	PasswordWanted
 	PasswordRejected
@@ -94,6 +96,7 @@ const (
 	WhichProfile
 	ProfilesReturned
 	BuilderDown        // the remote builder
+	BuildersIgnored    // the Nix daemon doesn't trust the user
 	ForeignImport      // the platform of a derivation that the evaluation must build
 	MissingFeature     // the system features that no builder has
 	DeployerStoreFull  // a build ran out of disk space
