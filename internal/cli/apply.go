@@ -67,7 +67,10 @@ func (f *applyFlags) checkBuildHost() error {
 	return nil
 }
 
-func newApply(p Process, f *applyFlags) *cobra.Command {
+func newApply(p Process) *cobra.Command { return applyWith(p, &applyFlags{}) }
+
+// applyWith makes the verb apply with these flags. The program without a verb has its own.
+func applyWith(p Process, f *applyFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "apply [GOAL] [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Deploy the named nodes, or all nodes",

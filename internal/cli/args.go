@@ -109,24 +109,19 @@ func checkNodeWord(cmd *cobra.Command, a arguments, word string) error {
 		return fmt.Errorf("%q is not a command; did you mean %q? For a node of that name, use --on %[1]s", word, verb)
 	case a.goal != "" && isGoal(word):
 		return fmt.Errorf("%q and %q are both goals; for a node of that name, use --on NODE", a.goal, word)
-	case word == nodemap.Attribute && !a.named && !inspectsMap(cmd):
+	case word == nodemap.Attribute && !a.named && !has(cmd, inspectsMap):
 		return fmt.Errorf("%q is not a flake reference; did you mean %q? For a node of that name, use --on %[1]s", word, ".#"+word)
 	}
 	_, err := nodemap.ParseSelectors(word)
 	return err
 }
 
-// inspectsMap reports whether a verb only inspects the map, so that a misread argument can't reach a host.
-func inspectsMap(cmd *cobra.Command) bool {
-	return slices.Contains([]string{"check", "explain", "hostkeys", "list"}, cmd.Name())
-}
-
 // verbsOf returns the names of a command's subcommands, with their aliases.
-func verbsOf(cmd *cobra.Command) (verbs []string) {
+func verbsOf(cmd *cobra.Command) (names []string) {
 	for _, verb := range cmd.Commands() {
-		verbs = append(append(verbs, verb.Name()), verb.Aliases...)
+		names = append(append(names, verb.Name()), verb.Aliases...)
 	}
-	return verbs
+	return names
 }
 
 // notACommand explains a word on a command line that has no verb. The word may be a misspelt command that changes
@@ -139,8 +134,8 @@ func notACommand(cmd *cobra.Command, a arguments) error {
 	switch verb := nearest.Word(word, verbsOf(cmd)); {
 	case verb == word && a.named:
 		return fmt.Errorf("the command comes first: deploy-ssh %s %s …", verb, shell.Line(a.ref))
-	case guessedVerbs[word] != "":
-		return fmt.Errorf("%q is not a command; %s", word, guessedVerbs[word])
+	case answerToGuess(word) != "":
+		return fmt.Errorf("%q is not a command; %s", word, answerToGuess(word))
 	case verb != "":
 		return fmt.Errorf("%q is not a command; did you mean %q?", word, verb)
 	case cmd.Flags().Changed("on") || cmd.Flags().Changed("exclude"):

@@ -1,7 +1,7 @@
 // Package cli has the verbs and flags of the program. It alone decides about hints and exit
 // codes; the packages below return values and errors.
 //
-// Each verb has a file of its name, and [newRoot] lists them all. The flags that verbs share
+// Each verb has a file of its name, and [verbs] declares them all. The flags that verbs share
 // are in flags.go. For a verb on the nodes of a map, options.go turns them into the options of package
 // pipeline, which does the work. run.go starts the run's records and ends them with a summary and the exit code.
 package cli
@@ -59,12 +59,16 @@ func Run(ctx context.Context, p Process) int {
 	p.redactor.Add(vault.KeysIn(p.Env), nil)
 	p = p.withDisplay(ctx)
 	root := newRoot(p)
-	root.SetArgs(joinOptions(p.Args))
 	root.SetOut(p.Stdout)
 	root.SetErr(p.Stderr)
-	cmd, _, _ := root.Find(joinOptions(p.Args)) // executing it reports the same error
+	line := joinOptions(p.Args)
+	cmd, _, _ := root.Find(line) // executing it reports the same error
 	err := cmp.Or(strayPassword(cmd, p), flagOrFile(cmd, p))
 	if err == nil {
+		line, err = verbOrAttribute(ctx, p, cmd, line)
+	}
+	if err == nil {
+		root.SetArgs(line)
 		cmd, err = root.ExecuteContextC(ctx)
 	}
 	p.display.end()
@@ -129,7 +133,7 @@ func (e exitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
 func newRoot(p Process) *cobra.Command {
 	flags := &applyFlags{}
-	apply := newApply(p, flags)
+	apply := applyWith(p, flags)
 	root := &cobra.Command{
 		Use:   "deploy-ssh [FLAKE [flags] [-- NIX ARGS]]",
 		Short: "Update NixOS hosts over SSH",
@@ -170,26 +174,12 @@ flake that you don't trust, add --untrusted.`,
 	root.SetHelpFunc(help)
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate(), widthOfHelp(p.Stdout)))
 	root.SetFlagErrorFunc(flagError)
-	plan := newPlan(p)
-	plan.Aliases = []string{"diff"}
-	addGroup(root, "Deploy:", apply, newSwitch(p), newBoot(p), newBuild(p), plan, newRollback(p), newSecrets(p))
-	addGroup(root, "Inspect hosts:", newStatus(p), newGenerations(p), newFacts(p), newSSH(p), newExec(p), newReport(p))
-	addGroup(root, "Inspect the configuration:", newList(p), newCheck(p), newExplain(p), newHostKeys(p))
-	root.AddCommand(newSchema(p), newVersion(p), newCompletion(p.direct()))
+	addVerbs(root, p)
 	addAliases(root)
 	addDeployRSFlags(root)
 	checkWords(root, joinOptions(p.Args))
 	addCompletions(root, p)
 	return root
-}
-
-// addGroup adds commands that help lists under one title.
-func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
-	root.AddGroup(&cobra.Group{ID: title, Title: title})
-	for _, cmd := range commands {
-		cmd.GroupID = title
-	}
-	root.AddCommand(commands...)
 }
 
 // Root returns the program's commands, for man pages and the reference. Don't run them.

@@ -74,7 +74,7 @@ func groupsAlone(cmd *cobra.Command, a arguments) error {
 	flags := cmd.Flags()
 	given := ownFlag(flags.Lookup("groups")).Value.(*translated).count
 	on, _ := flags.GetStringArray("on")
-	hasNodes := len(a.words) > 0 && cmd.Name() != "facts"
+	hasNodes := len(a.words) > 0 && !has(cmd, takesOperands)
 	if given > 0 && (hasNodes || len(on) > given) {
 		return errors.New("--groups can't be used with another selection of nodes; for the nodes that match both, write --on 'NODE&@GROUP'")
 	}

@@ -127,7 +127,7 @@ func (f *mapFlags) commandLine(p Process) string {
 	if !call.Repeats || fromStdin {
 		return shell.Line(words...) + " …" + keep
 	}
-	words = append(words, f.otherWords...)
+	words = append(words, f.operands...)
 	for _, flag := range call.Flags {
 		words = append(words, flag.Words...)
 	}

@@ -31,22 +31,13 @@ The exit code is 0 if every fact could be read, and 1 otherwise.`,
   deploy-ssh facts @eu memory --json`,
 		Args: refAndFacts,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a := argumentsOf(cmd, args)
-			f.Ref, f.NixArgs, f.otherWords, f.afterDash = a.ref, a.nix, a.words, a.nix
-			wanted, err := parseFacts(a.words)
-			if err != nil {
-				return usageError{err}
-			}
-			f.Accept = func(m nodemap.Map) error {
-				var nodes []string
-				if wanted, nodes = cutNodes(wanted, m); len(nodes) == 0 {
-					return nil
-				}
-				f.selectNodes(nodes...)
-				return errSelectionChanged
-			}
+			f.takeOperands(cmd, args, beginsWithFact)
 			ctx := cmd.Context()
 			return f.run(ctx, p, pipeline.Facts, func(run *pipeline.Pipeline, out *output) error {
+				wanted, err := parseFacts(f.operands)
+				if err != nil {
+					return usageError{err}
+				}
 				all, err := run.Facts(ctx, wanted)
 				if err != nil {
 					return err
@@ -61,20 +52,17 @@ The exit code is 0 if every fact could be read, and 1 otherwise.`,
 	return cmd
 }
 
-// cutNodes takes the nodes from the front of the arguments. Only the map can tell them from facts, which win.
-func cutNodes(words []facts.Wanted, m nodemap.Map) (wanted []facts.Wanted, nodes []string) {
-	for i, word := range words {
-		_, isFact := facts.Find(word.Name)
-		_, shared := m.Steps.Facts[word.Name]
-		own := slices.ContainsFunc(m.Nodes, func(n nodemap.Node) bool { _, has := n.Facts[word.Name]; return has })
-		selectors, err := nodemap.ParseSelectors(word.Name)
-		matched, _ := nodemap.Matching(m.Nodes, selectors, true)
-		if isFact || shared || own || len(word.Args) > 0 || err != nil || len(matched) == 0 && selectors[0].IsName() {
-			return words[i:], nodes
-		}
-		nodes = append(nodes, word.Name)
-	}
-	return nil, nodes
+// beginsWithFact reports whether the first word is a fact, or has an argument as one does. Facts win over nodes.
+func beginsWithFact(words []string, m nodemap.Map) bool {
+	name := words[0]
+	_, builtIn := facts.Find(name)
+	_, shared := m.Steps.Facts[name]
+	own := slices.ContainsFunc(m.Nodes, func(n nodemap.Node) bool {
+		_, found := n.Facts[name]
+		return found
+	})
+	hasArgument := len(words) > 1 && strings.Contains(words[1], "=")
+	return builtIn || shared || own || hasArgument
 }
 
 // factList names the built-in facts with their arguments.

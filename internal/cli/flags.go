@@ -70,8 +70,8 @@ type mapFlags struct {
 	withoutVerb bool
 	// namesFlake says that the command line has a flake reference.
 	namesFlake bool
-	// otherWords are the arguments that are neither the reference nor nodes, and afterDash those after `--`.
-	otherWords, afterDash []string
+	// operands are the arguments that are neither the reference nor nodes, and afterDash those after `--`.
+	operands, afterDash []string
 
 	json, noProgress, verbose      bool
 	resultsAsMarkdown              bool

@@ -14,7 +14,6 @@ import (
 )
 
 const (
-	listsNodes = "deploy-ssh list shows the nodes"
 	byTag      = "select the nodes with a tag as @TAG, as in --on @eu"
 	onlyAsking = "this command never asks for confirmation"
 )
@@ -25,17 +24,6 @@ var guessedFlags = map[string]string{
 	"patches": "use --delta always, auto or never",
 	"doas":    "use --elevate doas", "run0": "use --elevate run0",
 	"ask": "only deploys and rollbacks ask for confirmation; for a password, use --ask-password",
-}
-
-// guessedVerbs does the same for commands.
-var guessedVerbs = map[string]string{
-	"nodes": listsNodes, "hosts": listsNodes, "ls": listsNodes,
-	"history": "try deploy-ssh generations", "gens": "try deploy-ssh generations",
-	"log": "try deploy-ssh report --list", "logs": "try deploy-ssh report", "keys": "try deploy-ssh secrets",
-	"shell": "try deploy-ssh ssh NODE", "undo": "try deploy-ssh rollback NODE", "revert": "try deploy-ssh rollback NODE",
-	"reboot": "try deploy-ssh apply NODE --reboot --force, which also deploys",
-	"gc":     "try deploy-ssh exec NODE --root -- nix-store --gc",
-	"init":   "try nix flake init -t SOURCE, where SOURCE is a checkout or the git URL of deploy-ssh",
 }
 
 // flagError explains an error about flags. For an unknown flag it names the nearest one, or

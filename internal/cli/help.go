@@ -147,11 +147,6 @@ func help(cmd *cobra.Command, _ []string) {
 	fmt.Fprint(cmd.OutOrStdout(), text)
 }
 
-// ContactsHosts reports whether a command contacts hosts, so that its exit code depends on them.
-func ContactsHosts(cmd *cobra.Command) bool {
-	return slices.Contains([]string{cmd.Root().Name(), "apply", "switch", "boot", "plan", "rollback", "status", "generations", "facts", "exec"}, cmd.Name())
-}
-
 // helpTail lists the environment variables and the exit codes.
 func helpTail(width int) string {
 	var b strings.Builder

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,27 +21,12 @@ func checkWords(root *cobra.Command, line []string) {
 		own := cmd.Args
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			a := argumentsOf(cmd, args)
-			if err := cmp.Or(verbOrAttribute(cmd, a), misplaced(cmd, a, line)); err != nil {
+			if err := misplaced(cmd, a, line); err != nil {
 				return usageError{err}
 			}
 			return own(cmd, args)
 		}
 	}
-}
-
-// laterVerbs were added after the first release, in which these words could name the attribute of a file.
-var laterVerbs = []string{"generations", "switch", "boot", "build", "list", "diff"}
-
-// verbOrAttribute refuses `deploy-ssh list -- -f FILE`, in which the word can be the map's attribute. A script that means
-// a deploy must not get a list and the exit code 0.
-func verbOrAttribute(cmd *cobra.Command, a arguments) error {
-	verb := cmp.Or(cmd.CalledAs(), cmd.Name())
-	if !noFlake(a.nix) || a.named || !slices.Contains(laterVerbs, verb) {
-		return nil
-	}
-	return fmt.Errorf(`with a file for Nix, %q can be the command or the map's attribute
-  for the command:    deploy-ssh %[1]s nodes -- …
-  for the attribute:  put a command in front of it`, verb)
 }
 
 // misplaced refuses an argument that may have been meant as the value of the flag before it. In `--exclude db web`,
@@ -54,14 +38,14 @@ func misplaced(cmd *cobra.Command, a arguments, line []string) error {
 	for _, f := range flagsWithWords(cmd, line) {
 		nodes := slices.DeleteFunc(slices.Clone(f.words), func(word string) bool { return !slices.Contains(a.words, word) })
 		switch word := f.words[0]; {
-		case f.Value.Type() == "bool" && len(nodes) > 0 && (word == "true" || word == "false") && !inspectsMap(cmd):
+		case f.Value.Type() == "bool" && len(nodes) > 0 && (word == "true" || word == "false") && !has(cmd, inspectsMap):
 			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
 		case f.Name == "reboot" && f.value == f.NoOptDefVal && new(nodemap.Reboot).Set(word) == nil,
 			f.Name == "trial-boot" && f.value == f.NoOptDefVal && new(nodemap.TrialMode).Set(word) == nil:
 			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
 		case f.Name == "keep-result" && f.value == f.NoOptDefVal && (len(nodes) > 0 || word == a.ref && nodemap.IsFlake(word) && word != "."):
 			return fmt.Errorf("if %q is the value of --keep-result, write --keep-result=%[1]s; if it is a node or a flake, put it before the flag", word)
-		case len(nodes) == 0 || inspectsMap(cmd) || cmd.Name() == "facts" || !cmd.HasParent():
+		case len(nodes) == 0 || has(cmd, inspectsMap) || has(cmd, takesOperands) || !cmd.HasParent():
 		case f.Name == "exclude" || f.Name == "replace":
 			list := shell.Line(strings.Join(slices.Concat([]string{f.value}, nodes), ","))
 			return fmt.Errorf("%q after --%s is ambiguous\n  to pass it to the flag too, write --%[2]s %s\n  to select the node, put it before the flag", nodes[0], f.Name, list)

@@ -19,12 +19,6 @@ import (
 
 const untrustedMeaning = "for reviewing a flake: don't run the map's commands, here or on hosts, and don't read its secrets; only read-only commands accept it"
 
-// looking are the verbs that accept --untrusted.
-var looking = []string{
-	"list", "plan", "status", "generations", "facts", "check", "explain", "hostkeys",
-	"report", "schema", "version", "completion", "help", cobra.ShellCompRequestCmd,
-}
-
 const passwordNeedsTrust = "the map decides which host gets the password"
 
 // needTrust are the flags that --untrusted refuses, ours and Nix's, with the reasons.
@@ -55,7 +49,19 @@ func distrust(p Process, flags *pflag.FlagSet) string {
 }
 
 // suggestion matches the start of a command that reads a map, with the flag that makes it harmless if that follows.
-var suggestion = regexp.MustCompile(`deploy-ssh (?:apply|switch|boot|build|list|diff|ssh|plan|status|generations|facts|check|explain|hostkeys|rollback|exec|secrets(?: edit| rekey)?)\b( --help| --untrusted)?`)
+func suggestion(root *cobra.Command) *regexp.Regexp {
+	var names []string
+	for _, verb := range root.Commands() {
+		if !many(verb.Flags()) {
+			continue
+		}
+		for _, sub := range verb.Commands() {
+			names = append(names, verb.Name()+" "+sub.Name())
+		}
+		names = append(append(names, verb.Name()), verb.Aliases...)
+	}
+	return regexp.MustCompile(`deploy-ssh (?:` + strings.Join(names, "|") + `)\b( --help| --untrusted)?`)
+}
 
 // keepDistrust adds --untrusted to the commands that an error suggests, if the command line has it. It also looks at the
 // raw arguments, because a mistake in an earlier flag ends the parsing.
@@ -63,7 +69,7 @@ func keepDistrust(p Process, cmd *cobra.Command, text string) string {
 	if on, _ := cmd.Flags().GetBool("untrusted"); !on && !slices.Contains(p.Args, "--untrusted") {
 		return text
 	}
-	return suggestion.ReplaceAllStringFunc(text, func(command string) string {
+	return suggestion(cmd.Root()).ReplaceAllStringFunc(text, func(command string) string {
 		if strings.Contains(command, " --") {
 			return command
 		}
@@ -77,7 +83,7 @@ func checkTrust(p Process, cmd *cobra.Command, args []string) error {
 	if by == "" || !cmd.HasParent() && bare(cmd, args) {
 		return nil
 	}
-	if verb := strings.Fields(verbPath(cmd))[1]; !slices.Contains(looking, verb) {
+	if verb := strings.Fields(verbPath(cmd))[1]; !has(cmd, allowsUntrusted) {
 		look, lift := []string{"deploy-ssh", "plan", "--untrusted"}, "remove"
 		if a := argumentsOf(cmd, args); cmd.Flags().Lookup("on") != nil {
 			if a.named {

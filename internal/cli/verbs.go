@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+)
+
+// verb declares a command. Its usage, flags and work are in the file of its name.
+type verb struct {
+	name    string
+	command func(Process) *cobra.Command
+	// group is the heading under which help lists it.
+	group  string
+	traits trait
+	// guesses has the answers to words that people try instead of this verb.
+	guesses map[string]string
+}
+
+// trait is something that code outside a verb's file needs to know about it.
+type trait int
+
+const (
+	// contactsHosts says that the exit code depends on hosts, so the full help lists the codes and variables.
+	contactsHosts trait = 1 << iota
+	// inspectsMap says that the verb only inspects the map, so that a misread argument can't reach a host.
+	inspectsMap
+	// allowsUntrusted says that the verb accepts --untrusted.
+	allowsUntrusted
+	// takesOperands says that its nodes may be followed by other arguments, such as facts; see operands.go.
+	takesOperands
+	// neverAttribute says that the word always means the verb, also with a file for Nix; see attribute.go. A new verb
+	// must not have this trait.
+	neverAttribute
+)
+
+const (
+	deployGroup = "Deploy:"
+	hostsGroup  = "Inspect hosts:"
+	mapGroup    = "Inspect the configuration:"
+)
+
+// verbs lists all commands. To add one, write its file and add a row.
+func verbs() []verb {
+	const listsNodes = "deploy-ssh list shows the nodes"
+	return []verb{
+		{"apply", newApply, deployGroup, contactsHosts | neverAttribute, map[string]string{
+			"reboot": "try deploy-ssh apply NODE --reboot --force, which also deploys",
+		}},
+		{"switch", newSwitch, deployGroup, contactsHosts, nil},
+		{"boot", newBoot, deployGroup, contactsHosts, nil},
+		{"build", newBuild, deployGroup, 0, nil},
+		{"plan", newPlanOrDiff, deployGroup, contactsHosts | allowsUntrusted | neverAttribute, nil},
+		{"rollback", newRollback, deployGroup, contactsHosts | neverAttribute, map[string]string{
+			"undo": "try deploy-ssh rollback NODE", "revert": "try deploy-ssh rollback NODE",
+		}},
+		{"secrets", newSecrets, deployGroup, neverAttribute, map[string]string{"keys": "try deploy-ssh secrets"}},
+
+		{"status", newStatus, hostsGroup, contactsHosts | allowsUntrusted | neverAttribute, nil},
+		{"generations", newGenerations, hostsGroup, contactsHosts | allowsUntrusted, map[string]string{
+			"gens": "try deploy-ssh generations", "history": "try deploy-ssh generations",
+		}},
+		{"facts", newFacts, hostsGroup, contactsHosts | allowsUntrusted | takesOperands | neverAttribute, nil},
+		{"ssh", newSSH, hostsGroup, 0, map[string]string{"shell": "try deploy-ssh ssh NODE"}},
+		{"exec", newExec, hostsGroup, contactsHosts | neverAttribute, map[string]string{
+			"gc": "try deploy-ssh exec NODE --root -- nix-store --gc",
+		}},
+		{"report", newReport, hostsGroup, allowsUntrusted | neverAttribute, map[string]string{
+			"log": "try deploy-ssh report --list", "logs": "try deploy-ssh report",
+		}},
+
+		{"list", newList, mapGroup, inspectsMap | allowsUntrusted, map[string]string{
+			"nodes": listsNodes, "hosts": listsNodes, "ls": listsNodes,
+			"init": "try nix flake init -t SOURCE, where SOURCE is a checkout or the git URL of deploy-ssh",
+		}},
+		{"check", newCheck, mapGroup, inspectsMap | allowsUntrusted | neverAttribute, nil},
+		{"explain", newExplain, mapGroup, inspectsMap | allowsUntrusted | neverAttribute, nil},
+		{"hostkeys", newHostKeys, mapGroup, inspectsMap | allowsUntrusted | neverAttribute, nil},
+
+		{"schema", newSchema, "", allowsUntrusted | neverAttribute, nil},
+		{"version", newVersion, "", allowsUntrusted | neverAttribute, nil},
+		{"completion", func(p Process) *cobra.Command { return newCompletion(p.direct()) }, "", allowsUntrusted | neverAttribute, nil},
+	}
+}
+
+func newPlanOrDiff(p Process) *cobra.Command {
+	cmd := newPlan(p)
+	cmd.Aliases = []string{"diff"}
+	return cmd
+}
+
+// addVerbs adds the [verbs] to the program.
+func addVerbs(root *cobra.Command, p Process) {
+	for _, v := range verbs() {
+		if v.group != "" && !root.ContainsGroup(v.group) {
+			root.AddGroup(&cobra.Group{ID: v.group, Title: v.group})
+		}
+		cmd := v.command(p)
+		cmd.GroupID = v.group
+		root.AddCommand(cmd)
+	}
+}
+
+// has reports whether a command has a trait. The program without a verb is apply, and a subcommand has the traits of its verb.
+func has(cmd *cobra.Command, t trait) bool {
+	name := "apply"
+	for ; cmd.HasParent(); cmd = cmd.Parent() {
+		name = cmd.Name()
+	}
+	all := verbs()
+	i := slices.IndexFunc(all, func(v verb) bool { return v.name == name })
+	if i < 0 { // cobra's own commands, for help and completion
+		return (allowsUntrusted|neverAttribute)&t != 0
+	}
+	return all[i].traits&t != 0
+}
+
+// ContactsHosts reports whether a command contacts hosts, so that its exit code depends on them.
+func ContactsHosts(cmd *cobra.Command) bool { return has(cmd, contactsHosts) }
+
+// answerToGuess says what to use instead of a word that is no verb; empty if nobody is known to try that word.
+func answerToGuess(word string) string {
+	for _, v := range verbs() {
+		if answer := v.guesses[word]; answer != "" {
+			return answer
+		}
+	}
+	return ""
+}
