@@ -220,6 +220,21 @@ var byCause = map[cause.Kind]row{
 	cause.TrialUnanswered: {"",
 		"Look at the host's console, or reset the host. If it only boots slowly, raise --reboot-timeout.",
 		[]command{status}},
+	cause.TrialFallbacksUnanswered: {"",
+		"Reset the host, and once more if it stays unreachable. If that doesn't help, choose deploy-ssh-trial-booted in its boot menu, " +
+			"which starts SUBJECT. If it only boots slowly, raise --reboot-timeout.",
+		[]command{status}},
+	cause.TrialLoaderUnanswered: {"",
+		"Look at the host's console. If its new boot loader doesn't start, a reset won't help: start a rescue system, and run " +
+			"NIXOS_INSTALL_BOOTLOADER=1 " + systemProfile + "/bin/switch-to-configuration boot in nixos-enter. Otherwise reset the host.",
+		[]command{status}},
+	cause.TrialIgnored: {"",
+		"Find out what boots this host; a provider's own GRUB or a firmware that forgets EFI variables can't do a trial boot. " +
+			"To reboot it without one, add --trial-boot=never, or set deploy.trialBoot = false for this node.",
+		[]command{again}},
+	cause.TrialFallbackFailed: {"",
+		"The fault is probably older than this deploy: look at what has changed since the host's last boot. Fix it, then run again.",
+		[]command{onHost("look", "journalctl", "-b", "-1", "-p", "warning"), again}},
 	cause.TrialFailed:            {"", fixTheBoot, []command{again}},
 	cause.TrialFailedWithJournal: {"", fixTheBoot, []command{onHost("look", "journalctl", "-b", "-1", "-p", "warning"), again}},
 	cause.LocalElevation: {"",
@@ -291,31 +306,33 @@ var byCause = map[cause.Kind]row{
 
 // meanings replace those of the verdicts, which would mislead after these causes.
 var meanings = map[cause.Kind]string{
-	cause.Unhonoured:         "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
-	cause.Unprotected:        "The host was not changed, because its reboot would not be protected.",
-	cause.TrialUnprepared:    "{runs}, and it was not rebooted. {boots}",
-	cause.LocalElevation:     "{runs}, but deploy-ssh can no longer become root on it. {boots}",
-	cause.JumpRefuses:        "The node itself was not reached.",
-	cause.JumpKeyLocked:      "The node itself was not reached.",
-	cause.LoginHeld:          "The host is up, and nothing was changed on it.",
-	cause.LoginEnded:         "The host is up, and nothing was changed on it.",
-	cause.SessionHangs:       "The host is up, and nothing was changed on it.",
-	cause.LostSecrets:        "The host's secrets are not as the map declares them.",
-	cause.SecretsAmiss:       "{runs}, but its secrets are not as the map declares them. {boots}",
-	cause.RejectedSecrets:    "The host did not work with its new secrets, so the old ones were restored.",
-	cause.UnitsSentBack:      "Units failed, so the host was rolled back to its old system.",
-	cause.LockOutSentBack:    "No new SSH login succeeded after the change, so it was rolled back.",
-	cause.LoginUnchecked:     "The change is in place, but it may have locked you out.",
-	cause.StepSentBack:       "A step after the activation failed, so the host was rolled back to its old system.",
-	cause.ActivationSentBack: "The activation failed, so the host was rolled back to its old system.",
-	cause.SwitchLock:         "Another switch held the host's lock until the last try; nothing was activated.",
-	cause.OtherDeploy:        "Another deploy is in progress on the host; nothing was activated.",
-	cause.StepFailed:         "{runs}, but a step after the reboot failed. {boots}",
-	cause.Halted:             "{runs}, but the rollout stopped before its deploy was finished. {boots}",
-	cause.NoUnit:             "{runs}, but something is wrong with it. {boots}",
-	cause.LostWork:           "{runs}, but it may have lost what its steps did. {boots}",
-	cause.AwaitedSecrets:     "systemd skips these services, so they don't show as failed.",
-	cause.UnseenSecrets:      "The host's secrets may have changed during the deploy.",
+	cause.Unhonoured:          "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
+	cause.Unprotected:         "The host was not changed, because its reboot would not be protected.",
+	cause.TrialUnprepared:     "{runs}, and it was not rebooted. {boots}",
+	cause.TrialIgnored:        "The host rebooted into its old system, so the new one has not been tested.",
+	cause.TrialFallbackFailed: "The host rolled back by itself to the last system that had booted, which may have old keys and old versions.",
+	cause.LocalElevation:      "{runs}, but deploy-ssh can no longer become root on it. {boots}",
+	cause.JumpRefuses:         "The node itself was not reached.",
+	cause.JumpKeyLocked:       "The node itself was not reached.",
+	cause.LoginHeld:           "The host is up, and nothing was changed on it.",
+	cause.LoginEnded:          "The host is up, and nothing was changed on it.",
+	cause.SessionHangs:        "The host is up, and nothing was changed on it.",
+	cause.LostSecrets:         "The host's secrets are not as the map declares them.",
+	cause.SecretsAmiss:        "{runs}, but its secrets are not as the map declares them. {boots}",
+	cause.RejectedSecrets:     "The host did not work with its new secrets, so the old ones were restored.",
+	cause.UnitsSentBack:       "Units failed, so the host was rolled back to its old system.",
+	cause.LockOutSentBack:     "No new SSH login succeeded after the change, so it was rolled back.",
+	cause.LoginUnchecked:      "The change is in place, but it may have locked you out.",
+	cause.StepSentBack:        "A step after the activation failed, so the host was rolled back to its old system.",
+	cause.ActivationSentBack:  "The activation failed, so the host was rolled back to its old system.",
+	cause.SwitchLock:          "Another switch held the host's lock until the last try; nothing was activated.",
+	cause.OtherDeploy:         "Another deploy is in progress on the host; nothing was activated.",
+	cause.StepFailed:          "{runs}, but a step after the reboot failed. {boots}",
+	cause.Halted:              "{runs}, but the rollout stopped before its deploy was finished. {boots}",
+	cause.NoUnit:              "{runs}, but something is wrong with it. {boots}",
+	cause.LostWork:            "{runs}, but it may have lost what its steps did. {boots}",
+	cause.AwaitedSecrets:      "systemd skips these services, so they don't show as failed.",
+	cause.UnseenSecrets:       "The host's secrets may have changed during the deploy.",
 }
 
 // byVerdict has the commands for failures without a known cause. Other verdicts get only [again].
@@ -376,7 +393,7 @@ func For(c Case) Advice {
 	switch { // in these cases the reason already has the rest of the verdict's meaning
 	case strings.HasPrefix(c.Reason, LeftRunning):
 		a.Meaning = "The switch may still succeed or fail on the host."
-	case c.Verdict == verdict.RolledBack:
+	case c.Verdict == verdict.RolledBack && c.Cause.Kind != cause.TrialIgnored && c.Cause.Kind != cause.TrialFallbackFailed:
 		a.Meaning = "The host rolled back to its old system by itself."
 	}
 	if c.Log != "" && c.Verdict != verdict.Degraded && c.Cause.Kind != cause.UnitsSentBack { // there the units' journals say more

@@ -40,6 +40,10 @@ const (
 	TrialUnprepared
 	TrialInterrupted
 	TrialUnanswered
+	TrialFallbacksUnanswered // the subject is the last system that booted
+	TrialLoaderUnanswered
+	TrialIgnored // the boot loader did not start the one-time entry
+	TrialFallbackFailed
 	TrialUnclaimed
 	TrialFailed
 	TrialFailedWithJournal
