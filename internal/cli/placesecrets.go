@@ -17,6 +17,9 @@ func newPlaceSecrets(p Process) *cobra.Command {
 the system. Secrets live in memory on a host, so run this after a host has rebooted.
 apply uploads them too.
 
+If a secret is replaced, each of the node's health checks that passed before must pass
+afterwards, with the same rollback as in apply.
+
 All secrets are read before the first host is contacted.`,
 		Example: `  deploy-ssh secrets
   deploy-ssh secrets db1
@@ -30,6 +33,7 @@ All secrets are read before the first host is contacted.`,
 	flags := cmd.Flags()
 	f.add(flags, "print JSON lines instead of text")
 	flags.BoolVar(&f.Force, "force", false, "upload secrets even if they are up to date")
+	flags.BoolVar(&f.NoSteps, "no-steps", false, "skip the nodes' health checks")
 	verboseVar(flags, &f.verbose, "show each phase and the hosts' output")
 	f.addGoBack("restore a host's old secrets if units fail with the new ones")
 	limitVar(flags, &f.confirm, "confirm-timeout", nodemap.DefaultConfirm, 0, "with 0, keep the new secrets even if no SSH login succeeds after their units have restarted")

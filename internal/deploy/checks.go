@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
@@ -62,7 +63,7 @@ func (s *stepper) found(step string, answer steps.Answer) {
 func (s *stepper) look(ctx context.Context) error {
 	defer s.tell()
 	p := s.Record.Plan()
-	wanted := agenda{guards: slices.Concat(p.Before, p.After), checks: p.Before, copied: s.copied}
+	wanted := agenda{guards: slices.Concat(p.Before, p.After), checks: p.Before, copied: s.copied || p.Goal == job.GoalSecrets}
 	if p.Work < steps.Repeat {
 		wanted.checks = wanted.guards
 	}
@@ -75,6 +76,11 @@ func (s *stepper) look(ctx context.Context) error {
 		if check := s.seen[step.Name].Check; check != nil && p.Steps[step.Name].Check == nil {
 			s.found(step.Name, s.forced(step, *check))
 			s.read[step.Name] = reading
+			if p.Work == steps.Nothing && !step.Acts() && !s.Record.Secrets().Placed() {
+				seen := s.seen[step.Name]
+				seen.Baseline = check
+				s.seen[step.Name] = seen
+			}
 		}
 	}
 	return err

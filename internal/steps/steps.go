@@ -89,6 +89,8 @@ const (
 // Seen is what the questions of a step found; nil is a question that has not been asked.
 type Seen struct {
 	Guard, Check *Answer
+	// Baseline is what the check of a requirement found before the deploy changed anything. It outlasts Check.
+	Baseline *Answer
 	// Obstacles say why the action can't be taken, such as a program that the host doesn't have.
 	Obstacles []string
 }

@@ -33,9 +33,19 @@ func (p *Plan) interrupted() bool {
 }
 
 // withRedone is the node, whose steps before the activation are due in any case if another deploy has overwritten their work.
-// So are its health checks with goBack when a secret changes.
+// So are the health checks that judge a changed secret.
 func (p *Plan) withRedone() nodemap.Node {
 	node := p.Node
+	if p.Goal == GoalSecrets {
+		node.Before, node.After = nil, nil
+		for _, step := range p.Node.After {
+			if p.judgesSecrets(step) {
+				step.Always = true
+				node.After = append(node.After, step)
+			}
+		}
+		return node
+	}
 	node.Before = slices.Clone(node.Before)
 	for i, step := range node.Before {
 		node.Before[i].Always = step.Always || slices.ContainsFunc(p.Host.OpenSteps, func(s host.OpenStep) bool {
@@ -44,9 +54,35 @@ func (p *Plan) withRedone() nodemap.Node {
 	}
 	node.After = slices.Clone(node.After)
 	for i, step := range node.After {
-		node.After[i].Always = step.Always || step.GoBack && !step.Acts() && p.rotates()
+		node.After[i].Always = step.Always || p.judgesSecrets(step)
 	}
 	return node
+}
+
+// HasSteps is [Job.HasSteps], but also counts the health checks with which the verb secrets judges a changed secret. That verb
+// builds and copies nothing for them. In a step of another deploy it leaves the checks to that one.
+func (p *Plan) HasSteps() bool {
+	if p.Goal == GoalSecrets {
+		return !p.NoSteps && !p.Nested && p.rotates() && len(p.Node.After) > 0
+	}
+	return p.Job.HasSteps()
+}
+
+// judgesSecrets reports whether a step after the activation is a health check that must pass once a secret is replaced. One
+// that has failed before the change says nothing about the new secret, unless an earlier try has left a bad one on the host.
+func (p *Plan) judgesSecrets(step nodemap.Step) bool {
+	seen := p.Steps[step.Name]
+	switch {
+	case step.Acts() || !p.rotates():
+		return false
+	case step.GoBack && p.Goal != GoalSecrets:
+		return true
+	case seen.Guard != nil && seen.Guard.Err != nil:
+		return false
+	case seen.Baseline == nil:
+		return true
+	}
+	return seen.Baseline.Holds || (p.Host.HasOldSecrets() && seen.Baseline.Err == nil)
 }
 
 // Due are the steps of a part that the deploy takes if their guards hold.
