@@ -49,6 +49,10 @@ func findUnits(s *report.Status, p *job.Plan) {
 	if len(failed) > 0 {
 		findFault(s, "failed: "+strings.Join(failed, ", "))
 	}
+	reasons, _, _ := verdict.LastingDamage(s.Host, p.Node.Ignores)
+	for _, reason := range reasons {
+		findFault(s, reason)
+	}
 	if s.UnitsUnread != "" {
 		findFault(s, "can't list its units")
 	}

@@ -31,7 +31,7 @@ func (w Visit) Status(ctx context.Context) func() report.Status {
 	}
 	blank := report.Status{Node: node.Name, Wanted: node.Toplevel.String(), Host: host.New(), Drift: []string{}, Runs: []string{}, LeftOut: node.LeftOut}
 	s := blank
-	w.entry.system = ask + probe.ObserveAll(s.Wanted)
+	w.entry.system = ask + probe.ObserveAll(s.Wanted) + probe.UnitChanges
 	at, seconds := w.visit(ctx, func() {
 		if s.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings); w.Record.End() == nil {
 			describe(&s, w.Record.Plan())
@@ -64,9 +64,10 @@ func (w Visit) advise(s *report.Status) {
 		return
 	}
 	h := s.Host
+	_, damaged, deaf := verdict.LastingDamage(h, w.job.Node.Ignores)
 	broken := advice.Broken{
-		Node: s.Node, Call: w.tools.Call, Root: h.UID == 0,
-		Units:      slices.DeleteFunc(slices.Clone(h.FailedUnits), w.job.Node.Ignores),
+		Node: s.Node, Call: w.tools.Call, Root: h.UID == 0, Sockets: deaf,
+		Units:      append(slices.DeleteFunc(slices.Clone(h.FailedUnits), w.job.Node.Ignores), damaged...),
 		Unfinished: len(s.Drift) > 0,
 	}
 	// A deploy that failed has not moved the profile, so its generation is the last one that worked.

@@ -176,6 +176,18 @@ func (d Damage) without(ignored func(string) bool) Damage {
 // Unbooted comes before the units of [Damage.Waiting] and [Damage.Booting].
 const Unbooted = "the boot has not finished; still waiting: "
 
+// NotListening comes before the units of [Damage.Deaf].
+const NotListening = "does not listen on its new addresses until it and its service are restarted: "
+
+// LastingDamage describes what an activation that has not ended well did to units that don't count as failed.
+func LastingDamage(h host.Host, ignored func(string) bool) (reasons, units, deaf []string) {
+	if !Unproven(h) {
+		return nil, nil, nil
+	}
+	d := DamageOf(h).without(ignored)
+	return d.reasons(), slices.Concat(d.Stopped, d.Unstarted, d.Unreloaded, d.Ended, d.Deaf), d.Deaf
+}
+
 // reasons says it in words.
 func (d Damage) reasons() []string {
 	var all []string
@@ -188,7 +200,7 @@ func (d Damage) reasons() []string {
 		{Unbooted, d.Waiting},
 		{"failed to reload and keeps its old settings: ", d.Unreloaded},
 		{"was running, but exited after its restart: ", d.Ended},
-		{"does not listen on its new addresses until it and its service are restarted: ", d.Deaf},
+		{NotListening, d.Deaf},
 	} {
 		if len(part.names) > 0 {
 			all = append(all, part.text+strings.Join(part.names, ", "))

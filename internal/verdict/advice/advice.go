@@ -265,7 +265,7 @@ var byCause = map[cause.Kind]row{
 		[]command{journal, goBack, again, accept}},
 	cause.FailedUnits: {"",
 		"Fix these units, roll back, or list them in ignoreUnits.",
-		[]command{journal, goBack, again, accept}},
+		[]command{journal, restartDeaf, goBack, again, accept}},
 	cause.UnitsSentBack: {"",
 		"Fix these units, or list them in ignoreUnits. To debug them on the host, retry with --auto-rollback=false.",
 		[]command{journal, again, accept}},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Call is how the program was called, as far as commands may repeat it. With the zero value no command calls the program.
@@ -147,6 +148,23 @@ func accept(c Case) report.Command {
 
 func removeKernels(c Case) report.Command {
 	return onHost("make room", append([]string{"rm"}, strings.Fields(c.Cause.Subject)...)...)(c)
+}
+
+// restartDeaf is for the sockets that the reason names as not listening.
+func restartDeaf(c Case) report.Command {
+	_, rest, _ := strings.Cut(c.Reason, verdict.NotListening)
+	list, _, _ := strings.Cut(rest, ";")
+	return restartSockets(c, strings.Fields(strings.ReplaceAll(list, ",", " ")))
+}
+
+// restartSockets stops their services first, because systemd refuses to start a socket whose service runs.
+func restartSockets(c Case, sockets []string) report.Command {
+	sockets = slices.DeleteFunc(slices.Clone(sockets), func(name string) bool { return !unitName.MatchString(name) })
+	if len(sockets) == 0 {
+		return report.Command{}
+	}
+	names := shell.Line(sockets...)
+	return onHost("restart", "sh", "-c", "s=$(systemctl -P Triggers show "+names+"); systemctl stop $s; systemctl restart "+names+" $s")(c)
 }
 
 // longer is for a switch that is only slow. A limit of 0 would not do: a container has one then.

@@ -8,8 +8,8 @@ type Broken struct {
 	Call Call
 	// Root says that the login leads to root on the host.
 	Root bool
-	// Units have failed.
-	Units []string
+	// Units have failed or are down. Sockets are those of them that don't listen on their new addresses.
+	Units, Sockets []string
 	// Back is the generation that the host ran before a deploy that failed; 0 if there is none.
 	Back int
 	// Unfinished says that a deploy would change the host, or finish an earlier one.
@@ -24,7 +24,7 @@ func ForBroken(b Broken) (commands []report.Command) {
 	if inspect.Line == "" {
 		inspect = c.other("look", "status", statusFlags, "--verbose")
 	}
-	all := []report.Command{inspect, goBack(c)}
+	all := []report.Command{inspect, restartSockets(c, b.Sockets), goBack(c)}
 	if b.Unfinished {
 		all = append(all, c.other("deploy", "apply", statusFlags))
 	}

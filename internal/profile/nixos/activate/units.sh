@@ -109,7 +109,7 @@ active_sockets() {
 # restart_moved_sockets BEFORE TIME: restarts sockets whose addresses have changed since active_sockets printed
 # BEFORE, when unit_clock gave TIME. When systemd loads its units it closes the old addresses, but it opens the new
 # ones only when the socket starts. It calls the socket active all the while, so a switch leaves it alone. A socket
-# can't start while its service runs: then this makes a note.
+# can't start while its service runs, so that restarts too. If the service forbids that, this makes a note.
 restart_moved_sockets() {
     after=$(active_sockets)
     [ "$1" != "$after" ] || return 0
@@ -119,15 +119,30 @@ restart_moved_sockets() {
         printf '%s\n' "$after" | grep -qF " $socket_unit" || continue
         since=$(timeout 10 systemctl -P ActiveEnterTimestampMonotonic show "$socket_unit")
         [ "${since%???}" -lt "$2" ] || continue
-        # shellcheck disable=SC2046 # one word for each service
-        if timeout 10 systemctl -q is-active $(timeout 10 systemctl -P Triggers show "$socket_unit"); then
-            printf '%s %s\n' "$socket_unit" "$(timeout 10 systemctl -P InvocationID show "$socket_unit")" >>/run/deploy-ssh/deaf
-            printf 'deploy-ssh: %s has new addresses, but listens on them only after it and its service restart\n' "$socket_unit"
-        else
+        services=$(timeout 10 systemctl -P Triggers show "$socket_unit")
+        # shellcheck disable=SC2086 # one word for each service
+        if ! timeout 10 systemctl -q is-active $services; then
             printf 'deploy-ssh: restarting %s, because its addresses have changed\n' "$socket_unit"
             timeout 60 systemctl restart "$socket_unit" </dev/null
+        elif ! restart_with_service "$socket_unit" "$services"; then
+            printf '%s %s\n' "$socket_unit" "$(timeout 10 systemctl -P InvocationID show "$socket_unit")" >>/run/deploy-ssh/deaf
+            printf 'deploy-ssh: %s has new addresses, but listens on them only after it and its service restart\n' "$socket_unit"
         fi
     done
+}
+
+# restart_with_service SOCKET SERVICE: restarts a socket and its running service. It fails if the socket has not restarted, and
+# leaves alone a service that a switch would not restart either. Units that require the service keep running.
+restart_with_service() {
+    case $2 in *' '*) return 1 ;; esac # one service for each connection
+    case $(definition "$toplevel" "$2") in
+    '' | *X-RestartIfChanged=false* | *X-ReloadIfChanged=true* | *X-OnlyManualStart=true* | *RefuseManualSt*=true*) return 1 ;;
+    esac
+    printf 'deploy-ssh: restarting %s and %s, because the addresses have changed\n' "$1" "$2"
+    timeout 120 systemctl --job-mode=ignore-requirements stop "$2" </dev/null && timeout 60 systemctl restart "$1" </dev/null
+    socket_status=$?
+    timeout 120 systemctl start "$2" </dev/null
+    return $socket_status
 }
 
 # name_users_without_systemd BYTE: names the users whose activation failed, by the log after that

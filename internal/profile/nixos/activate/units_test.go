@@ -25,7 +25,7 @@ func TestMovedSockets(t *testing.T) {
 		{"connections have come and gone", "[::]:22 Stream ssh.socket ssh@0-a:22-b:5.service\n                        ssh@1-a:22-b:6.service",
 			"[::]:22 Stream ssh.socket ssh@2-a:22-b:7.service", "3000000", "ssh@2-a:22-b:7.service", ""},
 		{"moved, without a service that runs", "[::]:22 Stream ssh.socket -", "[::]:23 Stream ssh.socket -", "3000000", "", "restart ssh.socket"},
-		{"moved, and its service runs", "[::]:22 Stream ssh.socket ssh.service", "[::]:23 Stream ssh.socket ssh.service", "3000000", "ssh.service", "deaf ssh.socket run1"},
+		{"moved, and its service runs and must not restart", "[::]:22 Stream ssh.socket ssh.service", "[::]:23 Stream ssh.socket ssh.service", "3000000", "ssh.service", "deaf ssh.socket run1"},
 		{"one more address", "[::]:22 Stream ssh.socket -", "[::]:22 Stream ssh.socket -\n[::]:23 Stream ssh.socket -", "3000000", "", "restart ssh.socket"},
 		{"moved and started anew", "[::]:22 Stream ssh.socket -", "[::]:23 Stream ssh.socket -", "6000000", "", ""},
 		{"new", "", "[::]:23 Stream ssh.socket -", "3000000", "", ""},
@@ -49,7 +49,7 @@ esac
 				t.Fatal(err)
 			}
 			cmd := exec.Command(sh, "-c", strings.ReplaceAll(noteFunctions, "/run/deploy-ssh/deaf", dir+"/deaf")+
-				"\nsockets=$(active_sockets)\nrestart_moved_sockets \"$sockets\" 5000\ncd "+dir+"; [ ! -e did ] || cat did; [ ! -e deaf ] || sed 's/^/deaf /' deaf")
+				"\ndefinition() { echo X-RestartIfChanged=false; }\nsockets=$(active_sockets)\nrestart_moved_sockets \"$sockets\" 5000\ncd "+dir+"; [ ! -e did ] || cat did; [ ! -e deaf ] || sed 's/^/deaf /' deaf")
 			cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
 			out, err := cmd.Output()
 			var did []string
