@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -116,7 +117,13 @@ func (o *output) silence() {
 // attach runs a shell on the session's host with this process's standard streams, and returns its exit code.
 func attach(ctx context.Context, p Process, s *session.Session, command string) (int, error) {
 	p = p.direct()
-	name, args := "ssh", s.AttachArgs(command, isTTY(p.Stdin) && isTTY(p.Stdout))
+	terminal := isTTY(p.Stdin) && isTTY(p.Stdout)
+	if terminal && !s.Here() && refusesTerminal(ctx, p, s) {
+		say(p.Stderr, "warning: the host gives this key no terminal, so editors and pagers won't work, and Ctrl-C ends the session\n"+
+			"  to allow one, set deploy-ssh.target.restrict = false in its NixOS configuration, or add the option pty to the key")
+		terminal, command = false, or(command, "sh -i") // without -i a shell would show no prompt
+	}
+	name, args := "ssh", s.AttachArgs(command, terminal)
 	if s.Here() {
 		name, args = or(p.getenv("SHELL"), "sh"), nil
 		if command != "" {
@@ -141,6 +148,22 @@ func attach(ctx context.Context, p Process, s *session.Session, command string) 
 	}
 	return exitNoLogin, nil // a signal has ended it
 }
+
+// refusesTerminal reports whether the host's sshd denies this login a terminal, as it does for a key with the option restrict.
+func refusesTerminal(ctx context.Context, p Process, s *session.Session) bool {
+	ctx, cancel := context.WithTimeout(ctx, terminalCheckLimit)
+	defer cancel()
+	// The second -t asks for a terminal although this ssh has none.
+	result, err := p.local().Run(ctx, child.Command{Name: "ssh", Args: append([]string{"-t"}, s.AttachArgs("true", true)...)})
+	said := string(result.Stderr)
+	if err != nil {
+		said += err.Error()
+	}
+	return strings.Contains(said, "PTY allocation request failed")
+}
+
+// terminalCheckLimit is short, because without an answer the shell opens anyway.
+const terminalCheckLimit = 10 * time.Second
 
 func isTTY(stream any) bool {
 	file, ok := stream.(*os.File)

@@ -4,6 +4,10 @@
   # Ask before changing a host; --yes skips the question.
   rollout.ask = true;
 
+  # With several hosts, deploy one first, and then eight at a time. `order = [ "web" ];` chooses the first.
+  rollout.canary = 1;
+  rollout.parallel = 8;
+
   # Settings for every host. When a deploy reboots a host, it returns to its old system if the new one doesn't boot.
   defaults.deploy.trialBoot = true;
   # defaults.deploy.autoRollback = true;

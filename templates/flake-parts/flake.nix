@@ -27,6 +27,10 @@
       # Ask before changing a host; --yes skips the question.
       deploy-ssh.rollout.ask = true;
 
+      # With several hosts, deploy one first, and then eight at a time.
+      deploy-ssh.rollout.canary = 1;
+      deploy-ssh.rollout.parallel = 8;
+
       # When a deploy reboots a host, it returns to its old system if the new one doesn't boot.
       deploy-ssh.defaults.deploy.trialBoot = true;
 

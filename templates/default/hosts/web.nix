@@ -10,6 +10,7 @@
   deploy-ssh.target = {
     enable = true;
     authorizedKeys = [ ]; # the public half of the key that you deploy with
+    restrict = false; # allows a terminal, for `deploy-ssh ssh web`; remove this for a key that only CI uses
   };
   users.users.root.openssh.authorizedKeys.keys = [ ];
 }
