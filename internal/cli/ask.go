@@ -115,6 +115,7 @@ func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *outp
 	default:
 		say(p.Stderr, "no host was changed")
 	}
+	out.keepFailures(plan, *summary)
 	if f.json {
 		out.emit(report.Record{Summary: summary})
 	}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -21,6 +22,9 @@ func editText(ctx context.Context, p Process, name, text string) (string, error)
 	editor, err := editorOf(p)
 	if err != nil {
 		return "", err
+	}
+	if keepsHistory.MatchString(editor) {
+		say(p.Stderr, "warning: this editor keeps a copy of each saved file on your disk (workbench.localHistory); to avoid that, close it without saving and set VISUAL to another editor")
 	}
 	own, remove, err := memoryDir(ctx, p)
 	if err != nil {
@@ -45,6 +49,9 @@ func editText(ctx context.Context, p Process, name, text string) (string, error)
 	}
 	return string(changed), nil
 }
+
+// keepsHistory matches the commands of VS Code and its forks.
+var keepsHistory = regexp.MustCompile(`(^|[/ ])(code|code-insiders|code-oss|codium|cursor)( |$)`)
 
 // editorOf returns the command that starts the operator's editor.
 func editorOf(p Process) (string, error) {

@@ -110,6 +110,7 @@ func (f *mapFlags) identifyMap(p Process, out *output) {
 	case pipeline.Plan, pipeline.Apply, pipeline.Rollback, pipeline.Secrets, pipeline.Status:
 		f.Call = callOf(p, f.set, string(f.Verb), f.Ref, f.NixArgs)
 	}
+	f.Call.Retries = f.Call.Retries && out.kept != nil && out.kept.Writable()
 	if plan := f.PlanFile; plan != nil {
 		there.Dir = plan.Source.Dir
 		f.Call.Reaches = f.Call.Reaches && !plan.Source.Combined && plan.Source.Impure == f.Impure

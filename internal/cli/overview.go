@@ -103,6 +103,7 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 		return err
 	}
 	defer m.Close()
+	unlisted := m.Flake.Unlisted(ctx)
 	if err := m.Flake.Systems(ctx, nil); err != nil { // none, and saves the map for the next command
 		return err
 	}
@@ -111,6 +112,9 @@ func (f *mapFlags) list(ctx context.Context, p Process) error {
 	}
 	for _, warning := range m.Flake.Map.Evaluation.Warnings {
 		say(p.Stderr, "note: %s", warning)
+	}
+	if unlisted != "" {
+		say(p.Stderr, "note: %s", unlisted)
 	}
 	switch {
 	case f.json:

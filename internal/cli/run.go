@@ -151,6 +151,39 @@ func (o *output) keep(p Process, given string, head history.Head) {
 	}
 }
 
+// keepFailures ends the report of a run that stops at its question. It has the nodes that the plan shows as failed or
+// skipped, so that --retry-failed finds them. Without any, the run leaves no report.
+func (o *output) keepFailures(plan []report.Planned, summary report.Summary) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	kept := o.kept
+	o.kept = nil
+	var nodes []string
+	var results []report.Result
+	for _, n := range plan {
+		if n.Verdict == "" || n.Verdict.Good() {
+			continue
+		}
+		nodes = append(nodes, n.Node)
+		results = append(results, report.Result{
+			Time: summary.Time, Node: n.Node, Verdict: n.Verdict, Class: n.Verdict.Row().Class, HostChanged: verdict.No,
+			Reason: n.Reason, Meaning: n.Meaning, Next: n.Next, Commands: n.Commands, Toplevel: n.Wanted,
+		})
+	}
+	if kept == nil || len(nodes) == 0 {
+		return
+	}
+	defer kept.Close()
+	records := []report.Record{{Plan: &report.Plan{Nodes: nodes}}}
+	for i := range results {
+		records = append(records, o.redactor.Record(report.Record{Result: &results[i]}))
+	}
+	records = append(records, report.Record{Summary: report.Summarize(results, summary.Interrupted, time.Since(o.began))})
+	if err := replay(kept, records); err != nil {
+		o.lost(err)
+	}
+}
+
 // noteOrigin adds who deploys which revision to the run's report.
 func (o *output) noteOrigin(origin history.Origin) {
 	o.mu.Lock()

@@ -2,7 +2,9 @@ package history
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -33,6 +35,16 @@ func NewWriter(dir string, head Head) *Writer {
 
 // Head returns the report's first line, which the caller may change until the first node's turn.
 func (w *Writer) Head() *Head { return &w.head }
+
+// Writable reports whether the report can probably be written: its directory, or the nearest one above it, lets us write.
+func (w *Writer) Writable() bool {
+	for dir := w.dir; ; dir = filepath.Dir(dir) {
+		info, err := os.Stat(dir)
+		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+			return err == nil && info.IsDir() && unix.Access(dir, unix.W_OK) == nil
+		}
+	}
+}
 
 // maxText is the length in bytes up to which a report keeps a text.
 const maxText = 64 << 10
