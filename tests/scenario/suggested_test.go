@@ -41,8 +41,8 @@ func TestSuggestionsWork(t *testing.T) {
 		{"apply .#asking", `faults.build = "fails";`, "build-failed", 1, "retry"},
 		{"switch .#asking --all --report /dev/null/reports", `faults.preSwitchCheck = true;`, "refused", 1, "inspect retry"},
 		{"apply .#asking", `faults.unit = "fails";`, "degraded", 4, "inspect roll back retry accept"},
-		{"apply .#asking", `faults.activate = "fails";`, "partial", 1, "inspect roll back retry"},
-		{"apply .#asking", `faults.loader = "fails";`, "unfinalized", 1, "inspect retry"},
+		{"apply .#asking", `faults.activate = "fails";`, "activation-failed", 1, "roll back retry"},
+		{"apply .#asking", `faults.loader = "fails";`, "unfinalized", 1, "retry"},
 		{"apply .#asking --auto-rollback", `faults.unit = "fails";`, "returned", 1, "inspect retry accept"},
 	} {
 		t.Run(tt.call+" "+tt.verdict, func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -41,7 +42,7 @@ func (w *wayOut) secretsWithRollback(t *testing.T) {
 	w.ends(t, "secrets .#map", verdict.Updated)
 
 	w.password(t, "wrong")
-	w.sh(t, w.web, "rm -r /run/deploy-ssh-secrets") // as after a reboot
+	w.sh(t, w.web, "rm /run/deploy-ssh-secrets/password") // as after a reboot
 	w.ends(t, "secrets .#map", verdict.Updated)
 	w.sh(t, w.web, "[ ! -e /root/steps ]")
 }
@@ -102,9 +103,9 @@ func (w *wayOut) oldRoots(t *testing.T) {
 	const roots = "/nix/var/nix/gcroots/deploy-ssh-steps/00000000000000000000000000000000-home"
 	w.sh(t, w.web, `useradd -m ann; install -d -o ann -m 700 /home/ann/.ssh; install -o ann -m 600 /root/.ssh/authorized_keys /home/ann/.ssh/
 		systemd-run --quiet --unit nix-daemon nix-daemon; await '[ -S /nix/var/nix/daemon-socket/socket ]'; mkdir -p `+roots)
-	const flake = `{ outputs = _: { nodes.web = { ssh.user = "ann"; profiles.app = (import ./toplevels { }).mkToplevel { name = "first"; }; }; }; }`
+	flake := `{ outputs = _: { nodes.web = { ssh.user = "ann"; profiles.app = derivation { name = "app"; system = "` + nixtest.Platform() + `"; builder = "/bin/sh"; args = [ "-c" "/bin/mkdir $out" ]; }; deploy.buildOnTarget = true; }; }; }`
 	deployer := rigworld.Script(t, w.r.Deployer, rigworld.Flake)
-	deployer(0, "mkdir /root/homes; cp -r toplevels /root/homes/; echo "+shell.Line(flake)+" >/root/homes/flake.nix")
+	deployer(0, "mkdir /root/homes; echo "+shell.Line(flake)+" >/root/homes/flake.nix")
 	deployer(0, "deploy-ssh apply /root/homes", "rm -r "+roots)
 	w.sh(t, w.web, "rm -r "+roots)
 	if out := deployer(0, "deploy-ssh apply /root/homes", "unchanged"); strings.Contains(out, "rm -r") {
