@@ -50,6 +50,8 @@ type Record struct {
 	Output *Output `json:"output,omitempty"`
 	// Exec is the last record of a node, for the verb exec.
 	Exec *Exec `json:"exec,omitempty"`
+	// Collected is what the verb gc has freed on a host, or would free.
+	Collected *Collected `json:"collected,omitempty"`
 	// Planned is what an apply would do to a node, for the verb plan.
 	Planned *Planned `json:"planned,omitempty"`
 	// Summary is the last record.
