@@ -29,6 +29,8 @@ const (
 	KeyUntrusted       = "DEPLOY_SSH_UNTRUSTED"
 	// KeyAsk turns the question before a change on or off, whatever the map says.
 	KeyAsk = "DEPLOY_SSH_ASK"
+	// KeyFlake is the reference for a command line that has none. Package cli reads it.
+	KeyFlake = "DEPLOY_SSH_FLAKE"
 )
 
 const keyPrefix = "DEPLOY_SSH_"
@@ -89,6 +91,7 @@ var Keys = []Key{
 		}
 		return nil
 	}),
+	key(KeyFlake, "FLAKE", func(*Environment, string) []Problem { return nil }),
 	key(KeyAsk, "1", func(_ *Environment, value string) []Problem {
 		if value != "1" && value != "0" {
 			return []Problem{{Source: KeyAsk, Text: fmt.Sprintf("%q: expected 1 or 0", value)}}
