@@ -85,6 +85,8 @@ type Announce struct {
 	// Index counts from 1 to Total, in list order.
 	Index int `json:"index"`
 	Total int `json:"total"`
+	// ID is the name under which the host knows this deploy.
+	ID string `json:"id,omitempty"`
 	// Host and User are those of the connection.
 	Host string `json:"host"`
 	User string `json:"user"`

@@ -68,12 +68,12 @@ func rolledBack(r report.Result) bool {
 
 func rollbackText(r report.Result) string {
 	if from, to, moved := strings.Cut(generations(r), " → "); moved {
-		return "rolled back from generation " + from + " to " + to
+		return "as requested, from generation " + from + " to " + to
 	}
 	if r.To != nil && r.To.Generation > 0 {
-		return fmt.Sprintf("rolled back to generation %d", r.To.Generation)
+		return fmt.Sprintf("as requested, to generation %d", r.To.Generation)
 	}
-	return "rolled back"
+	return "as requested"
 }
 
 // outcomeText says in a few words what became of a good node, beside its verdict.

@@ -10,7 +10,8 @@ import (
 
 // onlyProfiles reports whether an apply would change profiles, and leave the NixOS system alone if there is one.
 func onlyProfiles(n report.Planned) bool {
-	return len(n.Profiles) > 0 && (n.Wanted == "" || !has(n.Actions, verdict.ActActivate) && !has(n.Actions, verdict.ActBootEntry))
+	// A diff has no actions.
+	return len(n.Profiles) > 0 && (len(n.Actions) > 0 || n.Packages == nil) && (n.Wanted == "" || !has(n.Actions, verdict.ActActivate) && !has(n.Actions, verdict.ActBootEntry))
 }
 
 // profiles shows those that would be activated.

@@ -19,6 +19,8 @@ type Form struct {
 	Diffs    Diffs
 	// Prompt says that a question follows, so the last screen must be enough to answer it.
 	Prompt bool
+	// Compared, if not empty, says which two states the verb diff has compared, such as "From main to HEAD". No deploy follows.
+	Compared string
 }
 
 // Diffs says where the texts of files appear. Files in the store hold tokens more often than they should.
@@ -172,6 +174,9 @@ func (v *planView) sort() {
 		case n.Verdict == "":
 			v.changing++
 			p.changing(n, v.All)
+			if v.Compared != "" {
+				p.what = "changed"
+			}
 		case n.Verdict == verdict.Updated:
 			v.changing++
 			p.remarks(n)
@@ -512,6 +517,8 @@ func (v *planView) table() [][]string {
 func (v *planView) counts() string {
 	same := screen.Matching(v.all[0].LeftOut)
 	switch {
+	case v.Compared != "":
+		return fmt.Sprintf("%s: %d of %s changed", v.Compared, v.changing, report.Counted(len(v.all), "node"))
 	case v.good == len(v.all):
 		return fmt.Sprintf("No changes: %s %s", report.Counted(v.good, "host"), same)
 	case v.good == 0:
@@ -528,6 +535,8 @@ func (v *planView) ending() string {
 	}
 	switch {
 	case len(v.sum.Failed) == 0:
+	case v.Compared != "":
+		end += " Not compared: " + screen.NodeSpans(v.sum.Failed) + "."
 	case len(v.all[0].LeftOut) > 0: // the cause may be a rule of --untrusted, which apply doesn't have
 		end += " There is no plan for " + screen.NodeSpans(v.sum.Failed) + "."
 	default:
