@@ -1,8 +1,10 @@
 # The project's commands. On a bare Debian: apt-get install make ca-certificates.
 GO ?= go
-# As a release is compiled, so that the cache needs each package only once more, for the race detector.
-PLAIN = CGO_ENABLED=0 $(GO)
-RIG = $(PLAIN) run -trimpath ./tests/rig/cmd/rig
+# Everything is compiled as a release is, including the programs that tests build. Each other
+# combination of flags would compile all packages again, which takes minutes with an empty cache.
+export CGO_ENABLED := 0
+export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) -trimpath
+RIG = $(GO) run ./tests/rig/cmd/rig
 RELEASE = $(GO) run ./tools/release/cmd/release
 
 # A command fails when any part of its pipe does.
@@ -12,37 +14,50 @@ SHELL = bash
 .PHONY: build quick unit vet test test-slow test-sandbox flake-check demo faults soak boots bench bench-delta bench-fleet bench-map bench-edit tofu deps dist dist-verify notes docs errors pictures screens manual fmt lint fuzz
 
 build: ## compiles the program into bin/
-	$(PLAIN) build -trimpath -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
+	$(GO) build -ldflags "-X github.com/deploy-ssh/deploy-ssh/internal/cli.Version=$$($(RELEASE) version)" -o bin/deploy-ssh ./cmd/deploy-ssh
 
-quick: vet ## format, vet and unit tests in less than a minute, for each change: no real hosts, no race detector
+quick: vet ## format, vet and unit tests in less than a minute, for each change: no real hosts
 	$(GO) test -short ./...
 
 # Without ./tests, whose rig compiles only for Linux. The usual TMPDIR of macOS is too long for the sockets of tests.
 unit: ## vet and unit tests of the program alone; works on macOS too
-	$(PLAIN) vet ./cmd/... ./internal/... ./tools/...
-	TMPDIR=/tmp $(PLAIN) test -short ./cmd/... ./internal/... ./tools/...
+	$(GO) vet ./cmd/... ./internal/... ./tools/...
+	TMPDIR=/tmp $(GO) test -short ./cmd/... ./internal/... ./tools/...
 
 vet:
 	@out=$$(gofmt -l .); [ -z "$$out" ] || { echo "not gofmt-ed: $$out"; exit 1; }
-	$(PLAIN) vet -trimpath ./...
+	$(GO) vet ./...
 
 # A test is slow if the line //test:slow is right above it. test skips these tests, and test-slow runs only them.
 SLOW = $(shell grep -rh --include='*_test.go' -A1 -x '//test:slow' . | sed -n 's/^func \(Test[[:alnum:]_]*\).*/\1/p')
 empty :=
-IS_SLOW = '^($(subst $(empty) ,|,$(strip $(SLOW))))$$'
+SLOW_NAMES = ($(subst $(empty) ,|,$(strip $(SLOW))))
+IS_SLOW = '^$(SLOW_NAMES)$$'
+# Selected by name and not by the marker, because -skip also skips a test of the same name in another package.
+SLOW_PACKAGES = $(sort $(dir $(shell grep -rlwE --include='*_test.go' --exclude-dir=tofu '^func $(SLOW_NAMES)' .)))
+
+# RACE=1 adds the race detector, as in CI. It needs cgo, but the programs that tests build keep the flags of a release.
+# Without GORACE, each test binary would sleep for a second before it exits.
+ifeq ($(RACE),1)
+GO_TEST = CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race -exec 'env CGO_ENABLED=0'
+else
+GO_TEST = $(GO) test
+endif
 
 # The tests with real hosts take longest and often wait, so they begin first, and the others run beside them. Of a package's
 # parallel tests, Go starts those in the last files first: a long one belongs there. Go prints in the order of the packages.
 # Without Go's test cache, which doesn't see the sources of what tests build with `go build`.
 # CI is set, so that a test that depends on it fails for its author too.
-SUITE = CI=true RIG=required $(GO) test -race -vet=off -count=1 -p 3 -parallel 6 -timeout 60m $(TESTFLAGS)
+SUITE = CI=true RIG=required $(GO_TEST) -vet=off -count=1 -p 3 -parallel 6 -timeout 60m $(TESTFLAGS)
 
-test: ## format, vet, unit tests and the main scenarios on real hosts, in about ten minutes on two cores
+# deps and vet need many of the same packages, so those are compiled first, and only once.
+test: ## format, vet, unit tests and the main scenarios on real hosts; RACE=1 adds the race detector
+	$(GO) build -o /dev/null ./tests/rig/cmd/rig
 	$(MAKE) --jobs=2 --output-sync deps vet
 	$(SUITE) -skip $(IS_SLOW) ./tests/... ./...
 
-test-slow: deps ## all other tests
-	$(SUITE) -run $(IS_SLOW) ./tests/... ./...
+test-slow: deps ## all other tests; RACE=1 adds the race detector
+	$(SUITE) -run $(IS_SLOW) $(filter ./tests/%,$(SLOW_PACKAGES)) $(filter-out ./tests/%,$(SLOW_PACKAGES))
 
 test-sandbox: ## runs the unit tests as the flake's check go does: in Nix's sandbox, without root, /usr/bin or a network
 	tests/sandbox/build.sh $(TESTFLAGS)
@@ -87,7 +102,7 @@ bench-fleet: deps ## measures runs over many hosts (HOSTS=100): time, CPU, memor
 
 # The module has its own go.mod, which -mod=mod updates after the project's.
 tofu: deps ## tests the OpenTofu module with the real tofu, which takes minutes to build the first time
-	cd tests/tofu && CGO_ENABLED=0 $(GO) build -mod=mod -trimpath -o ../../bin/tofu github.com/opentofu/opentofu/cmd/tofu
+	cd tests/tofu && $(GO) build -mod=mod -o ../../bin/tofu github.com/opentofu/opentofu/cmd/tofu
 	cd tests/tofu && TOFU=../../bin/tofu RIG=required $(GO) test -mod=mod -count=1 -timeout 30m -v .
 
 bench-map: ## measures a map of a thousand nodes, and the second run of an unchanged flake
@@ -124,7 +139,7 @@ screens: ## regenerates everything that a changed screen or message outdates; re
 	$(MAKE) errors pictures docs
 
 manual: ## builds the manual as a searchable site in dist/manual, and checks its links
-	CGO_ENABLED=0 tools/manual/with-mdbook.sh $(GO) run -trimpath ./tools/manual/cmd/manual dist/manual
+	tools/manual/with-mdbook.sh $(GO) run ./tools/manual/cmd/manual dist/manual
 
 fmt:
 	gofmt -w .
@@ -134,7 +149,6 @@ STATICCHECK = v0.8.2
 GOVULNCHECK = v1.11.0
 GOSEC = v2.30.0
 SHELLCHECK = 0.9.0
-LINTER = GOFLAGS="$$($(GO) env GOFLAGS) -trimpath" $(PLAIN) run
 .PHONY: shellcheck staticcheck gosec govulncheck
 
 lint: ## runs four linters, each a target of its own; they need the network
@@ -144,16 +158,16 @@ shellcheck:
 	tests/lint/scripts.sh $(SHELLCHECK)
 
 staticcheck:
-	$(LINTER) honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK) ./...
+	$(GO) run honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK) ./...
 
 # Reads the packages that we ship. G304 reports every file whose name is a variable, and users name our files.
 gosec:
 	shipped=$$($(GO) list -deps -f '{{if and .Module .Module.Main}}{{.Dir}}{{end}}' ./cmd/deploy-ssh) && \
-	  $(LINTER) github.com/securego/gosec/v2/cmd/gosec@$(GOSEC) -terse -exclude G304 -nosec-require-rules -nosec-require-justification $$shipped
+	  $(GO) run github.com/securego/gosec/v2/cmd/gosec@$(GOSEC) -terse -exclude G304 -nosec-require-rules -nosec-require-justification $$shipped
 
 # VULNDB=file:///FOLDER names a copy of the database.
 govulncheck:
-	$(LINTER) golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) $(if $(VULNDB),-db '$(VULNDB)') ./...
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) $(if $(VULNDB),-db '$(VULNDB)') ./...
 
 fuzz: ## runs each fuzz test for half a minute
 	@for p in $$($(GO) list ./...); do \

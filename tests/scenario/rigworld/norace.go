@@ -1,0 +1,6 @@
+//go:build !race
+
+package rigworld
+
+// raceDetector is whether the tests were compiled with -race.
+const raceDetector = false
