@@ -23,8 +23,14 @@ var (
 	bootsUnread  = []string{"can't tell which system a reboot starts"}
 )
 
+// asInADeploy translates the words of a rollback, so that the same claims apply.
+var asInADeploy = strings.NewReplacer(
+	"The host undid the rollback by itself.", "The host rolled back to its old system by itself.", "the rollback's target", "the new system",
+	"starts the system that you wanted to leave", "starts the previous system", "runs the system that you wanted to leave", "runs its old system",
+)
+
 func mentions(text string, phrases ...string) bool {
-	text = strings.ToLower(text)
+	text = strings.ToLower(asInADeploy.Replace(text))
 	return slices.ContainsFunc(phrases, func(words string) bool { return strings.Contains(text, words) })
 }
 

@@ -40,7 +40,8 @@ type target struct {
 	*rig.Host
 	relay *rig.Relay
 	// seen is what the oracle has last read.
-	seen state
+	seen    state
+	history history
 }
 
 // group is hosts that are deployed together, one round after the other.
@@ -182,6 +183,7 @@ func (g *group) apply(ctx context.Context, deploys []*deploy, options string) er
 		for _, lie := range d.judge() {
 			wrong = append(wrong, fmt.Sprintf("%s: %s\n%v", d.target.Name, lie, d))
 		}
+		d.target.history.follow(d)
 	}
 	return g.report(wrong, out)
 }
@@ -323,7 +325,8 @@ func (g *group) look(ctx context.Context, deploys []*deploy) error {
 func (d *deploy) prepare(ctx context.Context) (err error) {
 	d.before = d.target.seen
 	if d.way == rollback {
-		d.round = roundOf(d.before.Earlier)
+		d.targets = d.target.history.targets(d.before)
+		d.round = d.targets[0]
 	}
 	if d.fault.set != "" {
 		d.struck = time.Now()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,8 +16,8 @@ type state struct {
 	Boot string
 	// Runs, Boots and Profile are systems. Boots is empty if the default entry starts none.
 	Runs, Boots, Profile string
-	// Booted is the system that this boot has started, and Earlier the one to which a rollback should go; empty if there is none.
-	Booted, Earlier string
+	// Booted is the system that this boot has started, and Generations has those of the profile, the oldest first.
+	Booted, Generations string
 	// Secret is the serial number in the secret's file. Started is the round of the service's unit at its last
 	// start, and the number that it read then. Dumped is the system for which the step on the host last ran,
 	// and Pooled ends with that of the last step on the deployer.
@@ -41,6 +42,8 @@ type deploy struct {
 	round  int
 	serial string
 	retry  bool
+	// targets are the rounds that a rollback may choose.
+	targets []int
 
 	fault  fault
 	moment time.Duration
@@ -117,7 +120,7 @@ func (d *deploy) judge() (broken findings) {
 	if d.way == profiles {
 		return d.judgeWithoutSystem()
 	}
-	broken = d.judgeProfiles()
+	broken = append(d.checkTarget(), d.judgeProfiles()...)
 	must := broken.unless
 	before, after := d.before, d.after
 	// A power cut can follow the program's last look, and an earlier deploy can end during this one. Both change
@@ -134,7 +137,7 @@ func (d *deploy) judge() (broken findings) {
 	must(!d.wanted(after.Runs) || d.wanted(after.Dumped), "the system runs without the step before it")
 	// The way back of an interrupted deploy can begin before this one has confirmed the system.
 	overtaken := before.Busy && d.result != nil && d.result.Verdict == verdict.Superseded && strings.Contains(d.said(), "an earlier deploy was not confirmed")
-	nowhere := d.round == noRound && d.result != nil && d.result.Verdict == verdict.Refused
+	nowhere := slices.Contains(d.targets, noRound) && d.result != nil && d.result.Verdict == verdict.Refused
 	must(d.good() || d.hit() || overtaken || d.halted() || nowhere, "the deploy failed without a fault")
 	if d.result == nil {
 		must(d.fault.signal == "KILL" || d.fault.signal != "" && (!alone || after == before), "the result is lost")

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -92,7 +94,8 @@ func TestOracle(t *testing.T) {
 		{verdict.Switched, done, in(rollback), "with its secret"},
 		{verdict.Switched, returned, in(rollback, func(d *deploy) { d.before.Kept, d.before.KeptFor = "s0", d.after.Runs }), "with its secret"},
 		{verdict.Switched, returned, in(rollback, func(d *deploy) { d.result.Toplevel = old }), "another system"},
-		{verdict.Refused, before, in(rollback, func(d *deploy) { d.struck, d.round = time.Time{}, noRound }), ""},
+		{verdict.Refused, before, in(rollback, func(d *deploy) { d.struck, d.round, d.targets = time.Time{}, noRound, []int{noRound} }), ""},
+		{verdict.Switched, returned, in(rollback, func(d *deploy) { d.targets, d.result.Toplevel = []int{7}, d.after.Runs }), "not to one of"},
 		{verdict.Refused, before, in(rollback, func(d *deploy) { d.struck = time.Time{} }), "without a fault"},
 		{verdict.Unfinalized, halted, in(lockstep, stopped), ""},
 		{verdict.Unfinalized, halted, in(lockstep, stopped, func(d *deploy) { d.otherFailed = false }), "without a fault"},
@@ -235,5 +238,23 @@ systemd-run -u port --socket-property=ListenStream=999 true`); err != nil {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestRollbackTargets(t *testing.T) {
+	var h history
+	at := func(runs, profile int) state {
+		return state{Runs: fmt.Sprint("round-", runs), Profile: fmt.Sprint("round-", profile), Generations: "round-0 round-1 round-2 round-3"}
+	}
+	good := &report.Result{Verdict: verdict.Switched}
+	for _, d := range []*deploy{{way: plain, round: 1}, {way: plain, round: 2}, {way: rollback, round: 1}, {way: plain, round: 3}} {
+		d.before, d.result = at(0, 0), good
+		h.follow(d)
+	}
+	if got := h.targets(at(3, 3)); !slices.Equal(got, []int{1}) {
+		t.Errorf("after a rollback and a fix: %v", got)
+	}
+	if got := h.targets(at(1, 3)); !slices.Equal(got, []int{1}) {
+		t.Errorf("with a default that doesn't run: %v", got)
 	}
 }

@@ -5,7 +5,7 @@ last() {
 	line=
 	[ ! -e "$1" ] || while read -r next; do line=$next; done <"$1"
 }
-busy=false active=false open=false serial='' boots='' front='' earlier='' newest=0
+busy=false active=false open=false serial='' boots='' front=''
 for unit in /run/systemd/units/invocation:deploy-ssh-*-test.service /run/systemd/units/invocation:deploy-ssh-*-back.service; do
 	[ ! -L "$unit" ] || busy=true
 done
@@ -30,13 +30,7 @@ while read -r key init _; do [ "$key" != options ] || boots=${init#init=}; done 
 cd -P /run/current-system && runs=$PWD
 cd -P /nix/var/nix/profiles/system && profile=$PWD
 cd -P /run/booted-system && booted=$PWD
-present=$(readlink /nix/var/nix/profiles/system)
-present=${present##*system-}
-for link in /nix/var/nix/profiles/system-*-link; do
-	n=${link##*system-}
-	n=${n%-link}
-	if [ "$n" -le "${present%-link}" ] && [ "$n" -gt "$newest" ] && cd -P "$link" && [ "$PWD" != "$runs" ]; then earlier=$PWD newest=$n; fi
-done
+generations=$(printf '%s\n' /nix/var/nix/profiles/system-*-link | sort -V | xargs readlink -f | tr '\n' ' ')
 read -r boot </proc/sys/kernel/random/boot_id
 last /var/lib/shop && started=$line
 last /var/lib/dumps && dumped=$line
@@ -51,6 +45,6 @@ app=$(profile /nix/var/nix/profiles/per-user/root/app /root)
 lets_in=false
 [ ! -e /root/.ssh/authorized_keys ] || lets_in=true
 printf '%s\n' "{\"Boot\": \"$boot\", \"Runs\": \"$runs\", \"Boots\": \"${boots%/init}\", \"Profile\": \"$profile\",
-\"Booted\": \"$booted\", \"Earlier\": \"$earlier\", \"Kept\": \"$kept\", \"KeptFor\": \"$kept_for\",
+\"Booted\": \"$booted\", \"Generations\": \"$generations\", \"Kept\": \"$kept\", \"KeptFor\": \"$kept_for\",
 \"Home\": $home, \"App\": $app, \"LetsIn\": $lets_in,
 \"Secret\": \"$serial\", \"Started\": \"$started\", \"Front\": \"$front\", \"Dumped\": \"$dumped\", \"Active\": $active, \"Open\": $open, \"Busy\": $busy}"

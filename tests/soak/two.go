@@ -39,6 +39,12 @@ func (g *group) twoOperators(ctx context.Context, first []*deploy) error {
 		return err
 	}
 	for i, t := range g.targets {
+		earlier, later := first[i], second[i]
+		if earlier.wanted(t.seen.Runs) {
+			earlier, later = later, earlier
+		}
+		t.history.follow(earlier)
+		t.history.follow(later)
 		pool, err := g.rig.Deployer.Sh(ctx, "tail -n 4 /root/soak/pool-"+t.Name)
 		if err != nil {
 			return err

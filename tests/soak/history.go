@@ -1,0 +1,85 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// history is what the oracle has seen happen to the systems of one host, which it knows by their rounds. It reads none of the
+// program's records.
+type history struct {
+	// deployed are the rounds in the order of their deploys, without those that a rollback has left behind.
+	deployed []int
+	// worked has the rounds whose last deploy succeeded. A rollback must not skip those, and may skip the others.
+	worked map[int]bool
+	// troubled says that the last deploy of the system failed, so that the running one may need a repair.
+	troubled bool
+}
+
+// targets are the rounds that a rollback may go to from this state, the likely one first. noRound stands for a refusal.
+func (h *history) targets(s state) (rounds []int) {
+	var generations []int
+	for system := range strings.FieldsSeq(s.Generations) {
+		generations = append(generations, roundOf(system))
+	}
+	runs, profile := roundOf(s.Runs), roundOf(s.Profile)
+	keepsRunning := slices.Contains(generations, runs) && slices.Index(generations, runs) < slices.Index(generations, profile)
+	if (keepsRunning && h.worked[runs]) || (runs == profile && s.KeptFor == s.Runs) {
+		return []int{runs}
+	}
+	for _, round := range slices.Backward(h.deployed) {
+		switch {
+		case !slices.Contains(generations, round), round == profile && keepsRunning:
+		case round == runs && runs == profile:
+		case h.worked[round]:
+			return h.orRepair(append(rounds, round), s)
+		default:
+			rounds = append(rounds, round)
+		}
+	}
+	return h.orRepair(append(rounds, noRound), s)
+}
+
+func (h *history) orRepair(rounds []int, s state) []int {
+	if h.troubled && s.Runs == s.Profile {
+		return append(rounds, roundOf(s.Runs))
+	}
+	return rounds
+}
+
+// follow notes a deploy that has ended.
+func (h *history) follow(d *deploy) {
+	if h.worked == nil {
+		h.worked = map[int]bool{}
+	}
+	if d.way == profiles {
+		return
+	}
+	if len(h.deployed) == 0 { // the system that the host was installed with
+		h.deployed, h.worked[roundOf(d.before.Profile)] = []int{roundOf(d.before.Profile)}, true
+	}
+	switch at := slices.Index(h.deployed, d.round); {
+	case d.way != rollback:
+		h.deployed = append(slices.DeleteFunc(h.deployed, func(round int) bool { return round == d.round }), d.round)
+		h.worked[d.round] = d.good()
+	case at < 0:
+	case d.good():
+		h.deployed, h.worked[d.round] = h.deployed[:at+1], true
+	default:
+		for _, round := range h.deployed[at:] {
+			h.worked[round] = false
+		}
+	}
+	h.troubled = !d.good()
+}
+
+// checkTarget compares the target of a rollback with those that the history allows, and takes it as the deploy's round.
+func (d *deploy) checkTarget() (broken findings) {
+	if d.targets == nil || d.result == nil || d.result.Toplevel == "" {
+		return nil
+	}
+	d.round = roundOf(d.result.Toplevel)
+	broken.unless(slices.Contains(d.targets, d.round), fmt.Sprintf("the rollback went to round %d, and not to one of %v", d.round, d.targets))
+	return broken
+}
