@@ -14,9 +14,10 @@ func newRollback(p Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Roll hosts back to an earlier generation",
-		Long: `Switches each host to its previous generation, or to the one given with --to; "deploy-ssh
-generations" lists them. If a failed deploy left a host running a system that never
-became a generation, the host returns to its current generation instead.
+		Long: `Returns each host to the last system that ran there before the present one, and makes it
+the boot default. Systems that were rolled back from, have never run or failed to boot
+are skipped. If the host was only set to boot another system, the running one stays.
+"deploy-ssh generations" marks the target, and --to chooses another one.
 
 The old system is already on the host, so no system is evaluated, built or copied, only
 programs that the nodes' steps need. Secrets that a failed deploy replaced are restored
@@ -45,7 +46,7 @@ With --retry-failed, each host goes to the generation that its failed rollback c
 	f.addReplace()
 	f.addNoSecrets("don't upload secrets again after a reboot, for example if you don't have the decryption key")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
-	cmd.Flags().Var(count{&f.Generation, 0}, "to", "roll back to this `GENERATION` number (default: the previous one, or the current one after a failed deploy)")
+	cmd.Flags().Var(count{&f.Generation, 0}, "to", "roll back to this `GENERATION` number (default: the last good one before the present system)")
 	cmd.Flags().BoolVar(&f.TakeOver, "force-unlock", false, "take the lock from a deploy that is in progress instead of waiting; that deploy makes no further changes")
 	return cmd
 }

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -72,6 +73,18 @@ func findOpenSteps(s *report.Status, p *job.Plan) {
 	}
 	if len(names) > 0 && holder(p) == nil {
 		findFault(s, "unfinished steps: "+strings.Join(names, ", "))
+	}
+}
+
+// findRejectedDefault adds a boot default that the host has left for a good reason, because the next reboot would return to it.
+func findRejectedDefault(s *report.Status) {
+	fate := verdict.SystemHistory(s.Host).Fates[s.Profile]
+	switch {
+	case s.BaseOf(s.Running) == s.Profile:
+	case fate == verdict.FateNotBooted:
+		findFault(s, fmt.Sprintf("booted an older system instead of its default, generation %d", s.Generation))
+	case fate == verdict.FateRolledBack || fate == verdict.FateFailed:
+		findFault(s, fmt.Sprintf("a reboot starts generation %d, which %s", s.Generation, fate.Predicate()))
 	}
 }
 

@@ -57,6 +57,10 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.AfterReboot, w.steps.take)
 		take(job.LateReview, w.steps.review)
 		take(job.LateFinalize, w.system.MakeBootEntry)
+
+		// A rollback has its boot entry by now, so that no step can keep the host on the system that it flees.
+		take(job.AfterRollback, w.steps.take)
+		take(job.RollbackReview, w.steps.review)
 		take(job.Tidy, w.system.RemoveGenerations)
 
 		w.recheckUpToDate(ctx, gates)
@@ -110,6 +114,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 		w.lookLast(patient)
 	}
 	w.diagnose(ctx)
+	w.readHistory(ctx)
 }
 
 // lookLast reads a host that may have rebooted since its phases succeeded.

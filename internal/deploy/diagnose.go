@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
@@ -27,5 +29,22 @@ func (w *Worker) diagnose(ctx context.Context) {
 		w.Record.Add(record.Diagnosed{Journal: diagnosis.Journal(units, ask(diagnosis.JournalScript(units)))})
 	case room:
 		w.Record.Add(record.Diagnosed{Cause: diagnosis.Room(*w.Record.End(), ask(diagnosis.RoomScript))})
+	}
+}
+
+// readHistory reads what a host's history says after a failure, so that the advice names the generation that a rollback would
+// choose. It makes no new connection.
+func (w *Worker) readHistory(ctx context.Context) {
+	if !w.Record.Outcome().MayAdviseRollback() || !w.Session.Alive() {
+		return
+	}
+	system := probe.WithoutSystem
+	if w.system != nil {
+		system = probe.ObserveAll(w.Record.Plan().ToBoot())
+	}
+	script := session.Reading(w.profiles.Reading(true) + system)
+	script.Timeout = diagnosisLimit
+	if h, err := w.Session.Read(ctx, script); err == nil { // otherwise the advice is to list the generations
+		w.Record.Add(record.HistoryRead{Host: h})
 	}
 }

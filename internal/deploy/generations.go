@@ -3,6 +3,7 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
@@ -11,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // Generations asks the host for the generations of its profiles. Call the returned function when all hosts have answered.
@@ -65,6 +67,7 @@ func systemProfile(h host.Host) (p report.Profile, notes []string) {
 			Current:  g.Number == h.Generation, Runs: g.Number == runs, Boots: g.Number == boots,
 		})
 	}
+	notes = tellHistory(&p, verdict.SystemHistory(h))
 	switch {
 	case runs == 0 && h.Running != "":
 		notes = append(notes, "runs a system that has no generation, as after a failed deploy or --goal test: "+h.Running)
@@ -78,4 +81,18 @@ func systemProfile(h host.Host) (p report.Profile, notes []string) {
 		notes = append(notes, "the boot entry starts none of these generations")
 	}
 	return p, notes
+}
+
+// tellHistory marks the generations with their fates and with the target of a rollback. The notes say what these marks can't.
+func tellHistory(p *report.Profile, history verdict.History) (notes []string) {
+	for i, g := range p.Generations {
+		p.Generations[i].Fate, p.Generations[i].Rollback = history.Fates[g.Path], g.Number == history.Rollback.Generation
+	}
+	for _, system := range slices.Sorted(maps.Keys(history.Fates)) {
+		listed := slices.ContainsFunc(p.Generations, func(g report.Generation) bool { return g.Path == system })
+		if history.Fates[system] == verdict.FateFailedTrial && !listed {
+			notes = append(notes, "a system did not pass its trial boot, and so has no generation: "+system)
+		}
+	}
+	return notes
 }

@@ -91,6 +91,7 @@ func profileGenerations(want nodemap.Profile, has host.Profile) (p report.Profil
 			Current: current, Runs: current && runs || !runs && g.System == has.Running,
 		})
 	}
+	notes = tellHistory(&p, verdict.ProfileHistory(has))
 	if why := verdict.ProfileDifference(want.Kind, has.Package, has); why != "" && (has.Unread != "" || has.Package != "") {
 		notes = append(notes, "the profile "+want.Name+" "+why)
 	}

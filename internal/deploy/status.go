@@ -70,9 +70,9 @@ func (w Visit) advise(s *report.Status) {
 		Units:      append(slices.DeleteFunc(slices.Clone(h.FailedUnits), w.job.Node.Ignores), damaged...),
 		Unfinished: len(s.Drift) > 0,
 	}
-	// A deploy that failed has not moved the profile, so its generation is the last one that worked.
-	if verdict.Unproven(h) && h.Unproven.Before == h.Profile && h.Running != h.Profile {
-		broken.Back = h.Generation
+	// Without a failed deploy or boot, nothing says that the system is to blame.
+	if history := verdict.SystemHistory(h); !h.NoSystem && (verdict.Unproven(h) || history.Fates[h.Profile] != "") {
+		broken.Back = history.Rollback.Generation
 	}
 	s.Commands = advice.ForBroken(broken)
 }
@@ -114,6 +114,7 @@ func describe(s *report.Status, p *job.Plan) {
 	findDeploy(s, p)
 	findUnits(s, p)
 	findOpenSteps(s, p)
+	findRejectedDefault(s)
 	findSystem(s, differences)
 	findProfiles(s, p)
 	if h.LacksSecrets() && h.Running == runs { // another system may not have had any

@@ -17,9 +17,15 @@ type oracleClaim struct {
 	made, holds func(hearing) bool
 }
 
+// asInADeploy translates the words of a rollback, so that the same claims apply.
+var asInADeploy = strings.NewReplacer(
+	"The host undid the rollback by itself.", "The host rolled back to its old system by itself.", "the rollback's target", "the new system",
+	"starts the system that you wanted to leave", "starts the previous system", "runs the system that you wanted to leave", "runs its old system",
+)
+
 // text is all that the result says in words.
 func (h hearing) text() string {
-	return strings.Join(append([]string{h.Meaning, h.Next, h.Reason}, h.Notes...), "\n")
+	return strings.Join(append([]string{asInADeploy.Replace(h.Meaning), h.Next, h.Reason}, h.Notes...), "\n")
 }
 
 func (h hearing) says(phrases ...string) bool {

@@ -289,7 +289,7 @@ func TestRollbackProbesAgain(t *testing.T) {
 			h := m.connection()
 			h.OnScript = func(_ context.Context, text string, output io.Writer) (int, error) {
 				kind := "told"
-				if strings.Contains(text, "choose_generation") {
+				if strings.Contains(text, "examine_generation") {
 					kind = "chooses"
 				}
 				asked = append(asked, kind)
@@ -297,7 +297,7 @@ func TestRollbackProbesAgain(t *testing.T) {
 				if len(asked) > 3 {
 					return 0, errors.New("asked too often")
 				}
-				_, err := io.WriteString(output, "chosen 3 "+earlier+"\n"+m.observation(earlier, false))
+				_, err := io.WriteString(output, "chosen "+earlier+"\npast 3 0 "+earlier+" x\n"+m.observation(earlier, false))
 				return 0, err
 			}
 			return h, nil

@@ -30,6 +30,8 @@ type fakeProfile struct {
 	// stamps and scripts are the deploy record and the activation script of each package.
 	stamps, scripts map[string]string
 	runs            []*fakeProfileRun
+	// changes are the lines of its history.
+	changes []string
 }
 
 // fakeProfileRun is an activation of a profile, with its rollback.
@@ -124,6 +126,7 @@ func (m *machine) beginProfileRun(by *member, p *fakeProfile, vars shellVars) {
 		}
 		r.state, r.result = "ended", fmt.Sprint(p.generation, " ", status, " ", back)
 	}
+	p.changes = append(p.changes, fmt.Sprint("test ", before, " ", vars["change"]))
 	m.attempt(p, r, r.pkg, vars.number("chosen"), vars.seconds("seconds"), func(status string) {
 		failed := p.generation
 		endRollback := func(back string) {
@@ -134,6 +137,7 @@ func (m *machine) beginProfileRun(by *member, p *fakeProfile, vars shellVars) {
 		}
 		switch {
 		case status == "0":
+			p.changes = append(p.changes, fmt.Sprint("boot ", p.generation, " ", vars["change"]))
 			p.stamps[r.pkg] = cmp.Or(vars["stamp"], p.stamps[r.pkg])
 			if vars.number("chosen") == 0 {
 				p.scripts[r.pkg] = vars["activation"]
@@ -282,6 +286,9 @@ func (p *fakeProfile) describe(f *factLines, c profileCall) {
 	for _, number := range slices.Sorted(maps.Keys(p.generations)) {
 		pkg := p.generations[number]
 		f.sayIf(c.vars.is("history"), "past", fmt.Sprint(number, " ", 946000000+number, " ", pkg, " ", p.stamps[pkg]))
+	}
+	if c.vars.is("history") {
+		f.say("change", p.changes...)
 	}
 	f.say("read", "yes")
 }

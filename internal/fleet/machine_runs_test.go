@@ -171,6 +171,11 @@ func (m *machine) activate(r *fakeRun) {
 	}
 	r.locks, r.log, m.halfway = true, "activating the configuration...\n", false
 	r.did(didActivate)
+	if flaw == flawEarly {
+		r.log += "Failed to run activate script\n"
+		r.end(2, "reached "+m.runs+"\n")
+		return
+	}
 	if m.enter(r.toplevel); flaw == flawHangs {
 		takes = time.Hour
 	}
@@ -294,8 +299,9 @@ func noteOf(vars shellVars) *failedBefore {
 	return note
 }
 
-// stamp is leave_stamp of stamp.sh.
+// stamp is leave_stamp of stamp.sh, and the line of the history.
 func (m *machine) stamp(r *fakeRun) {
+	m.recordChange(r.name, r.vars["change"])
 	switch stamp := r.vars["stamp"]; {
 	case stamp == "":
 	case r.vars.is("rollback"):

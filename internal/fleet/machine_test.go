@@ -31,7 +31,10 @@ type machine struct {
 	// generations are those of the profile by number, and generation is the present one.
 	generations map[int]string
 	generation  int
-	valid       map[string]bool
+	// changes are the lines of its history, and the three links have the times at which they were made.
+	changes                              []string
+	currentLink, bootedLink, profileLink int
+	valid                                map[string]bool
 	// systems describes those that have more than a name, and flaws those that don't work here.
 	systems map[string]fakeSystem
 	flaws   map[string]systemFlaw
@@ -119,6 +122,7 @@ const (
 	flawStops    systemFlaw = "a unit stops"
 	flawJob      systemFlaw = "a timer's job fails, as it may in any system"
 	flawSnippet  systemFlaw = "a snippet fails"
+	flawEarly    systemFlaw = "the activation stops before it moves /run/current-system"
 	flawCheck    systemFlaw = "a pre-switch check fails"
 	flawHangs    systemFlaw = "the switch takes an hour"
 	flawKilled   systemFlaw = "the switch is killed"
@@ -144,7 +148,7 @@ type hostEvent struct {
 // newMachine runs and boots /old, its generation 7.
 func newMachine(id string) *machine {
 	return &machine{
-		id: id, runs: "/old", profile: "/old", boots: "/old", generation: 7, generations: map[int]string{3: earlier},
+		id: id, runs: "/old", profile: "/old", boots: "/old", generation: 7, generations: map[int]string{3: earlier}, currentLink: 1,
 		valid: map[string]bool{}, origins: map[string]string{}, holds: map[string]bool{},
 	}
 }
@@ -204,6 +208,7 @@ func (m *machine) repair(units ...string) {
 // enter makes a system the running one, with its units.
 func (m *machine) enter(system string) {
 	m.runs = system
+	m.touchLink(&m.currentLink)
 	m.repair("app.service", "late.service", "job.service")
 	if m.flawOf(system) == flawUnit {
 		m.fail("app.service")
@@ -224,6 +229,7 @@ func (m *machine) install(system string, number int) {
 		}
 	}
 	m.profile, m.generation, m.generations[number] = system, number, system
+	m.touchLink(&m.profileLink)
 }
 
 // reboot ends all connections and all that is in /run.
@@ -246,6 +252,7 @@ func (m *machine) reboot() {
 	}
 	m.bootOnTrial()
 	m.enter(m.booted)
+	m.touchLink(&m.bootedLink)
 	if flaw := m.flawOf(m.runs); flaw != flawNoBoot && flaw != flawPanics {
 		m.after(m.restarts, func() { m.down = false })
 	}
@@ -270,22 +277,34 @@ func (m *machine) unseenBoot() *failedBefore {
 	return m.unseen
 }
 
-// choose is choose_generation of generation.sh; 0 if there is none.
-func (m *machine) choose(to int) int {
-	running, best := m.runs, 0
-	if m.baseOf(running) == m.profile && (m.unproven == nil || m.unproven.before == running || m.baseOf(m.unproven.before) != m.profile) {
-		running = m.profile
-	}
-	if m.oldSecrets() == m.runs {
-		running = ""
-	}
-	for number, system := range m.generations {
-		if number == to || to == 0 && number <= m.generation && number > best && system != running {
+// examine is examine_generation of generation.sh; empty if there is no such system.
+func (m *machine) examine(to int, system string) string {
+	best := 0
+	for number, candidate := range m.generations {
+		if number == to || to == 0 && number <= m.generation && number > best && candidate != m.runs {
 			best = number
 		}
 	}
-	return best
+	return cmp.Or(system, m.generations[best])
 }
+
+// recordChange is record_change of history.sh.
+func (m *machine) recordChange(step, change string) {
+	if change != "" {
+		m.changes = append(m.changes, fmt.Sprint(step, " ", m.generation, " ", change))
+	}
+}
+
+// sayHistory is history of history.sh.
+func (m *machine) sayHistory(f *factLines) {
+	for _, number := range slices.Sorted(maps.Keys(m.generations)) {
+		f.say("past", fmt.Sprint(number, " ", 946000000+number, " ", m.generations[number], " x"))
+	}
+	f.say("change", m.changes...)
+}
+
+// touchLink gives a link a later time than all others.
+func (m *machine) touchLink(link *int) { *link = max(m.currentLink, m.bootedLink, m.profileLink) + 1 }
 
 func (m *machine) bootID() string {
 	if m.cloned {
@@ -356,6 +375,7 @@ func (m *machine) observation(toplevel string, asks bool) string {
 	f.say("booted", m.booted)
 	f.say("profile", m.profile)
 	f.say("generation", fmt.Sprint(m.generation))
+	f.say("link-times", fmt.Sprint(m.currentLink, m.bootedLink, m.profileLink))
 	f.say("boot-entry", m.boots)
 	f.say("unmade-entry", m.unmade)
 	f.sayIf(m.trial.staged != "", "trial-left", "yes")

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -350,14 +348,15 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 		return "postmortem", func() {}
 	case has("\nsay no-system yes\n"):
 		return "probe", func() { observe("") }
-	case has("choose_generation"):
+	case has("examine_generation"):
 		return "probe", func() {
-			number := m.choose(vars.number("generation"))
-			if number > 0 {
-				f.say("chosen", fmt.Sprint(number, " ", m.generations[number]))
-				m.sayCompatibility(f, m.generations[number], "chosen-")
+			system := m.examine(vars.number("generation"), vars["chosen"])
+			if system != "" {
+				f.say("chosen", system)
+				m.sayCompatibility(f, system, "chosen-")
 			}
-			observe(m.generations[number])
+			observe(system)
+			m.sayHistory(f)
 		}
 	case strings.HasSuffix(body, probe.Secrets):
 		return "probe", func() { m.saySecrets(f); f.WriteString(m.identified()) }
@@ -383,6 +382,9 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 				*status = 1
 				return
 			}
+			if m.trial.armed {
+				m.recordChange("trial", vars["change"])
+			}
 			m.deeds |= didReboot
 			m.reboot()
 		}
@@ -402,8 +404,8 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 				m.sayDown(f)
 			}
 			observe(toplevel)
-			for _, number := range slices.Sorted(maps.Keys(m.generations)) {
-				f.sayIf(strings.HasSuffix(body, "\nhistory\n"), "past", fmt.Sprint(number, " ", 946000000+number, " ", m.generations[number], " x"))
+			if strings.HasSuffix(body, "\nhistory\n") {
+				m.sayHistory(f)
 			}
 		}
 	case has("for file in nixos-version"):

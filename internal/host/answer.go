@@ -69,7 +69,9 @@ var table = []fact{
 		}
 		return fmt.Sprintf("runs the specialisation %q", h.Specialisation)
 	}},
-	{"chosen", once(parseChosen), nil},
+	{"change", many(parseSystemChange), nil},
+	{"link-times", once(parseLinkTimes), nil},
+	{"chosen", path(func(h *Host) *string { return &h.Chosen }), nil},
 
 	{"failed", list(func(h *Host) *[]string { return &h.FailedUnits }), func(h Host) string {
 		return named("failed units: ", h.FailedUnits)
@@ -203,6 +205,7 @@ func Parse(answer []byte) (Host, error) {
 		h.NeedsReboot, h.RebootPending = nil, []string{}
 	}
 	h.nameRunning()
+	slices.SortStableFunc(h.Generations, func(a, b Generation) int { return cmp.Compare(a.Number, b.Number) })
 	slices.Sort(h.FailedUnits)
 	h.FailedUnits = slices.Compact(h.FailedUnits)
 	slices.Sort(h.Restarting)
@@ -333,17 +336,6 @@ func parseSecret(h *Host, value string) error {
 		return nil
 	}
 	return errors.New("is not the state of a secret")
-}
-
-// parseChosen reads "NUMBER TOPLEVEL".
-func parseChosen(h *Host, value string) error {
-	number, toplevel, _ := strings.Cut(value, " ")
-	n, err := strconv.Atoi(number)
-	if err != nil || !plain.MatchString(toplevel) {
-		return errors.New("is not a generation")
-	}
-	h.Chosen, h.ChosenGeneration = toplevel, n
-	return nil
 }
 
 // parseGeneration reads "NUMBER SECONDS TOPLEVEL LABEL".

@@ -152,15 +152,16 @@ type Host struct {
 	LastHold LastHold `json:"-"`
 	// Runs are the host's records of deploys since it booted.
 	Runs []Run `json:"-"`
-	// Generations are those of the system profile, the oldest first; only a status and `keep` ask for them.
+	// Generations are those of the system profile, the oldest first; only some probes ask for them.
 	Generations []Generation `json:"generations"`
 	// Specialisations are those of the profile's system, then those of the wanted one and of the bases of the running
 	// and the booted one.
 	Specialisations []Specialisation `json:"-"`
-	// Chosen is the toplevel of the generation that a rollback goes to, ChosenGeneration its
-	// number; empty when there is none or the host was not asked.
-	Chosen           string `json:"-"`
-	ChosenGeneration int    `json:"-"`
+	// Changes are the lines of the host's history, the oldest first. They are read with Generations.
+	Changes   []Change  `json:"-"`
+	LinkOrder LinkOrder `json:"-"`
+	// Chosen is the toplevel that the probe of a rollback has examined; empty when there is none or the host was not asked.
+	Chosen string `json:"-"`
 	// ChosenInterface and ChosenInhibitors are to Chosen what Interface and Inhibitors are to the running system.
 	ChosenInterface, ChosenInhibitors string `json:"-"`
 

@@ -32,7 +32,7 @@ func TestParse(t *testing.T) {
 		"running /nix/store/a", "booted /nix/store/b", "profile /nix/store/a", "generation 12",
 		"list start-list", "tool-nix-store /run/current-system/sw/bin/nix-store", "valid yes", "units-read yes",
 		"failed z.service", "failed a.service", "loader systemd-boot", "boot-entry /nix/store/a",
-		"run 2026-x test ended 4 /nix/store/b", "run 2026-x boot running - /nix/store/b", "chosen 11 /nix/store/c", "lock-holder pid 3 (x), since y",
+		"run 2026-x test ended 4 /nix/store/b", "run 2026-x boot running - /nix/store/b", "chosen /nix/store/c", "lock-holder pid 3 (x), since y",
 		"interface systemd 2", "needs-reboot kernel", "open-step run-1 before /nix/store/b out of the  pool", "open-step torn", "observed yes", "",
 	}, "\n")
 	got, err := Parse([]byte(answer))
@@ -46,7 +46,7 @@ func TestParse(t *testing.T) {
 	want.UID, want.Machine, want.HostName, want.NixOS, want.Systemd, want.Valid = 0, "x86_64", "web1", true, true, true
 	want.Loader, want.LockHolder, want.Interface, want.NeedsReboot = "systemd-boot", "pid 3 (x), since y", "systemd 2", []string{"kernel"}
 	want.Runs = []Run{{"2026-x", "test", "ended", "4", "/nix/store/b"}, {"2026-x", "boot", "running", "", "/nix/store/b"}}
-	want.Chosen, want.ChosenGeneration = "/nix/store/c", 11
+	want.Chosen = "/nix/store/c"
 	want.OpenSteps = []OpenStep{{"out of the  pool", "before", "run-1", "/nix/store/b"}, {Name: "torn"}}
 	want.Tools = map[string]string{"nix-store": "/run/current-system/sw/bin/nix-store"}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -32,8 +32,9 @@ type Profile struct {
 	Unbegun bool `json:"-"`
 	// NoManager says that Package has services for the user's systemd, which doesn't run.
 	NoManager bool `json:"-"`
-	// Generations are the oldest first, if the host was asked for them.
+	// Generations and Changes are the oldest first, if the host was asked for them.
 	Generations []Generation `json:"-"`
+	Changes     []Change     `json:"-"`
 	// Run is our last activation, or the one that was asked about; nil without one.
 	Run *ProfileRun `json:"-"`
 	// Log has further lines of that run's log, and More says that yet more are there.
@@ -147,6 +148,10 @@ func (p *Profile) parse(name, value string) (ok bool) {
 		if parseGeneration(&list, strings.Join(part[:3], " ")+" ") == nil {
 			list.Generations[0].Details.Deployed = parseStamp(part[3])
 			p.Generations = append(p.Generations, list.Generations...)
+		}
+	case name == "change":
+		if c, readable := parseChange(value); readable {
+			p.Changes = append(p.Changes, c)
 		}
 	case name == "run" && numbered && plain.MatchString(part[3]):
 		p.Run = &ProfileRun{Number: int(number), State: part[1], ID: PlainName(part[2]), Package: part[3]}

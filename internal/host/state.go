@@ -18,6 +18,7 @@ type Kept struct{ Path, Meaning string }
 var KeptOnHosts = []Kept{
 	{"/nix/var/deploy-ssh-version", "the format version of these files; a deploy-ssh that finds a newer one changes nothing"},
 	{"/nix/var/deploy-ssh-origins", "a deploy record for each system: who deployed it, when, from which revision and as which node"},
+	{"/nix/var/deploy-ssh-history", "the last activations, boot entries, trial boots and rollbacks, from which `rollback` works out what ran before"},
 	{"/nix/var/deploy-ssh-hold", "the deploy that holds the lock, or that held it last"},
 	{"/nix/var/deploy-ssh", "unfinished steps, the units that had failed before them, and the files that they replaced; removed when the steps are done or undone"},
 	{"/nix/var/deploy-ssh-reboot", "the units that were failed or down before a reboot, until a deploy has seen how it ended"},
@@ -25,7 +26,7 @@ var KeptOnHosts = []Kept{
 	{"/nix/var/deploy-ssh-patches.*", "temporary files for patches"},
 	{"/nix/var/nix/gcroots/deploy-ssh-*", "garbage collector roots. They keep a system that is being deployed, a running system that has no generation, and the last good deploy's programs and profiles"},
 	{"/nix/var/nix/profiles/deploy-ssh-removed-*", "links of removed generations, until their boot entries are removed"},
-	{"*/.deploy-ssh/*", "beside the link of each other profile: its last three activations, and a deploy record for each generation"},
+	{"*/.deploy-ssh/*", "beside the link of each other profile: its last three activations, its history, and a deploy record for each generation"},
 	{"/run/deploy-ssh", "a folder for each run with its scripts, log and result; the lock; notes about an activation or boot entry that has not succeeded"},
 	{"/run/deploy-ssh-secrets", "the node's secrets, and the old ones until a deploy succeeds"},
 	{"/run/deploy-ssh-trial", "says that deploy-ssh has logged in after a trial boot, so that its timer never starts again"},

@@ -49,6 +49,11 @@ type Generation struct {
 	Current bool `json:"current"`
 	Runs    bool `json:"runs"`
 	Boots   bool `json:"boots"`
+	// Rollback is set if a plain rollback would go to it.
+	Rollback bool `json:"rollback,omitempty"`
+	// Fate is why a rollback passes it over: "rolled-back" from, "never-ran", "not-booted" although it was the default,
+	// "failed-trial", or "failed" when it was deployed. It is empty if nothing is known against it.
+	Fate verdict.Fate `json:"fate,omitempty"`
 }
 
 func (p Profiles) skipped() bool { return p.Verdict == verdict.Skipped }

@@ -10,6 +10,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // profilesText has a table for each profile of each host.
@@ -45,6 +46,14 @@ const (
 	byColumn
 )
 
+var fateMarks = map[verdict.Fate]string{
+	verdict.FateRolledBack:  "rolled back from",
+	verdict.FateNeverRan:    "never ran",
+	verdict.FateNotBooted:   "not booted",
+	verdict.FateFailedTrial: "failed trial",
+	verdict.FateFailed:      "failed",
+}
+
 // generationTable has one line for each generation, the newest last. What doesn't fit gets shorter, the least useful first.
 func generationTable(all []report.Generation, width int) string {
 	if len(all) == 0 {
@@ -66,6 +75,12 @@ func generationTable(all []report.Generation, width int) string {
 		}
 		if g.Current && !slices.ContainsFunc(all, func(g report.Generation) bool { return g.Boots || g.Runs && g.Current }) {
 			marks = append(marks, "current")
+		}
+		if mark := fateMarks[g.Fate]; mark != "" {
+			marks = append(marks, mark)
+		}
+		if g.Rollback {
+			marks = append(marks, "← rollback")
 		}
 		row := []string{fmt.Sprint(g.Number), g.Time.UTC().Format("2006-01-02 15:04"), cmp.Or(g.Version, report.SystemName(g.Path)), g.Kernel, report.ShortRevision(g.Revision), by}
 		for i, cell := range row {

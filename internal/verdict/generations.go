@@ -19,8 +19,8 @@ type Retention struct {
 // and present the number of its generation afterwards.
 //
 // Whatever the rule says, those stay that somebody may need to go back: what the host ran, was booted from and
-// would have booted, and the one before the present one, which a rollback takes.
-func Surplus(keep Retention, before host.Host, present int) []int {
+// would have booted, and where a rollback goes afterwards. deployed is the new system.
+func Surplus(keep Retention, before host.Host, deployed string, present int) []int {
 	if keep.Newest == 0 || present == 0 {
 		return nil
 	}
@@ -28,16 +28,18 @@ func Surplus(keep Retention, before host.Host, present int) []int {
 	for _, system := range []string{before.Running, before.Booted, before.BootEntry, LastGood(before, "")} {
 		needed[before.BaseOf(system)] = true
 	}
+	var previous int
+	for _, d := range slices.Backward(SystemHistory(before).Good) {
+		if d.System != deployed {
+			previous = d.Generation
+		}
+	}
 	var surplus []int
-	newer, previous, presentSystem := 1, 0, "" // the present one counts
+	newer := 1 // the present one counts
 	for _, g := range slices.Backward(before.Generations) {
 		if g.Number == present {
-			presentSystem = g.System
 			delete(needed, g.System)
 			continue
-		}
-		if previous == 0 && g.Number < present && g.System != presentSystem {
-			previous = g.Number
 		}
 		young := !keep.Since.IsZero() && g.Time.After(keep.Since)
 		if newer >= keep.Newest && !young && !needed[g.System] && g.Number != previous && g.Number != before.Generation {

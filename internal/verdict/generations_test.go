@@ -41,7 +41,7 @@ func TestSurplus(t *testing.T) {
 		if tt.change != nil {
 			tt.change(&h)
 		}
-		if got := Surplus(tt.keep, h, tt.present); !slices.Equal(got, tt.want) {
+		if got := Surplus(tt.keep, h, fmt.Sprint("/", tt.present), tt.present); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
 		}
 	}

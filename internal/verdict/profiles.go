@@ -3,7 +3,6 @@ package verdict
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -52,16 +51,6 @@ func ProfileObstacle(want nodemap.Profile, h host.Host) string {
 		return "can't be read: " + p.Unread
 	}
 	return ""
-}
-
-// Earlier returns the generation with this number or, for 0, the newest one before the present that has another package.
-func Earlier(p host.Profile, number int) (_ host.Generation, ok bool) {
-	for _, g := range slices.Backward(p.Generations) {
-		if g.Number == number || (number == 0 && g.Number < p.Generation && !p.Has(g.System)) {
-			return g, true
-		}
-	}
-	return host.Generation{}, false
 }
 
 // ProfileActivation judges a run by the reading after its end. log has the last lines of the activation.

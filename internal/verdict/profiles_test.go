@@ -40,12 +40,3 @@ func TestProfileActivation(t *testing.T) {
 		}
 	}
 }
-
-func TestEarlier(t *testing.T) {
-	p := host.Profile{Generation: 4, Package: "b", Generations: []host.Generation{{Number: 1, System: "a"}, {Number: 3, System: "b"}, {Number: 4, System: "b"}, {Number: 5, System: "c"}}}
-	for asked, want := range map[int]int{0: 1, 2: 0, 3: 3, 5: 5} {
-		if g, _ := Earlier(p, asked); g.Number != want {
-			t.Errorf("asked for %d: got %d, want %d", asked, g.Number, want)
-		}
-	}
-}

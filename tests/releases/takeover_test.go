@@ -89,6 +89,11 @@ func takeOver(t *testing.T, release string) {
 		web(0, "[ ! -e /run/drained ] && [ ! -e /nix/var/deploy-ssh/steps ] && cat /run/deploy-ssh-secrets/pw", "^other$")
 	}
 
+	// Colleagues who have not upgraded can go on, and a rollback takes their deploys into account.
+	web(0, "[ -s /nix/var/deploy-ssh-history ]")
+	deployer(0, "printf mixed >version; released apply "+nodes, "switched")
+	deployer(0, "deploy-ssh rollback "+nodes+" --settle 0s --json", `"verdict":"switched"`, "by its number")
+
 	web(0, "echo 2 >/nix/var/deploy-ssh-version")
 	for _, verb := range []string{"apply", "rollback"} {
 		deployer(1, "printf three >version; deploy-ssh "+verb+" "+nodes, "unusable", `newer\s+deploy-ssh`)

@@ -84,5 +84,5 @@ func asksFirst(t *testing.T, w scenario.World, web1 *rig.Host) {
 	has(t, ask("rollback .#good", asked+"echo y", 0), "2 → 1", "Roll back web1? [y/N]", "switched")
 	// The host runs and boots what it did, but the way back leads elsewhere.
 	sh(w.Program+" rollback .#good --to 3 --settle 0s", 0)
-	has(t, ask("rollback .#good", meanwhile("exec .#good -- rm /nix/var/nix/profiles/system-2-link"), verdict.ExitFailed), "3 → 2", "stale", "it would roll back to")
+	has(t, ask("rollback .#good", meanwhile("exec .#good -- rm /nix/var/nix/profiles/system-1-link"), verdict.ExitFailed), "3 → 1", "stale", "it would roll back to")
 }

@@ -100,7 +100,7 @@ func TestHostTakenOver(t *testing.T) {
 	})
 
 	t.Run("it goes back to another node's system", func(t *testing.T) {
-		lie(t, "s,^chosen .*,chosen 1 "+private+",")
+		lie(t, "s,^chosen .*,chosen "+private+",", "s,^past 1 \\([0-9]*\\) [^ ]*,past 1 \\1 "+private+",")
 		o := w.program(t, "", "rollback --on taken --to 1 --json").read(t)
 		if got := o.results["taken"]; got.Verdict.Good() || !strings.Contains(got.Reason, "garbage") {
 			t.Errorf("%s: %s\n%s", got.Verdict, got.Reason, o.Stderr)

@@ -168,7 +168,7 @@ func TestRollbackAndStatus(t *testing.T) {
 	has(call("status .#other -v", 5), "drift: runs another system", "drift: boots another system")
 	has(call("rollback .#good --settle 0s", 0), "web1: rolling back", "2 → 1", "switched")
 	is("first first system-1-link")
-	if listed := call("generations .#good", 0); !regexp.MustCompile(`\n1 +20\d\d-.* - +runs boots\n2 +20\d\d-.* root\n`).MatchString(listed) {
+	if listed := call("generations .#good", 0); !regexp.MustCompile(`\n1 +20\d\d-.* - +runs boots\n2 +20\d\d-.* root +rolled back from\n`).MatchString(listed) {
 		t.Errorf("after a rollback:\n%s", listed)
 	}
 	has(call("generations .#good --json", 0), `"profiles":[{"name":"system","generations":[{"number":1,`, `"deployed":{"user":"root"`)
@@ -179,7 +179,7 @@ func TestRollbackAndStatus(t *testing.T) {
 	call(".#unit-fails --settle 0s", 4)
 	is("unit-fails good system-2-link")
 	has(call("status .#unit-fails --no-eval", 5), "web1  broken", "boots another system", "failed units: fault.service", "test: ended with 4")
-	has(call("generations .#good", 0), "root  boots\n", "runs a system that has no generation")
+	has(call("generations .#good", 0), "root  boots ← rollback\n", "runs a system that has no generation")
 	call("rollback .#good --settle 0s", 0)
 	is("good good system-2-link")
 	call("rollback .#good --goal push", 2)

@@ -33,7 +33,7 @@ func (p *Plan) RestoresSecrets() bool {
 	return p.Rollback != nil && p.Activates && p.Reboot == "" && p.Host.OldSecrets != "" && p.Host.OldSecrets == p.ToRun()
 }
 
-// keepsBadSecrets refuses a rollback that would change nothing: the host has chosen the generation that it runs for the
+// keepsBadSecrets refuses a rollback that would change nothing: its target is the running generation, for the
 // sake of its old secrets, which a boot entry doesn't bring back, and a reboot loses.
 func (p *Plan) keepsBadSecrets() *verdict.Decision {
 	h := p.Host

@@ -32,6 +32,8 @@ type Plan struct {
 	// Job has the toplevel that the host should boot. In a rollback, and for secrets alone, the host has named that.
 	Job
 	Known
+	// Destination is the target of a rollback of the system.
+	Destination verdict.Destination
 	// Variant is what the host should run: that system, or a specialisation of it.
 	Variant     verdict.Variant
 	Differences []verdict.Difference
@@ -74,7 +76,8 @@ func Decide(j Job, k Known) *Plan {
 	switch {
 	case p.End != nil || p.Node.NoSystem:
 	case p.Rollback != nil:
-		p.Node.Toplevel = storepath.MustParse(p.Host.Chosen)
+		p.Destination = p.systemRollback(p.Host).to
+		p.Node.Toplevel = storepath.MustParse(p.Destination.System)
 	case p.Goal == GoalSecrets: // its system is up to date, whichever it is
 		p.Node.Toplevel = storepath.MustParse(p.Host.Running)
 	}
@@ -156,6 +159,9 @@ func (p *Plan) admit() *verdict.Decision {
 	case p.Goal == GoalSecrets:
 		p.Detail = "the secrets are up to date"
 		return ends(verdict.Unchanged, "")
+	}
+	if p.Rollback != nil {
+		p.note(p.rollback().notes()...)
 	}
 	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), h.OldRootsNote(), p.unprotectedNote())
 	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself

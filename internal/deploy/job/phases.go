@@ -37,33 +37,35 @@ const (
 // All phases, in their order. The activation comes first and the boot entry last, so a reboot returns a host to its old
 // system if the activation fails.
 var (
-	Connect       = Phase{Rank: 1, Name: report.Connect}
-	Probe         = Phase{Rank: 2, Name: report.Probe}
-	Wait          = Phase{Rank: 3, Name: report.Wait}
-	Checks        = Phase{Rank: 4, Name: report.Checks}
-	Copy          = Phase{Rank: 5, Name: report.Copy, Writes: Files}
-	Build         = Phase{Rank: 6, Name: report.Build, Writes: Files}
-	DryActivate   = Phase{Rank: 7, Name: report.DryActivate, Writes: System}
-	Recheck       = Phase{Rank: 8} // a barrier of a lockstep, and in no plan
-	OldTrial      = Phase{Rank: 9, Name: report.Tidy, Writes: Files}
-	Secrets       = Phase{Rank: 10, Name: report.Secrets, Writes: Files}
-	Before        = Phase{Rank: 11, Name: report.Before, Writes: Files, Part: steps.Before}
-	FirstProfiles = Phase{Rank: 12, Name: report.ProfilePhase, Writes: System}
-	Switch        = Phase{Rank: 13, Name: report.Switch, Writes: System}
-	Restart       = Phase{Rank: 14, Name: report.Restart, Writes: System}
-	Profiles      = Phase{Rank: 15, Name: report.ProfilePhase, Writes: System}
-	After         = Phase{Rank: 16, Name: report.After, Writes: System, Part: steps.After}
-	Review        = Phase{Rank: 17, Name: report.Review}
-	Finalize      = Phase{Rank: 18, Name: report.Finalize, Writes: System}
-	Reboot        = Phase{Rank: 19, Name: report.Reboot, Writes: System}
-	Specialise    = Phase{Rank: 20, Name: report.Specialise, Writes: System}
-	LateProfiles  = Phase{Rank: 21, Name: report.ProfilePhase, Writes: System}
-	AfterReboot   = Phase{Rank: 22, Name: report.After, Writes: System, Part: steps.After}
-	LateReview    = Phase{Rank: 23, Name: report.Review}
-	LateFinalize  = Phase{Rank: 24, Name: report.Finalize, Writes: System} // after a trial boot
-	Tidy          = Phase{Rank: 25, Name: report.Tidy, Writes: System}
+	Connect        = Phase{Rank: 1, Name: report.Connect}
+	Probe          = Phase{Rank: 2, Name: report.Probe}
+	Wait           = Phase{Rank: 3, Name: report.Wait}
+	Checks         = Phase{Rank: 4, Name: report.Checks}
+	Copy           = Phase{Rank: 5, Name: report.Copy, Writes: Files}
+	Build          = Phase{Rank: 6, Name: report.Build, Writes: Files}
+	DryActivate    = Phase{Rank: 7, Name: report.DryActivate, Writes: System}
+	Recheck        = Phase{Rank: 8} // a barrier of a lockstep, and in no plan
+	OldTrial       = Phase{Rank: 9, Name: report.Tidy, Writes: Files}
+	Secrets        = Phase{Rank: 10, Name: report.Secrets, Writes: Files}
+	Before         = Phase{Rank: 11, Name: report.Before, Writes: Files, Part: steps.Before}
+	FirstProfiles  = Phase{Rank: 12, Name: report.ProfilePhase, Writes: System}
+	Switch         = Phase{Rank: 13, Name: report.Switch, Writes: System}
+	Restart        = Phase{Rank: 14, Name: report.Restart, Writes: System}
+	Profiles       = Phase{Rank: 15, Name: report.ProfilePhase, Writes: System}
+	After          = Phase{Rank: 16, Name: report.After, Writes: System, Part: steps.After}
+	Review         = Phase{Rank: 17, Name: report.Review}
+	Finalize       = Phase{Rank: 18, Name: report.Finalize, Writes: System}
+	Reboot         = Phase{Rank: 19, Name: report.Reboot, Writes: System}
+	Specialise     = Phase{Rank: 20, Name: report.Specialise, Writes: System}
+	LateProfiles   = Phase{Rank: 21, Name: report.ProfilePhase, Writes: System}
+	AfterReboot    = Phase{Rank: 22, Name: report.After, Writes: System, Part: steps.After}
+	LateReview     = Phase{Rank: 23, Name: report.Review}
+	LateFinalize   = Phase{Rank: 24, Name: report.Finalize, Writes: System} // after a trial boot
+	AfterRollback  = Phase{Rank: 25, Name: report.After, Writes: System, Part: steps.After}
+	RollbackReview = Phase{Rank: 26, Name: report.Review}
+	Tidy           = Phase{Rank: 27, Name: report.Tidy, Writes: System}
 	// Done stands for the end of all phases.
-	Done = Phase{Rank: 26}
+	Done = Phase{Rank: 28}
 )
 
 // Precedes reports whether a node takes p before other.
@@ -89,8 +91,10 @@ func (p *Plan) phases() []Phase {
 	changes, reboots := p.Work != steps.Nothing, p.Reboot != ""
 	supplies := changes || p.Copies() && len(p.Before)+len(p.After) > 0
 	secrets := p.SecretsDue && (!reboots || p.Activates) // a reboot would empty their folder
-	// No failed unit may leave the system that a rollback rejects as the one that boots.
-	reviewsLate := reboots || p.Rollback != nil || p.Node.NoSystem
+	// The steps are those of today's map, and an older system may never pass them. So neither they nor a unit that fails
+	// meanwhile may leave the system that a rollback rejects as the one that boots.
+	rollsBack := p.Rollback != nil
+	reviewsLate := reboots || p.Node.NoSystem
 
 	add(Checks, p.HasSteps())
 	add(Copy, supplies)
@@ -103,15 +107,17 @@ func (p *Plan) phases() []Phase {
 	add(Switch, p.SystemDue && p.Activates)
 	add(Restart, secrets)
 	all = append(all, p.profilePhases(Profiles)...)
-	add(After, !reboots)
-	add(Review, p.FinishesSteps() && !reviewsLate)
+	add(After, !reboots && !rollsBack)
+	add(Review, p.FinishesSteps() && !reviewsLate && !rollsBack)
 	add(Finalize, p.Goal.Boots() && !p.Trial.On && (p.SystemDue || p.InstallBootloader))
 	add(Reboot, reboots)
 	add(Specialise, reboots && p.Variant.Name != "")
 	all = append(all, p.profilePhases(LateProfiles)...)
-	add(AfterReboot, reboots)
-	add(LateReview, p.FinishesSteps() && reviewsLate)
+	add(AfterReboot, reboots && !rollsBack)
+	add(LateReview, p.FinishesSteps() && reviewsLate && !rollsBack)
 	add(LateFinalize, p.Trial.On)
+	add(AfterRollback, rollsBack)
+	add(RollbackReview, p.FinishesSteps() && rollsBack)
 	add(Tidy, p.tidies())
 	return all
 }
@@ -133,7 +139,7 @@ func (p *Plan) Actions() []verdict.Action {
 	add(verdict.ActSecrets, p.SecretsDue && (p.Needs(verdict.ActSecrets) || p.AsWanted != ""))
 	add(verdict.ActActivate, p.Takes(Switch) && p.Needs(verdict.ActActivate))
 	add(verdict.ActProfiles, p.ActivatesProfiles() && len(p.DueProfiles()) > 0)
-	add(verdict.ActSteps, p.Takes(After) && p.Needs(verdict.ActSteps))
+	add(verdict.ActSteps, (p.Takes(After) || p.Takes(AfterRollback)) && p.Needs(verdict.ActSteps))
 	add(verdict.ActBootEntry, p.Takes(Finalize) || p.Takes(LateFinalize))
 	add(verdict.ActReboot, p.Takes(Reboot))
 	return all

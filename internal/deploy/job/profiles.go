@@ -56,8 +56,8 @@ func (p *Plan) targets() []Target {
 	for _, profile := range p.Profiles() {
 		t, has := Target{Profile: profile, Wanted: profile.Package.String()}, p.Host.ProfileNamed(profile.Name)
 		if p.Rollback != nil {
-			g, _ := verdict.Earlier(has, p.Generation())
-			t.Wanted, t.Chosen = g.System, g.Number
+			to := p.profileRollback(has).to
+			t.Wanted, t.Chosen = to.System, to.Generation
 		}
 		t.Difference = verdict.ProfileDifference(t.Kind, t.Wanted, has)
 		all = append(all, t)
@@ -114,10 +114,8 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 		case p.Rollback == nil:
 		case has.Unread != "":
 			return refuses("the profile "+t.Name+" "+t.Difference, cause.UnfitProfile)
-		case t.Chosen == 0 && p.Generation() > 0:
-			return refuses(fmt.Sprintf("the profile %s has no generation %d", t.Name, p.Generation()), cause.NoGeneration)
 		case t.Chosen == 0:
-			return refuses("the profile "+t.Name+" has no earlier generation to roll back to", cause.NoGeneration)
+			return p.profileRollback(has).refusal(p.Generation())
 		}
 	}
 	if p.Rollback != nil && !p.Node.NoSystem && len(p.Node.Profiles) > 0 {
@@ -132,7 +130,7 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 func (p *Plan) describeProfiles() string {
 	var all []string
 	for _, t := range p.DueProfiles() {
-		if t.Chosen > 0 {
+		if t.Chosen > 0 && t.Chosen != p.Host.ProfileNamed(t.Name).Generation {
 			t.Difference = fmt.Sprintf("rolls back from generation %d to %d", p.Host.ProfileNamed(t.Name).Generation, t.Chosen)
 		}
 		all = append(all, "the profile "+t.Name+" "+t.Difference)

@@ -63,24 +63,6 @@ func (p *Plan) unusableHost() *verdict.Decision {
 	return nil
 }
 
-// missingGeneration refuses the rollback of a system that the host doesn't have.
-func (p *Plan) missingGeneration() *verdict.Decision {
-	h := p.Host
-	_, err := storepath.Parse(h.Chosen)
-	switch {
-	case p.Rollback == nil || p.Node.NoSystem:
-	case h.Chosen == "" && p.Generation() > 0:
-		return refuses(fmt.Sprintf("the host has no generation %d (deploy-ssh generations lists them)", p.Generation()), cause.NoGeneration)
-	case h.Chosen == "":
-		return refuses("the host has no earlier generation to roll back to", cause.NoGeneration)
-	case !h.Valid:
-		return refuses(fmt.Sprintf("generation %d (%s) is incomplete in the host's store, or the store did not answer", h.ChosenGeneration, h.Chosen), cause.NoGeneration)
-	case err != nil:
-		return refuses(fmt.Sprintf("generation %d of the host: %v", h.ChosenGeneration, err), cause.NoGeneration)
-	}
-	return nil
-}
-
 // unfitForSecrets refuses secrets alone unless the host runs a system, and keeps running it.
 func (p *Plan) unfitForSecrets() *verdict.Decision {
 	_, err := storepath.Parse(p.Host.Running)

@@ -161,7 +161,7 @@ func (p *Plan) Surplus(present int) []int {
 	if days := p.Settings.KeptDays(); days > 0 {
 		keep.Since = p.At.AddDate(0, 0, -days)
 	}
-	return slices.DeleteFunc(verdict.Surplus(keep, p.Host, present), func(number int) bool {
+	return slices.DeleteFunc(verdict.Surplus(keep, p.Host, p.ToBoot(), present), func(number int) bool {
 		return p.Planned != nil && !slices.Contains(p.Planned[p.Node.Name].RemovedGenerations, number)
 	})
 }

@@ -294,7 +294,8 @@ func (r System) EntryAccepts() bool { return r.has(activated) && r.activation().
 // review or, in lockstep, a stop rule could.
 func (r System) EntryFollows() bool {
 	p := r.plan
-	return r.Phase() == job.Switch && p.Takes(job.Finalize) && !(p.HasSteps() && len(p.Node.After) > 0) && !r.Steps().reviewDue() && !p.Lockstep
+	stepsFollow := p.HasSteps() && len(p.Node.After) > 0 && p.Rollback == nil
+	return r.Phase() == job.Switch && p.Takes(job.Finalize) && !stepsFollow && !r.Steps().reviewDue() && !p.Lockstep
 }
 
 // Looked is a reading of a host that may have rebooted or been switched meanwhile. Why is what came before it.

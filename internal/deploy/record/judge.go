@@ -39,12 +39,12 @@ func Judge(r *Record, call advice.Call) report.Result {
 	diagnosed, _ := last[Diagnosed](r)
 	d.Cause = r.Outcome().Cause()
 
-	c := advice.Case{Decision: d, Node: p.Node.Name, Call: call, Root: p.Host.UID == 0, Chosen: p.Host.ChosenGeneration}
+	c := advice.Case{Decision: d, Node: p.Node.Name, Call: call, Root: p.Host.UID == 0, Chosen: p.Destination.Generation, Candidates: p.Candidates()}
 	if p.Rollback != nil && len(p.Targets) == 1 {
 		c.Chosen, c.Selector = p.Targets[0].Chosen, c.Node+"."+p.Targets[0].Name
 	}
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0
-	result.Rollback = p.Rollback != nil
+	result.Rollback, c.Rollback = p.Rollback != nil, p.Rollback != nil
 	if p.Source != nil && !result.Rollback {
 		result.Revision = (&host.Stamp{Revision: p.Source.Revisions[p.Node.Name]}).RevisionName()
 	}
@@ -60,12 +60,8 @@ func Judge(r *Record, call advice.Call) report.Result {
 	}
 	if r.seenAfter() {
 		result.To, result.Rebooted = new(now.Systems), now.BootID != p.Host.BootID
-		if _, step := r.Outcome().failure().(Stepped); step && p.Rollback != nil { // the system that it has left would meet the same step
-			result.Notes = append(result.Notes, "a rollback also runs the map's steps; --no-steps skips them")
-		} else {
-			r.Outcome().wayBack(&c, now)
-		}
 	}
+	r.Outcome().adviseRollback(&c)
 	if p.Node.NoSystem {
 		result.From, result.To = nil, nil
 	} else if d.Verdict == verdict.Refused && !r.Profiles().reached() {
@@ -104,29 +100,6 @@ func (r Outcome) hostChanged(row verdict.Row) verdict.Changed {
 	return row.HostChanged
 }
 
-// wayBack tells the advice how a rollback gets to the host's last good system.
-func (r Outcome) wayBack(c *advice.Case, last host.Host) {
-	p, h := r.plan, r.plan.Host
-	if last.HasOldSecrets() && last.BaseOf(last.Running) == last.Profile && p.Rollback == nil && !happened[SecretsRestored](r.Record) {
-		c.OldSecrets, c.Back = true, last.Generation
-		return
-	}
-	if old := r.Profiles().returnable(); len(old) > 0 && !p.SystemDue {
-		c.Profile, c.Back = old[0].Name, old[0].Chosen
-	}
-	if p.Goal == job.GoalSecrets || !p.SystemDue && len(p.Targets) > 0 {
-		return
-	}
-	good := verdict.LastGood(h, p.ToRun())
-	c.Left, c.Rebooted = last.Running != good, last.BootID != h.BootID
-	if base := h.BaseOf(good); base == h.Profile && base != h.UnmadeEntry {
-		c.Back = h.Generation
-		if name := h.AsSpecialisation(good).Name; name != p.Variant.Name || name != "" {
-			c.BackTo = &name
-		}
-	}
-}
-
 // Cause is that of the deploy's end, with what the host has said about it.
 func (r Outcome) Cause() cause.Cause {
 	d := *r.End()
@@ -146,6 +119,8 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	case r.RolledBackALockOut():
 		return cause.Cause{Kind: cause.LockOutSentBack}
 	case d.Cause.Kind != 0:
+	case p.Rollback != nil && (v == verdict.Unmet || v == verdict.BeforeFailed):
+		return cause.Cause{Kind: cause.StepBlocksRollback}
 	case v == verdict.NoLogin && p.Here:
 		return cause.Cause{Kind: cause.LocalElevation}
 	case killed && r.Answered():

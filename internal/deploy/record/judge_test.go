@@ -170,14 +170,14 @@ func TestLockedNamesNoStepsOfTheHolder(t *testing.T) {
 
 func TestRollbackThatFailsAtAStep(t *testing.T) {
 	old := on("/old", "/old")
-	old.Chosen, old.ChosenGeneration, old.Generation = wanted, 4, 5
+	old.Chosen, old.Generation, old.Generations = wanted, 5, []host.Generation{{Number: 4, System: wanted}, {Number: 5, System: "/old"}}
 	r := New(job.New(job.Options{Rollback: &job.Rollback{}}, nodemap.Node{Name: "n"}, false))
 	failed := Stepped{Taken: steps.Taken{Name: "migrate", Part: steps.After}, Failure: &cause.Failure{Text: "exit status 1"}}
 	for _, e := range []Event{probed(old), activation(old, on(wanted, "/old")), failed, Over{}} {
 		r.Add(e)
 	}
 	got := Judge(r, advice.Call{Verb: "rollback", Reaches: true})
-	if len(got.Commands) > 0 || !strings.Contains(strings.Join(got.Notes, ""), "--no-steps") {
-		t.Errorf("%s advises %v with the notes %q", got.Verdict, got.Commands, got.Notes)
+	if len(got.Commands) != 1 || got.Commands[0].Line != "deploy-ssh status --on n" || !strings.Contains(got.Next, "revert your change") {
+		t.Errorf("%s advises %v and %q", got.Verdict, got.Commands, got.Next)
 	}
 }

@@ -79,7 +79,7 @@ func (r *Record) Report() *report.Phase {
 		}
 	}
 	if (p == job.Probe || p == job.Wait) && out.OK && !r.plan.Takes(job.Wait) {
-		out.Generation = r.plan.Host.ChosenGeneration
+		out.Generation = r.plan.Destination.Generation
 		for _, t := range r.plan.Targets {
 			out.Generation = t.Chosen
 		}
@@ -173,7 +173,7 @@ func (why Halted) assess(r *Record) finding {
 		return ends(verdict.NotStarted, string(why)+r.Outcome().unchanged())
 	case phase == job.Restart:
 		return left(verdict.Degraded, "units that use changed secrets were not restarted")
-	case phase.Rank == job.After.Rank:
+	case phase.Rank == job.After.Rank, phase.Rank == job.AfterRollback.Rank:
 		return left(verdict.AfterFailed, fmt.Sprintf("the steps from %q on did not run", phase.Step))
 	case phase == job.Specialise:
 		return left(verdict.Degraded, "the host runs the base system: the specialisation was not activated after the reboot")

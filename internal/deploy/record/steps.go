@@ -62,6 +62,8 @@ func (e Stepped) assess(r *Record) finding {
 		return ends(verdict.Locked, e.Why())
 	case e.Part == steps.Before:
 		return ends(verdict.BeforeFailed, e.Why())
+	case r.plan.Rollback != nil:
+		return e.inRollback(r)
 	case r.plan.Trial.On:
 		return ends(verdict.AfterFailed, e.Why())
 	case r.plan.Reboot != "":

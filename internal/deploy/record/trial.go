@@ -103,7 +103,7 @@ func (r Outcome) rebootsBack() bool {
 	case LoggedIn:
 		return r.Phase().Profile == "" // rolling back the profile is enough
 	case Stepped:
-		return e.asksForTheWayBack(r.Record) && p.Rollback == nil
+		return e.asksForTheWayBack(r.Record)
 	case Rebooted, Activated, Restarted, Reviewed:
 		return p.GoesBack() && slices.Contains([]verdict.Verdict{verdict.ActivationFailed, verdict.Partial, verdict.Degraded}, end.Verdict)
 	}

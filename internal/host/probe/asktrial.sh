@@ -1,2 +1,2 @@
-# Follows observe. In a rollback, the host has chosen the system.
+# Follows observe. In a rollback, examine_generation has named the system.
 trial_facts "${chosen:-${toplevel:-}}"

@@ -88,7 +88,7 @@ func ObserveChanges(toplevel string) string {
 		"[ -r $units_note ] || ! unseen_boot || units_note=/nix/var/deploy-ssh-reboot\nunit_changes\nobserve \"$toplevel\"\n"
 }
 
-// ObserveAll is [Observe] with the generations of the system profile.
+// ObserveAll is [Observe] with the generations and the history of the system profile.
 func ObserveAll(toplevel string) string {
 	return shell.Assign(shell.Vars{"toplevel": toplevel}) + Functions + historyFunction + "restarts &\nobserve \"$toplevel\"\nhistory\n"
 }
@@ -98,11 +98,11 @@ func ObserveGenerations() string {
 	return shell.Assign(shell.Vars{"with_details": "yes"}) + detailsFunction + ObserveAll("")
 }
 
-// ObserveEarlier is a script that chooses an earlier generation of the host, 0 for the one
-// before, and reads the host on its way to that.
-func ObserveEarlier(generation int) string {
-	return shell.Assign(shell.Vars{"generation": generation, "chosen": ""}) + Functions + generationFunction +
-		"choose_generation \"$generation\"\nrestarts &\nobserve \"$chosen\"\n"
+// ObserveEarlier is [ObserveAll] on the way to the target of a rollback: the system if that is not empty, else the generation,
+// and for 0 the likely one.
+func ObserveEarlier(generation int, system string) string {
+	return shell.Assign(shell.Vars{"generation": generation, "chosen": system}) + Functions + shell.WithoutComments(generationFunction+historyFunction) +
+		"examine_generation \"$generation\" \"$chosen\"\nrestarts &\nobserve \"$chosen\"\nhistory\n"
 }
 
 // BootEntry is a script that reads the default boot entry from the loaders' files in any tree

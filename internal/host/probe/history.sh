@@ -1,16 +1,20 @@
-# history: prints the generations of the system profile, oldest first, each as "NUMBER SECONDS
-# TOPLEVEL LABEL", and which parts of the running system only a reboot brings.
+# history: prints the generations of the system profile, each as "NUMBER SECONDS TOPLEVEL LABEL", the changes that deploys
+# have recorded (see host.Change), and which parts of the running system only a reboot brings.
 history() {
     first_line /run/current-system/nixos-version label
-    # shellcheck disable=SC2012 # Nix chose these names
-    for link in $(ls -d /nix/var/nix/profiles/system-*-link 2>/dev/null | sort -V); do
-        n=${link##*system-} n=${n%-link}
+    # One process reads all links, because a host that upgrades itself can have hundreds.
+    find /nix/var/nix/profiles/ -maxdepth 1 -type l -name 'system-*-link' -printf '%f %T@ %l\n' 2>/dev/null | while read -r link made past; do
+        n=${link#system-} n=${n%-link}
         case $n in '' | *[!0-9]*) continue ;; esac
-        past=$(system_of "$link") version=
+        if [ "${past%/*}" != /nix/store ] || [ -L "$past" ] || [ -e "$past/deploy-rs-activate" ]; then
+            past=$(system_of "/nix/var/nix/profiles/$link")
+        fi
+        version=
         [ -r "$past/nixos-version" ] && IFS= read -r version <"$past/nixos-version"
-        say past "$n $(stat -c %Y "$link") $past $version"
+        say past "$n ${made%.*} $past $version"
         [ -z "${with_details:-}" ] || details_of "$past"
     done
+    [ ! -f /nix/var/deploy-ssh-history ] || tail -c 100000 /nix/var/deploy-ssh-history | awk '{ print "change", $0 }'
     if [ -e /run/booted-system/kernel ] && [ -e /run/current-system/kernel ]; then
         for part in kernel initrd kernel-modules; do
             [ "$(readlink -f /run/booted-system/$part)" = "$(readlink -f /run/current-system/$part)" ] || say reboot-pending $part

@@ -258,6 +258,7 @@ observe_rest() {
     { [ -e /etc/NIXOS ] || grep -Eqs '^ID="?nixos"?$' /etc/os-release; } && say nixos yes
     [ -d /run/systemd/system ] && say systemd yes
     link=$(readlink /nix/var/nix/profiles/system 2>/dev/null) && link=${link##*system-} && say generation "${link%-link}"
+    link_times=$(stat --printf '%.9Y ' /run/current-system /run/booted-system /nix/var/nix/profiles/system 2>/dev/null) && say link-times "$link_times"
     for path in $(for tool in nix-store nix-daemon nix-env systemd-run flock; do command -v $tool; done); do
         say "tool-${path##*/}" "$path"
     done

@@ -18,7 +18,7 @@ import (
 func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	p := s.Record.Plan()
 	r := s.run(activate.Test, from)
-	r.ID, r.Generation = id, from.ChosenGeneration
+	r.ID, r.Generation = id, p.Destination.Generation
 	r.FreshBaseline, r.Settle, r.Limit = !verdict.Unproven(from), p.Settings.SettleTime(), p.SwitchLimit()
 	if r.Old = verdict.Refuge(from, r.Toplevel); r.Old != "" && !p.Here {
 		r.Confirm, r.Restore = p.Settings.ConfirmTime(), s.Secrets.RestoreScript(r.Old)
@@ -149,6 +149,10 @@ func (s *System) RollBack(ctx context.Context, why string) {
 	r := s.run(activate.Test, now)
 	r.ID, r.Toplevel, r.Base = NewID(), p.OldSystem(), p.Host.BaseOf(p.OldSystem())
 	r.Stamp = "" // the old system keeps the record of the deploy that brought it
+	r.Change = s.change(host.ForFailure, p.ToBoot())
+	if r.Base == p.ToBoot() { // only a specialisation has failed
+		r.Change = ""
+	}
 	r.Settle, r.Limit, r.NoCheck = p.Settings.SettleTime(), p.SwitchLimit(), true
 	r.FreshBaseline, r.Retracts = !verdict.Unproven(now), true
 	back := record.WentBack{Why: why, Run: s.supervise(ctx, r)}

@@ -21,7 +21,11 @@ import (
 )
 
 // System has the phases that only a NixOS system needs.
-type System struct{ *profile.Work }
+type System struct {
+	*profile.Work
+	// Examine is the target of a rollback, once a probe has shown it; until then the host guesses.
+	Examine string
+}
 
 // NewID names a new deploy on its host.
 func NewID() string { return activate.NewID(time.Now()) }
@@ -30,8 +34,8 @@ func NewID() string { return activate.NewID(time.Now()) }
 func (s *System) Probe() (script string) {
 	p := s.Record.Plan()
 	switch {
-	case p.Rollback != nil: // the host itself finds the generation
-		script = probe.ObserveEarlier(p.Generation())
+	case p.Rollback != nil:
+		script = probe.ObserveEarlier(p.Generation(), s.Examine)
 	case p.Settings.KeptNewest() > 0:
 		script = probe.ObserveAll(p.ToBoot())
 	default:
@@ -105,7 +109,7 @@ func (s *System) MakeBootEntry(ctx context.Context) {
 	}
 	p := s.Record.Plan()
 	r := s.run(activate.Boot, p.Host)
-	r.Running, r.Generation, r.Accepts = s.Record.Last().Running, p.Host.ChosenGeneration, s.Record.System().EntryAccepts()
+	r.Running, r.Generation, r.Accepts = s.Record.Last().Running, p.Destination.Generation, s.Record.System().EntryAccepts()
 	if p.Trial.On {
 		r.BootID = s.Record.Last().BootID
 	}
@@ -130,7 +134,7 @@ func (s *System) RemoveGenerations(ctx context.Context) {
 		return
 	}
 	r := s.run(activate.Boot, before)
-	r.ID, r.Surplus, r.InstallBootloader = NewID(), p.Surplus(before.Generation), false
+	r.ID, r.Surplus, r.InstallBootloader, r.Change = NewID(), p.Surplus(before.Generation), false, ""
 	if s.Record.Add(record.Tidied{Run: s.supervise(ctx, r)}) {
 		now, err := s.Session.Read(ctx, session.Reading(probe.ObserveAll(p.ToBoot())))
 		s.Record.Add(record.Pruned{Surplus: r.Surplus, Host: now, Failure: s.Fail(ctx, err)})
@@ -145,10 +149,20 @@ func (s *System) run(action activate.Action, on host.Host) activate.Run {
 		Stamp: p.Stamp(time.Now()), Rollback: p.Rollback != nil, InstallBootloader: p.InstallBootloader, NoCheck: p.NoCheck,
 		Attempts: p.Limits.LockAttempts, Interval: p.Limits.LockInterval, Silence: p.Limits.Silence, Window: p.Limits.Reconnect,
 	}
+	if p.SystemDue {
+		r.Change = p.SystemChange(s.ID).JSON()
+	}
 	if action == activate.Boot {
 		r.Toplevel, r.Deadline = p.ToBoot(), p.Limits.Finalize
 	}
 	return r
+}
+
+// change is what the host records of a run that has another purpose than the deploy itself.
+func (s *System) change(purpose host.ChangePurpose, system string) string {
+	c := s.Record.Plan().SystemChange(s.ID)
+	c.Purpose, c.System = purpose, system
+	return c.JSON()
 }
 
 // supervise starts a run and follows it.

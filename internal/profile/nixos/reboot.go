@@ -50,7 +50,7 @@ func (s *System) Reboot(ctx context.Context) {
 		r.into, arming = append(r.into, p.Trial.Fallback), trial.Arming
 	}
 	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
-	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun()}, activate.BootBaseline(before), arming)
+	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun(), Change: p.SystemChange(s.ID).JSON()}, activate.BootBaseline(before), arming)
 	if failure := s.Fail(ctx, s.Session.Run(ctx, r.request)); failure != nil && failure.Exited {
 		s.Record.Add(record.NotRebooted{Refused: failure})
 		if p.Trial.On {

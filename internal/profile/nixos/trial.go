@@ -55,6 +55,7 @@ func (s *System) setFallback(ctx context.Context) bool {
 	r := s.run(activate.Boot, s.Record.Last())
 	r.ID, r.Toplevel, r.Base, r.Generation = NewID(), t.Fallback, t.Fallback, t.Generation
 	r.Stamp, r.NoCheck = "", true // that system keeps the record of the deploy that brought it
+	r.Change = s.change(host.ForFallback, t.Fallback)
 	return s.Record.Add(record.FallbackSet{Run: s.supervise(ctx, r)})
 }
 

@@ -157,6 +157,7 @@ describe() {
         notes_of "$past"
         say past "$number ${made:-0} $past $(cat "$stamp_file" 2>/dev/null)"
     done
+    [ "$history" = 0 ] || [ ! -f "$state/history" ] || tail -n 100 "$state/history" | awk '{ print "change", $0 }'
     say read yes
 }
 
@@ -265,10 +266,12 @@ supervise() {
     find_specialisation
     before=$generation old=$holds newest=$(numbers "$link-" -link | tail -n 1) back=-
     if [ -n "$since" ] || [ "$open" = 1 ]; then echo "${since:-$before $old}" >"$state/$number.open" || exit; fi
+    printf '%s\n' "test $generation $change" >>"$state/history"
     attempt "$package" "$chosen"
     ended=$status
     present
     if [ "$ended" = 0 ]; then
+        printf '%s\n' "boot $generation $change" >>"$state/history"
         notes_of "$package"
         [ -z "$stamp" ] || printf '%s\n' "$stamp" >"$stamp_file"
         [ "$chosen" != 0 ] || printf '%s.' "$activation" >"$script_file"
@@ -307,8 +310,9 @@ blame() {
     ran=$(readlink "$current") && ln -sfn "$found" "$current"
 }
 
-# tidy: removes old runs, and the notes on generations that are gone.
+# tidy: removes old runs, the start of a long history, and the notes on generations that are gone.
 tidy() {
+    tail -n 100 "$state/history" >"$state/$id.new" && mv -f "$state/$id.new" "$state/history"
     for old_run in $(numbers "$state/" .run); do
         [ "$old_run" -gt $((number - 3)) ] || rm -f "$state/$old_run".*
     done
@@ -324,6 +328,7 @@ tidy() {
 #   package, chosen   the arguments of bring
 #   seconds           how long an activation may take; 0 for no limit
 #   stamp, open       what the host remembers of the deploy; 1 if steps follow
+#   change            what the run adds to the history; see host.Change
 #   since             what the last run's N.open has, if it is open
 #   backup            the extension with which home-manager keeps files that are in its way; empty to fail instead
 #   going_back        the line that stands in the log before the way back

@@ -62,7 +62,7 @@ func (s Profiles) bring(ctx context.Context, t job.Target, vars shell.Vars) (e r
 			}
 			maps.Copy(run, vars)
 			maps.Copy(run, shell.Vars{"id": s.ID, "package": t.Wanted, "chosen": t.Chosen, "seconds": command.Seconds(p.SwitchLimit()), "going_back": goingBack})
-			run["backup"] = p.Settings.Backup()
+			run["backup"], run["change"] = p.Settings.Backup(), p.ProfileChange(s.ID, t, before).JSON()
 			s.Log.Line(report.ProfilePhase, "activating the profile "+t.Name)
 			if s.follow(ctx, t, &e, s.ID, "begin", run); e.Started || e.Before.Unread != "" {
 				return e

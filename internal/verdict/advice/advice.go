@@ -31,8 +31,11 @@ type Case struct {
 	Rebooted bool
 	// BackTo is the specialisation of that generation, "" for its base; nil if the deploy has to do with none.
 	BackTo *string
-	// Chosen is the generation that a rollback went to.
-	Chosen int
+	// Rollback says that the run is one, and Chosen is the generation that it went to.
+	Rollback bool
+	Chosen   int
+	// Candidates are generations that the operator may choose, because a plain rollback has found no target.
+	Candidates []int
 	// Selector, if not empty, selects the profile that the rollback was about.
 	Selector string
 	// Profile is the one that Back is about; empty for the NixOS system.
@@ -279,7 +282,6 @@ var byCause = map[cause.Kind]row{
 	cause.OtherDeploy:        {"", "Wait for that deploy to end, or stop it, then run again.", []command{again}},
 	cause.SwitchCheck:        {"", "Fix what the check reports; it can't prompt during a deploy. To skip the pre-switch checks, add --no-check.", []command{log, again}},
 	cause.OtherPlatform:      {"", "Check that the node points to the right host, or correct nixpkgs.hostPlatform in its system.", []command{explain, again}},
-	cause.NoGeneration:       {"", "Choose a generation that the host has with --to, or deploy an earlier revision of your flake.", []command{generations}},
 	cause.StepFailed:         {"", "Fix the error and run again, which repeats the steps after the reboot.", []command{goBack, again}},
 	cause.Halted:             {"", "Fix the nodes that failed, then run again to finish this one.", []command{goBack, again}},
 	cause.NoUnit:             {"", "Fix the error and run again, or roll back with deploy-ssh rollback.", []command{log, goBack, again}},
@@ -395,6 +397,9 @@ func For(c Case) Advice {
 		a.Meaning = "The switch may still succeed or fail on the host."
 	case c.Verdict == verdict.RolledBack && c.Cause.Kind != cause.TrialIgnored && c.Cause.Kind != cause.TrialFallbackFailed:
 		a.Meaning = "The host rolled back to its old system by itself."
+	}
+	if c.Rollback {
+		a.Meaning = rollbackWords.Replace(a.Meaning)
 	}
 	if c.Log != "" && c.Verdict != verdict.Degraded && c.Cause.Kind != cause.UnitsSentBack { // there the units' journals say more
 		a.Reason += report.HostLog + c.Log

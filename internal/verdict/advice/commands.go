@@ -186,6 +186,8 @@ func generations(c Case) report.Command {
 // goBack names the generation, so that a second paste doesn't go back further.
 func goBack(c Case) report.Command {
 	switch {
+	case c.Profile != "" && c.Back == 0:
+		return generations(c)
 	case c.Profile != "":
 		c.Node += "." + c.Profile
 		return c.other("go back", "rollback", slices.Concat(loginFlags, []string{"no-steps"}), "--to", strconv.Itoa(c.Back))

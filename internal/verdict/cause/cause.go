@@ -87,6 +87,8 @@ const (
 	OtherDeploy     // is in progress on the host
 	SwitchCheck
 	OtherPlatform
+	StepBlocksRollback // a step before the activation
+	StepAfterRollback
 	NoGeneration
 	NoUnit // a host is degraded, and no unit is to blame
 	// The subject of these is the profile, but for the last one.

@@ -6,12 +6,13 @@
 export PATH=/usr/sbin:/usr/bin:/sbin:/bin
 systemConfig=$(dirname "$(readlink -f "$0")")
 echo "booting system configuration $systemConfig"
-ln -sfn "$systemConfig" /run/booted-system
-mkdir -p /nix/var/nix/gcroots
-ln -sfn /run/booted-system /nix/var/nix/gcroots/booted-system
 shopt -s nullglob
 wanted=(/etc/static/systemd/system/*.wants/*)
 NIXOS_ACTION=boot "$systemConfig/activate" "$systemConfig"
+# As in NixOS's stage-2-init.sh, this link is newer than /run/current-system until the first switch.
+ln -sfn "$systemConfig" /run/booted-system
+mkdir -p /nix/var/nix/gcroots
+ln -sfn /run/booted-system /nix/var/nix/gcroots/booted-system
 # systemd has queued what the previous system wanted, and would start Debian's unit of such a name.
 for link in "${wanted[@]}"; do
   [ -L "$link" ] || systemctl stop --no-block "${link##*/}"

@@ -89,6 +89,8 @@ type Run struct {
 	// Stamp is the line that the host keeps about this deploy; empty for none. Rollback says that it is about a rollback.
 	Stamp    string
 	Rollback bool
+	// Change is what the run adds to the host's history, from [host.Change.JSON]; empty for nothing.
+	Change string
 	// Attach says that another deploy has started the run and this one only follows it.
 	Attach bool
 	// Window is how long to try new connections after one was lost.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
 
 var (
@@ -27,7 +28,8 @@ func BootBaseline(h host.Host) []string {
 // The script has no limit on the host, because stopping units may take its time. Its answer comes before the connection
 // goes, if at all. arming is empty unless the reboot is a trial boot; see package trial.
 func RebootRequest(r Run, baseline []string, arming string) remote.Script {
-	return remote.Script{Doing: "rebooting the host", Text: noteValues(r, baseline) + arming + rebootText, Timeout: time.Minute}
+	text := noteValues(r, baseline) + shell.Assign(shell.Vars{"change": r.Change}) + arming + shell.WithoutComments(historyFunction) + rebootText
+	return remote.Script{Doing: "rebooting the host", Text: text, Timeout: time.Minute}
 }
 
 // Rebooted tells the host that its boot has ended well.

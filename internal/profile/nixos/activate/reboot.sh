@@ -3,4 +3,5 @@
 ${hold_id:+hold_through_reboot} || exit
 printf '%s %s\n%s\n' "$old" "$toplevel" "$failed" >/nix/var/deploy-ssh-reboot
 ${trial:+arm_trial} || exit
+${trial:+record_change trial}
 systemctl reboot

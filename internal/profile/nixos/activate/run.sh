@@ -6,6 +6,7 @@
 #   generation         the generation of the system profile that leads to $toplevel, or 0
 #   state_version      the version of what deploy-ssh leaves on a host
 #   stamp, rollback    what the host remembers of this deploy; 1 if it is a rollback
+#   change             what the run adds to the host's history, or nothing; see history.sh
 #   install, surplus   1 to install the boot loader itself anew; generations to remove, see generations.sh
 #   attempts interval  how often to try the lock, and how many seconds apart
 #   retracts           1 on the way back from an accepted activation; see baseline
@@ -168,7 +169,11 @@ while :; do
             ;;
         esac
         case $name in
-        test | boot) leave_stamp 9>&- 2>/dev/null || echo "deploy-ssh: could not note in $origins who deploys this system" ;;
+        test | boot)
+            record_change "$name" 9>&- &
+            leave_stamp 9>&- 2>/dev/null || echo "deploy-ssh: could not note in $origins who deploys this system"
+            change=
+            ;;
         esac
         before=0
         [ -s "$log" ] && before=$(stat -c %s "$log")

@@ -32,6 +32,8 @@ var (
 	backFunction string
 	//go:embed stamp.sh
 	stampFunction string
+	//go:embed history.sh
+	historyFunction string
 	//go:embed generations.sh
 	generationFunctions string
 	//go:embed confirm.sh
@@ -58,7 +60,7 @@ const back = "back"
 var (
 	hostFunctions    = probe.Functions + probe.UnitFunctions
 	sessionFunctions = shell.WithoutComments(superviseFunctions)
-	runScript        = shell.WithoutComments(noteFunctions + backFunction + stampFunction + generationFunctions + runText)
+	runScript        = shell.WithoutComments(noteFunctions + backFunction + stampFunction + historyFunction + generationFunctions + runText)
 	endScript        = shell.WithoutComments(endText)
 )
 
@@ -129,7 +131,7 @@ func (r Run) wayBack() Run {
 // runVariables are those of run.sh.
 func runVariables(r Run, name string) string {
 	return shell.Assign(shell.Vars{
-		"state_version": host.StateVersion, "stamp": r.Stamp, "rollback": r.Rollback,
+		"state_version": host.StateVersion, "stamp": r.Stamp, "rollback": r.Rollback, "change": r.Change,
 		"id": r.ID, "dir": r.dir(), "name": name, "action": r.Action, "toplevel": r.Toplevel, "running": r.Running,
 		"generation": r.Generation, "attempts": r.Attempts, "interval": seconds(r.Interval), "no_check": r.NoCheck, "fresh": r.FreshBaseline, "retracts": r.Retracts,
 		"confirm": wholeSeconds(r.Confirm), "test_unit": r.unit(), "undone": r.Old,

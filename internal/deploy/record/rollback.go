@@ -1,0 +1,87 @@
+package record
+
+import (
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// This file has what a result says about the verb rollback: as the advice after a failure, and when a rollback itself fails.
+
+// HistoryRead is a reading of a failed host with its generations and their history. It changes no verdict.
+type HistoryRead struct{ Host host.Host }
+
+func (HistoryRead) assess(*Record) finding { return finding{} }
+
+// inRollback judges a step that has failed after the activation of a rollback. The boot entry has been made by then.
+func (e Stepped) inRollback(r *Record) finding {
+	f := ends(verdict.AfterFailed, e.Why())
+	if r.plan.Reboot != "" && !r.plan.Trial.On {
+		f.end.Verdict = verdict.Degraded // as after any reboot
+	}
+	return f.because(cause.StepAfterRollback)
+}
+
+// rollbackKind is what a rollback would undo after a failed deploy.
+type rollbackKind int
+
+const (
+	undoNothing rollbackKind = iota
+	undoSecrets
+	undoProfile
+	undoSystem
+)
+
+func (r Outcome) toUndo() rollbackKind {
+	p, last := r.plan, r.Last()
+	_, stepFailed := r.failure().(Stepped)
+	switch {
+	case !r.seenAfter() || r.End().Verdict.Good() || r.End().Verdict == verdict.Unknown:
+		return undoNothing
+	case stepFailed && p.Rollback != nil: // an even older system would meet the same step
+		return undoNothing
+	case last.HasOldSecrets() && last.BaseOf(last.Running) == last.Profile && p.Rollback == nil && !happened[SecretsRestored](r.Record):
+		return undoSecrets
+	case len(r.Profiles().returnable()) > 0 && !p.SystemDue:
+		return undoProfile
+	case p.Goal == job.GoalSecrets || p.Node.NoSystem || (!p.SystemDue && len(p.Targets) > 0):
+		return undoNothing
+	case last.Running != verdict.LastGood(p.Host, p.ToRun()):
+		return undoSystem
+	case verdict.Unproven(last) && last.Running != p.ToRun() && happened[Activated](r.Record) && r.End().Verdict.Row().HostChanged != verdict.No:
+		return undoSystem // the activation has stopped before it moved /run/current-system
+	}
+	return undoNothing
+}
+
+// MayAdviseRollback reports whether the deploy has failed in a way that a rollback can undo.
+func (r Outcome) MayAdviseRollback() bool { return r.toUndo() != undoNothing }
+
+// adviseRollback tells the advice where a rollback would go now. After a failed rollback, that is further back than its target.
+func (r Outcome) adviseRollback(c *advice.Case) {
+	p := r.plan
+	read, _ := last[HistoryRead](r.Record)
+	next := func(history verdict.History, tried string) verdict.Destination {
+		if p.Rollback != nil {
+			return history.Before(tried)
+		}
+		return history.Rollback
+	}
+	switch r.toUndo() {
+	case undoSecrets:
+		c.OldSecrets, c.Left = true, true
+		c.Back = verdict.SystemHistory(read.Host).Rollback.Generation
+	case undoProfile:
+		c.Profile = r.Profiles().returnable()[0].Name
+		c.Back = next(verdict.ProfileHistory(read.Host.ProfileNamed(c.Profile)), p.Target(c.Profile).Wanted).Generation
+	case undoSystem:
+		to := next(verdict.SystemHistory(read.Host), p.ToBoot())
+		c.Left, c.Back, c.Rebooted = true, to.Generation, r.Last().BootID != p.Host.BootID
+		good := verdict.LastGood(p.Host, p.ToRun())
+		if name := p.Host.AsSpecialisation(good).Name; p.Host.BaseOf(good) == to.System && (name != p.Variant.Name || name != "") {
+			c.BackTo = &name
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package host
+
+import (
+	"encoding/json"
+	"errors"
+	"strconv"
+	"strings"
+)
+
+// Change is a line of the history that a host keeps for its system, and for each other profile. The host writes it when
+// it starts the work, so it doesn't depend on the deployer's survival.
+//
+// A line is "STEP GENERATION JSON". It has only facts. Package verdict draws the conclusions each time that it reads them,
+// because other tools and the boot menu change a host without writing anything.
+type Change struct {
+	Step ChangeStep `json:"-"`
+	// Generation is the one that the profile led to after the step.
+	Generation int `json:"-"`
+	// Deploy is the same in all changes of one deploy.
+	Deploy string `json:"deploy"`
+	// System is the toplevel or package. For a specialisation it is the base.
+	System  string        `json:"system"`
+	Purpose ChangePurpose `json:"purpose,omitempty"`
+	// Before is the host as the deploy found it.
+	Before Snapshot `json:"before"`
+}
+
+// ChangeStep says what a host did with a system.
+type ChangeStep string
+
+const (
+	// ChangeActivates starts an activation, and ChangeTrial a trial boot.
+	ChangeActivates ChangeStep = "test"
+	ChangeTrial     ChangeStep = "trial"
+	// ChangeSetsDefault has set the profile.
+	ChangeSetsDefault ChangeStep = "boot"
+)
+
+// ChangePurpose is empty for an ordinary deploy.
+type ChangePurpose string
+
+const (
+	// ForRollback leaves the present system for an earlier one.
+	ForRollback ChangePurpose = "rollback"
+	// ForFallback sets the default for the time of a trial boot.
+	ForFallback ChangePurpose = "fallback"
+	// ForFailure says only that System has failed, and that the host is leaving it.
+	ForFailure ChangePurpose = "failure"
+)
+
+// Snapshot is what one reading of a host shows about its history. A specialisation counts as its base.
+type Snapshot struct {
+	BootID     string `json:"bootId,omitempty"`
+	Running    string `json:"running,omitempty"`
+	Booted     string `json:"booted,omitempty"`
+	Profile    string `json:"profile,omitempty"`
+	Generation int    `json:"generation,omitempty"`
+	LinkOrder
+	// Unproven is the system of the last activation, if that has not ended well. Broken says that the running system is
+	// known not to work.
+	Unproven string `json:"unproven,omitempty"`
+	Broken   bool   `json:"broken,omitempty"`
+	// ProfileRan says that the profile's system ran until a failed activation.
+	ProfileRan bool `json:"profileRan,omitempty"`
+	// LeftProfile says that a rollback has taken the host from the profile's system to the running one.
+	LeftProfile bool `json:"leftProfile,omitempty"`
+}
+
+// LinkOrder is what the times of a host's links show, whichever tool has made them.
+type LinkOrder struct {
+	// SinceBoot says that nothing has been activated since the boot.
+	SinceBoot bool `json:"sinceBoot,omitempty"`
+	// Staged says that the profile was set after the last activation.
+	Staged bool `json:"staged,omitempty"`
+}
+
+// JSON is the end of the change's line. The host puts the step and the generation in front.
+func (c Change) JSON() string {
+	text, _ := json.Marshal(c) // strings, numbers and booleans can't fail
+	return string(text)
+}
+
+// parseChange reads a line. It is not ok if a crash has torn it, or if a later release has written something new.
+func parseChange(line string) (c Change, ok bool) {
+	part := strings.SplitN(line, " ", 3)
+	if len(part) != 3 || json.Unmarshal([]byte(part[2]), &c) != nil || !plain.MatchString(c.System) {
+		return c, false
+	}
+	c.Step = ChangeStep(part[0])
+	c.Generation, _ = strconv.Atoi(part[1]) // a profile that isn't a generation's link has no number
+	knownStep := c.Step == ChangeActivates || c.Step == ChangeTrial || c.Step == ChangeSetsDefault
+	knownPurpose := c.Purpose == "" || c.Purpose == ForRollback || c.Purpose == ForFallback || c.Purpose == ForFailure
+	return c, knownStep && knownPurpose
+}
+
+// parseSystemChange skips what it can't read, because a damaged history must not prevent a rollback.
+func parseSystemChange(h *Host, line string) error {
+	if c, ok := parseChange(line); ok {
+		h.Changes = append(h.Changes, c)
+	}
+	return nil
+}
+
+// parseLinkTimes reads when /run/current-system, /run/booted-system and the profile's link were made. Each activation
+// replaces the first one, and a boot makes the second one after its activation; see stage-2-init.sh in nixpkgs.
+func parseLinkTimes(h *Host, value string) error {
+	var times []float64
+	for word := range strings.FieldsSeq(value) {
+		seconds, err := strconv.ParseFloat(word, 64)
+		if err != nil {
+			return errors.New("is not a time")
+		}
+		times = append(times, seconds)
+	}
+	if len(times) != 3 {
+		return errors.New("is not three times")
+	}
+	activated, booted, set := times[0], times[1], times[2]
+	h.LinkOrder = LinkOrder{SinceBoot: activated <= booted, Staged: set > activated}
+	return nil
+}

@@ -1,0 +1,208 @@
+package verdict
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+)
+
+// Fate is what is held against a system, so that a rollback doesn't choose it. Putting the system into service clears it.
+type Fate string
+
+const (
+	FateRolledBack  Fate = "rolled-back"
+	FateNeverRan    Fate = "never-ran"
+	FateNotBooted   Fate = "not-booted"
+	FateFailedTrial Fate = "failed-trial"
+	FateFailed      Fate = "failed"
+)
+
+// Predicate continues a sentence about a generation.
+func (f Fate) Predicate() string {
+	return map[Fate]string{
+		FateRolledBack:  "was rolled back from",
+		FateNeverRan:    "has never run",
+		FateNotBooted:   "was the default when the host booted an older generation",
+		FateFailedTrial: "did not pass its trial boot",
+		FateFailed:      "failed when it was deployed",
+	}[f]
+}
+
+// History is what has happened to the systems of a host, or to the packages of one of its profiles.
+type History struct {
+	// Rollback is where a plain rollback goes. Its system is empty if there is no such place.
+	Rollback Destination
+	// Good are the systems that have been in service and have no fate, the most recent first.
+	Good []Destination
+	// Fates are by system.
+	Fates map[string]Fate
+	// Doubtful says that there is no Rollback because the host's records don't show whether its default has ever run.
+	Doubtful bool
+
+	generations []host.Generation
+}
+
+// Destination is a system that a rollback can go to.
+type Destination struct {
+	System string
+	// Generation is 0 for a running system whose generation has been deleted.
+	Generation int
+	Rule       Rule
+}
+
+// Rule says how a destination was found.
+type Rule int
+
+const (
+	// RanBefore is the last system in service that has no fate, by the host's records.
+	RanBefore Rule = iota
+	// RanEarlier is the same, but a more recent one has lost its generation.
+	RanEarlier
+	// ByNumber is the previous generation, where the records don't reach.
+	ByNumber
+	// KeepsRunning is the running system, while the default is another one.
+	KeepsRunning
+	// Repairs is the running system, which a failed deploy has disturbed without replacing it.
+	Repairs
+	// Finishes is the target of a rollback that has not ended.
+	Finishes
+	// Named is a generation that the operator has asked for.
+	Named
+)
+
+// SystemHistory is that of a host's NixOS system. The host must have been asked for its generations and changes.
+func SystemHistory(h host.Host) History {
+	return historyOf(h.Generations, h.Changes, SystemSnapshot(h), disturbed(h))
+}
+
+// ProfileHistory is that of another profile.
+func ProfileHistory(p host.Profile) History {
+	now := ProfileSnapshot(p)
+	return historyOf(p.Generations, p.Changes, now, now.Unproven != "" && now.Unproven != now.Profile)
+}
+
+// historyOf chooses the target of a rollback. Nothing else does. With needsRepair, a failed deploy has disturbed the running system.
+func historyOf(generations []host.Generation, changes []host.Change, now host.Snapshot, needsRepair bool) History {
+	r := newReplay(generations, changes, now)
+	h := History{Good: r.good(now), Fates: r.fates, Doubtful: r.doubtful, generations: generations}
+	if r.doubtful || len(h.Good) == 0 {
+		return h
+	}
+	h.Rollback = h.Good[0]
+	switch {
+	case r.unfinished && h.Rollback.System == r.top().system:
+		h.Rollback.Rule = Finishes
+	case h.Rollback.System != now.Running:
+	case now.Running != now.Profile:
+		h.Rollback.Rule = KeepsRunning
+	case needsRepair:
+		h.Rollback.Rule = Repairs
+	default:
+		h.Rollback = h.Before(now.Running)
+	}
+	return h
+}
+
+// good lists the systems that a rollback may go to, from the top of the stack.
+func (r *replay) good(now host.Snapshot) (all []Destination) {
+	add := func(d Destination) {
+		if !slices.ContainsFunc(all, func(other Destination) bool { return other.System == d.System }) {
+			all = append(all, d)
+		}
+	}
+	rule := RanBefore
+	for _, s := range slices.Backward(r.served) {
+		if s.assumed {
+			rule = ByNumber
+		}
+		switch generation := r.generationOf(s.system); {
+		case r.fates[s.system] != "":
+		case generation > 0 || (s.system == now.Running && len(all) == 0):
+			add(Destination{s.system, generation, rule})
+		default:
+			rule = max(rule, RanEarlier)
+		}
+		if s.afterGap {
+			rule = ByNumber
+		}
+	}
+	// A rollback with --to may have jumped over these.
+	for _, g := range slices.Backward(r.generations) {
+		if g.Number < cmp.Or(r.top().generation, now.Generation) && r.fates[g.System] == "" {
+			add(Destination{g.System, g.Number, ByNumber})
+		}
+	}
+	return all
+}
+
+// Before is the best destination other than this system. If the system is good itself, it is one that came before.
+func (h History) Before(system string) Destination {
+	next := slices.IndexFunc(h.Good, func(d Destination) bool { return d.System == system }) + 1
+	if next == len(h.Good) {
+		return Destination{}
+	}
+	return h.Good[next]
+}
+
+// To is where a rollback to this generation goes; 0 means a plain rollback. The system is empty if there is no such place.
+func (h History) To(generation int) Destination {
+	if generation == 0 {
+		return h.Rollback
+	}
+	if i := slices.IndexFunc(h.generations, func(g host.Generation) bool { return g.Number == generation }); i >= 0 {
+		return Destination{h.generations[i].System, generation, Named}
+	}
+	return Destination{}
+}
+
+// GoesForward reports whether a destination undoes a rollback instead of making one, so that the system it leaves stays good.
+func (h History) GoesForward(d Destination, present int) bool {
+	return d.Generation > present && !slices.ContainsFunc(h.Good, func(good Destination) bool { return good.System == d.System })
+}
+
+// SystemSnapshot is what a reading of a host shows about the history of its NixOS system.
+func SystemSnapshot(h host.Host) host.Snapshot {
+	s := host.Snapshot{
+		BootID: h.BootID, Running: h.BaseOf(h.Running), Booted: h.BaseOf(h.Booted), Profile: h.Profile, Generation: h.Generation,
+		LinkOrder: h.LinkOrder,
+	}
+	s.SinceBoot = s.SinceBoot && h.Running == h.Booted // the clock may have been set back
+	if Unproven(h) && len(h.Unproven.Systems) > 0 {
+		s.Unproven = h.BaseOf(h.Unproven.Systems[len(h.Unproven.Systems)-1])
+		s.ProfileRan = h.BaseOf(h.Unproven.Before) == h.Profile
+		newlyFailed := filter(minus(h.FailedUnits, h.Unproven.FailedBefore), func(unit string) bool { return !belongsToUser(unit) })
+		s.Broken = s.Unproven == s.Running && len(newlyFailed) > 0 && !disturbed(h)
+	}
+	s.LeftProfile = slices.ContainsFunc(h.Origins, func(o host.Origin) bool {
+		return o.System == h.Running && o.RolledBack != nil && slices.Contains(o.RolledBack.Left, h.Profile)
+	})
+	return s
+}
+
+// disturbed reports whether a failed deploy has changed a host that still runs the same generation: it has replaced only
+// secrets, activated another specialisation, or stopped before it moved /run/current-system.
+func disturbed(h host.Host) bool {
+	if h.HasOldSecrets() {
+		return true
+	}
+	if !Unproven(h) || h.BaseOf(h.Unproven.Before) != h.BaseOf(h.Running) {
+		return false
+	}
+	// The note of a failed boot names the base, and the specialisation that was to follow.
+	if h.LinkOrder.SinceBoot && slices.Equal(h.Unproven.Systems, []string{h.Running}) {
+		return false
+	}
+	return slices.ContainsFunc(h.Unproven.Systems, func(system string) bool { return system != h.Unproven.Before })
+}
+
+// ProfileSnapshot is the same for another profile. Nothing stages one, so its link always leads to what was tried last.
+func ProfileSnapshot(p host.Profile) host.Snapshot {
+	pkg := cmp.Or(p.Base, p.Package)
+	s := host.Snapshot{Running: pkg, Profile: pkg, Generation: p.Generation}
+	if p.Unproven() {
+		s.Unproven = p.Run.Package
+	}
+	s.Broken = s.Unproven == pkg || (s.Unproven == "" && p.Running != "" && !p.RunsItsLink())
+	return s
+}

@@ -1,0 +1,294 @@
+package verdict
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+)
+
+// replay goes through the changes that a host has recorded, and keeps a stack of the systems that have been in service:
+// running, and meant to stay. A deploy pushes one, and a rollback pops back to its target.
+//
+// Other tools record nothing. So each change has a snapshot of the host before it, and replay compares that with what it
+// expects. Generations that it has never heard of are assumed to have run in the order of their numbers.
+type replay struct {
+	// generations are those that the host has today, the oldest first.
+	generations []host.Generation
+	served      []tenure
+	fates       map[string]Fate
+	// known is the highest generation number that is accounted for.
+	known int
+	// profile and generation are where the profile was last known to lead. isFallback says that a trial boot has set it.
+	profile    string
+	generation int
+	isFallback bool
+	// trying is our activation or trial boot of a system that has not become the default, and staged our change of the
+	// default to a system that has not been seen to run. Each may be nil.
+	trying, staged *host.Change
+
+	// These two are about the last snapshot. unfinished says that it shows a rollback that has not ended, and doubtful that
+	// it doesn't show whether the running system or the default is the newer one.
+	unfinished, doubtful bool
+}
+
+// tenure is a time in which a system was in service.
+type tenure struct {
+	system     string
+	generation int
+	// assumed says that nothing shows that it has run. afterGap says that nothing shows what ran right before it.
+	assumed, afterGap bool
+}
+
+func newReplay(generations []host.Generation, changes []host.Change, now host.Snapshot) *replay {
+	r := &replay{generations: generations, fates: map[string]Fate{}}
+	for i, c := range changes {
+		if i == 0 || c.Deploy != changes[i-1].Deploy {
+			r.see(c.Before)
+		}
+		r.apply(c)
+	}
+	r.see(now)
+	return r
+}
+
+// apply follows one of our own changes.
+func (r *replay) apply(c host.Change) {
+	if c.Purpose == host.ForFailure {
+		r.fates[c.System] = FateFailed
+		r.trying = nil
+		return
+	}
+	if c.Purpose == host.ForRollback {
+		for _, left := range []string{c.Before.Running, c.Before.Profile} {
+			// A default that only served as a fallback is not what anybody rolls back from.
+			if left != c.System && (left == c.Before.Running || !r.isFallback) {
+				r.mark(left, FateRolledBack)
+			}
+		}
+	}
+	if c.Step != host.ChangeSetsDefault {
+		// A specialisation is activated during the trial boot of its base.
+		if r.trying == nil || r.trying.Deploy != c.Deploy || r.trying.Step != host.ChangeTrial {
+			r.trying = &c
+		}
+		return
+	}
+
+	runs := c.Before.Running == c.System || (r.trying != nil && r.trying.System == c.System)
+	r.staged = nil
+	switch {
+	case c.Purpose == host.ForFallback:
+		r.staged = &c
+	case c.Purpose == host.ForRollback:
+		r.returnTo(c.System, c.Generation)
+		r.trying = nil
+	case runs:
+		r.push(tenure{system: c.System, generation: c.Generation})
+		r.trying = nil
+	default:
+		r.staged = &c
+		r.markStaged(c.System)
+	}
+	r.setProfile(c.System, c.Generation)
+	r.isFallback = c.Purpose == host.ForFallback
+}
+
+// see accounts for all that has happened between the last change and a snapshot.
+func (r *replay) see(s host.Snapshot) {
+	r.unfinished, r.doubtful = false, false
+	if s.Running == "" || s.Profile == "" {
+		return
+	}
+	r.followStaged(s)
+	r.followTrying(s)
+	moved := s.Profile != r.profile || s.Generation != r.generation // by another tool
+	r.isFallback = r.isFallback && !moved
+	own := r.generationOf(s.Running)
+	older := own < s.Generation && (own > 0 || r.hasServed(s.Running))
+	if older && s.SinceBoot && !s.Staged && s.Running != s.Profile && r.trying == nil && !r.isFallback {
+		r.fates[s.Profile] = FateNotBooted
+	}
+
+	switch {
+	case r.unfinished:
+	case s.Running == s.Profile:
+		r.serve(s.Profile, s.Generation, moved)
+		r.trying, r.staged, r.isFallback = nil, nil, false
+	case older && s.LeftProfile && r.trying == nil && !s.Staged: // by an earlier release
+		r.mark(s.Profile, FateRolledBack)
+		r.serve(s.Running, own, moved)
+		r.unfinished = true
+	case r.keepsRunning(s, own):
+		r.serve(s.Running, own, moved)
+		for _, g := range r.generations {
+			if s.Staged && g.Number > max(own, r.known) && g.Number <= s.Generation {
+				r.markStaged(g.System)
+			}
+		}
+	case !moved:
+	case s.Staged && own < s.Generation:
+		r.catchUp(s.Generation)
+		r.markStaged(s.Profile)
+	case older && !s.ProfileRan && s.Booted != s.Profile && r.trying == nil && r.fates[s.Running] == "":
+		// Either the older system is only being tested, or it was activated again while the default is waiting for a boot.
+		r.serve(s.Running, own, moved)
+		r.doubtful = true
+	default:
+		r.serve(s.Profile, s.Generation, moved)
+	}
+	if s.Broken && !r.unfinished {
+		r.fates[s.Running] = FateFailed
+	}
+	r.setProfile(s.Profile, s.Generation)
+}
+
+// followStaged finds out whether a reboot has started the default that we set, even if the host has moved on since.
+func (r *replay) followStaged(s host.Snapshot) {
+	c := r.staged
+	if c == nil || s.BootID == c.Before.BootID {
+		return
+	}
+	booted := s.Booted == c.System
+	passedOver := c.Purpose == host.ForFallback || s.Profile == c.System || r.hasServed(s.Booted)
+	if booted || !passedOver {
+		r.push(tenure{system: c.System, generation: c.Generation, assumed: !booted})
+		r.staged = nil
+	}
+}
+
+// followTrying finds out what has become of a system that we started without making it the default.
+func (r *replay) followTrying(s host.Snapshot) {
+	c := r.trying
+	if c == nil {
+		return
+	}
+	rebooted := s.BootID != c.Before.BootID
+	runs := s.Running == c.System && (!rebooted || c.Step == host.ChangeTrial)
+	switch {
+	case c.Purpose == host.ForRollback && ((runs && s.Profile != c.System) || (!rebooted && s.Unproven == c.System)):
+		r.returnTo(c.System, 0)
+		r.unfinished = true
+	case runs:
+	case c.Step == host.ChangeTrial && rebooted && r.generationOf(c.System) <= r.known: // else another tool has adopted it
+		r.fates[c.System] = FateFailedTrial
+		fallthrough
+	default:
+		r.trying = nil
+	}
+}
+
+// keepsRunning reports whether the running system is the one in service, although the default is another one. That is so
+// after `boot`, and after somebody has picked an older generation in the boot menu. own is the running system's generation.
+func (r *replay) keepsRunning(s host.Snapshot, own int) bool {
+	switch {
+	case !s.Staged && !s.SinceBoot, r.trying != nil, r.fates[s.Running] == FateRolledBack:
+		return false
+	case own == 0: // its generation has been deleted
+		return r.hasServed(s.Running) || (s.Staged && s.Running == s.Booted)
+	}
+	return own < s.Generation || (r.isFallback && s.Running == r.top().system)
+}
+
+// serve notes that a system was seen in service. byOther says that another tool has moved the profile.
+func (r *replay) serve(system string, generation int, byOther bool) {
+	r.catchUp(generation)
+	if top := r.top(); top.system != system && generation > 0 && generation < top.generation && !r.isFallback {
+		r.mark(top.system, FateRolledBack)
+		r.returnTo(system, generation)
+		return
+	}
+	r.push(tenure{system: system, generation: generation, afterGap: byOther})
+}
+
+// catchUp assumes that the generations which other tools have made before this one have run.
+func (r *replay) catchUp(generation int) {
+	for _, g := range r.generations {
+		if g.Number > r.known && g.Number < generation {
+			r.served = append(r.served, tenure{system: g.System, generation: g.Number, assumed: true, afterGap: true})
+			r.known = g.Number
+		}
+	}
+}
+
+// push puts a system into service, which clears whatever was held against it.
+func (r *replay) push(s tenure) {
+	delete(r.fates, s.system)
+	if r.top().system != s.system {
+		r.served = append(r.served, s)
+		return
+	}
+	top := &r.served[len(r.served)-1]
+	top.generation = cmp.Or(s.generation, top.generation)
+	top.assumed = top.assumed && s.assumed
+}
+
+// returnTo drops the systems that came after the target of a rollback. generation is 0 if it is not known.
+func (r *replay) returnTo(system string, generation int) {
+	for i, s := range slices.Backward(r.served) {
+		if s.system == system {
+			r.served = r.served[:i+1]
+			break
+		}
+	}
+	if r.top().system != system {
+		generation = cmp.Or(generation, r.generationOf(system))
+		r.served = slices.DeleteFunc(r.served, func(s tenure) bool { return generation > 0 && s.generation > generation })
+	}
+	r.push(tenure{system: system, generation: generation, afterGap: true})
+}
+
+// mark notes a fate, unless a more telling one is known.
+func (r *replay) mark(system string, fate Fate) {
+	if r.fates[system] == "" {
+		r.fates[system] = fate
+	}
+}
+
+func (r *replay) markStaged(system string) {
+	if !r.hasServed(system) {
+		r.mark(system, FateNeverRan)
+	}
+}
+
+func (r *replay) setProfile(system string, generation int) {
+	r.profile, r.generation = system, generation
+	// Nix uses a number again when the newest generations have been deleted.
+	if now := r.systemOf(generation); now == "" || now == system {
+		r.known = max(r.known, generation)
+	}
+}
+
+func (r *replay) top() tenure {
+	if len(r.served) == 0 {
+		return tenure{}
+	}
+	return r.served[len(r.served)-1]
+}
+
+func (r *replay) hasServed(system string) bool {
+	return slices.ContainsFunc(r.served, func(s tenure) bool { return s.system == system })
+}
+
+// systemOf is empty if the host has no such generation today.
+func (r *replay) systemOf(generation int) string {
+	if i := slices.IndexFunc(r.generations, func(g host.Generation) bool { return g.Number == generation }); i >= 0 {
+		return r.generations[i].System
+	}
+	return ""
+}
+
+// generationOf returns the generation in which a system was last in service, or else the newest that has it; 0 without any.
+func (r *replay) generationOf(system string) int {
+	for _, s := range slices.Backward(r.served) {
+		if s.system == system && r.systemOf(s.generation) == system {
+			return s.generation
+		}
+	}
+	for _, g := range slices.Backward(r.generations) {
+		if g.System == system {
+			return g.Number
+		}
+	}
+	return 0
+}
