@@ -17,9 +17,8 @@ const rollbackFlake = `{
       plain = name: { inherit name; value = node name { } { }; };
       app = version: derivation { name = "app-${version}"; system = "x86_64-linux"; builder = "/bin/sh"; args = [ "-c" "echo ${version} >$out" ]; };
       withApp = version: { name = "app-${version}"; value = [ { name = "web"; host = "web"; profiles.app.package = app version; } ]; };
-    in builtins.listToAttrs (map plain [ "good" "bad" "fix" "staged" "unbootable" "v1" "v2" ] ++ map withApp [ "good" "bad" "fix" ]) // {
+    in builtins.listToAttrs (map plain [ "good" "bad" "fix" "staged" "unbootable" "v1" "v2" "foreign" ] ++ map withApp [ "good" "bad" "fix" ]) // {
       first = mkToplevel { name = "first"; };
-      foreign = mkToplevel { name = "foreign"; };
       stuck = node "stuck" { etc.motd = "new"; faults.activateSeconds = 600; } { };
       feature = node "feature" { etc.feature = "on"; } { after = [ { name = "has feature"; check.run = "test -e /etc/feature"; autoRollback = true; } ]; };
       guarded = node "guarded" { } { before = [ { name = "is backed up"; check.run = "test -e /run/backup"; } ]; };
@@ -66,14 +65,14 @@ func TestRollbackHistories(t *testing.T) {
 	if err := r.Host("web").Reboot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	web(0, "systemctl is-system-running --wait || :; cp /root/loader.conf /boot/loader/loader.conf; readlink /run/booted-system", "-good$")
+	web(0, "systemctl is-system-running --wait || :; cp /root/loader.conf /boot/loader/loader.conf; readlink /run/booted-system", "-good\n")
 	run(5, "deploy-ssh status .#good --no-eval", `web +broken`, `booted\s+an\s+older\s+system`, `rollback .*--to 2`)
 	run(0, rollback, `running\s+system\s+stays`)
 	runsAndBoots("good")
 
 	t.Log("an activation that stops before it moves /run/current-system is repaired")
 	run(1, "deploy-ssh apply .#stuck --switch-timeout 3s", "timed-out")
-	web(0, "cat /etc/motd; readlink /run/current-system", `^new.*-good$`)
+	web(0, "cat /etc/motd; readlink /run/current-system", `^new.*-good\n`)
 	run(0, rollback, `restores\s+that\s+generation`)
 	runsAndBoots("good")
 	web(0, "! grep -s new /etc/motd")
@@ -89,8 +88,8 @@ func TestRollbackHistories(t *testing.T) {
 	run(1, "deploy-ssh rollback .#guarded", "unmet", `rollback .*--no-steps`)
 
 	t.Log("the generations of other tools count, and the result says that it guesses")
-	run(0, "nix copy --no-check-sigs --to ssh://web .#foreign")
-	web(0, "nix-env -p /nix/var/nix/profiles/system --set /nix/store/*-foreign; /nix/var/nix/profiles/system/bin/switch-to-configuration switch")
+	run(0, "deploy-ssh apply .#foreign --goal push")
+	web(0, "nix-env -p /nix/var/nix/profiles/system --set /nix/store/*-nixos-system-foreign-*-foreign; /nix/var/nix/profiles/system/bin/switch-to-configuration switch")
 	run(0, rollback, `chosen\s+by\s+its\s+number`)
 	runsAndBoots("v1")
 

@@ -40,8 +40,8 @@ type target struct {
 	*rig.Host
 	relay *rig.Relay
 	// seen is what the oracle has last read.
-	seen    state
-	history history
+	seen state
+	past past
 }
 
 // group is hosts that are deployed together, one round after the other.
@@ -183,7 +183,7 @@ func (g *group) apply(ctx context.Context, deploys []*deploy, options string) er
 		for _, lie := range d.judge() {
 			wrong = append(wrong, fmt.Sprintf("%s: %s\n%v", d.target.Name, lie, d))
 		}
-		d.target.history.follow(d)
+		d.target.past.follow(d)
 	}
 	return g.report(wrong, out)
 }
@@ -325,7 +325,7 @@ func (g *group) look(ctx context.Context, deploys []*deploy) error {
 func (d *deploy) prepare(ctx context.Context) (err error) {
 	d.before = d.target.seen
 	if d.way == rollback {
-		d.targets = d.target.history.targets(d.before)
+		d.targets = d.target.past.targets(d.before)
 		d.round = d.targets[0]
 	}
 	if d.fault.set != "" {

@@ -242,7 +242,7 @@ systemd-run -u port --socket-property=ListenStream=999 true`); err != nil {
 }
 
 func TestRollbackTargets(t *testing.T) {
-	var h history
+	var h past
 	at := func(runs, profile int) state {
 		return state{Runs: fmt.Sprint("round-", runs), Profile: fmt.Sprint("round-", profile), Generations: "round-0 round-1 round-2 round-3"}
 	}

@@ -43,8 +43,8 @@ func (g *group) twoOperators(ctx context.Context, first []*deploy) error {
 		if earlier.wanted(t.seen.Runs) {
 			earlier, later = later, earlier
 		}
-		t.history.follow(earlier)
-		t.history.follow(later)
+		t.past.follow(earlier)
+		t.past.follow(later)
 		pool, err := g.rig.Deployer.Sh(ctx, "tail -n 4 /root/soak/pool-"+t.Name)
 		if err != nil {
 			return err

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// history is what the oracle has seen happen to the systems of one host, which it knows by their rounds. It reads none of the
+// past is what the oracle has seen happen to the systems of one host, which it knows by their rounds. It reads none of the
 // program's records.
-type history struct {
+type past struct {
 	// deployed are the rounds in the order of their deploys, without those that a rollback has left behind.
 	deployed []int
 	// worked has the rounds whose last deploy succeeded. A rollback must not skip those, and may skip the others.
@@ -18,7 +18,7 @@ type history struct {
 }
 
 // targets are the rounds that a rollback may go to from this state, the likely one first. noRound stands for a refusal.
-func (h *history) targets(s state) (rounds []int) {
+func (h *past) targets(s state) (rounds []int) {
 	var generations []int
 	for system := range strings.FieldsSeq(s.Generations) {
 		generations = append(generations, roundOf(system))
@@ -41,7 +41,7 @@ func (h *history) targets(s state) (rounds []int) {
 	return h.orRepair(append(rounds, noRound), s)
 }
 
-func (h *history) orRepair(rounds []int, s state) []int {
+func (h *past) orRepair(rounds []int, s state) []int {
 	if h.troubled && s.Runs == s.Profile {
 		return append(rounds, roundOf(s.Runs))
 	}
@@ -49,7 +49,7 @@ func (h *history) orRepair(rounds []int, s state) []int {
 }
 
 // follow notes a deploy that has ended.
-func (h *history) follow(d *deploy) {
+func (h *past) follow(d *deploy) {
 	if h.worked == nil {
 		h.worked = map[int]bool{}
 	}
