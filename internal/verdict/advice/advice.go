@@ -96,7 +96,7 @@ var byCause = map[cause.Kind]row{
 		[]command{again}},
 	cause.OwnMachine: {"the node seems to be this machine, but deploy-ssh tried to reach it over SSH",
 		"To use sudo instead of SSH, run the command again with --local, or set local = true in the node.",
-		nil},
+		[]command{explain}},
 	cause.JumpDown: {"the jump host SUBJECT can't be reached",
 		"Check the jump host and its address. The node itself may be fine.",
 		[]command{explain, again}},
