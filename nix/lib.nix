@@ -140,7 +140,7 @@ in
         }) systems
       );
 
-  # mkNodes returns a node map for `deploy-ssh .#nodes`.
+  # mkNodes returns a node map for the flake output `nodes`.
   #
   #   nixosConfigurations   the systems by name, as in the flake's output
   #   nodes                 nodes by name, or a list of nodes in deploy order, each with its

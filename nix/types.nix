@@ -5,7 +5,7 @@
 #
 # All types and descriptions come from schema.json, so a field that is added there has an option.
 # Each text type also has its rule as one `pattern`, so that a form accepts what an evaluation
-# accepts. The value of `nodeMap` is a node map for `deploy-ssh .#nodes`. No toplevel is forced.
+# accepts. The value of `nodeMap` is a node map for the flake output `nodes`. No toplevel is forced.
 { lib }:
 let
   inherit (builtins)

@@ -23,7 +23,7 @@
         web = host "web";
       };
 
-      # What `deploy-ssh .#nodes` reads. A toplevel may be a NixOS configuration,
+      # The hosts that `deploy-ssh apply` deploys. A toplevel may be a NixOS configuration,
       # a derivation, or a store path.
       nodes = {
         # holds for every node that doesn't say otherwise
