@@ -18,7 +18,7 @@ if [ -n "$running" ] && [ -e "$running" ] && current=$(nix-store -qR "$running" 
     for path in $(printf '%s\n' "$paths" "$current" "$current" | sort | uniq -u); do say came "$path"; done
     [ -n "$gone" ] && printf '%s\n' "$gone" | xargs nix-store -q --size | sed 's/^/gone-size /'
 fi
-[ -r "$running/nixos-version" ] && IFS= read -r label <"$running/nixos-version"
+[ -r /run/current-system/nixos-version ] && IFS= read -r label </run/current-system/nixos-version
 [ -n "$label" ] && say label "$label"
 
 # Prints the newest generation. The next one gets the number after it.

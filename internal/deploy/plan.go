@@ -139,7 +139,7 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 // survey adds which paths of the closure the host lacks, and how the closure differs from the
 // running one. Without an answer the plan still stands, and says what it lacks.
 func (w Planner) survey(ctx context.Context, p *report.Planned) {
-	s, err := w.surveyOf(ctx, p.Wanted, "")
+	s, err := w.surveyOf(ctx, p.Wanted, w.Record.Plan().Host.Base)
 	defer func() { p.Warnings = append(p.Warnings, record.Reconnected(w.Session.Reconnects())...) }()
 	switch {
 	case errors.Is(err, closure.ErrNotBuilt):

@@ -22,7 +22,7 @@ func (w Planner) compareFiles(ctx context.Context, s closure.Survey, p *report.P
 	if p.Packages == nil || plan.ToRun() == "" || plan.ToRun() == plan.Host.Running {
 		return nil
 	}
-	before, after := w.surveyed(s, plan.Host.Running, plan.ToRun())
+	before, after := w.surveyed(s, plan.Host.BaseOf(plan.Host.Running), p.Wanted)
 	after.Label = p.WantedLabel
 	return w.compareSystems(ctx, p, before, after)
 }
@@ -33,7 +33,7 @@ func (w Planner) compareOnHost(ctx context.Context, p *report.Planned) error {
 	if plan.ToRun() == "" || plan.Host.Running == "" || plan.ToRun() == plan.Host.Running {
 		return nil
 	}
-	before, after, err := w.bothOnHost(ctx, plan.Host.Running, plan.ToRun())
+	before, after, err := w.bothOnHost(ctx, plan.Host.BaseOf(plan.Host.Running), plan.ToBoot())
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,10 @@ func (w Planner) compareOnHost(ctx context.Context, p *report.Planned) error {
 	return w.compareSystems(ctx, p, before, after)
 }
 
+// compareSystems takes the two base systems, and compares those of their variants that the host runs and would run.
 func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, after files.System) error {
+	before.Base, before.Toplevel = before.Toplevel, w.Record.Plan().Host.Running
+	after.Base, after.Toplevel = after.Toplevel, w.Record.Plan().ToRun()
 	comparison, err := w.compare(ctx, before, after, p.Packages)
 	if err != nil {
 		return err
@@ -57,7 +60,7 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 	}
 	var state units.Host
 	err = w.Session.Retry(ctx, func() (err error) {
-		state, err = w.hostStore(before.Toplevel).Units(ctx)
+		state, err = w.hostStore(before.Toplevel).Units(ctx, comparison.ChangesUserUnits())
 		return err
 	})
 	if err == nil {

@@ -1,5 +1,7 @@
 package report
 
+import "github.com/deploy-ssh/deploy-ssh/internal/compare/units"
+
 // Changes lists what a successful deploy did on a host. The units are those that the switch named in its log, and
 // those that were restarted for a changed secret.
 type Changes struct {
@@ -9,6 +11,8 @@ type Changes struct {
 	Stopped   []string `json:"stopped,omitempty"`
 	// NotRestarted units have changed, but keep running because they have restartIfChanged = false.
 	NotRestarted []string `json:"notRestarted,omitempty"`
+	// UserUnits are those of users' own service managers.
+	UserUnits []units.UserUnit `json:"userUnits,omitempty"`
 	// Secrets were added or changed, by deploy-ssh or by sops-nix. These are names, never contents.
 	Secrets        []string `json:"secrets,omitempty"`
 	RemovedSecrets []string `json:"removedSecrets,omitempty"`

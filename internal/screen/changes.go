@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -24,12 +25,16 @@ func (s Layout) changeLines(r report.Result) (lines []string) {
 			ran = append(ran, step.Name)
 		}
 	}
+	with := func(names []string, action units.Action) []string {
+		return slices.Concat(names, UserUnits(c.UserUnits, action))
+	}
 	for _, kind := range []struct {
 		words string
 		names []string
 	}{
-		{"restarted", c.Restarted}, {"reloaded", c.Reloaded}, {"started", c.Started}, {"stopped", c.Stopped},
-		{"changed, but not restarted", c.NotRestarted},
+		{"restarted", with(c.Restarted, units.Restart)}, {"reloaded", with(c.Reloaded, units.Reload)},
+		{"started", with(c.Started, units.Start)}, {"stopped", with(c.Stopped, units.Stop)},
+		{"changed, but not restarted", with(c.NotRestarted, units.Keep)},
 		{"updated secrets", c.Secrets}, {"removed secrets", c.RemovedSecrets}, {"ran steps", ran},
 	} {
 		names := strings.Join(kind.names, ", ")
@@ -41,6 +46,16 @@ func (s Layout) changeLines(r report.Result) (lines []string) {
 		}
 	}
 	return lines
+}
+
+// UserUnits names the user units with one action, such as "agent.service (user unit of alice)".
+func UserUnits(all []units.UserUnit, action units.Action) (names []string) {
+	for _, u := range all {
+		if u.Action == action {
+			names = append(names, u.Unit+" (user unit of "+report.Some(u.Users)+")")
+		}
+	}
+	return names
 }
 
 // sharedChanges shows each change once, after the nodes that have it.

@@ -3,6 +3,8 @@ package verdict
 import (
 	"fmt"
 	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 )
 
 // Switch is what we know about one supervised run of switch-to-configuration.
@@ -58,6 +60,8 @@ type Switch struct {
 type Changes struct {
 	Stopped, Started, Restarted, Reloaded, NotRestarted []string
 	Secrets, RemovedSecrets                             []string
+	// Users has the units of each user's service manager.
+	Users map[string]units.Actions
 }
 
 // Messages are the lines of a switch's log that carry meaning.

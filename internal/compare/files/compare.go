@@ -29,17 +29,27 @@ type comparison struct {
 
 	// pairs are all so far, queue those that are not yet compared, and later those to compare after all others.
 	pairs, queue, later []*pair
-	// first has the first pair that led to two nodes.
-	first map[[2]node]*pair
+	// scopes are the systems that were entered, the host's first, and pending those that were found since.
+	scopes, pending []*scope
+	// onlyRehashed has the files that differ only in store paths, so that each nested system needn't compare them again.
+	onlyRehashed map[[2]node]bool
 	// compared counts the bytes of the texts that were compared.
 	compared int
-	items    []Item
+	items    []scopedItem
 
 	rounds     int
 	prefetched bool
 }
 
+type scopedItem struct {
+	Item
+	scope *scope
+}
+
 const (
+	// mostPairs and mostDepth bound the walk through folders. Links can give a few folders any number of names.
+	mostPairs = 100_000
+	mostDepth = 64
 	// mostCompared bounds the work and the diffs. The limits of a [Store] don't, because any number of names can lead to one file.
 	mostCompared = 2 * MostTexts
 	// mostRounds bounds the exchanges with the stores.
@@ -54,7 +64,7 @@ const (
 // It walks both systems side by side from the top, through folders, links and the store paths that files mention. That gives
 // each file its partner and the name that people know it by. What the walk doesn't reach is paired by name.
 func Compare(ctx context.Context, before, after System, updated []packages.Change) (*Comparison, error) {
-	c := &comparison{reader: newReader(before, after), updated: map[string]bool{}, first: map[[2]node]*pair{}}
+	c := &comparison{reader: newReader(before, after), updated: map[string]bool{}, onlyRehashed: map[[2]node]bool{}}
 	for _, p := range updated {
 		c.updated[p.Name] = true
 	}
@@ -65,18 +75,21 @@ func Compare(ctx context.Context, before, after System, updated []packages.Chang
 	if err := c.fetch(ctx); err != nil {
 		return nil, err
 	}
-	c.add(nil, &pair{kind: Top, role: topRole, old: before.Toplevel, new: after.Toplevel})
+	c.enterHost()
 	switching := &switching{}
 	if err := c.walk(ctx, switching); err != nil {
 		return nil, err
 	}
-	c.pairByName()
-	if err := c.walk(ctx, switching); err != nil {
-		return nil, err
+	for _, pairRest := range []func(){c.pairSystems, c.pairByName} {
+		pairRest()
+		if err := c.walk(ctx, switching); err != nil {
+			return nil, err
+		}
 	}
 	out := &Comparison{Changes: c.result()}
 	if switching.hasUnits {
 		out.switching = switching
+		switching.after.ChangedEtc = out.Changes.inEtc()
 		out.Changes.Disrupted = switching.disrupted()
 	}
 	return out, nil
@@ -100,7 +113,7 @@ func (c *comparison) findDiffering() {
 	c.ownPath = map[string]bool{}
 	for _, root := range all {
 		tiny := c.size(root) > 0 && c.size(root) <= tinyPackage && len(namesakes[c.nameOf(root)]) == 2
-		if packages.IsPackage(root) && !tiny && root != c.holder(root).Toplevel {
+		if packages.IsPackage(root) && !tiny && root != c.holder(root).Toplevel && root != c.holder(root).Base {
 			continue
 		}
 		c.ownPath[root] = true
@@ -141,13 +154,14 @@ func (c *comparison) walk(ctx context.Context, s *switching) error {
 			if err := c.fetch(ctx); err != nil {
 				return err
 			}
-		case len(blocked)+len(c.later) == 0:
+		case len(blocked)+len(c.later)+len(c.pending) == 0:
 			return nil
 		default:
 			for _, p := range blocked {
 				p.uncompared = "too deeply nested"
 			}
 			c.queue, c.later = c.later, nil
+			c.enterPending()
 		}
 	}
 }
@@ -181,17 +195,31 @@ func (c *comparison) prefetch() {
 	}
 }
 
-// pairByName queues the differing store paths that no pair covers as a whole.
-func (c *comparison) pairByName() {
+// uncovered returns the differing store paths that no pair covers as a whole.
+func (c *comparison) uncovered() (gone, came []string) {
 	covered := map[string]bool{}
 	for _, p := range c.pairs {
 		if p.whole {
 			covered[p.old], covered[p.new], covered[p.was.path], covered[p.is.path] = true, true, true, true
 		}
+		if p.whole && p.scope.parent != nil { // what lies around the files of a nested system is not the host's either
+			covered[c.root(p.was.path)], covered[c.root(p.is.path)] = true, true
+		}
 	}
 	isCovered := func(root string) bool { return covered[root] }
-	gone := slices.DeleteFunc(slices.Clone(c.gone), isCovered)
-	came := slices.DeleteFunc(slices.Clone(c.came), isCovered)
+	return slices.DeleteFunc(slices.Clone(c.gone), isCovered), slices.DeleteFunc(slices.Clone(c.came), isCovered)
+}
+
+// pairSystems notes the nested systems that the walk has not reached.
+func (c *comparison) pairSystems() {
+	gone, came := c.uncovered()
+	other := func(root string) bool { return !c.isSystem(root) }
+	c.foundSystems(&pair{scope: c.scopes[0]}, slices.DeleteFunc(gone, other), slices.DeleteFunc(came, other))
+}
+
+// pairByName queues the other store paths that it has not reached.
+func (c *comparison) pairByName() {
+	gone, came := c.uncovered()
 	// Among several with one name, those that differ only in store paths belong together.
 	var pairs [][2]string
 	alike := map[[sha256.Size]byte][]string{}
@@ -208,7 +236,7 @@ func (c *comparison) pairByName() {
 		}
 	}
 	for _, both := range append(pairs, c.match(except(gone, paired), except(came, paired))...) {
-		c.add(nil, &pair{kind: Referred, old: both[0], new: both[1], name: c.nameOf(cmp.Or(both[1], both[0])), unreached: true})
+		c.add(nil, &pair{kind: Referred, old: both[0], new: both[1], name: c.nameOf(cmp.Or(both[1], both[0])), scope: c.scopes[0], unreached: true})
 	}
 }
 

@@ -33,7 +33,7 @@ func (l linked) List(_ context.Context, folders []Folder) (all []Listing, _ erro
 	return all, nil
 }
 
-func (l linked) Read(_ context.Context, paths []string, _ bool) (all []Content, _ error) {
+func (l linked) Read(_ context.Context, paths []string, _ int64) (all []Content, _ error) {
 	if l.onRead != nil {
 		l.onRead()
 	}

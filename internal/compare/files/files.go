@@ -17,7 +17,9 @@ type Changes struct {
 	Rehashed []string `json:"rehashed"`
 	// Disrupted are the units of sshd and the network that an activation would restart, reload or stop, if they run.
 	Disrupted []Disruption `json:"disrupted,omitempty"`
-	// Items are the users, groups, kernel parameters and programs that change.
+	// Nested are the specialisations, containers and other systems inside this one that differ.
+	Nested []Nested `json:"nested,omitempty"`
+	// Items are the users, groups, kernel parameters, programs and certificates that change.
 	Items []Item `json:"items,omitempty"`
 	// Uncompared are the files and folders that may have changed, but were not compared.
 	Uncompared []Uncompared `json:"uncompared,omitempty"`
@@ -27,10 +29,12 @@ type Changes struct {
 
 // Item is a change in the terms of a configuration.
 type Item struct {
-	// Kind is "user", "group", "kernel-parameter", "program" for one in the PATH, or "package" for one that is installed
-	// without a program.
+	// Kind is "user", "group", "kernel-parameter", "certificate" for one in a bundle, "program" for one in the PATH, or "package"
+	// for one that is installed without a program.
 	Kind ItemKind `json:"kind"`
 	Name string   `json:"name"`
+	// Scope names the nested system that it belongs to; empty for the host's.
+	Scope string `json:"scope,omitempty"`
 	// State is "added", "removed" or "changed".
 	State State `json:"state"`
 	// Details say what changes, or whose PATH it is. They never contain a password.
@@ -46,12 +50,15 @@ const (
 	KernelParameter ItemKind = "kernel-parameter"
 	Command         ItemKind = "program"
 	Installed       ItemKind = "package"
+	Certificate     ItemKind = "certificate"
 )
 
 // Uncompared is a file or a folder whose store path differs, and whose content is unknown.
 type Uncompared struct {
 	Name string `json:"name"`
 	Path string `json:"path"`
+	// Scope names the nested system that it belongs to; empty for the host's.
+	Scope string `json:"scope,omitempty"`
 	// UsedBy names the units and files that refer to it.
 	UsedBy []string `json:"usedBy,omitempty"`
 	// Reason names the limit that it exceeds.
@@ -64,6 +71,8 @@ type Change struct {
 	Name string `json:"name"`
 	// Path is where it is.
 	Path string `json:"path"`
+	// Scope names the nested system that it belongs to, such as "container box"; empty for the host's.
+	Scope string `json:"scope,omitempty"`
 	// Kind is "etc", "unit", "activation", "program" for one in the PATH, "home" for a file of home-manager, "system" for
 	// another file at the top of the system, "store" for any other file in the store, or "put" for the file of a step.
 	Kind Kind `json:"kind"`
@@ -117,6 +126,8 @@ const (
 	Added   State = "added"
 	Removed State = "removed"
 	Changed State = "changed"
+	// Rebuilt is only for a [Nested] system.
+	Rebuilt State = "rebuilt"
 )
 
 // Withheld is why the text of a file is not shown.

@@ -147,6 +147,20 @@ func parameterChanges(before, after string) (items []Item) {
 	return items
 }
 
+// ownBootSpec returns a boot.json file without the copies of those of the system's specialisations.
+func ownBootSpec(text string) string {
+	var spec map[string]json.RawMessage
+	if json.Unmarshal([]byte(text), &spec) != nil {
+		return text
+	}
+	delete(spec, "org.nixos.specialisation.v1")
+	own, err := json.MarshalIndent(spec, "", " ")
+	if err != nil {
+		return text
+	}
+	return string(own) + "\n"
+}
+
 // onlyParametersDiffer compares two boot.json files (NixOS RFC 125) without their kernel parameters.
 func onlyParametersDiffer(before, after string) bool {
 	var both [2]map[string]any

@@ -89,7 +89,7 @@ func (c *comparison) steady(s *side, text string) string {
 		if pkg, version := packages.Split(root); version != "" && c.updated[pkg] && strings.HasPrefix(name, pkg+"-"+version) {
 			name = pkg + "-…" + name[len(pkg)+1+len(version):]
 		}
-		if root == s.Toplevel {
+		if root == s.Toplevel || root == s.Base || c.isSystem(root) {
 			name = "nixos-system"
 		}
 		b.WriteString(text[at:m.start])

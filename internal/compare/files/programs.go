@@ -57,7 +57,7 @@ func (c *comparison) compareEnvironments(p *pair) {
 	}
 	for i, state := range []State{Removed, Added} {
 		for _, name := range union(except(except(providers[i], providers[1-i]), withPrograms[i]), nil) {
-			c.items = append(c.items, p.item(Installed, name, state))
+			c.items = append(c.items, scopedItem{p.item(Installed, name, state), p.scope})
 		}
 	}
 	sizesKnown := c.size(p.was.path) > 0 && c.size(p.is.path) > 0

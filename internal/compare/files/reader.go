@@ -38,10 +38,12 @@ type reader struct {
 	children map[string][]string
 	// contents and digests have the answers of Read with and without texts, by the path that was asked for and by the real one.
 	contents, digests map[string]Content
+	// bundles has the answers with a higher limit.
+	bundles map[string]Content
 	// textBytes is the size of all texts so far.
 	textBytes int
 
-	toList, toRead, toDigest questions
+	toList, toRead, toDigest, toBundle questions
 }
 
 // questions are the paths to ask about in the next exchange.
@@ -75,8 +77,9 @@ func (q *questions) take() []string {
 
 func newReader(before, after System) *reader {
 	return &reader{
-		old: newSide(before), new: newSide(after), dir: path.Dir(after.Toplevel) + "/",
+		old: newSide(before), new: newSide(after), dir: path.Dir(after.base()) + "/",
 		entries: map[string]Entry{}, children: map[string][]string{}, contents: map[string]Content{}, digests: map[string]Content{},
+		bundles: map[string]Content{},
 	}
 }
 
@@ -95,7 +98,7 @@ func (r *reader) differs(root string) bool { return r.old.closure[root] != r.new
 func (r *reader) size(root string) int64 { return r.holder(root).Sizes[root] }
 
 func (r *reader) waiting() bool {
-	return len(r.toList.open)+len(r.toRead.open)+len(r.toDigest.open) > 0
+	return len(r.toList.open)+len(r.toRead.open)+len(r.toDigest.open)+len(r.toBundle.open) > 0
 }
 
 // fetch asks for the listings or, if none are wanted, for the files. Listings come first because they lead to more files.
@@ -103,10 +106,13 @@ func (r *reader) fetch(ctx context.Context) error {
 	if len(r.toList.open) > 0 {
 		return r.list(ctx, r.toList.take())
 	}
-	if err := r.read(ctx, r.toDigest.take(), r.digests, false); err != nil {
+	if err := r.read(ctx, r.toDigest.take(), r.digests, NoText); err != nil {
 		return err
 	}
-	return r.read(ctx, r.toRead.take(), r.contents, r.textBytes < 2*MostTexts)
+	if err := r.read(ctx, r.toRead.take(), r.contents, MostText); err != nil {
+		return err
+	}
+	return r.read(ctx, r.toBundle.take(), r.bundles, MostBundle)
 }
 
 const (
@@ -179,14 +185,17 @@ func (r *reader) remember(top Folder, listing Listing) {
 	maps.Copy(r.children, children)
 }
 
-func (r *reader) read(ctx context.Context, paths []string, into map[string]Content, texts bool) error {
+func (r *reader) read(ctx context.Context, paths []string, into map[string]Content, mostText int64) error {
+	if r.textBytes >= 2*MostTexts {
+		mostText = NoText
+	}
 	for _, s := range []*side{r.new, r.old} {
 		own := slices.DeleteFunc(slices.Clone(paths), func(p string) bool { return r.holder(p) != s })
 		if len(own) == 0 {
 			continue
 		}
 		own = own[:min(len(own), mostRead)]
-		contents, err := s.Store.Read(ctx, own, texts)
+		contents, err := s.Store.Read(ctx, own, mostText)
 		if err != nil {
 			return err
 		}
@@ -211,6 +220,12 @@ func (r *reader) content(file string) (_ Content, ready bool) {
 		return c, true
 	}
 	return Content{}, r.toRead.ask(file)
+}
+
+// bundle returns a file that may be too large for [reader.content].
+func (r *reader) bundle(file string) (_ Content, ready bool) {
+	ready = r.toBundle.ask(file)
+	return r.bundles[file], ready
 }
 
 // digest returns the SHA-256 of a file without fetching its text; empty if it could not be read.

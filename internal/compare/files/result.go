@@ -19,25 +19,30 @@ func (c *comparison) result() *Changes {
 	c.mergeOneSided()
 	c.applyModes()
 	users := c.users()
-	out := &Changes{Changed: []Change{}, Rehashed: []string{}, Items: c.items}
-	notRebuilt := map[string]bool{}
+	out := &Changes{Changed: []Change{}, Rehashed: []string{}}
+	notRebuilt, seen := map[string]bool{}, inheritance{}
+	slices.SortStableFunc(c.pairs, func(a, b *pair) int { return a.scope.depth() - b.scope.depth() })
 	for _, p := range c.pairs {
 		switch {
 		case p.same != nil:
 			continue
+		case p.scope.silent:
 		case p.change != nil:
 			p.change.UsedBy = users[p]
 			isItem := p.kind == Program && p.state() != Changed
 			if isItem {
-				out.Items = append(out.Items, p.item(Command, p.name, p.state()))
+				c.items = append(c.items, scopedItem{p.item(Command, p.name, p.state()), p.scope})
 			}
-			if !isItem || (p.state() == Added && p.change.Unified != "") {
+			isFile := !isItem || (p.state() == Added && p.change.Unified != "")
+			if isFile && seen.isNew(p.scope, p.descriptions()...) {
 				out.Changed = append(out.Changed, *p.change)
 			}
 		case p.uncompared != "":
-			out.Uncompared = append(out.Uncompared, Uncompared{Name: cmp.Or(p.name, c.nameOf(p.is.path)), Path: cmp.Or(p.new, p.old), UsedBy: users[p], Reason: p.uncompared})
+			out.Uncompared = append(out.Uncompared, Uncompared{
+				Name: cmp.Or(p.name, c.nameOf(p.is.path)), Path: cmp.Or(p.new, p.old), Scope: p.scope.Scope, UsedBy: users[p], Reason: p.uncompared,
+			})
 		default:
-			if p.rehashed && p.installed() && (p.kind == Etc || p.kind == Unit || p.kind == Home) {
+			if p.rehashed && p.installed() && p.scope.parent == nil && (p.kind == Etc || p.kind == Unit || p.kind == Home) {
 				out.Rehashed = append(out.Rehashed, p.name)
 			}
 			continue
@@ -51,13 +56,57 @@ func (c *comparison) result() *Changes {
 	}
 	slices.Sort(out.Rehashed)
 	slices.SortStableFunc(out.Changed, func(a, b Change) int {
-		return cmp.Or(cmp.Compare(a.Rank(), b.Rank()), cmp.Compare(a.Folder, b.Folder), cmp.Compare(a.Package, b.Package),
+		return cmp.Or(cmp.Compare(a.Rank(), b.Rank()), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Folder, b.Folder), cmp.Compare(a.Package, b.Package),
 			cmp.Compare(a.sortName(), b.sortName()), slices.Compare(a.UsedBy, b.UsedBy))
 	})
-	slices.SortStableFunc(out.Items, func(a, b Item) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
+	out.Items = c.ownItems()
 	out.Changed = bounded(withoutRepeats(out.Changed))
 	out.Uncompared = boundedUncompared(out.Uncompared)
+	out.Nested = c.nested(out.scopes())
 	return out
+}
+
+// ownItems returns each item once, for the outermost system that has it.
+func (c *comparison) ownItems() (items []Item) {
+	slices.SortStableFunc(c.items, func(a, b scopedItem) int { return a.scope.depth() - b.scope.depth() })
+	seen := inheritance{}
+	for _, i := range c.items {
+		what := fmt.Sprint(i.Item)
+		repeated := seen[inherited{i.scope, what}]
+		if seen.isNew(i.scope, what) && !repeated {
+			i.Scope = i.scope.Scope
+			items = append(items, i.Item)
+		}
+	}
+	slices.SortStableFunc(items, func(a, b Item) int {
+		return cmp.Or(cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
+	})
+	return items
+}
+
+// scopes returns those in which something is known or suspected to change.
+func (c *Changes) scopes() map[string]bool {
+	all := map[string]bool{}
+	for _, change := range c.Changed {
+		all[change.Scope] = all[change.Scope] || !change.Summarized
+	}
+	for _, item := range c.Items {
+		all[item.Scope] = true
+	}
+	for _, u := range c.Uncompared {
+		all[u.Scope] = true
+	}
+	return all
+}
+
+// inEtc returns the paths of the files that change in the host's /etc.
+func (c *Changes) inEtc() (paths []string) {
+	for _, change := range c.Changed {
+		if change.Kind == Etc && change.Scope == "" {
+			paths = append(paths, change.Path)
+		}
+	}
+	return paths
 }
 
 // Minor reports whether a change is most likely only a consequence of another.
@@ -77,21 +126,25 @@ func (c Change) Rank() int {
 }
 
 func (c Change) sortName() string {
-	if c.Kind == Etc || c.Kind == Unit {
-		return c.Path
+	if c.Kind == Unit {
+		return unitsFolder + "/" + c.Name
 	}
 	return c.Name
 }
 
 // mergeOneSided drops a file that seems new or gone because one text begins or ceases to mention it, if another pair has it, too.
 func (c *comparison) mergeOneSided() {
-	best := map[node]*pair{}
+	type inScope struct {
+		node
+		*scope
+	}
+	best := map[inScope]*pair{}
 	oneSided := func(p *pair) bool { return !p.installed() && p.state() != Changed }
 	for _, p := range c.pairs {
 		if p.same == nil && !oneSided(p) {
 			for _, n := range []node{p.was, p.is} {
-				if n.kind == regular && best[n] == nil {
-					best[n] = p
+				if n.kind == regular && best[inScope{n, p.scope}] == nil {
+					best[inScope{n, p.scope}] = p
 				}
 			}
 		}
@@ -100,7 +153,7 @@ func (c *comparison) mergeOneSided() {
 		// A file that a folder gains or loses is a change of that folder, wherever else it is.
 		linked := p.folder != nil && cmp.Or(p.is.path, p.was.path) != cmp.Or(p.new, p.old)
 		if oneSided(p) && p.same == nil && !linked {
-			p.same = cmp.Or(best[p.was], best[p.is])
+			p.same = cmp.Or(best[inScope{p.was, p.scope}], best[inScope{p.is, p.scope}])
 		}
 	}
 }
@@ -147,7 +200,7 @@ func (c *comparison) users() map[*pair][]string {
 				p = p.same
 			}
 			// Many files mention /etc or the system as a whole, which says nothing about the files in there.
-			if seen[p] || (p.kind != Referred && p.is.kind == directory && p.folder == nil) || p.role != plainRole {
+			if seen[p] || (p.kind != Referred && p.is.kind == directory && p.folder == nil) || p.role != plainRole || p.scope != user.scope {
 				return
 			}
 			seen[p] = true
@@ -174,25 +227,26 @@ func (c *comparison) users() map[*pair][]string {
 
 // withoutRepeats drops the links that come and go with their unit, and marks the files that NixOS derives from other changed ones.
 func withoutRepeats(changes []Change) []Change {
-	addedOrRemoved, changed := map[string]bool{}, map[string]bool{}
+	type file struct{ scope, name string }
+	addedOrRemoved, changed := map[file]bool{}, map[file]bool{}
 	for _, c := range changes {
 		if c.Kind == Unit && c.State != Changed {
-			addedOrRemoved[c.Name] = true
+			addedOrRemoved[file{c.Scope, c.Name}] = true
 		}
 		if c.Kind == Top || c.Kind == Activation {
-			changed[c.Name] = true
+			changed[file{c.Scope, c.Name}] = true
 		}
 	}
 	for i, c := range changes {
 		switch {
 		case c.Kind == Top && c.Name == "dry-activate":
-			changes[i].Summarized = changed["activation script"]
+			changes[i].Summarized = changed[file{c.Scope, "activation script"}]
 		case c.Kind == Top && c.Name == "boot.json":
-			changes[i].Summarized = c.Summarized && changed["kernel-params"]
+			changes[i].Summarized = c.Summarized && changed[file{c.Scope, "kernel-params"}]
 		}
 	}
 	return slices.DeleteFunc(changes, func(c Change) bool {
-		return c.Kind == Unit && isDependencyLink(c.Name) && addedOrRemoved[path.Base(c.Name)]
+		return c.Kind == Unit && isDependencyLink(c.Name) && addedOrRemoved[file{c.Scope, path.Base(c.Name)}]
 	})
 }
 
@@ -207,7 +261,7 @@ func bounded(changes []Change) []Change {
 	var beyond int
 	for len(changes) > 0 {
 		first, n := changes[0], 1
-		for n < len(changes) && first.Folder != "" && changes[n].Folder == first.Folder {
+		for n < len(changes) && first.Folder != "" && changes[n].Folder == first.Folder && changes[n].Scope == first.Scope {
 			n++
 		}
 		if len(named) >= mostChanges {
@@ -216,7 +270,7 @@ func bounded(changes []Change) []Change {
 			named = append(named, changes[:min(n, mostInFolder)]...)
 			if n > mostInFolder {
 				named = append(named, Change{
-					Name: first.Folder, Folder: first.Folder, Kind: first.Kind, State: Changed, UsedBy: first.UsedBy, Withheld: ManyFiles, More: n - mostInFolder,
+					Name: first.Folder, Folder: first.Folder, Scope: first.Scope, Kind: first.Kind, State: Changed, UsedBy: first.UsedBy, Withheld: ManyFiles, More: n - mostInFolder,
 				})
 			}
 		}

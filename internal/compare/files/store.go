@@ -1,11 +1,16 @@
 package files
 
-import "context"
+import (
+	"cmp"
+	"context"
+)
 
 // System is one of the two systems or profiles that are compared.
 type System struct {
 	Store    Store
 	Toplevel string
+	// Base is the system that has Toplevel as a specialisation; otherwise empty or the same. Closure is that of the base.
+	Base string
 	// Label is its nixos-version.
 	Label string
 	// Closure has its store paths. Nothing else counts as a file of it: a builder can make a link to anything.
@@ -14,11 +19,17 @@ type System struct {
 	Sizes map[string]int64
 }
 
+func (s System) base() string { return cmp.Or(s.Base, s.Toplevel) }
+
 // Limits of what a [Store] reads.
 const (
 	// MostText is the size of the largest file that is compared line by line, and MostTexts that of all texts of one answer.
 	MostText  = 128 << 10
 	MostTexts = 8 << 20
+	// MostBundle is the size of the largest bundle of certificates that is compared.
+	MostBundle = 2 << 20
+	// NoText asks only for digests, even of empty files.
+	NoText = -1
 	// MostDigested is the size of the largest file that is read at all, and MostDigests that of all such files of one answer.
 	MostDigested = 64 << 20
 	MostDigests  = 256 << 20
@@ -32,8 +43,8 @@ const (
 type Store interface {
 	// List follows no link.
 	List(context.Context, []Folder) ([]Listing, error)
-	// Read follows links. Without texts it returns only digests.
-	Read(ctx context.Context, paths []string, texts bool) ([]Content, error)
+	// Read follows links. Of files larger than mostText it returns only digests.
+	Read(ctx context.Context, paths []string, mostText int64) ([]Content, error)
 }
 
 // Folder asks for a path and all that is below it. The path may also be a file or a link.

@@ -2,6 +2,7 @@ package files
 
 import (
 	"encoding/json"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +21,11 @@ type switching struct {
 
 // HasUnits reports whether [Comparison.Predict] has anything to go by.
 func (c *Comparison) HasUnits() bool { return c.switching != nil }
+
+// ChangesUserUnits reports whether [Comparison.Predict] needs to know the units of users.
+func (c *Comparison) ChangesUserUnits() bool {
+	return c.HasUnits() && !maps.Equal(c.switching.before.UserFiles, c.switching.after.UserFiles)
+}
 
 // Predict says what the switch would do to the units of a host.
 func (c *Comparison) Predict(h units.Host) units.Prediction {
@@ -41,41 +47,59 @@ func (s *switching) collect(c *comparison) {
 	s.hasUnits = oldReady && newReady && s.before.Files != nil && s.after.Files != nil
 }
 
+const userUnitsFolder = "/etc/systemd/user"
+
+// restartsUserUnitsSince is the first release whose switch restarts changed user units.
+const restartsUserUnitsSince = "26.05"
+
+var release = regexp.MustCompile(`\b\d\d\.(?:05|11)`)
+
 // unitsOf reads the units of a system. Files is nil if it has none.
-func (c *comparison) unitsOf(s *side) (_ units.System, ready bool) {
-	folder, ready := c.identify(c.locate(s, s.Toplevel+unitsFolder))
+func (c *comparison) unitsOf(s *side) (system units.System, ready bool) {
+	system.Files, ready = c.unitFiles(s, unitsFolder)
+	if system.Files == nil {
+		return system, ready
+	}
+	userReady := true
+	if c.locate(c.old, c.old.Toplevel+userUnitsFolder) != c.locate(c.new, c.new.Toplevel+userUnitsFolder) {
+		system.UserFiles, userReady = c.unitFiles(s, userUnitsFolder)
+	}
+	_, fstab, fstabReady := c.text(s, s.Toplevel+"/etc/fstab")
+	config, _, configReady := c.text(s, s.Toplevel+"/etc/systemd/system.conf")
+	system.Fstab, system.Manager = fstab.Text, c.locate(s, s.Toplevel+"/systemd").path+" "+config.path
+	version := release.FindString(s.Label)
+	system.LeavesUserUnits = version != "" && version < restartsUserUnitsSince
+	return system, ready && userReady && fstabReady && configReady
+}
+
+// unitFiles reads a folder of units. It returns nil if there is none.
+func (c *comparison) unitFiles(s *side, dir string) (_ map[string]units.File, ready bool) {
+	folder, ready := c.identify(c.locate(s, s.Toplevel+dir))
 	if !ready || folder.kind != directory {
-		return units.System{}, ready
+		return nil, ready
 	}
 	if names, ready := c.names(folder.path); names == nil {
-		return units.System{}, ready
+		return nil, ready
 	}
-	text := func(file string) (node, Content) {
-		n, content, known := c.text(s, file)
-		ready = ready && known
-		return n, content
-	}
-	system := units.System{Files: map[string]units.File{}}
+	all := map[string]units.File{}
 	c.below(folder.path, func(e Entry) {
 		name := strings.TrimPrefix(e.Path, folder.path+"/")
 		if isDependencyLink(name) {
-			system.Files[name] = units.File{}
+			all[name] = units.File{}
 			return
 		}
-		n, content := text(e.Path)
+		n, content, known := c.text(s, e.Path)
+		ready = ready && known
 		switch {
 		case n.path == "/dev/null", c.maskedBehind(n):
-			system.Files[name] = units.File{Masked: true}
+			all[name] = units.File{Masked: true}
 		case n.kind == unfollowed && !strings.Contains(n.path, "/"):
-			system.Files[name] = units.File{Alias: n.path}
+			all[name] = units.File{Alias: n.path}
 		case n.kind != missing && n.kind != directory:
-			system.Files[name] = units.File{Text: content.Text, Unread: !content.Whole}
+			all[name] = units.File{Text: content.Text, Unread: !content.Whole}
 		}
 	})
-	_, fstab := text(s.Toplevel + "/etc/fstab")
-	config, _ := text(s.Toplevel + "/etc/systemd/system.conf")
-	system.Fstab, system.Manager = fstab.Text, c.locate(s, s.Toplevel+"/systemd").path+" "+config.path
-	return system, ready
+	return all, ready
 }
 
 // maskedBehind recognizes a disabled unit that was not listed: a link to /dev/null in a store path unit-NAME-disabled

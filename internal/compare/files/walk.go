@@ -17,6 +17,9 @@ type pair struct {
 	kind     Kind
 	role     role
 	old, new string
+	scope    *scope
+	// parent is the folder that it is an entry of.
+	parent *pair
 	// folder is the outermost folder around it that is shown as a whole, or itself.
 	folder *pair
 	// owner says whose PATH a program is in; empty for everybody's.
@@ -52,6 +55,8 @@ const (
 	plainRole role = iota
 	// topRole is the top of a system or a profile.
 	topRole
+	// specialisationsRole is the folder with a system's specialisations.
+	specialisationsRole
 	// environmentRole is a set of installed packages, and binRole its programs.
 	environmentRole
 	binRole
@@ -99,14 +104,18 @@ func (c *comparison) register(parent, p *pair) {
 	c.pairs = append(c.pairs, p)
 	if parent != nil {
 		parent.next = append(parent.next, p)
-		p.unreached = parent.unreached
+		p.unreached, p.scope = parent.unreached, parent.scope
 	}
 }
 
 // step compares a pair, and queues what it leads to. It reports false if it must wait for a store.
 func (c *comparison) step(p *pair) bool {
 	p.was, p.is = c.locate(c.old, p.old), c.locate(c.new, p.new)
-	if p.was == p.is {
+	if p.was == p.is || (p.scope.silent && !c.differs(c.root(p.was.path)) && !c.differs(c.root(p.is.path))) {
+		return true
+	}
+	if p.role == plainRole && c.leadsToSystems(p) {
+		p.whole = true
 		return true
 	}
 	if !p.opensPackages() && c.isLink(p.was) && c.isLink(p.is) {
@@ -120,11 +129,7 @@ func (c *comparison) step(p *pair) bool {
 		return false
 	}
 	p.was, p.is = was, is
-	key := [2]node{was, is}
-	first := c.first[key]
-	if first == nil {
-		c.first[key] = p
-	} else if first != p && !p.installed() {
+	if first := p.scope.standIn(p); first != nil {
 		p.same, p.whole = first, true
 		return true
 	}
@@ -136,6 +141,32 @@ func (c *comparison) step(p *pair) bool {
 	return true
 }
 
+// leadsToSystems reports whether a pair is another system as a whole, and notes that system.
+func (c *comparison) leadsToSystems(p *pair) bool {
+	var systems [2][]string
+	for i, n := range []node{p.was, p.is} {
+		if c.isForeign(p, n.path) && n.kind != unfollowed {
+			systems[i] = []string{n.path}
+		} else if n.kind != missing {
+			return false
+		}
+	}
+	c.foundSystems(p, systems[0], systems[1])
+	if p.installed() {
+		c.compareLinks(p)
+	}
+	return true
+}
+
+// ancestry counts the folders around a pair, and reports whether one of them is the pair itself, reached again through a link.
+func (p *pair) ancestry() (depth int, isCycle bool) {
+	for around := p.parent; around != nil; around = around.parent {
+		depth++
+		isCycle = isCycle || (around.was == p.was && around.is == p.is)
+	}
+	return depth, isCycle
+}
+
 // isLink reports whether there is nothing to compare of a node but where it is.
 func (c *comparison) isLink(n node) bool {
 	return n.kind == missing || n.kind == unfollowed || c.inPackage(n.path)
@@ -143,6 +174,7 @@ func (c *comparison) isLink(n node) bool {
 
 func (c *comparison) compareNodes(p *pair) bool {
 	either := func(kind nodeKind) bool { return p.was.kind == kind || p.is.kind == kind }
+	depth, isCycle := p.ancestry()
 	switch {
 	case p.was == p.is:
 	case either(unlisted):
@@ -151,10 +183,12 @@ func (c *comparison) compareNodes(p *pair) bool {
 		c.newChange(p).addNote(c.describe(c.old, p.was) + " → " + c.describe(c.new, p.is))
 	case either(regular):
 		return c.compareFiles(p)
-	case p.role == plainRole && c.isLink(p.was) && c.isLink(p.is), either(unfollowed):
+	case p.role == plainRole && c.isLink(p.was) && c.isLink(p.is), either(unfollowed), isCycle:
 		c.compareLinks(p)
 	case p.kind == Referred && p.folder == nil && !p.unreached && p.state() == Removed:
 		c.newChange(p).addNote("a folder")
+	case depth >= mostDepth:
+		p.uncompared = "too deeply nested"
 	default:
 		return c.compareFolders(p)
 	}
@@ -184,13 +218,14 @@ func (c *comparison) addRoots(p *pair) {
 
 func (c *comparison) newChange(p *pair) *Change {
 	file := cmp.Or(p.new, p.old)
-	p.change = &Change{Name: p.name, Path: file, Kind: p.kind, State: p.state()}
-	switch p.kind {
-	case Etc, Home:
+	p.change = &Change{Name: p.name, Path: file, Scope: p.scope.Scope, Kind: p.kind, State: p.state()}
+	switch {
+	case p.scope.parent != nil: // it has no other place on the host than in the store
+	case p.kind == Etc || p.kind == Home:
 		p.change.Path = p.name
-	case Unit:
+	case p.kind == Unit:
 		p.change.Path = unitsFolder + "/" + p.name
-	case Activation:
+	case p.kind == Activation:
 		p.change.Path = "/run/current-system/activate"
 	}
 	if p.folder != nil {
@@ -237,8 +272,15 @@ func (c *comparison) compareFolders(p *pair) bool {
 			return true
 		}
 	}
-	if p.role == environmentRole {
+	switch {
+	case len(c.pairs)+len(names[0])+len(names[1]) > mostPairs:
+		p.uncompared = "too many files changed"
+		return true
+	case p.role == environmentRole:
 		c.compareEnvironments(p)
+		return true
+	case p.role == specialisationsRole:
+		c.foundSpecialisations(p, union(names[0], names[1]))
 		return true
 	}
 	if p.folder == nil && p.role == plainRole {
@@ -246,16 +288,11 @@ func (c *comparison) compareFolders(p *pair) bool {
 	}
 	for _, name := range union(names[0], names[1]) {
 		entry := c.entryOf(p, name)
-		if c.isAttribute(entry.old) || c.isAttribute(entry.new) {
+		if c.isAttribute(entry.old) || c.isAttribute(entry.new) || (p.role == topRole && name == "specialisation") {
 			continue
 		}
 		c.askForMode(entry)
-		if p.role == topRole && name == "specialisation" {
-			entry.folder = entry
-			c.addLater(p, entry)
-		} else {
-			c.add(p, entry)
-		}
+		c.add(p, entry)
 	}
 	return true
 }
@@ -278,7 +315,7 @@ func (c *comparison) decideGrouping(p *pair) {
 
 // entryOf names an entry of a folder.
 func (c *comparison) entryOf(p *pair, name string) *pair {
-	e := &pair{name: path.Join(p.name, name), kind: p.kind, folder: p.folder, owner: p.owner}
+	e := &pair{name: path.Join(p.name, name), kind: p.kind, parent: p, folder: p.folder, owner: p.owner}
 	if p.was.kind == directory {
 		e.old = p.was.path + "/" + name
 	}
@@ -324,7 +361,7 @@ func (c *comparison) compareFiles(p *pair) bool {
 	if size := max(was.Size, is.Size); size > MostText && (p.state() != Changed || (bothListed && was.Size != is.Size)) {
 		c.newChange(p).Withheld = Large
 		p.change.addNote(bytesize.Text(cmp.Or(is.Size, was.Size)))
-		return true
+		return !p.isLargeBundle() || c.compareBundles(p)
 	}
 	if p.folder != nil && p.folder.bulky && p.state() != Changed {
 		c.newChange(p).Withheld = ManyFiles
@@ -343,6 +380,9 @@ func (c *comparison) compareFiles(p *pair) bool {
 		return false
 	}
 	c.compareContents(p, contents[0], contents[1])
+	if p.isLargeBundle() && !c.compareBundles(p) {
+		return false
+	}
 	c.addReferences(p, contents[0].Text, contents[1].Text)
 	note := func(text string) {
 		if p.change == nil {
@@ -369,7 +409,9 @@ func (c *comparison) compareContents(p *pair, was, is Content) {
 	switch {
 	case (p.was.kind == regular && was.Real == "") || (p.is.kind == regular && is.Real == ""):
 		p.uncompared = "it could not be read"
-	case bothFiles && was.Whole && is.Whole && was.Text == is.Text:
+	case p.scope.silent, bothFiles && was.Whole && is.Whole && was.Text == is.Text:
+	case c.onlyRehashed[[2]node{p.was, p.is}]:
+		p.rehashed = true
 	case (was.Real != "" && !was.Whole) || (is.Real != "" && !is.Whole):
 		switch {
 		case bothFiles && was.Size == is.Size && (was.digest() == "" || is.digest() == ""):
@@ -383,9 +425,13 @@ func (c *comparison) compareContents(p *pair, was, is Content) {
 		p.change.addNote(size)
 	default:
 		c.compared += len(was.Text) + len(is.Text)
+		if p.isBootSpec() {
+			was.Text, is.Text = ownBootSpec(was.Text), ownBootSpec(is.Text)
+		}
 		before, after := c.steady(c.old, was.Text), c.steady(c.new, is.Text)
 		if bothFiles && before == after {
 			c.onlyReferencesDiffer(p, was.Text, is.Text)
+			c.onlyRehashed[[2]node{p.was, p.is}] = p.rehashed
 			return
 		}
 		c.describeTexts(p, c.newChange(p), before, after)
@@ -396,7 +442,11 @@ func (c *comparison) compareContents(p *pair, was, is Content) {
 // have is a change of this file, because no new store path shows it.
 func (c *comparison) onlyReferencesDiffer(p *pair, before, after string) {
 	was, is := slices.Collect(mentions(before, c.dir)), slices.Collect(mentions(after, c.dir))
-	shared := func(root string) bool { return c.old.closure[root] && c.new.closure[root] }
+	shared := func(root string) bool {
+		// Between two variants of one system, both closures have everything. What the file refers to is compared all the same.
+		variants := c.new.closure[p.scope.old] && !c.inPackage(root)
+		return c.old.closure[root] && c.new.closure[root] && !variants
+	}
 	var names []string
 	for i := range min(len(was), len(is)) {
 		from, to := before[was[i].start:was[i].end], after[is[i].start:is[i].end]
@@ -422,14 +472,14 @@ func (c *comparison) describeTexts(p *pair, change *Change, before, after string
 	file := c.nameOf(cmp.Or(p.is.path, p.was.path))
 	switch {
 	case file == "users-groups.json" || file == "userborn.json":
-		change.Withheld = Secret // it can contain passwords in plain text
-		if p.folder == nil {
-			c.summarize(change, accountChanges(before, after))
+		change.Withheld = Secret                                     // it can contain passwords in plain text
+		if p.folder == nil && (!p.unreached || len(c.scopes) == 1) { // otherwise it is unknown whose users these are
+			c.summarize(p, accountChanges(before, after))
 		}
 		return
 	case p.kind == Top && p.name == "kernel-params":
-		c.summarize(change, parameterChanges(before, after))
-	case p.kind == Top && p.name == "boot.json":
+		c.summarize(p, parameterChanges(before, after))
+	case p.isBootSpec():
 		change.Summarized = onlyParametersDiffer(before, after)
 	case strings.HasPrefix(file, "X-Restart-Triggers") || strings.HasPrefix(file, "X-Reload-Triggers"):
 		change.Withheld = Trigger // it can be the text of any file
@@ -453,22 +503,40 @@ func (c *comparison) describeTexts(p *pair, change *Change, before, after string
 	change.Compare(withoutUnitSecrets(before, after))
 }
 
-func (c *comparison) summarize(change *Change, items []Item) {
-	change.Summarized = len(items) > 0
-	c.items = append(c.items, items...)
+// summarize describes the change of a pair as items.
+func (c *comparison) summarize(p *pair, items []Item) {
+	p.change.Summarized = len(items) > 0
+	for _, item := range items {
+		c.items = append(c.items, scopedItem{item, p.scope})
+	}
+}
+
+func (p *pair) isBootSpec() bool { return p.kind == Top && p.name == "boot.json" }
+
+func (p *pair) isLargeBundle() bool {
+	return p.change != nil && p.change.Withheld == Large && p.was.kind == regular && p.is.kind == regular && isBundle(p.name) && !p.hasMode
 }
 
 // addReferences queues the files and folders that two texts name.
 func (c *comparison) addReferences(p *pair, before, after string) {
-	own := func(s *side, text string) (all []string) {
+	if p.isBootSpec() {
+		before, after = ownBootSpec(before), ownBootSpec(after)
+	}
+	own := func(s *side, text string) (files, systems []string) {
 		for _, file := range c.references(s, text) {
-			if !c.inPackage(file) {
-				all = append(all, file)
+			switch root := c.root(file); {
+			case c.isForeign(p, root):
+				systems = append(systems, root)
+			case !c.inPackage(file):
+				files = append(files, file)
 			}
 		}
-		return all
+		return files, systems
 	}
-	for _, both := range c.match(own(c.old, before), own(c.new, after)) {
+	oldFiles, oldSystems := own(c.old, before)
+	newFiles, newSystems := own(c.new, after)
+	c.foundSystems(p, oldSystems, newSystems)
+	for _, both := range c.match(oldFiles, newFiles) {
 		file := cmp.Or(both[1], both[0])
 		if (both[0] == "" || both[1] == "") && !c.differs(c.root(file)) {
 			continue // the diff shows that it is mentioned, and it stays as it is

@@ -96,7 +96,7 @@ func group(paths []string) (all map[string]pkg, rest map[string]bool) {
 // IsPackage reports whether a store path has the name of a package, not that of a part of a configuration.
 func IsPackage(storePath string) bool {
 	name, version := Split(storePath)
-	if version == "" || slices.Contains(fileTypes, path.Ext(version)) {
+	if version == "" || slices.Contains(fileTypes, path.Ext(version)) || slices.Contains(folders, name+"-"+version) {
 		return false
 	}
 	return !slices.ContainsFunc(configuration, func(prefix string) bool { return strings.HasPrefix(name+"-", prefix) })
@@ -105,6 +105,9 @@ func IsPackage(storePath string) bool {
 // configuration has the prefixes of names that NixOS gives to parts of a configuration, and that
 // can hold a number which looks like a version.
 var configuration = []string{"nixos-system-", "unit-", "X-Restart-Triggers-", "X-Reload-Triggers-", "etc-", "darwin-system-", "hm_"}
+
+// folders are generated folders of /etc whose names end in a number.
+var folders = []string{"dbus-1", "polkit-1"}
 
 // fileTypes end the names of configuration files such as nginx-10.conf.
 var fileTypes = []string{

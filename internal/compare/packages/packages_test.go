@@ -84,6 +84,12 @@ func FuzzDiff(f *testing.F) {
 	})
 }
 
+func TestGeneratedFoldersAreNoPackages(t *testing.T) {
+	if IsPackage("dbus-1") || !IsPackage("dbus-1.16.2") {
+		t.Error("only the folder of /etc is no package")
+	}
+}
+
 func TestOutput(t *testing.T) {
 	for name, want := range map[string]string{
 		"openssl-3.0.14": "", "openssl-3.0.14-bin": "bin", "glibc-2.40-66": "", "glibc-2.40-66-dev": "dev",

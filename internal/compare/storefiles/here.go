@@ -97,13 +97,13 @@ func listHere(listing files.Listing, path string, closed []string, most int) (fi
 }
 
 // Read implements [files.Store].
-func (f Here) Read(ctx context.Context, paths []string, texts bool) ([]files.Content, error) {
+func (f Here) Read(ctx context.Context, paths []string, mostText int64) ([]files.Content, error) {
 	realDir, err := filepath.EvalSymlinks(f.Dir)
 	if err != nil {
 		return nil, err
 	}
 	all := make([]files.Content, len(paths))
-	room, digestRoom := textRoom(texts), int64(files.MostDigests)
+	room, digestRoom := int64(files.MostTexts), int64(files.MostDigests)
 	for i, path := range paths {
 		real, info := f.resolve(realDir, path)
 		if info == nil || (!info.IsDir() && (!info.Mode().IsRegular() || info.Mode()&0o004 == 0)) {
@@ -115,7 +115,7 @@ func (f Here) Read(ctx context.Context, paths []string, texts bool) ([]files.Con
 		case ctx.Err() != nil:
 			err = ctx.Err()
 		case c.Folder:
-		case c.Size <= min(files.MostText, room):
+		case c.Size <= min(mostText, room):
 			var text []byte
 			text, err = os.ReadFile(real) // #nosec G304 -- a file in the store
 			c.Whole, c.Text = true, string(text)

@@ -30,14 +30,31 @@ func hide(d *draft, random *rand.Rand, file string) string {
 
 // randomSystem has 30 things in random places. The seed decides what and where they are, and edited which of them differ.
 func randomSystem(d *draft, seed uint64, edited []bool, libc string) files.System {
-	random := rand.New(rand.NewPCG(seed, 0))
+	d.container("box", "box", func(d *draft) { randomThings(d, seed, edited, libc, 2) })
+	d.specialisation("debug", func(d *draft) {
+		d.container("box", "box", func(d *draft) { randomThings(d, seed, edited, libc, 2) })
+		randomThings(d, seed, edited, libc, 0, 1)
+	})
+	randomThings(d, seed, edited, libc, 0)
+	return d.system("26.05")
+}
+
+// thingScopes are the systems that the things belong to in turn. The specialisation also has the host's.
+var thingScopes = []string{"", "specialisation debug", "container box"}
+
+// randomThings adds the things of some of the [thingScopes].
+func randomThings(d *draft, seed uint64, edited []bool, libc string, scopes ...int) {
 	library := d.path("glibc-2.40", map[string]string{"lib": strings.Repeat(libc, 20_000)})
 	var users, parameters []string
 	for i, isEdited := range edited {
+		if !slices.Contains(scopes, i%len(thingScopes)) {
+			continue
+		}
+		random := rand.New(rand.NewPCG(seed, uint64(i)))
 		name, value := fmt.Sprintf("thing%02d", i), fmt.Sprint(i, " ", isEdited, "\n")
 		text := value + library + "\n"
 		file := ""
-		switch random.IntN(11) {
+		switch random.IntN(13) {
 		case 0:
 			d.inEtc(name, text)
 		case 1:
@@ -60,6 +77,10 @@ func randomSystem(d *draft, seed uint64, edited []bool, libc string) files.Syste
 			file = d.path("www", map[string]string{"pages/" + name: text, "index": name})
 		case 9:
 			file = d.file(name, strings.Repeat(value, 30_000))
+		case 10:
+			d.inEtc("systemd/user/"+name+".service", text)
+		case 11:
+			d.etc["etc/loop"+fmt.Sprint(i)] = "->" + d.selfLinked("loop", map[string]string{name: text})
 		default:
 			file = d.file(name, text)
 		}
@@ -80,10 +101,9 @@ func randomSystem(d *draft, seed uint64, edited []bool, libc string) files.Syste
 	}
 	d.activate += d.file("users-groups.json", `{"users":[`+strings.Join(users, ",")+`]}`) + "\n"
 	d.top["kernel-params"] = strings.Join(parameters, " ")
-	return d.system("26.05")
 }
 
-// Whatever is edited, and however it is reached, the comparison names it. It names nothing else, also if all hashes change.
+// Whatever is edited, and however it is reached, the comparison names it, in the system that it belongs to. It names nothing else, also if all hashes change.
 func TestRandomEditsAreNamed(t *testing.T) {
 	for seed := range uint64(25) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -102,13 +122,20 @@ func TestRandomEditsAreNamed(t *testing.T) {
 			}
 			var names []string
 			for _, change := range c.Changes.Changed {
-				names = append(names, change.Name)
+				names = append(names, change.Name+" in "+change.Scope)
 			}
 			for _, item := range c.Changes.Items {
-				names = append(names, item.Name)
+				names = append(names, item.Name+" in "+item.Scope)
 			}
 			for i, want := range edited {
 				name := fmt.Sprintf("thing%02d", i)
+				for _, n := range names {
+					// It is unknown whose a file is that nothing visible refers to.
+					unreached := slices.ContainsFunc(c.Changes.Changed, func(f files.Change) bool { return f.Name+" in " == n && f.Kind == files.Referred && f.UsedBy == nil })
+					if strings.Contains(n, name) && !strings.HasSuffix(n, " in "+thingScopes[i%len(thingScopes)]) && !unreached {
+						t.Errorf("%s is not in its own system:\n%s", n, strings.Join(told(c, dir), "\n"))
+					}
+				}
 				if got := slices.ContainsFunc(names, func(n string) bool { return strings.Contains(n, name) }); got != want {
 					t.Errorf("%s: named %v, edited %v:\n%s", name, got, want, strings.Join(told(c, dir), "\n"))
 				}

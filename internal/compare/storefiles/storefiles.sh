@@ -29,10 +29,10 @@ sums() {
     if command -v sha256sum >/dev/null; then each sha256sum; else each shasum -a 256; fi
 }
 
-# contents ROOM PATHS: prints the real path of each, then "folder|text|digest|size SIZE PATH" for each folder and world-readable
-# file in the store, the digests in that order, a line "texts" and the texts, one after the other. ROOM bounds the texts.
+# contents MOST PATHS: prints the real path of each, then "folder|text|digest|size SIZE PATH" for each folder and world-readable
+# file in the store, the digests in that order, a line "texts" and the texts, one after the other. MOST bounds each text.
 contents() {
-    room=$1 digest_room=$most_digests IFS=$newline
+    most_text=$1 room=$most_texts digest_room=$most_digests IFS=$newline
     real=$(for file in $2; do
         [ -e "$file" ] || file=/
         printf '%s\n' "$file"
@@ -72,10 +72,25 @@ system() {
     printf '%s\n' "$closure" | each nix-store -q --size && echo
 }
 
-# units: prints the state of each unit that is not inactive, and what an interrupted switch has left to do.
+# user_units: prints "user NAME UNIT STATE" for the units from /etc of each user whose id it reads.
+user_units() {
+    while read -r uid; do timeout 10 getent passwd "$uid" || echo "$uid:x:$uid:$uid:"; done | while IFS=: read -r user _ uid gid _; do
+        shown=$(timeout -k 1 10 setpriv --reuid "$uid" --regid "$gid" --clear-groups -- env -i XDG_RUNTIME_DIR="/run/user/$uid" \
+            "$(command -v systemctl)" --user --state=active,activating,failed --property=Id,ActiveState,FragmentPath show '*' </dev/null 2>/dev/null) ||
+            echo "unread-user $user"
+        printf '%s\n' "$shown" | head -c 1000000 | user=$user awk -v RS= -F '\n' '/FragmentPath=\/etc\/systemd\/user\// {
+            for (i = 1; i <= NF; i++) value[substr($i, 1, index($i, "=") - 1)] = substr($i, index($i, "=") + 1)
+            print "user", ENVIRON["user"], value["Id"], value["ActiveState"]
+        }'
+    done
+}
+
+# units USERS: prints the state of each unit that is not inactive, and what an interrupted switch has left to do. If USERS is true, it
+# also asks the service managers of users.
 units() {
     states=$(SYSTEMD_COLORS=0 systemctl list-units --full --plain --no-legend --no-pager) || return
     printf '%s\n' "$states" | sed 's/^/unit /'
+    [ "$1" != true ] || printf '%s\n' "$states" | sed -n 's/^user@\([0-9]*\)\.service  *loaded  *active .*/\1/p' | user_units
     for action in start restart reload; do
         [ ! -f "/run/nixos/$action-list" ] || sed "s/^/$action /" "/run/nixos/$action-list"
         echo

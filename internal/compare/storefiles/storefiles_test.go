@@ -28,12 +28,12 @@ type draft struct {
 	sizes      map[string]int64
 	etc, units map[string]string
 	// top are the entries of the system itself, and programs those of its PATH.
-	top, programs map[string]string
-	activate      string
+	top, programs      map[string]string
+	activate, hostName string
 }
 
 func newDraft(t testing.TB, dir string) *draft {
-	return &draft{t: t, dir: dir, sizes: map[string]int64{}, etc: map[string]string{}, units: map[string]string{}, top: map[string]string{}, programs: map[string]string{}}
+	return &draft{t: t, dir: dir, hostName: "web", sizes: map[string]int64{}, etc: map[string]string{}, units: map[string]string{}, top: map[string]string{}, programs: map[string]string{}}
 }
 
 // path adds a store path, whose hash depends on its content. The name "" is the path itself, and a text "->X" is a link.
@@ -87,7 +87,7 @@ func (d *draft) system(label string) files.System {
 	d.programs["bin/sh"] = "->" + d.path("bash-5.3", map[string]string{"bin/sh": "\x00"}) + "/bin/sh"
 	d.top["sw"] = "->" + d.path("system-path", d.programs)
 	d.top["etc"], d.top["activate"] = "->"+etc+"/etc", "setup "+etc+"/etc\n"+d.activate
-	toplevel := d.path("nixos-system-web-"+label, d.top)
+	toplevel := d.path("nixos-system-"+d.hostName+"-"+label, d.top)
 	return files.System{Toplevel: toplevel, Label: label, Closure: d.closure, Sizes: d.sizes}
 }
 
@@ -111,8 +111,9 @@ func storeDir(t testing.TB) string {
 // told is a comparison in lines, with the lines that its diffs add and remove.
 func told(comparison *files.Comparison, dir string) (all []string) {
 	c := comparison.Changes
+	in := func(scope string) string { return strings.TrimPrefix(scope+": ", ": ") }
 	for _, f := range c.Changed {
-		words := []string{string(f.Kind), f.Name, string(f.State), strings.Join(f.UsedBy, ","), f.Package, f.Note, string(f.Withheld)}
+		words := []string{in(f.Scope) + string(f.Kind), f.Name, string(f.State), strings.Join(f.UsedBy, ","), f.Package, f.Note, string(f.Withheld)}
 		for i, line := range strings.Split(f.Unified, "\n") {
 			if i > 1 && strings.IndexAny(line, "+-") == 0 {
 				words = append(words, line)
@@ -121,7 +122,10 @@ func told(comparison *files.Comparison, dir string) (all []string) {
 		all = append(all, strings.ReplaceAll(strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " "), dir, ""))
 	}
 	for _, i := range c.Items {
-		all = append(all, strings.Join(append([]string{string(i.Kind), i.Name, string(i.State)}, i.Details...), " "))
+		all = append(all, strings.Join(append([]string{in(i.Scope) + string(i.Kind), i.Name, string(i.State)}, i.Details...), " "))
+	}
+	for _, n := range c.Nested {
+		all = append(all, n.Scope+" "+string(n.State))
 	}
 	for _, u := range c.Uncompared {
 		all = append(all, "uncompared "+u.Name+": "+u.Reason)
@@ -313,7 +317,7 @@ func TestComparedFiles(t *testing.T) {
 			shared := "->" + d.inEtc("shared", v+"\n")
 			etc := d.path("etc", map[string]string{"etc/shared": shared, "etc/key": "hunter " + v, "etc/key.mode": "0400", "etc/key.uid": "0"})
 			d.top["specialisation/debug"] = "->" + d.path("nixos-system-web-debug", map[string]string{"etc": "->" + etc + "/etc"})
-		}, []string{"etc /etc/shared changed -one +two", "system specialisation/debug/etc/key changed private"}},
+		}, []string{"etc /etc/shared changed -one +two", "specialisation debug: etc /etc/key changed private", "specialisation debug changed"}},
 		{"sshd and the network", func(d *draft, v string, isNew bool) {
 			triggers := d.file("X-Restart-Triggers-sshd", d.inEtc("ssh/sshd_config", "Port "+v+"\n"))
 			d.unit("sshd.service", "[Unit]\nX-Restart-Triggers="+triggers+"\n")
@@ -413,7 +417,7 @@ func (s saying) Run(_ context.Context, script remote.Script) error {
 func TestBrokenAnswersAboutFiles(t *testing.T) {
 	for _, answer := range []string{"", "/a\n", "/a\ntext 5 /a\ntexts\nabc", "/a\ntext 1 /a\ntexts\nabc", "/a\ntext -1 /a\ntexts\n", "/a\x00f name"} {
 		store := There{saying(answer), "/nix/store"}
-		_, readErr := store.Read(t.Context(), []string{"/a"}, true)
+		_, readErr := store.Read(t.Context(), []string{"/a"}, files.MostText)
 		if _, listErr := store.List(t.Context(), []files.Folder{{Path: "/a"}}); readErr == nil || listErr == nil {
 			t.Errorf("%q: errors %v and %v", answer, readErr, listErr)
 		}

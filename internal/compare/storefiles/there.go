@@ -42,7 +42,7 @@ var errFilesAnswer = errors.New("reading the files of a system: the answer is in
 
 func (f There) text(calls string) string {
 	return shell.Assign(shell.Vars{
-		"store": f.Dir, "calls": calls, "most_text": files.MostText, "most_digested": files.MostDigested, "most_digests": files.MostDigests,
+		"store": f.Dir, "calls": calls, "most_texts": files.MostTexts, "most_digested": files.MostDigested, "most_digests": files.MostDigests,
 	}) + shell.WithoutComments(storeFilesScript)
 }
 
@@ -97,21 +97,28 @@ func (f There) Systems(ctx context.Context, toplevels ...string) ([]files.System
 	return all, nil
 }
 
-// Units reads the state of the host's units.
-func (f There) Units(ctx context.Context) (units.Host, error) {
-	answer, err := f.ask(ctx, "units")
+// Units reads the state of the host's units, and if asked that of its users' units.
+func (f There) Units(ctx context.Context, ofUsers bool) (units.Host, error) {
+	answer, err := f.ask(ctx, "units "+strconv.FormatBool(ofUsers))
 	if err != nil {
 		return units.Host{}, err
 	}
 	if !strings.HasSuffix(answer, "\nend\n") {
 		return units.Host{}, errors.New("systemctl did not list the units")
 	}
-	h := units.Host{States: map[string]string{}}
+	h := units.Host{States: map[string]string{}, Users: map[string]map[string]string{}}
 	pending := map[string]*[]string{"start": &h.Start, "restart": &h.Restart, "reload": &h.Reload}
 	for line := range strings.Lines(answer) {
 		switch fields := strings.Fields(line); {
 		case len(fields) >= 4 && fields[0] == "unit" && fields[3] != "inactive":
 			h.States[fields[1]] = fields[3]
+		case len(fields) == 4 && fields[0] == "user" && fields[3] != "inactive":
+			if h.Users[fields[1]] == nil {
+				h.Users[fields[1]] = map[string]string{}
+			}
+			h.Users[fields[1]][fields[2]] = fields[3]
+		case len(fields) == 2 && fields[0] == "unread-user":
+			h.UnreadUsers = append(h.UnreadUsers, fields[1])
 		case len(fields) == 2 && pending[fields[0]] != nil:
 			*pending[fields[0]] = append(*pending[fields[0]], fields[1])
 		case line == "diverged\n":
@@ -233,7 +240,7 @@ func (f There) parseEntry(line string) (e files.Entry, ok bool) {
 }
 
 // Read implements [files.Store].
-func (f There) Read(ctx context.Context, paths []string, texts bool) ([]files.Content, error) {
+func (f There) Read(ctx context.Context, paths []string, mostText int64) ([]files.Content, error) {
 	lines := make([]string, len(paths))
 	for i, path := range paths {
 		lines[i] = path
@@ -241,7 +248,7 @@ func (f There) Read(ctx context.Context, paths []string, texts bool) ([]files.Co
 			lines[i] = "/"
 		}
 	}
-	answer, err := f.ask(ctx, fmt.Sprintf("contents %d %s", textRoom(texts), shell.Quote(strings.Join(lines, "\n"))))
+	answer, err := f.ask(ctx, fmt.Sprintf("contents %d %s", mostText, shell.Quote(strings.Join(lines, "\n"))))
 	if err != nil {
 		return nil, err
 	}
@@ -265,7 +272,7 @@ func (f There) Read(ctx context.Context, paths []string, texts bool) ([]files.Co
 		}
 		c := files.Content{Real: path, Folder: kind == "folder", Whole: kind == "text"}
 		c.Size, err = strconv.ParseInt(value, 10, 64)
-		if err != nil || c.Size < 0 || (c.Whole && c.Size > min(files.MostText, int64(len(rest)))) {
+		if err != nil || c.Size < 0 || (c.Whole && c.Size > min(mostText, int64(len(rest)))) {
 			return nil, errFilesAnswer
 		}
 		if c.Whole {
@@ -286,12 +293,4 @@ func (f There) Read(ctx context.Context, paths []string, texts bool) ([]files.Co
 		all[i] = found[lines[i]]
 	}
 	return all, nil
-}
-
-// textRoom is how many bytes of text an answer may have. Without room, even an empty file gets a digest.
-func textRoom(texts bool) int64 {
-	if texts {
-		return files.MostTexts
-	}
-	return -1
 }

@@ -13,7 +13,13 @@ import (
 type System struct {
 	// Files are those below /etc/systemd/system, by their relative names.
 	Files map[string]File
-	Fstab string
+	// UserFiles are those below /etc/systemd/user. They may be left out if both systems have the same.
+	UserFiles map[string]File
+	// LeavesUserUnits is set for an older release, whose switch restarts no user units.
+	LeavesUserUnits bool
+	// ChangedEtc are the paths in /etc that differ from the old system's.
+	ChangedEtc []string
+	Fstab      string
 	// Manager identifies systemd and its system.conf.
 	Manager string
 }
@@ -31,13 +37,17 @@ type File struct {
 type Host struct {
 	// States has the ActiveState of each unit that is not inactive.
 	States map[string]string
+	// Users has the same for each user whose service manager runs, without the units that the user's own files override.
+	Users map[string]map[string]string
+	// UnreadUsers are those whose service manager did not answer.
+	UnreadUsers []string
 	// Start, Restart and Reload are left over from an interrupted switch, in /run/nixos.
 	Start, Restart, Reload []string
 	// Diverged is set if /etc/systemd/system is not that of the running system.
 	Diverged bool
 }
 
-// Prediction says what an activation would do to the host's system units. Stop, Start, Restart, Reload, Kept and Systemd are
+// Prediction says what an activation would do to the host's units. Stop, Start, Restart, Reload, Kept and Systemd are
 // what switch-to-configuration dry-activate would print.
 type Prediction struct {
 	// Stop are stopped before the activation, and Start are started after it. Most changed services are in both.
@@ -60,6 +70,12 @@ type Prediction struct {
 	StayDown []string `json:"stayDown,omitempty"`
 	// Ignored are sockets that have changed. A switch neither restarts nor mentions them.
 	Ignored []string `json:"ignored,omitempty"`
+	// Moved are those of Ignored whose addresses change.
+	Moved []Socket `json:"moved,omitempty"`
+	// Stale are services that keep the old values of a changed file in /etc, such as their EnvironmentFile.
+	Stale []Stale `json:"stale,omitempty"`
+	// UserUnits are the units of users that are affected.
+	UserUnits []UserUnit `json:"userUnits,omitempty"`
 	// Unknown says what can't be predicted, and why.
 	Unknown []string `json:"unknown,omitempty"`
 }
@@ -116,6 +132,9 @@ func Predict(before, after System, h Host) Prediction {
 		Dependents: p.dependents(append(p.stop.without(), p.restart.without()...)).without(p.stop, p.restart),
 	}
 	out.StayDown = p.stayDown(out.Dependents)
+	out.Moved = p.movedSockets(out)
+	out.Stale = p.stale(out, after.ChangedEtc)
+	out.UserUnits, out.Unknown = predictUsers(before, after, h)
 	if len(p.unread) > 0 {
 		out.Unknown = append(out.Unknown, "the files of these units could not be read: "+strings.Join(p.unread.without(), ", "))
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
@@ -29,6 +30,7 @@ func (r Outcome) changes() *report.Changes {
 			c.Reloaded = append(c.Reloaded, log.Reloaded...)
 			c.Started = append(c.Started, log.Started...)
 			c.NotRestarted = append(c.NotRestarted, log.NotRestarted...)
+			c.UserUnits = append(c.UserUnits, units.ByUnit(log.Users)...)
 			c.Secrets = append(c.Secrets, log.Secrets...)
 			c.RemovedSecrets = append(c.RemovedSecrets, log.RemovedSecrets...)
 		case Restarted:

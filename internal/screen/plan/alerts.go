@@ -57,6 +57,13 @@ func alertsOf(n report.Planned) (all []string) {
 	case len(n.NeedsReboot) > 0:
 		all = append(all, "needs a reboot for the "+parts)
 	}
+	if n.Predicted != nil {
+		for _, socket := range n.Predicted.Moved {
+			if socket.Blocked {
+				all = append(all, "the deploy would fail, because "+socket.Unit+" can't open its new addresses while "+socket.Service+" runs")
+			}
+		}
+	}
 	if n.Files == nil || !has(n.Actions, verdict.ActActivate) {
 		return all
 	}

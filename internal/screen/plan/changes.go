@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 )
 
 // contents shows what changes in a system or a profile. The labels of a profile begin with an indent. What matters most comes
@@ -26,26 +27,38 @@ func (p *page) contents(indent string, pkgs *packages.Changes, changes *files.Ch
 	if verbose {
 		p.list(item, indent+"refs only", "", changes.Rehashed)
 	}
+	for _, n := range changes.Nested {
+		p.list(fact, indent+"nested", "", []string{n.Scope + " " + string(n.State)})
+	}
 	secrets := p.files(indent, changes.Changed)
 	for _, u := range changes.Uncompared {
-		p.line(indent+"unchecked", "%s", report.Printable(u.Name+bracketed(someUsers(u.UsedBy))+" was not compared: "+u.Reason))
+		p.line(indent+"unchecked", "%s", report.Printable(u.Name+bracketed(inScope(u.Scope), someUsers(u.UsedBy))+" was not compared: "+u.Reason))
 	}
 	p.list(fact, indent+"secrets", "", secrets)
 	for _, kind := range []struct {
 		kind          files.ItemKind
 		label, remark string
 	}{
-		{files.Installed, "installed", ""}, {files.Command, "PATH", ""}, {files.User, "users", ""}, {files.Group, "groups", ""},
-		{files.KernelParameter, "kernel", "boot parameters"},
+		{files.Installed, "installed", ""}, {files.Command, "PATH", ""}, {files.Certificate, "CA certs", ""}, {files.User, "users", ""},
+		{files.Group, "groups", ""}, {files.KernelParameter, "kernel", "boot parameters"},
 	} {
-		var words []string
 		for _, i := range changes.Items {
 			if i.Kind == kind.kind {
-				words = append(words, itemWords(i))
+				p.list(fact, indent+kind.label, strings.TrimSpace(kind.remark+" "+inScope(i.Scope)), []string{itemWords(i)})
 			}
 		}
-		p.list(fact, indent+kind.label, kind.remark, words)
 	}
+}
+
+// inScope is the remark for a change that is not the host's own.
+func inScope(scope string) string {
+	switch scope {
+	case "":
+		return ""
+	case "base system":
+		return "in the base system"
+	}
+	return "in " + scope
 }
 
 func (p *page) list(kind entryKind, label, remark string, texts []string) {
@@ -92,14 +105,14 @@ func (p *page) files(indent string, changes []files.Change) (secrets []string) {
 	for _, c := range changes {
 		switch {
 		case c.Withheld == files.Encrypted:
-			secrets = append(secrets, nameAndExtent(c.Name, c)+bracketed(c.Note))
+			secrets = append(secrets, nameAndExtent(c.Name, c)+bracketed(inScope(c.Scope), c.Note))
 		case !c.Summarized:
 			plain = append(plain, c)
 		}
 	}
 	for len(plain) > 0 {
 		c, n := &plain[0], 1
-		for n < len(plain) && c.Folder != "" && plain[n].Folder == c.Folder {
+		for n < len(plain) && c.Folder != "" && plain[n].Folder == c.Folder && plain[n].Scope == c.Scope {
 			n++
 		}
 		if n > fewInFolder && !p.wholeDiffs {
@@ -126,9 +139,9 @@ func (p *page) changedFile(indent string, c *files.Change) {
 	}
 	switch {
 	case c.More > 0 && c.Folder != "":
-		p.file(indent+"folder", fmt.Sprintf("%s: %d more files differ", c.Folder, c.More), c)
+		p.file(indent+"folder", fmt.Sprintf("%s: %d more files differ", c.Folder+bracketed(inScope(c.Scope)), c.More), c)
 	case c.Withheld == files.Trigger:
-		p.file(indent+"trigger", nameAndExtent(c.Name, *c)+bracketed(someUsers(c.UsedBy)), c)
+		p.file(indent+"trigger", nameAndExtent(c.Name, *c)+bracketed(inScope(c.Scope), someUsers(c.UsedBy)), c)
 	default:
 		p.file(indent+label, fileWords(*c), c)
 	}
@@ -149,7 +162,7 @@ func (p *page) folder(indent string, changes []files.Change) {
 	}
 	slices.Sort(users)
 	name := changes[0].Folder
-	text := fmt.Sprintf("%s%s: %s, and %d more", name, bracketed(someUsers(slices.Compact(users))), strings.Join(words, ", "), count-len(words))
+	text := fmt.Sprintf("%s%s: %s, and %d more", name, bracketed(inScope(changes[0].Scope), someUsers(slices.Compact(users))), strings.Join(words, ", "), count-len(words))
 	p.file(indent+"folder", text, &files.Change{Name: name, Folder: name, Kind: changes[0].Kind, Rest: all.String()})
 }
 
@@ -168,7 +181,7 @@ func expectedUnits(n report.Planned) *units.Prediction {
 }
 
 // unitEffects sorts a prediction by what an operator will notice. To stop a unit and start it again is a restart.
-type unitEffects struct{ restart, reload, start, stop, onDemand []string }
+type unitEffects struct{ restart, reload, start, stop, onDemand, moved, kept []string }
 
 func effectsOf(p units.Prediction) (e unitEffects) {
 	e.restart, e.reload = slices.Clone(p.Restart), p.Reload
@@ -189,6 +202,22 @@ func effectsOf(p units.Prediction) (e unitEffects) {
 	}
 	slices.Sort(e.restart)
 	e.restart = slices.Compact(e.restart)
+	e.kept = slices.Concat(p.Kept, p.Ignored)
+	for _, socket := range p.Moved {
+		e.kept = slices.DeleteFunc(e.kept, func(unit string) bool { return unit == socket.Unit })
+		switch {
+		case socket.Blocked:
+		case socket.Service == "" || slices.Contains(e.restart, socket.Service):
+			e.moved = append(e.moved, socket.Unit)
+		default:
+			e.moved = append(e.moved, socket.Unit, socket.Service)
+		}
+	}
+	for action, list := range map[units.Action]*[]string{
+		units.Restart: &e.restart, units.Reload: &e.reload, units.Start: &e.start, units.Stop: &e.stop, units.Keep: &e.kept,
+	} {
+		*list = slices.Concat(*list, screen.UserUnits(p.UserUnits, action))
+	}
 	return e
 }
 
@@ -207,7 +236,7 @@ func (p *page) units(n report.Planned) {
 		edited := map[string]int{}
 		for _, c := range n.Files.Changed {
 			for _, unit := range append([]string{c.Name}, c.UsedBy...) {
-				if !c.Minor() {
+				if !c.Minor() && c.Scope == "" {
 					edited[unit] = -1
 				}
 			}
@@ -223,16 +252,25 @@ func (p *page) units(n report.Planned) {
 		p.list(fact, "restart", "because of a unit that it requires", slices.DeleteFunc(slices.Clone(u.Dependents), func(unit string) bool {
 			return slices.Contains(e.restart, unit) || slices.Contains(u.StayDown, unit)
 		}))
+		p.list(fact, "restart", "after the switch, for the socket's new addresses", e.moved)
 		p.list(fact, "reload", "", e.reload)
 		p.list(fact, "start", "", e.start)
 		p.list(fact, "stop", "", e.stop)
 		p.list(fact, "stop", "because of a unit that it requires", u.StayDown)
-		p.list(fact, "no restart", "changed, but left running", slices.Concat(u.Kept, u.Ignored))
+		p.list(fact, "no restart", "changed, but left running", e.kept)
+		for _, socket := range u.Moved {
+			if socket.Blocked {
+				p.line("no restart", "%s stays closed until you restart it and %s, which a switch must not restart", socket.Unit, socket.Service)
+			}
+		}
+		for _, s := range u.Stale {
+			p.line("no restart", "%s keeps its old values from %s; add the file to its restartTriggers", s.Unit, s.File)
+		}
 	})
 	for _, text := range u.Unknown {
 		p.line("units", "can't be predicted: %s", text)
 	}
-	if len(lines) == 0 && len(u.Unknown) == 0 {
+	if len(lines) == 0 && len(u.Unknown) == 0 && len(unitsOfSecrets(n)) == 0 {
 		p.line("units", "none would stop, start, restart or reload")
 	}
 }

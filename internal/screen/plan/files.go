@@ -68,7 +68,7 @@ func fileWords(c files.Change) string {
 	if c.Package != "" {
 		remarks = append(remarks, "from "+c.Package)
 	}
-	return nameAndExtent(c.Name, c) + bracketed(remarks...)
+	return nameAndExtent(c.Name, c) + bracketed(slices.Insert(remarks, 0, inScope(c.Scope))...)
 }
 
 // nameAndExtent is the name of a file, and how much of it changes.

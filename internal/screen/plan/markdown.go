@@ -1,10 +1,13 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 )
@@ -124,13 +127,15 @@ func changedFiles(n report.Planned) string {
 }
 
 func unitSums(n report.Planned) string {
-	u := expectedUnits(n)
-	if u == nil {
-		return ""
-	}
+	u := cmp.Or(expectedUnits(n), &units.Prediction{})
 	e := effectsOf(*u)
+	for _, unit := range unitsOfSecrets(n) {
+		if !slices.Contains(e.restart, unit) {
+			e.restart = append(e.restart, unit)
+		}
+	}
 	text := sums(
-		sum{len(e.restart) + len(e.onDemand) + len(u.Dependents) - len(u.StayDown), "to restart"}, sum{len(e.reload), "to reload"},
+		sum{len(e.restart) + len(e.onDemand) + len(e.moved) + len(u.Dependents) - len(u.StayDown), "to restart"}, sum{len(e.reload), "to reload"},
 		sum{len(e.start), "to start"}, sum{len(e.stop) + len(u.StayDown), "to stop"},
 	)
 	switch {

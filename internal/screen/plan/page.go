@@ -274,7 +274,6 @@ func (p *page) steps(n report.Planned) {
 
 // secrets shows what would become of the host's secrets.
 func (p *page) secrets(n report.Planned) {
-	var units []string
 	for _, kind := range []struct {
 		words string
 		state host.SecretState
@@ -286,17 +285,24 @@ func (p *page) secrets(n report.Planned) {
 		for _, s := range n.Secrets {
 			if s.State == kind.state {
 				names = append(names, s.Name)
-				units = append(units, s.Restart...)
 			}
 		}
 		if len(names) > 0 {
 			p.items("secrets", append([]string{"would " + kind.words + " " + names[0]}, names[1:]...))
 		}
 	}
-	slices.Sort(units)
-	if units = slices.Compact(units); len(units) > 0 {
+	if units := unitsOfSecrets(n); len(units) > 0 {
 		p.items("secrets", append([]string{"would restart, if active: " + units[0]}, units[1:]...))
 	}
+}
+
+// unitsOfSecrets are those that deploy-ssh restarts for changed secrets, if they run.
+func unitsOfSecrets(n report.Planned) (units []string) {
+	for _, s := range n.Secrets {
+		units = append(units, s.Restart...)
+	}
+	slices.Sort(units)
+	return slices.Compact(units)
 }
 
 // state shows the present problems of the host.

@@ -264,9 +264,10 @@ func privateKeys(text string) string {
 }
 
 // userinfo matches what stands in front of the host in a URL of the web, parameter a parameter
-// whose name says that it is secret. In ssh:// URLs a user's name is none.
+// whose name says that it is secret. In other URLs, such as ssh:// ones, only the password is.
 var (
 	userinfo  = regexp.MustCompile(`(https?://)[^/\s"\\@]+@`)
+	inLogin   = regexp.MustCompile(`(://[^/\s"\\@:]*:)[^/\s"\\]+@`)
 	parameter = regexp.MustCompile(`([?&][A-Za-z0-9_.-]*(?:token|secret|password|apikey|api_key)[A-Za-z0-9_.-]*=)[^&\s"\\#'’]+`)
 )
 
@@ -276,6 +277,7 @@ func InURL(text string) bool { return urls(text) != text }
 func urls(text string) string {
 	if strings.Contains(text, "://") && strings.Contains(text, "@") {
 		text = userinfo.ReplaceAllString(text, "${1}"+Mark+"@")
+		text = inLogin.ReplaceAllString(text, "${1}"+Mark+"@")
 	}
 	if strings.ContainsAny(text, "?&") && strings.Contains(text, "=") {
 		text = parameter.ReplaceAllString(text, "${1}"+Mark)

@@ -1,4 +1,4 @@
-// Package textdiff makes unified diffs of a bounded length, without keys and password hashes. It is pure.
+// Package textdiff makes unified diffs of a bounded length, without keys, passwords and their hashes. It is pure.
 package textdiff
 
 import (
@@ -31,6 +31,7 @@ type Diff struct {
 
 // Unified compares two texts, which have the titles from and to.
 func Unified(from, to, before, after string) Diff {
+	before, after = withoutCredentials(before, after)
 	before, after = withoutKeys(before), withoutKeys(after)
 	text, err := udiff.ToUnified(from, to, before, udiff.Lines(before, after), udiff.DefaultContextLines)
 	if err != nil {
@@ -54,6 +55,28 @@ func Unified(from, to, before, after string) Diff {
 		}
 	}
 	return d
+}
+
+// withoutCredentials hides passwords and tokens. A line in which nothing else changes gets a remark, so that the diff still has it.
+func withoutCredentials(before, after string) (string, string) {
+	var hiddenBefore, hiddenAfter strings.Builder
+	plain, hidden := map[string]string{}, map[string]bool{}
+	for line := range strings.Lines(before) {
+		plain[line] = redact.Credentials(line)
+		hidden[plain[line]] = true
+		hiddenBefore.WriteString(plain[line])
+	}
+	for line := range strings.Lines(after) {
+		shown, known := plain[line]
+		if !known {
+			shown = redact.Credentials(line)
+		}
+		if !known && hidden[shown] {
+			shown = strings.TrimSuffix(shown, "\n") + " (changed)\n"
+		}
+		hiddenAfter.WriteString(shown)
+	}
+	return hiddenBefore.String(), hiddenAfter.String()
 }
 
 // passwordHash matches what crypt(3) and htpasswd make.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -22,8 +23,9 @@ type logScanner struct {
 	line     []byte
 	skip     bool // the rest of an overlong line
 
-	inhibitors bool // the next lines name components that differ
-	refused    bool // after an "Error:" line
+	user       string // whose units the switch is working on
+	inhibitors bool   // the next lines name components that differ
+	refused    bool   // after an "Error:" line
 }
 
 // maxLogLine is how many bytes of one line of the log are kept.
@@ -121,6 +123,15 @@ func explaining(lines []string) []string {
 // takeChanges notes what the switch, or sops-nix, says that it does.
 func (s *logScanner) takeChanges(line string) {
 	what, names, _ := strings.Cut(line, ": ")
+	if user, ok := strings.CutPrefix(line, "reloading user units for "); ok && len(user) <= maxName {
+		s.user = strings.TrimSuffix(user, "...")
+	}
+	if m := movedSocket.FindStringSubmatch(line); m != nil {
+		what, names = "restarting the following units", strings.ReplaceAll(m[1], " and ", ", ")
+	}
+	if verb, ok := strings.CutSuffix(what, " the following user units"); ok {
+		s.takeUserChanges(strings.TrimSuffix(verb, " (post-activation)"), names)
+	}
 	var list *[]string
 	switch c := &s.changes; what {
 	case "stopping the following units":
@@ -140,11 +151,35 @@ func (s *logScanner) takeChanges(line string) {
 	default:
 		return
 	}
+	*list = addNames(*list, names)
+}
+
+// movedSocket matches what units.sh prints when it restarts a socket, with its service if that runs.
+var movedSocket = regexp.MustCompile(`^deploy-ssh: restarting (\S+(?: and \S+)?), because (?:its|the) addresses`)
+
+// maxUsers bounds the users whose units are noted.
+const maxUsers = 100
+
+func (s *logScanner) takeUserChanges(verb, names string) {
+	a := s.changes.Users[s.user]
+	list := map[string]*[]string{"stopping": &a.Stop, "starting": &a.Start, "restarting": &a.Restart, "reloading": &a.Reload, "NOT restarting": &a.Keep}[verb]
+	if list == nil || s.user == "" || len(s.changes.Users) >= maxUsers {
+		return
+	}
+	*list = addNames(*list, names)
+	if s.changes.Users == nil {
+		s.changes.Users = map[string]units.Actions{}
+	}
+	s.changes.Users[s.user] = a
+}
+
+func addNames(list []string, names string) []string {
 	for name := range strings.SplitSeq(names, ", ") {
 		if len(name) <= maxName {
-			*list = add(*list, strings.Clone(name))
+			list = add(list, strings.Clone(name))
 		}
 	}
+	return list
 }
 
 // maxName is the longest name that systemd allows for a unit.
