@@ -28,7 +28,11 @@ func (p *page) contents(indent string, pkgs *packages.Changes, changes *files.Ch
 		p.list(item, indent+"refs only", "", changes.Rehashed)
 	}
 	for _, n := range changes.Nested {
-		p.list(fact, indent+"nested", "", []string{n.Scope + " " + string(n.State)})
+		words := n.Scope + " " + string(n.State)
+		if n.State == files.Rebuilt && (n.Kind == files.Specialisation || n.Kind == files.Base) {
+			words = n.Scope + " (no changes of its own)"
+		}
+		p.list(fact, indent+"nested", "", []string{words})
 	}
 	secrets := p.files(indent, changes.Changed)
 	for _, u := range changes.Uncompared {

@@ -53,13 +53,12 @@ func TestTheScreenAtAPrompt(t *testing.T) {
 		{[]report.Planned{long}, []string{"/etc/first", "/etc/long", "nginx.service", "Plan: 1 host"}},
 		{updatedFleet(), []string{"linux 6.12.1 → 6.12.2", "nginx.conf", "/etc/backup.conf", "postgresql.service", "would restart sshd"}},
 	} {
-		for _, verbose := range []bool{false, true} {
-			lines := strings.SplitAfter(Form{Prompt: true, All: verbose}.text(tt.all, report.Summary{}, screen.Layout{Width: 80}), "\n")
-			last := strings.Join(lines[max(len(lines)-1-promptRows, 0):], "")
-			for _, want := range tt.want {
-				if !strings.Contains(last, want) {
-					t.Errorf("%q is not on the screen:\n%s", want, last)
-				}
+		text := Form{Prompt: true}.text(tt.all, report.Summary{}, screen.Layout{Width: 80})
+		lines := strings.SplitAfter(text, "\n")
+		last := strings.Join(lines[max(len(lines)-1-screen.ScreenRows, 0):], "")
+		for _, want := range tt.want {
+			if !strings.Contains(last, want) || strings.Count(text, want) > 1 {
+				t.Errorf("%q must be on the screen once:\n%s", want, text)
 			}
 		}
 	}

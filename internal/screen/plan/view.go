@@ -71,7 +71,7 @@ type planView struct {
 	changing, good int
 
 	cut cut
-	// isRecap is set for the summary before a question. It joins the hosts on which a file changes, however it does.
+	// isRecap is set for one of the [recaps]. It joins the hosts on which a file changes, however it does.
 	isRecap bool
 	// diffs has the diffs that are shown, laid out.
 	diffs map[*common]string
@@ -116,10 +116,10 @@ func (f Form) text(all []report.Planned, s report.Summary, on screen.Layout) str
 	return v.forPrompt(v.fit(v.plain, nil, 0, 0))
 }
 
-// promptRows is what a small terminal shows above a question.
-const promptRows = screen.ScreenRows - 1
+// promptRows is what a small terminal shows above a question and the two rows about the rollout.
+const promptRows = screen.ScreenRows - 3
 
-// recaps are the forms of the summary before a question, from long to short.
+// recaps are the shortest forms, for the screen before a question, from long to short.
 var recaps = []cut{
 	{packages: 12, files: 12, facts: 20},
 	{packages: 6, files: 8, facts: 12, table: true},
@@ -128,35 +128,29 @@ var recaps = []cut{
 	{packages: 1, files: 1, facts: 2, table: true, minor: true},
 }
 
-// forPrompt makes sure that the screen above a question has what matters. A plan that is too long for it loses its details or,
-// if that is not enough, ends with a summary.
+// forPrompt makes sure that the screen above a question has what matters. Unless all of it was asked for, a plan that is too long
+// for that screen loses its details, then its diffs, and then the ends of its lists.
 func (v *planView) forPrompt(text string) string {
-	if !v.Prompt || screen.Height(text, v.on.Width) <= promptRows {
+	fits := func(text string) bool { return screen.Height(text, v.on.Width) <= promptRows }
+	if !v.Prompt || v.All || fits(text) {
 		return text
 	}
-	if !v.All {
-		v.cut.recap = true
-		if brief := v.plain(); screen.Height(brief, v.on.Width) <= promptRows {
-			return brief
-		}
-		v.cut.recap = false
+	v.cut.recap = true
+	if text = v.plain(); fits(text) {
+		return text
 	}
-	long, hint := v.sectionsText(), v.hint()
-	summary := &planView{Form: Form{Diffs: NoDiffs}, on: v.on, all: v.all, sum: v.sum, isRecap: true}
+	summary := &planView{Form: v.Form, on: v.on, all: v.all, sum: v.sum, isRecap: true}
+	summary.Diffs = NoDiffs
 	summary.sort()
-	var recap string
 	for _, cut := range recaps {
 		cut.details, cut.recap = true, true
 		summary.cut = cut
-		recap = "Summary (the details are above):\n" + strings.ReplaceAll(summary.sectionsText(), "\n\n", "\n") + "\n" + summary.closing("")
-		if screen.Height(recap, v.on.Width) <= promptRows {
+		text = strings.ReplaceAll(summary.sectionsText(), "\n\n", "\n") + "\n" + summary.closing("Use -v to see all changes and their diffs.")
+		if fits(text) {
 			break
 		}
 	}
-	if hint != "" {
-		long += screen.Flow("", hint, "", v.on.Width) + "\n"
-	}
-	return long + recap
+	return text
 }
 
 // wholeDiffs reports whether diffs have all their context.
