@@ -1,0 +1,67 @@
+package danger
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file has the rules about what a system is: its database, its age and its name.
+
+// postgresMarker is a file that every initialised data directory has.
+const postgresMarker = "/PG_VERSION"
+
+func (s System) postgresData() string {
+	for _, value := range values(s.Files[unitsFolder+"postgresql.service"], "Environment") {
+		if folder, ok := strings.CutPrefix(strings.Trim(value, `"`), "PGDATA="); ok {
+			return folder
+		}
+	}
+	return ""
+}
+
+func emptiesPostgreSQL(c *Change) []finding {
+	was, is := c.Old.postgresData(), c.New.postgresData()
+	if is == "" || was == is || c.Host.Paths[was+postgresMarker] == "" || c.Host.Paths[is+postgresMarker] != "" {
+		return nil
+	}
+	for _, m := range c.changedMounts() {
+		if m.new.point != "" && m.new.point != "/" && strings.HasPrefix(is+"/", m.new.point+"/") { // we can't look there yet
+			return nil
+		}
+	}
+	return found(fmt.Sprintf("PostgreSQL would start with an empty database in %s; its data is in %s", is, was),
+		"Keep the old services.postgresql.package and system.stateVersion, or migrate the data first, as the NixOS manual describes.")
+}
+
+// label matches the release in a version of NixOS, and the date of a flake or the number of a channel: 26.05.20260610.abc1234,
+// 26.05.1234.abc1234 or 26.11pre912345.abc1234. Tags may come before it.
+var label = regexp.MustCompile(`(?:^|-)(\d\d\.(?:05|11))(?:(\.|pre)(\d+)\.)?`)
+
+func downgrades(c *Change) []finding {
+	before, after := strings.TrimSpace(c.Old.Files[version]), strings.TrimSpace(c.New.Files[version])
+	was, is := label.FindStringSubmatch(before), label.FindStringSubmatch(after)
+	if c.Rollback || was == nil || is == nil {
+		return nil
+	}
+	// A source without a date has that of 1970, or of 1980 if it came from an archive.
+	comparable := was[1] == is[1] && was[2] == is[2] && len(was[3]) == len(is[3]) && !slices.Contains([]string{"19700101", "19800101"}, is[3])
+	if is[1] > was[1] || (is[1] == was[1] && (!comparable || is[3] >= was[3])) {
+		return nil
+	}
+	return found(fmt.Sprintf("nixpkgs would go back from %s to %s, and older programs may not read what newer ones have written", before, after),
+		"Your flake.lock may be out of date: run `git pull` or `nix flake update`.")
+}
+
+func takesAnotherName(c *Change) []finding {
+	was, is := strings.TrimSpace(c.Old.Files[hostname]), strings.TrimSpace(c.New.Files[hostname])
+	if is == was || is == c.Node || c.Rollback || !slices.Contains(c.Nodes, is) || !slices.Contains(c.Nodes, c.Node) {
+		return nil
+	}
+	// Variants of a node, such as web-staging or web.example.org beside web, may share its host name.
+	if rest, ok := strings.CutPrefix(c.Node, is); ok && strings.ContainsAny(rest[:1], "-._") {
+		return nil
+	}
+	return found(fmt.Sprintf("the system has the host name %s, which is another node; it may be that node's system", is), "")
+}

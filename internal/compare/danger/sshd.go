@@ -1,0 +1,309 @@
+package danger
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"net/netip"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file reads sshd's settings as sshd_config(5) describes them.
+
+// sshdSettings are those that apply to our login, by their keywords in lower case. Each line is one list of words.
+type sshdSettings struct {
+	lines map[string][][]string
+	// unsure has the keywords that a block sets whose condition we can't judge. Include makes all of them unsure.
+	unsure map[string]bool
+}
+
+func (c *Change) sshdSettings(s System) sshdSettings {
+	global, matched, unsure := map[string][][]string{}, map[string][][]string{}, map[string]bool{}
+	into, applies := global, yes
+	for line := range strings.Lines(s.Files[sshdConfig]) {
+		words := strings.Fields(strings.ReplaceAll(line, `"`, ""))
+		if len(words) > 0 && strings.Contains(words[0], "=") {
+			words = slices.Concat(strings.SplitN(words[0], "=", 2), words[1:])
+		}
+		if len(words) < 2 || strings.HasPrefix(words[0], "#") {
+			continue
+		}
+		switch keyword := strings.ToLower(words[0]); {
+		case keyword == "match":
+			into, applies = matched, c.matchesBlock(s, words[1:])
+		case keyword == "include", applies == maybe:
+			unsure[keyword] = true
+		case applies == yes:
+			into[keyword] = append(into[keyword], words[1:])
+		}
+	}
+	for keyword, lines := range matched {
+		global[keyword] = lines
+	}
+	return sshdSettings{global, unsure}
+}
+
+// all returns the words of all lines with a keyword; nothing if that is unsure.
+func (s sshdSettings) all(keyword string) []string {
+	if s.unsure[keyword] || s.unsure["include"] {
+		return nil
+	}
+	return slices.Concat(s.lines[keyword]...)
+}
+
+// first returns the words of the line that counts for most keywords.
+func (s sshdSettings) first(keyword string) []string {
+	if s.all(keyword) == nil {
+		return nil
+	}
+	return s.lines[keyword][0]
+}
+
+func (s sshdSettings) is(keyword string, values ...string) bool {
+	words := s.first(keyword)
+	return words != nil && slices.Contains(values, strings.ToLower(words[0]))
+}
+
+func (c *Change) matchesBlock(s System, criteria []string) match {
+	result := yes
+	for ; len(criteria) >= 2; criteria = criteria[2:] {
+		var test func(string) match
+		switch strings.ToLower(criteria[0]) {
+		case "user":
+			test = func(pattern string) match { return matchIf(matchesAny([]string{pattern}, c.Login.User)) }
+		case "group":
+			test = c.inGroup(s)
+		case "address":
+			test = addressLike(c.Host.Peer)
+		case "localaddress":
+			test = addressLike(c.Host.Local)
+		case "localport":
+			test = c.Host.hasPort
+		default:
+			test = func(string) match { return maybe }
+		}
+		result = min(result, inPatternList(criteria[1], test))
+	}
+	if len(criteria) == 1 && !strings.EqualFold(criteria[0], "all") {
+		return min(result, maybe)
+	}
+	return result
+}
+
+// inPatternList matches a list such as "*,!root".
+func inPatternList(list string, test func(string) match) match {
+	included, excluded := no, no
+	for pattern := range strings.SplitSeq(list, ",") {
+		if negated, ok := strings.CutPrefix(pattern, "!"); ok {
+			excluded = max(excluded, test(negated))
+		} else {
+			included = max(included, test(pattern))
+		}
+	}
+	return min(included, yes-excluded)
+}
+
+func addressLike(end netip.AddrPort) func(string) match {
+	return func(pattern string) match {
+		if strings.ContainsAny(pattern, "*?") && strings.Trim(pattern, "0123456789abcdef.:*?") == "" {
+			return matchIf(matchesAny([]string{pattern}, end.Addr().String()))
+		}
+		return inNetwork(end.Addr(), pattern)
+	}
+}
+
+func (s System) runsSSHD() bool { return s.hasUnit("sshd.service") || s.hasUnit("sshd.socket") }
+
+func disablesSSHD(c *Change) []finding {
+	if !c.Host.overSSHD() || !c.Old.runsSSHD() || !c.listens(c.Old) || c.New.runsSSHD() {
+		return nil
+	}
+	return found("sshd would no longer run, and you are connected through it", "Set services.openssh.enable = true.")
+}
+
+// listeners returns where sshd listens, each as a port or as ADDRESS:PORT; nil if that is unknown.
+func (c *Change) listeners(s System) (all []string) {
+	if s.hasUnit("sshd.socket") {
+		return values(s.Files[unitsFolder+"sshd.socket"], "ListenStream")
+	}
+	settings := c.sshdSettings(s)
+	ports, addresses := settings.all("port"), settings.all("listenaddress")
+	if ports == nil && !settings.unsure["include"] && s.Files[sshdConfig] != "" {
+		ports = []string{"22"}
+	}
+	switch {
+	case addresses != nil:
+	case settings.is("addressfamily", "inet"):
+		addresses = []string{"0.0.0.0"}
+	case settings.is("addressfamily", "inet6"):
+		addresses = []string{"::"}
+	default:
+		return ports
+	}
+	for _, address := range addresses {
+		parsed, err := netip.ParseAddr(strings.Trim(address, "[]"))
+		if err != nil {
+			all = append(all, address)
+			continue
+		}
+		for _, port := range ports {
+			number, _ := strconv.ParseUint(port, 10, 16)
+			all = append(all, netip.AddrPortFrom(parsed, uint16(number)).String())
+		}
+	}
+	return all
+}
+
+// listens reports whether a system's sshd may listen where we are connected.
+func (c *Change) listens(s System) bool {
+	listeners, local := c.listeners(s), c.Host.Local
+	return listeners == nil || slices.ContainsFunc(listeners, func(listener string) bool {
+		at, err := netip.ParseAddrPort(listener)
+		if err != nil {
+			return c.Host.hasPort(listener[strings.LastIndex(listener, ":")+1:]) != no
+		}
+		// A socket of systemd takes IPv4 connections on its IPv6 wildcard.
+		sameFamily := at.Addr().Is4() == local.Addr().Is4() || (at.Addr().Is6() && s.hasUnit("sshd.socket"))
+		return at.Port() == local.Port() && (at.Addr() == local.Addr() || (at.Addr().IsUnspecified() && sameFamily))
+	})
+}
+
+func movesSSHD(c *Change) []finding {
+	if !c.Host.overSSHD() || !c.Old.runsSSHD() || !c.New.runsSSHD() || !c.listens(c.Old) || c.listens(c.New) {
+		return nil
+	}
+	listeners, port := c.listeners(c.New), c.Host.Local.Port()
+	places := strings.Join(listeners, " and ")
+	if strings.Contains(places, ":") {
+		return found(fmt.Sprintf("sshd would listen only on %s, but you are connected to %s", places, c.Host.Local),
+			fmt.Sprintf("To move sshd safely, listen on both first, point the node at the new address, check it with `deploy-ssh status %s`, and then remove the old one.", c.Node))
+	}
+	return found(fmt.Sprintf("sshd would move to port %s, but you are connected to port %d", places, port),
+		fmt.Sprintf("To change the port safely, first deploy `services.openssh.ports = [ %d %s ]`. Then set the node's `ssh.port = %s`, remove %d, and run `deploy-ssh apply %s` again.",
+			port, strings.Join(listeners, " "), listeners[0], port, c.Node))
+}
+
+// refusal returns the setting that keeps us out; empty if there is none.
+func (c *Change) refusal(s System) string {
+	settings := c.sshdSettings(s)
+	isUser := func(pattern string) match {
+		user, from, hasHost := strings.Cut(pattern, "@")
+		result := matchIf(matchesAny([]string{user}, c.Login.User))
+		if hasHost {
+			result = min(result, inPatternList(from, addressLike(c.Host.Peer)))
+		}
+		return result
+	}
+	leavesOut := func(keyword string, test func(string) match) bool {
+		return settings.all(keyword) != nil && anyOf(settings.all(keyword), test) == no
+	}
+	byKey := c.Host.Key != OtherLogin
+	methods := settings.first("authenticationmethods")
+	for _, setting := range []struct {
+		keyword string
+		refuses bool
+	}{
+		{"PermitRootLogin", c.Login.User == "root" && settings.is("permitrootlogin", "no", "forced-commands-only")},
+		{"DenyUsers", anyOf(settings.all("denyusers"), isUser) == yes},
+		{"AllowUsers", leavesOut("allowusers", isUser)},
+		{"DenyGroups", anyOf(settings.all("denygroups"), c.inGroup(s)) == yes},
+		{"AllowGroups", leavesOut("allowgroups", c.inGroup(s))},
+		{"PubkeyAuthentication", byKey && settings.is("pubkeyauthentication", "no")},
+		{"AuthenticationMethods", byKey && methods != nil && !slices.Contains(methods, "any") && !slices.Contains(methods, "publickey")},
+		{"ForceCommand", settings.is("forcecommand", "internal-sftp")}, // another command may be a wrapper that runs ours
+		{"ChrootDirectory", settings.first("chrootdirectory") != nil && !settings.is("chrootdirectory", "none", "/")},
+		{"MaxSessions", settings.is("maxsessions", "0")},
+	} {
+		if setting.refuses {
+			words := settings.first(strings.ToLower(setting.keyword))
+			return setting.keyword + " " + strings.Join(words, " ")
+		}
+	}
+	return ""
+}
+
+func forbidsLogin(c *Change) []finding {
+	if !c.Host.overSSHD() || !c.New.runsSSHD() || c.refusal(c.Old) != "" {
+		return nil
+	}
+	setting := c.refusal(c.New)
+	if setting == "" {
+		return nil
+	}
+	return found(fmt.Sprintf("sshd would refuse your login as %s, because of %q", c.Login.User, setting), c.anotherUser())
+}
+
+func (c *Change) anotherUser() string {
+	return fmt.Sprintf("To deploy as another user, first give that user your key and sudo. Then set the node's `ssh.user`, check it with `deploy-ssh status %s`, and make this change.", c.Node)
+}
+
+// OtherLogin is the [Host.Key] of a login with a certificate or without a key.
+const OtherLogin = "other"
+
+// keyFiles returns the patterns of the files with authorized keys; nil if there may be other sources.
+func (c *Change) keyFiles(s System) []string {
+	settings := c.sshdSettings(s)
+	if settings.unsure["authorizedkeyscommand"] || (settings.first("authorizedkeyscommand") != nil && !settings.is("authorizedkeyscommand", "none")) {
+		return nil
+	}
+	return settings.first("authorizedkeysfile")
+}
+
+// authorizedKeys returns the fingerprints of the keys that give us a shell. It reports false if there may be more.
+func (c *Change) authorizedKeys(s System) (keys []string, complete bool) {
+	patterns := c.keyFiles(s)
+	for _, pattern := range patterns {
+		lines, known := c.Host.KeyFiles[pattern]
+		managed := keysFolder + c.Login.User
+		if path.Clean(pattern) == "/"+keysFolder+"%u" && (s.has(managed) || c.Old.has(managed)) {
+			lines, known = strings.Split(s.Files[managed], "\n"), !s.has(managed) || s.Files[managed] != ""
+		}
+		if !known {
+			return nil, false
+		}
+		for _, line := range lines {
+			if key := fingerprint(line); key != "" {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys, patterns != nil
+}
+
+// fingerprint is that of the key in a line of authorized_keys, as sshd logs it; empty if there is none.
+func fingerprint(line string) string {
+	words := strings.Fields(line)
+	i := slices.IndexFunc(words, func(word string) bool { return strings.HasPrefix(word, "AAAA") })
+	if i < 1 || strings.HasPrefix(words[0], "#") {
+		return ""
+	}
+	blob, err := base64.StdEncoding.DecodeString(words[i])
+	if err != nil {
+		return ""
+	}
+	sum := sha256.Sum256(blob)
+	return "SHA256:" + base64.RawStdEncoding.EncodeToString(sum[:])
+}
+
+func removesKey(c *Change) []finding {
+	if !c.Host.overSSHD() || !c.New.runsSSHD() || c.Host.Key == OtherLogin || removesUser(c) != nil {
+		return nil
+	}
+	was, oldComplete := c.authorizedKeys(c.Old)
+	is, newComplete := c.authorizedKeys(c.New)
+	if c.Host.Key != "" {
+		was = slices.DeleteFunc(was, func(key string) bool { return key != c.Host.Key })
+	} else if c.sshdSettings(c.Old).first("trustedusercakeys") != nil {
+		return nil
+	}
+	// If the log doesn't say which key is ours, it is gone for certain only if all are.
+	if !oldComplete || !newComplete || len(was) == 0 || slices.ContainsFunc(was, func(key string) bool { return slices.Contains(is, key) }) {
+		return nil
+	}
+	return found(fmt.Sprintf("%s would no longer accept the key that you logged in with (%s)", c.Login.User, cmp.Or(c.Host.Key, "none of the present keys stays")),
+		fmt.Sprintf("To replace a key safely, first deploy both keys. Then set the node's `ssh.key` to the new one, remove the old one, and run `deploy-ssh apply %s` again.", c.Node))
+}

@@ -1,0 +1,92 @@
+package storefiles
+
+import (
+	"net/netip"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
+)
+
+func TestReadingForDangers(t *testing.T) {
+	dir := storeDir(t)
+	system := func(greeting, port string) danger.Place {
+		d := newDraft(t, dir)
+		d.users("root")
+		d.inEtc("greeting", greeting)
+		d.unit("app.service", greeting)
+		d.unit("firewall.service", "ExecStart=@"+d.path("firewall-start", map[string]string{"bin/firewall-start": "open " + port})+"/bin/firewall-start x\n")
+		d.units["sshd.service"] = "->" + d.path("unit-sshd.service-disabled", map[string]string{"sshd.service": "->/dev/null"}) + "/sshd.service"
+		return danger.Place{Store: Here{dir}, Toplevel: d.system("1").Toplevel}
+	}
+	for port, differs := range map[string]bool{"22": false, "80": true} {
+		old, exchanges := system("hello", "22"), 0
+		old.Store = There{countingShell{&exchanges}, dir}
+		before, after, err := danger.Read(t.Context(), old, system("bye", port), "root")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c := (danger.Change{Old: before, New: after}); c.Differs() != differs || (!differs && exchanges > 2) {
+			t.Errorf("port %s: differs is %v after %d exchanges", port, c.Differs(), exchanges)
+		}
+		if len(after.Files) != 2 || !strings.Contains(after.Files["etc/systemd/system/firewall.service"], "open "+port) || after.Files["users-groups.json"] == "" {
+			t.Errorf("%q", after.Files)
+		}
+	}
+}
+
+func TestFactsScript(t *testing.T) {
+	tooltest.CheckScript(t, "facts", factsText("root", danger.Questions{}))
+	dir := storeDir(t)
+	me, err := user.Current()
+	if err != nil {
+		t.Skip(err)
+	}
+	keys := filepath.Join(dir, me.Username)
+	if err := os.WriteFile(keys, []byte("private text\n# ssh-rsa AAAAold\nrestrict ssh-ed25519 AAAAnew me\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	q := danger.Questions{Paths: []string{keys, dir + "/missing"}, KeyFiles: []string{dir + "/%u", dir + "/missing", dir, "%k"}}
+	h, err := There{localShell{}, dir}.Facts(t.Context(), me.Username, q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(map[string]string{keys: keys}, h.Paths); diff != "" || !slices.Contains(h.Mounted, "/proc") {
+		t.Errorf("mounted: %q; -want +got\n%s", h.Mounted, diff)
+	}
+	if diff := cmp.Diff(map[string][]string{dir + "/%u": {"ssh-ed25519 AAAAnew"}, dir + "/missing": nil}, h.KeyFiles); diff != "" && h.Groups != nil {
+		t.Errorf("-want +got\n%s", diff)
+	}
+}
+
+func TestParseFacts(t *testing.T) {
+	const answer = `server sshd
+accepted Accepted publickey for ann from fe80::2%eth0 port 5 ssh2: ED25519 SHA256:abc
+connection [fe80::1]%eth0:22 [fe80::2]:5
+via eth0
+via eth0
+block sda2 sda crypto_LUKS
+block dm-0 sda2 ext4
+block sdb  LVM2_member
+mounted /my\040data
+`
+	want := danger.Host{
+		Server: "sshd", Key: "SHA256:abc", Local: netip.MustParseAddrPort("[fe80::1]:22"), Peer: netip.MustParseAddrPort("[fe80::2]:5"),
+		Via: []string{"eth0"}, Encrypted: true, Closed: true, Mounted: []string{"/my data"},
+	}
+	got, err := parseFacts(answer + "end\n")
+	if diff := cmp.Diff(want, got, cmpopts.EquateEmpty(), cmpopts.EquateComparable(netip.AddrPort{})); diff != "" || err != nil {
+		t.Errorf("%v; -want +got\n%s", err, diff)
+	}
+	if _, err := parseFacts(answer); err == nil {
+		t.Error("half an answer was accepted")
+	}
+}

@@ -1,0 +1,95 @@
+package storefiles
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+)
+
+//go:embed facts.sh
+var factsScript string
+
+func factsText(user string, q danger.Questions) string {
+	zfs := 0
+	if q.ZFS {
+		zfs = 1
+	}
+	return shell.Assign(shell.Vars{
+		"user": user, "zfs": zfs, "paths": strings.Join(q.Paths, "\n"), "key_files": strings.Join(q.KeyFiles, "\n"),
+	}) + shell.WithoutComments(factsScript)
+}
+
+// Facts asks the host what the rules for dangers need to know.
+func (f There) Facts(ctx context.Context, user string, q danger.Questions) (danger.Host, error) {
+	var answer strings.Builder
+	script := remote.Script{Doing: "asking the host about its login and its devices", Text: factsText(user, q), Output: &answer, Most: mostFilesAnswer}
+	if err := f.Host.Run(ctx, script); err != nil {
+		return danger.Host{}, err
+	}
+	return parseFacts(answer.String())
+}
+
+// acceptedKey matches sshd's line about a login with a plain key, and scope the interface that ss adds to some addresses.
+var (
+	acceptedKey = regexp.MustCompile(`^Accepted publickey .* ssh2: [\w-]+ (SHA256:\S+)$`)
+	scope       = regexp.MustCompile(`%[^:\]]*`)
+)
+
+func parseFacts(answer string) (danger.Host, error) {
+	if !strings.HasSuffix("\n"+answer, "\nend\n") {
+		return danger.Host{}, errors.New("the host's answer about its login and its devices is incomplete")
+	}
+	h := danger.Host{KeyFiles: map[string][]string{}, Paths: map[string]string{}, Datasets: map[string]string{}}
+	lists := map[string]*[]string{"via": &h.Via, "interface": &h.Interfaces, "group": &h.Groups, "mounted": &h.Mounted}
+	var keyFile string
+	var containers, parents []string
+	for line := range strings.Lines(answer) {
+		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		first, second, _ := strings.Cut(value, "\t")
+		switch name {
+		case "server":
+			h.Server = value
+		case "accepted":
+			h.Key = danger.OtherLogin
+			if m := acceptedKey.FindStringSubmatch(value); m != nil {
+				h.Key = m[1]
+			}
+		case "connection":
+			local, peer, _ := strings.Cut(scope.ReplaceAllString(value, ""), " ")
+			h.Local, _ = netip.ParseAddrPort(local) // without them the rules about the connection stay quiet
+			h.Peer, _ = netip.ParseAddrPort(peer)
+		case "local-user":
+			h.LocalUser = true
+		case "key-file":
+			keyFile, h.KeyFiles[value] = value, nil
+		case "key":
+			h.KeyFiles[keyFile] = append(h.KeyFiles[keyFile], value)
+		case "path":
+			h.Paths[first] = second
+		case "dataset":
+			h.Datasets[first] = second
+		case "block":
+			fields := append(strings.Split(value, " "), "", "")
+			parents = append(parents, fields[1])
+			h.Encrypted = h.Encrypted || fields[2] == "crypto_LUKS"
+			if slices.Contains([]string{"crypto_LUKS", "LVM2_member", "linux_raid_member"}, fields[2]) {
+				containers = append(containers, fields[0])
+			}
+		default:
+			if list := lists[name]; list != nil {
+				*list = append(*list, strings.ReplaceAll(value, `\040`, " "))
+			}
+		}
+	}
+	h.Via = slices.Compact(h.Via)
+	h.Closed = slices.ContainsFunc(containers, func(device string) bool { return !slices.Contains(parents, device) })
+	return h, nil
+}
