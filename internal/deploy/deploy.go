@@ -36,6 +36,7 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.Copy, w.supply.copy)
 		take(job.Build, w.supply.build)
 		take(job.DryActivate, w.system.DryActivate)
+		w.warnOfDangers(ctx)
 		w.recheckAfterCopies(ctx, gates)
 
 		// From here on the deploy has the host's lock. A failure can roll it back, see rollBack.

@@ -118,6 +118,9 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		w.warnUncompared(ctx, p, w.compareOnHost(ctx, p))
 	}
 	w.planProfiles(ctx, p)
+	if w.Record.End() == nil && (p.Built || plan.Host.Valid) {
+		w.planDangers(ctx, p)
+	}
 	if w.Record.End() != nil {
 		return
 	}
@@ -133,6 +136,14 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		if p.Units, err = w.system.Preview(ctx); err != nil {
 			p.NoUnits = err.Error()
 		}
+	}
+}
+
+func (w Planner) planDangers(ctx context.Context, p *report.Planned) {
+	if found, due := w.findDangers(ctx, w.Record.Plan().Host.Valid); due {
+		earlier := len(w.Record.Notes())
+		w.Record.Add(found)
+		p.Dangers, p.Warnings = w.Record.Dangers(), append(p.Warnings, w.Record.Notes()[earlier:]...)
 	}
 }
 

@@ -32,6 +32,8 @@ type Tools struct {
 	Vault *vault.Vault
 	// Checkout is the repository of [job.Source].
 	Checkout *checkout.Checkout
+	// Nodes are the names of all nodes in the map. Without them, nobody looks for dangers.
+	Nodes []string
 	// Call is how the program was called, for the commands that results suggest.
 	Call advice.Call
 

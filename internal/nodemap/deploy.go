@@ -29,6 +29,9 @@ type Deploy struct {
 	Substitute    *bool      `json:"substitute,omitzero"`
 	Delta         *Delta     `json:"delta,omitzero"`
 
+	RefuseDangers *bool     `json:"refuseDangers,omitzero"`
+	AcceptDangers *[]string `json:"acceptDangers,omitzero"`
+
 	// Specialisation is "" for the base system. Without any value a host keeps the one that it runs.
 	Specialisation *string `json:"specialisation,omitzero"`
 	Keep           *int    `json:"keep,omitzero"`

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/packages"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
@@ -62,6 +63,8 @@ type Planned struct {
 	Space    *Space            `json:"space,omitempty"`
 	// Files are the differences in all other store paths; nil if they were not compared.
 	Files *files.Changes `json:"files,omitempty"`
+	// Dangers are changes that would lock us out, stop the next boot or hide data. That none was found is no proof of safety.
+	Dangers []danger.Danger `json:"dangers,omitempty"`
 	// Puts are the files that steps would change.
 	Puts []files.Change `json:"puts,omitempty"`
 	// Profiles are the profiles other than NixOS that would change.

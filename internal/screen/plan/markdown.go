@@ -12,7 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 )
 
-// markdown is the plan for a pull request's comment: the alerts, a table of all hosts, and the changes of each group of hosts.
+// markdown is the plan for a pull request's comment: the dangers, the alerts, a table of all hosts, and the changes of each group of hosts.
 func (v *planView) markdown() string {
 	var blocks []string
 	if len(v.failed) > 0 {
@@ -42,7 +42,7 @@ func (v *planView) markdown() string {
 	for _, n := range v.all {
 		revisions = append(revisions, n.Revision)
 	}
-	head := "### " + screen.MarkdownText(strings.TrimSuffix(v.ending(), ".")) + "\n\n" + screen.RevisionLine(revisions)
+	head := "### " + screen.MarkdownText(strings.TrimSuffix(v.ending(), ".")) + "\n\n" + v.dangers().Markdown() + screen.RevisionLine(revisions)
 	if all := alerts(v.all); len(all) > 0 {
 		head += "> [!WARNING]\n"
 		for _, alert := range all {

@@ -238,6 +238,9 @@ func (p *page) refused(n report.Planned) {
 	if n.Now != nil && !n.Now.NoSystem {
 		p.line("system", "%s", systems(n))
 	}
+	if len(n.Dangers) > 0 { // the edit that has caused them is among these
+		p.contents("", n.Packages, n.Files, p.wholeDiffs)
+	}
 	p.steps(n)
 	p.state(n)
 	if n.Next != "" {

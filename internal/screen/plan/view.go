@@ -290,7 +290,7 @@ func (v *planView) rowText(r row) string {
 	return screen.Flow(head, r.sentence(), indent, v.on.Width) + v.diffs[r.file]
 }
 
-// closing is what stays on a screen, so the alerts are there.
+// closing is what stays on a screen, so the alerts are there, and last of all the dangers.
 func (v *planView) closing(hint string) string {
 	var b strings.Builder
 	b.WriteString(screen.Table(v.table(), screen.Unlimited) + "\n" + v.on.Failures(v.failed))
@@ -299,7 +299,18 @@ func (v *planView) closing(hint string) string {
 			b.WriteString(v.on.Colours.Unknown(strings.TrimSuffix(line, "\n")) + "\n")
 		}
 	}
-	return b.String() + screen.Flow("", strings.TrimPrefix(hint+"\n"+v.ending(), "\n"), "", v.on.Width)
+	b.WriteString(screen.Flow("", strings.TrimPrefix(hint+"\n"+v.ending(), "\n"), "", v.on.Width))
+	if dangers := v.dangers().Text(v.on); dangers != "" {
+		b.WriteString("\n" + dangers)
+	}
+	return b.String()
+}
+
+func (v *planView) dangers() (all screen.Dangers) {
+	for _, n := range v.all {
+		all = all.With(n.Node, n.Dangers)
+	}
+	return all
 }
 
 // hint says how to see what the last layout lacks.

@@ -1,0 +1,94 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+)
+
+// dangerLimit bounds the search for dangers on one host.
+const dangerLimit = 2 * time.Minute
+
+// warnOfDangers looks for dangers once the host has the new system, and before anything else changes there.
+func (w *Worker) warnOfDangers(ctx context.Context) {
+	next := w.Next()
+	if !job.Recheck.Precedes(next) || next == job.Done || w.Record.Written() == job.System {
+		return
+	}
+	w.contain(func() {
+		found, due := w.findDangers(ctx, true)
+		if !due || !w.Record.Add(found) {
+			return
+		}
+		for _, d := range w.Record.Dangers() {
+			if !d.Accepted {
+				w.Log.Line(next.Name, "DANGER: "+d.Text)
+			}
+		}
+	})
+}
+
+// findDangers reports false if there is nothing to look for. copied says that the host has the new system.
+func (w *Worker) findDangers(ctx context.Context, copied bool) (found record.Inspection, due bool) {
+	found.Moves = w.Record.Plan().Moves()
+	if w.tools.Nodes == nil || len(found.Moves) == 0 || w.Record.Inspected(found.Moves) {
+		return found, false
+	}
+	limited, cancel := context.WithTimeoutCause(ctx, dangerLimit, errors.New("no answer within "+dangerLimit.String()))
+	defer cancel()
+	for _, move := range found.Moves {
+		var dangers []danger.Danger
+		err := w.Session.Retry(limited, func() (err error) {
+			dangers, err = w.dangersOf(limited, move, copied)
+			return err
+		})
+		if err != nil {
+			found.Failure = err.Error()
+			break
+		}
+		for _, d := range dangers {
+			if (d.Kind == danger.Boot || !move.OnlyBoots) && !slices.Contains(found.Dangers, d) {
+				found.Dangers = append(found.Dangers, d)
+			}
+		}
+	}
+	return found, ctx.Err() == nil // the next phase reports an interrupt
+}
+
+func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (_ []danger.Danger, err error) {
+	plan := w.Record.Plan()
+	onHost := storefiles.There{Host: w.Session, Dir: path.Dir(plan.ToBoot())}
+	nearest := func(toplevel string, remote files.Store) danger.Place {
+		if inStore(toplevel) {
+			return danger.Place{Store: storefiles.Here{Dir: onHost.Dir}, Toplevel: toplevel}
+		}
+		return danger.Place{Store: remote, Toplevel: toplevel}
+	}
+	source := onHost
+	if b := w.supply.buildHost(); b != nil && !copied {
+		source.Host = b.Reader()
+	}
+	c := danger.Change{Node: plan.Node.Name, Nodes: w.tools.Nodes, Rollback: plan.Rollback != nil}
+	c.Login.User, _ = w.Session.Login()
+	c.Login.Elevation, c.Login.HasPassword = w.Session.Elevation(), w.Session.Remote != nil && w.Session.Remote.HasPassword()
+	c.Old, c.New, err = danger.Read(ctx, nearest(move.From, onHost), nearest(move.To, source), c.Login.User)
+	if err != nil || !c.Differs() {
+		return nil, err
+	}
+	if c.Host, err = onHost.Facts(ctx, c.Login.User, c.Questions()); err != nil {
+		return nil, err
+	}
+	if plan.Here { // an sshd above us has let the operator in, perhaps as another user
+		c.Host.Server, c.Host.Via = "", nil
+	}
+	c.Host.Container = plan.Host.Container != ""
+	return c.Find(), nil
+}

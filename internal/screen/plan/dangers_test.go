@@ -1,0 +1,27 @@
+package plan
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+)
+
+func TestDangersEndTheTextAndLeadTheMarkdown(t *testing.T) {
+	all := []report.Planned{switching("web1", edited("/etc/a", "a\n", "b\n")), switching("web2", edited("/etc/a", "a\n", "b\n"))}
+	for i := range all {
+		all[i].Dangers = []danger.Danger{{Name: "firewall", Text: "port 22 <closes>", Advice: "Run `deploy-ssh status`, then retry."}}
+	}
+	for _, form := range []Form{{}, {Prompt: true}, {All: true}} {
+		text := form.text(all, report.Summary{}, screen.Layout{Width: 80})
+		if !strings.HasSuffix(text, "\n\nDANGER  web1, web2: port 22 <closes> [firewall]\n        Run `deploy-ssh status`, then retry.\n") {
+			t.Errorf("%+v:\n%s", form, text)
+		}
+	}
+	_, text, _ := strings.Cut(Form{Markdown: true}.text(all, report.Summary{}, screen.Layout{}), "\n\n")
+	if !strings.HasPrefix(text, "> [!CAUTION]\n> - **Danger** on web1, web2: port 22 `<closes>` (`firewall`)\n>   Run `deploy-ssh status`, then retry.\n") {
+		t.Error(text)
+	}
+}
