@@ -59,7 +59,7 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.LateReview, w.steps.review)
 		take(job.LateFinalize, w.system.MakeBootEntry)
 
-		// A rollback has its boot entry by now, so that no step can keep the host on the system that it flees.
+		// A rollback has its boot entry by now, so that no step can keep the host on the bad system.
 		take(job.AfterRollback, w.steps.take)
 		take(job.RollbackReview, w.steps.review)
 		take(job.Tidy, w.system.RemoveGenerations)

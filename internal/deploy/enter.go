@@ -81,8 +81,8 @@ func (w *Worker) probe(ctx context.Context) {
 	if w.turnsOutAMac(ctx, h, failure) {
 		h, failure = w.Session.Probe(ctx, w.reading())
 	}
-	if failure == nil && w.system != nil && w.job.Unexamined(*h) != "" {
-		w.system.Examine = w.job.Unexamined(*h)
+	if failure == nil && w.system != nil && w.job.TargetToProbe(*h) != "" {
+		w.system.Examine = w.job.TargetToProbe(*h)
 		h, failure = w.Session.Probe(ctx, w.reading())
 	}
 	w.probed(ctx, h, failure)

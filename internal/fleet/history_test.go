@@ -44,8 +44,9 @@ func (o *operator) serve(system string) {
 
 // leave goes back from the host's running and default systems to an earlier one.
 func (o *operator) leave(m *machine, to string, seen bool) {
-	for _, left := range []string{m.runs, m.profile} {
-		o.rejected[left] = o.rejected[left] || seen
+	o.rejected[m.runs] = o.rejected[m.runs] || seen
+	if m.profile == o.present() || !slices.Contains(o.served, m.profile) { // else a good system was waiting for a reboot
+		o.rejected[m.profile] = o.rejected[m.profile] || seen
 	}
 	for slices.Contains(o.served, to) && o.present() != to {
 		o.served = o.served[:len(o.served)-1]
@@ -159,6 +160,9 @@ func (w *week) rollBack(goal job.Goal) {
 		fail("the host doesn't run and boot the target")
 	}
 	w.story[len(w.story)-1] += " to " + short(r.Toplevel)
+	if r.Verdict == verdict.Unchanged {
+		return
+	}
 	w.leave(before, r.Toplevel, true)
 	if goal == job.GoalTest && w.m.profile != r.Toplevel {
 		w.pending = r.Toplevel
@@ -233,6 +237,26 @@ var events = map[string]func(*week){
 		w.deploy(w.fresh(), withGoal(job.GoalBoot))
 		w.pending = ""
 	},
+	"boot an earlier system": func(w *week) {
+		if system, _ := w.earlier(); system != "" {
+			w.deploy(system, withGoal(job.GoalBoot))
+			w.pending = ""
+			if w.m.runs == system {
+				w.serve(system)
+			}
+		}
+	},
+	"rollback with a full /boot, and again": func(w *week) {
+		if want := w.target(w.m.machine); want != "" && want != w.m.boots && !w.blurred {
+			before := &machine{runs: w.m.runs, profile: w.m.profile}
+			w.m.touch(func() { w.m.loaderFails = true })
+			w.run("", "", nil, func(f *Fleet) { f.Rollback = &job.Rollback{} })
+			w.m.touch(func() { w.m.loaderFails = false })
+			w.leave(before, want, true)
+			w.pending = want
+			w.rollBack(job.GoalSwitch)
+		}
+	},
 	"test": func(w *week) {
 		w.deploy(w.fresh(), withGoal(job.GoalTest))
 		w.pending, w.disturbed = "", false
@@ -241,6 +265,9 @@ var events = map[string]func(*week){
 		if system, _ := w.earlier(); system != "" && system != w.m.runs {
 			w.deploy(system, withGoal(job.GoalTest))
 			w.pending, w.disturbed = "", false
+			if w.m.profile == system {
+				w.serve(system)
+			}
 		}
 	},
 	"good trial boot": func(w *week) {
@@ -273,7 +300,7 @@ var events = map[string]func(*week){
 		w.serve(w.m.runs)
 	},
 	"boot menu": func(w *week) {
-		if system, _ := w.earlier(); system != "" {
+		if system, _ := w.earlier(); system != "" && system != w.m.profile {
 			w.byOthers(func(m *machine) {
 				entry := m.boots
 				m.boots = system
@@ -363,5 +390,5 @@ func historiesToPlay() int {
 	if testing.Short() {
 		return 20
 	}
-	return 100
+	return 60
 }

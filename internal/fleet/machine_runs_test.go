@@ -254,7 +254,7 @@ func (m *machine) makeEntry(r *fakeRun) {
 func (m *machine) removeOldRuns(id string) {
 	stay := map[string]bool{id: true}
 	for _, r := range m.supervised {
-		stay[r.id] = stay[r.id] || !r.read && r.state != "confirmed"
+		stay[r.id] = stay[r.id] || !r.read && r.state != "confirmed" || m.unproven != nil && r.name == "back" && r.state == "ended"
 	}
 	m.supervised = slices.DeleteFunc(m.supervised, func(r *fakeRun) bool { return !stay[r.id] })
 }

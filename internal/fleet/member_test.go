@@ -389,7 +389,10 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 			m.reboot()
 		}
 	case has(`"$failed" >$note`):
-		return "doubt", func() { m.unproven = cmp.Or(m.unproven, noteOf(vars)) }
+		return "doubt", func() {
+			m.recordChange("test", vars["change"])
+			m.unproven = cmp.Or(m.unproven, noteOf(vars))
+		}
 	case strings.HasSuffix(body, "\naccept\n"):
 		return "accept", func() { m.accept(vars["id"]) }
 	case has("systemctl --wait is-system-running"):

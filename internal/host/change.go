@@ -44,7 +44,7 @@ const (
 	ForRollback ChangePurpose = "rollback"
 	// ForFallback sets the default for the time of a trial boot.
 	ForFallback ChangePurpose = "fallback"
-	// ForFailure says only that System has failed, and that the host is leaving it.
+	// ForFailure says only that the deploy of System has failed.
 	ForFailure ChangePurpose = "failure"
 )
 
@@ -60,6 +60,9 @@ type Snapshot struct {
 	// known not to work.
 	Unproven string `json:"unproven,omitempty"`
 	Broken   bool   `json:"broken,omitempty"`
+	// EntryPending says that the boot loader doesn't start the profile's system yet, and BootsRunning that it starts the running one instead.
+	EntryPending bool `json:"entryPending,omitempty"`
+	BootsRunning bool `json:"bootsRunning,omitempty"`
 	// ProfileRan says that the profile's system ran until a failed activation.
 	ProfileRan bool `json:"profileRan,omitempty"`
 	// LeftProfile says that a rollback has taken the host from the profile's system to the running one.

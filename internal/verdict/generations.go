@@ -28,11 +28,9 @@ func Surplus(keep Retention, before host.Host, deployed string, present int) []i
 	for _, system := range []string{before.Running, before.Booted, before.BootEntry, LastGood(before, "")} {
 		needed[before.BaseOf(system)] = true
 	}
-	var previous int
-	for _, d := range slices.Backward(SystemHistory(before).Good) {
-		if d.System != deployed {
-			previous = d.Generation
-		}
+	good, previous := SystemHistory(before).Good, 0
+	if i := slices.IndexFunc(good, func(d Destination) bool { return d.System != deployed }); i >= 0 {
+		previous = good[i].Generation
 	}
 	var surplus []int
 	newer := 1 // the present one counts

@@ -7,7 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
-// Fate is what is held against a system, so that a rollback doesn't choose it. Putting the system into service clears it.
+// Fate is the reason why a rollback skips a system. Putting the system into service clears it.
 type Fate string
 
 const (
@@ -31,14 +31,14 @@ func (f Fate) Predicate() string {
 
 // History is what has happened to the systems of a host, or to the packages of one of its profiles.
 type History struct {
-	// Rollback is where a plain rollback goes. Its system is empty if there is no such place.
+	// Rollback is where a plain rollback goes. Its system is empty if there is no target.
 	Rollback Destination
 	// Good are the systems that have been in service and have no fate, the most recent first.
 	Good []Destination
 	// Fates are by system.
 	Fates map[string]Fate
-	// Doubtful says that there is no Rollback because the host's records don't show whether its default has ever run.
-	Doubtful bool
+	// Ambiguous says that there is no Rollback because somebody has activated an older generation by hand, and nothing shows why.
+	Ambiguous bool
 
 	generations []host.Generation
 }
@@ -71,29 +71,29 @@ const (
 	Named
 )
 
-// SystemHistory is that of a host's NixOS system. The host must have been asked for its generations and changes.
+// SystemHistory returns the history of a host's NixOS system. The host must have been asked for its generations and changes.
 func SystemHistory(h host.Host) History {
 	return historyOf(h.Generations, h.Changes, SystemSnapshot(h), disturbed(h))
 }
 
-// ProfileHistory is that of another profile.
+// ProfileHistory returns the history of another profile.
 func ProfileHistory(p host.Profile) History {
 	now := ProfileSnapshot(p)
 	return historyOf(p.Generations, p.Changes, now, now.Unproven != "" && now.Unproven != now.Profile)
 }
 
-// historyOf chooses the target of a rollback. Nothing else does. With needsRepair, a failed deploy has disturbed the running system.
+// historyOf chooses the target of a rollback. With needsRepair, a failed deploy has disturbed the running system.
 func historyOf(generations []host.Generation, changes []host.Change, now host.Snapshot, needsRepair bool) History {
 	r := newReplay(generations, changes, now)
-	h := History{Good: r.good(now), Fates: r.fates, Doubtful: r.doubtful, generations: generations}
-	if r.doubtful || len(h.Good) == 0 {
+	h := History{Good: r.good(now), Fates: r.fates, Ambiguous: r.ambiguous, generations: generations}
+	if r.ambiguous || len(h.Good) == 0 {
 		return h
 	}
 	h.Rollback = h.Good[0]
 	switch {
 	case r.unfinished && h.Rollback.System == r.top().system:
 		h.Rollback.Rule = Finishes
-	case h.Rollback.System != now.Running:
+	case h.Rollback.System != now.Running: // the running system is temporary or bad
 	case now.Running != now.Profile:
 		h.Rollback.Rule = KeepsRunning
 	case needsRepair:
@@ -145,7 +145,7 @@ func (h History) Before(system string) Destination {
 	return h.Good[next]
 }
 
-// To is where a rollback to this generation goes; 0 means a plain rollback. The system is empty if there is no such place.
+// To is where a rollback to this generation goes; 0 means a plain rollback. The system is empty if there is no target.
 func (h History) To(generation int) Destination {
 	if generation == 0 {
 		return h.Rollback
@@ -167,7 +167,10 @@ func SystemSnapshot(h host.Host) host.Snapshot {
 		BootID: h.BootID, Running: h.BaseOf(h.Running), Booted: h.BaseOf(h.Booted), Profile: h.Profile, Generation: h.Generation,
 		LinkOrder: h.LinkOrder,
 	}
-	s.SinceBoot = s.SinceBoot && h.Running == h.Booted // the clock may have been set back
+	// After a clock was set back, the link of a later activation can look older than that of the boot.
+	s.SinceBoot = s.SinceBoot && h.Running == h.Booted
+	boots, _ := h.Boots(h.Profile)
+	s.EntryPending, s.BootsRunning = !boots, h.BootEntry == s.Running && h.BootEntry != h.Profile && h.UnmadeEntry == ""
 	if Unproven(h) && len(h.Unproven.Systems) > 0 {
 		s.Unproven = h.BaseOf(h.Unproven.Systems[len(h.Unproven.Systems)-1])
 		s.ProfileRan = h.BaseOf(h.Unproven.Before) == h.Profile
@@ -203,6 +206,6 @@ func ProfileSnapshot(p host.Profile) host.Snapshot {
 	if p.Unproven() {
 		s.Unproven = p.Run.Package
 	}
-	s.Broken = s.Unproven == pkg || (s.Unproven == "" && p.Running != "" && !p.RunsItsLink())
+	s.Broken = s.Unproven == pkg
 	return s
 }

@@ -52,6 +52,10 @@ func TestRollbackTarget(t *testing.T) {
 		}, Destination{"/3", 3, RanBefore}},
 		{"the boot menu", runs("/1", host.LinkOrder{SinceBoot: true}), Destination{"/1", 1, KeepsRunning}},
 		{"an older system runs, and nobody knows why", runs("/2", host.LinkOrder{}), Destination{}},
+		{"an older system was activated by hand after our deploy", func(h *host.Host) { h.Changes, h.Running = deployed(4, at(3, 3)), "/3" }, Destination{}},
+		{"an older system was switched to by hand", func(h *host.Host) {
+			h.Changes, h.Running, h.Loader, h.BootEntry = deployed(4, at(3, 3)), "/3", "grub", "/3"
+		}, Destination{"/3", 3, KeepsRunning}},
 		{"an earlier release's rollback has failed", func(h *host.Host) {
 			h.Running, h.Origins = "/3", []host.Origin{{System: "/3", RolledBack: &host.Stamp{Left: []string{"/4"}}}}
 		}, Destination{"/3", 3, Finishes}},

@@ -15,8 +15,10 @@ import (
 type replay struct {
 	// generations are those that the host has today, the oldest first.
 	generations []host.Generation
-	served      []tenure
-	fates       map[string]Fate
+	// upcoming are the changes that have not been replayed yet.
+	upcoming []host.Change
+	served   []period
+	fates    map[string]Fate
 	// known is the highest generation number that is accounted for.
 	known int
 	// profile and generation are where the profile was last known to lead. isFallback says that a trial boot has set it.
@@ -26,14 +28,19 @@ type replay struct {
 	// trying is our activation or trial boot of a system that has not become the default, and staged our change of the
 	// default to a system that has not been seen to run. Each may be nil.
 	trying, staged *host.Change
+	// tested has the boot in which we activated each system that has not been in service since. A host can return to such a
+	// system after a later deploy has failed.
+	tested map[string]string
+	// returnedTo is the target of the last change, if that was a rollback that has set the profile.
+	returnedTo string
 
-	// These two are about the last snapshot. unfinished says that it shows a rollback that has not ended, and doubtful that
-	// it doesn't show whether the running system or the default is the newer one.
-	unfinished, doubtful bool
+	// unfinished says that the last snapshot shows a rollback that has not ended. ambiguous says that it doesn't show whether
+	// the running system or the default is the one that should stay.
+	unfinished, ambiguous bool
 }
 
-// tenure is a time in which a system was in service.
-type tenure struct {
+// period is a time in which a system was in service.
+type period struct {
 	system     string
 	generation int
 	// assumed says that nothing shows that it has run. afterGap says that nothing shows what ran right before it.
@@ -41,36 +48,37 @@ type tenure struct {
 }
 
 func newReplay(generations []host.Generation, changes []host.Change, now host.Snapshot) *replay {
-	r := &replay{generations: generations, fates: map[string]Fate{}}
+	r := &replay{generations: generations, fates: map[string]Fate{}, tested: map[string]string{}}
 	for i, c := range changes {
+		r.upcoming = changes[i:]
 		if i == 0 || c.Deploy != changes[i-1].Deploy {
-			r.see(c.Before)
+			r.reconcile(c.Before)
 		}
 		r.apply(c)
 	}
-	r.see(now)
+	r.upcoming = nil
+	r.reconcile(now)
 	return r
 }
 
 // apply follows one of our own changes.
 func (r *replay) apply(c host.Change) {
+	r.returnedTo = ""
 	if c.Purpose == host.ForFailure {
 		r.fates[c.System] = FateFailed
 		r.trying = nil
 		return
 	}
 	if c.Purpose == host.ForRollback {
-		for _, left := range []string{c.Before.Running, c.Before.Profile} {
-			// A default that only served as a fallback is not what anybody rolls back from.
-			if left != c.System && (left == c.Before.Running || !r.isFallback) {
-				r.mark(left, FateRolledBack)
-			}
-		}
+		r.markLeft(c)
 	}
 	if c.Step != host.ChangeSetsDefault {
 		// A specialisation is activated during the trial boot of its base.
 		if r.trying == nil || r.trying.Deploy != c.Deploy || r.trying.Step != host.ChangeTrial {
 			r.trying = &c
+		}
+		if c.Purpose == "" {
+			r.tested[c.System] = c.Before.BootID
 		}
 		return
 	}
@@ -82,9 +90,9 @@ func (r *replay) apply(c host.Change) {
 		r.staged = &c
 	case c.Purpose == host.ForRollback:
 		r.returnTo(c.System, c.Generation)
-		r.trying = nil
+		r.trying, r.returnedTo = nil, c.System
 	case runs:
-		r.push(tenure{system: c.System, generation: c.Generation})
+		r.push(period{system: c.System, generation: c.Generation})
 		r.trying = nil
 	default:
 		r.staged = &c
@@ -94,53 +102,73 @@ func (r *replay) apply(c host.Change) {
 	r.isFallback = c.Purpose == host.ForFallback
 }
 
-// see accounts for all that has happened between the last change and a snapshot.
-func (r *replay) see(s host.Snapshot) {
-	r.unfinished, r.doubtful = false, false
+// markLeft marks the systems that a rollback leaves. A default that has worked before is not among them if it was only a
+// fallback, or only waiting for a reboot.
+func (r *replay) markLeft(c host.Change) {
+	before := c.Before
+	if before.Running != c.System {
+		r.mark(before.Running, FateRolledBack)
+	}
+	if before.Profile != c.System && !r.isFallback && (before.Profile == r.top().system || !r.hasServed(before.Profile)) {
+		r.mark(before.Profile, FateRolledBack)
+	}
+}
+
+// reconcile accounts for all that has happened between the last change and a snapshot.
+func (r *replay) reconcile(s host.Snapshot) {
+	r.unfinished, r.ambiguous = false, false
 	if s.Running == "" || s.Profile == "" {
 		return
 	}
 	r.followStaged(s)
 	r.followTrying(s)
-	moved := s.Profile != r.profile || s.Generation != r.generation // by another tool
-	r.isFallback = r.isFallback && !moved
+	movedByOther := s.Profile != r.profile || s.Generation != r.generation
+	r.isFallback = r.isFallback && !movedByOther
 	own := r.generationOf(s.Running)
-	older := own < s.Generation && (own > 0 || r.hasServed(s.Running))
-	if older && s.SinceBoot && !s.Staged && s.Running != s.Profile && r.trying == nil && !r.isFallback {
+	// The host runs a system that came before its default, and we didn't put it there for a test.
+	runsOlder := own < s.Generation && (own > 0 || r.hasServed(s.Running)) && s.Running != s.Profile && !r.isOnTest(s)
+	if runsOlder && s.SinceBoot && !s.Staged && !r.isFallback {
 		r.fates[s.Profile] = FateNotBooted
 	}
 
 	switch {
-	case r.unfinished:
+	case r.unfinished: // followTrying has dealt with it
 	case s.Running == s.Profile:
-		r.serve(s.Profile, s.Generation, moved)
+		r.serve(s.Profile, s.Generation, movedByOther)
+		r.unfinished = s.EntryPending && r.returnedTo == s.Profile
 		r.trying, r.staged, r.isFallback = nil, nil, false
-	case older && s.LeftProfile && r.trying == nil && !s.Staged: // by an earlier release
+	case runsOlder && s.LeftProfile && !s.Staged: // an earlier release's rollback has not finished
 		r.mark(s.Profile, FateRolledBack)
-		r.serve(s.Running, own, moved)
+		r.serve(s.Running, own, movedByOther)
 		r.unfinished = true
 	case r.keepsRunning(s, own):
-		r.serve(s.Running, own, moved)
+		r.serve(s.Running, own, movedByOther)
 		for _, g := range r.generations {
 			if s.Staged && g.Number > max(own, r.known) && g.Number <= s.Generation {
 				r.markStaged(g.System)
 			}
 		}
-	case !moved:
-	case s.Staged && own < s.Generation:
+	case runsOlder && !s.ProfileRan && s.Running != r.top().system && r.fates[s.Running] == "":
+		// Somebody has activated it by hand, either to escape from the default or only to try it.
+		r.serve(s.Running, own, movedByOther)
+		r.ambiguous = true
+	case !movedByOther: // the running system is temporary, and the default is as we know it
+	case s.Staged && own < s.Generation: // another tool has staged the default
 		r.catchUp(s.Generation)
 		r.markStaged(s.Profile)
-	case older && !s.ProfileRan && s.Booted != s.Profile && r.trying == nil && r.fates[s.Running] == "":
-		// Either the older system is only being tested, or it was activated again while the default is waiting for a boot.
-		r.serve(s.Running, own, moved)
-		r.doubtful = true
-	default:
-		r.serve(s.Profile, s.Generation, moved)
+	default: // another tool has switched to the default, or rolled back to it
+		r.serve(s.Profile, s.Generation, movedByOther)
 	}
 	if s.Broken && !r.unfinished {
 		r.fates[s.Running] = FateFailed
 	}
 	r.setProfile(s.Profile, s.Generation)
+}
+
+// isOnTest reports whether we have started the running system without making it the default.
+func (r *replay) isOnTest(s host.Snapshot) bool {
+	bootID, tested := r.tested[s.Running]
+	return r.trying != nil || (tested && bootID == s.BootID)
 }
 
 // followStaged finds out whether a reboot has started the default that we set, even if the host has moved on since.
@@ -152,7 +180,7 @@ func (r *replay) followStaged(s host.Snapshot) {
 	booted := s.Booted == c.System
 	passedOver := c.Purpose == host.ForFallback || s.Profile == c.System || r.hasServed(s.Booted)
 	if booted || !passedOver {
-		r.push(tenure{system: c.System, generation: c.Generation, assumed: !booted})
+		r.push(period{system: c.System, generation: c.Generation, assumed: !booted})
 		r.staged = nil
 	}
 }
@@ -169,20 +197,20 @@ func (r *replay) followTrying(s host.Snapshot) {
 	case c.Purpose == host.ForRollback && ((runs && s.Profile != c.System) || (!rebooted && s.Unproven == c.System)):
 		r.returnTo(c.System, 0)
 		r.unfinished = true
-	case runs:
-	case c.Step == host.ChangeTrial && rebooted && r.generationOf(c.System) <= r.known: // else another tool has adopted it
-		r.fates[c.System] = FateFailedTrial
-		fallthrough
-	default:
+	case !runs:
+		adoptedByOther := r.generationOf(c.System) > r.known
+		if c.Step == host.ChangeTrial && rebooted && !adoptedByOther {
+			r.fates[c.System] = FateFailedTrial
+		}
 		r.trying = nil
 	}
 }
 
 // keepsRunning reports whether the running system is the one in service, although the default is another one. That is so
-// after `boot`, and after somebody has picked an older generation in the boot menu. own is the running system's generation.
+// after `boot`, and after somebody has picked an older generation in the boot menu or switched to it by hand. own is the running system's generation.
 func (r *replay) keepsRunning(s host.Snapshot, own int) bool {
 	switch {
-	case !s.Staged && !s.SinceBoot, r.trying != nil, r.fates[s.Running] == FateRolledBack:
+	case !s.Staged && !s.SinceBoot && !s.BootsRunning, r.isOnTest(s), r.fates[s.Running] == FateRolledBack:
 		return false
 	case own == 0: // its generation has been deleted
 		return r.hasServed(s.Running) || (s.Staged && s.Running == s.Booted)
@@ -198,22 +226,27 @@ func (r *replay) serve(system string, generation int, byOther bool) {
 		r.returnTo(system, generation)
 		return
 	}
-	r.push(tenure{system: system, generation: generation, afterGap: byOther})
+	failed := r.fates[system] == FateFailed && !byOther // only another deploy shows that it works after all
+	r.push(period{system: system, generation: generation, afterGap: byOther})
+	if failed {
+		r.fates[system] = FateFailed
+	}
 }
 
 // catchUp assumes that the generations which other tools have made before this one have run.
 func (r *replay) catchUp(generation int) {
 	for _, g := range r.generations {
 		if g.Number > r.known && g.Number < generation {
-			r.served = append(r.served, tenure{system: g.System, generation: g.Number, assumed: true, afterGap: true})
+			r.served = append(r.served, period{system: g.System, generation: g.Number, assumed: true, afterGap: true})
 			r.known = g.Number
 		}
 	}
 }
 
-// push puts a system into service, which clears whatever was held against it.
-func (r *replay) push(s tenure) {
+// push puts a system into service, which clears its fate.
+func (r *replay) push(s period) {
 	delete(r.fates, s.system)
+	delete(r.tested, s.system)
 	if r.top().system != s.system {
 		r.served = append(r.served, s)
 		return
@@ -233,9 +266,9 @@ func (r *replay) returnTo(system string, generation int) {
 	}
 	if r.top().system != system {
 		generation = cmp.Or(generation, r.generationOf(system))
-		r.served = slices.DeleteFunc(r.served, func(s tenure) bool { return generation > 0 && s.generation > generation })
+		r.served = slices.DeleteFunc(r.served, func(s period) bool { return generation > 0 && s.generation > generation })
 	}
-	r.push(tenure{system: system, generation: generation, afterGap: true})
+	r.push(period{system: system, generation: generation, afterGap: true})
 }
 
 // mark notes a fate, unless a more telling one is known.
@@ -259,15 +292,15 @@ func (r *replay) setProfile(system string, generation int) {
 	}
 }
 
-func (r *replay) top() tenure {
+func (r *replay) top() period {
 	if len(r.served) == 0 {
-		return tenure{}
+		return period{}
 	}
 	return r.served[len(r.served)-1]
 }
 
 func (r *replay) hasServed(system string) bool {
-	return slices.ContainsFunc(r.served, func(s tenure) bool { return s.system == system })
+	return slices.ContainsFunc(r.served, func(s period) bool { return s.system == system })
 }
 
 // systemOf is empty if the host has no such generation today.
@@ -286,7 +319,10 @@ func (r *replay) generationOf(system string) int {
 		}
 	}
 	for _, g := range slices.Backward(r.generations) {
-		if g.System == system {
+		makesIt := func(c host.Change) bool {
+			return c.Step == host.ChangeSetsDefault && c.Generation == g.Number && c.Generation > c.Before.Generation
+		}
+		if g.System == system && !slices.ContainsFunc(r.upcoming, makesIt) {
 			return g.Number
 		}
 	}

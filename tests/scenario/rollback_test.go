@@ -21,6 +21,7 @@ const rollbackFlake = `{
       first = mkToplevel { name = "first"; };
       stuck = node "stuck" { etc.motd = "new"; faults.activateSeconds = 600; } { };
       feature = node "feature" { etc.feature = "on"; } { after = [ { name = "has feature"; check.run = "test -e /etc/feature"; autoRollback = true; } ]; };
+      sick = node "sick" { } { after = [ { name = "is healthy"; check.run = "false"; } ]; };
       guarded = node "guarded" { } { before = [ { name = "is backed up"; check.run = "test -e /run/backup"; } ]; };
     };
 }`
@@ -52,7 +53,7 @@ func TestRollbackHistories(t *testing.T) {
 	t.Log("a staged system is never activated")
 	run(0, "deploy-ssh boot .#staged web; deploy-ssh generations .#good", `\n2 .* runs ← rollback\n`, `\n5 .* boots never ran\n`)
 	activated := web(0, "stat -c %z /run/current-system")
-	run(0, rollback, `running\s+system\s+stays\s+and\s+is\s+the\s+boot\s+default\s+again`)
+	run(0, rollback, `keeps\s+the\s+running\s+system\s+and\s+makes\s+it\s+the\s+boot\s+default\s+again`)
 	runsAndBoots("good")
 	if again := web(0, "stat -c %z /run/current-system"); again != activated {
 		t.Error("the running system was activated again")
@@ -67,7 +68,7 @@ func TestRollbackHistories(t *testing.T) {
 	}
 	web(0, "systemctl is-system-running --wait || :; cp /root/loader.conf /boot/loader/loader.conf; readlink /run/booted-system", "-good\n")
 	run(5, "deploy-ssh status .#good --no-eval", `web +broken`, `booted\s+an\s+older\s+system`, `rollback .*--to 2`)
-	run(0, rollback, `running\s+system\s+stays`)
+	run(0, rollback, `keeps\s+the\s+running\s+system`)
 	runsAndBoots("good")
 
 	t.Log("an activation that stops before it moves /run/current-system is repaired")
@@ -82,6 +83,11 @@ func TestRollbackHistories(t *testing.T) {
 	run(1, "deploy-ssh rollback .#feature", `after-failed`, `"has\s+feature"`, `rollback\s+is\s+done`)
 	runsAndBoots("good")
 	run(0, "deploy-ssh apply .#good; deploy-ssh status .#good")
+
+	t.Log("a system that fails its health check after a reboot is skipped later")
+	run(4, "deploy-ssh apply .#sick --reboot", "degraded")
+	run(0, "deploy-ssh apply .#fix; "+rollback, `failed\s+when\s+it\s+was\s+deployed`)
+	runsAndBoots("good")
 
 	t.Log("a requirement that blocks the rollback comes with a way around it")
 	run(0, "deploy-ssh apply .#v1")

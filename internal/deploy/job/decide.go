@@ -161,7 +161,7 @@ func (p *Plan) admit() *verdict.Decision {
 		return ends(verdict.Unchanged, "")
 	}
 	if p.Rollback != nil {
-		p.note(p.rollback().notes()...)
+		p.note(p.rollback().notes(p.Goal)...)
 	}
 	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), h.OldRootsNote(), p.unprotectedNote())
 	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself

@@ -13,8 +13,8 @@ import (
 
 // This file has the rules for the verb rollback, and what a deploy records for later rollbacks. [verdict.History] chooses the target.
 
-// rollbackOf is a rollback of the system or of one profile.
-type rollbackOf struct {
+// rollbackChoice is the target of a rollback of the system or of one profile, with what led to it.
+type rollbackChoice struct {
 	// owner begins a sentence, such as "the host".
 	owner       string
 	history     verdict.History
@@ -24,26 +24,26 @@ type rollbackOf struct {
 	to      verdict.Destination
 }
 
-func (j *Job) systemRollback(h host.Host) rollbackOf {
+func (j *Job) systemRollback(h host.Host) rollbackChoice {
 	history := verdict.SystemHistory(h)
-	return rollbackOf{"the host", history, h.Generations, h.Generation, history.To(j.Generation())}
+	return rollbackChoice{"the host", history, h.Generations, h.Generation, history.To(j.Generation())}
 }
 
-func (j *Job) profileRollback(has host.Profile) rollbackOf {
+func (j *Job) profileRollback(has host.Profile) rollbackChoice {
 	history := verdict.ProfileHistory(has)
-	return rollbackOf{"the profile " + has.Name, history, has.Generations, has.Generation, history.To(j.Generation())}
+	return rollbackChoice{"the profile " + has.Name, history, has.Generations, has.Generation, history.To(j.Generation())}
 }
 
 // rollback is the one that the plan is about.
-func (p *Plan) rollback() rollbackOf {
+func (p *Plan) rollback() rollbackChoice {
 	if len(p.Targets) == 1 {
 		return p.profileRollback(p.Host.ProfileNamed(p.Targets[0].Name))
 	}
 	return p.systemRollback(p.Host)
 }
 
-// Unexamined returns the target of a rollback if the probe has examined another system, and so must be repeated.
-func (j *Job) Unexamined(h host.Host) string {
+// TargetToProbe returns the target of a rollback if the probe has examined another system, and so must be repeated.
+func (j *Job) TargetToProbe(h host.Host) string {
 	if j.Rollback == nil || j.Node.NoSystem {
 		return ""
 	}
@@ -77,10 +77,10 @@ func (p *Plan) missingGeneration() *verdict.Decision {
 const mostCandidates = 3
 
 // candidates are the newest generations that the operator can still choose after a refusal.
-func (r rollbackOf) candidates() (all []host.Generation) {
+func (r rollbackChoice) candidates() (all []host.Generation) {
 	for _, g := range slices.Backward(r.generations) {
 		offered := r.history.Fates[g.System] != "" && g.Number != r.present
-		if r.history.Doubtful {
+		if r.history.Ambiguous {
 			offered = g.Number == r.present || (len(r.history.Good) > 0 && g.Number == r.history.Good[0].Generation)
 		}
 		if offered && len(all) < mostCandidates {
@@ -91,12 +91,12 @@ func (r rollbackOf) candidates() (all []host.Generation) {
 }
 
 // refusal says why there is no target. asked is the generation that the operator has named, or 0.
-func (r rollbackOf) refusal(asked int) *verdict.Decision {
+func (r rollbackChoice) refusal(asked int) *verdict.Decision {
 	if asked > 0 {
 		return refuses(fmt.Sprintf("%s has no generation %d (deploy-ssh generations lists them)", r.owner, asked), cause.NoGeneration)
 	}
-	if r.history.Doubtful {
-		return refuses(fmt.Sprintf("the host runs an older generation than its default, %d, and has no record of whether that one has ever run", r.present), cause.NoGeneration)
+	if r.history.Ambiguous {
+		return refuses(fmt.Sprintf("the host runs an older generation than its default, %d, and deploy-ssh can't tell which of the two you want to keep", r.present), cause.NoGeneration)
 	}
 	reason := []string{r.owner + " has no earlier generation to roll back to"}
 	for _, g := range r.candidates() {
@@ -119,7 +119,7 @@ func (p *Plan) Candidates() (numbers []int) {
 }
 
 // notes explain a target that is not simply the generation before the present one.
-func (r rollbackOf) notes() (notes []string) {
+func (r rollbackChoice) notes(goal Goal) (notes []string) {
 	target := generationName(r.to.Generation)
 	switch r.to.Rule {
 	case verdict.Named:
@@ -128,15 +128,19 @@ func (r rollbackOf) notes() (notes []string) {
 		}
 		return nil
 	case verdict.KeepsRunning:
-		return []string{fmt.Sprintf("generation %d was set to boot but isn't running, so the running system stays and is the boot default again", r.present)}
+		note := fmt.Sprintf("generation %d was set to boot but isn't running, so the rollback keeps the running system", r.present)
+		if goal.Boots() {
+			return []string{note + " and makes it the boot default again"}
+		}
+		return []string{note + "; only the goals switch and boot change the boot default"}
 	case verdict.Repairs:
-		return []string{"the last deploy failed without leaving " + target + ", so the rollback restores that generation"}
+		return []string{"the last deploy failed while the host kept running " + target + ", so the rollback restores that generation"}
 	case verdict.Finishes:
 		return []string{"an earlier rollback to " + target + " did not finish, so this one has the same target"}
 	case verdict.ByNumber:
 		notes = append(notes, r.owner+" has no record of what ran before, so "+target+" was chosen by its number")
 	case verdict.RanEarlier:
-		notes = append(notes, "the generation that ran before has been deleted, so the rollback goes further back, to "+target)
+		notes = append(notes, "the generation that ran before has been deleted, so the rollback takes the one before it, "+target)
 	}
 	var skipped []string
 	for _, g := range slices.Backward(r.generations) {
@@ -157,8 +161,8 @@ func generationName(number int) string {
 	return fmt.Sprintf("generation %d", number)
 }
 
-// purpose is that of the change which a rollback records.
-func (r rollbackOf) purpose() host.ChangePurpose {
+// purpose says whether the host records the run as a rollback, or as an ordinary deploy.
+func (r rollbackChoice) purpose() host.ChangePurpose {
 	if r.history.GoesForward(r.to, r.present) {
 		return ""
 	}

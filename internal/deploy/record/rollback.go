@@ -1,6 +1,8 @@
 package record
 
 import (
+	"slices"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -22,6 +24,16 @@ func (e Stepped) inRollback(r *Record) finding {
 		f.end.Verdict = verdict.Degraded // as after any reboot
 	}
 	return f.because(cause.StepAfterRollback)
+}
+
+// BlamesTheSystem reports whether the deploy has brought a new system and seen it fail, so that later rollbacks should skip it.
+func (r Outcome) BlamesTheSystem() bool {
+	p, end := r.plan, r.End()
+	if step, ok := r.failure().(Stepped); ok && (step.Failure.Interrupted || step.Yielded) {
+		return false
+	}
+	failed := slices.Contains([]verdict.Verdict{verdict.Degraded, verdict.AfterFailed, verdict.Partial, verdict.ActivationFailed}, end.Verdict)
+	return failed && end.Cause.Kind != cause.Halted && p.Rollback == nil && p.Host.BaseOf(p.Host.Running) != p.ToBoot()
 }
 
 // rollbackKind is what a rollback would undo after a failed deploy.

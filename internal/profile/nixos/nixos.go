@@ -96,9 +96,11 @@ func (s *System) RecordFailure(ctx context.Context) {
 	if r.BeforeBoot != nil {
 		r.Failed = activate.BootBaseline(*r.BeforeBoot)
 	}
-	err := s.Session.Retry(ctx, func() error {
-		return activate.Reject(ctx, s.Session.Remote, activate.Run{Toplevel: r.System, Old: r.Old}, r.Failed)
-	})
+	run := activate.Run{Toplevel: r.System, Old: r.Old}
+	if s.Record.Outcome().BlamesTheSystem() {
+		run.Change = s.change(host.ForFailure, s.Record.Plan().ToBoot())
+	}
+	err := s.Session.Retry(ctx, func() error { return activate.Reject(ctx, s.Session.Remote, run, r.Failed) })
 	s.Note("the host could not record this failure, so the next deploy may report it as unchanged", err)
 }
 

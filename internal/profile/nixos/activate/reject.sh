@@ -3,4 +3,5 @@
 ${hold_id:+hold} || exit
 note=/run/deploy-ssh/failed-before
 (umask 077 && mkdir -p /run/deploy-ssh) # a reboot has removed it
+record_change test
 [ -e $note ] || printf '%s %s\n%s\n' "$old" "$toplevel" "$failed" >$note

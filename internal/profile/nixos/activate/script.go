@@ -111,7 +111,7 @@ func dismissScript(r Run) string {
 }
 
 func rejectScript(r Run, failedBefore []string) string {
-	return noteValues(r, failedBefore) + rejectText
+	return noteValues(r, failedBefore) + shell.Assign(shell.Vars{"change": r.Change}) + shell.WithoutComments(historyFunction) + rejectText
 }
 
 func noteValues(r Run, failedBefore []string) string {

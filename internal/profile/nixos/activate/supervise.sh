@@ -296,6 +296,8 @@ remove_old_runs() {
         other=${other%/}
         [ -d "$other" ] || continue
         if [ "$other" != "$dir" ]; then
+            # Only the record of its rollback timer shows that a failed activation has been undone.
+            if [ -e $base/failed-before ] && [ -e "$other/back.result" ] && [ "$(readlink "$other/decided")" = back ]; then continue; fi
             for run in "$other"/*.claim "$other/back.sh"; do
                 [ -L "$run" ] || [ -e "$run" ] || continue
                 run=${run##*/}
