@@ -71,6 +71,13 @@ func TestRollbackTarget(t *testing.T) {
 			h.Running, h.Specialisations = "/gui", []host.Specialisation{{Name: "gui", System: "/gui", Base: "/4"}}
 			h.Unproven = &host.Activation{Before: "/4", Systems: []string{"/gui"}}
 		}, Destination{"/4", 4, Repairs}},
+		{"a system that failed a check after its reboot was replaced", func(h *host.Host) {
+			staged := deployed(3, at(2, 2))[1]
+			failure, rebooted := staged, at(3, 3)
+			failure.Step, failure.Purpose = host.ChangeActivates, host.ForFailure
+			rebooted.BootID, rebooted.Booted = "c", "/3"
+			h.Changes, h.BootID = append([]host.Change{staged, failure}, deployed(4, rebooted)...), "c"
+		}, Destination{"/2", 2, RanBefore}},
 		{"a system that booted with failed units was replaced", func(h *host.Host) {
 			broken := at(3, 3)
 			broken.Broken = true

@@ -66,6 +66,9 @@ func (r *replay) apply(c host.Change) {
 	r.returnedTo = ""
 	if c.Purpose == host.ForFailure {
 		r.fates[c.System] = FateFailed
+		if r.staged != nil && r.staged.System == c.System {
+			r.staged = nil
+		}
 		r.trying = nil
 		return
 	}

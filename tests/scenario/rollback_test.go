@@ -108,5 +108,5 @@ func TestRollbackHistories(t *testing.T) {
 	t.Log("another profile follows the same rules")
 	const rollbackApp = "deploy-ssh rollback .#app-good"
 	run(0, "deploy-ssh apply .#app-good; deploy-ssh apply .#app-bad; "+rollbackApp+"; deploy-ssh apply .#app-fix; "+rollbackApp, `skips\s+generation\s+2`)
-	web(0, "cat /nix/var/nix/profiles/per-user/root/app", "^good$")
+	web(0, "cat /nix/var/nix/profiles/per-user/root/app", "^good\n")
 }
