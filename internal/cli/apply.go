@@ -25,6 +25,7 @@ func (f *applyFlags) add(flags *pflag.FlagSet) {
 	f.mapFlags.add(flags, "print JSON lines instead of text")
 	f.addStorePath()
 	f.addReplace()
+	f.addDangers()
 	f.addSwitch()
 	f.addAsk()
 	f.addGoBack("roll a host back to its old system and secrets if the activation or a unit fails")

@@ -40,6 +40,12 @@ func explainDeploy(n nodemap.Node) namedSettings {
 	if extension := n.Deploy.Backup(); extension != "" {
 		all["backupExtension"] = setting[any]{extension, n.Origin("deploy.backupExtension")}
 	}
+	if n.Deploy.RefuseDangers != nil {
+		all["refuseDangers"] = setting[any]{n.Deploy.RefusesDangers(), n.Origin("deploy.refuseDangers")}
+	}
+	if n.Deploy.AcceptDangers != nil {
+		all["acceptDangers"] = setting[any]{*n.Deploy.AcceptDangers, n.Origin("deploy.acceptDangers")}
+	}
 	if n.Deploy.RemoteEval != nil {
 		all["remoteEval"] = setting[any]{n.Deploy.EvaluatesRemotely(), n.Origin("deploy.remoteEval")}
 	}

@@ -41,7 +41,7 @@ var flagGroups = []struct {
 		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Activation", []string{"ask", "yes", "goal", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "trial-boot", "accept-degraded", "no-check", "no-steps", "no-secrets", "backup-extension", "force", "overwrite", "replace", "force-unlock"}},
+	{"Activation", []string{"ask", "yes", "goal", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "trial-boot", "accept-degraded", "no-check", "no-steps", "no-secrets", "backup-extension", "force", "refuse-dangers", "accept-danger", "overwrite", "replace", "force-unlock"}},
 	{"Generations", []string{"specialisation", "no-specialisation", "keep-generations", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config", "wait-for-host"}},
@@ -85,6 +85,7 @@ type mapFlags struct {
 	remoteEval                     bool
 	copy                           copyFlags
 	generations                    generationFlags
+	dangers                        dangerFlags
 	reboot                         nodemap.Reboot
 	trialBoot                      nodemap.TrialMode
 	confirm, settle, switchTimeout time.Duration

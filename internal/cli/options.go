@@ -241,6 +241,8 @@ func (f *mapFlags) plain(p Process) pipeline.Options {
 		Settle:        ifGiven(f.given("settle-time"), nodemap.Duration(f.settle)),
 		SwitchTimeout: ifGiven(f.given("switch-timeout"), nodemap.Duration(f.switchTimeout)),
 		GoBack:        ifGiven(f.given("auto-rollback"), f.goBack),
+		RefuseDangers: ifGiven(f.given("refuse-dangers"), f.dangers.refuse),
+		AcceptDangers: ifGiven(f.given("accept-danger"), []string(f.dangers.accepted)),
 		Overwrite:     ifGiven(f.given("overwrite"), f.overwrite),
 		BuildOnTarget: ifGiven(f.given("build-on-target") || f.Goal == job.GoalBuild, f.onTarget),
 		RemoteEval:    ifGiven(f.given("remote-eval"), f.remoteEval),

@@ -39,6 +39,9 @@ would stop, start, restart or reload, which steps would run, which changes need 
 reboot, and how much apply would send. Anything that could not be compared is listed
 as such. It copies nothing to a host and changes nothing there.
 
+It ends with the dangers that it finds: changes that would lock you out, stop the next
+boot, or hide data. With --refuse-dangers, a danger makes the plan fail.
+
 A change that several hosts share is shown once, and a terminal gets a short form; -v
 shows everything. Diffs appear on a terminal, and elsewhere only with --diff. Secrets
 and files that are not world-readable on the host never get a diff.
@@ -63,6 +66,7 @@ changes to deploy.`,
 	f.mapFlags.add(flags, "print each node's plan as a JSON line")
 	f.addStorePath()
 	f.addReplace()
+	f.addDangers()
 	f.addBuild()
 	flags.BoolVar(&f.onTarget, "build-on-target", false, "plan for apply --build-on-target")
 	flags.BoolVar(&f.NoBuild, "no-build", false, "build nothing; the plan shows only the path of a system that is not built")

@@ -31,6 +31,9 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		Tools:      deploy.Tools{Copier: p.copier(), Local: p.Local(), Vault: p.vault, Checkout: p.checkout, Call: p.Call},
 		Identities: p.Identities, Offline: p.offline, Outdated: p.outdated, Rollout: p.Rollout, Emit: p.Emit,
 	}
+	for _, n := range slices.Concat(p.Nodes, p.Map.Nodes) {
+		f.Tools.Nodes = append(f.Tools.Nodes, n.Name)
+	}
 	deploys := p.Verb == Apply || p.Verb == Rollback || p.Verb == Secrets
 	if deploys {
 		// A command that follows a switch runs for longer, but reports something now and then.

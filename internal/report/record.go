@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
@@ -274,6 +275,8 @@ type Result struct {
 	Rollback bool `json:"rollback,omitempty"`
 	// Changes is what a successful deploy did to units and secrets; nil if it did nothing to them.
 	Changes *Changes `json:"changes,omitempty"`
+	// Dangers are those that deploy-ssh saw in the new system before it activated anything.
+	Dangers []danger.Danger `json:"dangers,omitempty"`
 	// Rebooted says that the host was seen in another boot at the end than at its probe.
 	Rebooted bool `json:"rebooted,omitempty"`
 	// RemovedGenerations are the numbers of the old generations that the run has removed.

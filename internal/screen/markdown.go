@@ -186,6 +186,6 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 	}
 	sum.FailedBy = report.GroupByVerdict(t.results)
 	title := endingWith(len(t.results), len(t.results)-len(failed), Done(t.goal), sum, SomeNodes)
-	text, _ := MarkdownComment("### deploy-ssh: "+MarkdownText(title)+"\n\n"+RevisionLine(revisions)+MarkdownTable(rows), blocks, LongestComment)
+	text, _ := MarkdownComment("### deploy-ssh: "+MarkdownText(title)+"\n\n"+dangersOf(t.results).Markdown()+RevisionLine(revisions)+MarkdownTable(rows), blocks, LongestComment)
 	return text
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -91,6 +92,7 @@ func (s Layout) summary(results []report.Result, done string, sum report.Summary
 	for i, group := range groups {
 		parts = append(parts, s.failure(group, slices.Concat(groups[i+1:]...)))
 	}
+	parts = append(parts, dangersOf(results).Text(s))
 	sum.FailedBy = report.GroupByVerdict(results)
 	end, between := endingWith(len(results), len(good), done, sum, list), "\n"
 	if s.brevity >= terse {
@@ -98,6 +100,14 @@ func (s Layout) summary(results []report.Result, done string, sum report.Summary
 	}
 	parts = append(parts, Flow("", end, "", s.Width))
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), between)
+}
+
+// dangersOf returns the dangers of some results, without those that a failure's reason names as its likely cause.
+func dangersOf(results []report.Result) (all Dangers) {
+	for _, r := range results {
+		all = all.With(r.Node, slices.DeleteFunc(slices.Clone(r.Dangers), func(d danger.Danger) bool { return strings.Contains(r.Reason, d.Text) }))
+	}
+	return all
 }
 
 // prose is the width of our own sentences. They are wrapped in a log, too; reasons and notes are not, so that grep finds them.

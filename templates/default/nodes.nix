@@ -10,6 +10,8 @@
 
   # Settings for every host. When a deploy reboots a host, it returns to its old system if the new one doesn't boot.
   defaults.deploy.trialBoot = true;
+  # Refuse a system that would lock you out, not boot, or hide data. --accept-danger NAME deploys it on purpose.
+  defaults.deploy.refuseDangers = true;
   # defaults.deploy.autoRollback = true;
 
   web = {

@@ -34,6 +34,9 @@
       # When a deploy reboots a host, it returns to its old system if the new one doesn't boot.
       deploy-ssh.defaults.deploy.trialBoot = true;
 
+      # Refuse a system that would lock you out, not boot, or hide data. --accept-danger NAME deploys it on purpose.
+      deploy-ssh.defaults.deploy.refuseDangers = true;
+
       # What `deploy-ssh apply` deploys; checked by `nix flake check`.
       deploy-ssh.nodes.web = {
         host = "web.example.org";
