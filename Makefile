@@ -85,7 +85,7 @@ soak: deps ## 1,000 deploys over 20 hosts with faults at random moments: is ever
 
 # In its folder, because only there does go test print output at once.
 boots: ## starts machines in qemu with real boot loaders: which system starts, and does a host recover from a bad trial boot? needs an idle machine
-	cd tests/boots && BOOTS=required $(GO) test -count=1 -parallel 2 -timeout 40m
+	cd tests/boots && BOOTS=required $(GO) test -count=1 -parallel 2 -timeout 3h
 
 bench: bench-delta ## compares copies by deploy-ssh and by Nix over three links; takes an hour on an idle machine, and continues where it was stopped
 	$(GO) run ./tests/bench

@@ -90,6 +90,9 @@ func (r *replay) apply(c host.Change) {
 	r.staged = nil
 	switch {
 	case c.Purpose == host.ForFallback:
+		if r.trying != nil && r.trying.Deploy == c.Deploy && r.trying.Step == host.ChangeTrial {
+			r.fates[r.profile] = FateFailedTrial // the host has gone on from its first fallback to the second
+		}
 		r.staged = &c
 	case c.Purpose == host.ForRollback:
 		r.returnTo(c.System, c.Generation)

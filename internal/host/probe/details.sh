@@ -5,7 +5,7 @@ details_of() {
     for modules in "$1"/kernel-modules/lib/modules/*; do
         [ -d "$modules" ] && kernel=${modules##*/}
     done
-    [ -n "$kernel" ] || kernel=$(readlink "$1/kernel" | sed -n 's|.*-linux[^/0-9]*-\([0-9][^/]*\)/[^/]*$|\1|p')
+    [ -n "$kernel" ] || kernel=$(readlink "$1/kernel" | sed -n 's|.*-linux[^/-]*\(-[^/0-9-][^/-]*\)*-\([0-9][^/]*\)/[^/]*$|\2|p')
     [ -z "$kernel" ] || say past-kernel "$kernel"
     # This script has the answer to nixos-version --json as a text.
     if [ -f "$1/sw/bin/nixos-version" ]; then
