@@ -23,6 +23,8 @@
   # The functions in uses.nix and profiles.nix.
   uses,
   profilesWith,
+  # Says why a NixOS configuration must not be deployed although it builds, or returns null.
+  refusalOf ? (_: null),
 }:
 input:
 let
@@ -427,7 +429,7 @@ let
       if !(v.config ? system.build.toplevel) then
         throw "the NixOS configuration has no config.system.build.toplevel"
       else if isDerivation v.config.system.build.toplevel then
-        readDerivation v.config.system.build.toplevel
+        readDerivation v.config.system.build.toplevel // (if refusalOf v == null then { } else { refused = refusalOf v; })
       else
         { problem = "config.system.build.toplevel is ${kind v.config.system.build.toplevel}; expected a derivation"; }
     else

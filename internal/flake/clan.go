@@ -3,8 +3,10 @@ package flake
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -19,6 +21,8 @@ const (
 	clanInternals = "clanInternals"
 )
 
+const addClanOutput = "add the output `clan = clan.config;` to the flake, next to clanInternals"
+
 // clanOfInternals rebuilds as much of the output clan as the addresses need. clanInternals has each machine once for
 // every platform, and the addresses are the same in all.
 const clanOfInternals = `let machines = value.machines.x86_64-linux; in {
@@ -26,8 +30,8 @@ const clanOfInternals = `let machines = value.machines.x86_64-linux; in {
 
 type clanAddresses = map[string][]othertools.ClanAddress
 
-// compareWithClan warns if the nodes are a flake's configurations, whose names are their addresses, and clan would connect
-// elsewhere. Such a flake doesn't default to clan's map, because that would change which hosts a working command reaches.
+// compareWithClan points to clan's map if the nodes are a flake's configurations, whose names are their addresses, and says
+// where clan would connect instead. Such a flake doesn't default to clan's map, because that would change which hosts a working command reaches.
 func (s *Session) compareWithClan(ctx context.Context) {
 	flake, attribute, _ := strings.Cut(s.request.Ref, "#")
 	byName := attribute == nodemap.Configurations || attribute == nodemap.Macs || s.request.impliedNodes != nil
@@ -46,7 +50,7 @@ func (s *Session) compareWithClan(ctx context.Context) {
 	remedy := fmt.Sprintf("pass %s#%s", flake, clanOutput)
 	addresses, err := s.clanAddresses(ctx, flake+"#"+clanOutput, "value", names)
 	if err != nil {
-		remedy = "add the output `clan = clan.config;` to the flake, and " + remedy
+		remedy = addClanOutput + ", and " + remedy
 		addresses, err = s.clanAddresses(ctx, flake+"#"+clanInternals, clanOfInternals, names)
 	}
 	if err != nil {
@@ -62,9 +66,23 @@ func (s *Session) compareWithClan(ctx context.Context) {
 	if len(others) > 4 {
 		others = append(others[:3], fmt.Sprintf("and other addresses for %d more", len(others)-3))
 	}
-	if len(others) > 0 {
-		s.remark("clan would use %s; to use clan's settings, %s", strings.Join(others, ", "), remedy)
+	if len(others) == 0 {
+		s.remark("this flake uses clan; to use its tags and build hosts, and to check the secrets that it uploads, %s", remedy)
+		return
 	}
+	s.remark("clan would use %s; to use clan's settings, %s", strings.Join(others, ", "), remedy)
+}
+
+// explainOldClan replaces the error about a missing output `clan` if the flake uses clan, but is older than that output.
+// It keeps the error if the word can mean a machine.
+func (s *Session) explainOldClan(ctx context.Context, err error) error {
+	if internals, _ := s.namesIn(ctx, clanInternals); len(internals) == 0 {
+		return err
+	}
+	if machines, _ := s.namesIn(ctx, nodemap.Configurations); slices.Contains(machines, clanOutput) {
+		return err
+	}
+	return &MapError{Ref: s.request.Ref, Cause: errors.New("the flake uses clan, but doesn't export its inventory\n  " + addClanOutput)}
 }
 
 // clanAddresses asks for the addresses of some machines. The expression makes clan's output of the reference's `value`.

@@ -13,8 +13,9 @@ import (
 
 // front is the function that reads a map of ours or of another tool; see the heads of nix/readers/default.nix and nix/contract.nix.
 var front = sync.OnceValue(func() string {
-	return fmt.Sprintf("let definitions = builtins.fromJSON %s; in (%s) { inherit definitions; contract = (%s) { inherit definitions; uses = %s; profilesWith = %s; }; deployRs = %s; colmena = %s; hive = %s; clan = %s; }",
-		nixString(schema.Fields()), nix.Readers, nix.Contract, nix.Uses, nix.Profiles, nix.DeployRS, nix.Colmena, nix.Hive, nix.Clan)
+	return fmt.Sprintf(`let definitions = builtins.fromJSON %s; clan = %s; in (%s) { inherit definitions clan; deployRs = %s; colmena = %s; hive = %s;
+contract = (%s) { inherit definitions; inherit (clan null) refusalOf; uses = %s; profilesWith = %s; }; }`,
+		nixString(schema.Fields()), nix.Clan, nix.Readers, nix.DeployRS, nix.Colmena, nix.Hive, nix.Contract, nix.Uses, nix.Profiles)
 })
 
 // reading is the beginning of a text for --apply.

@@ -114,6 +114,9 @@ func (s *Session) readOutput(ctx context.Context, flake, attribute string) (docu
 		}
 		s.request.Ref = flake + "#" + attribute
 	}
+	if attribute == clanOutput && (lacks(err, clanOutput) || doc.Theirs.Unrelated == "package") {
+		err = s.explainOldClan(ctx, err)
+	}
 	return doc, err
 }
 

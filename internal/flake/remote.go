@@ -1,6 +1,7 @@
 package flake
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -20,6 +21,9 @@ import (
 
 // Remote evaluates the systems of some nodes on other machines. Several goroutines may use it, each with its own [Machine].
 type Remote struct {
+	// Screen, if not nil, may refuse to let the flake's source or an input leave this machine. The store has the source.
+	Screen func(evaluation.Source) error
+
 	session *Session
 	// request is the session's, which changes its own while it evaluates.
 	request Request
@@ -36,6 +40,9 @@ type Remote struct {
 	kept map[string]keptNode
 	// shown has the machines of which the operator has seen a message of Nix, by its text.
 	shown map[string][]string
+	// withheld is the first error of Screen, and recipients are the machines to which this run has sent the flake.
+	withheld   error
+	recipients []string
 }
 
 // packed is what a machine needs to evaluate the flake.
@@ -172,6 +179,41 @@ func (r *Remote) Save(ctx context.Context) (warnings []string) {
 	return slices.DeleteFunc(slices.Clone(how.Warnings), func(warning string) bool { return slices.Contains(known, warning) })
 }
 
+// screen calls [Remote.Screen], and remembers its refusal.
+func (r *Remote) screen(source evaluation.Source) error {
+	if r.Screen == nil {
+		return nil
+	}
+	err := r.Screen(source)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.withheld = cmp.Or(r.withheld, err)
+	return err
+}
+
+// Withheld returns the error with which [Remote.Screen] has kept a source on this machine; nil if it never has.
+func (r *Remote) Withheld() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.withheld
+}
+
+// Recipients names the machines to which this run has sent the flake. A nil Remote has none.
+func (r *Remote) Recipients() []string {
+	if r == nil {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Compact(slices.Sorted(slices.Values(r.recipients)))
+}
+
+// Check says why the flake can't be sent to other machines; nil if it can. It contacts none.
+func (r *Remote) Check(ctx context.Context) error {
+	_, err := r.pack(ctx)
+	return err
+}
+
 // pack puts the flake and our expressions into this machine's store, when the first system has to be evaluated.
 func (r *Remote) pack(ctx context.Context) (*packed, error) {
 	r.packing.Lock()
@@ -195,6 +237,9 @@ func (r *Remote) packNow(ctx context.Context) (*packed, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the flake can't be evaluated on another machine, so pass --remote-eval=false: %w", err)
+	}
+	if err := r.screen(snapshot.Sources[0]); err != nil {
+		return nil, err
 	}
 	p := &packed{Snapshot: snapshot}
 	library := fmt.Sprintf("{ front = %s;\nflake = (%s); }", front(), evaluation.SnapshotFunction)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sourcegraph/conc/pool"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
@@ -113,7 +114,7 @@ func (r *Remote) reuse(ctx context.Context, m *Machine, nodes []nodemap.Node) (l
 			stored[i] = system{Needs: kept.Payload()}.stored()
 		}
 	}
-	missing, err := r.missing(ctx, m, slices.Concat(stored...))
+	missing, err := closure.Invalid(ctx, m.Runner, slices.Concat(stored...))
 	if err != nil {
 		return nil, err
 	}
@@ -128,19 +129,6 @@ func (r *Remote) reuse(ctx context.Context, m *Machine, nodes []nodemap.Node) (l
 	return left, nil
 }
 
-// missing returns the paths that a machine's store lacks.
-func (r *Remote) missing(ctx context.Context, m *Machine, paths []string) ([]string, error) {
-	if len(paths) == 0 {
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, linkLimit, fmt.Errorf("nix-store --check-validity: no answer within %v", linkLimit))
-	defer cancel()
-	result, err := m.Runner.Run(ctx, child.Command{
-		Name: "nix-store", Args: append([]string{"--check-validity", "--print-invalid"}, paths...), Subject: "nix-store --check-validity",
-	})
-	return strings.Fields(string(result.Stdout)), err
-}
-
 // sendFlake sends the flake's own source and our expressions, and finds out which inputs the machine has. Any other input
 // waits until an evaluation needs it.
 func (v *visit) sendFlake(ctx context.Context) error {
@@ -149,7 +137,7 @@ func (v *visit) sendFlake(ctx context.Context) error {
 	for _, source := range v.Sources[1:] {
 		paths = append(paths, source.Path)
 	}
-	missing, err := v.missing(ctx, v.machine, paths)
+	missing, err := closure.Invalid(ctx, v.machine.Runner, paths)
 	if err != nil {
 		return err
 	}
@@ -157,6 +145,11 @@ func (v *visit) sendFlake(ctx context.Context) error {
 		if i == 0 || !slices.Contains(missing, source.Path) {
 			v.present = append(v.present, i)
 		}
+	}
+	if slices.Contains(missing, v.Sources[0].Path) {
+		v.mu.Lock()
+		v.recipients = append(v.recipients, v.machine.Name)
+		v.mu.Unlock()
 	}
 	return v.send(ctx, v.Sources[0], slices.DeleteFunc(needed, func(path string) bool { return !slices.Contains(missing, path) })...)
 }
@@ -208,7 +201,9 @@ func (v *visit) evaluate(ctx context.Context, n nodemap.Node) (nodemap.Node, err
 	case !evaluated.Derived(): // such a path would have to come from this machine's store, so the other one must not choose it
 		return n, nodeError("the system is a store path without a derivation, so " + v.machine.Name + " can't build it; set deploy.remoteEval = false for the node")
 	}
-	v.keep(v.keyOf(v.machine, n), evaluated, messages.String())
+	if evaluated.Refusal(true) == "" { // a kept answer has no refusal
+		v.keep(v.keyOf(v.machine, n), evaluated, messages.String())
+	}
 	return evaluated, nil
 }
 
@@ -338,6 +333,9 @@ func (v *visit) supply(ctx context.Context, a attempt) error {
 	defer cancel()
 	if err := v.Fetch(limited, a.lacks); err != nil {
 		return nodeError(fmt.Sprintf("fetching %s: %s", source, fromError(words(err))))
+	}
+	if err := v.screen(source); err != nil {
+		return nodeError(err.Error())
 	}
 	v.machine.Say("sending " + source.String())
 	if err := v.send(ctx, source, source.Path); err != nil {

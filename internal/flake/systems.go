@@ -29,7 +29,7 @@ type system struct {
 	Toplevel, DrvPath storepath.Path
 	System            string
 	Problem           *finding
-	// Refused is why another tool's node has no system that we can deploy.
+	// Refused is why we can't deploy the node. It may still have a system that we can build.
 	Refused string
 	// Profile is set if it is one. Toplevel is its package then, which is this Output of the derivation.
 	Profile json.RawMessage
@@ -219,14 +219,16 @@ func (s *systems) answer(name string, text json.RawMessage) error {
 	}
 	i := s.places[name]
 	node := &s.Map.Nodes[i]
+	if answer.Refused != "" {
+		node.Unhonoured = append(node.Unhonoured, nodemap.Unhonoured{Reason: answer.Refused, OnlyDeploy: profileOf(name) == "" || !s.request.SettingsOnly})
+	}
 	switch {
 	case answer.Problem != nil && answer.Problem.Configuration != "" && s.Map.Tool == "" && !s.request.byConfiguration:
 		s.withoutSystem = append(s.withoutSystem, *answer.Problem)
 		return nil
 	case answer.Problem != nil:
 		s.wrong(i, answer.Problem.of(s.request.Ref))
-	case answer.Refused != "":
-		node.Unhonoured = append(node.Unhonoured, nodemap.Unhonoured{Reason: answer.Refused, OnlyDeploy: profileOf(name) == "" || !s.request.SettingsOnly})
+	case answer.Refused != "" && answer.DrvPath.IsZero():
 		s.refused[i] = true
 	case answer.Profile != nil:
 		problems, err := s.addProfile(node, profileOf(name), *answer)

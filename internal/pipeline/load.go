@@ -76,17 +76,24 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	return err
 }
 
-// readMap returns the flake's map, or else the environment's, with the nodes selected and the given systems in place.
-func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodemap.Map, err error) {
+// request is what the options ask of the flake.
+func (p *Pipeline) request() flake.Request {
 	r := flake.Request{
 		Ref: p.Ref, Args: slices.Concat(p.EvalArgs, p.NixArgs), Options: p.NixOptions, Impure: p.Impure, ShowTrace: p.ShowTrace,
 		Include: p.Include, Exclude: p.Exclude, Combined: p.Combined, ForChange: p.ChangesHosts || p.Verb == Plan,
-		SettingsOnly: p.SettingsOnly, AllSettings: p.Overrides.BuildHost != nil || p.env.HasBuildHosts() || p.PlanFile.hasBuildHosts(), Operator: operator(p.env),
-		Profiles: p.Profiles || p.Verb == Rollback || p.Verb == Status, Listing: p.Listing, Mentioned: p.env.Names(), NoSSH: p.ThisMachine,
+		SettingsOnly: p.SettingsOnly, Operator: operator(p.env),
+		AllSettings: p.Overrides.ConcernsOtherNodes() || p.env.ConcernsOtherNodes() || p.PlanFile.hasBuildHosts(),
+		Profiles:    p.Profiles || p.Verb == Rollback || p.Verb == Status, Listing: p.Listing, Mentioned: p.env.Names(), NoSSH: p.ThisMachine,
 	}
 	if p.Untrusted {
 		ConfineNix(&r)
 	}
+	return r
+}
+
+// readMap returns the flake's map, or else the environment's, with the nodes selected and the given systems in place.
+func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodemap.Map, err error) {
+	r := p.request()
 	switch {
 	case !p.Combined:
 	case r.Include != nil || r.Exclude != nil:

@@ -32,7 +32,10 @@ func (p *Pipeline) evaluateOnline(ctx context.Context, each func(nodemap.Node)) 
 	found := make(chan fleet.Offline, 1)
 	go func() { found <- hosts.FindOffline(ctx, nodes) }()
 	var held []nodemap.Node
+	keep, waitForRoots := p.keepDerivations(ctx)
+	defer waitForRoots()
 	err := p.evaluate(ctx, func(n nodemap.Node) {
+		keep(n)
 		if n.MaySkip {
 			held = append(held, n)
 		} else {

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -34,36 +35,63 @@ func (p *Pipeline) onlyEvaluates() bool { return p.Verb == Status || p.NoBuild }
 // chooseEvaluators decides which nodes other machines evaluate. It refuses the run if they might get other systems than
 // this machine would.
 func (p *Pipeline) chooseEvaluators(ctx context.Context) error {
+	if p.Flake == nil || p.SettingsOnly || p.Untrusted {
+		return nil
+	}
 	builders := map[string]string{}
-	var chosen []string
+	chosen := p.forRemoteEval()
+	if len(chosen) == 0 {
+		return nil
+	}
+	for _, n := range chosen {
+		builders[n.Name] = p.Overrides.Over(n.Deploy).Builder()
+	}
+	remote, err := p.openRemote(ctx, chosen, names(chosen))
+	if err != nil {
+		return err
+	}
+	p.remote = remoteEval{remote, builders}
+	return nil
+}
+
+// forRemoteEval returns the nodes that the machines which build them are to evaluate.
+func (p *Pipeline) forRemoteEval() (chosen []nodemap.Node) {
 	for _, n := range p.Nodes {
 		d := p.Overrides.Over(n.Deploy)
 		elsewhere := d.Builder() != "" || (d.OnTarget() && !isHere(n))
 		if d.EvaluatesRemotely() && elsewhere && n.Toplevel.IsZero() && n.Refusal(true) == "" {
-			builders[n.Name] = d.Builder()
-			chosen = append(chosen, n.Name)
+			chosen = append(chosen, n)
 		}
 	}
-	if p.Flake == nil || p.SettingsOnly || p.Untrusted {
-		return nil
+	if len(chosen) == 0 && p.Overrides.EvaluatesRemotely() {
+		p.Say("note: --remote-eval has no effect, because this machine builds all systems; add --build-on-target or --build-host")
 	}
-	if len(chosen) == 0 {
-		if p.Overrides.EvaluatesRemotely() {
-			p.Say("note: --remote-eval has no effect, because this machine builds all systems; add --build-on-target or --build-host")
-		}
-		return nil
+	return chosen
+}
+
+// openRemote prepares the evaluation of the chosen nodes on other machines. This machine won't evaluate those in handOver.
+func (p *Pipeline) openRemote(ctx context.Context, chosen []nodemap.Node, handOver []string) (*flake.Remote, error) {
+	if err := p.refuseKeyTexts(); err != nil {
+		return nil, err
 	}
 	dir, err := p.newRunDir()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	remote, err := p.Flake.Remote(ctx, chosen, dir.Path)
+	remote, err := p.Flake.Remote(ctx, handOver, dir.Path)
 	if err != nil {
-		return fmt.Errorf("can't evaluate %s on other machines, because the result might differ from this machine's\n  %w\n  to evaluate here, pass --remote-eval=false",
-			report.Some(chosen), err)
+		return nil, fmt.Errorf("can't evaluate %s on other machines, because the result might differ from this machine's\n  %w\n  to evaluate here, pass --remote-eval=false",
+			report.Some(names(chosen)), err)
 	}
-	p.remote = remoteEval{remote, builders}
-	return nil
+	remote.Screen = p.screenForSecrets()
+	return remote, nil
+}
+
+// sayFlakeWasCopied is for a run that ends without a deploy, so that "no host was changed" hides nothing.
+func (p *Pipeline) sayFlakeWasCopied() {
+	if machines := p.remote.Recipients(); len(machines) > 0 {
+		p.Say("note: the flake was copied to the Nix store of %s for the evaluation, and stays there until it is collected as garbage", report.Some(machines))
+	}
 }
 
 // buildBeforeApply keeps hosts from building their systems only in their turn, since a plan file needs built ones. Hosts
@@ -90,7 +118,7 @@ func (p *Pipeline) buildElsewhere(ctx context.Context) error {
 			}
 		}
 	}()
-	if err := p.buildOnBuildHosts(ctx); err != nil {
+	if err := cmp.Or(p.buildOnBuildHosts(ctx), p.remote.Withheld()); err != nil {
 		return err
 	}
 	var own []nodemap.Node
@@ -116,5 +144,5 @@ func (p *Pipeline) buildElsewhere(ctx context.Context) error {
 	for _, n := range evaluated {
 		p.Nodes[slices.IndexFunc(p.Nodes, func(o nodemap.Node) bool { return o.Name == n.Name })] = n
 	}
-	return context.Cause(ctx)
+	return cmp.Or(context.Cause(ctx), p.remote.Withheld())
 }

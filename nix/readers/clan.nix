@@ -2,7 +2,7 @@
 # clan_lib/machines/update.py in clan-core.
 clan:
 let
-  inherit (builtins) any attrNames attrValues concatLists concatMap deepSeq elem elemAt filter foldl' isString mapAttrs match pathExists sort split tryEval;
+  inherit (builtins) any attrNames attrValues concatLists concatMap concatStringsSep deepSeq elem elemAt filter foldl' genList isString length mapAttrs match pathExists sort split tryEval;
 
   inherit (clan.inventory) machines;
   configurationOf =
@@ -88,30 +88,30 @@ let
     else
       concatMap (addressesIn name) networks ++ inOptions name "targetHost";
 
-  # What clan does about a machine's vars before it switches: it generates the missing ones, and uploads some.
+  # What clan does about a machine's vars before it switches: it generates the missing ones, and uploads some. This also
+  # reads configurations of flakes with a much older clan, so no option is taken for granted.
   varsOf =
-    name:
+    name: config:
     let
-      inherit (configurationOf name) config;
       inherit (config.clan.core) vars;
-      store = vars.settings.secretStore;
+      store = vars.settings.secretStore or null;
       filesOf =
         id: generator:
         let
           # Older versions have no rel_dir.
-          rel_dir = if generator.share then "shared/${id}" else "per-machine/${name}/${id}";
+          rel_dir = if generator.share or false then "shared/${id}" else "per-machine/${name}/${id}";
         in
-        map (file: { inherit rel_dir; } // file // { id = "${id}/${file.name}"; }) (attrValues generator.files);
+        map (file: { inherit rel_dir; } // file // { id = "${id}/${file.name}"; }) (attrValues (generator.files or { }));
       files = concatLists (attrValues (mapAttrs filesOf (vars.generators or { })));
-      secrets = filter (file: file.secret && file.deploy && file.neededFor != "partitioning") files;
+      secrets = filter (file: file.secret && file.deploy or true && file.neededFor or "" != "partitioning") files;
       # With sops and age, the secrets of users and services are in the system, encrypted for a key on the host.
-      isInSystem = file: elem store [ "sops" "age" ] && file.neededFor != "activation";
+      isInSystem = file: elem store [ "sops" "age" ] && file.neededFor or "" != "activation";
       inSystem = filter isInSystem secrets;
       # clan's modules silently leave out a secret that has not been generated, even a password or a host key.
       isMissing =
         file:
         if store == "sops" then
-          file.path == "/no-such-path"
+          file.path or "" == "/no-such-path"
         else
           !pathExists (config.clan.core.settings.directory + "/secrets/clan-vars/${file.rel_dir}/${file.name}/${file.name}.age");
       sopsKey = "${vars.sops.secretUploadDirectory or "/var/lib/sops-nix"}/key.txt";
@@ -134,12 +134,24 @@ in
   names = attrNames machines;
   shared = { };
   inherit addressesOf;
+  # Why a configuration must not be deployed, whichever map has it; null if there is no reason. It doesn't use `clan`.
+  refusalOf =
+    { config, ... }:
+    let
+      name = config.clan.core.settings.machine.name or "MACHINE";
+      inherit (varsOf name config) missing;
+      shown = if length missing > 4 then genList (elemAt missing) 3 ++ [ "and more" ] else missing;
+    in
+    if config ? clan.core.vars && missing != [ ] then
+      "clan has not generated these vars yet: ${concatStringsSep ", " shown}; run `clan vars generate ${name}`"
+    else
+      null;
   node =
     name:
     let
       configuration = configurationOf name;
       addresses = addressesOf name;
-      vars = varsOf name;
+      vars = varsOf name configuration.config;
       tags = machines.${name}.tags or [ ];
       # As for colmena, NixOS's option `passthru` has our settings. The module system lists the last module first.
       ours = foldl' (all: set: if set ? deploy-ssh then [ set.deploy-ssh ] ++ all else all) [ ] (configuration.options.passthru.definitions or [ ]);

@@ -105,10 +105,10 @@ let
         nodes = byName read (name: theirs.${name}.settings);
       };
     };
-  # A node that needs other nodes has all of them read.
+  # A node that needs other nodes has all of them read. A remote evaluation needs to know their secrets.
   share =
     names:
-    if !any (name: nodes.${name} ? dependsOn || nodes.${name} ? deploy.buildHost) names then
+    if !any (name: nodes.${name} ? dependsOn || nodes.${name} ? deploy.buildHost || nodes.${name}.deploy.remoteEval or false == true) names then
       reading names [ ]
     else if reader.slow or false then
       reading names reader.names

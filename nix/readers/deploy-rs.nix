@@ -1,7 +1,7 @@
 # Reads the output `deploy` of a flake for deploy-rs; see default.nix. The names are those of src/data.rs and flake.nix there.
 deploy:
 let
-  inherit (builtins) all any attrNames attrValues concatLists elem filter foldl' head intersectAttrs isList isString length mapAttrs match removeAttrs split tail toJSON;
+  inherit (builtins) all any attrNames attrValues concatLists concatMap elem filter foldl' head intersectAttrs isList isString length mapAttrs match removeAttrs split tail toJSON;
 
   generic = {
     sshUser = null;
@@ -124,6 +124,13 @@ let
       (head parts).text
     else
       scriptIn (tail parts);
+  # The commands that `override` or `overrideAttrs` have added to the build of a wrapper. They can rewrite its script.
+  laterCommands =
+    path:
+    let
+      buildCommand = split "eval \"[$]postBuild\"" (builtins.unsafeDiscardStringContext (toString (path.buildCommand or "")));
+    in
+    concatMap linesOf ([ (toString (path.postBuild or "")) ] ++ filter isString (tail buildCommand));
   unwrap =
     path:
     let
@@ -135,6 +142,7 @@ let
     // {
       inherit isWrapper;
       base = head parts;
+      isAltered = laterCommands path != [ ];
       holds = name: isWrapper && is name (head parts).name;
       runs = pattern: any (is pattern) lines;
     };
@@ -154,7 +162,7 @@ let
           "darwin"
         else
           "custom";
-      usual = kind != "custom" && inner.activation != [ ] && all (is activating) inner.activation;
+      usual = kind != "custom" && !inner.isAltered && inner.activation != [ ] && all (is activating) inner.activation;
     in
     {
       inherit kind user;
@@ -196,6 +204,8 @@ let
       refuse "was not made by one of deploy-rs's activate functions"
     else if !isNixOS inner then
       { "$profile" = profileIn systemProfile user profile; }
+    else if inner.isAltered then
+      refuse "has a postBuild or buildCommand of its own, which deploy-ssh would not run although it can change the activation"
     else if own != [ ] then
       refuse "has an activation of its own, which deploy-ssh would not run${quote (head own)}"
     else if !any (is switch) inner.activation then

@@ -64,12 +64,15 @@ let
   };
 
   system = buildEnv: text: toJSON (read { system.path = wrap buildEnv "nixos-system-web" text; }).system;
-  home =
-    text:
+  home = homeIn buildEnvs.paths;
+  homeIn =
+    buildEnv: text:
     let
-      profile = (read { home-manager.path = wrap buildEnvs.paths "home-manager-generation" text; }).fields.profiles.home-manager;
+      profile = (read { home-manager.path = wrap buildEnv "home-manager-generation" text; }).fields.profiles.home-manager;
     in
     "${profile.kind} ${profile.package.name} ${profile.activate or ""}";
+  built = commands: paths: { inherit paths; postBuild = ""; buildCommand = "perl builder.pl\neval \"$postBuild\"\n"; } // commands;
+  append = "echo migrate >>$out/deploy-rs-activate";
   each = set: f: concatMap (name: f name set.${name}) (attrNames set);
   case = name: got: want: [ { inherit name; value = { inherit got want; }; } ];
 in
@@ -81,6 +84,10 @@ listToAttrs (
   )
   ++ each buildEnvs (name: buildEnv: case "buildEnv with ${name}" (system buildEnv (layouts."1.0" nixos)) accepted)
   ++ case "a custom test" (system buildEnvs.paths (layouts."1.0" (nixos // { test = "migrate"; }))) refused
+  ++ case "the usual build" (system (built { }) (layouts."1.0" nixos)) accepted
+  ++ case "a postBuild" (system (built { postBuild = append; }) (layouts."1.0" nixos)) "has a postBuild"
+  ++ case "a longer buildCommand" (system (built { buildCommand = (built { } [ ]).buildCommand + append; }) (layouts."1.0" nixos)) "or buildCommand"
+  ++ case "a home with a postBuild" (homeIn (built { postBuild = append; }) (layouts."1.0" homes.standard.script)) "activatable-.*deploy-rs-activate"
   ++ case "no modes" (system buildEnvs.paths nixos.switch) accepted
   ++ case "no modes, an else" (system buildEnvs.paths systems."an else".script.switch) refused
   ++ case "no buildEnv" (system (_: { }) "") "was not made by"

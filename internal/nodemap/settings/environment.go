@@ -143,11 +143,11 @@ func (env Environment) Names() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// HasBuildHosts reports whether any of the environment's maps sets a build host.
-func (env Environment) HasBuildHosts() bool {
+// ConcernsOtherNodes reports whether any of the environment's maps has a setting that does; see [nodemap.Deploy.ConcernsOtherNodes].
+func (env Environment) ConcernsOtherNodes() bool {
 	return slices.ContainsFunc(env.Maps, func(m Map) bool {
 		entries := append(slices.Collect(maps.Values(m.Nodes)), m.Defaults)
-		return slices.ContainsFunc(entries, func(e Entry) bool { return e.Deploy.BuildHost != nil })
+		return slices.ContainsFunc(entries, func(e Entry) bool { return e.Deploy.ConcernsOtherNodes() })
 	})
 }
 

@@ -1,0 +1,57 @@
+package pipeline
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/flake/evaluation"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+)
+
+// This file keeps plain-text secrets out of the Nix stores of the machines that evaluate the flake.
+
+// mostExposed is how many files an error names.
+const mostExposed = 10
+
+// screenForSecrets returns a function that refuses a source with a plain-text secret, key or password of any node,
+// selected or not.
+func (p *Pipeline) screenForSecrets() func(evaluation.Source) error {
+	// The environment may have replaced a key or a password that the map names, but the file is still there.
+	written := p.Flake.Map
+	defaults := nodemap.Node{Name: "defaults", SSH: written.Defaults, Elevate: written.Elevate}
+	files := vault.PlainFilesOf(slices.Concat(p.Map.Nodes, written.Nodes, []nodemap.Node{defaults}))
+	files = append(files, vault.OwnKeyFiles(p.Env)...)
+	if p.Passwords.File != "" {
+		files = append(files, vault.PlainFile{Use: "--password-file", Path: p.Passwords.File})
+	}
+	return func(source evaluation.Source) error {
+		found, err := vault.FindPlain(p.Local(), files, source.Path)
+		if err != nil || len(found) == 0 {
+			return err
+		}
+		text := fmt.Sprintf("%s was not sent for the remote evaluation, because every user of the other machine could read these plain-text secrets:", source)
+		for _, file := range found[:min(len(found), mostExposed)] {
+			text += fmt.Sprintf("\n  %s (%s)", file.Path, file.Use)
+		}
+		if more := len(found) - mostExposed; more > 0 {
+			text += fmt.Sprintf("\n  and %d more", more)
+		}
+		return errors.New(text + "\nMove them out of the flake, encrypt them with deploy-ssh secrets edit, or pass --remote-eval=false.")
+	}
+}
+
+// refuseKeyTexts refuses a hive with a key whose text is an option. A pure evaluation can only take that text from the
+// flake or its inputs.
+func (p *Pipeline) refuseKeyTexts() error {
+	for _, n := range p.Map.Nodes {
+		for _, source := range n.Sources() {
+			if source.Option != (nodemap.KeyText{}) {
+				return fmt.Errorf("the flake was not sent for the remote evaluation, because it contains a plain-text secret: %s of node %s\n"+
+					"Use keyCommand or a keyFile outside the flake, or pass --remote-eval=false.", source, n.Name)
+			}
+		}
+	}
+	return nil
+}
