@@ -1,13 +1,17 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // checkLocal refuses the flags that contradict --local.
@@ -23,9 +27,44 @@ func (f *mapFlags) checkLocal() error {
 	return nil
 }
 
+// confirmMachine decides about --local for a node that nothing ties to this machine. A run that can change the machine
+// needs a yes, because no rollback timer would undo the wrong system. Turning rollout.ask off is not such a yes.
+func (f *mapFlags) confirmMachine(ctx context.Context, p Process, node, doubt string) error {
+	onlyReads := slices.Contains([]pipeline.Verb{"", pipeline.Plan, pipeline.Status, pipeline.Facts}, f.Verb)
+	if onlyReads || f.yes || (f.Verb == pipeline.Apply && !f.Goal.ChangesHosts()) {
+		say(p.Stderr, "note: %s", doubt)
+		return nil
+	}
+	tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
+	if err == nil {
+		defer func() { _ = tty.Close() }()
+	}
+	if err != nil || !p.interactive() {
+		remedy := "add --yes"
+		if f.set.Lookup("yes") == nil {
+			remedy = "run this in a terminal, or set the node's expect.machineId"
+		}
+		return fmt.Errorf("--local: %s\n  if this machine is %s, %s", doubt, node, remedy)
+	}
+	defer p.display.pause()()
+	say(tty, "%s", doubt)
+	if f.Verb == pipeline.Apply {
+		say(tty, "a local deploy has no rollback timer")
+	}
+	if !askYes(ctx, tty, "Is this machine "+node+"?") {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		say(p.Stderr, "cancelled; nothing was changed")
+		return exitCode(verdict.ExitFailed)
+	}
+	return nil
+}
+
 // useSystemFlake lets --local outside any flake use the one that nixos-rebuild or darwin-rebuild would. As in those
 // tools, flake.nix may be a link into the real flake.
 func (f *mapFlags) useSystemFlake(p Process) {
+	f.ConfirmMachine = func(ctx context.Context, node, doubt string) error { return f.confirmMachine(ctx, p, node, doubt) }
 	if !f.ThisMachine || f.namesFlake || f.PlanFile != nil || f.Ref != nodemap.DefaultFlake {
 		return
 	}

@@ -28,6 +28,21 @@ type Build struct {
 	// Logs passes on the output of builders as it comes. Without it an error has the last lines
 	// of the failed builder's output.
 	Logs bool
+	// Options are settings of Nix, each a name and a value.
+	Options [][2]string
+}
+
+// Order is what a host builds for itself.
+type Order struct {
+	// System is zero if there is none to build. Needs are the profiles, and what steps need.
+	System nodemap.Need
+	Needs  []nodemap.Need
+	// Roots is a folder on the host for the links that protect the results from the garbage collector. If it is empty,
+	// they are protected like a copied system.
+	Roots string
+	// Output receives Nix's messages, and Meter how far the build is.
+	Output io.Writer
+	Meter  func(string)
 }
 
 // Builds is what a build needs of an open connection.
@@ -36,21 +51,20 @@ type Builds interface {
 	Reopen(context.Context) error
 }
 
-// Run builds a system whose derivation a host has, unless its path is zero, and what steps need beside it.
-// It protects the results from the garbage collector. Nix's messages go to output, and how far it is to meter.
+// Run builds an order, whose derivations the host has.
 // A lost connection ends the build. Run then starts it again, up to [attempts]
 // times; what was built by then stays. The error is an [*remote.Error] when the connection was lost for
 // good, and otherwise in Nix's words.
-func (b Build) Run(ctx context.Context, h Builds, system nodemap.Need, needs []nodemap.Need, output io.Writer, meter func(string)) error {
+func (b Build) Run(ctx context.Context, h Builds, o Order) error {
 	if b.Limit > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, b.Limit, fmt.Errorf("building took longer than %v", b.Limit))
 		defer cancel()
 	}
-	text := b.text(system, needs)
+	text := b.text(o)
 	return reconnecting(ctx, h, func() (err error) {
 		said := child.Tail{Limit: keptWords}
-		fmt.Fprint(&said, nixlog.Watcher{Messages: output, Logs: b.Logs, Meter: meter}.Watch(func(log io.Writer) {
+		fmt.Fprint(&said, nixlog.Watcher{Messages: o.Output, Logs: b.Logs, Meter: o.Meter}.Watch(func(log io.Writer) {
 			err = h.Run(ctx, remote.Script{Doing: "building on the host", Text: text, Output: log, Most: -1, Timeout: -1, Attended: true})
 		}))
 		if failed, ok := errors.AsType[*remote.ExitError](err); ok {
@@ -76,17 +90,22 @@ func reconnecting(ctx context.Context, h Builds, do func() error) error {
 	}
 }
 
-func (b Build) text(system nodemap.Need, needs []nodemap.Need) string {
-	wanted := slices.Clone(needs)
-	if !system.Path.IsZero() {
-		wanted = slices.Insert(wanted, 0, system)
+func (b Build) text(o Order) string {
+	wanted := slices.Clone(o.Needs)
+	if !o.System.Path.IsZero() {
+		wanted = slices.Insert(wanted, 0, o.System)
 	}
 	var targets, results []string
 	for _, need := range wanted {
 		targets, results = append(targets, need.Target()), append(results, need.Path.String())
 	}
+	var settings strings.Builder
+	for _, option := range b.Options {
+		fmt.Fprintf(&settings, "%s = %s\n", option[0], strings.Join(strings.Fields(option[1]), " "))
+	}
 	return shell.Assign(shell.Vars{
-		"system": system.Path.String(), "targets": strings.Join(targets, "\n"), "results": strings.Join(results, "\n"),
+		"own_roots": o.Roots, "settings": settings.String(),
+		"system": o.System.Path.String(), "targets": strings.Join(targets, "\n"), "results": strings.Join(results, "\n"),
 	}) + shell.WithoutComments(buildScript)
 }
 

@@ -1,12 +1,17 @@
 # Builds $targets, whose derivations this host has, so that it has $results. $system is the system among
-# them, if there is one.
+# them, if there is one. $own_roots, unless empty, is the folder for the gc roots, and $settings are lines for nix.conf.
 set -f
 # On a Mac, the daemon has the resource limits, certificates and proxy that builds need, so darwin-rebuild uses it even as root.
 if [ -S /nix/var/nix/daemon-socket/socket ] && [ "$(uname -s)" = Darwin ]; then
     export NIX_REMOTE="${NIX_REMOTE:-daemon}"
 fi
+[ -z "$settings" ] || export NIX_CONFIG="$NIX_CONFIG
+$settings"
 links=/nix/var/nix/gcroots/deploy-ssh-copy kept=
-if [ -w /nix/var/nix/gcroots ]; then
+set --
+if [ -n "$own_roots" ]; then
+    set -- --add-root "$own_roots/built" --indirect
+elif [ -w /nix/var/nix/gcroots ]; then
     # The copy has protected the derivations by a folder with the name of the first one.
     kept=${targets%%"
 "*}
@@ -18,7 +23,7 @@ if [ -w /nix/var/nix/gcroots ]; then
     [ -z "$system" ] || ln -sfn "$system" "$links/last" || exit
 fi
 # shellcheck disable=SC2069,SC2086 # only messages are wanted; a list of targets
-attended nix-store --realise --keep-going --no-gc-warning --log-format internal-json $targets 2>&1 >/dev/null
+attended nix-store --realise --keep-going --no-gc-warning --log-format internal-json "$@" $targets 2>&1 >/dev/null
 [ $? != 137 ] || echo 'error: nix-store was killed by signal 9'
 # Only the store's own answer proves that all is there.
 # shellcheck disable=SC2086 # a list of paths

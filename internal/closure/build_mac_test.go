@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
 func TestAMacBuildsThroughItsDaemon(t *testing.T) {
@@ -29,7 +27,7 @@ func TestAMacBuildsThroughItsDaemon(t *testing.T) {
 		if err := os.WriteFile("nix-store", []byte("#!/bin/sh\nprintf %s \"$NIX_REMOTE\" >>store-used\nprintf , >>store-used\n"), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		script := strings.NewReplacer("/nix/var/nix/daemon-socket/socket", tt.socket, "/nix/var/nix/gcroots", "gcroots").Replace(Build{}.text(nodemap.Need{}, nil))
+		script := strings.NewReplacer("/nix/var/nix/daemon-socket/socket", tt.socket, "/nix/var/nix/gcroots", "gcroots").Replace(Build{}.text(Order{}))
 		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", fmt.Sprintf("uname() { echo %s; }; attended() { \"$@\"; }; : >store-used\n%s", tt.kernel, script))
 		cmd.Env = append(os.Environ(), "PATH="+dir+string(filepath.ListSeparator)+os.Getenv("PATH"), "NIX_REMOTE="+tt.remote)
 		if out, err := cmd.CombinedOutput(); err != nil {

@@ -24,7 +24,7 @@ func TestScripts(t *testing.T) {
 		"survey":    questions + preflightFunctions + surveyScript,
 		"direct":    directText(Job{Toplevel: nartest.Small}, packed{paths: nartest.Small, text: "AAAA", unpack: "cat"}),
 		"realise":   realiseText(Job{Toplevel: nartest.Small}, nartest.Small, "substitute = true"),
-		"build":     Build{Logs: true}.text(nodemap.Need{Path: storepath.MustParse(nartest.Small), DrvPath: storepath.MustParse(nartest.Small + ".drv"), Output: "out"}, nil),
+		"build":     Build{Logs: true}.text(Order{System: nodemap.Need{Path: storepath.MustParse(nartest.Small), DrvPath: storepath.MustParse(nartest.Small + ".drv"), Output: "out"}}),
 		"system":    systemText(nartest.Small),
 		"needs":     Job{Needs: []nodemap.Need{{Path: storepath.MustParse(nartest.Small)}}}.protectNeeds(),
 		"release":   Release{Job: Job{Toplevel: nartest.Small}, KeepFor: "web"}.text(),

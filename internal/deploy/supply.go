@@ -14,7 +14,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
@@ -240,12 +239,12 @@ func (hereTarget) Forward(context.Context, string) (int, func(), error) {
 func (s *supply) build(ctx context.Context) {
 	p, e := s.Record.Plan(), record.Built{Detail: "the system is already on the host"}
 	if p.Copies() {
-		var system nodemap.Need
-		if !p.Host.Valid {
-			system = p.Node.SystemNeed()
-		}
 		began, lines := time.Now(), s.Log.FromHost(report.Build)
-		err := s.tools.BuildThere.Run(ctx, s.Session, system, p.HostNeeds(), lines, func(text string) { s.Log.Meter(report.Build, text) })
+		order := closure.Order{Needs: p.HostNeeds(), Output: lines, Meter: func(text string) { s.Log.Meter(report.Build, text) }}
+		if !p.Host.Valid {
+			order.System = p.Node.SystemNeed()
+		}
+		err := s.tools.BuildThere.Run(ctx, s.Session, order)
 		lines.Flush()
 		e = record.Built{Detail: "built on the host in " + time.Since(began).Round(time.Second/10).String(), Failure: s.Fail(ctx, err)}
 	}

@@ -108,7 +108,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 	s.useMachinesFile(doc.Theirs.Shared.MachinesFile)
 	s.compareWithClan(ctx)
 	err = doc.Theirs.Translate(&s.Map, r.Operator)
-	if err == nil && s.answers != nil && slices.Contains(r.Args, "--accept-flake-config") {
+	if err == nil && s.answers != nil && r.acceptsConfig() {
 		s.Config, err = s.answers.FlakeConfig(ctx)
 	}
 	if err != nil {

@@ -373,6 +373,7 @@ func (v *visit) attempt(ctx context.Context, r Request, name string, messages *s
 		}
 	}}
 	args := slices.Concat([]string{"eval", "--json", "--option", "connect-timeout", "15"}, v.Options)
+	args = append(args, Request{Options: v.session.Caches()}.options()...) // for imports from derivations
 	if r.ShowTrace {
 		args = append(args, "--show-trace")
 	}

@@ -90,18 +90,26 @@ func (b *builder) work(ctx context.Context, nodes []nodemap.Node, how closure.Bu
 			done[i] = o
 			continue
 		}
-		if o.Err == nil && !n.NoSystem {
-			o.System, o.Err = b.store.Inspect(ctx, n.Toplevel.String())
+		if o.Err == nil {
+			o.System, o.Err = b.inspect(ctx, n)
 		}
 		if remote.IsLost(o.Err) {
 			return nil, o.Err
 		}
-		if o.Err == nil {
-			b.store.Built(append(b.needs(n), n.Payload()...))
-		}
 		done[i] = o
 	}
 	return done, nil
+}
+
+// inspect reads a system that has been built, and makes it available to the node's host.
+func (b *builder) inspect(ctx context.Context, n nodemap.Node) (system host.System, err error) {
+	if !n.NoSystem {
+		system, err = b.store.Inspect(ctx, n.Toplevel.String())
+	}
+	if err == nil {
+		b.store.Built(append(b.needs(n), n.Payload()...))
+	}
+	return system, err
 }
 
 // login enters the build host as every verb enters a node's host.
@@ -172,18 +180,31 @@ func (b *builder) build(ctx context.Context, nodes []nodemap.Node, how closure.B
 			inputs = append(inputs, n.Payload()...)
 		}
 	}
-	line := func(text string) { b.say(report.Progress{Text: text}) }
-	meter := func(text string) { b.say(report.Progress{Text: b.Node.Name + ": " + text, Meter: true}) }
-	if _, err := b.run.Copier.Supply(ctx, b.store, b.session.CopyTarget(), inputs, closure.Job{Progress: line, Meter: meter}); err != nil {
-		return nil, fmt.Errorf("sending the derivations: %w", err)
+	if err := b.supply(ctx, inputs); err != nil {
+		return nil, err
 	}
-	lines := &report.Lines{Line: line}
+	lines, meter := b.progress()
 	defer lines.Flush()
 	b.batches++
 	roots := path.Join(b.store.Roots(), fmt.Sprint("batch-", b.batches)) // Nix creates the folder
 	return flake.Builder{
-		Runner: b.store, Elsewhere: true, Roots: roots, Limit: how.Limit, Logs: how.Logs, Stderr: lines, Meter: meter,
+		Runner: b.store, Elsewhere: true, Roots: roots, Limit: how.Limit, Options: how.Options, Logs: how.Logs, Stderr: lines, Meter: meter,
 	}.Build(ctx, nodes)
+}
+
+// supply sends the derivations and sources of what the machine is to build.
+func (b *builder) supply(ctx context.Context, inputs []nodemap.Need) error {
+	lines, meter := b.progress()
+	if _, err := b.run.Copier.Supply(ctx, b.store, b.session.CopyTarget(), inputs, closure.Job{Progress: lines.Line, Meter: meter}); err != nil {
+		return fmt.Errorf("sending the derivations: %w", err)
+	}
+	return nil
+}
+
+// progress returns where the messages of a build go, and what shows how far it is.
+func (b *builder) progress() (lines *report.Lines, meter func(string)) {
+	lines = &report.Lines{Line: func(text string) { b.say(report.Progress{Text: text}) }}
+	return lines, func(text string) { b.say(report.Progress{Text: b.Node.Name + ": " + text, Meter: true}) }
 }
 
 func (b *builder) say(p report.Progress) {

@@ -86,25 +86,49 @@ func (f *Fleet) buildOnOwnHost(ctx context.Context, n nodemap.Node, how closure.
 	logins <- struct{}{}
 	_, err := b.login(ctx) // the node's own connection has the same notes
 	<-logins
-	var done []outcome
 	if err == nil {
-		done, err = b.work(ctx, []nodemap.Node{n}, how)
+		err = h.evaluateAndBuild(ctx, how)
 	}
 	failure, explained := errors.AsType[*cause.Failure](err)
-	evaluated, hasSystem := b.kept(n)
 	switch {
 	case err == nil:
-		h.outcome = done[0]
 	case explained:
 		h.failure = failure
 	case ctx.Err() != nil || errors.As(err, new(*remote.Error)):
 		h.failure = b.session.Explain(ctx, err)
-	case hasSystem && !f.Evaluation.Only: // as when the build takes too long
-		h.outcome = outcome{Node: evaluated, Err: err}
+	case len(h.outcome.Node.Payload()) > 0:
+		h.Err = err
 	default:
 		h.outcome.Node.EvalError = fmt.Sprintf("%.4000s", err.Error())
 	}
+	if h.failure != nil {
+		h.outcome.Node = n
+	}
 	return h
+}
+
+// evaluateAndBuild fills in the outcome. The build is the same as that of a host which gets its derivations from the deployer.
+func (h *ownHost) evaluateAndBuild(ctx context.Context, how closure.Build) error {
+	evaluated, err := h.evaluate(ctx, []nodemap.Node{h.outcome.Node})
+	if err != nil {
+		return err
+	}
+	n := evaluated[0]
+	h.outcome.Node = n
+	if h.run.Evaluation.Only || len(n.Payload()) == 0 {
+		return nil
+	}
+	lines, meter := h.progress()
+	defer lines.Flush()
+	if err := h.supply(ctx, h.needs(n)); err != nil {
+		return err
+	}
+	order := closure.Order{Needs: append(n.Payload(), h.needs(n)...), Roots: h.store.Roots(), Output: lines, Meter: meter}
+	if err := how.Run(ctx, h.builder, order); err != nil {
+		return err
+	}
+	h.System, err = h.inspect(ctx, n)
+	return err
 }
 
 // release removes what the run has made on the host, and disconnects.

@@ -26,27 +26,18 @@ func (p *Pipeline) buildHostOf(n nodemap.Node) string {
 	return ""
 }
 
-// unlessHere removes this machine from a setting of build hosts. If no other is left, the systems are built here.
-func (p *Pipeline) unlessHere(setting *string) *string {
-	if setting == nil {
-		return nil
+// hostBuild is how other machines build in this run. Of the flake's accepted nixConfig they get the binary caches; their
+// own settings decide the rest.
+func (p *Pipeline) hostBuild() closure.Build {
+	how := closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs}
+	if p.Flake != nil {
+		how.Options = p.Flake.Caches()
 	}
-	all := nodemap.SplitBuildHosts(*setting)
-	others := slices.DeleteFunc(slices.Clone(all), func(name string) bool {
-		n, err := settings.BuildHost(p.Map, p.env, name)
-		return err == nil && isHere(n)
-	})
-	const note = "this machine is in a list of build hosts, but only the others in that list will build"
-	if len(others) > 0 && len(others) < len(all) && !slices.Contains(p.notes, note) {
-		p.notes = append(p.notes, note)
-	}
-	return new(nodemap.JoinBuildHosts(others))
+	return how
 }
 
-// buildOnBuildHosts has the build hosts build their systems, and keep them until the run ends.
-func (p *Pipeline) buildOnBuildHosts(ctx context.Context) error {
-	var hosts []fleet.BuildHost
-	var orders []fleet.BuildOrder
+// buildOrders returns what the run asks of build hosts, and how to reach those. It contacts none.
+func (p *Pipeline) buildOrders(ctx context.Context) (hosts []fleet.BuildHost, orders []fleet.BuildOrder, err error) {
 	for _, n := range p.online() {
 		order := fleet.BuildOrder{Node: n, Hosts: nodemap.SplitBuildHosts(p.buildHostOf(n))}
 		if len(order.Hosts) == 0 || (p.onlyEvaluates() && !p.evaluatesElsewhere(n)) {
@@ -59,25 +50,34 @@ func (p *Pipeline) buildOnBuildHosts(ctx context.Context) error {
 			}
 			way, err := settings.BuildHost(p.Map, p.env, name)
 			if err != nil {
-				return fmt.Errorf("the build host of node %s: %w", n.Name, err)
+				return nil, nil, fmt.Errorf("the build host of node %s: %w", n.Name, err)
 			}
 			hosts = append(hosts, fleet.BuildHost{Node: way, Relay: p.BuildHostRelay})
 		}
 	}
 	if len(hosts) == 0 {
-		return nil
+		return nil, nil, nil
 	}
 	dir, err := p.newRunDir() // a build host can have the name of a node
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	client := p.sshClient(dir)
 	for i, h := range hosts {
 		if hosts[i].Identity, err = client.Prepare(ctx, h.Node.Name, p.sshSettings(h.Node)); err != nil {
-			return fmt.Errorf("the ssh settings of the build host %s: %w", h.Node.Name, err)
+			return nil, nil, fmt.Errorf("the ssh settings of the build host %s: %w", h.Node.Name, err)
 		}
 	}
-	nodes, release := p.fleet.BuildOn(ctx, hosts, orders, closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs})
+	return hosts, orders, nil
+}
+
+// buildOnBuildHosts has the build hosts build their systems, and keep them until the run ends.
+func (p *Pipeline) buildOnBuildHosts(ctx context.Context) error {
+	hosts, orders, err := p.buildOrders(ctx)
+	if err != nil || len(hosts) == 0 {
+		return err
+	}
+	nodes, release := p.fleet.BuildOn(ctx, hosts, orders, p.hostBuild())
 	p.onClose(func() {
 		if err := release(); err != nil {
 			p.Say("%s", err)

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/othertools"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -46,7 +47,7 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 		return err
 	}
 	if p.ThisMachine {
-		if err := p.useThisMachine(); err != nil {
+		if err := p.useThisMachine(ctx); err != nil {
 			return err
 		}
 	}
@@ -57,23 +58,28 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	}
 	p.Nodes, p.leftOut = p.Map.Chosen()
 	p.honourOtherTool()
-	if err := p.dropLocalhost(ctx); err != nil {
-		return err
-	}
+	p.Overrides = p.Overrides.Explicit() // the flag wins over the map's buildOnTarget, also once it names no host
+	buildHere := p.dropThisMachine()
 	taken := p.Map.Taken()
 	for i, n := range p.Nodes {
-		p.Nodes[i].Taken, p.Nodes[i].MaySkip, p.Nodes[i].Deploy.BuildHost = taken.From(n), p.maySkip(n), p.unlessHere(n.Deploy.BuildHost)
+		p.Nodes[i].Taken, p.Nodes[i].MaySkip = taken.From(n), p.maySkip(n)
+		if err := buildHere(ctx, &p.Nodes[i].Deploy); err != nil {
+			return err
+		}
 	}
 	p.notes = slices.Concat(p.notes, p.Map.Remarks, unusedSystems(p.Map, systems))
 	if !p.ThisMachine {
 		p.notes = slices.Concat(p.notes, p.Map.Notes(), nodemap.WithheldNote(p.Map.Nodes))
 	}
-	err = p.checkTrust()
-	p.Overrides.BuildHost = p.unlessHere(p.Overrides.BuildHost)
-	if err == nil && p.ThisMachine {
-		p.askIfNeeded(ctx)
+	if err := p.checkTrust(); err != nil {
+		return err
 	}
-	return err
+	if p.ThisMachine {
+		p.askIfNeeded(ctx)
+	} else {
+		p.noteOwnName()
+	}
+	return buildHere(ctx, &p.Overrides)
 }
 
 // request is what the options ask of the flake.
@@ -105,8 +111,10 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	case p.Retry != nil:
 		return m, UsageError{errors.New("--combined can't be used with --retry-failed: there is only one host; run the command without --retry-failed")}
 	}
+	mapAsks := false
 	if p.ThisMachine {
-		if err := p.selectThisMachine(ctx, &r, systems); err != nil {
+		mapAsks, err = p.selectThisMachine(ctx, &r, systems)
+		if err != nil {
 			return m, err
 		}
 	}
@@ -127,6 +135,9 @@ func (p *Pipeline) readMap(ctx context.Context, systems []givenSystem) (m nodema
 	p.onClose(p.Flake.Close)
 	m, p.buildOptions = p.Flake.Map, slices.Concat(p.Flake.Config, p.NixOptions)
 	m.Nodes = slices.Clone(m.Nodes)
+	if mapAsks {
+		m.Rollout.Ask = p.askWithoutNode()
+	}
 	if p.Accept != nil {
 		err = p.Accept(m)
 	}
@@ -155,12 +166,16 @@ func (p *Pipeline) checkChosen(m nodemap.Map, r flake.Request) error {
 	case m.Rollout.Explicit():
 		why = m.Ref + ` has rollout.selection = "explicit"`
 	case p.NeedsNodes != "":
-		why = fmt.Sprintf("unlike nixos-rebuild %s, deploy-ssh %[1]s doesn't default to this machine; for that, pass --local", p.NeedsNodes)
+		why = fmt.Sprintf("unlike nixos-rebuild %s, deploy-ssh %[1]s doesn't default to this machine", p.NeedsNodes)
 	default:
 		return nil
 	}
 	nodes, _ := m.Chosen()
-	return fmt.Errorf("name the nodes that you want, or pass --all\n  %s\n  --all means: %s", why, report.Some(names(nodes)))
+	text := fmt.Sprintf("name the nodes that you want, or pass --all\n  %s\n  --all means: %s", why, report.Some(names(nodes)))
+	if p.NeedsNodes != "" || slices.ContainsFunc(nodes, local.This().HasNameOf) {
+		text += "\n  for this machine, pass --local"
+	}
+	return errors.New(text)
 }
 
 // completeSettings puts the environment's settings over the map's, and those of the options over both.

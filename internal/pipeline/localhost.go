@@ -11,39 +11,50 @@ import (
 
 const localhost = "localhost"
 
-// dropLocalhost removes a bare localhost from the build hosts of the run, so that this machine builds without ssh. A
-// node of that name or an ssh setting can lead it elsewhere, for example to a virtual machine, and then it stays.
-func (p *Pipeline) dropLocalhost(ctx context.Context) error {
-	p.Overrides = p.Overrides.Explicit() // the flag wins over the map's buildOnTarget, also once it names no host
-	layers := []*nodemap.Deploy{&p.Overrides}
-	for i := range p.Nodes {
-		layers = append(layers, &p.Nodes[i].Deploy)
-	}
-	layers = slices.DeleteFunc(layers, func(d *nodemap.Deploy) bool {
-		return !slices.Contains(nodemap.SplitBuildHosts(d.Builder()), localhost)
-	})
-	if len(layers) == 0 || slices.Contains(names(p.Map.Nodes), localhost) {
+// dropThisMachine returns a function that removes this machine from the build hosts in some settings. If no other is
+// left, the systems are built here, without ssh.
+func (p *Pipeline) dropThisMachine() func(context.Context, *nodemap.Deploy) error {
+	const note = "this machine is in a list of build hosts, but only the others in that list will build"
+	known := map[string]bool{} // an answer can cost a run of ssh
+	return func(ctx context.Context, d *nodemap.Deploy) (err error) {
+		if d.BuildHost == nil {
+			return nil
+		}
+		all := nodemap.SplitBuildHosts(*d.BuildHost)
+		for _, name := range all {
+			if _, asked := known[name]; asked {
+				continue
+			}
+			known[name], err = p.buildsHere(ctx, name)
+			if err != nil {
+				return err
+			}
+		}
+		others := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return known[name] })
+		if len(others) == len(all) {
+			return nil
+		}
+		d.BuildHost = new(nodemap.JoinBuildHosts(others))
+		if len(others) > 0 && !slices.Contains(p.notes, note) {
+			p.notes = append(p.notes, note)
+		}
 		return nil
 	}
-	way, err := settings.BuildHost(p.Map, p.env, localhost)
+}
+
+// buildsHere reports whether a build host is this machine: its local node, or a bare localhost. A node of that name or
+// an ssh setting can lead localhost elsewhere, for example to a virtual machine.
+func (p *Pipeline) buildsHere(ctx context.Context, name string) (bool, error) {
+	way, err := settings.BuildHost(p.Map, p.env, name)
 	if err != nil {
-		return nil // a run that builds there reports it
+		return false, nil // a run that builds there reports it
+	}
+	if name != localhost || slices.Contains(names(p.Map.Nodes), localhost) {
+		return isHere(way), nil
 	}
 	configured, err := p.sshClient(nil).Configures(ctx, p.SSH.Config, localhost, way.SSH.Options)
 	if err != nil {
-		return fmt.Errorf("reading the ssh configuration of the build host localhost: %w", err)
+		return false, fmt.Errorf("reading the ssh configuration of the build host localhost: %w", err)
 	}
-	if configured {
-		return nil
-	}
-	listed := false
-	for _, d := range layers {
-		others := slices.DeleteFunc(nodemap.SplitBuildHosts(d.Builder()), func(name string) bool { return name == localhost })
-		d.BuildHost = new(nodemap.JoinBuildHosts(others))
-		listed = listed || len(others) > 0
-	}
-	if listed {
-		p.notes = append(p.notes, "localhost is in a list of build hosts, but only the others in that list will build")
-	}
-	return nil
+	return !configured, nil
 }

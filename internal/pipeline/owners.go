@@ -82,6 +82,7 @@ func (p *Pipeline) owners() *session.Owners {
 // systemOf evaluates the system of one node, silently; a zero path if that fails.
 func systemOf(ctx context.Context, o Options, node string) (system storepath.Path) {
 	o.Emit, o.SettingsOnly, o.Exclude, o.StorePaths, o.Retry, o.Accept = func(report.Record) {}, false, nil, nil, nil, nil
+	o.ThisMachine, o.NeedsNodes = false, ""
 	o.Include = []nodemap.Selector{nodemap.SelectorOf(node, nodemap.SystemProfile)}
 	p, err := Load(ctx, o)
 	if err != nil {

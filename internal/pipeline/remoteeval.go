@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -135,7 +134,7 @@ func (p *Pipeline) buildElsewhere(ctx context.Context) error {
 	if len(own) == 0 {
 		return nil
 	}
-	evaluated, release := p.fleet.BuildOnOwnHosts(ctx, own, closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs})
+	evaluated, release := p.fleet.BuildOnOwnHosts(ctx, own, p.hostBuild())
 	p.onClose(func() {
 		if err := release(); err != nil {
 			p.Say("%s", err)

@@ -22,55 +22,61 @@ import (
 // This file has the steps of --local: finding this machine's node, checking it, and becoming root here.
 
 // selectThisMachine makes a request select this machine's node. If the flake's map has no such node, the request turns
-// to the configuration that has this machine's name.
-func (p *Pipeline) selectThisMachine(ctx context.Context, r *flake.Request, systems []givenSystem) error {
+// to the configuration that has this machine's name, or the name that the operator has given. It then reports whether
+// that map wants deploys to be confirmed.
+func (p *Pipeline) selectThisMachine(ctx context.Context, r *flake.Request, systems []givenSystem) (mapAsks bool, err error) {
+	if r.Include == nil && p.PlanFile != nil && len(p.PlanFile.Nodes) == 1 && r.Ref != "" {
+		r.Include = p.PlanFile.Nodes[0].Selectors()
+	}
 	this := local.This()
 	name, named := this.Name(), r.Include != nil
-	if named && !slices.ContainsFunc(r.Include, func(s nodemap.Selector) bool { return s.IsName() && s.Terms[0].Value == name }) {
-		return nil // useThisMachine checks the operator's choice
+	otherName := named && !slices.ContainsFunc(r.Include, func(s nodemap.Selector) bool { return s.IsName() && s.Terms[0].Value == name })
+	switch {
+	case otherName && (len(r.Include) > 1 || !r.Include[0].IsName() || !nodemap.IsFlake(r.Ref)):
+		return false, nil // useThisMachine checks the operator's choice
+	case otherName:
+		name = r.Include[0].Terms[0].Value
+	case name == "":
+		return false, errors.New("--local: can't read this machine's name (on a Mac, scutil --get LocalHostName prints it)")
 	}
-	if name == "" {
-		return errors.New("--local: can't read this machine's name (on a Mac, scutil --get LocalHostName prints it)")
-	}
-	output := nodemap.Configurations
-	if this.Mac {
-		output = nodemap.Macs
-	}
-	m, session, err := p.readAllNodes(ctx, r, systems)
+	m, session, err := p.readAllNodes(ctx, r, systems, otherName)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if session != nil {
 		defer session.Close()
 	}
-	nodes := m.Nodes
-	if m.Implied { // a machine that boots both systems may have a configuration of each kind
-		nodes = slices.DeleteFunc(slices.Clone(nodes), func(n nodemap.Node) bool { return n.NoNixOS != this.Mac })
-	}
+	nodes := candidates(m, this)
 	if named && slices.Contains(names(nodes), name) {
-		return nil
+		return false, nil
 	}
-	node, err := this.Choose(nodes)
-	switch {
-	case err != nil:
-		return fmt.Errorf("--local: %w", err)
-	case node != "" && named:
-		return fmt.Errorf("--local: this machine is the node %s of %s, not %s", node, m.Ref, name)
-	case node != "":
-		r.Include = []nodemap.Selector{nodemap.SelectorOf(node, "")}
-		return nil
-	case session == nil || !nodemap.IsFlake(r.Ref):
-		return noMatch(name, m.Ref+" has no node for it", names(nodes))
+	if !otherName {
+		node, err := this.Choose(nodes)
+		switch {
+		case err != nil:
+			return false, fmt.Errorf("--local: %w", err)
+		case node != "" && named:
+			return false, fmt.Errorf("--local: this machine is the node %s of %s, not %s", node, m.Ref, name)
+		case node != "":
+			r.Include = []nodemap.Selector{nodemap.SelectorOf(node, "")}
+			return false, nil
+		case session == nil || !nodemap.IsFlake(r.Ref):
+			return false, noMatch(name, m.Ref+" has no node for it", names(nodes))
+		}
 	}
 
+	output := configurationsOf(this)
 	configurations, err := session.NamesIn(ctx, output)
 	switch {
 	case err != nil:
-		return err
-	case !slices.Contains(configurations, name) && m.Implied:
-		return noMatch(name, "the flake's "+output+" has no such name", configurations)
-	case !slices.Contains(configurations, name):
-		return noMatch(name, "neither "+m.Ref+" nor the flake's "+output+" has that name", slices.Concat(names(nodes), configurations))
+		return false, err
+	case slices.Contains(configurations, name):
+	case otherName:
+		return false, nil // the selection reports it
+	case m.Implied:
+		return false, noMatch(name, "the flake's "+output+" has no such name", configurations)
+	default:
+		return false, noMatch(name, "neither "+m.Ref+" nor the flake's "+output+" has that name", slices.Concat(names(nodes), configurations))
 	}
 	r.Ref += "#" + output
 	if !named {
@@ -85,11 +91,34 @@ func (p *Pipeline) selectThisMachine(ctx context.Context, r *flake.Request, syst
 			return slices.Contains(names(m.Nodes), node) && !slices.Contains(configurations, node)
 		})
 	}
-	return nil
+	return m.Rollout.Ask, nil
 }
 
-// readAllNodes reads the settings of all nodes of the request's map. The caller must close the session, if there is one.
-func (p *Pipeline) readAllNodes(ctx context.Context, r *flake.Request, systems []givenSystem) (m nodemap.Map, session *Flake, err error) {
+// configurationsOf is the flake's output with the configurations for a kind of machine.
+func configurationsOf(machine local.Machine) string {
+	if machine.Mac {
+		return nodemap.Macs
+	}
+	return nodemap.Configurations
+}
+
+// candidates are the nodes that a machine could be. One that boots both systems may have a configuration of each kind.
+func candidates(m nodemap.Map, machine local.Machine) []nodemap.Node {
+	return slices.DeleteFunc(slices.Clone(m.Nodes), func(n nodemap.Node) bool { return m.Implied && n.NoNixOS != machine.Mac })
+}
+
+// askWithoutNode applies the rollout.ask of a map that has no node for this machine, and reports whether the run asks.
+// Earlier releases didn't, so a script continues.
+func (p *Pipeline) askWithoutNode() bool {
+	if p.AskFirst != nil && !p.Interactive {
+		p.Say("warning: the map's rollout.ask requires a confirmation, but this is a script and the map has no node for this machine, so the run continues; add --yes")
+	}
+	return p.Interactive
+}
+
+// readAllNodes reads the settings of all nodes of the request's map; see [flake.Request] for namesOnly. The caller must
+// close the session, if there is one.
+func (p *Pipeline) readAllNodes(ctx context.Context, r *flake.Request, systems []givenSystem, namesOnly bool) (m nodemap.Map, session *Flake, err error) {
 	if r.Ref == "" {
 		m, err = environmentMap(p.env, systems, nil, nil)
 	} else {
@@ -99,7 +128,7 @@ func (p *Pipeline) readAllNodes(ctx context.Context, r *flake.Request, systems [
 		p.onClose(output.flush)
 		question := *r
 		question.Include, question.Exclude = nil, nil
-		question.SettingsOnly, question.Profiles, question.ForChange = true, false, false
+		question.SettingsOnly, question.NamesOnly, question.Profiles, question.ForChange = true, namesOnly, false, false
 		if session, err = p.openFlake(ctx, question); err != nil {
 			return m, nil, err
 		}
@@ -119,28 +148,29 @@ func noMatch(name, why string, known []string) error {
 	text := fmt.Sprintf("--local: this machine is called %q, and %s%s", name, why, nearest.Hint(name, known))
 	if known = slices.Compact(slices.Sorted(slices.Values(known))); len(known) > 0 {
 		text += "\n  the names are: " + report.Some(known)
-		text += "\n  if one of them is this machine, give it a node in the map with expect.machineId or expect.hostName"
+		text += "\n  if one of them is this machine, name it: --local --on NAME"
 	}
 	return errors.New(text)
 }
 
 // useThisMachine checks that the selection is exactly this machine's node, and makes that node local.
-func (p *Pipeline) useThisMachine() error {
+func (p *Pipeline) useThisMachine(ctx context.Context) error {
 	selected, _ := p.Map.Chosen()
-	for _, n := range selected {
-		if err := local.This().Check(n); err != nil {
-			return fmt.Errorf("--local: %w", err)
-		}
-	}
 	if len(selected) != 1 {
 		return UsageError{fmt.Errorf("--local needs exactly one node, but %d are selected: %s", len(selected), report.Some(names(selected)))}
+	}
+	n := &p.Map.Nodes[slices.Index(names(p.Map.Nodes), selected[0].Name)]
+	if this := local.This(); this.Differs(*n) != "" {
+		if err := p.confirmThisMachine(ctx, this, *n); err != nil {
+			return err
+		}
+		n.Expect = this.Proof()
 	}
 	_, attribute, _ := strings.Cut(p.Map.Ref, "#")
 	isConfiguration := p.Map.Implied || attribute == nodemap.Configurations || attribute == nodemap.Macs
 	if isConfiguration {
 		p.Map.Remarks = nil // they are about addresses
 	}
-	n := &p.Map.Nodes[slices.Index(names(p.Map.Nodes), selected[0].Name)]
 	n.OnlyByName = !isConfiguration && !n.Local && n.Expect == (nodemap.Expect{}) && n.SSH.HostKey == ""
 	if n.OnlyByName && n.Host != "" && n.Host != n.Name {
 		p.notes = append(p.notes, fmt.Sprintf("the node %s has this machine's name, so --local uses it here instead of on %s", n.Name, n.Host))
@@ -154,6 +184,64 @@ func (p *Pipeline) useThisMachine() error {
 		n.Elevate, n.Origins["elevate"] = nodemap.Elevation{{Program: nodemap.Sudo}}, "--local"
 	}
 	return nil
+}
+
+// confirmThisMachine lets the operator take this machine for a node that doesn't match it, as after an installation or
+// for a rename. It refuses if the flake shows that the node is another machine, or that this machine is another node.
+func (p *Pipeline) confirmThisMachine(ctx context.Context, this local.Machine, n nodemap.Node) error {
+	if this.RuledOutBy(n) || p.ConfirmMachine == nil || (!n.Named && n.Name != this.Name()) {
+		return fmt.Errorf("--local: %w", this.Check(n))
+	}
+	rival, err := p.rivalOf(ctx, this, n.Name)
+	if err != nil {
+		return err
+	}
+	if rival != "" {
+		return fmt.Errorf("--local: this machine matches %s, not %s\n  to rename it, remove %[1]s from the flake, or set expect.machineId in the node %[2]s", rival, n.Name)
+	}
+	doubt := fmt.Sprintf("this machine is called %s, but the configuration is %s", this.Name(), n.Name)
+	if n.Name == this.Name() {
+		doubt = fmt.Sprintf("this machine and the configuration are both called %s, but so are many others", n.Name)
+	}
+	if n.Host != "" && n.Host != n.Name {
+		doubt += ", and its address is " + n.Host
+	}
+	return p.ConfirmMachine(ctx, n.Name, doubt)
+}
+
+// rivalOf returns a node or a configuration of the flake that matches this machine and is not the chosen one; "" if none does.
+func (p *Pipeline) rivalOf(ctx context.Context, this local.Machine, chosen string) (string, error) {
+	nodes := p.Map.Nodes
+	if p.Flake == nil {
+		return this.Rival(nodes, chosen), nil
+	}
+	whole := p.request() // the run itself may have read only one node, or have turned to the configurations
+	m, session, err := p.readAllNodes(ctx, &whole, nil, false)
+	if err != nil {
+		return "", err
+	}
+	defer session.Close()
+	configurations, err := session.NamesIn(ctx, configurationsOf(this))
+	if err != nil {
+		return "", err
+	}
+	nodes = candidates(m, this)
+	for _, name := range configurations {
+		if !slices.Contains(names(nodes), name) {
+			nodes = append(nodes, nodemap.Node{Name: name})
+		}
+	}
+	return this.Rival(nodes, chosen), nil
+}
+
+// noteOwnName points to --local if a verb of nixos-rebuild is about to log in to the machine that it runs on.
+func (p *Pipeline) noteOwnName() {
+	if p.NeedsNodes == "" || !p.ChangesHosts || len(p.Nodes) != 1 {
+		return
+	}
+	if n := p.Nodes[0]; !n.Local && n.Host == n.Name && local.This().HasNameOf(n) {
+		p.notes = append(p.notes, n.Name+" is this machine's name, but deploy-ssh logs in over SSH; to use sudo instead, add --local")
+	}
 }
 
 func includesSystem(n nodemap.Node) bool {
