@@ -250,12 +250,14 @@ let
 
   # -- the map ---------------------------------------------------------------
 
+  # A configuration may be called `nodes`, too.
+  listsNodes = v: isAttrs v && v ? nodes && !isConfiguration v.nodes;
   # A short map has its settings beside the nodes. An entry with a system of its own is a node, whatever its name.
   isSetting = name: input ? ${name} && !(isConfiguration input.${name} || input.${name} ? toplevel || input.${name} ? profiles);
-  shortSettings = if isAttrs input && !(input ? nodes) && !isDerivation input then filter isSetting [ "defaults" "rollout" "recipients" "order" ] else [ ];
+  shortSettings = if isAttrs input && !listsNodes input && !isDerivation input then filter isSetting [ "defaults" "rollout" "recipients" "order" ] else [ ];
   value = if shortSettings == [ ] then input else intersectAttrs (setOf shortSettings) input // { nodes = removeAttrs input shortSettings; };
 
-  hasNodes = isAttrs value && value ? nodes;
+  hasNodes = listsNodes value;
   given = if hasNodes then value.nodes else value;
   hasOrder = hasNodes && (value.order or null) != null;
   ordered = isList given || hasOrder;

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/cli"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -39,5 +40,5 @@ func main() {
 		cli.Abandon()
 		os.Exit(verdict.ExitInterrupted)
 	}()
-	os.Exit(cli.Run(ctx, cli.Process{Args: os.Args[1:], Env: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}))
+	os.Exit(cli.Run(ctx, cli.Process{Args: os.Args[1:], Env: local.WithOwnFolders(os.Environ()), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}))
 }

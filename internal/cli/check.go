@@ -16,7 +16,7 @@ import (
 )
 
 func newCheck(p Process) *cobra.Command {
-	f := &mapFlags{}
+	f := &applyFlags{}
 	f.DescribeUses = describeUses
 	cmd := &cobra.Command{
 		Use:   "check [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
@@ -25,12 +25,18 @@ func newCheck(p Process) *cobra.Command {
 and jump hosts. It reports all problems at once, and lists what the map can run, read and
 write on this machine.
 
-It builds nothing, reads no secrets and contacts no host, so it is safe to run before
-a commit and in CI.`,
+It builds nothing, decrypts no secrets and contacts no host, so it is safe to run before
+a commit and in CI.
+
+` + takesDeployFlags,
 		Example: `  deploy-ssh check
-  deploy-ssh check web --json`,
+  deploy-ssh check web --json
+  deploy-ssh check .#clan --no-secrets`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.check(); err != nil {
+				return err
+			}
 			return f.checked(cmd, p, args, func(m *pipeline.Pipeline) error {
 				if m.Flake != nil {
 					for _, note := range m.Flake.Misplaced(cmd.Context()) {
@@ -54,8 +60,7 @@ a commit and in CI.`,
 			})
 		},
 	}
-	f.add(cmd.Flags(), "print the settings of each node as JSON, as explain does")
-	f.addStorePath()
+	f.addForChecking(cmd.Flags(), "print the settings of each node as JSON, as explain does")
 	return cmd
 }
 

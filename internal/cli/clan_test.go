@@ -21,7 +21,7 @@ const clanShape = `let
     config.clan.core = {
       networking = { targetHost = null; buildHost = null; } // networking;
       deployment.requireExplicitUpdate = explicit;
-      settings.directory = ./.;
+      settings = { directory = ./.; machine = { inherit name; }; };
       vars.settings.secretStore = store;
       vars.age.secretLocation = "/etc/secret-vars";
       vars.generators.app.files = builtins.mapAttrs (name: file: {
@@ -33,6 +33,8 @@ const clanShape = `let
   machines = {
     web = at "ssh://ann@10.0.0.2:2222?ConnectTimeout=7" { buildHost = "ci@big:2200"; } // { tags = [ "eu" ]; networking.targetHost = throw "read"; };
     db = { networking = { targetHost = "[fd00::2]:23"; buildHost = "localhost"; }; files.password = { }; };
+    here = at "here" { buildHost = "ssh://ann@localhost:2222"; };
+    unset = at "unset" { buildHost = ""; } // { networking.buildHost = "big"; };
     mesh.networking.targetHost = "mesh.example";
     same = at "root@same" { buildHost = "same"; };
     laptop = at "laptop" { } // { explicit = true; };
@@ -78,6 +80,7 @@ func TestClan(t *testing.T) {
 		return strings.TrimPrefix(store.Flake(t, clanShape+"{ inherit (clan) nixosConfigurations clanInternals; "+outputs+" }"), "path:")
 	}
 	current, old := flake("inherit clan;"), flake("")
+	ownMap := flake(`nodes = { new.host = "10.0.0.4"; renamed.toplevel = clan.nixosConfigurations.new; web = { }; };`)
 
 	for _, tt := range []struct {
 		dir, args string
@@ -107,7 +110,27 @@ func TestClan(t *testing.T) {
 		{current, "check web mesh same nowhere", 0, []string{
 			`web +root@web +22`, `clan would use root@192.0.2.1 for mesh, ann@10.0.0.2 port 2222 with ssh options for web; .* pass .#clan`,
 		}},
-		{current, "check same nowhere", 0, []string{`!clan would`}},
+		{current, "check same nowhere", 0, []string{`!clan would`, `this flake uses clan; .* pass .#clan`}},
+		{current, "check new", 2, []string{`node new: clan has not generated these vars yet: app/token, app/id; run .clan vars generate new`}},
+		{current, "apply new --no-report", 1, []string{`new +refused`, `clan\s+vars\s+generate\s+new`}},
+		{current, "build new --no-report", 1, []string{`new +build-failed`}},
+		{current, "check early pass", 0, []string{`no problems`}},
+		{ownMap, "check", 2, []string{`node new: clan has not generated`, `node renamed: clan has not generated`, `!node web`}},
+		{old, "check .#clan", 2, []string{`add the output .clan = clan.config;`, `!selects no node`}},
+
+		{current, "check .#clan early pass --no-secrets", 0, []string{`no problems`}},
+		{current, "check .#clan new --no-keys", 2, []string{`not generated`}},
+		{current, "check .#clan web wrongport --build-host other", 0, []string{`no problems`}},
+		{current, "check .#clan web --require-pins", 2, []string{`not pinned.*: web`}},
+		{current, "check .#clan web --build-host nowhere", 2, []string{`the build host nowhere: clan has no address`}},
+		{current, "check .#clan web --build-host a --build-on-target", 2, []string{`can't be used with`}},
+		{current, "check .#clan web --remote-eval --impure", 2, []string{`with --impure`}},
+		{current, "check .#clan web --remote-eval", 0, []string{`no problems`}},
+		{current, "explain .#clan db --build-host other --auto-rollback --canary 1 --no-steps", 0, []string{
+			`buildHost +other +the command line`, `autoRollback +true +the command line`, `canary +1 +the command line`, `settleTime +3s +built-in`, `!test -s`,
+		}},
+		{current, "explain .#clan here", 0, []string{`buildOnTarget +false`, `buildHost +none`}},
+		{current, "explain .#clan unset", 0, []string{`buildOnTarget +true`}},
 		{current, "check .#nixosConfigurations db", 0, []string{`clan would use root@fd00::2 port 23 for db`}},
 		{old, "check db", 0, []string{`db +root@db +22`, `clan would use root@fd00::2 port 23 for db`, `add the output .clan = `}},
 	} {

@@ -17,18 +17,23 @@ import (
 )
 
 func newExplain(p Process) *cobra.Command {
-	f := &mapFlags{}
+	f := &applyFlags{}
 	f.SettingsOnly, f.Profiles, f.DescribeUses = true, true, describeUses
 	cmd := &cobra.Command{
 		Use:   "explain [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show a node's settings and where they come from",
 		Long: `Shows each setting of a node with its source: a built-in default, the map's defaults,
 the node's own entry, or the environment. It also shows where ssh will connect, which
-host key it will accept, and the generated ssh_config. It contacts no host.`,
+host key it will accept, and the generated ssh_config. It contacts no host.
+
+` + takesDeployFlags,
 		Example: `  deploy-ssh explain web
   deploy-ssh explain --json`,
 		Args: refAndNodes,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.check(); err != nil {
+				return err
+			}
 			return f.checked(cmd, p, args, func(m *pipeline.Pipeline) error {
 				all := explanations(m)
 				if f.json {
@@ -46,8 +51,7 @@ host key it will accept, and the generated ssh_config. It contacts no host.`,
 			})
 		},
 	}
-	f.add(cmd.Flags(), "print the explanation as JSON")
-	f.addStorePath()
+	f.addForChecking(cmd.Flags(), "print the explanation as JSON")
 	return cmd
 }
 
@@ -160,8 +164,17 @@ func explain(n nodemap.Node, clientConfig string, id *ssh.Identity) explanation 
 func explanations(m *pipeline.Pipeline) []explanation {
 	all := []explanation{}
 	for _, n := range m.Nodes {
+		if m.NoSteps {
+			n.Before, n.DuringReboot, n.After = nil, nil, nil
+		}
+		if m.NoSecrets {
+			n.Secrets = nil
+		}
 		e := explain(n, m.SSH.Config, m.Identities[n.Name])
-		e.Deploy, e.Rollout = explainDeploy(n), explainRollout(m.Map.Rollout, m.Map.Ref)
+		withFlags := n
+		withFlags.Deploy = m.Overrides.Over(n.Deploy)
+		e.Deploy = explainDeploy(withFlags).changedFrom(explainDeploy(n))
+		e.Rollout = explainRollout(rolloutWithFlags(m), m.Map.Ref).changedFrom(explainRollout(m.Map.Rollout, m.Map.Ref))
 		e.Uses, e.LeftOut = m.Uses[n.Name], n.LeftOut
 		e.Turn, e.Profiles = explainTurn(n, m.Map.Ref), explainProfiles(n)
 		if e.Here {

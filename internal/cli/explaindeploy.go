@@ -6,7 +6,9 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 )
 
 // namedSettings are settings by their names in the map.
@@ -20,6 +22,16 @@ func (s namedSettings) rows(prefix string, row func(name, value, origin string))
 	for _, name := range slices.Sorted(maps.Keys(shown)) {
 		row(prefix+name, or(fmt.Sprint(shown[name].Value), "none"), shown[name].Origin)
 	}
+}
+
+// changedFrom gives the command line as the origin of the values that differ from those without flags.
+func (s namedSettings) changedFrom(withoutFlags namedSettings) namedSettings {
+	for name, now := range s {
+		if !reflect.DeepEqual(now.Value, withoutFlags[name].Value) {
+			s[name] = setting[any]{now.Value, "the command line"}
+		}
+	}
+	return s
 }
 
 func explainDeploy(n nodemap.Node) namedSettings {
@@ -53,6 +65,28 @@ func explainDeploy(n nodemap.Node) namedSettings {
 		all["switchTimeout"] = setting[any]{limit.String(), n.Origin("deploy.switchTimeout")}
 	}
 	return all
+}
+
+// rolloutWithFlags is the map's rollout with the values of the flags that were given.
+func rolloutWithFlags(m *pipeline.Pipeline) nodemap.Rollout {
+	r := m.Map.Rollout
+	for _, flag := range m.RolloutGiven {
+		switch flag {
+		case "parallel":
+			r.Parallel = rollout.Width(m.Rollout.Parallel)
+		case "max-failures":
+			r.MaxFailures = m.Rollout.MaxFailures
+		case "canary":
+			r.Canary = m.Rollout.Canary
+		case "batch":
+			r.Batch = m.Rollout.Batch
+		case "pause":
+			r.Pause = nodemap.Duration(m.Rollout.Pause)
+		case "strategy":
+			r.Strategy = m.Rollout.Strategy
+		}
+	}
+	return r
 }
 
 func explainRollout(r nodemap.Rollout, source string) namedSettings {

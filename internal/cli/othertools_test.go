@@ -63,6 +63,15 @@ func TestOtherTools(t *testing.T) {
 		nodes.a = { hostname = "a"; groups = [ "eu" "env:prod" ];
 			profiles.system = { groups = [ "servers" ]; path = nixos "a"; }; profiles.home = { groups = [ "homes" ]; user = "ann"; path = home; }; };
 		nodes.b = { hostname = "b"; groups = null; profiles.system = { groups = [ "servers" ]; path = nixos "b"; }; }; };`)
+	droid := flake(`deploy.nodes = builtins.mapAttrs (hostname: system: { inherit hostname; sshUser = "ann"; profiles = { inherit system; }; }) {
+		phone.path = wrap (package "nix-on-droid-generation") "$PROFILE/activate"; mistake.path = nixos "a"; };`)
+	calledNodes := flake(`nixosConfigurations.nodes = { options = { }; extendModules = null; pkgs = throw "read"; config.system.build.toplevel = system "nodes"; };`)
+	morph := flake("")
+	write(filepath.Join(morph, "network.nix"), "{ }")
+	const goodKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGood"
+	team := flake(`nodes = { web = { }; recipients = [ "` + goodKey + `\necdsa-sha2-nistp256 AAAAE2VjZHNh\n" ]; };`)
+	linkLocal := flake(`nodes = builtins.mapAttrs (name: host: { inherit host; toplevel = system name; ssh.options = [ "ProxyCommand=none" ]; }) {
+		bare = "fe80::1"; url = "fe80::2%25lo"; good = "fe80::3%1"; };`)
 	below := filepath.Join(flake(""), "nixpkgs")
 	write(filepath.Join(below, "hive.nix"), "(import ../shapes.nix).raw")
 
@@ -148,6 +157,19 @@ func TestOtherTools(t *testing.T) {
 		{flake(`deploy = deploy; nodes.own = throw "a slip";`), "", 2, []string{"a slip"}},
 		{flake(`nodes.a = "10.0.0.1";`), "", 2, []string{"a string"}},
 		{flake(`colmena.own.toplevel = system "own";`), "check .#colmena", 0, []string{`own +root@own`}},
+
+		{droid, "explain phone", 0, []string{`is +custom\n +as +ann\n +run `, `elevate +- `}},
+		{droid, "check phone", 0, []string{"no problems"}},
+		{droid, "check mistake", 2, []string{"a NixOS system needs root"}},
+		{droid, "check mistake --sudo", 0, []string{"no problems"}},
+		{calledNodes, "list", 0, []string{`nodes +root@nodes`, `web +root@web`}},
+		{calledNodes, "check --on nodes", 0, []string{"1 node checked"}},
+		{morph, "check ./network.nix", 2, []string{"morph's network.nix is not supported"}},
+		{file, "check ./shapes.nix", 2, []string{"./shapes.nix is a file, not a flake"}},
+		{team, "check", 2, []string{`line 2, "ecdsa-sha2-nistp256 AAAAE2VjZHNh": age can only`}},
+		{linkLocal, "check", 0, []string{`bare: note: .* fe80::1%eth0`, `url: note: .* fe80::2%eth0`}},
+		{linkLocal, "explain good --json", 0, []string{`"notes": \[\s*("[^"]*leads to[^"]*"\s*)?\]`}},
+		{flake(`colmenaHive = let locked = withKeys { a.text = "the text of a key"; }; in locked // { nodes = hive.nodes // locked.nodes; };`), "check web --remote-eval --build-on-target", 2, []string{`plain-text secret: .*keys.a.text of node vault`}},
 
 		{plain, "explain web --target-host ann@10.0.0.9 --sudo", 0, []string{"10.0.0.9 port 2345 as ann", `elevate +sudo +--sudo`}},
 		{hive, "explain web --target-host 10.0.0.9", 0, []string{"Compression=yes", "port 2345", "Port=2022"}},

@@ -46,6 +46,8 @@ type preflight struct {
 	// storeFree and bootFree are free bytes; -1 when unknown or irrelevant: /boot may be on the
 	// store's file system or hold no kernels.
 	storeFree, bootFree int64
+	// compresses says that the store's file system compresses files.
+	compresses bool
 	// bootUnused are kernels in /boot that no generation has, and that the loader removes only after it has written new ones.
 	bootUnused      []string
 	bootUnusedBytes int64
@@ -204,6 +206,8 @@ func parsePreflight(output []byte) (preflight, error) {
 			p.untrusted = value
 		case "trusted-key":
 			p.trustedKeys = append(p.trustedKeys, value)
+		case "store-compresses":
+			p.compresses = true
 		case "zstd":
 			p.zstd = true
 		case "no-scratch":
@@ -260,10 +264,15 @@ func bootFiles(toplevel string) []bootFile {
 }
 
 // tooSmall says what there is no room for on a host. It returns nil when there is room, or when
-// the host's answer has no sizes. size is the unpacked size of the missing paths.
+// the host's answer has no sizes. size is what the missing paths take up there; see [preflight.storeNeeds].
 func (p preflight) tooSmall(size int64, files []bootFile) error {
 	if p.storeFree >= 0 && size > p.storeFree {
-		return cause.Cause{Kind: cause.StoreFull}.Mark(fmt.Errorf("the host's store has %s free, but the missing paths need %s", bytesize.Text(p.storeFree), bytesize.Text(size)))
+		needed := bytesize.Text(size)
+		if p.compresses {
+			needed = "at least " + needed + " even when compressed"
+		}
+		return cause.Cause{Kind: cause.StoreFull}.Mark(fmt.Errorf("the host's store has %s free, but the missing paths need %s (--no-check skips this check)",
+			bytesize.Text(p.storeFree), needed))
 	}
 	if needed := p.bootNeeds(files); p.bootFree >= 0 && needed > p.bootFree {
 		why, freed := cause.Cause{Kind: cause.BootFull}, p.bootFree+p.bootUnusedBytes

@@ -33,6 +33,15 @@ preflight() (
         ;;
     esac
 
+    # shellcheck disable=SC2086 # the words of the line: type, device, options
+    set -- $options_there
+    case $1,$3, in
+    zfs,*) [ "$(zfs get -H -o value compression "$2" 2>/dev/null)" = off ] || say store-compresses yes ;;
+    *,compress=no,* | *,compression=none,*) ;;
+    btrfs,*compress* | bcachefs,*compression=* | f2fs,*compress_algorithm=*) say store-compresses yes ;;
+    btrfs,*) case $(lsattr -d /nix/store 2>/dev/null) in *c*' /nix/store') say store-compresses yes ;; esac ;;
+    esac
+
     missing=$(printf '%s\n' "$paths" | xargs nix-store --check-validity --print-invalid) || exit
     for path in $missing; do
         say missing "$path"

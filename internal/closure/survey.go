@@ -251,6 +251,9 @@ func (p preflight) refuses(paths []narinfo.NarInfo, size int64, files []bootFile
 	if p.readOnly != "" {
 		return errors.New(readOnlyStore(p.readOnly))
 	}
+	if p.compresses {
+		size = p.storeNeeds(p.lacks(paths))
+	}
 	if err := p.tooSmall(size, files); err != nil {
 		return err
 	}

@@ -165,8 +165,10 @@ func (t *transfer) admit() error {
 	if t.host.readOnly != "" {
 		return errors.New(readOnlyStore(t.host.readOnly))
 	}
-	if err := t.host.tooSmall(t.sent.MissingBytes, t.files); err != nil && !t.NoCheck {
-		return err
+	if !t.NoCheck {
+		if err := t.host.tooSmall(t.host.storeNeeds(t.missing), t.files); err != nil {
+			return err
+		}
 	}
 	return t.unlessDone(whyNot{})
 }

@@ -16,12 +16,12 @@ import (
 
 const (
 	homes = "homeConfigurations"
-	// morphFile is the usual name of morph's list of hosts.
-	morphFile = "network.nix"
+	// MorphFile is the usual name of morph's list of hosts.
+	MorphFile = "network.nix"
 )
 
 // ErrMorph says that the hosts are in a file for morph.
-var ErrMorph = errors.New("morph's " + morphFile + ` is not supported
+var ErrMorph = errors.New("morph's " + MorphFile + ` is not supported
 Make each host one of a flake's nixosConfigurations, and replace its
 deployment.targetHost with a node map: nodes.NAME.host = "…";`)
 
@@ -75,7 +75,7 @@ func (s *Session) explainNoMap(ctx context.Context, err error) {
 		return
 	}
 	flake, _, _ := strings.Cut(s.request.Ref, "#")
-	if filepath.Base(flake) == morphFile {
+	if filepath.Base(flake) == MorphFile {
 		bad.Ref, bad.Cause = flake, ErrMorph
 		return
 	}
@@ -94,7 +94,7 @@ func (s *Session) explainNoMap(ctx context.Context, err error) {
 		return err == nil
 	}
 	switch {
-	case !local || !has(morphFile):
+	case !local || !has(MorphFile):
 	case errors.Is(err, ErrNoNodes):
 		bad.Cause = fmt.Errorf("%w\n%w", ErrNoNodes, ErrMorph)
 	case !has("flake.nix"):

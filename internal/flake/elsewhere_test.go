@@ -37,11 +37,11 @@ func TestMorphIsNamed(t *testing.T) {
 	withFlake := strings.TrimPrefix(store.Flake(t, "{ }"), "path:")
 	without := t.TempDir()
 	for _, dir := range []string{withFlake, without} {
-		if err := os.WriteFile(filepath.Join(dir, morphFile), []byte("{ }"), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, MorphFile), []byte("{ }"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, ref := range []string{"path:" + withFlake, "path:" + without, filepath.Join(without, morphFile)} {
+	for _, ref := range []string{"path:" + withFlake, "path:" + without, filepath.Join(without, MorphFile)} {
 		if _, err := (Evaluator{Runner: store.Runner}).Evaluate(t.Context(), Request{Ref: ref}); !errors.Is(err, ErrMorph) {
 			t.Errorf("%s: %v", ref, err)
 		}

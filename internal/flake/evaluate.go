@@ -99,6 +99,7 @@ func (e Evaluator) Open(ctx context.Context, r Request) (*Session, error) {
 		s.explainPaths(ctx, err)
 		s.explainSelection(ctx, err)
 		s.explainNoMap(ctx, err)
+		s.explainOwner(ctx, err)
 		return nil, s.explain(ctx, r, err)
 	}
 	s.Map.Ref, s.Map.Ordered, s.Map.Defaults, s.Map.Elevate = r.Ref, doc.Ordered, doc.Defaults.SSH, doc.Defaults.Elevate

@@ -74,7 +74,9 @@ func (b *builder) evaluate(ctx context.Context, nodes []nodemap.Node) ([]nodemap
 
 // vouch makes sure that the machine may get the flake.
 func (b *builder) vouch(ctx context.Context) error {
-	if b.vouched || b.session.Proven() {
+	// clan names a build host only by its address, which may well be one of its machines, and sends the flake there itself.
+	_, ofOtherTool := nodemap.Map{Nodes: b.run.Evaluation.Nodes}.TheirBuildHost(b.Node.Name)
+	if b.vouched || b.session.Proven() || (ofOtherTool && !b.own) {
 		return nil
 	}
 	h := b.who
@@ -99,7 +101,7 @@ func (b *builder) meant() string {
 		if n.Name == name {
 			return name
 		}
-		if strings.EqualFold(n.Host, name) {
+		if slices.ContainsFunc(append([]string{n.Host}, n.FallbackHosts...), func(address string) bool { return strings.EqualFold(address, name) }) {
 			byAddress = n.Name
 		}
 	}

@@ -14,18 +14,52 @@ import (
 // Check prepares the connections and evaluates the systems of a loaded map. It contacts no host. The error has all
 // problems of all nodes.
 func (p *Pipeline) Check(ctx context.Context) error {
-	wrong := p.prepareLoginsNow(ctx)
+	_, err := p.RolloutOver(p.Map.Rollout)
+	wrong := []error{err, p.prepareLoginsNow(ctx)}
+	wrong = append(wrong, p.checkPins(), p.checkRemoteEval(ctx))
 	if err := p.evaluateAll(ctx); err != nil {
 		return err
 	}
+	_, _, err = p.buildOrders(ctx)
 	problems := unevaluated(p.Nodes)
-	if wrong != nil {
-		problems = append(problems, wrong.Error())
+	if err := errors.Join(append(wrong, err)...); err != nil {
+		problems = append(problems, err.Error())
 	}
 	if len(problems) > 0 {
 		return errors.New(strings.Join(problems, "\n"))
 	}
 	return nil
+}
+
+// checkPins names the nodes that --require-pins would refuse.
+func (p *Pipeline) checkPins() error {
+	var unpinned []string
+	for _, n := range p.Nodes {
+		id := p.Identities[n.Name]
+		if p.RequirePins && id != nil && id.Here == nil && (!id.Pinned || len(id.Weakened) > 0) {
+			unpinned = append(unpinned, n.Name)
+		}
+	}
+	if len(unpinned) == 0 {
+		return nil
+	}
+	return fmt.Errorf("--require-pins: the host key is not pinned, or an ssh setting weakens the pin: %s", report.Some(unpinned))
+}
+
+// checkRemoteEval says why a deploy would not send the flake to the machines that are to evaluate it.
+func (p *Pipeline) checkRemoteEval(ctx context.Context) error {
+	if p.Flake == nil || p.SettingsOnly || p.Untrusted {
+		return nil
+	}
+	chosen := p.forRemoteEval()
+	if len(chosen) == 0 {
+		return nil
+	}
+	remote, err := p.openRemote(ctx, chosen, nil)
+	if err != nil {
+		return err
+	}
+	return remote.Check(ctx)
 }
 
 // unevaluated says which nodes don't evaluate, and why. Nodes with the same error, such as one in a

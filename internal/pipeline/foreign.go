@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -30,6 +31,9 @@ func refuseForeign(d Deployer, ref string) (exact string, err error) {
 	d.Dir = real(here) // Nix counts .. from there, not from $PWD
 	// Nix climbs the path as it is written. The folders above the target of a link count, too, in case one resolves it first.
 	written := filepath.Clean(d.Path(path))
+	if err := refuseNixFile(written, path); err != nil {
+		return "", err
+	}
 	if exact, err = searchAsNix(real(written), path, flake); err != nil || real(written) == written {
 		return exact, err
 	}
@@ -38,7 +42,33 @@ func refuseForeign(d Deployer, ref string) (exact string, err error) {
 		return "", err
 	}
 	// If only the link leads Nix astray, its target will do. With path:, Nix would copy a repository's untracked files.
-	return cmp.Or(exact, strings.TrimPrefix(linked, "path:")), nil
+	return cmp.Or(exact, strings.TrimPrefix(linked, "path:"), linkTarget(written, flake[len(path):])), nil
+}
+
+// linkTarget is the reference to the folder that a link such as /etc/nixos leads to, because newer versions of Nix refuse
+// the link itself. It is empty for any other path.
+func linkTarget(path, parameters string) string {
+	info, err := os.Lstat(path)
+	if err != nil || info.Mode()&fs.ModeSymlink == 0 || strings.ContainsAny(real(path), "#?%") {
+		return ""
+	}
+	return real(path) + parameters
+}
+
+// refuseNixFile refuses a Nix file in the place of a flake, unless Nix would find a flake above it. morph's file is
+// always refused, because a flake beside it doesn't have its addresses.
+func refuseNixFile(file, written string) error {
+	info, err := os.Stat(file)
+	if err != nil || !info.Mode().IsRegular() || filepath.Ext(file) != ".nix" {
+		return nil
+	}
+	if filepath.Base(file) == flake.MorphFile {
+		return flake.ErrMorph
+	}
+	if HasFlake(Deployer{Dir: filepath.Dir(file)}) {
+		return nil
+	}
+	return fmt.Errorf("%s is a file, not a flake; deploy-ssh reads flakes and colmena's %s, but not the files of morph or NixOps", written, nodemap.Hive)
 }
 
 // searchAsNix is [refuseForeign] for the folders from start upwards. path is the flake's reference without its parameters.

@@ -25,6 +25,7 @@ func (p *Pipeline) load(ctx context.Context) (err error) {
 	if p.env, err = parseEnvironment(p.Deployer); err != nil {
 		return err
 	}
+	p.warnOfRootsFolders()
 	wait, err := callerWait(p.Deployer)
 	if err != nil {
 		return err

@@ -40,6 +40,11 @@ func (p *Pipeline) honourOtherTool() {
 	if p.Map.Builders != "" && !p.Untrusted {
 		p.buildOptions = slices.Concat([][2]string{{"builders", p.Map.Builders}}, p.buildOptions) // the operator's own come later, and so win
 	}
+	if p.Overrides.BuildHost != nil || p.Overrides.OnTarget() { // the flag replaces a build host that we can't use
+		for i, n := range p.Nodes {
+			p.Nodes[i].Unhonoured = slices.DeleteFunc(slices.Clone(n.Unhonoured), func(u nodemap.Unhonoured) bool { return u.Unless == nodemap.OwnBuildHost })
+		}
+	}
 	for i, n := range p.Nodes {
 		if n.Theirs == nil || !n.Theirs.LocalOnly || !n.Local {
 			continue

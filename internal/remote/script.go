@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
@@ -216,11 +217,20 @@ func (r *Runner) judge(ctx context.Context, doing string, answer *frame, words s
 		// With these a shell reports that it can't run a command.
 		return &Error{Kind: Noise, Doing: doing, Words: fmt.Sprintf("the login shell can't run /bin/sh (exit status %d): %s", status, cmp.Or(said, "it printed no message"))}
 	}
+	if !answer.begun && nixProtocol.MatchString(said+answer.before()) {
+		return &Error{Kind: Noise, Doing: doing, Words: onlyNixProtocol}
+	}
 	if noise != "" && r.Alive() && status != NoStatus {
 		return &Error{Kind: Noise, Doing: doing, Words: strings.TrimSpace(fmt.Sprintf("the login runs no command; it prints %q\n%s", noise, said))}
 	}
 	return &Error{Kind: Lost, Doing: doing, Words: cmp.Or(said, "the connection ended before the answer was complete")}
 }
+
+// nixProtocol matches what `nix-daemon --stdio` and `nix-store --serve` say when they get a script instead of a request.
+var nixProtocol = regexp.MustCompile(`serialised integer \d+ is too large|error: protocol mismatch`)
+
+const onlyNixProtocol = "this login may only run Nix's daemon (a forced command in authorized_keys, or nix.sshServe), but deploy-ssh needs a shell. " +
+	"Use another key or user, or let Nix build there: --builders 'ssh-ng://USER@HOST PLATFORM' instead of --build-host"
 
 func withoutBlankLines(text string) string {
 	var kept []string

@@ -41,6 +41,8 @@ func (w witness) whyUnreachable(m messages) cause.Cause {
 		return cause.Cause{Kind: cause.JumpDown, Subject: w.Hops[0].Host}
 	case proxy != "" && proxy != "none":
 		return cause.Cause{}
+	case w.lacksInterface() != "":
+		return cause.Cause{Kind: cause.NoInterface, Subject: w.lacksInterface()}
 	case unresolved:
 		return cause.Cause{Kind: cause.UnknownName, Subject: name}
 	case strings.HasSuffix(first, "Connection refused"):

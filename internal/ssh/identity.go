@@ -198,6 +198,9 @@ func (c *Client) Prepare(ctx context.Context, name string, s Settings) (*Identit
 	} else if by := bypasses(id.Effective, s, id.config().expectedCommand()); by != nil {
 		id.Notes = append(id.Notes, "ssh may log in to a host with an unknown key, because of "+strings.Join(by, ", "))
 	}
+	if address := id.lacksInterface(); address != "" {
+		id.Notes = append(id.Notes, fmt.Sprintf("the link-local address needs one of this machine's interfaces after a plain %%, as in %s%%eth0", address))
+	}
 	if to := id.Effective.Get("hostname"); isSpellingOf(s.Host, to) {
 		id.Notes = append(id.Notes, fmt.Sprintf("ssh reads %s as the address %s; if you meant another one, write it in full", s.Host, to))
 	} else if !strings.EqualFold(to, s.Host) {

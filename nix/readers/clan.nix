@@ -173,7 +173,8 @@ in
       settings = {
         inherit addresses;
         inherit (vars) uploads missing;
-        buildHosts = if inInventory name "buildHost" != [ ] then inInventory name "buildHost" else inOptions name "buildHost";
+        # An empty string in the inventory hides the option, too.
+        buildHosts = if machines.${name}.deploy.buildHost or null != null then inInventory name "buildHost" else inOptions name "buildHost";
         otherTags = filter (tag: !isName tag) tags;
       };
     };

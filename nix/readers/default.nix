@@ -55,7 +55,7 @@ let
       colmena value
     else if isHive && !couldBeOurs || value ? meta.nixpkgs || value ? network.nixpkgs then
       colmena (hive value)
-    else if isAttrs (value.nodes or null) && any (node: node ? hostname && node ? profiles && !(node ? toplevel)) (attrValues value.nodes) then
+    else if isAttrs (value.nodes or null) && !(value.nodes ? extendModules) && any (node: node ? hostname && node ? profiles && !(node ? toplevel)) (attrValues value.nodes) then
       deployRs value
     else
       null;

@@ -231,7 +231,16 @@ in
       place = "deploy.nodes.${name}";
       placeOf = profile: "${place}.profiles.${profile}";
       profiles = node.profiles or { };
-      systems = filter (profile: pathOf profile profiles.${profile} == systemProfile) (attrNames profiles);
+      systems = filter (profile: pathOf profile profiles.${profile} == systemProfile && !isPersonal profile) (attrNames profiles);
+      # For another user than root, deploy-rs keeps a profile called `system` among that user's own, as nix-on-droid needs.
+      # With a NixOS or nix-darwin system in it, that user is a mistake, which package othertools reports.
+      isPersonal =
+        profile:
+        let
+          inner = unwrap profiles.${profile}.path;
+          isOrdinary = builtins.tryEval (inner.isWrapper && !isNixOS inner && !inner.holds "darwin-system-.*");
+        in
+        profiles.${profile}.profilePath or null == null && !elem (ownerOf profile) [ null "root" ] && isOrdinary.value;
       system = head systems;
       others = removeAttrs profiles (if systems == [ ] then [ ] else [ system ]);
       ourName = profile: if systems != [ ] && profile == system then "system" else profile;

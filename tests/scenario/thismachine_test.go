@@ -73,6 +73,17 @@ func TestThisMachine(t *testing.T) {
 	ann(0, doas+"deploy-ssh apply --plan ../plan --local", "switched")
 	runs("own")
 
+	// Its rollout.ask is, but a script that worked without a question goes on.
+	withMap(`nodes = { rollout.ask = true; web = { }; };`)
+	onTerminal := func(code int, command, answer string, patterns ...string) {
+		t.Helper()
+		root(code, `cd ~ann/flake; rm -f /tmp/screen; { await 'grep -F "[y/N]" /tmp/screen' >/dev/null 2>&1; echo `+answer+`; } |
+			script -qefc 'runuser -u ann -- env -u CI HOME=/home/ann deploy-ssh `+command+` --elevate doas --settle-time 0 --no-progress' /tmp/screen`, patterns...)
+	}
+	onTerminal(1, "rollback --local", "n", `Roll back deployer\?`, "cancelled")
+	runs("own")
+	ann(0, doas+"deploy-ssh switch --local", "warning: the map's rollout.ask", "unchanged")
+
 	// The map's node for this machine wins over the configuration with its name.
 	withMap(`nodes.mine = { toplevel = system "mine" "deployer"; expect.hostName = "deployer"; manual = true; };`)
 	ann(0, doas+"deploy-ssh apply --local --build-host localhost", "mine +switched")
@@ -93,6 +104,45 @@ func TestThisMachine(t *testing.T) {
 
 	withMap(``)
 	ann(0, `DEPLOY_SSH_NODES='{"nodes":{"deployer":{"local":true,"elevate":"doas"}}}' deploy-ssh status deployer`, "up to date")
+
+	ann(2, "deploy-ssh switch", "for this machine, pass --local")
+	ann(1, "deploy-ssh switch --flake .#deployer", `seems to be this\s+machine`, "--local")
+
+	// Another name needs a yes, and no other configuration may be this machine's.
+	ann(2, doas+"deploy-ssh switch --local --flake .#web --yes", "this machine matches deployer, not web")
+	root(0, "hostname nixos")
+	ann(2, doas+"deploy-ssh switch --local", `called "nixos"`, "--local --on NAME")
+	ann(2, doas+"DEPLOY_SSH_ASK=0 deploy-ssh switch --local --flake .#web", "called nixos, but the configuration is web", "add --yes")
+	ann(2, doas+"deploy-ssh exec --local web -- true", "run this in a terminal")
+	onTerminal(1, "switch --local --flake .#web", "n", `Is this machine web\?`)
+	ann(0, doas+"deploy-ssh plan --local web --out ../plan", "note: this machine is called nixos")
+	runs("own")
+	onTerminal(0, "switch --local --flake .#web", "y", "switched")
+	runs("web")
+	root(0, "hostname nixos")
+	withMap(`nodes.nixos.toplevel = system "fresh" "nixos"; nodes.db = { toplevel = system "db" "db"; expect.hostName = "db"; };`)
+	ann(2, doas+"deploy-ssh switch --local db --yes", "this machine is not the node db")
+	ann(2, doas+"deploy-ssh switch --local", "both called nixos")
+	ann(0, doas+"deploy-ssh switch --local --yes", "switched")
+	runs("fresh")
+	ann(0, doas+"deploy-ssh plan --local web --out ../plan", "has no node for this machine")
+	ann(0, doas+"deploy-ssh apply --local --plan ../plan --yes", "switched")
+	runs("web")
+	root(0, "hostname deployer")
+	withMap(``)
+
+	// /etc/nixos is a link to root's repository.
+	root(0, `rm -r /etc/nixos; cp -r . /srv/nixos; ln -s /srv/nixos /etc/nixos; cd /srv/nixos; git init -q; git add .; git -c user.name=a -c user.email=a@b commit -qm one`)
+	const allow = "git config --global --add safe.directory /srv/nixos"
+	ann(2, "deploy-ssh check --local --flake /etc/nixos", "belongs to root", allow)
+	ann(0, "env -C / "+allow)
+	ann(0, "deploy-ssh check --local --flake /etc/nixos", "no problems")
+
+	// sudo -E leaves nothing of root's in the user's home, and what an earlier release has left is explained.
+	root(0, `rm -r ~ann/.cache ~ann/.local; echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann`)
+	ann(0, "sudo -E deploy-ssh switch --local --settle-time 0", "switched")
+	root(0, `test -z "$(find ~ann -user root ! -name flake.nix | tee /dev/stderr)"; mkdir -p ~ann/.local/state/deploy-ssh`)
+	ann(0, "deploy-ssh list", "sudo chown -R ann: /home/ann/.local")
 
 	// A Mac goes by its local host name, and takes only a nix-darwin configuration.
 	root(0, `mkdir /tmp/mac; cd /tmp/mac; printf '#!/bin/sh\necho Darwin\n' >uname

@@ -14,6 +14,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote/local"
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -119,7 +120,19 @@ func (s *Session) Connect(ctx context.Context) (detail string, notes []string, f
 	if way, ok := errors.AsType[*remote.Error](err); ok && way.Kind == remote.Unreachable && !way.Awake && s.Node.MaySkip && s.FirstTry {
 		failure.Class, failure.Cause = cause.Offline, cause.Cause{}
 	}
+	if s.missedThisMachine(failure) {
+		failure.Cause = cause.Cause{Kind: cause.OwnMachine}
+	}
 	return detail, notes, failure
+}
+
+// missedThisMachine reports whether ssh has failed to get into a node that has this machine's name, and no other address.
+func (s *Session) missedThisMachine(failure *cause.Failure) bool {
+	if failure == nil || s.Identity == nil || !strings.EqualFold(s.Identity.Effective.Get("hostname"), s.Node.Name) {
+		return false
+	}
+	unreached := slices.Contains([]cause.Kind{cause.PortClosed, cause.UnknownName, cause.NoAnswer}, failure.Cause.Kind)
+	return (unreached || failure.Class == cause.LoginRefused) && local.This().HasNameOf(s.Node)
 }
 
 func (s *Session) open(ctx context.Context) (detail string, notes []string, err error) {

@@ -70,7 +70,8 @@ func (a ClanAddress) parse() (endpoint, error) {
 	if err != nil || e.user == "" || host == "" || strings.ContainsAny(host, "@/") {
 		return e, errors.New("expected [USER@]HOST[:PORT][?OPTION=VALUE], with an IPv6 address in brackets")
 	}
-	e.host = strings.ToLower(host)
+	name, _, _ := strings.Cut(host, "%") // the name of an interface keeps its case
+	e.host = strings.ToLower(name) + host[len(name):]
 	if number != 0 {
 		e.flags = []string{"-p", strconv.FormatUint(number, 10)}
 	}
@@ -171,7 +172,8 @@ func (n *clan) buildHost(t *translation, target endpoint) {
 	origin := n.BuildHosts[0].Origin
 	e, err := n.BuildHosts[0].parse()
 	isTarget := err == nil && e.host == target.host && e.sameLogin(target)
-	if isHere := n.BuildHosts[0].URI == "localhost"; isHere || isTarget {
+	isHere := err == nil && e.host == "localhost" // clan ignores the user and the port then
+	if isHere || isTarget {
 		set(t, &t.Deploy.BuildOnTarget, "buildOnTarget", !isHere, origin)
 		return
 	}

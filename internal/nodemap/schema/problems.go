@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -62,6 +63,9 @@ func collect(e *jsonschema.ValidationError, root any, above []string, problems [
 		if err := Padded(rule, text); err != nil {
 			p.Text = err.Error()
 		}
+		if rule == "recipient" && !IsPrivateKey(text) {
+			p.Text = cmp.Or(wrongRecipient(text), p.Text)
+		}
 	case *kind.Required:
 		p.Text = fmt.Sprintf("the field %s is missing", strings.Join(k.Missing, ", "))
 	case *kind.Const:
@@ -78,6 +82,26 @@ func collect(e *jsonschema.ValidationError, root any, above []string, problems [
 		p.Text = aboutElevate(p.Path[inElevate+1:], found, describedAt(e.SchemaURL), p.Text)
 	}
 	return append(problems, p)
+}
+
+// wrongRecipient describes the first line of a list of keys that is no recipient; empty if no single line is to blame.
+func wrongRecipient(text string) string {
+	lines := slices.Collect(strings.Lines(text))
+	for i, line := range lines {
+		line = input.Value(line)
+		if line == "" || line[0] == '#' || patterns()["recipient"].MatchString(line) {
+			continue
+		}
+		place := ""
+		if len(lines) > 1 {
+			place = fmt.Sprintf("line %d, ", i+1)
+		}
+		if strings.HasPrefix(line, "ecdsa-") || strings.HasPrefix(line, "sk-") {
+			return place + Shown("recipient", line) + "age can only encrypt for the SSH key types ssh-ed25519 and ssh-rsa; leave this key out"
+		}
+		return place + Shown("recipient", line) + "expected " + Description("recipient")
+	}
+	return ""
 }
 
 // Padded refuses a text that a rule would take without what is around it, which people can't see. builtins.readFile keeps

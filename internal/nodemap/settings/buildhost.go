@@ -45,9 +45,14 @@ func BuildHost(m nodemap.Map, env Environment, name string) (nodemap.Node, error
 		// That node's machine would be refused for its key, so only a stranger could get the login.
 		for _, other := range m.Nodes {
 			there := slices.ContainsFunc(append([]string{other.Host}, other.FallbackHosts...), func(address string) bool { return strings.EqualFold(address, host) })
-			if len(other.SSH.HostKeys()) > 0 && len(n.SSH.HostKeys()) == 0 && there && slices.Equal(other.SSH.Options, n.SSH.Options) {
+			if len(other.SSH.HostKeys()) == 0 || len(n.SSH.HostKeys()) > 0 || !there || !slices.Equal(other.SSH.Options, n.SSH.Options) {
+				continue
+			}
+			if !theirs {
 				return n, fmt.Errorf("the build host %s has the address of the pinned node %s; to build there, name that node", host, other.Name)
 			}
+			// The other tool can only give an address.
+			n.SSH.HostKey, n.Origins["ssh.hostKey"] = other.SSH.HostKey, other.Origin("ssh.hostKey")
 		}
 	}
 	n.Name, n.Elevate, n.Taken = name, nil, m.Taken().From(n)

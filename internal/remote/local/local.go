@@ -26,6 +26,9 @@ var ofLogin = []string{"HOME", "USER", "LOGNAME", "SHELL", "PATH", "LANG", "LOCA
 // Open returns a connection whose sessions begin like a login: at home, and with little of env.
 func Open(env []string) Connection {
 	home := child.Getenv(env, "HOME")
+	if own := rootsHomeInsteadOf(home); own != "" {
+		home, env = own, withVariable(env, "HOME", own)
+	}
 	if _, err := os.Stat(home + "/."); err != nil || home == "" {
 		home = "/"
 	}

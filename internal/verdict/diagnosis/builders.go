@@ -14,19 +14,24 @@ var (
 	// error that follows doesn't mention the builder.
 	builderDown    = regexp.MustCompile(`(?m)^cannot build on '([\w+.:/@%\[\]-]{1,200})['?]`)
 	requiredSystem = regexp.MustCompile(`^required \(system, features\): \(([\w-]+),`)
+	// buildersIgnored is the daemon's warning to a user who isn't in trusted-users (ClientSettings in daemon.cc).
+	buildersIgnored = regexp.MustCompile(`warning: ignoring the (?:client|user)-specified setting 'builders'.*`)
 	// noMachine is Nix's error when local builds are turned off and no remote builder took the job.
 	noMachine = regexp.MustCompile(`(?i)unable to start any build|Reason: local builds are disabled`)
 	// requiredFeatures finds the features that a derivation needs and those that this machine has.
 	requiredFeatures = regexp.MustCompile(`(?s)(?:' with features|Required features:) \{([\w, -]{1,200})\}.*?(?:' with features|Available features:) \{([\w, -]*)\}`)
 )
 
-// WithDownBuilders puts the lines of Nix's log about unreachable builders in front of an error that they explain.
+// WithDownBuilders puts the lines of Nix's log about unreachable or ignored builders in front of an error that they explain.
 func WithDownBuilders(failure, log string) string {
 	needed := noBuilder.FindStringSubmatch(builderLine.ReplaceAllString(failure, ""))
 	if needed == nil && !noMachine.MatchString(failure) {
 		return failure
 	}
 	var pending, relevant []string
+	if ignored := buildersIgnored.FindString(log); ignored != "" && !strings.Contains(failure, ignored) {
+		relevant = append(relevant, ignored)
+	}
 	for line := range strings.SplitSeq(log, "\n") {
 		if builderDown.MatchString(line) && !strings.Contains(failure, line) {
 			pending = append(pending, line)
@@ -55,6 +60,8 @@ func Builders(v verdict.Verdict, reason string) cause.Cause {
 	down := builderDown.FindStringSubmatch(strings.Replace(own, ": cannot build on '", "\ncannot build on '", 1))
 	platform, features := ForeignPlatform(own), missingFeatures(own)
 	switch {
+	case buildersIgnored.MatchString(own):
+		return cause.Cause{Kind: cause.BuildersIgnored}
 	case down != nil:
 		return cause.Cause{Kind: cause.BuilderDown, Subject: down[1]}
 	case platform != "" && v == verdict.EvalFailed:
