@@ -24,6 +24,7 @@ func (p *Pipeline) Preview(ctx context.Context, agree func([]report.Planned) err
 	}
 	shown := p.filesToPut(ctx)
 	if err := agree(p.fleet.Preview(ctx, p.Nodes, p.builds.failed)); err != nil {
+		p.sayFlakeWasCopied()
 		return err
 	}
 	outdated := map[string]string{}

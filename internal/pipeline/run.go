@@ -44,7 +44,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		f.Owners = p.owners()
 	}
 	if p.Verb == Apply && p.PlanFile == nil {
-		f.BuildThere = &closure.Build{Limit: p.BuildTimeout, Logs: p.BuildLogs}
+		f.BuildThere = new(p.hostBuild())
 	}
 	if p.Verb == Rollback {
 		f.Rollback = &job.Rollback{To: p.Generation, TakeOver: p.TakeOver, Retried: map[string]int{}}
