@@ -82,7 +82,7 @@ in
     attribute = mkOption {
       type = ours.name;
       default = "nodes";
-      description = "The flake's output that the node map becomes: `deploy-ssh .#nodes`.";
+      description = "The flake's output that the node map becomes. To use one other than `nodes`, name it after the command, as in `deploy-ssh list .#staging`.";
     };
   };
 

@@ -12,7 +12,7 @@
       postgresUpgrade = import ./postgres-upgrade.nix lib;
     in
     {
-      # What `deploy-ssh .#nodes` reads.
+      # The hosts that `deploy-ssh apply` deploys.
       nodes = {
         # Who can read the secrets. Yours are in ~/.ssh/id_ed25519.pub.
         recipients = [ (builtins.readFile ./alice.pub) ];

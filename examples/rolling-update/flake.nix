@@ -19,7 +19,7 @@
       };
     in
     {
-      # What `deploy-ssh .#nodes` reads.
+      # The hosts that `deploy-ssh apply` deploys.
       nodes = {
         defaults = {
           # Between the copy and the activation. `./pool` stands for your load balancer's own command.
@@ -38,7 +38,7 @@
               # Not check.url, which refuses a self-signed certificate.
               check.run = "curl --silent --show-error --fail --insecure https://localhost/";
               within = "30s";
-              goBack = true;
+              autoRollback = true;
             }
             {
               name = "back in the pool";

@@ -18,7 +18,7 @@
         };
     in
     {
-      # What `deploy-ssh .#nodes` reads.
+      # The hosts that `deploy-ssh apply` deploys.
       nodes = {
         # holds for every node that doesn't say otherwise
         defaults.ssh.user = "root";
