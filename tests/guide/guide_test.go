@@ -118,6 +118,19 @@ func TestPagesThatCodeNames(t *testing.T) {
 	}
 }
 
+// `deploy-ssh .#nodes` deploys every host, although it looks harmless. So whatever users read names the command.
+func TestNoDeployWithoutACommand(t *testing.T) {
+	grep := exec.CommandContext(t.Context(), "git", "-C", project, "grep", "-nE", `deploy-ssh \.+(#|/)[a-z]*( |`+"`"+`|$)`,
+		"--", "README.md", "docs", "examples", "templates", "nix/*.nix")
+	out, err := grep.Output()
+	switch {
+	case err == nil:
+		t.Errorf("write deploy-ssh apply, or a command that only looks, in:\n%s", out)
+	case grep.ProcessState.ExitCode() != 1: // 1 means that nothing matches
+		t.Skip("not a Git checkout")
+	}
+}
+
 // goTests are the names of all tests of the project.
 func goTests(t *testing.T) map[string]bool {
 	t.Helper()

@@ -21,7 +21,7 @@ import (
 // server on the deployer; for nixpkgs, one whose nixosSystem makes a system of NixOS's shape
 // (testdata/github); for the build of the program, a copy of the one that is tried;
 // for the first system's users, those that the module describes, made by hand. The
-// host's key takes the place of `ssh-ed25519 AAAA…`.
+// host's key takes the place of `ssh-ed25519 AAAA…`, and DEPLOY_SSH_ASK=0 that of the answer y.
 func TestFirstDeploy(t *testing.T) {
 	t.Parallel()
 	guide, err := os.ReadFile("../../docs/first-deploy.md")
@@ -40,8 +40,17 @@ func TestFirstDeploy(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	deploys := 0
+	// What the guide's deploys and its rollback say, in order.
+	results := []string{"switched", "degraded", "switched", "switched", "unchanged"}
+	shown := "" // by the last command
 	for _, block := range blocks(t, string(guide)) {
+		if block.screen {
+			// The guide shows a terminal's short form. A pipe gets more, with other line breaks.
+			for line := range strings.Lines(strings.ReplaceAll(block.text, "…", "")) {
+				has(t, strings.Join(strings.Fields(shown), " "), strings.Join(strings.Fields(line), " "))
+			}
+			continue
+		}
 		if block.file != "" {
 			text := strings.ReplaceAll(block.text, "ssh-ed25519 AAAA…", web.HostKey)
 			if err := r.Deployer.WriteFile(ctx, "/root/work/fleet/"+block.file, []byte(text), 0o644); err != nil {
@@ -55,14 +64,16 @@ func TestFirstDeploy(t *testing.T) {
 			continue
 		}
 		out, err := r.Deployer.Run(ctx, rig.Cmd{
-			Args: []string{"/bin/sh", "-c", "cd $(cat /root/cwd) && " + block.text + " && pwd >/root/cwd"},
-			Env:  []string{"PATH=/root/.nix-profile/bin:/usr/bin:/bin", rigworld.RaceEnv},
+			Args: []string{"/bin/sh", "-c", "cd $(cat /root/cwd)\n" + block.text + "\nstatus=$?; pwd >/root/cwd; exit $status"},
+			Env:  []string{"PATH=/root/.nix-profile/bin:/usr/bin:/bin", "DEPLOY_SSH_ASK=0", rigworld.RaceEnv},
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("$ %s\n%s%s", block.text, out.Stdout, out.Stderr)
-		if out.Code != 0 {
+		shown = out.Stdout
+		fails := strings.HasSuffix(block.text, "# fails")
+		if (out.Code != 0) != fails {
 			t.Fatalf("%s: exit code %d", block.text, out.Code)
 		}
 		before := running(t, ctx, web)
@@ -71,27 +82,27 @@ func TestFirstDeploy(t *testing.T) {
 			if !strings.Contains(out.Stdout, web.HostKey) {
 				t.Errorf("%s does not show %s", block.text, web.HostKey)
 			}
-		case strings.Contains(block.text, " plan "):
+		case block.text == "deploy-ssh plan":
 			if !strings.Contains(before, first) {
 				t.Errorf("%s changed the host: it %s", block.text, before)
 			}
-		case strings.HasPrefix(block.text, "deploy-ssh apply"):
-			// The first deploy switches the host, the later ones find it as it should be.
-			want := "unchanged"
-			if deploys == 0 {
-				want = "switched"
+		case strings.HasPrefix(block.text, "deploy-ssh generations"):
+			has(t, out.Stdout, "← rollback")
+		case strings.HasPrefix(block.text, "deploy-ssh apply"), strings.HasPrefix(block.text, "deploy-ssh rollback"):
+			if len(results) == 0 {
+				t.Fatalf("%s: the guide deploys more often than expected", block.text)
 			}
-			deploys++
-			if !regexp.MustCompile(`(?m)^web +` + want).MatchString(out.Stdout) {
-				t.Errorf("%s: web is not %s", block.text, want)
+			if !regexp.MustCompile(`(?m)^web +` + results[0]).MatchString(out.Stdout) {
+				t.Errorf("%s: web is not %s", block.text, results[0])
 			}
-			if _, err := web.Sh(ctx, "grep -q deploy-ssh /etc/deployed-by"); err != nil {
-				t.Errorf("%s: the system of the guide is not there: %v", block.text, err)
+			results = results[1:]
+			if _, err := web.Sh(ctx, "systemctl is-active hello"); (err != nil) != fails {
+				t.Errorf("after %s, the guide's service: %v", block.text, err)
 			}
 		}
 	}
-	if deploys != 3 {
-		t.Errorf("the guide deploys %d times, want 3", deploys)
+	if len(results) > 0 {
+		t.Errorf("the guide has no deploys for the results %q", results)
 	}
 	got := running(t, ctx, web)
 	if system := regexp.MustCompile(`^runs (\S+), boots (\S+), lists \[\]$`).FindStringSubmatch(got); system == nil || system[1] != system[2] || system[1] == first {
@@ -105,14 +116,15 @@ sed 's/^/restrict,port-forwarding,permitlisten="localhost:*",permitlisten="127.0
 chown -R deploy /home/deploy
 echo 'deploy ALL=(root) NOPASSWD: /bin/sh' >/etc/sudoers.d/deploy; chmod 440 /etc/sudoers.d/deploy`
 
-// block is a command of a guide, or a file.
+// block is a command of a guide, a file, or a screen.
 type block struct {
-	file string // empty for a command
-	text string
+	file   string // the name of a file
+	screen bool   // the text is from the output of the last command, with … for what is left out
+	text   string
 }
 
-// blocks are the commands and files of a guide, in order: those after "$ " in blocks
-// of "console", and the blocks of "nix FILE".
+// blocks returns the commands, files and screens of a guide, in order: the lines after "$ " in blocks
+// of "console", the blocks of "nix FILE", and those of "text".
 func blocks(t *testing.T, guide string) []block {
 	t.Helper()
 	var found []block
@@ -125,6 +137,8 @@ func blocks(t *testing.T, guide string) []block {
 					found = append(found, block{text: command})
 				}
 			}
+		case language == "text":
+			found = append(found, block{screen: true, text: fence[2]})
 		case file != "":
 			found = append(found, block{file: file, text: fence[2]})
 		default:

@@ -1,5 +1,5 @@
 // Package docs generates documentation from the program: man pages and the reference from the
-// commands and tables, and the tables of the migration guide from package peers.
+// commands and tables, and the tables about other tools from package peers.
 //
 // The generated files are committed, so that people can read them in the repository. A test
 // checks that they are up to date.
@@ -51,7 +51,11 @@ func Generate(project fs.FS) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, path := range guides {
+	reference, err := fs.Glob(project, "docs/reference/*.md")
+	if err != nil {
+		return nil, err
+	}
+	for _, path := range slices.Concat(guides, reference) {
 		text, err := fs.ReadFile(project, path)
 		if err != nil {
 			return nil, err

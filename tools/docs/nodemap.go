@@ -87,7 +87,7 @@ func meaningOf(defs map[string]shape, field shape) string {
 
 const nodeMapIntro = notice + `# The node map
 
-` + "`deploy-ssh .#nodes`" + ` reads the node map from an attribute of a flake. The attribute is
+The node map lists the hosts to deploy. It is your flake's output ` + "`nodes`, and `deploy-ssh list` shows its nodes. To use another\noutput, name it after the command, as in `deploy-ssh list .#staging`" + `. The map is
 
 - a list of nodes, deployed in its order;
 - an attribute set of nodes by name, deployed in the order of their names, with ` + "`defaults`, `rollout`, `recipients` and `order`" + ` beside the nodes;

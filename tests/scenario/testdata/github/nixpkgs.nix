@@ -13,6 +13,18 @@
         "aarch64-linux"
         "aarch64-darwin"
       ];
+      # The units of those services that have a `script`.
+      units =
+        services:
+        builtins.listToAttrs (
+          map (name: {
+            name = "${name}.service";
+            value = {
+              wantedBy = services.${name}.wantedBy or [ ];
+              text = "[Service]\nExecStart=/bin/sh -ec '${services.${name}.script}'\n";
+            };
+          }) (builtins.filter (name: services.${name} ? script) (builtins.attrNames services))
+        );
       copied =
         system:
         {
@@ -50,6 +62,7 @@
               system.build.toplevel = toplevels.mkToplevel {
                 name = evaluated.config.networking.hostName;
                 etc = evaluated.config.environment.etc or { };
+                units = units (evaluated.config.systemd.services or { });
               };
             };
           };
