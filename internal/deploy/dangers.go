@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"path"
 	"slices"
 	"time"
@@ -79,6 +80,11 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (_ [
 	c := danger.Change{Node: plan.Node.Name, Nodes: w.tools.Nodes, Rollback: plan.Rollback != nil}
 	c.Login.User, _ = w.Session.Login()
 	c.Login.Elevation, c.Login.HasPassword = w.Session.Elevation(), w.Session.Remote != nil && w.Session.Remote.HasPassword()
+	c.Login.HasFallback = len(plan.Node.FallbackHosts) > 0
+	if id := w.Session.Identity; id != nil {
+		_, err := netip.ParseAddr(id.Effective.Get("hostname"))
+		c.Login.ByName = err != nil
+	}
 	c.Old, c.New, err = danger.Read(ctx, nearest(move.From, onHost), nearest(move.To, source), c.Login.User)
 	if err != nil || !c.Differs() {
 		return nil, err

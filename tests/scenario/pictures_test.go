@@ -18,24 +18,25 @@ import (
 
 var updatePictures = flag.Bool("update-pictures", false, "rewrite docs/pictures")
 
-// The new version of billing can't reach its database.
+// The new version of billing can't reach its database, and web2's new firewall lacks the port of SSH.
 const picturesFlake = `{
   outputs = _:
     let
       toplevels = import ./toplevels { };
-      system = { version, workers, start }: toplevels.mkToplevel {
+      system = { version, workers, start, ports ? [ 22 443 ] }: toplevels.mkToplevel {
         name = "web";
         label = "26.05";
         etc."billing.conf" = "workers = ${workers}\n";
+        units."firewall.service" = (` + standInFirewall + `) ports;
         units."billing.service" = {
           wantedBy = [ "multi-user.target" ];
           text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh ${builtins.toFile "billing-${version}" start}\n";
         };
       };
-      new = system { version = "1.5"; workers = "8"; start = "echo could not connect to server: Connection refused; journalctl --sync; exit 1"; };
+      new = { version = "1.5"; workers = "8"; start = "echo could not connect to server: Connection refused; journalctl --sync; exit 1"; };
     in {
       first = system { version = "1.4"; workers = "4"; start = "true"; };
-      nodes = { web1.toplevel = new; web2.toplevel = new; };
+      nodes = { web1.toplevel = system new; web2.toplevel = system (new // { ports = [ 443 ]; }); };
     };
 }`
 

@@ -57,6 +57,8 @@ type Login struct {
 	// Elevation is the program that makes the user root; empty without one.
 	Elevation   string
 	HasPassword bool
+	// ByName is set if we connect to a name, which may have several addresses. HasFallback is set if the node itself lists several.
+	ByName, HasFallback bool
 }
 
 // Host has the facts that the rules need. What is unknown stays empty.
@@ -65,6 +67,8 @@ type Host struct {
 	Server string
 	// Local and Peer are the two ends of our connection, as the host sees them.
 	Local, Peer netip.AddrPort
+	// IPv4 is the address that the host has beside Local, if that is one of IPv6.
+	IPv4 netip.Addr
 	// Via are the interfaces that the connection uses: the one with its address, and the one with the route to us.
 	Via []string
 	// Key is the fingerprint of the key that sshd has accepted, or [OtherLogin] after a login without a plain key.
@@ -106,15 +110,15 @@ var rules = []struct {
 	kind Kind
 	find func(*Change) []finding
 }{
-	{"firewall", LockOut, closesPort},
+	{"firewall", LockOut, onEveryWay(closesPort)},
 	{"sshd", LockOut, disablesSSHD},
-	{"ssh-port", LockOut, movesSSHD},
+	{"ssh-port", LockOut, onEveryWay(movesSSHD)},
 	{"ssh-settings", LockOut, forbidsLogin},
 	{"login-user", LockOut, removesUser},
 	{"login-key", LockOut, removesKey},
 	{"root-access", LockOut, removesElevation},
-	{"address", LockOut, removesAddress},
-	{"vpn", LockOut, removesVPN},
+	{"address", LockOut, onEveryWay(removesAddress)},
+	{"vpn", LockOut, onEveryWay(removesVPN)},
 	{"missing-interface", Boot, needsMissingInterface},
 	{"missing-device", Boot, needsMissingDevice},
 	{"file-system-type", Boot, changesType},
@@ -164,6 +168,30 @@ func (c *Change) Find() (all []Danger) {
 	return all
 }
 
+// anyInterface is in [Host.Via] for a connection that we haven't seen.
+const anyInterface = "?"
+
+// onEveryWay keeps a rule quiet if ssh would try another way that may still work: the node's next address, or IPv4 after IPv6.
+// Whoever comes over IPv4 has no working IPv6, which ssh prefers.
+func onEveryWay(find func(*Change) []finding) func(*Change) []finding {
+	return func(c *Change) []finding {
+		other, port := *c, c.Host.Local.Port()
+		other.Host.Peer = netip.AddrPort{}
+		switch {
+		case c.Login.HasFallback:
+			other.Host.Server, other.Host.Local, other.Host.Via = "sshd", netip.AddrPortFrom(netip.IPv4Unspecified(), port), []string{anyInterface}
+		case c.Login.ByName && c.Host.Local.Addr().Is6() && c.Host.IPv4.IsValid():
+			other.Host.Local = netip.AddrPortFrom(c.Host.IPv4, port)
+		default:
+			return find(c)
+		}
+		if find(&other) == nil {
+			return nil
+		}
+		return find(c)
+	}
+}
+
 func found(text, advice string) []finding { return []finding{{text, advice}} }
 
 // match is an answer that may be unknown.
@@ -184,6 +212,9 @@ func matchIf(condition bool) match {
 
 // inNetwork matches an address against another one, or against a prefix.
 func inNetwork(address netip.Addr, text string) match {
+	if !address.IsValid() || address.IsUnspecified() {
+		return maybe
+	}
 	if prefix, err := netip.ParsePrefix(text); err == nil {
 		return matchIf(prefix.Contains(address))
 	}

@@ -95,6 +95,13 @@ func networkd(text string) edit {
 
 func over(device string) edit { return func(c *Change) { c.Host.Via = []string{device} } }
 
+func overIPv6(c *Change) {
+	c.Login.ByName, c.Host.IPv4 = true, c.Host.Local.Addr()
+	c.Host.Local, c.Host.Peer = netip.MustParseAddrPort("[2001:db8::1]:22"), netip.MustParseAddrPort("[2001:db8::2]:50000")
+}
+
+func withFallback(c *Change) { c.Login.HasFallback = true }
+
 func asRoot(c *Change) { c.Login, c.Host.Groups = Login{User: "root"}, []string{"root"} }
 
 // Each harmful edit is followed by harmless ones that look like it.
@@ -120,6 +127,10 @@ var cases = []struct {
 	{"closed before, too", "", []edit{both(iptables("")), add(firewall, "# edited")}},
 	{"closed, over Tailscale", "", []edit{both(add(unitsFolder+"tailscaled.service", "")), over("tailscale0"), iptables("")}},
 	{"closed, over Tailscale SSH", "", []edit{func(c *Change) { c.Host.Server = "tailscaled" }, nft("")}},
+	{"closed for both families", "firewall", []edit{overIPv6, iptables("")}},
+	{"IPv4 stays open", "", []edit{overIPv6, iptables("iptables -A nixos-fw -p tcp -s 10.0.0.0/8 --dport 22 -j nixos-fw-accept")}},
+	{"closed for all of the node's addresses", "firewall", []edit{withFallback, iptables("")}},
+	{"the node's other address may stay open", "", []edit{withFallback, iptables("ip46tables -A nixos-fw -i wg0 -j nixos-fw-accept")}},
 	{"nftables closed", "firewall", []edit{nft("tcp dport { 80, 443 } accept")}},
 	{"nftables for another network", "firewall", []edit{nft("ip saddr 10.0.0.0/8 tcp dport 22 accept")}},
 	{"nftables open", "", []edit{nft("tcp dport { 20-25, 80 } accept")}},
@@ -133,6 +144,7 @@ var cases = []struct {
 	{"port moved", "ssh-port", []edit{replace(sshdConfig, "Port 22", "Port 2222"), iptables("")}},
 	{"only localhost", "ssh-port", []edit{add(sshdConfig, "ListenAddress 127.0.0.1:22")}},
 	{"only IPv6", "ssh-port", []edit{add(sshdConfig, "AddressFamily inet6")}},
+	{"IPv4 still listens", "", []edit{overIPv6, add(sshdConfig, "ListenAddress 192.0.2.10")}},
 	{"second port", "", []edit{add(sshdConfig, "Port 2222")}},
 	{"our address", "", []edit{add(sshdConfig, "ListenAddress 192.0.2.10")}},
 
@@ -189,6 +201,9 @@ var cases = []struct {
 		remove(unitsFolder + "wg-quick-wg0.service"), add(unitsFolder+"dhcpcd.service", ""),
 	}},
 	{"Tailscale removed", "vpn", []edit{both(add(unitsFolder+"tailscaled.service", "")), over("tailscale0"), remove(unitsFolder + "tailscaled.service")}},
+	{"Tailscale removed, and the node has another address", "", []edit{
+		withFallback, both(add(unitsFolder+"tailscaled.service", "")), over("tailscale0"), remove(unitsFolder + "tailscaled.service"),
+	}},
 	{"unused Tailscale removed", "", []edit{both(add(unitsFolder+"tailscaled.service", "")), remove(unitsFolder + "tailscaled.service")}},
 	{"our address on a missing card", "missing-interface", []edit{networkd("[Match]\nName=enp1s0\n[Network]\nAddress=192.0.2.10/24\n")}},
 	{"an alternative name", "", []edit{networkd("[Match]\nName=enp0s3\n[Network]\nAddress=192.0.2.10/24\n")}},

@@ -28,7 +28,7 @@ func (h Host) overSSHD() bool { return h.Server == "sshd" && h.Local.IsValid() &
 
 func (h Host) blockedBy(s System) bool {
 	// With iptables, Tailscale puts a rule for its own interface in front of all others.
-	ownRule := slices.Contains(h.Via, "tailscale0") && s.hasUnit("tailscaled.service")
+	ownRule := h.usesInterface("tailscale0") != no && s.hasUnit("tailscaled.service")
 	return (!ownRule && h.blockedByIPTables(s.Files[unitsFolder+"firewall.service"])) || h.blockedByNFTables(s.Files[unitsFolder+"nftables.service"])
 }
 
@@ -168,7 +168,12 @@ func (h Host) hasPort(text string) match {
 // usesInterface matches a name, which may end with the wildcard of iptables or nftables.
 func (h Host) usesInterface(name string) match {
 	pattern := []string{strings.Replace(name, "+", "*", 1)}
-	switch other := func(via string) bool { return !matchesAny(pattern, via) }; {
+	other := func(via string) bool { return !matchesAny(pattern, via) }
+	switch {
+	case len(h.Via) == 0:
+		return no
+	case h.Via[0] == anyInterface && name != "lo":
+		return maybe
 	case !slices.ContainsFunc(h.Via, other):
 		return yes
 	case slices.ContainsFunc(h.Via, func(via string) bool { return !other(via) }):

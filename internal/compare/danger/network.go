@@ -110,7 +110,7 @@ func removesAddress(c *Change) []finding {
 
 func removesVPN(c *Change) []finding {
 	for _, vpn := range []struct{ name, service, device string }{{"Tailscale", "tailscaled", "tailscale*"}, {"ZeroTier", "zerotierone", "zt*"}} {
-		used := c.Host.Server == vpn.service || (len(c.Host.Via) > 0 && c.Host.usesInterface(vpn.device) != no)
+		used := c.Host.Server == vpn.service || c.Host.usesInterface(vpn.device) == yes
 		if used && c.Old.hasUnit(vpn.service+".service") && !c.New.hasUnit(vpn.service+".service") {
 			return found(vpn.name+" would no longer run, and you are connected through it",
 				fmt.Sprintf("First set the node's `host` to an address outside of the VPN, and check it with `deploy-ssh status %s`.", c.Node))

@@ -168,7 +168,8 @@ func (c *Change) listens(s System) bool {
 		}
 		// A socket of systemd takes IPv4 connections on its IPv6 wildcard.
 		sameFamily := at.Addr().Is4() == local.Addr().Is4() || (at.Addr().Is6() && s.hasUnit("sshd.socket"))
-		return at.Port() == local.Port() && (at.Addr() == local.Addr() || (at.Addr().IsUnspecified() && sameFamily))
+		mayBeOurs := at.Addr() == local.Addr() || (local.Addr().IsUnspecified() && !at.Addr().IsLoopback())
+		return at.Port() == local.Port() && (mayBeOurs || (at.Addr().IsUnspecified() && sameFamily))
 	})
 }
 

@@ -83,7 +83,7 @@ mounted /my\040data
 		Via: []string{"eth0"}, Encrypted: true, Closed: true, Mounted: []string{"/my data"},
 	}
 	got, err := parseFacts(answer + "end\n")
-	if diff := cmp.Diff(want, got, cmpopts.EquateEmpty(), cmpopts.EquateComparable(netip.AddrPort{})); diff != "" || err != nil {
+	if diff := cmp.Diff(want, got, cmpopts.EquateEmpty(), cmpopts.EquateComparable(netip.AddrPort{}, netip.Addr{})); diff != "" || err != nil {
 		t.Errorf("%v; -want +got\n%s", err, diff)
 	}
 	if _, err := parseFacts(answer); err == nil {

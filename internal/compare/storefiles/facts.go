@@ -66,6 +66,8 @@ func parseFacts(answer string) (danger.Host, error) {
 			local, peer, _ := strings.Cut(scope.ReplaceAllString(value, ""), " ")
 			h.Local, _ = netip.ParseAddrPort(local) // without them the rules about the connection stay quiet
 			h.Peer, _ = netip.ParseAddrPort(peer)
+		case "ipv4":
+			h.IPv4, _ = netip.ParseAddr(value)
 		case "local-user":
 			h.LocalUser = true
 		case "key-file":

@@ -29,7 +29,10 @@ if [ -n "$sshds" ]; then
         say connection "$2 $3"
         here=$(printf %s "${2%:*}" | tr -d '[]') peer=$(printf %s "${3%:*}" | tr -d '[]')
         ip -o route get "${peer%\%*}" from "${here%\%*}" 2>/dev/null | sed -n 's/.* dev \([^ ]*\).*/\1/p' | each via
-        ip -o address show to "${here%\%*}" 2>/dev/null | sed -n 's/^[0-9]*: \([^ @]*\).*/\1/p' | each via
+        for device in $(ip -o address show to "${here%\%*}" 2>/dev/null | sed -n 's/^[0-9]*: \([^ @]*\).*/\1/p'); do
+            say via "$device"
+            ip -o -4 address show dev "$device" | sed -n '1s/.* inet \([0-9.]*\).*/\1/p' | each ipv4
+        done
     fi
 fi
 ip link show 2>/dev/null | sed -n 's/^[0-9]*: \([^:@]*\).*/\1/p; s/^ *altname //p' | each interface

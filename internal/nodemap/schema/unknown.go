@@ -29,7 +29,7 @@ var synonyms = map[string]string{
 	"goback": "deploy.autoRollback", "autorollback": "deploy.autoRollback", "keepgenerations": "deploy.keepGenerations",
 	"buildhost": "deploy.buildHost", "reboot": "deploy.reboot", "trialboot": "deploy.trialBoot",
 	"keep": "deploy.keepGenerations", "keepdays": "deploy.keepDays", "overwrite": "deploy.overwrite", "substitute": "deploy.substitute",
-	"specialisation": "deploy.specialisation", "delta": "deploy.delta",
+	"specialisation": "deploy.specialisation", "delta": "deploy.delta", "refusedangers": "deploy.refuseDangers", "acceptdangers": "deploy.acceptDangers",
 	"system": "toplevel", "configuration": "toplevel", "config": "toplevel",
 }
 

@@ -1,0 +1,55 @@
+package scenario_test
+
+import (
+	"testing"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/tests/rig"
+	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+)
+
+// standInFirewall is a Nix function from a list of ports to a unit whose script is like NixOS's, but filters nothing.
+const standInFirewall = `ports: {
+  wantedBy = [ "multi-user.target" ];
+  text = "[Service]\nType=oneshot\nRemainAfterExit=yes\nX-ReloadIfChanged=true\nExecReload=/bin/true\nExecStart=/bin/sh ${builtins.toFile "firewall-start" ''
+    #!/bin/sh
+    ip46tables() { :; }
+    ${builtins.concatStringsSep "\n" (map (port: "ip46tables -A nixos-fw -p tcp --dport ${toString port} -j nixos-fw-accept") ports)}
+    ip46tables -A nixos-fw -j nixos-fw-log-refuse
+    ip46tables -A INPUT -j nixos-fw
+  ''}\n";
+}`
+
+const dangersFlake = `{
+  outputs = _:
+    let
+      toplevels = import ./toplevels { };
+      system = label: ports: toplevels.mkToplevel { name = "web"; inherit label; units."firewall.service" = (` + standInFirewall + `) ports; };
+      only = toplevel: { web = { inherit toplevel; deploy.refuseDangers = true; }; };
+    in {
+      first = system "26.05.20260610.a" [ 22 80 ];
+      harmless = only (system "26.05.20260701.b" [ 22 ]);
+      closed = only (system "26.05.20260701.b" [ 80 ]);
+      older = only (system "26.05.20260501.c" [ 22 ]);
+    };
+}`
+
+//test:slow
+func TestDangers(t *testing.T) {
+	t.Parallel()
+	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, dangersFlake)
+	deployer := rigworld.Script(t, r.Deployer, rigworld.Flake)
+	const closes = `DANGER  web: the firewall would no longer accept port 22`
+
+	deployer(0, "deploy-ssh plan .#harmless --json | { ! grep -F dangers; }")
+	deployer(verdict.ExitFailed, "deploy-ssh plan .#closed", closes, `--accept-danger\s+firewall`, "firewall-start")
+	deployer(0, "deploy-ssh plan .#closed --refuse-dangers=false --json", `"dangers":\[\{"name":"firewall","kind":"lock-out"`)
+	deployer(verdict.ExitFailed, "deploy-ssh apply .#closed --build-on-target", "refused", closes)
+	deployer(verdict.ExitFailed, "deploy-ssh boot .#closed web --accept-danger older-nixpkgs", "refused", closes)
+	deployer(0, "deploy-ssh apply .#closed --refuse-dangers=false --settle-time 0 2>&1", `(?s)web: DANGER: the firewall.*activating.*`+closes)
+
+	// What a saved plan has accepted stays accepted.
+	deployer(0, "deploy-ssh plan .#older --accept-danger older-nixpkgs --out /tmp/older.plan", "accepted danger  web: nixpkgs would go back")
+	deployer(0, "deploy-ssh apply --plan /tmp/older.plan --settle-time 0", "switched")
+	deployer(0, "deploy-ssh rollback .#older --settle-time 0", "switched", closes)
+}
