@@ -225,6 +225,8 @@ type Progress struct {
 	Begins bool `json:"begins,omitempty"`
 	// Meter is set if Text says how far the phase is, so that the next such text replaces it.
 	Meter bool `json:"meter,omitempty"`
+	// Warning is set if Text must be seen at once, also with --no-progress.
+	Warning bool `json:"warning,omitempty"`
 	// Transient is set if Text only says what is happening now. The live view shows it, but leaves no line behind.
 	Transient bool `json:"transient,omitempty"`
 	// RollbackAt is about when the host rolls back unless a login confirms the new system. Text is then empty. A time

@@ -79,6 +79,8 @@ func (t *Text) progress(p report.Progress) error {
 	switch {
 	case p.Verdict != "":
 		return t.finished(p.Time, p.Node, p.Verdict, p.Text)
+	case p.Warning:
+		return t.say(p.Node, "%s", p.Text)
 	case p.Begins:
 		s.metered = time.Time{}
 		return nil
