@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -38,6 +39,7 @@ func Inspect(toplevel string) (host.System, error) {
 		}
 	}
 	system.Boot = host.BootParts{Kernel: target("kernel"), Initrd: target("initrd"), Modules: target("kernel-modules"), Params: FileOf(toplevel, "kernel-params")}
+	system.Loader = loaderOf(toplevel)
 	return system, nil
 }
 
@@ -138,6 +140,7 @@ func InspectThere(ctx context.Context, h Surveyor, toplevel string) (host.System
 	}
 	system := describe(said)
 	system.Boot = host.BootParts{Kernel: said("kernel"), Initrd: said("initrd"), Modules: said("kernel-modules"), Params: said("kernel-params")}
+	system.Loader = host.ParseBootLoader(said("loader"))
 	system.Specialisations = map[string]host.System{}
 	for _, part := range parts[1:] {
 		head, _, _ := strings.Cut(part, "\n")
@@ -162,5 +165,5 @@ func valuesIn(text string) func(name string) string {
 var systemScript string
 
 func systemText(toplevel string) string {
-	return shell.Assign(shell.Vars{"toplevel": toplevel}) + systemScript
+	return shell.Assign(shell.Vars{"toplevel": toplevel}) + probe.Loader + systemScript
 }

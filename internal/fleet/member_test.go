@@ -317,7 +317,7 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 		}
 		effect()
 		if asksTrial {
-			m.sayTrial(&f)
+			m.sayTrial(&f, vars["toplevel"])
 		}
 		return nil
 	})
@@ -338,6 +338,8 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 	switch {
 	case has("say staged yes"):
 		return "stage", func() { *status = m.stage(vars, f) }
+	case strings.HasSuffix(body, "\nwrite_fallbacks\n"):
+		return "fallbacks", func() { m.trial.lastResort = vars["last_resort"] }
 	case strings.HasSuffix(body, "\nnot_rebooting\n"):
 		return "extend", func() { m.setTrialTimer(vars.seconds("seconds")) }
 	case strings.HasSuffix(body, "\nstop_trial_timer\n"):
@@ -345,7 +347,7 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 	case strings.HasSuffix(body, "\nremove_trial\n"):
 		return "clear", m.clearTrial
 	case has("/sys/fs/pstore"):
-		return "postmortem", func() {}
+		return "postmortem", func() { f.WriteString(m.trial.log) }
 	case has("\nsay no-system yes\n"):
 		return "probe", func() { observe("") }
 	case has("examine_generation"):
@@ -377,7 +379,8 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 		return "rebooted", func() { m.unseen = nil }
 	case strings.HasSuffix(body, "\nsystemctl reboot\n"):
 		return "reboot", func() {
-			m.unseen, m.trial.armed = noteOf(vars), given("trial") && m.trial.staged != ""
+			m.unseen = noteOf(vars)
+			m.armTrial(given("trial"))
 			if m.rebootFails || given("trial") != m.trial.armed {
 				*status = 1
 				return
@@ -397,6 +400,10 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 		return "accept", func() { m.accept(vars["id"]) }
 	case has("systemctl --wait is-system-running"):
 		return "booted", func() {
+			if m.trial.bootHangs != "" && m.trial.bootHangs == m.booted {
+				*status = 1
+				return
+			}
 			f.sayIf(m.flawOf(m.runs) == flawSnippet, "boot-snippet", "users")
 			m.sayDown(f)
 			observe(toplevel)
@@ -450,6 +457,7 @@ func (m *member) supervise(ctx context.Context, vars shellVars, output io.Writer
 	}
 	var f factLines
 	var r *fakeRun
+	var replaced string
 	err := m.exchange(ctx, call, func() error {
 		if starts && name != "dry-activate" && m.runOf(id, name) == nil {
 			if err := m.takeHold(); err != nil {
@@ -458,6 +466,7 @@ func (m *member) supervise(ctx context.Context, vars shellVars, output io.Writer
 		}
 		if starts {
 			m.site.aside(m.name, "  "+runInWords(vars))
+			replaced = m.profile
 			f.WriteString(m.start(m, vars))
 		}
 		r = m.runOf(id, name)
@@ -487,6 +496,7 @@ func (m *member) supervise(ctx context.Context, vars shellVars, output io.Writer
 			f.WriteString("units-compared yes\nunit-before app.service LoadState=loaded ActiveState=active\n")
 			m.sayDown(&f)
 		}
+		f.sayIf(name == "boot" && replaced != "", "trial", "replaced "+replaced)
 		f.WriteString(m.observation(vars["to_boot"], false))
 		seen = m.shows()
 	})

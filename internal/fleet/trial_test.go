@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -28,7 +30,7 @@ func newTrialSite(t *testing.T, store fakeStore, names ...string) *trialSite {
 	s := &trialSite{site: newSite(t), old: store.path("old"), wanted: store.path("new-kernel"), flags: func(*Fleet) {}}
 	for _, name := range names {
 		m := s.add(name)
-		m.systems, m.restarts = store.systems, 20*time.Second
+		m.systems, m.restarts, m.flaws = store.systems, 20*time.Second, map[string]systemFlaw{}
 		m.generations = map[int]string{5: store.path("second"), 7: s.old}
 		m.runs, m.profile, m.boots, m.booted = s.old, s.old, s.old, s.old
 		s.maps = append(s.maps, nodemap.Node{Name: name, Toplevel: storepath.MustParse(s.wanted)})
@@ -54,7 +56,7 @@ func TestTrialBoot(t *testing.T) {
 	t.Parallel()
 	store := newFakeStore(t)
 	flawed := func(flaw systemFlaw) func(*trialSite, *member) {
-		return func(s *trialSite, m *member) { m.flaws = map[string]systemFlaw{s.wanted: flaw} }
+		return func(s *trialSite, m *member) { m.flaws[s.wanted] = flaw }
 	}
 	flags := func(set func(*Fleet)) func(*trialSite, *member) {
 		return func(s *trialSite, _ *member) { s.flags = set }
@@ -72,6 +74,19 @@ func TestTrialBoot(t *testing.T) {
 		s.maps[0].DuringReboot = stepsOf("unlock!")
 		m.locked.Store(true)
 	}
+	// The host has switched to the system "new" as generation 8, and has not booted it.
+	unbooted := func(flaw systemFlaw) func(*trialSite, *member) {
+		return func(_ *trialSite, m *member) {
+			previous := store.path("new")
+			m.install(previous, 0)
+			m.runs, m.boots, m.flaws[previous] = previous, previous, flaw
+		}
+	}
+	newLoader := func(s *trialSite, m *member) {
+		m.trial.loaders = map[string]string{s.old: "/grub-1", s.wanted: "/grub-2"}
+	}
+	required := flags(func(f *Fleet) { f.Deploy.TrialBoot = new(nodemap.TrialRequired) })
+	autoRollback := flags(func(f *Fleet) { f.Deploy.GoBack = new(true) })
 	type setups = []func(*trialSite, *member)
 	for _, tt := range []struct {
 		name   string
@@ -88,7 +103,38 @@ func TestTrialBoot(t *testing.T) {
 		{"panic after a switch", setups{switched, flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "set the host to boot generation 7"},
 		{"no login", setups{flawed(flawLocksOut)}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
 		{"hang", setups{flawed(flawNoBoot)}, report.TrialFull, verdict.Unknown, "new-kernel old 1", "a power cycle starts"},
-		{"the loader ignores it", setups{flawed(flawFallback)}, report.TrialFull, verdict.RolledBack, "old old 1", "no journal"},
+		{"the loader ignores it", setups{flawed(flawFallback)}, report.TrialFull, verdict.RolledBack, "old old 1", "--trial-boot=never, or set"},
+		{"the loader ignores it after a switch", setups{unbooted(""), flawed(flawFallback)}, report.TrialFull, verdict.RolledBack, "new new 1", "never started"},
+		{"good after another switch", setups{unbooted(flawOffline), required}, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
+		{"the previous system works", setups{unbooted(""), flawed(flawOffline)}, report.TrialFull, verdict.RolledBack, "new new 2", "back on generation 8"},
+		{"the previous system works after a panic", setups{unbooted(""), flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "new new 2", "back on generation 8"},
+		{"the previous system works after a switch", setups{unbooted(""), switched, flawed(flawOffline)},
+			report.TrialFull, verdict.RolledBack, "new new 2", "set the host to boot generation 8"},
+		{"the previous system has the same fault", setups{unbooted(flawOffline), flawed(flawOffline), required},
+			report.TrialFull, verdict.RolledBack, "old old 3", "generation 8 failed too: it had no default route\nthe host is back on generation 7"},
+		{"both panic", setups{unbooted(flawPanics), flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "old old 3", "generation 8 failed too: it crashed"},
+		{"the previous system hangs", setups{unbooted(flawNoBoot), flawed(flawOffline)}, report.TrialFull, verdict.Unknown, "new new 2", "which starts generation 7"},
+		{"the deployer dies", setups{unbooted(""), func(_ *trialSite, m *member) {
+			m.fault = &hostFault{kind: faultKill, at: "reboot", late: true}
+		}}, report.TrialFull, verdict.Unknown, "new new 2", ""},
+		{"the last resort never finishes its boot", setups{unbooted(flawOffline), flawed(flawOffline), func(s *trialSite, m *member) {
+			m.trial.bootHangs = s.old
+		}}, report.TrialFull, verdict.Unknown, "old old 3", "was starting generation 7"},
+		{"autoRollback to a system without a network", setups{unbooted(flawOffline), flawed(flawUnit), autoRollback},
+			report.TrialFull, verdict.WentBack, "old old 3", "back on generation 7"},
+		{"no room for the last resort", setups{unbooted(""), flawed(flawOffline), required, func(_ *trialSite, m *member) {
+			m.trial.unlisted, m.trial.full = true, true
+			m.systems = map[string]fakeSystem{store.path("new"): {kernel: "/another"}}
+		}}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
+		{"the host upgrades itself", setups{flawed(flawUpgrades)}, report.TrialFull, verdict.RolledBack, "old old 2", "it undid that"},
+		{"a new loader", setups{newLoader}, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
+		{"a new loader, and a panic", setups{newLoader, flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "keeps the new system's boot loader"},
+		{"a broken loader", setups{newLoader, flawed(flawLoader)}, report.TrialFull, verdict.Unknown, "old old 1", "a reset won't help"},
+		{"the installer fails", setups{func(_ *trialSite, m *member) { m.loaderFails = true }}, report.TrialFull, verdict.Unfinalized, "old old 0", "could not be installed"},
+		{"another kind of loader", setups{func(_ *trialSite, m *member) { m.trial.newKind = "systemd-boot" }},
+			report.TrialImpossible, verdict.Switched, "new-kernel new-kernel 1", "replaces or moves"},
+		{"nixos-rebuild boot during the trial", setups{func(_ *trialSite, m *member) { m.trial.rival = store.path("second") }},
+			report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", "somebody set the host to boot " + store.path("second")},
 		{"a pre-switch check fails", setups{flawed(flawCheck)}, report.TrialFull, verdict.Unfinalized, "old old 0", "not rebooted"},
 		{"a unit fails", setups{flawed(flawUnit)}, report.TrialFull, verdict.Degraded, "new-kernel old 1", "A reboot starts the previous system"},
 		{"a unit fails with autoRollback", setups{flawed(flawUnit), flags(func(f *Fleet) { f.Deploy.GoBack = new(true) })},
@@ -104,7 +150,7 @@ func TestTrialBoot(t *testing.T) {
 		{"the default has never run", setups{flawed(flawPanics), func(_ *trialSite, m *member) {
 			m.install(store.path("new"), 0)
 			m.runs, m.boots = store.path("second"), store.path("new")
-		}}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
+		}}, report.TrialFull, verdict.RolledBack, "second second 2", "back on generation 5"},
 		{"/boot fills up", setups{func(_ *trialSite, m *member) { m.trial.lateObstacle = "room" }}, report.TrialFull, verdict.Unfinalized, "old old 0", "no room"},
 		{"the host refuses to reboot", setups{func(_ *trialSite, m *member) { m.rebootFails = true }}, report.TrialFull, verdict.Unfinalized, "old old 0", ""},
 		{"another loader", setups{noLoader}, report.TrialImpossible, verdict.Switched, "new-kernel new-kernel 1", "won't recover"},
@@ -190,17 +236,79 @@ func TestTrialBootWithASecretThatLocksOut(t *testing.T) {
 	})
 }
 
-func TestABadKernelStopsAtTheCanary(t *testing.T) {
+func TestAFailedTrialStopsAtTheCanary(t *testing.T) {
+	t.Parallel()
+	store := newFakeStore(t)
+	for flaw, canary := range map[systemFlaw]verdict.Verdict{flawPanics: verdict.RolledBack, flawLoader: verdict.Unknown} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTrialSite(t, store, "a", "b", "c")
+			for _, m := range s.nodes {
+				m.flaws[s.wanted] = flaw
+			}
+			s.flags = func(f *Fleet) { f.Rollout.Canary = 1 }
+			got := fleetRun{results: s.deploy(t.Context())}.verdicts()
+			if want := "a " + string(canary) + ", b not-started, c not-started"; got != want {
+				t.Errorf("%s: expected %s, got %s", flaw, want, got)
+			}
+		})
+	}
+}
+
+func TestPlanNamesTheFallbacks(t *testing.T) {
 	t.Parallel()
 	store := newFakeStore(t)
 	synctest.Test(t, func(t *testing.T) {
-		s := newTrialSite(t, store, "a", "b", "c")
-		for _, m := range s.nodes {
-			m.flaws = map[string]systemFlaw{s.wanted: flawPanics}
+		s := newTrialSite(t, store, "n")
+		m, previous := s.nodes["n"], store.path("new")
+		m.install(previous, 0)
+		m.runs, m.boots, m.trial.loaders = previous, previous, map[string]string{s.old: "/grub-1", s.wanted: "/grub-2"}
+		got := s.plan(t.Context(), s.trialFleet(), s.maps, nil, deploy.PlanOptions{})[0].TrialBoot
+		age := time.Since(time.Unix(946000000, 0)).Truncate(time.Second).Seconds() // the host makes generation N so many seconds later
+		want := &report.PlannedTrial{
+			Protection: report.TrialFull, TimerSeconds: got.TimerSeconds, Fallback: previous, Generation: 8, AgeSeconds: age - 8, NewLoader: true,
+			LastResort: &report.LastResort{Toplevel: s.old, Generation: 7, AgeSeconds: age - 7},
 		}
-		s.flags = func(f *Fleet) { f.Rollout.Canary = 1 }
-		if got, want := (fleetRun{results: s.deploy(t.Context())}).verdicts(), "a rolled-back, b not-started, c not-started"; got != want {
-			t.Errorf("got %s, want %s", got, want)
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("(-want +got)\n%s", diff)
+		}
+	})
+}
+
+func TestRollbackSkipsAFallbackThatFailed(t *testing.T) {
+	t.Parallel()
+	store := newFakeStore(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := newTrialSite(t, store, "n")
+		m, previous := s.nodes["n"], store.path("new")
+		m.install(previous, 0)
+		m.runs, m.boots = previous, previous
+		m.flaws = map[string]systemFlaw{previous: flawOffline, s.wanted: flawOffline}
+		s.deploy(t.Context())
+		s.flags = func(f *Fleet) { f.Rollback, f.Deploy.Reboot = &job.Rollback{}, when("never") }
+		if r := s.deploy(t.Context())[0]; m.generation != 5 {
+			t.Errorf("expected generation 5, got %d: %s (%s)", m.generation, r.Verdict, r.Reason)
+		}
+	})
+}
+
+// The deployer dies, and the host goes on to its last resort. Later deploys must not make the failed fallback the default again.
+func TestTheLastResortStaysWithoutADeployer(t *testing.T) {
+	t.Parallel()
+	store := newFakeStore(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := newTrialSite(t, store, "n")
+		m, previous := s.nodes["n"], store.path("new")
+		m.install(previous, 0)
+		m.runs, m.boots = previous, previous
+		m.flaws = map[string]systemFlaw{previous: flawOffline, s.wanted: flawOffline, store.path("second"): flawCheck}
+		m.fault = &hostFault{kind: faultKill, at: "reboot", late: true}
+		s.deploy(t.Context())
+		time.Sleep(time.Hour)
+		m.touch(func() { m.fault, m.gone = nil, false })
+
+		s.maps[0].Toplevel, s.flags = storepath.MustParse(store.path("second")), func(f *Fleet) { f.Deploy.Reboot = when("never") }
+		if r := s.deploy(t.Context())[0]; r.Verdict != verdict.Refused || m.runs != s.old || m.boots != s.old || m.reboots != 3 {
+			t.Errorf("got %s (%s), and after %d reboots the host runs %s and boots %s", r.Verdict, r.Reason, m.reboots, m.runs, m.boots)
 		}
 	})
 }
@@ -212,7 +320,7 @@ func TestTrialBootWithAFaultAtEveryPoint(t *testing.T) {
 	if testing.Short() {
 		kinds = kinds[:1]
 	}
-	for _, flaw := range []systemFlaw{"", flawPanics, flawLocksOut} {
+	for _, flaw := range []systemFlaw{"", flawPanics, flawLocksOut, flawOffline} {
 		for _, switched := range []bool{false, true} {
 			for _, kind := range kinds {
 				t.Run(fmt.Sprintf("%s, switched %v, %s", flaw, switched, kind), func(t *testing.T) {
@@ -232,11 +340,16 @@ func playTrial(t *testing.T, store fakeStore, flaw systemFlaw, switched bool, fa
 	s := newTrialSite(t, store, "n")
 	m := s.nodes["n"]
 	s.maps[0].After = stepsOf("warm!")
+	if flaw == flawOffline { // a switch has not shown that the previous system has the same fault
+		previous := store.path("new")
+		m.install(previous, 0)
+		m.runs, m.boots, m.flaws[previous] = previous, previous, flaw
+	}
 	if switched && flaw != flawLocksOut {
 		m.install(s.wanted, 0)
 		m.runs, m.boots = s.wanted, s.wanted
 	}
-	m.flaws, m.fault = map[string]systemFlaw{s.wanted: flaw}, new(fault)
+	m.flaws[s.wanted], m.fault = flaw, new(fault)
 	s.deploy(t.Context())
 	time.Sleep(time.Hour)
 	m.touch(func() {

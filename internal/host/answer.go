@@ -133,11 +133,7 @@ var table = []fact{
 	}), nil},
 	{"boot-spent", text(func(h *Host) *string { return &h.SpentEntry }), nil},
 	{"unmade-entry", path(func(h *Host) *string { return &h.UnmadeEntry }), nil},
-	{"trial-obstacle", text(func(h *Host) *string { return (*string)(&h.Trial.Obstacle) }), nil},
-	{"trial-passphrase", yes(func(h *Host) *bool { return &h.Trial.Passphrase }), nil},
-	{"trial-booted", once(parseTrialBooted), nil},
-	{"trial-same-kernel", yes(func(h *Host) *bool { return &h.Trial.SameKernel }), nil},
-	{"trial-fallback", yes(func(h *Host) *bool { return &h.Trial.WasFallback }), nil},
+	{"trial", many(parseTrial), nil},
 	{"trial-left", yes(func(h *Host) *bool { return &h.Trial.Left }), func(h Host) string {
 		if !h.Trial.Left {
 			return ""

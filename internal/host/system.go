@@ -11,6 +11,8 @@ type System struct {
 	Inhibitors string
 	// Boot is what only a boot brings.
 	Boot BootParts
+	// Loader is the boot loader that it installs; empty if that is unknown.
+	Loader BootLoader
 	// Label is its nixos-version.
 	Label string
 	// HostName is the one that it sets; empty if it sets none.

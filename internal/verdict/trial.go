@@ -18,12 +18,26 @@ type FailedBoot struct {
 	// Panic is the kernel's message, if the firmware has kept it. Errors are the first ones in the journal.
 	Panic  string
 	Errors []string
+	// IgnoredBy is the kind of boot loader, if the host's files show that the one-time entry has not been used.
+	IgnoredBy string
+	// OwnSwitch says that the host switched to a system by itself during that boot, and has undone that.
+	OwnSwitch bool
+	// FallbackFailure is what the host found wrong with its first fallback; empty if it never got to look.
+	FallbackFailure string
 }
+
+// NeverStarted reports whether the new system has not been booted at all. A firmware that can't rename files leaves the same
+// trace as one that ignores the entry, so any sign of the boot counts for more.
+func (b FailedBoot) NeverStarted() bool { return b.IgnoredBy != "" && !b.Journal && b.Panic == "" }
 
 // Reason says why a trial boot failed. answered is what the deployer saw of the host meanwhile; it may be empty.
 func (b FailedBoot) Reason(answered string) string {
 	var why string
 	switch {
+	case b.NeverStarted() && b.IgnoredBy == host.GRUB:
+		return "the trial boot never started: the boot loader ignored the one-time entry, and next_entry was still set in grubenv"
+	case b.NeverStarted():
+		return "the trial boot never started: the firmware or the boot loader ignored the one-time entry in the EFI variables"
 	case b.Panic != "":
 		why = "the kernel panicked\n" + QuoteMark + b.Panic
 	case b.Emergency:

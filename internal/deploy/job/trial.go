@@ -1,8 +1,11 @@
 package job
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -14,15 +17,31 @@ type Trial struct {
 	On bool
 	// Timer is how long the new system waits for our login before it reboots. With 0 the host never reboots by itself.
 	Timer time.Duration
-	// Fallback is the system that the host boots if the trial fails, and Generation is its number, or 0 without one.
-	Fallback   string
-	Generation int
-	// SetsDefault says that Fallback must become the default first, because the present default is not known to boot.
-	SetsDefault bool
+	// Fallback is the host's default during the trial, and so what it boots if the trial fails.
+	Fallback Fallback
+	// LastResort is the system that has booted, if Fallback has not. The host goes on to it only if it sees Fallback fail too.
+	// Without one, its system is empty.
+	LastResort Fallback
+	// NewLoader says that the new system is known to bring another build of the boot loader than the one that has booted the host.
+	NewLoader bool
 	// Unprotected is why the host won't recover by itself although the operator has asked for that. With On, a power cycle still
 	// starts Fallback.
 	Unprotected string
 }
+
+// Fallback is a system to which a host can return from a trial boot.
+type Fallback struct {
+	System string
+	// Generation is 0 if the system has none that can be booted.
+	Generation int
+	// Since is when its generation was made or, without one, when the host booted it. It is zero if that is unknown.
+	Since time.Time
+	// HasBooted says that it is the system that the host has booted.
+	HasBooted bool
+}
+
+// Name is how people know the system.
+func (f Fallback) Name() string { return report.FallbackName(f.Generation, f.HasBooted) }
 
 // MayTrial reports whether the probe has to ask what a trial boot needs.
 func (j *Job) MayTrial() bool {
@@ -42,11 +61,8 @@ func (p *Plan) trial() Trial {
 	if why := p.trialObstacle(); why != "" {
 		return Trial{Unprotected: why}
 	}
-	h := p.Host
-	t := Trial{On: true, Timer: p.Limits.Reboot / 2, Fallback: h.Profile, Generation: h.Generation}
-	if !p.defaultIsSafe() {
-		t.Fallback, t.Generation, t.SetsDefault = h.Trial.Booted, h.Trial.BootedGeneration, true
-	}
+	t := Trial{On: true, Timer: p.Limits.Reboot / 2, NewLoader: p.wantedLoader().Updates(p.Host.Trial.BootedLoader)}
+	t.Fallback, t.LastResort = p.fallbacks()
 	// The host can't tell a broken system from a deployer that has died, and then nobody would unlock its disk.
 	if len(p.Node.DuringReboot) > 0 {
 		t.Timer, t.Unprotected = 0, "it needs its duringReboot steps to boot, so it must not reboot by itself"
@@ -64,6 +80,8 @@ func (p *Plan) trialObstacle() string {
 		return "it is a container"
 	case h.Trial.Obstacle.String() != "":
 		return h.Trial.Obstacle.String()
+	case p.wantedLoader().Kind != "" && h.Trial.BootedLoader.Kind != "" && p.wantedLoader().Kind != h.Trial.BootedLoader.Kind:
+		return host.LoaderReplaced.String()
 	case h.Trial.Passphrase && len(p.DuringReboot()) == 0:
 		return "an encrypted disk may ask for a passphrase, and no duringReboot step answers it"
 	case h.Trial.Booted == "":
@@ -72,32 +90,91 @@ func (p *Plan) trialObstacle() string {
 	return ""
 }
 
-// defaultIsSafe reports whether the host's default entry is a good place to fall back to: the host has booted it, or runs it and
-// has booted its kernel. After a plain switch the default has the new kernel already. After a trial boot that has not succeeded,
-// the booted system is the worse one.
-func (p *Plan) defaultIsSafe() bool {
-	h := p.Host
-	if boots, _ := h.Boots(h.Profile); !boots || h.Profile == p.ToBoot() {
-		return false
-	}
-	runs := h.BaseOf(h.Running) == h.Profile
-	return h.Profile == h.Trial.Booted || h.Trial.WasFallback || (runs && h.Trial.SameKernel)
+// wantedLoader is the boot loader of the new system, as the host or else the deployer has read it.
+func (p *Plan) wantedLoader() host.BootLoader {
+	return cmp.Or(p.Host.Trial.WantedLoader, p.System.Loader)
 }
 
-// FallbackName is how people know the system that the host boots if the trial fails.
-func (t Trial) FallbackName() string { return report.FallbackName(t.Generation) }
+// fallbacks chooses where a host goes if its trial fails. The previous system has the newest keys and data, but if it was only
+// switched to, it may share the new one's fault. The booted system is certain to start, but may be months old.
+func (p *Plan) fallbacks() (first, lastResort Fallback) {
+	h := p.Host
+	booted := p.fallback(h.Trial.Booted)
+	previous := p.fallback(p.previousSystem(booted))
+	// The installer keeps the kernel of a generation that is in the menu.
+	hasKernel := (booted.Generation > 0 && slices.Contains(h.Trial.InMenu, booted.System)) || (h.Trial.SameKernel && previous.System == h.Profile)
+	switch {
+	case previous.System == booted.System:
+		return booted, Fallback{}
+	case hasKernel || h.Trial.RoomForTwo:
+		return previous, booted
+	}
+	return booted, Fallback{}
+}
 
-// RebootLimit is how long to wait for a host that reboots. After a trial it may have to wait for its timer and boot again.
+// previousSystem is the last system in service other than the new one, unless that is older than the booted one.
+func (p *Plan) previousSystem(booted Fallback) string {
+	h := p.Host
+	if h.Trial.WasFallback && h.Profile != p.ToBoot() { // the booted system has not passed its own trial
+		return h.Profile
+	}
+	for _, d := range verdict.SystemHistory(h).Good {
+		switch {
+		case d.System == p.ToBoot() || d.Generation == 0:
+		case d.System == h.BaseOf(h.Running) || d.System == h.Profile || d.Generation > booted.Generation:
+			return d.System
+		default:
+			return booted.System
+		}
+	}
+	return booted.System
+}
+
+// fallback describes a system by the generation that the profile leads to, or else by its newest one.
+func (p *Plan) fallback(system string) Fallback {
+	h, f := p.Host, Fallback{System: system, HasBooted: system == p.Host.Trial.Booted}
+	if f.HasBooted {
+		f.Since = h.Trial.BootedAt
+	}
+	for _, g := range h.Generations {
+		if g.System == system && (system != h.Profile || g.Number == h.Generation) {
+			f.Generation, f.Since = g.Number, g.Time
+		}
+	}
+	// Beyond its configurationLimit, systemd-boot's installer makes no entry even for the default, so that needs a new generation.
+	if h.Trial.BootedLoader.Kind == host.SystemdBoot && system != h.Profile && !slices.Contains(h.Trial.InMenu, system) {
+		f.Generation = 0
+	}
+	return f
+}
+
+// Systems are the fallbacks of a trial boot.
+func (t Trial) Systems() []string {
+	return slices.DeleteFunc([]string{t.Fallback.System, t.LastResort.System}, func(system string) bool { return system == "" })
+}
+
+// Reached is the fallback that a host is on if it has booted this system. For any other system, it is the first one.
+func (t Trial) Reached(booted string) Fallback {
+	if booted != "" && booted == t.LastResort.System {
+		return t.LastResort
+	}
+	return t.Fallback
+}
+
+// RebootLimit is how long to wait for a host that reboots. For each fallback it may have to wait for a timer and boot again.
 func (p *Plan) RebootLimit() time.Duration {
 	if p.Trial.Timer > 0 {
-		return 2 * p.Limits.Reboot
+		return time.Duration(1+len(p.Trial.Systems())) * p.Limits.Reboot
 	}
 	return p.Limits.Reboot
 }
 
-// clearsTrial reports whether the deploy removes what the trial boot of an earlier one has left.
+// clearsTrial reports whether the deploy removes what the trial boot of an earlier one has left. On a host that has gone on to its
+// last resort, that would make the failed system the default again, so it stays until a new boot entry has replaced it.
 func (p *Plan) clearsTrial() bool {
-	return p.Host.Trial.Left && (p.Goal.Activates() || p.Goal.Boots()) && !p.Nested
+	h := p.Host
+	onLastResort := h.BootEntry != "" && h.BootEntry == h.Booted && h.BootEntry != h.Profile
+	return h.Trial.Left && !onLastResort && (p.Goal.Activates() || p.Goal.Boots()) && !p.Nested
 }
 
 // unprotectedNote warns that the reboot is not protected as the operator has asked.
@@ -119,14 +196,34 @@ func (p *Plan) unprotectedReboot() *verdict.Decision {
 // describeTrial is for the verb plan; nil if no trial boot could make a difference.
 func (p *Plan) describeTrial() *report.PlannedTrial {
 	switch t := p.Trial; {
-	case t.On && t.Unprotected == "":
-		return &report.PlannedTrial{Protection: report.TrialFull, Fallback: t.Fallback, Generation: t.Generation, TimerSeconds: t.Timer.Seconds()}
 	case t.On:
-		return &report.PlannedTrial{Protection: report.TrialPartial, Reason: t.Unprotected, Fallback: t.Fallback, Generation: t.Generation}
+		return p.plannedTrial()
 	case t.Unprotected != "":
 		return &report.PlannedTrial{Protection: report.TrialImpossible, Reason: t.Unprotected}
 	case p.bootsAnotherSystem() && !p.Here && p.Host.Container == "":
 		return &report.PlannedTrial{Protection: report.TrialOff}
 	}
 	return nil
+}
+
+func (p *Plan) plannedTrial() *report.PlannedTrial {
+	age := func(f Fallback) float64 {
+		if f.Since.IsZero() {
+			return 0
+		}
+		return max(0, p.At.Sub(f.Since).Truncate(time.Second).Seconds())
+	}
+	t := p.Trial
+	planned := &report.PlannedTrial{
+		Protection: report.TrialFull, Reason: t.Unprotected, TimerSeconds: t.Timer.Seconds(),
+		Fallback: t.Fallback.System, Generation: t.Fallback.Generation, AgeSeconds: age(t.Fallback),
+		NewLoader: t.NewLoader, SetsEFIVariable: p.Host.Trial.NoEFIVariables,
+	}
+	if t.Unprotected != "" {
+		planned.Protection = report.TrialPartial
+	}
+	if last := t.LastResort; last.System != "" {
+		planned.LastResort = &report.LastResort{Toplevel: last.System, Generation: last.Generation, AgeSeconds: age(last)}
+	}
+	return planned
 }

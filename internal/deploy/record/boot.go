@@ -30,6 +30,7 @@ func (e Finalized) assess(r *Record) finding {
 		f.end = &d
 		return f
 	}
+	f.note(e.replacedDefault(p))
 	if f.detail = fmt.Sprintf("boots generation %d", e.Host.Generation); p.InstallBootloader {
 		f.detail, f.marks = "installed the boot loader; "+f.detail, maintained
 	}
@@ -131,9 +132,8 @@ func (e Down) assess(r *Record) finding {
 	if e.Failure.Interrupted {
 		f = ends(verdict.Unknown, "deploy-ssh did not wait for the host to come back"+rest).because(cause.RebootInterrupted)
 	}
-	if t := r.plan.Trial; t.On {
-		f = f.because(cause.TrialUnanswered)
-		f.note("the default boot entry is " + t.FallbackName() + ", so a power cycle starts that")
+	if r.plan.Trial.On {
+		f = f.unanswered(r.plan.Trial, e.Booting)
 	}
 	if r.plan.Trial.On && e.Failure.Interrupted {
 		f = f.because(cause.TrialInterrupted)
@@ -184,7 +184,8 @@ func (r System) BeforeReboot() host.Host {
 // the old one after a failed trial boot.
 func (r System) toRunNow() string {
 	if r.leftTrial() {
-		return r.plan.Trial.Fallback
+		booted, _ := last[Booted](r.Record)
+		return r.plan.Trial.Reached(booted.Host.Booted).System
 	}
 	if p := r.plan; p.Reboot != "" && !r.took(job.Specialise) && r.Last().BootID != p.Host.BootID {
 		return p.ToBoot()

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -40,16 +41,16 @@ func (r *Record) notRebooted(why string) finding {
 	return ends(verdict.NotRebooted, why)
 }
 
-// FallbackSet is the run that makes the booted system the default before a trial boot.
+// FallbackSet is the run before a trial boot that installs the new system's boot loader, with the fallback as its default entry.
 type FallbackSet struct{ Run }
 
 func (e FallbackSet) assess(r *Record) finding {
 	t, f := r.plan.Trial, e.finding()
-	d := e.explain(verdict.Finalization(t.Fallback, r.Last(), e.ProfileError, e.Switch, e.Host, e.Seen))
+	d := e.explain(verdict.Finalization(t.Fallback.System, r.Last(), e.ProfileError, e.Switch, e.Host, e.Seen))
 	if d.Verdict == verdict.Switched && e.Host.BootID == r.Last().BootID {
 		return f
 	}
-	const doing = "the trial boot did not begin, because the host's booted system could not be made its default"
+	doing := "the trial boot did not begin, because the boot loader could not be installed with " + t.Fallback.Name() + " as its default"
 	switch d.Verdict {
 	case verdict.Switched, verdict.Rebooted:
 		d = verdict.Decision{Verdict: verdict.Rebooted, Reason: "the host rebooted before its trial boot was ready"}
@@ -62,12 +63,52 @@ func (e FallbackSet) assess(r *Record) finding {
 	return f
 }
 
-// trialNote tells an operator whose deploy has not succeeded that it has changed the default to an older system.
-func (r Outcome) trialNote() []string {
-	if !happened[FallbackSet](r.Record) || r.Last().Profile != r.plan.Trial.Fallback || r.plan.Host.Profile == r.plan.Trial.Fallback {
+// trialNote tells an operator whose deploy has not succeeded what it has changed for the trial boot.
+func (r Outcome) trialNote() (notes []string) {
+	t, now := r.plan.Trial, r.Last()
+	if !happened[FallbackSet](r.Record) || now.Profile == r.plan.ToBoot() {
 		return nil
 	}
-	return []string{"for the trial boot, deploy-ssh set the host to boot " + r.plan.Trial.FallbackName() + ", because its default was not known to boot"}
+	if now.Profile == t.Fallback.System && r.plan.Host.Profile != t.Fallback.System {
+		notes = append(notes, "for the trial boot, deploy-ssh set the host to boot "+t.Fallback.Name()+", because its default was not known to boot")
+	}
+	switch {
+	case !t.NewLoader:
+	case now.BootID != r.plan.Host.BootID:
+		notes = append(notes, "the host keeps the new system's boot loader")
+	default:
+		notes = append(notes, "deploy-ssh has run the installer of the new boot loader, and has not seen that loader start the host")
+	}
+	return notes
+}
+
+// unanswered adds to the end of a deploy whose host has not come back from a trial boot what a power cycle does.
+// booting is the last reading of a host that has answered, but has not finished its boot; it may be nil.
+func (f finding) unanswered(t job.Trial, booting *host.Host) finding {
+	if booting != nil && slices.Contains(t.Systems(), booting.Booted) {
+		f.note("the host has left its trial boot, and was starting " + t.Reached(booting.Booted).Name() + " when it last answered")
+		return f
+	}
+	f = f.because(cause.TrialUnanswered)
+	if t.LastResort.System == "" {
+		f.note("the default boot entry is " + t.Fallback.Name() + ", so a power cycle starts that")
+	} else {
+		f.note("the host starts " + t.Fallback.Name() + " next, which has never booted, and if that fails too, " + t.LastResort.Name() + ", which has")
+		f.end.Cause = cause.Cause{Kind: cause.TrialFallbacksUnanswered, Subject: t.LastResort.Name()}
+	}
+	if t.NewLoader && booting == nil {
+		f = f.because(cause.TrialLoaderUnanswered)
+	}
+	return f
+}
+
+// replacedDefault is the note about a default entry that somebody else has made during the trial boot.
+func (e Finalized) replacedDefault(p *job.Plan) string {
+	other := e.Host.Trial.Replaced
+	if !p.Trial.On || other == "" || other == p.Trial.Fallback.System || other == p.ToBoot() {
+		return ""
+	}
+	return "during the trial boot, somebody set the host to boot " + other + "; this deploy has replaced that default, but kept its generation"
 }
 
 // TrialClaimed is the end of the timer with which a host would leave its trial boot.
@@ -85,6 +126,9 @@ func (r System) OnTrial() bool {
 	booted, ok := last[Booted](r.Record)
 	return ok && r.plan.Trial.On && booted.Host.Booted == r.plan.ToBoot() && !r.took(job.LateFinalize)
 }
+
+// HasClaimedTrial reports whether this deploy has stopped the timer of its trial boot, and with it the way to the last resort.
+func (r System) HasClaimedTrial() bool { return happened[TrialClaimed](r.Record) }
 
 // leftTrial reports whether the host has come back from its trial boot with another system.
 func (r System) leftTrial() bool {
@@ -140,6 +184,29 @@ func (e TrialAbandoned) assess(*Record) finding {
 	return ends(verdict.Unknown, e.Because.Reason+"\ndeploy-ssh tried to reboot the host into its old system, and has not seen it come back: "+e.Failure.Text)
 }
 
+// LastResortSet is the run that makes the last resort the default, on a host that has gone on to it.
+type LastResortSet struct{ Run }
+
+// Succeeded reports whether the host boots that system without the trial's entries.
+func (e LastResortSet) Succeeded(r *Record) bool {
+	return verdict.Finalization(r.plan.Trial.LastResort.System, r.Last(), e.ProfileError, e.Switch, e.Host, e.Seen).Verdict == verdict.Switched
+}
+
+func (e LastResortSet) assess(r *Record) finding {
+	t, f := r.plan.Trial, finding{seen: e.finding().seen}
+	if e.Succeeded(r) {
+		f.note("deploy-ssh set the host to boot " + t.LastResort.Name() + ", because " + t.Fallback.Name() + " did not come up")
+	} else {
+		f.note("deploy-ssh could not make " + t.LastResort.Name() + " the default, so files of the trial boot may be left in /boot; deploy a working system before the next reboot")
+	}
+	return f
+}
+
+// TrialRemoved is the host without the entries of its fallbacks, which until then decide what it boots next.
+type TrialRemoved struct{ Host host.Host }
+
+func (e TrialRemoved) assess(*Record) finding { return finding{seen: &e.Host} }
+
 // TrialFailed follows the [Booted] of a host that has come back from its trial boot with another system.
 type TrialFailed struct {
 	// Because is the failure for which we have rebooted the host. Without one, the host has returned by itself: Boot is what it
@@ -155,26 +222,39 @@ func (e TrialFailed) assess(r *Record) (f finding) {
 	p, now := r.plan, r.Last()
 	booted, _ := last[Booted](r)
 	d := verdict.Decision{Verdict: verdict.RolledBack, Reason: e.Boot.Reason(e.Answered), Cause: cause.Cause{Kind: cause.TrialFailed}}
-	if e.Boot.Journal {
+	reached := p.Trial.Reached(booted.Host.Booted)
+	wentOn := reached != p.Trial.Fallback
+	switch {
+	case e.Boot.NeverStarted():
+		d.Cause.Kind = cause.TrialIgnored
+	case wentOn:
+		d.Cause.Kind = cause.TrialFallbackFailed
+	case e.Boot.Journal:
 		d.Cause.Kind = cause.TrialFailedWithJournal
 	}
 	if e.Because != nil {
 		d = verdict.Decision{Verdict: verdict.WentBack, Reason: e.Because.Reason, Units: e.Because.Units, Cause: cause.Cause{Kind: sentBackBy(*e.Because)}}
+	}
+	if wentOn {
+		d.Reason += "\n" + p.Trial.Fallback.Name() + " failed too: " + cmp.Or(e.Boot.FallbackFailure, "it crashed, hung or was reset before its boot had ended")
+	}
+	if e.Boot.OwnSwitch {
+		f.note("during the trial boot, the host switched to a system by itself, as system.autoUpgrade does; it undid that before it rebooted")
 	}
 	trouble := verdict.TroubleAfterTrial(booted.Before, now, r.System().ignores(now))
 	if e.Unplaced != nil {
 		trouble, f.marks = "it has not got its secrets: "+e.Unplaced.Text+prefixed("; ", trouble), secretsLost
 	}
 	switch since := r.endSinceBoot(); {
-	case now.Booted != p.Trial.Fallback || now.Running != p.Trial.Fallback:
+	case now.Booted != reached.System || now.Running != reached.System:
 		d = *left(booted.Before, now, d.Reason)
 	case since != nil && since.Verdict != verdict.Degraded:
-		d = verdict.Decision{Verdict: since.Verdict, Reason: d.Reason + "\nthe host rebooted into " + p.Trial.FallbackName() + ", but: " + since.Reason, Cause: since.Cause}
+		d = verdict.Decision{Verdict: since.Verdict, Reason: d.Reason + "\nthe host rebooted into " + reached.Name() + ", but: " + since.Reason, Cause: since.Cause}
 	case since != nil && trouble == "":
 		trouble = since.Reason
 		fallthrough
 	default:
-		d.Reason += "\nthe host is back on " + p.Trial.FallbackName() + prefixed(", but ", trouble)
+		d.Reason += "\nthe host is back on " + reached.Name() + prefixed(", but ", trouble)
 	}
 	if name := p.Host.Specialisation; name != "" && now.Specialisation != name {
 		f.note(fmt.Sprintf("the host no longer runs its specialisation %q, because a reboot starts the base system; --specialisation selects it again", name))

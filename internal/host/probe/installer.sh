@@ -1,14 +1,16 @@
 # installed_loaders TOPLEVEL: prints where a system installs its boot loader, as a line READER|FOLDER|ENTRIES for
 # each copy; ENTRIES is systemd-boot's XBOOTLDR partition. It prints nothing for an installer that is none of
-# nixpkgs' own, such as that of boot.loader.external.
+# nixpkgs' own, such as that of boot.loader.external. With a second argument, it prints the installer's settings instead:
+# "package PATH" for each GRUB that it installs, and "variables no" if systemd-boot's must not touch EFI variables.
 #
 # No file of a toplevel states this. So we follow switch-to-configuration to its installer, and that to the files
 # into which the loader's module has put the folders; see nixos/modules/system/boot/loader. The Perl form of
 # switch-to-configuration has the installer in the line after EOFBOOTLOADER. Nothing here runs any of them.
 installed_loaders() {
-    ROOT=$root SWITCH=$1/bin/switch-to-configuration LC_ALL=C awk '
+    SETTINGS=${2:-} ROOT=$root SWITCH=$1/bin/switch-to-configuration LC_ALL=C awk '
     function quoted(text) { sub(/^[^"]*"/, "", text); sub(/".*/, "", text); return text }
-    function place(reader, folder, entries) { if (folder ~ /^\//) print reader "|" folder "|" entries }
+    function place(reader, folder, entries) { if (folder ~ /^\// && !ENVIRON["SETTINGS"]) print reader "|" folder "|" entries }
+    function setting(name, value) { if (value != "" && ENVIRON["SETTINGS"]) print name, value }
     function follow(path) { if (!(path in known)) known[queue[++files] = path] = 1 }
     function command(text,   word, words, i, folder) {
         gsub(/["\047]/, " ", text); words = split(text, word, " ")
@@ -37,6 +39,8 @@ installed_loaders() {
             esp = ""
             while ((getline line < (ENVIRON["ROOT"] queue[n])) > 0) {
                 if (before ~ /<attr name="bootPath">/) place("grub", quoted(line))
+                else if (before ~ /<attr name="grub(Efi)?">/) setting("package", quoted(line))
+                else if (line ~ /^CAN_TOUCH_EFI_VARIABLES = /) setting("variables", quoted(line) == "1" ? "yes" : "no")
                 else if (line ~ /^EFI_SYS_MOUNT_POINT = /) esp = quoted(line)
                 else if (line ~ /^BOOT_MOUNT_POINT = /) place("systemd_boot", esp, quoted(line))
                 else if (queue[n] ~ /limine-install\.json$/ && match(line, /"efiMountPoint":/))

@@ -39,32 +39,39 @@ systemd_boot_takes_variables() {
     case $value in systemd-boot*) grep -q '^[^ ]* [^ ]* efivarfs rw[, ]' "$root/proc/mounts" ;; *) false ;; esac
 }
 
-# has_room SYSTEM PERCENT: whether so much of the system's kernel and initrd fits beside the entries. A megabyte is for initrd secrets.
+# has_room SYSTEM PERCENT [OTHER]: whether so much of the system's kernel and initrd, and of another one's, fits beside the
+# entries. A megabyte is for initrd secrets.
 has_room() {
     free=$(df -Pk "$trial_folder" | awk 'NR == 2 { print $4 }')
     earlier=$(du -sk "$trial_folder/deploy-ssh-trial" 2>/dev/null | cut -f 1)
-    needed=$(stat -L -c %s "$1/kernel" "$1/initrd" | awk -v percent="$2" '{ sum += $1 } END { printf "%d", sum / 1024 * percent / 100 + 1024 }')
+    needed=$(stat -L -c %s "$1/kernel" "$1/initrd" ${3:+"$3/kernel" "$3/initrd"} | awk -v percent="$2" '{ sum += $1 } END { printf "%d", sum / 1024 * percent / 100 + 1024 }')
     [ $((${free:-0} + ${earlier:-0})) -ge "$needed" ]
 }
+
+# longest_command_line: prints the kernel's limit, COMMAND_LINE_SIZE.
+longest_command_line() { case $(uname -m) in x86_64 | i?86 | aarch64) echo 2047 ;; *) echo 1023 ;; esac; }
+
+# same_kernel SYSTEM OTHER: whether two systems have the same kernel and initrd.
+same_kernel() { leads_to "$1/kernel" "$2/kernel" && leads_to "$1/initrd" "$2/initrd"; }
 
 # trial_obstacle TOPLEVEL: prints a word for what rules out a trial boot, or nothing; see host.TrialObstacle. While the host
 # doesn't have the system, the running one stands in for it, and the kernel may be a quarter larger.
 trial_obstacle() {
     system=$1 percent=100
     [ -n "$1" ] && [ -e "$1" ] || system=$root/run/current-system percent=125
-    version=$(readlink "$system/systemd" | sed -n 's/.*-systemd-[a-z-]*\([0-9]\{1,6\}\).*/\1/p')
+    version=$(systemd_version "$system") version=${version%%.*}
     parameters=$(params "$system")
-    case $(uname -m) in x86_64 | i?86 | aarch64) longest=2047 ;; *) longest=1023 ;; esac # COMMAND_LINE_SIZE
     if secure_boot || [ -e "$root/boot/grub/grub.cfg.sig" ]; then echo signed
     elif ! find_trial_loader; then case $places in *"$newline"*) echo mirrors ;; *) echo loader ;; esac
     elif [ "$trial_loader" = grub ] && ! grep -qs 'save_env next_entry' "$trial_folder/grub.cfg"; then echo loader
     elif [ "$trial_loader" = grub ] && ! grub_can_write "$trial_folder"; then echo grubenv
     elif [ "$trial_loader" = systemd-boot ] && ! systemd_boot_takes_variables; then echo variables
+    elif [ $percent = 100 ] && [ "$(installed_loaders "${system#"$root"}")" != "$(installed_loaders "$in_profile")" ]; then echo replaced
     elif [ ! -f "$system/kernel" ] || [ ! -f "$system/initrd" ]; then echo kernel
     elif [ -e "$system/xen.gz" ] || { [ -f "$system/boot.json" ] && grep -q org.xenproject "$system/boot.json"; }; then echo xen
     elif [ "${version:-0}" -lt 256 ]; then echo systemd
     elif case " $parameters " in *' systemd.import_credentials='[nf0]*) ;; *) false ;; esac then echo credentials
-    elif [ $((${#parameters} + 1200)) -gt "$longest" ]; then echo parameters # with init= and our own
+    elif [ $((${#parameters} + 1200)) -gt "$(longest_command_line)" ]; then echo parameters # with init= and our own
     elif ! has_room "$system" $percent; then echo room
     fi
 }
@@ -83,25 +90,43 @@ may_ask_for_passphrase() {
     [ -e "$root/dev/zfs" ] && timeout 30 zfs get -H -o value -t filesystem keylocation 2>/dev/null | grep -qx prompt
 }
 
-# trial_facts TOPLEVEL: prints all that a plan needs for a trial boot of the system.
+# systems_in_menu: prints each system for which NixOS has made a boot entry. With configurationLimit, an old generation has none.
+systems_in_menu() {
+    case $trial_loader in
+    grub) sed '/^### BEGIN deploy-ssh-trial$/,$d' "$trial_folder/grub.cfg" ;;
+    *) awk 1 "$trial_folder"/loader/entries/nixos* ;;
+    esac 2>/dev/null | sed -n 's|.* init=\([^ ]*\)/init\( .*\)\{0,1\}$|\1|p' | sort -u
+}
+
+# trial_facts TOPLEVEL: prints all that a plan needs for a trial boot of the system; see host.Trial.
 trial_facts() {
     obstacle=$(trial_obstacle "$1")
-    say trial-obstacle "${obstacle:-none}"
-    ! may_ask_for_passphrase || say trial-passphrase yes
-    booted=$root/run/booted-system newest=0 base=
+    say trial "obstacle ${obstacle:-none}"
+    ! may_ask_for_passphrase || say trial passphrase
+    booted=$root/run/booted-system
+    [ -z "$obstacle" ] && [ -e "$booted" ] && find_trial_loader || return 0
+    systems_in_menu | sed 's/^/trial in-menu /'
+    base=$booted
     for link in "$root"/nix/var/nix/profiles/system-*-link; do
-        n=${link##*system-} n=${n%-link}
-        case $n in '' | *[!0-9]*) continue ;; esac
         unwrap "$link"
-        if [ "$n" -gt "$newest" ] && { leads_to "$unwrapped" "$booted" || specialises "$booted" "$unwrapped"; }; then newest=$n base=$unwrapped; fi
+        ! specialises "$booted" "$unwrapped" || base=$unwrapped
     done
-    base=$(readlink -f "${base:-$booted}")
-    # With configurationLimit, systemd-boot has no entry for an old generation, so the system needs a new one.
-    if find_trial_loader && [ "$trial_loader" = systemd-boot ] && ! grep -qsF "init=$base/init" "$trial_folder"/loader/entries/nixos*; then newest=0; fi
-    [ ! -e "$booted" ] || say trial-booted "$newest $base"
+    base=$(readlink -f "$base")
+    say trial "booted $(sed -n 's/^btime //p' "$root/proc/stat" 2>/dev/null | grep . || echo 0) $base"
     default=${in_profile##*/}
-    ! grep -qsF " deploy-ssh.fallback=${default%%-*} " "$root/proc/cmdline" || say trial-fallback yes
-    if leads_to "$booted/kernel" "$in_profile/kernel" && leads_to "$booted/initrd" "$in_profile/initrd" && [ "$(params "$booted")" = "$(params "$in_profile")" ]; then
-        say trial-same-kernel yes
+    ! grep -qs " deploy-ssh.trial=[^ ]* deploy-ssh.fallback=${default%%-*} " "$root/proc/cmdline" || say trial was-fallback
+    ! same_kernel "$base" "$in_profile" || say trial same-kernel
+    if [ -e "$1" ]; then
+        ! has_room "$1" 100 "$base" || say trial room-for-two
+        say trial "wanted-loader $(loader_of "$1")"
+    else
+        ! has_room "$root/run/current-system" 125 "$base" || say trial room-for-two
+    fi
+    if [ "$trial_loader" = grub ]; then
+        say trial "booted-loader $(loader_of "$base")"
+    else
+        efi_variable LoaderInfo
+        say trial "booted-loader $value"
+        ! installed_loaders "$in_profile" settings | grep -qx 'variables no' || say trial no-efi-variables
     fi
 }

@@ -36,7 +36,7 @@ func (s *System) Probe() (script string) {
 	switch {
 	case p.Rollback != nil:
 		script = probe.ObserveEarlier(p.Generation(), s.Examine)
-	case p.Settings.KeptNewest() > 0:
+	case p.Settings.KeptNewest() > 0 || p.MayTrial():
 		script = probe.ObserveAll(p.ToBoot())
 	default:
 		script = probe.Observe(p.ToBoot())
@@ -115,7 +115,7 @@ func (s *System) MakeBootEntry(ctx context.Context) {
 	if p.Trial.On {
 		r.BootID = s.Record.Last().BootID
 	}
-	if p.Trial.Generation > 0 { // the profile may have left the new system's generation for the trial
+	if p.Trial.Fallback.Generation > 0 { // the profile may have left the new system's generation for the trial
 		r.Generation = cmp.Or(r.Generation, p.Host.Generation)
 	}
 	if run := s.supervise(ctx, r); !s.collected(run) {

@@ -47,7 +47,7 @@ func (s *System) Reboot(ctx context.Context) {
 			return
 		}
 		s.Log.Line(report.Reboot, s.trialLine())
-		r.into, arming = append(r.into, p.Trial.Fallback), trial.Arming
+		r.into, arming = append(r.into, p.Trial.Systems()...), trial.Arming
 	}
 	s.Log.Line(report.Reboot, "rebooting: "+p.Reboot)
 	r.request = activate.RebootRequest(activate.Run{Toplevel: p.ToBoot(), Old: p.ToRun(), Change: p.SystemChange(s.ID).JSON()}, activate.BootBaseline(before), arming)
@@ -64,19 +64,30 @@ func (s *System) Reboot(ctx context.Context) {
 	}
 	s.Record.Add(record.Booted{Before: before, Host: now})
 	if p.Trial.On && !s.Record.System().OnTrial() {
-		s.endFailedTrial(ctx, now, record.TrialFailed{Boot: trial.Postmortem(ctx, s.Session.Remote, s.ID), Answered: down.Answered}, unplaced)
+		s.endFailedTrial(ctx, now, record.TrialFailed{Answered: down.Answered}, unplaced)
 		return
 	}
 	if p.Trial.On && !s.claimTrial(ctx) {
 		return
 	}
-	if s.Record.Secrets().Placed() && unplaced == nil && now.Running == p.ToBoot() {
-		s.Secrets.Restart(ctx) // units that have failed without their secrets
+	s.restartWithSecrets(ctx, now.Running == p.ToBoot(), unplaced)
+	judged := s.Record.End() == nil && s.Record.Add(record.Rebooted{Unplaced: s.Fail(ctx, unplaced)})
+	s.endReboot(ctx, judged)
+}
+
+// restartWithSecrets restarts the units that have failed in a boot because their secrets came later.
+func (s *System) restartWithSecrets(ctx context.Context, runsExpectedSystem bool, unplaced error) {
+	if s.Record.Secrets().Placed() && unplaced == nil && runsExpectedSystem {
+		s.Secrets.Restart(ctx)
 	}
-	if s.Record.End() == nil && s.Record.Add(record.Rebooted{Unplaced: s.Fail(ctx, unplaced)}) { // not earlier, since this run can be killed at any time
+}
+
+// endReboot tells the host if the next deploy needn't judge this boot again. It comes last, since this run can be killed at any time.
+func (s *System) endReboot(ctx context.Context, judged bool) {
+	if judged {
 		s.Note("the next deploy will check this boot again", s.Session.Retry(ctx, func() error { return activate.Rebooted(ctx, s.Session.Remote) }))
 	}
-	if !p.PlacesSecrets() && p.Node.LosesSecrets() {
+	if p := s.Record.Plan(); !p.PlacesSecrets() && p.Node.LosesSecrets() {
 		s.Record.Add(record.LostByReboot)
 	}
 }

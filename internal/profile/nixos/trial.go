@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/activate"
@@ -28,14 +29,26 @@ func (s *System) clearTrial(ctx context.Context) {
 	s.Note("files of the trial boot may be left in /boot until the next deploy", err)
 }
 
-// prepareTrial stages the new system, and makes sure that the default entry is one that boots. It reports whether the host may reboot.
+// trialBoot describes the trial of a system. Without one, the boot starts with the fallbacks.
+func (s *System) trialBoot(toplevel string) trial.Boot {
+	p := s.Record.Plan()
+	return trial.Boot{
+		ID: s.ID, Toplevel: toplevel, Fallback: p.Trial.Fallback.System, LastResort: p.Trial.LastResort.System,
+		Timer: p.Trial.Timer, NoCheck: p.NoCheck,
+	}
+}
+
+// prepareTrial stages the new system, installs its boot loader, and sets up the fallbacks. It reports whether the host may reboot.
 func (s *System) prepareTrial(ctx context.Context) bool {
 	p := s.Record.Plan()
 	s.Log.Meter(report.Reboot, "preparing the trial boot")
-	boot := trial.Boot{ID: s.ID, Toplevel: p.ToBoot(), Fallback: p.Trial.Fallback, Timer: p.Trial.Timer, NoCheck: p.NoCheck}
+	boot := s.trialBoot(p.ToBoot())
 	err := s.Session.Retry(ctx, func() error { return trial.Stage(ctx, s.Session.Remote, boot, p.Limits.Finalize) })
-	ready := err == nil && (!p.Trial.SetsDefault || s.setFallback(ctx))
-	if ready {
+	ready := err == nil && s.installLoader(ctx)
+	if ready && boot.LastResort != "" {
+		err = s.Session.Retry(ctx, func() error { return trial.StageFallbacks(ctx, s.Session.Remote, boot, p.Limits.Finalize) })
+	}
+	if ready && err == nil {
 		err = ctx.Err()
 	}
 	if err != nil {
@@ -48,24 +61,41 @@ func (s *System) prepareTrial(ctx context.Context) bool {
 	return true
 }
 
-// setFallback makes the system that the host has booted its default again.
-func (s *System) setFallback(ctx context.Context) bool {
-	t := s.Record.Plan().Trial
-	s.Log.Line(report.Reboot, "the default entry is not known to boot, so the host falls back to "+t.FallbackName())
+// installLoader installs the new system's boot loader, so that the trial tests that too.
+func (s *System) installLoader(ctx context.Context) bool {
+	p := s.Record.Plan()
+	if p.Trial.Fallback.System != p.Host.Profile {
+		s.Log.Line(report.Reboot, "the default entry is not known to boot, so the host falls back to "+p.Trial.Fallback.Name())
+	}
+	if p.Trial.NewLoader {
+		s.Log.Line(report.Reboot, "installing the new boot loader first; a trial boot can't undo a broken one")
+	}
+	return s.Record.Add(record.FallbackSet{Run: s.setDefault(ctx, p.Trial.Fallback)})
+}
+
+// setDefault makes a fallback the default entry of the new system's boot loader.
+func (s *System) setDefault(ctx context.Context, f job.Fallback) record.Run {
 	r := s.run(activate.Boot, s.Record.Last())
-	r.ID, r.Toplevel, r.Base, r.Generation = NewID(), t.Fallback, t.Fallback, t.Generation
+	r.ID, r.Toplevel, r.Base, r.Generation, r.InstallerOf = NewID(), f.System, f.System, f.Generation, s.Record.Plan().ToBoot()
 	r.Stamp, r.NoCheck = "", true // that system keeps the record of the deploy that brought it
-	r.Change = s.change(host.ForFallback, t.Fallback)
-	return s.Record.Add(record.FallbackSet{Run: s.supervise(ctx, r)})
+	r.Change = ""
+	if f.System != s.Record.Last().Profile {
+		r.Change = s.change(host.ForFallback, f.System)
+	}
+	return s.supervise(ctx, r)
 }
 
 // trialLine says what a host does if we never log in. A deployer that is killed can't say that later.
 func (s *System) trialLine() string {
 	t := s.Record.Plan().Trial
+	line := fmt.Sprintf("trial boot: without a login in %v, the host returns to %s", t.Timer, t.Fallback.Name())
 	if t.Timer == 0 {
-		return "trial boot: if the new system fails, a power cycle starts " + t.FallbackName()
+		line = "trial boot: if the new system fails, a power cycle starts " + t.Fallback.Name()
 	}
-	return fmt.Sprintf("trial boot: without a login in %v, the host returns to %s", t.Timer, t.FallbackName())
+	if t.LastResort.System != "" {
+		line += ", and if that fails too, " + t.LastResort.Name() + " follows"
+	}
+	return line
 }
 
 // testLoginTime is what the timer of a trial boot allows for the secrets and the test login, beside the boot itself.
@@ -85,17 +115,22 @@ func (s *System) claimTrial(ctx context.Context) bool {
 	return true
 }
 
-// AbandonTrial reboots a host whose trial boot has failed after our login, so that it starts its default entry.
+// AbandonTrial reboots a host whose trial boot has failed after our login, so that it starts its fallback.
 func (s *System) AbandonTrial(ctx context.Context) {
 	p, because, now := s.Record.Plan(), *s.Record.End(), s.Record.Last()
-	before := s.Record.System().BeforeReboot()
-	request := activate.RebootRequest(activate.Run{Toplevel: p.Trial.Fallback, Old: p.Trial.Fallback}, activate.BootBaseline(before), "")
+	before, fallback := s.Record.System().BeforeReboot(), p.Trial.Fallback.System
 	patient := context.WithoutCancel(ctx) // people press Ctrl-C when a login hangs
-	if failure := s.Fail(patient, s.Session.Run(patient, request)); failure != nil && failure.Exited {
+	arming, err := s.restageFallbacks(patient)
+	request := activate.RebootRequest(activate.Run{Toplevel: fallback, Old: fallback}, activate.BootBaseline(before), arming)
+	failure := s.Fail(patient, err)
+	if failure == nil {
+		failure = s.Fail(patient, s.Session.Run(patient, request))
+	}
+	if err != nil || (failure != nil && failure.Exited) {
 		s.Record.Add(record.TrialAbandoned{Because: because, Refused: failure})
 		return
 	}
-	r := reboot{request: request, from: now, limit: p.Limits.Reboot, into: []string{p.Trial.Fallback}}
+	r := reboot{request: request, from: now, limit: time.Duration(len(p.Trial.Systems())) * p.Limits.Reboot, into: p.Trial.Systems()}
 	if s.Record.Outcome().SecretsLockedOut() {
 		r.withheld = errors.New("they may be what blocked the login, so deploy-ssh did not place them again")
 	}
@@ -108,17 +143,44 @@ func (s *System) AbandonTrial(ctx context.Context) {
 	s.endFailedTrial(ctx, back, record.TrialFailed{Because: &because}, unplaced)
 }
 
-// endFailedTrial brings a host that is back on its old system into service again.
-func (s *System) endFailedTrial(ctx context.Context, now host.Host, failed record.TrialFailed, unplaced error) {
-	p := s.Record.Plan()
-	s.clearTrial(ctx)
-	if s.Record.Secrets().Placed() && unplaced == nil && now.Running == p.Trial.Fallback {
-		s.Secrets.Restart(ctx) // units that have failed without their secrets
+// restageFallbacks restores the way to the last resort, which our claim has removed. It returns what the reboot needs to arm it.
+func (s *System) restageFallbacks(ctx context.Context) (arming string, err error) {
+	boot, limit := s.trialBoot(""), s.Record.Plan().Limits.Finalize
+	if boot.LastResort == "" || !s.Record.System().HasClaimedTrial() {
+		return "", nil
 	}
+	return trial.Arming, s.Session.Retry(ctx, func() error {
+		if err := trial.Stage(ctx, s.Session.Remote, boot, limit); err != nil {
+			return err
+		}
+		return trial.StageFallbacks(ctx, s.Session.Remote, boot, limit)
+	})
+}
+
+// endFailedTrial brings a host that is back on a fallback into service again.
+func (s *System) endFailedTrial(ctx context.Context, now host.Host, failed record.TrialFailed, unplaced error) {
+	t := s.Record.Plan().Trial
+	failed.Boot = trial.Postmortem(ctx, s.Session.Remote, s.ID)
+	reached := t.Reached(now.Booted)
+	if reached == t.Fallback || s.keepLastResort(ctx) {
+		s.clearTrial(ctx)
+	}
+	if t.LastResort.System != "" {
+		if cleared, failure := s.Look(ctx); failure == nil {
+			s.Record.Add(record.TrialRemoved{Host: cleared})
+		}
+	}
+	s.restartWithSecrets(ctx, now.Running == reached.System, unplaced)
 	failed.Unplaced = s.Fail(ctx, unplaced)
 	s.Record.Add(failed)
-	s.Note("the next deploy will check this boot again", s.Session.Retry(ctx, func() error { return activate.Rebooted(ctx, s.Session.Remote) }))
-	if !p.PlacesSecrets() && p.Node.LosesSecrets() {
-		s.Record.Add(record.LostByReboot)
-	}
+	s.endReboot(ctx, true)
+}
+
+// keepLastResort makes the last resort the default, because the first fallback has failed to boot. It reports whether that has
+// worked. Until it has, the trial's entries must stay, since they start the last resort as well.
+func (s *System) keepLastResort(ctx context.Context) bool {
+	set := record.LastResortSet{Run: s.setDefault(context.WithoutCancel(ctx), s.Record.Plan().Trial.LastResort)}
+	succeeded := set.Succeeded(s.Record)
+	s.Record.Add(set)
+	return succeeded
 }

@@ -45,6 +45,8 @@ type Run struct {
 	Base string
 	// InstallBootloader has a Boot run install the loader itself anew.
 	InstallBootloader bool
+	// InstallerOf, if not empty, is another system whose boot loader a Boot run installs. Toplevel is still the default entry.
+	InstallerOf string
 	// Surplus are generations that a Boot run removes. It then sets no profile.
 	Surplus []int
 	// BootID and Running are the host's boot id and running system when the deployer decided

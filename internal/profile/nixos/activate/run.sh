@@ -8,6 +8,7 @@
 #   stamp, rollback    what the host remembers of this deploy; 1 if it is a rollback
 #   change             what the run adds to the host's history, or nothing; see history.sh
 #   install, surplus   1 to install the boot loader itself anew; generations to remove, see generations.sh
+#   installer_of       the system whose boot loader a boot run installs, if not that of $toplevel; see run_installer
 #   attempts interval  how often to try the lock, and how many seconds apart
 #   retracts           1 on the way back from an accepted activation; see baseline
 #   no_check, fresh    1 to skip the system's pre-switch checks; 1 when the last deploy ended well
@@ -53,7 +54,7 @@ take_turn() {
 # set_profile: makes the system profile lead to $toplevel, unless somebody else has switched the
 # host since the deployer decided on this run. This happens under the lock, so that each of two
 # deploys sets the profile and makes its boot entry in one go.
-profile_set=no
+profile_set=no replaced=
 [ -z "$surplus" ] || profile_set=yes # by the run before
 set_profile() {
     profile=/nix/var/nix/profiles/system
@@ -65,6 +66,7 @@ set_profile() {
     fi
     # Until the boot loader has ended well, the profile doesn't prove what a reboot starts.
     printf '%s\n' "$toplevel" >$base/unmade-entry
+    [ $profile_set = yes ] || replaced=$target
     profile_set=yes
     if [ "$target" = "$toplevel" ]; then
         return 0
@@ -80,6 +82,20 @@ set_profile() {
     return 1
 }
 
+# run_installer: installs the boot loader of $installer_of with $toplevel as its default entry, which switch-to-configuration
+# can't be asked for. Like that program, it takes the lock, passes the default system as an argument, and syncs the store.
+# It returns only if it can't tell that system's installer.
+run_installer() {
+    installer=$(sed -n "s/^export INSTALL_BOOTLOADER='\(.*\)'\$/\1/p; /<<'EOFBOOTLOADER/{n;p;}" "$installer_of/bin/switch-to-configuration")
+    [ -n "$installer" ] || return 0
+    mkdir -p /run/nixos && exec 9>>/run/nixos/switch-to-configuration.lock
+    flock -n 9 || { echo 'Could not acquire lock' && exit 1; }
+    # shellcheck disable=SC2086 # a command with its arguments
+    $installer "$toplevel" 9>&- || { echo 'Failed to install bootloader' && exit 1; }
+    sync -f /nix/store
+    exit
+}
+
 # keep_observation: records the host at the end of a boot entry's run, while the lock is still
 # held. A later probe can show what another deploy has done.
 # A service that died after it had said that it is ready may run again by now.
@@ -90,6 +106,7 @@ keep_observation() {
         [ -s "$dir/started" ] && restarted $(cat "$dir/started") | while read -r unit; do say failed "$unit"; done &
         seen=$(observe "$toplevel")
         wait
+        [ -z "$replaced" ] || say trial "replaced $replaced"
         printf '%s\n' "$seen"
     } >"$dir/$name.found.new" 2>/dev/null && mv "$dir/$name.found.new" "$dir/$name.found"
 }
@@ -182,6 +199,7 @@ while :; do
         link=$(current_link)
         (
             unset LC_ALL # The system's own messages stay in the host's language.
+            [ -z "$installer_of" ] || run_installer
             exec "$toplevel/bin/switch-to-configuration" "$action" 9>&-
         )
         status=$?

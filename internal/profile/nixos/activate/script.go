@@ -134,7 +134,7 @@ func runVariables(r Run, name string) string {
 		"state_version": host.StateVersion, "stamp": r.Stamp, "rollback": r.Rollback, "change": r.Change,
 		"id": r.ID, "dir": r.dir(), "name": name, "action": r.Action, "toplevel": r.Toplevel, "running": r.Running,
 		"generation": r.Generation, "attempts": r.Attempts, "interval": seconds(r.Interval), "no_check": r.NoCheck, "fresh": r.FreshBaseline, "retracts": r.Retracts,
-		"confirm": wholeSeconds(r.Confirm), "test_unit": r.unit(), "undone": r.Old,
+		"confirm": wholeSeconds(r.Confirm), "test_unit": r.unit(), "undone": r.Old, "installer_of": r.InstallerOf,
 		"install": r.InstallBootloader && r.Action == Boot, "surplus": strings.Trim(fmt.Sprint(r.Surplus), "[]"),
 	})
 }

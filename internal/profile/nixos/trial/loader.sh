@@ -1,6 +1,8 @@
-# Functions that put the trial's entry into the boot loader and take it out again. The note names the loader and its folder,
+# Functions that put the trial's entries into the boot loader and take them out again. The note names the loader and its folder,
 # so that any later deploy can clean up, whatever has become of the host's configuration.
 trial_note=${root:-}/nix/var/deploy-ssh-trial
+# The host runs this script by itself, and logs what it did. The roots keep the fallbacks from the garbage collector.
+trial_script=$trial_note.sh trial_log=$trial_note.log trial_roots=${root:-}/nix/var/nix/gcroots/deploy-ssh.trial
 
 # read_trial_note: sets $trial_loader, $trial_folder and $trial_files. Fails without a usable note.
 read_trial_note() {
@@ -23,47 +25,84 @@ set_next_entry() {
         dd of="$grubenv" bs="$size" count=1 iflag=fullblock conv=notrunc,fsync status=none
 }
 
-# rewrite_grub_menu [FILE]: replaces our part of grub.cfg by the file, or removes it. A crash leaves the old or the new menu.
-rewrite_grub_menu() {
-    menu=$trial_folder/grub.cfg
-    cp -p "$menu" "$menu.deploy-ssh-trial" &&
-        awk '/^### BEGIN deploy-ssh-trial$/ && FILENAME == ARGV[1] { ours = 1 } !ours || FILENAME != ARGV[1]; /^### END deploy-ssh-trial$/ { ours = 0 }' \
-            "$menu" "$@" >"$menu.deploy-ssh-trial" &&
-        sync "$menu.deploy-ssh-trial" && mv -f "$menu.deploy-ssh-trial" "$menu"
+# rewrite FILE COMMAND...: replaces a file by what a command makes of it. A crash leaves the old or the new file.
+rewrite() {
+    file=$1
+    shift
+    cp -p "$file" "$file.deploy-ssh-trial" && "$@" <"$file" >"$file.deploy-ssh-trial" &&
+        sync "$file.deploy-ssh-trial" && mv -f "$file.deploy-ssh-trial" "$file"
 }
 
-# arm_trial: has the loader start the trial's entry at the next boot, and only then. Not bootctl set-default, which would
-# outlive us and override every later nixos-rebuild.
+# without_our_entries and with_entries FILE...: print a grub.cfg without our part, or with the entries in these files as our part.
+without_our_entries() { sed '/^### BEGIN deploy-ssh-trial$/,/^### END deploy-ssh-trial$/d'; }
+with_entries() { without_our_entries && echo '### BEGIN deploy-ssh-trial' && cat "$@" && echo '### END deploy-ssh-trial'; }
+
+# prefer_fallbacks: makes the fallbacks' entries the default of a loader.conf. The previous system sorts first until it has used
+# up its one try. Not bootctl set-default, which would outlive us and override every later nixos-rebuild.
+prefer_fallbacks() {
+    awk '$0 == "default deploy-ssh-trial-*" { next } $1 == "default" || $1 == "preferred" { printf "#deploy-ssh-trial " } 1' &&
+        echo 'default deploy-ssh-trial-*'
+}
+
+# arm_entries FIRST: puts all staged entries into the menu, and has the loader go on with FIRST. Each entry starts only once, in
+# the order deploy-ssh-trial, -previous and -booted, and the last one stays. Without fallbacks, NixOS's default follows the trial.
+arm_entries() {
+    first=$1 entries=$trial_folder/loader/entries
+    set -- "$trial_files/entry"
+    [ ! -s "$trial_files/previous" ] || set -- "$@" "$trial_files/previous" "$trial_files/booted"
+    if [ "$trial_loader" = grub ]; then
+        [ -e "$trial_folder/grubenv" ] || : >"$trial_files/made-grubenv"
+        rewrite "$trial_folder/grub.cfg" with_entries "$@" && set_next_entry "$first"
+        return
+    fi
+    if [ $# = 3 ]; then
+        rm -f "$entries"/deploy-ssh-trial-*.conf && cp "$2" "$entries/deploy-ssh-trial-previous+1.conf" &&
+            cp "$3" "$entries/deploy-ssh-trial-booted.conf" && sync -f "$entries" &&
+            rewrite "$trial_folder/loader/loader.conf" prefer_fallbacks || return
+    fi
+    # The loader renames a file with a counter when it starts it, so this one shows whether the trial has begun.
+    [ "$first" != deploy-ssh-trial ] || { cp "$1" "$entries/deploy-ssh-trial+1.conf" && bootctl set-oneshot deploy-ssh-trial.conf; }
+}
+
+# arm_trial: has the loader start the first staged entry at the next boot, and only then.
 arm_trial() {
-    if ! read_trial_note || [ ! -s "$trial_files/entry" ]; then
+    if read_trial_note && [ -s "$trial_files/entry" ]; then
+        first=deploy-ssh-trial
+    elif [ -s "${trial_files:-}/previous" ]; then
+        first=deploy-ssh-trial-previous
+    else
         echo 'the files of the trial boot are gone' >&2
         return 1
     fi
-    [ ! -e "$trial_files/armed" ] || return 0
-    if [ "$trial_loader" = grub ]; then
-        [ -e "$trial_folder/grubenv" ] || : >"$trial_files/made-grubenv"
-        rewrite_grub_menu "$trial_files/entry" && set_next_entry deploy-ssh-trial
-    else
-        cp "$trial_files/entry" "$trial_folder/loader/entries/deploy-ssh-trial.conf" && bootctl set-oneshot deploy-ssh-trial.conf
-    fi && : >"$trial_files/armed" && sync -f "$trial_files"
+    [ -e "$trial_files/armed" ] || { arm_entries $first && : >"$trial_files/armed" && sync -f "$trial_files"; }
 }
 
-# remove_trial: removes all that a trial boot has put into the boot loader, and then its note. It leaves a one-time entry of
-# somebody else alone.
-remove_trial() {
-    read_trial_note || { rm -f "$trial_note"; return; }
+# disarm_trial: has the loader start NixOS's default entry again. It leaves a one-time entry of somebody else alone.
+disarm_trial() {
     if [ "$trial_loader" = grub ]; then
-        if grep -Eqs '^next_entry=(deploy-ssh-trial)?$' "$trial_folder/grubenv"; then set_next_entry || return; fi
-        if grep -qsx '### BEGIN deploy-ssh-trial' "$trial_folder/grub.cfg"; then rewrite_grub_menu || return; fi
-        if [ -e "$trial_files/made-grubenv" ] && ! grep -qs = "$trial_folder/grubenv"; then rm -f "$trial_folder/grubenv"; fi
-        rm -f "$trial_folder/grub.cfg.deploy-ssh-trial"
-    else
-        if cat "${root:-}"/sys/firmware/efi/efivars/LoaderEntryOneShot-* 2>/dev/null | tr -d '\0' | grep -aq deploy-ssh-trial; then
-            bootctl set-oneshot '' || return
-        fi
-        rm -f "$trial_folder/loader/entries/deploy-ssh-trial.conf" || return
+        if grep -Eqs '^next_entry=(deploy-ssh-trial.*)?$' "$trial_folder/grubenv"; then set_next_entry; fi
+        return
     fi
-    rm -rf "$trial_files" || return
-    [ ! -d "$trial_folder" ] || sync -f "$trial_folder"
-    rm -f "$trial_note"
+    if cat "${root:-}"/sys/firmware/efi/efivars/LoaderEntryOneShot-* 2>/dev/null | tr -d '\0' | grep -aq deploy-ssh-trial; then
+        bootctl set-oneshot '' || return
+    fi
+    if grep -qs deploy-ssh-trial "$trial_folder/loader/loader.conf"; then
+        rewrite "$trial_folder/loader/loader.conf" sed -e '/^default deploy-ssh-trial-\*$/d' -e 's/^#deploy-ssh-trial //' &&
+            sync -f "$trial_folder"
+    fi
+}
+
+# remove_trial: removes all that a trial boot has put into the boot loader, and then its note.
+remove_trial() {
+    if read_trial_note; then
+        disarm_trial || return
+        if [ "$trial_loader" = grub ]; then
+            if grep -qsx '### BEGIN deploy-ssh-trial' "$trial_folder/grub.cfg"; then rewrite "$trial_folder/grub.cfg" without_our_entries || return; fi
+            if [ -e "$trial_files/made-grubenv" ] && ! grep -qs = "$trial_folder/grubenv"; then rm -f "$trial_folder/grubenv"; fi
+        fi
+        rm -rf "$trial_folder"/loader/entries/deploy-ssh-trial*.conf "$trial_folder/grub.cfg.deploy-ssh-trial" \
+            "$trial_folder/loader/loader.conf.deploy-ssh-trial" "$trial_files" || return
+        [ ! -d "$trial_folder" ] || sync -f "$trial_folder"
+    fi
+    rm -rf "$trial_script" "$trial_log" "$trial_roots" "$trial_note"
 }

@@ -1,9 +1,18 @@
-# Prints what the host knows about the failed trial boot of the deploy $id, which was the boot before this one. A boot that
-# never wrote to the disk has no journal, and then the one before it must not be quoted in its place.
-journal() { timeout 20 journalctl -b -1 -q -o cat "$@" 2>/dev/null; }
+# Prints what the host knows about the failed trial boot of the deploy $id, which was one of the two boots before this one. A
+# boot that never wrote to the disk has no journal, and then another one must not be quoted in its place.
+journal() { timeout 20 journalctl -b "$boot" -q -o cat "$@" 2>/dev/null; }
+cat "$trial_log" 2>/dev/null
 find /sys/fs/pstore /var/lib/systemd/pstore -type f -newer /nix/var/deploy-ssh-reboot -exec grep -ah -o 'Kernel panic - .*' {} + 2>/dev/null |
     sed -n '1s/^/panic /p'
-journal _TRANSPORT=kernel | grep -qF "deploy-ssh.trial=$id" || exit 0
+# A loader that starts our entry clears next_entry, or counts the try in the file's name.
+if read_trial_note && [ -e "$trial_files/armed" ]; then
+    ! grep -qsx next_entry=deploy-ssh-trial "$trial_folder/grubenv" || echo ignored-by grub
+    [ ! -e "$trial_folder/loader/entries/deploy-ssh-trial+1.conf" ] || echo ignored-by systemd-boot
+fi
+for boot in -1 -2 ''; do
+    [ -n "$boot" ] || exit 0
+    ! journal _TRANSPORT=kernel | grep -qF "deploy-ssh.trial=$id" || break
+done
 echo journal yes
 [ -z "$(journal _PID=1 UNIT=emergency.target UNIT=emergency.service)" ] || echo emergency yes
 [ -z "$(journal _PID=1 UNIT=deploy-ssh-trial.service)" ] || echo timer yes

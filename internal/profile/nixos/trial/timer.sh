@@ -1,9 +1,10 @@
-# on_trial: whether this boot is a trial boot, and has got past its initrd.
-on_trial() { grep -q ' deploy-ssh\.trial=' "${root:-}/proc/cmdline" && [ ! -e "${root:-}/etc/initrd-release" ]; }
+# on_trial: whether this boot is a trial boot or that of its first fallback, and has got past its initrd.
+on_trial() { grep -Eq ' deploy-ssh\.(trial|previous)=' "${root:-}/proc/cmdline" && [ ! -e "${root:-}/etc/initrd-release" ]; }
 
 # not_rebooting: fails if a timer has already elapsed.
 not_rebooting() {
-    if timeout 30 systemctl -q is-failed deploy-ssh-trial.service || [ "$(timeout 30 systemctl is-system-running)" = stopping ]; then
+    if timeout 30 systemctl is-active deploy-ssh-trial.service | grep -Eqx 'active|failed' ||
+        [ "$(timeout 30 systemctl is-system-running)" = stopping ]; then
         echo 'the host is already rebooting' >&2
         return 1
     fi
@@ -14,7 +15,7 @@ not_rebooting() {
 stop_trial_timer() {
     on_trial || return 0
     : >"${root:-}/run/deploy-ssh-trial" || return
-    timeout 30 systemctl stop deploy-ssh-trial.timer deploy-ssh-trial-late.timer >/dev/null 2>&1
+    timeout 30 systemctl stop deploy-ssh-trial.timer deploy-ssh-trial-late.timer deploy-ssh-trial-watch.service >/dev/null 2>&1
     not_rebooting
 }
 
@@ -23,4 +24,11 @@ restore_panic() {
     on_trial && [ "$(cat "${root:-}/proc/sys/kernel/panic")" = 7 ] || return 0
     own=$(tr ' ' '\n' <"${root:-}/run/booted-system/kernel-params" | sed -n 's/^panic=//p' | tail -n 1)
     echo "${own:-0}" >"${root:-}/proc/sys/kernel/panic"
+}
+
+# count_logins: prints how many logins this boot has seen: over OpenSSH or Tailscale SSH, and finished ones on a console. An
+# open one on a console may be automatic.
+count_logins() {
+    timeout 30 journalctl -b -q -o cat -t sshd -t sshd-session -t tailscaled -t login _UID=0 2>/dev/null |
+        grep -Ec '^Accepted |: access granted to |\(login:session\): session closed'
 }

@@ -23,6 +23,14 @@ var (
 	loaderFunctions string
 	//go:embed timer.sh
 	timerFunctions string
+	//go:embed entries.sh
+	entryFunctions string
+	//go:embed health.sh
+	healthFunctions string
+	//go:embed watch.sh
+	watchText string
+	//go:embed fallbacks.sh
+	fallbacksText string
 	//go:embed stage.sh
 	stageText string
 	//go:embed extend.sh
@@ -42,9 +50,12 @@ type Conn interface {
 
 // Boot describes a trial boot.
 type Boot struct {
-	// ID names the deploy, Toplevel is the system to try, and Fallback the one that the host boots by default.
+	// ID names the deploy, Toplevel is the system to try, and Fallback the one that the host boots by default. Without
+	// a Toplevel, the boot starts with Fallback.
 	ID, Toplevel, Fallback string
-	// Timer is how long the host waits for our login after its initrd. With 0 it never reboots by itself, not even after a panic.
+	// LastResort is the system that the host boots if Fallback fails too; empty for none.
+	LastResort string
+	// Timer is how long the host waits for its initrd, and then for our login. With 0 it never reboots by itself, not even after a panic.
 	Timer time.Duration
 	// NoCheck skips the system's pre-switch checks.
 	NoCheck bool
@@ -53,9 +64,26 @@ type Boot struct {
 // seconds rounds up, because 0 means no timer.
 func seconds(d time.Duration) int64 { return int64((d + time.Second - 1) / time.Second) }
 
+// entryScript has the variables and functions of entries.sh.
+func entryScript(b Boot) string {
+	vars := shell.Vars{"id": b.ID, "fallback": b.Fallback, "last_resort": b.LastResort, "seconds": seconds(b.Timer)}
+	return shell.Assign(vars) + probe.Functions + probe.TrialFunctions + shell.WithoutComments(loaderFunctions+entryFunctions)
+}
+
+func watchScript(b Boot) string {
+	return entryScript(b) + shell.WithoutComments(timerFunctions+healthFunctions+watchText)
+}
+
 func stageScript(b Boot) string {
-	vars := shell.Vars{"id": b.ID, "toplevel": b.Toplevel, "fallback": b.Fallback, "seconds": seconds(b.Timer), "no_check": b.NoCheck}
-	return shell.Assign(vars) + probe.Functions + probe.TrialFunctions + shell.WithoutComments(loaderFunctions+stageText)
+	vars := shell.Vars{"toplevel": b.Toplevel, "no_check": b.NoCheck, "watch": watchScript(b)}
+	return shell.Assign(vars) + entryScript(b) + shell.WithoutComments(healthFunctions+stageText)
+}
+
+func fallbacksScript(b Boot) string { return entryScript(b) + shell.WithoutComments(fallbacksText) }
+
+// StageFallbacks adds the entries by which the host goes on to its last resort. The default entry must be that of the first fallback by now.
+func StageFallbacks(ctx context.Context, conn Conn, b Boot, limit time.Duration) error {
+	return conn.Run(ctx, remote.Script{Doing: "preparing the fallbacks of the trial boot", Text: fallbacksScript(b), Timeout: limit})
 }
 
 // Stage copies the system's kernel and initrd to the boot partition. That changes nothing about the next boot.
@@ -104,7 +132,7 @@ func Clear(ctx context.Context, conn Conn, own bool) error {
 }
 
 func postmortemScript(id string) string {
-	return shell.Assign(shell.Vars{"id": id}) + shell.WithoutComments(postmortemText)
+	return shell.Assign(shell.Vars{"id": id}) + shell.WithoutComments(loaderFunctions+postmortemText)
 }
 
 // Postmortem asks a host that is back on its old system why the trial boot of a deploy failed. Part of an answer still helps, and
@@ -122,6 +150,12 @@ func Postmortem(ctx context.Context, conn Conn, id string) verdict.FailedBoot {
 			failed.Emergency = true
 		case "timer":
 			failed.TimedOut = true
+		case "ignored-by":
+			failed.IgnoredBy = value
+		case "previous-failed":
+			failed.FallbackFailure = value
+		case "own-switch":
+			failed.OwnSwitch = true
 		case "panic":
 			failed.Panic = value
 		case "error":

@@ -22,7 +22,8 @@ import (
 
 func TestScripts(t *testing.T) {
 	for name, text := range map[string]string{
-		"stage": stageScript(Boot{}), "arm": Arming + "${trial:+arm_trial}\n", "extend": extendScript(time.Minute), "claim": claimScript, "clear": clearScript(true), "postmortem": postmortemScript("x"),
+		"stage": stageScript(Boot{}), "fallbacks": fallbacksScript(Boot{}), "watch": watchScript(Boot{}),
+		"arm": Arming + "${trial:+arm_trial}\n", "extend": extendScript(time.Minute), "claim": claimScript, "clear": clearScript(true), "postmortem": postmortemScript("x"),
 	} {
 		tooltest.CheckScript(t, name, text)
 	}
@@ -39,7 +40,7 @@ const efivars = "sys/firmware/efi/efivars/"
 func newTree(t *testing.T, loader string) tree {
 	h := tree{t: t, root: t.TempDir()}
 	h.new = h.root + "/nix/store/new"
-	for _, system := range []string{"old", "new"} {
+	for _, system := range []string{"old", "new", "booted"} {
 		for _, file := range []string{"kernel", "initrd", "init", "bin/switch-to-configuration"} {
 			h.write("nix/store/"+system+"/"+file, system+" "+file)
 		}
@@ -48,6 +49,9 @@ func newTree(t *testing.T, loader string) tree {
 	}
 	h.link("nix/var/nix/profiles/system", h.root+"/nix/store/old")
 	h.link("run/booted-system", h.new)
+	h.path("nix/var/nix/gcroots/other")
+	h.program("systemctl", "exit 3")
+	h.program("ip", "")
 	h.write("proc/cmdline", "init=/old/init quiet")
 	init := "init=" + h.root + "/nix/store/old/init"
 	if loader == "grub" {
@@ -82,10 +86,13 @@ func (h tree) write(name, text string) {
 }
 
 func (h tree) link(name, target string) {
+	_ = os.Remove(h.path(name)) // most are new
 	if err := os.Symlink(target, h.path(name)); err != nil {
 		h.t.Fatal(err)
 	}
 }
+
+func (h tree) system(name string) string { return h.root + "/nix/store/" + name }
 
 func (h tree) program(name, text string) { h.write("bin/"+name, "#!/bin/sh\n"+text+"\n") }
 
@@ -108,7 +115,7 @@ func (h tree) must(err error) {
 }
 
 func (h tree) stage(timer time.Duration) error {
-	return Stage(h.t.Context(), h, Boot{ID: "run-1", Toplevel: h.new, Timer: timer}, time.Minute)
+	return Stage(h.t.Context(), h, Boot{ID: "run-1", Toplevel: h.new, Fallback: h.system("old"), Timer: timer}, time.Minute)
 }
 
 func (h tree) arm() { h.must(h.Run(h.t.Context(), remote.Script{Text: Arming + "arm_trial\n"})) }
@@ -230,20 +237,25 @@ func TestKernelCommandLine(t *testing.T) {
 		h.must(err)
 		decoded += string(text)
 	}
-	for _, want := range []string{" quiet panic=3 panic=7 boot.panic_on_fail ", "\ninitrd /deploy-ssh-trial/initrd\ninitrd /extra.img\ndevicetree ", "systemd.wants=deploy-ssh-trial.timer", "OnActiveSec=90\n", "FailureAction=reboot\n"} {
+	for _, want := range []string{" quiet panic=3 ", " panic=7 boot.panic_on_fail ", " rd.systemd.wants=deploy-ssh-trial-rd.service ", "\ninitrd /deploy-ssh-trial/initrd\ninitrd /extra.img\ndevicetree ", "systemd.wants=deploy-ssh-trial.timer", "OnActiveSec=90\n", "FailureAction=reboot\n"} {
 		if !strings.Contains(decoded, want) {
 			t.Errorf("%q is missing:\n%s", want, decoded)
 		}
-	}
-	if added := len(entry) - len(h.new); added > 1100 {
-		t.Errorf("the entry has %d bytes beside the toplevel, more than trial_obstacle allows for", added)
 	}
 	if got := files["boot/deploy-ssh-trial/initrd"]; got != "new initrd with secrets" {
 		t.Errorf("the initrd is %q", got)
 	}
 
+	// trial_obstacle allows 1200 bytes for our part. The unit for the initrd is left out if it doesn't fit.
+	h.write("nix/store/new/kernel-params", strings.Repeat("a", 2047-1200))
+	h.must(h.stage(time.Hour))
+	_, options, _ := strings.Cut(h.files()["boot/deploy-ssh-trial/entry"], "\noptions ")
+	if length := len(options) - len(h.new) + len("/nix/store/") + 100; length > 2047-150 || !strings.Contains(options, "deploy-ssh-trial.timer") {
+		t.Errorf("with long parameters, the command line has %d bytes:\n%s", length, options)
+	}
+
 	h.must(h.stage(0))
-	if entry := h.files()["boot/deploy-ssh-trial/entry"]; !strings.HasSuffix(entry, " quiet panic=3\n") {
+	if entry := h.files()["boot/deploy-ssh-trial/entry"]; strings.Contains(entry, "panic") || strings.Contains(entry, "wants") {
 		t.Errorf("a host that needs a passphrase may reboot by itself:\n%s", entry)
 	}
 }
@@ -303,6 +315,7 @@ func TestPostmortemQuotesOnlyTheTrial(t *testing.T) {
 	t.Parallel()
 	h := newTree(t, "grub")
 	h.program("journalctl", `case $* in
+'-b -1 '*) ;; # the first fallback
 *_TRANSPORT=kernel) echo 'Command line: init=/x deploy-ssh.trial=run-1' ;;
 *emergency*) echo 'Reached target Emergency Mode.' ;;
 *_UID=0) printf 'Failed to mount /data.\nFailed to mount /data.\n\033[31mno disk\n' ;;
@@ -313,5 +326,24 @@ esac`)
 	}
 	if diff := cmp.Diff(verdict.FailedBoot{}, Postmortem(t.Context(), h, "run-2")); diff != "" {
 		t.Errorf("the journal of another boot (-want +got)\n%s", diff)
+	}
+}
+
+func TestExtendKeepsATimer(t *testing.T) {
+	t.Parallel()
+	for starts, status := range map[bool]string{true: "0", false: "3"} {
+		h := newTree(t, "grub")
+		h.write("proc/cmdline", "init=/x deploy-ssh.trial=1")
+		h.program("systemd-run", "exit "+status)
+		h.program("journalctl", "")
+		h.program("systemctl", `case $* in
+'-q is-active deploy-ssh-trial-late.timer') exit `+status+` ;;
+'stop deploy-ssh-trial.timer') : >"$root/stopped" ;;
+*) exit 3 ;;
+esac`)
+		h.must(Extend(t.Context(), h, time.Minute))
+		if _, err := os.Stat(h.root + "/stopped"); (err == nil) != starts {
+			t.Errorf("the second timer starts: %v, but the first one was stopped: %v", starts, err == nil)
+		}
 	}
 }

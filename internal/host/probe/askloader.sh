@@ -1,0 +1,3 @@
+# Says which boot loader $toplevel installs.
+root=
+printf 'loader %s\n' "$(loader_of "$toplevel")"

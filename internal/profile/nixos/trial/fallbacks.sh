@@ -1,0 +1,4 @@
+# Adds the entries of both fallbacks to a staged trial boot.
+${hold_id:+hold} || exit
+read_trial_note || { echo 'the files of the trial boot are gone' >&2; exit 1; }
+write_fallbacks
