@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -81,6 +82,8 @@ type guest struct {
 	// running starts qemu for each boot, until cut is called.
 	running conc.WaitGroup
 	cut     context.CancelFunc
+	// forgets makes the firmware lose systemd-boot's one-time entry at each reboot.
+	forgets atomic.Bool
 }
 
 // newGuest installs the system "first" on new disks in dir.
@@ -148,7 +151,7 @@ func (g *guest) buildSystems(ctx context.Context) error {
 	}
 	build := g.onDeployer(ctx, "nix-build", g.path("source/systems.nix"), "--quiet", "--no-out-link", "--max-jobs", "2",
 		"--argstr", "parts", g.parts.dir, "--argstr", "key", string(key), "--argstr", "loader", g.loader,
-		"--argstr", "modules", modules, "--argstr", "layout", params)
+		"--argstr", "modules", modules, "--argstr", "layout", params, "--argstr", "installer", os.Getenv("GUEST_INSTALLER"))
 	out, err := output(build)
 	if err != nil {
 		return fmt.Errorf("building the systems: %w", err)
@@ -230,6 +233,12 @@ func (g *guest) powerOn(ctx context.Context) {
 	ctx, g.cut = context.WithCancel(ctx)
 	g.running.Go(func() {
 		for ctx.Err() == nil {
+			if g.forgets.Load() {
+				if err := nvram(g.path("nvram")).set("LoaderEntryOneShot", ""); err != nil {
+					fmt.Fprintln(os.Stderr, err)
+					return
+				}
+			}
 			qemu := exec.CommandContext(ctx, "qemu-system-x86_64", args...)
 			qemu.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 			if out, err := qemu.CombinedOutput(); err != nil && ctx.Err() == nil {

@@ -14,11 +14,18 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// rebootTimeout is --reboot-timeout. A system on trial has half of it, from the start of systemd, to be logged in to.
-// An idle machine needs about ten seconds for that.
-const rebootTimeout = 50 * time.Second
+// These are values of --reboot-timeout. A system on trial has half of it, from the start of systemd, to be logged in to. An idle
+// machine needs 10 to 30 seconds for that. A failing system gets less time, because the test waits for its end.
+const (
+	rebootTimeout  = 2 * time.Minute
+	failingTimeout = 90 * time.Second
+)
 
-var trialFlags = []string{"--reboot", "--trial-boot", "--reboot-timeout", rebootTimeout.String(), "--settle", "0.5s"}
+var trialFlags, failingFlags = flagsWith(rebootTimeout), flagsWith(failingTimeout)
+
+func flagsWith(timeout time.Duration) []string {
+	return []string{"--reboot", "--trial-boot", "--reboot-timeout", timeout.String(), "--settle", "0.5s"}
+}
 
 // A trialCase begins and ends with a guest that runs a good system, which is also its default.
 type trialCase struct {
@@ -38,7 +45,15 @@ var (
 		{"refused login", fails("no-login", "", "")},
 		{"hang and power cycle", (*trial).hang},
 		{"killed deployer", (*trial).killedDeployer},
+		{"new loader", (*trial).newLoader},
+		{"last resort", (*trial).lastResort},
+		{"unbooted fallback", (*trial).unbootedFallback},
+		{"unbooted fallback without a deployer", (*trial).unbootedFallbackAlone},
+		{"ignored entry", (*trial).ignoredEntry},
 	}
+
+	// brokenLoader leaves a guest that doesn't start, so it comes last.
+	brokenLoader = trialCase{"broken loader", (*trial).brokenLoader}
 )
 
 // TestTrialBoots deploys with --trial-boot to machines that really boot, and then reads their state.
@@ -56,10 +71,12 @@ func TestTrialBoots(t *testing.T) {
 		cases []trialCase
 	}{
 		{"systemd-boot", setup{loader: "systemd-boot", bootFS: "vfat"}, append(slices.Clone(everyLoader),
-			trialCase{"switch first", (*trial).switchFirst})},
-		{"GRUB", setup{loader: "grub"}, everyLoader},
+			trialCase{"switch first", (*trial).switchFirst}, trialCase{"a person's switch", (*trial).personsSwitch}, brokenLoader)},
+		{"GRUB", setup{loader: "grub"}, append(slices.Clone(everyLoader), brokenLoader)},
 		{"wiped root", setup{loader: "grub", bootFS: "vfat", wiped: true, systemdInitrd: true}, []trialCase{
 			goodReboot, {"no network", fails("no-network", "", "")}, {"full partition", (*trial).fullPartition},
+			{"hanging job in the initrd", (*trial).hangingJob},
+			{"own switch", fails("upgrades", "has upgraded itself", "it undid that")}, brokenLoader,
 		}},
 		{"btrfs", setup{loader: "grub", bootFS: "btrfs"}, []trialCase{{"not protected", (*trial).onBtrfs}}},
 	} {
@@ -207,7 +224,7 @@ func (t *trial) when(text string, do func()) (stop func()) {
 
 // next names a good system that the guest hasn't run in this case or the one before.
 func (t *trial) next() string {
-	return map[string]string{"first": "second", "second": "third", "third": "fourth", "fourth": "first"}[t.old]
+	return map[string]string{"first": "second", "second": "third", "third": "fourth", "fourth": "first", "new-loader": "second"}[t.old]
 }
 
 func (t *trial) goodReboot() {
@@ -217,17 +234,21 @@ func (t *trial) goodReboot() {
 	}
 	// Every switch does this. The kernel's command line still asks for the timer.
 	t.sh("systemctl daemon-reload && systemctl start default.target")
-	// Only the time shows that nothing reboots the guest, whatever its name.
-	t.sh(fmt.Sprintf(`due=$(($(systemctl show -P UserspaceTimestampMonotonic) / 1000000 + %.0f))
-		until read -r up _ </proc/uptime && [ "${up%%.*}" -gt $due ]; do sleep 1; done`, (rebootTimeout/2 + 5*time.Second).Seconds()))
+	t.outlastTimer(rebootTimeout)
 	t.expect(t.next(), t.next())
+}
+
+// outlastTimer waits until a timer of this boot would have elapsed. Only the time shows that nothing reboots the guest, whatever its name.
+func (t *trial) outlastTimer(timeout time.Duration) {
+	t.sh(fmt.Sprintf(`due=$(($(systemctl show -P UserspaceTimestampMonotonic) / 1000000 + %.0f))
+		until read -r up _ </proc/uptime && [ "${up%%.*}" -gt $due ]; do sleep 1; done`, (timeout/2 + 5*time.Second).Seconds()))
 }
 
 // fails makes a case for a system that the guest must leave by itself. The console must show a text, which proves
 // that the system has failed in the intended way, and the result must name a cause from the journal.
 func fails(system, console, cause string) func(*trial) {
 	return func(t *trial) {
-		o := t.apply(system, verdict.RolledBack, trialFlags...)
+		o := t.apply(system, verdict.RolledBack, failingFlags...)
 		t.expect(t.old, system, t.old)
 		if !t.shows(console) {
 			t.Errorf("the console doesn't show %q", console)
@@ -243,24 +264,36 @@ func (t *trial) hang() {
 		t.guest.powerOff()
 		t.guest.powerOn(t.power)
 	})
-	t.apply("hang", verdict.RolledBack, trialFlags...)
+	t.apply("hang", verdict.RolledBack, failingFlags...)
 	stop()
 	t.expect(t.old, "hang", t.old)
 }
 
-// killedDeployer boots a good system, to which nobody logs in.
-func (t *trial) killedDeployer() {
+// killAtBoot deploys a system, and kills the deployer when its kernel starts.
+func (t *trial) killAtBoot(system string, flags []string) {
+	t.Helper()
 	ctx, kill := context.WithCancel(t.Context())
 	defer kill()
 	stop := t.when("Kernel command line", kill)
-	o, err := t.guest.deploy(ctx, "apply", t.next(), trialFlags...)
+	o, err := t.guest.deploy(ctx, "apply", system, flags...)
 	stop()
 	if err != nil || o.Verdict != "" {
 		t.Fatalf("the deploy wasn't killed: %v\n%s", err, o.text)
 	}
+}
+
+// awaitSecondBoot waits until the guest has left the first boot of this case.
+func (t *trial) awaitSecondBoot() {
+	t.Helper()
 	if !await(t.Context(), func() bool { return len(t.guest.boots(t.guest.console()[t.from:])) > 1 }) {
 		t.Fatal("the guest didn't reboot by itself")
 	}
+}
+
+// killedDeployer boots a good system, to which nobody logs in.
+func (t *trial) killedDeployer() {
+	t.killAtBoot(t.next(), failingFlags)
+	t.awaitSecondBoot()
 	t.Logf("the killed run has left:\n%s", strings.Join(t.expectSystem(t.old, t.next(), t.old), "\n"))
 	t.apply(t.old, verdict.Unchanged)
 	t.expect(t.old)
@@ -269,7 +302,7 @@ func (t *trial) killedDeployer() {
 // switchFirst reboots in a run of its own, when a switch has made the new system the default already.
 func (t *trial) switchFirst() {
 	t.apply("no-disk", verdict.Switched, "--settle", "0.5s")
-	t.apply("no-disk", verdict.RolledBack, trialFlags...)
+	t.apply("no-disk", verdict.RolledBack, failingFlags...)
 	t.expect(t.old, "no-disk", t.old)
 
 	t.apply(t.next(), verdict.Switched, "--settle", "0.5s")

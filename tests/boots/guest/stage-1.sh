@@ -12,7 +12,7 @@ fail() {
 /bin/busybox --install -s /bin
 mount -t proc proc /proc
 mount -t devtmpfs dev /dev
-panic_on_fail='' boot='' wipe='' systemd=''
+panic_on_fail='' boot='' wipe='' systemd='' job=':'
 read -r line </proc/cmdline
 for word in $line; do
     case $word in
@@ -22,6 +22,8 @@ for word in $line; do
     guest.boot=*) boot=${word#*=} ;;
     guest.wipe) wipe=1 ;;
     guest.systemd) systemd=1 ;;
+    # The job asks for a passphrase for a while, and then hangs.
+    guest.job) job='mkdir -p /run/systemd/ask-password; cd /run/systemd/ask-password; touch ask.disk; sleep 30; rm ask.disk; sleep 42; echo the job has waited 72 seconds >/dev/console; sleep 1000' ;;
     guest.hang)
         echo 'stage 1 hangs'
         while :; do sleep 1000; done
@@ -60,5 +62,5 @@ ln -s usr/lib usr/lib64 /
 cp -a /new/etc/systemd/system-generators /etc/systemd
 touch /etc/initrd-release
 printf '[Unit]\nDefaultDependencies=no\nWants=switch-root.service\n' >/etc/systemd/system/initrd.target
-printf '[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/usr/bin/systemctl --no-block switch-root /new ""\n' >/etc/systemd/system/switch-root.service
+printf '[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sh -c \047%s; systemctl --no-block switch-root /new ""\047\n' "$job" >/etc/systemd/system/switch-root.service
 exec /usr/lib/systemd/systemd

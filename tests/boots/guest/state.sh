@@ -7,7 +7,7 @@ echo "profile $(readlink -f /nix/var/nix/profiles/system)"
 echo "default $(bash /nix/store/*-toplevel-host/boot-loader.sh)"
 {
     find /boot -mindepth 1 -path /boot/grub/i386-pc -prune -o -print | grep -vxE \
-        '/boot/(grub(/grub\.cfg|/grubenv)?|kernels(/[0-9a-z]{32}-.*)?|EFI(/BOOT(/BOOTX64\.EFI)?|/nixos(/[0-9a-z]{32}-.*)?)?|loader(/loader\.conf|/entries(/nixos-.*)?)?|filler)'
+        '/boot/(grub(/grub\.cfg|/grubenv|/state)?|kernels(/[0-9a-z]{32}-.*)?|EFI(/BOOT(/BOOTX64\.EFI)?|/nixos(/[0-9a-z]{32,}-.*|/\.extra-files)?)?|loader(/loader\.conf|/entries(/nixos-.*)?)?|filler)'
     grep -sH deploy-ssh /boot/grub/grub.cfg /boot/loader/loader.conf
     grep -sH '^[^#=]*=.' /boot/grub/grubenv
     find /sys/firmware/efi/efivars -regextype egrep -regex '.*/Loader(Entry(OneShot|Default|Preferred)|Config.*)-.*' 2>/dev/null

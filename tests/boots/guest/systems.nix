@@ -9,6 +9,8 @@
   # The folders of parts/modules that the initrd loads, and the kernel parameters that tell it how to boot.
   modules,
   layout,
+  # A folder whose program "install" writes /boot in the running guest; empty for the script of the stand-ins.
+  installer,
 }:
 let
   system = "x86_64-linux";
@@ -31,6 +33,41 @@ let
     "mitigations=off" "nokaslr" "cryptomgr.notests" "audit=0" "lsm=capability" "init_on_alloc=0" "no_timer_check"
   ];
 
+  # A build of the boot loader: the version of its systemd, and a package whose program installs it. A working one is on the disk already.
+  loaderBuild = version: script: {
+    inherit version;
+    package = build.tree "loader-${version}" { scripts."sbin/grub-install" = script; };
+  };
+  working = version: loaderBuild version "#!/bin/sh\n";
+
+  # The lines behind exec are those by which nixpkgs' installers name their folder and their GRUB.
+  installerOf =
+    { package, ... }:
+    build.tree "install-boot-loader" {
+      scripts.install = ''
+        #!/bin/sh -e
+        export LOADER=${loader} LOADER_PACKAGE=${package} LOADER_TIMEOUT=0
+        ${if installer == "" then "" else "[ ! -d /run/systemd/system ] || exec ${/. + installer}/install \"$@\""}
+        ${package}/sbin/grub-install
+        exec /bin/bash ${build.host}/install-boot-loader.sh "$@"
+        ${
+          if loader == "grub" then
+            "<attr name=\"bootPath\">\n<string value=\"/boot\" />\n<attr name=\"grub\">\n<string value=\"${package}\" />"
+          else
+            "EFI_SYS_MOUNT_POINT = Path(\"/boot\")\nBOOT_MOUNT_POINT = Path(\"/boot\")\nCAN_TOUCH_EFI_VARIABLES = \"\" == \"1\""
+        }
+      '';
+    };
+
+  # As system.autoUpgrade does, it makes a system the default without anybody's help.
+  upgrade = {
+    wantedBy = [ "multi-user.target" ];
+    text = ''
+      [Service]
+      ExecStart=/bin/sh -ec 'new=$$(readlink /run/booted-system); nix-env -p /nix/var/nix/profiles/system --set $$new; $$new/bin/switch-to-configuration boot; echo the guest has upgraded itself >/dev/console'
+    '';
+  };
+
   make =
     name:
     {
@@ -39,21 +76,28 @@ let
       authorized ? key,
       etc ? { },
       initrdFolder ? initrd,
+      # Without it, a switch leaves the network up, but a boot doesn't start it.
+      networkAtBoot ? true,
+      bootLoader ? working "257",
+      units ? { },
     }:
     let
       standIn = mkToplevel {
         inherit name loader;
         kernelParams = commonParams ++ [ layout "guest.system=${name}" ] ++ params;
         etc = etc // { "ssh/authorized_keys" = authorized; };
-        units."network-setup.service" = {
-          wantedBy = [ "multi-user.target" ];
-          text = ''
-            [Service]
-            Type=oneshot
-            RemainAfterExit=yes
-            ExecStart=/usr/bin/ip address replace 10.0.2.15/24 dev ${card}
-            ExecStart=/usr/bin/ip link set ${card} up
-          '';
+        units = units // {
+          "network-setup.service" = {
+            wantedBy = if networkAtBoot then [ "multi-user.target" ] else [ ];
+            text = ''
+              [Service]
+              Type=oneshot
+              RemainAfterExit=yes
+              ExecStart=/usr/bin/ip address replace 10.0.2.15/24 dev ${card}
+              ExecStart=/usr/bin/ip link set ${card} up
+              ExecStart=/usr/bin/ip route replace default via 10.0.2.2
+            '';
+          };
         };
       };
       old = standIn.drvAttrs;
@@ -69,9 +113,10 @@ let
         initrd = initrdFolder;
         secrets = "${initrd}/secrets";
         bootJson = swap old.bootJson;
+        installBootLoader = "${installerOf bootLoader}/install";
         initFile = ./stage-2.sh;
         # The program reads the version from this name.
-        systemd = build.tree "systemd-257" {
+        systemd = build.tree "systemd-${bootLoader.version}" {
           links = builtins.listToAttrs (
             map (path: { name = path; value = "/usr/${path}"; }) [
               "lib/systemd/systemd" "lib/systemd/system-generators" "bin/bootctl" "bin/busctl" "bin/journalctl"
@@ -95,5 +140,12 @@ build.tree "systems" {
     emergency.etc.fstab = "none /data missingfs defaults 0 0\n";
     no-network.card = "eth7";
     no-login.authorized = "";
+    offline.networkAtBoot = false;
+    offline-too.networkAtBoot = false;
+    upgrades = { networkAtBoot = false; units."upgrade.service" = upgrade; };
+    new-loader.bootLoader = working "998";
+    broken-loader.bootLoader = loaderBuild "999" (builtins.readFile ./break-loader.sh);
+    # It needs an initrd with systemd.
+    hanging-job.params = [ "guest.job" ];
   };
 }
