@@ -133,7 +133,7 @@ func (f *mapFlags) orAsNode(attempt func() error) error {
 	err := attempt()
 	ref, node := flake.NodeInRef(f.Ref)
 	selects := slices.ContainsFunc([]string{"on", "all", "exclude", "combined", "retry-failed", "plan"}, f.given)
-	if node == "" || selects || f.withoutVerb || !flake.LacksOutput(err, f.Ref) {
+	if node == "" || selects || f.withoutVerb || f.fromVariable || !flake.LacksOutput(err, f.Ref) {
 		return err
 	}
 	f.Ref = ref

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -86,7 +87,7 @@ func (p Process) nested() bool {
 }
 
 // agree shows the plan and asks. It returns nil for a yes, and otherwise ends the run.
-func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *output, plan []report.Planned) error {
+func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *output, plan []report.Planned, policy rollout.Policy) error {
 	resume, began := p.display.pause(), time.Now()
 	summary := report.Summarize(plan, ctx.Err() != nil, time.Since(out.began))
 	f.showPlan(p, tty, out, plan, summary)
@@ -97,6 +98,9 @@ func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *outp
 		}
 	}
 	if len(changing) > 0 && ctx.Err() == nil {
+		if pace := describeRollout(policy, plan, changing); pace != "" {
+			fmt.Fprint(tty, screen.Flow("", pace, "  ", widthOf(tty)))
+		}
 		if askYes(ctx, tty, question(f.Verb, changing)) {
 			out.began = out.began.Add(time.Since(began)) // the time that a person takes is not the run's
 			resume()
@@ -104,18 +108,23 @@ func (f *mapFlags) agree(ctx context.Context, p Process, tty *os.File, out *outp
 		}
 		summary.ExitCode, summary.Failed = verdict.ExitFailed, notAsWanted(plan, changing)
 	}
+	out.keepFailures(plan, ctx.Err() != nil)
+	return f.endAtQuestion(ctx, p, out, summary, len(changing) > 0)
+}
+
+// endAtQuestion ends a run that has not got a yes, or had nothing to ask about.
+func (f *mapFlags) endAtQuestion(ctx context.Context, p Process, out *output, summary *report.Summary, asked bool) error {
 	switch {
 	case ctx.Err() != nil:
 		summary.ExitCode, summary.Interrupted = verdict.ExitInterrupted, true
 		say(p.Stderr, "interrupted; no host was changed")
-	case len(changing) > 0:
+	case asked:
 		say(p.Stderr, "cancelled; no host was changed")
 	case summary.ExitCode == verdict.ExitGood:
 		say(p.Stderr, "nothing to do")
 	default:
 		say(p.Stderr, "no host was changed")
 	}
-	out.keepFailures(plan, *summary)
 	if f.json {
 		out.emit(report.Record{Summary: summary})
 	}
@@ -156,8 +165,11 @@ func question(verb pipeline.Verb, nodes []string) string {
 	if len(nodes) > 1 {
 		what = "these " + report.Counted(len(nodes), "node")
 	}
-	if verb == pipeline.Rollback {
+	switch verb {
+	case pipeline.Rollback:
 		return "Roll back " + what + "?"
+	case pipeline.GC:
+		return "Clean up " + what + "?"
 	}
 	return "Deploy " + what + "?"
 }

@@ -53,7 +53,7 @@ func asDeployOfAttribute(cmd *cobra.Command, line []string) *applyFlags {
 	if len(own) != 1 || !noFlake(nix) || !strings.HasPrefix(nix[0], "-") {
 		return nil
 	}
-	if has(cmd, neverAttribute) && !cmd.HasAlias(own[0]) {
+	if has(cmd, neverAttribute) {
 		return nil
 	}
 	f.Ref, f.NixArgs, f.namesFlake = own[0], nix, true

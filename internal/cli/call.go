@@ -33,7 +33,8 @@ func callOf(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []string)
 	}
 	// A suggested rollback names its node and generation, so that the reader sees where it leads.
 	c := advice.Call{Verb: verb, NixArgs: nixArgs, Reaches: ref != "", Repeats: true, Retries: verb == "apply", Bare: safeAsArgument}
-	if ref != nodemap.DefaultFlake && ref != nodemap.DefaultFlake+"#"+nodemap.Attribute || flags.Changed("store-path") {
+	usual := ref == nodemap.DefaultFlake || ref == nodemap.DefaultFlake+"#"+nodemap.Attribute
+	if !usual || flags.Changed("store-path") || p.getenv(settings.KeyFlake) != "" {
 		c.Ref = ref
 	}
 	add := func(name string, words ...string) { c.Flags = append(c.Flags, advice.Flag{Name: name, Words: words}) }

@@ -39,24 +39,24 @@ func TestSuggestedCommands(t *testing.T) {
 		return advice.Case{Decision: verdict.Decision{Verdict: verdict.Refused, Cause: cause.Cause{Kind: kind}}}
 	}
 	plain, after := because(0), verdict.Decision{Verdict: verdict.AfterFailed}
-	const look = "--root -- journalctl -u billing -n 50"
+	const look = "-u billing"
 	for _, tt := range []struct {
 		call string
 		of   advice.Case
 		want []string
 	}{
-		{"apply .#nodes", degraded, []string{"exec db " + look, "rollback db --to 2", "apply --retry-failed", "apply db --accept-degraded"}},
+		{"apply .#nodes", degraded, []string{"logs db " + look, "rollback db --to 2", "apply --retry-failed", "apply db --accept-degraded"}},
 		{"apply .#eu -F cfg --goal test --on @a -- --refresh", degraded, []string{
-			"exec .#eu db --ssh-config cfg --nix-arg=--refresh " + look, "rollback .#eu db --ssh-config cfg --to 2 -- --refresh",
+			"logs .#eu db --ssh-config cfg " + look + " -- --refresh", "rollback .#eu db --ssh-config cfg --to 2 -- --refresh",
 			"apply .#eu --goal test --on @a --ssh-config cfg --retry-failed -- --refresh", "apply .#eu db --goal test --ssh-config cfg --accept-degraded -- --refresh"}},
-		{"apply .#eu --option access-tokens=secret", degraded, []string{"exec .#eu db " + look, "rollback .#eu db --to 2"}},
+		{"apply .#eu --option access-tokens=secret", degraded, []string{"logs .#eu db " + look, "rollback .#eu db --to 2"}},
 		{"apply .#eu -- --argstr token secret", degraded, nil},
 		{"apply git+https://me:secret@example.org/x#eu", degraded, nil},
 		{"apply .#eu --via-cache https://me:secret@example.org", plain, nil},
 		{"apply .#eu --combined", degraded, []string{"apply .#eu --combined", "apply .#eu --combined --accept-degraded"}},
 		{"plan .#eu --untrusted", because(cause.UnusedKernels), []string{"plan .#eu db --untrusted"}},
 		{"plan .#eu --out all.plan", because(cause.NeedsReboot), nil},
-		{"secrets .#eu", degraded, []string{"exec .#eu db " + look, "rollback .#eu db --to 2", "secrets .#eu db"}},
+		{"secrets .#eu", degraded, []string{"logs .#eu db " + look, "rollback .#eu db --to 2", "secrets .#eu db"}},
 		{"apply .#eu --retry-failed --max-failures 5% --keep-result=d", plain, []string{"apply .#eu --keep-result=d --max-failures 5% --retry-failed"}},
 		{"apply .#eu --no-report --on @a", plain, []string{"apply .#eu db --no-report"}},
 		{"apply .#eu --on - --password-fd 3", plain, []string{"apply .#eu db --ask-password"}},

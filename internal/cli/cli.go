@@ -12,12 +12,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
-	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/trust"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
@@ -101,7 +101,8 @@ func Run(ctx context.Context, p Process) int {
 	return verdict.ExitUsage
 }
 
-// joinOptions makes one argument of Nix's --option NAME VALUE and --override-input INPUT FLAKE, which people are used to.
+// joinOptions makes one argument of Nix's --option NAME VALUE and --override-input INPUT FLAKE, and of journalctl's -b -1,
+// which people are used to.
 func joinOptions(args []string) []string {
 	args = joinGroups(args)
 	out := []string{} // for nil, cobra would read os.Args
@@ -114,10 +115,18 @@ func joinOptions(args []string) []string {
 			i += 2
 			continue
 		}
+		if (args[i] == "-b" || args[i] == "--boot") && i+1 < len(args) && bootOffset.MatchString(args[i+1]) {
+			out = append(out, args[i]+"="+args[i+1])
+			i++
+			continue
+		}
 		out = append(out, args[i])
 	}
 	return out
 }
+
+// bootOffset is a value of journalctl's --boot, which may also have none.
+var bootOffset = regexp.MustCompile(`^(-[0-9]+|0)$`)
 
 // Abandon removes the private files and the live view of this process's runs. Call it before the program exits
 // without waiting for [Run].
@@ -155,7 +164,7 @@ flake that you don't trust, add --untrusted.`,
 		Args: withoutVerb,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if lists(cmd, args) {
-				return overview(cmd.Context(), p, nodemap.DefaultFlake, flags.nix)
+				return overview(cmd.Context(), p, "", flags.nix)
 			}
 			flags.withoutVerb = !cmd.Flags().Changed("plan")
 			err := apply.RunE(cmd, args)

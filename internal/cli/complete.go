@@ -190,6 +190,8 @@ func (c completer) nodes(cmd *cobra.Command, args []string, word string) []nodem
 	}
 	if isRef(given) {
 		r.Ref = given
+	} else if ref, err := defaultFlake(c.p); err == nil {
+		r.Ref = ref
 	}
 	r.NamesOnly = !strings.ContainsAny(word, "@.") // it is no tag and no profile
 	r.Impure, _ = cmd.Flags().GetBool("impure")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
@@ -47,7 +48,7 @@ func (f *mapFlags) withNextStep(ctx context.Context, p Process, h pipeline.Histo
 			return nextStep{err, fmt.Sprintf("%q was read as a node; for the flake in that folder, write ./%[1]s", word)}
 		}
 	}
-	if !slices.Contains([]pipeline.Verb{pipeline.Rollback, pipeline.Exec, pipeline.Status, pipeline.Facts}, f.Verb) {
+	if !slices.Contains([]pipeline.Verb{pipeline.Rollback, pipeline.Exec, pipeline.Status, pipeline.Facts, pipeline.GC}, f.Verb) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, searchLimit)
@@ -116,7 +117,7 @@ func describeRevision(r pipeline.EarlierRevision) string {
 func (f *mapFlags) commandLine(p Process) string {
 	call := callOf(p, f.set, string(f.Verb), f.Ref, f.NixArgs)
 	words := []string{"deploy-ssh", f.set.Name()}
-	if f.Ref != "" && (f.Ref != nodemap.DefaultFlake || f.given("store-path")) {
+	if f.Ref != "" && (f.Ref != nodemap.DefaultFlake || f.given("store-path") || p.getenv(settings.KeyFlake) != "") {
 		words = append(words, f.Ref)
 	}
 	fromStdin := slices.Contains(strings.Split(strings.Join(slices.Concat(f.on, f.exclude), ","), ","), "-")

@@ -23,14 +23,14 @@ func newExec(p Process) *cobra.Command {
 		Short: "Run a command on several hosts",
 		Long: `Runs a command as the login user on each selected host, and prefixes every line of
 output with the node's name. Standard output and standard error stay separate. For an
-interactive shell, use "deploy-ssh ssh".
+interactive shell, use "deploy-ssh ssh", and for journals "deploy-ssh logs".
 
 Put the program and its arguments after --. No shell interprets them; if you need one,
 write -- sh -c 'uptime | cut -c1-9'. The command's standard input is empty. If the run is
 interrupted, times out or loses its connection, the host stops the command (SIGTERM,
 then SIGKILL after 5 seconds).`,
 		Example: `  deploy-ssh exec -- uptime
-  deploy-ssh exec web -- journalctl -u nginx -n 20
+  deploy-ssh exec web -- df -h /
   deploy-ssh exec @eu -p 20 --root -- systemctl restart nginx`,
 		Args: refAndCommand,
 		RunE: func(cmd *cobra.Command, args []string) error {

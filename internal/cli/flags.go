@@ -31,7 +31,8 @@ var flagGroups = []struct {
 	names []string
 }{
 	{"Selection", []string{"flake", "on", "all", "local", "exclude", "retry-failed", "skip-offline", "combined"}},
-	{"Command", []string{"root", "timeout"}},
+	{"Command", []string{"root", "dry-run", "timeout"}},
+	{"Journal", journalFlags},
 	{"Evaluation and build", []string{
 		"untrusted", "plan", "store-path", "no-eval", "no-build", "build-host", "build-hosts", "build-on-target", "remote-eval", "keep-result", "print-build-logs",
 		"option", "nix-arg", "impure", "show-trace", "no-eval-cache", "eval-processes",
@@ -41,7 +42,7 @@ var flagGroups = []struct {
 		"no-substitute", "substitute-on-destination", "compress", "delta", "build-host-relay",
 		"via-cache", "via-cache-fetch", "via-cache-key", "via-cache-push",
 	}},
-	{"Activation", []string{"ask", "yes", "goal", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "trial-boot", "accept-degraded", "no-check", "no-steps", "no-secrets", "backup-extension", "force", "refuse-dangers", "accept-danger", "overwrite", "replace", "force-unlock"}},
+	{"Activation", []string{"ask", "yes", "goal", "from", "to", "dry-activate", "confirm-timeout", "auto-rollback", "reboot", "trial-boot", "accept-degraded", "no-check", "no-steps", "no-secrets", "backup-extension", "force", "refuse-dangers", "accept-danger", "overwrite", "replace", "force-unlock"}},
 	{"Generations", []string{"specialisation", "no-specialisation", "keep-generations", "keep-days", "install-bootloader"}},
 	{"Rollout", []string{"parallel", "canary", "batch", "pause", "max-failures", "strategy"}},
 	{"Connection", []string{"target-host", "require-pins", "host-key-check", "ssh-config", "wait-for-host"}},
@@ -56,8 +57,9 @@ var flagGroups = []struct {
 
 // commonFlags are those that --help shows without "all".
 var commonFlags = []string{
-	"all", "local", "exclude", "retry-failed", "root", "timeout", "to", "goal", "reboot", "confirm-timeout", "dry-activate", "ask", "yes", "plan", "out", "diff",
+	"all", "local", "exclude", "retry-failed", "root", "timeout", "from", "to", "goal", "reboot", "confirm-timeout", "dry-activate", "ask", "yes", "plan", "out", "diff",
 	"parallel", "canary", "no-eval", "no-build", "build-on-target", "ask-password", "verbose", "json",
+	"dry-run", "follow", "lines", "unit", "since", "until", "boot", "priority", "grep", "dmesg",
 }
 
 // mapFlags are the flags of a verb that reads a node map. Each verb adds those that it has. Most set an option of the
@@ -68,8 +70,8 @@ type mapFlags struct {
 	set *pflag.FlagSet
 	// withoutVerb says that the command line has no verb, as in `deploy-ssh .#nodes`.
 	withoutVerb bool
-	// namesFlake says that the command line has a flake reference.
-	namesFlake bool
+	// namesFlake says that the user has given a flake reference, and fromVariable that it comes from the environment.
+	namesFlake, fromVariable bool
 	// operands are the arguments that are neither the reference nor nodes, and afterDash those after `--`.
 	operands, afterDash []string
 

@@ -60,6 +60,17 @@ func wantsAll(cmd *cobra.Command) bool { return slices.Contains(cmd.Flags().Args
 // brief reports whether help shows only the [commonFlags].
 func brief(cmd *cobra.Command) bool { return cmd.HasParent() && many(cmd.Flags()) && !wantsAll(cmd) }
 
+// commonFlagsOf are the [commonFlags], with those that are rare elsewhere but that the command's examples use.
+func commonFlagsOf(cmd *cobra.Command) []string {
+	names := slices.Clone(commonFlags)
+	for _, name := range []string{"keep-generations", "keep-days"} {
+		if strings.Contains(cmd.Example, "--"+name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // pick returns those of the named flags that exist, in the order of the names.
 func pick(flags *pflag.FlagSet, names []string) *pflag.FlagSet {
 	set := unsorted()
@@ -95,7 +106,7 @@ func flagUsages(cmd *cobra.Command, width int) string {
 			"\"deploy-ssh --help all\" lists all flags, variables and exit codes."
 	}
 	if brief(cmd) {
-		return "Common flags:\n" + describeFlags(pick(cmd.Flags(), commonFlags), width) +
+		return "Common flags:\n" + describeFlags(pick(cmd.Flags(), commonFlagsOf(cmd)), width) +
 			"\n\"" + cmd.CommandPath() + " --help all\" lists all flags and time limits."
 	}
 	var b strings.Builder

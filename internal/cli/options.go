@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -27,8 +28,18 @@ var errSelectionChanged = errors.New("the selection has changed")
 
 // run takes a verb through the pipeline. finish does the verb's own part, and ends with [output.exit].
 func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finish func(*pipeline.Pipeline, *output) error) error {
+	return f.attempt(ctx, p, verb, func(o pipeline.Options, out *output) error {
+		return pipeline.Run(ctx, o, func(run *pipeline.Pipeline) error { return finish(run, out) })
+	})
+}
+
+// attempt begins the records of a run and calls work with its options. It does so again if the map shows that an argument
+// meant something else.
+func (f *mapFlags) attempt(ctx context.Context, p Process, verb pipeline.Verb, work func(pipeline.Options, *output) error) error {
 	f.Verb = verb
-	f.useSystemFlake(p)
+	if err := f.useDefaultFlake(p); err != nil {
+		return err
+	}
 	f.MapAndNode = func(node string) error { return f.mapAndNode(p, node) }
 	out := f.begin(p)
 	defer out.close()
@@ -41,7 +52,7 @@ func (f *mapFlags) run(ctx context.Context, p Process, verb pipeline.Verb, finis
 		if o.Accept == nil {
 			o.Accept = func(m nodemap.Map) error { return f.checkFolder(p, m) }
 		}
-		return pipeline.Run(ctx, o, func(run *pipeline.Pipeline) error { return finish(run, out) })
+		return work(o, out)
 	}
 	err := f.orAsNode(attempt)
 	if errors.Is(err, errSelectionChanged) {
@@ -68,7 +79,7 @@ func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) er
 	defer ask.close()
 	return f.run(ctx, p, verb, func(run *pipeline.Pipeline, out *output) error {
 		if ask.tty != nil {
-			if err := run.Preview(ctx, func(plan []report.Planned) error { return f.agree(ctx, p, ask.tty, out, plan) }); err != nil {
+			if err := run.Preview(ctx, func(plan []report.Planned) error { return f.agree(ctx, p, ask.tty, out, plan, run.Rollout) }); err != nil {
 				return err
 			}
 		}
@@ -79,7 +90,12 @@ func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) er
 		if f.PlanFile != nil {
 			defer sayStale(p, results)
 		}
-		return out.exit(summarize(ctx, out, results))
+		code := summarize(ctx, out, results)
+		chosen := f.given("parallel") || run.Map.Rollout.Policy().Parallel > 0 || run.Rollout != rollout.Policy{Parallel: run.Rollout.Parallel, Canary: run.Rollout.Canary}
+		if hint := parallelHint(run.Nodes, results); hint != "" && verb == pipeline.Apply && f.Goal.ChangesHosts() && !chosen && !f.json {
+			say(p.Stderr, "%s", hint)
+		}
+		return out.exit(code)
 	})
 }
 
@@ -90,7 +106,7 @@ func (f *mapFlags) begin(p Process) *output {
 		text.Markdown = f.resultsAsMarkdown
 	}
 	goal := string(f.Goal)
-	if f.Verb == pipeline.Plan || f.Verb == pipeline.Status || f.Verb == pipeline.Facts {
+	if f.Verb == pipeline.Plan || f.Verb == pipeline.Status || f.Verb == pipeline.Facts || f.Verb == pipeline.Diff {
 		out.answers, goal = true, ""
 	}
 	head := history.Head{Verb: string(f.Verb), Goal: goal, Reboot: string(f.reboot), Time: out.began, To: f.Generation, Retry: f.retry}
@@ -131,7 +147,9 @@ func (f *mapFlags) identifyMap(p Process, out *output) {
 
 // load reads the map for a verb that logs in nowhere. Standard output is for its answer alone. The caller must close what it returns.
 func (f *mapFlags) load(ctx context.Context, p Process) (*pipeline.Pipeline, error) {
-	f.useSystemFlake(p)
+	if err := f.useDefaultFlake(p); err != nil {
+		return nil, err
+	}
 	quiet := p
 	quiet.Stdout = io.Discard
 	var m *pipeline.Pipeline

@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
@@ -73,8 +74,10 @@ globs or tags to see what they select. It evaluates no system and contacts no ho
 }
 
 // overview is what the program shows without a verb: the nodes or, outside a flake, how to begin.
+// ref is empty if the command line has none.
 func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
-	if ref == nodemap.DefaultFlake && !pipeline.HasFlake(p.deployer()) && !pipeline.HasFile(p.deployer(), nodemap.Hive) {
+	named := ref != ""
+	if !named && p.getenv(settings.KeyFlake) == "" && !pipeline.HasFlake(p.deployer()) && !pipeline.HasFile(p.deployer(), nodemap.Hive) {
 		if pipeline.HasFile(p.deployer(), morphFile) {
 			return flake.ErrMorph
 		}
@@ -83,7 +86,7 @@ func overview(ctx context.Context, p Process, ref string, nix nixFlags) error {
 	}
 	f := &mapFlags{withoutVerb: true}
 	f.add(unsorted(), "") // for the limits
-	f.nix, f.Ref = nix, ref
+	f.nix, f.Ref, f.namesFlake = nix, or(ref, nodemap.DefaultFlake), named
 	return f.list(ctx, p)
 }
 

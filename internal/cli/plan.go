@@ -26,10 +26,14 @@ type planFlags struct {
 	out                        string
 	diff, markdown, everything bool
 	detailedExitCode           bool
+	// compared is set by the verb diff; see [plan.Form].
+	compared string
 }
 
-func newPlan(p Process) *cobra.Command {
-	f := &planFlags{}
+func newPlan(p Process) *cobra.Command { return planWith(p, &planFlags{}) }
+
+// planWith makes the verb plan with these flags. The verb diff adds to it.
+func planWith(p Process, f *planFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan [FLAKE] [NODE...] [flags] [-- NIX ARGS]",
 		Short: "Show what apply would change on each host; change nothing",
@@ -149,7 +153,7 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 
 // chooseForm tells the output how to show the plan. Some CI services give a job a terminal, and keep all that it shows.
 func (f *planFlags) chooseForm(p Process, out *output) {
-	form := plan.Form{All: f.everything, Markdown: f.markdown}
+	form := plan.Form{All: f.everything, Markdown: f.markdown, Compared: f.compared}
 	if f.diff {
 		form.Diffs = plan.AllDiffs
 	} else if f.given("diff") || p.getenv("CI") != "" {

@@ -2,9 +2,12 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -61,9 +64,9 @@ Only you can read that file, because logs can contain secrets.`, history.MaxRuns
 			case !list && len(args) == 0:
 				runs = runs[:1]
 			case !list:
-				run, found := history.Find(runs, args[0])
-				if !found {
-					return usageError{fmt.Errorf("there is no report %q; deploy-ssh report --list shows all of them", args[0])}
+				run, err := findRun(where, runs, args[0])
+				if err != nil {
+					return err
 				}
 				runs = []history.Run{run}
 			}
@@ -89,6 +92,27 @@ Only you can read that file, because logs can contain secrets.`, history.MaxRuns
 	cmd.Flags().BoolVar(&markdown, "markdown", false, markdownMeaning)
 	cmd.Flags().StringVar(&html, "html", "", "write the run as one HTML page to `FILE`; - is standard output")
 	return cmd
+}
+
+// hostsRunName is the form of the name that a host has for a deploy, and that notes and warnings print.
+var hostsRunName = regexp.MustCompile(`^\d{8}T\d{6}-[0-9a-f]{8}$`)
+
+// findRun returns the run with this name, its own or that of one of its hosts.
+func findRun(dir string, heads []history.Run, name string) (history.Run, error) {
+	if run, found := history.Find(heads, name); found {
+		return run, nil
+	}
+	if !hostsRunName.MatchString(name) {
+		return history.Run{}, usageError{fmt.Errorf("there is no report %q; deploy-ssh history lists all of them", name)}
+	}
+	runs, err := history.Load(dir, heads...)
+	for _, run := range runs {
+		if slices.ContainsFunc(run.Records, func(r report.Record) bool { return r.Announce != nil && r.Announce.ID == name }) {
+			return run, nil
+		}
+	}
+	return history.Run{}, cmp.Or(err, fmt.Errorf("no report on this machine has the run %s; another machine or an earlier release may have started it\n"+
+		"  until its next deploy or reboot, the host has the log in /run/deploy-ssh/%[1]s", name))
 }
 
 // Answers has a value of each type that a verb prints as one JSON document, by that verb. Other verbs print records.

@@ -3,16 +3,75 @@ package cli
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/history"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
+
+func newHistory(p Process) *cobra.Command {
+	var dir string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "history [NODE...] [flags]",
+		Short: "List past deploys and rollbacks",
+		Long: `Lists the deploys and rollbacks that were started on this machine, newest first: when, who,
+which commit, and what happened on which hosts. With nodes or globs, it lists only the runs
+that included one of them. "deploy-ssh report RUN" shows the details of a run.
+
+For what a host itself remembers, also of other people's deploys, use "deploy-ssh generations".`,
+		Example: `  deploy-ssh history
+  deploy-ssh history web --json`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			runs, err := pastRuns(p, dir, args)
+			if err != nil {
+				return err
+			}
+			if len(runs) == 0 && !asJSON {
+				say(p.Stderr, "there are no matching runs on this machine")
+			}
+			return listRuns(p.Stdout, p.colours(p.Stdout), runs, asJSON)
+		},
+	}
+	cmd.Flags().StringVar(&dir, "report", "", "read the reports in `DIR`"+defaultReportDir)
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the list as JSON")
+	return cmd
+}
+
+// pastRuns returns the kept runs that included one of the nodes, or all without any.
+func pastRuns(p Process, dir string, nodes []string) ([]history.Run, error) {
+	var selectors []nodemap.Selector
+	for _, word := range nodes {
+		more, err := nodemap.ParseSelectors(word)
+		if err != nil || strings.Contains(word, "@") || isRef(word) {
+			return nil, usageError{fmt.Errorf("%q: expected the name of a node or a glob; history reads no flake", word)}
+		}
+		selectors = append(selectors, more...)
+	}
+	where, err := pipeline.ReportDir(p.deployer(), dir)
+	if err != nil {
+		return nil, err
+	}
+	heads, err := history.Heads(where)
+	if err != nil {
+		return nil, err
+	}
+	runs, err := history.Load(where, heads...)
+	selected := func(node string) bool {
+		return slices.ContainsFunc(selectors, func(s nodemap.Selector) bool { return s.Matches(node, nil) })
+	}
+	return slices.DeleteFunc(runs, func(r history.Run) bool { return len(selectors) > 0 && !slices.ContainsFunc(r.Nodes, selected) }), err
+}
 
 // listed is a run in the answer of report --list --json.
 type listed struct {
@@ -89,10 +148,12 @@ func (l listed) entry(colours screen.Colours, width int) string {
 		nodes[r.Verdict] = append(nodes[r.Verdict], r.Node)
 	}
 	for _, v := range verdicts {
-		word := string(v)
+		word := screen.VerdictWord(v, l.Verb == "rollback")
 		switch {
-		case v == verdict.Switched && l.Verb == "rollback":
-			word = "rolled back"
+		case v == verdict.RolledBack:
+			word += " by the host's timer"
+		case v == verdict.WentBack:
+			word += " after a failure"
 		case v == verdict.Staged && !job.Goal(l.Goal).ChangesHosts():
 			word = screen.Done(l.Goal)
 		}

@@ -35,6 +35,8 @@ type output struct {
 	// failed is the handler's first error, such as a closed standard output. It does not stop
 	// the run: a deploy must not end half-way because nobody reads its output.
 	failed error
+	// onFailure, if not nil, is called with that error, for a run that has no other purpose than its output.
+	onFailure func()
 	// kept writes the run's report; nil when there is none.
 	kept *history.Writer
 }
@@ -93,6 +95,9 @@ func (o *output) show(r report.Record) {
 	}
 	if err := o.handler.Handle(r); err != nil && o.failed == nil {
 		o.failed = err
+		if o.onFailure != nil {
+			o.onFailure()
+		}
 	}
 }
 
@@ -153,7 +158,7 @@ func (o *output) keep(p Process, given string, head history.Head) {
 
 // keepFailures ends the report of a run that stops at its question. It has the nodes that the plan shows as failed or
 // skipped, so that --retry-failed finds them. Without any, the run leaves no report.
-func (o *output) keepFailures(plan []report.Planned, summary report.Summary) {
+func (o *output) keepFailures(plan []report.Planned, interrupted bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	kept := o.kept
@@ -166,7 +171,7 @@ func (o *output) keepFailures(plan []report.Planned, summary report.Summary) {
 		}
 		nodes = append(nodes, n.Node)
 		results = append(results, report.Result{
-			Time: summary.Time, Node: n.Node, Verdict: n.Verdict, Class: n.Verdict.Row().Class, HostChanged: verdict.No,
+			Time: time.Now(), Node: n.Node, Verdict: n.Verdict, Class: n.Verdict.Row().Class, HostChanged: verdict.No,
 			Reason: n.Reason, Meaning: n.Meaning, Next: n.Next, Commands: n.Commands, Toplevel: n.Wanted,
 		})
 	}
@@ -178,7 +183,7 @@ func (o *output) keepFailures(plan []report.Planned, summary report.Summary) {
 	for i := range results {
 		records = append(records, o.redactor.Record(report.Record{Result: &results[i]}))
 	}
-	records = append(records, report.Record{Summary: report.Summarize(results, summary.Interrupted, time.Since(o.began))})
+	records = append(records, report.Record{Summary: report.Summarize(results, interrupted, time.Since(o.began))})
 	if err := replay(kept, records); err != nil {
 		o.lost(err)
 	}

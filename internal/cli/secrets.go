@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
@@ -111,7 +111,13 @@ func filesAndMap(cmd *cobra.Command, p Process, args []string) (files []string, 
 			request.Ref = arg
 		}
 	}
-	request.Ref = cmp.Or(request.Ref, ".#nodes")
+	if request.Ref == "" {
+		ref, err := defaultFlake(p)
+		if err != nil {
+			return nil, request, err
+		}
+		request.Ref = nodemap.WithAttribute(ref)
+	}
 	return files, request, nil
 }
 

@@ -42,7 +42,7 @@ nodes, use exec.
 
 The exit code is that of the shell or command, or 255 if the login fails.`,
 		Example: `  deploy-ssh ssh web
-  deploy-ssh ssh web -- journalctl -fu nginx`,
+  deploy-ssh ssh web -- htop`,
 		Args: refAndOneNode,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			_, command := atDash(cmd, args)

@@ -50,24 +50,24 @@ func verbs() []verb {
 		{"switch", newSwitch, deployGroup, contactsHosts, nil},
 		{"boot", newBoot, deployGroup, contactsHosts, nil},
 		{"build", newBuild, deployGroup, 0, nil},
-		{"plan", newPlanOrDiff, deployGroup, contactsHosts | allowsUntrusted | neverAttribute, nil},
+		{"plan", newPlan, deployGroup, contactsHosts | allowsUntrusted | neverAttribute, nil},
 		{"rollback", newRollback, deployGroup, contactsHosts | neverAttribute, map[string]string{
 			"undo": "try deploy-ssh rollback NODE", "revert": "try deploy-ssh rollback NODE",
 		}},
 		{"secrets", newSecrets, deployGroup, neverAttribute, map[string]string{"keys": "try deploy-ssh secrets"}},
+		{"gc", newGC, deployGroup, contactsHosts, map[string]string{"clean": "try deploy-ssh gc NODE", "prune": "try deploy-ssh gc NODE"}},
 
 		{"status", newStatus, hostsGroup, contactsHosts | allowsUntrusted | neverAttribute, nil},
-		{"generations", newGenerations, hostsGroup, contactsHosts | allowsUntrusted, map[string]string{
-			"gens": "try deploy-ssh generations", "history": "try deploy-ssh generations",
+		{"generations", newGenerations, hostsGroup, contactsHosts | allowsUntrusted, map[string]string{"gens": "try deploy-ssh generations"}},
+		{"diff", newDiff, hostsGroup, contactsHosts | allowsUntrusted, nil},
+		{"logs", newLogs, hostsGroup, contactsHosts | takesOperands, map[string]string{
+			"log": "try deploy-ssh logs NODE, or for past runs deploy-ssh history", "journal": "try deploy-ssh logs NODE",
 		}},
 		{"facts", newFacts, hostsGroup, contactsHosts | allowsUntrusted | takesOperands | neverAttribute, nil},
 		{"ssh", newSSH, hostsGroup, 0, map[string]string{"shell": "try deploy-ssh ssh NODE"}},
-		{"exec", newExec, hostsGroup, contactsHosts | neverAttribute, map[string]string{
-			"gc": "try deploy-ssh exec NODE --root -- nix-store --gc",
-		}},
-		{"report", newReport, hostsGroup, allowsUntrusted | neverAttribute, map[string]string{
-			"log": "try deploy-ssh report --list", "logs": "try deploy-ssh report",
-		}},
+		{"exec", newExec, hostsGroup, contactsHosts | neverAttribute, nil},
+		{"history", newHistory, hostsGroup, allowsUntrusted, nil},
+		{"report", newReport, hostsGroup, allowsUntrusted | neverAttribute, nil},
 
 		{"list", newList, mapGroup, inspectsMap | allowsUntrusted, map[string]string{
 			"nodes": listsNodes, "hosts": listsNodes, "ls": listsNodes,
@@ -81,12 +81,6 @@ func verbs() []verb {
 		{"version", newVersion, "", allowsUntrusted | neverAttribute, nil},
 		{"completion", func(p Process) *cobra.Command { return newCompletion(p.direct()) }, "", allowsUntrusted | neverAttribute, nil},
 	}
-}
-
-func newPlanOrDiff(p Process) *cobra.Command {
-	cmd := newPlan(p)
-	cmd.Aliases = []string{"diff"}
-	return cmd
 }
 
 // addVerbs adds the [verbs] to the program.

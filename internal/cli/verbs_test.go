@@ -16,7 +16,7 @@ func TestNoMistypedVerbLeadsToADeploy(t *testing.T) {
 		{"ls", "deploy-ssh list"},
 		{".#nodes diff", "deploy-ssh diff"},
 		{"list-generations", "deploy-ssh generations"},
-		{"history", "deploy-ssh generations"},
+		{"gens", "deploy-ssh generations"},
 		{"info", "deploy-ssh --help"},
 		{"info --on web", "deploy-ssh --help"},
 		{"health web", "deploy-ssh --help"},

@@ -15,8 +15,8 @@ import (
 type Command struct {
 	// Args are the program and its arguments.
 	Args []string
-	// Root runs it as root instead of the login user.
-	Root bool
+	// Root runs it as root instead of the login user. With OrLogin, a node that can't become root runs it anyway.
+	Root, OrLogin bool
 	// Limit is how long it may take on a node; 0 means no limit.
 	Limit time.Duration
 	// Parallel is how many nodes it runs on at once, at least 1.
@@ -34,7 +34,7 @@ func (w Visit) Prepare(c Command) { w.entry.script = session.Identifying(c.Root)
 // Exec runs the command on a host that was entered, provided that it is the one that the node means.
 func (w Visit) Exec(ctx context.Context, c Command) (e report.Exec) {
 	w.contain(func() {
-		if w.Record.End() != nil || c.Root && !w.needsRoot("--root:") {
+		if w.Record.End() != nil || (c.Root && !c.OrLogin && !w.needsRoot("--root:")) {
 			return
 		}
 		limited, cancel := ctx, context.CancelFunc(func() {})

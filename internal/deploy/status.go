@@ -64,11 +64,14 @@ func (w Visit) advise(s *report.Status) {
 		return
 	}
 	h := s.Host
+	beyondApply := slices.DeleteFunc(drift.Differing(s.Beside), func(item drift.Item) bool {
+		return item.State != drift.Unread && item.ClosedBy != "" && item.ClosedBy != drift.Change
+	})
 	_, damaged, deaf := verdict.LastingDamage(h, w.job.Node.Ignores)
 	broken := advice.Broken{
 		Node: s.Node, Call: w.tools.Call, Root: h.UID == 0, Sockets: deaf,
 		Units:      append(slices.DeleteFunc(slices.Clone(h.FailedUnits), w.job.Node.Ignores), damaged...),
-		Unfinished: len(s.Drift) > 0,
+		Unfinished: len(s.Drift) > len(beyondApply),
 	}
 	// Without a failed deploy or boot, nothing says that the system is to blame.
 	if history := verdict.SystemHistory(h); !h.NoSystem && (verdict.Unproven(h) || history.Fates[h.Profile] != "") {

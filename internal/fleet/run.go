@@ -139,7 +139,7 @@ func (r *Run) begin(ctx context.Context, t *task) bool {
 	}
 	user, host := t.Session.Login()
 	r.fleet.emit(report.Record{Announce: &report.Announce{
-		Time: time.Now(), Node: t.job.Node.Name, Index: t.position + 1, Total: len(r.nodes),
+		Time: time.Now(), Node: t.job.Node.Name, ID: t.ID, Index: t.position + 1, Total: len(r.nodes),
 		Host: host, User: user, Elevate: t.Session.Elevation(), Toplevel: t.job.Node.Toplevel.String(),
 		Profiles: t.job.ProfileNames(), Rollback: t.job.Rollback != nil, Combined: t.job.Node.Combined, Failed: t.failed(),
 	}})

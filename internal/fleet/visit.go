@@ -98,6 +98,11 @@ func (f *Fleet) Generations(ctx context.Context, nodes []nodemap.Node) []report.
 	return all
 }
 
+// Diff compares two generations on each node's host. It emits no plan.
+func (f *Fleet) Diff(ctx context.Context, nodes []nodemap.Node, from, to int) []report.Planned {
+	return visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Planned { return t.Visit().Diff(ctx, from, to) })
+}
+
 // Facts reads facts from each node's host.
 func (f *Fleet) Facts(ctx context.Context, nodes []nodemap.Node, wanted func(nodemap.Node) []facts.Wanted) []report.Facts {
 	all := visit(f.tasks(ctx, nodes, job.GoalVisit), visitsAtOnce, func(t *task) func() report.Facts { return t.Visit().Facts(ctx, wanted(t.job.Node)) })
@@ -107,19 +112,43 @@ func (f *Fleet) Facts(ctx context.Context, nodes []nodemap.Node, wanted func(nod
 	return all
 }
 
-// Exec runs a command on each node, c.Parallel at a time. Like a deploy it probes hosts before their turn, so that no host
-// passes for another node's machine. A command that fails does not stop the later ones. When ctx ends, no further one starts.
+// Exec runs a command on each node, c.Parallel at a time. A command that fails does not stop the later ones.
 func (f *Fleet) Exec(ctx context.Context, nodes []nodemap.Node, c deploy.Command) []report.Exec {
-	f.Rollout = rollout.Policy{Parallel: c.Parallel}
+	prepare := func(t *task) { t.Visit().Prepare(c) }
+	return inTurns(ctx, f, nodes, c.Parallel, prepare, func(t *task, began time.Time) report.Exec {
+		e := t.Visit().Exec(ctx, c)
+		e.Time, e.Seconds = time.Now(), time.Since(began).Seconds()
+		t.Log.Emit(report.Record{Exec: &e})
+		return e
+	})
+}
+
+// GC cleans up each node's host, o.Parallel at a time. It emits no result.
+func (f *Fleet) GC(ctx context.Context, nodes []nodemap.Node, o deploy.GCOptions) []report.Collected {
+	if o.Preview {
+		o.Parallel = max(o.Parallel, visitsAtOnce)
+	}
+	prepare := func(t *task) { t.Visit().PrepareGC() }
+	return inTurns(ctx, f, nodes, o.Parallel, prepare, func(t *task, began time.Time) report.Collected {
+		c := t.Visit().GC(ctx, o)
+		c.Time, c.Seconds = time.Now(), time.Since(began).Seconds()
+		return c
+	})
+}
+
+// inTurns enters each node's host and calls act, for so many nodes at a time. Like a deploy it probes hosts before their turn,
+// so that no host passes for another node's machine. When ctx ends, no further node starts.
+func inTurns[T any](ctx context.Context, f *Fleet, nodes []nodemap.Node, parallel int, prepare func(*task), act func(t *task, began time.Time) T) []T {
+	f.Rollout = rollout.Policy{Parallel: parallel}
 	tasks, contacted := f.tasks(ctx, nodes, job.GoalVisit), map[string]string{}
 	for _, t := range tasks {
-		t.Visit().Prepare(c)
+		prepare(t)
 		t.foregone = f.foregone(t.job, nil, contacted)
 	}
 	var probing conc.WaitGroup
 	defer probing.Wait()
 	f.probeAhead(&probing, slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return t.foregone != nil }))
-	return visit(tasks, f.Rollout.AtOnce(), func(t *task) func() report.Exec {
+	return visit(tasks, f.Rollout.AtOnce(), func(t *task) func() T {
 		began := time.Now()
 		t.begun.set()
 		switch {
@@ -131,10 +160,8 @@ func (f *Fleet) Exec(ctx context.Context, nodes []nodemap.Node, c deploy.Command
 		default:
 			f.enter(ctx, t, false)
 		}
-		e := t.Visit().Exec(ctx, c)
-		e.Time, e.Seconds = time.Now(), time.Since(began).Seconds()
-		t.Log.Emit(report.Record{Exec: &e})
-		return func() report.Exec { return e }
+		result := act(t, began)
+		return func() T { return result }
 	})
 }
 

@@ -104,7 +104,7 @@ func (p *Pipeline) evalProgress() func(done, total int) {
 		if now := time.Now(); done < total && now.Sub(last) >= progressInterval {
 			last = now
 			p.Emit(report.Record{Progress: &report.Progress{
-				Time: now, Phase: report.Evaluate, Meter: true, Done: done, Total: total, Text: fmt.Sprintf("evaluated %d of %s", done, report.Counted(total, "system")),
+				Time: now, Phase: report.Evaluate, Meter: true, Done: done, Total: total, Text: fmt.Sprintf("evaluating system %d of %d", done+1, total),
 			}})
 		}
 	}

@@ -32,6 +32,8 @@ const (
 	Status   Verb = "status"
 	Exec     Verb = "exec"
 	Facts    Verb = "facts"
+	Diff     Verb = "diff"
+	GC       Verb = "gc"
 )
 
 // Options are what a command asks for. A pointer is nil where the operator has said nothing.

@@ -85,7 +85,7 @@ func Run(ctx context.Context, o Options, finish func(*Pipeline) error) error {
 		{switches, p.inheritRollout},
 		{true, p.prepareLogins},
 		{!newSystems && !fromFile, p.evaluateAll},
-		{switches || o.Verb == Plan, p.readSource},
+		{switches || o.Verb == Plan || o.Verb == GC, p.readSource},
 		{o.needsSecrets(), p.readSecrets},
 		{fromFile, p.checkSeals},
 		// build

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 )
 
 // EarlierRevision is a commit of a local flake that may still evaluate when the working tree doesn't.
@@ -28,35 +30,14 @@ const recentCommits = 5
 // EarlierRevisions returns the commits to try for a flake that doesn't evaluate: the last one that was deployed, then the
 // newest ones. There are none unless the flake is in a local git repository.
 func EarlierRevisions(ctx context.Context, d Deployer, flake string, histories ...History) (all []EarlierRevision) {
-	dir, query, _ := strings.Cut(flake, "?")
-	for _, scheme := range []string{"git+file://", "git+file:", "path:"} {
-		dir = strings.TrimPrefix(dir, scheme)
-	}
-	parameters, _ := url.ParseQuery(query)
-	dir, _ = filepath.Abs(filepath.Join(d.Path(dir), parameters.Get("dir")))
-	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-		return nil
-	}
-	git := &checkout.Checkout{Local: d.Local(), Dir: flakeRoot(real(dir))}
-	top, prefix, shallow := git.Place(ctx)
-	if top == "" {
+	git, at := localGit(ctx, d, flake)
+	if git == nil {
 		return nil
 	}
 	add := func(commit string, deployed time.Time) {
-		if slices.ContainsFunc(all, func(r EarlierRevision) bool { return r.Commit == commit }) {
-			return
+		if !slices.ContainsFunc(all, func(r EarlierRevision) bool { return r.Commit == commit }) {
+			all = append(all, EarlierRevision{at(commit), commit, deployed})
 		}
-		ref := "git+file://" + (&url.URL{Path: top}).EscapedPath() + "?rev=" + commit
-		if prefix != "" {
-			ref += "&dir=" + (&url.URL{Path: prefix}).EscapedPath()
-		}
-		if shallow {
-			ref += "&shallow=1"
-		}
-		if parameters.Has("submodules") {
-			ref += "&submodules=" + parameters.Get("submodules")
-		}
-		all = append(all, EarlierRevision{ref, commit, deployed})
 	}
 	for _, h := range histories {
 		if revision, when := h.lastDeployed(); revision != nil {
@@ -67,6 +48,58 @@ func EarlierRevisions(ctx context.Context, d Deployer, flake string, histories .
 		add(commit, time.Time{})
 	}
 	return all
+}
+
+// localGit returns the repository of a flake, and a function that refers to the flake at a commit. The repository is nil unless
+// the flake is in one on this machine.
+func localGit(ctx context.Context, d Deployer, flake string) (git *checkout.Checkout, at func(commit string) string) {
+	dir, query, _ := strings.Cut(flake, "?")
+	for _, scheme := range []string{"git+file://", "git+file:", "path:"} {
+		dir = strings.TrimPrefix(dir, scheme)
+	}
+	parameters, _ := url.ParseQuery(query)
+	dir, _ = filepath.Abs(filepath.Join(d.Path(dir), parameters.Get("dir")))
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return nil, nil
+	}
+	git = &checkout.Checkout{Local: d.Local(), Dir: flakeRoot(real(dir))}
+	top, prefix, shallow := git.Place(ctx)
+	if top == "" {
+		return nil, nil
+	}
+	return git, func(commit string) string {
+		ref := "git+file://" + (&url.URL{Path: top}).EscapedPath() + "?rev=" + commit
+		if prefix != "" {
+			ref += "&dir=" + (&url.URL{Path: prefix}).EscapedPath()
+		}
+		if shallow {
+			ref += "&shallow=1"
+		}
+		if parameters.Has("submodules") {
+			ref += "&submodules=" + parameters.Get("submodules")
+		}
+		return ref
+	}
+}
+
+// atRevision returns a reference to the same map as ref, at a revision such as origin/main.
+func atRevision(ctx context.Context, d Deployer, ref, revision string) (string, error) {
+	flake, attribute, _ := strings.Cut(ref, "#")
+	git, at := localGit(ctx, d, flake)
+	if git == nil {
+		return "", UsageError{fmt.Errorf("%q is not a generation's number, and revisions can be compared only for a flake in a git repository on this machine", revision)}
+	}
+	result, err := d.Local().Run(ctx, child.Command{Name: "git", Args: []string{"-C", git.Dir, "rev-parse", "--verify", "--quiet", "--end-of-options", revision + "^{commit}"}})
+	found := &host.Revision{Commit: strings.TrimSpace(string(result.Stdout))}
+	if err != nil || !found.Valid() {
+		return "", fmt.Errorf("git has no commit %q in %s; a shallow clone, as in CI, has to fetch it first", revision, git.Dir)
+	}
+	return strings.TrimSuffix(at(found.Commit)+"#"+attribute, "#"), nil
+}
+
+// revisionName names the commit of a node's system; empty without one.
+func (p *Pipeline) revisionName(node string) string {
+	return (&host.Stamp{Revision: p.source.Revisions[node]}).RevisionName()
 }
 
 // lastDeployed returns the revision of the newest run that deployed a host successfully; nil if there is none. If that

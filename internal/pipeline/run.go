@@ -40,7 +40,7 @@ func (p *Pipeline) newFleet() *fleet.Fleet {
 		f.Limits.Silence = p.SSH.CommandTimeout + 10*time.Second
 	}
 	// With a combined system all nodes mean one machine. A plan has told the machines apart already.
-	if (deploys || p.Verb == Plan) && !p.Combined && p.PlanFile == nil {
+	if (deploys || p.Verb == Plan || p.Verb == GC) && !p.Combined && p.PlanFile == nil {
 		f.Owners = p.owners()
 	}
 	if p.Verb == Apply && p.PlanFile == nil {

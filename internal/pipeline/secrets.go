@@ -25,7 +25,7 @@ func (o *Options) needsSecrets() bool {
 	if o.Verb == Apply {
 		return o.Goal == job.GoalSwitch || o.Goal == job.GoalTest || o.Goal == job.GoalBoot || o.Overrides.RebootWhen() == nodemap.RebootAlways
 	}
-	return o.Verb != Exec && o.Verb != Facts
+	return o.Verb != Exec && o.Verb != Facts && o.Verb != GC
 }
 
 // readSecrets reads those that the run needs, before a host is contacted: nobody should find out half-way that a key is
@@ -35,7 +35,7 @@ func (p *Pipeline) readSecrets(ctx context.Context) (err error) {
 	nodes := slices.Clone(p.Nodes)
 	for i := range nodes {
 		n := &nodes[i]
-		reboots := p.Verb != Status && job.RebootMode(p.Goal, p.Overrides, *n) != nodemap.RebootNever
+		reboots := p.Verb != Status && p.Verb != Diff && job.RebootMode(p.Goal, p.Overrides, *n) != nodemap.RebootNever
 		onlyEntry := p.Verb == Apply && p.Goal == job.GoalBoot && !reboots
 		if p.NoSecrets || p.Verb == Rollback && !reboots || onlyEntry && !n.HasLastingSecrets() {
 			n.Secrets = nil

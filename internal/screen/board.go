@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/charmbracelet/x/ansi"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -163,8 +164,8 @@ func (b *Board) Lines(now time.Time, most int, interrupted bool) []string {
 }
 
 // verdictLine is the line that a finished node leaves above the view. Only its reason is cut to fit.
-func (b *Board) verdictLine(node string, v verdict.Verdict, reason string) string {
-	line := fmt.Sprintf("%-*s  %s", b.names, report.Printable(node), b.Colours.Of(v, string(v)))
+func (b *Board) verdictLine(node, word, reason string) string {
+	line := fmt.Sprintf("%-*s  %s", b.names, report.Printable(node), word)
 	if width := b.Width(); width > 0 {
 		reason = ansi.Truncate(reason, max(0, width-3-ansi.StringWidth(line)), "…")
 	}

@@ -37,7 +37,7 @@ func TestGoodDeploySaysWhatItDid(t *testing.T) {
 	}
 	for name, text := range map[string]*Text{"terminal": terminal(), "log": {}, "verbose": {Width: 80, Verbose: true}} {
 		out, _ := screenOf(t, text, report.Record{Result: &r}, report.Record{Summary: &report.Summary{}})
-		for _, want := range []string{"switched", "rolled back from generation 5 to 4", "restarted: nginx.service", "secrets: token", "reboot advised", `old\n\x1b[2J`} {
+		for _, want := range []string{"rolled back", "as requested, from generation 5 to 4", "restarted: nginx.service", "secrets: token", "reboot advised", `old\n\x1b[2J`} {
 			if !strings.Contains(out, want) {
 				t.Errorf("%s lacks %q:\n%s", name, want, out)
 			}

@@ -26,6 +26,9 @@ func (t *Text) output(o report.Output) error {
 
 func (t *Text) exec(e report.Exec) error {
 	t.commands = append(t.commands, e)
+	if t.Journal {
+		return t.journalEnded(e)
+	}
 	t.CI.Unfold(e.Time)
 	if !e.Good() && e.Verdict != verdict.Skipped {
 		t.CI.Annotate(e.Node, e.Ending())
@@ -44,9 +47,26 @@ func (t *Text) exec(e report.Exec) error {
 	return t.say(e.Node, "%s (%s)", e.Ending(), duration(e.Seconds))
 }
 
+// journalEnded says at once why a host's journal has ended early, because the others may go on for hours.
+func (t *Text) journalEnded(e report.Exec) error {
+	why, _, _ := strings.Cut(e.Reason, "; the host stops the command")
+	switch {
+	case e.Good(), why == "interrupted", e.Verdict == verdict.NotStarted:
+		return nil
+	case e.Status != nil:
+		return t.say(e.Node, "journalctl ended with exit status %d", *e.Status)
+	case e.Verdict == verdict.Unknown:
+		return t.say(e.Node, "lost, so its journal ends here: %s", why)
+	}
+	return t.say(e.Node, "%s", e.Ending())
+}
+
 // execEnding shows the last lines about commands. It goes to standard error, because standard
 // output is for what the commands print.
 func (t *Text) execEnding(s report.Summary) error {
+	if t.Journal && (s.Interrupted || len(s.Failed) == 0) {
+		return nil
+	}
 	good := 0
 	var all, failed []report.Result
 	for _, e := range t.commands {
@@ -55,12 +75,16 @@ func (t *Text) execEnding(s report.Summary) error {
 		}
 		if e.Good() {
 			good++
-		} else if e.Verdict != "" && t.ErrWidth > 0 {
+		} else if e.Verdict != "" && t.ErrWidth > 0 && !t.Journal {
 			failed = append(failed, report.Result{Node: e.Node, Verdict: e.Verdict, Reason: e.Reason})
 		}
 	}
 	s.FailedBy = report.GroupByVerdict(all)
+	what := "exited with 0"
+	if t.Journal {
+		what = "read"
+	}
 	on := Layout{Width: t.ErrWidth, Colours: t.ErrColours}
-	_, err := io.WriteString(t.Err, on.Failures(failed)+Flow("deploy-ssh: ", ending(len(t.commands), good, "exited with 0", s), "  ", on.Width))
+	_, err := io.WriteString(t.Err, on.Failures(failed)+Flow("deploy-ssh: ", ending(len(t.commands), good, what, s), "  ", on.Width))
 	return err
 }

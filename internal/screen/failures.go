@@ -156,13 +156,16 @@ func changeOf(r report.Result) string {
 		return "offline"
 	}
 	if r.Verdict == verdict.WentBack && slices.ContainsFunc(r.Profiles, func(p report.ProfileResult) bool { return p.Verdict == verdict.WentBack }) {
-		return "profile rolled back"
+		return "only the profile"
 	}
 	if r.Verdict == verdict.WentBack && r.To != nil && r.From != nil && r.To.Running == r.From.Running && cmp.Or(r.To.Base, r.To.Running) == r.Toplevel {
 		return "old secrets restored"
 	}
-	if r.Verdict == verdict.RolledBack || r.Verdict == verdict.WentBack {
-		return "back on the old system"
+	if r.Verdict == verdict.RolledBack {
+		return "by the host's timer"
+	}
+	if r.Verdict == verdict.WentBack {
+		return "after a failure"
 	}
 	return changeWords[r.HostChanged]
 }

@@ -158,9 +158,9 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 	for _, r := range t.results {
 		r.Reason, r.Notes, r.Log = WithoutLogs(r.Reason), AllWithoutLogs(r.Notes), ""
 		revisions = append(revisions, r.Revision)
-		rows = append(rows, []string{r.Node, string(r.Verdict), generations(r), duration(r.Seconds)})
+		rows = append(rows, []string{r.Node, VerdictWord(r.Verdict, r.Rollback), generations(r), duration(r.Seconds)})
 		for _, p := range r.Profiles {
-			rows = append(rows, []string{profileLabel(p, r.Node), string(p.Verdict), profileGenerations(p), ""})
+			rows = append(rows, []string{profileLabel(p, r.Node), VerdictWord(p.Verdict, r.Rollback), profileGenerations(p), ""})
 		}
 		if !r.Verdict.Good() {
 			failed = append(failed, r)
@@ -179,7 +179,7 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 	}
 	var blocks []string
 	for _, group := range byAdvice(failed) {
-		blocks = append(blocks, Collapsed(NodeSpans(report.NodesOf(group)), ": "+string(group[0].Verdict), Fenced("text", on.Failures(group)), true))
+		blocks = append(blocks, Collapsed(NodeSpans(report.NodesOf(group)), ": "+VerdictWord(group[0].Verdict, false), Fenced("text", on.Failures(group)), true))
 	}
 	for _, d := range details {
 		blocks = append(blocks, Collapsed(NodeSpans(d.Nodes), "", d.text, false))

@@ -41,6 +41,7 @@ func (t *Text) shownOf(node string) *shown {
 func (t *Text) brief() bool { return t.Board != nil && !t.Verbose }
 
 func (t *Text) announce(a report.Announce) error {
+	t.rollback = a.Rollback
 	if a.Failed {
 		return nil
 	}
@@ -136,7 +137,7 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 			err = t.line("%s | %s", node, report.Printable(line))
 		}
 		if v.Row().Class != verdict.Neither {
-			defer t.CI.Annotate(node+": "+string(v), reason)
+			defer t.CI.Annotate(node+": "+VerdictWord(v, t.rollback), reason)
 		}
 	}
 	reason = headline(reason)
@@ -146,9 +147,9 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 	case t.brief() && t.Board.total == 1 && t.Width > 0:
 		return err // the summary follows at once
 	case t.Board != nil:
-		return errors.Join(err, t.line("%s", t.Board.verdictLine(node, v, reason)))
+		return errors.Join(err, t.line("%s", t.Board.verdictLine(node, t.Board.Colours.Of(v, VerdictWord(v, t.rollback)), reason)))
 	case reason != "":
 		reason = ": " + reason
 	}
-	return t.line("%s: %s%s", node, t.ErrColours.Of(v, string(v)), reason)
+	return t.line("%s: %s%s", node, t.ErrColours.Of(v, VerdictWord(v, t.rollback)), reason)
 }

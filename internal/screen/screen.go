@@ -42,12 +42,13 @@ type Layout struct {
 	brevity brevity
 	// names is the width of the column of nodes.
 	names int
-	// longForm and home are those of [Text].
+	// longForm, home and rollback are those of [Text].
 	longForm, home string
+	rollback       bool
 }
 
 func (t *Text) layout() Layout {
-	return Layout{Width: t.Width, Colours: t.OutColours, longForm: t.LongForm, home: t.Home}
+	return Layout{Width: t.Width, Colours: t.OutColours, longForm: t.LongForm, home: t.Home, rollback: t.rollback}
 }
 
 // resultsText is the summary of a deploy. A terminal gets the fullest short form that fits a small
@@ -132,7 +133,7 @@ func (s Layout) successes(good []report.Result) string {
 	}
 	verdicts := 0
 	for _, r := range good {
-		verdicts = max(verdicts, len(r.Verdict))
+		verdicts = max(verdicts, Columns(s.verdict(r.Verdict)))
 	}
 	var b strings.Builder
 	for _, r := range good {
@@ -215,4 +216,13 @@ func (s Layout) list(nodes []string) string {
 	return strings.Join(nodes, ", ")
 }
 
-func (s Layout) verdict(v verdict.Verdict) string { return s.Colours.Of(v, string(v)) }
+func (s Layout) verdict(v verdict.Verdict) string { return s.Colours.Of(v, VerdictWord(v, s.rollback)) }
+
+// VerdictWord is what people read for a verdict. rollback says that the run is one. Three verdicts mean that a host has
+// rolled back, and differ in who started that, which the text beside the word says.
+func VerdictWord(v verdict.Verdict, rollback bool) string {
+	if v == verdict.WentBack || v == verdict.RolledBack || (v == verdict.Switched && rollback) {
+		return "rolled back"
+	}
+	return string(v)
+}

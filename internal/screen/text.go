@@ -32,6 +32,9 @@ type Text struct {
 	// Markdown writes the results of a deploy as Markdown.
 	Markdown bool
 
+	// Journal says that commands print journals, so that only their failures are news.
+	Journal bool
+
 	// LongForm is the command that shows the whole summary later. Without one, the summary leaves out no facts.
 	LongForm string
 
@@ -44,16 +47,19 @@ type Text struct {
 	OutColours, ErrColours Colours
 
 	// goal is that of [Run].
-	goal     string
+	goal string
+	// rollback says that the run is one.
+	rollback bool
 	results  []report.Result
 	statuses []report.Status
 	// active are the nodes between their turn and their result.
-	active   map[string]bool
-	shown    map[string]*shown
-	commands []report.Exec
-	planned  []report.Planned
-	facts    []report.Facts
-	profiles []report.Profiles
+	active    map[string]bool
+	shown     map[string]*shown
+	commands  []report.Exec
+	planned   []report.Planned
+	facts     []report.Facts
+	profiles  []report.Profiles
+	collected []report.Collected
 }
 
 // PlanScreen lays out the plans of all nodes. Package plan implements it.
@@ -107,6 +113,9 @@ func (t *Text) Handle(r report.Record) error {
 	case r.Facts != nil:
 		t.facts = append(t.facts, *r.Facts)
 		return nil
+	case r.Collected != nil:
+		t.collected = append(t.collected, *r.Collected)
+		return nil
 	case r.Output != nil:
 		return t.output(*r.Output)
 	case r.Exec != nil:
@@ -153,7 +162,10 @@ func (t *Text) phase(p report.Phase) error {
 func (t *Text) result(r report.Result) error {
 	if r.Verdict.Good() {
 		r.Notes = t.notable(r.Notes)
+	} else if !t.Verbose { // the other routine notes may explain a failure
+		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note string) bool { return strings.HasPrefix(note, probedAgain) })
 	}
+	t.rollback = t.rollback || r.Rollback
 	t.results = append(t.results, r)
 	return t.finished(r.Time, r.Node, r.Verdict, r.Reason)
 }
@@ -170,6 +182,10 @@ func (t *Text) summary(s report.Summary) error {
 	}
 	if len(t.facts) > 0 {
 		_, err := io.WriteString(t.Out, factsText(t.facts, s, t.Width))
+		return err
+	}
+	if len(t.collected) > 0 {
+		_, err := io.WriteString(t.Out, collectedText(t.collected, s, t.layout()))
 		return err
 	}
 	if len(t.commands) > 0 {

@@ -128,7 +128,7 @@ func TestAftermath(t *testing.T) {
 			mkdir /root/small; mount -t tmpfs -o size=64m tmpfs /root/small; cp -a /nix/store/. /root/small
 			! cat /dev/zero >/root/small/fill; truncate -s -1M /root/small/fill; mount --bind /root/small /nix/store`)
 		defer web(0, "umount -l /nix/store /root/small")
-		run(1, "deploy-ssh apply .#large --json", ended("copy-failed"), "nix-collect-garbage")
+		run(1, "deploy-ssh apply .#large --json", ended("copy-failed"), "deploy-ssh gc")
 		web(0, dead("system-other")+"; "+alive("system-good"))
 	})
 	play("a user logs out during the switch", func(run, web shell) {

@@ -81,7 +81,7 @@ func asksFirst(t *testing.T, w scenario.World, web1 *rig.Host) {
 
 	meanwhile := func(args string) string { return asked + w.Program + " " + args + " >&2; echo y" }
 	has(t, ask("apply .#slow", meanwhile("rollback .#good --settle 0s"), verdict.ExitFailed), "stale")
-	has(t, ask("rollback .#good", asked+"echo y", 0), "2 → 1", "Roll back web1? [y/N]", "switched")
+	has(t, ask("rollback .#good", asked+"echo y", 0), "2 → 1", "Roll back web1? [y/N]", "rolled back")
 	// The host runs and boots what it did, but the way back leads elsewhere.
 	sh(w.Program+" rollback .#good --to 3 --settle 0s", 0)
 	has(t, ask("rollback .#good", meanwhile("exec .#good -- rm /nix/var/nix/profiles/system-1-link"), verdict.ExitFailed), "3 → 1", "stale", "it would roll back to")

@@ -61,7 +61,7 @@ func TestFaultsThatHide(t *testing.T) {
 					paste(ctx, w, got, "look", 0, "no database on port 5432"),
 					paste(ctx, w, got, "again", 4, "billing.service"),
 					on(r.Deployer, "cd "+w.Flake+" && DEPLOY_SSH_CONFIG="+w.ClientConfig+" deploy-ssh status .#billing >/tmp/status; "+
-						"cat /tmp/status; grep -q 'exec .* journalctl -u billing' /tmp/status && grep -q 'rollback .* --to [0-9]' /tmp/status")(ctx),
+						"cat /tmp/status; grep -q 'logs .* -u billing' /tmp/status && grep -q 'rollback .* --to [0-9]' /tmp/status")(ctx),
 					paste(ctx, w, got, "go back", 0, "switched"),
 					paste(ctx, w, got, "go back", 0, "unchanged"))
 			}},

@@ -166,7 +166,7 @@ func TestRollbackAndStatus(t *testing.T) {
 	has(call("status .#good", 0), "web1  up to date  2", "1 node up to date")
 	has(call("status .#other", 5), "web1  outdated  2", "0 of 1 node up to date, 1 outdated")
 	has(call("status .#other -v", 5), "drift: runs another system", "drift: boots another system")
-	has(call("rollback .#good --settle 0s", 0), "web1: rolling back", "2 → 1", "switched")
+	has(call("rollback .#good --settle 0s", 0), "web1: rolling back", "2 → 1", "rolled back")
 	is("first first system-1-link")
 	if listed := call("generations .#good", 0); !regexp.MustCompile(`\n1 +20\d\d-.* - +runs boots\n2 +20\d\d-.* root +rolled back from\n`).MatchString(listed) {
 		t.Errorf("after a rollback:\n%s", listed)

@@ -54,10 +54,10 @@ func TestProfilesWithoutRoot(t *testing.T) {
 	host(0, state, "^two\nhome-manager-2-link\napp-1-link\n$")
 
 	t.Log("failures put the profile back")
-	run(1, "printf fails >app; "+apply, `debian +returned`, "exit status 3", "it does not work", `debian.home +unchanged`, `debian.app +returned`)
-	run(1, "printf one >app; printf hangs >home; "+apply+" --switch-timeout 1s", `debian +returned`, `longer\s+than\s+--switch-timeout`)
+	run(1, "printf fails >app; "+apply, `debian +rolled back`, "exit status 3", "it does not work", `debian.home +unchanged`, `debian.app +rolled back`)
+	run(1, "printf one >app; printf hangs >home; "+apply+" --switch-timeout 1s", `debian +rolled back`, `longer\s+than\s+--switch-timeout`)
 	host(0, `await '! kill -0 $(cat sleeper)'; ls of-*`, "^of-two\n$")
-	run(1, "printf locks >home; "+apply, `debian +returned`, `after the profile home`)
+	run(1, "printf locks >home; "+apply, `debian +rolled back`, `after the profile home`)
 	host(0, state, "^two\nhome-manager-2-link\napp-1-link\n$")
 	run(1, "printf lies >home; "+apply, `debian +activation-failed`, `exited\s+successfully,\s+but\s+the\s+active\s+generation`)
 
@@ -82,26 +82,26 @@ func TestProfilesWithoutRoot(t *testing.T) {
 
 	t.Log("a rollback takes one profile")
 	run(1, "deploy-ssh rollback --on debian", `debian +refused`, `several\s+profiles`, `debian.home`)
-	run(0, "deploy-ssh rollback --on debian.app; deploy-ssh rollback --on debian.home --to 1", `debian.app +switched +2 → 1`, `debian.home +switched`)
+	run(0, "deploy-ssh rollback --on debian.app; deploy-ssh rollback --on debian.home --to 1", `debian.app +rolled back +2 → 1`, `debian.home +rolled back`)
 	host(0, "cat greeting", "^old-one$")
 	run(1, "deploy-ssh rollback --on debian.app", `no\s+earlier\s+generation`)
 	run(0, "deploy-ssh generations --on debian", "debian, profile home:", "home-manager-gen.* runs\n", `(?s)profile app:.*\n1 .* current\n2 `)
 
 	t.Log("steps stand around all profiles")
-	run(1, "printf on >steps; printf one >app; printf fails >home; "+apply, `debian +returned`, `undone: "drain"`)
+	run(1, "printf on >steps; printf one >app; printf fails >home; "+apply, `debian +rolled back`, `undone: "drain"`)
 	host(0, "test ! -e drained; touch sick")
-	run(1, "printf back >steps; printf four >home; printf four >app; "+apply, `debian +returned`, `debian.home +returned`, `debian.app +returned`)
+	run(1, "printf back >steps; printf four >home; printf four >app; "+apply, `debian +rolled back`, `debian.home +rolled back`, `debian.app +rolled back`)
 	host(0, "test ! -e drained; cat greeting", "^old-one$")
 	run(1, "printf on >steps; "+apply, `debian +after-failed`, `rollback (--on )?debian.app --to 1`)
 	run(1, apply, `debian +after-failed`)
-	run(1, "printf back >steps; "+apply, `debian +returned`, `debian.app +returned +\d+ → 1`)
+	run(1, "printf back >steps; "+apply, `debian +rolled back`, `debian.app +rolled back +\d+ → 1`)
 	host(0, "test -e drained; rm sick; cat greeting", "^old-one$")
 	run(0, apply+"; "+apply, `(?s)debian +switched.*debian +unchanged`)
 	host(0, "test ! -e drained")
 
 	t.Log("a new script is a change, and an old generation comes back with its own")
 	run(0, ": >steps; sed -i 's|; ./start|; echo edited|' flake.nix; "+apply, `debian.app +switched`, `\| edited`)
-	run(1, "printf five >app; sed -i 's|; echo edited|; false|' flake.nix; "+apply, `debian.app +returned`, `\| edited`)
+	run(1, "printf five >app; sed -i 's|; echo edited|; false|' flake.nix; "+apply, `debian.app +rolled back`, `\| edited`)
 }
 
 // A NixOS host has a profile before its system, and another user's after it.
@@ -121,8 +121,8 @@ func TestProfilesBesideASystem(t *testing.T) {
 
 	run(0, "printf two >home; deploy-ssh plan --on web --out /root/plan; printf three >home; deploy-ssh apply --on web.home", `is outdated \(generation 1\)`, `1 of 1 paths`)
 	run(1, "deploy-ssh apply --plan /root/plan", `web +stale`, `its\s+profile\s+home\s+leads\s+to`)
-	run(1, "printf third >system; printf fails >app; "+apply, `web +returned +2 `, `web.home +unchanged`)
-	run(0, "deploy-ssh rollback --on web", `web +switched +2 → 1`, `only\s+the\s+system\s+is\s+rolled\s+back`)
+	run(1, "printf third >system; printf fails >app; "+apply, `web +rolled back +2 `, `web.home +unchanged`)
+	run(0, "deploy-ssh rollback --on web", `web +rolled back +2 → 1`, `only\s+the\s+system\s+is\s+rolled\s+back`)
 	host(0, "cat /home/alice/greeting", "^three$")
 
 	t.Log("a profile alone leaves the steps of the system's deploy open")
@@ -153,17 +153,17 @@ func TestProfilesOnAMac(t *testing.T) {
 	host(0, "await '[ -e waiting ]'; kill $(pgrep -u alice sshd); touch go")
 	run(0, afterBackground, `mac.system +switched +1 → 2`, `lost\s+the\s+connection`)
 	host(0, "cat "+rig.MacRoot+"/private/tmp/activate-user; touch go", "^alice\n$")
-	run(1, "printf hangs >darwin; "+apply+" --switch-timeout 2s", `mac +returned`, `longer\s+than\s+--switch-timeout`)
+	run(1, "printf hangs >darwin; "+apply+" --switch-timeout 2s", `mac +rolled back`, `longer\s+than\s+--switch-timeout`)
 	host(0, `await '! kill -0 $(cat sleeper)'`)
 
 	t.Log("a rollback removes the launchd jobs of the failed generation, unless that never got as far as installing them")
 	const daemons = rig.MacRoot + "/private/tmp/daemons"
 	host(0, "ls "+daemons+"; touch go "+daemons+"/early", "^slow\n$")
-	run(1, "printf early >darwin; "+apply, `mac +returned`)
+	run(1, "printf early >darwin; "+apply, `mac +rolled back`)
 	host(0, "ls "+daemons, "^early\nslow\n$")
 
 	run(0, "printf slow >darwin; deploy-ssh status --on mac; "+apply, "mac +up to date", "mac +unchanged")
-	run(0, "deploy-ssh rollback --on mac; deploy-ssh generations --on mac", `mac.system +switched +2 → 1`, `\n1 .* runs\n2 `)
+	run(0, "deploy-ssh rollback --on mac; deploy-ssh generations --on mac", `mac.system +rolled back +2 → 1`, `\n1 .* runs\n2 `)
 
 	run(1, "sed -i 's/mac = { ssh/other = { host = \"mac\"; ssh/' flake.nix; deploy-ssh rollback --on other --to 2", `other +wrong-host`)
 	run(0, "sed -i 's/other = { host = \"mac\";/mac = {/' flake.nix")

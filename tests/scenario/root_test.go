@@ -231,7 +231,7 @@ func (w rootWorld) verbs(t *testing.T) {
 		has(t, call("secrets MAP"), "updated")
 		call("status MAP")
 		call("facts MAP os")
-		has(t, call("rollback MAP --settle 0s --no-steps"), "switched")
+		has(t, call("rollback MAP --settle 0s --no-steps"), "rolled back")
 	}
 }
 

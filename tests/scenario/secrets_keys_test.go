@@ -104,7 +104,7 @@ func TestKeysOfColmena(t *testing.T) {
 	call(0, "echo disk-text-2 >/root/disk")
 	run(5, "status .#hive1", "secret disk, secret post")
 	run(0, "status .#hive1 --untrusted")
-	run(1, "apply .#unhealthy", "placed post", "returned", "old secrets again")
+	run(1, "apply .#unhealthy", "placed post", "rolled back", "old secrets again")
 	sees(texts, "token-text-1 disk-text-0 post-text-0")
 	sees("stat -c %U:%a /run/keys/token /var/lib/keys/*", "app:440 root:600 app:600")
 

@@ -155,7 +155,7 @@ func (w *wayOut) secretByGoBack(t *testing.T) {
 	w.wants(t, `etc.motd = "checked";`, "deploy.goBack = true;")
 	w.password(t, "deadly")
 	has(t, w.call(t, "plan .#map", 0).Stdout, "to the old secrets")
-	has(t, w.call(t, "secrets .#map", verdict.ExitFailed).Stdout, "returned (old secrets restored)")
+	has(t, w.call(t, "secrets .#map", verdict.ExitFailed).Stdout, "rolled back (old secrets restored)")
 	want(t, "with the setting", w.is(t), good)
 	w.password(t, "good")
 	w.call(t, "status .#map", 0)

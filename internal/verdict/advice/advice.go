@@ -63,11 +63,9 @@ type row struct {
 // FreeMemory is the advice for a Nix that was killed on the deployer.
 const FreeMemory = "Free memory or add swap. A build needs less with --option max-jobs 1."
 
-const collect = "Run the garbage collector on the host, then run again. If that is not enough, delete old generations: nix-collect-garbage --delete-older-than 30d"
+const collect = "Free space with deploy-ssh gc, then run again. If that is not enough, add --keep-generations N to delete old generations too."
 
 const systemProfile = "/nix/var/nix/profiles/system"
-
-var makeRoom = onHost("make room", "nix-collect-garbage")
 
 const mayFail = " To allow a unit to fail, list it in ignoreUnits."
 
@@ -160,11 +158,11 @@ var byCause = map[cause.Kind]row{
 		"Delete what fills /run, or enlarge it: mount -o remount,size=50% /run.",
 		[]command{onHost("look", "du", "-ahx", "-t", "1M", "/run"), again}},
 	cause.BootFull: {"the host's /boot is full",
-		"Delete old generations on the host (nix-env -p " + systemProfile + " --delete-generations NUMBERS), then run again. deploy.keepGenerations prevents this.",
-		[]command{generations, again}},
+		"Delete old generations and their boot entries with deploy-ssh gc, then run again. deploy.keepGenerations prevents this.",
+		[]command{generations, dropGenerations, again}},
 	cause.LoaderLacksRoom: {"the host's /boot is full",
-		"Delete old generations on the host, then run again. With GRUB or extlinux, also remove their kernels and any *.tmp from /boot: these boot loaders write the new files before they remove the old.",
-		[]command{generations, onHost("look", "du", "-ahx", "-t", "100K", "/boot"), again}},
+		"Delete old generations with deploy-ssh gc, then run again. If that fails with GRUB or extlinux, remove their kernels and any *.tmp from /boot: these boot loaders write the new files before they remove the old.",
+		[]command{generations, onHost("look", "du", "-ahx", "-t", "100K", "/boot"), dropGenerations, again}},
 	cause.UnusedKernels: {"the host's /boot is full of kernels that no generation uses",
 		"Remove them, then run again. This boot loader would do so only after it has written the new ones.",
 		[]command{removeKernels, again}},
@@ -203,7 +201,7 @@ var byCause = map[cause.Kind]row{
 		[]command{againWithSudo}},
 	cause.HostMemory: {"Nix was killed on the host, probably for lack of memory",
 		"Free memory or add swap on the host, then run again.",
-		[]command{onHost("look", "journalctl", "-k", "-n", "50"), again}},
+		[]command{logs("-k"), again}},
 	cause.NeedsReboot: {"",
 		"Run again with --reboot.",
 		[]command{reboot}},
@@ -237,9 +235,9 @@ var byCause = map[cause.Kind]row{
 		[]command{again}},
 	cause.TrialFallbackFailed: {"",
 		"The fault is probably older than this deploy: look at what has changed since the host's last boot. Fix it, then run again.",
-		[]command{onHost("look", "journalctl", "-b", "-1", "-p", "warning"), again}},
+		[]command{logs("-b", "-1", "-p", "warning"), again}},
 	cause.TrialFailed:            {"", fixTheBoot, []command{again}},
-	cause.TrialFailedWithJournal: {"", fixTheBoot, []command{onHost("look", "journalctl", "-b", "-1", "-p", "warning"), again}},
+	cause.TrialFailedWithJournal: {"", fixTheBoot, []command{logs("-b", "-1", "-p", "warning"), again}},
 	cause.LocalElevation: {"",
 		"If the new system asks for a password on purpose, run again to finish. Otherwise fix the rule by which you become root; a reboot starts the default entry.",
 		[]command{again}},

@@ -2,6 +2,7 @@ package advice
 
 import (
 	"cmp"
+	_ "embed"
 	"slices"
 	"strconv"
 	"strings"
@@ -157,14 +158,16 @@ func restartDeaf(c Case) report.Command {
 	return restartSockets(c, strings.Fields(strings.ReplaceAll(list, ",", " ")))
 }
 
-// restartSockets stops their services first, because systemd refuses to start a socket whose service runs.
+//go:embed restartsockets.sh
+var restartSocketsScript string
+
 func restartSockets(c Case, sockets []string) report.Command {
 	sockets = slices.DeleteFunc(slices.Clone(sockets), func(name string) bool { return !unitName.MatchString(name) })
 	if len(sockets) == 0 {
 		return report.Command{}
 	}
-	names := shell.Line(sockets...)
-	return onHost("restart", "sh", "-c", "s=$(systemctl -P Triggers show "+names+"); systemctl stop $s; systemctl restart "+names+" $s")(c)
+	script := strings.TrimSpace(shell.WithoutComments(restartSocketsScript))
+	return onHost("restart", slices.Concat([]string{"sh", "-c", script, "sh"}, sockets)...)(c)
 }
 
 // longer is for a switch that is only slow. A limit of 0 would not do: a container has one then.
@@ -245,6 +248,17 @@ func onHost(purpose string, args ...string) command {
 	}
 }
 
+func logs(flags ...string) command {
+	return func(c Case) report.Command { return c.other("look", "logs", loginFlags, flags...) }
+}
+
+func makeRoom(c Case) report.Command { return c.other("make room", "gc", loginFlags) }
+
+// dropGenerations asks first, because the number is our guess and nothing brings a generation back.
+func dropGenerations(c Case) report.Command {
+	return c.other("make room", "gc", loginFlags, "--keep-generations", "3", "--ask")
+}
+
 func log(c Case) report.Command {
 	if !logName.MatchString(c.Log) {
 		return report.Command{}
@@ -268,5 +282,5 @@ func journal(c Case) report.Command {
 	if units == nil {
 		return log(c)
 	}
-	return onHost("look", slices.Concat([]string{"journalctl"}, units, []string{"-n", "50"})...)(c)
+	return logs(units...)(c)
 }

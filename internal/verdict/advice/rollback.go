@@ -48,6 +48,9 @@ func candidate(index int) command {
 }
 
 func withoutSteps(c Case) report.Command {
+	if c.Call.Verb == "plan" { // which has no such flag
+		return report.Command{}
+	}
 	c.Call.Retries = false // nobody has looked at the steps of the other failed nodes
 	return c.repeat("skip steps", "--no-steps")
 }

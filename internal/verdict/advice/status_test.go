@@ -13,7 +13,7 @@ func TestForBroken(t *testing.T) {
 		broken Broken
 		want   []string
 	}{
-		{Broken{Node: "web", Call: call, Root: true, Units: []string{"app.service"}}, []string{"deploy-ssh exec web --root -- journalctl -u app -n 50"}},
+		{Broken{Node: "web", Call: call, Root: true, Units: []string{"app.service"}}, []string{"deploy-ssh logs web -u app"}},
 		{Broken{Node: "web", Call: call, Back: 4, Unfinished: true}, []string{"deploy-ssh status web --verbose", "deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
 		{Broken{Node: "test", Call: call, Unfinished: true}, []string{"deploy-ssh status --on test --verbose", "deploy-ssh apply --on test"}},
 		{Broken{Node: "web", Call: withFlags}, []string{"deploy-ssh status ./fleet web --ask-password --verbose"}},

@@ -1,0 +1,27 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestFlakeFromTheEnvironment(t *testing.T) {
+	t.Parallel()
+	here := newFleetOnPaper(t, `{ nodes.web = node "web"; staging.stage = node "stage"; }`)
+	other := newFleetOnPaper(t, `{ nodes.far = node "far"; }`).dir
+	here.says(t, "DEPLOY_SSH_FLAKE=#staging list", 0, `^stage `)
+	here.says(t, "DEPLOY_SSH_FLAKE=.#staging list", 0, `^stage [^\n]*\n$`)
+	here.says(t, "DEPLOY_SSH_FLAKE=.#staging list .", 0, `^web [^\n]*\n$`)
+	here.says(t, "DEPLOY_SSH_FLAKE="+other+" list", 0, `^far `, "using "+other+", from DEPLOY_SSH_FLAKE")
+	here.says(t, "DEPLOY_SSH_FLAKE=fleet list", 2, "DEPLOY_SSH_FLAKE .*expected a path")
+	here.says(t, "DEPLOY_SSH_FLAKE=.#web apply", 2, "does not provide attribute") // it never selects a node
+	here.says(t, "DEPLOY_SSH_FLAKE="+other+" --all", 2, "the command is missing")
+	here.says(t, "DEPLOY_SSH_FLAKE="+other+" --refresh", 0, "No host was contacted")
+	if code, out, _ := call(t, []string{"DEPLOY_SSH_FLAKE=" + other}); code != 2 || strings.Contains(out, "no flake") {
+		t.Errorf("outside a flake, and without Nix: exit code %d\n%s", code, out)
+	}
+	// The suggestion must not lead to the variable's flake.
+	if _, out, _, _ := here.run(t, nil, "DEPLOY_SSH_FLAKE="+other+" apply . web"); !strings.Contains(out, "deploy-ssh apply . web") {
+		t.Errorf("no retry with the same flake:\n%s", out)
+	}
+}

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+func newGC(p Process) *cobra.Command {
+	f := &mapFlags{Options: pipeline.Options{SettingsOnly: true, Profiles: true, ChangesHosts: true, Limits: job.DefaultLimits()}}
+	var o deploy.GCOptions
+	cmd := &cobra.Command{
+		Use:   "gc [FLAKE] NODE... [flags] [-- NIX ARGS]",
+		Short: "Delete old generations and collect garbage on hosts",
+		Long: `Collects the garbage in each host's Nix store, and says how much that freed. With
+deploy.keepGenerations, deploy.keepDays or their flags, it also deletes old system
+generations and their boot entries. Without those, it says how much they would free.
+
+It always keeps what the host runs, boots and has booted, what was pushed to it, and what
+rollback or a trial boot would return to. It never changes the default boot entry, and
+leaves a host alone during a deploy. It builds nothing, and works on a full disk.`,
+		Example: `  deploy-ssh gc web
+  deploy-ssh gc --all --keep-generations 5 --dry-run
+  deploy-ssh gc @eu --keep-days 30 -p 8`,
+		Args: refAndNodes,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f.takeArguments(cmd, args)
+			f.Accept = func(m nodemap.Map) error {
+				if len(f.on) == 0 && !f.All && !f.ThisMachine {
+					return usageError{fmt.Errorf("name the nodes that you want, or pass --all\n  --all means: %s", report.Some(nodeNames(m.Nodes)))}
+				}
+				return nil
+			}
+			return f.gc(cmd.Context(), p, o)
+		},
+	}
+	flags := cmd.Flags()
+	f.add(flags, "print what was freed on each host as a JSON line")
+	f.addLogin()
+	f.addAsk()
+	traceVar(flags, traceMeaning)
+	f.generations.set = flags
+	flags.Var(count{&f.generations.keep, 0}, "keep-generations", "delete all but the newest `N` generations; 0 keeps all")
+	flags.Var(count{&f.generations.keepDays, 0}, "keep-days", "keep the generations of the last `N` days")
+	flags.BoolVar(&o.Preview, "dry-run", false, "show what would be deleted, and delete nothing")
+	parallelVar(flags, &o.Parallel, "clean up")
+	limitVar(flags, &o.Limit, "timeout", time.Hour, time.Second, "time limit for collecting the garbage of a host")
+	limitVar(flags, &f.Limits.Finalize, "boot-timeout", f.Limits.Finalize, time.Second, "time limit for updating the boot loader")
+	return cmd
+}
+
+func (f *mapFlags) gc(ctx context.Context, p Process, o deploy.GCOptions) error {
+	if o.Preview && f.ask {
+		return usageError{errors.New("--ask can't be used with --dry-run: there is nothing to confirm")}
+	}
+	f.yes = f.yes || o.Preview
+	ask, err := f.asking(p, pipeline.GC)
+	if err != nil {
+		return err
+	}
+	defer ask.close()
+	return f.run(ctx, p, pipeline.GC, func(run *pipeline.Pipeline, out *output) error {
+		if ask.tty != nil {
+			if o.Agreed, err = f.agreeToGC(ctx, p, ask, out, run.PreviewGC(ctx, o)); err != nil {
+				return err
+			}
+		}
+		return out.exit(summarize(ctx, out, run.GC(ctx, o)))
+	})
+}
+
+// agreeToGC shows the preview and asks. It returns that by node for a yes, and otherwise ends the run.
+func (f *mapFlags) agreeToGC(ctx context.Context, p Process, ask *asker, out *output, preview []report.Collected) (map[string]report.Collected, error) {
+	resume, began := p.display.pause(), time.Now()
+	summary := report.Summarize(preview, ctx.Err() != nil, time.Since(out.began))
+	onTerminal := p
+	onTerminal.Stdout, onTerminal.display = ask.tty, display{}
+	shown := newOutput(onTerminal, false, true, false)
+	agreed := map[string]report.Collected{}
+	var changing []string
+	for _, c := range preview {
+		shown.emit(report.Record{Collected: &c})
+		if f.json {
+			out.emit(report.Record{Collected: &c})
+		}
+		agreed[c.Node] = c
+		if c.Freed.Any() {
+			changing = append(changing, c.Node)
+		}
+	}
+	shown.emit(report.Record{Summary: summary})
+	if len(changing) > 0 && ctx.Err() == nil {
+		if askYes(ctx, ask.tty, question(pipeline.GC, changing)) {
+			out.began = out.began.Add(time.Since(began))
+			resume()
+			return agreed, nil
+		}
+		summary.ExitCode = verdict.ExitFailed
+	}
+	return nil, f.endAtQuestion(ctx, p, out, summary, len(changing) > 0)
+}

@@ -1,0 +1,142 @@
+package deploy
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure/collect"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// GCOptions are those of the verb gc.
+type GCOptions struct {
+	// Preview measures, and deletes nothing.
+	Preview bool
+	// Agreed, if not nil, is the preview that the operator has confirmed, by node. No other generation is deleted.
+	Agreed map[string]report.Collected
+	// Parallel is how many hosts work at once, and Limit bounds a collection.
+	Parallel int
+	Limit    time.Duration
+}
+
+// PrepareGC has the probe read the generations.
+func (w Visit) PrepareGC() { w.entry.system = probe.ObserveAll("") }
+
+// GC deletes old generations and collects garbage on a host that was entered.
+func (w Visit) GC(ctx context.Context, o GCOptions) report.Collected {
+	r := report.Collected{Node: w.job.Node.Name, Preview: o.Preview}
+	w.contain(func() {
+		if w.Record.End() != nil || (!w.job.Node.NoSystem && !w.needsRoot("gc needs root, but")) {
+			return
+		}
+		c := w.Record.Plan().Collection()
+		if !w.Record.Add(record.Foregone{Decision: c.End}) {
+			return
+		}
+		if o.Agreed != nil {
+			c.Generations = slices.DeleteFunc(c.Generations, func(n int) bool { return !slices.Contains(o.Agreed[r.Node].Freed.Generations, n) })
+		}
+		g := collection{Visit: w, Collection: c, on: collect.Collector{Host: w.Session, Limit: o.Limit}, result: &r}
+		if g.run(ctx) {
+			w.Record.Add(record.Foregone{Decision: c.Blocked})
+		}
+	})
+	r.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings)
+	r.Verdict, r.Reason = w.outcome()
+	return r
+}
+
+// collection is the verb gc on one host. Each of its methods reports whether the next one may follow.
+type collection struct {
+	Visit
+	job.Collection
+	on     collect.Collector
+	result *report.Collected
+}
+
+func (g collection) run(ctx context.Context) bool {
+	if g.result.Preview {
+		return g.measure(ctx) && g.measureSpare(ctx)
+	}
+	if !g.collect(ctx) { // first, because a full disk has no room for a new boot menu
+		return false
+	}
+	if len(g.Collection.Generations) > 0 {
+		return g.delete(ctx) && g.collect(ctx)
+	}
+	return g.measureSpare(ctx)
+}
+
+// count adds a part to the result.
+func (g collection) count(ctx context.Context, into **report.Freed, generations []int, sizes collect.Sizes, err error) bool {
+	if !g.Record.Add(record.CleanedUp{Failure: g.Fail(ctx, err), Preview: g.result.Preview, Preceded: profile.Taken(err)}) {
+		return false
+	}
+	if *into == nil {
+		*into = &report.Freed{}
+	}
+	freed := *into
+	freed.Generations = append(freed.Generations, generations...)
+	freed.StoreBytes += sizes.Store
+	freed.BootBytes += sizes.Boot
+	g.result.StoreAvailable = sizes.Available
+	return true
+}
+
+func (g collection) measure(ctx context.Context) bool {
+	g.Log.Meter(report.Tidy, "looking for garbage")
+	sizes, err := g.on.MeasureGarbage(ctx)
+	return g.count(ctx, &g.result.Freed, nil, sizes, err) && g.measureGenerations(ctx, &g.result.Freed, g.Collection.Generations)
+}
+
+func (g collection) measureSpare(ctx context.Context) bool {
+	return g.measureGenerations(ctx, &g.result.Spare, g.Spare)
+}
+
+func (g collection) measureGenerations(ctx context.Context, into **report.Freed, numbers []int) bool {
+	if len(numbers) == 0 {
+		return true
+	}
+	sizes, err := g.on.MeasureGenerations(ctx, numbers)
+	return g.count(ctx, into, numbers, sizes, err)
+}
+
+func (g collection) collect(ctx context.Context) bool {
+	g.Log.Meter(report.Tidy, "collecting garbage")
+	sizes, err := g.on.Collect(ctx)
+	return g.count(ctx, &g.result.Freed, nil, sizes, err)
+}
+
+// delete has the host's lock only for this short part, so that a long collection holds up no rollback. Like a deploy, it can't
+// take the lock if another deploy has come since the probe.
+func (g collection) delete(ctx context.Context) bool {
+	p, numbers := g.Record.Plan(), g.Collection.Generations
+	g.Log.Meter(report.Tidy, "deleting "+report.Generations(numbers))
+	g.lock.arm(ctx)
+	patient := context.WithoutCancel(ctx) // the host goes on anyway
+	sizes, err := g.on.Delete(patient, collect.Deletion{
+		Generations: numbers, Default: g.Default, Running: p.Host.Running, Present: p.Host.Generation, Limit: p.Limits.Finalize,
+	})
+	g.lock.stop()
+	g.lock.renewing.Wait()
+	g.Note("the host's lock ends by itself", g.lock.call(patient, "releasing the host", "release_hold"))
+	if err == nil {
+		err = g.checkDeleted(patient)
+	}
+	return g.count(patient, &g.result.Freed, numbers, sizes, err)
+}
+
+// checkDeleted asks the host whether the generations are gone, and whether it still boots what it did.
+func (g collection) checkDeleted(ctx context.Context) error {
+	now, err := g.Session.Reread(ctx, session.Reading(probe.ObserveAll("")))
+	if err != nil {
+		return err
+	}
+	return g.Verify(g.Record.Plan().Host, now)
+}

@@ -1,0 +1,45 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// TwoGenerations finds the generations that the verb diff compares. A from of 0 is the one before to, and a to of 0 is the
+// running system, which may have no number. end is not nil if there is nothing to compare.
+func (p *Plan) TwoGenerations(from, to int) (before, after host.Generation, end *verdict.Decision) {
+	h := p.Host
+	if p.Node.NoSystem {
+		return before, after, refuses("the node has no NixOS system, and only the generations of those can be compared", 0)
+	}
+	after = host.Generation{System: h.Running}
+	if h.Running == h.Profile {
+		after.Number = h.Generation
+	}
+	for _, g := range h.Generations {
+		if g.Number == to {
+			after = g
+		}
+		if g.Number == from || (from == 0 && g.Number < to) {
+			before = g
+		}
+	}
+	for _, number := range []int{from, to} {
+		if number > 0 && !slices.ContainsFunc(h.Generations, func(g host.Generation) bool { return g.Number == number }) {
+			return before, after, refuses(fmt.Sprintf("the host has no generation %d", number), cause.NoGeneration)
+		}
+	}
+	switch {
+	case before.System == "":
+		return before, after, refuses(fmt.Sprintf("the host has no generation before %d", to), cause.NoGeneration)
+	case after.System == "":
+		return before, after, refuses("the host runs no NixOS system", 0)
+	case before.System == after.System:
+		return before, after, ends(verdict.Unchanged, "")
+	}
+	return before, after, nil
+}

@@ -1,0 +1,87 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// Collection is what the verb gc does on a host.
+type Collection struct {
+	// End, if not nil, leaves the host alone.
+	End *verdict.Decision
+	// Generations are those to delete, and Default is the system that must stay the default boot entry.
+	Generations []int
+	Default     string
+	// Blocked, if not nil, says why the generations that should go have to stay. The garbage is collected anyway.
+	Blocked *verdict.Decision
+	// Spare are the generations that the host doesn't need, if no setting says how many to keep.
+	Spare []int
+}
+
+// Collection decides what the verb gc does on the plan's host.
+func (p *Plan) Collection() Collection {
+	h := p.Host
+	switch {
+	case h.Hold != nil && !p.Orphaned:
+		return Collection{End: ends(verdict.Locked, h.Hold.String()+" is under way")}
+	case verdict.UnderWay(h):
+		return Collection{End: ends(verdict.Locked, verdict.Difference{Kind: verdict.SwitchUnderWay}.String())}
+	case p.Node.NoSystem:
+		return Collection{}
+	}
+	// Days alone keep the newest generation too. An explicit 0 keeps all, as it does in a deploy.
+	keep := verdict.Retention{Newest: p.Settings.KeptNewest()}
+	if days := p.Settings.KeptDays(); days > 0 {
+		keep.Since = p.At.AddDate(0, 0, -days)
+		if p.Settings.Keep == nil {
+			keep.Newest = 1
+		}
+	}
+	if keep.Newest == 0 {
+		return Collection{Spare: surplus(verdict.Retention{Newest: 1}, h)}
+	}
+	c := Collection{Generations: surplus(keep, h), Default: h.BootEntry}
+	if h.Container != "" {
+		c.Default = h.Profile
+	}
+	if why := keepsGenerations(h, c.Default); why != "" && len(c.Generations) > 0 {
+		return Collection{Blocked: refuses("no generation was deleted, because "+why, 0)}
+	}
+	return c
+}
+
+// surplus are the generations that the rule doesn't keep, and that the host needs for nothing.
+func surplus(keep verdict.Retention, h host.Host) []int {
+	back := verdict.SystemHistory(h).Rollback.Generation
+	return slices.DeleteFunc(verdict.Surplus(keep, h, h.BaseOf(h.Running), h.Generation), func(number int) bool { return number == back })
+}
+
+// keepsGenerations says why the boot menu can't be made again with the same default entry; empty if it can.
+func keepsGenerations(h host.Host, entry string) string {
+	switch {
+	case h.Trial.Left:
+		return "a trial boot has not been finished; run apply to finish it"
+	case entry == "":
+		return "the host's default boot entry can't be read, and a new menu might change it; apply --keep-generations can delete them"
+	case h.SpentEntry != "" || !slices.ContainsFunc(h.Generations, func(g host.Generation) bool { return g.System == entry }):
+		return "a new boot menu would have another default entry; run apply or rollback first"
+	}
+	return ""
+}
+
+// Verify compares the host after the deletion with the one before.
+func (c Collection) Verify(before, now host.Host) error {
+	if now.BootEntry != before.BootEntry {
+		return fmt.Errorf("the boot loader has changed the default entry from %s to %s; run apply to correct that", before.BootEntry, cmp.Or(now.BootEntry, "an unreadable one"))
+	}
+	for _, g := range now.Generations {
+		if slices.Contains(c.Generations, g.Number) {
+			return fmt.Errorf("generation %d is still there", g.Number)
+		}
+	}
+	return nil
+}

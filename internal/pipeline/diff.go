@@ -1,0 +1,236 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/closure"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+)
+
+// DiffGenerations compares two generations on each host.
+func (p *Pipeline) DiffGenerations(ctx context.Context, from, to int) []report.Planned {
+	return p.fleet.Diff(ctx, p.Nodes, from, to)
+}
+
+// DiffRevisions compares the nodes of two git revisions of the flake; an empty to is the working tree. It builds both on this
+// machine, contacts no host, and runs none of the map's commands. It emits no plan.
+func DiffRevisions(ctx context.Context, o Options, from, to string) ([]report.Planned, error) {
+	o.DescribeUses = func([]SharedUse) string { return "" } // none of them happens
+	old := o
+	var err error
+	if old.Ref, err = atRevision(ctx, o.Deployer, o.Ref, from); err != nil {
+		return nil, err
+	}
+	if to != "" {
+		if o.Ref, err = atRevision(ctx, o.Deployer, o.Ref, to); err != nil {
+			return nil, err
+		}
+	}
+	after, err := buildHere(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	defer after.Close()
+	before, removed, err := buildEarlier(ctx, old, after)
+	if err != nil {
+		return nil, fmt.Errorf("at %s: %w", from, err)
+	}
+	defer before.Close()
+	var all []report.Planned
+	for _, n := range after.Nodes {
+		all = append(all, compareNode(ctx, before, after, n, from))
+	}
+	for _, n := range removed {
+		p := blankPlan(n)
+		p.Built, p.Warnings = true, []string{"this node was removed from the map; its host stays as it is"}
+		p.Now = &report.PlannedHost{}
+		p.Now.NoSystem = true
+		all = append(all, p)
+	}
+	return all, ctx.Err()
+}
+
+// buildHere loads a map and builds its systems and profiles on this machine, wherever a deploy would build them.
+func buildHere(ctx context.Context, o Options) (*Pipeline, error) {
+	p, err := Load(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	p.builds.failed = map[string]error{}
+	p.runDir, err = p.newRunDir()
+	if err == nil {
+		err = p.readSource(ctx)
+	}
+	if err == nil {
+		err = p.startBuilds(ctx, func(ctx context.Context, build func(nodemap.Node)) error {
+			return p.evaluate(ctx, func(n nodemap.Node) {
+				n.Needs = nil
+				build(n)
+			})
+		})
+	}
+	if err == nil {
+		err = p.awaitBuilds(ctx)
+	}
+	if err != nil {
+		p.Close()
+		return nil, err
+	}
+	if !p.NoSecrets {
+		p.Redactor.addVault(vault.AtHand(ctx, p.Local(), p.Nodes), p.Nodes)
+	}
+	return p, nil
+}
+
+// buildEarlier is [buildHere] for the nodes that the later revision has selected, as far as this one has them. removed are
+// those that only this one has, if the run has no selection.
+func buildEarlier(ctx context.Context, o Options, later *Pipeline) (_ *Pipeline, removed []nodemap.Node, _ error) {
+	selects := o.Include != nil || o.Exclude != nil
+	o.Include, o.Exclude, o.Accept = nil, nil, nil
+	listing := o
+	listing.SettingsOnly, listing.Listing = true, true
+	m, err := Load(ctx, listing)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, n := range m.Map.Nodes {
+		if slices.Contains(names(later.Nodes), n.Name) {
+			o.Include = append(o.Include, nodemap.Selector{Text: n.Name, Terms: []nodemap.Term{{Text: n.Name, Kind: nodemap.ExactName, Value: n.Name}}})
+		} else if !selects && n.Selected && !slices.Contains(names(later.Map.Nodes), n.Name) {
+			removed = append(removed, n)
+		}
+	}
+	if o.Include == nil {
+		m.Nodes = nil
+		return m, removed, nil
+	}
+	m.Close()
+	p, err := buildHere(ctx, o)
+	return p, removed, err
+}
+
+func blankPlan(n nodemap.Node) report.Planned {
+	return report.Planned{
+		Time: time.Now(), Node: n.Name, Host: n.Host, User: n.SSH.User, Wanted: n.Toplevel.String(), LeftOut: n.LeftOut,
+		Actions: []verdict.Action{}, NeedsReboot: []string{}, Warnings: []string{},
+	}
+}
+
+// compareNode describes what a deploy of the node would change on a host that has the earlier revision, which is called from.
+func compareNode(ctx context.Context, before, after *Pipeline, n nodemap.Node, from string) report.Planned {
+	p := blankPlan(n)
+	p.Revision = after.revisionName(n.Name)
+	if p.Verdict, p.Reason = after.unbuilt(n); p.Verdict != "" {
+		return p
+	}
+	i := slices.IndexFunc(before.Nodes, func(old nodemap.Node) bool { return old.Name == n.Name })
+	if i < 0 {
+		p.Built, p.Warnings = true, []string{"this node is new, so there is nothing to compare it with"}
+		return p
+	}
+	old := before.Nodes[i]
+	if v, reason := before.unbuilt(old); v != "" {
+		p.Verdict, p.Reason = v, "at "+from+": "+reason
+		return p
+	}
+	p.Built, p.Now = true, &report.PlannedHost{}
+	p.Now.Running, p.Now.NoSystem = old.Toplevel.String(), p.Wanted == ""
+	if err := after.comparePayload(ctx, &p, old, n); err != nil {
+		p = blankPlan(n)
+		p.Verdict, p.Reason = verdict.Unknown, "could not compare the two revisions: "+err.Error()
+		return p
+	}
+	compareSettings(&p, old, n)
+	if (p.Now.Running == p.Wanted || p.Wanted == "") && len(p.Profiles)+len(p.Puts)+len(p.Secrets)+len(p.Warnings) == 0 {
+		p.Verdict = verdict.Unchanged
+	}
+	return p
+}
+
+// unbuilt says why a node has no system; empty if it has one.
+func (p *Pipeline) unbuilt(n nodemap.Node) (verdict.Verdict, string) {
+	if n.EvalError != "" {
+		return verdict.EvalFailed, n.EvalError
+	}
+	if err := p.builds.failed[n.Name]; err != nil {
+		return verdict.BuildFailed, err.Error()
+	}
+	return "", ""
+}
+
+// comparePayload adds how the system and the profiles differ.
+func (p *Pipeline) comparePayload(ctx context.Context, planned *report.Planned, old, n nodemap.Node) error {
+	if err := p.comparePaths(ctx, planned, planned.Now.Running, planned.Wanted); err != nil {
+		return err
+	}
+	for _, profile := range n.Profiles {
+		one := report.PlannedProfile{Name: profile.Name, Kind: string(profile.Kind), User: profile.User, Wanted: profile.Package.String(), Why: "is new"}
+		if i := slices.IndexFunc(old.Profiles, func(o nodemap.Profile) bool { return o.Name == profile.Name }); i >= 0 {
+			if old.Profiles[i].Package == profile.Package && old.Profiles[i].Activate == profile.Activate {
+				continue
+			}
+			found := report.Planned{Now: &report.PlannedHost{}}
+			if err := p.comparePaths(ctx, &found, old.Profiles[i].Package.String(), one.Wanted); err != nil {
+				return err
+			}
+			one.Why, one.Packages, one.Files = "changes", found.Packages, found.Files
+		}
+		planned.Profiles = append(planned.Profiles, one)
+	}
+	return nil
+}
+
+// comparePaths compares two closures in this machine's store, if there are two.
+func (p *Pipeline) comparePaths(ctx context.Context, planned *report.Planned, old, wanted string) error {
+	if old == "" || wanted == "" || old == wanted {
+		return nil
+	}
+	before, errBefore := p.systemHere(ctx, old)
+	after, errAfter := p.systemHere(ctx, wanted)
+	if err := cmp.Or(errBefore, errAfter); err != nil {
+		return err
+	}
+	return deploy.CompareSystems(ctx, planned, before, after)
+}
+
+// pathsPerQuery keeps the arguments of one call of Nix below every system's limit.
+const pathsPerQuery = 1000
+
+func (p *Pipeline) systemHere(ctx context.Context, toplevel string) (files.System, error) {
+	query := func(args ...string) ([]string, error) {
+		result, err := p.Local().Run(ctx, child.Command{Name: "nix-store", Args: append([]string{"--query"}, args...)})
+		return strings.Fields(string(result.Stdout)), err
+	}
+	s := files.System{Store: storefiles.Here{Dir: path.Dir(toplevel)}, Toplevel: toplevel, Label: closure.FileOf(toplevel, "nixos-version"), Sizes: map[string]int64{}}
+	var err error
+	if s.Closure, err = query("--requisites", toplevel); err != nil {
+		return s, err
+	}
+	for paths := range slices.Chunk(s.Closure, pathsPerQuery) {
+		sizes, err := query(append([]string{"--size"}, paths...)...)
+		if err != nil || len(sizes) != len(paths) {
+			return s, cmp.Or(err, errors.New("nix-store has not printed a size for each path"))
+		}
+		for i, storePath := range paths {
+			if s.Sizes[storePath], err = strconv.ParseInt(sizes[i], 10, 64); err != nil {
+				return s, err
+			}
+		}
+	}
+	return s, nil
+}

@@ -1,0 +1,88 @@
+package pipeline
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// compareSettings adds which secrets, steps and addresses differ between two revisions of a node. It names them, and shows no content.
+func compareSettings(p *report.Planned, old, n nodemap.Node) {
+	states := map[files.State]host.SecretState{files.Added: host.SecretMissing, files.Changed: host.SecretChanged, files.Removed: host.SecretExtra}
+	eachDifference(old.Secrets, n.Secrets, func(name string, state files.State) {
+		p.Secrets = append(p.Secrets, report.PlannedSecret{Secret: host.Secret{Name: name, State: states[state]}, Restart: n.Secrets[name].Restart})
+	})
+	oldSteps, newSteps := stepsByName(old), stepsByName(n)
+	eachDifference(oldSteps, newSteps, func(name string, state files.State) {
+		put := newSteps[name].Put
+		if put == nil || fingerprint(put) == fingerprint(oldSteps[name].Put) {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("the step %q was %s", name, state))
+			return
+		}
+		if put.Absent {
+			state = files.Removed
+		}
+		p.Puts = append(p.Puts, files.Change{Name: put.Path, Path: put.Path, Kind: files.Put, State: state, UsedBy: []string{name}, Withheld: files.Private})
+	})
+	if old.Host != n.Host {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("the address changes from %s to %s", old.Host, n.Host))
+	}
+	if fingerprint([]any{old.SSH, old.Elevate}) != fingerprint([]any{n.SSH, n.Elevate}) {
+		p.Warnings = append(p.Warnings, "the settings for logging in change")
+	}
+}
+
+func stepsByName(n nodemap.Node) map[string]nodemap.Step {
+	all := map[string]nodemap.Step{}
+	for _, step := range slices.Concat(n.Before, n.DuringReboot, n.After) {
+		all[step.Name] = step
+	}
+	return all
+}
+
+// eachDifference calls found for each name whose value differs, in the order of the names.
+func eachDifference[T any](before, after map[string]T, found func(name string, state files.State)) {
+	both := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
+	slices.Sort(both)
+	for _, name := range slices.Compact(both) {
+		was, existed := before[name]
+		is, exists := after[name]
+		switch {
+		case !existed:
+			found(name, files.Added)
+		case !exists:
+			found(name, files.Removed)
+		case fingerprint(was) != fingerprint(is):
+			found(name, files.Changed)
+		}
+	}
+}
+
+// inFlakeCopy matches a path in the store's copy of a flake, whose hash differs in every revision.
+var inFlakeCopy = regexp.MustCompile(`(/[\w.-]+)+/[0-9a-z]{32}-source(/[\w.+/-]*)?`)
+
+// fingerprint is equal for settings that mean the same in two revisions: a file of the flake counts by its content.
+func fingerprint(setting any) string {
+	text, _ := json.Marshal(setting) // all settings came as JSON
+	return inFlakeCopy.ReplaceAllStringFunc(string(text), func(path string) string {
+		sum := sha256.New()
+		if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() {
+			if file, err := os.Open(filepath.Clean(path)); err == nil {
+				_, _ = io.Copy(sum, file)
+				_ = file.Close()
+			}
+		}
+		return fmt.Sprintf("%s %x", inFlakeCopy.FindStringSubmatch(path)[2], sum.Sum(nil))
+	})
+}
