@@ -125,7 +125,7 @@ func TestTrialBoot(t *testing.T) {
 		{"no room for the last resort", setups{unbooted(""), flawed(flawOffline), required, func(_ *trialSite, m *member) {
 			m.trial.unlisted, m.trial.full = true, true
 			m.systems = map[string]fakeSystem{store.path("new"): {kernel: "/another"}}
-		}}, report.TrialFull, verdict.RolledBack, "old old 2", "back on generation 7"},
+		}}, report.TrialPartial, verdict.RolledBack, "new new 2", "may not recover"},
 		{"the host upgrades itself", setups{flawed(flawUpgrades)}, report.TrialFull, verdict.RolledBack, "old old 2", "it undid that"},
 		{"a new loader", setups{newLoader}, report.TrialFull, verdict.Switched, "new-kernel new-kernel 1", ""},
 		{"a new loader, and a panic", setups{newLoader, flawed(flawPanics)}, report.TrialFull, verdict.RolledBack, "old old 2", "keeps the new system's boot loader"},

@@ -22,6 +22,8 @@ type Trial struct {
 	// SameKernel says that the system in the profile has the kernel and initrd of Booted. RoomForTwo says that those of Booted
 	// fit on the boot partition beside those of the wanted system.
 	SameKernel, RoomForTwo bool
+	// ProfileCantWatch says that the system in the profile takes no units from its kernel command line.
+	ProfileCantWatch bool
 	// WasFallback says that this boot was a trial boot, and that the system in the profile was its fallback.
 	WasFallback bool
 	// BootedLoader has started this boot. WantedLoader is that of the wanted system, if the host has that.
@@ -81,6 +83,8 @@ func parseTrial(h *Host, line string) error {
 		t.SameKernel = true
 	case "room-for-two":
 		t.RoomForTwo = true
+	case "profile-cant-watch":
+		t.ProfileCantWatch = true
 	case "was-fallback":
 		t.WasFallback = true
 	case "no-efi-variables":

@@ -14,7 +14,7 @@ type PlannedTrial struct {
 	Generation int    `json:"generation,omitempty"`
 	// AgeSeconds is how long ago that generation was made.
 	AgeSeconds float64 `json:"ageSeconds,omitempty"`
-	// LastResort is the system that the host has booted. It is present if Fallback has never booted.
+	// LastResort is the system that the host has booted. It is present if that is not Fallback.
 	LastResort *LastResort `json:"lastResort,omitempty"`
 	// NewLoader says that the trial is known to go through a boot loader that has not booted this host yet.
 	NewLoader bool `json:"newLoader,omitempty"`
@@ -38,7 +38,8 @@ type TrialProtection string
 const (
 	// TrialFull means that the host returns to its old system by itself.
 	TrialFull TrialProtection = "full"
-	// TrialPartial means that it boots the new system once, but somebody has to reset it if that fails.
+	// TrialPartial means that it boots the new system once, but somebody has to reset it if that fails, or that its only
+	// fallback is not known to boot.
 	TrialPartial TrialProtection = "partial"
 	// TrialImpossible means that the host reboots without a trial, because it doesn't support one.
 	TrialImpossible TrialProtection = "impossible"

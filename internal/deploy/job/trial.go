@@ -27,6 +27,8 @@ type Trial struct {
 	// Unprotected is why the host won't recover by itself although the operator has asked for that. With On, a power cycle still
 	// starts Fallback.
 	Unprotected string
+	// LacksLastResort says that Unprotected is only about a second fallback, which "required" doesn't ask for.
+	LacksLastResort bool
 }
 
 // Fallback is a system to which a host can return from a trial boot.
@@ -63,8 +65,13 @@ func (p *Plan) trial() Trial {
 	}
 	t := Trial{On: true, Timer: p.Limits.Reboot / 2, NewLoader: p.wantedLoader().Updates(p.Host.Trial.BootedLoader)}
 	t.Fallback, t.LastResort = p.fallbacks()
+	if why := p.lastResortObstacle(t.Fallback, t.LastResort); why != "" {
+		t.LastResort, t.LacksLastResort = Fallback{}, true
+		t.Unprotected = "its only fallback, " + t.Fallback.Name() + ", is not known to boot, and " + why
+	}
 	// The host can't tell a broken system from a deployer that has died, and then nobody would unlock its disk.
 	if len(p.Node.DuringReboot) > 0 {
+		t.LacksLastResort = false
 		t.Timer, t.Unprotected = 0, "it needs its duringReboot steps to boot, so it must not reboot by itself"
 	}
 	return t
@@ -98,18 +105,29 @@ func (p *Plan) wantedLoader() host.BootLoader {
 // fallbacks chooses where a host goes if its trial fails. The previous system has the newest keys and data, but if it was only
 // switched to, it may share the new one's fault. The booted system is certain to start, but may be months old.
 func (p *Plan) fallbacks() (first, lastResort Fallback) {
-	h := p.Host
-	booted := p.fallback(h.Trial.Booted)
+	booted := p.fallback(p.Host.Trial.Booted)
 	previous := p.fallback(p.previousSystem(booted))
-	// The installer keeps the kernel of a generation that is in the menu.
-	hasKernel := (booted.Generation > 0 && slices.Contains(h.Trial.InMenu, booted.System)) || (h.Trial.SameKernel && previous.System == h.Profile)
-	switch {
-	case previous.System == booted.System:
+	if previous.System == booted.System {
 		return booted, Fallback{}
-	case hasKernel || h.Trial.RoomForTwo:
-		return previous, booted
 	}
-	return booted, Fallback{}
+	return previous, booted
+}
+
+// lastResortObstacle says why a host can't go on from its first fallback to the last resort; empty if it can, or needn't.
+func (p *Plan) lastResortObstacle(first, last Fallback) string {
+	h := p.Host
+	// The installer keeps the kernel of a generation that is in the menu.
+	inMenu := last.Generation > 0 && slices.Contains(h.Trial.InMenu, last.System)
+	sharesKernel := h.Trial.SameKernel && first.System == h.Profile
+	switch {
+	case last.System == "":
+		return ""
+	case h.Trial.ProfileCantWatch && first.System == h.Profile:
+		return "its systemd can't watch that boot"
+	case !inMenu && !sharesKernel && !h.Trial.RoomForTwo:
+		return "its boot partition has no room for the kernel that it booted last"
+	}
+	return ""
 }
 
 // previousSystem is the last system in service other than the new one, unless that is older than the booted one.
@@ -169,12 +187,16 @@ func (p *Plan) RebootLimit() time.Duration {
 	return p.Limits.Reboot
 }
 
-// clearsTrial reports whether the deploy removes what the trial boot of an earlier one has left. On a host that has gone on to its
-// last resort, that would make the failed system the default again, so it stays until a new boot entry has replaced it.
-func (p *Plan) clearsTrial() bool {
+// OnLastResort reports whether the host has gone on to the last resort of an earlier trial boot, and only that trial's entries
+// keep it from booting the failed system in its profile.
+func (p *Plan) OnLastResort() bool {
 	h := p.Host
-	onLastResort := h.BootEntry != "" && h.BootEntry == h.Booted && h.BootEntry != h.Profile
-	return h.Trial.Left && !onLastResort && (p.Goal.Activates() || p.Goal.Boots()) && !p.Nested
+	return h.Trial.Left && h.BootEntry != "" && h.BootEntry == h.Booted && h.BootEntry != h.Profile
+}
+
+// clearsTrial reports whether the deploy removes what the trial boot of an earlier one has left.
+func (p *Plan) clearsTrial() bool {
+	return p.Host.Trial.Left && !p.OnLastResort() && (p.Goal.Activates() || p.Goal.Boots()) && !p.Nested
 }
 
 // unprotectedNote warns that the reboot is not protected as the operator has asked.
@@ -182,12 +204,15 @@ func (p *Plan) unprotectedNote() string {
 	if p.Trial.Unprotected == "" {
 		return ""
 	}
+	if p.Trial.LacksLastResort {
+		return "the host may not recover from a failed boot: " + p.Trial.Unprotected
+	}
 	return "the host won't recover from a failed boot by itself: " + p.Trial.Unprotected
 }
 
 // unprotectedReboot refuses a reboot that the setting "required" forbids.
 func (p *Plan) unprotectedReboot() *verdict.Decision {
-	if p.Settings.TrialMode() != nodemap.TrialRequired || p.Trial.Unprotected == "" {
+	if p.Settings.TrialMode() != nodemap.TrialRequired || p.Trial.Unprotected == "" || p.Trial.LacksLastResort {
 		return nil
 	}
 	return refuses("a trial boot is required, but "+p.unprotectedNote(), cause.Unprotected)

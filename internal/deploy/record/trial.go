@@ -93,11 +93,12 @@ func (f finding) unanswered(t job.Trial, booting *host.Host) finding {
 	if t.LastResort.System == "" {
 		f.note("the default boot entry is " + t.Fallback.Name() + ", so a power cycle starts that")
 	} else {
-		f.note("the host starts " + t.Fallback.Name() + " next, which has never booted, and if that fails too, " + t.LastResort.Name() + ", which has")
+		f.note("the host starts " + t.Fallback.Name() + " next, which is not known to boot; " + t.LastResort.Name() +
+			" has booted, and follows if the host finds that one broken, or if you choose deploy-ssh-trial-booted in its boot menu")
 		f.end.Cause = cause.Cause{Kind: cause.TrialFallbacksUnanswered, Subject: t.LastResort.Name()}
 	}
 	if t.NewLoader && booting == nil {
-		f = f.because(cause.TrialLoaderUnanswered)
+		f.end.Cause = cause.Cause{Kind: cause.TrialLoaderUnanswered, Subject: cmp.Or(t.LastResort.System, t.Fallback.System)}
 	}
 	return f
 }
@@ -127,7 +128,7 @@ func (r System) OnTrial() bool {
 	return ok && r.plan.Trial.On && booted.Host.Booted == r.plan.ToBoot() && !r.took(job.LateFinalize)
 }
 
-// HasClaimedTrial reports whether this deploy has stopped the timer of its trial boot, and with it the way to the last resort.
+// HasClaimedTrial reports whether this deploy has stopped the timer of its trial boot, and removed its entries.
 func (r System) HasClaimedTrial() bool { return happened[TrialClaimed](r.Record) }
 
 // leftTrial reports whether the host has come back from its trial boot with another system.

@@ -54,12 +54,21 @@ longest_command_line() { case $(uname -m) in x86_64 | i?86 | aarch64) echo 2047 
 # same_kernel SYSTEM OTHER: whether two systems have the same kernel and initrd.
 same_kernel() { leads_to "$1/kernel" "$2/kernel" && leads_to "$1/initrd" "$2/initrd"; }
 
+# units_obstacle SYSTEM: prints a word for why a system takes no units from its kernel command line, or nothing.
+units_obstacle() {
+    version=$(systemd_version "$1") version=${version%%.*}
+    if [ "${version:-0}" -lt 256 ]; then
+        echo systemd
+    else
+        case " $(params "$1") " in *' systemd.import_credentials='[nf0]*) echo credentials ;; esac
+    fi
+}
+
 # trial_obstacle TOPLEVEL: prints a word for what rules out a trial boot, or nothing; see host.TrialObstacle. While the host
 # doesn't have the system, the running one stands in for it, and the kernel may be a quarter larger.
 trial_obstacle() {
     system=$1 percent=100
     [ -n "$1" ] && [ -e "$1" ] || system=$root/run/current-system percent=125
-    version=$(systemd_version "$system") version=${version%%.*}
     parameters=$(params "$system")
     if secure_boot || [ -e "$root/boot/grub/grub.cfg.sig" ]; then echo signed
     elif ! find_trial_loader; then case $places in *"$newline"*) echo mirrors ;; *) echo loader ;; esac
@@ -69,8 +78,7 @@ trial_obstacle() {
     elif [ $percent = 100 ] && [ "$(installed_loaders "${system#"$root"}")" != "$(installed_loaders "$in_profile")" ]; then echo replaced
     elif [ ! -f "$system/kernel" ] || [ ! -f "$system/initrd" ]; then echo kernel
     elif [ -e "$system/xen.gz" ] || { [ -f "$system/boot.json" ] && grep -q org.xenproject "$system/boot.json"; }; then echo xen
-    elif [ "${version:-0}" -lt 256 ]; then echo systemd
-    elif case " $parameters " in *' systemd.import_credentials='[nf0]*) ;; *) false ;; esac then echo credentials
+    elif why=$(units_obstacle "$system") && [ -n "$why" ]; then echo "$why"
     elif [ $((${#parameters} + 1200)) -gt "$(longest_command_line)" ]; then echo parameters # with init= and our own
     elif ! has_room "$system" $percent; then echo room
     fi
@@ -115,6 +123,7 @@ trial_facts() {
     say trial "booted $(sed -n 's/^btime //p' "$root/proc/stat" 2>/dev/null | grep . || echo 0) $base"
     default=${in_profile##*/}
     ! grep -qs " deploy-ssh.trial=[^ ]* deploy-ssh.fallback=${default%%-*} " "$root/proc/cmdline" || say trial was-fallback
+    [ -z "$(units_obstacle "$in_profile")" ] || say trial profile-cant-watch
     ! same_kernel "$base" "$in_profile" || say trial same-kernel
     if [ -e "$1" ]; then
         ! has_room "$1" 100 "$base" || say trial room-for-two

@@ -42,6 +42,9 @@ func (s *System) trialBoot(toplevel string) trial.Boot {
 func (s *System) prepareTrial(ctx context.Context) bool {
 	p := s.Record.Plan()
 	s.Log.Meter(report.Reboot, "preparing the trial boot")
+	if p.OnLastResort() && !s.installLoader(ctx) { // staging removes the entries that the host depends on
+		return false
+	}
 	boot := s.trialBoot(p.ToBoot())
 	err := s.Session.Retry(ctx, func() error { return trial.Stage(ctx, s.Session.Remote, boot, p.Limits.Finalize) })
 	ready := err == nil && s.installLoader(ctx)
@@ -143,7 +146,7 @@ func (s *System) AbandonTrial(ctx context.Context) {
 	s.endFailedTrial(ctx, back, record.TrialFailed{Because: &because}, unplaced)
 }
 
-// restageFallbacks restores the way to the last resort, which our claim has removed. It returns what the reboot needs to arm it.
+// restageFallbacks writes the fallbacks' entries again, which our claim has removed. It returns what the reboot needs to arm them.
 func (s *System) restageFallbacks(ctx context.Context) (arming string, err error) {
 	boot, limit := s.trialBoot(""), s.Record.Plan().Limits.Finalize
 	if boot.LastResort == "" || !s.Record.System().HasClaimedTrial() {

@@ -22,6 +22,9 @@ func trialAlert(t *report.PlannedTrial) string {
 	case report.TrialOff:
 		return "; add --trial-boot to roll back if that boot fails"
 	}
+	if t.TimerSeconds > 0 {
+		return ", with a trial boot, but " + t.Reason + loader
+	}
 	return ", and won't recover from a failed boot by itself: " + t.Reason + loader
 }
 
@@ -29,24 +32,22 @@ func trialAlert(t *report.PlannedTrial) string {
 func trialText(t *report.PlannedTrial) string {
 	fallback := report.FallbackName(t.Generation, t.LastResort == nil) + fallbackAge(t.AgeSeconds)
 	var text, next string
-	switch t.Protection {
-	case report.TrialFull:
+	switch {
+	case t.TimerSeconds > 0:
 		text = fmt.Sprintf("returns to %s if the boot fails, or without a login in %v", fallback, time.Duration(t.TimerSeconds)*time.Second)
 		next = "the host goes on to "
-	case report.TrialPartial:
+	case t.Protection == report.TrialPartial:
 		text = "a power cycle returns to " + fallback
 		next = "another one starts "
-	case report.TrialOff:
+	case t.Protection == report.TrialOff:
 		return "off"
 	default:
 		return "not possible"
 	}
 	if last := t.LastResort; last != nil {
-		text += "; that system has never booted, so if it fails too, " + next + report.FallbackName(last.Generation, true) + fallbackAge(last.AgeSeconds)
+		text += "; that system is not known to boot, so if it fails too, " + next + report.FallbackName(last.Generation, true) + fallbackAge(last.AgeSeconds)
 	}
-	if t.NewLoader {
-		text += "; the new boot loader is installed first, and stays"
-	}
+	text += "; the new system's boot loader and its settings are installed first, and stay"
 	if t.SetsEFIVariable {
 		text += "; sets a one-time EFI variable, although canTouchEfiVariables is false"
 	}

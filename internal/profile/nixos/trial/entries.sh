@@ -19,9 +19,10 @@ kernel_options() {
     options="init=$1/init $2 $(params "$1") systemd.mask=systemd-bless-boot.service"
     [ "$seconds" = 0 ] || options="$options panic=7 boot.panic_on_fail systemd.crash_action=reboot"
     options=$options$3
-    # Our other units start after the initrd. This one reboots if a job hangs in an initrd with systemd, but each passphrase
-    # prompt starts its count again. The switch to the real root ends it.
-    waits="n=0; while [ \$\$n -lt $seconds ]; do sleep 1 || exit 0; n=\$\$((n+1)); for f in /run/systemd/ask-password/ask.*; do [ ! -e \$\$f ] || n=0; done; done"
+    # Our other units start after the initrd. This one reboots if a job hangs in an initrd with systemd, but a passphrase
+    # prompt or a running file system check starts its count again. The switch to the real root ends it.
+    busy='/run/systemd/ask-password/ask.* /sys/fs/cgroup/*/*fsck*.service /sys/fs/cgroup/*/*fsck*/*.service'
+    waits="n=0; while [ \$\$n -lt $seconds ]; do sleep 1 || exit 0; n=\$\$((n+1)); for f in $busy; do [ ! -e \$\$f ] || n=0; done; done"
     initrd=" rd.systemd.wants=deploy-ssh-trial-rd.service$(unit deploy-ssh-trial-rd.service ConditionPathExists=/bin/sh FailureAction=reboot-force \
         '[Service]' "ExecStart=/bin/sh -c '$waits; [ ! -e /etc/initrd-release ]'")"
     # The loader adds the names of the kernel or the initrd.

@@ -170,6 +170,21 @@ func TestOnlyEvidenceLeadsToTheLastResort(t *testing.T) {
 	}
 }
 
+func TestALoginRefutesTheEvidence(t *testing.T) {
+	t.Parallel()
+	h := newTree(t, "grub")
+	h.connect(working)
+	h.stageAll(time.Second)
+	h.arm()
+	h.start("grub", "old")
+	h.connect(network{active: working.active})
+	h.program("journalctl", "echo Accepted publickey for root")
+	h.watch("previous")
+	if h.has("rebooted") || !h.startsNext("old") {
+		t.Errorf("the host has given up a system to which somebody has logged in: %q", h.files())
+	}
+}
+
 func TestOnlyAPersonsSwitchStopsTheTimer(t *testing.T) {
 	t.Parallel()
 	const login = "Accepted publickey for root"

@@ -32,7 +32,7 @@ describe_network() {
     printf "had_route='%s' had_sshd='%s' had_link='%s' had_address='%s'\n" "$had_route" "$had_sshd" "$had_link" "$had_address"
 }
 
-# gateway_is_silent: whether the gateway of the default route has left the kernel's questions for its address unanswered.
+# gateway_is_silent: whether the gateway of the default route has not answered ARP or neighbour discovery.
 gateway_is_silent() {
     gateway=$(default_route "$had_route" | sed -n '1s/.* via \([^ ]*\) dev \([^ ]*\).*/\1 dev \2/p')
     # shellcheck disable=SC2086 # three words

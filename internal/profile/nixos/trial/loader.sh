@@ -55,7 +55,7 @@ arm_entries() {
         rewrite "$trial_folder/grub.cfg" with_entries "$@" && set_next_entry "$first"
         return
     fi
-    if [ $# = 3 ]; then
+    if [ -s "$trial_files/previous" ]; then
         rm -f "$entries"/deploy-ssh-trial-*.conf && cp "$2" "$entries/deploy-ssh-trial-previous+1.conf" &&
             cp "$3" "$entries/deploy-ssh-trial-booted.conf" && sync -f "$entries" &&
             rewrite "$trial_folder/loader/loader.conf" prefer_fallbacks || return

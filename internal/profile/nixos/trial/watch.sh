@@ -23,7 +23,6 @@ person_is_here() {
 # undo_own_switch SYSTEM: makes a system the default again after the host has switched by itself, as system.autoUpgrade and
 # amazon-init do. Nobody has seen what it switched to work, and that switch has removed our entries from the menu.
 undo_own_switch() {
-    log own-switch yes
     how="--set $1"
     for link in "$profile"-*-link; do
         n=${link##*system-}
@@ -31,15 +30,18 @@ undo_own_switch() {
     done
     for _ in 1 2 3 4 5; do # that switch may still have the lock
         # shellcheck disable=SC2086 # an option and its value
-        NIX_REMOTE=local timeout 60 nix-env -p "$profile" $how && NIXOS_NO_CHECK=1 timeout 300 "$1/bin/switch-to-configuration" boot && return
+        if NIX_REMOTE=local timeout 60 nix-env -p "$profile" $how && NIXOS_NO_CHECK=1 timeout 300 "$1/bin/switch-to-configuration" boot; then
+            log own-switch yes
+            return
+        fi
         sleep 10
     done
 }
 
 end_trial() {
     if person_is_here; then
-        runs_another_system || leads_to "$profile" "$booted"
-        exit
+        if runs_another_system || leads_to "$profile" "$booted"; then exit 0; fi
+        exit 1
     fi
     if runs_another_system || profile_has_moved; then
         undo_own_switch "$fallback"
@@ -58,6 +60,10 @@ await_health() {
         clock
         if timeout 30 systemctl -q is-active multi-user.target && [ -z "$(evidence_of_failure)" ]; then good=$((good + 1)); else good=0; fi
     done
+    evidence=
+    # A login proves that the host can be reached. One failed check can be chance, such as a gateway that is being looked up.
+    [ $good -lt 2 ] && [ "$(count_logins)" = 0 ] && [ -n "$(evidence_of_failure)" ] || return 0
+    sleep 5
     evidence=$(evidence_of_failure)
 }
 
@@ -69,7 +75,7 @@ watch_previous() {
     read_trial_note || return 0
     if [ -z "$evidence" ] || { { runs_another_system || profile_has_moved; } && person_is_here; }; then
         restore_panic
-        disarm_trial
+        disarm_trial || { sleep 30 && disarm_trial; } || echo "the next boot will start $last_resort, because $trial_folder can't be written" >&2
         return
     fi
     log previous-failed "$evidence"
