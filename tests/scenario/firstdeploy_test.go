@@ -41,7 +41,7 @@ func TestFirstDeploy(t *testing.T) {
 	}
 
 	// What the guide's deploys and its rollback say, in order.
-	results := []string{"switched", "degraded", "switched", "switched", "unchanged"}
+	results := []string{"switched", "degraded", "rolled back", "switched", "unchanged"}
 	shown := "" // by the last command
 	for _, block := range blocks(t, string(guide)) {
 		if block.screen {
@@ -86,6 +86,8 @@ func TestFirstDeploy(t *testing.T) {
 			if !strings.Contains(before, first) {
 				t.Errorf("%s changed the host: it %s", block.text, before)
 			}
+		case strings.HasPrefix(block.text, "deploy-ssh logs"):
+			has(t, out.Stdout, "/etc/greeting: No such file")
 		case strings.HasPrefix(block.text, "deploy-ssh generations"):
 			has(t, out.Stdout, "← rollback")
 		case strings.HasPrefix(block.text, "deploy-ssh apply"), strings.HasPrefix(block.text, "deploy-ssh rollback"):
