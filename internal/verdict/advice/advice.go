@@ -227,7 +227,7 @@ var byCause = map[cause.Kind]row{
 		[]command{status}},
 	cause.TrialLoaderUnanswered: {"",
 		"Look at the host's console. If its new boot loader doesn't start, a reset won't help: start a rescue system, and run " +
-			"NIXOS_INSTALL_BOOTLOADER=1 " + systemProfile + "/bin/switch-to-configuration boot in nixos-enter. Otherwise reset the host.",
+			"NIXOS_INSTALL_BOOTLOADER=1 SUBJECT/bin/switch-to-configuration boot in nixos-enter. Otherwise reset the host.",
 		[]command{status}},
 	cause.TrialIgnored: {"",
 		"Find out what boots this host; a provider's own GRUB or a firmware that forgets EFI variables can't do a trial boot. " +
