@@ -159,9 +159,10 @@ func (w everyday) gc(t *testing.T) {
 	web1(0, "umount /boot")
 	want(t, "after a failure of the boot loader", web1(0, state), before)
 
-	// The boot loader's default entry is no longer the profile's, and the store's disk is full to the last byte.
+	// The boot loader's default entry is no longer the profile's, and the store's disk is full to the last byte. A sparse copy
+	// would lose the file that Nix keeps as a reserve.
 	web1(0, `/nix/var/nix/profiles/system-3-link/bin/switch-to-configuration boot
-		mkdir /root/disk; mount -t tmpfs -o size=64m tmpfs /root/disk; cp -a /nix/. /root/disk/; mount --bind /root/disk /nix
+		mkdir /root/disk; mount -t tmpfs -o size=64m tmpfs /root/disk; cp -a --sparse=never /nix/. /root/disk/; mount --bind /root/disk /nix
 		cat /dev/zero >/nix/fill || :; df -Pk /nix/store`, ` 0 +100%`)
 	const defaultEntry = "grep ^default /boot/loader/loader.conf"
 	entry := web1(0, defaultEntry)

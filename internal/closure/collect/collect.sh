@@ -12,12 +12,13 @@ closure() { xargs sh -c '[ $# = 0 ] || exec nix-store --query --requisites "$@"'
 boot_size() { du -sk /boot/. /efi/. 2>/dev/null | total "$1" 1024; }
 
 # with_room COMMAND...: runs a command. Nix keeps a file of 8 MiB to delete when the disk is full, but it first opens its
-# database, which needs room. Without gc-reserved-space it empties that file at once, and its next call fills it again.
+# database, which needs room. So this deletes it ahead of Nix, keeps Nix from making it again meanwhile, and has it made at the end.
 with_room() {
     if [ "$(available)" -gt 16777216 ]; then
         "$@"
         return
     fi
+    rm -f /nix/var/nix/db/reserved 2>/dev/null
     (
         export NIX_CONFIG="${NIX_CONFIG:-}
 gc-reserved-space = 0"
@@ -56,7 +57,11 @@ measure_generations() {
 
 # collect_garbage: prints Nix's own last line, which says how much it has freed.
 collect_garbage() {
-    said=$(attended nix-store --gc --quiet) || return
+    if ! said=$(attended nix-store --gc --quiet); then
+        [ "$(available)" -gt 1048576 ] ||
+            echo "Nix's reserve has left no room for its database. Delete a few megabytes on that disk, such as old logs, and run again." >&2
+        return 1
+    fi
     printf 'collected %s\n' "$(printf '%s\n' "$said" | tail -n 1)"
     sync -f /nix/store 2>/dev/null || : # Btrfs counts the space as free only after its next commit.
 }
