@@ -3,10 +3,13 @@ package deploy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
 	"path"
 	"slices"
 	"time"
+
+	"github.com/sourcegraph/conc/panics"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
@@ -15,8 +18,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 )
 
-// dangerLimit bounds the search for dangers on one host.
-const dangerLimit = 2 * time.Minute
+// dangerLimit bounds the search for dangers on one host. A rollback is in a hurry.
+const (
+	dangerLimit         = 2 * time.Minute
+	rollbackDangerLimit = 10 * time.Second
+)
 
 // warnOfDangers looks for dangers once the host has the new system, and before anything else changes there.
 func (w *Worker) warnOfDangers(ctx context.Context) {
@@ -24,17 +30,16 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 	if !job.Recheck.Precedes(next) || next == job.Done || w.Record.Written() == job.System {
 		return
 	}
-	w.contain(func() {
-		found, due := w.findDangers(ctx, true)
-		if !due || !w.Record.Add(found) {
-			return
+	found, due := w.findDangers(ctx, true)
+	if !due {
+		return
+	}
+	goesOn := w.Record.Add(found)
+	for _, d := range w.Record.Dangers() {
+		if goesOn && !d.Accepted {
+			w.Log.Line(next.Name, "DANGER: "+d.Text)
 		}
-		for _, d := range w.Record.Dangers() {
-			if !d.Accepted {
-				w.Log.Line(next.Name, "DANGER: "+d.Text)
-			}
-		}
-	})
+	}
 }
 
 // findDangers reports false if there is nothing to look for. copied says that the host has the new system.
@@ -43,12 +48,19 @@ func (w *Worker) findDangers(ctx context.Context, copied bool) (found record.Ins
 	if w.tools.Nodes == nil || len(found.Moves) == 0 || w.Record.Inspected(found.Moves) {
 		return found, false
 	}
-	limited, cancel := context.WithTimeoutCause(ctx, dangerLimit, errors.New("no answer within "+dangerLimit.String()))
+	limit := dangerLimit
+	if w.job.Rollback != nil {
+		limit = rollbackDangerLimit
+	}
+	limited, cancel := context.WithTimeoutCause(ctx, limit, errors.New("no answer within "+limit.String()))
 	defer cancel()
 	for _, move := range found.Moves {
 		var dangers []danger.Danger
 		err := w.Session.Retry(limited, func() (err error) {
-			dangers, err = w.dangersOf(limited, move, copied)
+			// A bug in a rule is a failed search, and doesn't end the deploy.
+			if caught := panics.Try(func() { dangers, err = w.dangersOf(limited, move, copied) }); caught != nil {
+				return fmt.Errorf("deploy-ssh has a bug; please report it: %v", caught.Value)
+			}
 			return err
 		})
 		if err != nil {
@@ -96,5 +108,11 @@ func (w *Worker) dangersOf(ctx context.Context, move job.Move, copied bool) (_ [
 		c.Host.Server, c.Host.Via = "", nil
 	}
 	c.Host.Container = plan.Host.Container != ""
-	return c.Find(), nil
+	dangers := c.Find()
+	for i, d := range dangers {
+		if len(plan.Before) > 0 && (d.Name == "missing-device" || d.Name == "postgresql") {
+			dangers[i].Advice += " If one of the node's steps prepares this, pass `--accept-danger " + d.Name + "`."
+		}
+	}
+	return dangers, nil
 }

@@ -179,7 +179,7 @@ func removesElevation(c *Change) []finding {
 	if (program != "sudo" && program != "doas") || c.New.has(sudoProgram) || removesUser(c) != nil {
 		return nil
 	}
-	const advice = "To change how you become root, first deploy the new way beside the old one. Then set the node's `elevate`, and remove the old way."
+	const advice = "To change how you become root, first deploy the new method beside the old one. Then set the node's `elevate`, and remove the old method."
 	switch was, is := permitted(c.Old), permitted(c.New); {
 	case was < withPassword:
 	case !c.New.has(file):

@@ -37,7 +37,7 @@ func emptiesPostgreSQL(c *Change) []finding {
 
 // label matches the release in a version of NixOS, and the date of a flake or the number of a channel: 26.05.20260610.abc1234,
 // 26.05.1234.abc1234 or 26.11pre912345.abc1234. Tags may come before it.
-var label = regexp.MustCompile(`(?:^|-)(\d\d\.(?:05|11))(?:(\.|pre)(\d+)\.)?`)
+var label = regexp.MustCompile(`(?:^|-)(\d\d\.(?:05|11))(?:(\.|pre)(\d{1,10})\.)?`)
 
 func downgrades(c *Change) []finding {
 	before, after := strings.TrimSpace(c.Old.Files[version]), strings.TrimSpace(c.New.Files[version])
@@ -50,18 +50,18 @@ func downgrades(c *Change) []finding {
 	if is[1] > was[1] || (is[1] == was[1] && (!comparable || is[3] >= was[3])) {
 		return nil
 	}
-	return found(fmt.Sprintf("nixpkgs would go back from %s to %s, and older programs may not read what newer ones have written", before, after),
-		"Your flake.lock may be out of date: run `git pull` or `nix flake update`.")
+	return found(fmt.Sprintf("nixpkgs would go back from %s to %s, and older programs may not read what newer ones have written", strings.Trim(was[0], "-."), strings.Trim(is[0], "-.")),
+		"Unless you are reverting an update on purpose, your flake.lock is out of date: run `git pull` or `nix flake update`.")
 }
 
 func takesAnotherName(c *Change) []finding {
 	was, is := strings.TrimSpace(c.Old.Files[hostname]), strings.TrimSpace(c.New.Files[hostname])
-	if is == was || is == c.Node || c.Rollback || !slices.Contains(c.Nodes, is) || !slices.Contains(c.Nodes, c.Node) {
+	// Variants of a node, such as staging-web or web.example.org beside web, may share its host name.
+	words := strings.NewReplacer(".", "-", "_", "-")
+	isOwn := strings.Contains(words.Replace("-"+c.Node+"-"), words.Replace("-"+is+"-"))
+	other := slices.IndexFunc(c.Nodes, func(node string) bool { return node == is || strings.HasPrefix(node, is+".") })
+	if is == "" || is == was || isOwn || other < 0 || c.Rollback {
 		return nil
 	}
-	// Variants of a node, such as web-staging or web.example.org beside web, may share its host name.
-	if rest, ok := strings.CutPrefix(c.Node, is); ok && strings.ContainsAny(rest[:1], "-._") {
-		return nil
-	}
-	return found(fmt.Sprintf("the system has the host name %s, which is another node; it may be that node's system", is), "")
+	return found(fmt.Sprintf("the system has the host name %s, so it may be the system of node %s", is, c.Nodes[other]), "")
 }

@@ -1,8 +1,8 @@
 // Package danger finds the changes between two systems that would cut off our login to a host, stop its next boot, or hide its
 // data. It is pure: a [files.Store] reads the systems, and the caller asks the host.
 //
-// A false alarm is a bug, so a rule speaks only if it understands both systems, the old one works by its reading, and the new one
-// doesn't. To find nothing proves nothing.
+// A false alarm is a bug, so a rule reports a danger only if the old system passes its test and the new one clearly fails it.
+// That no rule reports anything is no proof of safety.
 package danger
 
 import (
@@ -81,7 +81,8 @@ type Host struct {
 	Groups []string
 	// Interfaces has the names of all network interfaces, with their alternative names.
 	Interfaces []string
-	// Paths identifies those of [Questions.Paths] that exist. Two names of one file system have the same value.
+	// Paths identifies those of [Questions.Paths] that exist. Two names of one file system have the same value, and one that
+	// did not answer has "unknown".
 	Paths map[string]string
 	// Mounted are the mount points in use.
 	Mounted []string
@@ -202,6 +203,8 @@ const (
 	maybe
 	yes
 )
+
+func (m match) not() match { return yes - m }
 
 func matchIf(condition bool) match {
 	if condition {

@@ -126,6 +126,7 @@ var cases = []struct {
 	{"no firewall", "", []edit{remove(firewall)}},
 	{"closed before, too", "", []edit{both(iptables("")), add(firewall, "# edited")}},
 	{"closed, over Tailscale", "", []edit{both(add(unitsFolder+"tailscaled.service", "")), over("tailscale0"), iptables("")}},
+	{"closed, over NetBird", "", []edit{over("wt0"), iptables("")}},
 	{"closed, over Tailscale SSH", "", []edit{func(c *Change) { c.Host.Server = "tailscaled" }, nft("")}},
 	{"closed for both families", "firewall", []edit{overIPv6, iptables("")}},
 	{"IPv4 stays open", "", []edit{overIPv6, iptables("iptables -A nixos-fw -p tcp -s 10.0.0.0/8 --dport 22 -j nixos-fw-accept")}},
@@ -195,10 +196,15 @@ var cases = []struct {
 	{"another address", "address", []edit{replace(addresses, ".10/", ".11/")}},
 	{"no address", "address", []edit{remove(addresses)}},
 	{"DHCP instead", "", []edit{remove(addresses), add(unitsFolder+"dhcpcd.service", "")}},
+	{"DHCP on another card", "address", []edit{remove(addresses), add(unitsFolder+"dhcpcd.service", "denyinterfaces lo eth0")}},
 	{"networkd instead", "", []edit{networkd("[Match]\nName=en* eth*\n[Network]\nAddress=192.0.2.10/24\n")}},
 	{"WireGuard removed", "address", []edit{
 		both(remove(addresses)), both(add(unitsFolder+"wg-quick-wg0.service", "Address = 192.0.2.10/32")), over("wg0"),
 		remove(unitsFolder + "wg-quick-wg0.service"), add(unitsFolder+"dhcpcd.service", ""),
+	}},
+	{"WireGuard's settings become a secret", "", []edit{
+		both(remove(addresses)), both(add(unitsFolder+"wg-quick-wg0.service", "Address = 192.0.2.10/32")), over("wg0"),
+		replace(unitsFolder+"wg-quick-wg0.service", "Address = 192.0.2.10/32", "wg-quick up /run/secrets/wg0.conf"),
 	}},
 	{"Tailscale removed", "vpn", []edit{both(add(unitsFolder+"tailscaled.service", "")), over("tailscale0"), remove(unitsFolder + "tailscaled.service")}},
 	{"Tailscale removed, and the node has another address", "", []edit{
@@ -206,10 +212,14 @@ var cases = []struct {
 	}},
 	{"unused Tailscale removed", "", []edit{both(add(unitsFolder+"tailscaled.service", "")), remove(unitsFolder + "tailscaled.service")}},
 	{"our address on a missing card", "missing-interface", []edit{networkd("[Match]\nName=enp1s0\n[Network]\nAddress=192.0.2.10/24\n")}},
+	{"the same with NixOS's scripts", "missing-interface", []edit{
+		remove(addresses), add(unitsFolder+"network-addresses-ens3.service", "ip addr replace 192.0.2.10/24"),
+		add(udevRules, `KERNEL=="ens3", RUN+="sysctl"`), add(networkFolder+"40-ens3.link", "[Match]\nOriginalName=ens3\n[Link]"),
+	}},
 	{"an alternative name", "", []edit{networkd("[Match]\nName=enp0s3\n[Network]\nAddress=192.0.2.10/24\n")}},
-	{"a renamed card", "", []edit{networkd("[Match]\nName=eth7\n[Network]\nAddress=192.0.2.10/24\n"), add(networkFolder+"10.link", "Name=eth7")}},
+	{"a renamed card", "", []edit{networkd("[Match]\nName=eth7\n[Network]\nAddress=192.0.2.10/24\n"), add(networkFolder+"10.link", "[Link]\nName=eth7")}},
 	{"a new bridge", "", []edit{networkd("[Match]\nName=br0\n[Network]\nAddress=192.0.2.10/24\n")}},
-	{"DHCP on a missing card", "missing-interface", []edit{both(remove(addresses)), both(add(unitsFolder+"dhcpcd.service", "")), add(dhcpcdConf, "allowinterfaces ens3")}},
+	{"DHCP on a missing card", "missing-interface", []edit{both(remove(addresses)), both(add(unitsFolder+"dhcpcd.service", "")), add(unitsFolder+"dhcpcd.service", "allowinterfaces ens3")}},
 	{"a second card that is missing", "", []edit{add(unitsFolder+"network-addresses-eth1.service", "ip addr replace 10.0.0.1/8")}},
 
 	{"another machine's root", "missing-device", []edit{replace(fstab, "by-label/nixos", "by-uuid/9")}},
@@ -227,6 +237,8 @@ var cases = []struct {
 	{"moved", "", []edit{replace(fstab, " /data ", " /srv ")}},
 	{"mounted by a unit", "", []edit{replace(fstab, dataLine, ""), add(unitsFolder+"data.mount", "Where=/data")}},
 	{"not in use", "", []edit{replace(fstab, dataLine, ""), func(c *Change) { c.Host.Mounted = nil }}},
+	{"an export removed", "", []edit{both(replace(fstab, dataLine, "/srv /data none bind\n")), replace(fstab, "/srv /data none bind\n", "")}},
+	{"envfs removed", "", []edit{both(replace(fstab, dataLine, "none /data envfs nofail\n")), replace(fstab, "none /data envfs nofail\n", "")}},
 	{"tmpfs removed", "", []edit{replace(fstab, "tmpfs /scratch tmpfs defaults 0 0", "")}},
 	{"another disk", "other-device", []edit{replace(fstab, "disk/by-label/data", "sdc")}},
 	{"another subvolume", "other-device", []edit{both(replace(fstab, "/data ext4 defaults", "/data btrfs subvol=a")), replace(fstab, "subvol=a", "subvol=b")}},
@@ -243,8 +255,9 @@ var cases = []struct {
 	{"a channel", "", []edit{replace(version, "20260610", "1234")}},
 	{"older in a rollback", "", []edit{replace(version, "0610", "0502"), func(c *Change) { c.Rollback = true }}},
 	{"another node's name", "host-name", []edit{replace(hostname, "web", "db")}},
+	{"another node with a domain", "host-name", []edit{replace(hostname, "web", "db"), func(c *Change) { c.Node, c.Nodes = "web.example.org", []string{"db.example.org"} }}},
 	{"a new name", "", []edit{replace(hostname, "web", "www")}},
-	{"a variant of a node", "", []edit{replace(hostname, "web", "db"), func(c *Change) { c.Node, c.Nodes = "db-test", []string{"db", "db-test"} }}},
+	{"a variant of a node", "", []edit{replace(hostname, "web", "db"), func(c *Change) { c.Node, c.Nodes = "test-db", []string{"db", "test-db"} }}},
 }
 
 func TestRules(t *testing.T) {

@@ -46,10 +46,20 @@ func (m mount) subvolume() string {
 	return ""
 }
 
-// holdsData is false for what lives in memory, or is only a view of something else.
+// storingTypes are the file systems that store data.
+var storingTypes = []string{
+	"auto", "ext*", "xfs", "btrfs", "zfs", "f2fs", "bcachefs", "jfs", "reiserfs", "vfat", "exfat", "ntfs*", "nfs*", "cifs", "ceph", "glusterfs", "virtiofs", "9p",
+}
+
+// holdsData is false for what lives in memory, and for a second view of files. A bind mount counts where programs keep their state.
 func (m mount) holdsData() bool {
-	views := []string{"swap", "tmpfs", "ramfs", "proc", "sysfs", "devpts", "devtmpfs", "hugetlbfs", "efivarfs", "overlay", "squashfs", "erofs", "iso9660"}
-	return m.device != "" && !slices.Contains(views, m.kind) && !m.hasOption("ro", "noauto")
+	switch {
+	case m.hasOption("ro", "noauto"):
+		return false
+	case m.hasOption("bind", "rbind"):
+		return m.point == "/home" || m.point == "/var/lib" || strings.HasPrefix(m.point, "/var/lib/")
+	}
+	return matchesAny(storingTypes, m.kind)
 }
 
 // table returns the fields of each line of a file, at least four.
@@ -151,6 +161,9 @@ func (h Host) identity(m mount) string {
 	if _, exists := h.Datasets[m.device]; exists || m.hasOption("bind") {
 		return m.device
 	}
+	if h.Paths[m.path()] == "unknown" {
+		return ""
+	}
 	return h.Paths[m.path()]
 }
 
@@ -204,7 +217,7 @@ func mountsAnotherDevice(c *Change) (all []finding) {
 		bothNamed := m.old.subvolume() != "" && m.new.subvolume() != "" // otherwise it may be the default one
 		another := was != "" && is != "" && (was != is || (bothNamed && m.old.subvolume() != m.new.subvolume()))
 		if c.Host.inUse(m.old) && (another || m.new.kind == "tmpfs") {
-			all = append(all, finding{text: fmt.Sprintf("%s would be %s instead of %s, which has its files now", m.old.point, describe(m.new), describe(m.old))})
+			all = append(all, finding{text: fmt.Sprintf("%s would be mounted from %s, but its files are on %s", m.old.point, describe(m.new), describe(m.old))})
 		}
 	}
 	return all

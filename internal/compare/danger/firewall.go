@@ -21,14 +21,14 @@ func closesPort(c *Change) []finding {
 	}
 	port := c.Host.Local.Port()
 	return found(fmt.Sprintf("the firewall would no longer accept port %d, which you are connected to", port),
-		fmt.Sprintf("To use another way in, first point the node at it and check it with `deploy-ssh status %s`. Then close this one.", c.Node))
+		fmt.Sprintf("To connect through another interface or port, first point the node there and check it with `deploy-ssh status %s`. Then close the port.", c.Node))
 }
 
 func (h Host) overSSHD() bool { return h.Server == "sshd" && h.Local.IsValid() && len(h.Via) > 0 }
 
 func (h Host) blockedBy(s System) bool {
-	// With iptables, Tailscale puts a rule for its own interface in front of all others.
-	ownRule := h.usesInterface("tailscale0") != no && s.hasUnit("tailscaled.service")
+	// With iptables, Tailscale and NetBird put a rule for their own interface in front of all others.
+	ownRule := (h.usesInterface("tailscale0") != no && s.hasUnit("tailscaled.service")) || anyOf([]string{"wt+", "nb-+"}, h.usesInterface) == yes
 	return (!ownRule && h.blockedByIPTables(s.Files[unitsFolder+"firewall.service"])) || h.blockedByNFTables(s.Files[unitsFolder+"nftables.service"])
 }
 
@@ -124,7 +124,7 @@ func (h Host) parseIPTables(words []string) (chain string, inFront bool, rule ip
 			matches = maybe
 		}
 		if words[i-1] == "!" {
-			matches = yes - matches
+			matches = matches.not()
 		}
 		if strings.Contains(words[i+1], "$") {
 			matches = maybe

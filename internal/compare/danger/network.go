@@ -27,8 +27,17 @@ type link struct {
 	// names are patterns for its interfaces; nil if it may apply to any.
 	names     []string
 	addresses []netip.Addr
-	dynamic   bool
+	// dynamic is set for a DHCP client, and denied are patterns for the interfaces that it leaves alone.
+	dynamic bool
+	denied  []string
 }
+
+func (l link) appliesTo(name string) bool {
+	return (l.names == nil || matchesAny(l.names, name)) && !matchesAny(l.denied, name)
+}
+
+// someTunnel is the name that we use for the interface of a WireGuard unit or of the user's own commands.
+const someTunnel = "wg"
 
 // assignedAddress matches where a script of NixOS, networkd or wg-quick assigns addresses.
 var assignedAddress = regexp.MustCompile(`(?m)(?:\bip (?:-[46] )?a(?:ddr(?:ess)?)? (?:add|replace) |^\s*Address ?= ?)(.*)`)
@@ -46,7 +55,7 @@ func assignedAddresses(text string) (all []netip.Addr) {
 
 func (s System) links() (all []link) {
 	for _, file := range s.matching(unitsFolder, addressUnits...) {
-		l := link{addresses: assignedAddresses(s.Files[file]), names: []string{"wg"}}
+		l := link{addresses: assignedAddresses(s.Files[file]), names: []string{someTunnel}}
 		if name, ok := strings.CutPrefix(strings.TrimSuffix(path.Base(file), ".service"), "network-addresses-"); ok {
 			l.names = []string{strings.ReplaceAll(name, `\x2d`, "-")}
 		}
@@ -64,9 +73,12 @@ func (s System) links() (all []link) {
 	}
 	if s.hasUnit("dhcpcd.service") {
 		l := link{dynamic: true}
-		for line := range strings.Lines(s.Files[dhcpcdConf]) {
-			if names, ok := strings.CutPrefix(strings.TrimSpace(line), "allowinterfaces "); ok {
+		for line := range strings.Lines(s.Files[unitsFolder+"dhcpcd.service"]) {
+			switch keyword, names, _ := strings.Cut(strings.TrimSpace(line), " "); keyword {
+			case "allowinterfaces":
 				l.names = append(l.names, strings.Fields(names)...)
+			case "denyinterfaces":
+				l.denied = append(l.denied, strings.Fields(names)...)
 			}
 		}
 		all = append(all, l)
@@ -87,10 +99,13 @@ func removesAddress(c *Change) []finding {
 	if !c.Host.overSSHD() || len(c.Old.assigning(ours)) == 0 || len(c.New.assigning(ours)) > 0 || len(c.New.matching(unitsFolder, networkManagers...)) > 0 {
 		return nil
 	}
+	if tunnel, ok := c.New.Files[unitsFolder+"wg-quick-"+c.Host.Via[0]+".service"]; ok && assignedAddresses(tunnel) == nil {
+		return nil // its settings are in a file that we can't read
+	}
 	var instead []string
 	dynamic := false
 	for _, l := range c.New.links() {
-		isOurs := l.names == nil || slices.ContainsFunc(c.Host.Via, func(via string) bool { return matchesAny(l.names, via) })
+		isOurs := slices.ContainsFunc(c.Host.Via, l.appliesTo)
 		dynamic = dynamic || (isOurs && l.dynamic)
 		for _, address := range l.addresses {
 			if isOurs && address.Is4() == ours.Is4() && len(c.Old.assigning(address)) == 0 && !slices.Contains(instead, address.String()) {
@@ -130,8 +145,8 @@ func (h Host) isMissing(l link) bool {
 	return l.names != nil && onlyHardware && !slices.ContainsFunc(h.Interfaces, func(name string) bool { return matchesAny(l.names, name) })
 }
 
-// missingInterfaces returns the cards that a system depends on in vain: those that get our address, or else all that it
-// configures, if the host has none of them.
+// missingInterfaces returns the network cards that a system needs, if the host has none of them. It needs those that get our
+// address or, if none does, at least one of those that it configures.
 func (c *Change) missingInterfaces(s System) (names []string) {
 	links := s.assigning(c.Host.Local.Addr())
 	if len(links) == 0 {
@@ -154,11 +169,15 @@ func (c *Change) mayCreate(name string) bool {
 	naming := func(s System) (words []string) {
 		return slices.DeleteFunc(strings.Fields(s.Files[kernelParams]), func(word string) bool { return !strings.HasPrefix(word, "net.") })
 	}
-	defines := func(file string) bool {
-		return strings.Contains(c.New.Files[file], "Name") && c.New.Files[file] != c.Old.Files[file]
+	renames := func(file string) bool {
+		_, settings, _ := strings.Cut(c.New.Files[file], "[Link]")
+		return strings.Contains(settings, "Name") && c.New.Files[file] != c.Old.Files[file]
 	}
-	return !slices.Equal(naming(c.Old), naming(c.New)) || strings.Contains(c.New.Files[udevRules], name) || c.New.hasUnit(name+"-netdev.service") ||
-		slices.ContainsFunc(c.New.matching(networkFolder, "*.link", "*.netdev"), defines)
+	defines := func(file string) bool {
+		return slices.Contains(values(c.New.Files[file], "Name"), name)
+	}
+	return !slices.Equal(naming(c.Old), naming(c.New)) || strings.Contains(c.New.Files[udevRules], `NAME="`+name+`"`) || c.New.hasUnit(name+"-netdev.service") ||
+		slices.ContainsFunc(c.New.matching(networkFolder, "*.link"), renames) || slices.ContainsFunc(c.New.matching(networkFolder, "*.netdev"), defines)
 }
 
 func needsMissingInterface(c *Change) []finding {

@@ -1,7 +1,6 @@
 package danger
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
@@ -104,7 +103,7 @@ func inPatternList(list string, test func(string) match) match {
 			included = max(included, test(pattern))
 		}
 	}
-	return min(included, yes-excluded)
+	return min(included, excluded.not())
 }
 
 func addressLike(end netip.AddrPort) func(string) match {
@@ -305,6 +304,10 @@ func removesKey(c *Change) []finding {
 	if !oldComplete || !newComplete || len(was) == 0 || slices.ContainsFunc(was, func(key string) bool { return slices.Contains(is, key) }) {
 		return nil
 	}
-	return found(fmt.Sprintf("%s would no longer accept the key that you logged in with (%s)", c.Login.User, cmp.Or(c.Host.Key, "none of the present keys stays")),
+	text := fmt.Sprintf("the key that you logged in with would no longer be authorized for %s (%s)", c.Login.User, c.Host.Key)
+	if c.Host.Key == "" {
+		text = fmt.Sprintf("all keys that are now authorized for %s would be removed", c.Login.User)
+	}
+	return found(text,
 		fmt.Sprintf("To replace a key safely, first deploy both keys. Then set the node's `ssh.key` to the new one, remove the old one, and run `deploy-ssh apply %s` again.", c.Node))
 }

@@ -27,7 +27,6 @@ const (
 	fstab         = "etc/fstab"
 	crypttab      = "etc/crypttab"
 	hostname      = "etc/hostname"
-	dhcpcdConf    = "etc/dhcpcd.conf"
 	udevRules     = "etc/udev/rules.d/99-local.rules"
 	kernelParams  = "kernel-params"
 	version       = "nixos-version"
@@ -38,7 +37,7 @@ const (
 	sudoProgram = "sw/bin/sudo"
 )
 
-var plainFiles = []string{sshdConfig, sudoers, doasConf, fstab, crypttab, hostname, dhcpcdConf, udevRules, kernelParams, version, activate}
+var plainFiles = []string{sshdConfig, sudoers, doasConf, fstab, crypttab, hostname, udevRules, kernelParams, version, activate}
 
 // wantedUnits are patterns for the units that the rules look at.
 var wantedUnits = slices.Concat([]string{
@@ -50,7 +49,7 @@ var (
 	// storeFile matches a file in the store. Its first group is the name of the store path.
 	storeFile = regexp.MustCompile(`/[\w./-]*?/[0-9a-z]{32}-([\w+.=@-]+)(?:/[\w./@-]+)?`)
 	// followed matches the names of the scripts and settings that belong to those units.
-	followed = regexp.MustCompile(`^(?:firewall-start|nftables-rules|users-groups\.json|userborn\.json|config-.*|unit-script-(?:network|wireguard|wg-quick)-.*-start)$`)
+	followed = regexp.MustCompile(`^(?:firewall-start|nftables-rules|dhcpcd\.conf|users-groups\.json|userborn\.json|config-.*|unit-script-(?:network|wireguard|wg-quick)-.*-start)$`)
 )
 
 func (s System) has(file string) bool {

@@ -24,6 +24,7 @@ func TestReadingForDangers(t *testing.T) {
 		d.inEtc("greeting", greeting)
 		d.unit("app.service", greeting)
 		d.unit("firewall.service", "ExecStart=@"+d.path("firewall-start", map[string]string{"bin/firewall-start": "open " + port})+"/bin/firewall-start x\n")
+		d.unit("dhcpcd.service", "ExecStart=@dhcpcd --quiet --config "+d.file("dhcpcd.conf", "allowinterfaces ens3")+"\n")
 		d.units["sshd.service"] = "->" + d.path("unit-sshd.service-disabled", map[string]string{"sshd.service": "->/dev/null"}) + "/sshd.service"
 		return danger.Place{Store: Here{dir}, Toplevel: d.system("1").Toplevel}
 	}
@@ -37,7 +38,8 @@ func TestReadingForDangers(t *testing.T) {
 		if c := (danger.Change{Old: before, New: after}); c.Differs() != differs || (!differs && exchanges > 2) {
 			t.Errorf("port %s: differs is %v after %d exchanges", port, c.Differs(), exchanges)
 		}
-		if len(after.Files) != 2 || !strings.Contains(after.Files["etc/systemd/system/firewall.service"], "open "+port) || after.Files["users-groups.json"] == "" {
+		if len(after.Files) != 3 || !strings.Contains(after.Files["etc/systemd/system/dhcpcd.service"], "ens3") ||
+			 !strings.Contains(after.Files["etc/systemd/system/firewall.service"], "open "+port) || after.Files["users-groups.json"] == "" {
 			t.Errorf("%q", after.Files)
 		}
 	}

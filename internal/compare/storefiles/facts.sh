@@ -3,6 +3,8 @@
 set -f
 say() { printf '%s %s\n' "$1" "$2"; }
 each() { while IFS= read -r line; do [ -z "$line" ] || say "$1" "$line"; done; }
+# exists PATH: its status is neither 0 nor 1 if a file system doesn't answer.
+exists() { timeout -s KILL 3 test -e "$1"; }
 
 # The processes above this one show who has let us in.
 pid=$$ sshds='' steps=0
@@ -56,12 +58,13 @@ END
         done
         case $file in '' | *%*) continue ;; /*) ;; *) file=$home/$file ;; esac
         # The user decides where this leads, so only public keys are passed on. A file that is there but can't be read stays unknown.
-        if [ -e "$file" ]; then
-            [ -f "$file" ] || continue
-            keys=$(timeout 10 head -c 1000000 "$file") || continue
-        else
-            keys=
-        fi
+        keys=
+        exists "$file"
+        case $? in
+        0) keys=$(timeout -s KILL 3 head -c 1000000 "$file" 2>/dev/null) || continue ;;
+        1) ;;
+        *) continue ;;
+        esac
         say key-file "$pattern"
         printf '%s\n' "$keys" | grep -v '^ *#' | grep -oE '(ssh|ecdsa|sk)-[^ ]+ AAAA[A-Za-z0-9+/=]+' | each key
     done
@@ -69,9 +72,12 @@ fi
 
 [ -z "$paths" ] || {
     printf '%s\n' "$paths" | while IFS= read -r path; do
-        [ -e "$path" ] || continue
-        uuid=
-        [ ! -b "$path" ] || uuid=$(timeout 10 lsblk -ndo UUID "$path" 2>/dev/null)
+        exists "$path"
+        case $? in
+        0) uuid=$([ ! -b "$path" ] || timeout 10 lsblk -ndo UUID "$path" 2>/dev/null) ;;
+        1) continue ;;
+        *) uuid=unknown ;;
+        esac
         say path "$(printf '%s\t%s' "$path" "${uuid:-$(readlink -f "$path")}")"
     done
     timeout 10 lsblk -rno KNAME,PKNAME,FSTYPE 2>/dev/null | each block

@@ -31,7 +31,11 @@ func (e Inspection) assess(r *Record) (f finding) {
 	if len(names) == 0 {
 		return f
 	}
-	return ends(verdict.Refused, "the new system has a danger, and refuseDangers is set. Fix it, or deploy on purpose with --accept-danger "+strings.Join(names, ","))
+	why := "the new system has a danger"
+	if names[0] == danger.Unchecked {
+		why = "the new system could not be checked for dangers"
+	}
+	return ends(verdict.Refused, why+", and refuseDangers is set. To deploy it anyway, pass --accept-danger "+strings.Join(names, ","))
 }
 
 const uncheckedText = "could not check the new system for dangers: "

@@ -10,11 +10,15 @@ import (
 // This file finds credentials in configuration files, by the names of their settings and by the forms of connection strings.
 
 // inConnections match a password between two groups that stay: in a URL of any scheme, where it may be unescaped, in a
-// connection string of Go's MySQL driver, and in an HTTP header.
+// connection string of Go's MySQL driver, in an HTTP header, in SQL, in PHP, in a call of curl, and in netrc and files like it.
 var inConnections = []*regexp.Regexp{
 	regexp.MustCompile(`(://[^/\s"'\\@:\[]*:)(?:[^/\s"'\\]+|\d*[^\d/\s"'\\][^\s"'\\@]*)(@)`),
 	regexp.MustCompile(`(\b[\w.-]+:)[^\s"'\\/]+(@(?:tcp|unix)\()`),
 	regexp.MustCompile(`(?i)(authorization\W{1,4}(?:bearer|basic|token) )[\w.~+/=-]{8,}()`),
+	regexp.MustCompile(`(?i)(\b(?:password|identified(?: with \w+)? by) +')(?:[^']|'')+(')`),
+	regexp.MustCompile(`(?i)((?:define\(|\[) *["'][\w.-]*(?:password|passwd|secret|token|api_?key)["'] *(?:,|\] *=) *["'])[^"']+(["'])`),
+	regexp.MustCompile(`(\bcurl\b.* (?:-u|--user)[ =]["']?[^\s:"']+:)[^\s"'$][^\s"']*()`),
+	regexp.MustCompile(`(^\s*password[ \t]+|\blogin \S+ password )(?:"[^"]+"|[^\s/$@=:]\S*)(\s*$)`),
 }
 
 // setting matches a name and what separates it from its value, in the usual formats.
@@ -29,7 +33,7 @@ var harmlessValue = regexp.MustCompile(`(?i)^(?:(?:true|false|yes|no|on|off|null
 	`\$[({]|\$[A-Z_]+$|%[a-z]/|[@#%<][\w.:-]+[@#%>]$|\{\{|…)`)
 
 // credentialHints spare most lines the patterns, which are slow.
-var credentialHints = []string{"pass", "secret", "token", "key", "pw", "psk", "auth", "@"}
+var credentialHints = []string{"pass", "secret", "token", "key", "pw", "psk", "auth", "@", "identified", "curl"}
 
 // Credentials hides the values in one line of a configuration file that are evidently passwords or tokens.
 func Credentials(line string) string {

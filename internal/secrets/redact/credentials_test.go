@@ -27,6 +27,13 @@ func TestCredentials(t *testing.T) {
 		`ExecStart=app --db-password «hunter» --port 80`,
 		`ExecStart=app --token=«hunter» --port 80`,
 		`requirepass "«hunter»"`,
+		`password «hunter2»`,
+		`machine example.org login ann password «hunter2»`,
+		`CREATE ROLE app LOGIN PASSWORD '«it''s»';`,
+		`CREATE USER app IDENTIFIED BY '«hunter»';`,
+		`define('DB_PASSWORD', '«hunter»');`,
+		`$config['password'] = '«hunter»';`,
+		`curl -s -u ann:«hunter» https://example.org`,
 		`PresharedKey = «aGVsbG8=»`,
 		`proxy_set_header Authorization "Bearer «hunter2hunter2»";`,
 
