@@ -39,7 +39,7 @@ func TestReadingForDangers(t *testing.T) {
 			t.Errorf("port %s: differs is %v after %d exchanges", port, c.Differs(), exchanges)
 		}
 		if len(after.Files) != 3 || !strings.Contains(after.Files["etc/systemd/system/dhcpcd.service"], "ens3") ||
-			 !strings.Contains(after.Files["etc/systemd/system/firewall.service"], "open "+port) || after.Files["users-groups.json"] == "" {
+			!strings.Contains(after.Files["etc/systemd/system/firewall.service"], "open "+port) || after.Files["users-groups.json"] == "" {
 			t.Errorf("%q", after.Files)
 		}
 	}
