@@ -16,6 +16,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/storefiles"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 // dangerLimit bounds the search for dangers on one host. A rollback is in a hurry.
@@ -37,7 +38,7 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 	goesOn := w.Record.Add(found)
 	for _, d := range w.Record.Dangers() {
 		if goesOn && !d.Accepted {
-			w.Log.Line(next.Name, "DANGER: "+d.Text)
+			w.Log.Say(report.Progress{Phase: next.Name, Text: "DANGER: " + d.Text, Warning: true})
 		}
 	}
 }
