@@ -126,7 +126,7 @@ func (gone) Reopen(context.Context) error             { return &remote.Error{Kin
 func TestALostBuildHostIsNoLostNode(t *testing.T) {
 	store := storefiles.There{Host: (&BuildHost{Name: "builder", Host: gone{}, sessions: make(chan struct{}, 1)}).Reader(), Dir: "/nix/store"}
 	_, listErr := store.List(t.Context(), []files.Folder{{Path: "/a"}})
-	_, readErr := store.Read(t.Context(), []string{"/a"}, true)
+	_, readErr := store.Read(t.Context(), []string{"/a"}, 1)
 	for _, err := range []error{listErr, readErr} {
 		if errors.As(err, new(*remote.Error)) || !strings.Contains(fmt.Sprint(err), "build host builder: ") {
 			t.Errorf("%T: %v", err, err)
