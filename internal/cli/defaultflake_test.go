@@ -13,6 +13,7 @@ func TestFlakeFromTheEnvironment(t *testing.T) {
 	here.says(t, "DEPLOY_SSH_FLAKE=.#staging list", 0, `^stage [^\n]*\n$`)
 	here.says(t, "DEPLOY_SSH_FLAKE=.#staging list .", 0, `^web [^\n]*\n$`)
 	here.says(t, "DEPLOY_SSH_FLAKE="+other+" list", 0, `^far `, "using "+other+", from DEPLOY_SSH_FLAKE")
+	here.says(t, "logs .#staging stgae", 2, `no node "stgae"`)
 	here.says(t, "DEPLOY_SSH_FLAKE=fleet list", 2, "DEPLOY_SSH_FLAKE .*expected a path")
 	here.says(t, "DEPLOY_SSH_FLAKE=.#web apply", 2, "does not provide attribute") // it never selects a node
 	here.says(t, "DEPLOY_SSH_FLAKE="+other+" --all", 2, "the command is missing")

@@ -48,7 +48,8 @@ generations" lists them with their dates.
 
 With anything else, it compares two git revisions of the flake, and contacts no host. It
 builds both on this machine, runs none of the map's commands, and only names the secrets,
-steps and put files that differ. For a tag that is a number, write tags/NAME.
+steps and put files that differ. If it can't read a node's secrets, it shows none of that
+node's changed lines, unless you pass --no-secrets. For a tag that is a number, write tags/NAME.
 
 Either way, restarts are predicted for a host that runs the units that it starts at boot.`
 	cmd.Example = `  deploy-ssh diff web --to 42              what generation 42 changed
@@ -82,12 +83,12 @@ func (f *diffFlags) byGeneration() (bool, error) {
 			return false, fmt.Errorf("--%s %s: generations begin at 1", name, value)
 		}
 	}
-	unfit := aboutADeploy
+	unfit, compared := aboutADeploy, "generations"
 	if !numbers {
-		unfit = slices.Concat(unfit, onHosts)
+		unfit, compared = slices.Concat(unfit, onHosts), "git revisions"
 	}
 	if i := slices.IndexFunc(unfit, f.given); i >= 0 {
-		return false, fmt.Errorf("--%s can't be used with these values of --from and --to", unfit[i])
+		return false, fmt.Errorf("--%s can't be used when comparing %s", unfit[i], compared)
 	}
 	return numbers, nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/util/nixtest"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/tooltest"
 )
 
@@ -68,5 +69,27 @@ func TestDiffOfRevisions(t *testing.T) {
 	}
 	if _, err := os.Stat(ran); err == nil {
 		t.Error("a command of the map has run")
+	}
+}
+
+// A secret that a command prints may also be in a file of the system. Without running the command, nothing could hide it there.
+func TestDiffOfRevisionsWithUnreadSecrets(t *testing.T) {
+	t.Parallel()
+	tooltest.Need(t, "git")
+	f := newFleetOnPaper(t, `{ nodes.web = {
+		secrets.token.command = [ "false" ];
+		toplevel = derivation {
+			name = "nixos-system-web"; system = "`+nixtest.Platform()+`"; builder = "/bin/sh";
+			args = [ "-c" "PATH=`+os.Getenv("PATH")+`; mkdir -p $out/etc; echo ${builtins.readFile ./text} >$out/etc/motd" ];
+		};
+	}; }`)
+	git := exec.Command("sh", "-ec", "git init -q; printf hunter1 >text; git add .; git -c user.name=Ann -c user.email=ann@example.org commit -qm one; printf hunter2 >text")
+	git.Dir = f.dir
+	if out, err := git.CombinedOutput(); err != nil {
+		t.Fatal(err, string(out))
+	}
+	f.says(t, "diff --from HEAD --diff --no-secrets", 0, `\+hunter2`)
+	if _, out, errs, _ := f.run(t, nil, "diff --from HEAD --diff"); strings.Contains(out+errs, "hunter") || !strings.Contains(out, "--no-secrets") {
+		t.Errorf("without the secret:\n%s%s", out, errs)
 	}
 }

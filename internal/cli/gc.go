@@ -79,7 +79,7 @@ func (f *mapFlags) gc(ctx context.Context, p Process, o deploy.GCOptions) error 
 	})
 }
 
-// agreeToGC shows the preview and asks. It returns that by node for a yes, and otherwise ends the run.
+// agreeToGC shows the preview and asks. After a yes it returns the preview of each node; any other answer ends the run.
 func (f *mapFlags) agreeToGC(ctx context.Context, p Process, ask *asker, out *output, preview []report.Collected) (map[string]report.Collected, error) {
 	resume, began := p.display.pause(), time.Now()
 	summary := report.Summarize(preview, ctx.Err() != nil, time.Since(out.began))

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"syscall"
@@ -94,6 +95,9 @@ func isUnit(word string, m nodemap.Map) bool {
 func (f *mapFlags) logs(ctx context.Context, p Process) error {
 	follows, _ := f.set.GetBool("follow")
 	return f.run(ctx, p, pipeline.Exec, func(run *pipeline.Pipeline, out *output) error {
+		if len(f.operands) > 0 && len(f.on) == 0 && !f.All && !f.ThisMachine {
+			return usageError{fmt.Errorf("the map has no node %q; for that unit on all nodes, add --all", f.operands[0])}
+		}
 		c := deploy.Journal(journalOptions(f.set, f.operands))
 		c.Parallel, c.Limit = 1, time.Hour // one at a time keeps each host's lines together
 		if follows {

@@ -42,6 +42,7 @@ func (w Visit) GC(ctx context.Context, o GCOptions) report.Collected {
 		if o.Agreed != nil {
 			c.Generations = slices.DeleteFunc(c.Generations, func(n int) bool { return !slices.Contains(o.Agreed[r.Node].Freed.Generations, n) })
 		}
+		w.Record.Add(record.Note(c.Note))
 		g := collection{Visit: w, Collection: c, on: collect.Collector{Host: w.Session, Limit: o.Limit}, result: &r}
 		if g.run(ctx) {
 			w.Record.Add(record.Foregone{Decision: c.Blocked})
@@ -86,6 +87,9 @@ func (g collection) count(ctx context.Context, into **report.Freed, generations 
 	freed.StoreBytes += sizes.Store
 	freed.BootBytes += sizes.Boot
 	g.result.StoreAvailable = sizes.Available
+	if sizes.OwnBoot {
+		g.result.BootAvailable = &sizes.BootAvailable
+	}
 	return true
 }
 
@@ -125,7 +129,7 @@ func (g collection) delete(ctx context.Context) bool {
 	})
 	g.lock.stop()
 	g.lock.renewing.Wait()
-	g.Note("the host's lock ends by itself", g.lock.call(patient, "releasing the host", "release_hold"))
+	g.Visit.Note("could not release the host's lock, so the next deploy may wait a minute for it", g.lock.call(patient, "releasing the host", "release_hold"))
 	if err == nil {
 		err = g.checkDeleted(patient)
 	}

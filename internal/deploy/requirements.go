@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -67,7 +68,7 @@ func (s *stepper) unheld(ctx context.Context) (notes []string) {
 	})
 	seen := maps.Clone(s.seen)
 	maps.DeleteFunc(seen, func(name string, _ steps.Seen) bool { return !s.counts(name) })
-	if err := s.inquire(ctx, seen, agenda{guards: idle, checks: idle}); err != nil {
+	if err := s.inquire(ctx, seen, agenda{guards: idle, checks: idle, copied: p.Goal == job.GoalSecrets}); err != nil {
 		return []string{"could not read the requirements of the steps: " + err.Error()}
 	}
 	for _, step := range idle {

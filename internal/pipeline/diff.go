@@ -92,7 +92,8 @@ func buildHere(ctx context.Context, o Options) (*Pipeline, error) {
 		return nil, err
 	}
 	if !p.NoSecrets {
-		p.Redactor.addVault(vault.AtHand(ctx, p.Local(), p.Nodes), p.Nodes)
+		p.vault = vault.AtHand(ctx, p.Local(), p.Nodes)
+		p.Redactor.addVault(p.vault, p.Nodes)
 	}
 	return p, nil
 }
@@ -156,10 +157,40 @@ func compareNode(ctx context.Context, before, after *Pipeline, n nodemap.Node, f
 		return p
 	}
 	compareSettings(&p, old, n)
+	if (before.lacksSecrets(old) || after.lacksSecrets(n)) && withholdContents(&p) {
+		p.Warnings = append(p.Warnings, "the changed lines are not shown, because the node's secrets were not read and so can't be hidden in them; --no-secrets shows them anyway")
+	}
 	if (p.Now.Running == p.Wanted || p.Wanted == "") && len(p.Profiles)+len(p.Puts)+len(p.Secrets)+len(p.Warnings) == 0 {
 		p.Verdict = verdict.Unchanged
 	}
 	return p
+}
+
+// lacksSecrets reports whether the node has secrets that a plan would hide, and that this run doesn't know.
+func (p *Pipeline) lacksSecrets(n nodemap.Node) bool {
+	return !p.NoSecrets && slices.ContainsFunc(n.Sources(), func(s nodemap.Source) bool {
+		_, err := p.vault.Get(s)
+		return err != nil
+	})
+}
+
+// withholdContents removes the diffs of all files, and reports whether there were any.
+func withholdContents(p *report.Planned) (found bool) {
+	all := []*files.Changes{p.Files}
+	for _, profile := range p.Profiles {
+		all = append(all, profile.Files)
+	}
+	for _, changes := range all {
+		if changes == nil {
+			continue
+		}
+		for i := range changes.Changed {
+			if c := &changes.Changed[i]; c.Unified != "" {
+				c.Unified, c.Withheld, found = "", files.Unread, true
+			}
+		}
+	}
+	return found
 }
 
 // unbuilt says why a node has no system; empty if it has one.

@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -35,6 +37,11 @@ func compareSettings(p *report.Planned, old, n nodemap.Node) {
 		}
 		p.Puts = append(p.Puts, files.Change{Name: put.Path, Path: put.Path, Kind: files.Put, State: state, UsedBy: []string{name}, Withheld: files.Private})
 	})
+	for _, part := range old.Parts() {
+		if !slices.Contains(n.Parts(), part) {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("the profile %q was removed from the map; the host keeps it", part))
+		}
+	}
 	if old.Host != n.Host {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("the address changes from %s to %s", old.Host, n.Host))
 	}
@@ -72,17 +79,28 @@ func eachDifference[T any](before, after map[string]T, found func(name string, s
 // inFlakeCopy matches a path in the store's copy of a flake, whose hash differs in every revision.
 var inFlakeCopy = regexp.MustCompile(`(/[\w.-]+)+/[0-9a-z]{32}-source(/[\w.+/-]*)?`)
 
-// fingerprint is equal for settings that mean the same in two revisions: a file of the flake counts by its content.
+// fingerprint is equal for settings that mean the same in two revisions: a file or folder of the flake counts by its content.
 func fingerprint(setting any) string {
 	text, _ := json.Marshal(setting) // all settings came as JSON
 	return inFlakeCopy.ReplaceAllStringFunc(string(text), func(path string) string {
 		sum := sha256.New()
-		if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() {
-			if file, err := os.Open(filepath.Clean(path)); err == nil {
-				_, _ = io.Copy(sum, file)
-				_ = file.Close()
+		_ = filepath.WalkDir(path, func(name string, entry fs.DirEntry, err error) error { // a missing file has the sum of nothing
+			if err != nil {
+				return err
 			}
-		}
+			link, _ := os.Readlink(name)
+			fmt.Fprintf(sum, "%q %q\n", strings.TrimPrefix(name, path), link)
+			if !entry.Type().IsRegular() {
+				return nil
+			}
+			file, err := os.Open(filepath.Clean(name))
+			if err != nil {
+				return err
+			}
+			defer func() { _ = file.Close() }()
+			_, err = io.Copy(sum, file)
+			return err
+		})
 		return fmt.Sprintf("%s %x", inFlakeCopy.FindStringSubmatch(path)[2], sum.Sum(nil))
 	})
 }

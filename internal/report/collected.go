@@ -21,9 +21,11 @@ type Collected struct {
 	// setting says how many to keep.
 	Spare *Freed `json:"spare,omitempty"`
 	// StoreAvailable is the free space on the store's file system at the end, in bytes.
-	StoreAvailable int64    `json:"storeAvailable,omitempty"`
-	Notes          []string `json:"notes,omitempty"`
-	Seconds        float64  `json:"seconds"`
+	StoreAvailable int64 `json:"storeAvailable,omitempty"`
+	// BootAvailable is that of /boot; absent unless it is a file system of its own.
+	BootAvailable *int64   `json:"bootAvailable,omitempty"`
+	Notes         []string `json:"notes,omitempty"`
+	Seconds       float64  `json:"seconds"`
 }
 
 // Freed counts what is deleted on a host.

@@ -11,10 +11,10 @@ import (
 
 // collectedText says what the verb gc has freed on each host, or would free.
 func collectedText(all []report.Collected, s report.Summary, on Layout) string {
-	rows := [][]string{{"NODE", "FREED IN STORE", "IN /BOOT", "NOW FREE", "DELETED"}}
+	rows := [][]string{{"NODE", "FREED IN STORE", "IN /BOOT", "DELETED"}}
 	done := "cleaned up"
 	if all[0].Preview {
-		rows[0][1], rows[0][4], done = "WOULD FREE", "WOULD DELETE", "checked"
+		rows[0][1], rows[0][3], done = "WOULD FREE", "WOULD DELETE", "checked"
 	}
 	var answered, failed []report.Result
 	spare := ""
@@ -25,7 +25,7 @@ func collectedText(all []report.Collected, s report.Summary, on Layout) string {
 			answered = append(answered, report.Result{Node: c.Node, Notes: c.Notes})
 		}
 		if f := c.Freed; f != nil {
-			rows = append(rows, []string{c.Node, bytesize.Text(f.StoreBytes), bytesize.Text(f.BootBytes), bytesize.Text(c.StoreAvailable), deletedText(f)})
+			rows = append(rows, []string{c.Node, freedText(f.StoreBytes, &c.StoreAvailable), freedText(f.BootBytes, c.BootAvailable), deletedText(f)})
 		}
 		if f := c.Spare; f != nil {
 			text := fmt.Sprintf("%s: deleting %s would free %s more, and %s in /boot", c.Node, report.Generations(f.Generations), bytesize.Text(f.StoreBytes), bytesize.Text(f.BootBytes))
@@ -41,6 +41,14 @@ func collectedText(all []report.Collected, s report.Summary, on Layout) string {
 	}
 	s.FailedBy = report.GroupByVerdict(failed)
 	return strings.Join(append(parts, on.Failures(failed)+Flow("", ending(len(all), len(answered), done, s), "", on.Width)), "\n")
+}
+
+// freedText is what was freed on a file system, with the space that is free there now if that is known.
+func freedText(freed int64, available *int64) string {
+	if available == nil {
+		return bytesize.Text(freed)
+	}
+	return bytesize.Text(freed) + " (" + bytesize.Text(*available) + " free)"
 }
 
 func deletedText(f *report.Freed) string {

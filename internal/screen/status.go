@@ -3,6 +3,7 @@ package screen
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -203,7 +204,7 @@ func statusLines(st report.Status, verbose bool) []string {
 		}
 	}
 	for _, r := range notableRuns(st, verbose) {
-		say("run %s", r)
+		say("run %s", failedActivation.ReplaceAllString(r, ": the activation failed (exit code $1)"))
 	}
 	if should := st.ShouldRun(); should != "" {
 		say("%s", should)
@@ -214,6 +215,9 @@ func statusLines(st report.Status, verbose bool) []string {
 	}
 	return append(lines, st.Remarks()...)
 }
+
+// failedActivation matches the end of such a run, as the JSON of a status has it.
+var failedActivation = regexp.MustCompile(` test: ended with ([1-9][0-9]*)$`)
 
 // notableRuns returns the records of earlier deploys to show: the last one, unless it succeeded
 // and the host is as wanted, or all of them.

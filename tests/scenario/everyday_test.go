@@ -168,7 +168,7 @@ func (w everyday) gc(t *testing.T) {
 	entry := web1(0, defaultEntry)
 	deployer(0, "deploy-ssh gc web1 --dry-run --keep-generations 1", "generation 2")
 	web1(0, "cat /dev/zero >>/nix/fill || :")
-	deployer(0, inTerminal("gc web1 -y --keep-generations 1", ":"), `web1 +1\.\d MB +[1-9].* generation 2`)
+	deployer(0, inTerminal("gc web1 -y --keep-generations 1", ":"), `web1 +1\.\d MB \(.* free\) +[1-9].* generation 2`)
 	web1(0, state+"; ls /boot/loader/entries | wc -l", "^system-1-link system-3-link system-4-link system-5-link\n3 4 5 6\n4\n$")
 	want(t, "the default entry", web1(0, defaultEntry), entry)
 	web1(0, "rm /nix/fill")

@@ -23,7 +23,12 @@ type Host interface {
 }
 
 // Sizes are in bytes. Available is the free space of the store's file system afterwards.
-type Sizes struct{ Store, Boot, Available int64 }
+type Sizes struct {
+	Store, Boot, Available int64
+	// OwnBoot says that /boot is a file system of its own, with BootAvailable of free space.
+	OwnBoot       bool
+	BootAvailable int64
+}
 
 // Collector works on one host.
 type Collector struct {
@@ -55,7 +60,7 @@ type Deletion struct {
 	// Running is the system that runs, and Present the generation of the system profile.
 	Running string
 	Present int
-	// Limit bounds each run of the boot loader.
+	// Limit is how long to wait for each run of the boot loader.
 	Limit time.Duration
 }
 
@@ -63,7 +68,7 @@ type Deletion struct {
 func (c Collector) Delete(ctx context.Context, d Deletion) (Sizes, error) {
 	c.Limit = 2*d.Limit + time.Minute
 	return c.run(ctx, "deleting the old generations", "delete_generations", "boot-after", shell.Vars{
-		"generations": list(d.Generations), "default": d.Default, "running": d.Running, "present": d.Present, "limit": int(d.Limit.Seconds()),
+		"generations": list(d.Generations), "default": d.Default, "running": d.Running, "present": d.Present,
 	})
 }
 
@@ -103,7 +108,9 @@ func parse(answer, last string) (Sizes, error) {
 	if _, complete := values[last]; !complete {
 		return Sizes{}, fmt.Errorf("the answer lacks the line %q", last)
 	}
+	bootAvailable, ownBoot := values["boot-available"]
 	return Sizes{
+		OwnBoot: ownBoot, BootAvailable: bootAvailable,
 		Store:     values["store"] + values["collected"],
 		Boot:      values["boot"] + max(0, values["boot-before"]-values["boot-after"]),
 		Available: values["available"],

@@ -1,11 +1,12 @@
 # Functions that delete generations and collect garbage. They write no file, so that they work on a full disk. They print
 # "NAME BYTES" lines, and use $generations, a list of numbers of the system profile.
 set -f
-profiles=/nix/var/nix/profiles
+profiles=/nix/var/nix/profiles reserve=/nix/var/nix/db/reserved
 # Lix takes even root to its daemon, which may not start on a full disk.
 [ ! -w /nix/var/nix/db ] || export NIX_REMOTE="${NIX_REMOTE:-local}"
 
-available() { df -Pk /nix/store | awk 'NR == 2 { printf "%.0f\n", $4 * 1024 }'; }
+available_in() { df -Pk "$1" | awk 'NR == 2 { printf "%.0f\n", $4 * 1024 }'; }
+available() { available_in /nix/store; }
 total() { awk -v name="$1" -v unit="$2" '{ sum += $1 } END { printf "%s %.0f\n", name, sum * unit }'; }
 sizes() { xargs sh -c '[ $# = 0 ] || exec nix-store --query --size "$@"' sh; }
 closure() { xargs sh -c '[ $# = 0 ] || exec nix-store --query --requisites "$@"' sh; }
@@ -18,14 +19,16 @@ with_room() {
         "$@"
         return
     fi
-    rm -f /nix/var/nix/db/reserved 2>/dev/null
+    rm -f $reserve 2>/dev/null
     (
         export NIX_CONFIG="${NIX_CONFIG:-}
 gc-reserved-space = 0"
         "$@"
     )
     set -- $?
+    # Some file systems give Nix all of that room or none, and a smaller reserve is still one.
     nix-store --check-validity >/dev/null 2>&1
+    [ -s $reserve ] || { head -c 8388608 /dev/zero >$reserve; } 2>/dev/null
     return "$1"
 }
 
@@ -75,8 +78,8 @@ rename_generations() {
 }
 
 # delete_generations: deletes them, and has the system $default make the boot menu again, with itself as the default entry.
-# Until that has ended well the links only have other names, so they still protect what the old menu starts. A lost
-# connection doesn't stop it half-way.
+# The links are only renamed until the boot loader has succeeded, so they still protect what the old menu starts. Neither a lost
+# connection nor a time limit stops the boot loader half-way.
 delete_generations() {
     ${hold_id:+hold} || return
     if [ "$(readlink $profiles/system)" != "system-$present-link" ] || [ "$(readlink -f /run/current-system)" != "$running" ]; then
@@ -87,7 +90,7 @@ delete_generations() {
     (
         trap '' HUP PIPE TERM
         set +f
-        make_menu() { NIXOS_NO_CHECK=1 timeout -s KILL "$limit" "$default/bin/switch-to-configuration" boot </dev/null 2>&1 3<&-; }
+        make_menu() { NIXOS_NO_CHECK=1 "$default/bin/switch-to-configuration" boot </dev/null 2>&1 3<&-; }
         if words=$(rename_generations system-%-link deploy-ssh-removed-% 2>&1 && make_menu); then
             rm -f "$profiles"/deploy-ssh-removed-*
             exit
@@ -102,4 +105,8 @@ $again"
 }
 
 # answer FUNCTION: calls one of the functions above, and adds the free space that is left.
-answer() { with_room "$1" && echo "available $(available)"; }
+answer() {
+    with_room "$1" || return
+    echo "available $(available)"
+    if mountpoint -q /boot 2>/dev/null; then echo "boot-available $(available_in /boot)"; fi
+}

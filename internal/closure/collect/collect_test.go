@@ -29,5 +29,5 @@ func TestParse(t *testing.T) {
 }
 
 func TestScripts(t *testing.T) {
-	tooltest.CheckScript(t, "collect", script("delete_generations", shell.Vars{"generations": "1 2", "default": "/a", "running": "/a", "present": 3, "limit": 60}))
+	tooltest.CheckScript(t, "collect", script("delete_generations", shell.Vars{"generations": "1 2", "default": "/a", "running": "/a", "present": 3}))
 }

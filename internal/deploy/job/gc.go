@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -20,6 +21,8 @@ type Collection struct {
 	Blocked *verdict.Decision
 	// Spare are the generations that the host doesn't need, if no setting says how many to keep.
 	Spare []int
+	// Note names the generations that stay although the setting doesn't ask for them.
+	Note string
 }
 
 // Collection decides what the verb gc does on the plan's host.
@@ -33,11 +36,12 @@ func (p *Plan) Collection() Collection {
 	case p.Node.NoSystem:
 		return Collection{}
 	}
-	// Days alone keep the newest generation too. An explicit 0 keeps all, as it does in a deploy.
+	// Days alone keep the newest generation too. An explicit 0 keeps all, as it does in a deploy, but the map's yields to --keep-days.
 	keep := verdict.Retention{Newest: p.Settings.KeptNewest()}
 	if days := p.Settings.KeptDays(); days > 0 {
 		keep.Since = p.At.AddDate(0, 0, -days)
-		if p.Settings.Keep == nil {
+		byFlag := p.Deploy.KeepDays != nil && p.Deploy.Keep == nil
+		if p.Settings.Keep == nil || (byFlag && keep.Newest == 0) {
 			keep.Newest = 1
 		}
 	}
@@ -45,10 +49,11 @@ func (p *Plan) Collection() Collection {
 		return Collection{Spare: surplus(verdict.Retention{Newest: 1}, h)}
 	}
 	c := Collection{Generations: surplus(keep, h), Default: h.BootEntry}
+	c.Note = keptNote(keep, h, c.Generations)
 	if h.Container != "" {
 		c.Default = h.Profile
 	}
-	if why := keepsGenerations(h, c.Default); why != "" && len(c.Generations) > 0 {
+	if why := whyMenuMustStay(h, c.Default); why != "" && len(c.Generations) > 0 {
 		return Collection{Blocked: refuses("no generation was deleted, because "+why, 0)}
 	}
 	return c
@@ -60,8 +65,36 @@ func surplus(keep verdict.Retention, h host.Host) []int {
 	return slices.DeleteFunc(verdict.Surplus(keep, h, h.BaseOf(h.Running), h.Generation), func(number int) bool { return number == back })
 }
 
-// keepsGenerations says why the boot menu can't be made again with the same default entry; empty if it can.
-func keepsGenerations(h host.Host, entry string) string {
+// keptNote says why generations stay that the rule would delete, or that the rule keeps all; empty otherwise.
+func keptNote(keep verdict.Retention, h host.Host, deleted []int) string {
+	var kept []string
+	for i, g := range h.Generations {
+		byRule := len(h.Generations)-i <= keep.Newest || (!keep.Since.IsZero() && g.Time.After(keep.Since))
+		if byRule || slices.Contains(deleted, g.Number) {
+			continue
+		}
+		why := "for a rollback"
+		switch g.System {
+		case h.BaseOf(h.Running):
+			why = "running"
+		case h.BaseOf(h.BootEntry), h.Profile:
+			why = "the default"
+		case h.BaseOf(h.Booted):
+			why = "booted; a reboot frees it"
+		}
+		kept = append(kept, fmt.Sprintf("%d (%s)", g.Number, why))
+	}
+	switch {
+	case len(kept) > 0:
+		return "also keeps the generations that the host needs: " + strings.Join(kept, ", ")
+	case len(deleted) == 0:
+		return fmt.Sprintf("the setting keeps every generation; the host has %d", len(h.Generations))
+	}
+	return ""
+}
+
+// whyMenuMustStay says why the boot menu can't be made again with the same default entry; empty if it can.
+func whyMenuMustStay(h host.Host, entry string) string {
 	switch {
 	case h.Trial.Left:
 		return "a trial boot has not been finished; run apply to finish it"

@@ -20,9 +20,11 @@ func TestCollection(t *testing.T) {
 	}{
 		{"no setting", nil, "delete [] spare [1 2 3 4]"},
 		{"keep 0", []func(*Plan){keep(0), func(p *Plan) { p.Settings.KeepDays = new(1) }}, "delete [] spare [1 2 3 4]"},
+		{"--keep-days over the map's 0", []func(*Plan){keep(0), func(p *Plan) { p.Settings.KeepDays, p.Deploy.KeepDays = new(35), new(35) }}, "delete [1 2] spare []"},
+		{"keep 9", []func(*Plan){keep(9)}, "delete [] spare [] the setting keeps every generation"},
 		{"keep 3", []func(*Plan){keep(3)}, "delete [1 2 3] spare []"},
 		{"days alone", []func(*Plan){func(p *Plan) { p.Settings.KeepDays = new(35) }}, "delete [1 2] spare []"},
-		{"an old boot and default entry", []func(*Plan){keep(1), func(p *Plan) { p.Host.Booted, p.Host.BootEntry = system(1), system(3) }}, "delete [2 4] spare []"},
+		{"an old boot and default entry", []func(*Plan){keep(1), func(p *Plan) { p.Host.Booted, p.Host.BootEntry = system(1), system(3) }}, "delete [2 4] spare [] also keeps the generations that the host needs: 1 (booted; a reboot frees it), 3 (the default), 5 (for a rollback)"},
 		{"a deploy", []func(*Plan){keep(1), func(p *Plan) { p.Host.Hold = &host.Hold{Run: "r"} }}, "locked"},
 		{"a dead deploy of ours", []func(*Plan){keep(3), func(p *Plan) { p.Host.Hold, p.Orphaned = &host.Hold{Run: "r"}, true }}, "delete [1 2 3]"},
 		{"a rollback timer", []func(*Plan){func(p *Plan) { p.Host.Runs = []host.Run{{State: "waiting"}} }}, "locked"},
@@ -46,6 +48,8 @@ func TestCollection(t *testing.T) {
 			got = string(c.End.Verdict)
 		} else if c.Blocked != nil {
 			got += " " + c.Blocked.Reason
+		} else {
+			got += " " + c.Note
 		}
 		if !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)

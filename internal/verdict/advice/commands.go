@@ -254,9 +254,9 @@ func logs(flags ...string) command {
 
 func makeRoom(c Case) report.Command { return c.other("make room", "gc", loginFlags) }
 
-// dropGenerations asks first, because the number is our guess and nothing brings a generation back.
+// dropGenerations asks first, because it keeps only the generations that the host needs, and nothing brings one back.
 func dropGenerations(c Case) report.Command {
-	return c.other("make room", "gc", loginFlags, "--keep-generations", "3", "--ask")
+	return c.other("make room", "gc", loginFlags, "--keep-generations", "1", "--ask")
 }
 
 func log(c Case) report.Command {
