@@ -21,7 +21,7 @@ func TestVerbsAreDeclaredOnce(t *testing.T) {
 			t.Errorf("the row of %s makes another command", v.name)
 			continue
 		}
-		if logsIn := cmd.Flags().Lookup("require-pins") != nil; has(cmd, contactsHosts) && !logsIn || has(cmd, inspectsMap) && logsIn {
+		if has(cmd, contactsHosts) && (cmd.Flags().Lookup("require-pins") == nil || has(cmd, inspectsMap)) {
 			t.Errorf("the traits of %s contradict its flags", v.name)
 		}
 		for word, answer := range v.guesses {

@@ -162,6 +162,9 @@ func statusEnding(all []report.Status, s report.Summary) string {
 			others = Share(others, st.Node, report.Printable(stateWord(st)), "")
 		}
 	}
+	if what == "seen" { // which is true of a broken host too
+		good = len(slices.DeleteFunc(slices.Clone(all), func(st report.Status) bool { return st.Verdict != "" }))
+	}
 	text := report.Counted(len(all), "node") + " " + what
 	if good < len(all) {
 		text = fmt.Sprintf("%d of %s", good, text)
