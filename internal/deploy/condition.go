@@ -83,6 +83,7 @@ func findRejectedDefault(s *report.Status) {
 	case s.BaseOf(s.Running) == s.Profile:
 	case fate == verdict.FateNotBooted:
 		findFault(s, fmt.Sprintf("booted an older system instead of its default, generation %d", s.Generation))
+	case s.LinkOrder.Staged: // somebody has since chosen it again
 	case fate == verdict.FateRolledBack || fate == verdict.FateFailed:
 		findFault(s, fmt.Sprintf("a reboot starts generation %d, which %s", s.Generation, fate.Predicate()))
 	}

@@ -146,7 +146,7 @@ func TestAftermath(t *testing.T) {
 	play("Ctrl-C while the login hangs", func(run, web shell) {
 		run(0, "echo good >/root/key; deploy-ssh apply .#secret")
 		run(0, "echo deadly >/root/key; env --default-signal=INT deploy-ssh secrets .#secret --json >/root/out 2>&1 </dev/null & echo $! >/root/pid")
-		web(0, `await "ss -Hlnt 'sport = 22' | grep '^LISTEN *[1-9]'"`)
+		web(0, `await "grep -s deadly /run/deploy-ssh-secrets/key"; await "ss -Hlnt 'sport = 22' | grep '^LISTEN *[1-9]'"`)
 		run(0, `kill -INT $(cat /root/pid); await 'grep summary /root/out'; cat /root/out`, ended("returned"))
 		web(0, "grep good /run/deploy-ssh-secrets/key")
 	})
