@@ -157,7 +157,8 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		deploy(t, ".#flaky", ":", ":", 0)
 		deploy(t, ".#third", ":", ":", 0)
 		w.sh(t, w1, "echo 'systemctl kill -s KILL flaky; sleep 1' >/root/first")
-		has(t, w.call(t, "rollback --settle 1s --json", 4, "").Stdout, "failed during the steps: flaky.service")
+		// The steps follow the boot entry, so a service that recovers is judged as after the steps of any deploy.
+		has(t, w.call(t, "rollback --settle 1s --json", 0, "").Stdout, "restarted by systemd, and stable since then: flaky.service")
 	})
 	play("in a specialisation", func(t *testing.T) {
 		deploy(t, ".#third --specialisation other", ":", ":", 0, `"verdict":"switched"`)

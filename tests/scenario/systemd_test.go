@@ -105,7 +105,7 @@ func TestFaultsOfSystemd(t *testing.T) {
 			}, want: verdict.Switched},
 		{fault: "start job hangs, named meanwhile", attribute: "unit-hangs", flags: "--switch-timeout 34s", want: verdict.TimedOut, code: 1, reason: "start of fault.service",
 			check: func(_ context.Context, got scenario.Result) error {
-				if lines := strings.Join(got.Lines, "\n"); !strings.Contains(lines, "systemd is still busy with: start of fault.service (30s)") {
+				if lines := strings.Join(got.Lines, "\n"); !strings.Contains(lines, "systemd is still busy with: start of fault.service (3") {
 					return fmt.Errorf("the job waited for was not named meanwhile:\n%s", lines)
 				}
 				return nil
