@@ -28,7 +28,8 @@ generations and their boot entries. Without those, it says how much they would f
 
 It always keeps what the host runs, boots and has booted, what was pushed to it, and what
 rollback or a trial boot would return to. It never changes the default boot entry, and
-leaves a host alone during a deploy. It builds nothing, and works on a full disk.`,
+leaves a host alone during a deploy. It builds nothing, and on a full disk it uses the
+space that Nix has reserved for that.`,
 		Example: `  deploy-ssh gc web
   deploy-ssh gc --all --keep-generations 5 --dry-run
   deploy-ssh gc @eu --keep-days 30 -p 8`,

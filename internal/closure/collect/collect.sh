@@ -62,10 +62,11 @@ measure_generations() {
 collect_garbage() {
     if ! said=$(attended nix-store --gc --quiet); then
         [ "$(available)" -gt 1048576 ] ||
-            echo "Nix's reserve has left no room for its database. Delete a few megabytes on that disk, such as old logs, and run again." >&2
+            echo "Nix needs a little room for its database. Delete a few megabytes on that disk, such as old logs, and run again." >&2
         return 1
     fi
     printf 'collected %s\n' "$(printf '%s\n' "$said" | tail -n 1)"
+    nix-store --check-validity >/dev/null 2>&1 # A collection deletes Nix's reserve, and only the next call makes it again.
     sync -f /nix/store 2>/dev/null || : # Btrfs counts the space as free only after its next commit.
 }
 
