@@ -9,9 +9,9 @@ history() {
         if [ "${past%/*}" != /nix/store ] || [ -L "$past" ] || [ -e "$past/deploy-rs-activate" ]; then
             past=$(system_of "/nix/var/nix/profiles/$link")
         fi
-        version=
-        [ -r "$past/nixos-version" ] && IFS= read -r version <"$past/nixos-version"
-        say past "$n ${made%.*} $past $version"
+        label=
+        [ -r "$past/nixos-version" ] && IFS= read -r label <"$past/nixos-version"
+        say past "$n ${made%.*} $past $label"
         [ -z "${with_details:-}" ] || details_of "$past"
     done
     [ ! -f /nix/var/deploy-ssh-history ] || tail -c 100000 /nix/var/deploy-ssh-history | awk '{ print "change", $0 }'

@@ -91,7 +91,12 @@ var Keys = []Key{
 		}
 		return nil
 	}),
-	key(KeyFlake, "FLAKE", func(*Environment, string) []Problem { return nil }),
+	key(KeyFlake, "FLAKE", func(_ *Environment, value string) []Problem {
+		if !strings.ContainsAny(value, "./:#~") {
+			return []Problem{{Source: KeyFlake, Text: fmt.Sprintf("%q: expected a path or URL, such as /etc/nixos or .#clan", value)}}
+		}
+		return nil
+	}),
 	key(KeyAsk, "1", func(_ *Environment, value string) []Problem {
 		if value != "1" && value != "0" {
 			return []Problem{{Source: KeyAsk, Text: fmt.Sprintf("%q: expected 1 or 0", value)}}
