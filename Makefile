@@ -36,7 +36,7 @@ IS_SLOW = '^$(SLOW_NAMES)$$'
 # Selected by name and not by the marker, because -skip also skips a test of the same name in another package.
 SLOW_PACKAGES = $(sort $(dir $(shell grep -rlwE --include='*_test.go' --exclude-dir=tofu '^func $(SLOW_NAMES)' .)))
 
-# RACE=1 adds the race detector, as in CI. It needs cgo, but the programs that tests build keep the flags of a release.
+# RACE=1 adds the race detector. It needs cgo, but the programs that tests build keep the flags of a release.
 # Without GORACE, each test binary would sleep for a second before it exits.
 ifeq ($(RACE),1)
 GO_TEST = CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race -exec 'env CGO_ENABLED=0'
@@ -48,7 +48,7 @@ endif
 # parallel tests, Go starts those in the last files first: a long one belongs there. Go prints in the order of the packages.
 # Without Go's test cache, which doesn't see the sources of what tests build with `go build`.
 # CI is set, so that a test that depends on it fails for its author too.
-SUITE = CI=true RIG=required $(GO_TEST) -vet=off -count=1 -p 3 -parallel 6 -timeout 60m $(TESTFLAGS)
+SUITE = CI=true RIG=required $(GO_TEST) -vet=off -count=1 -p 2 -parallel 5 -timeout 60m $(TESTFLAGS)
 
 # deps and vet need many of the same packages, so those are compiled first, and only once.
 test: ## format, vet, unit tests and the main scenarios on real hosts; RACE=1 adds the race detector
