@@ -20,17 +20,22 @@ func (p preflight) storeNeeds(missing []narinfo.NarInfo) int64 {
 	if !p.compresses || p.storeFree < 0 || size <= p.storeFree {
 		return size
 	}
+	const assumedRatio = 0.25 // if this machine doesn't have the files, as with a build host
+	ratio := assumedRatio
+	if compressed, read := compressedSize(missing); read > 0 {
+		ratio = float64(compressed) / float64(read)
+	}
 	// The host may use a higher level than we have time for.
-	return compressedSize(missing) * 3 / 4
+	return int64(float64(size) * ratio * 3 / 4)
 }
 
 // compressedSize is the size of the files of some paths as one zstd stream, which usually beats a file system's small
-// blocks. Files that this machine doesn't have, as with a build host, count as nothing.
-func compressedSize(paths []narinfo.NarInfo) int64 {
+// blocks. read is how many of their bytes it covers.
+func compressedSize(paths []narinfo.NarInfo) (compressed, read int64) {
 	var size byteCounter
 	encoder, err := zstd.NewWriter(&size, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	if err != nil {
-		return 0
+		return 0, 0
 	}
 	left := int64(mostMeasured)
 	for _, path := range paths {
@@ -45,7 +50,7 @@ func compressedSize(paths []narinfo.NarInfo) int64 {
 		})
 	}
 	_ = encoder.Close() // the counter never fails
-	return int64(size)
+	return int64(size), mostMeasured - left
 }
 
 // copyAtMost writes the beginning of a file, and returns how many bytes it could read.

@@ -87,6 +87,24 @@ func (s *Session) namesIn(ctx context.Context, output string) (names []string, e
 	return names, nil
 }
 
+// HostNamesIn returns networking.hostName of some configurations in one of the flake's outputs; "" where there is none.
+func (s *Session) HostNamesIn(ctx context.Context, output string, names []string) (hostNames map[string]string, err error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := s.limited(ctx)
+	defer cancel()
+	flake, _, _ := strings.Cut(s.request.Ref, "#")
+	asking := Session{Evaluator: s.Evaluator, request: s.request}
+	asking.request.Ref, asking.request.Stderr = flake+"#"+output, nil
+	const question = `all: builtins.listToAttrs (map (name: { inherit name; value = all.${name}.config.networking.hostName or null; }) %s)`
+	answer, err := asking.eval(ctx, child.Command{}, "--json", "--apply", fmt.Sprintf(question, nixList(names)))
+	if err == nil {
+		err = json.Unmarshal(answer.Stdout, &hostNames)
+	}
+	return hostNames, err
+}
+
 // withoutSystem names the nodes of a usable map that take their systems from the flake's configurations.
 func (doc document) withoutSystem() (names []string) {
 	for _, f := range doc.Problems {

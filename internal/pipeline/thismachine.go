@@ -157,6 +157,11 @@ func noMatch(name, why string, known []string) error {
 func (p *Pipeline) useThisMachine(ctx context.Context) error {
 	selected, _ := p.Map.Chosen()
 	if len(selected) != 1 {
+		for _, n := range selected {
+			if err := local.This().Check(n); err != nil {
+				return fmt.Errorf("--local: %w", err)
+			}
+		}
 		return UsageError{fmt.Errorf("--local needs exactly one node, but %d are selected: %s", len(selected), report.Some(names(selected)))}
 	}
 	n := &p.Map.Nodes[slices.Index(names(p.Map.Nodes), selected[0].Name)]
@@ -187,9 +192,10 @@ func (p *Pipeline) useThisMachine(ctx context.Context) error {
 }
 
 // confirmThisMachine lets the operator take this machine for a node that doesn't match it, as after an installation or
-// for a rename. It refuses if the flake shows that the node is another machine, or that this machine is another node.
+// for a rename. It refuses if the node's address or proofs are another machine's, or if this machine is another node.
 func (p *Pipeline) confirmThisMachine(ctx context.Context, this local.Machine, n nodemap.Node) error {
-	if this.RuledOutBy(n) || p.ConfirmMachine == nil || (!n.Named && n.Name != this.Name()) {
+	elsewhere := n.Host != "" && n.Host != n.Name && !local.HasAddress(n.Host)
+	if this.RuledOutBy(n) || elsewhere || p.ConfirmMachine == nil || (!n.Named && n.Name != this.Name()) {
 		return fmt.Errorf("--local: %w", this.Check(n))
 	}
 	rival, err := p.rivalOf(ctx, this, n.Name)
@@ -201,10 +207,7 @@ func (p *Pipeline) confirmThisMachine(ctx context.Context, this local.Machine, n
 	}
 	doubt := fmt.Sprintf("this machine is called %s, but the configuration is %s", this.Name(), n.Name)
 	if n.Name == this.Name() {
-		doubt = fmt.Sprintf("this machine and the configuration are both called %s, but so are many others", n.Name)
-	}
-	if n.Host != "" && n.Host != n.Name {
-		doubt += ", and its address is " + n.Host
+		doubt = fmt.Sprintf("this machine and the configuration are both called %s, a name that many machines have", n.Name)
 	}
 	return p.ConfirmMachine(ctx, n.Name, doubt)
 }
@@ -231,7 +234,23 @@ func (p *Pipeline) rivalOf(ctx context.Context, this local.Machine, chosen strin
 			nodes = append(nodes, nodemap.Node{Name: name})
 		}
 	}
-	return this.Rival(nodes, chosen), nil
+	if rival := this.Rival(nodes, chosen); rival != "" || local.IsCommonName(this.HostName) {
+		return rival, nil
+	}
+	// A configuration's name need not be its host name.
+	others := slices.DeleteFunc(slices.Clone(configurations), func(name string) bool {
+		return name == chosen || slices.ContainsFunc(nodes, func(n nodemap.Node) bool { return n.Name == name && this.RuledOutBy(n) })
+	})
+	hostNames, err := session.HostNamesIn(ctx, configurationsOf(this), others)
+	if err != nil {
+		return "", fmt.Errorf("--local: can't tell whether another configuration is this machine's: %w", err)
+	}
+	for _, name := range others {
+		if hostNames[name] != "" && (hostNames[name] == this.HostName || hostNames[name] == this.Name()) {
+			return name, nil
+		}
+	}
+	return "", nil
 }
 
 // noteOwnName points to --local if a verb of nixos-rebuild is about to log in to the machine that it runs on.

@@ -103,7 +103,7 @@ let
         in
         map (file: { inherit rel_dir; } // file // { id = "${id}/${file.name}"; }) (attrValues (generator.files or { }));
       files = concatLists (attrValues (mapAttrs filesOf (vars.generators or { })));
-      secrets = filter (file: file.secret && file.deploy or true && file.neededFor or "" != "partitioning") files;
+      secrets = filter (file: file.secret or false && file.deploy or true && file.neededFor or "" != "partitioning") files;
       # With sops and age, the secrets of users and services are in the system, encrypted for a key on the host.
       isInSystem = file: elem store [ "sops" "age" ] && file.neededFor or "" != "activation";
       inSystem = filter isInSystem secrets;
@@ -118,7 +118,7 @@ let
     in
     {
       uploads = map (file: file.id) (filter (file: !isInSystem file) secrets);
-      missing = map (file: file.id) (filter isMissing inSystem ++ filter (file: !file.secret && !(file.exists or true)) files);
+      missing = map (file: file.id) (filter isMissing inSystem ++ filter (file: !(file.secret or true) && !(file.exists or true)) files);
       keyFiles =
         if inSystem != [ ] && store == "age" then
           [ "${vars.age.secretLocation}/key.txt" ]

@@ -12,7 +12,7 @@ import (
 )
 
 // WithOwnFolders keeps root from making files in the home of the user who has run `sudo -E`, where they would be in the
-// way of that user's own runs of deploy-ssh and Nix. It moves the state and the caches to root's home, as with plain sudo.
+// way of that user's own runs of deploy-ssh and Nix. It moves the caches to root's home, and the state if the user has none yet.
 // HOME stays, because keys and secrets are found through it.
 func WithOwnFolders(env []string) []string {
 	home := child.Getenv(env, "HOME")
@@ -26,8 +26,9 @@ func WithOwnFolders(env []string) []string {
 			dir = filepath.Join(home, folder.usual)
 		}
 		inHome := strings.HasPrefix(filepath.Clean(dir)+"/", filepath.Clean(home)+"/")
-		// Somebody who has always used sudo -E has reports and the key of saved plans there.
-		inUse := folder.variable == "XDG_STATE_HOME" && belongsToRoot(filepath.Join(dir, "deploy-ssh"))
+		// A state folder that exists has reports, host keys and the key of saved plans, which this run may need.
+		_, missing := os.Stat(filepath.Join(dir, "deploy-ssh"))
+		inUse := folder.variable == "XDG_STATE_HOME" && missing == nil
 		if inHome && !inUse {
 			env = withVariable(env, folder.variable, filepath.Join(own, folder.usual))
 		}

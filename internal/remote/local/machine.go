@@ -3,6 +3,7 @@ package local
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -80,10 +81,22 @@ func (m Machine) Differs(n nodemap.Node) string {
 		return ""
 	case len(pins) > 0:
 		return "its /etc/ssh lacks the pinned host key, and the node has no expect.machineId"
-	case name == "nixos" || name == "localhost":
+	case IsCommonName(name):
 		return "many machines are called " + name + ", and the node has no expect.machineId"
 	}
 	return ""
+}
+
+// IsCommonName reports whether a host name is a default, which says nothing about a machine.
+func IsCommonName(name string) bool { return name == "nixos" || name == "localhost" }
+
+// HasAddress reports whether a host is the IP address of one of this machine's interfaces.
+func HasAddress(host string) bool {
+	addresses, _ := net.InterfaceAddrs() // without them, no host is known to be this machine
+	return slices.ContainsFunc(addresses, func(address net.Addr) bool {
+		network, ok := address.(*net.IPNet)
+		return ok && !network.IP.IsLoopback() && network.IP.Equal(net.ParseIP(host))
+	})
 }
 
 func (m Machine) hasPinnedKey(n nodemap.Node) bool {

@@ -30,8 +30,9 @@ func PlainFilesOf(nodes []nodemap.Node) []PlainFile {
 	for _, n := range nodes {
 		add := func(place string, source nodemap.Source) {
 			paths := []string{source.File}
-			if len(source.Command) > 0 && filepath.Base(source.Command[0]) == "cat" {
-				paths = source.Command[1:]
+			words := strings.FieldsFunc(strings.Join(source.Command, " "), func(r rune) bool { return strings.ContainsRune(" \t\n'\"<|;", r) })
+			if i := slices.IndexFunc(words, printsFiles); i >= 0 {
+				paths = slices.Concat(source.Command[1:], words[i+1:])
 			}
 			for _, path := range paths {
 				if path != "" {
@@ -54,6 +55,11 @@ func PlainFilesOf(nodes []nodemap.Node) []PlainFile {
 		}
 	}
 	return files
+}
+
+// printsFiles reports whether a word of a command or a script is a program that prints files as they are.
+func printsFiles(word string) bool {
+	return slices.Contains([]string{"cat", "head", "tail", "tr"}, filepath.Base(word))
 }
 
 // OwnKeyFiles lists the files with the keys that decrypt secrets on this machine.
