@@ -234,6 +234,7 @@ func (f *mapFlags) plain(p Process) pipeline.Options {
 	if o.Passwords.File, o.Passwords.FileFrom = f.passwords.file, f.passwords.from; f.passwords.ask {
 		o.Passwords.Ask = askPassword
 	}
+	o.ConfirmMachine = func(ctx context.Context, node, doubt string) error { return f.confirmMachine(ctx, p, node, doubt) }
 	o.Interactive = p.interactive()
 	if o.Interactive {
 		o.AskPassword = askPassword

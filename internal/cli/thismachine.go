@@ -64,7 +64,6 @@ func (f *mapFlags) confirmMachine(ctx context.Context, p Process, node, doubt st
 // useSystemFlake lets --local outside any flake use the one that nixos-rebuild or darwin-rebuild would. As in those
 // tools, flake.nix may be a link into the real flake.
 func (f *mapFlags) useSystemFlake(p Process) {
-	f.ConfirmMachine = func(ctx context.Context, node, doubt string) error { return f.confirmMachine(ctx, p, node, doubt) }
 	if !f.ThisMachine || f.namesFlake || f.PlanFile != nil || f.Ref != nodemap.DefaultFlake {
 		return
 	}
