@@ -51,5 +51,5 @@ func TestDangers(t *testing.T) {
 	// What a saved plan has accepted stays accepted.
 	deployer(0, "deploy-ssh plan .#older --accept-danger older-nixpkgs --out /tmp/older.plan", "accepted danger  web: nixpkgs would go back")
 	deployer(0, "deploy-ssh apply --plan /tmp/older.plan --settle-time 0", "switched")
-	deployer(0, "deploy-ssh rollback .#older --settle-time 0", "switched", closes)
+	deployer(0, "deploy-ssh rollback .#older --settle-time 0", "rolled back", closes)
 }

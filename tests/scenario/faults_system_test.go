@@ -62,7 +62,7 @@ func TestFaultsThatHide(t *testing.T) {
 					paste(ctx, w, got, "again", 4, "billing.service"),
 					on(r.Deployer, "cd "+w.Flake+" && DEPLOY_SSH_CONFIG="+w.ClientConfig+" deploy-ssh status .#billing >/tmp/status; "+
 						"cat /tmp/status; grep -q 'logs .* -u billing' /tmp/status && grep -q 'rollback .* --to [0-9]' /tmp/status")(ctx),
-					paste(ctx, w, got, "go back", 0, "switched"),
+					paste(ctx, w, got, "go back", 0, "rolled back"),
 					paste(ctx, w, got, "go back", 0, "unchanged"))
 			}},
 		{fault: "a failure, accepted", attribute: "old", flags: "--accept-degraded", want: verdict.Switched, note: "accepted: failed units: old.service"},
