@@ -49,7 +49,7 @@ func (p *Pipeline) refuseKeyTexts() error {
 		for _, source := range n.Sources() {
 			if source.Option != (nodemap.KeyText{}) {
 				return fmt.Errorf("the flake was not sent for the remote evaluation, because it contains a plain-text secret: %s of node %s\n"+
-					"Use keyCommand or a keyFile outside the flake, or pass --remote-eval=false.", source, n.Name)
+					"  use keyCommand or a keyFile outside the flake, or pass --remote-eval=false", source, n.Name)
 			}
 		}
 	}

@@ -41,6 +41,6 @@ func TestAfterDeployRS(t *testing.T) {
 	run(0, "deploy-ssh apply", "2 → 3")
 	run(0, "deploy-ssh rollback", "3 → 2")
 	web(0, "readlink -f /run/current-system "+profile, first+`\n.*-activatable\n`)
-	run(1, "printf broken >version; deploy-ssh apply", "web +returned") // autoRollback is on by default
+	run(1, "printf broken >version; deploy-ssh apply", "web +rolled back") // autoRollback is on by default
 	run(0, "printf first >version; deploy-ssh status")
 }

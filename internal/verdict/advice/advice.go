@@ -65,8 +65,6 @@ const FreeMemory = "Free memory or add swap. A build needs less with --option ma
 
 const collect = "Free space with deploy-ssh gc, then run again. If that is not enough, add --keep-generations N to delete old generations too."
 
-const systemProfile = "/nix/var/nix/profiles/system"
-
 const mayFail = " To allow a unit to fail, list it in ignoreUnits."
 
 // LeftRunning begins the reason of a deploy that was interrupted during a switch.
