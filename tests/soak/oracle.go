@@ -194,6 +194,10 @@ func (d *deploy) judge() (broken findings) {
 	}
 	switch v {
 	case verdict.ActivationFailed, verdict.Partial, verdict.AfterFailed, verdict.NoLogin, verdict.WentBack, verdict.RolledBack:
+		if d.way == rollback && v == verdict.AfterFailed { // a rollback makes its boot entry before those steps
+			must(d.wanted(after.Boots), "a step has kept the rollback from making its boot entry")
+			break
+		}
 		must(after.Boots == before.Boots || before.Busy || d.way == reboot && rebooted, "the boot entry was touched")
 	case verdict.Rebooted:
 		must(rebooted, "the host has not rebooted")
