@@ -45,6 +45,9 @@ func (b *bench) oneHost(ctx context.Context, flake, name, host string, cases []b
 		way{"the bare commands", []string{"sh", "-c", bareScript, "bare.sh", flake, name, host}, check},
 		way{"nixos-rebuild", []string{"nixos-rebuild", "switch", "--flake", flake + "#" + name, "--target-host", host}, check},
 	)
+	if b.other != "" {
+		ways = []way{ways[0], {"the other program", append([]string{b.other}, ways[0].command[1:]...), check}}
+	}
 	address, keyName, err := resolve(ctx, host)
 	if err != nil {
 		return err
@@ -86,14 +89,17 @@ func resolve(ctx context.Context, host string) (address, keyName string, err err
 	return net.JoinHostPort(settings["hostname"], settings["port"]), cmp.Or(settings["hostkeyalias"], keyName), nil
 }
 
-// wholeHive prints the table for all nodes of a hive.
+// hiveParallel is how many hosts of a hive both tools deploy at once.
+const hiveParallel = "8"
+
+// wholeHive changes a service on all nodes of a hive, and prints the table.
 func (b *bench) wholeHive(ctx context.Context, flake string) error {
 	check := []string{b.program, "exec", flake, "--all", "--", "sh", "-c"}
 	ways := installed(
-		way{"deploy-ssh", []string{b.program, "apply", flake, "--all", "-p", "12"}, check},
-		way{"colmena", []string{"colmena", "apply", "--config", flake + "/flake.nix", "--parallel", "12"}, check},
+		way{"deploy-ssh", []string{b.program, "apply", flake, "--all", "-p", hiveParallel}, check},
+		way{"colmena", []string{"colmena", "apply", "--config", flake + "/flake.nix", "--parallel", hiveParallel}, check},
 	)
-	r, err := b.compare(ctx, benchCase{change: file}, ways)
+	r, err := b.compare(ctx, benchCase{change: service}, ways)
 	if err == nil {
 		printCosts(os.Stdout, ways, r)
 	}
