@@ -56,6 +56,8 @@ type Engine struct {
 	Packer *delta.Packer
 	// Against is the path on the host with whose closure a survey compares; empty means the running system.
 	Against string
+	// NoBootEntry says that the deploy which a survey foresees writes nothing to /boot.
+	NoBootEntry bool
 
 	shared *binarycache.Compressors // for all copies; may be nil
 	asking chan struct{}            // has an element for each running [Engine.query]; may be nil

@@ -3,6 +3,7 @@ package closure
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"fmt"
@@ -279,18 +280,28 @@ func (p preflight) tooSmall(size int64, files []bootFile) error {
 		if needed <= freed {
 			why = cause.Cause{Kind: cause.UnusedKernels, Subject: strings.Join(p.bootUnused, " ")}
 		}
-		return why.Mark(fmt.Errorf("the host's /boot has %s free, but the kernel and initrd of this system need %s", bytesize.Text(p.bootFree), bytesize.Text(needed)))
+		what := "the kernel and initrd of this system need"
+		if needed == bootEntryBytes {
+			what = "a boot entry needs"
+		}
+		return why.Mark(fmt.Errorf("the host's /boot has %s free, but %s %s", bytesize.Text(p.bootFree), what, bytesize.Text(needed)))
 	}
 	return nil
 }
 
-// bootNeeds is the size of the files that /boot lacks.
+// bootEntryBytes is the least that a new boot entry takes: one block.
+const bootEntryBytes = 4 << 10
+
+// bootNeeds is the size of the files that /boot lacks. If it has them all, a system that boots still needs room for its entry.
 func (p preflight) bootNeeds(files []bootFile) int64 {
+	if len(files) == 0 {
+		return 0
+	}
 	needed := int64(0)
 	for _, f := range files {
 		if !slices.Contains(p.bootHas, f.hash) {
 			needed += f.size
 		}
 	}
-	return needed
+	return cmp.Or(needed, bootEntryBytes)
 }

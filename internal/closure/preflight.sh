@@ -78,13 +78,14 @@ preflight() (
         # shellcheck disable=SC2046 # as above
         set -- $(free $boot)
         if [ -z "$4" ] || [ "$1" = "$store_device" ]; then continue; fi
-        room=$4 lacks=
+        # The boot loader's script runs as root, who can also use the blocks that ext4 reserves.
+        room=$(($2 - $3)) lacks=
         for hash in $boot_files; do
             if [ -n "$(find $boot -maxdepth 4 -name "*$hash*" ! -name '*.tmp' 2>/dev/null | head -n 1)" ]; then say boot-has "$hash"; else lacks=1; fi
         done
         # The script of systemd-boot removes unused files before it writes new ones, and those of GRUB and extlinux afterwards; see
         # nixos/modules/system/boot/loader.
-        if [ -n "$lacks" ]; then
+        if [ -n "$lacks" ] || [ "$room" -lt 4 ]; then
             for size in $(unused_kernels $boot/EFI/nixos | cut -f 1); do room=$((room + size)); done
             unused_kernels $boot/kernels $boot/nixos | while read -r size file; do say boot-unused "$size $file"; done
         fi

@@ -112,6 +112,8 @@ func TestTooSmall(t *testing.T) {
 		{"store", preflight{storeFree: 99, bootFree: -1}, 100, "has 99 B free, but the missing paths need 100 B"},
 		{"boot", preflight{storeFree: 100, bootFree: 49}, 100, "/boot has 49 B free, but the kernel and initrd of this system need 50 B"},
 		{"boot has the kernel", preflight{storeFree: 100, bootFree: 20, bootHas: []string{"kkkk"}}, 100, ""},
+		{"boot has both, but is full", preflight{storeFree: 100, bootHas: []string{"kkkk", "iiii"}}, 100, "/boot has 0 B free, but a boot entry needs 4"},
+		{"boot has both, and a block", preflight{storeFree: 100, bootFree: 4096, bootHas: []string{"kkkk", "iiii"}}, 100, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got := ""

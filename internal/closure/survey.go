@@ -56,7 +56,7 @@ type Survey struct {
 	Patches *Patches
 
 	// StoreFree and BootFree are free bytes; -1 when unknown or irrelevant. BootNeeds is the size
-	// of the kernel and initrd, as far as /boot lacks them.
+	// of the kernel and initrd, as far as /boot lacks them, or else that of a boot entry.
 	StoreFree, BootFree int64
 	BootNeeds           int64
 	// Refusal is why a copy would fail; nil when nothing is known against it.
@@ -83,6 +83,9 @@ func (e Engine) Survey(ctx context.Context, h Surveyor, toplevel string) (Survey
 
 func (e Engine) survey(ctx context.Context, h Surveyor, c contents) (Survey, error) {
 	paths, files := c.paths, c.files
+	if e.NoBootEntry {
+		files = nil
+	}
 	var answer bytes.Buffer
 	text := shell.Assign(shell.Vars{"against": e.Against}) + e.questions(paths, files, false) + preflightFunctions + shell.WithoutComments(surveyScript)
 	if err := h.Run(ctx, remote.Script{Doing: "asking the host what would change", Text: text, Output: &answer, Most: mostPaths(paths)}); err != nil {
@@ -106,7 +109,11 @@ func (e Engine) survey(ctx context.Context, h Surveyor, c contents) (Survey, err
 			s.Notes = append(s.Notes, s.Collects)
 		}
 	}
-	s.Refusal = lacks.refuses(paths, size, files)
+	checked := lacks
+	if e.NoCheck {
+		checked.storeFree, checked.bootFree = -1, -1
+	}
+	s.Refusal = checked.refuses(paths, size, files)
 	if s.Patches, err = e.estimatePatches(ctx, h, lacks, paths); remote.IsLost(err) {
 		return Survey{}, err
 	} else if err != nil {

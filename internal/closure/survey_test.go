@@ -1,11 +1,15 @@
 package closure
 
 import (
+	"context"
+	"io"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nix-community/go-nix/pkg/narinfo"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
 // path is a store path whose hash part is made of one letter.
@@ -107,6 +111,27 @@ func TestRefuses(t *testing.T) {
 		}
 		if tt.want == "" && got != "" || !strings.Contains(got, tt.want) {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+// fullBoot is a host that lacks one path, and has no room in /boot.
+type fullBoot struct{}
+
+func (fullBoot) Run(_ context.Context, s remote.Script) error {
+	_, err := io.WriteString(s.Output, "missing "+pathOf("a", "system")+"\nboot-free 0\npreflight complete\nsurveyed yes\n")
+	return err
+}
+
+func TestSurveyChecksBootOnlyIfTheCopyWould(t *testing.T) {
+	system := contents{[]narinfo.NarInfo{{StorePath: pathOf("a", "system")}}, []bootFile{{"kkkk", 30}}}
+	for _, tt := range []struct {
+		engine  Engine
+		refuses bool
+	}{{Engine{}, true}, {Engine{NoBootEntry: true}, false}, {Engine{NoCheck: true}, false}} {
+		s, err := tt.engine.survey(t.Context(), fullBoot{}, system)
+		if err != nil || (s.Refusal != nil) != tt.refuses {
+			t.Errorf("%+v: the refusal is %v, the error %v", tt.engine, s.Refusal, err)
 		}
 	}
 }

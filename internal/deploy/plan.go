@@ -177,7 +177,7 @@ func (w Planner) survey(ctx context.Context, p *report.Planned) {
 // surveyOf compares the closure of a wanted path with that of a path on the host; empty for its running system.
 func (w Planner) surveyOf(ctx context.Context, wanted, against string) (s closure.Survey, err error) {
 	engine := w.supply.copier(w.Record.Plan())
-	engine.Against = against
+	engine.Against, engine.NoBootEntry = against, !w.job.Goal.Boots()
 	err = w.Session.Retry(ctx, func() (err error) {
 		if b := w.supply.buildHost(); b != nil {
 			s, err = engine.SurveyFrom(ctx, b, w.Session.Remote, wanted)

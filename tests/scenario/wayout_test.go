@@ -223,6 +223,9 @@ func (w *wayOut) oldKernels(t *testing.T) {
 	w.begin(t, `loader = "grub";`, "")
 	fill("/boot/kernels" + stale)
 	defer w.sh(t, w.web, empty)
+	w.wants(t, `loader = "grub"; etc.motd = "same kernel";`, "")
+	has(t, w.ends(t, "apply .#map", verdict.CopyFailed).Reason, "a boot entry needs")
+
 	w.wants(t, `loader = "grub"; kernel = "6.14.1";`, "")
 	planned, refused := w.plans(t, ".#map", verdict.ExitFailed)["web"], w.ends(t, "apply .#map", verdict.CopyFailed)
 	want(t, "the advice of plan", planned.Next, refused.Next)
