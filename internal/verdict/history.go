@@ -23,7 +23,7 @@ func (f Fate) Predicate() string {
 	return map[Fate]string{
 		FateRolledBack:  "was rolled back from",
 		FateNeverRan:    "has never run",
-		FateNotBooted:   "was the default when the host booted an older generation",
+		FateNotBooted:   "was the default when the host booted another generation",
 		FateFailedTrial: "did not pass its trial boot",
 		FateFailed:      "failed when it was deployed",
 	}[f]

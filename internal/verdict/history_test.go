@@ -51,6 +51,12 @@ func TestRollbackTarget(t *testing.T) {
 			h.Profile, h.Generation, h.LinkOrder.Staged = "/3", 3, true
 		}, Destination{"/3", 3, RanBefore}},
 		{"the boot menu", runs("/1", host.LinkOrder{SinceBoot: true}), Destination{"/1", 1, KeepsRunning}},
+		{"the target of a rollback didn't boot, and the menu started the system that it left", func(h *host.Host) {
+			back := deployed(3, at(4, 4))[1]
+			back.Purpose = host.ForRollback
+			h.Changes, h.Profile, h.Generation = []host.Change{back}, "/3", 3
+			h.BootID, h.Booted, h.LinkOrder.SinceBoot = "c", "/4", true
+		}, Destination{"/2", 2, ByNumber}},
 		{"an older system runs, and nobody knows why", runs("/2", host.LinkOrder{}), Destination{}},
 		{"an older system was activated by hand after our deploy", func(h *host.Host) { h.Changes, h.Running = deployed(4, at(3, 3)), "/3" }, Destination{}},
 		{"an older system was switched to by hand", func(h *host.Host) {

@@ -133,7 +133,9 @@ func (r *replay) reconcile(s host.Snapshot) {
 	own := r.generationOf(s.Running)
 	// The host runs a system that came before its default, and we didn't put it there for a test.
 	runsOlder := own < s.Generation && (own > 0 || r.hasServed(s.Running)) && s.Running != s.Profile && !r.isOnTest(s)
-	if runsOlder && s.SinceBoot && !s.Staged && !r.isFallback {
+	// Or it has booted the system that a rollback had left, although that rollback had made its boot entry.
+	runsLeft := r.fates[s.Running] == FateRolledBack && s.Running != s.Profile && !s.EntryPending && !r.isOnTest(s)
+	if (runsOlder || runsLeft) && s.SinceBoot && !s.Staged && !r.isFallback {
 		r.fates[s.Profile] = FateNotBooted
 	}
 

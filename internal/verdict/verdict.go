@@ -191,7 +191,7 @@ var table = []Row{
 		"The activation, a unit or a step after it failed, so the host was rolled back to its old system or secrets.",
 		"Fix the new system or secret, then run again."},
 	{Unfinalized, Failed, Maybe,
-		"The boot entry for the new system was not completed. {boots}",
+		"{runs}. The boot entry for the new system was not completed. {boots}",
 		"Fix the error, then run again; a host that already runs this system is not activated twice."},
 	{NotRebooted, Failed, Yes,
 		"The host is set to boot the new system, but the requested reboot did not start.",

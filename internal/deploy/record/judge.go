@@ -95,6 +95,8 @@ func (r Outcome) hostChanged(row verdict.Row) verdict.Changed {
 		return verdict.Yes
 	case row.HostChanged == verdict.No && (r.Steps().anyStays() || r.has(secretsWritten) && !r.has(secretsAsBefore)):
 		return verdict.Maybe
+	case row.Verdict == verdict.Unfinalized && r.seenAfter() && r.Last().Running != r.plan.Host.Running:
+		return verdict.Yes
 	case row.HostChanged == verdict.Yes && row.Class == verdict.Failed && !ran && !r.touched():
 		return verdict.No // a check has failed on a host that had the system already
 	}
