@@ -146,7 +146,7 @@ func notAsWanted(plan []report.Planned, changing []string) (nodes []string) {
 func (f *mapFlags) showPlan(p Process, tty *os.File, out *output, planned []report.Planned, summary *report.Summary) {
 	p.Stdout, p.display = tty, display{}
 	outputs := []*output{newOutput(p, false, true, false)}
-	outputs[0].handler.(*screen.Text).Plans = plan.Form{All: f.verbose, Prompt: true}
+	outputs[0].handler.(*screen.Text).Plans = plan.Form{All: f.verbose, Prompt: true, Rollback: f.Verb == pipeline.Rollback}
 	if f.json {
 		outputs = append(outputs, &output{handler: out.handler, redactor: out.redactor})
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/secrets/redact"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -111,13 +112,17 @@ func RevisionLine(revisions []string) string {
 var (
 	// quotedLog matches a line that a reason quotes from a host's log or from a builder's.
 	quotedLog = regexp.MustCompile(`(?m)\n?^(?:` + regexp.QuoteMeta(verdict.QuoteMark) + `| *>).*`)
+	// quotedSource matches a line of a Nix file in an error message.
+	quotedSource = regexp.MustCompile(`(?m)^ *\d+\| .*`)
 	// ownWords matches the end of a line in which a program says why it failed, and unitList a mere list of units there.
 	ownWords = regexp.MustCompile(`(?m)\b(?:failed|did not pass|code \d+|status \d+): .*`)
 	unitList = regexp.MustCompile(`^(?:[\w@\\.-]+\.(?:service|socket|timer|mount|automount|path|swap|target)(?:, |$))+$`)
 )
 
 // WithoutLogs removes what programs have printed from a reason. Logs can contain secrets, and more people read a comment than a log.
+// In the source lines that Nix quotes, it hides credentials.
 func WithoutLogs(reason string) string {
+	reason = quotedSource.ReplaceAllStringFunc(reason, redact.Credentials)
 	return ownWords.ReplaceAllStringFunc(quotedLog.ReplaceAllString(reason, ""), func(end string) string {
 		ours, theirs, _ := strings.Cut(end, ": ")
 		if unitList.MatchString(theirs) {

@@ -49,3 +49,10 @@ func TestMarkdownOfADeploy(t *testing.T) {
 		t.Errorf("outside of code:\n%s", bare)
 	}
 }
+
+func TestMarkdownHidesCredentialsThatNixQuotes(t *testing.T) {
+	const reason = "error: syntax error\n   11|   environment.DB_PASSWORD = \"hunter2\"\n   12|   enable = true;"
+	if got := WithoutLogs(reason); strings.Contains(got, "hunter2") || !strings.Contains(got, "enable = true;") {
+		t.Errorf("got:\n%s", got)
+	}
+}

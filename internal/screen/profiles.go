@@ -80,7 +80,7 @@ func generationTable(all []report.Generation, width int) string {
 			marks = append(marks, mark)
 		}
 		if g.Rollback {
-			marks = append(marks, "← rollback")
+			marks = append(marks, "(rollback target)")
 		}
 		row := []string{fmt.Sprint(g.Number), g.Time.UTC().Format("2006-01-02 15:04"), cmp.Or(g.Version, report.SystemName(g.Path)), g.Kernel, report.ShortRevision(g.Revision), by}
 		for i, cell := range row {

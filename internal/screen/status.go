@@ -19,7 +19,7 @@ func statusTable(all []report.Status, s report.Summary, verbose bool, on Layout)
 	var answered, failed []report.Result
 	var details string
 	for _, st := range all {
-		rows = append(rows, []string{st.Node, on.state(st), cmp.Or(Number(st.Generation), "-"), report.Printable(gistOf(st))})
+		rows = append(rows, []string{st.Node, on.state(st), cmp.Or(Number(runningGeneration(st)), "-"), report.Printable(gistOf(st))})
 		if st.Verdict != "" {
 			failed = append(failed, report.Result{Node: st.Node, Verdict: st.Verdict, Reason: st.Reason, Notes: st.Notes, Next: st.Next, Commands: st.Commands})
 			continue
@@ -36,6 +36,20 @@ func statusTable(all []report.Status, s report.Summary, verbose bool, on Layout)
 		notes = "\n" + notes
 	}
 	return wrappedTable(rows, on.Width) + notes + details + "\n" + on.Failures(failed) + Flow("", statusEnding(all, s), "", on.Width)
+}
+
+// runningGeneration is 0 if the running system has no generation, as after a failed deploy.
+func runningGeneration(st report.Status) int {
+	running := cmp.Or(st.Base, st.Running)
+	if running == st.Profile || len(st.Generations) == 0 {
+		return st.Generation
+	}
+	for _, g := range slices.Backward(st.Generations) {
+		if g.System == running {
+			return g.Number
+		}
+	}
+	return 0
 }
 
 // statusDetails is what follows the table about one host, ending with the commands that help; empty if the table says it all.

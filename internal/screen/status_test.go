@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/google/go-cmp/cmp"
@@ -51,5 +52,16 @@ gone  unreachable  timed out
 func TestAHostThatWasNotComparedIsOnlySeen(t *testing.T) {
 	if text := statusTable([]report.Status{{Node: "n", Condition: report.Fine}}, report.Summary{}, false, Layout{}); !strings.Contains(text, "1 node seen") || strings.Contains(text, "up to date") {
 		t.Error(text)
+	}
+}
+
+func TestStatusShowsTheGenerationThatRuns(t *testing.T) {
+	for running, want := range map[string]int{"/2": 2, "/1": 1, "/failed": 0} {
+		var st report.Status
+		st.Running, st.Profile, st.Generation = running, "/2", 2
+		st.Generations = []host.Generation{{Number: 1, System: "/1"}, {Number: 2, System: "/2"}}
+		if got := runningGeneration(st); got != want {
+			t.Errorf("a host that runs %s: got %d, want %d", running, got, want)
+		}
 	}
 }

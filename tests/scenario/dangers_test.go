@@ -49,7 +49,7 @@ func TestDangers(t *testing.T) {
 	deployer(0, "deploy-ssh apply .#closed --refuse-dangers=false --settle-time 0 2>&1", `(?s)web: DANGER: the firewall.*activating.*`+closes)
 
 	// What a saved plan has accepted stays accepted.
-	deployer(0, "deploy-ssh plan .#older --accept-danger older-nixpkgs --out /tmp/older.plan", "accepted danger  web: nixpkgs would go back")
+	deployer(0, "deploy-ssh plan .#older --accept-danger older-nixpkgs --out /tmp/older.plan", "accepted danger  web: nixpkgs would be downgraded")
 	deployer(0, "deploy-ssh apply --plan /tmp/older.plan --settle-time 0", "switched")
 	deployer(0, "deploy-ssh rollback .#older --settle-time 0", "rolled back", closes)
 }

@@ -89,7 +89,7 @@ func TestFirstDeploy(t *testing.T) {
 		case strings.HasPrefix(block.text, "deploy-ssh logs"):
 			has(t, out.Stdout, "/etc/greeting: No such file")
 		case strings.HasPrefix(block.text, "deploy-ssh generations"):
-			has(t, out.Stdout, "← rollback")
+			has(t, out.Stdout, "(rollback target)")
 		case strings.HasPrefix(block.text, "deploy-ssh apply"), strings.HasPrefix(block.text, "deploy-ssh rollback"):
 			if len(results) == 0 {
 				t.Fatalf("%s: the guide deploys more often than expected", block.text)

@@ -179,7 +179,7 @@ func TestRollbackAndStatus(t *testing.T) {
 	call(".#unit-fails --settle 0s", 4)
 	is("unit-fails good system-2-link")
 	has(call("status .#unit-fails --no-eval", 5), "web1  broken", "boots another system", "failed units: fault.service", "the activation failed (exit code 4)")
-	has(call("generations .#good", 0), "root  boots ← rollback\n", "runs a system that has no generation")
+	has(call("generations .#good", 0), "root  boots (rollback target)\n", "runs a system that has no generation")
 	call("rollback .#good --settle 0s", 0)
 	is("good good system-2-link")
 	call("rollback .#good --goal push", 2)

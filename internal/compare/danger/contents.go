@@ -50,7 +50,7 @@ func downgrades(c *Change) []finding {
 	if is[1] > was[1] || (is[1] == was[1] && (!comparable || is[3] >= was[3])) {
 		return nil
 	}
-	return found(fmt.Sprintf("nixpkgs would go back from %s to %s, and older programs may not read what newer ones have written", strings.Trim(was[0], "-."), strings.Trim(is[0], "-.")),
+	return found(fmt.Sprintf("nixpkgs would be downgraded from %s to %s, and older programs may not read what newer ones have written", strings.Trim(was[0], "-."), strings.Trim(is[0], "-.")),
 		"Unless you are reverting an update on purpose, your flake.lock is out of date: run `git pull` or `nix flake update`.")
 }
 

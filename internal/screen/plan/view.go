@@ -19,6 +19,8 @@ type Form struct {
 	Diffs    Diffs
 	// Prompt says that a question follows, so the last screen must be enough to answer it.
 	Prompt bool
+	// Rollback says that the plan is that of the verb rollback.
+	Rollback bool
 	// Compared, if not empty, says which two states the verb diff has compared, such as "From main to HEAD". No deploy follows.
 	Compared string
 }
@@ -492,6 +494,9 @@ func (v *planView) table() [][]string {
 	nodes, joins := map[string][]string{}, v.cut.table && len(v.all) > fewRows
 	for _, n := range v.all {
 		word := rowWord(n)
+		if v.Rollback && word == "switch" {
+			word = "roll back"
+		}
 		if n.Verdict != "" {
 			word = v.on.Colours.Of(n.Verdict, word)
 		}
@@ -520,16 +525,19 @@ func (v *planView) table() [][]string {
 
 // counts says how many hosts would change, such as "Plan: 4 hosts to update, 2 up to date".
 func (v *planView) counts() string {
-	same := screen.Matching(v.all[0].LeftOut)
+	same, verb := screen.Matching(v.all[0].LeftOut), "update"
+	if v.Rollback {
+		verb = "roll back"
+	}
 	switch {
 	case v.Compared != "":
 		return fmt.Sprintf("%s: %d of %s changed", v.Compared, v.changing, report.Counted(len(v.all), "node"))
 	case v.good == len(v.all):
 		return fmt.Sprintf("No changes: %s %s", report.Counted(v.good, "host"), same)
 	case v.good == 0:
-		return fmt.Sprintf("Plan: %s to update", report.Counted(v.changing, "host"))
+		return fmt.Sprintf("Plan: %s to %s", report.Counted(v.changing, "host"), verb)
 	}
-	return fmt.Sprintf("Plan: %s to update, %d %s", report.Counted(v.changing, "host"), v.good, same)
+	return fmt.Sprintf("Plan: %s to %s, %d %s", report.Counted(v.changing, "host"), verb, v.good, same)
 }
 
 // ending is the last line.
