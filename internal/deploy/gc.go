@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -129,11 +130,13 @@ func (g collection) delete(ctx context.Context) bool {
 	})
 	g.lock.stop()
 	g.lock.renewing.Wait()
-	g.Visit.Note("could not release the host's lock, so the next deploy may wait a minute for it", g.lock.call(patient, "releasing the host", "release_hold"))
-	if err == nil {
-		err = g.checkDeleted(patient)
+	if !remote.IsLost(err) { // otherwise the boot loader may still run, so the lock ends by itself
+		g.Visit.Note("could not release the host's lock, so the next deploy may wait a minute for it", g.lock.call(patient, "releasing the host", "release_hold"))
 	}
-	return g.count(patient, &g.result.Freed, numbers, sizes, err)
+	if !g.count(patient, &g.result.Freed, numbers, sizes, err) {
+		return false
+	}
+	return g.Record.Add(record.CleanedUp{Failure: g.Fail(patient, g.checkDeleted(patient)), Deleted: true})
 }
 
 // checkDeleted asks the host whether the generations are gone, and whether it still boots what it did.

@@ -1,4 +1,4 @@
-# Functions that delete generations and collect garbage. They write no file, so that they work on a full disk. They print
+# Functions that delete generations and collect garbage. They write no file on the disk, so that they work on a full disk. They print
 # "NAME BYTES" lines, and use $generations, a list of numbers of the system profile.
 set -f
 profiles=/nix/var/nix/profiles reserve=/nix/var/nix/db/reserved
@@ -91,7 +91,12 @@ delete_generations() {
     (
         trap '' HUP PIPE TERM
         set +f
-        make_menu() { NIXOS_NO_CHECK=1 "$default/bin/switch-to-configuration" boot </dev/null 2>&1 3<&-; }
+        # As in a deploy, the marker tells the next probe that the boot loader has not ended well.
+        unmade=/run/deploy-ssh/unmade-entry
+        make_menu() {
+            { printf '%s\n' "$default" >$unmade; } 2>/dev/null
+            NIXOS_NO_CHECK=1 "$default/bin/switch-to-configuration" boot </dev/null 2>&1 3<&- && rm -f $unmade
+        }
         if words=$(rename_generations system-%-link deploy-ssh-removed-% 2>&1 && make_menu); then
             rm -f "$profiles"/deploy-ssh-removed-*
             exit

@@ -37,9 +37,8 @@ func (p *Plan) Collection() Collection {
 		return Collection{}
 	}
 	// Days alone keep the newest generation too. An explicit 0 keeps all, as it does in a deploy, but the map's yields to --keep-days.
-	keep := verdict.Retention{Newest: p.Settings.KeptNewest()}
-	if days := p.Settings.KeptDays(); days > 0 {
-		keep.Since = p.At.AddDate(0, 0, -days)
+	keep := p.retention()
+	if !keep.Since.IsZero() {
 		byFlag := p.Deploy.KeepDays != nil && p.Deploy.Keep == nil
 		if p.Settings.Keep == nil || (byFlag && keep.Newest == 0) {
 			keep.Newest = 1
@@ -61,16 +60,27 @@ func (p *Plan) Collection() Collection {
 
 // surplus are the generations that the rule doesn't keep, and that the host needs for nothing.
 func surplus(keep verdict.Retention, h host.Host) []int {
-	back := verdict.SystemHistory(h).Rollback.Generation
-	return slices.DeleteFunc(verdict.Surplus(keep, h, h.BaseOf(h.Running), h.Generation), func(number int) bool { return number == back })
+	// After a rollback, the present generation is not among the newest ones, as it is after a deploy.
+	stay := append(keptByRule(keep, h), verdict.SystemHistory(h).Rollback.Generation)
+	return slices.DeleteFunc(verdict.Surplus(keep, h, h.BaseOf(h.Running), h.Generation), func(number int) bool { return slices.Contains(stay, number) })
+}
+
+// keptByRule are the generations that are new or young enough to stay.
+func keptByRule(keep verdict.Retention, h host.Host) (numbers []int) {
+	for i, g := range h.Generations {
+		if len(h.Generations)-i <= keep.Newest || (!keep.Since.IsZero() && g.Time.After(keep.Since)) {
+			numbers = append(numbers, g.Number)
+		}
+	}
+	return numbers
 }
 
 // keptNote says why generations stay that the rule would delete, or that the rule keeps all; empty otherwise.
 func keptNote(keep verdict.Retention, h host.Host, deleted []int) string {
 	var kept []string
-	for i, g := range h.Generations {
-		byRule := len(h.Generations)-i <= keep.Newest || (!keep.Since.IsZero() && g.Time.After(keep.Since))
-		if byRule || slices.Contains(deleted, g.Number) {
+	byRule := keptByRule(keep, h)
+	for _, g := range h.Generations {
+		if slices.Contains(byRule, g.Number) || slices.Contains(deleted, g.Number) {
 			continue
 		}
 		why := "for a rollback"
@@ -100,8 +110,8 @@ func whyMenuMustStay(h host.Host, entry string) string {
 		return "a trial boot has not been finished; run apply to finish it"
 	case entry == "":
 		return "the host's default boot entry can't be read, and a new menu might change it; apply --keep-generations can delete them"
-	case h.SpentEntry != "" || !slices.ContainsFunc(h.Generations, func(g host.Generation) bool { return g.System == entry }):
-		return "a new boot menu would have another default entry; run apply or rollback first"
+	case h.SpentEntry != "" || entry != h.Profile: // such as an entry that somebody has chosen for one boot
+		return "a new boot menu would have another default entry; run apply or rollback first, or reboot if the entry is only for one boot"
 	}
 	return ""
 }

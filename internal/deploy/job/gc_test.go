@@ -24,7 +24,11 @@ func TestCollection(t *testing.T) {
 		{"keep 9", []func(*Plan){keep(9)}, "delete [] spare [] the setting keeps every generation"},
 		{"keep 3", []func(*Plan){keep(3)}, "delete [1 2 3] spare []"},
 		{"days alone", []func(*Plan){func(p *Plan) { p.Settings.KeepDays = new(35) }}, "delete [1 2] spare []"},
-		{"an old boot and default entry", []func(*Plan){keep(1), func(p *Plan) { p.Host.Booted, p.Host.BootEntry = system(1), system(3) }}, "delete [2 4] spare [] also keeps the generations that the host needs: 1 (booted; a reboot frees it), 3 (the default), 5 (for a rollback)"},
+		{"an old boot", []func(*Plan){keep(1), func(p *Plan) { p.Host.Booted = system(1) }}, "delete [2 3 4] spare [] also keeps the generations that the host needs: 1 (booted; a reboot frees it), 5 (for a rollback)"},
+		{"an entry for one boot", []func(*Plan){keep(1), func(p *Plan) { p.Host.BootEntry = system(3) }}, "delete [] spare [] no generation was deleted, because a new boot menu"},
+		{"after a rollback", []func(*Plan){keep(2), func(p *Plan) {
+			p.Host.Generation, p.Host.Running, p.Host.Profile, p.Host.Booted, p.Host.BootEntry = 3, system(3), system(3), system(3), system(3)
+		}}, "delete [1 4] spare []"},
 		{"a deploy", []func(*Plan){keep(1), func(p *Plan) { p.Host.Hold = &host.Hold{Run: "r"} }}, "locked"},
 		{"a dead deploy of ours", []func(*Plan){keep(3), func(p *Plan) { p.Host.Hold, p.Orphaned = &host.Hold{Run: "r"}, true }}, "delete [1 2 3]"},
 		{"a rollback timer", []func(*Plan){func(p *Plan) { p.Host.Runs = []host.Run{{State: "waiting"}} }}, "locked"},

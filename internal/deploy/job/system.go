@@ -150,6 +150,15 @@ func (j *Job) tidies() bool {
 	return j.Settings.KeptNewest() > 0 && j.Rollback == nil && j.Goal.Boots()
 }
 
+// retention is what the settings keep.
+func (p *Plan) retention() verdict.Retention {
+	keep := verdict.Retention{Newest: p.Settings.KeptNewest()}
+	if days := p.Settings.KeptDays(); days > 0 {
+		keep.Since = p.At.AddDate(0, 0, -days)
+	}
+	return keep
+}
+
 // Surplus are the generations that go if the deploy ends well in this one. The new system must have run by then.
 // Only the flag touches a host that is as wanted, so that the same map gives `unchanged` the second time. With a plan
 // file, only those go that it names.
@@ -157,11 +166,7 @@ func (p *Plan) Surplus(present int) []int {
 	if !p.tidies() || !p.startsSystem() || p.Work == steps.Nothing && p.Deploy.Keep == nil {
 		return nil
 	}
-	keep := verdict.Retention{Newest: p.Settings.KeptNewest()}
-	if days := p.Settings.KeptDays(); days > 0 {
-		keep.Since = p.At.AddDate(0, 0, -days)
-	}
-	return slices.DeleteFunc(verdict.Surplus(keep, p.Host, p.ToBoot(), present), func(number int) bool {
+	return slices.DeleteFunc(verdict.Surplus(p.retention(), p.Host, p.ToBoot(), present), func(number int) bool {
 		return p.Planned != nil && !slices.Contains(p.Planned[p.Node.Name].RemovedGenerations, number)
 	})
 }

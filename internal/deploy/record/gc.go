@@ -10,6 +10,8 @@ type CleanedUp struct {
 	Failure *cause.Failure
 	// Preview says that the part changes nothing, and Preceded that a deploy has come in between.
 	Preview, Preceded bool
+	// Deleted says that the part is the check after generations were deleted, so a failure is no refusal.
+	Deleted bool
 }
 
 func (e CleanedUp) assess(*Record) finding {
@@ -22,7 +24,7 @@ func (e CleanedUp) assess(*Record) finding {
 		return ends(verdict.NotStarted, "interrupted")
 	case why.Interrupted:
 		return ends(verdict.Unknown, "interrupted; some of it may have been deleted")
-	case why.Lost || why.Connection:
+	case why.Lost || why.Connection || e.Deleted:
 		return ends(verdict.Unknown, why.Text)
 	}
 	return ends(verdict.Refused, e.Failure.Text)
