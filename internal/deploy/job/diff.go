@@ -16,8 +16,8 @@ func (p *Plan) TwoGenerations(from, to int) (before, after host.Generation, end 
 	if p.Node.NoSystem {
 		return before, after, refuses("the node has no NixOS system, and only the generations of those can be compared", 0)
 	}
-	after = host.Generation{System: h.Running}
-	if h.Running == h.Profile {
+	after = host.Generation{System: h.BaseOf(h.Running)} // a generation is never a specialisation
+	if after.System == h.Profile {
 		after.Number = h.Generation
 	}
 	for _, g := range h.Generations {

@@ -3,7 +3,7 @@ package job
 // Move is a change from one system to another that may have dangers.
 type Move struct {
 	From, To string
-	// OnlyBoots is set if the host already runs the new system, so that only the next boot is in question.
+	// OnlyBoots is set if From is the boot default but doesn't run, so that only the next boot is in question.
 	OnlyBoots bool
 }
 
@@ -16,11 +16,15 @@ func (p *Plan) Moves() (all []Move) {
 	if p.MakesRun() && h.Running != p.ToRun() {
 		all = append(all, Move{From: h.Running, To: p.ToRun()})
 	}
-	switch base := h.BaseOf(h.Running); {
-	case !p.Goal.Boots() || (len(all) > 0 && p.ToRun() == p.ToBoot()):
-	case base != p.ToBoot():
+	if !p.Goal.Boots() {
+		return all
+	}
+	base := h.BaseOf(h.Running)
+	if base != p.ToBoot() && (len(all) == 0 || p.ToRun() != p.ToBoot()) {
 		all = append(all, Move{From: base, To: p.ToBoot()})
-	case h.Profile != "" && h.Profile != p.ToBoot():
+	}
+	// The new system may share a fault with the running one, which has never been the default.
+	if h.Profile != "" && h.Profile != base && h.Profile != p.ToBoot() {
 		all = append(all, Move{From: h.Profile, To: p.ToBoot(), OnlyBoots: true})
 	}
 	return all

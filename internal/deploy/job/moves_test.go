@@ -1,0 +1,32 @@
+package job
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
+)
+
+func TestMoves(t *testing.T) {
+	const next = "/nix/store/00000000000000000000000000000000-next"
+	for _, tt := range []struct {
+		name, runs, profile string
+		goal                Goal
+		want                []Move
+	}{
+		{"a switch", "/old", "/old", GoalSwitch, []Move{{From: "/old", To: next}}},
+		{"only the boot entry", "/old", "/old", GoalBoot, []Move{{From: "/old", To: next}}},
+		{"the new system is on test", next, "/old", GoalSwitch, []Move{{From: "/old", To: next, OnlyBoots: true}}},
+		{"another system is on test", "/tested", "/old", GoalSwitch, []Move{{From: "/tested", To: next}, {From: "/old", To: next, OnlyBoots: true}}},
+		{"one more test", "/tested", "/old", GoalTest, []Move{{From: "/tested", To: next}}},
+	} {
+		p := &Plan{SystemDue: true}
+		p.Goal, p.RebootMode, p.Node.Toplevel, p.Variant.System = tt.goal, nodemap.RebootNever, storepath.MustParse(next), next
+		p.Host.Running, p.Host.Profile = tt.runs, tt.profile
+		if diff := cmp.Diff(tt.want, p.Moves()); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
+		}
+	}
+}
