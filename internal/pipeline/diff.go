@@ -186,7 +186,8 @@ func withholdContents(p *report.Planned) (found bool) {
 		}
 		for i := range changes.Changed {
 			if c := &changes.Changed[i]; c.Unified != "" {
-				c.Unified, c.Withheld, found = "", files.Unread, true
+				c.Withhold(files.Unread)
+				found = true
 			}
 		}
 	}
@@ -212,7 +213,7 @@ func (p *Pipeline) comparePayload(ctx context.Context, planned *report.Planned, 
 	for _, profile := range n.Profiles {
 		one := report.PlannedProfile{Name: profile.Name, Kind: string(profile.Kind), User: profile.User, Wanted: profile.Package.String(), Why: "is new"}
 		if i := slices.IndexFunc(old.Profiles, func(o nodemap.Profile) bool { return o.Name == profile.Name }); i >= 0 {
-			if old.Profiles[i].Package == profile.Package && old.Profiles[i].Activate == profile.Activate {
+			if was := old.Profiles[i]; was.Package == profile.Package && was.Activate == profile.Activate && was.User == profile.User && was.Kind == profile.Kind {
 				continue
 			}
 			found := report.Planned{Now: &report.PlannedHost{}}

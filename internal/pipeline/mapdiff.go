@@ -37,6 +37,9 @@ func compareSettings(p *report.Planned, old, n nodemap.Node) {
 		}
 		p.Puts = append(p.Puts, files.Change{Name: put.Path, Path: put.Path, Kind: files.Put, State: state, UsedBy: []string{name}, Withheld: files.Private})
 	})
+	if !slices.Equal(stepOrder(old, newSteps), stepOrder(n, oldSteps)) {
+		p.Warnings = append(p.Warnings, "the steps run in another order, or at another point of the deploy")
+	}
 	for _, part := range old.Parts() {
 		if !slices.Contains(n.Parts(), part) {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("the profile %q was removed from the map; the host keeps it", part))
@@ -58,6 +61,19 @@ func stepsByName(n nodemap.Node) map[string]nodemap.Step {
 	return all
 }
 
+// stepOrder lists those of a node's steps that the other revision has too, with an empty name at the end of each list.
+func stepOrder(n nodemap.Node, other map[string]nodemap.Step) (names []string) {
+	for _, list := range [][]nodemap.Step{n.Before, n.DuringReboot, n.After} {
+		for _, step := range list {
+			if _, shared := other[step.Name]; shared {
+				names = append(names, step.Name)
+			}
+		}
+		names = append(names, "")
+	}
+	return names
+}
+
 // eachDifference calls found for each name whose value differs, in the order of the names.
 func eachDifference[T any](before, after map[string]T, found func(name string, state files.State)) {
 	both := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
@@ -77,13 +93,17 @@ func eachDifference[T any](before, after map[string]T, found func(name string, s
 }
 
 // inFlakeCopy matches a path in the store's copy of a flake, whose hash differs in every revision.
-var inFlakeCopy = regexp.MustCompile(`(/[\w.-]+)+/[0-9a-z]{32}-source(/[\w.+/-]*)?`)
+var inFlakeCopy = regexp.MustCompile(`(/[\w.-]+)+/[0-9a-z]{32}-source(/[\pL\w.+@/-]*)?`)
 
 // fingerprint is equal for settings that mean the same in two revisions: a file or folder of the flake counts by its content.
 func fingerprint(setting any) string {
 	text, _ := json.Marshal(setting) // all settings came as JSON
 	return inFlakeCopy.ReplaceAllStringFunc(string(text), func(path string) string {
-		sum := sha256.New()
+		sum, inFlake := sha256.New(), inFlakeCopy.FindStringSubmatch(path)[2]
+		// The pattern cuts off a name with a space, so its whole folder counts. Too many changes are better than a hidden one.
+		if _, err := os.Lstat(path); err != nil && inFlake != "" {
+			path = filepath.Dir(path)
+		}
 		_ = filepath.WalkDir(path, func(name string, entry fs.DirEntry, err error) error { // a missing file has the sum of nothing
 			if err != nil {
 				return err
@@ -101,6 +121,6 @@ func fingerprint(setting any) string {
 			_, err = io.Copy(sum, file)
 			return err
 		})
-		return fmt.Sprintf("%s %x", inFlakeCopy.FindStringSubmatch(path)[2], sum.Sum(nil))
+		return fmt.Sprintf("%s %x", inFlake, sum.Sum(nil))
 	})
 }

@@ -36,6 +36,9 @@ const (
 	GC       Verb = "gc"
 )
 
+// OnlyReads reports whether the verb never changes a host.
+func (v Verb) OnlyReads() bool { return v == Plan || v == Status || v == Facts || v == Diff }
+
 // Options are what a command asks for. A pointer is nil where the operator has said nothing.
 type Options struct {
 	Deployer

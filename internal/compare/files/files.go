@@ -182,7 +182,7 @@ func (c *Change) addNote(note string) {
 	c.Note += note
 }
 
-// withhold removes all that shows the content of the file.
-func (c *Change) withhold(why Withheld) {
+// Withhold removes all that shows the content of the file.
+func (c *Change) Withhold(why Withheld) {
 	c.Withheld, c.Unified, c.Rest, c.Added, c.Removed, c.Note = why, "", "", 0, 0, ""
 }

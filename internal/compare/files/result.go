@@ -174,7 +174,7 @@ func (c *comparison) applyModes() {
 			continue
 		}
 		if private.covers(p) && p.change.Withheld != Encrypted {
-			p.change.withhold(Private)
+			p.change.Withhold(Private)
 		}
 		p.change.addNote(note)
 	}
