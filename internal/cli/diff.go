@@ -8,13 +8,11 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // diffFlags are those of plan, and the two states to compare.
@@ -138,10 +136,7 @@ func (f *diffFlags) show(ctx context.Context, p Process, out *output, all []repo
 	for i := range all {
 		out.emit(report.Record{Planned: &all[i]})
 	}
-	summary := report.Summarize(all, ctx.Err() != nil, time.Since(out.began))
-	if f.detailedExitCode && summary.ExitCode == verdict.ExitGood && slices.ContainsFunc(all, report.Planned.Changes) {
-		summary.ExitCode = verdict.ExitChanges
-	}
+	summary := f.summarize(ctx, out, all)
 	out.emit(report.Record{Summary: summary})
 	return out.exit(summary.ExitCode)
 }

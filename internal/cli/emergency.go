@@ -32,10 +32,10 @@ func (e nextStep) Unwrap() error { return e.error }
 // searchLimit bounds the search for a commit that evaluates.
 const searchLimit = 30 * time.Second
 
-// byHand has two commands, because a system that failed has no generation, and --rollback would go back one too far.
+// byHand has two commands, because a system that failed usually has no generation, and --rollback would go back one too far.
 const byHand = "to roll a host back without the flake, log in with ssh and run one of these as root.\n" +
-	"If the last deploy failed, it made no generation:\n  /nix/var/nix/profiles/system/bin/switch-to-configuration switch\n" +
-	"If it succeeded:\n  nixos-rebuild switch --rollback"
+	"If the bad system has no generation, as after most failed deploys:\n  /nix/var/nix/profiles/system/bin/switch-to-configuration switch\n" +
+	"If it is the current one in nixos-rebuild list-generations:\n  nixos-rebuild switch --rollback"
 
 // withNextStep adds a hint to an error about the node map. The run is over, so it may change the flags.
 func (f *mapFlags) withNextStep(ctx context.Context, p Process, h pipeline.History, err error) error {
@@ -63,9 +63,14 @@ func (f *mapFlags) withNextStep(ctx context.Context, p Process, h pipeline.Histo
 			// The attribute is gone once it has turned out to be a node.
 			_, attribute, _ := strings.Cut(f.Ref, "#")
 			f.Ref = strings.TrimSuffix(revision.Flake+"#"+attribute, "#")
-			if f.loads(ctx, p) {
-				return nextStep{err, describeRevision(revision) + "\n  " + f.commandLine(p)}
+			if !f.loads(ctx, p) {
+				continue
 			}
+			// That commit may keep fewer generations than today's map.
+			if f.Verb == pipeline.GC && !f.given("keep-generations") && !f.given("keep-days") {
+				_ = f.set.Set("keep-generations", "0") // gc has this flag, and 0 is valid
+			}
+			return nextStep{err, describeRevision(revision) + "\n  " + f.commandLine(p)}
 		}
 	}
 	if f.Verb == pipeline.Rollback {

@@ -106,7 +106,7 @@ func (f *mapFlags) begin(p Process) *output {
 		text.Markdown = f.resultsAsMarkdown
 	}
 	goal := string(f.Goal)
-	if f.Verb == pipeline.Plan || f.Verb == pipeline.Status || f.Verb == pipeline.Facts || f.Verb == pipeline.Diff {
+	if f.Verb.OnlyReads() {
 		out.answers, goal = true, ""
 	}
 	head := history.Head{Verb: string(f.Verb), Goal: goal, Reboot: string(f.reboot), Time: out.began, To: f.Generation, Retry: f.retry}

@@ -118,10 +118,7 @@ func (f *planFlags) plan(ctx context.Context, p Process) error {
 	return f.run(ctx, p, pipeline.Plan, func(run *pipeline.Pipeline, out *output) error {
 		f.chooseForm(p, out)
 		all := run.Plan(ctx, f.dryActivate, file != nil)
-		summary := report.Summarize(all, ctx.Err() != nil, time.Since(out.began))
-		if f.detailedExitCode && summary.ExitCode == verdict.ExitGood && slices.ContainsFunc(all, report.Planned.Changes) {
-			summary.ExitCode = verdict.ExitChanges
-		}
+		summary := f.summarize(ctx, out, all)
 		out.emit(report.Record{Summary: summary})
 		code := summary.ExitCode
 		if file == nil || ctx.Err() != nil {
@@ -195,4 +192,13 @@ func writePlan(file *newFile, run *pipeline.Pipeline, all []report.Planned, bega
 		return err
 	}
 	return file.write(text)
+}
+
+// summarize makes the summary of a plan or a diff, with the exit code of --detailed-exitcode.
+func (f *planFlags) summarize(ctx context.Context, out *output, all []report.Planned) *report.Summary {
+	summary := report.Summarize(all, ctx.Err() != nil, time.Since(out.began))
+	if f.detailedExitCode && summary.ExitCode == verdict.ExitGood && slices.ContainsFunc(all, report.Planned.Changes) {
+		summary.ExitCode = verdict.ExitChanges
+	}
+	return summary
 }

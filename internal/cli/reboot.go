@@ -29,7 +29,7 @@ func (f *mapFlags) checkReboot() error {
 	case f.reboot == nodemap.RebootNeeded && f.Goal != job.GoalSwitch:
 		return usageError{fmt.Errorf("--reboot=needed can't be used with --goal %s: hosts that need no reboot are switched, so remove the goal", f.Goal)}
 	case always && !f.given("goal") && f.given("confirm-timeout") && f.confirm > 0:
-		return usageError{errors.New("--confirm-timeout can't be used with --reboot: a host can't roll back by itself after a reboot; add --goal switch to activate the system first")}
+		return usageError{errors.New("--confirm-timeout can't be used with --reboot: it limits an activation, and this run has none; use --trial-boot and --reboot-timeout, or add --goal switch to activate the system first")}
 	}
 	return nil
 }

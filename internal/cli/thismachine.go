@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
@@ -30,7 +29,7 @@ func (f *mapFlags) checkLocal() error {
 // confirmMachine decides about --local for a node that nothing ties to this machine. A run that can change the machine
 // needs a yes, because no rollback timer would undo the wrong system. Turning rollout.ask off is not such a yes.
 func (f *mapFlags) confirmMachine(ctx context.Context, p Process, node, doubt string) error {
-	onlyReads := slices.Contains([]pipeline.Verb{"", pipeline.Plan, pipeline.Status, pipeline.Facts}, f.Verb)
+	onlyReads := f.Verb == "" || f.Verb.OnlyReads()
 	if onlyReads || f.yes || (f.Verb == pipeline.Apply && !f.Goal.ChangesHosts()) {
 		say(p.Stderr, "note: %s", doubt)
 		return nil
