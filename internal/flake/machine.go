@@ -21,9 +21,16 @@ const processMemory = 3 << 29 // 1.5 GiB
 // HeapVariable sets the size at which Nix's collector first runs; without it that is 384 MiB at most (eval-gc.cc).
 const HeapVariable = "GC_INITIAL_HEAP_SIZE"
 
-// largeHeap spares a system most collections, a tenth of its time, for a fifth more memory. A process then has room for fewer
-// systems, so only the one system of a run gets it.
-const largeHeap = HeapVariable + "=1G"
+// largeHeap is most of [processMemory]. Nix then evaluates a system with few collections or none, which saves up to a fifth of its time.
+const largeHeap = HeapVariable + "=1400M"
+
+// heapFor is the environment of a process with these limits. A heap size that the operator has set stays.
+func (e Evaluator) heapFor(l limits) []string {
+	if l.memory < processMemory || e.OwnHeap {
+		return nil
+	}
+	return []string{largeHeap}
+}
 
 // limits are what evaluations may use of this machine.
 type limits struct {

@@ -39,7 +39,7 @@ func TestFreeMemoryOfAMac(t *testing.T) {
 	}
 }
 
-func TestOnlyASingleSystemGetsALargeHeap(t *testing.T) {
+func TestSystemsGetALargeHeap(t *testing.T) {
 	if freeMemory(t.Context(), child.Local{}, runtime.GOOS) < 2*processMemory {
 		t.Skip("too little memory is free for such a heap")
 	}
@@ -50,7 +50,7 @@ func TestOnlyASingleSystemGetsALargeHeap(t *testing.T) {
 		on   string
 		own  bool
 		want string
-	}{{"a", false, "1G"}, {"a", true, "64M"}, {"a,b", false, "64M"}} {
+	}{{"a", false, "1400M"}, {"a", true, "64M"}, {"a,b", false, "1400M"}} {
 		r := Request{Ref: ref, Impure: true}
 		selecting(t, tt.on, "")(&r)
 		m, err := Evaluator{Runner: store.Runner, Processes: 1, OwnHeap: tt.own}.Evaluate(t.Context(), r)

@@ -48,8 +48,9 @@ func unread(answer []byte) (names []string) {
 func (s *Session) withUnread(ctx context.Context, whole child.Result) (child.Result, error) {
 	s.useMachinesFile(gjson.GetBytes(whole.Stdout, "theirs.shared.machinesFile").Str)
 	for names := unread(whole.Stdout); len(names) > 0; names = unread(whole.Stdout) {
+		env := s.heapFor(machineLimits(freeMemory(ctx, child.Local{}, runtime.GOOS), s.Processes))
 		shares, err := inShares(ctx, s.Processes, names, func(ctx context.Context, names []string) (child.Result, error) {
-			return s.eval(ctx, child.Command{}, "--json", "--apply", s.request.shareExpression(names))
+			return s.eval(ctx, child.Command{Env: env}, "--json", "--apply", s.request.shareExpression(names))
 		})
 		if err != nil {
 			return whole, err

@@ -165,8 +165,8 @@ func (s *systems) run(ctx context.Context) error {
 			}
 			s.evaluations++
 			p := process{session: s.Session, share: share, memory: limits.memory}
-			if s.total == 1 && limits.memory == processMemory && !s.short && !s.OwnHeap {
-				p.env = []string{largeHeap}
+			if !s.short {
+				p.env = s.heapFor(limits)
 			}
 			processes.Go(func() { p.run(ctx, events) })
 		}
