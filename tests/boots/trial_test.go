@@ -38,11 +38,11 @@ var (
 
 	everyLoader = []trialCase{
 		goodReboot,
-		{"kernel panic", fails("panic", "Kernel panic - not syncing: VFS", "")},
-		{"failing initrd", fails("no-disk", "stage 1 failed", "")},
-		{"emergency mode", fails("emergency", "emergency mode", "data")},
+		{"kernel panic", fails("panic", "Kernel panic - not syncing: VFS")},
+		{"failing initrd", fails("no-disk", "stage 1 failed")},
+		{"emergency mode", fails("emergency", "emergency mode", "likely cause, seen before the deploy", "/dev/vdz")},
 		{"no network", fails("no-network", "", "network-setup.service")},
-		{"refused login", fails("no-login", "", "")},
+		{"refused login", fails("no-login", "")},
 		{"hang and power cycle", (*trial).hang},
 		{"killed deployer", (*trial).killedDeployer},
 		{"new loader", (*trial).newLoader},
@@ -74,7 +74,7 @@ func TestTrialBoots(t *testing.T) {
 			trialCase{"switch first", (*trial).switchFirst}, trialCase{"a person's switch", (*trial).personsSwitch}, brokenLoader)},
 		{"GRUB", setup{loader: "grub"}, append(slices.Clone(everyLoader), brokenLoader)},
 		{"wiped root", setup{loader: "grub", bootFS: "vfat", wiped: true, systemdInitrd: true}, []trialCase{
-			goodReboot, {"no network", fails("no-network", "", "")}, {"full partition", (*trial).fullPartition},
+			goodReboot, {"no network", fails("no-network", "")}, {"full partition", (*trial).fullPartition},
 			{"hanging job in the initrd", (*trial).hangingJob},
 			{"own switch", fails("upgrades", "has upgraded itself", "it undid that")}, brokenLoader,
 		}},
@@ -245,16 +245,19 @@ func (t *trial) outlastTimer(timeout time.Duration) {
 }
 
 // fails makes a case for a system that the guest must leave by itself. The console must show a text, which proves
-// that the system has failed in the intended way, and the result must name a cause from the journal.
-func fails(system, console, cause string) func(*trial) {
+// that the system has failed in the intended way, and the result must name the causes, from the journal or from the plan.
+func fails(system, console string, causes ...string) func(*trial) {
 	return func(t *trial) {
 		o := t.apply(system, verdict.RolledBack, failingFlags...)
 		t.expect(t.old, system, t.old)
 		if !t.shows(console) {
 			t.Errorf("the console doesn't show %q", console)
 		}
-		if said := o.Reason + "\n" + strings.Join(o.Notes, "\n"); !strings.Contains(said, cause) {
-			t.Errorf("the result doesn't mention %q: %s", cause, said)
+		said := o.Reason + "\n" + strings.Join(o.Notes, "\n")
+		for _, cause := range causes {
+			if !strings.Contains(said, cause) {
+				t.Errorf("the result doesn't mention %q: %s", cause, said)
+			}
 		}
 	}
 }

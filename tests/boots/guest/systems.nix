@@ -137,7 +137,7 @@ build.tree "systems" {
     panic.initrdFolder = build.tree "initrd-damaged" { files.initrd = "This is no archive.\n"; };
     no-disk.params = [ "guest.root=/dev/missing" ];
     hang.params = [ "guest.hang" ];
-    emergency.etc.fstab = "none /data missingfs defaults 0 0\n";
+    emergency.etc.fstab = "/dev/vdz /data ext4 x-systemd.device-timeout=3s 0 0\n";
     no-network.card = "eth7";
     no-login.authorized = "";
     offline.networkAtBoot = false;
