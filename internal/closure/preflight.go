@@ -272,7 +272,7 @@ func (p preflight) tooSmall(size int64, files []bootFile) error {
 		if p.compresses {
 			needed = "at least " + needed + " even when compressed"
 		}
-		return cause.Cause{Kind: cause.StoreFull}.Mark(fmt.Errorf("the host's store has %s free, but the missing paths need %s (--no-check skips this check)",
+		return cause.Cause{Kind: cause.StoreFull}.Mark(fmt.Errorf("the host's store has %s free, but the missing paths need %s (if that is wrong, add --no-check)",
 			bytesize.Text(p.storeFree), needed))
 	}
 	if needed := p.bootNeeds(files); p.bootFree >= 0 && needed > p.bootFree {

@@ -90,13 +90,13 @@ func keptNote(keep verdict.Retention, h host.Host, deleted []int) string {
 		case h.BaseOf(h.BootEntry), h.Profile:
 			why = "the default"
 		case h.BaseOf(h.Booted):
-			why = "booted; a reboot frees it"
+			why = "the host booted from it"
 		}
-		kept = append(kept, fmt.Sprintf("%d (%s)", g.Number, why))
+		kept = append(kept, fmt.Sprintf("generation %d (%s)", g.Number, why))
 	}
 	switch {
 	case len(kept) > 0:
-		return "also keeps the generations that the host needs: " + strings.Join(kept, ", ")
+		return "also keeps " + strings.Join(kept, ", ")
 	case len(deleted) == 0:
 		return fmt.Sprintf("the setting keeps every generation; the host has %d", len(h.Generations))
 	}

@@ -312,7 +312,7 @@ func unitsOfSecrets(n report.Planned) (units []string) {
 func (p *page) state(n report.Planned) {
 	if n.Now != nil {
 		if len(n.Now.FailedUnits) > 0 {
-			p.line("failing", "%s", strings.Join(n.Now.FailedUnits, ", "))
+			p.line("failing now", "%s", strings.Join(n.Now.FailedUnits, ", "))
 		}
 		if len(n.Now.Restarting) > 0 && !slices.Contains(n.Warnings, n.Now.Restarts()) {
 			p.line("warning", "%s", n.Now.Restarts())

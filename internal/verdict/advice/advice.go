@@ -65,6 +65,8 @@ const FreeMemory = "Free memory or add swap. A build needs less with --option ma
 
 const collect = "Free space with deploy-ssh gc, then run again. If that is not enough, add --keep-generations N to delete old generations too."
 
+const noRoom = "The host has no room for the system; nothing was activated."
+
 const mayFail = " To allow a unit to fail, list it in ignoreUnits."
 
 // LeftRunning begins the reason of a deploy that was interrupted during a switch.
@@ -150,13 +152,14 @@ var byCause = map[cause.Kind]row{
 	cause.PasswordRejected: {"",
 		"Check the password. If this host has a different one, set elevate's password.name for its node.",
 		[]command{again}},
-	cause.StoreFull: {"the host's store is full", collect, []command{makeRoom, again}},
-	cause.NoInodes:  {"the host's store has run out of inodes", collect, []command{onHost("look", "df", "-i", "/nix/store"), makeRoom, again}},
+	cause.StoreFull: {"the host's store is full", collect + " Other files may fill the same disk.",
+		[]command{makeRoom, onHost("look", "du", "-xh", "-d", "2", "-t", "100M", "--exclude=/nix", "/"), again}},
+	cause.NoInodes: {"the host's store has run out of inodes", collect, []command{onHost("look", "df", "-i", "/nix/store"), makeRoom, again}},
 	cause.RunFull: {"the host's /run is full",
 		"Delete what fills /run, or enlarge it: mount -o remount,size=50% /run.",
 		[]command{onHost("look", "du", "-ahx", "-t", "1M", "/run"), again}},
 	cause.BootFull: {"the host's /boot is full",
-		"Delete old generations and their boot entries with deploy-ssh gc, then run again. If that frees too little, look for other files in /boot. deploy.keepGenerations prevents this.",
+		"Delete old generations and their boot entries with deploy-ssh gc, then run again. If that frees too little, look for other files in /boot. To delete old generations after every deploy, set deploy.keepGenerations = 10 in the node map.",
 		[]command{generations, onHost("look", "du", "-ahx", "-t", "100K", "/boot"), dropGenerations, again}},
 	cause.LoaderLacksRoom: {"the host's /boot is full",
 		"Delete old generations with deploy-ssh gc, then run again. If that frees too little, remove other files from /boot, and with GRUB or extlinux also their kernels and any *.tmp: these boot loaders write the new files before they remove the old.",
@@ -330,6 +333,9 @@ var meanings = map[cause.Kind]string{
 	cause.NoUnit:              "{runs}, but something is wrong with it. {boots}",
 	cause.LostWork:            "{runs}, but it may have lost what its steps did. {boots}",
 	cause.AwaitedSecrets:      "systemd skips these services, so they don't show as failed.",
+	cause.StoreFull:           noRoom,
+	cause.BootFull:            noRoom,
+	cause.UnusedKernels:       noRoom,
 	cause.UnseenSecrets:       "The host's secrets may have changed during the deploy.",
 }
 
