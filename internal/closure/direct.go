@@ -62,10 +62,10 @@ func (t *transfer) direct(ctx context.Context) error {
 	if t.goesUnasked(t.job, t.others, t.files) || !t.goesDirect(t.job, t.host, t.missing) {
 		return whyNot{}
 	}
-	return t.inOneCommand(ctx, t.missing)
+	return t.inOneCommand(ctx, t.missing, false)
 }
 
-func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) error {
+func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo, checkBoot bool) error {
 	sent := &t.sent
 	sent.Missing, sent.MissingBytes = len(paths), narBytes(paths)
 	giveUp := func(why error) error {
@@ -76,6 +76,7 @@ func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) er
 	if err != nil {
 		return giveUp(err)
 	}
+	p.checkBoot = checkBoot
 	if len(p.text) > directLength {
 		return whyNot{}
 	}
@@ -88,7 +89,11 @@ func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) er
 		err := t.h.Run(ctx, remote.Script{Doing: "sending the closure in one command", Text: directText(t.job, p), Output: &said, Most: -1, Timeout: -1})
 		sent.By, sent.WireBytes = byDirect, sent.WireBytes+int64(len(p.text))
 		if failed, ok := errors.AsType[*remote.ExitError](err); ok && ctx.Err() == nil {
-			return giveUp(t.job.refusal(said.Text() + "\n" + failed.Words))
+			why := giveUp(t.job.refusal(said.Text() + "\n" + failed.Words))
+			if failed.Status == bootIsFull {
+				return whyNot{} // the next method asks the host, and says what is wrong
+			}
+			return why
 		}
 		if err == nil {
 			sent.FromHere, sent.NarBytes = sent.Missing, sent.MissingBytes
@@ -97,15 +102,20 @@ func (t *transfer) inOneCommand(ctx context.Context, paths []narinfo.NarInfo) er
 	}, nil)
 }
 
+// bootIsFull is an exit code of direct.sh.
+const bootIsFull = 73
+
 // packed are paths for direct.sh.
 type packed struct {
 	paths  string // one a line
 	text   string // in base64
 	unpack string // the command that unpacks the decoded text
+	// checkBoot has the script add nothing if /boot is full.
+	checkBoot bool
 }
 
 func directText(job Job, p packed) string {
-	return shell.Assign(shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": p.paths, "unpack": p.unpack, "sent": p.text}) +
+	return shell.Assign(shell.Vars{"toplevel": job.Toplevel, "roots": job.lines(), "missing": p.paths, "unpack": p.unpack, "sent": p.text, "check_boot": p.checkBoot}) +
 		shell.WithoutComments(privateCache+keepFunctions+directScript)
 }
 

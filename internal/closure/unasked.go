@@ -16,7 +16,7 @@ func (t *transfer) unasked(ctx context.Context) error {
 	if !t.goesUnasked(t.job, t.others, t.files) {
 		return whyNot{}
 	}
-	return t.inOneCommand(ctx, t.others)
+	return t.inOneCommand(ctx, t.others, len(t.files) > 0 && !t.NoCheck)
 }
 
 // closures returns the closure of a job, and those of its paths that don't belong to the system which the
