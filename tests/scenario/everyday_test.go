@@ -159,10 +159,13 @@ func (w everyday) gc(t *testing.T) {
 	web1(0, "umount /boot")
 	want(t, "after a failure of the boot loader", web1(0, state), before)
 
-	// The boot loader's default entry is no longer the profile's, and the store's disk is full to the last byte. A sparse copy
-	// would lose the file that Nix keeps as a reserve.
-	web1(0, `/nix/var/nix/profiles/system-3-link/bin/switch-to-configuration boot
-		mkdir /root/disk; mount -t tmpfs -o size=64m tmpfs /root/disk; cp -a --sparse=never /nix/. /root/disk/; mount --bind /root/disk /nix
+	// The host no longer boots the profile's system. That choice must not become permanent if it is for one boot.
+	web1(0, "/nix/var/nix/profiles/system-3-link/bin/switch-to-configuration boot; mkdir -p /boot/grub; echo next_entry=1 >/boot/grub/grubenv")
+	deployer(1, "deploy-ssh gc web1 -y --keep-generations 1", "for the next boot only")
+	want(t, "after the refusal", web1(0, "rm /boot/grub/grubenv; "+state), before)
+
+	// The store's disk is full to the last byte. A sparse copy would lose the file that Nix keeps as a reserve.
+	web1(0, `mkdir /root/disk; mount -t tmpfs -o size=64m tmpfs /root/disk; cp -a --sparse=never /nix/. /root/disk/; mount --bind /root/disk /nix
 		cat /dev/zero >/nix/fill || :; df -Pk /nix/store`, ` 0 +100%`)
 	const defaultEntry = "grep ^default /boot/loader/loader.conf"
 	entry := web1(0, defaultEntry)

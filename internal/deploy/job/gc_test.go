@@ -25,7 +25,7 @@ func TestCollection(t *testing.T) {
 		{"keep 3", []func(*Plan){keep(3)}, "delete [1 2 3] spare []"},
 		{"days alone", []func(*Plan){func(p *Plan) { p.Settings.KeepDays = new(35) }}, "delete [1 2] spare []"},
 		{"an old boot", []func(*Plan){keep(1), func(p *Plan) { p.Host.Booted = system(1) }}, "delete [2 3 4] spare [] also keeps generation 1 (the host booted from it), generation 5 (for a rollback)"},
-		{"an entry for one boot", []func(*Plan){keep(1), func(p *Plan) { p.Host.BootEntry = system(3) }}, "delete [] spare [] no generation was deleted, because a new boot menu"},
+		{"an old default entry", []func(*Plan){keep(1), func(p *Plan) { p.Host.BootEntry = system(3) }}, "delete [1 2 4] spare [] also keeps generation 3 (the default)"},
 		{"after a rollback", []func(*Plan){keep(2), func(p *Plan) {
 			p.Host.Generation, p.Host.Running, p.Host.Profile, p.Host.Booted, p.Host.BootEntry = 3, system(3), system(3), system(3), system(3)
 		}}, "delete [1 4] spare []"},
