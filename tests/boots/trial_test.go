@@ -298,7 +298,8 @@ func (t *trial) killedDeployer() {
 	t.killAtBoot(t.next(), failingFlags)
 	t.awaitSecondBoot()
 	t.Logf("the killed run has left:\n%s", strings.Join(t.expectSystem(t.old, t.next(), t.old), "\n"))
-	t.apply(t.old, verdict.Unchanged)
+	// Each run has its own PID namespace, so the killed one's lock looks like a colleague's, and lasts as long as a reboot may take.
+	t.apply(t.old, verdict.Unchanged, "--lock-attempts", "100")
 	t.expect(t.old)
 }
 
