@@ -32,7 +32,7 @@ func (e nextStep) Unwrap() error { return e.error }
 // searchLimit bounds the search for a commit that evaluates.
 const searchLimit = 30 * time.Second
 
-// byHand has two commands, because a system that failed usually has no generation, and --rollback would go back one too far.
+// byHand has two commands, because a system that failed usually has no generation, and --rollback would then skip the last good one.
 const byHand = "to roll a host back without the flake, log in with ssh and run one of these as root.\n" +
 	"If the bad system has no generation, as after most failed deploys:\n  /nix/var/nix/profiles/system/bin/switch-to-configuration switch\n" +
 	"If it is the current one in nixos-rebuild list-generations:\n  nixos-rebuild switch --rollback"

@@ -97,7 +97,7 @@ type Job struct {
 	Runs string
 	// Derivations is whether the host builds the needs itself.
 	Derivations bool
-	// Boots is whether the host will boot this system, so that /boot needs room for its kernel.
+	// Boots is whether the host will boot this system, so that /boot needs room for its kernel and entry.
 	Boots bool
 	// Progress receives one line at a time about the copy. It must not be nil.
 	Progress func(string)
