@@ -39,6 +39,8 @@ type entry struct {
 	recheckedCopies bool
 	// waited is the time spent on other deploys.
 	waited time.Duration
+	// exited is the process of a deploy that held the host, and that had ended before the last probe began.
+	exited string
 }
 
 // postpone keeps the end of a probe. It takes the place of one that was never admitted.
@@ -77,20 +79,31 @@ func (w *Worker) connect(ctx context.Context) {
 }
 
 func (w *Worker) probe(ctx context.Context) {
-	h, failure := w.Session.Probe(ctx, w.reading())
+	h, failure := w.readHost(ctx)
 	if w.turnsOutAMac(ctx, h, failure) {
-		h, failure = w.Session.Probe(ctx, w.reading())
+		h, failure = w.readHost(ctx)
 	}
 	if failure == nil && w.system != nil && w.job.TargetToProbe(*h) != "" {
 		w.system.Examine = w.job.TargetToProbe(*h)
-		h, failure = w.Session.Probe(ctx, w.reading())
+		h, failure = w.readHost(ctx)
 	}
 	w.probed(ctx, h, failure)
 }
 
+// readHost probes the host, and does so again if the deploy that holds it has exited. That deploy may have finished while
+// the answer was on its way, so only a later answer shows what it has left behind.
+func (w *Worker) readHost(ctx context.Context) (*host.Host, *cause.Failure) {
+	h, failure := w.Session.Probe(ctx, w.reading())
+	if failure != nil || h.Hold == nil || h.Hold.Process == w.entry.exited || !process.Ended(h.Hold.Process) {
+		return h, failure
+	}
+	w.entry.exited = h.Hold.Process
+	return w.Session.Probe(ctx, w.reading())
+}
+
 func (w *Worker) probed(ctx context.Context, h *host.Host, failure *cause.Failure) {
 	w.entry.triedAt, w.entry.slow = time.Now(), ""
-	orphaned := h != nil && h.Hold != nil && process.Ended(h.Hold.Process)
+	orphaned := h != nil && h.Hold != nil && w.entry.exited != "" && h.Hold.Process == w.entry.exited
 	nested := h != nil && h.Hold != nil && process.IsAncestor(h.Hold.Process)
 	if !w.Record.Add(record.Probed{Host: h, At: w.entry.triedAt, Failure: failure, Orphaned: orphaned, Nested: nested}) {
 		return

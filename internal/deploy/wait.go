@@ -32,7 +32,7 @@ func (w *Worker) awaitOtherDeploy(ctx context.Context) {
 		case <-time.After(pause):
 		}
 		pause = max(w.job.Limits.LockInterval, 100*time.Millisecond)
-		h, failure := w.Session.Probe(ctx, w.reading())
+		h, failure := w.readHost(ctx)
 		if failure != nil && w.Record.Plan().Host.Hold != nil && slices.Contains([]cause.Class{cause.NoContact, cause.KeyRefused, cause.OtherMachine}, failure.Class) {
 			continue // the holder may reboot it, through an initrd or into a new machine id
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet/rollout"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
 func TestHold(t *testing.T) {
@@ -32,6 +33,14 @@ func TestHold(t *testing.T) {
 			m.heldBy("ann", 20*time.Second)
 			m.now = time.Now()
 			m.after(10*time.Second, func() { m.install(toplevel, 0); m.runs, m.boots = toplevel, toplevel })
+		}, "unchanged", "", ""},
+		{"the holder finishes and exits while the probe's answer is on its way", "drain!/", "", func(_ *Fleet, m *member) {
+			m.hold = fakeHold{id: "ours", who: host.Hold{Process: endedProcess}.Line(), until: time.Now().Add(time.Minute)}
+			m.now, m.connects, m.latency = time.Now(), 0, 10*time.Second
+			m.after(25*time.Second, func() { // the host is read after 20 s, and its answer arrives after 30
+				m.install(toplevel, 0)
+				m.runs, m.boots, m.hold.until = toplevel, toplevel, time.Time{}
+			})
 		}, "unchanged", "", ""},
 		{"another one comes ahead of the switch", "", "", rival("copy", true), "switched", "n copy, n test, n test, n finalize", ""},
 		{"and so in lockstep", "", "", func(f *Fleet, m *member) {

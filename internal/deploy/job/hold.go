@@ -12,7 +12,7 @@ import (
 
 // Tenure is what a deploy knows about its right to the host, beside the probe.
 type Tenure struct {
-	// Orphaned says that the probe shows the hold of a process of this user and machine that has ended.
+	// Orphaned says that the probe shows the hold of a process of this user and machine that had ended before the probe began.
 	Orphaned bool
 	// Nested says that the lock belongs to the deploy-ssh that has started this one, in a step. This run then works under
 	// that lock, and leaves it in place.
