@@ -131,6 +131,7 @@ var table = []fact{
 		}
 		return nil
 	}), nil},
+	{"boot-once", yes(func(h *Host) *bool { return &h.BootsOnce }), nil},
 	{"boot-spent", text(func(h *Host) *string { return &h.SpentEntry }), nil},
 	{"unmade-entry", path(func(h *Host) *string { return &h.UnmadeEntry }), nil},
 	{"trial", many(parseTrial), nil},

@@ -131,6 +131,8 @@ type Host struct {
 	// Loader names the boot loader whose default entry was read, such as "systemd-boot";
 	// empty when none was recognised.
 	Loader string `json:"-"`
+	// BootsOnce says that BootEntry was chosen for the next boot only, as with bootctl set-oneshot or grub-reboot.
+	BootsOnce bool `json:"-"`
 	// SpentEntry is the file of the entry that would be the default if it had any boot
 	// tries left; empty when the loader skips none.
 	SpentEntry string `json:"-"`

@@ -20,6 +20,7 @@ const everydayFlake = `{
       version = builtins.readFile ./version;
       system = toplevels.mkToplevel {
         name = "web"; kernel = "6.12.${version}"; etc.motd = "version ${version}\n";
+        loader = if version == "7" then "grub" else "systemd-boot";
         etc.ballast.source = derivation {
           name = "ballast-${version}"; system = "PLATFORM"; builder = "/bin/sh";
           args = [ "-c" "/usr/bin/head -c 1000000 /dev/zero >$out" ];
@@ -84,6 +85,7 @@ func TestEverydayCommands(t *testing.T) {
 	t.Run("diff", w.diff)
 	t.Run("gc beside a deploy", w.gcBesideADeploy)
 	t.Run("gc", w.gc)
+	t.Run("gc with an entry for one boot", w.gcWithAnEntryForOneBoot)
 }
 
 func (w everyday) logs(t *testing.T) {
@@ -100,7 +102,7 @@ func (w everyday) logs(t *testing.T) {
 	const logLine = `deploy-ssh exec web1 -- logger -t app 'a later line' >/dev/null 2>&1`
 	types := onScreen("web1 | ") + "; " + onScreen("web2 | ") + "; touch /root/following; " + onScreen("web2: lost") + "; " + logLine + "; " + onScreen("a later line") + `; printf '\003'`
 	deployer(0, "("+inTerminal("logs @eu -f -n 1", types)+"; echo exit $?) >/root/followed 2>&1 & await '[ -e /root/following ]'")
-	web2(0, `kill -KILL $(ss -Htnp state established 'sport = 22' | grep -o 'pid=[0-9]*' | cut -d = -f 2)`)
+	web2(0, `kill -KILL $(ss -Htnp state established 'sport = 22' | grep -o 'pid=[0-9]*' | cut -d = -f 2) || :`) // one process may end because of the other
 	deployer(0, "await 'grep -q \"^Script done\" /root/screen'; cat /root/screen", `down: unreachable`, `web2: lost(?s:.*)web1 \| .*a later line`, `EXIT_CODE="130"`)
 	web1(0, "await '! pgrep -x journalctl'")
 	web2(0, "await '! pgrep -x journalctl'")
@@ -159,10 +161,8 @@ func (w everyday) gc(t *testing.T) {
 	web1(0, "umount /boot")
 	want(t, "after a failure of the boot loader", web1(0, state), before)
 
-	// The host no longer boots the profile's system. That choice must not become permanent if it is for one boot.
-	web1(0, "/nix/var/nix/profiles/system-3-link/bin/switch-to-configuration boot; mkdir -p /boot/grub; echo next_entry=1 >/boot/grub/grubenv")
-	deployer(1, "deploy-ssh gc web1 -y --keep-generations 1", "for the next boot only")
-	want(t, "after the refusal", web1(0, "rm /boot/grub/grubenv; "+state), before)
+	// The host no longer boots the profile's system, and that choice must stay.
+	web1(0, "/nix/var/nix/profiles/system-3-link/bin/switch-to-configuration boot")
 
 	// The store's disk is full to the last byte. A sparse copy would lose the file that Nix keeps as a reserve.
 	web1(0, `mkdir /root/disk; mount -t tmpfs -o size=64m tmpfs /root/disk; cp -a --sparse=never /nix/. /root/disk/; mount --bind /root/disk /nix
@@ -176,4 +176,18 @@ func (w everyday) gc(t *testing.T) {
 	want(t, "the default entry", web1(0, defaultEntry), entry)
 	web1(0, "rm /nix/fill")
 	deployer(0, inTerminal("rollback web1 -y", ":"), "web1 +rolled back +as requested, from generation 5 to 4")
+}
+
+// A new boot menu would make such an entry the default.
+func (w everyday) gcWithAnEntryForOneBoot(t *testing.T) {
+	deployer, _, web2 := w.hosts(t)
+	const generations = "cd /nix/var/nix/profiles; echo system-*-link"
+	deployer(0, "printf 7 >version; deploy-ssh apply web2 -y")
+	before := web2(0, "echo 'next_entry=1>1' >/boot/grub/grubenv; "+generations, "system-2-link")
+	deployer(1, "deploy-ssh gc web2 --dry-run --keep-generations 1", `next\s+boot\s+only`)
+	deployer(1, "deploy-ssh gc web2 -y --keep-generations 1", `next\s+boot\s+only`)
+	want(t, "after the refusal", web2(0, generations), before)
+
+	web2(0, "echo next_entry= >/boot/grub/grubenv")
+	deployer(0, "deploy-ssh gc web2 -y --keep-generations 1", "generation 2")
 }

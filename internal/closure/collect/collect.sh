@@ -78,11 +78,6 @@ rename_generations() {
     done
 }
 
-# boots_once: succeeds if somebody has chosen an entry for the next boot only, with bootctl set-oneshot or grub-reboot.
-boots_once() {
-    [ -e /sys/firmware/efi/efivars/LoaderEntryOneShot-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f ] || grep -qs '^next_entry=.' /boot/grub/grubenv
-}
-
 # delete_generations: deletes them, and has the system $default make the boot menu again, with itself as the default entry.
 # The links are only renamed until the boot loader has succeeded, so they still protect what the old menu starts. Neither a lost
 # connection nor a time limit stops the boot loader half-way.
@@ -91,11 +86,6 @@ delete_generations() {
     if [ "$(readlink $profiles/system)" != "system-$present-link" ] || [ "$(readlink -f /run/current-system)" != "$running" ]; then
         echo 'somebody has switched the host or set its system profile meanwhile' >&2
         return 75
-    fi
-    # The probe reports such an entry as the one that the host boots.
-    if [ "$default" != "$(readlink -f $profiles/system)" ] && boots_once; then
-        echo 'an entry is set for the next boot only, and a new boot menu would make it the default; run gc after that boot' >&2
-        return 1
     fi
     boot_size boot-before
     (

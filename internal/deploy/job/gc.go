@@ -110,6 +110,8 @@ func whyMenuMustStay(h host.Host, entry string) string {
 		return "a trial boot has not been finished; run apply to finish it"
 	case entry == "":
 		return "the host's default boot entry can't be read, and a new menu might change it; apply --keep-generations can delete them"
+	case h.BootsOnce:
+		return "an entry is set for the next boot only, and a new boot menu would make it the default; reboot or cancel that first"
 	case h.SpentEntry != "" || !slices.ContainsFunc(h.Generations, func(g host.Generation) bool { return g.System == entry }):
 		return "a new boot menu would have another default entry; run apply or rollback first"
 	}

@@ -34,6 +34,7 @@ func TestCollection(t *testing.T) {
 		{"a rollback timer", []func(*Plan){func(p *Plan) { p.Host.Runs = []host.Run{{State: "waiting"}} }}, "locked"},
 		{"a trial", []func(*Plan){keep(1), func(p *Plan) { p.Host.Trial.Left = true }}, "delete [] spare [] no generation was deleted, because a trial"},
 		{"an unreadable loader", []func(*Plan){keep(1), func(p *Plan) { p.Host.BootEntry = "" }}, "delete [] spare [] no generation was deleted, because the host's default"},
+		{"an entry for one boot", []func(*Plan){keep(1), func(p *Plan) { p.Host.BootsOnce = true }}, "delete [] spare [] no generation was deleted, because an entry is set"},
 		{"a container", []func(*Plan){keep(3), func(p *Plan) { p.Host.BootEntry, p.Host.Container = "", "lxc" }}, "delete [1 2 3]"},
 		{"a specialisation boots", []func(*Plan){keep(1), func(p *Plan) { p.Host.BootEntry = "/nix/store/special" }}, "delete [] spare [] no generation was deleted, because a new boot menu"},
 	} {

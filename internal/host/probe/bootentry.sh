@@ -1,7 +1,7 @@
 # boot_entry: prints which boot loader starts this host and which system it starts, as "loader NAME"
-# and "boot-entry TOPLEVEL", or nothing where we can't judge that. It reads the files under $root, which can
-# be any tree; empty is the host itself. Scripts in nixpkgs write these files, under
-# nixos/modules/system/boot/loader.
+# and "boot-entry TOPLEVEL", or nothing where we can't judge that. "boot-once yes" says that this entry was chosen
+# for the next boot only. It reads the files under $root, which can be any tree; empty is the host itself. Scripts
+# in nixpkgs write these files, under nixos/modules/system/boot/loader.
 #
 # The system in the profile, $in_profile, says which loader it installs and where. Only those files can show
 # that another system starts. Not the newest files, because any loader that the host once had has left some.
@@ -172,12 +172,14 @@ systemd_boot() {
             # It stays in the menu without its initrd, and starts nothing.
             for (k = split(initrds, initrd, "\n"); k > 1; k--) if ((getline line < (partition initrd[k])) < 0) options[n] = ""
         }
-        if (!choose(ENVIRON["ONCE"]) && !choose(ENVIRON["PREFERRED"], 1) && !choose(conf["preferred"], 1) &&
+        once = choose(ENVIRON["ONCE"])
+        if (!once && !choose(ENVIRON["PREFERRED"], 1) && !choose(conf["preferred"], 1) &&
             !choose(ENVIRON["DEFAULT"]) && !choose(conf["default"])) choose("*")
         if (unknown) exit
         print "loader systemd-boot"
         if (chosen && (toplevel = system_of(options[chosen])) != "") print "boot-entry " toplevel
         else if (program[chosen] != "") print "program " program[chosen]
+        if (once) print "boot-once yes"
         if (passed != "") print "boot-spent " passed
     }' "$@" | while read -r fact found; do
         if [ "$fact" = program ]; then
@@ -228,6 +230,7 @@ grub() {
         } while (chosen && !(chosen in starts))
         print "loader grub"
         if (chosen && !lacks[chosen]) print "boot-entry " starts[chosen]
+        if (saved["next_entry"] != "") print "boot-once yes"
     }' "$1"
 }
 

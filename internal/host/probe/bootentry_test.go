@@ -220,7 +220,10 @@ func TestBootEntry(t *testing.T) {
 		{"grub, nothing saved", map[string]string{"boot/grub/grub.cfg": grubConf(`"${saved_entry}"`, grubPlain)}, boots("grub", "new")},
 		{"grub, another one once", map[string]string{
 			"boot/grub/grub.cfg": grubConf("0", grubPlain), "boot/grub/grubenv": fmt.Sprintf(grubEnvironment, "next_entry=1>1"),
-		}, boots("grub", "old")},
+		}, boots("grub", "old") + "boot-once yes\n"},
+		{"grub, after that boot", map[string]string{
+			"boot/grub/grub.cfg": grubConf("0", grubPlain), "boot/grub/grubenv": fmt.Sprintf(grubEnvironment, "next_entry="),
+		}, boots("grub", "new")},
 		{"extlinux", map[string]string{"boot/extlinux/extlinux.conf": fmt.Sprintf(extlinux, "nixos-default")}, boots("extlinux", "new")},
 		{"extlinux, changed by hand", map[string]string{"boot/extlinux/extlinux.conf": fmt.Sprintf(extlinux, "nixos-6-default")}, boots("extlinux", "old")},
 		{"init script", map[string]string{
@@ -237,11 +240,12 @@ func TestBootEntry(t *testing.T) {
 		return map[string]string{"boot/loader/loader.conf": counting, sdNew: entry(7, "new"), sdOld: entry(6, "old"), sdOther: entry(8, "other")}
 	}
 	for variable, want := range map[string]string{
-		"LoaderEntryOneShot": "old", "LoaderEntryPreferred": "old", "LoaderEntryDefault": "new", "LoaderEntryLastBooted": "new",
+		"LoaderEntryOneShot": boots("systemd-boot", "old") + "boot-once yes\n", "LoaderEntryPreferred": boots("systemd-boot", "old"),
+		"LoaderEntryDefault": boots("systemd-boot", "new"), "LoaderEntryLastBooted": boots("systemd-boot", "new"),
 	} {
 		t.Run(variable, func(t *testing.T) {
 			file, content := efi(variable, "nixos-3f1c0a.conf")
-			wantBootEntry(t, with(files(), file, content), boots("systemd-boot", want))
+			wantBootEntry(t, with(files(), file, content), want)
 			// Without preferred, a default of the firmware counts before one in the file.
 			if variable == "LoaderEntryDefault" {
 				plain := with(files(), file, content)
