@@ -198,6 +198,10 @@ func (p *Pipeline) confirmThisMachine(ctx context.Context, this local.Machine, n
 	if this.RuledOutBy(n) || elsewhere || p.ConfirmMachine == nil || (!n.Named && n.Name != this.Name()) {
 		return fmt.Errorf("--local: %w", this.Check(n))
 	}
+	// Without a proof, the node would be reached over ssh, perhaps on another machine of that name.
+	if p.ChangesHosts && this.ID == "" && local.IsCommonName(this.HostName) {
+		return fmt.Errorf("--local: many machines are called %s, and this one has no /etc/machine-id; give it that file or a name of its own", this.HostName)
+	}
 	rival, err := p.rivalOf(ctx, this, n.Name)
 	if err != nil {
 		return err
