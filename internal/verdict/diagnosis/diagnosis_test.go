@@ -33,6 +33,8 @@ func TestJournal(t *testing.T) {
 		{"an older failure", printed("", "old error") + failed("0", "exit-code") + started("1") + exited, "a failed: Main process exited"},
 		{"started again since", printed("1", "bye") + exited + printed("2", "0 errors"), "a failed: bye"},
 		{"a late line without a start", started("1") + exited + printed("", "bye"), "a failed: bye"},
+		{"a line that was stored before its start", printed("", "bye") + started("1") + exited, "a failed: bye"},
+		{"a late line of an older start", printed("", "old error") + started("1") + printed("1", "bye") + exited, "a failed: bye"},
 		{"colours", started("1") + `{"MESSAGE":[27,91,51,49,109,110,111]}` + "\n" + exited, "a failed: no"},
 		{"a long line", printed("1", strings.Repeat("x", longest+1)) + exited, "a failed: Main process exited"},
 		{"no failure", printed("1", "error"), ""},

@@ -83,11 +83,16 @@ func Journal(units []string, answer string) []string {
 }
 
 // lastFailure returns the entries of the last start that failed. Lines of a process that has ended quickly may name
-// no start.
+// no start, and may even be stored before systemd's first line about it.
 func lastFailure(entries []entry) []entry {
 	for _, failed := range slices.Backward(entries) {
 		if failed.bySystemd() && failed.Result != "" {
 			first := slices.IndexFunc(entries, func(e entry) bool { return e.start() == failed.start() })
+			if !slices.ContainsFunc(entries[first:], func(e entry) bool { return !e.bySystemd() }) {
+				for first > 0 && entries[first-1].start() == "" && !entries[first-1].bySystemd() {
+					first--
+				}
+			}
 			return slices.DeleteFunc(entries[first:], func(e entry) bool { return e.start() != "" && e.start() != failed.start() })
 		}
 	}
