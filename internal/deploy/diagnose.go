@@ -15,6 +15,9 @@ import (
 // diagnosisLimit is short, because the node's result and the stop rules wait for the answer.
 const diagnosisLimit = 10 * time.Second
 
+// historyLimit is longer, because that reading is a whole probe of a host that may be overloaded.
+const historyLimit = 30 * time.Second
+
 // diagnose asks the host why the node has failed. It makes no new connection.
 func (w *Worker) diagnose(ctx context.Context) {
 	ask := func(script string) string {
@@ -43,7 +46,7 @@ func (w *Worker) readHistory(ctx context.Context) {
 		system = probe.ObserveAll(w.Record.Plan().ToBoot())
 	}
 	script := session.Reading(w.profiles.Reading(true) + system)
-	script.Timeout = diagnosisLimit
+	script.Timeout = historyLimit
 	if h, err := w.Session.Read(ctx, script); err == nil { // otherwise the advice is to list the generations
 		w.Record.Add(record.HistoryRead{Host: h})
 	}
