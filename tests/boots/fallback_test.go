@@ -94,7 +94,8 @@ func (t *trial) personsSwitch() {
 	t.switchTo(t.next())
 	t.outlastTimer(rebootTimeout)
 	t.expectSystem(t.next(), t.next())
-	t.apply(t.next(), verdict.Unchanged)
+	// No deploy has seen how that boot ended, so the next one activates the system again and checks it.
+	t.apply(t.next(), verdict.Switched, "--lock-attempts", "100")
 	t.expect(t.next())
 }
 
