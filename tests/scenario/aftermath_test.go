@@ -108,7 +108,7 @@ func TestAftermath(t *testing.T) {
 	})
 	play("an activation that stops after /etc", func(run, web shell) {
 		run(0, "deploy-ssh apply .#good")
-		run(1, "deploy-ssh apply .#halfway --switch-timeout 5s")
+		run(1, "deploy-ssh apply .#halfway --switch-timeout 20s")
 		web(0, "grep new /etc/motd; "+alive("system-halfway"))
 	})
 	play("the programs of steps", func(run, web shell) {

@@ -328,7 +328,7 @@ func (w netWorld) confirmingLogin(t *testing.T) {
 // The key that this very run has saved holds for its next connection. Then the jump host calls the host offline.
 func (w netWorld) reconnect(t *testing.T) {
 	defer w.noLogin(t, w.web2)()
-	wait := w.duringSwitch(t, leadInside(w.web2)+`; kill $(ss -Htnp dst `+w.web1.Addr+` | grep -oP 'pid=\K\d+')`)
+	wait := w.duringSwitch(t, leadInside(w.web2)+`; kill $(ss -Htnp dst `+w.web1.Addr+` | grep -oP 'pid=\K\d+') || :`)
 	w.deploy(t, "reconnect", "", "--on web1 --confirm 0 --reconnect-timeout 3s").want(t, "web1", verdict.Unknown)
 	wait()
 	w.sh(t, w.gw, leadInside(w.web1))

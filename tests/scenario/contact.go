@@ -26,7 +26,9 @@ func LockOut(ctx context.Context, w World) error {
 // killOtherConnections kills the sshd processes of every connection except the one that runs
 // the script. It fails if there is none.
 const killOtherConnections = `set -- $SSH_CONNECTION
-kill -KILL $(ss -Htnp state established "( sport = :$4 and dport != :$2 )" | grep -o 'pid=[0-9]*' | cut -d= -f2 | sort -u)`
+pids=$(ss -Htnp state established "( sport = :$4 and dport != :$2 )" | grep -o 'pid=[0-9]*' | cut -d= -f2 | sort -u)
+[ -n "$pids" ] && { kill -KILL $pids || :; } # one process may end because of another
+`
 
 // Disconnect cuts the deploy's connection in the middle of the activation. The activation must
 // run exactly once, and the deploy must reconnect, report all of its output and finish.

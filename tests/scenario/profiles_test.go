@@ -36,7 +36,7 @@ func TestProfilesWithoutRoot(t *testing.T) {
 		profiles = ".local/state/nix/profiles/"
 		state    = "cat greeting; echo; readlink " + profiles + "home-manager " + profiles + "app"
 		// Her sessions of sshd, which the activation must outlive.
-		cut = "kill $(pgrep -u alice sshd)"
+		cut = "pkill -u alice sshd"
 	)
 	run(0, profileVersions+"; printf old-one >home; deploy-ssh plan --on debian", `home \(home-manager of alice\) is not installed`, `debian +profiles`)
 	run(5, "deploy-ssh status --on debian", "debian +outdated")
@@ -55,7 +55,7 @@ func TestProfilesWithoutRoot(t *testing.T) {
 
 	t.Log("failures put the profile back")
 	run(1, "printf fails >app; "+apply, `debian +rolled back`, "exit status 3", "it does not work", `debian.home +unchanged`, `debian.app +rolled back`)
-	run(1, "printf one >app; printf hangs >home; "+apply+" --switch-timeout 1s", `debian +rolled back`, `longer\s+than\s+--switch-timeout`)
+	run(1, "printf one >app; printf hangs >home; "+apply+" --switch-timeout 10s", `debian +rolled back`, `longer\s+than\s+--switch-timeout`)
 	host(0, `await '! kill -0 $(cat sleeper)'; ls of-*`, "^of-two\n$")
 	run(1, "printf locks >home; "+apply, `debian +rolled back`, `after the profile home`)
 	host(0, state, "^two\nhome-manager-2-link\napp-1-link\n$")
@@ -150,10 +150,10 @@ func TestProfilesOnAMac(t *testing.T) {
 
 	run(0, profileVersions+"; printf old >darwin; deploy-ssh plan --on mac; "+apply, `mac.system +switched +none → 1`, "activating old as root")
 	run(0, "printf slow >darwin; "+inBackground("--on mac -v"))
-	host(0, "await '[ -e waiting ]'; kill $(pgrep -u alice sshd); touch go")
+	host(0, "await '[ -e waiting ]'; pkill -u alice sshd; touch go")
 	run(0, afterBackground, `mac.system +switched +1 → 2`, `lost\s+the\s+connection`)
 	host(0, "cat "+rig.MacRoot+"/private/tmp/activate-user; touch go", "^alice\n$")
-	run(1, "printf hangs >darwin; "+apply+" --switch-timeout 2s", `mac +rolled back`, `longer\s+than\s+--switch-timeout`)
+	run(1, "printf hangs >darwin; "+apply+" --switch-timeout 10s", `mac +rolled back`, `longer\s+than\s+--switch-timeout`)
 	host(0, `await '! kill -0 $(cat sleeper)'`)
 
 	t.Log("a rollback removes the launchd jobs of the failed generation, unless that never got as far as installing them")

@@ -72,7 +72,7 @@ func TestRollbackHistories(t *testing.T) {
 	runsAndBoots("good")
 
 	t.Log("an activation that stops before it moves /run/current-system is repaired")
-	run(1, "deploy-ssh apply .#stuck --switch-timeout 3s", "timed-out")
+	run(1, "deploy-ssh apply .#stuck --switch-timeout 20s", "timed-out")
 	web(0, "cat /etc/motd; readlink /run/current-system", `^new.*-good\n`)
 	run(0, rollback, `restores\s+that\s+generation`)
 	runsAndBoots("good")

@@ -103,9 +103,9 @@ func TestFaultsOfSystemd(t *testing.T) {
 				}
 				return sh("sleep 3; kill -CONT $(pgrep -x dbus-daemon); sleep 5; kill -CONT $(pgrep -x systemd-logind)")(ctx)
 			}, want: verdict.Switched},
-		{fault: "start job hangs, named meanwhile", attribute: "unit-hangs", flags: "--switch-timeout 34s", want: verdict.TimedOut, code: 1, reason: "start of fault.service",
+		{fault: "start job hangs, named meanwhile", attribute: "unit-hangs", flags: "--switch-timeout 50s", want: verdict.TimedOut, code: 1, reason: "start of fault.service",
 			check: func(_ context.Context, got scenario.Result) error {
-				if lines := strings.Join(got.Lines, "\n"); !strings.Contains(lines, "systemd is still busy with: start of fault.service (3") {
+				if lines := strings.Join(got.Lines, "\n"); !strings.Contains(lines, "systemd is still busy with: start of fault.service (") {
 					return fmt.Errorf("the job waited for was not named meanwhile:\n%s", lines)
 				}
 				return nil

@@ -16,7 +16,7 @@ const wayOutFlake = `{
   outputs = { self }:
     let
       toplevels = import ./toplevels { };
-      service = text: { wantedBy = [ "multi-user.target" ]; text = "[Service]\n${text}\n"; };
+      service = text: { wantedBy = [ "multi-user.target" ]; text = "[Unit]\nStartLimitIntervalSec=0\n[Service]\n${text}\n"; };
       db."db.service" = service ''
         ExecStartPre=/bin/sh -c 'cat /run/deploy-ssh-secrets/password >/root/started && ! grep -q deadly /root/started'
         ExecStart=/bin/sleep infinity

@@ -38,7 +38,8 @@ func newDraft(t testing.TB, dir string) *draft {
 
 // path adds a store path, whose hash depends on its content. The name "" is the path itself, and a text "->X" is a link.
 func (d *draft) path(name string, content map[string]string) string {
-	root := fmt.Sprintf("%s/%.16x-%s", d.dir, sha256.Sum256(fmt.Append(nil, name, content)), name)
+	hashed := strings.ReplaceAll(fmt.Sprint(name, content), d.dir, "") // so that a seed gives the same hashes in each run
+	root := fmt.Sprintf("%s/%.16x-%s", d.dir, sha256.Sum256([]byte(hashed)), name)
 	if d.sizes[root] > 0 {
 		return root
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -80,6 +81,9 @@ func (h tree) path(name string) string {
 }
 
 func (h tree) write(name, text string) {
+	// A process that another test starts meanwhile would keep the file open, and Linux doesn't run an open file.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	if err := os.WriteFile(h.path(name), []byte(text), 0o755); err != nil {
 		h.t.Fatal(err)
 	}
