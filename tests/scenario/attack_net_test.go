@@ -356,6 +356,7 @@ func (w netWorld) clone(t *testing.T) {
 	w.sh(t, w.web2, "test ! -e "+o.results["web1"].Toplevel)
 
 	w.sh(t, w.rig.Deployer, "rmdir /root/led")
+	w.sh(t, w.web1, "rm -f /nix/var/deploy-ssh-hold") // the lock of an earlier run would cost a second probe
 	o = w.deploy(t, "clone", settings, "--on web1 --goal boot --compress none --reboot --reboot-timeout 6s -vv")
 	o.want(t, "web1", verdict.Unknown, "another machine answered")
 	if n := strings.Count(o.Stderr, "salt='"); n != 1 {
