@@ -44,6 +44,9 @@ func flagError(cmd *cobra.Command, err error) error {
 		return usageError{unknownVerb(cmd, arguments{words: cmd.Flags().Args()}, row)}
 	}
 	name := unknown.GetSpecifiedName()
+	if guess := cmd.Name() + " --" + name; guess == "rollback --dry-run" || guess == "plan --rollback" {
+		return usageError{fmt.Errorf("%w; deploy-ssh rollback --ask shows the plan of a rollback, and changes nothing unless you agree", err)}
+	}
 	if answer, ok := guessedFlags[name]; ok {
 		return usageError{fmt.Errorf("%w; %s", err, answer)}
 	}

@@ -55,6 +55,8 @@ func TestCommandLineMistakes(t *testing.T) {
 		{"-- -f fleet.nix", "the command is missing"},
 		{"secrets edti", `did you mean "edit"?`},
 		{"aply --on web", `did you mean "apply"?`},
+		{"rollback web --dry-run", "rollback --ask"},
+		{"plan --rollback", "rollback --ask"},
 		{"chek", `did you mean "check"?`},
 		{"chek .#nodes", `did you mean "check"?`},
 		{"aply .#nodes", `did you mean "apply"?`},
