@@ -90,7 +90,9 @@ func (s *System) confirm(ctx context.Context, r activate.Run, login *freshLogin,
 		return
 	default:
 		timer.start()
-		s.Log.Meter(report.Switch, "trying a test login")
+		if !s.Record.Plan().Here {
+			s.Log.Meter(report.Switch, "trying a test login")
+		}
 		if r.Confirm > 0 && !login.endsWithin(usualLogin) {
 			s.Log.Doing(report.Switch, fmt.Sprintf("no test login yet; trying for up to %v", r.Confirm))
 		}
