@@ -69,13 +69,16 @@ func (w Visit) advise(s *report.Status) {
 	})
 	_, damaged, deaf := verdict.LastingDamage(h, w.job.Node.Ignores)
 	broken := advice.Broken{
-		Node: s.Node, Call: w.tools.Call, Root: h.UID == 0, Sockets: deaf,
+		Node: s.Node, Selector: w.job.Node.PartialSelector(), Call: w.tools.Call, Root: h.UID == 0, Sockets: deaf,
 		Units:      append(slices.DeleteFunc(slices.Clone(h.FailedUnits), w.job.Node.Ignores), damaged...),
 		Unfinished: len(s.Drift) > len(beyondApply),
 	}
 	// Without a failed deploy or boot, nothing says that the system is to blame.
 	if history := verdict.SystemHistory(h); !h.NoSystem && (verdict.Unproven(h) || history.Fates[h.Profile] != "") {
 		broken.Back = history.Rollback.Generation
+		if history.Rollback.Rule == verdict.Finishes && verdict.SystemSnapshot(h).Broken { // its units would only fail again
+			broken.Back = history.Before(history.Rollback.System).Generation
+		}
 	}
 	s.Commands = advice.ForBroken(broken)
 }

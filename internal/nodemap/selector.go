@@ -144,6 +144,17 @@ func (n Node) Selectors() (all []Selector) {
 	return all
 }
 
+// PartialSelector is [Node.Selectors] as one argument; empty if the run takes the whole node.
+func (n Node) PartialSelector() string {
+	var texts []string
+	for _, s := range n.Selectors() {
+		if s.Profile != "" {
+			texts = append(texts, s.Text)
+		}
+	}
+	return strings.Join(texts, ",")
+}
+
 // SelectorOf selects one profile of a node, or all of them if that is empty.
 func SelectorOf(node, profile string) Selector {
 	s := Selector{Text: node, Terms: []Term{{Text: node, Kind: ExactName, Value: node}}, Profile: profile}

@@ -161,7 +161,7 @@ var table = []Row{
 		"Another switch held the host's lock until the last try, or another deploy is in progress there; nothing was activated.",
 		"Wait for the other one to end, or stop it, then run again."},
 	{TimedOut, Failed, Maybe,
-		"The switch ran longer than its limit and was stopped.",
+		"The switch ran longer than its limit and was stopped. {boots}",
 		"Look at the host's jobs (systemctl list-jobs), fix what hangs, then run again: the switch continues where it stopped. If it is only slow, raise --switch-timeout."},
 	{ActivationFailed, Failed, Maybe,
 		"The activation failed. {boots}",

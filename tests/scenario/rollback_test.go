@@ -21,6 +21,7 @@ const rollbackFlake = `{
       first = mkToplevel { name = "first"; };
       stuck = node "stuck" { etc.motd = "new"; faults.activateSeconds = 600; } { };
       feature = node "feature" { etc.feature = "on"; } { after = [ { name = "has feature"; check.run = "test -e /etc/feature"; autoRollback = true; } ]; };
+      failing = node "failing" { faults.unit = "fails"; } { };
       sick = node "sick" { } { after = [ { name = "is healthy"; check.run = "false"; } ]; };
       guarded = node "guarded" { } { before = [ { name = "is backed up"; check.run = "test -e /run/backup"; } ]; };
     };
@@ -72,7 +73,7 @@ func TestRollbackHistories(t *testing.T) {
 	runsAndBoots("good")
 
 	t.Log("an activation that stops before it moves /run/current-system is repaired")
-	run(1, "deploy-ssh apply .#stuck --switch-timeout 20s", "timed-out")
+	run(1, "deploy-ssh apply .#stuck --switch-timeout 20s", "timed-out", `roll back +deploy-ssh rollback .*--to 2`)
 	web(0, "cat /etc/motd; readlink /run/current-system", `^new.*-good\n`)
 	run(0, rollback, `restores\s+that\s+generation`)
 	runsAndBoots("good")
@@ -104,6 +105,12 @@ func TestRollbackHistories(t *testing.T) {
 	runsAndBoots("v1")
 	web(0, `cd /nix/var/nix/profiles; for link in system-*-link; do case $(readlink "$link") in *-v1 | *-v2) ;; *) rm "$link" ;; esac; done`)
 	run(1, rollback, `no\s+earlier\s+generation`, `was\s+rolled\s+back\s+from`, `choose +deploy-ssh rollback .*--to \d+`)
+
+	t.Log("if the units of a rollback's target fail, status points further back")
+	run(0, "deploy-ssh apply .#good; deploy-ssh apply .#failing --accept-degraded; deploy-ssh apply .#fix")
+	run(4, rollback, "degraded")
+	run(0, `eval "$(deploy-ssh status .#good | sed -n 's/^ *roll back  *//p')"`)
+	runsAndBoots("good")
 
 	t.Log("another profile follows the same rules")
 	const rollbackApp = "deploy-ssh rollback .#app-good"

@@ -9,18 +9,31 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
+	"github.com/deploy-ssh/deploy-ssh/tests/toplevels"
 )
 
-// suggestedFlake has a map that asks. The test writes the arguments of its system.
+// suggestedFlake has one system in a map that asks, in other tools' maps, and as the deployer's own configuration. The test writes
+// the arguments of that system, and the node's settings in their attribute node.
 const suggestedFlake = `{
   outputs = { self }:
     let
       toplevels = import ./toplevels { };
       given = import ./given.nix;
-      system = name: toplevels.mkToplevel ({ inherit name; } // given);
+      toplevel = toplevels.mkToplevel ({ name = "web"; } // removeAttrs given [ "node" ]);
+      configuration = more: { options = { }; config = { system.build = { inherit toplevel; }; } // more; };
     in {
       first = toplevels.mkToplevel { name = "first"; };
-      asking = { rollout.ask = true; defaults.deploy.settleTime = "0s"; nodes.web.toplevel = system "web"; };
+      asking = { rollout.ask = true; defaults.deploy.settleTime = "0s"; nodes.web = { inherit toplevel; } // given.node or { }; };
+      nixosConfigurations.deployer = configuration { };
+      colmenaHive = {
+        __schema = "v0.5";
+        nodes.web = configuration { deployment = { targetHost = "web"; targetUser = "root"; }; };
+      };
+      clan = {
+        clanInternals = { };
+        inventory.machines.web.deploy.targetHost = "root@web";
+        nixosConfigurations.web = configuration { clan.core = { vars.settings = { }; networking.buildHost = null; }; };
+      };
     };
 }`
 
@@ -32,6 +45,13 @@ var suggestion = regexp.MustCompile(`(?m)^ +(retry|roll back|inspect|accept) +(d
 func TestSuggestionsWork(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, suggestedFlake)
+	for path, f := range toplevels.HostFiles() {
+		if err := r.Deployer.WriteFile(t.Context(), path, []byte(f.Content), f.Mode); err != nil {
+			t.Fatal(err)
+		}
+	}
+	rigworld.Script(t, r.Deployer, rigworld.Flake)(0, toplevels.InstallFirst+` "$(nix build --no-link --print-out-paths .#first)"`)
+	const local = "switch --local --ask --settle-time 0"
 	for i, tt := range []struct {
 		call, fault, verdict string
 		code                 int
@@ -44,9 +64,23 @@ func TestSuggestionsWork(t *testing.T) {
 		{"apply .#asking", `faults.activate = "fails";`, "activation-failed", 1, "roll back retry"},
 		{"apply .#asking", `faults.loader = "fails";`, "unfinalized", 1, "retry"},
 		{"apply .#asking --auto-rollback", `faults.unit = "fails";`, "returned", 1, "inspect retry accept"},
+		{"apply .#asking", `node.ssh.port = 1;`, "unreachable", 1, "retry"},
+		{"apply .#asking", `node.before = [ { name = "is ready"; check.run = "false"; } ];`, "unmet", 1, "retry"},
+		{"apply .#asking", `node.before = [ { name = "dump"; run = "false"; } ];`, "before-failed", 1, "retry"},
+		{"apply .#asking", `label = "new"; node.after = [ { name = "migrate"; run = "! grep new /run/current-system/nixos-version"; } ];`, "after-failed", 1, "roll back retry"},
+		{"apply .#asking web.system", `faults.unit = "fails"; node.profiles.app.package = builtins.toFile "app" "not ready";`, "degraded", 4, "inspect roll back retry accept"},
+		{"apply .#colmenaHive --settle-time 0", `faults.unit = "fails";`, "degraded", 4, "inspect roll back retry accept"},
+		{"apply .#clan --settle-time 0", `faults.unit = "fails";`, "degraded", 4, "inspect roll back retry accept"},
+		{local, `faults.build = "fails";`, "build-failed", 1, "retry"},
+		{local, `faults.unit = "fails";`, "degraded", 4, "inspect roll back retry accept"},
+		{local, `faults.loader = "fails";`, "unfinalized", 1, "retry"},
 	} {
 		t.Run(tt.call+" "+tt.verdict, func(t *testing.T) {
-			deployer, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
+			target := r.Host("web")
+			if tt.call == local {
+				target = r.Deployer
+			}
+			deployer, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, target, "/")
 			typed := func(code int, line string, patterns ...string) string {
 				t.Helper()
 				answer := `await 'grep -qE "\[y/N\]|^Script done" /root/screen' >&2; echo y`
@@ -65,8 +99,11 @@ func TestSuggestionsWork(t *testing.T) {
 			if !strings.Contains(tt.call, "--report") {
 				deployer(0, "deploy-ssh report --json", `"verdict":"`+tt.verdict+`"`)
 			}
+			if strings.Contains(tt.call, "web.system") {
+				has(t, lines["accept"], "web.system")
+			}
 			if line := lines["inspect"]; line != "" {
-				typed(0, line, `web \| `)
+				typed(0, line, target.Name+` \| `)
 			}
 			if line := lines["roll back"]; line != "" {
 				typed(0, line)

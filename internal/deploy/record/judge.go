@@ -40,7 +40,9 @@ func Judge(r *Record, call advice.Call) report.Result {
 	d.Cause = r.Outcome().Cause()
 
 	c := advice.Case{Decision: d, Node: p.Node.Name, Call: call, Root: p.Host.UID == 0, Chosen: p.Destination.Generation, Candidates: p.Candidates()}
-	if p.Rollback != nil && len(p.Targets) == 1 {
+	if p.Rollback == nil {
+		c.Selector = p.Node.PartialSelector()
+	} else if len(p.Targets) == 1 {
 		c.Chosen, c.Selector = p.Targets[0].Chosen, c.Node+"."+p.Targets[0].Name
 	}
 	c.NoTimer = happened[Activated](r) && p.Settings.ConfirmTime() == 0

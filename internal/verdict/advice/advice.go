@@ -36,7 +36,7 @@ type Case struct {
 	Chosen   int
 	// Candidates are generations that the operator may choose, because a plain rollback has found no target.
 	Candidates []int
-	// Selector, if not empty, selects the profile that the rollback was about.
+	// Selector, if not empty, selects those of the node's profiles that the run was about.
 	Selector string
 	// Profile is the one that Back is about; empty for the NixOS system.
 	Profile string
@@ -345,7 +345,7 @@ var byVerdict = map[verdict.Verdict][]command{
 	verdict.WrongHost:        {explain},
 	verdict.Stale:            {},
 	verdict.Refused:          {log, again},
-	verdict.TimedOut:         {onHost("look", "systemctl", "list-jobs"), again, longer},
+	verdict.TimedOut:         {onHost("look", "systemctl", "list-jobs"), goBack, again, longer},
 	verdict.ActivationFailed: {log, goBack, again},
 	verdict.Partial:          {log, goBack, again},
 	verdict.Superseded:       {status},

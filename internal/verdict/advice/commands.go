@@ -111,7 +111,7 @@ func (c Case) repeat(purpose string, more ...string) report.Command {
 	case len(call.only("combined").Flags) > 0:
 		which = nil // there is one node
 	case !call.Retries, call.selectsOnly(c.Node):
-		call, node, which = call.without("on", "exclude", "all"), c.Node, nil
+		call, node, which = call.without("on", "exclude", "all"), cmp.Or(c.Selector, c.Node), nil
 	}
 	return report.Command{Purpose: purpose, Line: call.line(call.Verb, node, append(which, more...)...)}
 }
@@ -249,7 +249,12 @@ func onHost(purpose string, args ...string) command {
 }
 
 func logs(flags ...string) command {
-	return func(c Case) report.Command { return c.other("look", "logs", loginFlags, flags...) }
+	return func(c Case) report.Command {
+		if len(c.Call.only("local").Flags) > 0 {
+			c.Call.Bare = nil // with --local, logs takes every argument for a unit
+		}
+		return c.other("look", "logs", loginFlags, flags...)
+	}
 }
 
 func makeRoom(c Case) report.Command { return c.other("make room", "gc", loginFlags) }

@@ -1,11 +1,17 @@
 package advice
 
-import "github.com/deploy-ssh/deploy-ssh/internal/report"
+import (
+	"cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
 
 // Broken describes a host that status has found broken.
 type Broken struct {
 	Node string
-	Call Call
+	// Selector, if not empty, selects those of the node's profiles that status was asked about.
+	Selector string
+	Call     Call
 	// Root says that the login leads to root on the host.
 	Root bool
 	// Units have failed or are down. Sockets are those of them that don't listen on their new addresses.
@@ -26,6 +32,7 @@ func ForBroken(b Broken) (commands []report.Command) {
 	}
 	all := []report.Command{inspect, restartSockets(c, b.Sockets), goBack(c)}
 	if b.Unfinished {
+		c.Node = cmp.Or(b.Selector, b.Node)
 		all = append(all, c.other("deploy", "apply", statusFlags))
 	}
 	for _, command := range all {

@@ -7,7 +7,8 @@ import (
 
 func TestForBroken(t *testing.T) {
 	call := Call{Reaches: true, Bare: func(node string) bool { return node != "test" }}
-	withFlags := call
+	withFlags, local := call, call
+	local.Flags = []Flag{{"local", []string{"--local"}}}
 	withFlags.Ref, withFlags.Flags = "./fleet", []Flag{{"ask-password", []string{"--ask-password"}}, {"on", []string{"--on", "@eu"}}}
 	for _, tt := range []struct {
 		broken Broken
@@ -16,6 +17,8 @@ func TestForBroken(t *testing.T) {
 		{Broken{Node: "web", Call: call, Root: true, Units: []string{"app.service"}}, []string{"deploy-ssh logs web -u app"}},
 		{Broken{Node: "web", Call: call, Back: 4, Unfinished: true}, []string{"deploy-ssh status web --verbose", "deploy-ssh rollback web --to 4", "deploy-ssh apply web"}},
 		{Broken{Node: "test", Call: call, Unfinished: true}, []string{"deploy-ssh status --on test --verbose", "deploy-ssh apply --on test"}},
+		{Broken{Node: "web", Selector: "web.system", Call: call, Unfinished: true}, []string{"deploy-ssh status web --verbose", "deploy-ssh apply web.system"}},
+		{Broken{Node: "web", Call: local, Units: []string{"app.service"}}, []string{"deploy-ssh logs --local --on web -u app"}},
 		{Broken{Node: "web", Call: withFlags}, []string{"deploy-ssh status ./fleet web --ask-password --verbose"}},
 		{Broken{Node: "web", Units: []string{"app.service"}, Unfinished: true}, nil},
 	} {
