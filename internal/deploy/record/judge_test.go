@@ -181,3 +181,18 @@ func TestRollbackThatFailsAtAStep(t *testing.T) {
 		t.Errorf("%s advises %v and %q", got.Verdict, got.Commands, got.Next)
 	}
 }
+
+// A time limit doesn't show that the target is bad.
+func TestRollbackThatTimesOutIsNotSentFurtherBack(t *testing.T) {
+	old := on("/old", "/old")
+	old.Chosen, old.Generation, old.Generations = wanted, 5, []host.Generation{{Number: 4, System: wanted}, {Number: 5, System: "/old"}}
+	r := New(job.New(job.Options{Rollback: &job.Rollback{}}, nodemap.Node{Name: "n"}, false))
+	late := activation(old, on(wanted, "/old"))
+	late.Run.Switch.ServiceResult = "timeout"
+	for _, e := range []Event{probed(old), late, Over{}} {
+		r.Add(e)
+	}
+	if got := r.End().Verdict; got != verdict.TimedOut || r.Outcome().MayAdviseRollback() {
+		t.Errorf("%s; advises another rollback: %t", got, r.Outcome().MayAdviseRollback())
+	}
+}

@@ -54,6 +54,8 @@ func (r Outcome) toUndo() rollbackKind {
 		return undoNothing
 	case stepFailed && p.Rollback != nil: // an even older system would meet the same step
 		return undoNothing
+	case p.Rollback != nil && r.End().Verdict == verdict.TimedOut: // its target may only be slow
+		return undoNothing
 	case last.HasOldSecrets() && last.BaseOf(last.Running) == last.Profile && p.Rollback == nil && !happened[SecretsRestored](r.Record):
 		return undoSecrets
 	case len(r.Profiles().returnable()) > 0 && !p.SystemDue:
