@@ -6,7 +6,6 @@ import (
 	_ "embed"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 //go:embed bases.sh
@@ -54,14 +54,16 @@ func parseBases(answer string) ([]narinfo.NarInfo, error) {
 	if len(words) != 3*n {
 		return nil, fmt.Errorf("the answer has %d lines, not three for each path", len(words))
 	}
+	paths, hashes := words[:n], words[n:2*n]
+	sizes, err := storepath.ParseSizes(paths, words[2*n:])
+	if err != nil {
+		return nil, err
+	}
 	all := make([]narinfo.NarInfo, n)
-	for i := range all {
-		size, err := strconv.ParseUint(words[2*n+i], 10, 64)
-		if err == nil {
-			all[i], err = (&pathInfo{Path: words[i], NarHash: words[n+i], NarSize: size}).narInfo()
-		}
-		if err != nil {
-			return nil, fmt.Errorf("path %q: %w", words[i], err)
+	for i, path := range paths {
+		info := pathInfo{Path: path, NarHash: hashes[i], NarSize: uint64(sizes[path])} // #nosec G115 -- no size is negative
+		if all[i], err = info.narInfo(); err != nil {
+			return nil, fmt.Errorf("path %q: %w", path, err)
 		}
 	}
 	return all, nil

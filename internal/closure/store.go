@@ -50,6 +50,15 @@ func (e Engine) query(ctx context.Context, roots ...string) ([]narinfo.NarInfo, 
 	return all, nil
 }
 
+func sizesOf(closure []narinfo.NarInfo) (paths []string, sizes storepath.Sizes) {
+	sizes = storepath.Sizes{}
+	for _, p := range closure {
+		paths = append(paths, p.StorePath)
+		sizes[p.StorePath] = int64(p.NarSize) // #nosec G115 -- parsePathInfo limits the sum
+	}
+	return paths, sizes
+}
+
 func (e Engine) pathInfo(ctx context.Context, installables []string, form ...string) ([]narinfo.NarInfo, error) {
 	args := slices.Concat(e.nix("path-info", "--json"), form, []string{"--recursive"}, installables)
 	// Parsed as it comes, because a large closure makes tens of megabytes.
@@ -108,9 +117,6 @@ type pathInfo struct {
 	CA         string   `json:"ca"`
 }
 
-// largestClosure is more than any store holds, and keeps sums of sizes far from an overflow.
-const largestClosure = 1 << 50
-
 // largestEntry has room for 50,000 references. A list of empty strings takes many times its size once it is read.
 const largestEntry = 4 << 20
 
@@ -126,7 +132,7 @@ func parsePathInfo(r io.Reader) ([]narinfo.NarInfo, error) {
 		return nil, fmt.Errorf("it begins with %v", start)
 	}
 	paths := []narinfo.NarInfo{}
-	room := uint64(largestClosure)
+	room := uint64(storepath.LargestClosure)
 	for d.More() {
 		key := ""
 		if start == json.Delim('{') {

@@ -7,6 +7,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bytesize"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 //go:embed survey.sh
@@ -33,10 +35,8 @@ type Surveyor interface {
 type Survey struct {
 	// After are the closure's paths, Before those of the running closure; nil when unknown.
 	Before, After []string
-	// BeforeBytes and AfterBytes are their unpacked sizes.
-	BeforeBytes, AfterBytes int64
 	// Sizes has the unpacked size of each path of both.
-	Sizes map[string]int64
+	Sizes storepath.Sizes
 	// Label is the running system's nixos-version; empty when it has none.
 	Label string
 	// Newest is the number of the host's newest generation, NewestSystem its system; 0 and "" when
@@ -124,7 +124,7 @@ func (e Engine) survey(ctx context.Context, h Surveyor, paths []narinfo.NarInfo)
 type surveyed struct {
 	runningRead          bool
 	gone, came           []string
-	goneSizes            []int64
+	goneSizes            storepath.Sizes
 	label                string
 	newest               int
 	newestSystem         string
@@ -147,6 +147,7 @@ func parseSurvey(output []byte) (preflight, surveyed, error) {
 		return preflight{}, surveyed{}, err
 	}
 	var s surveyed
+	var sizeLines []string
 	complete := false
 	lines := bufio.NewScanner(bytes.NewReader(output[at+len(end):]))
 	lines.Buffer(nil, 1<<20)
@@ -163,11 +164,7 @@ func parseSurvey(output []byte) (preflight, surveyed, error) {
 			list := map[string]*[]string{"gone": &s.gone, "came": &s.came, "in-cache": &s.inCache}[name]
 			*list = append(*list, value)
 		case "gone-size":
-			size, err := strconv.ParseInt(value, 10, 64)
-			if err != nil || size < 0 || size > 1<<52 {
-				return bad("%s %q is not a size", name, value)
-			}
-			s.goneSizes = append(s.goneSizes, size)
+			sizeLines = append(sizeLines, value)
 		case "running-read":
 			s.runningRead = true
 		case "label":
@@ -194,8 +191,9 @@ func parseSurvey(output []byte) (preflight, surveyed, error) {
 		return bad("%w", err)
 	case !complete:
 		return bad("the answer ends early, after %d bytes", len(output))
-	case len(s.goneSizes) != len(s.gone):
-		return bad("%d sizes of %d paths", len(s.goneSizes), len(s.gone))
+	}
+	if s.goneSizes, err = storepath.ParseSizes(s.gone, sizeLines); err != nil {
+		return bad("%w", err)
 	}
 	return lacks, s, nil
 }
@@ -204,8 +202,9 @@ func parseSurvey(output []byte) (preflight, surveyed, error) {
 func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 	s := Survey{
 		Label: said.label, Newest: said.newest, NewestSystem: said.newestSystem,
-		StoreFree: lacks.storeFree, CachesAsked: said.cachesAsked, Sizes: map[string]int64{},
+		StoreFree: lacks.storeFree, CachesAsked: said.cachesAsked,
 	}
+	s.After, s.Sizes = sizesOf(paths)
 	set := func(list []string) map[string]bool {
 		in := map[string]bool{}
 		for _, path := range list {
@@ -214,27 +213,21 @@ func compare(paths []narinfo.NarInfo, lacks preflight, said surveyed) Survey {
 		return in
 	}
 	came, missing, cached := set(said.came), set(lacks.missing), set(said.inCache)
-	for _, p := range paths {
-		// #nosec G115 -- parsePathInfo limits the sum
-		size := int64(p.NarSize)
-		s.Sizes[p.StorePath] = size
-		s.After, s.AfterBytes = append(s.After, p.StorePath), s.AfterBytes+size
-		if said.runningRead && !came[p.StorePath] {
-			s.Before, s.BeforeBytes = append(s.Before, p.StorePath), s.BeforeBytes+size
+	for _, path := range s.After {
+		if said.runningRead && !came[path] {
+			s.Before = append(s.Before, path)
 		}
-		if missing[p.StorePath] {
+		if missing[path] {
+			size := s.Sizes[path]
 			s.Missing, s.MissingBytes = s.Missing+1, s.MissingBytes+size
-			if cached[p.StorePath] {
+			if cached[path] {
 				s.InCaches, s.InCachesBytes = s.InCaches+1, s.InCachesBytes+size
 			}
 		}
 	}
 	if said.runningRead {
 		s.Before = append(s.Before, said.gone...)
-		for i, size := range said.goneSizes {
-			s.Sizes[said.gone[i]] = size
-			s.BeforeBytes += size
-		}
+		maps.Copy(s.Sizes, said.goneSizes)
 	}
 	for _, cache := range lacks.dead {
 		s.Notes = append(s.Notes, "a substituter of the host does not answer: "+cache)

@@ -1,10 +1,12 @@
 package closure
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/nix-community/go-nix/pkg/narinfo"
 )
 
@@ -23,7 +25,7 @@ func TestParseSurvey(t *testing.T) {
 	}{
 		{name: "all", text: "missing " + b + "\n" + lacks + "running-read yes\ngone " + a + "\ncame " + b + "\ngone-size 12\nlabel 26.05\n" +
 			"newest 17 /s\ncaches-asked yes\nin-cache " + b + "\nsurveyed yes\n",
-			want: surveyed{runningRead: true, gone: []string{a}, came: []string{b}, goneSizes: []int64{12}, label: "26.05", newest: 17, newestSystem: "/s",
+			want: surveyed{runningRead: true, gone: []string{a}, came: []string{b}, goneSizes: map[string]int64{a: 12}, label: "26.05", newest: 17, newestSystem: "/s",
 				cachesAsked: true, inCache: []string{b}}},
 		{name: "nothing to say", text: lacks + "surveyed yes\n", want: surveyed{}},
 		{name: "slow caches", text: lacks + "caches-slow yes\nsurveyed yes\n", want: surveyed{tooSlow: true}},
@@ -32,7 +34,7 @@ func TestParseSurvey(t *testing.T) {
 		{name: "the word in a line", text: "label preflight complete\nsurveyed yes\n", err: "ends early"},
 		{name: "nothing", err: "ends early"},
 		{name: "a size too few", text: lacks + "gone " + a + "\nsurveyed yes\n", err: "0 sizes of 1"},
-		{name: "not a size", text: lacks + "gone-size -1\nsurveyed yes\n", err: "not a size"},
+		{name: "not a size", text: lacks + "gone " + a + "\ngone-size -1\nsurveyed yes\n", err: "not a size"},
 		{name: "no path", text: lacks + "came /etc/shadow\nsurveyed yes\n", err: "came"},
 		{name: "no generation", text: lacks + "newest x /s\nsurveyed yes\n", err: "newest generation"},
 		{name: "noise", text: lacks + "motd\nsurveyed yes\n", err: `unexpected line "motd"`},
@@ -48,7 +50,7 @@ func TestParseSurvey(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(tt.want, got, cmp.AllowUnexported(surveyed{})); diff != "" {
+			if diff := cmp.Diff(tt.want, got, cmp.AllowUnexported(surveyed{}), cmpopts.EquateEmpty()); diff != "" {
 				t.Errorf("survey (-want +got):\n%s", diff)
 			}
 		})
@@ -60,7 +62,8 @@ func FuzzSurvey(f *testing.F) {
 	f.Add("preflight complete\ngone " + somePath + "\ngone-size 1\nsurveyed yes\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		_, s, err := parseSurvey([]byte(text))
-		if err == nil && (len(s.gone) != len(s.goneSizes) || !strings.Contains(text, "surveyed")) {
+		gone := slices.Compact(slices.Sorted(slices.Values(s.gone)))
+		if err == nil && (len(gone) != len(s.goneSizes) || !strings.Contains(text, "surveyed")) {
 			t.Errorf("%q is taken as %+v", text, s)
 		}
 	})
@@ -71,17 +74,17 @@ func TestCompare(t *testing.T) {
 	closure := []narinfo.NarInfo{{StorePath: kept, NarSize: 100}, {StorePath: new, NarSize: 20}, {StorePath: fetched, NarSize: 3}}
 	lacks := preflight{storeFree: 5000, missing: []string{new, fetched}}
 	want := Survey{
-		After: []string{kept, new, fetched}, AfterBytes: 123, Before: []string{kept, old}, BeforeBytes: 107,
+		After: []string{kept, new, fetched}, Before: []string{kept, old},
 		Missing: 2, MissingBytes: 23, CachesAsked: true, InCaches: 1, InCachesBytes: 3, StoreFree: 5000,
 		Sizes: map[string]int64{kept: 100, old: 7, new: 20, fetched: 3},
 	}
 	// What a cache has of no part of the closure is not counted.
-	said := surveyed{runningRead: true, gone: []string{old}, goneSizes: []int64{7}, came: []string{new, fetched}, cachesAsked: true, inCache: []string{fetched, pathOf("e", "else")}}
+	said := surveyed{runningRead: true, gone: []string{old}, goneSizes: map[string]int64{old: 7}, came: []string{new, fetched}, cachesAsked: true, inCache: []string{fetched, pathOf("e", "else")}}
 	if diff := cmp.Diff(want, compare(closure, lacks, said)); diff != "" {
 		t.Errorf("survey (-want +got):\n%s", diff)
 	}
 	delete(want.Sizes, old)
-	want = Survey{After: want.After, Sizes: want.Sizes, AfterBytes: 123, Missing: 2, MissingBytes: 23, StoreFree: 5000}
+	want = Survey{After: want.After, Sizes: want.Sizes, Missing: 2, MissingBytes: 23, StoreFree: 5000}
 	if diff := cmp.Diff(want, compare(closure, lacks, surveyed{})); diff != "" {
 		t.Errorf("of a host that doesn't know what it runs (-want +got):\n%s", diff)
 	}

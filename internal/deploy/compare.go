@@ -15,7 +15,7 @@ import (
 func CompareSystems(ctx context.Context, p *report.Planned, before, after files.System) error {
 	p.Now.Label, p.WantedLabel, p.Built = before.Label, after.Label, true
 	p.Packages = new(packages.Diff(before.Closure, after.Closure))
-	p.Size = &report.SizeChange{Before: closureSize(before), After: closureSize(after)}
+	p.Size = &report.SizeChange{Before: before.Sizes.Sum(before.Closure), After: after.Sizes.Sum(after.Closure)}
 	comparison, err := files.Compare(ctx, before, after, p.Packages.Changed)
 	if err != nil {
 		return err
@@ -29,13 +29,6 @@ func CompareSystems(ctx context.Context, p *report.Planned, before, after files.
 		p.Predicted = new(comparison.Predict(running))
 	}
 	return err
-}
-
-func closureSize(s files.System) (size int64) {
-	for _, storePath := range s.Closure {
-		size += s.Sizes[storePath]
-	}
-	return size
 }
 
 // changedBootParts names the parts of a system that differ and that only a reboot brings.

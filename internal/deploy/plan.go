@@ -166,7 +166,7 @@ func (w Planner) survey(ctx context.Context, p *report.Planned) {
 		return
 	}
 	if p.Now.Label = s.Label; s.Before != nil {
-		p.Packages, p.Size = new(packages.Diff(s.Before, s.After)), &report.SizeChange{Before: s.BeforeBytes, After: s.AfterBytes}
+		p.Packages, p.Size = new(packages.Diff(s.Before, s.After)), &report.SizeChange{Before: s.Sizes.Sum(s.Before), After: s.Sizes.Sum(s.After)}
 	}
 	p.Copy = toCopy(s)
 	p.Space = &report.Space{StoreFree: s.StoreFree, StoreNeeds: s.MissingBytes, BootFree: -1}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/secrets/vault"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/child"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -278,21 +278,19 @@ func (p *Pipeline) systemHere(ctx context.Context, toplevel string) (files.Syste
 		result, err := p.Local().Run(ctx, child.Command{Name: "nix-store", Args: append([]string{"--query"}, args...)})
 		return strings.Fields(string(result.Stdout)), err
 	}
-	s := files.System{Store: storefiles.Here{Dir: path.Dir(toplevel)}, Toplevel: toplevel, Label: closure.FileOf(toplevel, "nixos-version"), Sizes: map[string]int64{}}
+	s := files.System{Store: storefiles.Here{Dir: path.Dir(toplevel)}, Toplevel: toplevel, Label: closure.FileOf(toplevel, "nixos-version")}
 	var err error
 	if s.Closure, err = query("--requisites", toplevel); err != nil {
 		return s, err
 	}
+	var sizes []string
 	for paths := range slices.Chunk(s.Closure, pathsPerQuery) {
-		sizes, err := query(append([]string{"--size"}, paths...)...)
-		if err != nil || len(sizes) != len(paths) {
-			return s, cmp.Or(err, errors.New("nix-store has not printed a size for each path"))
+		some, err := query(append([]string{"--size"}, paths...)...)
+		if err != nil {
+			return s, err
 		}
-		for i, storePath := range paths {
-			if s.Sizes[storePath], err = strconv.ParseInt(sizes[i], 10, 64); err != nil {
-				return s, err
-			}
-		}
+		sizes = append(sizes, some...)
 	}
-	return s, nil
+	s.Sizes, err = storepath.ParseSizes(s.Closure, sizes)
+	return s, err
 }

@@ -3,6 +3,8 @@ package files
 import (
 	"cmp"
 	"context"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 // System is one of the two systems or profiles that are compared.
@@ -16,7 +18,7 @@ type System struct {
 	// Closure has its store paths. Nothing else counts as a file of it: a builder can make a link to anything.
 	Closure []string
 	// Sizes has the unpacked sizes of the store paths, at least of those that the other system lacks.
-	Sizes map[string]int64
+	Sizes storepath.Sizes
 }
 
 func (s System) base() string { return cmp.Or(s.Base, s.Toplevel) }

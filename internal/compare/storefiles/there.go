@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
 //go:embed storefiles.sh
@@ -83,14 +84,12 @@ func (f There) Systems(ctx context.Context, toplevels ...string) ([]files.System
 		text, rest, complete := strings.Cut(rest, "\n\n")
 		answer = rest
 		lines := strings.Split(text, "\n")
-		if !complete || len(lines)%2 != 0 {
+		if !complete {
 			return nil, errFilesAnswer
 		}
-		s := files.System{Store: f, Toplevel: toplevel, Label: label, Closure: lines[:len(lines)/2], Sizes: map[string]int64{}}
-		for i, path := range s.Closure {
-			if s.Sizes[path], err = strconv.ParseInt(lines[len(s.Closure)+i], 10, 64); err != nil {
-				return nil, errFilesAnswer
-			}
+		s := files.System{Store: f, Toplevel: toplevel, Label: label, Closure: lines[:len(lines)/2]}
+		if s.Sizes, err = storepath.ParseSizes(s.Closure, lines[len(s.Closure):]); err != nil {
+			return nil, errFilesAnswer
 		}
 		all = append(all, s)
 	}
