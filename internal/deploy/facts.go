@@ -16,7 +16,8 @@ func (w Visit) Facts(ctx context.Context, wanted []facts.Wanted) func() report.F
 	r := report.Facts{Node: w.job.Node.Name, Facts: []report.Fact{}}
 	w.entry.script = session.Identifying(true)
 	r.Time, r.Seconds = w.visit(ctx, func() {
-		if r.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings); w.Record.End() != nil || w.system != nil && !w.needsRoot("facts are read as root, but") {
+		r.Notes = slices.Concat(w.Record.Notes(), w.Log.Warnings)
+		if !w.needsRootOnNixOS("facts are read as root, but") {
 			return
 		}
 		asker := question.Asker{Node: w.steps.reached(), Host: w.Session.Remote, Local: w.tools.Local, OldSystem: w.Record.Plan().Host.Running}

@@ -32,7 +32,7 @@ func (w Visit) PrepareGC() { w.entry.system = probe.ObserveAll("") + probe.BootL
 func (w Visit) GC(ctx context.Context, o GCOptions) report.Collected {
 	r := report.Collected{Node: w.job.Node.Name, Preview: o.Preview}
 	w.contain(func() {
-		if w.Record.End() != nil || (!w.job.Node.NoSystem && !w.needsRoot("gc needs root, but")) {
+		if !w.needsRootOnNixOS("gc needs root, but") {
 			return
 		}
 		c := w.Record.Plan().Collection()

@@ -82,7 +82,7 @@ func (w Visit) advise(s *report.Status) {
 		Unfinished: len(s.Drift) > len(beyondApply) && !wantsDangerousDefault(s),
 	}
 	// Without a failed deploy or boot, nothing says that the system is to blame.
-	if history := verdict.SystemHistory(h); !h.NoSystem && (verdict.Unproven(h) || history.Fates[h.Profile] != "") {
+	if history := verdict.SystemHistory(h); verdict.Unproven(h) || history.Fates[h.Profile] != "" {
 		broken.Back = history.Rollback.Generation
 		if history.Rollback.Rule == verdict.Finishes && verdict.SystemSnapshot(h).Broken { // its units would only fail again
 			broken.Back = history.Before(history.Rollback.System).Generation

@@ -52,6 +52,11 @@ func (w Visit) outcome() (verdict.Verdict, string) {
 	return "", ""
 }
 
+// needsRootOnNixOS is [Visit.needsRoot], except that a visit of profiles alone goes on as any user.
+func (w Visit) needsRootOnNixOS(because string) bool {
+	return w.Record.End() == nil && (w.system == nil || w.needsRoot(because))
+}
+
 // needsRoot reports whether the visit goes on, which it does only as root.
 func (w Visit) needsRoot(because string) bool {
 	if uid := w.Record.Plan().Host.UID; w.Record.End() == nil && uid != 0 {

@@ -66,7 +66,7 @@ func (p *Pipeline) evaluateSystems(ctx context.Context, each func(nodemap.Node))
 		if node.Toplevel.IsZero() { // or else --store-path has given it
 			node.Toplevel, node.DrvPath, node.System = evaluated.Toplevel, evaluated.DrvPath, evaluated.System
 		}
-		node.Profiles, node.NoSystem, node.NoNixOS = evaluated.Profiles, evaluated.NoSystem, evaluated.NoNixOS
+		node.SetParts(evaluated)
 		each(*node)
 	})
 	if err != nil {

@@ -108,7 +108,8 @@ func (p *Pipeline) loadPlanned(ctx context.Context) (err error) {
 	for i, n := range plan.Nodes {
 		p.Nodes[i].MaySkip = p.SkipOffline != nil && *p.SkipOffline // a host that the plan has seen is expected
 		if n.Planned.Verdict != verdict.Skipped {
-			p.Nodes[i].Toplevel, p.Nodes[i].Profiles, p.Nodes[i].NoSystem, p.Nodes[i].NoNixOS = n.Toplevel, n.BuiltProfiles(), n.NoSystem, n.NoNixOS
+			p.Nodes[i].SetParts(n.Node)
+			p.Nodes[i].Toplevel, p.Nodes[i].Profiles = n.Toplevel, n.BuiltProfiles()
 		}
 		switch n.Planned.Verdict {
 		case verdict.EvalFailed:

@@ -34,7 +34,7 @@ func (j *Job) withoutSystem() {
 
 // Profiles are those that the job is about. A plain rollback takes one thing back: the generation before is another deploy's for each.
 func (j *Job) Profiles() []nodemap.Profile {
-	if j.Goal == GoalSecrets || (j.Rollback != nil && !j.Node.NoSystem && !j.UndoesRun()) {
+	if j.Goal == GoalSecrets || (j.rollsBackSystem() && !j.UndoesRun()) {
 		return nil
 	}
 	return j.Node.Profiles
@@ -149,7 +149,7 @@ func (p *Plan) describeProfiles() string {
 // Each profile has a phase, whatever the probe said of it: what comes before it can change it.
 func (p *Plan) profilePhases(place Phase) []Phase {
 	later := LateProfiles
-	if p.HasSteps() && len(p.Node.After) > 0 && p.Reboot == "" && (p.Rollback == nil || p.Node.NoSystem) {
+	if p.HasSteps() && len(p.Node.After) > 0 && p.Reboot == "" && !p.rollsBackSystem() {
 		later = Profiles
 	}
 	var all []Phase

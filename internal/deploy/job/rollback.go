@@ -81,6 +81,9 @@ func (p *Plan) choose(r rollbackChoice, origin host.Origin) rollbackChoice {
 // part is the name that the system or profile has in a selection.
 func (r rollbackChoice) part() string { return cmp.Or(r.profile, nodemap.SystemProfile) }
 
+// rollsBackSystem reports whether the job is a rollback that includes the node's NixOS system.
+func (j *Job) rollsBackSystem() bool { return j.Rollback != nil && !j.Node.NoSystem }
+
 // rollbacks are those of the system and of each profile. Only rollback --run can take several.
 func (p *Plan) rollbacks() (all []rollbackChoice) {
 	if !p.Node.NoSystem {
@@ -108,7 +111,7 @@ func (p *Plan) rollback() rollbackChoice {
 
 // TargetToProbe returns the target of a rollback if a probe at this time has examined another system, and so must be repeated.
 func (p *Plan) TargetToProbe(h host.Host, at time.Time) string {
-	if p.Rollback == nil || p.Node.NoSystem {
+	if !p.rollsBackSystem() {
 		return ""
 	}
 	next := *p
@@ -121,7 +124,7 @@ func (p *Plan) TargetToProbe(h host.Host, at time.Time) string {
 
 // missingGeneration refuses the rollback of a system that has nowhere to go.
 func (p *Plan) missingGeneration() *verdict.Decision {
-	if p.Rollback == nil || p.Node.NoSystem {
+	if !p.rollsBackSystem() {
 		return nil
 	}
 	r := p.systemRollback(p.Host)

@@ -115,7 +115,7 @@ func (p *Plan) specialisationBeforeRun() *string {
 // undoNotes say what rollback --run doesn't have to restore, and what it can't.
 func (p *Plan) undoNotes() (notes []string) {
 	past := p.Rollback.Undo[p.Node.Name]
-	if p.AsWanted != "" && !p.SecretsDue && !p.Node.NoSystem {
+	if p.AsWanted != "" && !p.SecretsDue && p.rollsBackSystem() {
 		notes = append(notes, "the host already has the system that it had before that run")
 	}
 	for _, r := range p.rollbacks() {

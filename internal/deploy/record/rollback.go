@@ -90,7 +90,7 @@ func (r Outcome) toUndo() rollbackKind {
 		return undoSecrets
 	case len(r.Profiles().returnable()) > 0 && !p.SystemDue:
 		return undoProfile
-	case p.Goal == job.GoalSecrets || p.Node.NoSystem || (!p.SystemDue && len(p.Targets) > 0):
+	case p.Goal == job.GoalSecrets || (!p.SystemDue && len(p.Targets) > 0):
 		return undoNothing
 	case last.Running != verdict.LastGood(p.Host, p.ToRun()):
 		return undoSystem

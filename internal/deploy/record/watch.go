@@ -209,7 +209,7 @@ func (a *Aftermath) isRolledBack(h host.Host) bool {
 		}
 	}
 	runsEarlier := h.Running == p.Host.Running && h.Running != a.record.Last().Running // other tools write no history
-	return !p.Node.NoSystem && (runsEarlier || rollbackLeaves(p.ToBoot(), h.Changes))
+	return runsEarlier || rollbackLeaves(p.ToBoot(), h.Changes)
 }
 
 func (a *Aftermath) unread(at time.Time, why string, rules WatchRules) Health {

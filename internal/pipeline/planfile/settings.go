@@ -100,7 +100,7 @@ func alike(a, b any) bool {
 // its needs, whose paths are in its steps.
 func settingsOf(n nodemap.Node) nodemap.Node {
 	n.Toplevel, n.DrvPath, n.System, n.Selected, n.Tags, n.Needs = storepath.Path{}, storepath.Path{}, "", false, nil, nil
-	n.Profiles, n.NoSystem, n.NoNixOS = nil, false, false
+	n.SetParts(nodemap.Node{})
 	return n
 }
 

@@ -110,7 +110,7 @@ func hashes(a, b string) (string, string) {
 }
 
 func plannedGenerations(n report.Planned) string {
-	if n.Now == nil || n.Now.NoSystem || (n.Now.Profile == "" && n.NextGeneration == 0) {
+	if n.Now == nil || (n.Now.Profile == "" && n.NextGeneration == 0) {
 		return "-"
 	}
 	now := cmp.Or(screen.Number(n.Now.Generation), "?")
