@@ -1,9 +1,13 @@
 package scenario_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
+	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/profile/nixos/trial"
+	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
@@ -59,6 +63,7 @@ const rescueFlake = `{
       slowStop.units."cut.service" = oneshot "ExecStart=/usr/bin/systemctl --no-block --job-mode=replace-irreversibly start emergency.target";
       noSSH.units."cut.service" = oneshot stopSSH;
       noBus.units."cut.service" = oneshot "${stopSSH}\nExecStart=/usr/bin/systemctl stop dbus.socket dbus.service";
+      goodOnce.units."once.service" = oneshot "ExecStart=/bin/sh -c 'if rm /run/hang; then sleep infinity; fi'";
       slow.units."slow.service" = oneshot "ExecStart=/bin/sleep 15";
       writes = migration "for i in $(seq 30); do head -c 1M /dev/zero >>/var/lib/table; sleep 0.5; done";
       waits = migration "nc -dU /run/database";
@@ -228,4 +233,51 @@ func TestRescueOnTheWayIntoEmergencyMode(t *testing.T) {
 	w.web(0, "systemd-run -u stubborn -p KillSignal=SIGCONT -p TimeoutStopSec=infinity sleep infinity")
 	w.run(1, impatientApply("slowStop"), `"rolled-back"`, "stop of stubborn.service")
 	w.isBack()
+}
+
+//test:slow
+func TestRollbackPastAHungRescue(t *testing.T) {
+	t.Parallel()
+	w := newRescueWorld(t)
+	w.run(0, "deploy-ssh apply .#goodOnce --settle 0")
+	w.web(0, "touch /run/hang")
+	w.interrupt(t, impatientApply("noSSH"), "[ ! -e /run/hang ] && systemctl is-active ssh.service")
+	w.run(0, "timeout 200 deploy-ssh rollback .#good --force-unlock --settle 0", `start\s+of\s+once.service`)
+	w.isBack()
+	w.web(0, "systemctl is-active once.service; readlink /run/current-system; "+noWayBack, "system-goodOnce")
+}
+
+// doas removes SSH_CONNECTION, which tells the host on which port it must listen.
+//
+//test:slow
+func TestRescueBehindDoas(t *testing.T) {
+	t.Parallel()
+	w := newRescueWorld(t)
+	w.web(0, "useradd -m -p '*' doer; cp -r /root/.ssh ~doer; chown -R doer ~doer; echo 'permit nopass doer' >/etc/doas.conf")
+	const asDoer = `DEPLOY_SSH_NODES='{"defaults":{"user":"doer","elevate":"doas"}}' `
+	w.run(1, asDoer+impatientApply("cutsOff"), `"rolled-back"`, "nothing listened on port 2201")
+	w.isBack()
+	w.web(0, "journalctl -q -t doas", "doer")
+}
+
+// onTrial runs scripts on a host, and has them read the kernel command line of a trial boot.
+type onTrial struct{ *rig.Host }
+
+func (h onTrial) Run(ctx context.Context, s remote.Script) error {
+	_, err := h.Sh(ctx, "set +e; root=/root/trial; mkdir -p $root/proc $root/run; echo ' deploy-ssh.trial=1' >$root/proc/cmdline\n"+s.Text)
+	return err
+}
+
+//test:slow
+func TestExtendedTrialTimerSurvivesEmergencyMode(t *testing.T) {
+	t.Parallel()
+	w := newRescueWorld(t)
+	web1 := w.rig.Host("web1")
+	w.web(0, `printf '[Unit]\nDefaultDependencies=no\n[Service]\nExecStart=/bin/sh -c "systemctl is-active sysinit.target >/run/elapsed"\n' \
+		>/run/systemd/system/deploy-ssh-trial.service`)
+	if err := trial.Extend(t.Context(), onTrial{web1}, 20*time.Second); err != nil {
+		t.Fatal(err)
+	}
+	w.web(0, "systemctl --no-block --job-mode=replace-irreversibly start emergency.target")
+	w.await(t, web1, "grep -x inactive /run/elapsed")
 }
