@@ -50,7 +50,8 @@ func (r Steps) undoDue() bool {
 	if r.Profiles().anyStays() || r.Profiles().reached() && r.Last().Running != p.Host.Running {
 		return false
 	}
-	return !r.yielded() && (r.acted() || v == verdict.WentBack) && steps.Reverts(v, p.ToRun(), p.Host.Running, last, len(p.Host.OpenSteps) > 0)
+	answersForSteps := r.acted() || (v == verdict.WentBack && p.FinishesSteps())
+	return !r.yielded() && answersForSteps && steps.Reverts(v, p.ToRun(), p.Host.Running, last, len(p.Host.OpenSteps) > 0)
 }
 
 // Back describes a host that runs its old system after this deploy has failed.
@@ -72,11 +73,13 @@ func (r Steps) Back() steps.Back {
 // Undo divides the open steps into those to undo, the last one first, and those that stay.
 //
 // The steps of the running system's deploy stay. Nobody has found that system healthy, so the failure of another one must
-// not put the host back into its pool, or forget them. So do steps that only the host vouches for.
+// not put the host back into its pool, or forget them. So do those of a deploy of profiles alone, which name no system, and
+// steps that only the host vouches for.
 func (r Steps) Undo() (due []nodemap.Step, stay []host.OpenStep) {
 	p, running, open := r.plan, r.Last().Running, r.Open()
 	for _, step := range p.Host.OpenSteps {
-		if ofRunning := step.Run != "" && (step.System == running || step.System == p.Host.BaseOf(running)); ofRunning || p.Excluded(step.Name) {
+		stillRuns := step.System == "" || step.System == running || step.System == p.Host.BaseOf(running)
+		if (step.Run != "" && stillRuns) || p.Excluded(step.Name) {
 			if t := find(r.Taken(), step.Name); t != nil && t.Changed {
 				step.Part = host.Again
 			}
