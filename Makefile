@@ -182,11 +182,14 @@ gosec:
 govulncheck:
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK) $(if $(VULNDB),-db '$(VULNDB)') ./...
 
-fuzz: ## runs each fuzz test for half a minute
-	@for p in $$($(GO) list ./...); do \
-	  for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
-	    echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime 30s $$p || exit 1; \
-	  done; done
+FUZZTIME = 30s
+
+fuzz: ## runs each fuzz test for half a minute, or for FUZZTIME
+	@failed=; for target in $$(grep -ro --include='*_test.go' '^func Fuzz[[:alnum:]_]*' . | sed 's,/[^/]*:func ,:,' | sort); do \
+	    echo "$$target"; \
+	    $(GO) test -run '^$$' -fuzz "^$${target#*:}\$$" -fuzztime $(FUZZTIME) $(TESTFLAGS) "$${target%:*}" || failed="$$failed $$target"; \
+	  done; \
+	  [ -z "$$failed" ] || { echo "failed fuzz tests:$$failed" >&2; exit 1; }
 
 .PHONY: properties mutants
 
