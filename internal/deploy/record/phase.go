@@ -150,8 +150,10 @@ func (why Halted) assess(r *Record) finding {
 	boots, _ := r.Last().Boots(p.ToBoot())
 	lacksEntry := p.Goal.Boots() && !boots
 	changed := r.System().HasStarted() || r.Steps().acted() || r.has(secretsWritten|profileTouched)
-	// Its own Began has the mark, too.
-	wrote := slices.ContainsFunc(r.sincePreceded(), func(e entry) bool { return e.marks&wroteSystem != 0 && e.phase != phase })
+	// Its own Began has the mark, too. So does the phase of a profile that turned out to be up to date.
+	wrote := r.has(profileTouched) || slices.ContainsFunc(r.sincePreceded(), func(e entry) bool {
+		return e.marks&wroteSystem != 0 && e.phase != phase && e.phase.Profile == ""
+	})
 	left := func(v verdict.Verdict, what string) finding {
 		if lacksEntry {
 			return ends(verdict.Unfinalized, string(why)+"; "+what+", and the boot entry was not made").because(cause.Halted)
