@@ -63,7 +63,9 @@ func (r Outcome) BlamesTheSystem() bool {
 		return false
 	}
 	failed := slices.Contains([]verdict.Verdict{verdict.Degraded, verdict.AfterFailed, verdict.Partial, verdict.ActivationFailed}, end.Verdict)
-	return failed && end.Cause.Kind != cause.Halted && p.Rollback == nil && p.Host.BaseOf(p.Host.Running) != p.ToBoot()
+	hasOtherCause := end.Cause.Kind == cause.Halted || r.Profiles().endedBehindTheSystem()
+	isNew := p.Rollback == nil && p.Host.BaseOf(p.Host.Running) != p.ToBoot()
+	return failed && isNew && !hasOtherCause
 }
 
 // rollbackKind is what a rollback would undo after a failed deploy.
