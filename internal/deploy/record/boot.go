@@ -26,7 +26,9 @@ func (run *Run) finalization(r *Record) verdict.Decision {
 
 func (e Finalized) assess(r *Record) finding {
 	p, f, d := r.plan, e.finding(), e.finalization(r)
-	if f.note(d.Notes...); d.Verdict != verdict.Switched {
+	f.note(d.Notes...)
+	if d.Verdict != verdict.Switched {
+		d.Notes = nil // [Over] would add them a second time
 		f.end = &d
 		return f
 	}
