@@ -37,7 +37,9 @@ func (p *Plan) RestoresSecrets() bool {
 // sake of its old secrets, which a boot entry doesn't bring back, and a reboot loses.
 func (p *Plan) keepsBadSecrets() *verdict.Decision {
 	h := p.Host
-	if p.Rollback == nil || p.Generation() > 0 || !p.Goal.Boots() || !h.HasOldSecrets() || h.BaseOf(h.Running) != p.ToBoot() || p.RestoresSecrets() {
+	isPlainRollback := p.Rollback != nil && p.Generation() == 0
+	onlySecretsChanged := h.HasOldSecrets() && h.BaseOf(h.Running) == p.ToBoot()
+	if !isPlainRollback || !onlySecretsChanged || !p.Goal.Boots() || p.RestoresSecrets() {
 		return nil
 	}
 	return refuses("the last deploy changed only secrets; to restore the old ones, roll back without --goal and --reboot; to go to an earlier generation, use --to", 0)

@@ -178,10 +178,7 @@ func (p *Plan) admit() *verdict.Decision {
 		p.Detail = p.describeDifference()
 		return nil
 	}
-	if len(h.Restarting) > 0 {
-		p.note(h.Restarts())
-	}
-	p.note(p.RebootAdvice(h))
+	p.note(h.Restarts(), p.RebootAdvice(h))
 	switch {
 	case p.SecretsDue:
 		p.Detail += ", but " + p.describeSecrets()

@@ -10,7 +10,7 @@ type Move struct {
 // Moves are the changes of what the host runs and boots.
 func (p *Plan) Moves() (all []Move) {
 	h := p.Host
-	if !p.SystemDue || h.Running == "" || (!p.Goal.Activates() && !p.Goal.Boots()) {
+	if !p.SystemDue || h.Running == "" {
 		return nil
 	}
 	if p.MakesRun() && h.Running != p.ToRun() {

@@ -77,7 +77,9 @@ func (p *Plan) Unbooted() []string {
 func (p *Plan) startedByBoot() bool {
 	h := p.Host
 	is := func(system string) bool { return system == p.ToBoot() || h.BaseOf(system) == p.ToBoot() }
-	return is(h.Booted) && is(h.Running) && (h.Running == p.ToRun() && !verdict.Unproven(h) || p.Goal.Activates() && p.unswitchable() == "")
+	runsWell := h.Running == p.ToRun() && !verdict.Unproven(h)
+	switchSuffices := p.Goal.Activates() && p.unswitchable() == ""
+	return is(h.Booted) && is(h.Running) && (runsWell || switchSuffices)
 }
 
 func (p *Plan) rebootReason() string {

@@ -155,9 +155,11 @@ func (p *Plan) previousSystem(booted Fallback) string {
 		return h.Profile
 	}
 	for _, d := range verdict.SystemHistory(h).Good {
+		isCurrent := d.System == h.BaseOf(h.Running) || d.System == h.Profile
+		isNewerThanBooted := d.Generation > booted.Generation
 		switch {
 		case d.System == p.ToBoot() || d.Generation == 0:
-		case d.System == h.BaseOf(h.Running) || d.System == h.Profile || d.Generation > booted.Generation:
+		case isCurrent || isNewerThanBooted:
 			return d.System
 		default:
 			return booted.System

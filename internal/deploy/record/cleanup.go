@@ -30,6 +30,8 @@ func (r System) Rejection() *Rejection {
 	}
 	p, now, a, open := r.plan, r.Last(), r.activation(), len(r.Steps().Open()) > 0
 	boots, _ := now.Boots(p.ToBoot())
+	seemsUpToDate := now.Running == p.ToRun() && !open && (boots || !p.Goal.Boots())
+	isUnchecked := r.Steps().reviewDue() || r.Steps().Untaken() != ""
 	switch booted, rebooted := last[Booted](r.Record); {
 	case r.has(harmed) && open:
 		// The open steps tell it. Another activation would fail before the steps that can repair the host.
@@ -38,7 +40,7 @@ func (r System) Rejection() *Rejection {
 		return &Rejection{System: now.Running, Old: p.ToRun(), BeforeBoot: &booted.Before}
 	case r.has(harmed) && p.Work != steps.Nothing && r.End().Verdict != verdict.WentBack:
 		return &Rejection{System: now.Running, Old: verdict.LastGood(p.Host, p.ToRun()), Failed: r.Steps().Watching().Failed}
-	case a != nil && now.Running == p.ToRun() && !open && (r.Steps().reviewDue() || r.Steps().Untaken() != "") && (boots || !p.Goal.Boots()):
+	case a != nil && seemsUpToDate && isUnchecked:
 		return &Rejection{System: now.Running, Old: verdict.LastGood(a.From, ""), Failed: a.baseline(r.Record).FailedUnits}
 	case r.has(failedLate):
 		return &Rejection{System: p.ToRun(), Old: a.From.Running, Failed: a.baseline(r.Record).FailedUnits}

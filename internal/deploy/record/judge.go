@@ -146,7 +146,7 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 		return builders
 	case (v == verdict.EvalFailed || v == verdict.BuildFailed) && !r.Answered() && p.BuildHost == "" && diagnosis.DiskFull(d.Reason):
 		return cause.Cause{Kind: cause.DeployerStoreFull}
-	case v == verdict.Unusable && r.Answered() && p.Host.NixOS && !p.Host.NoSystem && p.Host.UID > 0 && p.Goal != job.GoalPush:
+	case v == verdict.Unusable && p.Host.NixOS && !p.Host.NoSystem && p.Host.UID > 0 && p.Goal != job.GoalPush:
 		return cause.Cause{Kind: cause.NeedsRoot}
 	case v == verdict.BuildFailed && len(p.Node.LeftOut) > 0:
 		return cause.Cause{Kind: cause.UntrustedBuild}

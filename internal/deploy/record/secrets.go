@@ -129,10 +129,12 @@ const (
 // Cleanup says how to end what the deploy has begun with secrets.
 func (r Secrets) Cleanup() Cleanup {
 	p, v := r.plan, r.End().Verdict
+	wereUpToDate := !r.involved() && p.PlacesSecrets() && len(p.Node.Secrets) > 0
+	mayHaveChanged := len(r.Steps().Taken()) > 0 || r.System().HasStarted()
 	switch wentBack := v == verdict.WentBack || v == verdict.RolledBack; {
 	case r.System().rescuedByReboot() && p.PlacesSecrets() && p.Node.LosesSecrets():
 		return PlaceAgain
-	case !r.involved() && v.Good() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && (len(r.Steps().Taken()) > 0 || r.System().HasStarted()):
+	case v.Good() && wereUpToDate && mayHaveChanged:
 		return Compare
 	case !r.involved(), r.System().leftTrial(): // the reboot has removed the old ones
 	case p.Nested && p.Host.SecretsOpen: // the deploy that has started this one may still need the old ones

@@ -232,7 +232,9 @@ func (r Steps) NewWatch(part steps.Part, now host.Host, at time.Time) (w Watch, 
 // reviewDue reports whether steps have acted or taken time since the host was last judged.
 func (r Steps) reviewDue() bool {
 	part := r.Watching().Part
-	return !r.has(reviewed) && (len(r.Open()) > 0 || r.acted() && part != "" || part == steps.After && r.plan.Work != steps.Nothing)
+	haveActed := len(r.Open()) > 0 || (r.acted() && part != "")
+	haveTakenTime := part == steps.After && r.plan.Work != steps.Nothing
+	return !r.has(reviewed) && (haveActed || haveTakenTime)
 }
 
 // AllSucceeded begins the reason of whatever follows the last step.
