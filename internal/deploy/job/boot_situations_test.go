@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -45,6 +46,15 @@ func TestWhenAHostReboots(t *testing.T) {
 		"it has followed the reboot already": {gui, always, boots(5), booted(5), runs(50), func(w *world) {
 			w.Host.Specialisations = []host.Specialisation{{Name: "gui", System: system(50), Base: system(5)}}
 		}, is(verdict.Unchanged)},
+		"the map asks for it":                    {byMap, does("copy finalize reboot review"), says("generation 4"), reboot(nodemap.RebootNever), why("")},
+		"a test never reboots":                   {always, goal(job.GoalTest), why("")},
+		"an activation comes first on request":   {always, func(w *world) { w.ActivateFirst = true }, does("copy switch finalize reboot review"), goal(job.GoalBoot), does("copy finalize reboot review")},
+		"a switch can repair a failed boot":      {always, boots(5), booted(5), failedSwitch(5, 5), why(""), goal(job.GoalBoot), does("copy finalize reboot review")},
+		"a switch can leave a specialisation":    {always, boots(5), booted(5), runsGUI(5), func(w *world) { w.Deploy.Specialisation = new("") }, why(""), newInit, does("copy finalize reboot review")},
+		"no reboot would start that variant":     {gui, func(w *world) { w.Host.Interface, w.System.Interface = "systemd 3", "systemd 3" }, refused("boot menu")},
+		"the running system can switch to it":    {gui, newInit, goesOn},
+		"this machine is rebooted by hand":       {upToDate, func(w *world) { w.Host.NeedsReboot = []string{"kernel"} }, says("--reboot=needed"), local, omits("--reboot")},
+		"a test has replaced the booted default": {always, boots(5), booted(5), does("copy finalize reboot review")},
 	}.run(t)
 }
 
@@ -70,6 +80,14 @@ func TestWhatProtectsAReboot(t *testing.T) {
 	}
 	encrypted := func(w *world) { w.Host.Trial.Passphrase = true }
 	leftOver := func(w *world) { w.Host.Trial.Left = true }
+	wasFallback := func(w *world) { w.Host.Trial.WasFallback = true }
+	cantWatch := func(w *world) { w.Host.Trial.ProfileCantWatch = true }
+	staged := func(w *world) { w.Host.LinkOrder.Staged = true }
+	entry := func(toplevel string) move { return func(w *world) { w.Host.BootEntry = toplevel } }
+	ageInDays := question("age of the fallback", func(p *job.Plan) float64 { return described(p).TrialBoot.AgeSeconds / 86400 })
+	reaches := func(toplevel string, want int) move {
+		return question("reached fallback", func(p *job.Plan) int { return p.Trial.Reached(toplevel).Generation })(want)
+	}
 	situations{
 		"a usual host": {loaders(host.GRUB, host.GRUB), does("copy reboot review finalize"), actions("[boot-entry reboot]"), fallbacks(4, 0), protection(report.TrialFull),
 			timer(5 * time.Minute), waits(20 * time.Minute), noNotes},
@@ -97,5 +115,34 @@ func TestWhatProtectsAReboot(t *testing.T) {
 		"the new system has a generation too": {upToDate, booted(2), func(w *world) {
 			w.Host.Generations = append(w.Host.Generations, host.Generation{Number: 5, System: system(5)})
 		}, fallbacks(4, 2)},
+		"no reboot is needed":                      {reboot(nodemap.RebootNeeded), does("copy switch review finalize"), timer(0)},
+		"the host has booted a variant of it":      {hasGUI(5), booted(50), protection("")},
+		"Secure Boot":                              {func(w *world) { w.Host.Trial.Obstacle = "signed" }, refused("signed images")},
+		"the host says nothing about trials":       {func(w *world) { w.Host.Trial.Obstacle = "" }, is(verdict.Refused)},
+		"the booted system is unknown":             {func(w *world) { w.Host.Trial.Booted = "" }, refused("has booted")},
+		"the booted loader is unknown":             {loaders("", host.GRUB), goesOn},
+		"no timer, and no last resort":             {booted(2), cantWatch, unlockDisk, refused("duringReboot")},
+		"--no-steps doesn't unlock the disk":       {unlockDisk, noSteps, timer(0), encrypted, refused("passphrase")},
+		"the default has never run":                {booted(2), runs(3), staged, cantWatch, fallbacks(3, 2)},
+		"nor has it since a rollback":              {booted(3), runs(2), staged, fallbacks(2, 3)},
+		"a test has failed since a rollback":       {recorded("last", 4, 3, host.ForRollback), failedSwitch(3, 6), fallbacks(3, 4)},
+		"the booted system was on trial itself":    {booted(3), runs(3), staged, fallbacks(3, 0), wasFallback, fallbacks(4, 3)},
+		"the new system is never its own fallback": {boots(5), staged, wasFallback, fallbacks(4, 0)},
+		"the default has two generations":          {runs(3), boots(3), booted(3), func(w *world) { w.Host.Generations[3].System = system(3) }, fallbacks(3, 0)},
+		"the only fallback":                        {ageInDays(1), showsLastResort(false), reaches("", 4)},
+		"it has no generation":                     {func(w *world) { w.Host.Generations = nil }, ageInDays(0), func(w *world) { w.Host.Trial.BootedAt = today.AddDate(0, 0, -9) }, ageInDays(9)},
+		"two fallbacks":                            {booted(2), reaches(system(2), 2), reaches(system(4), 4)},
+		"a killed trial is still armed":            {leftOver, entry(system(5)), cleansUp(true)},
+		"an old entry alone is no last resort":     {booted(2), entry(system(2)), question("on its last resort", (*job.Plan).OnLastResort)(false)},
+		"systemd-boot still lists the last resort": {booted(2), loaders(host.SystemdBoot, ""), func(w *world) {
+			w.Host.BootLayout = bootmenu.Layout{Complete: true, Partitions: []bootmenu.Partition{{Free: 1 << 30, Entries: []bootmenu.Entry{{System: system(2)}}}}}
+		}, fallbacks(4, 2)},
+		"the running system's generation is deleted": {booted(2), runs(6), staged, fallbacks(3, 2)},
+		"a specialisation's base has booted":         {wantsGUI, booted(5), protection("")},
+		"that base is never its own fallback": {wantsGUI, upToDate, func(w *world) {
+			w.Host.Generations = append(w.Host.Generations, host.Generation{Number: 5, System: system(5)})
+		}, fallbacks(4, 0), wasFallback, fallbacks(4, 0)},
+		"an older specialisation runs":   {hasGUI(5), booted(3), runsGUI(2), staged, fallbacks(2, 3)},
+		"a test runs on the last resort": {leftOver, booted(2), entry(system(2)), runs(6), cleansUp(false)},
 	}.run(t, trial(nodemap.TrialRequired))
 }

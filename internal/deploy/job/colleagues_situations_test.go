@@ -10,7 +10,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 func TestWaitingForAnotherDeploy(t *testing.T) {
@@ -28,6 +30,7 @@ func TestWaitingForAnotherDeploy(t *testing.T) {
 		}
 		return ""
 	})
+	orphaned := func(w *world) { w.Orphaned = true }
 	situations{
 		"a free host":                              {waits(0), takesOver(false), beside(false), canLock(true), locksAt(report.Switch), locksInSwitch(true), unlocksEarly(true)},
 		"a colleague deploys":                      {locked, waits(time.Minute), does("wait copy switch review finalize"), takesOver(false), beside(true)},
@@ -47,6 +50,24 @@ func TestWaitingForAnotherDeploy(t *testing.T) {
 		"a check of an unchanged host doesn't":     {upToDate, health, func(w *world) { w.node.After[0].Always = true }, does("checks health review"), locksAt("")},
 		"nor does a dry run":                       {goal(job.GoalDryActivate), locksAt("")},
 		"a user's profile":                         {tools, noSystem, canLock(true), notRoot, canLock(false)},
+		"a colleague has come since the probe":     {func(w *world) { w.Preceded = true }, waits(time.Minute)},
+		"status doesn't wait":                      {locked, goal(job.GoalVisit), waits(0)},
+		"nor does a stale plan":                    {savePlan, runs(3), locked, waits(0)},
+		"nor do secrets, if there are none":        {locked, goal(job.GoalSecrets), waits(0), newPassword, waits(time.Minute)},
+		"a refusal may not outlast the colleague":  {locked, newInit, waits(time.Minute)},
+		"a refused deploy makes no dump":           {switching, dump, newInit, waits(0)},
+		"a boot entry migrates no database":        {switching, dump, func(w *world) { w.Host.Runs[0].Name = "boot" }, waits(0)},
+		"--switch-timeout shortens the wait":       {switching, dump, func(w *world) { w.Deploy.SwitchTimeout = new(nodemap.Duration(time.Second)) }, waits(time.Second)},
+		"--force-unlock stops the activation":      {switching, dump, forceUnlock, waits(0), takesOver(false)},
+		"a step never takes its deploy's lock":     {locked, nested, orphaned, takesOver(false), func(w *world) { w.Holds = true }, beside(true)},
+		"secrets of an unchanged host":             {upToDate, newPassword, locksAt(report.Secrets)},
+		"nothing to activate":                      {runs(5), locksInSwitch(false)},
+		"a reboot follows the boot entry":          {reboot(nodemap.RebootAlways), unlocksEarly(false)},
+		"earlier steps must be forgotten":          {unfinishedDump(4), unlocksEarly(false)},
+		"root on Debian":                           {tools, noSystem, func(w *world) { w.Host.NixOS = false }, canLock(false)},
+		"a reboot neither takes nor releases it": {reboot(nodemap.RebootAlways), noSteps,
+			question("takes or releases the lock", func(p *job.Plan) bool { return p.HoldsByActivation(job.Reboot) || p.EndsWith(job.Reboot) })(false)},
+		"its specialisation's activation is followed": {wantsGUI, switching, locksInSwitch(true), func(w *world) { w.Host.Runs[0].System = system(50) }, locksInSwitch(false)},
 	}.run(t)
 }
 
@@ -61,6 +82,7 @@ func TestOverwritingAColleague(t *testing.T) {
 	records := func(text string, want bool) move {
 		return question("the deploy record has "+text, func(p *job.Plan) bool { return strings.Contains(p.Stamp(today), text) })(want)
 	}
+	leaves := func(n int) move { return records(system(n), true) }
 	situations{
 		"we lack her commit":                 {refused("does not contain")},
 		"we have pulled it":                  {func(w *world) { w.Lineage[system(4)] = job.Lineage{Ancestry: verdict.Contains} }, goesOn, noNotes, records("bbbb", true)},
@@ -72,21 +94,43 @@ func TestOverwritingAColleague(t *testing.T) {
 		"a push replaces nothing":            {goal(job.GoalPush), goesOn},
 		"a rollback is meant to":             {rollback, goesOn, records(system(4), true), records("bbbb", false)},
 		"an unchanged host keeps its record": {upToDate, records("bob", false)},
+		"the saved plan has refused it too": {savePlan, func(w *world) {
+			planned := w.Planned["web"]
+			planned.Verdict = verdict.Refused
+			w.Planned["web"] = planned
+		}, is(verdict.Refused)},
+		"we have no revision":              {func(w *world) { w.Source.Revisions = nil }, goesOn, says("no revision to compare")},
+		"the advice names our checkout":    {func(w *world) { w.Source.Repository = "/flake" }, because(cause.OthersWork), says("/flake")},
+		"she runs a variant of our system": {runsGUI(5), func(w *world) { w.Host.Origins[0].System = system(50) }, goesOn},
+		"our boot entry exists already":    {goal(job.GoalBoot), boots(5), is(verdict.Unchanged)},
+		"a rollback leaves two systems":    {runs(5), rollbackTo(2), leaves(4), leaves(5)},
+		"a node without a map has no name": {rollback, records("web", true), func(w *world) { w.Rollback.NoMap = true }, records("web", false)},
+		"a run without a source":           {func(w *world) { w.Source = nil }, goesOn, records("web", false)},
 	}.run(t, byAnn)
 }
 
 func TestApplyingASavedPlan(t *testing.T) {
 	stale := is(verdict.Stale)
 	checks := question("verdict of the checks", func(p *job.Plan) verdict.Verdict { return verdictOf(p.Unmet()) })
+	planTools := func(w *world) {
+		planned := described(w.plan())
+		planned.Profiles = []report.PlannedProfile{{Name: "tools", Wanted: w.plan().Target("tools").Wanted}}
+		w.Planned = map[string]report.Planned{"web": planned}
+	}
 	situations{
-		"nothing has changed":                {dump, newPassword, savePlan, goesOn, checks("")},
-		"somebody has rolled back":           {savePlan, runs(3), boots(3), stale},
-		"it was applied already":             {dump, savePlan, upToDate, is(verdict.Unchanged), checks("")},
-		"but to another machine":             {savePlan, upToDate, func(w *world) { w.Host.MachineID = "other" }, stale},
-		"a secret has changed":               {passwordIs(host.SecretSame), savePlan, newPassword, stale},
-		"a step is new":                      {savePlan, dump, checks(verdict.Stale)},
-		"the rollback's target is gone":      {rollback, savePlan, goesOn, func(w *world) { w.Host.Generations = slices.Delete(w.Host.Generations, 2, 3) }, stale},
-		"a trial boot is no longer possible": {trial(nodemap.TrialAuto), savePlan, goesOn, func(w *world) { w.Host.Trial.Passphrase = true }, stale},
-		"it never was":                       {trial(nodemap.TrialAuto), container, savePlan, goesOn},
+		"nothing has changed":                     {dump, newPassword, savePlan, goesOn, checks("")},
+		"somebody has rolled back":                {savePlan, runs(3), boots(3), stale},
+		"it was applied already":                  {dump, savePlan, upToDate, is(verdict.Unchanged), checks("")},
+		"but to another machine":                  {savePlan, upToDate, func(w *world) { w.Host.MachineID = "other" }, stale},
+		"a secret has changed":                    {passwordIs(host.SecretSame), savePlan, newPassword, stale},
+		"a step is new":                           {savePlan, dump, checks(verdict.Stale)},
+		"the rollback's target is gone":           {rollback, savePlan, goesOn, func(w *world) { w.Host.Generations = slices.Delete(w.Host.Generations, 2, 3) }, stale},
+		"a trial boot is no longer possible":      {trial(nodemap.TrialAuto), savePlan, goesOn, func(w *world) { w.Host.Trial.Passphrase = true }, stale},
+		"it never was":                            {trial(nodemap.TrialAuto), container, savePlan, goesOn},
+		"a step is no longer due":                 {dump, savePlan, noSteps, checks(verdict.Stale)},
+		"only its secrets are left to apply":      {newPassword, savePlan, upToDate, goesOn},
+		"a profile":                               {tools, planTools, goesOn},
+		"a profile's rollback has a new target":   {tools, noSystem, rollback, planTools, goesOn, func(w *world) { w.Host.Profiles[0].Generations[0].System = system(10) }, stale},
+		"without a plan, only requirements count": {dump, checks(""), func(w *world) { w.Steps = map[string]steps.Seen{"dump": {Obstacles: []string{"no such user"}}} }, checks(verdict.Unmet)},
 	}.run(t)
 }

@@ -37,6 +37,10 @@ func TestCollection(t *testing.T) {
 		{"an entry for one boot", []func(*Plan){keep(1), func(p *Plan) { p.Host.BootsOnce = true }}, "delete [] spare [] no generation was deleted, because an entry is set"},
 		{"a container", []func(*Plan){keep(3), func(p *Plan) { p.Host.BootEntry, p.Host.Container = "", "lxc" }}, "delete [1 2 3]"},
 		{"a specialisation boots", []func(*Plan){keep(1), func(p *Plan) { p.Host.BootEntry = "/nix/store/special" }}, "delete [] spare [] no generation was deleted, because a new boot menu"},
+		{"--keep-days keeps the map's number", []func(*Plan){keep(4), func(p *Plan) { p.Settings.KeepDays, p.Deploy.KeepDays = new(1), new(1) }}, "delete [1 2] "},
+		{"both flags, and 0 keeps all", []func(*Plan){keep(0), func(p *Plan) { p.Settings.KeepDays, p.Deploy.KeepDays, p.Deploy.Keep = new(1), new(1), new(0) }}, "delete [] "},
+		{"an old one runs", []func(*Plan){keep(3), func(p *Plan) { p.Host.Running = system(1) }}, "delete [2 3] spare [] also keeps generation 1 (running)"},
+		{"only profiles", []func(*Plan){keep(1), func(p *Plan) { p.Node.NoSystem = true }}, "delete [] spare []"},
 	} {
 		p := &Plan{}
 		p.At, p.Host.Generation = now, 6

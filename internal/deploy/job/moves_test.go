@@ -21,6 +21,10 @@ func TestMoves(t *testing.T) {
 		{"the new system is on test", next, "/old", GoalSwitch, []Move{{From: "/old", To: next, OnlyBoots: true}}},
 		{"another system is on test", "/tested", "/old", GoalSwitch, []Move{{From: "/tested", To: next}, {From: "/old", To: next, OnlyBoots: true}}},
 		{"one more test", "/tested", "/old", GoalTest, []Move{{From: "/tested", To: next}}},
+		{"a push", "/old", "/old", GoalPush, nil},
+		{"nothing runs", "", "/old", GoalSwitch, nil},
+		{"no default", "/old", "", GoalSwitch, []Move{{From: "/old", To: next}}},
+		{"the new system is the default", "/old", next, GoalSwitch, []Move{{From: "/old", To: next}}},
 	} {
 		p := &Plan{SystemDue: true}
 		p.Goal, p.RebootMode, p.Node.Toplevel, p.Variant.System = tt.goal, nodemap.RebootNever, storepath.MustParse(next), next

@@ -46,6 +46,9 @@ func TestWhichSwitchARollbackStops(t *testing.T) {
 		{"in a deploy", func(p *Plan) { p.Rollback = nil }, false},
 		{"only for the boot entry", func(p *Plan) { p.Goal = GoalBoot }, false},
 		{"only for a profile", func(p *Plan) { p.SystemDue = false }, false},
+		{"in a step of that deploy", func(p *Plan) { p.Nested = true }, false},
+		{"jobs that no switch of ours has left", func(p *Plan) { p.Host.Runs, p.Host.SwitchJobs = nil, []string{"start of a.service"} }, false},
+		{"a failed switch without jobs", func(p *Plan) { p.Host.Runs, p.Host.Unproven = nil, &host.Activation{} }, false},
 	} {
 		j := New(Options{Rollback: &Rollback{TakeOver: true}}, nodemap.Node{}, false)
 		p := &Plan{Job: j, SystemDue: true}

@@ -11,11 +11,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// This file has the vocabulary of the tables in *_situations_test.go. A situation lists the settings and the host's state,
+// This file has the vocabulary of the tables of situations. A situation lists the settings and the host's state,
 // and then what the plan must say.
 
 // system is the toplevel of a generation. The host has 1 to 4, and the flake has 5.
@@ -88,6 +90,14 @@ func health(w *world) {
 	w.node.After = []nodemap.Step{{Name: "health", Check: &nodemap.Check{Port: 80}}}
 }
 
+func forceUnlock(w *world) { w.Rollback = &job.Rollback{TakeOver: true} }
+func unlockDisk(w *world) {
+	w.node.DuringReboot = []nodemap.Step{{Name: "unlock", Run: nodemap.Command{Script: "x"}}}
+}
+func healthSeen(seen steps.Seen) move {
+	return func(w *world) { w.Steps = map[string]steps.Seen{"health": seen} }
+}
+
 // The host.
 
 func runs(n int) move { return func(w *world) { w.Host.Running = system(n) } }
@@ -108,6 +118,26 @@ func newInit(w *world)   { w.Host.Interface, w.System.Interface = "systemd 2", "
 func boots(n int) move {
 	return func(w *world) { w.Host.Generation, w.Host.Profile, w.Host.BootEntry = n, system(n), system(n) }
 }
+
+// failedSwitch leaves the host on a system whose activation has failed.
+func failedSwitch(from, to int) move {
+	return func(w *world) {
+		w.Host.Running, w.Host.Unproven = system(to), &host.Activation{Before: system(from), Systems: []string{system(to)}}
+	}
+}
+
+// hasGUI gives system n the specialisation "gui", which is system 10n.
+func hasGUI(n int) move {
+	return func(w *world) {
+		w.Host.Specialisations = append(w.Host.Specialisations, host.Specialisation{Name: "gui", System: system(10 * n), Base: system(n)})
+	}
+}
+
+func runsGUI(n int) move {
+	return all(hasGUI(n), runs(10*n), func(w *world) { w.Host.Specialisation, w.Host.Base = "gui", system(n) })
+}
+
+func oldSecretsOf(n int) move { return func(w *world) { w.Host.OldSecrets = system(n) } }
 
 func unfinishedDump(n int) move {
 	return func(w *world) { w.Host.OpenSteps = []host.OpenStep{{Name: "dump", System: system(n)}} }
@@ -149,6 +179,7 @@ func described(p *job.Plan) (out report.Planned) {
 var (
 	is      = question("verdict", func(p *job.Plan) verdict.Verdict { return verdictOf(p.End) })
 	goesOn  = is("")
+	because = question("cause", func(p *job.Plan) cause.Kind { return p.End.Cause.Kind })
 	noNotes = question("notes", func(p *job.Plan) string { return strings.Join(p.Notes, "\n") })("")
 	actions = question("actions", func(p *job.Plan) string { return fmt.Sprint(p.Actions()) })
 	phases  = question("phases after the probe", func(p *job.Plan) string {

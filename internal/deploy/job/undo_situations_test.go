@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 func onGeneration(n int) host.Snapshot {
@@ -43,6 +44,21 @@ func TestUndoingTheRunOfThisMorning(t *testing.T) {
 	}
 	deployed := recorded("morning", 1, 3, "")
 	offers := question("offered", func(p *job.Plan) string { return fmt.Sprint(p.Candidates()) })
+	selects := question("the advice selects", (*job.Plan).UndoSelector)
+	withTools := all(tools, func(w *world) { w.node.ProfilesOrder = []string{nodemap.SystemProfile, "tools"} })
+	toolsCameFrom := func(before host.Snapshot) move {
+		return func(w *world) {
+			w.Rollback.Undo["web"].Parts["tools"] = verdict.Reported{System: system(12), From: before, To: host.Snapshot{Running: system(12)}}
+		}
+	}
+	updatedTools := all(withTools, toolsCameFrom(onGeneration(11)))
+	ranGUIOf := func(n int) move {
+		return all(hasGUI(1), func(w *world) {
+			w.Rollback.Undo["web"] = job.PastDeploy{Specialisation: new("gui"), Parts: map[string]verdict.Reported{
+				nodemap.SystemProfile: {ID: "morning", System: system(3), From: onGeneration(n)},
+			}}
+		})
+	}
 	situations{
 		"the host has what the run left":     {deployed, goesOn, goesTo(1), noNotes},
 		"the earlier system has failed late": {recorded("morning", 2, 3, ""), failedLate(2), refused("failed when it was deployed"), offers("[]")},
@@ -54,6 +70,28 @@ func TestUndoingTheRunOfThisMorning(t *testing.T) {
 		"it is further back already":         {recorded("morning", 3, 4, ""), recorded("noon", 4, 2, host.ForRollback), refused("since that run"), offers("[]")},
 		"the earlier generation is deleted":  {deployed, func(w *world) { w.Host.Generations = w.Host.Generations[1:] }, refused("not among its generations"), offers("[]")},
 		"the run has replaced secrets":       {deployed, newPassword, undo("password", "of-sops"), says("uploaded: password;")},
+		"it has updated a profile too":       {deployed, updatedTools, health, does("checks copy switch finalize tools health review"), selects("")},
+		"it has updated only the profile":    {updatedTools, does("copy tools review")},
+		"it has left the profile alone":      {deployed, withTools, does("copy switch finalize review")},
+		"it has updated only the second one": {updatedTools, func(w *world) {
+			w.node.Profiles = append([]nodemap.Profile{{Name: "home"}}, w.node.Profiles...)
+			w.Host.Profiles = append(w.Host.Profiles, host.Profile{Name: "home", Package: system(21)})
+		}, does("copy tools review")},
+		"the profile can't be read":            {deployed, withTools, func(w *world) { w.Host.Profiles = nil }, refused("can't be read"), selects("")},
+		"it has installed the profile":         {deployed, withTools, toolsCameFrom(host.Snapshot{}), does("copy switch finalize review"), says("so it stays")},
+		"that was all that it did":             {withTools, noSystem, toolsCameFrom(host.Snapshot{}), refused("had no generation before")},
+		"the profile's earlier one is deleted": {deployed, withTools, toolsCameFrom(onGeneration(10)), because(cause.NotUndone), selects("web.tools")},
+		"the map has lost the profile":         {deployed, toolsCameFrom(onGeneration(11)), says("map no longer has it")},
+		"a plain rollback has the same target": {recorded("morning", 2, 3, ""), recorded("noon", 3, 2, host.ForRollback), recorded("evening", 2, 4, ""), offers("[2]"), selects("")},
+		"a specialisation ran before":          {deployed, ranGUIOf(1), activates(10)},
+		"it was that of another system":        {deployed, ranGUIOf(3), activates(1)},
+		"it has updated two profiles": {updatedTools, func(w *world) {
+			home := w.Host.Profiles[0]
+			home.Name = "home"
+			w.node.Profiles, w.Host.Profiles = append(w.node.Profiles, nodemap.Profile{Name: "home"}), append(w.Host.Profiles, home)
+			w.Rollback.Undo["web"].Parts["home"] = w.Rollback.Undo["web"].Parts["tools"]
+		}, does("copy tools home review")},
+		"it was cut off after the secrets": {oldSecretsOf(4), does("secrets restart review"), omits("already has the system")},
 	}.run(t, undo())
 }
 
@@ -83,6 +121,15 @@ func TestRollbackOfAHostThatTheLastDeployMissed(t *testing.T) {
 		"the deploy changed no host at all":     {missed(b, a), missedAll, refused("changed no host")},
 		"the same, but its system failed late":  {missed(b, a), missedAll, failedLate(4), goesTo(3)},
 		"it is named":                           {rollback, goesTo(3), maySpare(false)},
+		"a spared host keeps what it runs":      {missed(b, a), runsGUI(4), because(cause.Spared), goesTo(4), activates(40), says("nothing to undo")},
+		"only the host has uncommitted changes": {missed(b, edited), spared},
+		"it has the same uncommitted changes": {missed(edited, edited), func(w *world) {
+			w.Rollback.Missed["web"].Parts[nodemap.SystemProfile] = verdict.Reported{Time: today, System: system(4), From: onGeneration(4)}
+		}, goesTo(3)},
+		"a colleague has deployed since": {missed(b, a), func(w *world) {
+			w.Rollback.Missed["web"].Parts[nodemap.SystemProfile] = verdict.Reported{Time: today, System: system(5), From: onGeneration(3)}
+		}, goesTo(3)},
+		"a deploy spares nobody": {maySpare(false)},
 	}.run(t)
 }
 
@@ -93,6 +140,11 @@ func TestAfterAColleaguesRollback(t *testing.T) {
 	}
 	joined := question("joined", func(p *job.Plan) bool { return !p.Joined().IsZero() })
 	joins, goesFurther := all(goesTo(3), joined(true), says("at the same time")), all(goesTo(2), joined(false))
+	stampedAt := func(offset time.Duration) move {
+		return func(w *world) {
+			w.Host.Origins = []host.Origin{{System: system(3), RolledBack: &host.Stamp{Time: today.Add(offset)}}}
+		}
+	}
 	situations{
 		"it ended before ours began":          {ours, probedAt(-time.Hour), goesFurther},
 		"it came while we evaluated":          {ours, probedAt(-time.Second), joins},
@@ -103,5 +155,9 @@ func TestAfterAColleaguesRollback(t *testing.T) {
 		"we have met it on another host":      {ours, func(w *world) { w.Others = []time.Time{w.Host.Changes[1].Started} }, joins},
 		"a deploy brings the bad system back": {func(w *world) { w.node.Toplevel = storepath.MustParse(system(4)) }, goesOn, says("was rolled back on this host")},
 		"a deploy brings a fix":               {noNotes},
+		"it ended while we evaluated":         {ours, stampedAt(-time.Second), joins},
+		"it ended just as ours began":         {ours, stampedAt(-time.Minute), goesFurther},
+		"we don't know when ours began":       {rollback, probedAt(-time.Hour), goesFurther},
+		"we name another generation":          {ours, probedAt(-time.Second), func(w *world) { w.Rollback.To = 2 }, goesFurther},
 	}.run(t, recorded("theirs", 4, 3, host.ForRollback))
 }
