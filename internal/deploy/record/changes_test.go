@@ -1,11 +1,13 @@
 package record
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -43,5 +45,29 @@ func TestAdviceAfterALockOutWithoutATimer(t *testing.T) {
 	got := Judge(r, advice.Call{Verb: "apply", Repeats: true, Retries: true})
 	if intended, _, _ := strings.Cut(got.Next, "Otherwise"); got.Verdict != verdict.NoLogin || !strings.Contains(intended, "don't reboot") || len(got.Commands) != 1 {
 		t.Errorf("%s: %s %v", got.Verdict, got.Next, got.Commands)
+	}
+}
+
+func TestEachChangeIsListedOnce(t *testing.T) {
+	old := on("/old", "/old")
+	old.Secrets = []host.Secret{{Name: "token", State: host.SecretChanged}, {Name: "retired", State: host.SecretExtra}}
+	e := activation(old, on(wanted, wanted))
+	e.Run.Switch.Changes = verdict.Changes{
+		Restarted: []string{"db.service"}, Reloaded: []string{"app.service"}, NotRestarted: []string{"app.service", "getty.service"},
+		Stopped: []string{"app.service"}, Started: []string{"deploy-ssh-secrets.service", "wait-for-the-second-disk.service"},
+		Secrets: []string{"key"}, RemovedSecrets: []string{"sops"},
+	}
+	restart := Restarted{Renewed: verdict.Renewed{After: e.Run.Host, Restarted: []verdict.Restarted{{Name: "app.service", After: "active"}, {Name: "db.service", After: "active"}}}}
+	r := after(nodemap.Node{}, probed(old), Placed{Names: []string{"token"}}, e, restart, Over{})
+	want := &report.Changes{
+		Restarted: []string{"app.service", "db.service"}, NotRestarted: []string{"getty.service"}, Started: e.Run.Switch.Changes.Started,
+		Secrets: []string{"key", "token"}, RemovedSecrets: []string{"retired", "sops"},
+	}
+	if diff := cmp.Diff(want, Judge(r, advice.Call{}).Changes); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
+	}
+	r.Add(SecretsKept{Failure: &cause.Failure{}})
+	if got := Judge(r, advice.Call{}).Changes.RemovedSecrets; slices.Contains(got, "retired") {
+		t.Errorf("a secret that could not be removed is listed: %q", got)
 	}
 }

@@ -1,6 +1,7 @@
 package record_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -17,7 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// This file has the vocabulary of the tables in *_situations_test.go. A situation lists, in order, the settings and the
+// This file has the vocabulary of the tables of situations. A situation lists, in order, the settings and the
 // host's state, what happens in the deploy, and what the operator must be told.
 
 const (
@@ -85,6 +86,23 @@ func ignoringApp(w *world)    { w.node.IgnoreUnits = []string{app} }
 func installLoader(w *world)  { w.options.InstallBootloader = true }
 func nested(w *world)         { w.tenure.Nested = true }
 
+func noSecrets(w *world) { w.options.NoSecrets = true }
+func noSteps(w *world)   { w.options.NoSteps = true }
+
+// scheduled sets what the scheduler adds to a job. It must follow the other settings.
+func scheduled(change func(*job.Job)) move {
+	return func(w *world) {
+		j := job.New(w.options, w.node, false)
+		change(&j)
+		w.r = record.New(j)
+	}
+}
+
+var (
+	inLockstep     = scheduled(func(j *job.Job) { j.Lockstep = true })
+	buildingOnHost = scheduled(func(j *job.Job) { j.BuildsOnHost = true })
+)
+
 // asRollback makes newSystem the earlier generation that the verb rollback goes to.
 func asRollback(w *world) {
 	w.options.Rollback, w.now.Chosen = &job.Rollback{}, newSystem
@@ -105,6 +123,12 @@ func lockedByAnn(w *world) {
 }
 func upToDate(w *world) { w.do(runs(newSystem), boots(newSystem)) }
 
+func failedTry(w *world) {
+	w.now.Unproven = &host.Activation{Before: oldSystem, Systems: []string{newSystem}}
+}
+func notRoot(w *world)  { w.now.UID = 1000 }
+func orphaned(w *world) { w.tenure.Orphaned = true }
+
 func restartsInto(system string) move {
 	return func(w *world) {
 		w.now.Running, w.now.Booted = system, system
@@ -119,7 +143,9 @@ func (w *world) add(events ...record.Event) {
 		w.r = record.New(job.New(w.options, w.node, false))
 	}
 	for _, e := range events {
-		w.r.Add(e)
+		if !w.r.Add(e) && w.r.End() == nil {
+			w.t.Errorf("%T stops the deploy without a verdict", e)
+		}
 	}
 }
 
@@ -133,6 +159,8 @@ func probe(w *world) {
 	probed := record.Probed{Host: new(w.now), At: time.Unix(1, 0), Nested: w.tenure.Nested, Orphaned: w.tenure.Orphaned}
 	w.do(in(job.Connect, record.Connected{}), in(job.Probe, probed, record.Admitted{}))
 }
+
+func history(w *world) { w.do(over, then(record.HistoryRead{Host: w.now})) }
 
 func look(w *world) { w.add(record.Looked{Host: w.now}) }
 
@@ -208,7 +236,7 @@ func over(w *world) {
 
 func (w *world) result() report.Result {
 	over(w)
-	return record.Judge(w.r, advice.Call{Verb: "apply", Reaches: true})
+	return record.Judge(w.r, advice.Call{Verb: "apply", Reaches: true, Repeats: true})
 }
 
 // question returns a function that makes a check of the answer.
@@ -239,6 +267,8 @@ var (
 	advises     = afterwards("a rollback can help", func(r *record.Record) bool { return r.Outcome().MayAdviseRollback() })
 	rejects     = afterwards("the host notes the failure", func(r *record.Record) bool { return r.System().Rejection() != nil })
 	shows       = question("detail of the phase", func(w *world) string { return w.r.Report().Detail })
+	lastRuns    = question("the result's running system", func(w *world) string { return cmp.Or(w.result().To, &host.Systems{Running: "unread"}).Running })
+	noteCount   = question("number of notes", func(w *world) int { return len(w.result().Notes) })
 	rollsBack   = question("what rolls back", func(w *world) string {
 		way := w.r.Outcome().WayBack()
 		if way.Stays() {
@@ -270,5 +300,11 @@ func mentions(text string, want bool) move {
 
 func says(text string) move  { return mentions(text, true) }
 func omits(text string) move { return mentions(text, false) }
+
+func means(text string) move {
+	return question("the explanation has "+text, func(w *world) bool { return strings.Contains(w.result().Meaning+w.result().Next, text) })(true)
+}
+
+var goesOn = question("goes on", func(w *world) bool { return w.r.End() == nil })(true)
 
 var noNotes = question("notes", func(w *world) string { return strings.Join(w.result().Notes, "\n") })("")

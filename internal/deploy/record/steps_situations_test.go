@@ -19,6 +19,7 @@ var (
 	drain   = steps.Acted{Part: steps.Before, Step: nodemap.Step{Name: "drain", Run: script, Undo: nodemap.Command{Script: "pool add"}, Place: nodemap.Place{On: "deployer"}}}
 	notify  = steps.Acted{Part: steps.Before, Step: nodemap.Step{Name: "notify", Run: script, Place: nodemap.Place{On: "deployer"}}}
 	dump    = steps.Acted{Part: steps.Before, Step: nodemap.Step{Name: "dump", Run: script}}
+	fetch   = steps.Acted{Part: steps.Before, Step: nodemap.Step{Name: "fetch", Get: &nodemap.Get{Path: "/var/dump"}}}
 	migrate = steps.Acted{Part: steps.After, Step: nodemap.Step{Name: "migrate", Run: script}}
 	health  = steps.Acted{Part: steps.After, Step: nodemap.Step{Name: "health", Check: &nodemap.Check{Port: 80}, GoBack: true}}
 
@@ -53,6 +54,20 @@ func fail(step steps.Acted, why *cause.Failure) move {
 	}
 }
 
+// yield is a step that doesn't begin, because another deploy has the host.
+func yield(step steps.Acted) move {
+	return then(record.Stepped{Taken: steps.Taken{Name: step.Name, Part: step.Part, State: steps.Failed}, Failure: denied, Yielded: true})
+}
+
+// omit is a step that doesn't act, because of its guard or its check.
+func omit(step steps.Acted, state steps.State) move {
+	return then(record.Stepped{Taken: steps.Taken{Name: step.Name, Part: step.Part, State: state}})
+}
+
+func leftBy(system, name string) move {
+	return func(w *world) { w.now.OpenSteps = []host.OpenStep{{Name: name, Run: "earlier", System: system}} }
+}
+
 func review(w *world) { w.do(in(job.Review), look, then(record.Reviewed{})) }
 
 func TestStepsAfterTheActivation(t *testing.T) {
@@ -60,6 +75,13 @@ func TestStepsAfterTheActivation(t *testing.T) {
 	migrated := all(with(migrate), activated, pass(migrate))
 	needsLogin := question("a test login is needed", func(w *world) bool { return w.r.Steps().MayLockOut() })
 	temporary := question("the check may fail by now", func(w *world) bool { return w.r.Steps().MayBeTemporary(health.Step) })
+	always := func(w *world) { w.node.After[0].Always = true }
+	states := question("steps in the result", func(w *world) (list string) {
+		for _, step := range w.result().Steps {
+			list += string(step.State) + ";"
+		}
+		return list
+	})
 	situations{
 		"a migration succeeds":                  {migrated, shows("migrate: done"), needsLogin(true), review, finalize(), is(verdict.Switched), cleanup(record.Forget), then(record.StepsForgotten{}), noNotes},
 		"a check passes":                        {with(health), activated, pass(health), shows("health: check passed"), needsLogin(false), review, finalize(), is(verdict.Switched), cleanup(record.Leave)},
@@ -82,9 +104,31 @@ func TestStepsAfterTheActivation(t *testing.T) {
 		"it fails after test":                         {goal(job.GoalTest), with(health), activated, fail(health, denied), rejects(true)},
 		"it fails on an unchanged host":               {upToDate, with(health), probe, fail(health, denied), rollsBack("nothing"), hostChanged(verdict.No), says("no old system")},
 		"it fails after a rollback":                   {asRollback, with(health), deploy, fail(health, denied), is(verdict.AfterFailed), because(cause.StepAfterRollback), advises(false)},
-		"a service dies with a rollback's boot entry": {asRollback, with(dump), probe, pass(dump), activate(), finalize(appFails), appWorks, review, is(verdict.Degraded), because(cause.HarmfulSteps)},
+		"a service dies with a rollback's boot entry": {asRollback, with(dump), probe, pass(dump), activate(), finalize(appFails), goesOn, appWorks, review, is(verdict.Degraded), because(cause.HarmfulSteps)},
 		"a check between two steps on the host":       {with(dump, health, migrate), probe, pass(dump), activate(), pass(health), temporary(false), pass(migrate), temporary(true)},
 		"a check of a drained host":                   {with(drain, health, migrate), probe, pass(drain), activate(), pass(health), pass(migrate), temporary(false)},
+		"a migration is not needed":                   {with(migrate), activated, omit(migrate, steps.Holds), shows("migrate: check passed, nothing to do")},
+		"it runs on an unchanged host":                {upToDate, with(migrate), always, probe, pass(migrate), review, is(verdict.Updated)},
+		"it fails there":                              {upToDate, with(migrate), always, probe, fail(migrate, denied), hostChanged(verdict.Yes), omits("no old system"), says("permission denied"), then(record.StepsLeft{}), says("unfinished steps")},
+		"it breaks a service there":                   {upToDate, with(migrate), always, probe, pass(migrate), appFails, review, says("boots this system")},
+		"a check there needs no review":               {upToDate, with(health), always, probe, pass(health), is(verdict.Unchanged)},
+		"nor in a second test":                        {goal(job.GoalTest), upToDate, with(health), always, probe, pass(health), is(verdict.Unchanged)},
+		"a check fails when it is repeated":           {with(health), activated, pass(health), fail(health, denied), states("failed;")},
+		"Ctrl-C in a migration":                       {with(migrate), activated, fail(migrate, ctrlC), is(verdict.AfterFailed), says("interrupted at")},
+		"Ctrl-C in the review":                        {migrated, then(record.Reviewed{Failure: ctrlC}), is(verdict.Unknown), says("interrupted before"), then(record.StepsLeft{}), says("unfinished steps")},
+		"another deploy takes over the check":         {with(health), activated, yield(health), rollsBack("nothing"), is(verdict.AfterFailed)},
+		"a download changes nothing":                  {with(fetch), probe, pass(fetch), needsLogin(false), in(job.Switch, record.Interrupted{}), hostChanged(verdict.No), cleanup(record.Leave)},
+		"a dump breaks a service before the switch":   {with(dump, migrate), probe, pass(dump), appFails, activate(), pass(migrate), review, is(verdict.Degraded)},
+		"a repaired service breaks again":             {appFails, with(dump, migrate), probe, pass(dump), activate(appWorks), pass(migrate), appFails, review, is(verdict.Degraded)},
+		"an unchanged host has rebooted unseen":       {upToDate, with(migrate), always, probe, restartsInto(newSystem), pass(migrate), review, because(cause.LostWork)},
+		"--no-steps leaves earlier ones unfinished":   {noSteps, with(drain), leftBy(oldSystem, "drain"), deploy, is(verdict.Switched), cleanup(record.Leave), then(record.StepsLeft{}), says("a deploy without --no-steps")},
+		"the host can't forget them":                  {migrated, review, finalize(), over, then(record.StepsForgotten{Failure: cutOff}), is(verdict.Switched), says("still lists")},
+		"a download sets nothing up for a check":      {with(fetch, health, migrate), probe, pass(fetch), activate(), pass(health), pass(migrate), temporary(false)},
+		"an earlier deploy's dump may have":           {with(dump, health, migrate), leftBy(newSystem, "dump"), activated, pass(health), omit(migrate, steps.Holds), temporary(false), pass(migrate), temporary(true)},
+		"a download takes time, too":                  {with(fetch), probe, pass(fetch), activate(), finalize(), is(verdict.Unknown)},
+		"a step that passed its check is cut off":     {with(migrate), activated, then(record.Stepped{Taken: steps.Taken{Name: "migrate", Part: steps.After, State: steps.Holds}, Failure: cutOff}), is(verdict.AfterFailed)},
+		"an earlier deploy has run the later step":    {with(dump, health, migrate), leftBy(newSystem, "migrate"), probe, pass(dump), activate(), pass(health), omit(migrate, steps.Holds), temporary(true)},
+		"a killed step is no failed build":            {with(migrate), activated, fail(migrate, &cause.Failure{Text: "\nerror: nix-store was killed by signal 9"}), because(0)},
 	}.run(t)
 }
 
@@ -102,9 +146,6 @@ func TestUndoingSteps(t *testing.T) {
 		}
 		return names
 	})
-	leftBy := func(system, name string) move {
-		return func(w *world) { w.now.OpenSteps = []host.OpenStep{{Name: name, Run: "earlier", System: system}} }
-	}
 	repeats := afterwards("the next deploy repeats the step", func(r *record.Record) bool {
 		_, stay := r.Steps().Undo()
 		return stay[0].Part == host.Again
@@ -113,6 +154,10 @@ func TestUndoingSteps(t *testing.T) {
 	noted := question("the deploy that the host notes", func(w *world) string { return w.r.Steps().AsNoted("drain", "ours").Run })
 	interrupted := in(job.Switch, record.Interrupted{})
 	finished := all(review, finalize(), cleanup(record.Forget), then(record.StepsForgotten{}))
+	guarded := func(w *world) { w.node.Before[0].When = &nodemap.Check{Place: nodemap.Place{On: "deployer"}} }
+	banner := steps.Acted{Part: steps.Before, Step: nodemap.Step{Name: "banner", Put: &nodemap.Put{Path: "/etc/motd"}}}
+	unhealthy := afterwards("too unhealthy for its pool", func(r *record.Record) bool { return r.Steps().Back().Unhealthy() != "" })
+	rolledBack := all(activate(appFails), rollBack(appWorks))
 	situations{
 		"Ctrl-C after the drain": {drained, interrupted, hostChanged(verdict.Maybe), omits("not changed"), unfinished(true),
 			undo(nil), is(verdict.NotStarted), hostChanged(verdict.No), says(`undone: "drain"`), omits("not undone"), omits("unfinished"), unfinished(false)},
@@ -120,7 +165,7 @@ func TestUndoingSteps(t *testing.T) {
 		"a dump fails, and has no undo":                 {with(dump), drained, fail(dump, denied), is(verdict.BeforeFailed), because(0), undoes("drain"), undo(nil), hostChanged(verdict.Maybe)},
 		"a notification changes no host":                {with(notify), probe, fail(notify, ctrlC), is(verdict.NotStarted), hostChanged(verdict.No)},
 		"a step blocks a rollback":                      {asRollback, probe, fail(drain, denied), because(cause.StepBlocksRollback)},
-		"a broken host stays drained":                   {with(migrate), drained, activate(appFails), left, says(`unfinished steps: "drain"`), omits("stopped before")},
+		"a broken host stays drained":                   {with(migrate), drained, activate(appFails), left, says(`unfinished steps: "drain"; the next deploy`), omits("stopped before")},
 		"so does a silent one":                          {drained, activate(unseen(cutOff)), left},
 		"so does a half-switched one":                   {drained, activate(exits("1"), runs(oldSystem), func(w *world) { w.now.Lists = []string{"start-list"} }), left, says("services may be down")},
 		"a rolled-back host returns to its pool":        {drained, activate(appFails), rollBack(appWorks), undo(nil), is(verdict.WentBack)},
@@ -140,5 +185,37 @@ func TestUndoingSteps(t *testing.T) {
 		"the host can't forget the undone step":          {drained, interrupted, over, then(record.StepsReverted{Failure: cutOff}), says("still lists"), omits("undone:")},
 		"the steps are those of the deploy that runs us": {nested, leftBy(oldSystem, "drain"), probe, left, omits("by hand")},
 		"an undo runs as another user":                   {func(w *world) { w.node.Before[0].Place = nodemap.Place{As: "app"} }, with(migrate), drained, activate(appFails), left, says("on the host as app: ")},
+		"the last step is undone first":                  {with(banner), drained, pass(banner), interrupted, undoes("bannerdrain"), then(record.Undone{Step: banner.Step, Failure: denied}, record.StepsReverted{}), says("/etc/motd")},
+		"only the host says that a guarded one ran":      {guarded, leftBy(otherSystem, "drain"), probe, interrupted, undoes(""), left, says("if you know that")},
+		"a rollback undoes the first try's drain":        {runs(newSystem), leftBy(newSystem, "drain"), probe, rolledBack, unfinished(true), undo(nil), shows("drain: undone"), unfinished(false)},
+		"a failed retry leaves the host drained":         {runs(newSystem), leftBy(newSystem, "drain"), probe, fail(drain, denied), left},
+		"a first try on that system doesn't":             {upToDate, func(w *world) { w.node.Before[0].Always = true }, probe, fail(drain, denied), cleanup(record.Revert)},
+		"a failed undo keeps the first failure":          {drained, rolledBack, undo(denied), is(verdict.WentBack), says("NOT UNDONE")},
+		"a nested deploy undoes its own steps":           {nested, drained, interrupted, cleanup(record.Revert)},
+		"it doesn't finish those of its parent":          {nested, upToDate, with(health), leftBy(newSystem, "drain"), probe, pass(health), review, left},
+		"a retry does":                                   {upToDate, with(health), leftBy(newSystem, "drain"), probe, pass(health), finished},
+		"it names its own unfinished ones":               {nested, with(migrate), drained, activate(appFails), left, says("by hand"), omits("if you know")},
+		"a crash after the review":                       {drained, activate(), review, finalize(restartsInto(oldSystem)), cleanup(record.Revert)},
+		"nothing was begun":                              {probe, interrupted, left, unfinished(false), noNotes},
+		"a service with a secret stays down":             {newPassword, drained, activate(appFails), rollBack(), unhealthy(true)},
+		"that service is ignored":                        {ignoringApp, newPassword, drained, activate(exits("2")), rollBack(appFails), unhealthy(false)},
+		"an unhealthy host is kept out of its pool": {leftBy(newSystem, "drain"), probe, rolledBack, over,
+			then(record.StepsReverted{Stay: []host.OpenStep{{Name: "drain"}}, Held: 1, Why: "app is down"}), says("because app is down"), says(`unfinished steps: "drain"`), unfinished(true)},
+		"a step that the map has lost can't be undone": {leftBy(otherSystem, "pause"), drained, interrupted, undo(nil), says(`left behind: "pause"`)},
+		"a specialisation of the unchecked system runs": {runs(otherSystem), func(w *world) {
+			w.now.Specialisations = []host.Specialisation{{Name: "gui", System: otherSystem, Base: oldSystem}}
+		}, leftBy(oldSystem, "drain"), drained, interrupted, undoes("")},
+		"the host was drained already":               {leftBy(oldSystem, "drain"), probe, omit(drain, steps.Holds), noted("earlier"), interrupted, repeats(false)},
+		"a guard skips a step in a first try":        {with(migrate), drained, activate(), omit(migrate, steps.Skipped), finished, noNotes},
+		"it skips one before the unfinished step":    {with(dump), leftBy(oldSystem, "dump"), probe, omit(drain, steps.Skipped), pass(dump), activate(), finished, noNotes},
+		"it skips one after that":                    {with(dump), leftBy(oldSystem, "drain"), drained, omit(dump, steps.Skipped), activate(), finished, says(`skipped "dump"`)},
+		"a failed script can't be repaired by steps": {with(migrate), leftBy(oldSystem, "drain"), drained, activate(exits("2")), left, omits("stopped before"), omits(`"drain", "drain"`)},
+		"an undo has several lines and an input": {func(w *world) {
+			w.node.Before[0].Undo.Script, w.node.Before[0].Stdin = "a\nb", nodemap.Text{{Text: "x"}}
+		},
+			with(dump), drained, pass(dump), activate(unseen(cutOff)), left, says("sh -e -c"), says("stdin")},
+		"no later step could repair the host":        {leftBy(oldSystem, "drain"), drained, activate(appFails), left, omits("stopped before")},
+		"a retry skips the step that undrains":       {upToDate, with(health, migrate), leftBy(newSystem, "drain"), probe, pass(health), omit(migrate, steps.Skipped), finished, says(`skipped "migrate"`)},
+		"a failure without a reading undoes nothing": {drained, in(job.Finalize, record.Interrupted{}), left},
 	}.run(t, with(drain))
 }

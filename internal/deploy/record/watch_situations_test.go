@@ -2,12 +2,14 @@ package record_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/advice"
@@ -56,17 +58,25 @@ func TestHostsUnderWatch(t *testing.T) {
 	lockedBy := func(run string) move { return func(w *world) { w.now.LastHold.Run = run } }
 	silent := func(*world) { reading.Failure = cutOff }
 	answers := func(*world) { reading.Failure = nil }
-	canary := func(*world) { rules.MustAnswer = true }
+	canary := func(*world) { rules.MustAnswer, rules.IsCanary = true, true }
 	checked := all(with(health), probe, activate(), pass(health), review, finalize(), watch)
+	undo := report.Command{Purpose: "go back", Line: "deploy-ssh rollback --to 5"}
 	lateOn := func(system string) *report.LateFailure {
-		return &report.LateFailure{Units: []string{app}, To: &host.Systems{Running: system}}
+		return &report.LateFailure{Units: []string{app}, To: &host.Systems{Running: system}, Commands: []report.Command{undo}}
 	}
+	needsHistory := question("needs the host's history", func(w *world) bool { return aftermath.NeedsHistory(w.now, rules) })
+	changedBy := func(run string, purpose host.ChangePurpose, system string) move {
+		return all(lockedBy("theirs"), func(w *world) { w.now.Changes = []host.Change{{Deploy: run, Purpose: purpose, System: system}} })
+	}
+	lastBoots := question("the result's default", func(w *world) string { return w.result().To.Profile })
+	offersRollback := question("offers the earlier run's rollback", func(*world) bool { return slices.Contains(aftermath.Judge(advice.Call{}).Commands, undo) })
+	lateCheck := watchAfter(&report.LateFailure{Checks: []string{"health"}})
 	situations{
 		"it stays healthy":             {deploy, watch, at(60, "healthy")},
 		"its deploy has failed":        {probe, activate(appFails), watch, watched(false)},
 		"it was unchanged":             {upToDate, probe, watch, watched(false)},
 		"only a secret was new":        {upToDate, newPassword, place(nil), restart, watch, appFails, at(1, "pending")},
-		"a service dies":               {deploy, watch, dies(app), at(5, "pending"), at(14, "pending"), at(15, "degraded"), says("; first seen 5s after"), advises(true)},
+		"a service dies":               {deploy, watch, dies(app), at(5, "pending"), at(14, "pending"), at(15, "degraded"), says("; first seen 5s after"), journals(app), advises(true)},
 		"it recovers":                  {deploy, watch, dies(app), at(5, "pending"), appWorks, at(10, "healthy"), dies(app), at(15, "pending")},
 		"it never settles":             {deploy, watch, dies(app), at(1, "pending"), dies("b.service"), at(660, "pending"), dies(app), at(661, "unknown")},
 		"its failure is accepted":      {acceptDegraded, deploy, watch, dies(app), at(5, "warning")},
@@ -76,7 +86,7 @@ func TestHostsUnderWatch(t *testing.T) {
 		"a reboot touches everything":  {withReboot, probe, finalize(), reboot(), watch, appFails, at(5, "pending")},
 		"a timer's job fails":          {deploy, watch, dies(app), func(w *world) { w.now.TimerJobs = []host.TimerJob{{Unit: app, SameIn: otherSystem}} }, at(5, "healthy")},
 		"somebody's systemd-run fails": {deploy, watch, dies("run-u12.service"), at(5, "healthy")},
-		"a check stops passing":        {checked, at(1, "healthy"), func(*world) { reading.Answers[0].Holds = false }, at(2, "pending"), at(12, "after-failed")},
+		"a check stops passing":        {checked, at(1, "healthy"), func(*world) { reading.Answers[0].Holds = false }, at(2, "pending"), at(12, "after-failed"), says("did not pass\nfirst seen 2s")},
 		"a check can't be run":         {checked, func(*world) { reading.Answers[0].Err = cutOff }, at(2, "pending")},
 		"a later step may have ended what it checks": {with(dump, health, migrate), probe, pass(dump), activate(), pass(health), pass(migrate), review, finalize(),
 			watch, checks(0), then(record.StillPasses("health")), watch, checks(1)},
@@ -86,14 +96,46 @@ func TestHostsUnderWatch(t *testing.T) {
 		"its systemd hangs":                         {deploy, watch, systemdHangs, at(1, "pending")},
 		"it is booting":                             {deploy, watch, restartsInto(""), at(1, "pending")},
 		"it reboots into the new system":            {deploy, watch, restartsInto(newSystem), at(1, "healthy")},
-		"it reboots into the old one":               {deploy, watch, restartsInto(oldSystem), at(1, "rebooted")},
+		"it reboots into the old one":               {deploy, watch, restartsInto(oldSystem), at(1, "rebooted"), lastRuns(oldSystem)},
 		"somebody switches it":                      {deploy, watch, runs(otherSystem), at(1, "not ours")},
 		"a colleague deploys to it":                 {deploy, watch, lockedBy("theirs"), at(1, "not ours")},
 		"another node of this run does":             {deploy, watch, lockedBy("sibling"), at(1, "healthy")},
-		"a retry finds the broken canary unchanged": {upToDate, dies(app), probe, watchAfter(lateOn(newSystem)), at(0, "pending"), at(10, "degraded"), says("since an earlier deploy")},
+		"a retry finds the broken canary unchanged": {upToDate, dies(app), probe, watchAfter(lateOn(newSystem)), at(0, "pending"), at(10, "degraded"), says("since an earlier deploy"), offersRollback(true)},
 		"that failure was another system's":         {upToDate, dies(app), probe, watchAfter(lateOn(oldSystem)), watched(false)},
 		"it has been repaired":                      {upToDate, probe, watchAfter(lateOn(newSystem)), watched(false)},
 		"a retry repeats the failed check":          {upToDate, with(health), probe, watchAfter(&report.LateFailure{Checks: []string{"health"}}), checks(1)},
+		"its boot entry has failed":                 {probe, activate(), finalize(exits("1")), watch, watched(false)},
+		"it has failed in the deploy, as accepted":  {acceptDegraded, probe, activate(dies(app)), finalize(), watch, at(5, "healthy")},
+		"an old crash loop pauses in the deploy":    {dies(app), probe, activate(), finalize(appWorks), watch, dies(app), at(5, "healthy")},
+		"the deploy repairs it only for a moment":   {dies(app), probe, activate(appWorks), finalize(), watch, appFails, at(5, "pending")},
+		"two hiccups are an hour apart":             {deploy, watch, dies(app), at(1, "pending"), appWorks, at(2, "healthy"), dies("b.service"), at(3600, "pending")},
+		"a check may take an hour": {with(health), func(w *world) { w.node.After[0].Within = nodemap.Duration(time.Hour) }, probe, activate(), pass(health), review, finalize(), watch,
+			func(*world) { reading.Answers[0].Holds = false }, at(1, "pending"), at(3600, "pending"), at(3601, "after-failed")},
+		"a guard has skipped the check":            {with(health), probe, activate(), omit(health, steps.Skipped), finalize(), watch, checks(0)},
+		"the check belongs to an action":           {with(health), func(w *world) { w.node.After[0].Run = script }, probe, activate(), omit(health, steps.Holds), finalize(), watch, checks(0)},
+		"somebody reboots it into their system":    {deploy, watch, boots(otherSystem), restartsInto(otherSystem), at(1, "not ours")},
+		"the last lock is an old one":              {lockedBy("earlier"), deploy, watch, at(1, "healthy"), lockedBy(""), at(2, "healthy")},
+		"nixos-rebuild rolls it back":              {deploy, watch, runs(oldSystem), needsHistory(false), lockedByAnn, at(1, "not ours")},
+		"it rolls back a canary":                   {deploy, watch, canary, needsHistory(false), runs(oldSystem), boots(oldSystem), needsHistory(true), at(1, "superseded"), lastBoots(oldSystem)},
+		"a colleague begins to roll back a canary": {deploy, watch, canary, changedBy("theirs", host.ForRollback, otherSystem), needsHistory(true), at(1, "superseded")},
+		"that rollback is an old one":              {deploy, watch, canary, changedBy("earlier", host.ForRollback, oldSystem), at(1, "not ours")},
+		"it returns to our system":                 {deploy, watch, canary, changedBy("theirs", host.ForRollback, newSystem), at(1, "not ours")},
+		"a colleague deploys to a canary":          {deploy, watch, canary, changedBy("theirs", "", otherSystem), runs(otherSystem), at(1, "not ours")},
+		"a colleague keeps a canary locked":        {deploy, watch, canary, lockedBy("theirs"), lockedByAnn, at(1, "pending"), at(300, "pending"), at(301, "not ours")},
+		"an unchanged host has no late failure":    {upToDate, dies(app), probe, watch, watched(false), watchAfter(&report.LateFailure{}), watched(false)},
+		"a push doesn't ask about it":              {goal(job.GoalPush), upToDate, dies(app), probe, watchAfter(lateOn(newSystem)), watched(false)},
+		"a retry finds it in a crash loop":         {upToDate, func(w *world) { w.now.Restarting = []string{app} }, probe, watchAfter(lateOn(newSystem)), appFails, at(1, "pending")},
+		"a retry loses contact":                    {upToDate, dies(app), probe, watchAfter(lateOn(newSystem)), canary, silent, at(0, "pending"), at(300, "unknown"), omits("earlier deploy"), offersRollback(false)},
+		"a retry repeats no other check":           {upToDate, with(health), probe, watchAfter(lateOn(newSystem)), checks(0)},
+		"nor any with --no-steps":                  {upToDate, noSteps, with(health), probe, lateCheck, checks(0)},
+		"ssh's error has several lines":            {deploy, watch, canary, func(*world) { reading.Failure = &cause.Failure{Text: "No route.\nmore"} }, at(0, "pending"), at(300, "unknown"), says("No route\nfirst seen")},
+		"a reading has no boot default":            {deploy, watch, boots(""), dies(app), at(0, "pending"), at(10, "degraded"), lastBoots(newSystem)},
+		"a new system has no earlier failure":      {with(health), probe, activate(), omit(health, steps.Skipped), finalize(), lateCheck, checks(0)},
+		"a canary is only on test":                 {goal(job.GoalTest), probe, activate(), watch, canary, needsHistory(false), at(1, "healthy"), restartsInto(oldSystem), at(2, "rebooted"), lastRuns(oldSystem)},
+		"somebody ends that test":                  {goal(job.GoalTest), probe, activate(), watch, canary, runs(oldSystem), at(1, "superseded")},
+		"a canary returns to an earlier test":      {runs(otherSystem), deploy, watch, canary, runs(otherSystem), at(1, "superseded")},
+		"the last lock is our own":                 {probe, activate(lockedBy("ours")), finalize(), watch, at(1, "healthy")},
+		"a retry of a test finds it broken":        {goal(job.GoalTest), runs(newSystem), dies(app), probe, watchAfter(lateOn(newSystem)), watched(true)},
 	}.run(t)
 }
 
@@ -104,6 +146,10 @@ func TestAfterALockOut(t *testing.T) {
 	}
 	settles := afterwards("settled lock-out", func(r *record.Record) string { return r.Outcome().SettledLockOut() })
 	notes := afterwards("line for the host's history", func(r *record.Record) host.ChangePurpose { return r.Outcome().Kept() })
+	undone := all(upToDate, asRollback, func(w *world) {
+		w.now.Generation = 4
+		w.now.Changes = []host.Change{{Step: host.ChangeActivates, System: oldSystem, Before: host.Snapshot{Running: newSystem, Profile: newSystem, Generation: 4}}}
+	})
 	situations{
 		"nobody touched the security key":                {probe, activate(loginFails(untouchedKey), timerEnds("ended", oldSystem)), because(cause.TestLoginUnsigned)},
 		"the same after a step":                          {probe, activate(), then(record.LoggedIn{Failure: untouchedKey}), because(cause.TestLoginUnsigned)},
@@ -111,5 +157,17 @@ func TestAfterALockOut(t *testing.T) {
 		"a push settles nothing":                         {goal(job.GoalPush), upToDate, rolledBackByTimer, probe, settles("")},
 		"a rolled-back system is in the history already": {probe, activate(appFails), rollBack(appWorks), notes("")},
 		"a rolled-back secret is not":                    {upToDate, newPassword, place(nil), restart, then(record.LoggedIn{Failure: denied}, record.SecretsRejected{}), newPassword, restore, notes(host.ForFailure)},
+		"a second login waits for approval":              {probe, activate(loginFails(denied), timerEnds("confirmed", newSystem), secondLogin(&cause.Failure{Cause: cause.Cause{Kind: cause.LoginHeld}})), because(cause.TestLoginHeld)},
+		"the key was touched only once":                  {probe, activate(), then(record.LoggedIn{}, record.LoggedIn{Failure: untouchedKey}), rollBack(), because(cause.TestLoginUnsigned)},
+		"somebody else has confirmed it":                 {probe, activate(loginFails(untouchedKey), timerEnds("confirmed", newSystem)), finalize(), because(0)},
+		"sudo breaks on this machine":                    {scheduled(func(j *job.Job) { j.Here = true }), deploy, because(0), then(record.LoggedIn{Failure: denied}), because(cause.LocalElevation)},
+		"there was none":                                 {upToDate, probe, settles("")},
+		"secrets settle nothing":                         {goal(job.GoalSecrets), upToDate, rolledBackByTimer, probe, settles("")},
+		"nor does a failure":                             {upToDate, rolledBackByTimer, notRoot, probe, settles("")},
+		"an activation settles it itself":                {rolledBackByTimer, deploy, settles("")},
+		"the host is not known to work":                  {goal(job.GoalBoot), upToDate, rolledBackByTimer, failedTry, probe, settles("")},
+		"the next rollback may go further":               {undone, probe, notes(host.ForRollback)},
+		"but not after a preview":                        {undone, goal(job.GoalDryActivate), probe, notes("")},
+		"or after a failed rollback":                     {undone, probe, then(record.Failed{Failure: cutOff}), notes("")},
 	}.run(t)
 }
