@@ -32,7 +32,7 @@ func (l *Limit) Set(text string) error {
 	number, percent := strings.CutSuffix(text, "%")
 	n, err := strconv.ParseUint(number, 10, 31)
 	switch {
-	case err != nil || strings.HasPrefix(number, "+"):
+	case err != nil:
 		return errors.New("write a number of nodes, such as 2, or a percentage of them, such as 10%")
 	case percent && n > 100:
 		return errors.New("write at most 100%")

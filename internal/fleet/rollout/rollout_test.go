@@ -110,6 +110,8 @@ func TestCheck(t *testing.T) {
 		{"lockstep, one at a time", Policy{Strategy: Lockstep}, nil, Lockstep},
 		{"lockstep, several", Policy{Strategy: Lockstep, Parallel: 4}, nil, Lockstep},
 		{"everything", Policy{Parallel: 4, Canary: 1, Batch: 4, Pause: 1}, nil, Parallel},
+		{"parallel by name", Policy{Strategy: Parallel, Parallel: 2}, nil, Parallel},
+		{"a pause between parallel batches", Policy{Parallel: 2, Batch: 2, Pause: 1}, nil, Parallel},
 		{"serial with a pause", Policy{Pause: 1}, nil, Serial},
 		{"lockstep with a pause after canaries", Policy{Strategy: Lockstep, Canary: 1, Pause: 1}, nil, Lockstep},
 		{"less than one", Policy{Parallel: -1}, []string{"--parallel -1"}, Serial},
@@ -133,6 +135,24 @@ func TestCheck(t *testing.T) {
 		}
 		if got := tt.policy.Chosen(); got != tt.chosen {
 			t.Errorf("%s: %s, want %s", tt.name, got, tt.chosen)
+		}
+	}
+}
+
+func TestChecksEachNode(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		policy Policy
+		want   bool
+	}{
+		{"no rule could stop the run", Policy{}, false},
+		{"a canary", Policy{Canary: 1}, true},
+		{"--max-failures 0", Policy{MaxFailures: Limit{Given: true}}, true},
+		{"nodes don't wait for each other", Policy{Canary: 1, Parallel: 2}, false},
+		{"lockstep", Policy{Canary: 1, Strategy: Lockstep}, false},
+	} {
+		if got := tt.policy.ChecksEachNode(); got != tt.want {
+			t.Errorf("%s: got %t", tt.name, got)
 		}
 	}
 }

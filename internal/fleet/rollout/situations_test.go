@@ -44,13 +44,15 @@ func TestFailuresAtTheLimit(t *testing.T) {
 func TestFlagsMeetTheMap(t *testing.T) {
 	const pause = time.Minute
 	one := Limit{Given: true, Value: 1}
-	careful := Policy{Strategy: Lockstep, Parallel: 2, MaxFailures: one, Canary: 1, Batch: 4, Pause: pause}
+	careful := Policy{Strategy: Lockstep, Parallel: 2, MaxFailures: one, Canary: 1, Batch: 4, Pause: pause, Watch: time.Hour}
 	for _, tt := range []struct {
 		name, given        string
 		flags, inMap, want Policy
 	}{
 		{"no flags", "", Policy{}, careful, careful},
-		{"flags turn everything off", "strategy parallel max-failures canary batch pause", Policy{}, careful, Policy{}},
+		{"flags turn everything off", "strategy parallel max-failures canary batch pause watch", Policy{}, careful, Policy{}},
+		{"only the canary is turned off", "canary", Policy{}, Policy{Canary: 1, MaxFailures: one, Watch: pause}, Policy{MaxFailures: one, Watch: pause}},
+		{"only the watch is turned off", "watch", Policy{}, Policy{Canary: 1, MaxFailures: one, Watch: pause}, Policy{Canary: 1, MaxFailures: one}},
 		{"one at a time today", "strategy", Policy{Strategy: Serial}, Policy{Parallel: 8}, Policy{Strategy: Serial}},
 		{"the same by number", "parallel", Policy{Parallel: 1}, Policy{Strategy: Parallel, Parallel: 8}, Policy{Parallel: 1}},
 		{"a smaller batch than the map's width", "batch", Policy{Batch: 2}, Policy{Parallel: 8, Batch: 8}, Policy{Parallel: 2, Batch: 2}},
