@@ -60,9 +60,6 @@ func (p Places) Prepare() error {
 	}
 	sum := sha256.Sum256([]byte(p.Write))
 	link := filepath.Join(p.Index, hex.EncodeToString(sum[:8]))
-	if exists(link) {
-		return nil
-	}
 	if err = os.MkdirAll(p.Index, 0o700); err == nil {
 		err = os.Symlink(p.Write, link)
 	}
@@ -145,14 +142,15 @@ func access(path string, mode uint32) bool {
 	return unix.Faccessat(unix.AT_FDCWD, path, mode, unix.AT_EACCESS) == nil
 }
 
-// full reports whether a folder's file system has no room left. One that doesn't count its
-// blocks is never full.
+// full reports whether a folder's file system has no room left.
 func full(dir string) bool {
 	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil || s.Blocks == 0 {
-		return false
-	}
-	return s.Bavail == 0 && (os.Geteuid() != 0 || s.Bfree == 0)
+	return unix.Statfs(dir, &s) == nil && !hasRoom(s, os.Geteuid() == 0)
+}
+
+// hasRoom counts the reserved blocks only for root. A file system that doesn't count its blocks always has room.
+func hasRoom(s unix.Statfs_t, isRoot bool) bool {
+	return s.Blocks == 0 || s.Bavail != 0 || (isRoot && s.Bfree != 0)
 }
 
 // ours reports whether a file or folder belongs to us or to root, and a link to it too:

@@ -46,6 +46,7 @@ func TestLookUp(t *testing.T) {
 		{plain, "web2", []Entry{{Line: 6, Marker: "revoked", Key: keyA}, {Line: 7, Key: keyB}}},
 		{hashed, "web1", []Entry{{Line: 1, Key: keyA}}},
 		{hashed, "[web1]:2222", []Entry{{Line: 2, Key: keyB}}},
+		{write(t, PinFile([]string{keyA, keyB})), "[any.name]:2222", []Entry{{Line: 1, Key: keyA}, {Line: 2, Key: keyB}}},
 		{hashed, "web2", nil},
 		{"/nonexistent", "web1", nil},
 		{t.TempDir(), "web1", nil},
@@ -64,7 +65,7 @@ func TestLookUp(t *testing.T) {
 }
 
 func TestParseRecord(t *testing.T) {
-	got := ParseRecord("hop [gw]:2222 " + keyA + "\nnode web1 " + keyB + "\nnode web1 ssh-ed25519 garbage\nhalf a li")
+	got := ParseRecord("hop [gw]:2222 " + keyA + "\nnode web1 " + keyB + "\nnode web1 ssh-ed25519 garbage\nnode web1 " + keyA + "!\nhalf a li")
 	want := []Shown{{Host: "[gw]:2222", Key: keyA}, {Node: true, Host: "web1", Key: keyB}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("shown keys (-want +got):\n%s", diff)

@@ -48,6 +48,10 @@ func TestChoose(t *testing.T) {
 			Places{Write: state, Read: []string{beside}, Index: index}},
 		{"a later run with a key file", with(func(o *Origin) { o.KeyFile, o.Remembered = "/keys/id", []string{beside} }),
 			map[string]FileState{beside: Writable, state: Writable}, Places{Write: beside, Read: []string{state}, Index: index}},
+		{"a remembered file that is read-only, and another one", with(func(o *Origin) { o.KeyFile, o.Remembered = "/keys/id", []string{beside, "/old"} }),
+			map[string]FileState{beside: ReadOnly, "/old": Writable}, Places{Read: []string{beside, "/old"}}},
+		{"a remembered file that others can write to", with(func(o *Origin) { o.KeyFile, o.Remembered = "/keys/id", []string{beside} }),
+			map[string]FileState{beside: Untrusted}, Places{Untrusted: []string{beside}}},
 		{"a file beside the key that was deleted", with(func(o *Origin) { o.KeyFile, o.Remembered = "/keys/id", []string{beside} }),
 			map[string]FileState{beside: Free, state: Free}, Places{Write: beside, Index: index}},
 		{"another node's file is never written", with(func(o *Origin) { o.Remembered = []string{beside} }), map[string]FileState{beside: Writable},
@@ -66,7 +70,7 @@ func TestChoose(t *testing.T) {
 		{"a state directory of one's own, after one without", with(func(o *Origin) { o.StateHome = "/state" }),
 			map[string]FileState{"/state/deploy-ssh/known_hosts": Free, state: Writable},
 			Places{Write: "/state/deploy-ssh/known_hosts", Read: []string{state}, Index: "/state/deploy-ssh/known_hosts.d"}},
-		{"relative variables", Origin{StateHome: "state", Home: ".", Temp: "tmp", UID: 1000}, map[string]FileState{temp: Free}, Places{Write: temp}},
+		{"relative variables", Origin{StateHome: "state", Home: ".", Temp: "tmp", UID: 1000}, map[string]FileState{temp: Free, "tmp/deploy-ssh-1000/known_hosts": Free}, Places{Write: temp}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got := Choose(tt.origin, func(path string) FileState { return tt.there[path] })
@@ -199,5 +203,12 @@ func TestNoKeysInASharedTempDir(t *testing.T) {
 		if all := Find(o).All(); slices.Contains(all, o.temporary()[0]) != used {
 			t.Errorf("mode %o: %q", mode, all)
 		}
+	}
+}
+
+func TestNoKeysInAHomeThatDoesNotExist(t *testing.T) {
+	o := Origin{Home: t.TempDir() + "/nonexistent", Temp: t.TempDir(), UID: -7}
+	if got := Find(o).Write; strings.HasPrefix(got, o.Home) {
+		t.Errorf("new keys go to %s", got)
 	}
 }

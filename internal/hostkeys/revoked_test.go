@@ -26,6 +26,9 @@ func TestFormsOfARevocation(t *testing.T) {
 		t.Fatal(err)
 	}
 	key, file := authorized(signer.PublicKey()), filepath.Join(t.TempDir(), "known_hosts")
+	if e, _ := ParseLine("web " + authorized(certificate)); e.Key == key {
+		t.Error("a certificate stands for its key in a line that revokes nothing")
+	}
 	for name, form := range map[string]string{
 		"plain":                    key,
 		"a long comment":           key + " stolen from the office last week",

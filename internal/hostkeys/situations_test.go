@@ -25,6 +25,13 @@ func (script brokenKeygen) Run(ctx context.Context, c child.Command) (child.Resu
 	return child.Local{Env: os.Environ()}.Run(ctx, c)
 }
 
+// interruptedKeygen exits with the code for "not found" because it was told to stop.
+type interruptedKeygen struct{}
+
+func (interruptedKeygen) Run(context.Context, child.Command) (child.Result, error) {
+	return child.Result{}, &child.Error{ExitCode: 1, Cause: context.DeadlineExceeded}
+}
+
 // "No saved key" would make a known host a new one, whose key is trusted.
 func TestFailedKeygenIsNoAnswer(t *testing.T) {
 	for name, runner := range map[string]child.Runner{
@@ -32,6 +39,7 @@ func TestFailedKeygenIsNoAnswer(t *testing.T) {
 		"it lacks a library":   brokenKeygen("exit 127"),
 		"its wrapper fails":    brokenKeygen("exit 2"),
 		"it is killed":         brokenKeygen("kill -KILL $$"),
+		"it takes too long":    interruptedKeygen{},
 		"it is not installed":  child.Local{Env: []string{"PATH=" + t.TempDir()}},
 	} {
 		if _, err := LookUp(t.Context(), runner, write(t, "web "+keyA), "web"); err == nil {
@@ -55,6 +63,9 @@ func TestKnownHostsAfterAnEdit(t *testing.T) {
 		{"line ends of Windows", "web " + keyA + "\r\n", "known"},
 		{"a byte order mark before the host", "\uFEFFweb " + keyA + "\n", "hidden"},
 		{"a byte order mark before another host", "\uFEFFdb " + keyB + "\n\nweb\t" + keyA + "\n", "known"},
+		{"a no-break space in the comment", "\uFEFFdb " + keyB + "\nweb " + keyA + " Ann's\u00a0host\n", "known"},
+		{"two wrapped keys", "db " + keyB[:40] + "\nweb " + keyA[:40], "damaged"},
+		{"a comment about DNS", "db " + keyB + " web has AAAA records", "new"},
 		{"only its other key is visible", "\uFEFFweb " + keyA + "\nweb " + keyB + "\n", "hidden"},
 		{"a wrapped key", "web " + keyA[:40] + "\n" + keyA[40:], "damaged"},
 		{"another host's wrapped key", "db " + keyA[:40], "new"},
@@ -181,6 +192,7 @@ func TestWhoCanChangeSavedKeys(t *testing.T) {
 		{"others can replace it", 0o707, 0o600, true, true, true},
 		{"our file in /tmp", sticky, 0o600, false, true, false},
 		{"anybody can create it in /tmp", sticky, missing, true, true, false},
+		{"the group can create it", 0o770, missing, true, true, false},
 		{"no file yet", 0o700, missing, false, false, false},
 		{"no folder yet", missing, missing, false, false, false},
 	} {
