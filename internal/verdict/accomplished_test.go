@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -41,6 +42,26 @@ func TestAccomplished(t *testing.T) {
 			if !got.Verdict.Good() && got.Reason == "" {
 				t.Errorf("%s, to %s: %s without a reason", tt.name, goal.name, got.Verdict)
 			}
+		}
+	}
+}
+
+func TestAccomplishedNamesWhatIsWrong(t *testing.T) {
+	for _, tt := range []struct {
+		name string
+		runs bool
+		last host.Host
+		want string
+	}{
+		{"a reboot has left the specialisation", true, systems("new", "new", "grub", "new"), "ran the base system"},
+		{"which the goal boot doesn't mind", false, systems("new", "new", "grub", "new"), "staged"},
+		{"another system runs", true, systems("theirs", "new", "grub", "new"), "last ran theirs"},
+		{"the profile has moved", true, systems("gui", "theirs", "grub", "new"), "set to boot theirs"},
+		{"the entry has moved", true, systems("gui", "new", "grub", "theirs"), "set to boot theirs"},
+	} {
+		got := describe(Accomplished(Aim{System: "new", Variant: "gui", Runs: tt.runs, Boots: true}, &tt.last))
+		if !strings.Contains(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
 }

@@ -70,12 +70,13 @@ func Activation(a Activated) Decision {
 
 	code, exited := s.code()
 	newly := minus(filter(after.FailedUnits, func(u string) bool { return !a.ignores(u) }), before.FailedUnits)
+	stayed := before.Running == after.Running
 	switch {
-	case exited && code == 100 && before.Running == after.Running:
+	case code == 100 && stayed:
 		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: "the new system's init interface differs from the running one's: it needs a reboot"}
-	case exited && code == 1 && s.Messages.Inhibited && before.Running == after.Running:
+	case code == 1 && s.Messages.Inhibited && stayed:
 		return Decision{Verdict: Refused, Cause: cause.Cause{Kind: cause.NeedsReboot}, Reason: "critical components change, which needs a reboot: " + s.Messages.LastError}
-	case exited && code == 1 && s.Messages.Check != "" && before.Running == after.Running:
+	case code == 1 && s.Messages.Check != "" && stayed:
 		return Decision{Verdict: Refused, Reason: s.Messages.failedCheck()}
 	case !moved && a.TakenBack:
 		return Decision{Verdict: Superseded, Reason: "an earlier deploy was not confirmed, so the host rolled back to " + after.Running}
@@ -90,11 +91,9 @@ func Activation(a Activated) Decision {
 		return Decision{Verdict: ActivationFailed, Reason: s.snippets() + s.ending() + named("; failed units: ", newly)}
 	case exited && s.Unloaded:
 		return Decision{Verdict: Partial, Reason: "systemd has not loaded the new system's units, so the old ones keep running: " + s.ending() + left(after.Lists)}
-	case exited && code == 4:
+	case code == 4:
 		return a.units(newly)
-	case !exited || code != 0:
-		return Decision{Verdict: Partial, Reason: s.ending() + left(after.Lists)}
-	case len(after.Lists) > 0:
+	case !exited || code != 0 || len(after.Lists) > 0:
 		return Decision{Verdict: Partial, Reason: s.ending() + left(after.Lists)}
 	}
 	return a.units(newly)

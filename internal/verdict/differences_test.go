@@ -49,6 +49,9 @@ func TestDifferences(t *testing.T) {
 		{"the loader runs", asWanted(func(h *host.Host) { h.UnmadeEntry = "/new" }, run("boot", "running")), "[a switch is under way]", 1},
 		{"collected since", asWanted(func(h *host.Host) { h.Valid = false }), "[the host's store does not have the whole system]", 0},
 		{"an activation that failed", asWanted(unproven("/old", "/new")), "[the last activation failed or was not confirmed]", 1},
+		{"one whose note is torn", asWanted(unproven("/new")), "[the last activation failed or was not confirmed]", 1},
+		{"one that failed before a switch whose entry can't be read", asWanted(unproven("/old", "/x"), func(h *host.Host) { h.Loader = "" }),
+			"[the last activation failed or was not confirmed (/x) the boot entry can't be read]", 1},
 		{"the second one that failed", asWanted(unproven("/old", "/x", "/new")), "[the last activation failed or was not confirmed]", 1},
 		{"the first one of two", asWanted(unproven("/old", "/new", "/x")), "[the last activation failed or was not confirmed (/x)]", 1},
 		{"another one that failed", asWanted(unproven("/new", "/x")), "[the last activation failed or was not confirmed (/x)]", 1},
@@ -63,6 +66,23 @@ func TestDifferences(t *testing.T) {
 		// What needs an action is what a deploy works on: no difference is left alone.
 		if some := slices.ContainsFunc([]Action{ActCopy, ActActivate, ActSteps, ActSecrets, ActBootEntry}, func(a Action) bool { return Need(a, got) }); some != (len(got) > 0) {
 			t.Errorf("%s: %v, and a deploy does something: %v", tt.name, got, some)
+		}
+	}
+}
+
+func TestEachDifferenceNeedsOneAction(t *testing.T) {
+	remedies := map[Action][]Kind{
+		ActCopy:      {Incomplete},
+		ActSecrets:   {SecretsDiffer, SecretsOpen},
+		ActActivate:  {RunsNone, RunsAnother, SwitchUnfinished, ActivationUnproven, SwitchUnderWay},
+		ActSteps:     {StepsOpen},
+		ActBootEntry: {BootsAnother, LoaderFailed, EntryUnreadable},
+	}
+	for action, remedied := range remedies {
+		for kind := range kinds {
+			if got := Need(action, []Difference{{Kind: kind}}); got != slices.Contains(remedied, kind) {
+				t.Errorf("%q needs %s: %t", Difference{Kind: kind}, action, got)
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -35,4 +36,27 @@ func TestHarmlessFailuresOfASwitch(t *testing.T) {
 			t.Errorf("%s: %s (%s), want %s", tt.name, got.Verdict, got.Reason, tt.want)
 		}
 	}
+}
+
+func TestHarmlessNotes(t *testing.T) {
+	type deploy struct {
+		first, second     host.Host
+		jobs, old, blamed []string
+	}
+	notes := func(d deploy) string {
+		var h Harmless
+		h.Add(d.first, d.jobs)
+		h.Add(d.second, nil)
+		return strings.Join(append(h.Notes(d.old, d.blamed), ""), "\n")
+	}
+	check(t, func() deploy { return deploy{} }, notes, []situation[deploy]{
+		{"no trouble", nil, ""},
+		{"a service recovers", func(d *deploy) { d.first.Recovered = app }, "stable since then: app.service\n"},
+		{"two readings show that", func(d *deploy) { d.first.Recovered, d.second.Recovered = app, app }, "stable since then: app.service\n"},
+		{"it fails again", func(d *deploy) { d.first.Recovered, d.second.FailedUnits = app, app }, ""},
+		{"the verdict names it", func(d *deploy) { d.first.Recovered, d.blamed = app, app }, ""},
+		{"a timer's job fails", func(d *deploy) { d.jobs = app }, "has not changed it: app.service"},
+		{"as it did before", func(d *deploy) { d.jobs, d.old = app, app }, ""},
+		{"a user's service fails", func(d *deploy) { d.first.FailedOfUsers = app }, "belong to users: app.service"},
+	})
 }

@@ -77,6 +77,22 @@ func TestRollbackTarget(t *testing.T) {
 			h.Running, h.Specialisations = "/gui", []host.Specialisation{{Name: "gui", System: "/gui", Base: "/4"}}
 			h.Unproven = &host.Activation{Before: "/4", Systems: []string{"/gui"}}
 		}, Destination{"/4", 4, Repairs}},
+		{"a unit of a specialisation has failed", func(h *host.Host) {
+			runsGUI(h, "/4")
+			h.Unproven, h.FailedUnits = failedSince("/4", h.Running), app
+		}, Destination{"/4", 4, Repairs}},
+		{"the base has failed in the boot before its specialisation", func(h *host.Host) {
+			runsGUI(h, "/4")
+			h.Running, h.Booted, h.LinkOrder.SinceBoot = "/4", "/4", true
+			h.Unproven = failedSince("/4-gui", "/4")
+		}, Destination{"/3", 3, ByNumber}},
+		{"an activation by hand after the loader has failed", func(h *host.Host) {
+			h.Running, h.Loader, h.BootEntry, h.UnmadeEntry = "/3", host.GRUB, "/3", "/4"
+		}, Destination{}},
+		{"nixos-rebuild boot, while the running system has two generations", func(h *host.Host) {
+			h.Generations[2].System, h.Running, h.LinkOrder.Staged = "/1", "/1", true
+		}, Destination{"/1", 3, KeepsRunning}},
+		{"an activation by hand looks older than the boot", runs("/2", host.LinkOrder{SinceBoot: true}), Destination{}},
 		{"a system that failed a check after its reboot was replaced", func(h *host.Host) {
 			staged := deployed(3, at(2, 2))[1]
 			failure, rebooted := staged, at(3, 3)
@@ -116,5 +132,50 @@ func TestRollbackOfAProfile(t *testing.T) {
 	again := host.Profile{Generation: 6, Package: "/b", Generations: append(generations, host.Generation{Number: 6, System: "/b"}), Changes: []host.Change{back}}
 	if got := ProfileHistory(again).Rollback.System; got != "/a" {
 		t.Errorf("a second rollback goes to %q", got)
+	}
+}
+
+func TestWhenTheRunningSystemCountsAsBroken(t *testing.T) {
+	degraded := func() host.Host { return play(t, "fail b").Host }
+	check(t, degraded, func(h host.Host) string { return fmt.Sprint(SystemSnapshot(h).Broken) }, []situation[host.Host]{
+		{"a unit has failed with it", nil, "true"},
+		{"that had failed before", func(h *host.Host) { h.Unproven.FailedBefore = app }, "false"},
+		{"only a user's session has", failed("session-3.scope"), "false"},
+		{"a later activation may be to blame", func(h *host.Host) { h.Unproven.Systems = []string{"b", "c"} }, "false"},
+		{"the note is torn", func(h *host.Host) { h.Unproven.Systems = nil }, "false"},
+	})
+}
+
+func TestTracesOfAnEarlierReleasesRollback(t *testing.T) {
+	unfinished := func() host.Host {
+		h := play(t, "nixos-rebuild switch b, nixos-rebuild test a").Host
+		h.Origins = []host.Origin{{System: "a", RolledBack: &host.Stamp{Left: []string{"b"}}}}
+		return h
+	}
+	check(t, unfinished, func(h host.Host) string { return string(SystemHistory(h).Fates["b"]) }, []situation[host.Host]{
+		{"it has left the default", nil, "rolled-back"},
+		{"it has left another system", func(h *host.Host) { h.Origins[0].RolledBack.Left = []string{"c"} }, ""},
+		{"it went to another system", func(h *host.Host) { h.Origins[0].System = "c" }, ""},
+		{"it was a deploy", func(h *host.Host) { h.Origins[0].RolledBack = nil }, ""},
+		{"the default has been set again since", func(h *host.Host) { h.LinkOrder.Staged = true }, "never-ran"},
+	})
+}
+
+func TestRollbackOfAFailedProfile(t *testing.T) {
+	for _, tt := range []struct {
+		tried string
+		want  Destination
+		fate  Fate
+	}{
+		{"/b", Destination{"/a", 1, ByNumber}, FateFailed},
+		{"/c", Destination{"/b", 2, Repairs}, ""},
+	} {
+		history := ProfileHistory(host.Profile{
+			Generation: 2, Package: "/b", Generations: []host.Generation{{Number: 1, System: "/a"}, {Number: 2, System: "/b"}},
+			Run: &host.ProfileRun{State: "ended", Status: "1", Generation: 2, Package: tt.tried},
+		})
+		if history.Rollback != tt.want || history.Fates["/b"] != tt.fate {
+			t.Errorf("%+v: got %+v and %v", tt, history.Rollback, history.Fates)
+		}
 	}
 }

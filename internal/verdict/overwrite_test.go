@@ -40,6 +40,10 @@ func TestUndoes(t *testing.T) {
 		{"my dirty tree, and now an old commit", by(me, dirty), a, Lacks, goes},
 		{"my commit on another machine", by(host.Deployer{User: "ann", Machine: "lap", Author: "Ann"}, b), late, Lacks, refuses},
 		{"my dirty tree on another machine", by(host.Deployer{User: "ann", Machine: "lap", Author: "Ann"}, dirty), b, Contains, notes},
+		{"another account on my machine", by(host.Deployer{User: "ci", Machine: "desk"}, b), late, Lacks, refuses},
+		{"my deploy from before I set user.name", by(host.Deployer{User: "ann", Machine: "desk"}, b), late, Lacks, goes},
+		{"a colleague's dirty tree in a shared account", by(host.Deployer{User: "ann", Machine: "desk", Author: "Bob"}, dirty), b, Contains, refuses},
+		{"a namesake's dirty tree", by(host.Deployer{User: "ann2", Machine: "lap", Author: "Ann"}, dirty), b, Contains, refuses},
 		{"a shared account", by(host.Deployer{User: "ann", Machine: "desk", Author: "Bob"}, b), late, Lacks, refuses},
 		{"shallow, committed during the last pipeline", by(bob, b), early, Untold, goes},
 		{"shallow, an old pipeline", by(bob, b), a, Untold, refuses},
@@ -60,6 +64,8 @@ func TestUndoes(t *testing.T) {
 		{"their rollback, and a fix", back(bob, oldSystem, by(me, a)), late, Contains, notes},
 		{"their rollback, and a commit for another host", back(bob, wanted, by(me, a)), late, Contains, refuses},
 		{"their rollback, and we have no git", back(bob, wanted, host.Origin{}), nil, Untold, notes},
+		{"their rollback in the second of my commit", back(bob, oldSystem, by(me, a)), commit("e", 10), Contains, refuses},
+		{"their rollback to what I never pulled", back(bob, oldSystem, by(bob, b)), late, Lacks, refuses},
 		{"my rollback", back(me, wanted, by(bob, a)), b, Contains, goes},
 		{"my rollback to what I never pulled", back(me, oldSystem, by(bob, b)), late, Lacks, refuses},
 	} {
@@ -67,5 +73,13 @@ func TestUndoes(t *testing.T) {
 		if refuse != (c.want == refuses) || (why == "") != (c.want == goes) {
 			t.Errorf("%s: refuse is %v (%q), want that it %s", c.name, refuse, why, c.want)
 		}
+	}
+}
+
+func TestOwnDeployFromACheckoutWithoutAnAuthor(t *testing.T) {
+	earlier := &host.Stamp{Deployer: host.Deployer{User: "ann", Machine: "desk", Author: "Ann"}}
+	refuse, why := Undoes(Replacement{Theirs: host.Origin{Deployed: earlier}, We: host.Deployer{User: "ann", Machine: "desk"}, Wanted: wanted})
+	if refuse || why != "" {
+		t.Errorf("got %t, %q", refuse, why)
 	}
 }

@@ -68,6 +68,8 @@ func TestClaimHolds(t *testing.T) {
 		{"a name doesn't", "web-staging", twin, web, false},
 		{"two names", "db", db, web, true},
 		{"a name that begins with the other", "web-2", systemNamed("d", "web-2"), web, true},
+		{"a system that has neither name", "mail", db, web, true},
+		{"only ours evaluates", "web-staging", twin, storepath.Path{}, true},
 		{"neither evaluates", "", storepath.Path{}, storepath.Path{}, true},
 	} {
 		if got := (Claim{Node: "web", against: c.against}).Holds(c.ours, c.theirs); got != c.want {
@@ -91,6 +93,50 @@ func TestKeepsHostName(t *testing.T) {
 	} {
 		if got := KeepsHostName(host.Host{SystemHostName: c.running}, systemNamed("a", c.system), c.built); got != c.want {
 			t.Errorf("%+v: %t", c, got)
+		}
+	}
+}
+
+func TestSignsOfAnotherNodesMachine(t *testing.T) {
+	web, image := systemNamed("b", "web"), systemNamed("d", "image")
+	claimant := func(h host.Host) string {
+		if claim := ClaimOn(h, "db", map[string]storepath.Path{"db": {}, "web": web, "spare": image}); claim != nil {
+			return claim.Node
+		}
+		return ""
+	}
+	homeOf := func(node string) []host.Profile {
+		return []host.Profile{{Name: "home", Deployed: &host.Stamp{Node: node}}}
+	}
+	check(t, onOld, claimant, []situation[host.Host]{
+		{"its own name", func(h *host.Host) { h.SystemHostName = "db" }, ""},
+		{"web's name, and no profile", func(h *host.Host) { h.SystemHostName, h.Profile = "web", "" }, "web"},
+		{"it will boot web's system", func(h *host.Host) { h.Profile = web.String() }, "web"},
+		{"it runs a specialisation of that", func(h *host.Host) { runsGUI(h, web.String()) }, "web"},
+		{"web's system is itself a specialisation", func(h *host.Host) {
+			h.Running, h.Specialisations = web.String(), []host.Specialisation{{System: web.String(), Base: "old"}}
+		}, "web"},
+		{"a newly installed image", func(h *host.Host) { h.Running, h.Generation = image.String(), 1 }, ""},
+		{"that system in a later generation", func(h *host.Host) { h.Running, h.Generation = image.String(), 2 }, "spare"},
+		{"or from an earlier release's deploy", func(h *host.Host) { h.Running, h.Origins = image.String(), []host.Origin{{Deployed: &host.Stamp{}}} }, "spare"},
+		{"web's home", func(h *host.Host) { h.NoSystem, h.Profiles = true, homeOf("web") }, "web"},
+		{"beside its own", func(h *host.Host) { h.NoSystem, h.Profiles = true, append(homeOf("web"), homeOf("db")...) }, ""},
+		{"a home that another tool installed", func(h *host.Host) { h.NoSystem, h.Profiles = true, []host.Profile{{Name: "home"}} }, ""},
+		{"its home was copied to web", func(h *host.Host) { h.Running, h.Profiles = web.String(), homeOf("db") }, "web"},
+	})
+}
+
+func TestRenaming(t *testing.T) {
+	const warning = "the host name changes from web to db"
+	for _, tt := range []struct{ kernel, configured, next, want string }{
+		{"web", "web", "db", warning},
+		{"web", "", "db", warning},
+		{"web", "db", "db", ""},
+		{"web", "web", "", ""},
+		{"", "", "db", ""},
+	} {
+		if got := Renaming(host.Host{HostName: tt.kernel, SystemHostName: tt.configured}, tt.next); got != tt.want {
+			t.Errorf("%+v: got %q", tt, got)
 		}
 	}
 }

@@ -40,3 +40,47 @@ func TestProfileActivation(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatBecomesOfAFailedProfile(t *testing.T) {
+	unmoved := func() host.Profile {
+		return host.Profile{Generation: 1, Package: "old", Running: "old", Starts: "old", Run: &host.ProfileRun{State: "ended", Status: "1", Generation: 1}}
+	}
+	judge := func(p host.Profile) string {
+		return describe(ProfileActivation(nodemap.ProfileHome, unmoved(), p, nil))
+	}
+	check(t, unmoved, judge, []situation[host.Profile]{
+		{"it fails", nil, "activation-failed:"},
+		{"before it moves the link", nil, "exit status 1; the profile still points to the same generation"},
+		{"it hangs", func(p *host.Profile) { p.Run.Status = host.Late }, "timed-out:"},
+		{"its rollback hangs", func(p *host.Profile) { p.Run.Back = host.Late }, "rollback to generation 1 took longer"},
+		{"its rollback has no effect", func(p *host.Profile) { p.Run.Back, p.Running = "0", "new" }, "not active after the rollback"},
+		{"it was the first one", func(p *host.Profile) { p.Run.Back = host.Removed }, "the profile was removed"},
+		{"its user switches meanwhile", func(p *host.Profile) { p.Generation = 3 }, "superseded:"},
+	})
+}
+
+func TestNixDarwinNeedsAMac(t *testing.T) {
+	for _, isMac := range []bool{true, false} {
+		if got := ProfileObstacle(nodemap.Profile{Kind: nodemap.ProfileDarwin}, host.Host{Darwin: isMac}); (got == "") != isMac {
+			t.Errorf("on a Mac: %t, got %q", isMac, got)
+		}
+	}
+}
+
+func TestProfileProof(t *testing.T) {
+	for _, tt := range []struct {
+		kind      nodemap.ProfileKind
+		script    string
+		activated bool
+		want      string
+	}{
+		{nodemap.ProfileHome, "", false, "link and running generation"},
+		{nodemap.ProfileCustom, "./start", true, "link and exit status"},
+		{nodemap.ProfileCustom, "./start", false, "link"},
+		{nodemap.ProfileCustom, "", true, "link"},
+	} {
+		if got := ProfileProof(nodemap.Profile{Kind: tt.kind, Activate: tt.script}, tt.activated); got != tt.want {
+			t.Errorf("%+v: got %q", tt, got)
+		}
+	}
+}

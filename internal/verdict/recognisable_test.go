@@ -20,6 +20,9 @@ func TestRecognisable(t *testing.T) {
 		{"web", "nixos", "web", true},
 		{"web", "nixos", "db.example.org", false},
 		{"db.example.org", "db", "", true},
+		{"web", "web.example.org", "", true},
+		{"db.example.org", "db.Example.org", "", true},
+		{"db.example.org", "db.localdomain", "", true},
 		{"db.example.org", "db.local", "", true},
 		{"db.example.org", "db.staging.example.org", "", false},
 		{"app.eu", "app", "", false},
@@ -34,5 +37,11 @@ func TestRecognisable(t *testing.T) {
 		if got := Recognisable(h, c.node, nodes); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
+	}
+}
+
+func TestRecognisableBeforeTheKernelHasItsName(t *testing.T) {
+	if !Recognisable(host.Host{HostName: "nixos", SystemHostName: "web"}, "web", nil) {
+		t.Error("the host name of the running system doesn't count")
 	}
 }

@@ -11,6 +11,7 @@ func TestRefuge(t *testing.T) {
 		{"the usual deploy", "old", "", "", "old"},
 		{"a failed system lets us in", "failed", "", "old", "failed"},
 		{"a second try", "new", "", "old", "old"},
+		{"a second try of the system that ran anyway", "new", "", "new", ""},
 		{"nothing changes", "new", "", "", ""},
 		{"an unconfirmed system", "other", "old", "old", "old"},
 		{"a rollback from an unconfirmed system", "other", "new", "new", "other"},

@@ -138,10 +138,13 @@ func (r *replay) reconcile(s host.Snapshot) {
 	r.isFallback = r.isFallback && !movedByOther && !r.bootedPastFallback(s)
 	own := r.generationOf(s.Running)
 	// The host runs a system that came before its default, and we didn't put it there for a test.
-	runsOlder := own < s.Generation && (own > 0 || r.hasServed(s.Running)) && s.Running != s.Profile && !r.isOnTest(s)
+	runsAnother := s.Running != s.Profile && !r.isOnTest(s)
+	cameEarlier := own < s.Generation && (own > 0 || r.hasServed(s.Running))
+	runsOlder := runsAnother && cameEarlier
 	// Or it has booted the system that a rollback had left, although that rollback had made its boot entry.
-	runsLeft := r.fates[s.Running] == FateRolledBack && s.Running != s.Profile && !s.EntryPending && !r.isOnTest(s)
-	if (runsOlder || runsLeft) && s.SinceBoot && !s.Staged && !r.isFallback {
+	runsLeft := runsAnother && r.fates[s.Running] == FateRolledBack && !s.EntryPending
+	unchangedSinceBoot := s.SinceBoot && !s.Staged
+	if (runsOlder || runsLeft) && unchangedSinceBoot && !r.isFallback {
 		r.fates[s.Profile] = FateNotBooted
 	}
 
@@ -169,6 +172,9 @@ func (r *replay) reconcile(s host.Snapshot) {
 	case !movedByOther: // the running system is temporary, and the default is as we know it
 	case s.Staged && own < s.Generation: // another tool has staged the default
 		r.catchUp(s.Generation)
+		if s.Profile == s.Booted && !r.hasServed(s.Profile) { // it has only set the booted system again
+			r.serve(s.Profile, s.Generation, movedByOther)
+		}
 		r.markStaged(s.Profile)
 	default: // another tool has switched to the default, or rolled back to it
 		r.serve(s.Profile, s.Generation, movedByOther)

@@ -26,6 +26,7 @@ func TestReturn(t *testing.T) {
 		{name: "back with work left", s: ended("1"), after: aHost(oldSystem, lists("start-list")), want: RolledBack, reason: "start-list"},
 		{name: "back, and killed then", s: killed("KILL"), after: aHost(oldSystem), want: RolledBack, reason: "signal KILL"},
 		{name: "back, units still start", s: busy, after: aHost(oldSystem), want: RolledBack, reason: "is still running"},
+		{name: "back without a result", s: Switch{Gone: true}, after: aHost(oldSystem), want: RolledBack, reason: "left no result"},
 		{name: "still on its way", s: busy, after: aHost(wanted), want: Unknown, reason: "back.service"},
 		{name: "the way back fails", s: ended("1", Messages{LastError: "Error: no bus"}), after: aHost(wanted), want: NoLogin, reason: "no bus"},
 		{name: "the way back is locked", s: Switch{Ended: true, LockHeld: true, Tries: 600, Holder: "pid 3 (x)"}, after: aHost(wanted), want: NoLogin, reason: "pid 3"},

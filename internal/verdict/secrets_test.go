@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -26,5 +27,31 @@ func TestRenewal(t *testing.T) {
 		if got.Verdict != tt.verdict || got.Reason != tt.reason {
 			t.Errorf("%s: %s (%s), want %s (%s)", tt.name, got.Verdict, got.Reason, tt.verdict, tt.reason)
 		}
+	}
+}
+
+func TestStatesOfASecret(t *testing.T) {
+	for state, want := range map[host.SecretState]struct{ isOutdated, failsDeploy bool }{
+		host.SecretSame:     {false, false},
+		host.SecretExtra:    {true, false},
+		host.SecretMissing:  {true, true},
+		host.SecretChanged:  {true, true},
+		host.SecretLate:     {true, true},
+		host.SecretUnproven: {true, true},
+	} {
+		h := onOld()
+		h.Secrets = []host.Secret{{Name: "key", State: state}}
+		isOutdated, amiss := Need(ActSecrets, Differences("old", "old", h)), SecretsAmiss(h)
+		if isOutdated != want.isOutdated || (amiss != "") != want.failsDeploy {
+			t.Errorf("%s: got %t and %q, want %+v", state, isOutdated, amiss, want)
+		}
+	}
+}
+
+func TestBrokenBySecrets(t *testing.T) {
+	h := aHost(wanted, failed("app.service", "db.service", "unrelated.service"))
+	h.SecretUnits = []string{"app.service", "db.service", "healthy.service"}
+	if got := BrokenBySecrets(h, isApp); !slices.Equal(got, []string{"db.service"}) {
+		t.Errorf("got %q", got)
 	}
 }

@@ -1,4 +1,4 @@
-package verdict_test
+package verdict
 
 import (
 	"fmt"
@@ -7,7 +7,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
@@ -32,6 +31,24 @@ func check[State any](t *testing.T, healthy func() State, judge func(State) stri
 	}
 }
 
+// describe puts a decision in the form "VERDICT: REASON [NOTES] [UNITS]".
+func describe(d Decision) string {
+	return fmt.Sprintf("%s: %s %v %v", d.Verdict, d.Reason, d.Notes, d.Units)
+}
+
+func isApp(unit string) bool { return unit == "app.service" }
+
+// failedSince notes activations of these systems that did not end well.
+func failedSince(before string, systems ...string) *host.Activation {
+	return &host.Activation{Before: before, Systems: systems}
+}
+
+// runsGUI puts a host into the specialisation "gui" of a system.
+func runsGUI(h *host.Host, base string) {
+	h.Running, h.Specialisation, h.Base = base+"-gui", "gui", base
+	h.Specialisations = []host.Specialisation{{Name: "gui", System: h.Running, Base: base}}
+}
+
 var app = []string{"app.service"}
 
 // onOld is a host that runs and boots the system "old".
@@ -42,7 +59,7 @@ func onOld() host.Host {
 }
 
 func TestHostsThatCantBeDeployed(t *testing.T) {
-	check(t, onOld, verdict.Obstacle, []situation[host.Host]{
+	check(t, onOld, Obstacle, []situation[host.Host]{
 		{"NixOS", nil, ""},
 		{"Debian", func(h *host.Host) { h.NixOS = false }, "does not run NixOS"},
 		{"an ordinary user", func(h *host.Host) { h.UID = 1000 }, "--sudo"},
@@ -56,7 +73,7 @@ func TestHostsThatCantBeDeployed(t *testing.T) {
 
 func TestWhatARebootWouldStart(t *testing.T) {
 	say := func(h host.Host) string {
-		return verdict.StateOf(onOld(), h, "new", "new").Say("{runs}, but it failed. {boots}")
+		return StateOf(onOld(), h, "new", "new").Say("{runs}, but it failed. {boots}")
 	}
 	check(t, onOld, say, []situation[host.Host]{
 		{"only activated", func(h *host.Host) { h.Running = "new" }, "runs the new system, but it failed. A reboot starts the previous"},
@@ -70,7 +87,7 @@ func TestWhatARebootWouldStart(t *testing.T) {
 }
 
 func TestWhyATrialBootFailed(t *testing.T) {
-	type boot = verdict.FailedBoot
+	type boot = FailedBoot
 	check(t, func() boot { return boot{} }, func(b boot) string { return b.Reason("") }, []situation[boot]{
 		{"no trace", nil, "kernel or initrd"},
 		{"GRUB ignores the entry", func(b *boot) { b.IgnoredBy = host.GRUB }, "grubenv"},
@@ -78,9 +95,14 @@ func TestWhyATrialBootFailed(t *testing.T) {
 		{"a journal shows that it didn't", func(b *boot) { b.IgnoredBy, b.Journal = host.GRUB, true }, "started, but rebooted"},
 		{"so does a panic", func(b *boot) { b.IgnoredBy, b.Panic = host.GRUB, "no init" }, "no init"},
 		{"a missing disk", func(b *boot) { b.Emergency, b.TimedOut = true, true }, "emergency mode"},
+		{"errors in the journal", func(b *boot) { b.Errors = []string{"no disk"} }, "\n  | no disk"},
 		{"no network", func(b *boot) { b.Journal, b.TimedOut = true, true }, "could not reach it"},
 	})
-	check(t, onOld, func(h host.Host) string { return verdict.TroubleAfterTrial(onOld(), h, nil) }, []situation[host.Host]{
+	check(t, func() boot { return boot{TimedOut: true} }, func(b boot) string { return b.Reason("login refused") }, []situation[boot]{
+		{"the deployer knows more than the timer", nil, "failed: login refused"},
+		{"but less than the journal", func(b *boot) { b.Emergency = true }, "emergency mode"},
+	})
+	check(t, onOld, func(h host.Host) string { return TroubleAfterTrial(onOld(), h, nil) }, []situation[host.Host]{
 		{"the old system works", nil, ""},
 		{"a service fails on it", func(h *host.Host) { h.FailedUnits = app }, "app.service"},
 		{"systemd hangs on it", func(h *host.Host) { h.UnitsUnread = "timed out" }, "timed out"},
@@ -88,12 +110,12 @@ func TestWhyATrialBootFailed(t *testing.T) {
 }
 
 func TestServicesWithANewSecret(t *testing.T) {
-	type renewed = verdict.Renewed
+	type renewed = Renewed
 	healthy := func() renewed {
-		return renewed{Wanted: "old", Before: onOld(), After: onOld(), Restarted: []verdict.Restarted{{Name: "db.service", After: "active"}}}
+		return renewed{Wanted: "old", Before: onOld(), After: onOld(), Restarted: []Restarted{{Name: "db.service", After: "active"}}}
 	}
 	judge := func(r renewed) string {
-		d := verdict.Renewal(r)
+		d := Renewal(r)
 		return fmt.Sprintln(d.Verdict, d.Units, d.Cause.Kind == cause.SecretsAmiss, d.Notes)
 	}
 	check(t, healthy, judge, []situation[renewed]{
@@ -101,6 +123,10 @@ func TestServicesWithANewSecret(t *testing.T) {
 		{"it exits", func(r *renewed) { r.Restarted[0].After = "inactive" }, "degraded [db.service] false"},
 		{"it crashes in a loop", func(r *renewed) { r.After.FailedUnits = []string{"db.service"} }, "degraded [db.service]"},
 		{"it is ignored", func(r *renewed) { r.Restarted[0].After, r.Ignore = "failed", func(string) bool { return true } }, "switched [] false [does not run"},
+		{"another one is ignored", func(r *renewed) { r.Restarted[0].After, r.Ignore = "failed", isApp }, "degraded [db.service]"},
+		{"it still reloads", func(r *renewed) { r.Restarted[0].After = "reloading" }, "switched"},
+		{"it hangs in its start", func(r *renewed) { r.Restarted[0].After = "activating" }, "degraded"},
+		{"an ignored client fails", func(r *renewed) { r.After.FailedUnits, r.Ignore = app, isApp }, "switched"},
 		{"its client fails", func(r *renewed) { r.After.FailedUnits = app }, "degraded [app.service]"},
 		{"that had failed before", func(r *renewed) { r.Before.FailedUnits, r.After.FailedUnits = app, app }, "switched"},
 		{"because of an earlier secret", func(r *renewed) { r.Before.FailedUnits, r.After.FailedUnits, r.Broken = app, app, app }, "degraded"},
@@ -114,9 +140,9 @@ func TestServicesWithANewSecret(t *testing.T) {
 }
 
 func TestWhetherARolledBackHostIsHealthy(t *testing.T) {
-	type returned = verdict.Returned
+	type returned = Returned
 	healthy := func() returned {
-		return returned{Before: onOld(), After: onOld(), Seen: true, Switch: verdict.Switch{Ended: true, ExitCode: "exited", ExitStatus: "0"}}
+		return returned{Before: onOld(), After: onOld(), Seen: true, Switch: Switch{Ended: true, ExitCode: "exited", ExitStatus: "0"}}
 	}
 	tried := func(systems ...string) func(*returned) {
 		return func(r *returned) { r.After.Unproven = &host.Activation{Systems: systems} }
@@ -127,6 +153,9 @@ func TestWhetherARolledBackHostIsHealthy(t *testing.T) {
 		{"the old system had failed itself", tried("old", "new", "old"), "false"},
 		{"a service stays down", func(r *returned) { r.After.FailedUnits = app }, "false"},
 		{"it was down before", func(r *returned) { r.Before.FailedUnits, r.After.FailedUnits, r.Switch.ExitStatus = app, app, "4" }, "true"},
+		{"a service is not started again", func(r *returned) { r.Damage.Stopped = app }, "false"},
+		{"a user's session has failed", func(r *returned) { r.After.FailedUnits = []string{"session-3.scope"} }, "true"},
+		{"a user has logged out", func(r *returned) { r.Damage.Stopped = []string{"user@1000.service"} }, "true"},
 		{"the script fails", func(r *returned) { r.Switch.ExitStatus = "2" }, "false"},
 		{"units were not started", func(r *returned) { r.After.Lists = []string{"start-list"} }, "false"},
 		{"systemd hangs", func(r *returned) { r.After.UnitsUnread = "timed out" }, "false"},
@@ -137,13 +166,14 @@ func TestWhatAnEarlierDeployHasLeft(t *testing.T) {
 	timer := func(state string) func(*host.Host) {
 		return func(h *host.Host) { h.Runs = []host.Run{{Name: "back", State: state, System: "older"}} }
 	}
-	check(t, onOld, func(h host.Host) string { return verdict.PendingReturn(h) + strings.Join(verdict.UnprovenNote(h), "") }, []situation[host.Host]{
+	check(t, onOld, func(h host.Host) string { return PendingReturn(h) + strings.Join(UnprovenNote(h), "") }, []situation[host.Host]{
 		{"a stopped timer", timer("confirmed"), ""},
 		{"a running timer", timer("waiting"), "back to older"},
 		{"an untested secret", func(h *host.Host) { h.Secrets = []host.Secret{{Name: "key", State: host.SecretUnproven}} }, "stay on the host: key"},
 	})
-	check(t, onOld, func(h host.Host) string { return verdict.LastGood(h, "new") }, []situation[host.Host]{
+	check(t, onOld, func(h host.Host) string { return LastGood(h, "new") }, []situation[host.Host]{
 		{"a test of another system", func(h *host.Host) { h.Running = "tested" }, "tested"},
+		{"a failed activation after an unknown system", func(h *host.Host) { h.Running, h.Unproven = "new", failedSince("", "new") }, "old"},
 		{"a test of this one", func(h *host.Host) { h.Running = "new" }, "old"},
 		{"a failed activation", func(h *host.Host) {
 			h.Running, h.Unproven = "bad", &host.Activation{Before: "tested", Systems: []string{"bad"}}
@@ -155,22 +185,27 @@ func TestStatesOfAHomeProfile(t *testing.T) {
 	active := func() host.Profile {
 		return host.Profile{Name: "home", Generation: 2, Package: "new", Running: "new", Starts: "new", Run: &host.ProfileRun{State: "ended", Status: "0", Package: "new", Generation: 2}}
 	}
-	check(t, active, func(p host.Profile) string { return verdict.ProfileDifference(nodemap.ProfileHome, "new", p) }, []situation[host.Profile]{
+	check(t, active, func(p host.Profile) string { return ProfileDifference(nodemap.ProfileHome, "new", p) }, []situation[host.Profile]{
 		{"up to date", nil, ""},
 		{"no such user", func(p *host.Profile) { p.Unread = "no user" }, "no user"},
 		{"a new user", func(p *host.Profile) { p.Package = "" }, "not installed"},
 		{"an older package", func(p *host.Profile) { p.Package = "old" }, "outdated"},
 		{"a running activation", func(p *host.Profile) { p.Run.State = "running" }, "being activated"},
 		{"a failed activation", func(p *host.Profile) { p.Run.Status = "1" }, "partly activated"},
+		{"a failed activation that was rolled back", func(p *host.Profile) { p.Run.Status, p.Run.Back = "1", "0" }, ""},
+		{"a reboot during the activation", func(p *host.Profile) { p.Run.State, p.Run.Status = "cut", "" }, "did not finish"},
+		{"an edited script", func(p *host.Profile) { p.OtherScript = true }, "new activation script"},
 		{"a failed step", func(p *host.Profile) { p.Run.Open = true }, "did not finish"},
 		{"only the link was set", func(p *host.Profile) { p.Running = "old" }, "not the active one"},
 	})
 	linkedAsSystem, unread := []host.Profile{{Name: "home", Link: "/nix/var/nix/profiles/system"}}, []host.Profile{{Name: "home", Unread: "no user"}}
 	obstacle := func(h host.Host) string {
-		return verdict.ProfileObstacle(nodemap.Profile{Name: "home", Kind: nodemap.ProfileHome}, h)
+		return ProfileObstacle(nodemap.Profile{Name: "home", Kind: nodemap.ProfileHome}, h)
 	}
 	check(t, onOld, obstacle, []situation[host.Host]{
 		{"it has the system's link", func(h *host.Host) { h.Profiles = linkedAsSystem }, "would replace"},
+		{"that link is free without NixOS", func(h *host.Host) { h.Profiles, h.NixOS = linkedAsSystem, false }, ""},
+		{"root may yet create its user", func(h *host.Host) { h.Profiles, h.NoSystem = unread, true }, ""},
 		{"the new system creates its user", func(h *host.Host) { h.Profiles = unread }, ""},
 		{"nothing can create its user", func(h *host.Host) { h.Profiles, h.NoSystem, h.UID = unread, true, 1000 }, "no user"},
 		{"a user's own home", func(h *host.Host) { h.Profiles, h.NoSystem, h.UID = []host.Profile{active()}, true, 1000 }, ""},

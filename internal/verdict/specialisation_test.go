@@ -25,6 +25,8 @@ func TestChoose(t *testing.T) {
 		{"a path", "/old", Wish{Offered: has, Asked: ask("..")}, "", "", "no specialisation"},
 		{"gone", "/tour", Wish{Offered: none}, "", "", "--no-specialisation"},
 		{"rollback to before it", "/tour", Wish{Offered: none, Rollback: true}, "/new", "base system", ""},
+		{"rollback within it", "/tour", Wish{Offered: has, Rollback: true}, "/new-tour", "keeps", ""},
+		{"another name for the same system", "/tour", Wish{Offered: map[string]string{"away": "/tour"}, Asked: ask("away")}, "/tour", "", ""},
 		{"rollback, asked", "/tour", Wish{Offered: none, Rollback: true, Asked: ask("x")}, "", "", "it has none"},
 		{"entered by a failure", "/tour\nbaseline /old /tour", Wish{Offered: has}, "/new", "no longer", ""},
 		{"left by a failure", "/bad\nbaseline /tour /bad", Wish{Offered: has}, "/new-tour", "keeps", ""},

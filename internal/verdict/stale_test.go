@@ -44,3 +44,16 @@ func TestMoved(t *testing.T) {
 		}
 	}
 }
+
+func TestMovedProfile(t *testing.T) {
+	planned := func() host.Host {
+		h := onOld()
+		h.Profiles = []host.Profile{{Name: "home", Package: "a", Running: "a"}}
+		return h
+	}
+	check(t, planned, func(h host.Host) string { return Moved(planned(), h) }, []situation[host.Host]{
+		{"nothing", nil, ""},
+		{"another package", func(h *host.Host) { h.Profiles[0].Package = "b" }, "home leads to b (in the plan: a)"},
+		{"an activation by hand", func(h *host.Host) { h.Profiles[0].Running = "b" }, "home runs b (in the plan: a)"},
+	})
+}

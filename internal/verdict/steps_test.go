@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -44,4 +45,12 @@ func TestStillFailed(t *testing.T) {
 	if got := StillFailed(old, hostWith("a", "no bus")); !slices.Equal(got, old) {
 		t.Errorf("without a list: got %q", got)
 	}
+}
+
+func TestRepaired(t *testing.T) {
+	check(t, onOld, func(h host.Host) string { return fmt.Sprintf("%q", Repaired(app, h)) }, []situation[host.Host]{
+		{"a step has repaired it", nil, "no longer failing after the steps: app.service"},
+		{"it still fails", failed("app.service"), "[]"},
+		{"nobody can tell", func(h *host.Host) { h.UnitsUnread = "timed out" }, "[]"},
+	})
 }

@@ -91,7 +91,7 @@ type Messages struct {
 	LastError string
 }
 
-// code is the exit code as a number; ok is false when a signal ended the run.
+// code is the exit code as a number. It returns 0 and false if a signal ended the run.
 func (s Switch) code() (int, bool) {
 	if s.ExitCode != "exited" {
 		return 0, false

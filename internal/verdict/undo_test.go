@@ -134,6 +134,7 @@ func TestUntouchedSince(t *testing.T) {
 	}{
 		"nothing":                {h(), true},
 		"a rollback that stayed": {h().keep(host.ForRollback), true},
+		"a colleague's failure":  {h().fail("/3"), false},
 		"a colleague":            {h().deploy("/3"), false},
 		"another tool":           {h().wait().install("/3"), false},
 		"an earlier failure":     {newChronicle().install("/2").activate("/3"), false},
@@ -168,6 +169,138 @@ func TestWhatTheLastChangesShow(t *testing.T) {
 		target, fate, predecessor := history.To(0).Generation, Rejected(c.host.changes, "/3"), history.Predecessor(c.host.now.Generation)
 		if target != c.target || fate != c.fate || predecessor != c.predecessor {
 			t.Errorf("%s: %d, %q, %d; want %d, %q, %d", name, target, fate, predecessor, c.target, c.fate, c.predecessor)
+		}
+	}
+}
+
+// The run to undo is in brackets. One by nixos-rebuild stands for an earlier release, which left no record on the host.
+func TestUndoAfterOtherChanges(t *testing.T) {
+	for _, tt := range []struct {
+		story, to string
+		rule      Rule
+		obstacle  UndoObstacle
+	}{
+		{"switch b, boot c, [switch d]", "b", BeforeRun, 0},
+		{"test b, [switch c]", "b", BeforeRun, EarlierGone},
+		{"[boot b]", "a", BeforeRun, 0},
+		{"[switch b], half-rollback a", "a", BeforeRun, 0},
+		{"[switch b], boot-rollback a", "a", BeforeRun, 0},
+		{"[switch b], switch a", "a", BeforeRun, 0},
+		{"switch b, [cautious-trial c]", "b", BeforeRun, 0},
+		{"switch b, [last-resort c]", "b", BeforeRun, EarlierBad},
+		{"switch b, [last-resort c], nixos-rebuild test c", "b", BeforeRun, EarlierBad},
+		{"boot b, [auto-rollback c]", "a", Untouched, 0},
+		{"boot b, [auto-rollback b]", "a", BeforeRun, 0},
+		{"boot b, [stall c]", "a", BeforeRun, 0},
+		{"boot b, [test c]", "a", BeforeRun, 0},
+		{"[test b], nixos-rebuild test c", "a", BeforeRun, DeployedSince},
+		{"[test b], nixos-rebuild switch b", "a", BeforeRun, DeployedSince},
+		{"[test b], reboot, test b", "a", BeforeRun, DeployedSince},
+		{"[boot b], nixos-rebuild boot c", "a", BeforeRun, DeployedSince},
+		{"[boot b], boot b", "a", BeforeRun, DeployedSince},
+		{"[switch b], switch b", "a", BeforeRun, DeployedSince},
+		{"[nixos-rebuild switch b]", "a", BeforeRun, 0},
+	} {
+		d := play(t, tt.story)
+		cutOff := d.run
+		cutOff.To = host.Snapshot{}
+		for _, run := range []Reported{d.run, cutOff} {
+			to, obstacle := SystemHistory(d.Host).Undo(run)
+			if to.System != tt.to || to.Rule != tt.rule || obstacle != tt.obstacle {
+				t.Errorf("%+v, last seen on %q: got %+v and obstacle %d", tt, run.To.Running, to, obstacle)
+			}
+		}
+	}
+}
+
+func TestUndoOfARunThatNeverReportedOnTheHost(t *testing.T) {
+	for _, tt := range []struct {
+		story    string
+		want     Destination
+		obstacle UndoObstacle
+	}{
+		{"[skip b]", Destination{"a", 1, Untouched}, 0},
+		{"[bad-secrets b]", Destination{"a", 1, BeforeRun}, 0},
+		{"[skip b], stall c", Destination{"a", 1, Untouched}, 0},
+		{"[nixos-rebuild test b]", Destination{}, EarlierUnknown},
+		{"[nixos-rebuild boot b]", Destination{}, EarlierUnknown},
+		{"[nixos-rebuild switch b], bad-secrets", Destination{}, EarlierUnknown},
+	} {
+		d := play(t, tt.story)
+		to, obstacle := SystemHistory(d.Host).Undo(Reported{ID: d.run.ID, Time: d.run.Time, System: d.run.System})
+		if to != tt.want || obstacle != tt.obstacle {
+			t.Errorf("%+v: got %+v and obstacle %d", tt, to, obstacle)
+		}
+	}
+}
+
+func TestUndoOfAFirstProfileByTheHostsRecord(t *testing.T) {
+	history := ProfileHistory(host.Profile{
+		Generation: 1, Package: "a", Generations: []host.Generation{{Number: 1, System: "a"}},
+		Changes: []host.Change{{Step: host.ChangeSetsDefault, Generation: 1, Deploy: "run", System: "a"}},
+	})
+	if _, obstacle := history.Undo(Reported{ID: "run"}); obstacle != NothingEarlier || len(history.Good) != 1 {
+		t.Errorf("got obstacle %d, and the good systems %+v", obstacle, history.Good)
+	}
+}
+
+func TestUndoByTheHostsRecordDespiteASlowClock(t *testing.T) {
+	d := play(t, "[switch b], rollback a, delete b, switch b")
+	d.run.Time = atMinute(60)
+	if _, obstacle := SystemHistory(d.Host).Undo(d.run); obstacle != DeployedSince {
+		t.Errorf("got obstacle %d", obstacle)
+	}
+}
+
+func TestWhichSkippedHostsARollbackSpares(t *testing.T) {
+	for story, want := range map[string]bool{
+		"switch b, [skip c], reboot":                                                     true,
+		"boot b, [skip c]":                                                               true,
+		"switch b, [skip c], auto-rollback d":                                            false,
+		"switch b, [skip c], nixos-rebuild rollback a":                                   false,
+		"switch b, [skip c], nixos-rebuild switch d, nixos-rebuild switch b":             false,
+		"switch b, [skip c], nixos-rebuild rollback a, delete b, nixos-rebuild switch d": false,
+		"switch b, nixos-rebuild test a, [skip c]":                                       false,
+		"switch b, half-rollback a, [skip c]":                                            false,
+		"switch b, reboot a, [skip c]":                                                   false,
+		"switch b, bad-secrets, [skip c]":                                                false,
+		"blame a, [skip c]":                                                              false,
+	} {
+		d := play(t, story)
+		if to, got := SystemHistory(d.Host).UntouchedSince(d.run); got != want || to.System != d.Running || to.Rule != Untouched {
+			t.Errorf("%s: got %t and %+v", story, got, to)
+		}
+	}
+}
+
+func TestWhetherAHostStillHasTheLastDeploy(t *testing.T) {
+	for _, tt := range []struct {
+		story                   string
+		hasLeft, awaitsRollback bool
+	}{
+		{"[switch b]", false, true},
+		{"[test b]", false, true},
+		{"[boot b]", false, true},
+		{"test b, [switch b]", false, true},
+		{"boot b, [switch b]", false, true},
+		{"[stall b]", false, true},
+		{"[auto-rollback b]", false, true},
+		{"[switch b], half-rollback a", false, true},
+
+		{"[auto-rollback b], stay", true, false},
+		{"switch b, [switch c], rollback b", true, false},
+		{"switch b, [switch c], rollback a", true, false},
+
+		{"[switch b], switch c", false, false},
+		{"[switch b], delete a", false, false},
+		{"switch b, [switch b]", false, false},
+		{"boot b, [auto-rollback c]", false, false},
+	} {
+		d := play(t, tt.story)
+		history := SystemHistory(d.Host)
+		_, hasLeft := history.HasLeft(d.run)
+		if awaits := history.AwaitsRollback(d.run); hasLeft != tt.hasLeft || awaits != tt.awaitsRollback {
+			t.Errorf("%+v: got %t and %t", tt, hasLeft, awaits)
 		}
 	}
 }

@@ -101,7 +101,9 @@ func Compare(before, after host.Units) Damage {
 	}
 	for _, u := range after {
 		was := earlier[u.Name]
-		if !running(u) && u.Active != "failed" && u.Done && !u.Triggered && was.Busy && was.Run != u.Run {
+		exitedCleanly := !running(u) && u.Active != "failed" && u.Done
+		isRestartedDaemon := !u.Triggered && was.Busy && was.Run != u.Run
+		if exitedCleanly && isRestartedDaemon {
 			d.Ended = append(d.Ended, u.Name)
 		}
 	}

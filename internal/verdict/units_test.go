@@ -1,12 +1,13 @@
 package verdict
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/google/go-cmp/cmp"
 )
 
 // service is one that multi-user.target wants and that does not run.
@@ -52,6 +53,7 @@ func TestCompare(t *testing.T) {
 		{name: "is wanted by what does not run", after: host.Units{{Name: "graphical.target", Active: "inactive"}, service("a.service", func(u *host.Unit) { u.WantedBy = []string{"graphical.target"} })}},
 		{name: "is wanted by a service alone", after: host.Units{service("a.target", func(u *host.Unit) { u.WantedBy = []string{"b.service"} })}},
 		{name: "is wanted by a service alone, and ran before", before: host.Units{service("a.service", runs)}, after: host.Units{service("a.service", func(u *host.Unit) { u.WantedBy = []string{"b.service"} })}, want: Damage{Stopped: []string{"a.service"}}},
+		{name: "is a trial boot's timer", before: host.Units{service("deploy-ssh-trial.timer", runs)}, after: host.Units{service("deploy-ssh-trial.timer")}},
 		{name: "is wanted by a device", after: host.Units{service("a.service", func(u *host.Unit) { u.WantedBy = []string{"dev-ttyS0.device"} })}},
 
 		{name: "a daemon ended by itself", before: host.Units{service("a.service", runs, func(u *host.Unit) { u.Busy, u.Run = true, "1" })}, after: host.Units{service("a.service", func(u *host.Unit) { u.Done, u.Run = true, "2" })}, want: Damage{Ended: []string{"a.service"}}},
@@ -171,6 +173,8 @@ func TestWhatCountsAgainstABoot(t *testing.T) {
 		{name: "stuck", after: stuck, want: Unbooted + "app.service, multi-user.target"},
 		{name: "stuck before", before: stuck, after: stuck},
 		{name: "stuck since a failed boot", before: stuck, after: stuck, changes: &host.Host{Compared: true, AcrossBoot: true, Units: stuck}, want: Unbooted + "app.service, multi-user.target"},
+		{name: "a service that has begun to start", after: host.Units{service("app.service", queued, func(u *host.Unit) { u.Active = "activating" })}},
+		{name: "a mount that waits for an optional disk", after: host.Units{service("media.mount", queued)}},
 		{name: "a timer's job", after: host.Units{service("backup.service", queued, timed)}},
 	} {
 		h, changes := host.Host{Units: tt.before}, host.Host{}
@@ -180,5 +184,54 @@ func TestWhatCountsAgainstABoot(t *testing.T) {
 		if got := strings.Join(CompareBoot(BeforeReboot(h, changes).Units, tt.after).reasons(), "; "); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
+	}
+}
+
+func TestAServiceIsMissedOnlyIfItsTargetRuns(t *testing.T) {
+	down := service("app.service", func(u *host.Unit) { u.WantedBy = []string{"shop.target"} })
+	target := func() host.Unit { return host.Unit{Name: "shop.target", Active: "inactive"} }
+	check(t, target, func(u host.Unit) string { return strings.Join(Compare(nil, host.Units{u, down}).Unstarted, "") }, []situation[host.Unit]{
+		{"it runs", runs, "app.service"},
+		{"it is about to", func(u *host.Unit) { u.Queued = true }, "app.service"},
+		{"it is stopping", func(u *host.Unit) { u.Active = "deactivating" }, ""},
+		{"it has failed", func(u *host.Unit) { u.Active = "failed" }, ""},
+	})
+}
+
+func TestADaemonThatExitsAfterItsRestart(t *testing.T) {
+	type unit struct{ was, is host.Unit }
+	exited := func() unit {
+		return unit{host.Unit{Name: "app", Active: "active", Busy: true, Run: "1"}, host.Unit{Name: "app", Active: "inactive", Done: true, Run: "2"}}
+	}
+	check(t, exited, func(u unit) string { return strings.Join(Compare(host.Units{u.was}, host.Units{u.is}).Ended, "") }, []situation[unit]{
+		{"it is gone", nil, "app"},
+		{"it had no process before", func(u *unit) { u.was.Busy = false }, ""},
+		{"its socket will start it", func(u *unit) { u.is.Triggered = true }, ""},
+		{"it was told to stop", func(u *unit) { u.is.Done = false }, ""},
+		{"it is starting again", func(u *unit) { u.is.Active = "activating" }, ""},
+		{"it counts as failed", func(u *unit) { u.is.Active = "failed" }, ""},
+	})
+}
+
+func TestLastingDamage(t *testing.T) {
+	damaged := func() host.Host {
+		return host.Host{Unproven: failedSince("old", "new"), Compared: true, Units: host.Units{service("db.service"), service("app.service")}}
+	}
+	judge := func(h host.Host) string { return fmt.Sprint(LastingDamage(h, isApp)) }
+	const none = "[] [] []"
+	check(t, damaged, judge, []situation[host.Host]{
+		{"a failed deploy has left it down", nil, "[did not start: db.service] [db.service] []"},
+		{"a socket doesn't listen", func(h *host.Host) { h.DeafSockets = []string{"db.socket"} }, "[db.service db.socket] [db.socket]"},
+		{"no deploy has failed", func(h *host.Host) { h.Unproven = nil }, none},
+		{"its earlier state is unknown", func(h *host.Host) { h.Compared = false }, none},
+		{"it is about to start", func(h *host.Host) { h.Units[0].Queued = true }, none},
+	})
+}
+
+func TestAFailedDeploysUnitsAreNoExcuseAfterAReboot(t *testing.T) {
+	h := aHost(wanted, failed("app.service", "db.service"))
+	h.Unproven = &host.Activation{Before: oldSystem, Systems: []string{wanted}, FailedBefore: app}
+	if got := BeforeReboot(h, host.Host{}).FailedUnits; !slices.Equal(got, app) {
+		t.Errorf("the old failures are %q, want %q", got, app)
 	}
 }

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -17,6 +18,15 @@ func TestUnprovenAfterARollback(t *testing.T) {
 		{"a new failure", func(h *host.Host) { h.FailedUnits = []string{"new.service"} }, true},
 		{"a failure that nothing explains", func(h *host.Host) { h.Runs[1].ExitStatus = "4" }, true},
 		{"a rollback that failed", func(h *host.Host) { h.Runs[1].ExitStatus = "2" }, true},
+		{"one that failed beside an old failure", func(h *host.Host) { h.FailedUnits, h.Runs[1].ExitStatus = []string{"old.service"}, "2" }, true},
+		{"a user's failed session", func(h *host.Host) { h.FailedUnits = []string{"session-3.scope"} }, false},
+		{"another system ran before the failures", func(h *host.Host) { h.Unproven.Before = "/older" }, true},
+		{"a torn note", func(h *host.Host) { h.Unproven.Systems = nil }, true},
+		{"two failed deploys, and a rollback of both", func(h *host.Host) { h.Unproven.Systems = []string{"/first", "/new"} }, false},
+		{"a later activation whose id sorts first", func(h *host.Host) {
+			h.Unproven.Systems = []string{"/new", "/third"}
+			h.Runs = slices.Insert(h.Runs, 0, host.Run{ID: "0", Name: host.Activating, System: "/third"})
+		}, true},
 		{"one that still runs", func(h *host.Host) { h.Runs[1].State = "running" }, true},
 		{"unread units", func(h *host.Host) { h.UnitsUnread = "no bus" }, true},
 		{"unfinished work", func(h *host.Host) { h.Lists = []string{"start-list"} }, true},

@@ -277,6 +277,10 @@ func TestRefusal(t *testing.T) {
 		{"nothing known", Compatibility{}, Compatibility{}, false, ""},
 		{"same", Compatibility{"systemd 2", `{"a":"x"}`}, Compatibility{"systemd 2", `{"a":"x"}`}, false, ""},
 		{"interface", Compatibility{"systemd 2", ""}, Compatibility{"systemd 3", ""}, false, "init interface"},
+		{"the new system is not built yet", Compatibility{"systemd 2", `{"d":"x"}`}, Compatibility{}, false, ""},
+		{"the running interface is unknown", Compatibility{}, Compatibility{"systemd 2", ""}, false, ""},
+		{"an old value that only the host can compare", Compatibility{"", `{"d":1}`}, Compatibility{"", `{"d":"1"}`}, false, ""},
+		{"or a new one", Compatibility{"", `{"d":"1"}`}, Compatibility{"", `{"d":1}`}, false, ""},
 		{"interface, unchecked", Compatibility{"systemd 2", ""}, Compatibility{"systemd 3", ""}, true, "init interface"},
 		{"inhibitor", Compatibility{"", `{"dbus-implementation":"dbus"}`}, Compatibility{"", `{"dbus-implementation":"broker"}`}, false, "dbus-implementation: dbus -> broker"},
 		{"inhibitor, unchecked", Compatibility{"", `{"d":"dbus"}`}, Compatibility{"", `{"d":"broker"}`}, true, ""},
@@ -340,5 +344,25 @@ func TestDryRun(t *testing.T) {
 		if got := DryRun(tt.s, tt.seen).Verdict; got != tt.want {
 			t.Errorf("DryRun(%+v, %v) = %s, want %s", tt.s, tt.seen, got, tt.want)
 		}
+	}
+}
+
+func TestExitCodeOfAStatus(t *testing.T) {
+	for other, want := range map[int]int{0: 5, 4: 4, 3: 3, 1: 1, 99: 1} {
+		if got := ExitCode([]int{other, ExitDrift}, false); got != want {
+			t.Errorf("an outdated host beside one with exit code %d: got %d, want %d", other, got, want)
+		}
+	}
+}
+
+func TestOnlyFourVerdictsAreGood(t *testing.T) {
+	var good []Verdict
+	for _, row := range Table() {
+		if row.Verdict.Good() {
+			good = append(good, row.Verdict)
+		}
+	}
+	if !slices.Equal(good, []Verdict{Unchanged, Updated, Switched, Staged}) {
+		t.Errorf("got %v", good)
 	}
 }
