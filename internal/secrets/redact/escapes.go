@@ -38,7 +38,9 @@ func (r reading) match(at int, char string) int {
 	if end < 0 && strings.HasPrefix(r.text[at:], seamBefore) {
 		end = r.matchHere(at+len(seamBefore), char)
 	}
-	if end > at+len(char) && char != "'" && strings.HasPrefix(r.text[end:], seamAfter) {
+	isEscaped := end > at+len(char) && char != "'"
+	// The two apostrophes may also be the secret's own.
+	if isEscaped && strings.HasPrefix(r.text[end:], seamAfter) && !strings.Contains(r.of.text, char+seamAfter) {
 		end += len(seamAfter)
 	}
 	return end

@@ -71,10 +71,12 @@ func cut(of *form, from, to int) []piece {
 			return all
 		}
 	}
+	survivesEscaping := len(all) > 0
 	for at := from; ; at += pieceLength {
 		end := min(at+pieceLength, to)
 		at = end - pieceLength // the last one overlaps
 		p := newPiece(of, at, end)
+		survivesEscaping = survivesEscaping || p.anchored == anchorLength
 		if p.anchored < anchorLength {
 			// Binary data. It is found as it is, or from a neighbour on.
 			p.anchor, p.anchored = at, anchorLength
@@ -83,6 +85,10 @@ func cut(of *form, from, to int) []piece {
 		if end == to {
 			break
 		}
+	}
+	// A text without four letters or digits in a row, such as a Russian passphrase, is found from its beginning on.
+	if !survivesEscaping && utf8.ValidString(of.text[from:to]) {
+		all = append(all, newPiece(of, from, from+pieceLength))
 	}
 	return all
 }

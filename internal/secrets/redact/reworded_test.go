@@ -97,3 +97,42 @@ func TestCommonWordsOfAJSONSecretStay(t *testing.T) {
 		t.Errorf("%s, want %s", got, text)
 	}
 }
+
+func TestOneLine(t *testing.T) {
+	for text, want := range map[string]string{
+		" größe\t1\nok\r\n":    "größe 1 ok",
+		"\x1b[31mfailed\x1b[m": "failed",
+		"bell\a, Latin-1 \xdf": "bell\uFFFD, Latin-1 \uFFFD",
+	} {
+		if got := OneLine(text); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestWhichPartsOfAFileAreSecrets(t *testing.T) {
+	nested := func(levels int) string {
+		text := "Canary12"
+		for range levels {
+			text = `{"p":` + strconv.Quote(text) + `}`
+		}
+		return text
+	}
+	for _, tt := range []struct{ name, secret, line string }{
+		{"no key of JSON", `{"connection":"Canary12"}`, "connection to «Canary12»"},
+		{"no string of seven characters", `{"mode":"enabled"}`, "enabled"},
+		{"a padded PIN", `{"p":"    4173"}`, "[«4173»]"},
+		{"three levels of JSON", nested(3), "«Canary12»"},
+		{"but not four", nested(4), "Canary12"},
+		{"no quoted word outside of JSON", `listen "localhost"`, "localhost"},
+		{"a line as a check shows it", "user\nZq8\t1Xw\nmore", "[«Zq8 1Xw»]"},
+		{"what echo leaves of it", `Zq81\cXw92`, "[«Zq81»]"},
+		{"unless that is a common word", `is\cZq81Xw92`, "it is down"},
+		{"a backslash and a tab after echo", `Zq\\81\tXw`, "[«Zq\\81\tXw»]"},
+	} {
+		printed, want := hiding(tt.line)
+		if got := NewRedactor(New(tt.secret)).Text(printed); got != want {
+			t.Errorf("%s: got %q, want %q", tt.name, got, want)
+		}
+	}
+}

@@ -39,6 +39,9 @@ func TestNothingRevealsASecret(t *testing.T) {
 			t.Errorf("JSON of %T: %s, %v", value, text, err)
 		}
 	}
+	if got := fmt.Sprint(s); got != Mark {
+		t.Errorf("a secret is printed as %q", got)
+	}
 	var log bytes.Buffer
 	slog.New(slog.NewTextHandler(&log, nil)).Info("x", "a", s, "b", values)
 	slog.New(slog.NewJSONHandler(&log, nil)).Info("x", "a", s, "b", values)
@@ -254,15 +257,31 @@ func parts(t *testing.T, r Redactor, key string, most int) {
 	}
 }
 
-// A secret that repeats itself takes no longer than another one; this would take hours.
-//
-//test:slow
+// A secret that repeats itself matches at every place of a text that does so too. The work must still grow only linearly.
 func TestRepetition(t *testing.T) {
 	for _, unit := range []string{"-", `\`, "%25", "a", "\n", "\xff", "'", `\u00`, "aaaa \n---%\n", "aaaa…"} {
-		text := strings.Repeat(unit, 50000)
-		if got := NewRedactor(New(text)).Text(text + "x" + text); strings.Contains(unit, "a") && len(got) > 100 {
-			t.Errorf("%q: %d bytes are left", unit, len(got))
+		matchedBytes := func(repeats int) (sum int) {
+			secret := strings.Repeat(unit, repeats)
+			r, text := NewRedactor(New(secret)), secret+"x"+secret
+			if strings.Contains(unit, "a") && len(r.Text(text)) > 100 {
+				t.Errorf("%q: %d bytes are left", unit, len(r.Text(text)))
+			}
+			for _, found := range r.find(text) {
+				sum += found.to - found.from
+			}
+			return sum
 		}
+		if once, twice := matchedBytes(240), matchedBytes(480); twice > 3*once {
+			t.Errorf("%q: twice the length takes the matches from %d to %d bytes", unit, once, twice)
+		}
+	}
+}
+
+// Otherwise each failed match would read all of them.
+func TestEndlessBackslashesAreNoEscape(t *testing.T) {
+	text := "Zq81" + strings.Repeat(`\`, mostBackslashes+1) + `"Xw`
+	if got := NewRedactor(New(`Zq81"Xw`)).Text(text); got != text {
+		t.Errorf("got %q", got)
 	}
 }
 

@@ -2,6 +2,7 @@ package redact
 
 import (
 	"encoding/json"
+	"reflect"
 	"testing"
 	"time"
 )
@@ -40,6 +41,30 @@ func TestIn(t *testing.T) {
 	}
 	In(Redactor{}, (*record)(nil), nil)
 	In[any](Redactor{}, nil, nil)
+}
+
+func TestInKeepsTheShapeOfAValue(t *testing.T) {
+	r, original := NewRedactor(New("hunter2")), "hunter2"
+	for _, tt := range []struct {
+		name        string
+		value, want any
+	}{
+		{"no list", []string(nil), []string(nil)},
+		{"no map", map[string]string(nil), map[string]string(nil)},
+		{"a pointer", &original, new(Mark)},
+		{"a command in the store", "/nix/store/x-curl -u hunter2", "/nix/store/x-curl -u " + Mark},
+		{"a line after a store path", "/nix/store/x\nhunter2", "/nix/store/x\n" + Mark},
+		{"JSON without a secret", json.RawMessage(`{"b": 1, "a": 2}`), json.RawMessage(`{"b": 1, "a": 2}`)},
+		{"a secret as a key", json.RawMessage(`{"hunter2":1}`), json.RawMessage(`{"xxxxx":1}`)},
+		{"JSON that is cut off", json.RawMessage(`["hunter2`), json.RawMessage(`"xxxxx"`)},
+	} {
+		if got := In(r, tt.value, nil); !reflect.DeepEqual(got, tt.want) {
+			t.Errorf("%s: got %#v, want %#v", tt.name, got, tt.want)
+		}
+	}
+	if original != "hunter2" {
+		t.Error("the original has changed")
+	}
 }
 
 func BenchmarkIn(b *testing.B) {

@@ -3,6 +3,7 @@ package redact
 import (
 	"bytes"
 	"io"
+	"strings"
 )
 
 const (
@@ -31,11 +32,25 @@ func (w *Writer) Write(p []byte) (int, error) {
 	if end := bytes.LastIndexByte(p, '\n'); end >= 0 {
 		whole = len(w.held) - len(p) + end + 1
 	} else if len(w.held) > mostHeld {
-		// A secret that is not complete yet can only stand at the end.
-		w.held = []byte(w.redactor.Text(string(w.held)))
-		whole = max(0, len(w.held)-reach)
+		head, tail := w.split(string(w.held))
+		w.held, whole = []byte(head+tail), len(head)
 	}
 	return len(p), w.pass(whole)
+}
+
+// split divides a long line into a redacted head and a tail to hold back. The tail may end in the first part of a secret.
+// It stays unredacted if possible, because the rest of that secret might not be recognised without it.
+func (w *Writer) split(line string) (head, tail string) {
+	redacted := w.redactor.Text(line)
+	for length := reach; length < mostHeld; length *= 2 {
+		tail = line[len(line)-length:]
+		// This fails if the tail begins inside a secret.
+		if head, ok := strings.CutSuffix(redacted, w.redactor.Text(tail)); ok {
+			return head, tail
+		}
+	}
+	at := max(0, len(redacted)-reach)
+	return redacted[:at], redacted[at:]
 }
 
 // Close implements [io.Closer]. It doesn't close the writer behind it.
