@@ -1,6 +1,9 @@
 package danger
 
-import "strings"
+import (
+	"strings"
+	"testing"
+)
 
 // folders tells the host which places have files, and which have none.
 func folders(full, empty string) edit {
@@ -42,6 +45,17 @@ func replacedService(command, state string) edit {
 var onlyOldState = folders("/var/lib/a", "/var/lib/b /var/lib/private/b")
 
 var dataCases = []ruleCase{
+	{"unmounted", "unmount", []edit{replace(fstab, dataLine, "")}},
+	{"moved", "", []edit{replace(fstab, " /data ", " /srv ")}},
+	{"mounted by a unit", "", []edit{replace(fstab, dataLine, ""), add(unitsFolder+"data.mount", "What=LABEL=data\nWhere=/data")}},
+	{"not in use", "", []edit{replace(fstab, dataLine, ""), func(c *Change) { c.Host.Mounted = nil }}},
+	{"an export removed", "", []edit{both(replace(fstab, dataLine, "/srv /data none bind\n")), replace(fstab, "/srv /data none bind\n", "")}},
+	{"envfs removed", "", []edit{both(replace(fstab, dataLine, "none /data envfs nofail\n")), replace(fstab, "none /data envfs nofail\n", "")}},
+	{"tmpfs removed", "", []edit{replace(fstab, "tmpfs /scratch tmpfs defaults 0 0", "")}},
+	{"another disk", "other-device", []edit{replace(fstab, "disk/by-label/data", "sdc")}},
+	{"another subvolume", "other-device", []edit{both(replace(fstab, "/data ext4 defaults", "/data btrfs subvol=a")), replace(fstab, "subvol=a", "subvol=b")}},
+	{"another name of the disk", "", []edit{replace(fstab, "/dev/disk/by-label/data", "UUID=2")}},
+
 	{"a folder covered", "hidden-files", []edit{persist("/srv"), folders("/srv", "/data/srv")}},
 	{"copied first", "", []edit{persist("/srv"), folders("/srv /data/srv", "")}},
 	{"an empty folder covered", "", []edit{persist("/srv"), folders("", "/srv /data/srv")}},
@@ -79,3 +93,5 @@ var dataCases = []ruleCase{
 	{"a second state folder", "", []edit{service("StateDirectory=a", "StateDirectory=a b"), onlyOldState}},
 	{"the service moves its state", "state-directory?", []edit{service("StateDirectory=a", "StateDirectory=b\nExecStartPre=cp -a /var/lib/a/. ."), onlyOldState}},
 }
+
+func TestDataRules(t *testing.T) { check(t, dataCases) }

@@ -1,5 +1,7 @@
 package danger
 
+import "testing"
+
 func tmpfiles(line string) edit { return func(c *Change) { c.New.tmpfiles += line + "\n" } }
 
 func tmpfsRoot(options string) edit { return add(fstab, "tmpfs / tmpfs "+options) }
@@ -46,3 +48,5 @@ var wipedCases = []ruleCase{
 	{"writable root without StrictModes", "", []edit{onTmpfs, tmpfsRoot("size=2G"), add(sshdConfig, "StrictModes no")}},
 	{"writable root, key at home", "", []edit{onTmpfs, tmpfsRoot("size=2G"), func(c *Change) { c.Host.KeyFiles["%h/.ssh/authorized_keys"] = []string{myKey} }}},
 }
+
+func TestWipedRules(t *testing.T) { check(t, wipedCases) }
