@@ -100,7 +100,7 @@ func removesUser(c *Change) []finding {
 		return found(fmt.Sprintf("the user %s, whom you log in as, would be removed", c.Login.User), c.anotherUser())
 	case !isDeclared && c.Host.LocalUser && isMutable(before) && !isMutable(after):
 		return found(fmt.Sprintf("the user %s, whom you log in as, would be removed: it is not declared, and users.mutableUsers becomes false", c.Login.User), c.anotherUser())
-	case is.Expires != was.Expires && is.Expires != "" && is.Expires < c.Host.Date:
+	case is.Expires != was.Expires && is.Expires != "" && is.Expires <= c.Host.Date: // PAM refuses from the start of that day
 		return found(fmt.Sprintf("the user %s, whom you log in as, would have expired on %s", c.Login.User, is.Expires), c.anotherUser())
 	case refuses(is) && !refuses(was):
 		return found(fmt.Sprintf("the user %s, whom you log in as, would get the shell %s", c.Login.User, path.Base(is.Shell)), c.anotherUser())
@@ -121,6 +121,9 @@ const (
 // sudoRule has the users, the targets and the commands of a line of sudoers(5).
 var sudoRule = regexp.MustCompile(`^\s*((?:[^\s,=]+\s*,\s*)*[^\s,=]+)\s+\S+\s*=\s*(?:\(([^)]*)\))?(.*)`)
 
+// sudoComment doesn't match a user id such as #1000.
+var sudoComment = regexp.MustCompile(`^#(?:\D|$)`)
+
 // sudoPermission follows the last rule that lets the login user run all commands.
 func (c *Change) sudoPermission(s System) permission {
 	result := denied
@@ -129,7 +132,7 @@ func (c *Change) sudoPermission(s System) permission {
 		switch first, _, _ := strings.Cut(strings.TrimSpace(line), " "); {
 		case strings.Contains(first, "include"), strings.HasSuffix(first, "_Alias"), strings.Contains(line, "!authenticate"), strings.Contains(line, "exempt_group"):
 			return unknownPermission
-		case m == nil || strings.HasPrefix(first, "#") || strings.HasPrefix(first, "Defaults"):
+		case m == nil || sudoComment.MatchString(first) || strings.HasPrefix(first, "Defaults"):
 			continue
 		}
 		target, _, _ := strings.Cut(m[2], ":")
@@ -147,7 +150,9 @@ func (c *Change) sudoPermission(s System) permission {
 					tag = withPassword
 				}
 				program, _, _ := strings.Cut(strings.TrimSpace(command[strings.LastIndex(command, ":")+1:]), " ")
-				if program == "ALL" || matchesAny([]string{path.Base(program)}, "sh") {
+				if program == "!ALL" {
+					result = denied
+				} else if program == "ALL" || matchesAny([]string{path.Base(program)}, "sh") {
 					result = tag
 				}
 			}

@@ -57,6 +57,51 @@ var bootCases = []ruleCase{
 	{"a key on a late mount", "late-key", []edit{add(secretKeys, "/data/key")}},
 	{"a key on an early mount", "", []edit{add(secretKeys, "/data/key"), replace(fstab, "defaults 0 2", "x-initrd.mount")}},
 	{"a second key that is early", "", []edit{add(secretKeys, "/data/key /etc/key")}},
+
+	{"sshd is bound to a masked service", "not-at-boot: it requires a.service", []edit{
+		unit("sshd.service", "BindsTo=a.service"), unit("a.service", ""), func(c *Change) { c.New.Links["a.service"] = masked },
+	}},
+	{"sshd requires a service that exists", "", []edit{unit("sshd.service", "Requires=a.service"), unit("a.service", "")}},
+	{"sshd requires generated units", "", []edit{unit("sshd.service", "Requires=a@b.service systemd-a.service dev-a.device")}},
+	{"the requirement seemed missing before", "", []edit{both(unit("sshd.service", "Requires=a.service"))}},
+	{"nothing wants sshd's socket", "not-at-boot: needs sshd.socket", []edit{
+		unwanted("sshd.service"), both(unit("sshd.socket", "Accept=yes", "multi-user.target")), unwanted("sshd.socket"),
+	}},
+	{"the socket starts a broken sshd", "not-at-boot", []edit{unit("sshd.socket", "", "sockets.target"), unit("sshd.service", "Requires=a.service")}},
+	{"nothing wants sshd, over Tailscale SSH", "", []edit{overTailscaleSSH, unwanted("sshd.service")}},
+	{"nothing wants an sshd that we don't use", "", []edit{foreignSSHD, unwanted("sshd.service")}},
+	{"a removed sshd is reported once", "sshd", []edit{noSSHD, func(c *Change) { delete(c.New.Units, "sshd.service") }}},
+	{"nothing wants our VPN", "not-at-boot: nothing in multi-user.target", []edit{
+		over("tailscale0"), both(unit("tailscaled.service", "", "multi-user.target")), unwanted("tailscaled.service"),
+	}},
+	{"nothing wants our static address", "not-at-boot", []edit{
+		both(unit("network-addresses-eth0.service", "", "multi-user.target")), unwanted("network-addresses-eth0.service"),
+	}},
+	{"a second DHCP client takes over", "", []edit{
+		leased, both(unit("dhcpcd.service", "", "multi-user.target")), unwanted("dhcpcd.service"), networkd("[Network]\nDHCP=yes"),
+	}},
+	{"a cycle with sshd", "ordering-cycle: sshd.service after a.service after b.service after sshd.service", []edit{
+		unit("a.service", "Before=sshd.service\nAfter=b.service", "sshd.service"), unit("b.service", "After=sshd.service", "sshd.service"),
+	}},
+	{"a cycle before, too", "", []edit{both(unit("a.service", "Before=local-fs.target", "multi-user.target"))}},
+
+	{"upgrades before, too", "", []edit{both(upgrade(""))}},
+	{"upgrades only by hand", "", []edit{upgrade(""), func(c *Change) { delete(c.New.Units, "nixos-upgrade.timer") }}},
+	{"upgrades from another NIX_PATH", "", []edit{upgrade(""), replace(unitsFolder+"nixos-upgrade.service", "/etc/nixos", "/srv")}},
+	{"upgrades by another program", "", []edit{upgrade(""), replace(unitsFolder+"nixos-upgrade.service", "nixos-rebuild", "mine")}},
+	{"a key's mount is no longer early", "late-key: need /data/key to decrypt secrets before /data is", []edit{
+		add(secretKeys, "/data/key"), both(replace(fstab, "defaults 0 2", "x-initrd.mount")), replace(fstab, "x-initrd.mount", "defaults"),
+	}},
+	{"a late key before, too", "", []edit{both(add(secretKeys, "/data/key"))}},
+	{"a late key in a container", "", []edit{inContainer, add(secretKeys, "/data/key")}},
+	{"a key that impermanence links", "", []edit{persistFile("/etc/key"), add(secretKeys, "/etc/key")}},
+
+	{"nothing wants DHCP, and our address is no lease", "", []edit{
+		leased, both(unit("dhcpcd.service", "", "multi-user.target")), unwanted("dhcpcd.service"), func(c *Change) { c.Host.Leased = false },
+	}},
+	{"nothing wants DHCP, and the lease made static", "", []edit{
+		leased, both(unit("dhcpcd.service", "", "multi-user.target")), unwanted("dhcpcd.service"), addressOn("eth0", "192.0.2.10/24"),
+	}},
 }
 
 func TestBootRules(t *testing.T) { check(t, bootCases) }

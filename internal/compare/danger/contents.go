@@ -46,7 +46,7 @@ func downgrades(c *Change) []finding {
 		return nil
 	}
 	// A source without a date has that of 1970, or of 1980 if it came from an archive.
-	comparable := was[1] == is[1] && was[2] == is[2] && len(was[3]) == len(is[3]) && !slices.Contains([]string{"19700101", "19800101"}, is[3])
+	comparable := was[2] == is[2] && len(was[3]) == len(is[3]) && !slices.Contains([]string{"19700101", "19800101"}, is[3])
 	if is[1] > was[1] || (is[1] == was[1] && (!comparable || is[3] >= was[3])) {
 		return nil
 	}

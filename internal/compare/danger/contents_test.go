@@ -17,6 +17,27 @@ var contentsCases = []ruleCase{
 	{"another node with a domain", "host-name", []edit{replace(hostname, "web", "db"), func(c *Change) { c.Node, c.Nodes = "web.example.org", []string{"db.example.org"} }}},
 	{"a new name", "", []edit{replace(hostname, "web", "www")}},
 	{"a variant of a node", "", []edit{replace(hostname, "web", "db"), func(c *Change) { c.Node, c.Nodes = "test-db", []string{"db", "test-db"} }}},
+
+	{"PostgreSQL moved to an empty folder", "postgresql: empty database in /pg; its data is in /var/lib/postgresql/16", []edit{
+		replace(postgres, `"PGDATA=/var/lib/postgresql/16"`, "LANG=C\nEnvironment=PGDATA=/pg"),
+	}},
+	{"PostgreSQL moved to a new disk", "postgresql?", []edit{replace(postgres, "/var/lib", "/x"), add(fstab, "/dev/sdc /x ext4 defaults")}},
+	{"PostgreSQL has no data yet", "", []edit{replace(postgres, "/16", "/17"), func(c *Change) { clear(c.Host.Paths) }}},
+	{"a day older", "older-nixpkgs: from 26.05.20260610 to 26.05.20260609", []edit{replace(version, "0610", "0609")}},
+	{"another commit of the same day", "", []edit{replace(version, "abc", "aaa")}},
+	{"older, with a tag", "older-nixpkgs", []edit{replace(version, "26.05", "hardened-25.11")}},
+	{"the date of an archive", "", []edit{replace(version, "20260610", "19800101")}},
+	{"an older channel", "older-nixpkgs", []edit{both(replace(version, "20260610", "1234")), replace(version, "1234", "1233")}},
+	{"a much newer channel", "", []edit{both(replace(version, "20260610", "987")), replace(version, "987", "1234")}},
+	{"from a prerelease to its release", "", []edit{both(replace(version, ".20260610", "pre9999")), replace(version, "pre9999", ".1000")}},
+	{"a version without a number", "", []edit{both(replace(version, ".20260610", ".1234")), replace(version, ".1234.abc1234", "")}},
+	{"a label of one's own", "", []edit{replace(version, "26.05.", "mine")}},
+	{"formerly a label of one's own", "", []edit{func(c *Change) { c.Old.Files[version] = "mine" }}},
+	{"the host had that name before", "", []edit{both(replace(hostname, "web", "db"))}},
+	{"another node's name in a rollback", "", []edit{replace(hostname, "web", "db"), func(c *Change) { c.Rollback = true }}},
+	{"the start of another node's name", "", []edit{replace(hostname, "web", "d")}},
+	{"db is not a variant of db2", "host-name: of node db", []edit{replace(hostname, "web", "db"), func(c *Change) { c.Node = "db2" }}},
+	{"the name from DHCP", "", []edit{remove(hostname)}},
 }
 
 func TestContentsRules(t *testing.T) { check(t, contentsCases) }

@@ -104,6 +104,25 @@ func withFallback(c *Change) { c.Login.HasFallback = true }
 
 func asRoot(c *Change) { c.Login, c.Host.Groups = Login{User: "root"}, []string{"root"} }
 
+func inContainer(c *Change)      { c.Host.Container = true }
+func overTailscaleSSH(c *Change) { c.Host.Server = "tailscaled" }
+
+// unknownConnection is what the host reports with run0.
+func unknownConnection(c *Change) {
+	c.Host.Server, c.Host.Key, c.Host.Via = "", "", nil
+	c.Host.Local, c.Host.Peer = netip.AddrPort{}, netip.AddrPort{}
+}
+
+// formerly adds a line to a file of the old system only.
+func formerly(file, text string) edit { return func(c *Change) { c.Old.Files[file] += text + "\n" } }
+
+// inStore returns a store path whose hash repeats one letter.
+func inStore(letter, name string) string {
+	return "/nix/store/" + strings.Repeat(letter, 32) + "-" + name
+}
+
+func (m match) String() string { return []string{"no", "maybe", "yes"}[m] }
+
 // ruleCase is a situation and what the rules should say about it. want has the names of the dangers, and then those of the doubts, each
 // with a question mark. It may end with a colon and a part of the message.
 type ruleCase struct {
@@ -212,6 +231,67 @@ func TestEveryRuleHasItsKind(t *testing.T) {
 // sameWords ignores the order.
 func sameWords(got []string, want string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(strings.FieldsSeq(want)))
+}
+
+func TestLockOutsThatBeginAtBoot(t *testing.T) {
+	for _, e := range []edit{keyToEtc, tmpfsRoot("size=2G")} {
+		if dangers, _ := changed(onTmpfs, e).Find(); len(dangers) != 1 || !dangers[0].StopsBoot() {
+			t.Errorf("expected a boot danger, got %v", dangers)
+		}
+	}
+}
+
+func TestOtherWaysToTheHost(t *testing.T) {
+	onlyIPv4 := iptables("iptables -A nixos-fw -p tcp --dport 22 -j ACCEPT")
+	check(t, []ruleCase{
+		{"a name that also has IPv4", "firewall?: other address: the firewall", []edit{overIPv6, onlyIPv4}},
+		{"a literal IPv6 address", "firewall", []edit{overIPv6, onlyIPv4, func(c *Change) { c.Login.ByName = false }}},
+		{"a host without IPv4", "firewall", []edit{overIPv6, onlyIPv4, func(c *Change) { c.Host.IPv4 = netip.Addr{} }}},
+		{"a name that we reach over IPv4", "firewall", []edit{
+			iptables("iptables -A nixos-fw -s 10.0.0.0/8 -j ACCEPT"), func(c *Change) { c.Login.ByName, c.Host.IPv4 = true, c.Host.Local.Addr() },
+		}},
+		{"we may come from another network", "firewall?", []edit{withFallback, iptables("iptables -A nixos-fw -s 10.0.0.0/8 -j ACCEPT")}},
+		{"the open address may be the node's other one", "firewall?", []edit{withFallback, iptables("iptables -A nixos-fw -d 10.0.0.1 -j ACCEPT")}},
+		{"our key is for another network", "login-key?", []edit{withFallback, keyWith(`from="10.*"`)}},
+		{"our key is gone at every address", "login-key", []edit{withFallback, remove(keysFolder + "ann")}},
+		{"one of two addresses removed", "address?", []edit{withFallback, remove(addresses)}},
+		{"one of two routes removed", "route?", []edit{withFallback, routed, replace(addresses, defaultRoute, "")}},
+	})
+	_, doubts := changed(withFallback, iptables("iptables -A nixos-fw -j guard")).Find()
+	if len(doubts) != 1 || strings.Contains(doubts[0].Text, "other address") {
+		t.Errorf("expected the firewall's own doubt, got %v", doubts)
+	}
+}
+
+func TestAnOrdinaryEditAsksNothing(t *testing.T) {
+	if changed(unit("app.service", "StateDirectory=app", "multi-user.target")).Differs() {
+		t.Error("a new service makes us ask the host")
+	}
+	q := changed(add(sshdConfig, "X11Forwarding no")).Questions()
+	if asked := slices.Concat(q.Paths, q.HostKeys, q.Folders, q.Early); len(asked) > 0 || q.ZFS || len(q.KeyFiles) != 2 {
+		t.Errorf("expected only the two key files, got %+v", q)
+	}
+}
+
+func TestQuestionsAboutDisks(t *testing.T) {
+	for _, tt := range []struct {
+		name         string
+		edit         edit
+		paths, early string
+		zfs          bool
+	}{
+		{"another disk", replace(fstab, "disk/by-label/data", "sdc"), "/dev/disk/by-label/data /dev/sdc", "", false},
+		{"a dataset added", add(fstab, "tank/a /a zfs\n/dev/sdc /x ext4"), "/dev/sdc", "", true},
+		{"a dataset removed", formerly(fstab, "tank/a /a zfs"), "", "", true},
+		{"a new initrd", opens("root UUID=3"), "/dev/disk/by-uuid/3", "/", false},
+		{"PostgreSQL moved", replace(postgres, "/var/lib/postgresql/16", "/pg"), "/pg/PG_VERSION /var/lib/postgresql/16/PG_VERSION", "", false},
+		{"PostgreSQL removed", remove(postgres), "", "", false},
+		{"PostgreSQL added", func(c *Change) { delete(c.Old.Files, postgres) }, "", "", false},
+	} {
+		if q := changed(tt.edit).Questions(); !sameWords(q.Paths, tt.paths) || !sameWords(q.Early, tt.early) || q.ZFS != tt.zfs {
+			t.Errorf("%s: %+v", tt.name, q)
+		}
+	}
 }
 
 func FuzzRules(f *testing.F) {

@@ -34,7 +34,7 @@ func (m mountChange) covers() bool {
 func coversFiles(c *Change) (all []finding) {
 	for _, m := range c.changedMounts() {
 		point := m.new.point
-		if !m.covers() || c.Host.hasFiles(point) == no || slices.Contains(c.Host.Mounted, point) || c.keepsPlace(point) || c.lacks(m.new) {
+		if !m.covers() || slices.Contains(c.Host.Mounted, point) || c.keepsPlace(point) || c.lacks(m.new) {
 			continue
 		}
 		switch min(c.Host.hasFiles(point), c.willHaveFiles(point).not()) {
@@ -66,7 +66,9 @@ func unmounts(c *Change) (all []finding) {
 	changes := c.changedMounts()
 	for _, m := range changes {
 		point := m.old.point
-		if m.new.point != "" || !c.Host.inUse(m.old) || (!m.old.isUnit && (c.Host.Container || !c.New.has(fstab))) {
+		followsFstab := !c.Host.Container && c.New.has(fstab)
+		isRemoved := m.new.point == "" && (m.old.isUnit || followsFstab)
+		if !isRemoved || !c.Host.inUse(m.old) {
 			continue
 		}
 		moves := slices.ContainsFunc(changes, func(other mountChange) bool {
@@ -75,7 +77,8 @@ func unmounts(c *Change) (all []finding) {
 		retires := m.old.isBind() && c.Old.keepsStateIn(point) && path.Dir(point) != "/"
 		// ZFS mounts such a dataset by itself.
 		stays := c.Host.Datasets[m.old.device] == point || c.keepsPlace(point) || c.willHaveFiles(point) == yes
-		if !stays && (c.New.keepsStateIn(point) || (!moves && !retires && !c.readsKeysFrom(m.old))) {
+		looksIntended := moves || retires || c.readsKeysFrom(m.old)
+		if !stays && (c.New.keepsStateIn(point) || !looksIntended) {
 			all = append(all, finding{text: fmt.Sprintf("%s (%s) is in use, and would no longer be mounted", point, m.old.device)})
 		}
 	}

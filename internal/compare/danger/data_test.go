@@ -44,6 +44,17 @@ func replacedService(command, state string) edit {
 
 var onlyOldState = folders("/var/lib/a", "/var/lib/b /var/lib/private/b")
 
+var (
+	stateMoved = service("StateDirectory=a", "StateDirectory=b")
+	noData     = replace(fstab, dataLine, "")
+)
+
+const persistUnit = unitsFolder + "persist-file.service"
+
+func persistFile(file string) edit {
+	return add(persistUnit, "Description=Bind mount or link /data"+file+" to "+file)
+}
+
 var dataCases = []ruleCase{
 	{"unmounted", "unmount", []edit{replace(fstab, dataLine, "")}},
 	{"moved", "", []edit{replace(fstab, " /data ", " /srv ")}},
@@ -92,6 +103,106 @@ var dataCases = []ruleCase{
 	{"no state yet", "", []edit{service("StateDirectory=a", "StateDirectory=b"), onlyOldState, folders("", "/var/lib/a")}},
 	{"a second state folder", "", []edit{service("StateDirectory=a", "StateDirectory=a b"), onlyOldState}},
 	{"the service moves its state", "state-directory?", []edit{service("StateDirectory=a", "StateDirectory=b\nExecStartPre=cp -a /var/lib/a/. ."), onlyOldState}},
+
+	{"the second new mount covers files", "hidden-files: in /srv would be hidden by a mount of /data/srv", []edit{
+		persist("/backup"), persist("/srv"), folders("/srv", "/data/srv"),
+	}},
+	{"covered on first use", "hidden-files", []edit{add(fstab, "tmpfs /srv tmpfs noauto,x-systemd.automount"), folders("/srv", "")}},
+	{"an unreadable folder covered", "hidden-files?", []edit{add(fstab, "tmpfs /opt tmpfs")}},
+	{"an unreadable folder bound onto itself", "", []edit{add(fstab, "/opt /opt none bind")}},
+	{"covered by an overlay", "", []edit{add(fstab, "overlay /srv overlay lowerdir=/srv"), folders("/srv", "")}},
+	{"mounted by hand already", "", []edit{add(fstab, "/dev/sdc /srv ext4"), folders("/srv", ""), func(c *Change) { c.Host.Mounted = []string{"/srv"} }}},
+	{"a missing disk covers nothing", "", []edit{add(fstab, "/dev/sdz /srv ext4 nofail"), folders("/srv", "")}},
+	{"swap and single files cover nothing", "", []edit{add(fstab, "/dev/sdc none swap"), persistFile("/etc/key")}},
+	{"a first fstab", "", []edit{both(remove(fstab)), add(fstab, "/dev/sdc / ext4"), func(c *Change) { c.Host.Mounted = nil }}},
+
+	{"unmounted beside another change", "unmount: /data (/dev/disk/by-label/data)", []edit{noData, add(fstab, "/dev/sdc /backup ext4")}},
+	{"an empty disk unmounted", "unmount", []edit{noData, folders("", "/data")}},
+	{"a disk removed with its service", "unmount", []edit{
+		formerly(fstab, "/dev/sdc /var/lib/a ext4"), service("StateDirectory=a", ""), func(c *Change) { c.Host.Mounted = []string{"/var/lib/a"} },
+	}},
+	{"another subvolume mounted elsewhere", "unmount", []edit{noData, formerly(fstab, "/dev/sdc /data btrfs subvol=a"), add(fstab, "/dev/sdc /x btrfs subvol=b")}},
+	{"unmounted in a container", "", []edit{inContainer, noData}},
+	{"no longer persisted in a container", "unmount", []edit{inContainer, noLongerPersist("/srv/a")}},
+	{"no fstab any more", "", []edit{remove(fstab)}},
+	{"ZFS mounts the dataset itself", "", []edit{pool("/data"), formerly(fstab, "tank/data /data zfs"), noData}},
+	{"a legacy dataset unmounted", "unmount", []edit{pool("legacy"), formerly(fstab, "tank/data /data zfs"), noData}},
+	{"/home is more than one service's state", "unmount", []edit{noLongerPersist("/home"), service("WorkingDirectory=/home/app", "")}},
+	{"removed with its dynamic user's service", "", []edit{noLongerPersist("/var/lib/private/a"), service("StateDirectory=a", "")}},
+	{"a missing file no longer persisted", "", []edit{both(persistFile("/etc/key")), remove(persistUnit), folders("", "/etc/key")}},
+	{"a log no longer persisted", "", []edit{both(persistFile("/var/log/a")), remove(persistUnit), folders("/var/log/a", "")}},
+	{"host keys read from the disk instead", "", []edit{noLongerPersist("/etc/ssh"), add(sshdConfig, "HostKey /data/etc/ssh/key")}},
+	{"host keys no longer persisted", "unmount", []edit{noLongerPersist("/etc/ssh")}},
+	{"/srv is more than the host keys", "unmount", []edit{noLongerPersist("/srv"), add(sshdConfig, "HostKey /data/srv/key")}},
+
+	{"a disk replaced by tmpfs", "other-device: from tmpfs, but its files are on /dev/disk/by-label/data", []edit{
+		add(fstab, "tmpfs /backup tmpfs\ntmpfs /data tmpfs"),
+	}},
+	{"/tmp moves to tmpfs", "", []edit{
+		formerly(fstab, "/dev/sdc /tmp ext4"), add(fstab, "tmpfs /tmp tmpfs"), func(c *Change) { c.Host.Mounted = []string{"/tmp"} },
+	}},
+	{"an unused disk replaced", "", []edit{formerly(fstab, "UUID=2 /x ext4"), add(fstab, "/dev/sdc /x ext4")}},
+	{"the default subvolume named", "", []edit{formerly(fstab, "/dev/sdc /data btrfs"), add(fstab, "/dev/sdc /data btrfs subvol=a")}},
+	{"the default subvolume no longer named", "", []edit{formerly(fstab, "/dev/sdc /data btrfs subvol=a"), add(fstab, "/dev/sdc /data btrfs")}},
+	{"a subvolume replaced", "other-device: from subvolume b of /dev/sdc", []edit{
+		formerly(fstab, "/dev/sdc /data btrfs subvol=a"), add(fstab, "/dev/sdc /data btrfs subvol=b"),
+	}},
+	{"the old name of the disk is gone", "", []edit{formerly(fstab, "LABEL=old /data ext4")}},
+	{"a bind mount replaced by an unread disk", "other-device?", []edit{noLongerPersist("/srv"), add(fstab, "/dev/sdc /srv xfs")}},
+	{"a bind mount replaced by a copy", "", []edit{noLongerPersist("/srv"), add(fstab, "/dev/sdc /srv ext4"), folders("/dev/sdc", "")}},
+
+	{"state moved to an unreadable folder", "state-directory?: from /var/lib/a to /var/lib/b", []edit{stateMoved, folders("/var/lib/a", "")}},
+	{"unreadable state moved", "state-directory?", []edit{stateMoved, folders("", "/var/lib/b /var/lib/private/b")}},
+	{"a script may move the state", "state-directory?", []edit{
+		stateMoved, onlyOldState, func(c *Change) { c.New.scripts = map[string]string{"app.service": "mv /var/lib/a ."} },
+	}},
+	{"state moved into a subfolder", "state-directory: empty /srv/v2; its files are in /srv", []edit{
+		service("ExecStart=db --dbpath /srv", "ExecStart=db --dbpath /srv/v2"), folders("/srv", "/srv/v2"),
+	}},
+	{"state moved to a longer name", "state-directory", []edit{service("ExecStart=db --dbpath /srv", "ExecStart=db --dbpath /srv2"), folders("/srv", "/srv2")}},
+	{"two services share the moved state", "state-directory", []edit{
+		both(unit("b.service", "StateDirectory=a")), unit("b.service", "StateDirectory=b"), stateMoved, onlyOldState,
+	}},
+	{"only the second service has state", "state-directory: app.service", []edit{
+		both(unit("a.service", "StateDirectory=c")), unit("a.service", "StateDirectory=b"), stateMoved, onlyOldState, folders("", "/var/lib/c"),
+	}},
+	{"PostgreSQL's state has its own rule", "", []edit{
+		both(unit("postgresql.service", "StateDirectory=a")), unit("postgresql.service", "StateDirectory=b"), onlyOldState,
+	}},
+	{"a second instance beside the old one", "", []edit{replacedService("/bin/db /run/b/conf", "b"), unit("a.service", "ExecStart=/bin/db")}},
+	{"a new service with two folders", "", []edit{replacedService("/bin/db /run/b/conf", "b c")}},
+	{"renamed, and another service removed", "state-directory", []edit{
+		replacedService("/bin/db /run/b/conf", "b"), func(c *Change) { c.Old.Units["0.service"] = "ExecStart=/bin/x" },
+	}},
+
+	{"copied to a newly persisted parent", "", []edit{noLongerPersist("/srv/a"), add(fstab, "/data/new /srv none bind"), folders("/data/new /data/new/a", "")}},
+	{"a swap file covers nothing", "", []edit{add(fstab, "/swap none swap"), folders("/swap", "")}},
+	{"state moved beside an unchanged service", "state-directory", []edit{both(unit("a.service", "")), stateMoved, onlyOldState}},
+	{"renamed beside an unchanged service", "state-directory", []edit{both(unit("0.service", "")), replacedService("/bin/db /run/b/conf", "b")}},
+	{"a doubt doesn't hide the next service", "state-directory state-directory?", []edit{
+		both(unit("a.service", "StateDirectory=c")), unit("a.service", "StateDirectory=d"), stateMoved, onlyOldState,
+	}},
+	{"a service moves its state up", "state-directory?", []edit{
+		service("WorkingDirectory=/srv/a/b", "WorkingDirectory=/srv/a\nExecStartPre=mv /srv/a/b/db ."), folders("/srv/a/b", "/srv/a"),
+	}},
 }
 
 func TestDataRules(t *testing.T) { check(t, dataCases) }
+
+func TestStateFolders(t *testing.T) {
+	for text, want := range map[string]string{
+		`StateDirectory=a "b/c" d:link a`:            "/var/lib/a /var/lib/b/c /var/lib/d",
+		"StateDirectory=a\nWorkingDirectory=/srv/b":  "/var/lib/a",
+		"StateDirectory=a/%i a/cache a/.cache a/tmp": "",
+		`Environment="DATA_DIR=/srv/a/"`:             "/srv/a",
+		"ExecStart=a --storage.tsdb.path=/srv/a":     "/srv/a",
+		"WorkingDirectory=-/srv/a":                   "/srv/a",
+		"WorkingDirectory=/root":                     "",
+		"WorkingDirectory=/run/a":                    "",
+		"WorkingDirectory=" + inStore("a", "app"):    "",
+	} {
+		if got := stateFolders(text); !sameWords(got, want) {
+			t.Errorf("%q: expected %q, got %q", text, want, got)
+		}
+	}
+}

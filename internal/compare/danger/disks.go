@@ -24,7 +24,7 @@ func (m mount) path() string {
 	tag, value, _ := strings.Cut(m.device, "=")
 	switch {
 	case slices.Contains([]string{"UUID", "LABEL", "PARTUUID", "PARTLABEL"}, tag):
-		return "/dev/disk/by-" + strings.ToLower(tag) + "/" + strings.Trim(value, `"`)
+		return "/dev/disk/by-" + strings.ToLower(tag) + "/" + strings.ReplaceAll(strings.Trim(value, `"`), " ", `\x20`) // as udev names the link
 	case strings.HasPrefix(m.device, "/dev/") && !m.hasOption("bind", "rbind"):
 		return m.device
 	}
@@ -95,14 +95,22 @@ func (c *Change) changedMounts() (all []mountChange) {
 	return all
 }
 
-// newCrypttab returns the encrypted devices that the new system adds.
-func (c *Change) newCrypttab() (all []mount) {
-	for _, f := range table(c.New.Files[crypttab]) {
-		if !slices.ContainsFunc(table(c.Old.Files[crypttab]), func(old []string) bool { return old[1] == f[1] }) {
-			all = append(all, mount{device: f[1], point: f[0], options: strings.Split(f[3], ",")})
-		}
+func parseCrypttab(text string) (all []mount) {
+	for _, f := range table(text) {
+		all = append(all, mount{device: f[1], point: f[0], options: strings.Split(f[3], ",")})
 	}
 	return all
+}
+
+// isRequiredIn reports whether a boot with these mounts waits for the same device.
+func (m mount) isRequiredIn(mounts []mount) bool {
+	return slices.ContainsFunc(mounts, func(other mount) bool { return other.device == m.device && other.isRequired() })
+}
+
+// newCrypttab returns the encrypted devices that only the new system waits for.
+func (c *Change) newCrypttab() []mount {
+	before := parseCrypttab(c.Old.Files[crypttab])
+	return slices.DeleteFunc(parseCrypttab(c.New.Files[crypttab]), func(m mount) bool { return !m.isRequired() || m.isRequiredIn(before) })
 }
 
 // lacks reports whether the host doesn't have the device of a mount, and won't get it from the new system.
@@ -123,7 +131,9 @@ func (c *Change) lacks(m mount) bool {
 		return false
 	case isMapped: // the new system chooses the names of encrypted devices
 		inCrypttab := slices.ContainsFunc(table(c.New.Files[crypttab]), func(f []string) bool { return f[0] == name })
-		return !c.Host.Encrypted && !c.Host.Closed && !inCrypttab && !(m.kind == "swap" && len(c.New.matching(unitsFolder, "mkswap-*")) > 0)
+		isEncryptedSwap := m.kind == "swap" && len(c.New.matching(unitsFolder, "mkswap-*")) > 0
+		mayBeOpened := c.Host.Encrypted || c.Host.Closed
+		return !mayBeOpened && !inCrypttab && !isEncryptedSwap
 	}
 	return !c.Host.Closed || m.point == "/"
 }
@@ -142,7 +152,7 @@ func needsMissingDevice(c *Change) (all []finding) {
 		return nil
 	}
 	add := func(m mount, purpose string) {
-		if m.device != "" && m.isRequired() && c.lacks(m) {
+		if m.isRequired() && c.lacks(m) {
 			all = append(all, finding{text: fmt.Sprintf("the boot would wait for %s (%s), which this host doesn't have", m.source(), purpose),
 				advice: "Check that hardware-configuration.nix is this host's. A disk that isn't always there needs the option nofail."})
 		} else {

@@ -3,6 +3,7 @@ package danger
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"net/netip"
 	"path"
 	"regexp"
@@ -18,7 +19,8 @@ func closesPort(c *Change) []finding {
 		return nil
 	}
 	was, is := c.Host.through(c.Old), c.hostAfter().through(c.New)
-	if was.blocks == yes || is.blocks == no || (is.blocks == was.blocks && is.certain == was.certain && slices.Equal(is.unread, was.unread)) {
+	unchanged := is.blocks == was.blocks && is.certain == was.certain && slices.Equal(is.unread, was.unread)
+	if was.blocks == yes || is.blocks == no || unchanged {
 		return nil
 	}
 	if disablesSSHD(c) != nil || movesSSHD(c) != nil { // the port closes because sshd no longer opens it, and those rules say more
@@ -110,13 +112,9 @@ func (h Host) throughIPTables(text string) (f filtering) {
 			}
 			continue
 		}
-		chain, inFront, rule := h.parseIPTables(words)
+		chain, position, rule := h.parseIPTables(words)
 		rule.line = line
-		if inFront {
-			chains[chain] = slices.Insert(chains[chain], 0, rule)
-		} else {
-			chains[chain] = append(chains[chain], rule)
-		}
+		chains[chain] = slices.Insert(chains[chain], min(position, len(chains[chain])), rule)
 	}
 	rules := chains["INPUT"]
 	if i := slices.IndexFunc(rules, func(r iptablesRule) bool { return r.target == "nixos-fw" && r.matches == yes }); i >= 0 {
@@ -154,12 +152,13 @@ func (h Host) throughIPTables(text string) (f filtering) {
 // mayOpenPorts matches a line of shell that calls another script, or adds rules in a form that we don't read.
 var mayOpenPorts = regexp.MustCompile(`(?i)/[0-9a-z]{32}-|\bnft |tables-restore|-j +\S*accept|^\s*(?:source|\.|/\S+)(?: |$)`)
 
-// parseIPTables reads a call of iptables. The chain is empty unless it adds a rule to the table filter.
-func (h Host) parseIPTables(words []string) (chain string, inFront bool, rule iptablesRule) {
-	rule.matches = yes
-	if program := path.Base(words[0]); program != "ip46tables" {
-		rule.matches = matchIf(h.Local.Addr().Is6() == (program == "ip6tables"))
+// parseIPTables reads a call of iptables. The chain is empty unless it adds a rule to the table filter of our address family.
+// position is the number of rules that stay in front of the new one.
+func (h Host) parseIPTables(words []string) (chain string, position int, rule iptablesRule) {
+	if program := path.Base(words[0]); program != "ip46tables" && h.Local.Addr().Is6() != (program == "ip6tables") {
+		return "", 0, rule
 	}
+	rule.matches = yes
 	table := "filter"
 	for i := 1; i+1 < len(words); i++ {
 		option, list, matches := words[i], strings.Split(words[i+1], ","), yes
@@ -167,8 +166,11 @@ func (h Host) parseIPTables(words []string) (chain string, inFront bool, rule ip
 			continue
 		}
 		switch option {
-		case "-A", "--append", "-I", "--insert":
-			chain, inFront = words[i+1], option == "-I" || option == "--insert"
+		case "-A", "--append":
+			chain, position = words[i+1], math.MaxInt
+		case "-I", "--insert":
+			number, _ := strconv.Atoi(wordAt(words, i+2)) // without a number, the rule comes first
+			chain, position = words[i+1], max(number, 1)-1
 		case "-t", "--table":
 			table = words[i+1]
 		case "-j", "--jump", "-g", "--goto":
@@ -204,7 +206,7 @@ func (h Host) parseIPTables(words []string) (chain string, inFront bool, rule ip
 	if table != "filter" {
 		chain = ""
 	}
-	return chain, inFront, rule
+	return chain, position, rule
 }
 
 func (h Host) usesProtocol(protocol string) match {

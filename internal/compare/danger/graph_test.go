@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -67,5 +68,76 @@ func TestCyclesAgainstSystemd(t *testing.T) {
 	}
 	if min(outcomes[true], outcomes[false]) < 20 {
 		t.Errorf("the systems are too much alike: %v", outcomes)
+	}
+}
+
+// The expectations follow systemd.mount(5), systemd.exec(5) and their sections "Automatic Dependencies".
+func TestBootOrder(t *testing.T) {
+	wanted := func(name, text string) edit { return unit(name, text, "multi-user.target") }
+	disk := func(options string) edit { return add(fstab, "/dev/sdc /x ext4 "+options) }
+	for _, tt := range []struct {
+		unit, waitsFor, butNotFor string
+		edits                     []edit
+	}{
+		{"a.service", "sysinit.target basic.target", "data.mount", []edit{wanted("a.service", "")}},
+		{"a.service", "sshd.service data.mount", "", []edit{wanted("a.service", "After=sshd.service \\\n data.mount")}},
+		{"a.service", "basic.target", "", []edit{wanted("a.service", noDefaults+"DefaultDependencies=yes")}},
+		{"a.service", "", "rescue.target", []edit{wanted("a.service", "After=rescue.target")}},
+		{"rescue.target", "", "a.service", []edit{wanted("a.service", "Before=rescue.target")}},
+		{"a.service", "sshd.service", "", []edit{wanted("a.service", "After=ssh.service"), func(c *Change) { c.New.Links["ssh.service"] = "sshd.service" }}},
+		{"a.service", "x.mount", "", []edit{disk("noauto"), wanted("a.service", "RequiresMountsFor=/x/a")}},
+		{"a.service", "data.mount", "", []edit{wanted("a.service", "WorkingDirectory=/data")}},
+		{"a.service", "", "data.mount", []edit{wanted("a.service", "WorkingDirectory=~")}},
+		{"a.service", "var-lib-a.mount", "", []edit{add(fstab, "/dev/sdc /var/lib/a ext4"), wanted("a.service", "StateDirectory=a")}},
+		{"a@sshd.service", "sshd.service", "", []edit{unit("a@.service", "After=%i.service"), wanted("b.service", "Wants=a@sshd.service")}},
+		{"a@b.service", "basic.target", "sshd.service", []edit{unit("a@.service", "After=sshd.service"), wanted("a@b.service", "ExecStart=b")}},
+		{"a@b.service", "basic.target", "", []edit{wanted("a@b.service", "")}},
+		{"a.service", "", "basic.target", []edit{wanted("b.service", "Wants=a.service"), unit("c.service", "", "a.service")}},
+		{"sshd.service", "sshd.socket", "", []edit{wanted("sshd.socket", "")}},
+		{"sshd.service", "", "sshd.socket", []edit{wanted("sshd.socket", "Accept=yes")}},
+		{"sshd.service", "", "sshd.target", []edit{wanted("sshd.target", "")}},
+		{"sshd.service", "a.timer", "", []edit{wanted("a.timer", "Unit=sshd.service")}},
+		{"a.socket", "sysinit.target", "basic.target", []edit{wanted("a.socket", "")}},
+		{"sockets.target", "a.socket", "a.timer", []edit{wanted("a.socket", ""), wanted("a.timer", "")}},
+		{"multi-user.target", "sshd.service", "a.service", []edit{wanted("a.service", noDefaults)}},
+		{"multi-user.target", "", "a.service", []edit{wanted("a.service", "After=multi-user.target")}},
+		{"timers.target", "", "a.service", []edit{unit("a.service", "", "timers.target")}},
+		{"sshd.service", "", "a.service", []edit{unit("a.service", "", "sshd.service")}},
+
+		{"local-fs.target", "data.mount", "x.mount", []edit{disk("noauto")}},
+		{"local-fs.target", "", "x.mount", []edit{disk("x-systemd.automount")}},
+		{"local-fs.target", "", "x.mount", []edit{disk("x-systemd.wanted-by=sshd.service")}},
+		{"local-fs.target", "", "srv.mount", []edit{persist("/srv")}},
+		{"local-fs.target", "", "var.mount", []edit{persist("/var"), wanted("var.mount", "Where=/var")}},
+		{"sshd.service", "x.mount", "", []edit{disk("noauto,x-systemd.required-by=sshd.service,x-systemd.before=sshd.service")}},
+		{"sshd.service", "", "x.mount", []edit{disk("x-systemd.wanted-by=rescue.target,x-systemd.before=sshd.service")}},
+		{"x.mount", "", "sshd.service", []edit{disk("x-initrd.mount,x-systemd.after=sshd.service")}},
+		{"x.mount", "data.mount", "", []edit{disk("x-systemd.after=/data")}},
+		{"x.mount", "data.mount", "", []edit{disk("x-systemd.requires-mounts-for=/data/a")}},
+		{"x.mount", "a.service", "", []edit{disk("x-systemd.requires=a.service"), unit("a.service", "")}},
+		{"x.mount", "local-fs-pre.target", "network.target", []edit{disk(""), wanted("local-fs-pre.target", "")}},
+		{"x.mount", "network.target network-online.target", "", []edit{disk("_netdev")}},
+		{"remote-fs.target", "x.mount", "data.mount", []edit{add(fstab, "nas: /x fuse.sshfs")}},
+		{"data-a.mount", "data.mount", "data-a.mount", []edit{add(fstab, "/dev/sdc /data/a ext4")}},
+		{"swap.target", "data-swap.swap", "", []edit{add(fstab, "/data/swap none swap"), wanted("swap.target", noDefaults)}},
+	} {
+		got := changed(tt.edits...).New.bootGraph().ordering()[tt.unit]
+		isMissing := func(name string) bool { return !slices.Contains(got, name) }
+		if slices.ContainsFunc(strings.Fields(tt.waitsFor), isMissing) || slices.Contains(got, tt.butNotFor) {
+			t.Errorf("expected %s to wait for %q but not for %q, got %q", tt.unit, tt.waitsFor, tt.butNotFor, got)
+		}
+	}
+}
+
+func TestWhatStartsAUnit(t *testing.T) {
+	for key, want := range map[string]bool{"Wants": true, "Requires": true, "BindsTo": true, "Upholds": true, "OnSuccess": true, "OnFailure": false, "After": false} {
+		c := changed(unit("sshd.service", key+"=a.service"), unit("a.service", "Wants=sshd.service", "rescue.target"))
+		if got := c.New.bootGraph().started()["a.service"]; got != want {
+			t.Errorf("%s: expected %v, got %v", key, want, got)
+		}
+	}
+	c := changed(unit("sshd.service", "Wants=a@x.service"), unit("a@.service", "Wants=a@%ix.service"))
+	if count := len(c.New.bootGraph().started()); count > 300 {
+		t.Errorf("a template that wants ever longer names starts %d units", count)
 	}
 }

@@ -84,14 +84,11 @@ func (i *Initrd) AddText(name, text string) {
 
 func (i *Initrd) isRead() bool { return i != nil && i.Failure == "" }
 
-func (i *Initrd) encrypted() (all []mount) {
+func (i *Initrd) encrypted() []mount {
 	if !i.isRead() {
 		return nil
 	}
-	for _, f := range table(i.Crypttab) {
-		all = append(all, mount{device: f[1], point: f[0], options: strings.Split(f[3], ",")})
-	}
-	return all
+	return parseCrypttab(i.Crypttab)
 }
 
 // mayLack reports whether a driver is neither in the initrd nor known to be in the kernel.
@@ -172,7 +169,7 @@ func (c *Change) unopenedDevices() (all []finding) {
 	var opened, names []string
 	for _, m := range after {
 		opened, names = append(opened, c.Host.identity(m)), append(names, m.point)
-		isNew := !slices.ContainsFunc(before, func(old mount) bool { return old.device == m.device })
+		isNew := !m.isRequiredIn(before)
 		if isNew && m.isRequired() && c.lacks(m) {
 			all = append(all, finding{text: fmt.Sprintf("the initrd would wait for the encrypted device %s (%s), which this host doesn't have", m.point, m.device), advice: advice})
 		} else if isNew {

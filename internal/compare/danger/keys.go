@@ -106,7 +106,7 @@ func (c *Change) admits(s System, line string) (result match, obstacle string) {
 		case "command":
 			passes = min(maybe, matchIf(!noShell.MatchString(m[2])))
 		case "expiry-time":
-			passes = matchIf(m[2] >= strings.ReplaceAll(c.Host.Date, "-", ""))
+			passes = matchIf(m[2] > strings.ReplaceAll(c.Host.Date, "-", "")) // a date without a time is the start of that day
 		}
 		if passes < result {
 			result, obstacle = passes, m[0]

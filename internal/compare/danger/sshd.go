@@ -22,11 +22,8 @@ func (c *Change) sshdSettings(s System) sshdSettings {
 	global, matched, unsure := map[string][][]string{}, map[string][][]string{}, map[string]bool{}
 	into, applies := global, yes
 	for line := range strings.Lines(s.Files[sshdConfig]) {
-		words := strings.Fields(strings.ReplaceAll(line, `"`, ""))
-		if len(words) > 0 && strings.Contains(words[0], "=") {
-			words = slices.Concat(strings.SplitN(words[0], "=", 2), words[1:])
-		}
-		if len(words) < 2 || strings.HasPrefix(words[0], "#") {
+		words := sshdWords(line)
+		if len(words) < 2 {
 			continue
 		}
 		switch keyword := strings.ToLower(words[0]); {
@@ -34,6 +31,8 @@ func (c *Change) sshdSettings(s System) sshdSettings {
 			into, applies = matched, c.matchesBlock(s, words[1:])
 		case keyword == "include", applies == maybe:
 			unsure[keyword] = true
+		case keyword == "port", keyword == "listenaddress", keyword == "hostkey": // these add up, even after "Match all"
+			global[keyword] = append(global[keyword], words[1:])
 		case applies == yes:
 			into[keyword] = append(into[keyword], words[1:])
 		}
@@ -42,6 +41,21 @@ func (c *Change) sshdSettings(s System) sshdSettings {
 		global[keyword] = lines
 	}
 	return sshdSettings{global, unsure}
+}
+
+// sshdWords returns the keyword and the arguments of a line, without its comment. An equals sign may follow the keyword.
+func sshdWords(line string) []string {
+	if keyword, arguments, _ := strings.Cut(line, "="); len(strings.Fields(keyword)) == 1 {
+		line = keyword + " " + arguments
+	}
+	words := strings.Fields(line)
+	for i, word := range words {
+		if strings.HasPrefix(word, "#") {
+			return words[:i]
+		}
+		words[i] = strings.ReplaceAll(word, `"`, "")
+	}
+	return words
 }
 
 // all returns the words of all lines with a keyword; nothing if that is unsure.

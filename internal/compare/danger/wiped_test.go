@@ -47,6 +47,26 @@ var wipedCases = []ruleCase{
 	{"root gets its mode from tmpfiles", "", []edit{onTmpfs, tmpfsRoot("size=2G"), tmpfiles("z / 755")}},
 	{"writable root without StrictModes", "", []edit{onTmpfs, tmpfsRoot("size=2G"), add(sshdConfig, "StrictModes no")}},
 	{"writable root, key at home", "", []edit{onTmpfs, tmpfsRoot("size=2G"), func(c *Change) { c.Host.KeyFiles["%h/.ssh/authorized_keys"] = []string{myKey} }}},
+
+	{"a new service starts afresh", "", []edit{service("", "StateDirectory=a"), onlyOldState, tmpfiles("D /var/lib/a")}},
+	{"state emptied beside a dynamic user", "state-directory", []edit{
+		both(unit("b.service", "StateDirectory=b\nDynamicUser=yes")), keepsState, tmpfiles("D /var/lib/a"),
+	}},
+	{"host key copied by a service", "", []edit{onTmpfs, keyToEtc, unit("a.service", "ExecStart=cp /data/key /etc/ssh/key")}},
+	{"sshd would generate a new host key", "host-key", []edit{onTmpfs, keyToEtc, unit("sshd-keygen.service", "ExecStart=ssh-keygen -f /etc/ssh/key")}},
+	{"host key in another folder on tmpfs", "", []edit{
+		onTmpfs, keyToEtc, replace(sshdConfig, "/etc/ssh/key", "/run/key"), func(c *Change) { c.Host.HostKeys["/run/key"] = "ssh-ed25519 A" },
+	}},
+	{"the host key on tmpfs was in use before", "", []edit{onTmpfs, keyToEtc, formerly(sshdConfig, "HostKey /etc/ssh/key")}},
+	{"root writable by others", "login-key", []edit{onTmpfs, tmpfsRoot("mode=757")}},
+	{"root gets its mode from mount", "", []edit{onTmpfs, tmpfsRoot("X-mount.mode=755")}},
+	{"root moves from tmpfs to a disk", "", []edit{formerly(fstab, "tmpfs / tmpfs mode=755")}},
+	{"writable root in a container", "", []edit{onTmpfs, tmpfsRoot("size=2G"), inContainer}},
+	{"writable root, over Tailscale SSH", "", []edit{onTmpfs, tmpfsRoot("size=2G"), overTailscaleSSH}},
+	{"writable root, and no log", "login-key", []edit{onTmpfs, tmpfsRoot("size=2G"), noLog}},
+	{"writable root, and a certificate", "", []edit{onTmpfs, tmpfsRoot("size=2G"), byCertificate}},
+	{"writable root, and an unreadable home", "", []edit{onTmpfs, tmpfsRoot("size=2G"), func(c *Change) { delete(c.Host.KeyFiles, homeKeys) }}},
+	{"writable root, a colleague's key at home", "login-key", []edit{onTmpfs, tmpfsRoot("size=2G"), keysIn(homeKeys, otherKey)}},
 }
 
 func TestWipedRules(t *testing.T) { check(t, wipedCases) }
