@@ -147,12 +147,22 @@ idle_triggers() {
     wanted_beside "$due" "$(printf '%s\n' "$triggers" | sed -nE 's/[.]socket inactive /.socket failed /; / (failed|inactive) /p')"
 }
 
+# enqueue_jobs UNIT...: asks systemd to $verb the units in one command, so that a shared dependent restarts only once. If one of them
+# can't start, systemd 262 refuses them all. Older versions go on with the others, which must not be restarted twice.
+enqueue_jobs() {
+    complaint=$(timeout 60 systemctl --no-block "$verb" -- "$@" 2>&1)
+    case $complaint in
+    *'Failed to enqueue jobs:'*) for unit; do timeout 60 systemctl --no-block "$verb" -- "$unit"; done ;;
+    ?*) printf '%s\n' "$complaint" ;;
+    esac
+}
+
 # run_jobs VERB UNIT...: has systemd do that, and waits until no unit of $names has a job, or until $last. systemctl itself
 # wouldn't wait for the dependents.
 run_jobs() {
     verb=$1
     shift
-    [ $# = 0 ] || timeout 60 systemctl --no-block "$verb" -- "$@" >&2
+    [ $# = 0 ] || enqueue_jobs "$@" >&2
     # shellcheck disable=SC2086 # a list of names
     while clock && [ "$now" -lt "$last" ] && timeout 30 systemctl -P Job show -- $names | grep -q '[0-9]'; do sleep 0.1; done
 }

@@ -62,12 +62,14 @@ activate_directly() {
         sleep 2
     done
     # Starting a target doesn't reach through another one that is still active.
-    timeout 30 systemctl --no-block start local-fs.target sockets.target timers.target paths.target multi-user.target
+    # Each unit gets its own command, because systemd 262 refuses a whole command if it can't start one of its units.
+    for unit in local-fs sockets timers paths multi-user; do timeout 30 systemctl --no-block start "$unit.target"; done
     # Other units may wait for these, so they can't wait for the switch, which starts units last.
     earlier_services | while read -r unit; do
         [ -L "/run/systemd/units/invocation:$unit" ] || timeout 30 systemctl --no-block start -- "$unit"
     done
     echo multi-user.target | add_to_list start # so that the switch waits for it
+    timeout 30 systemctl --no-block start dbus.service # even if logind is masked
     timeout 300 systemctl start dbus.service systemd-logind.service
     timeout 30 busctl status org.freedesktop.login1 >/dev/null 2>&1 || in_emergency_mode || timeout 120 systemctl restart dbus.service systemd-logind.service
     ! in_emergency_mode

@@ -69,8 +69,8 @@ restart_network() {
     done)
     [ -n "$services" ] || return 0
     tell event 'it restarted its network services'
-    # shellcheck disable=SC2086 # one word for each service
-    timeout 30 systemctl --no-block restart -- $services
+    # One at a time, because systemd 262 refuses a whole command if it can't restart one of its units.
+    for unit in $services; do timeout 30 systemctl --no-block restart -- "$unit"; done
 }
 
 rescue() {

@@ -15,7 +15,10 @@ not_rebooting() {
 stop_trial_timer() {
     on_trial || return 0
     : >"${root:-}/run/deploy-ssh-trial" || return
-    timeout 30 systemctl stop deploy-ssh-trial.timer deploy-ssh-trial-late.timer deploy-ssh-trial-watch.service >/dev/null 2>&1
+    # No boot has all three, and systemd 262 stops none of the units in a command if one of them is missing.
+    for trial_unit in deploy-ssh-trial.timer deploy-ssh-trial-late.timer deploy-ssh-trial-watch.service; do
+        timeout 30 systemctl stop "$trial_unit" >/dev/null 2>&1
+    done
     not_rebooting
 }
 

@@ -351,3 +351,20 @@ esac`)
 		}
 	}
 }
+
+func TestClaimStopsTheUnitsThatExist(t *testing.T) {
+	t.Parallel()
+	for _, unit := range []string{"deploy-ssh-trial.timer", "deploy-ssh-trial-late.timer", "deploy-ssh-trial-watch.service"} {
+		h := newTree(t, "grub")
+		h.write("proc/cmdline", "init=/x deploy-ssh.trial=1")
+		h.write("active/"+unit, "")
+		// Like systemd 262, this stops nothing if one of the units is missing.
+		h.program("systemctl", `[ "$1" = stop ] || exit 3
+shift
+cd "$root/active" && ls "$@" && rm "$@"`)
+		h.must(h.Run(t.Context(), remote.Script{Text: claimScript}))
+		if _, err := os.Stat(h.path("active/" + unit)); err == nil {
+			t.Errorf("%s is still active", unit)
+		}
+	}
+}
