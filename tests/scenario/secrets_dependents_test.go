@@ -14,7 +14,7 @@ const dependentsFlake = `{
       inherit (import ./toplevels { }) mkToplevel;
       service = name: needs: more: {
         wantedBy = [ "multi-user.target" ];
-        text = "[Unit]\nRequires=${needs}\nAfter=${needs}\n[Service]\nExecStartPre=/bin/grep -qv ${name} /run/deploy-ssh-secrets/pw\nExecStart=/bin/sleep infinity\n${more}";
+        text = "[Unit]\nStartLimitIntervalSec=0\nRequires=${needs}\nAfter=${needs}\n[Service]\nExecStartPre=/bin/grep -qv ${name} /run/deploy-ssh-secrets/pw\nExecStart=/bin/sleep infinity\n${more}";
       };
       node = name: [ {
         name = "w1"; host = "w1"; secrets.pw = { file = "/root/pw"; restart = [ "db.service" ]; };
