@@ -137,28 +137,36 @@ func (c *Change) sudoPermission(s System) permission {
 		}
 		target, _, _ := strings.Cut(m[2], ":")
 		asRoot := m[2] == "" || strings.Contains(target, "ALL") || strings.Contains(target, "root")
-		switch applies := inPatternList(strings.ReplaceAll(m[1], " ", ""), c.isNamed(s, "%")); {
-		case applies == no || !asRoot:
+		applies := inPatternList(strings.ReplaceAll(m[1], " ", ""), c.isNamed(s, "%"))
+		granted, coversShell := shellPermission(m[3])
+		switch {
+		case applies == no || !asRoot || !coversShell:
 		case applies == maybe:
 			return unknownPermission
 		default:
-			tag := withPassword
-			for command := range strings.SplitSeq(m[3], ",") {
-				if strings.Contains(command, "NOPASSWD:") {
-					tag = withoutPassword
-				} else if strings.Contains(command, "PASSWD:") {
-					tag = withPassword
-				}
-				program, _, _ := strings.Cut(strings.TrimSpace(command[strings.LastIndex(command, ":")+1:]), " ")
-				if program == "!ALL" {
-					result = denied
-				} else if program == "ALL" || matchesAny([]string{path.Base(program)}, "sh") {
-					result = tag
-				}
-			}
+			result = granted
 		}
 	}
 	return result
+}
+
+// shellPermission returns what the commands of a sudo rule say about running sh, if they say anything about it.
+func shellPermission(commands string) (result permission, coversShell bool) {
+	tag := withPassword
+	for command := range strings.SplitSeq(commands, ",") {
+		if strings.Contains(command, "NOPASSWD:") {
+			tag = withoutPassword
+		} else if strings.Contains(command, "PASSWD:") {
+			tag = withPassword
+		}
+		program, _, _ := strings.Cut(strings.TrimSpace(command[strings.LastIndex(command, ":")+1:]), " ")
+		if program == "!ALL" {
+			result, coversShell = denied, true
+		} else if program == "ALL" || matchesAny([]string{path.Base(program)}, "sh") {
+			result, coversShell = tag, true
+		}
+	}
+	return result, coversShell
 }
 
 // isNamed returns a test of a user or, after a prefix, a group.

@@ -109,7 +109,7 @@ func TestSudoPermission(t *testing.T) {
 			"ann ALL=ALL\n" + free, free + "ann ALL=/bin/ls", free + "bob ALL=ALL", "\n# a comment\n" + free, free + "#bob ALL=ALL", free + "Defaults:bob,ann editor=/bin/sh",
 		},
 		withPassword: {"ann ALL=(ALL:ALL) ALL", free + "%wheel ALL=ALL", "ann ALL=NOPASSWD: /bin/ls, PASSWD: ALL", "ann ALL=ALL, NOPASSWD: /bin/ls"},
-		denied:       {"", "# " + free, "wheel ALL=ALL", "%ann ALL=ALL", "ALL, !ann ALL=ALL", "ann ALL=(postgres:ALL) ALL", "ann ALL=NOPASSWD: /bin/ls", free + "ann ALL=(ALL) !ALL"},
+		denied:       {"", "#1001 ALL=(ALL) /bin/backup", "# " + free, "wheel ALL=ALL", "%ann ALL=ALL", "ALL, !ann ALL=ALL", "ann ALL=(postgres:ALL) ALL", "ann ALL=NOPASSWD: /bin/ls", free + "ann ALL=(ALL) !ALL"},
 		unknownPermission: {
 			"#includedir /etc/sudoers.d", "Cmnd_Alias SHELLS = /bin/sh", "Defaults:ann !authenticate", "Defaults exempt_group=wheel",
 			"#1000 ALL=(ALL:ALL) NOPASSWD: ALL", "%#1 ALL=ALL", "+admins ALL=ALL",
