@@ -25,6 +25,9 @@ func TestHostsThatRescueThemselves(t *testing.T) {
 	byReboot := host.Rescue{Stuck: true, Failed: true, Rebooted: true}
 	rebooted := rescued(byReboot, restartsInto(oldSystem))
 	situations{
+		"it ran a specialisation": {runs(otherSystem), func(w *world) {
+			w.now.Specialisations = []host.Specialisation{{Name: "gui", System: otherSystem, Base: oldSystem}, {Name: "gui", System: newSystem + "-gui", Base: newSystem}}
+		}, rebooted, secrets(record.PlaceAgain)},
 		"it switches back":            {rescued(host.Rescue{}, runs(oldSystem)), cutOffStill(false), is(verdict.RolledBack), because(0), says("lost its route")},
 		"it stops a stuck activation": {rescued(host.Rescue{Stuck: true, Emergency: true}, runs(oldSystem)), because(cause.RescuedFromHang), says("did not finish")},
 		"it leaves emergency mode":    {rescued(host.Rescue{Emergency: true}, runs(oldSystem)), because(cause.RescuedFromEmergency)},

@@ -244,7 +244,7 @@ func (r Steps) leftOpen(open []string) string {
 	if r.job.NoSteps {
 		who = "a deploy without --no-steps"
 	}
-	return "unfinished steps: " + quoted(open) + "; " + who + " finishes them" + prefixed(", or you can undo them by hand:\n", strings.Join(commands, "\n"))
+	return "unfinished steps: " + quoted(open) + "; " + who + " finishes them" + prefixed(", or, once the host is healthy, you can undo them by hand:\n", strings.Join(commands, "\n"))
 }
 
 // byHand is the undo of a step for people: where it runs and, to the end of the line, the whole command, with the
