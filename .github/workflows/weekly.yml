@@ -28,3 +28,6 @@ jobs:
       - run: chown -R root:root "$GITHUB_WORKSPACE" "$HOME"
       - run: make deps
       - run: make ${{ matrix.target }}
+        env:
+          # Below our goal of 90%, so that an unlucky sample doesn't fail.
+          MUTANTS: -sample 150 -goal 85
