@@ -85,7 +85,7 @@ func (h *Host) Run(ctx context.Context, c Cmd) (Result, error) {
 	if c.Stderr == nil {
 		cmd.Stderr = &stderr
 	}
-	err := cmd.Run()
+	err := runAwake(cmd)
 	result := Result{Stdout: stdout.String(), Stderr: stderr.String()}
 	var exit *exec.ExitError
 	switch {
@@ -101,6 +101,24 @@ func (h *Host) Run(ctx context.Context, c Cmd) (Result, error) {
 		return result, nil
 	}
 	return result, fmt.Errorf("running %s on host %s: %w", c.Args[0], h.Name, err)
+}
+
+// runAwake runs nsenter, and keeps it from staying stopped. It stops itself whenever its child is stopped, which systemd does to
+// all processes during a shutdown. The host can't wake it, and can't finish its reboot until nsenter has reaped that child.
+func runAwake(cmd *exec.Cmd) error {
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	ended := make(chan error)
+	go func() { ended <- cmd.Wait() }()
+	for {
+		select {
+		case err := <-ended:
+			return err
+		case <-time.After(time.Second):
+			_ = cmd.Process.Signal(syscall.SIGCONT) // it may just have ended
+		}
+	}
 }
 
 // enter is the arguments of nsenter that run c beside process leader.

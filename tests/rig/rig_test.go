@@ -94,6 +94,13 @@ func TestHosts(t *testing.T) {
 			}
 		}
 	})
+	t.Run("a command ends although the host has stopped it for a moment", func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		if _, err := web.Sh(ctx, "(sleep 0.5; kill -CONT $$) & kill -STOP $$"); err != nil {
+			t.Error(err)
+		}
+	})
 	t.Run("identities are each host's own", func(t *testing.T) {
 		for _, file := range []string{"/etc/machine-id", "/etc/ssh/ssh_host_ed25519_key", "/proc/sys/kernel/random/boot_id"} {
 			seen := map[string]bool{}
