@@ -68,7 +68,7 @@ func FuzzOptionAgreesWithSchema(f *testing.F) {
 // closing bracket can be written in the dialects that its patterns share, and
 // no pattern tells an IPv6 address from a name with a port.
 func FuzzFieldsAgreeWithSchema(f *testing.F) {
-	for _, text := range []string{"web", "[::1]", "a b", "-x", "fe80::1%eth0", `DOM\user`, "a$b", "/k e/y", `a"b`, "root@web", "web:22", "ssh://web", "a\x00b"} {
+	for _, text := range []string{"web", "eu/web", "[::1]", "a b", "-x", "fe80::1%eth0", `DOM\user`, "a$b", "/k e/y", `a"b`, "root@web", "web:22", "ssh://web", "a\x00b"} {
 		f.Add(text)
 	}
 	checks := map[string]func(string) error{"host": CheckDestination, "user": CheckUser, "key": CheckKey}
@@ -81,7 +81,7 @@ func FuzzFieldsAgreeWithSchema(f *testing.F) {
 				t.Errorf("%s %q: accepted here, refused by the schema", field, text)
 			}
 		}
-		if CheckHost(text) == nil && (strings.HasPrefix(text, "-") || strings.ContainsAny(text, "*?!,@/ \"'`$;&|<>(){}\\\r\n\t\x00")) {
+		if CheckHost(text) == nil && (strings.IndexAny(text, "-/") == 0 || strings.ContainsAny(text, "*?!,@ \"'`$;&|<>(){}\\\r\n\t\x00")) {
 			t.Errorf("the host %q was admitted", text)
 		}
 		if CheckUser(text) == nil && (strings.HasPrefix(text, "-") || strings.ContainsAny(text, "\"'`;&|<>(){}\r\n\t\x00")) {

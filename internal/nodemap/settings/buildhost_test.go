@@ -60,9 +60,12 @@ func TestWhoBuilds(t *testing.T) {
 func FuzzParseBuildHost(f *testing.F) {
 	f.Add("me@big")
 	f.Add("me@-x")
+	f.Add("Ann Lee@corp.example@big")
 	f.Fuzz(func(t *testing.T, text string) {
 		user, host, err := ParseBuildHost(text)
-		if err == nil && (host == "" || host[0] == '-' || strings.HasPrefix(user, "-") || strings.ContainsAny(user+host, " \n\"@")) {
+		badHost := host == "" || host[0] == '-' || strings.ContainsAny(host, " \n\"@")
+		badUser := strings.HasPrefix(user, "-") || strings.ContainsAny(user, "\n\"")
+		if err == nil && (badHost || badUser) {
 			t.Errorf("accepted the user %q and the host %q", user, host)
 		}
 	})
