@@ -142,7 +142,8 @@ func (d *deploy) judge() (broken findings) {
 	must(after.Boots != "" || after.Busy, "the default boot entry starts no system")
 	must(!rebooted || cut || d.way == reboot, "the host has rebooted, and nobody has asked for that")
 	must(!d.wanted(after.Boots) || started || !triesFirst, "the host boots a system whose service has never started")
-	must(!d.wanted(after.Runs) || d.wanted(after.Dumped) || d.stays(), "the system runs without the step before it")
+	startedByPowerCut := cut && d.way == rollback && d.wanted(before.Boots)
+	must(!d.wanted(after.Runs) || d.wanted(after.Dumped) || d.stays() || startedByPowerCut, "the system runs without the step before it")
 	// The way back of an interrupted deploy can begin before this one has confirmed the system.
 	overtaken := before.Busy && d.result != nil && d.result.Verdict == verdict.Superseded && strings.Contains(d.said(), "an earlier deploy was not confirmed")
 	nowhere := slices.Contains(d.targets, noRound) && d.result != nil && d.result.Verdict == verdict.Refused

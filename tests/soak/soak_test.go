@@ -54,6 +54,8 @@ func TestOracle(t *testing.T) {
 		{verdict.Switched, done, func(d *deploy) { d.after.Started = "2 s1" }, "never started"},
 		{verdict.Switched, done, func(d *deploy) { d.after.Active = false }, "doesn't run with its secret"},
 		{verdict.Switched, done, func(d *deploy) { d.after.Dumped = old }, "without the step"},
+		{verdict.Switched, returned, in(rollback, power, func(d *deploy) { d.after.Dumped = old }), "without the step"},
+		{verdict.Switched, returned, in(rollback, power, func(d *deploy) { d.after.Dumped, d.before.Boots = old, next }), ""},
 		{verdict.Switched, done, func(d *deploy) { d.after.InPool = false }, "out of the pool"},
 		{verdict.Switched, done, func(d *deploy) { d.after.Open = true }, "keeps open steps"},
 		{verdict.Switched, done, func(d *deploy) { d.fault.fails = true }, "must fail"},
