@@ -4,6 +4,8 @@
 user=$1 home=$2/$1 single=$3
 
 rm -f /etc/NIXOS
+ln -sf dash /usr/bin/sh
+ln -sf /usr/bin/mawk /etc/alternatives/awk
 mkdir -p "$2"
 useradd --create-home --home-dir "$home" --shell /bin/bash --password '*' "$user"
 install -d -o "$user" -g "$user" -m 700 "$home/.ssh"

@@ -27,7 +27,7 @@ var rootPackages = []string{
 	"openssh-server", "openssh-client", "nix-bin", "git",
 	"iproute2", "procps", "util-linux", "curl", "openssl", "ca-certificates", "nginx",
 	"sudo", "opendoas", "jq", "netcat-openbsd", "less",
-	"bash", "fish", "zsh", "tcsh", "mksh",
+	"gawk", "bash", "fish", "zsh", "tcsh", "mksh",
 	// For people who look around in a host.
 	"nano",
 }

@@ -9,6 +9,9 @@ mmdebstrap --mode=root --variant=minbase --include="$packages" \
 	--dpkgopt=force-unsafe-io --aptopt='Acquire::Check-Valid-Until "false"' "$suite" "$dir" ${mirror:+"$mirror"}
 cd "$dir"
 
+# On NixOS, sh is bash. Its awk is gawk, which Debian prefers too once it is installed.
+ln -sf bash usr/bin/sh
+
 # NixOS owns all of /etc/systemd/system: its activation puts a link into the store there.
 # What Debian needs to come up is therefore enabled in /usr, and nothing else is.
 units=usr/lib/systemd/system
