@@ -30,6 +30,7 @@ status=0
 shellcheck --external-sources -- "${whole[@]}" || status=1
 # Go or Nix joins the parts and sets their variables, so a part alone doesn't show who sets one (SC2154)
 # or reads one (SC2034). Programs for awk and for other shells stand in single quotes (SC2016).
-shellcheck --shell=sh --exclude=SC2016,SC2034,SC2154 -- "${parts[@]}" || status=1
+# POSIX lacks local (SC3043), but every sh of a host has it.
+shellcheck --shell=sh --exclude=SC2016,SC2034,SC2154,SC3043 -- "${parts[@]}" || status=1
 echo "shellcheck read $((${#whole[@]} + ${#parts[@]})) files"
 exit $status

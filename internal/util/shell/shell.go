@@ -1,4 +1,4 @@
-// Package shell quotes texts for a POSIX shell. Nothing else in the program does.
+// Package shell quotes strings for a POSIX shell, and assembles scripts from their files. Nothing else in the program does.
 package shell
 
 import (

@@ -5,7 +5,7 @@
 package standin
 
 import (
-	_ "embed"
+	"embed"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -31,3 +31,9 @@ var (
 	// State defines is_root and find_state.
 	State = shell.WithoutComments(state)
 )
+
+//go:embed *.sh
+var scriptFiles embed.FS
+
+// Scripts has these functions for scripts that name them in their headers.
+var Scripts = shell.NewLibrary("util/standin", scriptFiles)

@@ -1,3 +1,5 @@
+# global: state - set by find_state
+#
 # is_root: whether this script is root's. The first test saves root a process.
 # shellcheck disable=SC3067 # every sh knows -O
 is_root() { [ -O / ] || [ "$(id -u)" = 0 ]; }

@@ -75,5 +75,6 @@ func CheckScript(t testing.TB, name, text string) {
 	}
 	Need(t, "shellcheck")
 	// SC2016 warns of $ in single quotes, where awk's programs and the texts of other scripts stand.
-	check("shellcheck", "--norc", "--shell=sh", "--exclude=SC2016", "--color=never", "-")
+	// SC3043 warns of local, which POSIX lacks but every sh of a host has.
+	check("shellcheck", "--norc", "--shell=sh", "--exclude=SC2016,SC3043", "--color=never", "-")
 }

@@ -1,0 +1,142 @@
+package shell
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Library has the script files of one package. It reads a file when a program first needs it.
+type Library struct {
+	folder string
+	files  fs.FS
+	others map[string]*Library // by folder; includes this one
+	loaded sync.Map            // from a file's name to its *file
+}
+
+// file is a script with its comments removed.
+type file struct {
+	Header
+	path, text string
+}
+
+// NewLibrary returns the library of the package in folder, which is a path from the folder internal.
+// Its scripts may use the files of the given libraries.
+func NewLibrary(folder string, files fs.FS, uses ...*Library) *Library {
+	l := &Library{folder: folder, files: files}
+	l.others = map[string]*Library{folder: l}
+	for _, used := range uses {
+		maps.Copy(l.others, used.others)
+	}
+	return l
+}
+
+func (l *Library) load(name string) *file {
+	owner := l.others[path.Dir(name)]
+	if owner == nil {
+		panic(fmt.Sprintf("script %s is in no library that %s uses", name, l.folder))
+	}
+	f, ok := owner.loaded.Load(name)
+	if !ok {
+		text, err := fs.ReadFile(owner.files, path.Base(name))
+		if err != nil {
+			panic(fmt.Sprintf("script %s: %v", name, err))
+		}
+		f, _ = owner.loaded.LoadOrStore(name, &file{ParseHeader(owner.folder, string(text)), name, WithoutComments(string(text))})
+	}
+	return f.(*file)
+}
+
+// Program is a script file together with its inputs and all the files that it uses.
+type Program struct {
+	files  []*file // each after those that it uses
+	inputs Vars
+	nested map[string]Program // the inputs that are programs
+	calls  string
+}
+
+// Program assembles the program of a file. It takes from vars the inputs that the files declare; see [Header].
+// A value that is itself a Program becomes that program's text, for a script that starts another one.
+//
+// A missing file or input is a bug that no user can cause, so it panics.
+func (l *Library) Program(name string, vars Vars) Program {
+	p := Program{files: l.withUsed(resolve(l.folder, name), map[string]bool{}), inputs: Vars{}, nested: map[string]Program{}}
+	for _, f := range p.files {
+		for _, input := range slices.Concat(f.Inputs, f.Optional) {
+			switch value := vars[input].(type) {
+			case nil:
+				if slices.Contains(f.Inputs, input) && !p.hasGlobal(input, f) {
+					panic(fmt.Sprintf("script %s: %s needs the input %s", name, f.path, input))
+				}
+			case Program:
+				p.nested[input] = value
+			default:
+				p.inputs[input] = value
+			}
+		}
+	}
+	return p
+}
+
+// withUsed returns the files that a file uses, and then the file itself, without those that were seen before.
+func (l *Library) withUsed(name string, seen map[string]bool) []*file {
+	if seen[name] {
+		return nil
+	}
+	seen[name] = true
+	f := l.load(name)
+	var files []*file
+	for _, used := range f.Uses {
+		files = append(files, l.withUsed(used, seen)...)
+	}
+	return append(files, f)
+}
+
+// hasGlobal reports whether a file other than reader sets the variable.
+func (p Program) hasGlobal(name string, reader *file) bool {
+	return slices.ContainsFunc(p.files, func(f *file) bool { return f != reader && slices.Contains(f.Globals, name) })
+}
+
+// Call returns a program that ends with a call of one of p's functions.
+func (p Program) Call(function string, args ...string) Program {
+	p.calls += Line(append([]string{function}, args...)...) + "\n"
+	return p
+}
+
+// String returns the text for sh. A file that nested programs need is sent only once, in a variable,
+// because every copy would make a deploy slower on a slow link.
+func (p Program) String() string {
+	var text strings.Builder
+	text.WriteString(Assign(p.inputs))
+
+	variables := map[*file]string{}
+	for _, name := range slices.Sorted(maps.Keys(p.nested)) {
+		inner := p.nested[name]
+		if len(inner.nested) > 0 {
+			text.WriteString(Assign(Vars{name: inner.String()}))
+			continue
+		}
+		var references strings.Builder
+		for _, f := range inner.files {
+			if variables[f] == "" {
+				variables[f] = fmt.Sprintf("_file%d", len(variables))
+				text.WriteString(Assign(Vars{variables[f]: f.text}))
+			}
+			references.WriteString("$" + variables[f])
+		}
+		fmt.Fprintf(&text, "%s=%s\"%s\"%s\n", name, Quote(Assign(inner.inputs)), &references, Quote(inner.calls))
+	}
+
+	for _, f := range p.files {
+		if variable := variables[f]; variable != "" {
+			fmt.Fprintf(&text, "eval \"$%s\"\n", variable)
+		} else {
+			text.WriteString(f.text)
+		}
+	}
+	return text.String() + p.calls
+}
