@@ -1,4 +1,4 @@
-# global: state - set by find_state
+# global: root runtime - set by find_state
 #
 # is_root: whether this script is root's. The first test saves root a process.
 # shellcheck disable=SC3067 # every sh knows -O
