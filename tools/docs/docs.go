@@ -39,11 +39,11 @@ func Generate(project fs.FS) (map[string]string, error) {
 		"docs/reference/verdicts.md": verdicts() + exitCodes(),
 		"docs/reference/node-map.md": nodeMap() + refusedOptions() + factsPage(),
 	}
-	stream, err := records(project)
+	schema, err := recordSchema(project)
 	if err != nil {
 		return nil, err
 	}
-	files["docs/reference/records.md"] = stream
+	files[recordSchemaFile] = schema
 	for _, cmd := range verbs(root) {
 		files["docs/man/"+page(cmd)+".1"] = manPage(cmd)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/cli"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/schema"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -79,102 +78,6 @@ func sentence(text string) string {
 		return text + "."
 	}
 	return strings.ToUpper(text[:1]) + text[1:] + "."
-}
-
-// commands describes each verb. A flag that several verbs have with one meaning stands once.
-func commands(root *cobra.Command) string {
-	var b strings.Builder
-	b.WriteString(notice + "# Commands\n\nWith a flake and no verb, deploy-ssh runs `apply`. Arguments after `--` are for Nix. " +
-		"The [flags](#flags) and [variables](#environment) follow the verbs.\n")
-	for _, cmd := range verbs(root) {
-		fmt.Fprintf(&b, "\n## %s\n\n%s: %s.\n", verb(cmd), code(cmd.UseLine()), plain(cmd.Short))
-		if cmd.Long != "" {
-			fmt.Fprintf(&b, "\n%s\n", prose(cmd.Long))
-		}
-		if cmd.Example != "" {
-			fmt.Fprintf(&b, "\n```console\n%s```\n", examples(cmd, "$ "))
-		}
-		if groups := cli.FlagGroups(cmd.LocalFlags()); len(groups) == 1 {
-			var rows [][]string
-			for _, f := range visible(groups[0].Flags) {
-				rows = append(rows, []string{code(f.spelling()), f.explained()})
-			}
-			if len(rows) > 0 {
-				b.WriteString("\n" + table([]string{"flag", ""}, rows))
-			}
-		}
-	}
-	return b.String() + sharedFlags(root)
-}
-
-// verb is a command's name without that of the program.
-func verb(cmd *cobra.Command) string { return strings.TrimPrefix(cmd.CommandPath(), Name+" ") }
-
-// sharedFlags lists the flags of the verbs that read a node map, by group, each with its verbs.
-func sharedFlags(root *cobra.Command) string {
-	var titles, all []string
-	flags, takers := map[string][]flag{}, map[flag][]string{}
-	for _, cmd := range verbs(root) {
-		groups := cli.FlagGroups(cmd.LocalFlags())
-		if len(groups) == 1 {
-			continue
-		}
-		all = append(all, verb(cmd))
-		for _, group := range groups {
-			for _, f := range visible(group.Flags) {
-				if flags[group.Title] == nil {
-					titles = append(titles, group.Title)
-				}
-				if takers[f] == nil {
-					flags[group.Title] = append(flags[group.Title], f)
-				}
-				takers[f] = append(takers[f], verb(cmd))
-			}
-		}
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "\n## Flags\n\n*All* means %s.\n", strings.Join(all, ", "))
-	for _, title := range titles {
-		var scopes []string
-		for _, f := range flags[title] {
-			scopes = append(scopes, among(all, takers[f]))
-		}
-		usual := commonest(scopes)
-		var rows [][]string
-		for i, f := range flags[title] {
-			text := f.explained()
-			if scopes[i] != usual {
-				text = "**" + scopes[i] + ":** " + text
-			}
-			rows = append(rows, []string{code(f.spelling()), text})
-		}
-		fmt.Fprintf(&b, "\n### %s\n\n%s", title, table([]string{"flag", "for " + usual + ", unless noted"}, rows))
-	}
-	return b.String()
-}
-
-// commonest returns the string that occurs most often. In a tie, the first one to reach that count wins.
-func commonest(texts []string) string {
-	counts, best := map[string]int{}, ""
-	for _, text := range texts {
-		counts[text]++
-		if counts[text] > counts[best] {
-			best = text
-		}
-	}
-	return best
-}
-
-// among names some of all verbs, in the shorter way.
-func among(all, some []string) string {
-	others := slices.DeleteFunc(slices.Clone(all), func(v string) bool { return slices.Contains(some, v) })
-	switch {
-	case len(others) == 0:
-		return "all"
-	case len(others) < len(some):
-		return "all but " + strings.Join(others, ", ")
-	}
-	return strings.Join(some, ", ")
 }
 
 // examples lists a command's examples, each after a prefix and followed by its explanation.

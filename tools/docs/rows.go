@@ -1,9 +1,6 @@
 package docs
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // mergeRows joins the rows that differ only in their first cell, at the place of the first such row.
 func mergeRows(rows [][]string) [][]string {
@@ -17,19 +14,4 @@ func mergeRows(rows [][]string) [][]string {
 		merged[same][0] += ", " + row[0]
 	}
 	return merged
-}
-
-// firstSections maps the row of a record's field to the section in which it first appeared.
-type firstSections map[string]string
-
-// row returns the row of a field. If an earlier section has explained the same field, the row refers to that section.
-func (first firstSections) row(section string, f recordField, meaning string) []string {
-	row := []string{code(f.name), f.kind, meaning}
-	key := strings.Join(row, "\n")
-	earlier, repeated := first[key]
-	if repeated && f.doc != "" {
-		return []string{code(f.name), "", "As in " + link(earlier) + "."}
-	}
-	first[key] = section
-	return row
 }

@@ -27,6 +27,7 @@ func TestBook(t *testing.T) {
 		"CHANGELOG.md":             "[manual](README.md#the-manual) [other](https://example.org/README.md)",
 		"docs/reference/README.md": "[top](../../README.md) [code](../../nix/README.md)",
 		"docs/pictures/plan.svg":   "[no](link)",
+		"docs/reference/a.json":    "{}",
 		contents:                   "[A](../README.md) [B](../CHANGELOG.md) [C](reference/README.md)",
 	}
 	book, err := Book(folder(files))

@@ -13,11 +13,11 @@ import (
 // contents is the site's table of contents.
 const contents = "docs/SUMMARY.md"
 
-// Files returns the manual's pages and pictures by their path in the project. Links to other
+// Files returns the manual's pages, schemas and pictures by their path in the project. Links to other
 // files of the project would be dead outside a checkout, so they become plain text.
 func Files(project fs.FS) (map[string]string, error) {
 	var names []string
-	for _, pattern := range []string{"README.md", "CHANGELOG.md", "docs/*.md", "docs/reference/*.md", "docs/pictures/*.svg"} {
+	for _, pattern := range []string{"README.md", "CHANGELOG.md", "docs/*.md", "docs/reference/*.md", "docs/reference/*.json", "docs/pictures/*.svg"} {
 		found, err := fs.Glob(project, pattern)
 		if err != nil {
 			return nil, err

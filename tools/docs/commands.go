@@ -1,0 +1,75 @@
+package docs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/cli"
+)
+
+const commandsIntro = notice + "# Commands\n\n" +
+	"With a flake and no command, deploy-ssh runs `apply`. Arguments after `--` are for Nix. Each command lists only its own flags;\n" +
+	"the [shared flags](#flags) and the [variables](#environment) follow at the end. `deploy-ssh COMMAND --help` has examples.\n"
+
+const sharedFlagsIntro = "\n## Flags\n\n" +
+	"These are the flags of `apply`. Other commands take the ones that make sense for them, and `plan` shows what a flag would do\n" +
+	"instead of doing it. `deploy-ssh COMMAND --help all` and the man pages have the exact list for each command.\n"
+
+// commands describes each verb with its own flags, and then the flags that verbs share with apply.
+func commands(root *cobra.Command) string {
+	byName := map[string]*cobra.Command{}
+	for _, cmd := range verbs(root) {
+		byName[verb(cmd)] = cmd
+	}
+	var b strings.Builder
+	b.WriteString(commandsIntro)
+	for _, cmd := range verbs(root) {
+		usage := strings.NewReplacer(" [flags]", "", " [-- NIX ARGS]", "").Replace(cmd.UseLine())
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s\n", verb(cmd), code(usage), prose(cmp.Or(cmd.Long, sentence(cmd.Short))))
+		base := byName["apply"]
+		if verb(cmd) == "diff" {
+			base = byName["plan"]
+		}
+		if flags := ownFlags(cmd, base); len(flags) > 0 {
+			b.WriteString("\n" + flagTable(flags))
+		}
+	}
+	b.WriteString(sharedFlagsIntro)
+	for _, group := range cli.FlagGroups(byName["apply"].LocalFlags()) {
+		if flags := visible(group.Flags); len(flags) > 0 {
+			fmt.Fprintf(&b, "\n### %s\n\n%s", group.Title, flagTable(flags))
+		}
+	}
+	return b.String()
+}
+
+// verb is a command's name without that of the program.
+func verb(cmd *cobra.Command) string { return strings.TrimPrefix(cmd.CommandPath(), Name+" ") }
+
+// ownFlags returns the flags that cmd doesn't share with base. A verb that reads no node map shares none.
+func ownFlags(cmd, base *cobra.Command) []flag {
+	groups := cli.FlagGroups(cmd.LocalFlags())
+	var flags []flag
+	for _, group := range groups {
+		flags = append(flags, visible(group.Flags)...)
+	}
+	if len(groups) == 1 {
+		return flags
+	}
+	return slices.DeleteFunc(flags, func(f flag) bool {
+		shared := base.LocalFlags().Lookup(f.name)
+		return shared != nil && !shared.Hidden
+	})
+}
+
+func flagTable(flags []flag) string {
+	var rows [][]string
+	for _, f := range flags {
+		rows = append(rows, []string{code(f.spelling()), f.explained()})
+	}
+	return table([]string{"flag", ""}, rows)
+}
