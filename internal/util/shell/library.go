@@ -101,6 +101,22 @@ func (p Program) hasGlobal(name string, reader *file) bool {
 	return slices.ContainsFunc(p.files, func(f *file) bool { return f != reader && slices.Contains(f.Globals, name) })
 }
 
+// Then returns a program that runs p, and then those files of next that p lacks. The calls of both come last.
+func (p Program) Then(next Program) Program {
+	both := Program{inputs: Vars{}, nested: map[string]Program{}}
+	for _, part := range []Program{p, next} {
+		for _, f := range part.files {
+			if !slices.Contains(both.files, f) {
+				both.files = append(both.files, f)
+			}
+		}
+		maps.Copy(both.inputs, part.inputs)
+		maps.Copy(both.nested, part.nested)
+		both.calls += part.calls
+	}
+	return both
+}
+
 // Call returns a program that ends with a call of one of p's functions.
 func (p Program) Call(function string, args ...string) Program {
 	p.calls += Line(append([]string{function}, args...)...) + "\n"

@@ -41,6 +41,7 @@ func TestProgram(t *testing.T) {
 		"used files come first, once": {l.Program("a.sh", Vars{"who": "x"}), "it's x b\na\n"},
 		"an optional input":           {l.Program("own.sh", Vars{"mark": true}), "it's me1\n"},
 		"an undeclared input":         {l.Program("own.sh", Vars{"x": 1}).Call("eval", "echo ${x-unset}"), "it's me\nunset\n"},
+		"one after another":           {l.Program("a.sh", Vars{"who": "x"}).Then(l.Program("b.sh", Vars{"who": "x"})).Then(l.Program("own.sh", nil)), "it's x b\na\nit's me\n"},
 		"nested":                      {outer, "it's out\nit's $in' a  'b\n"},
 		"nested twice":                {l.Program("outer.sh", Vars{"who": "top", "inner": outer}), "it's top\nit's out\nit's $in' a  'b\n"},
 	} {
