@@ -158,9 +158,12 @@ describe() {
         say past "$number ${made:-0} $past $(cat "$stamp_file" 2>/dev/null)"
     done
     [ "$history" = 0 ] || [ ! -f "$state/history" ] || tail -n 100 "$state/history" | awk '{ print "change", $0 }'
-    # A deploy only needs to know whether its package was rolled back.
-    if [ "$history" = 0 ] && [ -n "$wanted" ] && [ "$base" != "$wanted" ] && [ -f "$state/history" ]; then
-        awk -v wanted="$wanted" '$1 != "kept" && index($0, wanted) { last = $0 } END { if (last != "") print "change", last }' "$state/history"
+    # A deploy only needs to know whether its package was rolled back, and how its last watch ended.
+    if [ "$history" = 0 ] && [ -n "$wanted" ] && [ -f "$state/history" ]; then
+        awk -v wanted="$wanted" '
+            $1 != "kept" && index($0, wanted) { last = $0; watch = "" }
+            $1 == "kept" && index($0, wanted) && index($0, "\"watch\":") { watch = $0 }
+            END { if (last != "") print "change", last; if (watch != "") print "change", watch }' "$state/history"
     fi
     say read yes
 }

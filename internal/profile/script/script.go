@@ -124,13 +124,19 @@ func (s Profiles) Accept(ctx context.Context) {
 func (s Profiles) RecordKept(ctx context.Context) {
 	p := s.Record.Plan()
 	for _, t := range p.Targets {
-		has := p.Host.ProfileNamed(t.Name)
-		now, err := s.ask(ctx, t.Profile, "keep", shell.Vars{"link": has.Link, "change": p.ProfileChange(s.ID, t, has).JSON()})
-		if err == nil && now.Unread != "" {
-			err = errors.New(now.Unread)
-		}
+		err := s.AddToHistory(ctx, t.Profile, p.ProfileChange(s.ID, t, p.Host.ProfileNamed(t.Name)))
 		s.Note("the host could not add this run to its history, so give the next rollback its target with --to", err)
 	}
+}
+
+// AddToHistory adds a [host.ChangeKeeps] line to the history of a profile.
+func (s Profiles) AddToHistory(ctx context.Context, p nodemap.Profile, c host.Change) error {
+	link := s.Record.Plan().Host.ProfileNamed(p.Name).Link
+	now, err := s.ask(ctx, p, "keep", shell.Vars{"link": link, "change": c.JSON()})
+	if err == nil && now.Unread != "" {
+		err = errors.New(now.Unread)
+	}
+	return err
 }
 
 // loginTries is how often a fresh login is tried whose connection fails: an activation can restart sshd.
