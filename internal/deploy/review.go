@@ -42,7 +42,7 @@ func (s *stepper) watch(ctx context.Context, part steps.Part) error {
 func (s *stepper) readSteady(ctx context.Context, system string) (host.Host, error) {
 	settle := s.Record.Plan().Settings.SettleTime()
 	text := probe.ObserveSteady(system, settle, time.Since(cmp.Or(s.Record.Steps().Watching().Since, time.Now())))
-	return s.Reread(ctx, remote.Script{Doing: "reading the host's units", Text: text, Timeout: 2*time.Minute + settle})
+	return s.Reread(ctx, remote.Script{Doing: "reading the host's units", Text: text, Timeout: 2*time.Minute + settle + probe.LongestRetry})
 }
 
 // review reads the host after the last step.

@@ -51,7 +51,7 @@ func (w *Watcher) Check(ctx context.Context, rules record.WatchRules) (record.He
 func (w *Watcher) read(ctx context.Context, rules record.WatchRules) (now record.Reading, err error) {
 	script := probe.WithoutSystem
 	if w.worker.system != nil {
-		script = probe.Watch(w.worker.ID)
+		script = probe.Watch()
 	}
 	now.Host, err = w.worker.Session.Resume(ctx, session.Reading(script))
 	if err == nil && w.aftermath.NeedsHistory(now.Host, rules) {

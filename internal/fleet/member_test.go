@@ -342,7 +342,7 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 	given := func(name string) bool { _, ok := vars[name]; return ok }
 	toplevel := vars["toplevel"]
 	switch {
-	case given("deploy_id"):
+	case has("restart-due"):
 		return "", func() { m.sayWatched(f) }
 	case has("say staged yes"):
 		return "stage", func() { *status = m.stage(vars, f) }

@@ -27,7 +27,7 @@ func (m *member) sayWatched(f *factLines) {
 	for _, unit := range m.failed {
 		f.say("unit", unit+" ActiveState=failed")
 	}
-	f.say("started", "web.service", "job.service", "old.service", "sshd@3-10.0.0.1:22.service")
+	f.say("transient", "sshd@3-10.0.0.1:22.service")
 	f.say("hold", m.sayHold())
 	f.say("running", m.runs)
 	f.say("profile", m.profile)
@@ -106,7 +106,7 @@ func TestWatch(t *testing.T) {
 		{"dependsOn", rollout.Policy{Pause: time.Minute}, func(_ *Fleet, n []nodemap.Node) { n[2].Awaits = []string{"a"} }, dies, "a degraded, b switched, c not-started", "web", 4},
 
 		{"a brief failure", short, nil, briefly(dies, 8*time.Second), good, "", 3},
-		{"an unrelated unit", short, nil, fails("other.service"), good, "", 3},
+		{"an unchanged unit", short, nil, fails("other.service"), "a degraded" + stopped, "other.service", 1},
 		{"a timer's job", short, nil, fails("job.service"), good, "", 3},
 		{"a connection's unit", short, nil, fails("sshd@3-10.0.0.1:22.service"), good, "", 3},
 		{"ignoreUnits", short, func(_ *Fleet, n []nodemap.Node) { n[0].IgnoreUnits = []string{"web.service"} }, dies, good, "", 3},

@@ -83,8 +83,11 @@ var table = []fact{
 	{"recovered", list(func(h *Host) *[]string { return &h.Recovered }), nil},
 	{"user-failed", list(func(h *Host) *[]string { return &h.FailedOfUsers }), nil},
 	{"timer-job", many(parseTimerJob), nil},
-	{"started", list(func(h *Host) *[]string { return &h.Watched.Started }), nil},
-	{"up-again", many(parseUpAgain), nil},
+	{"worker", list(func(h *Host) *[]string { return &h.Workers }), nil},
+	{"transient", list(func(h *Host) *[]string { return &h.Transient }), nil},
+	{"earlier-job", list(func(h *Host) *[]string { return &h.EarlierJobs }), nil},
+	{"up-again", many(parseRetry(true)), nil},
+	{"restart-due", many(parseRetry(false)), nil},
 	{"units-error", text(func(h *Host) *string { return &h.UnitsUnread }), func(h Host) string {
 		return prefixed("failed units: unknown; the host could not list them: ", h.UnitsUnread)
 	}},

@@ -202,9 +202,16 @@ type Host struct {
 	// Recovered are services that systemd has restarted and that have been steady since, and FailedOfUsers the failed ones of
 	// lingering users, each as "UNIT (USER)". Only probes that wait for services read them.
 	Recovered, FailedOfUsers []string `json:"-"`
+	// Workers are services that have ended without a failure, and that systemd starts again.
+	Workers []string `json:"-"`
+	// Transient are failed units that a program has made at run time, or that a socket has started for one connection.
+	Transient []string `json:"-"`
+	// EarlierJobs are jobs whose failed run was under way before the activation.
+	EarlierJobs []string `json:"-"`
 	// TimerJobs are failed services that nothing but a timer has started.
 	TimerJobs []TimerJob `json:"-"`
-	Watched   Watched    `json:"-"`
+	// Retries has the failing services that may yet recover. Only the watch after a deploy reads it.
+	Retries map[string]Retry `json:"-"`
 	// BootLog is read only by the probe after a reboot.
 	BootLog BootLog `json:"-"`
 	// HostKeys are the public keys in /etc/ssh, if the probe has asked for them.

@@ -2,20 +2,22 @@ package host
 
 import "strings"
 
-// Watched has the facts that only the watch after a deploy reads, and only if a unit is in trouble.
-type Watched struct {
-	// Started are the services that began to run during the activation, whether or not the switch's log names them.
-	Started []string
-	// UpAgain has the invocation id of each service that runs again after a crash, but too briefly to count as recovered.
-	UpAgain map[string]string
+// Retry describes a service that has crashed, and that systemd has not given up.
+type Retry struct {
+	// Invocation is the id of its last start.
+	Invocation string
+	// Up says that it runs again, but too briefly to count as recovered. Otherwise its restart is due within a minute.
+	Up bool
 }
 
-// parseUpAgain reads "UNIT INVOCATION".
-func parseUpAgain(h *Host, value string) error {
-	if h.Watched.UpAgain == nil {
-		h.Watched.UpAgain = map[string]string{}
+// parseRetry reads "UNIT INVOCATION".
+func parseRetry(up bool) func(*Host, string) error {
+	return func(h *Host, value string) error {
+		if h.Retries == nil {
+			h.Retries = map[string]Retry{}
+		}
+		unit, invocation, _ := strings.Cut(value, " ")
+		h.Retries[unit] = Retry{Invocation: invocation, Up: up}
+		return nil
 	}
-	unit, invocation, _ := strings.Cut(value, " ")
-	h.Watched.UpAgain[unit] = invocation
-	return nil
 }

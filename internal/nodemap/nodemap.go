@@ -144,6 +144,8 @@ type Node struct {
 	System string `json:"system,omitzero"`
 	// EvalError is why this node alone doesn't evaluate, in Nix's words.
 	EvalError string `json:"-"`
+	// HasTheirConfirm says that Deploy.Confirm comes from another tool's setting or default.
+	HasTheirConfirm bool `json:"-"`
 	// Combined says that the toplevel is the one system of all nodes of the map.
 	Combined bool `json:"-"`
 

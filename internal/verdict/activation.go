@@ -21,18 +21,15 @@ type Activated struct {
 	Seen  bool
 	// Ignore reports whether the failure of a unit does not count; nil ignores none.
 	Ignore func(unit string) bool
-	// Untouched are the [UntouchedJobs] of After.
-	Untouched []string
+	// LastGood is that of [Blame].
+	LastGood string
 	// TakenBack says that the host went back on behalf of an earlier deploy that nobody confirmed.
 	TakenBack bool
 	// Damage names units that stopped working without failing.
 	Damage Damage
 }
 
-// ignores reports whether the failure of a unit does not count.
-func (a Activated) ignores(unit string) bool {
-	return belongsToUser(unit) || slices.Contains(a.Untouched, unit) || a.Ignore != nil && a.Ignore(unit)
-}
+func (a Activated) blame() Blame { return Blame{LastGood: a.LastGood, Ignore: a.Ignore} }
 
 // Activation judges a run of `switch-to-configuration test`. [Switched] means only that the boot
 // entry may be made.
@@ -69,7 +66,7 @@ func Activation(a Activated) Decision {
 	}
 
 	code, exited := s.code()
-	newly := minus(filter(after.FailedUnits, func(u string) bool { return !a.ignores(u) }), before.FailedUnits)
+	newly := a.blame().Failures(before.FailedUnits, after)
 	stayed := before.Running == after.Running
 	switch {
 	case code == 100 && stayed:
@@ -108,11 +105,11 @@ const StillFailing = "still failing, as before this deploy: "
 // The exit code says little: every switch tries a wanted unit that had failed before, which
 // fails again and makes it 4. If no broken unit explains a 4, the messages of the switch count.
 func (a Activated) units(newly []string) Decision {
-	s, before, after, damage := a.Switch, a.Before, a.After, a.Damage.without(a.ignores)
+	s, before, after, damage := a.Switch, a.Before, a.After, a.Damage.without(a.blame().Spares(a.After))
 	if after.UnitsUnread != "" {
 		return Decision{Verdict: Unknown, Reason: "the host runs the new system, but its units could not be listed: " + after.UnitsUnread}
 	}
-	ignored := minus(filter(after.FailedUnits, a.ignores), a.Untouched)
+	ignored := a.blame().excused(ignoredUnit, after)
 	old := minus(intersect(after.FailedUnits, before.FailedUnits), ignored)
 	var notes []string
 	if len(old) > 0 {
@@ -155,8 +152,9 @@ func (a Activated) units(newly []string) Decision {
 // said has the failures that the switch reported and that the host no longer shows.
 func (a Activated) said(seen []string) (reasons []string) {
 	words := a.Switch.Messages
-	noNews := setOf(slices.Concat(a.Before.FailedUnits, a.Damage.Before, a.After.Recovered, seen))
-	known := func(unit string) bool { return a.ignores(unit) || noNews[unit] }
+	noNews := setOf(slices.Concat(a.Before.FailedUnits, a.Damage.Before, a.After.Recovered, a.After.Workers, seen))
+	spared := a.blame().Spares(a.After)
+	known := func(unit string) bool { return spared(unit) || noNews[unit] }
 	if named := filter(words.FailedUnits, func(u string) bool { return !known(u) }); len(named) > 0 {
 		reasons = append(reasons, "failed during the switch: "+strings.Join(named, ", "))
 	}
@@ -178,7 +176,7 @@ func Reboot(a Activated) Decision {
 	if a.After.Running != a.Wanted {
 		return Decision{Verdict: Rebooted, Reason: "the host rebooted into " + show(a.After.Running)}
 	}
-	d := a.units(minus(filter(a.After.FailedUnits, func(u string) bool { return !a.ignores(u) }), a.Before.FailedUnits))
+	d := a.units(a.blame().Failures(a.Before.FailedUnits, a.After))
 	log := a.After.BootLog
 	if log.Missing {
 		d.Notes = append(d.Notes, "the host's journal lacks the start of this boot, so a failed activation snippet may have gone unnoticed")

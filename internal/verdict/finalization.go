@@ -100,8 +100,7 @@ func finalization(wanted string, before host.Host, profileError string, s Switch
 // Late names units that have failed since the host was last judged, when those of old had failed.
 // ignore says whose failure does not count; nil ignores none.
 func Late(old []string, now host.Host, ignore func(unit string) bool) []string {
-	counts := func(unit string) bool { return !belongsToUser(unit) && (ignore == nil || !ignore(unit)) }
-	return minus(filter(now.FailedUnits, counts), old)
+	return Blame{Ignore: ignore}.Failures(old, now)
 }
 
 // spent explains an entry that systemd-boot skips because its boots failed. Its file name keeps

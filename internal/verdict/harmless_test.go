@@ -10,6 +10,8 @@ import (
 // What the switch has seen fail is harmless only if the host says why.
 func TestHarmlessFailuresOfASwitch(t *testing.T) {
 	named, refused := Messages{FailedUnits: []string{"a.service"}}, Messages{RefusedJobs: []string{"Failed to start a.service"}}
+	a := []string{"a.service"}
+	failed := host.State{FailedUnits: a}
 	job := func(sameIn string) host.Host {
 		return host.Host{State: host.State{FailedUnits: []string{"a.service"}}, TimerJobs: []host.TimerJob{{Unit: "a.service", SameIn: sameIn}}}
 	}
@@ -25,11 +27,17 @@ func TestHarmlessFailuresOfASwitch(t *testing.T) {
 		{"or has after a failed start", refused, host.Host{Recovered: []string{"b.service"}}, Degraded},
 		{"nothing explains the exit code", Messages{}, host.Host{Recovered: []string{"a.service"}}, Degraded},
 		{"an unchanged job", named, job("/old"), Switched},
+		{"a transient unit", named, host.Host{State: failed, Transient: a}, Switched},
+		{"one that is gone by now", named, host.Host{Transient: a}, Switched},
+		{"another unit is transient", named, host.Host{State: failed, Transient: []string{"b.service"}}, Degraded},
+		{"a job that began earlier", named, host.Host{State: failed, EarlierJobs: a}, Switched},
+		{"a worker with a good status other than 0", named, host.Host{Workers: a}, Switched},
+		{"a worker that has failed since", named, host.Host{State: failed, Workers: a}, Degraded},
 		{"a changed job", named, job("/new"), Degraded},
 	} {
 		tt.after.Running = "/new"
 		got := Activation(Activated{
-			Wanted: "/new", After: tt.after, Seen: true, Untouched: UntouchedJobs(tt.after, "/old"),
+			Wanted: "/new", After: tt.after, Seen: true, LastGood: "/old",
 			Switch: Switch{Ended: true, ExitCode: "exited", ExitStatus: "4", Messages: tt.said},
 		})
 		if got.Verdict != tt.want {
@@ -45,8 +53,11 @@ func TestHarmlessNotes(t *testing.T) {
 	}
 	notes := func(d deploy) string {
 		var h Harmless
-		h.Add(d.first, d.jobs)
-		h.Add(d.second, nil)
+		for _, unit := range d.jobs {
+			d.first.TimerJobs = append(d.first.TimerJobs, host.TimerJob{Unit: unit, SameIn: "/old"})
+		}
+		h.Add(d.first, Blame{LastGood: "/old"})
+		h.Add(d.second, Blame{})
 		return strings.Join(append(h.Notes(d.old, d.blamed), ""), "\n")
 	}
 	check(t, func() deploy { return deploy{} }, notes, []situation[deploy]{
@@ -57,6 +68,11 @@ func TestHarmlessNotes(t *testing.T) {
 		{"the verdict names it", func(d *deploy) { d.first.Recovered, d.blamed = app, app }, ""},
 		{"a timer's job fails", func(d *deploy) { d.jobs = app }, "has not changed it: app.service"},
 		{"as it did before", func(d *deploy) { d.jobs, d.old = app, app }, ""},
+		{"a port scan", func(d *deploy) {
+			d.first.Transient = []string{"echo@1-a.service", "echo@2-b.service"}
+			d.first.FailedUnits = d.first.Transient
+		}, "single connection: echo@*.service\n"},
+		{"an earlier job", func(d *deploy) { d.first.FailedUnits, d.first.EarlierJobs = app, app }, "before this deploy: app.service"},
 		{"a user's service fails", func(d *deploy) { d.first.FailedOfUsers = app }, "belong to users: app.service"},
 	})
 }

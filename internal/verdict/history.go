@@ -188,7 +188,7 @@ func SystemSnapshot(h host.Host) host.Snapshot {
 	if Unproven(h) && len(h.Unproven.Systems) > 0 {
 		s.Unproven = h.BaseOf(h.Unproven.Systems[len(h.Unproven.Systems)-1])
 		s.ProfileRan = h.BaseOf(h.Unproven.Before) == h.Profile
-		newlyFailed := filter(minus(h.FailedUnits, h.Unproven.FailedBefore), func(unit string) bool { return !belongsToUser(unit) })
+		newlyFailed := Blame{LastGood: h.Unproven.Before}.Failures(h.Unproven.FailedBefore, h)
 		s.Broken = s.Unproven == s.Running && len(newlyFailed) > 0 && !disturbed(h)
 	}
 	s.LeftProfile = slices.ContainsFunc(h.Origins, func(o host.Origin) bool {

@@ -18,15 +18,15 @@ type Symptom struct {
 	Name string
 	// Grace is how long it may last.
 	Grace time.Duration
-	// Invocation is set for a service that runs again after a crash, but has not been up for long enough to be trusted.
-	Invocation string
+	// Retry is set for a service that may yet recover.
+	Retry host.Retry
 }
 
 // UnitSymptoms describes these failed units of a reading.
 func UnitSymptoms(units []string, now host.Host) (all []Symptom) {
 	states := now.Units.ByName()
 	for _, unit := range units {
-		s := Symptom{Name: unit, Grace: restartGrace, Invocation: now.Watched.UpAgain[unit]}
+		s := Symptom{Name: unit, Grace: restartGrace, Retry: now.Retries[unit]}
 		if states[unit].Active == "failed" {
 			s.Grace = Grace
 		}
@@ -39,12 +39,12 @@ func UnitSymptoms(units []string, now host.Host) (all []Symptom) {
 type Symptoms struct{ open map[string]openSymptom }
 
 type openSymptom struct {
-	since      time.Time
-	invocation string
+	since time.Time
+	retry host.Retry
 }
 
 // Update takes all symptoms of the next reading. It returns those that every reading has shown for their grace time, and when
-// the oldest of them was first seen. A service that is up counts only if it has crashed again since the previous reading.
+// the oldest of them was first seen. A service that may yet recover counts only if it has crashed again since the previous reading.
 func (s *Symptoms) Update(at time.Time, seen []Symptom) (lasting []string, since time.Time) {
 	previous := s.open
 	s.open = map[string]openSymptom{}
@@ -53,10 +53,9 @@ func (s *Symptoms) Update(at time.Time, seen []Symptom) (lasting []string, since
 		if !known {
 			was.since = at
 		}
-		s.open[now.Name] = openSymptom{was.since, now.Invocation}
-		isDown := now.Invocation == ""
-		crashedAgain := was.invocation != "" && was.invocation != now.Invocation
-		if at.Sub(was.since) < now.Grace || !(isDown || crashedAgain) {
+		s.open[now.Name] = openSymptom{was.since, now.Retry}
+		isDown := now.Retry == host.Retry{}
+		if at.Sub(was.since) < now.Grace || !(isDown || crashedBetween(was.retry, now.Retry)) {
 			continue
 		}
 		lasting = append(lasting, now.Name)
@@ -65,4 +64,9 @@ func (s *Symptoms) Update(at time.Time, seen []Symptom) (lasting []string, since
 		}
 	}
 	return lasting, since
+}
+
+// crashedBetween reports whether two readings prove a crash. One that finds a service up after it was down proves none.
+func crashedBetween(before, now host.Retry) bool {
+	return before != now && (before.Up || !now.Up)
 }

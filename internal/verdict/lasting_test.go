@@ -9,7 +9,7 @@ import (
 )
 
 // Each letter is a reading, five seconds after the previous one: the unit is healthy (.), has failed (F), waits for its
-// restart (r), or is up again in the invocation with that digit.
+// restart (r), which may be due soon (a, b, c after the invocations 1, 2, 3), or is up again in the invocation with that digit.
 func TestSymptoms(t *testing.T) {
 	type outcome struct{ counts, since int }
 	never := outcome{-1, -1}
@@ -24,6 +24,9 @@ func TestSymptoms(t *testing.T) {
 		"123456666666.":  never,
 		"1122334":        {6, 0},
 		"111111111r":     {9, 0},
+		"aaaaaaaaaa22.":  never,
+		"aaaaaaa2b":      {8, 0},
+		"aaaabbbbc":      {8, 0},
 		"11111.22222.33": never,
 	} {
 		var symptoms Symptoms
@@ -36,8 +39,10 @@ func TestSymptoms(t *testing.T) {
 			case 'F':
 				h.Units = host.Units{{Name: "app", Active: "failed"}}
 			case 'r':
+			case 'a', 'b', 'c':
+				h.Retries = map[string]host.Retry{"app": {Invocation: string(state - 'a' + '1')}}
 			default:
-				h.Watched.UpAgain = map[string]string{"app": string(state)}
+				h.Retries = map[string]host.Retry{"app": {Invocation: string(state), Up: true}}
 			}
 			lasting, since := symptoms.Update(began.Add(time.Duration(i)*5*time.Second), UnitSymptoms(h.FailedUnits, h))
 			if len(lasting) > 0 && got == never {

@@ -61,7 +61,7 @@ func Return(r Returned) Decision {
 // trouble says what went wrong although the host runs its old system again; empty when nothing did.
 func (r Returned) trouble() string {
 	var wrong []string
-	if failed := minus(filter(r.After.FailedUnits, func(u string) bool { return !belongsToUser(u) }), r.Before.FailedUnits); len(failed) > 0 {
+	if failed := Late(r.Before.FailedUnits, r.After, nil); len(failed) > 0 {
 		wrong = append(wrong, "these units have newly failed: "+strings.Join(failed, ", "))
 	}
 	wrong = append(wrong, r.Damage.without(belongsToUser).reasons()...)

@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -210,10 +209,3 @@ func (d Damage) reasons() []string {
 	}
 	return all
 }
-
-var userUnits = regexp.MustCompile(`^(user(-runtime-dir)?@.*\.service|session-.*\.scope|user-.*\.slice|run-user-.*\.mount|systemd-coredump@.*\.service)$`)
-
-// belongsToUser reports whether a unit is a user's own: his service manager, his session, what belongs
-// to them, or the dump of a program that crashed. Any user of a host can make these fail,
-// and none of them is a service of the system.
-func belongsToUser(unit string) bool { return userUnits.MatchString(unit) }

@@ -93,7 +93,7 @@ const faultsFlake = `{
         "timed.timer" = service "[Timer]\nOnActiveSec=1\nAccuracySec=1ms\n";
         "timed.service" = { wantedBy = [ ]; text = "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'sleep 2; exit 3'\n"; };
         "loops.service" = service "[Unit]\nStartLimitIntervalSec=0\n[Service]\nRestart=always\nExecStart=/bin/sh -c 'sleep 2; exit 3'\n";
-        "flaps.service" = service "[Service]\nRestart=always\nRestartSec=60\nExecStart=/bin/sh -c 'sleep 2; exit 3'\n";
+        "flaps.service" = service "[Service]\nRestart=always\nRestartSec=600\nExecStart=/bin/sh -c 'sleep 2; exit 3'\n";
         "long.service" = service "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sleep 2\n";
       }; });
       lateLoader = node (toplevels.mkToplevel { name = "late-loader"; faults = { loader = "slow"; loaderSeconds = 4; }; units = watched "late-loader" // {

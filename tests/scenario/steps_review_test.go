@@ -1,6 +1,7 @@
 package scenario_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
@@ -61,6 +62,10 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		w.sh(t, w1, "echo '"+first+"' >/root/first")
 		w.sh(t, r.Deployer, "(deploy-ssh /root/fleet#waits --settle 0s --json & echo $! >/root/pid; wait $! || echo code $?) </dev/null >/root/out 2>&1 & await 'test -e /root/waits'")
 	}
+	define := func(t *testing.T, name, text string) {
+		t.Helper()
+		w.sh(t, w1, fmt.Sprintf("printf %q >/run/systemd/system/%s.service; systemctl daemon-reload", "[Service]\nRestart=always\n"+text+"\n", name))
+	}
 	play := func(name string, f func(*testing.T)) {
 		t.Run(name, f)
 		w.sh(t, w1, repairs)
@@ -82,21 +87,24 @@ func TestUnitsThatFailDuringSteps(t *testing.T) {
 		deploy(t, ".#before --settle 6s", ":", "touch /run/late; systemctl restart late", 4, "failed during the steps: late.service")
 	})
 	play("a crash loop in its preStart", func(t *testing.T) {
-		const loop = `systemd-run --no-block -u loop -p Restart=always -p ExecStartPre="sh /root/pre" false; until [ -e /run/again ]; do sleep 0.1; done`
+		const loop = `systemctl --no-block start loop; until [ -e /run/again ]; do sleep 0.1; done`
 		w.sh(t, w1, "echo 'mkdir /run/once || { touch /run/again; sleep 80; }' >/root/pre")
+		define(t, "loop", "ExecStartPre=sh /root/pre\nExecStart=false")
 		defer w.sh(t, w1, "systemctl stop loop; systemctl reset-failed")
 		deploy(t, ".#nodes", loop, ":", 4, "failed during the steps: loop.service")
 	})
 	play("a crash loop that never stops the unit", func(t *testing.T) {
 		// It runs for long, and then lives a few seconds after each restart. systemd keeps the link of its first start.
-		w.sh(t, w1, `systemd-run -u direct -p Restart=always -p RestartMode=direct sh -c 'mkdir /run/direct && exec sleep infinity; sleep 8; exit 1'
+		define(t, "direct", "RestartMode=direct\nExecStart=sh -c 'mkdir /run/direct && exec sleep infinity; sleep 8; exit 1'")
+		w.sh(t, w1, `systemctl start direct
 			await 'test -e /run/direct'; touch -h -d '1 hour ago' /run/systemd/units/invocation:direct.service`)
 		defer w.sh(t, w1, "systemctl stop direct; systemctl reset-failed")
 		deploy(t, ".#nodes", "systemctl kill -s KILL direct; sleep 1", ":", 4, "failed during the steps: direct.service")
 	})
 	play("an old crash loop, while its service runs", func(t *testing.T) {
 		deploy(t, ".#nodes", ":", ":", 0)
-		w.sh(t, w1, `systemd-run -u old -p Restart=always -p RestartSec=0 sh -c 'mkdir /run/old || sleep 8; exit 1'
+		define(t, "old", "RestartSec=0\nExecStart=sh -c 'mkdir /run/old || sleep 8; exit 1'")
+		w.sh(t, w1, `systemctl start old
 			await '[ $(systemctl -P NRestarts show old) -gt 0 ]'`)
 		defer w.sh(t, w1, "systemctl stop old; systemctl reset-failed")
 		for _, verb := range []string{"status", "plan", "apply"} {

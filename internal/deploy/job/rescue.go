@@ -4,6 +4,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"time"
 )
 
 // NoRescueReboot says why a host that a switch has cut off must not reboot as its last resort; empty if it may. The built-in value
@@ -39,4 +40,14 @@ func (p *Plan) Refuge(from host.Host) string {
 		return good
 	}
 	return ""
+}
+
+// StuckTime is how long a switch must be idle on a host that is cut off before the host stops it. deploy-rs's confirmTimeout only
+// limits the wait for a login, so it doesn't shorten this time.
+func (j *Job) StuckTime() time.Duration {
+	confirm := j.Settings.ConfirmTime()
+	if confirm > 0 && j.Deploy.Confirm == nil && j.Node.HasTheirConfirm {
+		return max(confirm, nodemap.DefaultConfirm)
+	}
+	return confirm
 }

@@ -183,7 +183,7 @@ func (e *Activated) judgeRun(r *Record, f *finding) verdict.Decision {
 	})
 	d := e.Run.explain(verdict.Activation(verdict.Activated{
 		Wanted: r.plan.ToRun(), Before: e.baseline(r), Switch: e.Run.Switch, After: now, Seen: e.Run.Seen,
-		Ignore: r.job.Node.Ignores, Untouched: r.System().untouched(now), Damage: verdict.DamageOf(now), TakenBack: takenBack,
+		Ignore: r.job.Node.Ignores, LastGood: r.System().blame().LastGood, Damage: verdict.DamageOf(now), TakenBack: takenBack,
 	}))
 	if d.Verdict == verdict.Unknown && !e.Run.Seen && (e.Login == nil || *e.Login != Login{}) {
 		d.Reason += e.withoutLogin(e.From)

@@ -157,7 +157,7 @@ func (e Rebooted) assess(r *Record) (f finding) {
 	now := r.Last()
 	now.BootLog = booted.Host.BootLog
 	d := verdict.Reboot(verdict.Activated{
-		Wanted: r.plan.ToBoot(), Before: booted.Before, After: now, Ignore: r.job.Node.Ignores, Untouched: r.System().untouched(now),
+		Wanted: r.plan.ToBoot(), Before: booted.Before, After: now, Ignore: r.job.Node.Ignores, LastGood: r.System().blame().LastGood,
 		Damage: verdict.CompareBoot(booted.Before.Units, now.Units),
 	})
 	if e.Unplaced != nil && d.Verdict != verdict.Rebooted {

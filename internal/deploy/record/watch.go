@@ -3,7 +3,6 @@ package record
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -31,9 +30,9 @@ type Aftermath struct {
 
 	record *Record
 	ended  time.Time
-	// started are the units that the deploy is known to have started, and excused those that it has left failing.
-	started, excused []string
-	units, checks    verdict.Symptoms
+	// excused are the units that the deploy has left failing.
+	excused       []string
+	units, checks verdict.Symptoms
 	// unreadSince is when readings began to fail, and troubledSince when they stopped being healthy; else they are zero.
 	unreadSince, troubledSince time.Time
 	// lockedSince is when another run was first seen to hold the lock.
@@ -48,11 +47,11 @@ func NewAftermath(r *Record, ended time.Time, earlier func(node string) *report.
 	}
 	p, a := r.plan, &Aftermath{record: r, ended: ended}
 	changes := cmp.Or(r.Outcome().changes(), &report.Changes{})
-	// The switch's log doesn't name failed units that their target starts again. It only stops those that a socket starts.
-	a.started = slices.Concat(changes.Started, changes.Restarted, changes.Reloaded, changes.Stopped, p.Host.FailedUnits)
 	a.excused = r.Last().FailedUnits
 	if i := r.at(activated); i >= 0 { // a later reading can miss an old crash loop
 		a.excused = slices.Concat(a.excused, verdict.StillFailed(p.Host.FailedUnits, r.until(i+1).Last()))
+	} else if !r.System().HasStarted() {
+		a.excused = slices.Concat(a.excused, p.Host.Restarting)
 	}
 	if earlier != nil && r.Outcome().mayStillBeBroken() {
 		a.recall(earlier(p.Node.Name))
@@ -85,7 +84,6 @@ func (a *Aftermath) recall(late *report.LateFailure) {
 		return
 	}
 	a.Earlier = late
-	a.started = append(a.started, late.Units...)
 	a.excused = slices.DeleteFunc(slices.Clone(a.excused), func(unit string) bool { return slices.Contains(late.Units, unit) })
 }
 
@@ -226,7 +224,7 @@ func (a *Aftermath) unread(at time.Time, why string, rules WatchRules) Health {
 
 func (a *Aftermath) assessServices(now Reading) Health {
 	var troubles []string
-	failed := verdict.Late(a.excused, now.Host, a.ignores(now.Host))
+	failed := a.record.System().blame().Failures(a.excused, now.Host)
 	if len(failed) > 0 {
 		troubles = append(troubles, "failing since the deploy: "+strings.Join(failed, ", "))
 	}
@@ -253,19 +251,6 @@ func (a *Aftermath) assessServices(now Reading) Health {
 		return a.fail(FailedLate{Host: &now.Host, checks: checks}, verdict.AfterFailed, cause.LateCheck, trouble, since)
 	}
 	return Health{Trouble: trouble, Pending: len(failed)+len(symptoms) > 0}
-}
-
-// transientUnit matches what systemd starts for one connection, or for a command of systemd-run.
-var transientUnit = regexp.MustCompile(`@[0-9]+-.*\.service$|^run-[pru][0-9a-f]+(-i[0-9]+)?\.(service|scope)$`)
-
-// ignores says which failed units of a reading are not the deploy's doing.
-func (a *Aftermath) ignores(now host.Host) func(unit string) bool {
-	ignored, booted := a.record.System().ignores(now), happened[Booted](a.record)
-	return func(unit string) bool {
-		byTimer := slices.ContainsFunc(now.TimerJobs, func(job host.TimerJob) bool { return job.Unit == unit })
-		byHost := (booted || slices.Contains(now.Watched.Started, unit)) && !byTimer && !transientUnit.MatchString(unit)
-		return ignored(unit) || !(byHost || slices.Contains(a.started, unit))
-	}
 }
 
 func (a *Aftermath) fail(e FailedLate, v verdict.Verdict, kind cause.Kind, reason string, since time.Time) Health {

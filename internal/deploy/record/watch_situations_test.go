@@ -52,7 +52,7 @@ func TestHostsUnderWatch(t *testing.T) {
 	checks := question("repeated checks", func(*world) int { return len(aftermath.Checks) })
 	dies := func(unit string) move {
 		return func(w *world) {
-			w.now.FailedUnits, w.now.Watched.Started, w.now.Units = []string{unit}, []string{unit}, host.Units{{Name: unit, Active: "failed"}}
+			w.now.FailedUnits, w.now.Units = []string{unit}, host.Units{{Name: unit, Active: "failed"}}
 		}
 	}
 	lockedBy := func(run string) move { return func(w *world) { w.now.LastHold.Run = run } }
@@ -82,10 +82,11 @@ func TestHostsUnderWatch(t *testing.T) {
 		"its failure is accepted":      {acceptDegraded, deploy, watch, dies(app), at(5, "warning")},
 		"it is ignored":                {ignoringApp, deploy, watch, dies(app), at(5, "healthy")},
 		"it had failed before":         {dies(app), deploy, watch, at(5, "healthy")},
-		"the deploy never touched it":  {deploy, watch, appFails, at(5, "healthy")},
+		"the deploy never touched it":  {deploy, watch, appFails, at(5, "pending")},
 		"a reboot touches everything":  {withReboot, probe, finalize(), reboot(), watch, appFails, at(5, "pending")},
-		"a timer's job fails":          {deploy, watch, dies(app), func(w *world) { w.now.TimerJobs = []host.TimerJob{{Unit: app, SameIn: otherSystem}} }, at(5, "healthy")},
-		"somebody's systemd-run fails": {deploy, watch, dies("run-u12.service"), at(5, "healthy")},
+		"a timer's job fails":          {deploy, watch, dies(app), func(w *world) { w.now.TimerJobs = []host.TimerJob{{Unit: app, SameIn: oldSystem}} }, at(5, "healthy")},
+		"a changed one fails":          {deploy, watch, dies(app), func(w *world) { w.now.TimerJobs = []host.TimerJob{{Unit: app, SameIn: newSystem}} }, at(5, "pending")},
+		"somebody's systemd-run fails": {deploy, watch, dies(app), func(w *world) { w.now.Transient = []string{app} }, at(5, "healthy")},
 		"a check stops passing":        {checked, at(1, "healthy"), func(*world) { reading.Answers[0].Holds = false }, at(2, "pending"), at(12, "after-failed"), says("did not pass\nfirst seen 2s")},
 		"a check can't be run":         {checked, func(*world) { reading.Answers[0].Err = cutOff }, at(2, "pending")},
 		"a later step may have ended what it checks": {with(dump, health, migrate), probe, pass(dump), activate(), pass(health), pass(migrate), review, finalize(),

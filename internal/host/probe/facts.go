@@ -21,6 +21,8 @@ var (
 	observeFunctions string
 	//go:embed restarts.sh
 	restartFunctions string
+	//go:embed exits.sh
+	exitFunctions string
 	//go:embed jobs.sh
 	jobFunctions string
 	//go:embed switchjobs.sh
@@ -68,13 +70,16 @@ var (
 // Functions is shell text that defines observe, clock and what they need. UnitFunctions needs it,
 // and defines unit_states, unit_changes and await_steady.
 var (
-	Functions     = shell.WithoutComments(clockFunction + lockFunctions + holdFunctions + observeFunctions + stepsFunction + restartFunctions + jobFunctions + switchJobFunctions + originFunctions + secretFunctions + installerFunction + bootEntryFunctions + bootPartFunctions + specialisationFunctions)
+	Functions     = shell.WithoutComments(clockFunction + lockFunctions + holdFunctions + observeFunctions + stepsFunction + restartFunctions + exitFunctions + jobFunctions + switchJobFunctions + originFunctions + secretFunctions + installerFunction + bootEntryFunctions + bootPartFunctions + specialisationFunctions)
 	UnitFunctions = shell.WithoutComments(unitFunctions + steadyFunctions + userFunctions)
 	// HoldFunctions is the part of Functions that reads which deploy holds the host.
 	HoldFunctions = shell.WithoutComments(clockFunction + holdFunctions)
 	// SecretFunctions is the part of Functions that compares secrets.
 	SecretFunctions = shell.WithoutComments(secretFunctions)
 )
+
+// LongestRetry is how long a host waits at most, beyond the settle time, for services that systemd restarts; see await_steady.
+const LongestRetry = 110 * time.Second
 
 // Observe is a script that reads a host on its way to toplevel.
 func Observe(toplevel string) string {

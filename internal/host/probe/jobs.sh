@@ -1,4 +1,66 @@
-# Finds failed jobs of timers that may have nothing to do with a deploy. Package verdict has the rule.
+# Finds out whether failed units may have nothing to do with a deploy. verdict.Blame has the rule.
+
+# explain_failures UNIT...: prints the facts that can excuse these units.
+explain_failures() {
+    local unit socket='' accepts='' others=''
+    for unit; do
+        # systemd numbers the instances of a socket with Accept=yes. A port scan can leave hundreds.
+        case $unit in
+        *@[0-9]*.service)
+            if [ "$socket" != "${unit%%@*}.socket" ]; then
+                socket=${unit%%@*}.socket
+                accepts=$(timeout 10 systemctl -P Accept show -- "$socket")
+            fi
+            if [ "$accepts" = yes ]; then
+                say transient "$unit"
+                continue
+            fi
+            ;;
+        esac
+        if is_transient "$unit"; then
+            say transient "$unit"
+        elif is_earlier_job "$unit"; then
+            say earlier-job "$unit"
+        else
+            others="$others $unit"
+        fi
+    done
+    # shellcheck disable=SC2086 # a list of names
+    [ -z "$others" ] || timer_jobs $others
+} 2>/dev/null
+
+# is_transient UNIT: whether a program has made the unit at run time. Only such a unit can vanish after it has failed.
+is_transient() {
+    [ ! -e "/run/systemd/transient/$1" ] || return 0
+    [ ! -e "/etc/systemd/system/$1" ] || return 1
+    [ "$(timeout 10 systemctl -P LoadState,ActiveState show -- "$1" | sort | tr '\n' ' ')" = 'inactive not-found ' ]
+}
+
+# is_earlier_job UNIT: whether the unit's last run is a job that was under way before the activation. A job is a oneshot,
+# or a service that nothing wants and that a timer will start again.
+is_earlier_job() {
+    local key value run='' type='' triggers='' wanted_by='' noted
+    while IFS='=' read -r key value; do
+        case $key in
+        InvocationID) run=$value ;;
+        Type) type=$value ;;
+        TriggeredBy) triggers=$value ;;
+        *) wanted_by=$wanted_by$value ;;
+        esac
+    done <<END
+$(timeout 10 systemctl --property=InvocationID,Type,TriggeredBy,WantedBy,RequiredBy,BoundBy,UpheldBy show -- "$1")
+END
+    [ -n "$run" ] || return 1
+    noted=$(grep -hsF " InvocationID=$run" /run/deploy-ssh/failed-before /run/deploy-ssh/accepted)
+    case "$type $noted" in
+    oneshot*' ActiveState=activating'*) return 0 ;;
+    *' SubState=running'*) [ -z "$wanted_by" ] || return 1 ;;
+    *) return 1 ;;
+    esac
+    case $triggers in *.timer) ;; *) return 1 ;; esac
+    # shellcheck disable=SC2086 # a list of names
+    [ "$(timeout 10 systemctl -P SubState show -- $triggers | sort -u | tr -d '\n')" = waiting ]
+}
 
 # definition SYSTEM UNIT: everything that a system's files say about a unit.
 definition() {

@@ -1,7 +1,10 @@
 # Finds services that systemd restarts. One in a crash loop looks healthy for most of the time.
 
-# systemd's message about a restart, as a field of the journal.
+# systemd's messages about a unit, as fields of the journal; see sd-messages.h.
 restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3
+start_message=MESSAGE_ID=39f53479d3a045ac8e11786248231fbf
+failure_message=MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c
+success_message=MESSAGE_ID=7ad2d189f7e94e70a38c781354912448
 
 # logged MINUTES ARGUMENT...: prints what systemd has logged in the last minutes, as journalctl does with these arguments.
 # Reading only the newest file of the journal takes 15 ms.
@@ -20,12 +23,12 @@ logged_units() { logged "$@" -o cat --output-fields=UNIT; }
 
 # past_lives: prints "UNIT RUN MILLISECONDS..." for each service that systemd has restarted in the last five minutes: the id of its
 # last start, and how long it was up each time before, the latest last. Not NRestarts alone, because each switch sets that to zero
-# (reset-failed). The other messages say that a unit has started, failed or ended; see sd-messages.h.
+# (reset-failed).
 past_lives() (
     set --
     for unit in $(logged_units 5 $restart_message | sort -u); do set -- "$@" "UNIT=$unit"; done
-    [ $# = 0 ] || logged 5 -o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID "$@" $restart_message MESSAGE_ID=39f53479d3a045ac8e11786248231fbf \
-        MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c MESSAGE_ID=7ad2d189f7e94e70a38c781354912448 | awk "$count_lives"
+    [ $# = 0 ] || logged 5 -o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID "$@" \
+        $restart_message $start_message $failure_message $success_message | awk "$count_lives"
 )
 
 # count_lives is an awk program for past_lives. A start that is not systemd's own restart begins anew.
@@ -57,7 +60,19 @@ restarted() (
         done
 )
 
-# restarts: prints the services that systemd has restarted in the last five minutes, as facts. Without the journal, the links of
+# crashed SERVICE[=COUNT]...: like restarted, without those whose end was no crash; see clean_exits.
+crashed() {
+    local units unit kinds
+    units=$(restarted "$@")
+    [ -n "$units" ] || return 0
+    # shellcheck disable=SC2086 # a list of names
+    kinds=$newline$(clean_exits $units)
+    for unit in $units; do
+        case $kinds in *"$newline$unit worker"* | *"$newline$unit exited"*) ;; *) printf '%s\n' "$unit" ;; esac
+    done
+}
+
+# restarts: prints the services that have crashed in the last five minutes, as facts. Without the journal, the links of
 # running units show the last seconds. Our own login has just started some units, which cost no question.
 restarts() (
     set --
@@ -68,5 +83,5 @@ restarts() (
         unit=${unit#invocation:}
         case " $* " in *" $unit "*) ;; *) set -- "$@" "$unit" ;; esac
     done
-    [ $# = 0 ] || for unit in $(restarted "$@"); do say restarting "$unit"; done
+    [ $# = 0 ] || for unit in $(crashed "$@"); do say restarting "$unit"; done
 )

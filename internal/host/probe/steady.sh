@@ -4,10 +4,13 @@
 #   SETTLE   how many milliseconds a service must stay as it is that says nothing about itself
 #   BEFORE   a note of baseline: those that had failed before need no time after a restart by systemd
 #   LIVES    what past_lives has printed
+#   EXITS    what clean_exits has printed
+#   BEGAN    when the wait for services began, by the clock of NOW; empty outside of that wait
 unsteady='
 BEGIN {
     while ((getline line < ENVIRON["BEFORE"]) > 0) if (line !~ / /) failed[line]
     for (i = split(ENVIRON["LIVES"], lines, "\n"); i > 0; i--) if (split(lines[i], word, " ") > 2) lives[word[1], word[2]] = lines[i]
+    for (i = split(ENVIRON["EXITS"], word); i > 0; i -= 2) exits[word[i - 1]] = word[i]
 }
 {
     units[NR] = $1
@@ -23,7 +26,7 @@ function when(unit, key) { return int(is(unit, key) / 1000) }
 # watched: whether we watch a unit. Users and connections start services, too, and so do we. Nothing wants ours or
 # those of connections, which systemd numbers.
 function watched(unit) {
-    if (unit !~ /\.service$/ || unit ~ /^(user|user-runtime-dir)@/) return 0
+    if (unit !~ /\.service$/ || unit ~ /^(user|user-runtime-dir)@/ || is(unit, "Transient") == "yes") return 0
     if (is(unit, "WantedBy") != "" || is(unit, "RequiredBy") != "") return 1
     return unit !~ /^deploy-ssh-/ && !(unit ~ /@[0-9]+[-.]/ && is(unit, "TriggeredBy") ~ /\.socket/)
 }
@@ -59,11 +62,17 @@ function up_since(unit) {
     return when(unit, (unit SUBSEP is(unit, "InvocationID")) in lives ? "ActiveEnterTimestampMonotonic" : "ExecMainStartTimestampMonotonic")
 }
 
-# returns: whether a service has failed, and systemd restarts it soon enough to wait for that.
-function returns(unit,    pause) {
-    pause = is(unit, "RestartUSec")
-    return is(unit, "SubState") ~ /^auto-restart/ && is(unit, "Result") != "" && (pause ~ /^([0-9.]+[mu]s)?$/ || pause ~ /^[0-9.]+s$/ && pause * 1000 < settle + 20000)
+# restart_delay: the milliseconds between the end of a service and its restart. systemctl prints a span such as "1min 5s".
+function restart_delay(unit,    part, i, total) {
+    for (i = split(is(unit, is(unit, "RestartUSecNext") != "" ? "RestartUSecNext" : "RestartUSec"), part, " "); i > 0; i--) {
+        if (part[i] ~ /[0-9]us$/) continue
+        total += part[i] ~ /ms$/ ? part[i] + 0 : part[i] ~ /[0-9]s$/ ? part[i] * 1000 : part[i] ~ /min$/ ? part[i] * 60000 : 3600000
+    }
+    return int(total)
 }
+
+# too_late: whether something has happened so long after the wait began that it no longer prolongs the wait.
+function too_late(time, allowance) { return ENVIRON["BEGAN"] != "" && time > ENVIRON["BEGAN"] + settle + allowance }
 
 function unsteady(unit, since, patience, why) {
     if (since > now) since = now
@@ -85,22 +94,42 @@ END {
         unit = units[n]
         state = is(unit, "ActiveState")
         if (!watched(unit) || state == "inactive" || state == "failed") continue
+        has_failed = is(unit, "Result") != ""
+        exit_kind = has_failed ? "" : exits[unit]
+        if (exit_kind == "worker") continue
         since = when(unit, "StateChangeTimestampMonotonic")
+        pauses = is(unit, "SubState") ~ /^auto-restart/
+        # A series of retries gets half a minute, and the job of a timer only its first run.
+        if (too_late(proof(unit) && !pauses ? since - restart_delay(unit) : since, is(unit, "TriggeredBy") ~ /[.]timer/ ? 0 : 30000)) continue
+        if (unit in failed && (pauses || proof(unit))) continue
+        if (pauses && (has_failed || exit_kind != "")) {
+            due = since + restart_delay(unit) - now
+            if (due <= 60000) print (due > 0 ? due : 0) + 1000, unit, (exit_kind == "exited" ? "exited" : "due")
+            continue
+        }
         if (shaken[unit] > since) since = shaken[unit]
-        if (proof(unit) && !(unit in failed)) unsteady(unit, up_since(unit), proof(unit), "restarted")
-        if (state == "deactivating" && is(unit, "Result") != "" && !(unit in failed)) print 1000, unit, "crashed"
-        else if (state != "active" && (since + settle > now || returns(unit) && !(unit in failed))) print 1000, unit, state # It may be ready at any moment.
+        if (proof(unit)) unsteady(unit, up_since(unit), proof(unit), exit_kind == "exited" ? "exited" : "restarted")
+        if (state == "deactivating" && has_failed && !(unit in failed)) print 1000, unit, "crashed"
+        else if (state != "active" && since + settle > now) print 1000, unit, state # It may be ready at any moment.
         if (state == "active" && silent(unit)) unsteady(unit, since, settle, "silent")
     }
 }'
 
-# states is what unit_states has printed last; empty when it must be read anew. The functions below share it, and lives.
-states='' lives=''
+# states is what unit_states has printed last; empty when it must be read anew. The functions below share it, lives and exits.
+states='' lives='' exits=''
 look() {
     lives=$(past_lives)
-    states=$(unit_states "$1") && return 0
-    unread=$states states=
-    return 1
+    exits=
+    if ! states=$(unit_states "$1"); then
+        unread=$states states=
+        return 1
+    fi
+    case $states in *' NRestarts='* | *' SubState=auto-restart'*) ;; *) [ -n "$lives" ] || return 0 ;; esac
+    # shellcheck disable=SC2046 # a list of names
+    exits=$(clean_exits $(printf '%s\n' "$lives" "$states" | awk '
+        !/ ActiveState=/ { lately[$1] }
+        / ActiveState=(activ|deactiv|re)/ && !/ Transient=/ && ($1 in lately || / NRestarts=| SubState=auto-restart/) { print $1 }'))
+    return 0
 }
 
 # uptime: sets at to the milliseconds since the host has booted.
@@ -118,17 +147,17 @@ unit_clock() {
     return 0
 }
 
-# unsteady_services SETTLE BEFORE: prints those in $states; see above.
+# unsteady_services SETTLE BEFORE [BEGAN]: prints those in $states; see above.
 unsteady_services() {
     unit_clock
-    printf '%s\n' "$states" | NOW=$at SETTLE=$1 BEFORE=$2 LIVES=$lives awk "$unsteady"
+    printf '%s\n' "$states" | NOW=$at SETTLE=$1 BEFORE=$2 BEGAN=${3:-} LIVES=$lives EXITS=$exits awk "$unsteady"
 }
 
 # failing: prints the services in $states that have failed, although systemd doesn't call them so. It still cleans up after
 # their crash, or it has restarted them by itself, and since then they have not stayed up for long enough; see proof.
 failing() {
-    case $states in *' NRestarts='* | *' ActiveState=deactivating'*) ;; *) [ -n "$lives" ] || return 0 ;; esac
-    unsteady_services "${settle:-0}" /dev/null | sed -nE 's/^[^ ]* (.*) (restarted|crashed)$/\1/p' | uniq
+    case $states in *' NRestarts='* | *' ActiveState=deactivating'*) ;; *) [ -n "$lives$exits" ] || return 0 ;; esac
+    unsteady_services "${settle:-0}" /dev/null | sed -nE 's/^[^ ]* (.*) (restarted|crashed|due)$/\1/p' | uniq
 }
 
 # recovered: prints the services in $states that systemd has restarted, and that run or have done their job. Those that are also failing have
@@ -150,28 +179,31 @@ rest() {
     done
 }
 
-# steady_limit SETTLE: how many seconds await_steady waits at most.
-steady_limit() { echo $(($1 / 1000 + 40)); }
-
-# await_steady SETTLE: waits until all services of $toplevel are steady. One that systemd restarts again and again
-# never is, so the last wait begins within 20 s more than others need. It doesn't wait for those that did so before the
-# activation, or that the file $excused names. $scope can name other units to look at than the changed ones; see unit_states.
+# await_steady SETTLE [ANNOUNCE]: waits until all services of $toplevel are steady, for at most 110 s more than SETTLE: 30 s for
+# a series of retries, 60 s until the last restart, and 20 s in which that must stay up. It doesn't wait for services that were failing before
+# the activation, or that the file $excused names. $scope can name other units to look at than the changed ones; see unit_states.
+# Before it waits for a restart, or again after half a minute, it calls the function ANNOUNCE with the seconds, the unit and the reason.
 await_steady() {
+    local began last pending wait_for unit why
     if ! command -v awk >/dev/null; then
         rest "$1"
         return 0
     fi
-    clock
-    last=$((now + $(steady_limit "$1")))
+    unit_clock
+    began=$at
+    last=$((began + $1 + 110000))
     ! users_starting "$1" || rest "$1"
-    while [ "$now" -lt $((last - 20)) ] && look "${scope:-changed}"; do
-        left=$(unsteady_services "$1" "${excused:-/run/deploy-ssh/failed-before}")
-        [ -n "$left" ] || return 0
-        awaited="${awaited:-} $(printf '%s\n' "$left" | cut -d ' ' -f 2)"
-        left=$(printf '%s\n' "$left" | sort -n | tail -n 1) most=$(((last - now) * 1000))
-        left=${left%% *}
-        rest $((left < most ? left : most))
-        clock
+    while [ "$at" -lt $last ] && look "${scope:-changed}"; do
+        pending=$(unsteady_services "$1" "${excused:-/run/deploy-ssh/failed-before}" "$began")
+        [ -n "$pending" ] || return 0
+        awaited="${awaited:-} $(printf '%s\n' "$pending" | cut -d ' ' -f 2)"
+        read -r wait_for unit why <<END
+$(printf '%s\n' "$pending" | sort -n | tail -n 1)
+END
+        wait_for=$((wait_for < last - at ? wait_for : last - at))
+        if [ "$why" != silent ] || [ $((at - began)) -gt 30000 ]; then "${2:-:}" $((wait_for / 1000)) "$unit" "$why"; fi
+        rest $wait_for
+        unit_clock
         leads_to /run/current-system "$toplevel" || specialises /run/current-system "$toplevel" || break
     done
     states=
@@ -184,7 +216,7 @@ started_services() {
         !/ InvocationID=/ || !/^[^ ]*\.service / { next }
         { run = $0; sub(/.* InvocationID=/, "", run); sub(/ .*/, "", run) }
         !now { before[run]; next }
-        / ActiveState=active/ && !/ SubState=exited/ && !(run in before) && $1 !~ /^deploy-ssh-.*-(test|boot|back)[.]/ {
+        / ActiveState=active/ && !/ SubState=exited| Transient=/ && !(run in before) && $1 !~ /^deploy-ssh-.*-(test|boot|back)[.]/ {
             print $1 (match($0, / NRestarts=[0-9]+/) ? substr($0, RSTART + 10, RLENGTH - 10) : "")
         }
     ' /run/deploy-ssh/failed-before now=1 -

@@ -21,7 +21,8 @@ func TestUnsteady(t *testing.T) {
 	}
 	const active = "ActiveState=active StateChangeTimestampMonotonic=98000000 ExecMainStartTimestampMonotonic=98000000"
 	const ready = "ActiveState=active ActiveEnterTimestampMonotonic=88000000"
-	const lives = "lives='a.service short 14000\na.service long 90000 60000'"
+	const lives = "lives='a.service short 14000\na.service long 90000 60000' exits='worker.service worker\nonce.service exited\ndaemon.service exiting'"
+	const pauses = "Type=simple ActiveState=activating SubState=auto-restart StateChangeTimestampMonotonic=98000000"
 	for _, tt := range []struct{ name, states, want string }{
 		{"silent", "a.service Type=simple " + active, "3000 a.service silent\n"},
 		{"silent, by another name", "a.service Type=exec " + active, "3000 a.service silent\n"},
@@ -38,8 +39,16 @@ func TestUnsteady(t *testing.T) {
 		{"restarted, and in its preStart", "a.service Type=simple NRestarts=9 ActiveState=activating SubState=start-pre", "10000 a.service restarted\n"},
 		{"restarted, and never ready", "a.service Type=notify NRestarts=9 ActiveState=activating SubState=start ExecMainStartTimestampMonotonic=9", "10000 a.service restarted\n"},
 		{"the second try of a long job", "a.service Type=oneshot NRestarts=1 ActiveState=activating SubState=start ExecMainStartTimestampMonotonic=9", ""},
-		{"restarts soon", "a.service Type=simple ActiveState=activating SubState=auto-restart Result=exit-code RestartUSec=10s", "1000 a.service activating\n"},
-		{"restarts late", "a.service Type=simple ActiveState=activating SubState=auto-restart Result=exit-code RestartUSec=1min 5s", ""},
+		{"restarts soon", "a.service Result=exit-code RestartUSec=30s " + pauses, "29000 a.service due\n"},
+		{"restarts within a minute", "a.service Result=exit-code RestartUSec=1min 500ms " + pauses, "59500 a.service due\n"},
+		{"restarts late", "a.service Result=exit-code RestartUSec=1min 5s " + pauses, ""},
+		{"backs off", "a.service Result=exit-code RestartUSec=1s RestartUSecNext=2h " + pauses, ""},
+		{"was restarting before the activation", "known.service Result=exit-code RestartUSec=30s " + pauses, ""},
+		{"a worker", "worker.service Type=simple NRestarts=3 " + active, ""},
+		{"a worker that has failed", "worker.service Result=signal RestartUSec=5s " + pauses, "4000 worker.service due\n"},
+		{"a daemon that has exited once", "once.service Type=notify NRestarts=1 " + active, "8000 once.service exited\n"},
+		{"a daemon that keeps exiting", "daemon.service RestartUSec=5s " + pauses, "4000 daemon.service due\n"},
+		{"transient", "a.service Type=simple Transient=yes NRestarts=3 " + active, ""},
 		{"lived for 14 s", "a.service Type=notify InvocationID=short NRestarts=1 " + ready, "7000 a.service restarted\n"},
 		{"the same, and a switch has reset the count", "a.service Type=notify InvocationID=short " + ready, "7000 a.service restarted\n"},
 		{"started anew since", "a.service Type=notify InvocationID=new " + ready, ""},

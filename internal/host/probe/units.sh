@@ -72,7 +72,7 @@ describe_states() {
     describe "Id,LoadState,ActiveState,SubState,Job,InvocationID,Before,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy,\
 ConditionResult,ConditionTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,\
 StateChangeTimestampMonotonic,Type,Result,\
-NRestarts,RestartUSec,RemainAfterExit,ReloadResult,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic" "$@"
+NRestarts,RestartUSec,RestartUSecNext,Transient,RemainAfterExit,ReloadResult,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic" "$@"
 }
 
 # describe PROPERTIES UNIT...: prints these properties of the units, if there are any.
@@ -128,23 +128,45 @@ END { if (!complete) exit 1; print names others }'
 
 # idle_units is an awk program. It prints the units of unit_states that don't simply run, and these units from the
 # note of baseline, with those that did not run then. Only a note from before a reboot has the line about init.scope.
+# The note doesn't say what wanted a unit that was down, because describing them all would slow every deploy. The old system's files do.
 idle_units='
+function wanted_before(unit, target,    file, line, found) {
+    file = old_units target
+    found = (getline line < (file ".wants/" unit)) >= 0 || (getline line < (file ".requires/" unit)) >= 0
+    while (!found && (getline line < file) > 0) found = sub(/^(Wants|Requires)=/, " ", line) && index(line " ", " " unit " ")
+    close(file); close(file ".wants/" unit); close(file ".requires/" unit)
+    return found
+}
 { idle = / ReloadResult=/ || !/ ActiveState=(active|activating|re)/ }
-!noted && idle { print "unit", $0; now[$1] }
+!noted && idle { print "unit", $0; now[$1] = $0 }
+noted && FNR == 1 { old_units = $1 "/etc/systemd/system/" }
 noted && $0 == "init.scope ActiveState=active" { print "across-boot yes" }
-noted && / ActiveState=/ && (idle || $1 in now) { print "unit-before", $0 }'
+noted && !idle && $1 ~ /[.]target$/ { reached[$1] }
+noted && / ActiveState=/ && (idle || $1 in now) { names[++count] = $1; before[count] = $0 }
+END {
+    for (n = 1; n <= count; n++) {
+        is_undescribed = before[n] ~ / ActiveState=inactive SubState=dead$/
+        for (i = is_undescribed ? split(now[names[n]], word, /[ =]/) : 0; i > 1; i--)
+            if (word[i] in reached && wanted_before(names[n], word[i])) before[n] = before[n] " WantedBy=" word[i]
+        print "unit-before", before[n]
+    }
+}'
 
 # units [NOTE]: prints the units that don't run or whose reload failed, and how they were when baseline made its note.
 units() {
+    local unit troubled
     if [ -z "$states" ] && ! look "${scope:-changed}"; then
         say states-error "$(printf '%s' "$unread" | head -n 1)"
         return 1
     fi
-    failing | while read -r unit; do say failed "$unit"; done
+    troubled=$(failing)
+    for unit in $troubled; do say failed "$unit"; done
     recovered | while read -r unit; do say recovered "$unit"; done
+    [ -z "$exits" ] || printf '%s\n' "$exits" | sed -nE 's/(.*) (worker|exited)$/worker \1/p'
     # A job that the switch has seen fail may run again by now.
-    # shellcheck disable=SC2046 # a list of names
-    [ ! -s "${log:-}" ] || timer_jobs $(sed -n 's/^warning: the following units failed: //p' "$log" | tr , ' ')
+    [ ! -s "${log:-}" ] || troubled="$troubled $(sed -n '/^warning: the following units failed: /{s///;s/,/ /g;p;}' "$log")"
+    # shellcheck disable=SC2086 # a list of names
+    explain_failures $troubled
     user_failures
     printf '%s\n' "$states" | awk "$idle_units" - noted=1 "${1:-/dev/null}"
 }

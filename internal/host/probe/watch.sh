@@ -1,4 +1,4 @@
-# Reads a host again after the deploy $deploy_id has succeeded. Most hosts are healthy, so units are only described if one has
+# Reads a host again after its deploy has succeeded. Most hosts are healthy, so units are only described if one has
 # failed or was restarted.
 scope=recent toplevel=
 first_line /nix/var/deploy-ssh-version state-version
@@ -10,13 +10,12 @@ trouble=$(
 if [ -n "$trouble" ]; then
     units
     failures
-    failing | while read -r unit; do
-        printf '%s\n' "$states" | UNIT=$unit awk '$1 == ENVIRON["UNIT"] && / ActiveState=active/ && match($0, / InvocationID=[^ ]*/) {
-            print "up-again", $1, substr($0, RSTART + 14, RLENGTH - 14)
+    unsteady_services 0 /dev/null | while read -r _ unit why; do
+        case $why in restarted | due) ;; *) continue ;; esac
+        printf '%s\n' "$states" | UNIT=$unit WHY=$why awk '$1 == ENVIRON["UNIT"] && match($0, / InvocationID=[^ ]*/) {
+            print (ENVIRON["WHY"] == "due" ? "restart-due" : "up-again"), $1, substr($0, RSTART + 14, RLENGTH - 14)
         }'
     done
-    started=/run/deploy-ssh/$deploy_id/started
-    [ ! -r "$started" ] || while read -r unit; do say started "${unit%=*}"; done <"$started"
 fi
 # These come last, so that they show any other deploy that may have caused the trouble above.
 say_hold

@@ -238,6 +238,9 @@ func (l layer) over(node *nodemap.Node) {
 	}
 	override(&node.SSH, l.SSH, func(field string) { node.Origins["ssh."+field] = l.origin(l.path) })
 	override(&node.Deploy, l.deploy.Explicit(), func(field string) { node.Origins["deploy."+field] = l.origin(l.above + ".deploy") })
+	if l.deploy.Confirm != nil {
+		node.HasTheirConfirm = l.origins["deploy.confirm"] != ""
+	}
 	if l.Elevate != nil {
 		node.Elevate = l.Elevate
 		if l.Elevate.IsOff() {

@@ -22,6 +22,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	r.FreshBaseline, r.Settle, r.Limit = !verdict.Unproven(from), p.Settings.SettleTime(), p.SwitchLimit()
 	if r.Old = p.Refuge(from); r.Old != "" && !p.Here {
 		r.Confirm, r.Restore = p.Settings.ConfirmTime(), s.Secrets.RestoreScript(r.Old)
+		r.Stuck = p.StuckTime()
 		r.NoReboot = p.NoRescueReboot()
 		r.Window += r.RescueTime() // nobody may reach the host until then
 	}
@@ -50,7 +51,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 			timer.running()
 			overdue()
 		},
-		Settling: timer.running,
+		Settling: func(string) { timer.running() },
 		Lost:     timer.lost,
 		Steady: func() {
 			timer.start()

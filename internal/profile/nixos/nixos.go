@@ -198,14 +198,20 @@ func (s *System) follow(ctx context.Context, r activate.Run, how func(context.Co
 	defer s.Follows.Store(false)
 	cutOff, stop := s.answerCutOffs(ctx, r)
 	defer stop()
+	announced := map[string]bool{}
 	o, err := how(ctx, s.Session.Remote, r, activate.Sink{
 		Log: log, Steady: also.Steady, Running: also.Running, Lost: also.Lost, CutOff: cutOff,
 		Progress: func(text string) { s.Log.Doing(phase, text) },
-		Settling: func() {
+		Settling: func(what string) {
 			if also.Settling != nil {
-				also.Settling()
+				also.Settling(what)
 			}
-			s.Log.Meter(phase, "waiting for the services to settle")
+			if what == activate.Settling || announced[what] {
+				s.Log.Meter(phase, what)
+				return
+			}
+			announced[what] = true
+			s.Log.Doing(phase, what)
 		},
 		Waiting: func(jobs []string, since time.Duration) {
 			what := "the switch is still running, but systemd has no jobs"

@@ -92,6 +92,8 @@ type Run struct {
 	// Confirm is how long after a Test run and its Settle the host waits for [Confirm] before it goes
 	// back to Old by itself; 0 means that it never does.
 	Confirm time.Duration
+	// Stuck is how long the switch must be idle on a host that is cut off before the host stops it. It is at least Confirm.
+	Stuck time.Duration
 	// Old is the system that ran before. Only Confirm needs it.
 	Old string
 	// Restore is a script that the host runs before it goes back by itself; empty for none.
@@ -138,8 +140,8 @@ type Sink struct {
 	Lost func()
 	// CutOff, if not nil, is called every few seconds while the host believes that nobody can log in; see [ProveReachable]. It must not block.
 	CutOff func(evidence string)
-	// Settling, if not nil, is called when the wait for services begins.
-	Settling func()
+	// Settling, if not nil, is called when the wait for services begins, and when it has more to say about it.
+	Settling func(what string)
 	// Steady, if not nil, is called after a good end, before the host is probed. It is called again when
 	// services were not steady yet by then, and after a lost connection. The last call counts. It must not
 	// block.

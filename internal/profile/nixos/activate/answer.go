@@ -157,7 +157,7 @@ func (a *answer) take(line string) error {
 		}
 	case "settling":
 		if a.sink.Settling != nil {
-			a.sink.Settling()
+			a.sink.Settling(describeWait(value))
 		}
 	case "steady":
 		a.news++
@@ -209,6 +209,24 @@ func (a *answer) take(line string) error {
 	}
 	return nil
 }
+
+// describeWait puts a line "WHY UNIT SECONDS" of announce_wait into words.
+func describeWait(line string) string {
+	var why, unit string
+	var seconds int
+	if _, err := fmt.Sscanf(line, "%s %255s %d", &why, &unit, &seconds); err == nil {
+		switch why {
+		case "due":
+			return fmt.Sprintf("%s has exited; waiting %ds for its restart", unit, seconds)
+		case "restarted", "exited":
+			return fmt.Sprintf("waiting to see if %s stays up after its restart", unit)
+		}
+	}
+	return Settling
+}
+
+// Settling describes the usual wait after an activation, which is for no service in particular.
+const Settling = "waiting for the services to settle"
 
 // over reports whether the run is known to be over, or the host has stopped following it.
 func (a *answer) over() bool {

@@ -37,13 +37,15 @@ var rescueScript = probe.HealthFunctions + probe.PassphraseFunction +
 
 // RescueTime is how long a host may wait in all while it rescues itself: for the switch, for each of two tries to switch back, and
 // before it reboots.
-func (r Run) RescueTime() time.Duration { return 4 * r.Confirm }
+func (r Run) RescueTime() time.Duration { return 4 * r.stuckAfter() }
+
+func (r Run) stuckAfter() time.Duration { return max(r.Stuck, r.Confirm) }
 
 // timerVariables are those of the rollback timer's run. No pre-switch check may veto it, and it waits longer for a lock.
 func timerVariables(r Run) string {
 	undo := r.wayBack()
 	undo.Attempts, undo.Interval, undo.NoCheck = 600, time.Second, true
-	return runVariables(undo, back) + shell.Assign(shell.Vars{"restore": r.Restore, "no_reboot": r.NoReboot})
+	return runVariables(undo, back) + shell.Assign(shell.Vars{"restore": r.Restore, "no_reboot": r.NoReboot, "stuck_after": wholeSeconds(r.stuckAfter())})
 }
 
 func reachedScript(r Run, worked bool) string {

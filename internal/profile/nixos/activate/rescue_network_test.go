@@ -1,20 +1,34 @@
 package activate
 
 import (
-	"os/exec"
+	"strings"
 	"testing"
 )
 
-func TestRestartNetworkGoesOnAfterARefusedUnit(t *testing.T) {
-	// Like systemd 262, this host refuses a whole command for one missing unit.
-	const host = `
+func TestWhichNetworkServicesARescueRestarts(t *testing.T) {
+	// The login came over lan0, and wan0 has the default route.
+	const usual = `had_link=lan0 had_route=4 had_uplinks=' lan0:physical:static wan0:physical:static' up='lan0 wan0' refused=none
 network_fault() { echo 'no address'; }
-earlier_services() { printf '%s\n' dhcpcd.service network-addresses-eth0.service nginx.service; }
+addresses() { for one in $up; do echo "$one 192.0.2.7 static"; done; }
+default_route() { :; }
+ip() { case $5 in ?an0) echo link/ether ;; *) echo link/none ;; esac; }
+earlier_services() { printf '%s.service\n' dhcpcd network-addresses-lan0 network-addresses-wan0 nginx; }
 tell() { :; }
-timeout() { case $* in *dhcpcd*) return 5 ;; *) shift 5; echo "$@" ;; esac; }
-restart_network`
-	restarted, err := exec.CommandContext(t.Context(), "sh", "-c", rescueFunctions+host).CombinedOutput()
-	if want := "network-addresses-eth0.service\n"; err != nil || string(restarted) != want {
-		t.Errorf("restarted %q (%v), want %q", restarted, err, want)
+timeout() { case $* in *$refused*) return 5 ;; *) shift 5; echo "$@" ;; esac; }
+`
+	for _, tt := range []struct{ name, change, want string }{
+		{"our link has lost its address", "up=wan0", "dhcpcd lan0"},
+		{"all links have", "up=", "dhcpcd lan0 wan0"},
+		{"the default route is gone", "default_route() { false; }", "dhcpcd lan0 wan0"},
+		{"systemd 262 refuses a whole command for one unit", "up=wan0 refused=dhcpcd", "lan0"},
+		{"only a tunnel is down", "had_link=wg0", ""},
+		{"a tunnel with another name", `had_link=office had_uplinks="$had_uplinks office:virtual:static"`, ""},
+		{"a tunnel is down with its uplinks", "had_link=wg0 up=", "dhcpcd lan0 wan0"},
+		{"the gateway is down", "network_fault() { echo 'its gateway did not answer'; }", ""},
+	} {
+		out := withRescueFunctions(t, usual+tt.change+"\nrestart_network\n")
+		if got := strings.NewReplacer("network-addresses-", "", ".service", "", "\n", " ").Replace(out); got != tt.want {
+			t.Errorf("%s: expected a restart of %q, got %q", tt.name, tt.want, got)
+		}
 	}
 }

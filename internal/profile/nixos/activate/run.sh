@@ -109,7 +109,7 @@ keep_observation() {
     own_run=$dir/$name
     {
         # shellcheck disable=SC2046 # one word for each service
-        [ -s "$dir/started" ] && restarted $(cat "$dir/started") | while read -r unit; do say failed "$unit"; done &
+        [ -s "$dir/started" ] && crashed $(cat "$dir/started") | while read -r unit; do say failed "$unit"; done &
         seen=$(observe "$toplevel")
         wait
         [ -z "$replaced" ] || say trial "replaced $replaced"

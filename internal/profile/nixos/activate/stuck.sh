@@ -73,12 +73,25 @@ without_crash_loops() {
         starts[$3] < 3'
 }
 
+# any_job_times_out: reads lines of switch_jobs, and succeeds if systemd will end one of these jobs by itself. A reload has the
+# timeout of a start. Mounts, swaps and sockets have TimeoutUSec, and devices JobRunningTimeoutUSec.
+any_job_times_out() {
+    local unit shown applies
+    while read -r _ _ unit; do
+        [ -n "$unit" ] || continue
+        shown=$(timeout 10 systemctl --property=SubState,TimeoutStartUSec,TimeoutStopUSec,TimeoutUSec,JobTimeoutUSec,JobRunningTimeoutUSec show -- "$unit")
+        case $shown in *SubState=stop* | *SubState=final*) applies=TimeoutStop ;; *) applies=TimeoutStart ;; esac
+        case $shown in *"$applies"USec=[1-9]* | *TimeoutUSec=[1-9]*) return 0 ;; esac
+    done
+    return 1
+}
+
 # forget_idleness: starts the count of measure_idleness again.
 forget_idleness() { idle=0 idle_since='' earlier_jobs='' seen_jobs='' idle_state='' idle_ticks=0 cut_since='' asked_about=''; }
 
 # measure_idleness PID: sets $idle to the seconds for which the switch with this process and its jobs have used no disk, held no
 # connection and used hardly any processor time. Call it every few seconds. A job counts from the second call that sees it, and
-# a service in a crash loop doesn't count at all.
+# a service in a crash loop doesn't count at all. While a job's own timeout runs, the switch isn't idle, for up to ten minutes.
 measure_idleness() {
     if ! jobs=$(switch_jobs running); then
         forget_idleness
@@ -97,11 +110,12 @@ END
     [ -z "$jobs" ] || [ -n "$lasting" ] || idle_since=
     [ -z "$(printf '%s\n' "$jobs" | file_system_jobs)" ] || idle_since=
     # A second has 100 ticks. A loop around sleep stays below 5% of a processor.
-    [ $((ticks - idle_ticks)) -le $((5 * confirm)) ] || idle_since=
+    [ $((ticks - idle_ticks)) -le $((5 * stuck_after)) ] || idle_since=
     # shellcheck disable=SC2046 # a list of numbers
     [ -z "$idle_since" ] || ! holds_connection $(processes_of "$1" "$workers" | cut -d ' ' -f 1) || idle_since=
     [ -n "$idle_since" ] || idle_since=$now idle_ticks=$ticks idle_state="$bytes $lasting"
     idle=$((now - idle_since))
+    if [ $idle -lt 600 ] && printf '%s\n' "$lasting" | any_job_times_out; then idle=0; fi
 }
 
 # seems_cut_off: whether the host's state shows that nobody can log in, and no login has refuted that since the last call. Sets
@@ -121,7 +135,7 @@ seems_cut_off() {
 # ask_for_login: has a deployer that still follows the switch try a new login, which would refute $evidence.
 ask_for_login() { ln -sfn "$evidence" "$dir/cut-off"; }
 
-# is_stuck_and_cut_off RUN: whether the switch of a run has been idle, and the host cut off, for $confirm seconds. Call it every few seconds.
+# is_stuck_and_cut_off RUN: whether the switch of a run has been idle, and the host cut off, for $stuck_after seconds. Call it every few seconds.
 is_stuck_and_cut_off() {
     if [ ! -L "$dir/$1.began" ]; then
         forget_idleness
@@ -130,13 +144,13 @@ is_stuck_and_cut_off() {
     measure_idleness "$(readlink "$dir/$1.began")"
     if ! seems_cut_off; then
         # The host can't see a removed key or a closed port. So it asks for one login for each long pause of the switch.
-        if [ $idle -ge "$confirm" ] && [ "$asked_about" != "$idle_since" ]; then
+        if [ $idle -ge "$stuck_after" ] && [ "$asked_about" != "$idle_since" ]; then
             asked_about=$idle_since evidence='it accepts no new login'
             ask_for_login
         fi
         return 1
     fi
     both=$((idle < now - cut_since ? idle : now - cut_since))
-    [ $both -le $((confirm / 4)) ] || ask_for_login
-    [ $both -ge "$confirm" ]
+    [ $both -le $((stuck_after / 4)) ] || ask_for_login
+    [ $both -ge "$stuck_after" ]
 }

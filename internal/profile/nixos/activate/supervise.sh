@@ -164,6 +164,18 @@ login_due() {
     done
 }
 
+# extend_deadlines SECONDS: keeps the rollback timers and our lock from running out during a wait for services, with a margin.
+extend_deadlines() {
+    login_due $(($1 + 40))
+    ${hold_id:+renew_hold $(($1 + 40))}
+}
+
+# announce_wait SECONDS UNIT WHY: tells the deployer which service we wait for; see await_steady.
+announce_wait() {
+    extend_deadlines "$1"
+    say settling "$3 $2 $1"
+}
+
 # invite: lets the fresh login begin after a good activation.
 invite() { ! leads_to /run/current-system "$toplevel" || say steady yes; }
 
@@ -200,9 +212,8 @@ follow_run() {
         # With 2 a snippet has failed, but units have started all the same, and one may yet lock us out.
         if [ "$settle" -gt 0 ] && { [ $good = yes ] || [ "$status" = 2 ]; }; then
             say settling yes
-            login_due "$(steady_limit "$settle")"
-            ${hold_id:+renew_hold "$(steady_limit "$settle")"} # await_steady renews nothing
-            await_steady "$settle"
+            extend_deadlines $((settle / 1000))
+            await_steady "$settle" announce_wait
             ${hold_id:+renew_hold}
             login_due 0
         fi

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host/probe"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
 )
 
@@ -29,7 +30,11 @@ func (r Run) silence() time.Duration {
 
 // aftermath is how long the host may take from the end of the run to the end of its report.
 func (r Run) aftermath() time.Duration {
-	return r.Settle + time.Duration(r.Attempts)*r.Interval + r.silence()
+	limit := time.Duration(r.Attempts)*r.Interval + r.silence()
+	if r.Settle > 0 {
+		limit += r.Settle + probe.LongestRetry
+	}
+	return limit
 }
 
 // patience is how long to follow a run at most, whatever the host sends; 0 means to its end. The

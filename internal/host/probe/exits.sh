@@ -1,0 +1,77 @@
+# Tells a worker, which ends by design and is started again, from a daemon that no longer stays up. systemd calls neither a failure.
+
+# clean_exits SERVICE...: prints "UNIT KIND" for those whose last run ended by itself without a failure. Pass only services that
+# systemd has restarted or is about to. KIND is
+#   worker    it is not known to have stayed up for much longer before
+#   exited    a daemon that used to stay up, and may do so again
+#   exiting   such a daemon after two short runs in a row
+# It reads all files of the journal, because a run whose start is missing counts as older than the half hour that it asks for.
+clean_exits() {
+    local unit since
+    [ $# != 0 ] || return 0
+    for unit; do
+        shift
+        set -- "$@" "UNIT=$unit"
+    done
+    since=$(($(date +%s) - 1800))
+    timeout 10 journalctl -q --since="@$since" -o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID _PID=1 "$@" \
+        "$restart_message" "$start_message" "$failure_message" "$success_message" |
+        SINCE=$since UNPROVEN=/run/deploy-ssh/failed-before ACCEPTED=/run/deploy-ssh/accepted awk "$judge_exits"
+} 2>/dev/null
+
+# judge_exits is an awk program for clean_exits. For each unit it compares two times, in seconds:
+#   uptime   its longest run that somebody else has ended, or that an activation or the start of the half hour found running
+#   cycle    its longest other run that has ended well
+judge_exits='
+function read_note(file, runs,    line, word) {
+    while ((getline line < file) > 0) {
+        if (line !~ / SubState=running/ || line ~ / NRestarts=([2-9]|1[0-9])/ || !match(line, / InvocationID=[^ ]*/)) continue
+        split(line, word, " ")
+        runs[word[1]] = substr(line, RSTART + 14, RLENGTH - 14)
+    }
+}
+function stayed_up(unit, seconds) { if (seconds > uptime[unit]) uptime[unit] = seconds }
+function ended_by_itself(unit) {
+    if (found_running[unit]) stayed_up(unit, life[unit])
+    else if (ending[unit] == "well" && life[unit] > cycle[unit]) cycle[unit] = life[unit]
+    short_runs[unit] = life[unit] <= 30 && !found_running[unit] ? short_runs[unit] + 1 : 0
+    is_clean[unit] = ending[unit] == "well"
+    ending[unit] = ""
+}
+BEGIN {
+    read_note(ENVIRON["UNPROVEN"], unproven)
+    read_note(ENVIRON["ACCEPTED"], accepted)
+    RS = ""; FS = "\n"
+}
+{
+    for (i = 1; i <= NF; i++) field[substr($i, 1, index($i, "=") - 1)] = substr($i, index($i, "=") + 1)
+    unit = field["UNIT"]; run = field["INVOCATION_ID"]; at = field["__REALTIME_TIMESTAMP"] / 1000000
+    logged[run]
+}
+field["MESSAGE_ID"] ~ /^39f5/ {
+    if (!restarting[unit]) {
+        if (ending[unit] != "") stayed_up(unit, life[unit])
+        is_clean[unit] = short_runs[unit] = 0
+    }
+    began[run] = at
+    ending[unit] = ""
+}
+field["MESSAGE_ID"] ~ /^(7ad2|d9b3)/ {
+    is_older = !(unit in restarting)
+    ending[unit] = field["MESSAGE_ID"] ~ /^7ad2/ ? "well" : "badly"
+    # A run that has failed without a start may have failed while it was starting.
+    life[unit] = run in began ? at - began[run] : is_older && ending[unit] == "well" ? at - ENVIRON["SINCE"] : 0
+    found_running[unit] = is_older || run == unproven[unit] || run == accepted[unit]
+}
+field["MESSAGE_ID"] ~ /^5eb0/ && ending[unit] != "" { ended_by_itself(unit) }
+{ restarting[unit] = field["MESSAGE_ID"] ~ /^5eb0/ }
+END {
+    for (unit in restarting) {
+        if (ending[unit] != "") ended_by_itself(unit)
+        # A daemon does not become a worker because nobody has repaired a failed deploy for half an hour.
+        if (unproven[unit] != "" && !(unproven[unit] in logged)) stayed_up(unit, 1800)
+        if (!is_clean[unit]) continue
+        if (uptime[unit] <= 2 * cycle[unit] + 1 || cycle[unit] > 30 && !short_runs[unit]) print unit, "worker"
+        else print unit, (short_runs[unit] < 2 ? "exited" : "exiting")
+    }
+}'
