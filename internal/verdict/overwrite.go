@@ -63,6 +63,8 @@ func (r Replacement) undoesDeploy() (refuse bool, why string) {
 		return false, noRevision
 	case theirs == nil && r.Revision.Committed.After(*foreign):
 		return false, r.yours("is newer")
+	case theirs == nil && r.Revision.Dirty: // committing the same files would make them newer
+		return false, "your uncommitted changes count as newer"
 	case theirs == nil:
 		return true, r.yours("is older")
 	case theirs.Revision == nil:

@@ -57,6 +57,7 @@ func TestUndoes(t *testing.T) {
 		{"we have no git", by(bob, b), nil, Untold, notes},
 		{"they had no git", by(bob, nil), a, Untold, notes},
 		{"another tool after my commit", host.Origin{Foreign: &ten}, early, Untold, refuses},
+		{"the same, and I have edited a file", host.Origin{Foreign: &ten}, dirty, Untold, notes},
 		{"another tool before my commit", host.Origin{Foreign: &ten}, late, Untold, notes},
 		{"another tool, built here", host.Origin{Foreign: &ten}, early, Untold, goes},
 		{"another tool, and we have no git", host.Origin{Foreign: &ten}, nil, Untold, notes},
