@@ -9,7 +9,24 @@
       hosts = 0;
       rounds = 0;
       toplevels = import ./toplevels { };
-      system = n: toplevels.mkToplevel {
+      # The noise of a healthy host, which must fail no deploy: a worker, a failed health probe, a port scan, and now and then
+      # a service that exits once.
+      noise = n:
+        let
+          wanted = text: { wantedBy = [ "multi-user.target" ]; inherit text; };
+          service = settings: script: wanted "[Unit]\nStartLimitIntervalSec=0\n[Service]\n${settings}\nExecStart=/bin/sh -c '${script}'\n";
+          every = rounds: units: if n - n / rounds * rounds == 1 then units else { };
+        in
+        every 3 {
+          "noise-worker.service" = service "Restart=always\nRestartSec=3" "sleep 2";
+          "noise-port.socket" = wanted "[Socket]\nListenStream=127.0.0.1:7007\nAccept=yes\n";
+          "noise-port@.service".text = "[Service]\nExecStart=/bin/false\n";
+          "noise-scan.service" = service "Type=oneshot" "systemd-run -u noise-probe false; nc -z 127.0.0.1 7007; true";
+        } // every 12 {
+          "noise-late.service" = service "Restart=on-failure\nRestartSec=2" "mkdir /run/noise-${toString n} && exit 1; exec sleep infinity";
+        };
+      noisy = n: arguments: toplevels.mkToplevel (arguments // { units = arguments.units // noise n; });
+      system = n: noisy n {
         name = "round-${toString n}";
         # Too large to travel inside a command, so the host fetches it from the run's cache.
         payload = if n / 5 * 5 == n then { incompressible = 1000000 + n; } else { };
