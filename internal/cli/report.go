@@ -63,7 +63,14 @@ Only you can read that file, because logs can contain secrets.`, history.MaxRuns
 			case len(runs) == 0:
 				return fmt.Errorf("there is no report in %s", where)
 			case !list && len(args) == 0:
-				runs = runs[:1]
+				run, err := history.LastToShow(where, runs)
+				if err != nil {
+					return err
+				}
+				if run.Name != runs[0].Name {
+					fmt.Fprintf(p.Stderr, "note: this is the last deploy; for the newer run of secrets, use\n  deploy-ssh report %s\n", runs[0].Name)
+				}
+				runs = []history.Run{run}
 			case !list:
 				run, err := findRun(where, runs, args[0])
 				if err != nil {

@@ -29,7 +29,7 @@ const noiseFlake = `{
         "daemon.service" = service "Restart=always\nRestartSec=1" "sleep infinity";
         "unchanged.service" = _: service "" "until [ -e /run/broken ]; do sleep 0.2; done; exit 1" "";
       };
-      node = name: units: [ { name = "w1"; toplevel = mkToplevel { inherit name; units = builtins.mapAttrs (_: unit: unit name) (usual // units); }; } ];
+      node = name: units: [ { name = "w1"; secrets.token.file = "/root/token"; toplevel = mkToplevel { inherit name; units = builtins.mapAttrs (_: unit: unit name) (usual // units); }; } ];
     in { first = mkToplevel { name = "first"; }; } // builtins.mapAttrs node {
       base = { };
       noisy."hook.service" = hook "touch /run/asleep; systemd-run -u 3f9a-77c1 false; nc -w 1 127.0.0.1 7007; sleep 1";
@@ -51,7 +51,7 @@ func TestNoiseOfHealthyHosts(t *testing.T) {
 	t.Parallel()
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("w1", 22)}}, noiseFlake)
 	run, w1 := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("w1"), "/")
-	run(0, "deploy-ssh apply .#base --accept-degraded --json", `accepted: did not start: never.service"`)
+	run(0, "echo first-token >/root/token; deploy-ssh apply .#base --accept-degraded --json", `accepted: did not start: never.service"`)
 
 	t.Log("noise gets notes, in the activation and in the watch")
 	w1(0, "systemctl --no-block start restic borg")
@@ -68,4 +68,7 @@ func TestNoiseOfHealthyHosts(t *testing.T) {
 	w1(0, "echo 'none /srv/data unknown noauto 0 0' >>/etc/fstab")
 	run(4, "deploy-ssh apply .#broken --json",
 		"failed units: daemon.service, loop.service, restic.service, srv-data.mount, unchanged.service; did not start: down.service")
+	w1(0, "systemctl stop loop daemon")
+	run(0, "echo second-token >/root/token; deploy-ssh secrets .#broken --settle 0")
+	run(0, "deploy-ssh report --json", `"verdict":"degraded"`, "newer run of secrets")
 }
