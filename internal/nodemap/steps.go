@@ -46,6 +46,8 @@ type Step struct {
 	Always bool `json:"always,omitzero"`
 	// GoBack returns the host to its old system if the step fails after the activation.
 	GoBack bool `json:"goBack,omitzero"`
+	// Watch, if false, keeps the watch from repeating the check. On the last step that acts, it ends the watch of the host.
+	Watch *bool `json:"watch,omitzero"`
 	// Module is the module that the step comes from. Its name begins with that, as in "postgres: dump".
 	Module string `json:"module,omitzero"`
 	Place
@@ -53,6 +55,9 @@ type Step struct {
 
 // Acts reports whether the step has an action.
 func (s Step) Acts() bool { return !s.Run.IsZero() || s.Put != nil || s.Get != nil }
+
+// Unwatched reports whether the step has `watch = false`.
+func (s Step) Unwatched() bool { return s.Watch != nil && !*s.Watch }
 
 // Place says where and how a command runs.
 type Place struct {
