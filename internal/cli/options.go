@@ -112,6 +112,7 @@ func (f *mapFlags) deploy(ctx context.Context, p Process, verb pipeline.Verb) er
 // begin starts the records of a run and, if it switches hosts, its report. The caller must close the output.
 func (f *mapFlags) begin(p Process) *output {
 	out := newOutput(p, f.json, f.noProgress, f.verbose)
+	f.Started = out.began
 	if text, ok := out.handler.(*screen.Text); ok {
 		text.Markdown = f.resultsAsMarkdown
 	}

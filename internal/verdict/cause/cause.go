@@ -101,7 +101,10 @@ const (
 	NotUndone // rollback --run leaves the host alone
 	Spared    // so does a plain rollback, because the last deploy did
 	MissedAll // the same, but that deploy changed no other host either
-	NoUnit    // a host is degraded, and no unit is to blame
+	// NewerRun and UnknownRun refuse rollback --run. Their subject is the newest run that the hosts show, if any.
+	NewerRun
+	UnknownRun
+	NoUnit // a host is degraded, and no unit is to blame
 	// These are found by the watch, after a deploy has succeeded.
 	LateUnits
 	LateCheck
