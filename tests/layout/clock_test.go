@@ -16,6 +16,7 @@ var wallClock = regexp.MustCompile(`\bdate\b|\bSECONDS\b|-[acm]?newer\b|-[acm](m
 // choose which units systemd describes in more detail.
 var byTheClock = map[string]string{
 	"closure/buildhost.sh":                "# an expiry", // sshd lets keys expire by the time of day
+	"closure/leftovers.sh":                "# compared with the times of files",
 	"closure/keep.sh":                     "-mtime +7",
 	"closure/release.sh":                  `find "$left" -prune -mtime`,
 	"profile/nixos/activate/supervise.sh": `find "$left" -prune -mtime`,
