@@ -65,7 +65,8 @@ func TestNoiseOfHealthyHosts(t *testing.T) {
 	run(0, "deploy-ssh apply .#slow --json", `bridge.service has exited; waiting \d+s`, "stable since then: bridge.service, retries.service")
 
 	t.Log("real failures still count")
-	w1(0, "echo 'none /srv/data unknown noauto 0 0' >>/etc/fstab")
+	// The test hosts run no generators. Like a generated unit, this one is not among the system's files.
+	w1(0, `printf '[Mount]\nWhat=none\nWhere=/srv/data\nType=unknown\n' >/run/systemd/system/srv-data.mount`)
 	run(4, "deploy-ssh apply .#broken --json",
 		"failed units: daemon.service, loop.service, restic.service, srv-data.mount, unchanged.service; did not start: down.service")
 	w1(0, "systemctl stop loop daemon")
