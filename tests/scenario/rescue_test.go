@@ -66,6 +66,7 @@ const rescueFlake = `{
       goodOnce.units."once.service" = oneshot "ExecStart=/bin/sh -c 'if rm /run/hang; then sleep infinity; fi'";
       slow.units."slow.service" = oneshot "ExecStart=/bin/sleep 15";
       writes = migration "for i in $(seq 30); do head -c 1M /dev/zero >>/var/lib/table; sleep 0.5; done";
+      drains = migration "systemctl stop draining.service";
       waits = migration "nc -dU /run/database";
     };
 }
@@ -187,6 +188,11 @@ func TestRescueLeavesWorkAlone(t *testing.T) {
 	w.run(0, impatientApply("writes")+" --confirm-timeout 8s", `"switched"`)
 	w.web(0, `systemd-run sh -c '(while systemctl -q is-active ssh; do sleep 0.5; done; sleep 18) | nc -NlU /run/database'`)
 	w.run(0, impatientApply("waits")+" --confirm-timeout 8s", `"switched"`)
+
+	t.Log("a service is slow to stop while sshd is down, but within its own timeout")
+	w.web(0, `systemd-run -u draining -p 'ExecStop=sh -c "sleep 25; touch /run/drained"' sleep infinity`)
+	w.run(0, impatientApply("drains")+" --confirm-timeout 8s", `"switched"`)
+	w.web(0, "test -e /run/drained")
 
 	t.Log("an outage outside the host leads to a rollback, but to no reboot")
 	w.run(0, "deploy-ssh apply .#good --settle 0")
