@@ -1,5 +1,6 @@
 // Package releases tests the two promises to users of earlier releases: what they wrote against one keeps working, and
 // what it stored still opens. Each folder in testdata is named after the commit of a release, and commits.txt has their numbers.
+// surface.txt lists what people can write against, below the release that has introduced it.
 //
 // To add a release, at its commit:
 //

@@ -87,6 +87,23 @@ func TestHostHistoriesOpenWhole(t *testing.T) {
 	}
 }
 
+// The release has left this note on a host whose switch hung while sshd was down.
+func TestRescueNoteOpensWhole(t *testing.T) {
+	lines := strings.Split(strings.TrimSpace(read(t, "testdata/7c3ac4bd/rescue.txt")), "\n")
+	h, err := host.Parse([]byte("rescue " + strings.Join(lines, "\nrescue ") + "\nobserved yes\n"))
+	if err != nil || !h.Rescue.Stuck {
+		t.Fatalf("read as %+v: %v", h.Rescue, err)
+	}
+	var stored []string
+	for _, line := range lines {
+		_, text, _ := strings.Cut(line, " ")
+		stored = append(stored, text)
+	}
+	if diff := cmp.Diff(stored, append([]string{h.Rescue.Run + " " + h.Rescue.System}, h.Rescue.Events...)); diff != "" {
+		t.Errorf("-stored +read:\n%s", diff)
+	}
+}
+
 func TestReportsOpenWhole(t *testing.T) {
 	eachStored(t, "report.jsonl", func(t *testing.T, text string) {
 		dir := t.TempDir()

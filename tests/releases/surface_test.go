@@ -24,7 +24,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-var record = flag.String("record", "", "write what the release `COMMIT` offers or stores to its folder in testdata")
+var record = flag.String("record", "", "write what the release `COMMIT` offers to surface.txt, and what it stores to its folder in testdata")
 
 // surface is what people can write against: each thing with the words that hold for it, such as its type or its values.
 // A later release may add things and words, and remove none.
@@ -34,10 +34,32 @@ func (s surface) add(thing string, words ...string) {
 	s[thing] = slices.Compact(slices.Sorted(slices.Values(append(s[thing], words...))))
 }
 
-func (s surface) String() string {
+// surfaceFile has a section "## COMMIT" for each release, with the things and words that have held since that one.
+const surfaceFile = "surface.txt"
+
+func parseReleases(text string) map[string]surface {
+	released := map[string]surface{}
+	for _, section := range strings.Split("\n"+text, "\n## ")[1:] {
+		commit, lines, _ := strings.Cut(section, "\n")
+		released[commit] = parseSurface(lines)
+	}
+	return released
+}
+
+// additions prints what no release has had.
+func (s surface) additions(released map[string]surface) string {
 	var text strings.Builder
 	for _, thing := range slices.Sorted(maps.Keys(s)) {
-		fmt.Fprintln(&text, strings.Join(append([]string{thing + ":"}, s[thing]...), " "))
+		words, isNew := slices.Clone(s[thing]), true
+		for _, then := range released {
+			if known, there := then[thing]; there {
+				isNew = false
+				words = slices.DeleteFunc(words, func(word string) bool { return slices.Contains(known, word) })
+			}
+		}
+		if isNew || len(words) > 0 {
+			fmt.Fprintln(&text, strings.Join(append([]string{thing + ":"}, words...), " "))
+		}
 	}
 	return text.String()
 }
@@ -72,21 +94,21 @@ func (s surface) breaks(earlier surface) (all []string) {
 
 // What was written against a release keeps working.
 func TestSurface(t *testing.T) {
-	files, _ := filepath.Glob("testdata/*/surface.txt")
-	released := map[string]surface{}
-	for _, file := range files {
-		released[filepath.Base(filepath.Dir(file))] = parseSurface(read(t, file))
-	}
+	recorded := read(t, surfaceFile)
+	released := parseReleases(recorded)
 	now := surface{}
 	now.addCommand(cli.Root(), released)
 	now.addResults()
 	now.addSchema(t)
 	now.addNix(t)
 	now.addTofu(t)
-	if *record != "" {
-		write(t, filepath.Join("testdata", *record, "surface.txt"), now.String())
-	} else if len(released) == 0 {
-		t.Error("testdata has no release")
+	if *record != "" && released[*record] == nil {
+		write(t, surfaceFile, recorded+"## "+*record+"\n"+now.additions(released))
+	}
+	for line := range strings.Lines(read(t, "commits.txt")) {
+		if commit := strings.Fields(line)[1]; released[commit] == nil {
+			t.Errorf("%s has no section for the release %s", surfaceFile, commit)
+		}
 	}
 	for release, then := range released {
 		for _, broken := range now.breaks(then) {
@@ -101,6 +123,14 @@ func TestBreaks(t *testing.T) {
 	want := []string{"flag a has lost [=2]; it has [=1 =3 bare]", "json c has lost [string]; it has [integer]", "verb d is gone"}
 	if got := now.breaks(then); !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
+	}
+}
+
+func TestAdditions(t *testing.T) {
+	released := parseReleases("## one\nflag a: =1\nverb b:\n## two\nflag a: =2\n")
+	got := parseSurface("flag a: =1 =2 =3\nverb b:\nverb c:\n").additions(released)
+	if want := "flag a: =3\nverb c:\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
