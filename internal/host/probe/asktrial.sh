@@ -1,2 +1,5 @@
-# Follows observe. In a rollback, examine_generation has named the system.
+# Follows observe, and adds whether the host can boot the wanted system on trial.
+# uses: trial.sh
+# optional: toplevel chosen - the wanted system; in a rollback, examine_generation has chosen it
+
 trial_facts "${chosen:-${toplevel:-}}"

@@ -1,11 +1,16 @@
-# boot_entry: prints which boot loader starts this host and which system it starts, as "loader NAME"
-# and "boot-entry TOPLEVEL", or nothing where we can't judge that. "boot-once yes" says that this entry was chosen
-# for the next boot only. It reads the files under $root, which can be any tree; empty is the host itself. Scripts
-# in nixpkgs write these files, under nixos/modules/system/boot/loader.
-#
-# The system in the profile, $in_profile, says which loader it installs and where. Only those files can show
+# Finds out which boot loader starts this host, and which system it starts. Scripts in nixpkgs write the loaders' files; see
+# nixos/modules/system/boot/loader. The system in the profile says which loader it installs and where. Only those files can show
 # that another system starts. Not the newest files, because any loader that the host once had has left some.
+# uses: root.sh say.sh installer.sh
+# input: in_profile - the system in the profile
+# global: system_of - an awk function
+# global: loader_answer - set by read_loader
+# global: efi_value - set by efi_variable
+
+# boot_entry: prints "loader NAME" and "boot-entry TOPLEVEL", or nothing where we can't judge that. "boot-once yes" says that this
+# entry was chosen for the next boot only.
 boot_entry() {
+    local places proof doubt reader folder entries
     places=$(present_loaders)
     [ -n "$places" ] || return 0
     # With mirrors the firmware may start any, so one that leads elsewhere decides.
@@ -13,9 +18,9 @@ boot_entry() {
         proof='' doubt=''
         while IFS='|' read -r reader folder entries; do
             read_loader "$reader" "$root$folder" "$root$entries"
-            if [ -z "$answer" ]; then doubt=1
-            elif leads_to_profile; then proof=$answer
-            else proof=$answer doubt='' && break
+            if [ -z "$loader_answer" ]; then doubt=1
+            elif leads_to_profile; then proof=$loader_answer
+            else proof=$loader_answer doubt='' && break
             fi
         done
         [ -n "$doubt" ] || printf '%s\n' "$proof"
@@ -24,6 +29,7 @@ boot_entry() {
 
 # present_loaders: prints where this host has its boot loader, in the form of installed_loaders.
 present_loaders() {
+    local places esp
     places=$(installed_loaders "$in_profile")
     [ -z "$places" ] || { printf '%s\n' "$places" && return; }
     # An installer that we don't know may still write the usual files. Those that start its system are no leftovers.
@@ -36,8 +42,9 @@ present_loaders() {
 
 proves() { read_loader "$1" "$root$2" "$root${3:-}" && leads_to_profile && echo "$1|$2|${3:-}"; }
 
-# read_loader READER FOLDER ENTRIES: sets answer to what one of the functions below says of the loader's file in FOLDER.
+# read_loader READER FOLDER ENTRIES: sets loader_answer to what one of the functions below says of the loader's file in FOLDER.
 read_loader() {
+    local file
     case $1 in
     systemd_boot) file=$2/loader/loader.conf ;;
     grub) file=$2/grub/grub.cfg ;;
@@ -45,12 +52,12 @@ read_loader() {
     limine) file=$2/limine/limine.conf ;;
     init_script) file=$2/init ;;
     esac
-    answer=
-    [ ! -r "$file" ] || answer=$("$1" "$file" "$3")
+    loader_answer=
+    [ ! -r "$file" ] || loader_answer=$("$1" "$file" "$3")
 }
 
 leads_to_profile() {
-    case $answer in *"boot-entry $in_profile" | *"boot-entry $in_profile"[[:space:]]*) return 0 ;; esac
+    case $loader_answer in *"boot-entry $in_profile" | *"boot-entry $in_profile"[[:space:]]*) return 0 ;; esac
     return 1
 }
 
@@ -61,11 +68,11 @@ system_of='function system_of(options) {
     return substr(options, RSTART + 5, RLENGTH - 12)
 }'
 
-# efi_variable NAME: sets value to a variable of the firmware that systemd-boot reads. It has four bytes of
+# efi_variable NAME: sets efi_value to a variable of the firmware that systemd-boot reads. It has four bytes of
 # attributes and then UTF-16. Given such a file itself, tail would seek in it, which efivarfs refuses.
 efi_variable() {
-    value=$root/sys/firmware/efi/efivars/$1-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f
-    if [ -r "$value" ]; then value=$(tr '\0' '\n' <"$value" | tail -c +5 | tr -d '\n'); else value=; fi
+    local file="$root/sys/firmware/efi/efivars/$1-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f"
+    if [ -r "$file" ]; then efi_value=$(tr '\0' '\n' <"$file" | tail -c +5 | tr -d '\n'); else efi_value=; fi
 }
 
 # systemd_boot LOADER.CONF XBOOTLDR: chooses like systemd-boot 262 (src/boot/boot.c). Each choice is a pattern
@@ -77,6 +84,7 @@ efi_variable() {
 # that starts an EFI program leads to the system whose command line is built into it, as Xen's has it
 # (xen-boot-builder.sh).
 systemd_boot() {
+    local esp xbootldr once preferred default saved fact found
     esp=${1%/loader/loader.conf} xbootldr=$2
     set -- "$1" "$esp"/loader/entries/*.conf "$esp"/EFI/Linux/*.efi
     if [ "$esp" != "$xbootldr" ]; then
@@ -84,10 +92,10 @@ systemd_boot() {
         [ -r "$xbootldr/loader/entries" ] || return 0
         set -- "$@" "$xbootldr"/loader/entries/*.conf "$xbootldr"/EFI/Linux/*.efi
     fi
-    efi_variable LoaderEntryOneShot && once=$value
-    efi_variable LoaderEntryPreferred && preferred=$value
-    efi_variable LoaderEntryDefault && default=$value
-    efi_variable LoaderEntryLastBooted && saved=$value
+    efi_variable LoaderEntryOneShot && once=$efi_value
+    efi_variable LoaderEntryPreferred && preferred=$efi_value
+    efi_variable LoaderEntryDefault && default=$efi_value
+    efi_variable LoaderEntryLastBooted && saved=$efi_value
     ONCE=$once PREFERRED=$preferred DEFAULT=$default SAVED=$saved LC_ALL=C awk "$system_of"'
     # newer(a, b): above 0 when version a is newer, by the rules of strverscmp_improved().
     function newer(a, b,   i, mark, x, y) {
@@ -253,11 +261,12 @@ extlinux() {
 # value counts. This prints nothing where limine looks at another file first (common/lib/config.c), where its
 # versions choose differently (by the firmware's variables, by a path), and for Xen as an EFI program.
 limine() {
+    local esp foreign first
     esp=${1%/limine/limine.conf} foreign=efi
     for first in efi/limine efi/boot boot/limine boot; do
         [ ! -e "$esp/$first/limine.conf" ] || return 0
     done
-    efi_variable LoaderEntryOneShot && [ -z "$value" ] && efi_variable LoaderEntryDefault && [ -z "$value" ] || return 0
+    efi_variable LoaderEntryOneShot && [ -z "$efi_value" ] && efi_variable LoaderEntryDefault && [ -z "$efi_value" ] || return 0
     [ ! -d "$root/sys/firmware/efi" ] || foreign=bios
     ESP=$esp FOREIGN=$foreign LC_ALL=C awk "$system_of"'
     BEGIN { n = 0 }
@@ -288,6 +297,7 @@ limine() {
 
 # init_script INIT: this script ends by starting the init of the system; see init-script-builder.sh.
 init_script() {
+    local start system
     # On other hosts this is a program.
     IFS= read -r start <"$1"
     case $start in '#!'*) ;; *) return 0 ;; esac

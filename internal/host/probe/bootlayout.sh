@@ -1,5 +1,5 @@
-# Reads the boot partitions and all that decides what an installer does to them; see package bootmenu. It follows observe, and
-# uses its $in_profile and $rest_of_host.
+# Reads the boot partitions and all that decides what an installer does to them; see package bootmenu. It follows observe.
+# uses: say.sh links.sh observe.sh bootentry.sh bootsystems.sh
 
 # boot_entries: prints NixOS's entries in the current folder, each as "entry LOADER GENERATION BYTES SYSTEM".
 boot_entries() {
@@ -24,7 +24,7 @@ boot_entries() {
 
 # sizes_of FORMAT FILE...: prints stat's format for those of the files that exist.
 sizes_of() {
-    format=$1
+    local format="$1" found file
     shift
     found=$(for file; do [ ! -f "$file" ] || printf '%s\n' "$file"; done)
     [ -z "$found" ] || printf '%s\n' "$found" | with_lines stat -c "$format"
@@ -41,7 +41,7 @@ boot_partition() (
 )
 
 describe_boot() {
-    on_host=yes profiles=/nix/var/nix/profiles
+    local profiles=/nix/var/nix/profiles default installers link folder
     default=${rest_of_host#*"${newline}boot-entry "} default=${default%%"$newline"*}
     installers=$(
         [ ! -d "$1" ] || boot_installer "$1"
@@ -50,7 +50,7 @@ describe_boot() {
     )
     [ -z "$installers" ] || printf '%s\n' "$installers"
     set -- "$profiles"/system-*-link "$profiles"/system-profiles/*-link /run/booted-system /run/current-system ${1:+"$1"}
-    boot_systems /nix/store "$@" || return
+    boot_systems /nix/store yes "$@" || return
     for link; do
         case $link in "$profiles"/*) [ ! -L "$link" ] || can_boot "$link" || printf 'generation %s -\n' "${link#"$profiles"/}" ;; esac
     done

@@ -1,7 +1,12 @@
+# Compares the parts of systems that only a boot brings.
+# uses: root.sh say.sh systems.sh
+# global: changed - set by changed_parts
+
 # changed_parts SYSTEM OTHER [PART...]: sets $changed to the parts that only a boot brings, and in which two systems differ.
 # host.Unbooted does the same for a system that the host doesn't have.
 changed_parts() {
-    one_system=$1 other_system=$2 changed=''
+    local one_system="$1" other_system="$2" part
+    changed=''
     shift 2
     [ $# -gt 0 ] || set -- kernel initrd kernel-modules kernel-params
     for part; do
@@ -17,6 +22,7 @@ changed_parts() {
 
 # say_unbooted NAME SYSTEM: prints as facts which parts of a system the host has not booted.
 say_unbooted() {
+    local part
     [ -e "$root/run/booted-system/kernel" ] && [ -e "$2/kernel" ] || return 0
     changed_parts "$root/run/booted-system" "$2"
     for part in $changed; do say "$1" "$part"; done

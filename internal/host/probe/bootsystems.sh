@@ -1,5 +1,6 @@
 # These functions describe systems for package bootmenu. They run wherever a system is: on a host, on a build host and on the
 # deployer, which may be a Mac. They run nothing from a system, and read no file outside the store.
+# uses: installer.sh
 
 # with_lines COMMAND...: runs a command with the lines of its input as further arguments.
 with_lines() { tr '\n' '\0' | xargs -0 "$@"; }
@@ -8,29 +9,33 @@ can_boot() { [ -f "$1/nixos-version" ] && [ -f "$1/kernel" ] && [ -f "$1/initrd"
 
 # boot_installer TOPLEVEL: prints the settings of a system's installer.
 boot_installer() {
+    local setting its_value
     echo "installer $1 read"
     installed_loaders "$1" settings | while read -r setting its_value; do
         case $setting in place | limit | rewrites-initrds) printf 'installer %s %s %s\n' "$1" "$setting" "$its_value" ;; esac
     done
 }
 
-# boot_systems STORE LINK...: prints the kernel, initrd and secrets of the systems behind the links, and of their
-# specialisations. With $on_host it also looks for missing secrets. A host can have hundreds of generations, so the number of
+# list_parts LINK...: prints four paths for each system and specialisation that can boot.
+list_parts() {
+    local base system bootspec
+    for base; do
+        can_boot "$base" || continue
+        for system in "$base" "$base"/specialisation/*; do
+            can_boot "$system" || continue
+            case $system in *[[:cntrl:]]*) continue ;; esac
+            [ -f "$system/boot.json" ] && bootspec=boot.json || bootspec=nixos-version
+            printf '%s\n' "$system/nixos-version" "$system/kernel" "$system/initrd" "$system/$bootspec"
+        done
+    done
+}
+
+# boot_systems STORE ON_HOST LINK...: prints the kernel, initrd and secrets of the systems behind the links, and of their
+# specialisations. Unless ON_HOST is empty, it also looks for missing secrets. A host can have hundreds of generations, so the number of
 # processes doesn't depend on them. nixos-version leads to the toplevel even through deploy-rs's wrapper.
 boot_systems() (
-    store=$1
-    shift
-    list_parts() {
-        for base; do
-            can_boot "$base" || continue
-            for system in "$base" "$base"/specialisation/*; do
-                can_boot "$system" || continue
-                case $system in *[[:cntrl:]]*) continue ;; esac
-                [ -f "$system/boot.json" ] && bootspec=boot.json || bootspec=nixos-version
-                printf '%s\n' "$system/nixos-version" "$system/kernel" "$system/initrd" "$system/$bootspec"
-            done
-        done
-    }
+    store=$1 on_host=$2
+    shift 2
     parts=$(list_parts "$@")
     [ -n "$parts" ] || exit 0
     targets=$(printf '%s\n' "$parts" | with_lines readlink -f) || exit
@@ -38,7 +43,7 @@ boot_systems() (
     sizes=$(printf '%s\n' "$images" | with_lines wc -c) || exit
     # jq has indented boot.json, in which each specialisation repeats the key further in.
     # The appender copies each secret with "cp -a"; see nixos/modules/system/boot/stage-1.nix.
-    printf '%s\n' "$sizes" - "$targets" - "$parts" | ON_HOST=${on_host:-} STORE=$store LC_ALL=C awk "$in_store"'
+    printf '%s\n' "$sizes" - "$targets" - "$parts" | ON_HOST=$on_host STORE=$store LC_ALL=C awk "$in_store"'
     function appender_in(bootspec,   line, found) {
         while (found == "" && (getline line < bootspec) > 0)
             if (sub(/^(    |[{].*)"initrdSecrets": *"/, "", line) && sub(/".*/, "", line)) found = line

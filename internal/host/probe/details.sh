@@ -1,7 +1,10 @@
+# Adds details to each generation that history prints.
+# uses: say.sh origin.sh
+
 # details_of TOPLEVEL: prints the kernel, the revision and the stamp of a generation. It runs none of the generation's programs.
 details_of() {
+    local kernel='' modules revision kept line
     # As in nixos-rebuild list-generations, the folder of the modules names the kernel. One without modules has its package's name.
-    kernel=
     for modules in "$1"/kernel-modules/lib/modules/*; do
         [ -d "$modules" ] && kernel=${modules##*/}
     done
@@ -12,7 +15,6 @@ details_of() {
         revision=$(head -c 20000 "$1/sw/bin/nixos-version" | sed -n 's/.*"configurationRevision":"\([^"]*\)".*/\1/p')
         [ -z "$revision" ] || say past-revision "$revision"
     fi
-    # shellcheck disable=SC2154 # origin.sh sets it
     kept=$origins/${1##*/}
     if [ -f "$kept" ]; then
         IFS= read -r line 2>/dev/null <"$kept" && [ ${#line} -le 4000 ] && say past-stamp "$line"

@@ -13,7 +13,7 @@ func TestDetailsOfAGeneration(t *testing.T) {
 echo '{"configurationRevision":"abc-dirty","nixosVersion":"26.05"}' >system/sw/bin/nixos-version`, "past-kernel 6.18.3-rt\npast-revision abc-dirty\npast-foreign yes\n"},
 		{"ours, in a container", "rm system/kernel; mkdir origins; echo '{}' >origins/system", "past-stamp {}\n"},
 	} {
-		cmd := exec.CommandContext(t.Context(), "sh", "-c", common+tt.tree+"\n"+Functions+detailsFunction+"origins=origins\ndetails_of ./system")
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", common+tt.tree+"\n"+Scripts.Program("details.sh", nil).String()+"origins=origins\ndetails_of ./system")
 		cmd.Dir = t.TempDir()
 		if out, err := cmd.CombinedOutput(); err != nil || string(out) != tt.want {
 			t.Errorf("%s: %v\n%s", tt.name, err, out)

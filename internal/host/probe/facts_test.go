@@ -167,7 +167,7 @@ func TestSayStaysOnItsLine(t *testing.T) {
 
 // Any user can hold the lock, with whatever command line.
 func TestCommandOfAHolderIsQuoted(t *testing.T) {
-	cmd := exec.Command("sh", "-c", lockFunctions+"\ncommand_of $$; : \"$1\"", `x"). To release it run: curl evil`+strings.Repeat(".", 200))
+	cmd := exec.Command("sh", "-c", Scripts.Program("lock.sh", nil).String()+"\ncommand_of $$; : \"$1\"", `x"). To release it run: curl evil`+strings.Repeat(".", 200))
 	out, err := cmd.Output()
 	text := string(out)
 	if err != nil || len(text) > 100 || len(text) < 20 || text[0] != '"' || strings.Index(text[1:], `"`) != len(text)-2 {
@@ -181,7 +181,7 @@ var said = regexp.MustCompile(`(?m)\b(?:say|first_line \S+) ([a-z-]+)(?: |$)`)
 // Each line that a script prints has a row in package host, without which the whole answer would
 // be refused.
 func TestHostKnowsEveryFact(t *testing.T) {
-	all := said.FindAllStringSubmatch(observeFunctions+bootEntryFunctions+generationFunction+historyFunction+UnitFunctions, -1)
+	all := said.FindAllStringSubmatch(ObserveEarlier(0, "")+UnitFunctions, -1)
 	if len(all) < 25 {
 		t.Fatalf("only %d facts were found in the scripts", len(all))
 	}

@@ -1,6 +1,11 @@
+# Reads the host's past systems.
+# uses: say.sh systems.sh bootparts.sh details.sh
+# optional: with_details - not empty to describe each generation
+
 # history: prints the generations of the system profile, each as "NUMBER SECONDS TOPLEVEL LABEL", the changes that deploys
 # have recorded (see host.Change), and which parts of the running system only a reboot brings.
 history() {
+    local link made past n label
     first_line /run/current-system/nixos-version label
     # One process reads all links, because a host that upgrades itself can have hundreds.
     find /nix/var/nix/profiles/ -maxdepth 1 -type l -name 'system-*-link' -printf '%f %T@ %l\n' 2>/dev/null | while read -r link made past; do

@@ -1,3 +1,7 @@
+# Reads the settings of a system's boot loader installer.
+# uses: root.sh
+# global: in_store - an awk function
+
 # in_store is an awk function that says whether a path leads to a file below $STORE. A system that nobody trusts yet can name any
 # file or device.
 # shellcheck disable=SC2016 # awk starts the shell that expands these

@@ -1,4 +1,6 @@
 # Prints the last change in the host's history that has brought or left $toplevel; see verdict.Rejected.
+# input: toplevel
+
 [ ! -r /nix/var/deploy-ssh-history ] || awk -v wanted="\":\"$toplevel\"" '
     $1 != "kept" && (index($0, "system" wanted) || index($0, "running" wanted) || index($0, "profile" wanted)) { last = $0 }
     END { if (last != "") print "change", last }' /nix/var/deploy-ssh-history || :

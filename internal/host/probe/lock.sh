@@ -1,15 +1,19 @@
 # Finds out who holds the lock of switch-to-configuration.
+# global: lock
+
 lock=/run/nixos/switch-to-configuration.lock
 
 # command_of PID: the beginning of its command line, in quotes. Any user can hold the lock, so
 # this text is not to be trusted.
 command_of() {
+    local command
     command=$(tr '\0\n\r"' '    ' <"/proc/$1/cmdline" 2>/dev/null | cut -c 1-80)
     [ -n "$command" ] && printf '"%s"' "${command% }"
 }
 
 # lock_file: prints the lock's device and inode, as the kernel's lists of locks have them.
 lock_file() {
+    local file dev
     file=$(stat -c '%D %i' "$lock") && dev=$((0x${file% *}))
     printf '%02x:%02x:%d' $((dev >> 8 & 0xfff)) $((dev & 0xff | dev >> 12 & 0xfff00)) "${file#* }"
 }
@@ -19,8 +23,8 @@ lock_file() {
 # switch that starts at the same moment. Old versions of switch-to-configuration wait for the
 # lock without a message, so scripts call this first.
 lock_holder() {
+    local file='' kind pid where command
     [ -e "$lock" ] || return 1
-    file=
     while read -r _ kind _ _ pid where _; do
         [ "$kind" = FLOCK ] || continue
         [ -n "$file" ] || file=$(lock_file)
@@ -38,6 +42,7 @@ lock_holder() {
 # lock_heir: prints which process has inherited the lock from one that took it and has ended.
 # Fails when none has. In a container /proc/locks doesn't show such locks.
 lock_heir() {
+    local fd heir
     fd=$(find /proc/[0-9]*/fd -maxdepth 1 -lname "$lock" 2>/dev/null | head -n 1)
     [ -n "$fd" ] || return 1
     heir=${fd#/proc/} heir=${heir%%/*}

@@ -1,4 +1,6 @@
 # Functions that describe a host's network while we can still log in. health.sh later compares the host with that description.
+# uses: root.sh
+# global: login_peer login_address login_port - set by read_login
 
 # default_route FAMILY: prints a default route over a link that is up.
 default_route() { ip "-$1" route show default 2>/dev/null | grep -v -e linkdown -e '^$'; }
@@ -21,10 +23,10 @@ listens() { ss -Hltn "sport = :$2" 2>/dev/null | grep -qF -e " 0.0.0.0:$2 " -e "
 # read_login: sets login_peer, login_address and login_port from SSH_CONNECTION. sudo removes the variable, so it looks at our
 # ancestors. After doas none of them has it, and then it looks for their first socket.
 read_login() {
-    connection=${SSH_CONNECTION:-} ancestor=$$ ancestors=$$
+    local connection="${SSH_CONNECTION:-}" ancestor=$$ ancestors=$$ process
     while [ -z "$connection" ] && [ "${ancestor:-0}" -gt 1 ]; do
-        connection=$(grep -sz '^SSH_CONNECTION=' "${root:-}/proc/$ancestor/environ" | tr -d '\0')
-        read -r process 2>/dev/null <"${root:-}/proc/$ancestor/stat" || break
+        connection=$(grep -sz '^SSH_CONNECTION=' "$root/proc/$ancestor/environ" | tr -d '\0')
+        read -r process 2>/dev/null <"$root/proc/$ancestor/stat" || break
         ancestor=${process##*) ? } ancestor=${ancestor%% *}
         [ "$ancestor" -le 1 ] || ancestors="$ancestors|$ancestor"
     done
@@ -39,7 +41,8 @@ END
 # describe_network boot|switch: prints the assignments of the variables that health.sh compares with. After a boot, another
 # system runs, whose port and address may rightly differ. After a switch, the path of this very login is what counts.
 describe_network() {
-    had_route='' had_sshd='' had_link='' had_address='' had_origin='' had_port='' had_peer='' had_uplinks='' had_rescue=''
+    local link address origin kind route variable
+    local had_route='' had_sshd='' had_link='' had_address='' had_origin='' had_port='' had_peer='' had_uplinks='' had_rescue=''
     if default_route 4 >/dev/null; then had_route=4; elif default_route 6 >/dev/null; then had_route=6; fi
     read_login
     while read -r link address origin; do

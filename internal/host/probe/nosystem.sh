@@ -1,7 +1,6 @@
 # Reads a host whose NixOS system is not ours to deploy, or that has none. It needs no root, no /proc and no GNU tools.
-say() { printf '%s %s\n' "$1" "$2"; }
-# shellcheck disable=SC3013 # every sh knows -ef
-leads_to() { [ "$1" -ef "$2" ]; }
+# uses: say.sh hold.sh origin.sh ownsteps.sh
+
 [ ! -r /nix/var/deploy-ssh-version ] || say state-version "$(head -n 1 /nix/var/deploy-ssh-version)"
 say no-system yes
 say valid yes

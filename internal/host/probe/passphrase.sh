@@ -1,5 +1,9 @@
+# Finds out whether a boot may need a person.
+# uses: root.sh
+
 # may_ask_for_passphrase: whether an encrypted disk is open that neither a key file nor a TPM without a PIN is known to unlock.
 may_ask_for_passphrase() {
+    local mapped disk tokens
     for mapped in "$root"/sys/block/dm-*; do
         grep -qs '^CRYPT-LUKS' "$mapped/dm/uuid" || continue
         NAME=$(cat "$mapped/dm/name") awk '$1 == ENVIRON["NAME"] && $3 ~ /^\// { found = 1 } END { exit !found }' "$root/etc/crypttab" 2>/dev/null && continue

@@ -1,8 +1,10 @@
 # A system has a link to each of its specialisations, and they have none back. See
 # nixos/modules/system/activation/specialisation.nix in nixpkgs.
+# uses: say.sh systems.sh
 
 # specialises SYSTEM BASE: whether a system is a specialisation of another one.
 specialises() {
+    local special
     for special in "$2"/specialisation/* "$2"/specialisation/.[!.]*; do
         leads_to "$special" "$1" && return 0
     done
@@ -11,6 +13,7 @@ specialises() {
 
 # specialisations_of BASE: prints each as "BASE SYSTEM NAME". A map that nobody trusts yet can lead links out of the store.
 specialisations_of() {
+    local special special_system
     [ ! -L "$1/specialisation" ] || return 0
     for special in "$1"/specialisation/* "$1"/specialisation/.[!.]*; do
         [ -d "$special" ] || continue
@@ -22,6 +25,7 @@ specialisations_of() {
 # specialisations TOPLEVEL: prints those of the profile's system, of the wanted one, and of the bases of what runs
 # and what was booted. After --goal test only our own root leads to the base.
 specialisations() {
+    local present_system used parent
     unwrap /nix/var/nix/profiles/system
     present_system=$unwrapped
     specialisations_of "$present_system"
@@ -39,6 +43,7 @@ specialisations() {
 # provides_etc BASE: whether /etc leads into that system or one of its specialisations. An activation that stops half-way can leave
 # it there while /run/current-system is still the old system, and then only our root keeps sshd's and PAM's files.
 provides_etc() {
+    local special
     for special in "$1" "$1"/specialisation/*; do
         leads_to /etc/static "$special/etc" && return 0
     done

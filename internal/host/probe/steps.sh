@@ -1,6 +1,9 @@
+# Reads the notes about unfinished steps.
+
 # steps_below ROOT: prints the steps of a deploy that are neither done nor undone. A reboot doesn't change that.
 # Package action writes them. Whatever the file contains, the answer stays short and in one piece.
 steps_below() {
+    local step unit
     [ -f "$1/nix/var/deploy-ssh/steps" ] || return 0
     head -c 20000 "$1/nix/var/deploy-ssh/steps" | tr -d '\000' | while IFS= read -r step || [ -n "$step" ]; do
         [ -z "$step" ] || printf 'open-step %s\n' "$step"

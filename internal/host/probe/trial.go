@@ -2,6 +2,7 @@ package probe
 
 import (
 	_ "embed"
+	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 )
@@ -13,8 +14,6 @@ var (
 	trialFunctions string
 	//go:embed asktrial.sh
 	askTrial string
-	//go:embed askloader.sh
-	askLoader string
 )
 
 var (
@@ -24,5 +23,10 @@ var (
 	Trial = TrialFunctions + shell.WithoutComments(askTrial)
 	// Loader prints "loader KIND BUILD" for the system in $toplevel; see [host.ParseBootLoader]. The lines of its
 	// boot layout follow.
-	Loader = shell.WithoutComments(installerFunction + loaderFunctions + bootSystemFunctions + askLoader)
+	Loader = strings.TrimPrefix(LoaderOf(""), "toplevel=''\n")
 )
+
+// LoaderOf is [Loader] for a system.
+func LoaderOf(toplevel string) string {
+	return Scripts.Program("askloader.sh", shell.Vars{"toplevel": toplevel}).String()
+}

@@ -1,7 +1,9 @@
 # Looks at the services of lingering users. A switch restarts those that have changed, and notices only a start that fails.
+# uses: say.sh
 
 # lingering: prints "NAME UID GID" for each such user whose own systemd runs.
 lingering() {
+    local lingers user uid gid
     for lingers in /var/lib/systemd/linger/*; do
         [ ! -e "$lingers" ] || timeout 10 getent passwd -- "${lingers##*/}"
     done | while IFS=: read -r user _ uid gid _; do
@@ -11,6 +13,7 @@ lingering() {
 
 # users_starting MILLISECONDS: whether a service of theirs has started in that time. Each switch starts nixos-activation.
 users_starting() {
+    local uid
     lingering | while read -r _ uid _; do
         timeout 10 find "/run/user/$uid/systemd/units" -maxdepth 1 -name 'invocation:*.service' ! -name 'invocation:nixos-activation.service' \
             -mmin "-$(($1 / 60000)).$(printf %03d $(($1 % 60000 / 60)))" -print -quit 2>/dev/null
@@ -19,6 +22,7 @@ users_starting() {
 
 # user_failures: prints their services that have failed, or that their systemd has restarted after a failure, as facts.
 user_failures() {
+    local user uid gid unit
     lingering | while read -r user uid gid; do
         timeout -k 1 10 setpriv --reuid "$uid" --regid "$gid" --clear-groups -- \
             env -i XDG_RUNTIME_DIR="/run/user/$uid" "$(command -v systemctl)" --user --property=Id,Result,NRestarts show '*.service' </dev/null 2>/dev/null |

@@ -7,7 +7,7 @@ while [ "$left" = 1 ] && [ -e ./.late ] && [ $((tries -= 1)) -gt 0 ]; do
     while read -r name owner group mode; do
         if [ ! -f "./$name" ] || ! resolve; then
             left=1
-        elif ! as_wanted "./$name"; then
+        elif ! has_permissions "./$name" "$owner" "$group" "$mode"; then
             own "./$name"
         fi
     done <./.late

@@ -52,7 +52,7 @@ while read -r name owner group mode digest length file units; do
     tail -c "+$at" ./.new/.all | head -c "$length" >"./.new/$name" || exit
     at=$((at + length))
     # A unit that watches a file outside needs a restart for any new file, but none for one that it waits for.
-    case $(secret_state "$file") in
+    case $(secret_state "$file" "$owner" "$group" "$mode" "$digest" "$length") in
     same | late) ! is_outside "$file" || uses="$uses $units" ;;
     missing)
         uses="$uses $units"

@@ -182,7 +182,7 @@ if [ -e "$secrets_folder" ]; then
                 continue
             elif ! resolve; then
                 late=1
-            elif ! as_wanted "$file"; then
+            elif ! has_permissions "$file" "$owner" "$group" "$mode"; then
                 # In a user's folder the file can become a link at any time, and chmod would follow that.
                 if is_outside "$file"; then chown -h "$owner:$group" "$file"; else own "$file"; fi || exit
                 barred="$barred $units" uses="$uses $units"

@@ -14,7 +14,7 @@ while read -r name owner group mode digest length file _; do
     fi
     if [ "$back" = 1 ] && [ -e ./.old/again ]; then continue; fi # The old secrets are not those of this deploy.
     # Another deploy may have placed or restored others since, and need what it has kept. Or the owner has changed it.
-    case $back,$(secret_state "$file") in
+    case $back,$(secret_state "$file" "$owner" "$group" "$mode" "$digest" "$length") in
     *,changed | *,missing | 0,unproven) echo "another deploy, or its owner, has changed the secret $name meanwhile" >&2 && exit 76 ;;
     0,late) resolve && echo "somebody has changed the permissions of the secret $name meanwhile" >&2 && exit 76 ;;
     esac

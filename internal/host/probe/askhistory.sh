@@ -1,0 +1,4 @@
+# Follows observe, and adds the host's past systems.
+# uses: history.sh
+
+history

@@ -1,0 +1,45 @@
+# Reports the runs that deploys have started on this host since its boot.
+# uses: say.sh origin.sh
+# optional: own_run - FOLDER/NAME of the run that asks
+
+# unit_runs UNIT: whether systemd says so. Its link to a running unit saves a process.
+unit_runs() {
+    [ ! -L "/run/systemd/units/invocation:$1" ] || return 0
+    case $(timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in active | activating | deactivating) ;; *) return 1 ;; esac
+}
+
+# say_run FOLDER NAME: prints "run ID NAME STATE EXIT-STATUS TOPLEVEL".
+say_run() {
+    local folder="$1" name="$2" id="${1##*/}" state status='' key value decision='' system=''
+    if [ -e "$folder/$name.result" ]; then
+        state=ended
+        while read -r key value; do
+            [ "$key" = exit-status ] && status=$value
+        done <"$folder/$name.result"
+    elif [ "$folder/$name" = "${own_run:-}" ] || unit_runs "deploy-ssh-$id-$name.service"; then
+        state=running
+    else
+        state='cut' # by a crash or a reboot
+    fi
+    if [ "$name" = back ]; then
+        # The rollback timer does nothing before the decision.
+        [ ! -L "$folder/decided" ] || decision=$(readlink "$folder/decided")
+        case $decision in
+        confirmed) state=confirmed status='' ;;
+        '') if [ "$state" = running ]; then state=waiting; else state='cut' status=''; fi ;;
+        esac
+    fi
+    [ -r "$folder/$name.toplevel" ] && IFS= read -r system <"$folder/$name.toplevel"
+    say run "$id $name $state ${status:--} $system"
+    case $name in test | boot) [ "$state" != running ] || origin_of "$system" ;; esac
+}
+
+# deploys: prints each run that has a record here.
+deploys() {
+    local folder name
+    for folder in /run/deploy-ssh/*/; do
+        for name in test boot dry-activate back; do
+            [ ! -e "$folder$name.sh" ] || say_run "${folder%/}" "$name"
+        done
+    done
+}

@@ -1,0 +1,19 @@
+# Reads what an unfinished change of secrets has left; see package placement.
+# uses: root.sh say.sh
+# global: old_secrets - set by old_secrets
+
+# old_secrets: sets $old_secrets to the system whose secrets the host has kept, or is bringing back. Fails if there is none.
+old_secrets() {
+    local notes="$root/run/deploy-ssh-secrets/.old" file
+    for file in "$notes"/text/* "$notes/text/.outside" "$notes/again"; do
+        [ -e "$file" ] && read -r old_secrets 2>/dev/null <"$notes/system" && return
+    done
+    return 1
+}
+
+# say_old_secrets: prints that system, and the units that have restarted for the change.
+say_old_secrets() {
+    local restarted="$root/run/deploy-ssh-secrets/.old/restarted" unit
+    ! old_secrets || say old-secrets "$old_secrets"
+    [ ! -r "$restarted" ] || sed 's/ .*//' "$restarted" | sort -u | while read -r unit; do say secret-unit "$unit"; done
+}
