@@ -4,7 +4,7 @@ package command
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"maps"
@@ -20,6 +20,12 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/shell"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/standin"
 )
+
+//go:embed *.sh
+var files embed.FS
+
+// Scripts has the functions with which other packages' scripts take turns and start commands.
+var Scripts = shell.NewLibrary("steps/command", files, standin.Scripts)
 
 var (
 	//go:embed become.sh

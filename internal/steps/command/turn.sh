@@ -1,3 +1,8 @@
+# Lets one script at a time act on a host. It calls find_state, which gives a user who isn't root a folder of their own.
+# uses: util/standin/state.sh
+# input: orphaned - how many seconds a script can outlast its connection
+# optional: hold_id - set if the deploy holds the host; see deploy/hold.sh
+
 # one_at_a_time: waits until nobody else acts on this host any more: steps, and what places secrets. A deployer
 # that has lost the connection may be back before the host has ended a command, which takes up to $orphaned seconds. It
 # fails with status 75 if another deploy's command takes longer.

@@ -1,9 +1,12 @@
 # Nix unpacks a download before it checks the hash. So a cache that stalls leaves files of its choice under the name
 # of a store path, and only the store's database tells them from the real ones.
+# uses: util/standin/timeout.sh
+# optional: DEPLOY_SYSTEM
 
 # unverified PATH...: prints those that exist, but that the store doesn't vouch for. Fails with the reason if the store
 # gives no answer: a guess would change what a check or a guard says.
 unverified() {
+    local unsure unanswered
     for unsure; do
         shift
         # A link can lead nowhere for us, and through /proc/self somewhere for the command.
@@ -18,6 +21,7 @@ unverified() {
 # hide_unverified_system: lets DEPLOY_SYSTEM lead nowhere if it is such a path.
 # shellcheck disable=SC3013 # every sh knows -ef
 hide_unverified_system() {
+    local debris
     [ ! "$DEPLOY_SYSTEM" -ef /run/current-system ] || return 0
     debris=$(unverified "$DEPLOY_SYSTEM") || return
     [ -z "$debris" ] || DEPLOY_SYSTEM=/dev/null$DEPLOY_SYSTEM
