@@ -301,8 +301,7 @@ func (m *member) script(ctx context.Context, text string, output io.Writer) (sta
 	if len(profiles) == 1 && profiles[0].verb != "read" {
 		return exited(m.actOnProfile(ctx, profiles[0], output))
 	}
-	text, asksTrial := strings.CutSuffix(text, probe.Trial)
-	text = strings.TrimSuffix(strings.TrimSuffix(text, probe.BootLayout), probe.BootLayoutIfDue)
+	asksTrial := strings.Contains(text, "\ntrial_facts ")
 	vars, body := assignmentsOf(text)
 	if _, follows := vars["offset"]; follows {
 		return exited(m.supervise(ctx, vars, output))
@@ -431,8 +430,10 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 				m.sayDown(f)
 			}
 			observe(toplevel)
-			if strings.HasSuffix(body, "\nhistory\n") {
+			if has("\nhistory\n") {
 				m.sayHistory(f)
+			} else if has(`print "change", last`) {
+				f.say("change", m.changes...)
 			}
 		}
 	case has("for file in nixos-version"):
