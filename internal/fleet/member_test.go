@@ -387,8 +387,8 @@ func (m *member) understand(vars shellVars, body string, f *factLines, status *i
 	case strings.HasSuffix(body, "\nsystemctl reboot\n"):
 		return "reboot", func() {
 			m.unseen = noteOf(vars)
-			m.armTrial(given("trial"))
-			if m.rebootFails || given("trial") != m.trial.armed {
+			m.armTrial(vars.is("trial"))
+			if m.rebootFails || vars.is("trial") != m.trial.armed {
 				*status = 1
 				return
 			}
@@ -576,9 +576,9 @@ func (m *member) follow(ctx context.Context, r *fakeRun, vars shellVars, output 
 
 // runInWords has the variables of a run that decide what it does.
 func runInWords(session shellVars) string {
-	vars, _ := assignmentsOf(session["run_variables"])
+	vars, _ := assignmentsOf(cmp.Or(session["run_variables"], session["run_script"]))
 	vars["again"], vars["limit"], vars["back"] = session["again"], session["limit"], session["old"]
-	back, _ := assignmentsOf(session["back_variables"])
+	back, _ := assignmentsOf(cmp.Or(session["back_variables"], session["back_script"]))
 	for name, value := range map[string]string{"stamp": vars["stamp"], "restore": back["restore"], "early": session["early_unit"]} {
 		vars[name] = strconv.Itoa(min(len(value), 1))
 	}

@@ -1,4 +1,5 @@
 # Tells a worker, which ends by design and is started again, from a daemon that no longer stays up. systemd calls neither a failure.
+# uses: restarts.sh
 
 # clean_exits SERVICE...: prints "UNIT KIND" for those whose last run ended by itself without a failure. Pass only services that
 # systemd has restarted or is about to. KIND is

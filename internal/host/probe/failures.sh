@@ -36,7 +36,7 @@ failures() {
         [ -n "$units" ] || return 0
         printf '%s\n' "$units" | while read -r unit; do say failed "$unit"; done
         # shellcheck disable=SC2086 # a list of names
-        timer_jobs $units
+        explain_failures $units
     else
         say units-error "$(printf '%s' "$units" | head -n 1)"
     fi

@@ -1,5 +1,7 @@
 # Functions with which a host tells from its own state that nobody can reach it, for the rollback timer and for a trial boot. They
 # compare it with what describe_network saw, so that a host is never blamed for lacking what it has never had. They send no packets.
+# uses: network.sh
+# optional: had_route had_sshd had_link had_address had_origin had_port had_peer had_rescue - as describe_network has printed them
 
 in_emergency_mode() {
     timeout 30 systemctl -q is-active emergency.target || { [ -z "$had_rescue" ] && timeout 30 systemctl -q is-active rescue.target; }
@@ -15,6 +17,7 @@ missing_mounts() {
 
 # gateway_is_silent: whether the gateway towards the deployer, or else that of the default route, has not answered ARP or neighbour discovery.
 gateway_is_silent() {
+    local gateway
     gateway=$({
         [ -z "$had_peer" ] || ip route get "$had_peer" 2>/dev/null
         [ -z "$had_route" ] || default_route "$had_route"
@@ -42,6 +45,7 @@ network_fault() {
 
 # evidence_of_failure: prints why the host can't be reached, or nothing. A missing login is no such evidence.
 evidence_of_failure() {
+    local mounts fault
     if in_emergency_mode; then
         mounts=$(missing_mounts)
         printf '%s\n' "it went into emergency mode${mounts:+, because $mounts failed}"

@@ -1,4 +1,5 @@
 # Finds out whether failed units may have nothing to do with a deploy. verdict.Blame has the rule.
+# uses: say.sh systems.sh
 
 # explain_failures UNIT...: prints the facts that can excuse these units.
 explain_failures() {

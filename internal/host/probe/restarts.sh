@@ -1,4 +1,6 @@
 # Finds services that systemd restarts. One in a crash loop looks healthy for most of the time.
+# uses: say.sh exits.sh
+# global: restart_message start_message failure_message success_message
 
 # systemd's messages about a unit, as fields of the journal; see sd-messages.h.
 restart_message=MESSAGE_ID=5eb03494b6584870a536b337290809b3
@@ -9,6 +11,7 @@ success_message=MESSAGE_ID=7ad2d189f7e94e70a38c781354912448
 # logged MINUTES ARGUMENT...: prints what systemd has logged in the last minutes, as journalctl does with these arguments.
 # Reading only the newest file of the journal takes 15 ms.
 logged() {
+    local minutes machine journal
     minutes=$1
     shift
     read -r machine </etc/machine-id || return 0

@@ -1,3 +1,12 @@
+# Waits until services have shown whether they work.
+# uses: say.sh systems.sh specialisations.sh restarts.sh exits.sh units.sh users.sh
+# optional: toplevel scope excused - see await_steady
+# optional: settle - how many milliseconds a service must run that says nothing about itself
+# global: states lives exits unread - set by look
+# global: at - set by uptime and unit_clock
+# global: rested - the milliseconds that rest has slept
+# global: awaited - the services that await_steady has waited for
+
 # unsteady is an awk program. It reads unit_states and prints the services that have not shown yet
 # whether they work, each as "MILLISECONDS UNIT WHY": it may be steady after that time. It gets
 #   NOW      at of unit_clock
@@ -142,6 +151,7 @@ uptime() {
 # stands still while a host sleeps, and a container's uptime can begin with the container. So each activation
 # notes how far the uptime is ahead; see note_clock.
 unit_clock() {
+    local ahead
     uptime
     [ -r /run/deploy-ssh/ahead ] && read -r ahead </run/deploy-ssh/ahead && at=$((at - ahead))
     return 0
@@ -171,6 +181,7 @@ recovered() {
 
 # rest MILLISECONDS: sleeps, and shows the deployer that the host is alive. rested adds up.
 rest() {
+    local left nap
     left=$1 rested=$((${rested:-0} + $1))
     while [ "$left" -gt 0 ]; do
         nap=$((left < 10000 ? left : 10000)) left=$((left - 10000))
@@ -204,7 +215,7 @@ END
         if [ "$why" != silent ] || [ $((at - began)) -gt 30000 ]; then "${2:-:}" $((wait_for / 1000)) "$unit" "$why"; fi
         rest $wait_for
         unit_clock
-        leads_to /run/current-system "$toplevel" || specialises /run/current-system "$toplevel" || break
+        leads_to /run/current-system "${toplevel:-}" || specialises /run/current-system "${toplevel:-}" || break
     done
     states=
 }

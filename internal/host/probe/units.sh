@@ -1,3 +1,9 @@
+# Reads the states of units, and compares them with those before an activation.
+# uses: say.sh restarts.sh steady.sh jobs.sh users.sh
+# optional: scope recent - which units to describe; see unit_states
+# optional: log - the file with the switch's output
+# global: units_note
+
 # The note of baseline, with which units are compared.
 units_note=/run/deploy-ssh/failed-before
 
@@ -10,6 +16,7 @@ units_note=/run/deploy-ssh/failed-before
 #   changed   also what an activation may have touched since the note of baseline, see choose_units
 #   all       each unit
 unit_states() {
+    local note systems chosen listed names described needy unit
     note=/dev/null systems=
     if [ "$1" = changed ] && [ -r $units_note ]; then
         note=$units_note
@@ -62,6 +69,7 @@ list_units() { timeout 60 systemctl --all --plain --no-legend --no-pager --full 
 # stirred: prints the units that were reloaded, or restarted by systemd, a moment ago. Neither a reload nor a restart with
 # RestartMode=direct renews a unit's link. The journal can lose lines, so those count, too, that await_steady has waited for.
 stirred() {
+    local unit
     for unit in ${awaited:-}; do printf '%s\n' "$unit"; done
     [ -z "${lives:-}" ] || printf '%s\n' "$lives" | cut -d ' ' -f 1
     logged_units 1 "$restart_message" MESSAGE_ID=7b05ebc668384222baa8881179cfda54
@@ -77,6 +85,7 @@ NRestarts,RestartUSec,RestartUSecNext,Transient,RemainAfterExit,ReloadResult,Exe
 
 # describe PROPERTIES UNIT...: prints these properties of the units, if there are any.
 describe() {
+    local properties
     properties=$1
     shift
     [ $# = 0 ] || timeout 60 systemctl --all --property="$properties" show -- "$@" 2>&1
@@ -184,6 +193,7 @@ deaf_sockets() {
 # unit_changes: prints the same as units, and for comparison the units from before the activation.
 # Without a note from before, as when another deploy has removed it, there is nothing to compare.
 unit_changes() {
+    local note
     note=$units_note
     [ -r $note ] && grep -q ' ActiveState=' $note || return 0
     units $note || return 0

@@ -1,6 +1,9 @@
 # Reads a host again after its deploy has succeeded. Most hosts are healthy, so units are only described if one has
 # failed or was restarted.
-scope=recent toplevel=
+# uses: say.sh systems.sh hold.sh restarts.sh failures.sh units.sh steady.sh
+# global: scope - for units
+
+scope=recent
 first_line /nix/var/deploy-ssh-version state-version
 trouble=$(
     restarts &

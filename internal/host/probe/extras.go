@@ -1,0 +1,18 @@
+package probe
+
+import "github.com/deploy-ssh/deploy-ssh/internal/util/shell"
+
+// Extra is a program that follows the observation of a host, and adds facts to the same answer.
+type Extra = shell.Program
+
+// WithBootLayout adds the host's boot partitions; see package bootmenu.
+func WithBootLayout() Extra { return Scripts.Program("askboot.sh", shell.Vars{"always": true}) }
+
+// WithBootLayoutIfDue adds them unless the host already boots the wanted system.
+func WithBootLayoutIfDue() Extra { return Scripts.Program("askboot.sh", shell.Vars{"always": false}) }
+
+// WithTrial adds whether the host can boot the wanted system on trial. The observation sets in_profile.
+func WithTrial() Extra { return Scripts.Program("asktrial.sh", shell.Vars{"in_profile": ""}) }
+
+// WithUnitChanges adds what has happened to the units since an activation that has not ended well.
+func WithUnitChanges() Extra { return Scripts.Program("unitchanges.sh", nil) }
