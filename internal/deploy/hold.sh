@@ -1,10 +1,11 @@
-# Functions for the scripts of a deploy that holds its host, or is about to. They need read_hold and clock, and
-#   hold_id, hold_who   the deploy, and what the host tells others about it
-#   hold_after          how "ID UNTIL." begins for the deploy that this one may follow
-#   hold_lease          how many seconds a hold lasts without a renewal
-#   hold_reboot         how many seconds a reboot may take
-#   hold_ends           1 if the deploy ends with a good boot entry
-# Other scripts lack all this. So a script calls ${hold_id:+hold}, which is no command there.
+# Functions for the scripts of a deploy that holds its host, or is about to. Other scripts lack them, so a script calls
+# ${hold_id:+hold}, which is no command there.
+# uses: host/probe/clock.sh host/probe/holdfile.sh
+# input: hold_id hold_who - the deploy, and what the host tells others about it
+# input: hold_after - how "ID UNTIL." begins for the deploy that this one may follow
+# input: hold_lease - how many seconds a hold lasts without a renewal
+# input: hold_reboot - how many seconds a reboot may take
+# input: hold_ends - 1 if the deploy ends with a good boot entry
 
 # lock_hold: keeps others from the file until the subshell ends. Without the lock, as on a full /run, it goes on.
 lock_hold() {
@@ -15,24 +16,26 @@ lock_hold() {
 # write_hold SECONDS REBOOT: the hold lasts so long from now; with 0 it is over. The line goes over the old one, which needs no
 # room. A host that can't note the hold gets its deploy all the same, because that may be its repair.
 write_hold() {
+    local this_boot
     clock
     read -r this_boot </proc/sys/kernel/random/boot_id
     umask 022 # a status needs no root
     printf '%s %s %s %s %s\n' "$hold_id" "$this_boot" $(($1 > 0 ? now + $1 : 0)) "$2" "$hold_who" 1<>"$hold_file" || :
 } 2>/dev/null
 
+# may_take_hold: whether the last holder is this deploy, or still the one that its probe has seen.
+may_take_hold() {
+    read_hold || return 0
+    case "$held_by $held_until." in "$hold_id "* | "$hold_after"*) ;; *) return 1 ;; esac
+}
+
 # hold [REBOOT]: takes or renews the hold. Fails with status 75 if another deploy has come since this one's probe. Call it
 # under the lock with which the script writes.
 hold() (
     lock_hold
-    if read_hold && [ "$held_by" != "$hold_id" ]; then
-        case "$held_by $held_until." in
-        "$hold_after"*) ;;
-        *)
-            echo 'another deploy has taken the host' >&2
-            exit 75
-            ;;
-        esac
+    if ! may_take_hold; then
+        echo 'another deploy has taken the host' >&2
+        exit 75
     fi
     write_hold $((hold_lease + ${1:-0})) "${1:-0}"
 )
