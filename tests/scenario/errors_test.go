@@ -17,7 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
-var updateErrors = flag.Bool("update-errors", false, "rewrite docs/errors.md")
+var updateErrors = flag.Bool("update-errors", false, "rewrite docs/errors.md and testdata/errors.txt")
 
 const errorsHead = `# Errors
 
@@ -40,10 +40,12 @@ const errorsFlake = `{
     };
 }`
 
-// mishap is a section of docs/errors.md.
+// mishap is a failure whose screen the test compares with a file.
 type mishap struct {
 	// chapter begins with this section, if it is set.
 	chapter, title string
+	// inManual puts the screen into docs/errors.md, and not into testdata/errors.txt.
+	inManual bool
 	// node and system are attributes of the node and of its system. others names more nodes beside web1.
 	node, system, others, flags string
 	// hurry has flags that only shorten a wait. The page leaves them out of the suggested commands.
@@ -62,7 +64,7 @@ const (
 var mishaps = []mishap{
 	{chapter: "In the flake", title: "A field of a node is misspelt", node: `ssh.usr = "alice";`},
 	{title: "No node has that name", flags: "--on wbe1"},
-	{title: "git does not track a new file", system: "etc = import ./new.nix;", here: "echo {} >new.nix", want: verdict.EvalFailed},
+	{title: "git does not track a new file", inManual: true, system: "etc = import ./new.nix;", here: "echo {} >new.nix", want: verdict.EvalFailed},
 	{title: "A file that all nodes share has an error", system: "etc.motd = greeting;", others: `"web2" "db1"`, want: verdict.EvalFailed},
 	{title: "A package does not build", others: `"web2" "db1"`, want: verdict.BuildFailed,
 		system: `etc.app.source = derivation { name = "billing-1.4"; inherit ((import ./toplevels { }).mkToplevel { name = "any"; }) system;
@@ -72,19 +74,19 @@ var mishaps = []mishap{
 	{chapter: "On the way to the host", title: "The name does not resolve", node: `host = "web1.invalid";`, want: verdict.Unreachable},
 	{title: "Nothing listens on the port", node: `ssh.options = [ "Port=2222" ];`, want: verdict.Unreachable},
 	{title: "The jump host is down", node: `ssh.options = [ "ProxyJump=localhost:2222" ];`, want: verdict.Unreachable},
-	{title: "The host's key has changed", here: "echo web1 " + otherKey + " >" + stateKeys, want: verdict.HostKeyRefused},
+	{title: "The host's key has changed", inManual: true, here: "echo web1 " + otherKey + " >" + stateKeys, want: verdict.HostKeyRefused},
 	{title: "The host's key is not the pinned one", node: `ssh.hostKey = "` + otherKey + `";`, want: verdict.HostKeyRefused},
-	{title: "The host refuses the login", node: `ssh.user = "bob";`, want: verdict.LoginRefused},
+	{title: "The host refuses the login", inManual: true, node: `ssh.user = "bob";`, want: verdict.LoginRefused},
 	{title: "Another host answers", node: `expect.hostName = "db1";`, want: verdict.WrongHost},
 
 	{chapter: "Becoming root", title: "The user is not root", node: `ssh.user = "alice";`, system: edited, want: verdict.Unusable},
-	{title: "sudo wants a password", node: byAlice, want: verdict.ElevationRefused},
+	{title: "sudo wants a password", inManual: true, node: byAlice, want: verdict.ElevationRefused},
 	{title: "The password is wrong", node: byAlice, flags: "--password-file /root/password", here: "umask 77; echo tr0ub4dor >/root/password", want: verdict.ElevationRefused,
 		// A switch soon after her logout would have a note about her systemd.
 		undo: "loginctl terminate-user alice || :; await '! loginctl show-user alice'"},
 
 	{chapter: "Before the switch", title: "The system is for another processor", system: `faults.system = "riscv64-linux";`, want: verdict.Refused},
-	{title: "A danger is refused", node: "deploy.refuseDangers = true;", want: verdict.Refused,
+	{title: "A danger is refused", inManual: true, node: "deploy.refuseDangers = true;", want: verdict.Refused,
 		system: `etc.fstab = "/dev/disk/by-label/backup /srv/backup ext4 defaults 0 2\n";`},
 	{title: "The host has changed since the plan was saved", system: edited, flags: "--plan fleet.plan", want: verdict.Stale,
 		here:  "deploy-ssh plan --out fleet.plan",
@@ -94,7 +96,7 @@ var mishaps = []mishap{
 	{title: "The host's store is full", system: "payload.compressible = 4194304;", want: verdict.CopyFailed,
 		there: "mkdir /root/small && mount -t tmpfs -o size=3m tmpfs /root/small && cp -a /nix/store/. /root/small && mount --bind /root/small /nix/store",
 		undo:  "umount -l /nix/store /root/small"},
-	{title: "The host's /boot is full", system: `kernel = "6.12.2"; initrdMiB = 24;`, want: verdict.CopyFailed,
+	{title: "The host's /boot is full", inManual: true, system: `kernel = "6.12.2"; initrdMiB = 24;`, want: verdict.CopyFailed,
 		there: "cp -a /boot /root/boot && mount -t tmpfs -o size=1m tmpfs /boot && cp -a /root/boot/. /boot && ! cat /dev/zero >/boot/fill",
 		undo:  "umount /boot"},
 	{title: "The host's /run is full", system: edited, want: verdict.CopyFailed,
@@ -104,16 +106,16 @@ var mishaps = []mishap{
 	{title: "A pre-switch check fails", system: `preSwitchChecks.database = "echo 'the data directory is of PostgreSQL 15'; false";`, want: verdict.Refused},
 	{title: "Another switch holds the lock", system: edited, hurry: []string{"--lock-attempts 1"}, there: otherSwitch, undo: ": >/root/switch", want: verdict.Locked},
 
-	{chapter: "During and after the switch", title: "A unit fails", want: verdict.Degraded,
+	{chapter: "During and after the switch", title: "A unit fails", inManual: true, want: verdict.Degraded,
 		system: `units."billing.service" = { wantedBy = [ "multi-user.target" ]; text = "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo could not connect to server: Connection refused; journalctl --sync; exit 1'\n"; };`},
 	{title: "The activation script fails", system: `faults.activate = "fails";`, want: verdict.ActivationFailed},
-	{title: "A health check fails", system: edited, node: `after = [ { name = "healthy"; check.run = "echo '502 Bad Gateway'; false"; } ];`, want: verdict.AfterFailed},
+	{title: "A health check fails", inManual: true, system: edited, node: `after = [ { name = "healthy"; check.run = "echo '502 Bad Gateway'; false"; } ];`, want: verdict.AfterFailed},
 	{title: "The boot loader can't be installed", system: `faults.loader = "fails";`, want: verdict.Unfinalized},
-	{title: "The new system locks you out, and the host rolls back", system: locksOut, hurry: []string{"--confirm-timeout 8s"}, want: verdict.RolledBack},
+	{title: "The new system locks you out, and the host rolls back", inManual: true, system: locksOut, hurry: []string{"--confirm-timeout 8s"}, want: verdict.RolledBack},
 	{title: "The new system locks you out, with --confirm-timeout 0", system: locksOut, flags: "--confirm-timeout 0", undo: "systemctl stop keys", want: verdict.NoLogin},
-	{title: "The new kernel fails its trial boot", system: `kernel = "6.12.2";`, flags: "--reboot --trial-boot", there: failsTrial, want: verdict.RolledBack},
+	{title: "The new kernel fails its trial boot", inManual: true, system: `kernel = "6.12.2";`, flags: "--reboot --trial-boot", there: failsTrial, want: verdict.RolledBack},
 	// This one comes last, because the host stays away.
-	{title: "Contact is lost, and the result is unknown", hurry: []string{"--confirm-timeout 8s", "--reconnect-timeout 2s"}, want: verdict.Unknown,
+	{title: "Contact is lost, and the result is unknown", inManual: true, hurry: []string{"--confirm-timeout 8s", "--reconnect-timeout 2s"}, want: verdict.Unknown,
 		system: `preSwitchChecks.away = "[ $2 != test ] || systemctl mask --runtime --now ssh"; faults.killSessions = true;`},
 }
 
@@ -179,6 +181,7 @@ func TestErrorsDocument(t *testing.T) {
 	keys := w.sh(t, r.Deployer, "cat "+stateKeys)
 
 	page := errorsHead
+	var others string
 	needsRepair := false
 	for _, m := range mishaps {
 		if needsRepair {
@@ -196,13 +199,23 @@ func TestErrorsDocument(t *testing.T) {
 		if o.Code != verdict.ExitFailed {
 			heading += fmt.Sprintf(" (exit code %d)", o.Code)
 		}
-		page += fmt.Sprintf("\n### %s\n\n```text\n%s\n```\n", heading, strings.TrimSpace(o.lastScreen(t)))
+		section := fmt.Sprintf("\n### %s\n\n```text\n%s\n```\n", heading, strings.TrimSpace(o.lastScreen(t)))
+		if m.inManual {
+			page += section
+		} else {
+			others += section
+		}
 		w.write(t, r.Deployer, stateKeys, keys, 0o600)
 		// The first deploy after a rollback has a note about it, which doesn't belong in the next section.
 		needsRepair = result.HostChanged == verdict.Yes || result.HostChanged == verdict.Maybe || result.Verdict == verdict.RolledBack
 	}
 
-	const path = "../../docs/errors.md"
+	compareScreens(t, "../../docs/errors.md", page)
+	compareScreens(t, "testdata/errors.txt", others)
+}
+
+func compareScreens(t *testing.T, path, page string) {
+	t.Helper()
 	if *updateErrors {
 		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
 			t.Fatal(err)
@@ -210,7 +223,7 @@ func TestErrorsDocument(t *testing.T) {
 	}
 	want, err := os.ReadFile(path)
 	if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(page, "\n")); diff != "" || err != nil {
-		t.Errorf("docs/errors.md (-page +program; make errors accepts): %v\n%s", err, diff)
+		t.Errorf("%s (-page +program; make errors accepts): %v\n%s", path, err, diff)
 	}
 }
 

@@ -28,7 +28,7 @@ func TestFirstDeploy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, first := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 2222)}}, installed)
+	r, first := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, installed)
 	ctx := t.Context()
 	web := r.Host("web")
 	_, err = r.Deployer.Sh(ctx, "mkdir -p /usr/local/lib /root/work && mv "+rigworld.Program+" /usr/local/lib/deploy-ssh && rm -rf "+rigworld.Flake+

@@ -13,7 +13,7 @@ import (
 
 const commandsIntro = notice + "# Commands\n\n" +
 	"With a flake and no command, deploy-ssh runs `apply`. Arguments after `--` are for Nix. Each command lists only its own flags;\n" +
-	"the [shared flags](#flags) and the [variables](#environment) follow at the end. `deploy-ssh COMMAND --help` has examples.\n"
+	"the [shared flags](#flags) and the [variables](#environment) follow at the end. `deploy-ssh COMMAND --help` says more, and has examples.\n"
 
 const sharedFlagsIntro = "\n## Flags\n\n" +
 	"These are the flags of `apply`. Other commands take the ones that make sense for them, and `plan` shows what a flag would do\n" +
@@ -29,7 +29,7 @@ func commands(root *cobra.Command) string {
 	b.WriteString(commandsIntro)
 	for _, cmd := range verbs(root) {
 		usage := strings.NewReplacer(" [flags]", "", " [-- NIX ARGS]", "").Replace(cmd.UseLine())
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s\n", verb(cmd), code(usage), prose(cmp.Or(cmd.Long, sentence(cmd.Short))))
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s\n", verb(cmd), code(usage), description(cmd))
 		base := byName["apply"]
 		if verb(cmd) == "diff" {
 			base = byName["plan"]
@@ -45,6 +45,27 @@ func commands(root *cobra.Command) string {
 		}
 	}
 	return b.String()
+}
+
+// explainedIn has links for the verbs whose help would repeat other pages.
+var explainedIn = map[string]string{
+	"apply":        "[the guide](../deploying.md) and [deploys in detail](deploys.md)",
+	"diff":         "[generations and revisions](plans.md#generations-and-revisions)",
+	"facts":        "[the guide](../steps.md#facts) and [the built-in facts](node-map.md#built-in-facts)",
+	"gc":           "[the guide](../reboots.md#remove-old-generations) and [what it keeps](reboots.md#removing-generations)",
+	"plan":         "[the guide](../deploying.md#look-first) and [plans in detail](plans.md)",
+	"rollback":     "[the guide](../deploying.md#roll-back) and [rollbacks in detail](rollbacks.md)",
+	"secrets":      "[the guide](../secrets.md) and [secrets in detail](secrets.md)",
+	"secrets edit": "[add a secret](../secrets.md#add-a-secret) and [editing](secrets.md#editing)",
+	"status":       "[the states of a host](deploys.md#the-states-of-a-host), with the exit codes",
+}
+
+func description(cmd *cobra.Command) string {
+	summary := sentence(cmd.Short)
+	if links, ok := explainedIn[verb(cmd)]; ok {
+		return plain(summary) + " See " + links + "."
+	}
+	return prose(cmp.Or(cmd.Long, summary))
 }
 
 // verb is a command's name without that of the program.

@@ -200,7 +200,8 @@ func verdicts() string {
 	b.WriteString(notice + `# Verdicts and exit codes
 
 Each node ends with one verdict. deploy-ssh reads it from the host (the recorded result of the
-switch, the links, the units, the boot entry), never from the exit status of ssh alone.
+switch, the links, the units, the boot entry), never from the exit status of ssh alone. A failed node's
+result also says [what to do next](../errors.md).
 
 `)
 	for _, group := range []struct {
@@ -215,10 +216,10 @@ switch, the links, the units, the boot entry), never from the exit status of ssh
 		var rows [][]string
 		for _, r := range verdict.Table() {
 			if r.Class == group.class {
-				rows = append(rows, []string{code(string(r.Verdict)), plain(r.Meaning), string(r.HostChanged), plain(r.Next)})
+				rows = append(rows, []string{code(string(r.Verdict)), plain(r.Meaning), string(r.HostChanged)})
 			}
 		}
-		fmt.Fprintf(&b, "## %s\n\n%s\n", group.title, table([]string{"verdict", "meaning", "host changed", "what to do"}, rows))
+		fmt.Fprintf(&b, "## %s\n\n%s\n", group.title, table([]string{"verdict", "meaning", "host changed"}, rows))
 	}
 	b.WriteString("*Host changed* says whether the host runs or boots something else; copied store paths don't count.\n" +
 		"A result says `maybe` instead of `no` if a step has acted and is not undone, or if a new secret stays.\n")

@@ -98,7 +98,7 @@ The node map lists the hosts to deploy. It is your flake's output ` + "`nodes`, 
   defaults.ssh = { user = "deploy"; key = "/home/ann/.ssh/deploy"; };
   defaults.elevate = "sudo";
   db = { host = "10.0.0.2"; ssh.hostKey = builtins.readFile ./db.pub; };
-  web = { ssh.port = 2222; tags = [ "eu" ]; ignoreUnits = [ "backup-*" ]; };
+  web = { tags = [ "eu" ]; ignoreUnits = [ "backup-*" ]; };
 }
 ` + "```" + `
 
@@ -122,7 +122,8 @@ func nodeMap() string {
 		b.WriteString(fieldTable(defs, defs[def].Properties))
 	}
 	section("The map", "contract", "")
-	fmt.Fprintf(&b, "\n## defaults\n\n%s", fieldTable(defs, readShape(defs["contract"].Properties.values["defaults"]).Properties))
+	shared := readShape(defs["contract"].Properties.values["defaults"]).Properties.keys
+	fmt.Fprintf(&b, defaultsSection, code(strings.Join(shared, "`, `")))
 	section("A node", "node", "In an attribute set, a node may also be a NixOS configuration itself.")
 	section("A profile", "profile", "A configuration or a package also works by itself. [Profiles](../profiles.md) explains them.")
 	section("ssh", "entry", "`defaults` takes these, too, except `host` and `hostKey`.")
@@ -145,14 +146,24 @@ func nodeMap() string {
 	var rows [][]string
 	for _, name := range names {
 		if def := defs[name]; strings.Contains(b.String(), valueLink(name)) {
-			rows = append(rows, []string{name, plain(sentence(def.Description))})
+			rows = append(rows, []string{name, plain(def.Description)})
 		}
 	}
 	return b.String() + "\n## Values\n\n" + table([]string{"value", ""}, rows)
 }
 
+const defaultsSection = "\n## defaults\n\nThese fields of [a node](#a-node) can be set for all nodes: %s.\n\n" +
+	"Default steps and modules surround a node's own: they come first in `before` and `duringReboot`, and last in `after`.\n" +
+	"A node's step, fact, secret or module replaces a default one with the same name.\n"
+
 // valueLink leads to the description of a kind of value.
 func valueLink(name string) string { return "[" + name + "](#values)" }
+
+// plainStrings are the kinds of value whose description would only repeat that of their fields.
+var plainStrings = []string{
+	"factName", "fileExtension", "hostName", "key", "localPath", "machineId", "mode", "place", "secretFile",
+	"secretName", "specialisation", "stageProgram", "stepName", "title", "unitName", "url",
+}
 
 const environmentMap = `
 ## Environment map
@@ -221,13 +232,15 @@ func kindOf(defs map[string]shape, name string, s shape) string {
 		return fmt.Sprintf("set of [%s](#%s)", ref, places[entriesOf[ref]])
 	case isObject:
 		return fmt.Sprintf("[set](#%s)", place)
+	case slices.Contains(plainStrings, ref):
+		return "string"
 	case ref != "":
 		return valueLink(ref)
 	case s.Items != nil && s.Items.refers() == "node":
 		return "[nodes](#a-node)"
 	case s.Items != nil:
 		item := s.Items.refers()
-		if item == "text" || s.Items.Type == "string" { // nobody has to read more about it
+		if item == "text" || slices.Contains(plainStrings, item) || s.Items.Type == "string" { // nobody has to read more about it
 			return "list of strings"
 		}
 		if places[item] == "" {
