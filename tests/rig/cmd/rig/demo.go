@@ -2,13 +2,16 @@ package main
 
 import (
 	"context"
+	_ "embed" // for the firewall
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/deploy-ssh/deploy-ssh/tests/rig"
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
@@ -21,10 +24,26 @@ const demoExample = "examples/rolling-update"
 
 var demoHosts = []string{"web1", "web2", "web3"}
 
+//go:embed firewall.nix
+var demoFirewall []byte
+
+// demoSteps are the commands that the demo shows, each with the exit status that it must have.
+var demoSteps = []struct {
+	story, command string
+	code           int
+}{
+	{story: "Update three web servers, one after the other.", command: "deploy-ssh apply"},
+	{story: "Add a firewall, and forget the port of SSH.", command: "sed -i '/web.page/a units = import ./firewall.nix;' flake.nix"},
+	{command: "deploy-ssh plan web1"},
+	{story: "Deploy it anyway. Nobody can log in, so the host rolls back by itself.", command: "deploy-ssh apply web1 --confirm-timeout 15s", code: 1},
+	{story: "Take the mistake out again.", command: "sed -i /firewall.nix/d flake.nix"},
+	{command: "deploy-ssh status"},
+}
+
 func demo() *cobra.Command {
 	return &cobra.Command{
 		Use:   "demo",
-		Short: "Update three real hosts one after the other, and leave them running to look at",
+		Short: "Update three real hosts, lock one out until it rolls back, and leave them running to look at",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return playDemo(c.Context(), c)
@@ -52,16 +71,16 @@ func playDemo(ctx context.Context, c *cobra.Command) error {
 		return errors.Join(err, r.Down(context.WithoutCancel(ctx)))
 	}
 	fmt.Fprintf(out, `
-The hosts go on running. These commands run from the project's folder. Look at a host:
+The hosts keep running. From the project's folder, look at one:
   %[1]s shell web1 --rig %[2]s
-Change something and deploy it; %[3]s is a copy of %[4]s, and nano is there:
+Or edit the copy of %[4]s, with sed or nano, and deploy it:
   %[1]s shell deployer --rig %[2]s
       cd %[3]s
       sed -i s/Hello/Bye/ flake.nix && deploy-ssh plan
       deploy-ssh apply
       %[5]s
       deploy-ssh status
-  Check a port where nobody answers, and see web1 go back:
+  Check a port where nobody answers, and see web1 roll back:
       sed -i 's/Bye/Oops/; s/30s/3s/; s/localhost/localhost:444/' flake.nix
       deploy-ssh apply --max-failures 0
       exit
@@ -88,7 +107,6 @@ func takeDown(ctx context.Context, name string, c *cobra.Command) error {
 }
 
 func deployDemo(ctx context.Context, c *cobra.Command, r *rig.Rig) error {
-	out, log := c.OutOrStdout(), c.ErrOrStderr()
 	pool, err := os.ReadFile(filepath.Join(demoExample, "pool"))
 	if err != nil {
 		return err
@@ -96,24 +114,41 @@ func deployDemo(ctx context.Context, c *cobra.Command, r *rig.Rig) error {
 	if err := r.Deployer.WriteFile(ctx, rigworld.Flake+"/pool", pool, 0o755); err != nil {
 		return err
 	}
-	for _, command := range []string{
-		"deploy-ssh plan",
-		"deploy-ssh apply",
-		"deploy-ssh apply    # once more: nothing to do",
-		curl("web1"),
-	} {
-		fmt.Fprintf(out, "\ndeployer$ %s\n", command)
-		result, err := r.Deployer.Run(ctx, rig.Cmd{
-			Args: []string{"/bin/bash", "-c", command}, Dir: rigworld.Flake, Stdout: out, Stderr: log,
-		})
+	if err := r.Deployer.WriteFile(ctx, rigworld.Flake+"/firewall.nix", demoFirewall, 0o644); err != nil {
+		return err
+	}
+	for _, step := range demoSteps {
+		if step.story != "" {
+			fmt.Fprintf(c.OutOrStdout(), "\n# %s\n", step.story)
+		}
+		fmt.Fprintf(c.OutOrStdout(), "$ %s\n", step.command)
+		code, err := runAsTyped(r.Deployer, step.command)
 		if err != nil {
 			return err
 		}
-		if result.Code != 0 {
-			return fmt.Errorf("%s: exit status %d", command, result.Code)
+		if code != step.code {
+			return fmt.Errorf("%s: exit status %d, expected %d", step.command, code, step.code)
 		}
 	}
 	return nil
+}
+
+// runAsTyped runs a command in the flake's folder, with a terminal if the demo has one, and returns its exit status.
+func runAsTyped(deployer *rig.Host, command string) (int, error) {
+	command = "cd " + rigworld.Flake + " && " + command
+	args := []string{"bash", "-c", command}
+	if term.IsTerminal(int(os.Stdout.Fd())) {
+		args = []string{"script", "--quiet", "--return", "--command", command, "/dev/null"}
+	}
+	cmd, err := deployer.Shell(args...)
+	if err != nil {
+		return 0, err
+	}
+	err = cmd.Run()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exit.ExitCode(), nil
+	}
+	return 0, err
 }
 
 // curl asks a host for its page. The certificate is the host's own.
